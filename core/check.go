@@ -39,7 +39,7 @@ func (n *Node) checkCaches() error {
 	if !n.started {
 		return nil
 	}
-	unusable := n.store.Copies.Unusable().Union(*n.proposer.Releasing())
+	unusable := n.store.Copies.Unusable().Union(*n.cluster.Releasing())
 	if n.store.Status.Primary && !n.Loading() {
 		unusable = unusable.Union(slotlock.Locked(n.space))
 	}

@@ -21,7 +21,7 @@ func (n *Node) initCluster(log Recovered) (err error) {
 		Announce: o.Announce, SeedPeers: o.SeedPeers, ClusterInit: o.ClusterInit, Databases: o.Databases,
 		Gossip: o.Gossip, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement, Consult: n.proposer.Consult,
 		MaxDatagram: o.MaxDatagram, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
-		Random: o.Random, Marks: o.Marks, Points: o.Points, News: o.News,
+		Random: o.Random, Marks: o.Marks, Points: o.Points, News: o.News, ReleasingChanged: n.onRefusedSlotsChanged,
 	}
 	if o.ClusterInit != nil && o.Placement != (topology.Policy{}) {
 		founding := *o.ClusterInit

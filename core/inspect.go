@@ -87,7 +87,7 @@ func (i Inspector) Blocks(slot slots.Slot, key []byte, writes bool) bool {
 
 // Releasing returns the slots that the node refuses, because it has proposed to unassign them and
 // does not know the outcome. The caller must not modify them.
-func (i Inspector) Releasing() *slots.Set { return i.node.proposer.Releasing() }
+func (i Inspector) Releasing() *slots.Set { return i.node.cluster.Releasing() }
 
 // WaitsForKeys reports whether a client is blocked in the command with the given ordinal, such as
 // BLPOP.

@@ -1,6 +1,9 @@
 package core
 
 import (
+	"fmt"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -184,4 +187,47 @@ func TestSlotIsRefusedUntilItsReleaseIsDecided(t *testing.T) {
 	g.within(time.Minute, "the slot is unassigned", func() bool { return !h.node.slots.Owned.Contains(5) })
 	g.awaitReply(0, "CLUSTER ADDSLOTS 5", "OK")
 	g.awaitReply(0, "GET "+slotKey(5), "$-1")
+}
+
+// The first attempt of a DELSLOTS arrives after the second has committed and ADDSLOTS has followed.
+func TestLateReleaseDoesNotUndoAnAssignment(t *testing.T) {
+	g := newTestGroupOf(t, 3, testOptions)
+	leader, h := g.nodes[0], g.nodes[1]
+	h.send(0, request("CLUSTER", "DELSLOTS", "6000"))
+	h.step(&DeadlineReached{})
+	var late []byte
+	for _, effect := range h.streams {
+		late = append(late, effect.Bytes...)
+	}
+	if len(late) == 0 {
+		t.Fatal("the node has sent no proposal")
+	}
+	g.mute[1] = true
+	g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
+	g.unmute(1)
+	g.within(time.Minute, "the slot is unassigned", func() bool { return !h.node.slots.Owned.Contains(6000) })
+	g.awaitReply(1, "CLUSTER ADDSLOTS 6000", "OK")
+	const stream = InboundStream | 1<<40
+	for _, voter := range []*harness{leader, g.nodes[2]} {
+		voter.step(&StreamOpened{Stream: stream, Peer: netip.MustParseAddrPort("127.0.0.1:17002")})
+		voter.step(&StreamData{Stream: stream, Bytes: late})
+	}
+	g.pass(1)
+	g.expect(1, "GET "+slotKey(6000), "$-1\r\n")
+}
+
+// A node that does not vote learns that its DELSLOTS has committed, but gets no configuration. It
+// must not take the answer to a later attempt for a refusal.
+func TestSlotIsRefusedUntilItsReleaseIsApplied(t *testing.T) {
+	g := newTestGroupOf(t, 4, testOptions)
+	observer := slices.IndexFunc(g.nodes, func(h *harness) bool { return !slices.Contains(h.node.State().Voters(), h.node.ID()) })
+	h := g.nodes[observer]
+	slot, _ := h.node.slots.Owned.Next(0)
+	g.uninformed = true
+	h.send(0, request("CLUSTER", "DELSLOTS", fmt.Sprint(slot)))
+	g.within(time.Minute, "the change is committed", func() bool { return strings.Contains(h.take(0), "has not applied") })
+	g.pass(25)
+	g.expect(observer, "GET "+slotKey(int(slot)), "-CLUSTERDOWN Hash slot not served\r\n")
+	g.uninformed = false
+	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
 }

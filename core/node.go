@@ -349,7 +349,6 @@ func (n *Node) advanceCluster() {
 	n.store.Copies.Reconcile()
 	n.reshard.AdvanceOpenSlots()
 	n.upgrade.Advance()
-	n.proposer.Advance()
 	n.cluster.Advance()
 	n.reshard.Advance()
 	n.placement.Advance()
@@ -369,7 +368,7 @@ func (n *Node) advanceCluster() {
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
 	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(),
-		n.store.Acks.Deadline(), n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline, n.proposer.Deadline())
+		n.store.Acks.Deadline(), n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline)
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the

@@ -68,6 +68,5 @@ func (n *Node) connectParts() {
 	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
 	n.proposer = propose.New(e, &n.clients, &n.upgrade, &n.store, &n.scripts)
-	n.proposer.ReleasingChanged = n.onRefusedSlotsChanged
 	n.shared = shared.New(e, &n.clients, &n.proposer, &n.scripts, &n.access)
 }

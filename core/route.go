@@ -67,7 +67,7 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 	askedHere := n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)
 	switch {
 	case shardChannel:
-	case owner.ID == n.ID() && n.proposer.Releasing().Contains(p.Slot):
+	case owner.ID == n.ID() && n.cluster.Releasing().Contains(p.Slot):
 		n.counters.Unserved++
 		return redirect.SlotNotServed
 	case n.store.Status.LacksKeys() && (n.slots.Migrating.Contains(p.Slot) || askedHere):

@@ -25,7 +25,6 @@ func (n *Node) updateView() {
 	n.view.State = n.State()
 	n.view.Self = n.ID()
 	n.slots.Update()
-	n.proposer.OnConfig()
 	n.reshard.OnRolesChanged()
 	n.updateUsableSlots()
 	n.updateServing()
@@ -35,7 +34,7 @@ func (n *Node) updateView() {
 // and from migrations. It excludes those that are being unassigned from the fast path only.
 func (n *Node) updateUsableSlots() {
 	n.migration.Unusable = n.store.Copies.Unusable().Union(slotlock.Locked(n.space))
-	refused := n.migration.Unusable.Union(*n.proposer.Releasing())
+	refused := n.migration.Unusable.Union(*n.cluster.Releasing())
 	n.slots.SetUnusable(&refused)
 }
 

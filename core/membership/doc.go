@@ -11,7 +11,8 @@
 // (package consensus), and adds the protocols around them:
 //
 //   - Changing the configuration: proposals.go, forward.go (through a peer), voters.go (choosing
-//     the raft voters), request.go (asking a peer to act or consent).
+//     the raft voters), request.go (asking a peer to act or consent), releases.go (slots that the
+//     node is unassigning).
 //   - Distributing it: dissemination.go (pulling), peer_versions.go (pushing), adoption.go
 //     (applying), propagation.go (waiting for all members before a client gets OK).
 //   - Joining: meet.go, seed_check.go (seed peers in different clusters), join.go, join_host.go

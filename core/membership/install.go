@@ -55,6 +55,7 @@ func (n *Node) install(state *topology.State) {
 	n.archiveState()
 	n.peerVersions.prune(n.state)
 	n.propagation.prune(n.state)
+	n.releases.prune(n.state)
 	n.voting.reviewAt = n.at.Now
 	n.onBootstrapStateChanged()
 	if state.Format() > before.Format() && state.Cluster == before.Cluster {
@@ -95,6 +96,7 @@ func (n *Node) advanceConfiguration() {
 	for {
 		n.advanceRequests()
 		n.completeProposals()
+		n.advanceReleases()
 		n.propagation.advance(n.at.Now)
 		n.advanceIdentityCheck()
 		n.register()
@@ -124,7 +126,7 @@ func (n *Node) configurationDeadline() time.Duration {
 		return n.at.Now
 	}
 	deadline := min(n.raft.machine.NextDeadline(), n.pull.deadline, n.proposals.deadline(), n.propagation.deadline(),
-		n.requests.deadline(), n.registration.deadline(n.at.Now), n.identity.deadline())
+		n.requests.deadline(), n.registration.deadline(n.at.Now), n.identity.deadline(), n.releases.deadline())
 	if n.canSend {
 		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leaving.deadline(n.adoption.state != nil),
 			n.discoveryDeadline(),

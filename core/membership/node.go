@@ -73,6 +73,9 @@ type Options struct {
 	Recruits bool
 	// Ignores reports whether to drop a hello, an answer to one or an invitation. Optional.
 	Ignores func(other topology.Party, from netip.AddrPort) bool
+	// ReleasingChanged is called when Node.Releasing may have changed, except with a new
+	// configuration, for which Host.Installed is called. Optional.
+	ReleasingChanged func()
 }
 
 // Observer is notified of each committed configuration change; see core.Observer. If it has a
@@ -125,6 +128,7 @@ type Node struct {
 	raft      raftGroup
 	raftPeers raftPeers
 	proposals proposals
+	releases  releases
 	voting    voting
 	requests  requestTable
 

@@ -60,9 +60,11 @@ func (n *Node) Propose(change topology.Command, done func(topology.Result, error
 	}
 	p := &proposal{change: change, done: done, deadline: step.Never}
 	if CommandCount(change) > 0 {
+		n.options.Random.Fill(p.id[:])
 		if err := n.raft.submit(p); err != nil {
 			return err
 		}
+		n.trackRelease(p)
 	} else if len(n.proposals.pending) == 0 {
 		done(topology.Result{}, nil)
 		return nil
@@ -75,7 +77,6 @@ func (n *Node) Propose(change topology.Command, done func(topology.Result, error
 
 // submit passes a proposal to the raft machine.
 func (g *raftGroup) submit(p *proposal) error {
-	g.options.Random.Fill(p.id[:])
 	g.dirty = true
 	var err error
 	data := topology.AppendCommand(nil, p.change)

@@ -16,20 +16,12 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replies"
-	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
 // Proposer proposes configuration changes for clients, after asking the nodes that must consent.
 type Proposer struct {
-	// ReleasingChanged is called when Releasing may have changed.
-	ReleasingChanged func()
-
 	draft draft
-	// releases are the unresolved proposals that unassign own slots, and releasing has their slots.
-	releases  []*release
-	releasing slots.Set
 
 	clients *clients.Table
 	upgrade *ownership.Upgrade
@@ -37,16 +29,11 @@ type Proposer struct {
 	scripts *scripting.Runner
 	cluster *membership.Node
 	space   *keyspace.Space
-	at      *step.Current
-	dirty   *env.Dirty
 }
 
 // New returns a proposer.
 func New(e *env.Env, table *clients.Table, upgrade *ownership.Upgrade, store *store.Store, scripts *scripting.Runner) Proposer {
-	return Proposer{
-		clients: table, upgrade: upgrade, store: store, scripts: scripts,
-		cluster: e.Cluster, space: e.Space, at: e.At, dirty: e.Dirty,
-	}
+	return Proposer{clients: table, upgrade: upgrade, store: store, scripts: scripts, cluster: e.Cluster, space: e.Space}
 }
 
 // Check verifies that no change is drafted, as must hold between commands.
@@ -189,7 +176,7 @@ func (p *Proposer) Consult(change topology.Command, done func(error)) {
 // ProposeUnless proposes a change if err is nil. It passes any error to done.
 func (p *Proposer) ProposeUnless(err error, change topology.Command, finish func(topology.Result, error)) {
 	if err == nil {
-		err = p.submit(change, p.retryingReplicate(change, finish))
+		err = p.cluster.Propose(change, p.retryingReplicate(change, finish))
 	}
 	if err != nil {
 		finish(topology.Result{}, err)

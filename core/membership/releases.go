@@ -1,0 +1,146 @@
+package membership
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// releases tracks this node's proposals that unassign slots of its own shard, as DELSLOTS and
+// CLUSTER RESET do.
+//
+// Invariant: the node does not serve such a slot until it has applied the outcome. The proposal may
+// have committed while the node is cut off, and ADDSLOTS does not ask a node that is flagged as
+// failed, so another shard may own the slot already.
+//
+// If the outcome is unknown, the node submits the proposal again, because it would otherwise refuse
+// the slot forever after a lost one. All attempts have one ID, so raft applies only one of them
+// within consensus.Window. Under a new ID, a late attempt could unassign the slot again after the
+// release has ended.
+type releases struct {
+	pending []*release
+	// slots is the union of their slots.
+	slots slots.Set
+}
+
+// release is a proposal that unassigns slots of this node's shard.
+type release struct {
+	id     consensus.ProposalID
+	change topology.Command
+	// shard and epoch are what the change was made for.
+	shard topology.ShardID
+	epoch uint64
+	// slots are those that it unassigns. They stay here if the shard loses them, because it may own
+	// them again by the time the proposal commits.
+	slots slots.Set
+	// retryAt is when to submit the proposal again, or Never while an attempt is pending.
+	retryAt time.Duration
+}
+
+// releaseRetryPause is the time between an unknown outcome and the next attempt.
+const releaseRetryPause = 100 * time.Millisecond
+
+// Releasing returns the slots that the node must not serve, because its proposal to unassign them
+// may have committed. The caller must not modify them.
+func (n *Node) Releasing() *slots.Set { return &n.releases.slots }
+
+// trackRelease begins a release if a proposal that was just submitted is one.
+func (n *Node) trackRelease(p *proposal) {
+	own, _ := n.state.ShardOf(n.self)
+	r := &release{id: p.id, change: p.change, shard: own.ID, retryAt: step.Never}
+	r.include(p.change)
+	if r.slots.Empty() {
+		return
+	}
+	done := p.done
+	p.done = func(result topology.Result, err error) {
+		n.onReleaseOutcome(r, err)
+		done(result, err)
+	}
+	n.releases.pending = append(n.releases.pending, r)
+	n.releases.slots = n.releases.slots.Union(r.slots)
+	n.notifyReleasingChanged()
+}
+
+// include records what a command, or each command of a batch, does to the shard's slots.
+func (r *release) include(change topology.Command) {
+	switch c := change.(type) {
+	case topology.DeleteSlots:
+		if c.Shard == r.shard {
+			r.slots = r.slots.Union(c.Slots)
+			r.epoch = c.Epoch
+		}
+	case topology.AddSlots:
+		if c.Shard == r.shard {
+			r.slots = r.slots.Subtract(c.Slots)
+		}
+	case topology.Batch:
+		for _, one := range c.Commands {
+			r.include(one)
+		}
+	}
+}
+
+// onReleaseOutcome ends a release, or schedules its next attempt if the outcome is unknown.
+func (n *Node) onReleaseOutcome(r *release, err error) {
+	if err != nil {
+		r.retryAt = n.at.Now + releaseRetryPause
+		return
+	}
+	n.releases.endIf(func(other *release) bool { return other == r })
+	n.notifyReleasingChanged()
+}
+
+func (n *Node) notifyReleasingChanged() {
+	if n.options.ReleasingChanged != nil {
+		n.options.ReleasingChanged()
+	}
+}
+
+// advanceReleases submits again the releases whose outcome is unknown.
+func (n *Node) advanceReleases() {
+	for _, r := range n.releases.pending {
+		if n.at.Now < r.retryAt {
+			continue
+		}
+		p := &proposal{id: r.id, change: r.change, deadline: step.Never}
+		p.done = func(_ topology.Result, err error) { n.onReleaseOutcome(r, err) }
+		if n.log.err != nil || n.raft.submit(p) != nil {
+			r.retryAt = n.at.Now + releaseRetryPause
+			continue
+		}
+		r.retryAt = step.Never
+		n.proposals.pending = append(n.proposals.pending, p)
+	}
+}
+
+// prune ends the releases that can no longer commit, because their shard has a new epoch or is
+// gone.
+func (rs *releases) prune(state *topology.State) {
+	rs.endIf(func(r *release) bool {
+		shard, exists := state.Shard(r.shard)
+		return !exists || shard.Epoch > r.epoch
+	})
+}
+
+// endIf drops the releases that have ended, and recomputes slots.
+func (rs *releases) endIf(ended func(*release) bool) {
+	rs.pending = slices.DeleteFunc(rs.pending, ended)
+	rs.slots = slots.Set{}
+	for _, r := range rs.pending {
+		rs.slots = rs.slots.Union(r.slots)
+	}
+}
+
+// deadline returns the time of the next attempt.
+func (rs *releases) deadline() time.Duration {
+	deadline := step.Never
+	for _, r := range rs.pending {
+		deadline = min(deadline, r.retryAt)
+	}
+	return deadline
+}
