@@ -55,13 +55,25 @@ func (b *boot) record(change topology.Command) {
 		if !slices.ContainsFunc(c.InSync, joins) {
 			return
 		}
-	case topology.CloseImports, topology.TransferSlots:
+	case topology.CloseImports:
+		if b.forgetsTarget(&c) {
+			return
+		}
+	case topology.TransferSlots:
 	default:
 		return
 	}
 	a := b.proposals
 	a.pending = append(a.pending, change)
 	a.triedOn = nil
+}
+
+// forgetsTarget reports whether the node proposes the change to forget another node, the target's
+// primary. That primary cannot know of the proposal, and the operator has given up its keys.
+func (b *boot) forgetsTarget(change *topology.CloseImports) bool {
+	target, _ := b.State().Shard(change.Target)
+	primary := b.Run.Latest(target.Primary)
+	return target.Primary != b.ID() && primary != nil && b.Run.Leaving[primary.Index]
 }
 
 // checkProposals checks a node after each step.

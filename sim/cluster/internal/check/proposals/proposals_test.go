@@ -36,3 +36,36 @@ func TestSourceHasNoKeysWhileItsTransferCanCommit(t *testing.T) {
 	n.Tick()
 	run.ExpectOK()
 }
+
+func TestTargetAcceptsNoKeysWhileItsImportCanClose(t *testing.T) {
+	const source, target = 0, 1
+	for _, test := range []struct {
+		name              string
+		proposer          int
+		forgotten, passes bool
+	}{
+		{name: "its own abort", proposer: target},
+		{name: "its own abort while it is forgotten", proposer: target, forgotten: true},
+		{name: "another node's proposal", proposer: source},
+		{name: "another node forgets it", proposer: source, forgotten: true, passes: true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			run := factstest.New(t, 1, 1).Start(watch)
+			n, slot := run.Fakes[target], factstest.Set("a", "1").Slot
+			run.Open(slot)
+			run.Leaving[target] = test.forgotten
+			n.Importing.Add(slot)
+			shard := n.Config.Shards()[target]
+			primary, _ := n.Config.Node(shard.Primary)
+			run.Fakes[test.proposer].Facts.Proposes.Emit(topology.CloseImports{
+				Target: shard.ID, Epoch: shard.Epoch, Boot: primary.Boot, Version: n.Config.Version, Slots: factstest.SlotSet(slot),
+			})
+			n.Tick()
+			if test.passes {
+				run.ExpectOK()
+			} else {
+				run.Expect("pending proposal", "accepts keys")
+			}
+		})
+	}
+}
