@@ -102,24 +102,53 @@ func (k *Key) Show(v *Version, at time.Duration) (survivors []*Version) {
 // RollBack lets the key go back to an earlier version with the given digest, by adding a live child
 // of that version. It does so only if the loss covers every shown write that this undoes, and
 // otherwise sets Refusal. It does nothing if the digest is unknown or already live.
+//
+// No reply can tell versions with the same digest apart, so the latest one may be on another branch
+// than the one that a reply is recorded to have shown. RollBack therefore also tries the nearest
+// ancestor with the digest.
 func (k *Key) RollBack(digest uint64, loss *Loss, lingers bool) {
-	past := Latest(k.All, digest)
-	if past == nil || Latest(k.Live, digest) != nil {
+	latest := Latest(k.All, digest)
+	if latest == nil || Latest(k.Live, digest) != nil {
 		return
 	}
 	for _, from := range k.Live {
-		lost := Undone(from, past)
-		if slices.ContainsFunc(lost, func(v *Version) bool { return loss.Covers(v.Write) == "" }) {
+		if k.addSurvivor(from, latest, loss, lingers) {
+			return
+		}
+	}
+	for _, from := range k.Live {
+		ancestor := from.ancestor(digest)
+		if ancestor == nil {
 			continue
 		}
-		survivor := &Version{
-			Digest: digest, ExpireAt: past.ExpireAt, Parent: past, ImpliedFrom: NeverImplied, Lingers: lingers, Loss: loss, Lost: lost,
+		if k.addSurvivor(from, ancestor, loss, lingers) {
+			return
 		}
-		k.All = append(k.All, survivor)
-		k.Live = append(k.Live, survivor)
-		return
 	}
 	k.Refusal = "the rule \"" + loss.Reason() + "\" does not cover that write"
+}
+
+// addSurvivor adds a live child of past if the loss covers every shown write that the key loses by
+// going there from the version from. It reports whether it did.
+func (k *Key) addSurvivor(from, past *Version, loss *Loss, lingers bool) bool {
+	lost := Undone(from, past)
+	if slices.ContainsFunc(lost, func(v *Version) bool { return loss.Covers(v.Write) == "" }) {
+		return false
+	}
+	survivor := &Version{
+		Digest: past.Digest, ExpireAt: past.ExpireAt, Parent: past, ImpliedFrom: NeverImplied, Lingers: lingers, Loss: loss, Lost: lost,
+	}
+	k.All = append(k.All, survivor)
+	k.Live = append(k.Live, survivor)
+	return true
+}
+
+// ancestor returns the nearest of v and its ancestors that has the digest, or nil.
+func (v *Version) ancestor(digest uint64) *Version {
+	for v != nil && v.Digest != digest {
+		v = v.Parent
+	}
+	return v
 }
 
 // Undone returns the shown versions that a key loses if it goes from one version to another, newest

@@ -213,6 +213,33 @@ func TestAWriteIsLostOnlyOnce(t *testing.T) {
 	}
 }
 
+// A deletion that no reply has shown is lost, and the key is evicted. A read then counts as showing
+// the deletion. A second loss must cover the write after that read, but not the deletion.
+func TestLossReturnsToAnAncestorWithTheSameValue(t *testing.T) {
+	k := NewKey()
+	write := func(parent *Version, digest uint64) *Version {
+		return k.Derive(&Version{Digest: digest, Parent: parent, Write: &Write{}})
+	}
+	losePowerAfter := func(synced time.Duration) *Version {
+		var loss Loss
+		outside().Allow(&loss, Recovery{Members: []Member{{Damage: LostUnsynced, SyncedUntil: synced}}})
+		k.RollBack(0, &loss, false)
+		return Latest(k.Live, 0)
+	}
+	first := write(k.Live[0], 1)
+	deletion := write(first, 0)
+	write(first, 0) // the eviction
+	k.Show(deletion, 3*s)
+	last := write(deletion, 2)
+	k.Show(last, 5*s)
+	if losePowerAfter(6*s) != nil {
+		t.Error("the loss has undone a synced write")
+	}
+	if survivor := losePowerAfter(4 * s); survivor == nil || !slices.Equal(survivor.Lost, []*Version{last}) {
+		t.Errorf("after the loss the survivor is %+v", survivor)
+	}
+}
+
 func TestWhenAShardMustServe(t *testing.T) {
 	cut := func(kind sim.FaultKind, host string, peers ...string) sim.Fault {
 		return sim.Fault{Kind: kind, Hosts: []string{host}, Peers: peers}
