@@ -58,7 +58,7 @@ func (n *Node) Propose(change topology.Command, done func(topology.Result, error
 	if n.log.err != nil {
 		return n.log.err
 	}
-	p := &proposal{change: change, done: done, deadline: step.Never}
+	p := &proposal{change: n.tieReleasesToBoot(change), done: done, deadline: step.Never}
 	if CommandCount(change) > 0 {
 		n.options.Random.Fill(p.id[:])
 		if err := n.raft.submit(p); err != nil {

@@ -21,6 +21,9 @@ import (
 // the slot forever after a lost one. All attempts have one ID, so raft applies only one of them
 // within consensus.Window. Under a new ID, a late attempt could unassign the slot again after the
 // release has ended.
+//
+// Releases are not stored. A restarted node serves only once its boot is registered, and from then
+// on the releases of earlier boots are refused.
 type releases struct {
 	pending []*release
 	// slots is the union of their slots.
@@ -47,6 +50,26 @@ const releaseRetryPause = 100 * time.Millisecond
 // Releasing returns the slots that the node must not serve, because its proposal to unassign them
 // may have committed. The caller must not modify them.
 func (n *Node) Releasing() *slots.Set { return &n.releases.slots }
+
+// tieReleasesToBoot returns the change with this boot's number in each command that unassigns the
+// node's own slots.
+func (n *Node) tieReleasesToBoot(change topology.Command) topology.Command {
+	switch c := change.(type) {
+	case topology.DeleteSlots:
+		shard, _ := n.state.Shard(c.Shard)
+		if shard.Primary == n.self && n.state.Format() >= topology.Format6 {
+			c.Boot = n.Boot()
+		}
+		return c
+	case topology.Batch:
+		c.Commands = slices.Clone(c.Commands)
+		for i, one := range c.Commands {
+			c.Commands[i] = n.tieReleasesToBoot(one)
+		}
+		return c
+	}
+	return change
+}
 
 // trackRelease begins a release if a proposal that was just submitted is one.
 func (n *Node) trackRelease(p *proposal) {

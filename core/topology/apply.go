@@ -105,6 +105,10 @@ func (c DeleteSlots) apply(s *State) (*State, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
+	primary, _ := s.Node(s.shards[shard].Primary)
+	if c.Boot > 0 && c.Boot < primary.Boot {
+		return nil, &Refusal{Reason: StaleBoot, Node: primary.ID, Expected: c.Boot, Actual: primary.Boot}
+	}
 	for slot, ok := c.Slots.Next(0); ok; slot, ok = c.Slots.Next(slot + 1) {
 		switch int(s.owners[slot]) {
 		case shard + 1:

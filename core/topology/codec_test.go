@@ -235,6 +235,7 @@ func FuzzDecodeCommand(f *testing.F) {
 	for _, c := range []Command{
 		AddSlots{Shard: shardNamed("1"), Epoch: 3, Slots: slotSet(f, "100-200 300")},
 		DeleteSlots{Shard: shardNamed("1"), Epoch: 3, Slots: slotSet(f, "0-5")},
+		DeleteSlots{Shard: shardNamed("1"), Epoch: 3, Slots: slotSet(f, "0-5"), Boot: 2},
 		SetAddress{Node: nodeNamed("a"), Epoch: 3, Host: "::1", Hostname: "h", Zone: "z", ClientPort: 1, BusPort: 2},
 		SetBoot{Node: nodeNamed("a"), Epoch: 3, Boot: 7},
 		Batch{Commands: []Command{BumpEpoch{Shard: shardNamed("1"), Epoch: 3}, SetVoters{Voters: []NodeID{nodeNamed("a")}}}},

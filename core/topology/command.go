@@ -45,6 +45,7 @@ const (
 	kindSetExcluded
 	kindRaiseFormat
 	kindSetShared
+	kindDeleteSlotsAtBoot
 )
 
 // Command is one change to the configuration. Only this package implements it. Commands are values,
@@ -79,6 +80,10 @@ type DeleteSlots struct {
 	// Abandon says that the shard has failed. It allows open slots, whose two ends keep their keys
 	// until AddSlots chooses one. It must not be set without labels.
 	Abandon bool
+	// Boot is the boot number of the shard's primary, if that node proposes the command. The command
+	// is refused once a later boot is registered, because a restart makes the node forget that it
+	// must not serve the slots. It must be 0 with Abandon, and below Format6.
+	Boot uint64
 }
 
 // SetAddress replaces the addresses that a node announces.
@@ -109,8 +114,11 @@ func (c AddSlots) Kind() CommandKind {
 
 // Kind implements Command.
 func (c DeleteSlots) Kind() CommandKind {
-	if c.Abandon {
+	switch {
+	case c.Abandon:
 		return kindAbandonSlots
+	case c.Boot > 0:
+		return kindDeleteSlotsAtBoot
 	}
 	return KindDeleteSlots
 }

@@ -54,6 +54,12 @@ func (d *decoder) command(kind CommandKind) Command {
 		return DeleteSlots{
 			Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet(), Abandon: kind == kindAbandonSlots,
 		}
+	case kindDeleteSlotsAtBoot:
+		c := DeleteSlots{Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet(), Boot: d.Uvarint()}
+		if c.Boot == 0 {
+			d.Fail(wire.Malformed)
+		}
+		return c
 	case KindEnableLabels:
 		return EnableLabels{Version: d.Uvarint()}
 	case kindRaiseFormat:
@@ -97,7 +103,11 @@ func (c AddSlots) appendBody(dst []byte) []byte {
 }
 
 func (c DeleteSlots) appendBody(dst []byte) []byte {
-	return appendSlotSet(wire.AppendUvarint(append(dst, c.Shard[:]...), c.Epoch), c.Slots)
+	dst = appendSlotSet(wire.AppendUvarint(append(dst, c.Shard[:]...), c.Epoch), c.Slots)
+	if c.Kind() != kindDeleteSlotsAtBoot {
+		return dst
+	}
+	return wire.AppendUvarint(dst, c.Boot)
 }
 
 func (c SetAddress) appendBody(dst []byte) []byte {

@@ -29,7 +29,7 @@ const (
 	// Copy, and mutations of a single function library.
 	Format5
 	// Format6 is the level of release 0.3.0. It adds shared settings, the message that passes
-	// scripts to the next primary, and the claims of the target of an open slot.
+	// scripts to the next primary, the claims of the target of an open slot, and DeleteSlots.Boot.
 	Format6
 )
 
