@@ -231,3 +231,30 @@ func TestSlotIsRefusedUntilItsReleaseIsApplied(t *testing.T) {
 	g.uninformed = false
 	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
 }
+
+// The commands of a transaction are refused one by one, so its ADDSLOTS may fail to undo its
+// DELSLOTS. Here the node does not know that the other slot of its ADDSLOTS has an owner.
+func TestSlotIsRefusedIfItsTransactionMayNotAssignItAgain(t *testing.T) {
+	g := newTestGroupOf(t, 4, testOptions)
+	observer := g.nonVoter()
+	voter := (observer + 1) % len(g.nodes)
+	h := g.nodes[observer]
+	slot, _ := h.node.slots.Owned.Next(0)
+	released, taken := fmt.Sprint(slot), fmt.Sprint(slot+1)
+	for node := range g.nodes {
+		g.expect(node, "CONFIG SET cluster-require-full-coverage no", replyOK)
+	}
+	g.awaitReply(observer, "CLUSTER DELSLOTS "+taken, "OK")
+	g.uninformed = true
+	g.awaitReply(voter, "CLUSTER ADDSLOTS "+taken, "OK")
+	changes := request("CLUSTER", "DELSLOTS", released) + request("CLUSTER", "ADDSLOTS", released, taken)
+	h.send(0, request("MULTI")+changes+request("EXEC"))
+	g.within(time.Minute, "the change is committed", func() bool { return strings.Contains(h.take(0), "has not applied") })
+	g.fail(observer)
+	g.awaitReply(voter, "CLUSTER ADDSLOTS "+released, "OK")
+	g.expect(voter, "SET "+slotKey(int(slot))+" kept", replyOK)
+	g.expect(observer, "SET "+slotKey(int(slot))+" lost", "-CLUSTERDOWN Hash slot not served\r\n")
+	g.uninformed = false
+	g.unmute(observer)
+	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
+}

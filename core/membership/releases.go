@@ -97,15 +97,27 @@ func (r *release) include(change topology.Command) {
 			r.slots = r.slots.Union(c.Slots)
 			r.epoch = c.Epoch
 		}
-	case topology.AddSlots:
-		if c.Shard == r.shard {
-			r.slots = r.slots.Subtract(c.Slots)
-		}
 	case topology.Batch:
-		for _, one := range c.Commands {
+		for i, one := range c.Commands {
+			if deletion, ok := one.(topology.DeleteSlots); ok && i+1 < len(c.Commands) {
+				deletion.Slots = deletion.Slots.Subtract(reassigned(&deletion, c.Commands[i+1]))
+				one = deletion
+			}
 			r.include(one)
 		}
 	}
+}
+
+// reassigned returns the slots of a deletion that the next command of its batch is certain to give
+// back. Any other AddSlots may be refused although the deletion takes effect.
+func reassigned(deletion *topology.DeleteSlots, next topology.Command) slots.Set {
+	add, adds := next.(topology.AddSlots)
+	sameOwner := adds && add.Shard == deletion.Shard && add.Epoch == deletion.Epoch
+	addsOthers := !add.Slots.Subtract(deletion.Slots).Empty()
+	if !sameOwner || addsOthers {
+		return slots.Set{}
+	}
+	return add.Slots
 }
 
 // onReleaseOutcome ends a release, or schedules its next attempt if the outcome is unknown.
