@@ -258,3 +258,12 @@ func TestSlotIsRefusedIfItsTransactionMayNotAssignItAgain(t *testing.T) {
 	g.unmute(observer)
 	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
 }
+
+// A replica has no slots of its own. Its primary would not know that it must refuse them.
+func TestFlushSlotsAtAReplicaChangesNothing(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.awaitReply(0, "DEL before", ":1")
+	g.pass(1)
+	g.awaitReply(1, "CLUSTER FLUSHSLOTS", "OK")
+	g.expect(0, "GET before", "$-1\r\n")
+}

@@ -290,7 +290,11 @@ func clusterFlushSlots(c *Context) {
 	}
 	view := c.node().View()
 	own, _ := view.State.ShardOf(view.Self)
-	c.proposeDeletion(view.State.SlotsOf(own.ID))
+	var owned slots.Set // a replica has none, as in Redis
+	if own.Primary == view.Self {
+		owned = view.State.SlotsOf(own.ID)
+	}
+	c.proposeDeletion(owned)
 }
 
 func clusterFlushSlot(c *Context) {
