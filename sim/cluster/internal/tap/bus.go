@@ -43,8 +43,8 @@ const Standing = LookupReply + 1
 
 // Values of Message.Code.
 const (
-	// Stopping and Stalled are the fitnesses with which a Standing asks to leave the in-sync set.
-	Stopping, Stalled = 2, 3
+	// Stopping is the lowest fitness with which a Standing asks to leave the in-sync set.
+	Stopping = 2
 	// Ready and Failed are flags of a MigrationState.
 	Ready, Failed = 2, 4
 	// Migrating and Purging are types of Keys: those that MIGRATE sends, and those that the target

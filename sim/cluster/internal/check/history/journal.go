@@ -230,14 +230,14 @@ func (e *Event) extend(m *facts.Mutation) {
 	_, isOpen := n.State().OpenSlotOf(m.Slot)
 	flushesOpen := m.Kind == keyspace.FlushAll && len(n.State().OpenSlots()) > 0
 	e.open = e.open || isOpen || flushesOpen || n.Space().Hides(m.Slot)
-	if e.Kind == eviction && n.Migration() != nil && n.Migration().Frozen.Contains(m.Slot) {
+	if e.Kind == eviction && n.Migration().Frozen.Contains(m.Slot) {
 		e.frozen = append(e.frozen, string(m.Key))
 	}
 	if !m.Flushes() {
 		return
 	}
-	if migration := n.Migration(); migration != nil && m.Kind == keyspace.FlushAll {
-		if sealed := migration.Frozen.Union(migration.Awaited); !sealed.Empty() {
+	if m.Kind == keyspace.FlushAll {
+		if sealed := n.Migration().Frozen.Union(n.Migration().Awaited); !sealed.Empty() {
 			n.Failf("deletion", "executed FLUSHALL, although the migration of the slots %v is sealed and may still commit", sealed)
 		}
 	}

@@ -252,7 +252,7 @@ func (c *cluster) checkSlotsTransferred(change topology.Command, before *topolog
 	}
 	shard, _ := before.Shard(transfer.Source)
 	source := c.Running(shard.Primary)
-	if _, result := before.Apply(change); source == nil || !result.Changed || !source.Trusted() {
+	if source == nil || !source.Trusted() {
 		return
 	}
 	for _, open := range source.State().OpenSlots() {

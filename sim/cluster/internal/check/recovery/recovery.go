@@ -82,7 +82,7 @@ func (b *boot) watchTrail() {
 func (b *boot) recordCommand(m *facts.Mutation) {
 	by := command{at: m.At}
 	switch repl := b.Replication(); {
-	case b.IsReplica() && repl != nil && !repl.Incomplete():
+	case b.IsReplica() && !repl.Incomplete():
 		by = command{b.Run.Now(), repl.Applied(), b.DataLog().Last()}
 	case m.At == 0 || b.MovesKeys() || b.IsReplica():
 		return

@@ -393,7 +393,7 @@ func (b *replica) countFlushed(mutation *facts.Mutation) {
 	case repl != nil && repl.Applied().Number < repl.End().Number: // an entry from its primary
 	case mutation.Kind == keyspace.FlushAll:
 		b.flushed += space.Len()
-	case mutation.Kind == keyspace.FlushSlot && !b.hasObsoleteCopy(mutation.Slot):
+	case !b.hasObsoleteCopy(mutation.Slot):
 		b.flushed += space.Count(mutation.Slot)
 	}
 }
