@@ -2,7 +2,6 @@ package facts
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,15 +35,6 @@ func ListedBoot(shard *topology.Shard, id topology.NodeID) uint64 {
 // Precedes reports whether a log that ends at p is shorter than one that ends at q.
 func Precedes(p, q replication.Position) bool {
 	return p.Epoch < q.Epoch || (p.Epoch == q.Epoch && p.Number < q.Number)
-}
-
-// EachSlot iterates over the slots of a set, in order.
-func EachSlot(set *slots.Set) iter.Seq[slots.Slot] {
-	return func(yield func(slots.Slot) bool) {
-		for slot, ok := set.Next(0); ok && yield(slot); {
-			slot, ok = set.Next(slot + 1)
-		}
-	}
 }
 
 // DomainsOf returns the distinct failure domains of some nodes.
@@ -104,8 +94,6 @@ func Words(args [][]byte) []string {
 
 // OwnsStably reports whether a node is the primary of a slot that is not migrating.
 func OwnsStably(state *topology.State, node topology.NodeID, slot slots.Slot) bool {
-	owner, _ := state.Owner(slot)
 	_, open := state.OpenSlotOf(slot)
-	migrates := slices.ContainsFunc(state.Migrations(), func(m topology.Migration) bool { return m.Slots.Contains(slot) })
-	return owner.Primary == node && !open && !migrates
+	return state.IsPrimaryOf(slot, node) && !open && state.MigrationOf(slot) == nil
 }

@@ -17,7 +17,7 @@ func checkGrants(run *facts.Run, grants []*facts.Grant) {
 				continue
 			}
 			precedes := earlier == later || earlier.AnsweredAt <= later.SentAt
-			sameHistory := earlier.In.Cluster == later.In.Cluster && earlier.In.Generation == later.In.Generation
+			sameHistory := facts.SameGroup(earlier.In, later.In)
 			if !precedes || !sameHistory || run.Oracle.Excuses(spec.SharedUsers, spec.Case{From: earlier.SentAt, To: later.AnsweredAt}) {
 				continue
 			}

@@ -2,7 +2,6 @@ package history
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -18,34 +17,20 @@ import (
 // The lineage covers what a command deletes. This check covers what it only hides. It
 // knows nothing of the expiry floor: it compares the nodes' times with the stored expiry times.
 
-// hiddenExpiry is an expiry time that a reply has treated as past.
-type hiddenExpiry struct {
-	model.Expiry
-	by *Event
-}
-
 // hide records that the reply to an event has shown as expired whatever has expired of a key.
 func (k *versions) hide(e *Event, held *model.Value) {
 	old := spec.NoExpiryFloor.If(!e.state.Labeled())
 	for _, expiry := range held.Expiries() {
-		if model.Expired(expiry.At, e.wall) && k.hiddenBy(expiry) == nil && !e.By.ExcusesUnder(spec.Expiry, old) {
-			k.hidden = append(k.hidden, hiddenExpiry{expiry, e})
+		if model.Expired(expiry.At, e.wall) && k.hidden[expiry] == nil && !e.By.ExcusesUnder(spec.Expiry, old) {
+			k.hidden[expiry] = e
 		}
 	}
-}
-
-// hiddenBy returns the event that has hidden an expiry time, or nil.
-func (k *versions) hiddenBy(expiry model.Expiry) *Event {
-	if at := slices.IndexFunc(k.hidden, func(h hiddenExpiry) bool { return h.Expiry == expiry }); at >= 0 {
-		return k.hidden[at].by
-	}
-	return nil
 }
 
 // checkExpiry handles a key on which an operation was answered, as the node held it beforehand.
 func (l *lineage) checkExpiry(e *Event, op *facts.Operation, t touchedKey, held *model.Value) {
 	for _, expiry := range held.Expiries() {
-		if by := t.hiddenBy(expiry); by != nil && !model.Expired(expiry.At, e.wall) && l.expiryErr == nil {
+		if by := t.hidden[expiry]; by != nil && !model.Expired(expiry.At, e.wall) && l.expiryErr == nil {
 			what := fmt.Sprintf("key %q", t.name)
 			if expiry.OfField {
 				what = fmt.Sprintf("field %q of %s", expiry.Field, what)
@@ -77,9 +62,9 @@ func (l *lineage) forgetHidden(e *Event) {
 	for _, mutation := range e.Mutations() {
 		switch {
 		case mutation.Kind == keyspace.Rename || mutation.Kind == keyspace.Copy:
-			l.versionsOf(string(mutation.Value)).hidden = nil
+			clear(l.versionsOf(string(mutation.Value)).hidden)
 		case mutation.ExpireAt != 0:
-			l.versionsOf(string(mutation.Key)).hidden = nil
+			clear(l.versionsOf(string(mutation.Key)).hidden)
 		}
 	}
 }
@@ -89,7 +74,7 @@ func (k *versions) allowReturn() {
 	if len(k.hidden) > 0 {
 		// The checker's model has deleted the expired key, so it needs a revert if the key returns.
 		// Inverting the digest makes the model's version match no other, which forces that revert.
-		k.hidden = nil
+		clear(k.hidden)
 		k.modelled = &spec.Version{Digest: ^k.modelled.Digest}
 	}
 }

@@ -241,7 +241,8 @@ func (e *Event) extend(m *facts.Mutation) {
 			n.Failf("deletion", "executed FLUSHALL, although the migration of the slots %v is sealed and may still commit", sealed)
 		}
 	}
-	for slot := range facts.EachSlot(new(n.Space().Occupied())) {
+	occupied := n.Space().Occupied()
+	for slot, ok := occupied.Next(0); ok; slot, ok = occupied.Next(slot + 1) {
 		for key := range n.Space().Keys(slot, math.MaxInt) {
 			if !servesKey(n, slot, key) {
 				e.spared = append(e.spared, string(key))

@@ -71,7 +71,7 @@ func traceLineage(j *Journal, end *facts.End, events []*Event) *lineage {
 		journal: j, run: j.run, end: end, operations: Model(end.Operations), clocks: make([]wallRange, len(end.Operations)),
 		keys: map[string]*versions{}, attempts: make(map[time.Duration]countedAttempt, len(end.Operations)),
 		answered: map[time.Duration]time.Duration{}, unfinished: map[time.Duration]bool{}, lost: map[*facts.Operation]string{},
-		watches: map[time.Duration]*watch{},
+		watches: map[time.Duration]*watch{}, undos: undos{at: map[time.Duration]*undo{}},
 	}
 	for i := range end.Operations {
 		l.index(&end.Operations[i])
@@ -126,7 +126,7 @@ func (l *lineage) index(op *facts.Operation) {
 func (l *lineage) versionsOf(key string) *versions {
 	k := l.keys[key]
 	if k == nil {
-		k = &versions{Key: spec.NewKey(), dumped: l.journal.dumped[key]}
+		k = &versions{Key: spec.NewKey(), dumped: l.journal.dumped[key], hidden: map[model.Expiry]*Event{}}
 		k.modelled = k.All[0]
 		l.keys[key] = k
 	}

@@ -27,9 +27,6 @@ type undo struct {
 
 // expect adds an attempt.
 func (u *undos) expect(op *facts.Operation, attempt *facts.Attempt) {
-	if u.at == nil {
-		u.at = map[time.Duration]*undo{}
-	}
 	script := &undo{op: op, attempt: attempt, before: map[string]uint64{}, after: map[string]uint64{}}
 	u.all = append(u.all, script)
 	u.at[attempt.Executed] = script

@@ -21,8 +21,8 @@ type versions struct {
 	modelled *spec.Version
 	// overdue has the operations that left the modelled version in place although it had expired.
 	overdue []*facts.Operation
-	// hidden has the expiry times that replies have treated as past.
-	hidden []hiddenExpiry
+	// hidden has the expiry times that replies have treated as past, and the first such event.
+	hidden map[model.Expiry]*Event
 	// flushes has the instants at which a client's flush has deleted the key.
 	flushes []time.Duration
 	// revived is the latest allowed loss that has left the key in an open slot.

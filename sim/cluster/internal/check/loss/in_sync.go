@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -86,8 +85,9 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v",
 			b.Name, shard.Epoch, end, acknowledged)
 	}
-	if primary := c.Running(shard.Primary); primary != nil && primary != b.Monitor &&
-		lacks(primary.Replication(), end) && primary.HasLease() {
+	primary := c.Running(shard.Primary)
+	replicates := primary != nil && primary != b.Monitor && primary.Replication() != nil
+	if replicates && !primary.Replication().Passed(end) && primary.HasLease() {
 		return fmt.Errorf("%s is in sync in epoch %d and has entry %v, which the serving primary %s lacks",
 			b.Name, shard.Epoch, end, primary.Name)
 	}
@@ -105,8 +105,4 @@ func (c *cluster) hasLaterGeneration(state *topology.State) bool {
 		}
 	}
 	return false
-}
-
-func lacks(repl facts.Replication, entry replication.Position) bool {
-	return repl != nil && !repl.Passed(entry)
 }

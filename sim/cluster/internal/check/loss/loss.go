@@ -27,7 +27,7 @@ type cluster struct {
 	// boots has the latest boot of each node, or nil.
 	boots  []*boot
 	nodes  []nodeLosses // by node index
-	shards []*shardLosses
+	shards map[topology.ShardID]*shardLosses
 	// generation is the highest that any node has had at the end of a step.
 	generation uint64
 	// oldFormatAt is when a node last applied a mutation below format level 4, or 0.
@@ -53,7 +53,7 @@ func Watch(monitors *monitor.Cluster) {
 	size := len(monitors.Hosts)
 	c := &cluster{
 		Cluster: monitors, boots: make([]*boot, size), nodes: make([]nodeLosses, size), unasked: make([]slots.Set, size),
-		copiedInParts: map[string]bool{},
+		shards: map[topology.ShardID]*shardLosses{}, copiedInParts: map[string]bool{},
 	}
 	c.Watched.Subscribe(c.watch)
 	c.Committed.Subscribe(func(change *facts.Change) {

@@ -16,7 +16,6 @@ import (
 // This file tracks what a shard loses when its primary or its in-sync set changes.
 
 type shardLosses struct {
-	id topology.ShardID
 	// acknowledged is the last committed entry; see checkInSync.
 	acknowledged replication.Position
 	// lostEpoch is the epoch up to which committed writes may be lost, even if a node still reports
@@ -33,13 +32,10 @@ type shardLosses struct {
 }
 
 func (c *cluster) shard(id topology.ShardID) *shardLosses {
-	for _, s := range c.shards {
-		if s.id == id {
-			return s
-		}
+	if c.shards[id] == nil {
+		c.shards[id] = &shardLosses{}
 	}
-	c.shards = append(c.shards, &shardLosses{id: id})
-	return c.shards[len(c.shards)-1]
+	return c.shards[id]
 }
 
 // recordTakeover records an operator's command if it gives up data.

@@ -60,9 +60,9 @@ type ShardChange struct {
 func (c *Cluster) recordChange(change *facts.Change) {
 	before, after := change.Before, change.After
 	c.ready = slices.DeleteFunc(c.ready, func(ready readyAttempt) bool {
-		record, ok := before.MigrationNamed(ready.Name)
+		record, ok := before.MigrationNamed(ready.commit.Name)
 		_, sameCluster := before.Shard(ready.Target)
-		return sameCluster && (!ok || record.Attempt != ready.Attempt)
+		return sameCluster && (!ok || record.Attempt != ready.commit.Attempt)
 	})
 	for _, shard := range after.Shards() {
 		was, _ := before.Shard(shard.ID)
@@ -136,15 +136,14 @@ func (m *Monitor) KeptKeys() bool {
 
 // readyAttempt is an attempt at an atomic migration whose target has said that it is ready.
 type readyAttempt struct {
+	// commit is the change that would commit it, and Migration its record at the target, or zero.
+	commit topology.CommitMigration
 	topology.Migration
-	TargetBoot uint64
 }
 
 // SaidReady reports whether a boot of the target has said that it is ready for a commit.
 func (c *Cluster) SaidReady(commit topology.CommitMigration) bool {
-	return slices.ContainsFunc(c.ready, func(ready readyAttempt) bool {
-		return ready.Name == commit.Name && ready.Attempt == commit.Attempt && ready.TargetBoot == commit.TargetBoot
-	})
+	return slices.ContainsFunc(c.ready, func(ready readyAttempt) bool { return ready.commit == commit })
 }
 
 // recordReady records a message to the other end of a migration, if it says so.
@@ -154,9 +153,7 @@ func (m *Monitor) recordReady(message *tap.Message) {
 		return
 	}
 	record, _ := m.State().MigrationNamed(commit.Name)
-	record.Name = commit.Name
-	record.Attempt = commit.Attempt
-	m.Cluster.ready = append(m.Cluster.ready, readyAttempt{record, commit.TargetBoot})
+	m.Cluster.ready = append(m.Cluster.ready, readyAttempt{commit, record})
 }
 
 // MayHaveLeft reports whether the target of a slot's atomic migration has said that it is ready,
@@ -177,8 +174,7 @@ func (m *Monitor) MayHaveLeft(slot slots.Slot, source bool) bool {
 			continue
 		}
 		if shard, _ := newest.Shard(end); shard.Primary == m.ID() {
-			commit := topology.CommitMigration{Name: ready.Name, Attempt: ready.Attempt, TargetBoot: ready.TargetBoot}
-			if _, result := newest.Apply(commit); result.Changed {
+			if _, result := newest.Apply(ready.commit); result.Changed {
 				return true
 			}
 		}

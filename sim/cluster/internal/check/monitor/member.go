@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
@@ -123,11 +122,8 @@ func (m *Monitor) lastCommit() (at replication.Position, ok bool) {
 		return at, false
 	}
 	at = repl.CommittedAt()
-	lacks := func(id wire.NodeID) bool {
-		return id != m.ID() && m.Peer(id, before.Shard.Epoch).Durable < at.Number
-	}
 	advanced := at.Epoch == before.Epoch && at.Number > before.Committed
-	return at, advanced && !slices.ContainsFunc(before.Shard.InSync, lacks)
+	return at, advanced && m.replicasStored(&before.Shard, at)
 }
 
 // IsCommitted reports, during a step, whether an entry of the node's shard is committed. That

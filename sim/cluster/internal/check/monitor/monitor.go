@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -144,13 +144,14 @@ func (c *Cluster) watch(n *facts.Node) {
 	m := &Monitor{
 		Node: n, Cluster: c, Limits: &n.Options.Replication,
 		streams: map[core.StreamID]*tappedStream{}, History: &ShardHistory{},
+		Writes: WriteTimes{keys: map[string]*WriteTime{}, flushed: map[slots.Slot]WriteTime{}},
 	}
 	c.Monitors[n.Index] = m
 	m.watchNodeLog()
 	m.watchUnsynced()
 	n.StepBegins.Subscribe(m.beginStep)
 	n.Applies.Subscribe(m.applied)
-	n.SettingsChange.Subscribe(func(*settings.Settings) { m.Changes++ })
+	n.SettingsChange.Call(func() { m.Changes++ })
 	c.Watched.Emit(m)
 	n.StepReturns.Subscribe(m.endStep)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -68,10 +69,6 @@ func (w *WriteTimes) Of(slot slots.Slot, key string) WriteTime {
 }
 
 func (w *WriteTimes) add(mutation *keyspace.Mutation, at WriteTime) {
-	if w.keys == nil {
-		w.keys = map[string]*WriteTime{}
-		w.flushed = map[slots.Slot]WriteTime{}
-	}
 	w.Last = at
 	switch mutation.Kind {
 	case keyspace.FlushAll:
@@ -135,11 +132,13 @@ func (m *Monitor) Durable(w WriteTime) bool { return m.OnDisk(w) && m.replicasHa
 // replicasHave reports whether all in-sync replicas have a mutation. It accepts one of an earlier
 // term, because package replication checks that a primary commits those before it serves.
 func (m *Monitor) replicasHave(w WriteTime) bool {
-	lacks := func(id wire.NodeID) bool {
-		return id != m.ID() && m.Peer(id, m.Now.Shard.Epoch).Durable < w.Entry.Number
-	}
-	return m.Alone() || w.Term != m.Now.Term || m.History.Committed(w.Entry) ||
-		!slices.ContainsFunc(m.Now.Shard.InSync, lacks)
+	return m.Alone() || w.Term != m.Now.Term || m.History.Committed(w.Entry) || m.replicasStored(&m.Now.Shard, w.Entry)
+}
+
+// replicasStored reports whether all in-sync replicas of a shard have acknowledged an entry.
+func (m *Monitor) replicasStored(shard *topology.Shard, entry replication.Position) bool {
+	lacks := func(id wire.NodeID) bool { return id != m.ID() && m.Peer(id, shard.Epoch).Durable < entry.Number }
+	return !slices.ContainsFunc(shard.InSync, lacks)
 }
 
 // DurableRemoval is like Durable, but ignores the disk if the data log was off or has had a gap

@@ -3,6 +3,7 @@ package recovery
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -93,9 +94,7 @@ func (b *boot) recordDump() {
 	keepsStaged := !b.KeepsData() && b.State().Format() >= topology.Format4
 	for r, label := range s.labels.In(facts.AllSlots) {
 		if label.State == keyspace.Staged && !keepsStaged {
-			var staged slots.Set
-			staged.AddRange(r)
-			s.slots = s.slots.Subtract(staged)
+			s.slots.RemoveRange(r)
 		}
 	}
 	// Without labels, only the configuration says which keys still belong to a migration's source.
@@ -178,11 +177,7 @@ func (f *dumpFile) check() error {
 		}
 	}
 	//unordered: each key is handled independently
-	for key := range contents {
-		if f.imported.Contains(slots.Of([]byte(key))) {
-			delete(contents, key)
-		}
-	}
+	maps.DeleteFunc(contents, func(key string, _ *model.Value) bool { return f.imported.Contains(slots.Of([]byte(key))) })
 	return compareSnapshot(contents, f.ledger.At(f.offset), &f.slots, f.wall)
 }
 
