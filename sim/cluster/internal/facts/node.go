@@ -284,9 +284,7 @@ func (n *Node) Violates(check string, err error) {
 }
 
 // Excuses reports whether a check must let the node pass now.
-func (n *Node) Excuses(check spec.Check) bool {
-	return n.Run.Oracle.Excuses(check, n.Case())
-}
+func (n *Node) Excuses(check spec.Check) bool { return n.ExcusesUnder(check, 0) }
 
 // ExcusesUnder is Excuses for a check that has observed a condition, which may be 0.
 func (n *Node) ExcusesUnder(check spec.Check, condition spec.Condition) bool {

@@ -72,7 +72,13 @@ func (c scanCall) check() {
 	n, pass, step := c.By, c.pass, c.pass.Steps[c.index]
 	data := n.Ledger.At(c.Before)
 	if c.index == 0 {
-		pass.begin(data, c.Before)
+		pass.offset = c.Before
+		//unordered: the result is a set
+		for key := range data {
+			if strings.HasPrefix(key, pass.Prefix) && model.InFirstDatabase(key) {
+				pass.owed[key] = true
+			}
+		}
 	}
 	pass.forgetRemoved(n.Ledger, c.Before)
 	for _, key := range step.Keys {
@@ -91,17 +97,6 @@ func (c scanCall) check() {
 	})
 	if pass.Complete && c.index == len(pass.Steps)-1 && len(pass.owed) > 0 {
 		n.Failf("scan", "did not return %q, which existed throughout a scan on %s", slices.Sorted(maps.Keys(pass.owed))[0], step.Log.Name)
-	}
-}
-
-// begin records the data at the first call.
-func (p *scanPass) begin(data model.Contents, offset int) {
-	p.offset = offset
-	//unordered: the result is a set
-	for key := range data {
-		if strings.HasPrefix(key, p.Prefix) && model.InFirstDatabase(key) {
-			p.owed[key] = true
-		}
 	}
 }
 

@@ -45,12 +45,6 @@ func (b *dataLog) checkStillIntact() {
 	}
 }
 
-// claimsIntact reports whether the boot after the given one would conclude from a view, and from
-// the synced node log, that it has every entry that the node has acknowledged.
-func (b *dataLog) claimsIntact(v *mirror.View, boot uint64, keptPageCache bool) bool {
-	return provesIntact(v, b.NodeLog.DataLog(), boot, keptPageCache)
-}
-
 // provesIntact reports whether a restart that finds the view v of the data log, and id in the node
 // log, may conclude that the given boot has lost nothing. The last boot record must be that boot's,
 // or only idle boots may have followed it. The log's tail must also have survived: the boot synced
@@ -88,10 +82,10 @@ func (b *dataLog) checkStored(stored monitor.StoredEntry) {
 			verb, entry, synced.End)
 	case logFailed && entry.Number > b.excused && lacks(&a.AcceptedView) && !a.AcceptedView.Gap:
 		b.Failf("stored entry", "%s entry %v, but its failed data log ends at %v", verb, entry, a.AcceptedView.End)
-	case lacks(synced) && b.claimsIntact(synced, b.Boot(), false):
+	case lacks(synced) && provesIntact(synced, b.NodeLog.DataLog(), b.Boot(), false):
 		b.Failf("stored entry", "%s entry %v, but after a power loss it would recover only %v and claim to have lost nothing",
 			verb, entry, synced.End)
-	case lacks(written) && b.claimsIntact(written, b.Boot(), true):
+	case lacks(written) && provesIntact(written, b.NodeLog.DataLog(), b.Boot(), true):
 		b.Failf("stored entry", "%s entry %v, but after a kill it would recover only %v and claim to have lost nothing",
 			verb, entry, written.End)
 	}

@@ -107,13 +107,6 @@ func (m *Monitor) recordCommit() {
 	m.Commits.Emit(at)
 }
 
-// recordLastCommit records what a primary has committed in the step that deposed it.
-func (m *Monitor) recordLastCommit() {
-	if at, ok := m.lastCommit(); ok {
-		m.History.Commit(at, m.Before.Shard.Epoch)
-	}
-}
-
 // lastCommit returns the commit point of a node that began the step as a primary, if the step has
 // advanced it and all its in-sync replicas have acknowledged that.
 func (m *Monitor) lastCommit() (at replication.Position, ok bool) {

@@ -206,8 +206,8 @@ func (m *Monitor) endStep(step *facts.Step) {
 	m.Updated.Emit(struct{}{})
 	if m.Now.Term > 0 {
 		m.recordCommit()
-	} else if m.Before.Term > 0 {
-		m.recordLastCommit()
+	} else if at, ok := m.lastCommit(); ok { // the step has deposed the node
+		m.History.Commit(at, m.Before.Shard.Epoch)
 	}
 	for i := range step.Effects {
 		m.recordEffect(&step.Effects[i])

@@ -19,7 +19,11 @@ func Watch(run *facts.Run) {
 	states := &state{run: run}
 	watchSeals(run)
 	run.Booted.Subscribe(func(n *facts.Node) {
-		states.watch(n)
+		joining := false
+		n.StepEnds.Call(func() {
+			states.checkStep(n, joining != n.Joining())
+			joining = n.Joining()
+		})
 		watchScripts(n)
 		watchBorrowedRecords(n)
 		n.BusEvent.Subscribe((&storm{node: n}).count)
@@ -46,14 +50,6 @@ const fullCheckInterval = 256
 var rareTransitions = [...]marks.Mark{
 	marks.SuspicionStarted, marks.SuspicionConfirmed, marks.TailTruncated, marks.FullSyncAbandoned, marks.MigrationRestarted,
 	marks.KeysReturned, marks.DataLogReopened,
-}
-
-func (s *state) watch(n *facts.Node) {
-	joining := false
-	n.StepEnds.Subscribe(func(*facts.Step) {
-		s.checkStep(n, joining != n.Joining())
-		joining = n.Joining()
-	})
 }
 
 // checkStep checks a node after a step. A rare transition gets a full check.

@@ -31,8 +31,7 @@ func watchBackups(cluster *monitor.Cluster) {
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		m.Executed.Subscribe(func(e *facts.Execution) {
 			if conn := e.Connection; conn != nil && conn.ForBackup {
-				sources[conn] = &snapshotSource{}
-				sources[conn].record(m)
+				sources[conn] = sourceOf(m)
 			}
 		})
 	})
@@ -46,15 +45,14 @@ func watchBackups(cluster *monitor.Cluster) {
 	})
 }
 
-// record notes the state in which a node executes a command.
-func (s *snapshotSource) record(node *monitor.Monitor) {
+// sourceOf returns the state in which a node executes a command.
+func sourceOf(node *monitor.Monitor) *snapshotSource {
+	s := &snapshotSource{parts: map[string]slots.Set{}, databases: databaseSlots(node.Node)}
 	s.Snapshot = facts.Snapshot{By: node.Node, Before: node.Ledger.Len(), Wall: node.Wall()}
-	s.parts = map[string]slots.Set{}
 	state := node.State()
-	s.databases = databaseSlots(node.Node)
 	own, _ := state.ShardOf(node.ID())
 	if own.Primary != node.ID() || !node.BootRegistered() || node.Joining() || node.Loading() {
-		return
+		return s
 	}
 	whole := state.SlotsOf(own.ID)
 	for _, m := range state.Migrations() {
@@ -75,6 +73,7 @@ func (s *snapshotSource) record(node *monitor.Monitor) {
 		s.parts[part] = set
 	}
 	s.parts["whole"] = whole
+	return s
 }
 
 func (s *snapshotSource) check(backup *facts.Backup) error {

@@ -292,13 +292,9 @@ func (b *primary) mayRemove(id wire.NodeID) bool {
 	silent := b.Clock-heardAt >= b.Limits.Lease*3/5
 	mayLag := p.Last.Match < b.Now.End.Number && b.Limits.Lag < ampleBytes
 	diskStalls := p.Durable < p.Matched && b.Clock-p.StoredAt >= b.Limits.Lease*3/5
+	askedToLeave := p.Leaves && b.Ran-p.LeftAt <= 2*b.Limits.Lease
 	tooSlow := silent || mayLag || diskStalls
-	return id != b.ID() && (b.diverged[p] || b.askedToLeave(p) || tooSlow)
-}
-
-// askedToLeave reports whether a replica has recently asked to leave the in-sync set.
-func (b *primary) askedToLeave(p *monitor.Peer) bool {
-	return p.Leaves && b.Ran-p.LeftAt <= 2*b.Limits.Lease
+	return id != b.ID() && (b.diverged[p] || askedToLeave || tooSlow)
 }
 
 // handsOver reports whether the node may be waiting for its successor to take over. It waits for

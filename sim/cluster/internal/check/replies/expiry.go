@@ -3,9 +3,9 @@ package replies
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -24,12 +24,7 @@ type floorAccount struct {
 	raised monitor.WriteTime
 	below  int64
 	// hiding are the commands of this step that have come upon an expired key.
-	hiding []hidingCommand
-}
-
-type hidingCommand struct {
-	client  core.ClientID
-	ordinal uint64
+	hiding []facts.Execution
 }
 
 // plainReads are commands whose reply always shows whether their key has expired. The commands on
@@ -39,9 +34,9 @@ var plainReads = []string{"get", "exists", "strlen", "ttl", "pttl", "type", "sme
 func (r *request) showsFields() bool { return r.spec != nil && r.spec.Group == "hash" }
 
 // recordHiding is called when a primary is about to execute a command.
-func (b *boot) recordHiding(r *request, client core.ClientID, ordinal uint64) {
+func (b *boot) recordHiding(r *request, e *facts.Execution) {
 	if (r.showsFields() || slices.Contains(plainReads, r.name())) && b.Space().MayHaveExpired(b.Wall()) {
-		b.floor.hiding = append(b.floor.hiding, hidingCommand{client, ordinal})
+		b.floor.hiding = append(b.floor.hiding, *e)
 	}
 }
 
@@ -67,7 +62,7 @@ func (b *boot) checkFloor() {
 		b.Failf("expiry floor", "lowered its expiry floor from %d to %d, but still has a key under it", before, a.floor)
 	}
 	for _, command := range hiding {
-		r := b.request(command.client, command.ordinal)
+		r := b.request(command.Client, command.Ordinal)
 		if r == nil {
 			continue
 		}

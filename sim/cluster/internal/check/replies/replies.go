@@ -74,8 +74,7 @@ type boot struct {
 
 // executed records the state in which the node executes a command.
 func (b *boot) executed(e *facts.Execution) {
-	client, ordinal := e.Client, e.Ordinal
-	r := b.request(client, ordinal)
+	r := b.request(e.Client, e.Ordinal)
 	if r == nil || b.ScriptSuspended() {
 		return
 	}
@@ -108,7 +107,7 @@ func (b *boot) executed(e *facts.Execution) {
 	if b.IsReplica() && r.usesData {
 		r.shows.Record = 0 // the shard has committed it, whatever this node's log has
 	}
-	b.recordHiding(r, client, ordinal)
+	b.recordHiding(r, e)
 	// Only the first execution must have a lease. The node also reports a blocking command as
 	// executed when it times out, which it may do without one.
 	if !r.usesData || r.executions > 1 || !b.Run.Reconfigures {

@@ -90,7 +90,10 @@ func (b *boot) beginStep(step *facts.Step) {
 			b.readRequests(input.Client, input.Bytes)
 		}
 	case *core.ClientOpened:
-		b.open(e.Client)
+		for len(b.connections) <= int(e.Client) {
+			b.connections = append(b.connections, nil)
+		}
+		b.connections[e.Client] = &tappedConnection{}
 		// The input of a relayed session begins at another node. The trusted client is the driver,
 		// whose dump describes its node, even a deposed primary.
 		if e.Session != "" || e.Trusted {
@@ -116,13 +119,6 @@ func (b *boot) checkEffect(effect *core.Effect) {
 	case core.CloseClient:
 		b.close(effect.Client)
 	}
-}
-
-func (b *boot) open(client core.ClientID) {
-	for len(b.connections) <= int(client) {
-		b.connections = append(b.connections, nil)
-	}
-	b.connections[client] = &tappedConnection{}
 }
 
 func (b *boot) close(client core.ClientID) {
@@ -204,7 +200,9 @@ func requestOf(args [][]byte) (r request) {
 	if r.spec == nil {
 		return r
 	}
-	r.timeout = timeoutOf(r.spec, args)
+	if r.spec.Flags.Has(command.Blocking) {
+		r.timeout, _ = facts.BlockTimeout(r.spec, facts.Words(args))
+	}
 	r.called = calledBy(r.spec, args)
 	r.anyEntry = r.spec.Name == "xread" && string(args[len(args)-1]) == "0-0"
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")

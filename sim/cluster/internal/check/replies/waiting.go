@@ -42,15 +42,6 @@ func (b *boot) checkAnswered() {
 // timeoutSlack allows for the rounding of a timeout to milliseconds.
 const timeoutSlack = 2 * time.Millisecond
 
-// timeoutOf returns the timeout of a blocking command, or 0 if it has none.
-func timeoutOf(row *command.Spec, args [][]byte) time.Duration {
-	if !row.Flags.Has(command.Blocking) {
-		return 0
-	}
-	timeout, _ := facts.BlockTimeout(row, facts.Words(args))
-	return timeout
-}
-
 // checkBlocked checks, after a step, the clients that the node reports as waiting for keys.
 func (b *boot) checkBlocked() {
 	for client, conn := range b.connections {
@@ -58,7 +49,8 @@ func (b *boot) checkBlocked() {
 			continue
 		}
 		r := &conn.requests[0]
-		if !r.mayBeBlocked() || !b.WaitsForKeys(core.ClientID(client), conn.answered+1) {
+		mayBeBlocked := r.executions > 0 && len(r.keys) > 0 && r.spec.Flags.Has(command.Blocking)
+		if !mayBeBlocked || !b.WaitsForKeys(core.ClientID(client), conn.answered+1) {
 			continue
 		}
 		if b.ExcusesUnder(spec.BlockedClient, spec.ScriptRuns.If(b.ScriptSuspended())) {
@@ -73,11 +65,6 @@ func (b *boot) checkBlocked() {
 				r.name(), r.keys, late, r.timeout)
 		}
 	}
-}
-
-// mayBeBlocked reports whether the node has executed a command that can block on keys.
-func (r *request) mayBeBlocked() bool {
-	return r.executions > 0 && len(r.keys) > 0 && r.spec.Flags.Has(command.Blocking)
 }
 
 // settleTime is a guess at how long a replica or a migration may keep a client blocked.
