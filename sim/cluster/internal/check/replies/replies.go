@@ -139,6 +139,20 @@ func (b *boot) executed(e *facts.Execution) {
 	}
 }
 
+// recordCalled records that the reply to a script reveals the last writes to its undeclared keys.
+func (b *boot) recordCalled(r *request) {
+	if r.called == nil || b.IsReplica() {
+		return
+	}
+	slot := r.called.slot
+	if b.Run.Databases > 0 {
+		slot = 0 // that of database 0
+	}
+	for _, key := range r.called.keys {
+		r.shows = monitor.Later(r.shows, b.Writes.Of(slot, key))
+	}
+}
+
 // checkUnsynced checks that the node begins no write while its sync is overdue.
 func (b *boot) checkUnsynced(r *request) {
 	if r.spec == nil || !r.spec.Flags.Has(command.Write) || !b.SyncsEverySecond() {

@@ -240,6 +240,19 @@ func requestOf(args [][]byte) (r request) {
 	return r
 }
 
+// calledBy returns the command that a script without declared keys calls, or nil. Only a script
+// whose arguments are one command is known to call that.
+func calledBy(spec *command.Spec, args [][]byte) *request {
+	isEval := spec.Name == "eval" || spec.Name == "eval_ro"
+	if !isEval || len(args) < 5 || string(args[2]) != "0" {
+		return nil
+	}
+	if called := requestOf(args[3:]); len(called.keys) > 0 {
+		return &called
+	}
+	return nil
+}
+
 func (r *request) name() string {
 	if r.spec == nil {
 		return ""
