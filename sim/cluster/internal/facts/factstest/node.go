@@ -14,10 +14,9 @@ import (
 )
 
 // Node is a facts.View and a facts.Driver that answers from its fields. Where it has no field, it
-// answers like an idle and healthy node. The embedded interface is nil: a test that needs one of
-// its queries embeds the Node in a type of its own.
+// answers like an idle and healthy node.
 type Node struct {
-	facts.View
+	idle
 	Facts *facts.Node
 	run   *Run
 	// Number is the number of the boot.

@@ -15,14 +15,42 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
+// idle has the answers of an idle and healthy node. The embedded interface is nil: a test that
+// needs one of its queries embeds the Node in a type of its own.
+type idle struct{ facts.View }
+
+func (idle) Blocks(slots.Slot, []byte, bool) bool    { return false }
+func (idle) BootDurable() bool                       { return true }
+func (idle) BootRegistered() bool                    { return true }
+func (idle) CheckStep() error                        { return nil }
+func (idle) Closes(core.StreamID) bool               { return false }
+func (idle) Health(topology.NodeID) topology.Health  { return topology.Alive }
+func (idle) HoldsMessages() bool                     { return false }
+func (idle) Idle() bool                              { return true }
+func (idle) KnowsAddress(int) bool                   { return true }
+func (idle) LacksKeys() bool                         { return false }
+func (idle) Loading() bool                           { return false }
+func (idle) Loads() bool                             { return false }
+func (idle) LogFailed(core.LogID) bool               { return false }
+func (idle) MayBeDeparting() bool                    { return false }
+func (idle) Migration() *migration.Machine           { return &migration.Machine{} }
+func (idle) MovesKeys() bool                         { return false }
+func (idle) Positions() migration.Positions          { return migration.Positions{} }
+func (idle) Releasing() *slots.Set                   { return &slots.Set{} }
+func (idle) Route(to netip.AddrPort) netip.Addr      { return to.Addr() }
+func (idle) ScriptSuspended() bool                   { return false }
+func (idle) Serving() bool                           { return true }
+func (idle) SlotMigrations() []command.SlotMigration { return nil }
+func (idle) Stopping() bool                          { return false }
+func (idle) Undecided() slots.Set                    { return slots.Set{} }
+func (idle) WaitsForKeys(core.ClientID, uint64) bool { return true }
+func (idle) Withholds() bool                         { return false }
+
 // ID implements facts.View.
 func (n *Node) ID() topology.NodeID { return n.Facts.Run.IDs[n.Facts.Index] }
 
 // Boot implements facts.View.
 func (n *Node) Boot() uint64 { return n.Number }
-
-// BootRegistered implements facts.View.
-func (n *Node) BootRegistered() bool { return true }
 
 // Wall implements facts.View.
 func (n *Node) Wall() int64 { return n.Facts.Host.Wall() }
@@ -33,9 +61,6 @@ func (n *Node) Counters() *core.Counters { return &n.Counted }
 // Check implements facts.View.
 func (n *Node) Check() error { return n.Broken }
 
-// CheckStep implements facts.View.
-func (n *Node) CheckStep() error { return nil }
-
 // State implements facts.View.
 func (n *Node) State() *topology.State { return n.Config }
 
@@ -45,17 +70,11 @@ func (n *Node) Consensus() *consensus.Machine { return n.Raft }
 // Joining implements facts.View.
 func (n *Node) Joining() bool { return n.IsJoining }
 
-// Health implements facts.View.
-func (n *Node) Health(topology.NodeID) topology.Health { return topology.Alive }
-
 // Incarnation implements facts.View.
 func (n *Node) Incarnation(id topology.NodeID) uint64 { return n.Incarnations[id] }
 
 // Space implements facts.View.
 func (n *Node) Space() *keyspace.Space { return n.Data }
-
-// Loading implements facts.View.
-func (n *Node) Loading() bool { return false }
 
 // HoldsLease implements facts.View.
 func (n *Node) HoldsLease(time.Duration) bool { return n.Lease }
@@ -63,17 +82,8 @@ func (n *Node) HoldsLease(time.Duration) bool { return n.Lease }
 // Owned implements facts.View.
 func (n *Node) Owned() slots.Set { return n.Config.SlotsOf(n.Facts.Shard().ID) }
 
-// Undecided implements facts.View.
-func (n *Node) Undecided() slots.Set { return slots.Set{} }
-
-// Releasing implements facts.View.
-func (n *Node) Releasing() *slots.Set { return &slots.Set{} }
-
 // Imports implements facts.View.
 func (n *Node) Imports(slot slots.Slot) bool { return n.Importing.Contains(slot) }
-
-// ScriptSuspended implements facts.View.
-func (n *Node) ScriptSuspended() bool { return false }
 
 // ScriptRuns implements facts.View.
 func (n *Node) ScriptRuns() bool { return n.InScript }
@@ -99,29 +109,11 @@ func (n *Node) Replication() facts.Replication {
 	return n.Repl
 }
 
-// Stopping implements facts.Driver.
-func (n *Node) Stopping() bool { return false }
-
-// Route implements facts.Driver.
-func (n *Node) Route(to netip.AddrPort) netip.Addr { return to.Addr() }
-
 // PrimaryTerm implements facts.Replication.
 func (r *Replication) PrimaryTerm() uint64 { return r.Term }
 
-// Withholds implements facts.View.
-func (n *Node) Withholds() bool { return false }
-
-// MovesKeys implements facts.View.
-func (n *Node) MovesKeys() bool { return false }
-
-// Migration implements facts.View.
-func (n *Node) Migration() *migration.Machine { return &migration.Machine{} }
-
 // HeldMemory implements facts.View.
 func (n *Node) HeldMemory() int64 { return n.Data.Memory().Total() }
-
-// Loads implements facts.Driver.
-func (n *Node) Loads() bool { return false }
 
 // Epoch implements facts.Replication.
 func (r *Replication) Epoch() uint64 { return r.InEpoch }
@@ -134,26 +126,14 @@ func (r *Replication) End() replication.Position {
 // CommittedAt implements facts.Replication.
 func (r *Replication) CommittedAt() replication.Position { return r.Commit }
 
-// BootDurable implements facts.View.
-func (n *Node) BootDurable() bool { return true }
-
 // Decided implements facts.View.
 func (n *Node) Decided() bool { return n.Raft != nil }
-
-// Idle implements facts.View.
-func (n *Node) Idle() bool { return true }
-
-// Serving implements facts.View.
-func (n *Node) Serving() bool { return true }
 
 // AwaitsProposal implements facts.View.
 func (n *Node) AwaitsProposal() bool { return n.Awaits }
 
 // NextDeadline implements facts.View.
 func (n *Node) NextDeadline() time.Duration { return n.Deadline }
-
-// LacksKeys implements facts.View.
-func (n *Node) LacksKeys() bool { return false }
 
 // DataLog implements facts.View.
 func (n *Node) DataLog() facts.DataLog { return &n.Log }
@@ -164,26 +144,14 @@ func (n *Node) Outdated() bool { return n.HasGap }
 // Synced implements facts.View.
 func (n *Node) Synced() uint64 { return n.Log.Synced }
 
-// Positions implements facts.View.
-func (n *Node) Positions() migration.Positions { return migration.Positions{} }
-
 // Sends implements facts.View.
 func (n *Node) Sends(_ slots.Slot, key []byte) bool { return n.InTransit[string(key)] }
 
 // HasSent implements facts.View.
 func (n *Node) HasSent(key []byte) bool { return n.InTransit[string(key)] }
 
-// Blocks implements facts.View.
-func (n *Node) Blocks(slots.Slot, []byte, bool) bool { return false }
-
-// WaitsForKeys implements facts.View.
-func (n *Node) WaitsForKeys(core.ClientID, uint64) bool { return true }
-
 // Delays implements facts.View.
 func (n *Node) Delays(core.ClientID) bool { return !n.OwesNothing }
-
-// SlotMigrations implements facts.View.
-func (n *Node) SlotMigrations() []command.SlotMigration { return nil }
 
 // Fsync implements facts.Driver.
 func (n *Node) Fsync() string { return n.run.Policy }
@@ -191,17 +159,11 @@ func (n *Node) Fsync() string { return n.run.Policy }
 // SavesDumps implements facts.Driver.
 func (n *Node) SavesDumps() bool { return n.run.Dumps }
 
-// LogFailed implements facts.Driver.
-func (n *Node) LogFailed(core.LogID) bool { return false }
-
 // LastRecord implements facts.Driver.
 func (n *Node) LastRecord(log core.LogID) uint64 { return n.Records[log] }
 
 // DataFiles implements facts.Driver.
 func (n *Node) DataFiles() facts.DataFiles { return n.Files }
-
-// Closes implements facts.Driver.
-func (n *Node) Closes(core.StreamID) bool { return false }
 
 // Shard implements facts.Replication.
 func (r *Replication) Shard() *topology.Shard { return &r.node.Config.Shards()[0] }
@@ -252,12 +214,3 @@ func (l *DataLog) Written() uint64 { return l.Pending }
 
 // Committed implements facts.DataLog.
 func (l *DataLog) Committed() uint64 { return l.Synced }
-
-// MayBeDeparting implements facts.Driver.
-func (n *Node) MayBeDeparting() bool { return false }
-
-// KnowsAddress implements facts.Driver.
-func (n *Node) KnowsAddress(int) bool { return true }
-
-// HoldsMessages implements facts.View.
-func (n *Node) HoldsMessages() bool { return false }
