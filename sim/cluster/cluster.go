@@ -166,7 +166,10 @@ func (c *Cluster) onCommitted(change *facts.Change) {
 			c.env.Goals.Invalidate()
 		}
 	}
-	c.facts.Stable = c.facts.Stable && !isFailover(change.Command, change.Before)
+	opensSlot := len(change.After.OpenSlots()) > len(change.Before.OpenSlots())
+	if opensSlot || isFailover(change.Command, change.Before) {
+		c.facts.Stable = false
+	}
 }
 
 // isFailover reports whether a change gives a shard another primary.

@@ -45,6 +45,8 @@ type Run struct {
 	// Stable is set once all nodes have the same configuration and no slot is migrating. A failover
 	// clears it. One may follow the heal, because a primary has restarted or cannot write, because
 	// a connection is slow to recover, or because a node still pursues CLUSTER FAILOVER.
+	// A slot that opens clears it too, because a SETSLOT MIGRATING whose outcome was unknown can
+	// commit at any later time.
 	Stable bool
 	// UsedBoots has the latest boot number under which each node has sent a message, or 0.
 	UsedBoots []uint64
