@@ -23,7 +23,7 @@ func (d *drawer) databaseTask() []string {
 	for range d.source.IntN(5) {
 		key, value := Choose(d.source, model.DatabaseKeys[:]), strings.TrimSuffix(d.value(), ",")
 		write := "SET," + key + "," + value
-		if IsCollection(key) {
+		if strings.HasSuffix(key, ":list") {
 			write = "RPUSH," + key + "," + value
 		}
 		args = append(args, Choose(d.source, []string{

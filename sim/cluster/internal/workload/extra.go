@@ -60,9 +60,9 @@ func (d *drawer) extraOperation(family Family) []string {
 	case familyRearrange:
 		return d.rearrangement(d.tag())
 	case familyFieldExpiry:
-		return d.fieldExpiry(d.tag().collections[0])
+		return d.fieldExpiry(d.tag().key(":hash"))
 	case familyReplicaReads:
-		return d.replicaReads(d.tag().replicated)
+		return d.replicaReads(d.tag().key("replicated"))
 	case familyDatabases:
 		return d.databaseTask()
 	case familyComposed:
@@ -97,7 +97,7 @@ func (d *drawer) composedOperation() []string {
 }
 
 // conditionalOperation draws a string command of Redis 8 or Valkey 9.
-func (d *drawer) conditionalOperation(t *tag) []string {
+func (d *drawer) conditionalOperation(t tag) []string {
 	ttl := strconv.Itoa(1 + d.source.IntN(3000))
 	switch d.source.IntN(5) {
 	case 0:
@@ -105,7 +105,7 @@ func (d *drawer) conditionalOperation(t *tag) []string {
 		return append([]string{"MSETEX", "2", t.key("a"), d.value(), t.key("b"), d.value()}, options...)
 	case 1:
 		options := Choose(d.source, [][]string{{"UBOUND", "20"}, {"LBOUND", "-20", "UBOUND", "20", "SATURATE"}, {"PX", ttl, "ENX"}})
-		key := d.keys.counters.name(d.source.IntN(d.workload.Counters))
+		key := d.counter()
 		return append([]string{"INCREX", key, "BYINT", strconv.Itoa(d.source.IntN(30) - 10)}, options...)
 	case 2:
 		bits := d.joinBits(t)
@@ -120,19 +120,19 @@ func (d *drawer) conditionalOperation(t *tag) []string {
 		{"SET", key, d.value(), "IFEQ", value}, {"SET", key, d.value(), "IFEQ", value, "GET", "PX", ttl},
 		{"SET", key, d.value(), "IFNE", value}, {"DELEX", key, "IFEQ", value}, {"DELEX", key, "IFNE", value}, {"DELIFEQ", key, value},
 	})
-	return d.args("SET", key, value)
+	return []string{"SET", key, value}
 }
 
 // rearrangement draws a command that invalidates what a copy in parts has sent of a collection, or
 // an ordinary command that keeps the collections filled.
-func (d *drawer) rearrangement(t *tag) []string {
+func (d *drawer) rearrangement(t tag) []string {
 	index := func() string { return strconv.Itoa(d.source.IntN(16) - 8) }
-	list, sorted := t.collections[2], t.collections[3]
+	list, sorted := t.key(":list"), t.key(":zset")
 	switch d.source.IntN(8) {
 	case 0, 1:
 		return d.collectionOperation(t)
 	case 2: // the list stays long enough for several parts, and changes at both ends
-		d.next = d.args("LTRIM", list, "0", "39")
+		d.next = []string{"LTRIM", list, "0", "39"}
 		args := []string{"LPUSH", list}
 		for range 1 + d.source.IntN(12) {
 			args = append(args, d.value())
@@ -142,16 +142,16 @@ func (d *drawer) rearrangement(t *tag) []string {
 		return Choose(d.source, [][]string{
 			{"LSET", list, index(), d.value()}, {"LSET", list, index(), d.value()}, {"LTRIM", list, "1", "-2"},
 			{"ZREMRANGEBYRANK", sorted, "1", strconv.Itoa(d.source.IntN(4))},
-			{"SORT", Choose(d.source, []string{list, sorted, t.collections[0], t.pool, t.stream, t.log}), "ALPHA"},
+			{"SORT", t.key(Choose(d.source, []string{":list", ":zset", ":hash", ":pool", ":stream", ":log"})), "ALPHA"},
 		})
 	}
 	pair := Choose(d.source, [][2]string{
-		{t.collections[0], t.oldHash}, {t.collections[1], t.pool}, {list, t.queue}, {sorted, t.oldSorted}, {t.log, t.oldLog},
+		{":hash", "old:hash"}, {":set", ":pool"}, {":list", ":queue"}, {":zset", "old:zset"}, {":log", "old:log"},
 	})
 	side := d.source.IntN(2)
-	from, to := pair[side], pair[1-side]
+	from, to := t.key(pair[side]), t.key(pair[1-side])
 	if d.source.Chance(random.Million / 2) { // so that the other commands find the collection again
-		d.next = d.args("RENAME", to, from)
+		d.next = []string{"RENAME", to, from}
 	}
 	return Choose(d.source, [][]string{
 		{"RENAME", from, to}, {"RENAMENX", from, to}, {"COPY", from, to}, {"COPY", from, to, "REPLACE"}, {"COPY", from, to, "REPLACE"},
@@ -165,21 +165,21 @@ func (d *drawer) fieldExpiry(key string) []string {
 	switch name := d.command([]string{"HSET", "HSET", "HPEXPIRE", "HPERSIST", "HGET", "HGETALL", "HLEN", "EXISTS"}); name {
 	case "HSET":
 		d.next = d.fieldTTL(key, field)
-		return d.args(name, key, field, d.value())
+		return []string{name, key, field, d.value()}
 	case "HPEXPIRE":
 		return d.fieldTTL(key, field)
 	case "HPERSIST":
-		return d.args(name, key, "FIELDS", "1", field)
+		return []string{name, key, "FIELDS", "1", field}
 	case "HGET":
-		return d.args(name, key, field)
+		return []string{name, key, field}
 	default:
-		return d.args(name, key)
+		return []string{name, key}
 	}
 }
 
 func (d *drawer) fieldTTL(key, field string) []string {
 	ttl := strconv.Itoa(1 + d.source.IntN(Choose(d.source, []int{100, 3000})))
-	return d.args("HPEXPIRE", key, ttl, "FIELDS", "2", field, "e"+strconv.Itoa(d.source.IntN(3)))
+	return []string{"HPEXPIRE", key, ttl, "FIELDS", "2", field, "e" + strconv.Itoa(d.source.IntN(3))}
 }
 
 func (d *drawer) replicaReads(key string) []string {
@@ -187,15 +187,15 @@ func (d *drawer) replicaReads(key string) []string {
 	switch d.source.IntN(6) {
 	case 0, 1:
 		if d.source.Chance(random.Million / 20) {
-			return d.args(InputReadReplicas, key, "FLUSHALL")
+			return []string{InputReadReplicas, key, "FLUSHALL"}
 		}
-		return d.args(InputReadReplicas, key)
+		return []string{InputReadReplicas, key}
 	case 2:
-		return d.args(InputReadReplicas, key, "SET")
+		return []string{InputReadReplicas, key, "SET"}
 	case 3:
-		return d.args(InputReadReplicas, key, "SET", "WAITAOF", strconv.Itoa(d.source.IntN(2)), replicas, timeout)
+		return []string{InputReadReplicas, key, "SET", "WAITAOF", strconv.Itoa(d.source.IntN(2)), replicas, timeout}
 	}
-	return d.args(InputReadReplicas, key, "SET", "WAIT", replicas, timeout)
+	return []string{InputReadReplicas, key, "SET", "WAIT", replicas, timeout}
 }
 
 func (d *drawer) keylessRead(key string) []string {
@@ -210,8 +210,8 @@ func (d *drawer) largeMessage() []string {
 		size = 20 + d.source.IntN(max(d.workload.Largest, bounds[0])-20)
 	}
 	if d.source.Chance(random.Million / 3) {
-		return d.args(InputListen, strconv.Itoa(3+d.source.IntN(3)), "SUBSCRIBE", plainChannel)
+		return []string{InputListen, strconv.Itoa(3 + d.source.IntN(3)), "SUBSCRIBE", plainChannel}
 	}
-	d.next = d.args("PUBLISH", plainChannel, d.value()) // it must not overtake the large one
-	return d.args(InputSized, strconv.Itoa(size), "PUBLISH", plainChannel, d.value())
+	d.next = []string{"PUBLISH", plainChannel, d.value()} // it must not overtake the large one
+	return []string{InputSized, strconv.Itoa(size), "PUBLISH", plainChannel, d.value()}
 }

@@ -3,58 +3,43 @@ package workload
 import (
 	"strconv"
 	"strings"
-
-	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
-// keyNames caches a workload's key names, because many operations use few keys.
-type keyNames struct {
-	strings, counters, bits, crowd, large numbered
-	tags                                  []*tag
-}
+// A series is the prefix of key names that differ in a numeric suffix.
+type series string
 
-func newKeyNames() *keyNames {
-	return &keyNames{
-		strings: numbered{prefix: "s"}, counters: numbered{prefix: "n"}, bits: numbered{prefix: "b"}, crowd: numbered{prefix: "{crowd}"},
-		large: numbered{prefix: "l"},
-	}
-}
+const (
+	stringKeys  series = "s"
+	counterKeys series = "n"
+	bitmapKeys  series = "b"
+	crowdKeys   series = "{crowd}"
+	largeKeys   series = "l"
+)
 
-// numbered is a series of names that differ in a numeric suffix.
-type numbered struct {
-	prefix string
-	names  []string // by number
-}
+func (s series) name(number int) string { return string(s) + strconv.Itoa(number) }
 
-func (n *numbered) name(number int) string {
-	for len(n.names) <= number {
-		n.names = append(n.names, n.prefix+strconv.Itoa(len(n.names)))
-	}
-	return n.names[number]
-}
+// A tag is a hash tag with its braces. Its keys are:
+//
+//	a, b, c                      strings
+//	lock                         a string with a short TTL
+//	replicated                   the string of InputReadReplicas
+//	:hash, :set, :list, :zset    the collections
+//	:queue, :pool                a second list and a second set
+//	:stream, :log                streams
+//	old:hash, old:zset, old:log  the keys to which those are renamed and copied
+//
+// A key only ever holds the type that its suffix names.
+type tag string
 
-// tag has the keys that share one hash tag.
-type tag struct {
-	// keys are strings, in the order of tagSuffixes.
-	keys [3]string
-	// lock is a string with a short TTL.
-	lock string
-	// collections has one key of each type, in the order of collectionSuffixes.
-	collections [4]string
-	// queue is a second list, pool is a second set, and stream and log are streams.
-	queue, pool, stream, log string
-	// oldHash, oldSorted and oldLog are the keys to which those collections are renamed and copied.
-	oldHash, oldSorted, oldLog string
-	// replicated is the string of InputReadReplicas.
-	replicated string
-}
+func tagOf(number int) tag { return tag("{t" + strconv.Itoa(number) + "}") }
 
-// collectionSuffixes end the names of collections. A key only ever holds the type that its suffix
-// names.
-var collectionSuffixes = [4]string{":hash", ":set", ":list", ":zset"}
+// key returns the key with the given suffix.
+func (t tag) key(suffix string) string { return string(t) + suffix }
 
-// IsCollection reports whether a key with this name may hold a collection.
-func IsCollection(key string) bool { return ReadAll(key)[0] != "GET" || compose.Owns(key) }
+var (
+	stringSuffixes     = []string{"a", "b", "c"}
+	collectionSuffixes = []string{":hash", ":set", ":list", ":zset"}
+)
 
 // ReadAll returns the command that reads a key's entire value.
 func ReadAll(key string) []string {
@@ -73,27 +58,3 @@ func ReadAll(key string) []string {
 	}
 	return []string{"GET", key}
 }
-
-var tagSuffixes = []string{"a", "b", "c"}
-
-func (k *keyNames) tag(number int) *tag {
-	for len(k.tags) <= number {
-		prefix := "{t" + strconv.Itoa(len(k.tags)) + "}"
-		t := &tag{lock: prefix + "lock", queue: prefix + ":queue", pool: prefix + ":pool", stream: prefix + ":stream", log: prefix + ":log"}
-		t.oldHash = prefix + "old:hash"
-		t.oldSorted = prefix + "old:zset"
-		t.oldLog = prefix + "old:log"
-		t.replicated = prefix + "replicated"
-		for i, suffix := range tagSuffixes {
-			t.keys[i] = prefix + suffix
-		}
-		for i, suffix := range collectionSuffixes {
-			t.collections[i] = prefix + suffix
-		}
-		k.tags = append(k.tags, t)
-	}
-	return k.tags[number]
-}
-
-// key returns the key with the given suffix.
-func (t *tag) key(suffix string) string { return t.keys[suffix[0]-tagSuffixes[0][0]] }

@@ -42,7 +42,7 @@ func (d *drawer) observe(database int, key string, offset time.Duration) {
 		span = Choose(d.source, []string{"80ms", "300ms"})
 	}
 	if wait := d.blockingCommand(key); wait != "" && d.source.Chance(random.Million/2) {
-		d.observer = d.args(InputAwait, strconv.Itoa(database), key, span, wait)
+		d.observer = []string{InputAwait, strconv.Itoa(database), key, span, wait}
 		return
 	}
 	d.observer = []string{InputObserve, strconv.Itoa(database), key, span}

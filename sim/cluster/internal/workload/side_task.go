@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/linearizability"
 )
 
 // bounds are the value sizes, in bytes, at which a node changes how it handles a value.
@@ -21,44 +20,42 @@ func (d *drawer) largeOperation() []string {
 	if d.workload.Largest > 0 && bounds[which] > d.workload.Largest {
 		which = 0
 	}
-	key, size := d.keys.large.name(which), bounds[which]+d.source.IntN(3)-1
+	key, size := largeKeys.name(which), bounds[which]+d.source.IntN(3)-1
 	switch d.command([]string{"SET", "SET", "APPEND", "SETRANGE", "GET", "GETRANGE"}) {
 	case "APPEND":
-		return d.args("APPEND", key, d.value())
+		return []string{"APPEND", key, d.value()}
 	case "SETRANGE":
 		value := d.value()
-		return d.args("SETRANGE", key, strconv.Itoa(max(size-len(value), 0)), value)
+		return []string{"SETRANGE", key, strconv.Itoa(max(size-len(value), 0)), value}
 	case "GET":
-		return d.args("GET", key)
+		return []string{"GET", key}
 	case "GETRANGE":
-		return d.args("GETRANGE", key, strconv.Itoa(size-10), "-1")
+		return []string{"GETRANGE", key, strconv.Itoa(size - 10), "-1"}
 	}
-	return d.args(InputSized, strconv.Itoa(size), "SET", key, d.value())
+	return []string{InputSized, strconv.Itoa(size), "SET", key, d.value()}
 }
 
 // transactionOverSlots draws a transaction whose keys are probably in different slots.
 func (d *drawer) transactionOverSlots() []string {
-	d.words = append(d.words[:0], "MULTI", linearizability.Separator, "SET", d.str(), d.value(), linearizability.Separator)
-	d.words = append(d.words, "APPEND", d.str(), d.value(), linearizability.Separator, "EXEC")
-	return d.args(d.words...)
+	return joined([][]string{{"MULTI"}, {"SET", d.str(), d.value()}, {"APPEND", d.str(), d.value()}, {"EXEC"}})
 }
 
 // joinBits draws a BITOP.
-func (d *drawer) joinBits(t *tag) []string {
+func (d *drawer) joinBits(t tag) []string {
 	operator := Choose(d.source, []string{"AND", "OR", "XOR", "NOT"})
 	if operator == "NOT" {
-		return d.args("BITOP", operator, d.anyKey(t), d.anyKey(t))
+		return []string{"BITOP", operator, d.anyKey(t), d.anyKey(t)}
 	}
-	return d.args("BITOP", operator, d.anyKey(t), d.anyKey(t), d.anyKey(t))
+	return []string{"BITOP", operator, d.anyKey(t), d.anyKey(t), d.anyKey(t)}
 }
 
 // cacheTask draws a client that caches a tag's keys.
-func (d *drawer) cacheTask(t *tag) []string {
+func (d *drawer) cacheTask(t tag) []string {
 	reads := strconv.Itoa(2 + d.source.IntN(40))
 	if d.source.Chance(random.Million / 2) {
-		return d.args(InputCache, reads, NoLoop, t.key("a"), t.key("b"), t.key("c"))
+		return []string{InputCache, reads, NoLoop, t.key("a"), t.key("b"), t.key("c")}
 	}
-	return d.args(InputCache, reads, t.key("a"), t.key("b"), t.key("c"))
+	return []string{InputCache, reads, t.key("a"), t.key("b"), t.key("c")}
 }
 
 // The channels of channelTask. The first two are in the slot that migrates most.
@@ -74,22 +71,22 @@ func (d *drawer) channelTask() []string {
 	case 0:
 		return d.listenTask(d.source.Duration(0, 4*time.Second))
 	case 1, 2:
-		return d.args("SPUBLISH", shardChannel, d.value())
+		return []string{"SPUBLISH", shardChannel, d.value()}
 	case 3, 4:
-		return d.args("PUBLISH", plainChannel, d.value())
+		return []string{"PUBLISH", plainChannel, d.value()}
 	}
-	d.concurrent = d.args("PUBLISH", taggedChannel, d.value()) // it must not overtake the held one
-	return d.args(InputAnnounce, taggedChannel, d.value())
+	d.concurrent = []string{"PUBLISH", taggedChannel, d.value()} // it must not overtake the held one
+	return []string{InputAnnounce, taggedChannel, d.value()}
 }
 
 // listenTask draws a subscription that lasts for up to some time, but at least a second.
 func (d *drawer) listenTask(span time.Duration) []string {
 	seconds := strconv.Itoa(min(max(int(span/time.Second), 1), 20))
 	if d.source.Chance(random.Million / 4) {
-		return d.args(InputListen, seconds, "SSUBSCRIBE", shardChannel)
+		return []string{InputListen, seconds, "SSUBSCRIBE", shardChannel}
 	}
 	channel := Choose(d.source, []string{taggedChannel, taggedChannel, plainChannel})
-	return d.args(InputListen, seconds, Choose(d.source, []string{"SUBSCRIBE", "SUBSCRIBE", "PSUBSCRIBE"}), channel)
+	return []string{InputListen, seconds, Choose(d.source, []string{"SUBSCRIBE", "SUBSCRIBE", "PSUBSCRIBE"}), channel}
 }
 
 // pauseTask draws CLIENT PAUSE or UNPAUSE, often followed by a second one.
@@ -102,23 +99,23 @@ func (d *drawer) pauseTask() []string {
 
 func (d *drawer) pause() []string {
 	if d.source.Chance(random.Million / 4) {
-		return d.args("CLIENT", "UNPAUSE")
+		return []string{"CLIENT", "UNPAUSE"}
 	}
-	return d.args("CLIENT", "PAUSE", strconv.Itoa(1+d.source.IntN(800)), Choose(d.source, []string{"WRITE", "WRITE", "ALL"}))
+	return []string{"CLIENT", "PAUSE", strconv.Itoa(1 + d.source.IntN(800)), Choose(d.source, []string{"WRITE", "WRITE", "ALL"})}
 }
 
 // quitTask draws a command followed by QUIT. If the workload changes the configuration, it is often
 // BUMPEPOCH, whose reply is deferred.
 func (d *drawer) quitTask() []string {
 	if d.workload.Weights[FamilyProposal] > 0 && d.source.Chance(random.Million/2) {
-		return d.args(InputQuit, "CLUSTER", "BUMPEPOCH")
+		return []string{InputQuit, "CLUSTER", "BUMPEPOCH"}
 	}
-	return d.args(InputQuit, "SET", d.str(), d.value())
+	return []string{InputQuit, "SET", d.str(), d.value()}
 }
 
 // flushTask draws a FLUSHALL, often from another client while this one is in a transaction.
-func (d *drawer) flushTask(t *tag) []string {
-	flush := append(d.args(InputFlush, t.key("a")), Choose(d.source, [][]string{nil, nil, {"MULTI"}, {"ASYNC"}, {"SCRIPT"}})...)
+func (d *drawer) flushTask(t tag) []string {
+	flush := append([]string{InputFlush, t.key("a")}, Choose(d.source, [][]string{nil, nil, {"MULTI"}, {"ASYNC"}, {"SCRIPT"}})...)
 	d.observe(0, d.anyKey(t), beforehand)
 	if d.source.Chance(random.Million / 3) {
 		return flush
@@ -130,5 +127,5 @@ func (d *drawer) flushTask(t *tag) []string {
 // settingTask draws a change of the data log's settings.
 func (d *drawer) settingTask() []string {
 	name := Choose(d.source, []string{"appendonly", "appendfsync"})
-	return d.args("CONFIG", "SET", name, Choose(d.source, DataSettings[name]))
+	return []string{"CONFIG", "SET", name, Choose(d.source, DataSettings[name])}
 }

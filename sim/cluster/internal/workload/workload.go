@@ -144,7 +144,7 @@ var weighty = []Family{FamilyHalf, FamilyScan}
 func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration) []sim.Input {
 	expected := clients * int(until/max(w.Pause, time.Millisecond))
 	inputs := make([]sim.Input, 0, expected+expected/16)
-	keys, families := newKeyNames(), w.families()
+	families := w.families()
 	grammar := compose.New(source)
 	grammar.Standalone = w.Extras.Databases > 0
 	grammar.Largest = w.Largest
@@ -156,11 +156,7 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 		if client == clients-w.Readers {
 			families = []Family{FamilyGet}
 		}
-		d := drawer{workload: w, families: families, source: source, keys: keys, text: strconv.AppendInt(nil, int64(client)+1, 10)}
-		d.grammar = grammar
-		d.favoured = favoured
-		d.text = append(d.text, '.')
-		d.named = len(d.text)
+		d := drawer{workload: w, families: families, source: source, grammar: grammar, client: client + 1, favoured: favoured}
 		// some programs send one command and quit, while the nodes are still starting
 		if w.Weights[FamilyQuit] > 0 {
 			d.next = d.quitTask()
@@ -200,18 +196,17 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 // Slots returns the slots that operations may use: those with a single key, and those that a hash
 // tag shares among several.
 func (w *Workload) Slots() (single, shared []slots.Slot) {
-	keys := newKeyNames()
 	for number := range w.Strings {
-		single = append(single, slots.Of([]byte(keys.strings.name(number))))
+		single = append(single, slots.Of([]byte(stringKeys.name(number))))
 	}
 	for number := range w.Counters {
-		single = append(single, slots.Of([]byte(keys.counters.name(number))), slots.Of([]byte(keys.bits.name(number))))
+		single = append(single, slots.Of([]byte(counterKeys.name(number))), slots.Of([]byte(bitmapKeys.name(number))))
 	}
 	for number := range w.Tags {
-		shared = append(shared, slots.Of([]byte(keys.tag(number).key("a"))))
+		shared = append(shared, slots.Of([]byte(tagOf(number).key("a"))))
 	}
 	if w.Crowd > 0 {
-		shared = append(shared, slots.Of([]byte(keys.crowd.name(0))))
+		shared = append(shared, slots.Of([]byte(crowdKeys.name(0))))
 	}
 	return single, shared
 }
@@ -221,13 +216,9 @@ type drawer struct {
 	workload   *Workload
 	families   []Family // each family repeated according to its weight
 	source     *random.Stream
-	keys       *keyNames
 	grammar    *compose.Grammar
-	values     int    // counts the unique values drawn
-	text       []byte // scratch space for value; text[:named] is the client's number and a dot
-	named      int
-	words      []string // scratch space for composite commands
-	memory     []string // preallocated for future arguments
+	client     int // the client's number
+	values     int // counts the unique values drawn
 	at         time.Duration
 	due        [allFamilies]time.Duration // earliest time for the next draw of a rare family
 	next       []string                   // the operation that must follow the last one, if any
@@ -246,19 +237,6 @@ var rarities = [allFamilies]time.Duration{
 	familyLargeMessages: 2 * time.Second,
 }
 
-// args copies an operation's arguments into a shared allocation.
-func (d *drawer) args(args ...string) []string {
-	if cap(d.memory)-len(d.memory) < len(args) {
-		d.memory = make([]string, 0, argumentsAtOnce)
-	}
-	start := len(d.memory)
-	d.memory = append(d.memory, args...)
-	return d.memory[start:len(d.memory):len(d.memory)]
-}
-
-// argumentsAtOnce is the size of that allocation, which is far more than any operation needs.
-const argumentsAtOnce = 512
-
 func (d *drawer) operation() []string {
 	if next := d.next; next != nil {
 		d.next = nil
@@ -268,7 +246,7 @@ func (d *drawer) operation() []string {
 	unlimited := family == FamilyLarge && d.workload.Narrow && d.workload.Largest > 0
 	if pause := rarities[family]; pause > 0 && !unlimited {
 		if d.at < d.due[family] {
-			return d.args("GET", d.str())
+			return []string{"GET", d.str()}
 		}
 		// flush again when only some keys are back
 		if family == FamilyFlush && d.source.Chance(random.Million/2) {
@@ -281,17 +259,16 @@ func (d *drawer) operation() []string {
 	}
 	switch family {
 	case FamilySet:
-		return d.args("SET", d.str(), d.value())
+		return []string{"SET", d.str(), d.value()}
 	case FamilySetOptions:
-		d.words = append(append(d.words[:0], "SET", d.str(), d.value()), Choose(d.source, setOptions)...)
-		return d.args(d.words...)
+		return append([]string{"SET", d.str(), d.value()}, Choose(d.source, setOptions)...)
 	case FamilyDelete:
-		return d.args(Choose(d.source, []string{"DEL", "GETDEL"}), d.str())
+		return []string{Choose(d.source, []string{"DEL", "GETDEL"}), d.str()}
 	case FamilyAppend:
 		if d.source.Chance(random.Million / 3) {
-			return d.args("STRLEN", d.str())
+			return []string{"STRLEN", d.str()}
 		}
-		return d.args("APPEND", d.str(), d.value())
+		return []string{"APPEND", d.str(), d.value()}
 	case FamilyCounter:
 		return d.counterOperation()
 	case FamilyMulti:
@@ -299,13 +276,13 @@ func (d *drawer) operation() []string {
 	case FamilyExpiry:
 		return d.expiryOperation()
 	case FamilyInspect:
-		return d.inspection(Choose(d.source, []string{d.str(), d.keys.counters.name(0)}))
+		return d.inspection(Choose(d.source, []string{d.str(), counterKeys.name(0)}))
 	case FamilyRename:
 		return d.renameOperation(d.tag())
 	case FamilyBits:
 		return d.bitOperation()
 	case FamilyTransaction:
-		return d.transaction(d.words[:0], d.tag())
+		return d.transaction(d.tag())
 	case FamilyWatch:
 		return d.watchingTransaction(d.tag())
 	case FamilyCrowd:
@@ -313,7 +290,7 @@ func (d *drawer) operation() []string {
 	case FamilyCrossSlot:
 		return d.crossSlotOperation()
 	case FamilyHalf:
-		return d.args(InputHalfCommand, strconv.Itoa(1+d.source.IntN(20_000)))
+		return []string{InputHalfCommand, strconv.Itoa(1 + d.source.IntN(20_000))}
 	case FamilyScan:
 		return d.scan()
 	case FamilyLarge:
@@ -321,7 +298,7 @@ func (d *drawer) operation() []string {
 	case FamilySeveralSlots:
 		return d.transactionOverSlots()
 	case FamilyPurge:
-		return d.args(InputPurge, strconv.Itoa(10+d.source.IntN(500)), Choose(d.source, PurgeOrders), d.keys.crowd.name(0))
+		return []string{InputPurge, strconv.Itoa(10 + d.source.IntN(500)), Choose(d.source, PurgeOrders), crowdKeys.name(0)}
 	case FamilyCollections:
 		return d.collectionOperation(d.tag())
 	case FamilyWaiting:
@@ -353,7 +330,7 @@ func (d *drawer) command(names []string) string {
 func (d *drawer) sideTaskOf(family Family) []string {
 	switch family {
 	case FamilyProposal:
-		return d.args("CLUSTER", "BUMPEPOCH")
+		return []string{"CLUSTER", "BUMPEPOCH"}
 	case FamilyCache:
 		return d.cacheTask(d.tag())
 	case FamilyChannels:
@@ -367,7 +344,7 @@ func (d *drawer) sideTaskOf(family Family) []string {
 	case FamilySettings:
 		return d.settingTask()
 	}
-	return d.args("GET", d.str())
+	return []string{"GET", d.str()}
 }
 
 var setOptions = [][]string{{"NX"}, {"XX"}, {"GET"}, {"KEEPTTL"}, {"XX", "GET"}, {"NX", "GET"}}
@@ -384,12 +361,12 @@ func (w *Workload) families() []Family {
 }
 
 func (d *drawer) counterOperation() []string {
-	key := d.keys.counters.name(d.source.IntN(d.workload.Counters))
+	key := d.counter()
 	switch name := d.command([]string{"INCR", "DECR", "INCRBY", "DECRBY", "GET"}); name {
 	case "INCRBY", "DECRBY":
-		return d.args(name, key, strconv.Itoa(d.source.IntN(100)-50))
+		return []string{name, key, strconv.Itoa(d.source.IntN(100) - 50)}
 	default:
-		return d.args(name, key)
+		return []string{name, key}
 	}
 }
 
@@ -401,24 +378,24 @@ func (d *drawer) multiOperation() []string {
 	case "BITOP":
 		return d.joinBits(t)
 	case "MSET":
-		return d.args("MSET", key("a"), d.value(), key("b"), d.value())
+		return []string{"MSET", key("a"), d.value(), key("b"), d.value()}
 	case "DEL":
 		if d.source.Chance(random.Million / 2) {
 			// empty the slot, possibly just before a node examines it
-			return d.args("DEL", key("a"), key("b"), key("c"))
+			return []string{"DEL", key("a"), key("b"), key("c")}
 		}
-		return d.args("DEL", key("a"), key("b"))
+		return []string{"DEL", key("a"), key("b")}
 	case "EXISTS":
-		return d.args("EXISTS", key("a"), key("b"), key("c"))
+		return []string{"EXISTS", key("a"), key("b"), key("c")}
 	case "SET":
-		return d.args("SET", key(Choose(d.source, []string{"a", "b", "c"})), d.value())
+		return []string{"SET", key(Choose(d.source, []string{"a", "b", "c"})), d.value()}
 	}
-	return d.args("MGET", key("a"), key("b"), key("c"))
+	return []string{"MGET", key("a"), key("b"), key("c")}
 }
 
 // crowdOperation draws a command on one of many keys of a slot.
 func (d *drawer) crowdOperation() []string {
-	key := d.keys.crowd.name(d.source.IntN(d.workload.Crowd))
+	key := crowdKeys.name(d.source.IntN(d.workload.Crowd))
 	names := []string{"SET", "SET", "SET PX", "SET PX", "DEL", "GET"}
 	if d.workload.Cache {
 		names = []string{"SET PX", "SET PX", "SET PX", "DEL", "GET", "PERSIST"}
@@ -428,15 +405,15 @@ func (d *drawer) crowdOperation() []string {
 	}
 	switch d.command(names) {
 	case "SET PX":
-		return d.args("SET", key, d.value(), "PX", strconv.FormatInt(d.crowdTTL(), 10))
+		return []string{"SET", key, d.value(), "PX", strconv.FormatInt(d.crowdTTL(), 10)}
 	case "DEL":
-		return d.args("DEL", key)
+		return []string{"DEL", key}
 	case "GET":
-		return d.args("GET", key)
+		return []string{"GET", key}
 	case "PERSIST":
-		return d.args("PERSIST", key)
+		return []string{"PERSIST", key}
 	}
-	return d.args("SET", key, d.value())
+	return []string{"SET", key, d.value()}
 }
 
 // crowdTTL draws a TTL in milliseconds. It is either random or ends at a common instant, as in a
@@ -470,37 +447,38 @@ func (d *drawer) scan() []string {
 func (d *drawer) crossSlotOperation() []string {
 	switch d.command([]string{"MSET", "MGET", "DEL"}) {
 	case "MSET":
-		return d.args("MSET", d.str(), d.value(), d.str(), d.value())
+		return []string{"MSET", d.str(), d.value(), d.str(), d.value()}
 	case "MGET":
-		return d.args("MGET", d.str(), d.str())
+		return []string{"MGET", d.str(), d.str()}
 	}
-	return d.args("DEL", d.str(), d.str())
+	return []string{"DEL", d.str(), d.str()}
 }
 
 func (d *drawer) expiryOperation() []string {
 	span := func() string { return strconv.Itoa(1 + d.source.IntN(3000)) }
 	switch d.command([]string{"SET", "PEXPIRE", "PEXPIRE condition", "PERSIST", "PTTL", "TTL"}) {
 	case "SET":
-		return d.args("SET", d.str(), d.value(), "PX", span())
+		return []string{"SET", d.str(), d.value(), "PX", span()}
 	case "PEXPIRE":
-		return d.args("PEXPIRE", d.str(), span())
+		return []string{"PEXPIRE", d.str(), span()}
 	case "PEXPIRE condition":
-		return d.args("PEXPIRE", d.str(), span(), Choose(d.source, []string{"NX", "XX", "GT", "LT"}))
+		return []string{"PEXPIRE", d.str(), span(), Choose(d.source, []string{"NX", "XX", "GT", "LT"})}
 	case "PERSIST":
-		return d.args("PERSIST", d.str())
+		return []string{"PERSIST", d.str()}
 	case "PTTL":
-		return d.args("PTTL", d.str())
+		return []string{"PTTL", d.str()}
 	}
-	return d.args("TTL", d.str())
+	return []string{"TTL", d.str()}
 }
 
-func (d *drawer) str() string { return d.keys.strings.name(d.source.IntN(d.workload.Strings)) }
+func (d *drawer) str() string { return stringKeys.name(d.source.IntN(d.workload.Strings)) }
+
+func (d *drawer) counter() string { return counterKeys.name(d.source.IntN(d.workload.Counters)) }
 
 // value returns a value that is unique in the run, so that a read identifies the write that it saw.
 func (d *drawer) value() string {
 	d.values++
-	d.text = strconv.AppendInt(d.text[:d.named], int64(d.values), 10)
-	return string(append(d.text, ','))
+	return strconv.Itoa(d.client) + "." + strconv.Itoa(d.values) + ","
 }
 
 // Choose returns a random element of from.
