@@ -56,8 +56,8 @@ type client struct {
 	// depth limits the operations in flight. Operations on one connection are pipelined.
 	depth       int
 	inFlight    int
-	background  int // tasks in flight that do not count toward depth
-	queue       taskQueue
+	background  int     // tasks in flight that do not count toward depth
+	queue       []*task // tasks that have not started
 	retries     []retry
 	unsent      []unsent
 	connections []*connection
@@ -73,14 +73,8 @@ type client struct {
 	// deadline is when the first of them times out. It must be recomputed if stale is set.
 	deadline time.Duration
 	stale    bool
-	// due is scratch space for expire.
-	due []*task
-	// finished is a free list of tasks.
-	finished []*task
 	// encoded is scratch space for encode.
 	encoded []byte
-	// half and zeros are scratch space for halfOf.
-	half, zeros []byte
 }
 
 // Handle implements sim.Process.
@@ -111,7 +105,7 @@ func (c *client) handleInput(args []string) {
 		c.sendHalf(size)
 		return
 	}
-	c.queue.push(c.newTask(args))
+	c.queue = append(c.queue, c.newTask(args))
 }
 
 // NextDeadline implements sim.Process. It returns the next reply timeout, retry or delayed send.
@@ -144,12 +138,14 @@ func (c *client) replyDeadline() time.Duration {
 }
 
 // idle reports whether the client has nothing left to do.
-func (c *client) idle() bool { return c.inFlight == 0 && c.background == 0 && c.queue.len() == 0 }
+func (c *client) idle() bool { return c.inFlight == 0 && c.background == 0 && len(c.queue) == 0 }
 
 // work starts queued tasks until depth is reached.
 func (c *client) work() {
-	for c.inFlight < c.depth && c.queue.len() > 0 {
-		if t := c.queue.pop(); c.group.worthTrying(t) {
+	for c.inFlight < c.depth && len(c.queue) > 0 {
+		t := c.queue[0]
+		c.queue = c.queue[1:]
+		if c.group.worthTrying(t) {
 			c.start(t)
 		}
 	}
@@ -214,9 +210,7 @@ func (c *client) sendOperation(conn *connection, t *task) {
 	args, script := c.asScript(t.op)
 	t.function = script && strings.HasPrefix(args[0], "FCALL")
 	conn.write(c, c.encode(args...), t)
-	t.op.attempted(Attempt{
-		At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Script: script,
-	})
+	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Script: script})
 }
 
 // target returns the node that gets a task next: the one named by a redirect, else the cached owner
@@ -528,7 +522,7 @@ func (c *client) finishWith(t *task, reply linearizability.Reply) {
 	c.finish(t, Answered)
 }
 
-// finish ends an operation. The task is recycled, so the caller must not keep it.
+// finish ends an operation.
 func (c *client) finish(t *task, outcome Outcome) {
 	if t.op.Outcome != Pending {
 		panic(fmt.Sprintf("cluster: operation %d finished twice", t.op.ID))
@@ -536,7 +530,6 @@ func (c *client) finish(t *task, outcome Outcome) {
 	t.op.Outcome = outcome
 	t.op.Return = c.env.Now()
 	c.end(t)
-	c.finished = append(c.finished, t)
 }
 
 // expire closes the connections whose replies have timed out, and sends what is due.
@@ -549,15 +542,15 @@ func (c *client) expire() {
 			c.closeConnection(conn)
 		}
 	}
-	c.due = c.due[:0]
+	var due []*task
 	c.retries = slices.DeleteFunc(c.retries, func(r retry) bool {
 		if r.at > now {
 			return false
 		}
-		c.due = append(c.due, r.task)
+		due = append(due, r.task)
 		return true
 	})
-	for _, t := range c.due {
+	for _, t := range due {
 		c.send(t)
 	}
 }

@@ -95,7 +95,7 @@ func (c *client) sendComposed(t *task) {
 		database = 0
 	}
 	ordinal := c.writeIn(database, conn, t, request[0])
-	t.op.attempted(Attempt{At: c.env.Now(), log: conn.log, Ordinal: ordinal, Script: scripted})
+	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: ordinal, Script: scripted})
 }
 
 // connectionForComposed returns the connection for an operation. On the primary port, a single

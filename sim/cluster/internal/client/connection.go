@@ -245,12 +245,7 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		next := conn.waiting[0].task
 		c.awaited--
 		c.stale = c.stale || conn.waiting[0].deadline == c.deadline
-		if len(conn.waiting) == 1 {
-			conn.waiting = conn.waiting[:0]
-		} else {
-			// the queue is short, and this does not allocate
-			conn.waiting = append(conn.waiting[:0], conn.waiting[1:]...)
-		}
+		conn.waiting = slices.Delete(conn.waiting, 0, 1)
 		if next != nil {
 			c.answered(conn, next, reply)
 		} else if conn.unconfirmed {

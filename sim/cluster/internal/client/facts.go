@@ -10,22 +10,9 @@ import (
 
 // This file turns what the clients know into the types of package facts.
 
-// facts returns the operations as facts. The drift bounds how fast the nodes' clocks run.
-func (h *History) facts(drift time.Duration) []facts.Operation {
-	operations, count := make([]facts.Operation, len(h.Operations)), 0
-	for _, op := range h.Operations {
-		count += len(op.Attempts)
-	}
-	attempts := make([]facts.Attempt, count)
-	for i, op := range h.Operations {
-		operations[i] = op.facts(drift, attempts[:0:len(op.Attempts)])
-		attempts = attempts[len(op.Attempts):]
-	}
-	return operations
-}
-
-// facts returns the operation as it stands. It appends its attempts to a buffer, which may be nil.
-func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.Operation {
+// facts returns the operation as it stands. The drift bounds how fast the nodes' clocks run.
+func (op *Operation) facts(drift time.Duration) facts.Operation {
+	attempts := make([]facts.Attempt, 0, len(op.Attempts))
 	for i := range op.Attempts {
 		a := &op.Attempts[i]
 		command := a.command()
@@ -48,7 +35,7 @@ func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.
 
 // FactsOf returns an operation as it stands, for a check that runs before the end. It is no method,
 // because package cluster exports the type.
-func FactsOf(op *Operation) *facts.Operation { return new(op.facts(0, nil)) }
+func FactsOf(op *Operation) *facts.Operation { return new(op.facts(0)) }
 
 // reportRedirectLoop reports an operation that has used up its redirects.
 func (g *Group) reportRedirectLoop(t *task) {

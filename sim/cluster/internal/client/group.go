@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
@@ -66,8 +67,8 @@ type Group struct {
 // world is healed and all operators have finished.
 func NewGroup(e *env.Env, aims *aim.List, settings Settings, configs []Config, operatorsDone func() bool) *Group {
 	g := &Group{
-		History: newHistory(len(e.Facts.Plan.Inputs)), env: e, aims: aims, settings: settings, configs: configs,
-		operatorsDone: operatorsDone, clients: make([]*client, len(configs)),
+		History: &History{byClient: map[int][]*Operation{}, slots: map[string]slots.Slot{}},
+		env:     e, aims: aims, settings: settings, configs: configs, operatorsDone: operatorsDone, clients: make([]*client, len(configs)),
 	}
 	for i, config := range configs {
 		boot := func(h *sim.Host) sim.Process { return g.boot(i, h) }
@@ -107,7 +108,7 @@ func (g *Group) Idle() bool {
 func (g *Group) Unfinished() (all []string) {
 	for _, c := range g.clients {
 		if c != nil && !c.idle() {
-			all = append(all, fmt.Sprintf("%s has %d unfinished operations", c.host.Name(), c.inFlight+c.background+c.queue.len()))
+			all = append(all, fmt.Sprintf("%s has %d unfinished operations", c.host.Name(), c.inFlight+c.background+len(c.queue)))
 		}
 	}
 	return all
@@ -118,7 +119,10 @@ func (g *Group) Redirects() (moved, asked int) { return g.History.moved, g.Histo
 
 // Facts returns the history as it stands, for the checks.
 func (g *Group) Facts() facts.History {
-	all := facts.History{Operations: g.History.facts(g.env.Facts.Drift)}
+	all := facts.History{Operations: make([]facts.Operation, len(g.History.Operations))}
+	for i, op := range g.History.Operations {
+		all.Operations[i] = op.facts(g.env.Facts.Drift)
+	}
 	for _, side := range g.History.sideTasks {
 		side.Record(&all)
 	}

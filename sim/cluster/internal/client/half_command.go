@@ -7,22 +7,10 @@ func (c *client) sendHalf(size int) {
 	draw := c.random.At(c.env.Now())
 	conn := c.reserveConnection(c.env.Addresses[draw.IntN(len(c.env.Addresses))])
 	conn.expect(c, nil) // the reply's timeout closes the connection
-	rest := c.halfOf(size)
+	rest := resp.AppendCommand(nil, []byte("SET"), []byte("half"), make([]byte, size+1))[:size]
 	for len(rest) > 0 {
 		piece := min(1+draw.IntN(size), len(rest))
 		conn.Send(rest[:piece])
 		rest = rest[piece:]
 	}
-}
-
-// halfOf returns the first size bytes of a SET whose value is size+1 zero bytes. They are valid
-// until the next call.
-func (c *client) halfOf(size int) []byte {
-	const around = 64 // more than the command's framing
-	if len(c.zeros) <= size {
-		c.zeros = make([]byte, 2*size)
-		c.half = make([]byte, 0, 2*size+around)
-	}
-	c.half = resp.AppendCommand(c.half[:0], []byte("SET"), []byte("half"), c.zeros[:size+1])
-	return c.half[:size]
 }

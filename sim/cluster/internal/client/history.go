@@ -34,8 +34,6 @@ type Operation struct {
 	Outcome      Outcome
 	// Attempts has an entry for each time that the operation was sent.
 	Attempts []Attempt
-	// first is the initial backing array of Attempts.
-	first [1]Attempt
 	// readOnly is set if the command only reads, or if the transaction only reads or will not run.
 	readOnly bool
 	// timeout is that of a blocking command. 0 means forever.
@@ -83,23 +81,13 @@ type Attempt struct {
 // executed.
 type History struct {
 	Operations []*Operation
-	// byClient indexes Operations[:sorted] by client number, for the view.
-	byClient [][]*Operation
-	sorted   int
+	// byClient has the operations of each client number, for the view.
+	byClient map[int][]*Operation
 	// slots maps the keys of all operations to their slots.
-	slots map[string]slots.Slot
-	// memory is preallocated for future operations.
-	memory       []Operation
+	slots        map[string]slots.Slot
 	replies      respconn.Memory
 	moved, asked int
 	sideTasks    []SideTask
-}
-
-// newHistory returns a history with room for the expected number of operations.
-func newHistory(expected int) *History {
-	return &History{
-		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{},
-	}
 }
 
 // To returns the client port of the node that the attempt was sent to.
@@ -121,44 +109,7 @@ func (h *History) start(t *task, now time.Duration) {
 	t.op.ID = len(h.Operations)
 	t.op.Call = now
 	h.Operations = append(h.Operations, t.op)
-}
-
-// operationsAtOnce is the batch size for allocating operations, which all live until the run ends.
-const operationsAtOnce = 128
-
-// newOperation returns an operation that has not started.
-func (h *History) newOperation(client int, args []string) *Operation {
-	if len(h.memory) == 0 {
-		h.memory = make([]Operation, operationsAtOnce)
-	}
-	op := &h.memory[0]
-	h.memory = h.memory[1:]
-	op.Client = client
-	op.Args = args
-	return op
-}
-
-// attempted adds an attempt.
-func (op *Operation) attempted(a Attempt) {
-	if op.Attempts == nil {
-		op.Attempts = op.first[:0]
-	}
-	op.Attempts = append(op.Attempts, a)
-}
-
-// of returns a client's operations in order of call time.
-func (h *History) of(client int) []*Operation {
-	for _, op := range h.Operations[h.sorted:] {
-		for len(h.byClient) <= op.Client {
-			h.byClient = append(h.byClient, nil)
-		}
-		h.byClient[op.Client] = append(h.byClient[op.Client], op)
-	}
-	h.sorted = len(h.Operations)
-	if client >= len(h.byClient) {
-		return nil
-	}
-	return h.byClient[client]
+	h.byClient[t.op.Client] = append(h.byClient[t.op.Client], t.op)
 }
 
 // Applied returns when an attempt of the operation first changed data. It ignores the read before a

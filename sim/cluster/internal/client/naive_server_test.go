@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
@@ -192,7 +193,7 @@ func naiveOperations(seed uint64, clients int) (plan sim.Plan) {
 }
 
 // naiveHistory runs real clients against a naive server, without faults.
-func naiveHistory(t *testing.T, seed uint64, b bug) *History {
+func naiveHistory(t *testing.T, seed uint64, b bug) facts.History {
 	t.Helper()
 	const clients = 3
 	server := func(h *sim.Host) sim.Process {
@@ -205,7 +206,7 @@ func naiveHistory(t *testing.T, seed uint64, b bug) *History {
 	for i := range clients {
 		configs = append(configs, Config{Number: i + 1, Depth: 2, Cache: CacheRight})
 	}
-	return fakeRun(t, seed, configs, naiveOperations(seed, clients), server).History
+	return fakeRun(t, seed, configs, naiveOperations(seed, clients), server).Facts()
 }
 
 // The clients' history reveals each way in which a server can break the guarantees of transactions,
@@ -216,7 +217,7 @@ func TestBrokenTransactionsAreNotLinearizable(t *testing.T) {
 		illegal := 0
 		for seed := range uint64(seeds) {
 			h := naiveHistory(t, seed, b)
-			report := linearizability.Check(history.Model(h.facts(0)), linearizability.Options{})
+			report := linearizability.Check(history.Model(h.Operations), linearizability.Options{})
 			switch report.Verdict {
 			case linearizability.Illegal:
 				illegal++

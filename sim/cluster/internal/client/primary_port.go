@@ -58,7 +58,7 @@ func (c *client) followPrimary(conn *connection, reason error) bool {
 		again.log = conn.log
 		again.Ordinal -= answered
 		w.task.lastAttempt().Harmless = true
-		w.task.op.attempted(again)
+		w.task.op.Attempts = append(w.task.op.Attempts, again)
 	}
 	return true
 }

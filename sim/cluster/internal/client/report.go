@@ -12,11 +12,11 @@ import (
 )
 
 // Operations implements view.Requester.
-func (c *client) Operations() int { return len(c.history.of(c.number)) }
+func (c *client) Operations() int { return len(c.history.byClient[c.number]) }
 
 // Operation implements view.Requester.
 func (c *client) Operation(number int) view.Operation {
-	op := c.history.of(c.number)[number]
+	op := c.history.byClient[c.number][number]
 	shown := view.Operation{
 		ID: op.ID, Call: op.Call, Return: op.Return, Outcome: shownOutcomes[op.Outcome], Request: strings.Join(op.Args, " "),
 	}
@@ -37,7 +37,7 @@ var shownOutcomes = [...]view.Outcome{
 
 func (c *client) dump(b *strings.Builder) {
 	fmt.Fprintf(b, "%s at %v: %d operations in flight, %d queued, %d awaiting a retry, refreshing slot map %v\n",
-		c.host.Name(), c.env.Now(), c.inFlight, c.queue.len(), len(c.retries), c.refreshing)
+		c.host.Name(), c.env.Now(), c.inFlight, len(c.queue), len(c.retries), c.refreshing)
 	for _, conn := range c.connections {
 		fmt.Fprintf(b, "connection %s to %v: %d commands sent, %d unanswered\n",
 			conn.name, conn.address, conn.sent, len(conn.waiting))

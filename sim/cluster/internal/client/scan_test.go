@@ -79,9 +79,6 @@ func TestHalfCommandsAreNotExecuted(t *testing.T) {
 		absent := func([]string) (string, bool) { return "$-1\r\n", false }
 		c, log := clientWorld(t, [][]string{{"half-command", fmt.Sprint(size)}, {"GET", "foo"}}, absent)
 		expectLog(t, log, "1: GET foo")
-		if half := (&client{}).halfOf(size); len(half) != size || half[0] != '*' {
-			t.Errorf("%d bytes: %q", size, half)
-		}
 		if len(c.History.Operations) != 1 || c.History.Operations[0].Outcome != Answered {
 			t.Errorf("%d operations", len(c.History.Operations))
 		}

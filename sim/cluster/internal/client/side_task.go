@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
@@ -224,7 +225,9 @@ func (s *Side) Operate(args ...string) *Operation {
 func (s *Side) Spawn(side SideTask) { s.client.start(s.client.newSideTask(side)) }
 
 // QueueFirst puts an input before all that the client has not started.
-func (s *Side) QueueFirst(args ...string) { s.client.queue.pushFirst(s.client.newTask(args)) }
+func (s *Side) QueueFirst(args ...string) {
+	s.client.queue = slices.Insert(s.client.queue, 0, s.client.newTask(args))
+}
 
 // Model converts a reply to the checker's type.
 func (s *Side) Model(reply *resp.Value) linearizability.Reply {

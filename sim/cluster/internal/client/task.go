@@ -51,40 +51,6 @@ type retry struct {
 	task *task
 }
 
-// taskQueue is a FIFO queue of tasks that have not started.
-type taskQueue struct {
-	tasks []*task
-	begun int // number of tasks already popped
-}
-
-func (q *taskQueue) len() int { return len(q.tasks) - q.begun }
-
-func (q *taskQueue) push(t *task) {
-	if q.len() == 0 {
-		q.tasks = q.tasks[:0]
-		q.begun = 0
-	}
-	q.tasks = append(q.tasks, t)
-}
-
-// pushFirst puts a task at the front.
-func (q *taskQueue) pushFirst(t *task) {
-	if q.begun == 0 {
-		q.tasks = append([]*task{nil}, q.tasks...)
-		q.begun = 1
-	}
-	q.begun--
-	q.tasks[q.begun] = t
-}
-
-// pop removes the first task. The queue must not be empty.
-func (q *taskQueue) pop() *task {
-	t := q.tasks[q.begun]
-	q.tasks[q.begun] = nil
-	q.begun++
-	return t
-}
-
 func (c *client) newTask(args []string) *task {
 	if args[0] == compose.Input {
 		return c.newComposed(args)
@@ -143,15 +109,7 @@ func keysAmong(spec *command.Spec, args []string) command.KeyRange {
 
 // taskOf returns a task for a new operation.
 func (c *client) taskOf(args []string) *task {
-	op := c.history.newOperation(c.number, args)
-	last := len(c.finished) - 1
-	if last < 0 {
-		return &task{op: op}
-	}
-	t := c.finished[last]
-	c.finished = c.finished[:last]
-	*t = task{op: op}
-	return t
+	return &task{op: &Operation{Client: c.number, Args: args}}
 }
 
 // encode encodes a command. The result is valid until the next call.

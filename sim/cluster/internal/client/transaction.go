@@ -83,8 +83,6 @@ func (c *client) newTransaction(args []string) (*task, error) {
 	if split.Discarded {
 		end = "DISCARD"
 	}
-	x.block.encoded = make([]byte, 0, 64*(2+len(split.Commands)))
-	x.block.ends = make([]int, 0, 2+len(split.Commands))
 	x.block.add("MULTI")
 	x.scriptAt = c.drawScriptAt(len(split.Commands))
 	for i, args := range split.Commands {
@@ -177,9 +175,7 @@ func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
 			start = end
 		}
 	}
-	t.op.attempted(Attempt{
-		At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Ahead: x.isAhead,
-	})
+	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Ahead: x.isAhead})
 }
 
 // unsent holds bytes to send later, if the connection is still open then.
@@ -306,7 +302,7 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 	if end.Kind == linearizability.Nil && x.round < maxWatchRetries {
 		next := c.newTask(args)
 		next.transaction.round = x.round + 1
-		c.queue.pushFirst(next)
+		c.queue = slices.Insert(c.queue, 0, next)
 	}
 }
 
