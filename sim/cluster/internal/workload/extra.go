@@ -54,29 +54,6 @@ func (e *Extras) weights() []int {
 	}
 }
 
-// extraOperation draws an input of one of the families of Extras.
-func (d *drawer) extraOperation(family Family) []string {
-	switch family {
-	case familyRearrange:
-		return d.rearrangement(d.tag())
-	case familyFieldExpiry:
-		return d.fieldExpiry(d.tag().key(":hash"))
-	case familyReplicaReads:
-		return d.replicaReads(d.tag().key("replicated"))
-	case familyDatabases:
-		return d.databaseTask()
-	case familyComposed:
-		return d.composedOperation()
-	case familyConditional:
-		return d.conditionalOperation(d.tag())
-	case familyReferences:
-		return d.referenceOperation(d.tag())
-	case familyKeyless:
-		return d.keylessRead(d.tag().key("a"))
-	}
-	return d.largeMessage()
-}
-
 // composedOperation draws an operation in the slot of one of the two tags that migrate most.
 func (d *drawer) composedOperation() []string {
 	moment := d.moment()
@@ -160,8 +137,8 @@ func (d *drawer) rearrangement(t tag) []string {
 
 // fieldExpiry draws a command on hash fields that expire. They are few, because the checker tries
 // every subset of those that may have expired.
-func (d *drawer) fieldExpiry(key string) []string {
-	field := "e" + strconv.Itoa(d.source.IntN(3))
+func (d *drawer) fieldExpiry(t tag) []string {
+	key, field := t.key(":hash"), "e"+strconv.Itoa(d.source.IntN(3))
 	switch name := d.command([]string{"HSET", "HSET", "HPEXPIRE", "HPERSIST", "HGET", "HGETALL", "HLEN", "EXISTS"}); name {
 	case "HSET":
 		d.next = d.fieldTTL(key, field)
@@ -182,7 +159,8 @@ func (d *drawer) fieldTTL(key, field string) []string {
 	return []string{"HPEXPIRE", key, ttl, "FIELDS", "2", field, "e" + strconv.Itoa(d.source.IntN(3))}
 }
 
-func (d *drawer) replicaReads(key string) []string {
+func (d *drawer) replicaReads(t tag) []string {
+	key := t.key("replicated")
 	replicas, timeout := strconv.Itoa(d.source.IntN(3)), Choose(d.source, []string{"1", "20", "500"})
 	switch d.source.IntN(6) {
 	case 0, 1:
@@ -198,8 +176,8 @@ func (d *drawer) replicaReads(key string) []string {
 	return []string{InputReadReplicas, key, "SET", "WAIT", replicas, timeout}
 }
 
-func (d *drawer) keylessRead(key string) []string {
-	return append([]string{InputKeyless, key}, Choose(d.source, KeylessReads)...)
+func (d *drawer) keylessRead(t tag) []string {
+	return append([]string{InputKeyless, t.key("a")}, Choose(d.source, KeylessReads)...)
 }
 
 // largeMessage draws a message that goes to other nodes in parts. With core.Options.Scale, a few

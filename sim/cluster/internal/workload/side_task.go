@@ -49,6 +49,10 @@ func (d *drawer) joinBits(t tag) []string {
 	return []string{"BITOP", operator, d.anyKey(t), d.anyKey(t), d.anyKey(t)}
 }
 
+func (d *drawer) purgeTask() []string {
+	return []string{InputPurge, strconv.Itoa(10 + d.source.IntN(500)), Choose(d.source, PurgeOrders), crowdKeys.name(0)}
+}
+
 // cacheTask draws a client that caches a tag's keys.
 func (d *drawer) cacheTask(t tag) []string {
 	reads := strconv.Itoa(2 + d.source.IntN(40))

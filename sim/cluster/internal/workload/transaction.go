@@ -36,20 +36,19 @@ func (d *drawer) bitOperation() []string {
 		key = d.counter()
 	}
 	number := func(n int) string { return strconv.Itoa(d.source.IntN(n)) }
+	index := func() string { return strconv.Itoa(d.source.IntN(2*bytes) - bytes) }
 	names := []string{"SETBIT", "SETBIT", "SETBIT", "GETBIT", "BITCOUNT", "BITCOUNT RANGE", "BITPOS", "BITPOS", "BITPOS RANGE", "SETRANGE", "GETRANGE", "DEL"}
 	switch name := d.command(names); name {
 	case "SETBIT": // most bits stay zero
 		return []string{name, key, number(8 * bytes), Choose(d.source, []string{"0", "0", "0", "1"})}
 	case "BITPOS RANGE":
-		return []string{"BITPOS", key, number(2), strconv.Itoa(d.source.IntN(2*bytes) - bytes), strconv.Itoa(d.source.IntN(2*bytes) - bytes)}
-	case "DEL":
+		return []string{"BITPOS", key, number(2), index(), index()}
+	case "DEL", "BITCOUNT":
 		return []string{name, key}
 	case "GETBIT":
 		return []string{name, key, number(8 * bytes)}
-	case "BITCOUNT":
-		return []string{name, key}
 	case "BITCOUNT RANGE":
-		return []string{"BITCOUNT", key, strconv.Itoa(d.source.IntN(2*bytes) - bytes), strconv.Itoa(d.source.IntN(2*bytes) - bytes)}
+		return []string{"BITCOUNT", key, index(), index()}
 	case "BITPOS":
 		return []string{name, key, number(2)}
 	case "SETRANGE":
@@ -98,19 +97,14 @@ var queuedCommands = []string{"SET", "SET", "SET", "GET", "MGET", "MSET", "APPEN
 
 // queued draws a command of a transaction.
 func (d *drawer) queued(t tag) []string {
-	switch key := d.anyKey(t); d.command(queuedCommands) {
-	case "GET":
-		return []string{"GET", key}
+	key := d.anyKey(t)
+	switch name := d.command(queuedCommands); name {
+	case "GET", "DEL", "INCR": // INCR is usually an error, which must not affect the later commands
+		return []string{name, key}
 	case "MGET":
 		return []string{"MGET", t.key("a"), t.key("b"), t.key("c")}
 	case "MSET":
 		return []string{"MSET", t.key("a"), d.value(), t.key("b"), d.value()}
-	case "APPEND":
-		return []string{"APPEND", key, d.value()}
-	case "DEL":
-		return []string{"DEL", key}
-	case "INCR":
-		return []string{"INCR", key} // usually an error, which must not affect the later commands
 	case "PEXPIRE":
 		return []string{"PEXPIRE", key, strconv.Itoa(1 + d.source.IntN(Choose(d.source, []int{100, 3000})))}
 	case "rename":
@@ -125,13 +119,14 @@ func (d *drawer) queued(t tag) []string {
 		return []string{"GET", key}
 	case "lock":
 		return []string{"SET", t.key("lock"), d.value(), "NX", "PX", strconv.Itoa(1 + d.source.IntN(100))}
-	default:
-		return []string{"SET", key, d.value()}
+	default: // SET or APPEND
+		return []string{name, key, d.value()}
 	}
 }
 
 // inspection draws a command that reads a key's metadata.
-func (d *drawer) inspection(key string) []string {
+func (d *drawer) inspection() []string {
+	key := Choose(d.source, []string{d.str(), counterKeys.name(0)})
 	switch name := d.command([]string{"EXISTS", "TYPE", "STRLEN", "ENCODING", "REFCOUNT"}); name {
 	case "ENCODING", "REFCOUNT":
 		return []string{"OBJECT", name, key}

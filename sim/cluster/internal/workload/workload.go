@@ -116,7 +116,7 @@ func Random(source *random.Stream) Workload {
 	for family := range FamilySettings {
 		most := 30
 		switch {
-		case slices.Contains(weighty, family): // these cost as much as many other operations
+		case family == FamilyHalf || family == FamilyScan: // these cost as much as many other operations
 			most = 2
 		case family >= FamilyRename: // these cost as much as several other operations
 			most = 8
@@ -136,9 +136,6 @@ func Random(source *random.Stream) Workload {
 	w.Weights[FamilySet] += 5
 	return w
 }
-
-// weighty lists the families in which one operation causes a lot of work.
-var weighty = []Family{FamilyHalf, FamilyScan}
 
 // Draw returns the inputs of the given number of clients, from the start of the run to until.
 func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration) []sim.Input {
@@ -254,59 +251,55 @@ func (d *drawer) operation() []string {
 		}
 		d.due[family] = d.at + d.source.Exponential(pause)
 	}
-	if family >= FamilyCount {
-		return d.extraOperation(family)
-	}
-	switch family {
-	case FamilySet:
-		return []string{"SET", d.str(), d.value()}
-	case FamilySetOptions:
-		return append([]string{"SET", d.str(), d.value()}, Choose(d.source, setOptions)...)
-	case FamilyDelete:
-		return []string{Choose(d.source, []string{"DEL", "GETDEL"}), d.str()}
-	case FamilyAppend:
-		if d.source.Chance(random.Million / 3) {
-			return []string{"STRLEN", d.str()}
-		}
-		return []string{"APPEND", d.str(), d.value()}
-	case FamilyCounter:
-		return d.counterOperation()
-	case FamilyMulti:
-		return d.multiOperation()
-	case FamilyExpiry:
-		return d.expiryOperation()
-	case FamilyInspect:
-		return d.inspection(Choose(d.source, []string{d.str(), counterKeys.name(0)}))
-	case FamilyRename:
-		return d.renameOperation(d.tag())
-	case FamilyBits:
-		return d.bitOperation()
-	case FamilyTransaction:
-		return d.transaction(d.tag())
-	case FamilyWatch:
-		return d.watchingTransaction(d.tag())
-	case FamilyCrowd:
-		return d.crowdOperation()
-	case FamilyCrossSlot:
-		return d.crossSlotOperation()
-	case FamilyHalf:
-		return []string{InputHalfCommand, strconv.Itoa(1 + d.source.IntN(20_000))}
-	case FamilyScan:
-		return d.scan()
-	case FamilyLarge:
-		return d.largeOperation()
-	case FamilySeveralSlots:
-		return d.transactionOverSlots()
-	case FamilyPurge:
-		return []string{InputPurge, strconv.Itoa(10 + d.source.IntN(500)), Choose(d.source, PurgeOrders), crowdKeys.name(0)}
-	case FamilyCollections:
-		return d.collectionOperation(d.tag())
-	case FamilyWaiting:
-		return d.waitingOperation(d.tag())
-	case FamilyStreams:
-		return d.streamOperation(d.tag())
-	}
-	return d.sideTaskOf(family)
+	return draws[family](d)
+}
+
+// draws has the function that draws an input of each family.
+var draws = [allFamilies]func(*drawer) []string{
+	FamilyGet:           func(d *drawer) []string { return []string{"GET", d.str()} },
+	FamilySet:           func(d *drawer) []string { return []string{"SET", d.str(), d.value()} },
+	FamilySetOptions:    (*drawer).setWithOptions,
+	FamilyDelete:        func(d *drawer) []string { return []string{Choose(d.source, []string{"DEL", "GETDEL"}), d.str()} },
+	FamilyAppend:        (*drawer).appendOperation,
+	FamilyCounter:       (*drawer).counterOperation,
+	FamilyMulti:         onTag((*drawer).multiOperation),
+	FamilyExpiry:        (*drawer).expiryOperation,
+	FamilyInspect:       (*drawer).inspection,
+	FamilyRename:        onTag((*drawer).renameOperation),
+	FamilyBits:          (*drawer).bitOperation,
+	FamilyTransaction:   onTag((*drawer).transaction),
+	FamilyWatch:         onTag((*drawer).watchingTransaction),
+	FamilyCrossSlot:     (*drawer).crossSlotOperation,
+	FamilyHalf:          func(d *drawer) []string { return []string{InputHalfCommand, strconv.Itoa(1 + d.source.IntN(20_000))} },
+	FamilyScan:          (*drawer).scan,
+	FamilyCrowd:         (*drawer).crowdOperation,
+	FamilyLarge:         (*drawer).largeOperation,
+	FamilySeveralSlots:  (*drawer).transactionOverSlots,
+	FamilyPurge:         (*drawer).purgeTask,
+	FamilyCache:         onTag((*drawer).cacheTask),
+	FamilyChannels:      (*drawer).channelTask,
+	FamilyPause:         (*drawer).pauseTask,
+	FamilyProposal:      func(*drawer) []string { return []string{"CLUSTER", "BUMPEPOCH"} },
+	FamilyQuit:          (*drawer).quitTask,
+	FamilyFlush:         onTag((*drawer).flushTask),
+	FamilyCollections:   onTag((*drawer).collectionOperation),
+	FamilyWaiting:       onTag((*drawer).waitingOperation),
+	FamilyStreams:       onTag((*drawer).streamOperation),
+	FamilySettings:      (*drawer).settingTask,
+	familyRearrange:     onTag((*drawer).rearrangement),
+	familyFieldExpiry:   onTag((*drawer).fieldExpiry),
+	familyReplicaReads:  onTag((*drawer).replicaReads),
+	familyKeyless:       onTag((*drawer).keylessRead),
+	familyLargeMessages: (*drawer).largeMessage,
+	familyConditional:   onTag((*drawer).conditionalOperation),
+	familyReferences:    onTag((*drawer).referenceOperation),
+	familyDatabases:     (*drawer).databaseTask,
+	familyComposed:      (*drawer).composedOperation,
+}
+
+// onTag returns a function that draws a tag, and then an input on its keys.
+func onTag(draw func(*drawer, tag) []string) func(*drawer) []string {
+	return func(d *drawer) []string { return draw(d, d.tag()) }
 }
 
 // command draws one of a family's commands. A narrow workload favours a third of all commands, and
@@ -326,29 +319,6 @@ func (d *drawer) command(names []string) string {
 	}
 }
 
-// sideTaskOf draws an input that is not an operation on data.
-func (d *drawer) sideTaskOf(family Family) []string {
-	switch family {
-	case FamilyProposal:
-		return []string{"CLUSTER", "BUMPEPOCH"}
-	case FamilyCache:
-		return d.cacheTask(d.tag())
-	case FamilyChannels:
-		return d.channelTask()
-	case FamilyPause:
-		return d.pauseTask()
-	case FamilyQuit:
-		return d.quitTask()
-	case FamilyFlush:
-		return d.flushTask(d.tag())
-	case FamilySettings:
-		return d.settingTask()
-	}
-	return []string{"GET", d.str()}
-}
-
-var setOptions = [][]string{{"NX"}, {"XX"}, {"GET"}, {"KEEPTTL"}, {"XX", "GET"}, {"NX", "GET"}}
-
 // families returns each family repeated according to its weight.
 func (w *Workload) families() []Family {
 	var all []Family
@@ -358,6 +328,18 @@ func (w *Workload) families() []Family {
 		}
 	}
 	return all
+}
+
+func (d *drawer) setWithOptions() []string {
+	options := [][]string{{"NX"}, {"XX"}, {"GET"}, {"KEEPTTL"}, {"XX", "GET"}, {"NX", "GET"}}
+	return append([]string{"SET", d.str(), d.value()}, Choose(d.source, options)...)
+}
+
+func (d *drawer) appendOperation() []string {
+	if d.source.Chance(random.Million / 3) {
+		return []string{"STRLEN", d.str()}
+	}
+	return []string{"APPEND", d.str(), d.value()}
 }
 
 func (d *drawer) counterOperation() []string {
@@ -371,8 +353,7 @@ func (d *drawer) counterOperation() []string {
 }
 
 // multiOperation draws a command on several keys of one slot.
-func (d *drawer) multiOperation() []string {
-	t := d.tag()
+func (d *drawer) multiOperation(t tag) []string {
 	key := t.key
 	switch d.command([]string{"MSET", "MGET", "MGET", "DEL", "EXISTS", "SET", "BITOP"}) {
 	case "BITOP":
@@ -388,7 +369,7 @@ func (d *drawer) multiOperation() []string {
 	case "EXISTS":
 		return []string{"EXISTS", key("a"), key("b"), key("c")}
 	case "SET":
-		return []string{"SET", key(Choose(d.source, []string{"a", "b", "c"})), d.value()}
+		return []string{"SET", d.anyKey(t), d.value()}
 	}
 	return []string{"MGET", key("a"), key("b"), key("c")}
 }
@@ -403,17 +384,14 @@ func (d *drawer) crowdOperation() []string {
 	if d.values/100%2 == 1 { // alternate between growing and shrinking
 		names = []string{"DEL", "DEL", "DEL", "DEL", "SET", "GET"}
 	}
-	switch d.command(names) {
+	switch name := d.command(names); name {
 	case "SET PX":
 		return []string{"SET", key, d.value(), "PX", strconv.FormatInt(d.crowdTTL(), 10)}
-	case "DEL":
-		return []string{"DEL", key}
-	case "GET":
-		return []string{"GET", key}
-	case "PERSIST":
-		return []string{"PERSIST", key}
+	case "SET":
+		return []string{name, key, d.value()}
+	default:
+		return []string{name, key}
 	}
-	return []string{"SET", key, d.value()}
 }
 
 // crowdTTL draws a TTL in milliseconds. It is either random or ends at a common instant, as in a
@@ -445,30 +423,25 @@ func (d *drawer) scan() []string {
 
 // crossSlotOperation draws a command whose keys are probably in different slots.
 func (d *drawer) crossSlotOperation() []string {
-	switch d.command([]string{"MSET", "MGET", "DEL"}) {
-	case "MSET":
-		return []string{"MSET", d.str(), d.value(), d.str(), d.value()}
-	case "MGET":
-		return []string{"MGET", d.str(), d.str()}
+	name := d.command([]string{"MSET", "MGET", "DEL"})
+	if name == "MSET" {
+		return []string{name, d.str(), d.value(), d.str(), d.value()}
 	}
-	return []string{"DEL", d.str(), d.str()}
+	return []string{name, d.str(), d.str()}
 }
 
 func (d *drawer) expiryOperation() []string {
 	span := func() string { return strconv.Itoa(1 + d.source.IntN(3000)) }
-	switch d.command([]string{"SET", "PEXPIRE", "PEXPIRE condition", "PERSIST", "PTTL", "TTL"}) {
+	switch name := d.command([]string{"SET", "PEXPIRE", "PEXPIRE condition", "PERSIST", "PTTL", "TTL"}); name {
 	case "SET":
 		return []string{"SET", d.str(), d.value(), "PX", span()}
 	case "PEXPIRE":
 		return []string{"PEXPIRE", d.str(), span()}
 	case "PEXPIRE condition":
 		return []string{"PEXPIRE", d.str(), span(), Choose(d.source, []string{"NX", "XX", "GT", "LT"})}
-	case "PERSIST":
-		return []string{"PERSIST", d.str()}
-	case "PTTL":
-		return []string{"PTTL", d.str()}
+	default:
+		return []string{name, d.str()}
 	}
-	return []string{"TTL", d.str()}
 }
 
 func (d *drawer) str() string { return stringKeys.name(d.source.IntN(d.workload.Strings)) }
