@@ -73,7 +73,7 @@ type client struct {
 	// deadline is when the first of them times out. It must be recomputed if stale is set.
 	deadline time.Duration
 	stale    bool
-	// encoded is scratch space for encode.
+	// encoded is scratch space for write.
 	encoded []byte
 }
 
@@ -195,12 +195,12 @@ func (c *client) send(t *task) {
 	c.askTarget(t)
 	conn := c.connectionFor(t, c.target(t))
 	if t.asking {
-		conn.write(c, askingCommand, nil)
+		conn.write(c, nil, "ASKING")
 	}
 	t.target = transport.Address{}
 	t.asking = false
 	if t.op == nil {
-		conn.write(c, slotsCommand, t)
+		conn.write(c, t, "CLUSTER", "SLOTS")
 		return
 	}
 	c.sendOperation(conn, t)
@@ -209,7 +209,7 @@ func (c *client) send(t *task) {
 func (c *client) sendOperation(conn *connection, t *task) {
 	args, script := c.asScript(t.op)
 	t.function = script && strings.HasPrefix(args[0], "FCALL")
-	conn.write(c, c.encode(args...), t)
+	conn.write(c, t, args...)
 	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Script: script})
 }
 
@@ -252,6 +252,28 @@ func (c *client) randomMember() transport.Address {
 	return members[c.random.At(c.env.Now()).IntN(len(members))]
 }
 
+// askTarget may send a new operation on an open slot straight to the slot's target, after ASKING
+// (Settings.Askers). A client does that if it was redirected for another key or in an earlier
+// migration, and the target must then find out whether the source has the key.
+func (c *client) askTarget(t *task) {
+	share := c.group.settings.Askers
+	isNew := t.keyed && t.op != nil && len(t.op.Attempts) == 0
+	if share == 0 || !isNew || !c.env.InChaos() {
+		return
+	}
+	state := c.env.Reference()
+	if state == nil {
+		return
+	}
+	if open, ok := state.OpenSlotOf(t.slot); ok && c.random.At(c.env.Now()).Chance(share) {
+		if target := c.env.PrimaryOf(open.Target); target != nil {
+			t.target = c.env.Addresses[target.Index]
+			t.asking = true
+			t.asked = true
+		}
+	}
+}
+
 // migrationTarget returns the target of the slot's atomic migration, and true, if the client
 // decides to go there before the migration has committed (Settings.Heirs).
 func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, early bool) {
@@ -285,13 +307,13 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 			c.sentinelAnswered(conn, reply)
 			return
 		}
-		if !c.cache.load(reply, conn.address) && reply.Kind != resp.KindError {
+		if !c.cache.load(reply, conn.address) && !reply.IsError() {
 			c.cannotUse(conn.address, reply, "CLUSTER", "SLOTS")
 			return
 		}
 		// A node that has moved may have answered for another address.
 		n := conn.log.By
-		if n != nil && reply.Kind != resp.KindError && c.env.Announced(n.Index, layout.ClientPort) == conn.address {
+		if n != nil && !reply.IsError() && c.env.Announced(n.Index, layout.ClientPort) == conn.address {
 			n.SlotMapLoaded.Emit(c.cache.slotMap())
 		}
 		return
@@ -304,7 +326,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		c.composedAnswered(conn, t, c.history.replies.Model(reply))
 		return
 	}
-	if reply.Kind == resp.KindError && IsKilled(string(reply.Str)) {
+	if reply.IsError() && IsKilled(string(reply.Str)) {
 		c.replyLost(t)
 		return
 	}
@@ -315,24 +337,22 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		conn.inUse = false
 		t.op.unblocked = c.group.mayHaveUnblocked(conn, t.lastAttempt().At)
 	}
-	if reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("UNBLOCKED ")) {
+	if reply.IsError() && bytes.HasPrefix(reply.Str, []byte("UNBLOCKED ")) {
 		t.markRefused(reply.Str)
 		c.finish(t, Refused)
 		return
 	}
-	if reply.Kind == resp.KindError && IsRefusal(reply.Str) {
+	if reply.IsError() && IsRefusal(reply.Str) {
 		t.markRefused(reply.Str)
 		c.handleRefusal(conn, t, reply.Str)
 		return
 	}
 	if t.op.crossSlot {
-		if reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("CROSSSLOT ")) {
-			t.markRefused(reply.Str)
-			c.finishWith(t, c.history.replies.Model(reply))
+		if !reply.IsError() || !bytes.HasPrefix(reply.Str, []byte("CROSSSLOT ")) {
+			c.cannotUse(conn.address, reply, t.op.Args...)
 			return
 		}
-		c.cannotUse(conn.address, reply, t.op.Args...)
-		return
+		t.markRefused(reply.Str)
 	}
 	c.finishWith(t, c.history.replies.Model(reply))
 }
@@ -430,16 +450,15 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		return
 	}
 	c.applyRedirect(to, address)
+	t.target = address
 	if to.Kind == redirect.KindAsk {
 		c.history.asked++
-		t.target = address
 		t.asking = true
 		if c.delayAsk(t) {
 			return
 		}
 	} else {
 		c.history.moved++
-		t.target = address
 	}
 	c.send(t)
 }
@@ -471,8 +490,6 @@ func (c *client) refresh(address transport.Address) {
 	c.refreshing = true
 	c.send(&task{target: address})
 }
-
-var slotsCommand = resp.AppendCommand(nil, "CLUSTER", "SLOTS")
 
 // retry schedules a retry of the task, or gives it up.
 func (c *client) retry(t *task) { c.retryUpTo(t, maxRetries) }

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -85,7 +86,7 @@ func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(a
 	}
 	var plan sim.Plan
 	for i, args := range inputs {
-		plan.Inputs = append(plan.Inputs, sim.Input{At: time.Second + time.Duration(i), Host: clientName(1), Args: args})
+		plan.Inputs = append(plan.Inputs, sim.Input{At: time.Second + time.Duration(i), Host: workload.ClientName(1), Args: args})
 	}
 	configs := []Config{{Number: 1, Depth: 1, Cache: CacheRight, Style: style}}
 	return fakeRun(t, 1, configs, plan, servers...), log
@@ -270,7 +271,7 @@ func TestRedirectsAreCountedInARow(t *testing.T) {
 	g, _ := clientWorld(t, nil, movedTo(2), movedTo(3), func([]string) (string, bool) { return "$-1\r\n", false })
 	var counts []int
 	g.env.Facts.Redirected.Subscribe(func(r facts.Redirect) { counts = append(counts, r.InARow) })
-	g.env.Load(sim.Plan{Inputs: []sim.Input{{At: g.env.Now(), Host: clientName(1), Args: []string{"GET", "foo"}}}})
+	g.env.Load(sim.Plan{Inputs: []sim.Input{{At: g.env.Now(), Host: workload.ClientName(1), Args: []string{"GET", "foo"}}}})
 	g.env.World.Run(g.env.Now() + time.Second)
 	if !slices.Equal(counts, []int{1, 2}) {
 		t.Errorf("the redirects have the counts %v", counts)

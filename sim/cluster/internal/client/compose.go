@@ -67,7 +67,7 @@ func (c *client) sendComposed(t *task) {
 		c.changeLibrary(c.exclusiveConnection(conn.address), op.Script == compose.Removed)
 	}
 	if op.Script == compose.Cached {
-		conn.write(c, c.encode(compose.LoadScript()...), nil)
+		conn.write(c, nil, compose.LoadScript()...)
 	}
 	request := op.Request(retry)
 	if x := t.transaction; x != nil {
@@ -88,7 +88,7 @@ func (c *client) sendComposed(t *task) {
 		return
 	}
 	if asking {
-		conn.write(c, askingCommand, nil)
+		conn.write(c, nil, "ASKING")
 	}
 	database, scripted := op.Database, op.Script != compose.NoScript
 	if scripted { // the script selects it
@@ -124,10 +124,10 @@ func (c *client) sendWatch(t *task) {
 // watch sends WATCH in the operation's database.
 func (c *client) watch(conn *connection, op *facts.Composed) facts.Sent {
 	if op.Database > 0 {
-		conn.write(c, c.encode("SELECT", strconv.Itoa(op.Database)), nil)
+		conn.write(c, nil, "SELECT", strconv.Itoa(op.Database))
 		conn.selected = true
 	}
-	conn.write(c, c.encode("WATCH", op.Watch), nil)
+	conn.write(c, nil, "WATCH", op.Watch)
 	return conn.last()
 }
 

@@ -105,7 +105,7 @@ func (c *client) readOnlyConnection(address transport.Address) *connection {
 	conn := c.open(address).reserve()
 	conn.readOnly = true
 	conn.anyRole = true
-	conn.write(c, c.encode("READONLY"), nil)
+	conn.write(c, nil, "READONLY")
 	return conn
 }
 
@@ -142,7 +142,7 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 		conn.log.To = address
 	}
 	c.connections = append(c.connections, conn)
-	conn.write(c, c.encode("HELLO", protocol, "SETNAME", conn.name), nil)
+	conn.write(c, nil, "HELLO", protocol, "SETNAME", conn.name)
 	c.awaitRole(conn)
 	return conn
 }
@@ -156,32 +156,47 @@ func (c *client) byStream(stream transport.StreamID) *connection {
 	return nil
 }
 
-// write sends one encoded command.
-func (conn *connection) write(c *client, encoded []byte, t *task) {
+// write sends one command. The task that gets its reply may be nil.
+func (conn *connection) write(c *client, t *task, args ...string) {
 	conn.expect(c, t)
-	conn.Send(encoded)
+	c.encoded = resp.AppendCommand(c.encoded[:0], args...)
+	conn.Send(c.encoded)
 }
 
 // writeIn sends one command for a database. A connection that is not kept for that database then
 // returns to database 0. It returns the command's ordinal.
 func (c *client) writeIn(database int, conn *connection, t *task, args []string) uint64 {
 	if database == 0 || conn.inDatabase {
-		conn.write(c, c.encode(args...), t)
+		conn.write(c, t, args...)
 		return conn.sent
 	}
 	var p pipeline
 	p.add("SELECT", strconv.Itoa(database))
 	p.add(args...)
 	conn.expect(c, nil)
+	conn.expect(c, t)
 	if conn.database == database {
-		conn.write(c, p.encoded, t)
+		conn.Send(p.encoded)
 		return conn.sent
 	}
 	p.add("SELECT", "0")
-	conn.expect(c, t)
-	conn.write(c, p.encoded, nil)
+	conn.expect(c, nil)
+	conn.Send(p.encoded)
 	conn.waiting[len(conn.waiting)-1].deadline += t.timeout
 	return conn.sent - 1
+}
+
+// sendHalf sends part of a command to a random node, in pieces of random size.
+func (c *client) sendHalf(size int) {
+	draw := c.random.At(c.env.Now())
+	conn := c.reserveConnection(c.env.Addresses[draw.IntN(len(c.env.Addresses))])
+	conn.expect(c, nil) // the reply's timeout closes the connection
+	rest := resp.AppendCommand(nil, []byte("SET"), []byte("half"), make([]byte, size+1))[:size]
+	for len(rest) > 0 {
+		piece := min(1+draw.IntN(size), len(rest))
+		conn.Send(rest[:piece])
+		rest = rest[piece:]
+	}
 }
 
 // expect counts one command as sent.

@@ -39,13 +39,13 @@ func functionCall(op *Operation, now time.Duration) []string {
 // functionAnswered records the reply to an FCALL. If the node lacks the function, it loads the
 // library there, retries the task and returns true.
 func (c *client) functionAnswered(conn *connection, t *task, reply *resp.Value) (retried bool) {
-	missing := reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("ERR Function not found"))
-	if missing || reply.Kind != resp.KindError {
+	missing := reply.IsError() && bytes.HasPrefix(reply.Str, []byte("ERR Function not found"))
+	if missing || !reply.IsError() {
 		c.group.recordFunctionCall(t, missing)
 	}
 	if missing {
 		t.markRefused(reply.Str)
-		conn.write(c, c.encode("FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(libraryCode, libraryAt(t.lastAttempt().At))), nil)
+		conn.write(c, nil, "FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(libraryCode, libraryAt(t.lastAttempt().At)))
 		c.retry(t)
 	}
 	return missing
@@ -61,7 +61,7 @@ func (s *Side) ReviseLibrary() {
 	}
 	now := c.env.Now()
 	code := fmt.Sprintf(libraryCode, libraryAt(now)) + "\n-- " + now.String()
-	c.exclusiveConnection(s.conn.address).write(c, c.encode("FUNCTION", "LOAD", "REPLACE", code), nil)
+	c.exclusiveConnection(s.conn.address).write(c, nil, "FUNCTION", "LOAD", "REPLACE", code)
 }
 
 // recordFunctionCall reports whether the latest attempt of a task found its function.

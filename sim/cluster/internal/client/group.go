@@ -52,8 +52,6 @@ type Group struct {
 	operatorsDone func() bool
 	// clients has nil for a client that has not started.
 	clients []*client
-	// initialSlots is the slot map of the initial configuration, built on first use.
-	initialSlots *slotCache
 	// unblocks are the CLIENT UNBLOCK commands sent so far.
 	unblocks []*unblock
 	// calledFunction is set once a client has called a function that its node had.
@@ -73,12 +71,10 @@ func NewGroup(e *env.Env, aims *aim.List, settings Settings, configs []Config, o
 	for i, config := range configs {
 		boot := func(h *sim.Host) sim.Process { return g.boot(i, h) }
 		address := netip.AddrFrom4([4]byte{10, 0, 1 + 8*byte(config.Number/256), byte(config.Number)})
-		e.World.AddHost(clientName(config.Number), report.Program(boot), sim.HostOptions{Address: address})
+		e.World.AddHost(workload.ClientName(config.Number), report.Program(boot), sim.HostOptions{Address: address})
 	}
 	return g
 }
-
-func clientName(number int) string { return workload.ClientName(number) }
 
 func (g *Group) boot(index int, h *sim.Host) *client {
 	config := g.configs[index]
@@ -91,10 +87,7 @@ func (g *Group) boot(index int, h *sim.Host) *client {
 		c.bus = c.gate
 		c.primaryPort = config.PrimaryPort
 	}
-	if g.initialSlots == nil && g.env.Initial != nil {
-		g.initialSlots = slotsOf(g.env.Initial)
-	}
-	c.cache.fill(config.Cache, g.initialSlots, g.env.InitialMembers)
+	c.cache.fill(config.Cache, g.env.Initial, g.env.InitialMembers)
 	g.clients[index] = c
 	return c
 }

@@ -86,7 +86,7 @@ func (g *Group) FinalReads() sim.Plan {
 			g.finalReads[readKey(read)] = true
 			plan.Inputs = append(plan.Inputs, sim.Input{
 				At:   g.env.Now() + time.Duration(i)*time.Microsecond%FinalReadTime,
-				Host: clientName(g.configs[i%len(g.clients)].Number),
+				Host: workload.ClientName(g.configs[i%len(g.clients)].Number),
 				Args: read,
 			})
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -122,16 +121,6 @@ func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
 // nothing, that is the read before it.
 func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
 	return FactsOf(op).LastExecuted().Instant()
-}
-
-// touch records a command's keys. It returns the first key's slot, and whether any key is in
-// another slot.
-func (h *History) touch(args []string, keys command.KeyRange) (slot slots.Slot, crossSlot bool) {
-	slot = h.slot(args[keys.First])
-	for i := 1; i < keys.Count; i++ {
-		crossSlot = h.slot(args[keys.First+i*keys.Step]) != slot || crossSlot
-	}
-	return slot, crossSlot
 }
 
 // slot records a key and returns its slot.

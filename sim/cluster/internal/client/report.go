@@ -98,7 +98,7 @@ func (h *History) lines() []report.Line {
 		lines = append(lines, report.Line{At: side.base().call, Text: describeSideTask(side)})
 	}
 	for i, op := range h.Operations {
-		line := sim.Input{Host: clientName(op.Client), Args: brief(op.Args)}.String()
+		line := sim.Input{Host: workload.ClientName(op.Client), Args: brief(op.Args)}.String()
 		_, line, _ = strings.Cut(line, " input ")
 		lines[i] = report.Line{At: op.Call, Text: line + " → " + op.describeOutcome()}
 	}

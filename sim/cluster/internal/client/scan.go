@@ -70,7 +70,7 @@ func (s *scan) ask() {
 
 // scanned records a page, and continues at once or after a delay.
 func (s *scan) scanned(reply *resp.Value) {
-	if reply.Kind == resp.KindError {
+	if reply.IsError() {
 		s.stop() // the node refuses the client or is not ready
 		return
 	}

@@ -89,24 +89,16 @@ func (c *client) asScript(op *Operation) (words []string, script bool) {
 	default:
 		return op.Args, false
 	}
-	args := make([][]byte, len(op.Args))
-	for i, arg := range op.Args {
-		args[i] = []byte(arg)
-	}
-	keys, _ := spec.KeyPositions(args)
-	words = append(words, strconv.Itoa(keys.Count))
-	for i := range keys.Count {
-		words = append(words, op.Args[keys.At(i)])
-	}
-	return append(words, op.Args...), true
+	keys := keysOf(spec, op.Args)
+	return slices.Concat(words, []string{strconv.Itoa(len(keys))}, keys, op.Args), true
 }
 
 // scriptBefore returns a long script that leaves a transaction's outcome as it is, to be queued
 // before one of its commands. If that command writes, so does the script.
 func scriptBefore(args []string) []string {
 	if spec := specOf(args); spec != nil && spec.Flags.Has(command.Write) && spec.ArityFits(len(args)) {
-		if keys := keysAmong(spec, args); keys.Count > 0 {
-			return []string{"EVAL", interimScript, "1", args[keys.First]}
+		if keys := keysOf(spec, args); len(keys) > 0 {
+			return []string{"EVAL", interimScript, "1", keys[0]}
 		}
 	}
 	return []string{"EVAL_RO", IdleScript, "0"}
@@ -143,7 +135,7 @@ func (x *transaction) removeScript(reply *resp.Value) (aborted []byte) {
 	if x.scriptAt < 0 || reply.Kind != resp.KindArray || x.scriptAt >= len(reply.Array) {
 		return nil
 	}
-	if own := &reply.Array[x.scriptAt]; own.Kind == resp.KindError && !IsKilled(string(own.Str)) {
+	if own := &reply.Array[x.scriptAt]; own.IsError() && !IsKilled(string(own.Str)) {
 		return bytes.Clone(own.Str)
 	}
 	reply.Array = slices.Delete(reply.Array, x.scriptAt, x.scriptAt+1)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -64,8 +65,6 @@ func (c *client) findPrimary(not transport.Address) {
 	c.refresh(c.randomMember())
 }
 
-var sentinelCommand = resp.AppendCommand(nil, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
-
 // askSentinel takes the place of CLUSTER SLOTS.
 func (c *client) askSentinel(t *task, address transport.Address) {
 	at := slices.IndexFunc(c.connections, func(conn *connection) bool {
@@ -77,7 +76,7 @@ func (c *client) askSentinel(t *task, address transport.Address) {
 		conn.anyRole = true
 		conn.sentinel = true
 	}
-	c.connections[at].write(c, sentinelCommand, t)
+	c.connections[at].write(c, t, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
 }
 
 // sentinelAnswered routes all keys to the node that a Sentinel has named, if it has named one.
@@ -93,8 +92,5 @@ func (c *client) sentinelAnswered(conn *connection, reply *resp.Value) {
 		c.cannotUse(conn.address, reply, "SENTINEL")
 		return
 	}
-	number := c.cache.number(primary)
-	for slot := range c.cache.owners {
-		c.cache.owners[slot] = number
-	}
+	c.cache.setRange(slots.Range{Last: slots.Count - 1}, primary)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -74,7 +75,7 @@ func (c *client) newSideTask(side SideTask) *task {
 
 // describeSideTask returns a side task's line for the timeline.
 func describeSideTask(side SideTask) string {
-	return clientName(side.base().client.number) + " " + side.Describe()
+	return workload.ClientName(side.base().client.number) + " " + side.Describe()
 }
 
 // Finish ends the task, unless it has ended.
@@ -111,7 +112,7 @@ func (s *Side) PauseTarget() transport.Address {
 
 // FollowMoved reports whether the reply is a MOVED, and if so makes the new node the Target.
 func (s *Side) FollowMoved(reply *resp.Value) bool {
-	if reply.Kind != resp.KindError || s.task.redirects == maxRedirects {
+	if !reply.IsError() || s.task.redirects == maxRedirects {
 		return false
 	}
 	to, redirected := redirect.Parse(reply.Str)
@@ -160,7 +161,7 @@ func (s *Side) Close() {
 func (s *Side) Last() facts.Sent { return s.conn.last() }
 
 // Send sends a command whose reply the client ignores.
-func (s *Side) Send(args ...string) { s.conn.write(s.client, s.client.encode(args...), nil) }
+func (s *Side) Send(args ...string) { s.conn.write(s.client, nil, args...) }
 
 // Ask sends a command, and continues with its reply.
 func (s *Side) Ask(then func(*resp.Value), args ...string) { s.AskIn(0, 0, then, args) }
@@ -211,7 +212,7 @@ func (s *Side) Hold(delay time.Duration, then func()) {
 	})
 }
 
-// Operate starts an operation at once on the connection. Sleep a redirect it continues like any
+// Operate starts an operation at once on the connection. After a redirect it continues like any
 // other operation.
 func (s *Side) Operate(args ...string) *Operation {
 	t := s.client.newTask(args)

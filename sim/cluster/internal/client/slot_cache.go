@@ -1,7 +1,7 @@
 package client
 
 import (
-	"fmt"
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -73,42 +73,39 @@ func (c *slotCache) load(reply *resp.Value, source transport.Address) bool {
 	if reply.Kind != resp.KindArray {
 		return false
 	}
+	var owners []facts.SlotOwner
 	for i := range reply.Array {
-		if _, _, _, ok := slotEntry(&reply.Array[i], source); !ok {
+		owner, ok := slotEntry(&reply.Array[i], source)
+		if !ok {
 			return false
 		}
+		owners = append(owners, owner)
 	}
 	clear(c.owners[:])
-	for i := range reply.Array {
-		first, last, owner, _ := slotEntry(&reply.Array[i], source)
-		c.setRange(slots.Range{First: slots.Slot(first), Last: slots.Slot(last)}, owner)
+	for _, owner := range owners {
+		c.setRange(owner.Range, owner.Address)
 	}
 	return true
 }
 
 // slotEntry parses [first, last, [endpoint, port, id, metadata], replicas...]. A null endpoint
 // means the host of source.
-func slotEntry(entry *resp.Value, source transport.Address) (first, last int, owner transport.Address, ok bool) {
+func slotEntry(entry *resp.Value, source transport.Address) (owner facts.SlotOwner, ok bool) {
 	if entry.Kind != resp.KindArray || len(entry.Array) < 3 {
-		return 0, 0, owner, false
+		return owner, false
 	}
 	low, high, node := &entry.Array[0], &entry.Array[1], &entry.Array[2]
 	if low.Kind != resp.KindInteger || high.Kind != resp.KindInteger || node.Kind != resp.KindArray ||
 		len(node.Array) < 4 {
-		return 0, 0, owner, false
+		return owner, false
 	}
 	if low.Int < 0 || high.Int < low.Int || high.Int >= slots.Count {
-		return 0, 0, owner, false
+		return owner, false
 	}
-	host := source.Addr()
-	if len(node.Array[0].Str) > 0 {
-		parsed, err := netip.ParseAddr(string(node.Array[0].Str))
-		if err != nil {
-			return 0, 0, owner, false
-		}
-		host = parsed
-	}
-	return int(low.Int), int(high.Int), netip.AddrPortFrom(host, uint16(node.Array[1].Int)), true
+	host, err := netip.ParseAddr(cmp.Or(string(node.Array[0].Str), source.Addr().String()))
+	owner.Range = slots.Range{First: slots.Slot(low.Int), Last: slots.Slot(high.Int)}
+	owner.Address = netip.AddrPortFrom(host, uint16(node.Array[1].Int))
+	return owner, err == nil
 }
 
 // CacheStart is a client's initial slot map.
@@ -123,42 +120,21 @@ const (
 // CacheStarts has all values of CacheStart.
 var CacheStarts = []CacheStart{CacheEmpty, CacheRight, CacheWrong}
 
-// fill initializes the cache, given the correct map and all addresses in order.
-func (c *slotCache) fill(start CacheStart, truth *slotCache, nodes []transport.Address) {
-	switch start {
-	case CacheRight:
-		c.nodes = slices.Clone(truth.nodes)
-		c.owners = truth.owners
-	case CacheWrong:
-		var wrong [maxCachedNodes + 1]uint16 // indexed by the values in truth.owners
-		for i, owner := range truth.nodes {
-			wrong[i+1] = c.number(nodes[(slices.Index(nodes, owner)+1)%len(nodes)])
-		}
-		for slot, owner := range truth.owners {
-			c.owners[slot] = wrong[owner]
-		}
+// fill initializes the cache, given the initial configuration and all addresses in order.
+func (c *slotCache) fill(start CacheStart, state *topology.State, nodes []transport.Address) {
+	if start != CacheRight && start != CacheWrong {
+		return
 	}
-}
-
-// addressOf converts a host and port from the configuration to an address.
-func addressOf(host string, port uint16) transport.Address {
-	parsed, err := netip.ParseAddr(host)
-	if err != nil {
-		panic(fmt.Sprintf("cluster: a node's host %q is not an IP address", host))
-	}
-	return netip.AddrPortFrom(parsed, port)
-}
-
-// slotsOf returns the slot map of a configuration.
-func slotsOf(state *topology.State) *slotCache {
-	c := &slotCache{}
 	for _, shard := range state.Shards() {
 		primary, _ := state.Node(shard.Primary)
 		for _, r := range state.SlotsOf(shard.ID).Ranges() {
-			c.setRange(r, addressOf(primary.Host, primary.ClientPort))
+			owner := netip.AddrPortFrom(netip.MustParseAddr(primary.Host), primary.ClientPort)
+			if start == CacheWrong {
+				owner = nodes[(slices.Index(nodes, owner)+1)%len(nodes)]
+			}
+			c.setRange(r, owner)
 		}
 	}
-	return c
 }
 
 // slotMap returns the cache as a fact.

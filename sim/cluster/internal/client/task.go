@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
@@ -69,20 +68,31 @@ func (c *client) newTask(args []string) *task {
 		} // otherwise the node and the checker report the error
 	}
 	t := c.taskOf(args)
-	spec := specOf(args)
+	spec := c.recordKeys(t, args)
 	if spec == nil {
 		return t // the node will reject it
 	}
 	t.op.readOnly = spec.Flags.Has(command.ReadOnly)
 	t.timeout, t.blocking = facts.BlockTimeout(spec, args)
-	if keys := keysAmong(spec, args); keys.Count > 0 {
-		var crossSlot bool
-		t.slot, crossSlot = c.history.touch(args, keys)
-		t.keyed = true
-		t.op.crossSlot = crossSlot && !c.env.Standalone()
-		t.op.slot = t.slot
-	}
 	return t
+}
+
+// recordKeys records the keys of one command of a task, and the slot of the task's first key. It
+// returns the command's spec, or nil.
+func (c *client) recordKeys(t *task, args []string) *command.Spec {
+	spec := specOf(args)
+	for _, key := range keysOf(spec, args) {
+		slot := c.history.slot(key)
+		if !t.keyed {
+			t.slot = slot
+			t.keyed = true
+			t.op.slot = slot
+		}
+		if slot != t.slot && !c.env.Standalone() {
+			t.op.crossSlot = true
+		}
+	}
+	return spec
 }
 
 // specOf returns a command's spec, or nil.
@@ -93,27 +103,26 @@ func specOf(args []string) *command.Spec {
 	return command.Resolve([][]byte{[]byte(args[0]), []byte(args[1])})
 }
 
-// keysAmong returns the positions of a command's keys.
-func keysAmong(spec *command.Spec, args []string) command.KeyRange {
-	if !spec.Keys.Counted && spec.FindKeys == nil {
-		keys, _ := spec.KeysAmong(len(args)) // the common case, which does not allocate
-		return keys
+// keysOf returns the keys of a command, whose spec may be nil.
+func keysOf(spec *command.Spec, args []string) (keys []string) {
+	if spec == nil {
+		return nil
 	}
-	words := make([][]byte, len(args))
-	for i, arg := range args {
-		words[i] = []byte(arg)
+	positions, _ := spec.KeysAmong(len(args))
+	if spec.Keys.Counted || spec.FindKeys != nil {
+		words := make([][]byte, len(args))
+		for i, arg := range args {
+			words[i] = []byte(arg)
+		}
+		positions, _ = spec.KeyPositions(words)
 	}
-	keys, _ := spec.KeyPositions(words)
+	for i := range positions.Count {
+		keys = append(keys, args[positions.At(i)])
+	}
 	return keys
 }
 
 // taskOf returns a task for a new operation.
 func (c *client) taskOf(args []string) *task {
 	return &task{op: &Operation{Client: c.number, Args: args}}
-}
-
-// encode encodes a command. The result is valid until the next call.
-func (c *client) encode(args ...string) []byte {
-	c.encoded = resp.AppendCommand(c.encoded[:0], args...)
-	return c.encoded
 }

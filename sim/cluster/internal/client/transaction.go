@@ -99,40 +99,11 @@ func (c *client) newTransaction(args []string) (*task, error) {
 
 // severalKeys reports whether a transaction with WATCH names more than one distinct key.
 func severalKeys(t linearizability.Transaction) bool {
-	first := t.Watch[1]
-	other := func(key string) bool { return key != first }
-	return slices.ContainsFunc(t.Watch[1:], other) || slices.ContainsFunc(t.Commands, func(args []string) bool {
-		spec := specOf(args)
-		if spec == nil {
-			return false
-		}
-		keys := keysAmong(spec, args)
-		for i := range keys.Count {
-			if other(args[keys.First+i*keys.Step]) {
-				return true
-			}
-		}
-		return false
-	})
-}
-
-// recordKeys records the keys of one command of a transaction, and the slot of the transaction's
-// first key. It returns the command's spec.
-func (c *client) recordKeys(t *task, args []string) *command.Spec {
-	spec := specOf(args)
-	if spec == nil {
-		return nil
+	keys := slices.Clone(t.Watch[1:])
+	for _, args := range t.Commands {
+		keys = append(keys, keysOf(specOf(args), args)...)
 	}
-	if keys := keysAmong(spec, args); keys.Count > 0 {
-		slot, several := c.history.touch(args, keys)
-		if !t.keyed {
-			t.slot = slot
-			t.keyed = true
-			t.op.slot = slot
-		}
-		t.op.crossSlot = !c.env.Standalone() && (t.op.crossSlot || several || slot != t.slot)
-	}
-	return spec
+	return len(slices.Compact(keys)) > 1
 }
 
 // sendTransaction sends a transaction from its beginning.
@@ -164,7 +135,7 @@ func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
 	for i, end := range p.ends {
 		ask := x.asking && (x.isAhead || i == 0)
 		if ask {
-			conn.write(c, askingCommand, nil)
+			conn.write(c, nil, "ASKING")
 		}
 		conn.expect(c, t)
 		switch last := i == len(p.ends)-1; {
@@ -199,8 +170,6 @@ func (c *client) sendUnsent() {
 	})
 }
 
-var askingCommand = resp.AppendCommand(nil, "ASKING")
-
 // transactionReply handles the reply to one command of a transaction.
 func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) {
 	x := t.transaction
@@ -224,7 +193,7 @@ func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) 
 
 // refusalOf returns the error text if the reply is a refusal; see IsRefusal.
 func refusalOf(reply *resp.Value) (reason []byte, ok bool) {
-	if reply.Kind != resp.KindError {
+	if !reply.IsError() {
 		return nil, false
 	}
 	// A refused EXEC gives the reason after this prefix.
@@ -240,7 +209,7 @@ func (c *client) expectQueued(conn *connection, t *task, reply *resp.Value) {
 	if x.isAhead || x.missing == len(x.block.ends)-1 {
 		want = "OK"
 	}
-	if reply.Kind != resp.KindError && !(reply.Kind == resp.KindSimple && string(reply.Str) == want) {
+	if !reply.IsError() && !(reply.Kind == resp.KindSimple && string(reply.Str) == want) {
 		c.cannotUse(conn.address, reply, t.op.Args...)
 	}
 }
@@ -253,7 +222,7 @@ func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused
 		attempt := t.lastAttempt()
 		attempt.Harmless = refused
 		attempt.Refusal = string(x.refusal)
-		conn.write(c, c.encode("UNWATCH"), nil)
+		conn.write(c, nil, "UNWATCH")
 		x.release()
 		c.retryTransaction(conn, t)
 		return
