@@ -52,9 +52,7 @@ func (v *Value) changeElements(e *keyspace.Mutation) {
 		}
 	case keyspace.Remove:
 		for elements.Len() > 0 {
-			if at, found := slices.BinarySearchFunc(v.elements, next(), element.compare); found {
-				v.elements = slices.Delete(v.elements, at, at+1)
-			}
+			v.drop(next())
 		}
 	case keyspace.RemoveRange:
 		first, last := v.nextElement(&elements), v.nextElement(&elements)
@@ -94,6 +92,13 @@ func (v *Value) put(e element) {
 		v.elements = slices.Insert(v.elements, at, e)
 	}
 	v.elements[at] = e
+}
+
+// drop removes an element if it exists.
+func (v *Value) drop(text string) {
+	if at, found := slices.BinarySearchFunc(v.elements, text, element.compare); found {
+		v.elements = slices.Delete(v.elements, at, at+1)
+	}
 }
 
 // compareElements returns an error if the node's collection differs from v.

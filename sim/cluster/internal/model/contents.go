@@ -28,11 +28,15 @@ func (c Contents) Clone() Contents {
 	clone := make(Contents, len(c))
 	//unordered: the result is a map
 	for key, held := range c {
-		same := *held
-		same.elements = slices.Clone(held.elements)
-		clone[key] = &same
+		clone[key] = held.clone()
 	}
 	return clone
+}
+
+func (v *Value) clone() *Value {
+	clone := *v
+	clone.elements = slices.Clone(v.elements)
+	return &clone
 }
 
 // Replay applies a sequence of encoded mutations.
@@ -87,9 +91,7 @@ func (c Contents) move(e *keyspace.Mutation) {
 	}
 	delete(c, string(e.Value))
 	if held != nil {
-		same := *held
-		same.elements = slices.Clone(held.elements)
-		c[string(e.Value)] = &same
+		c[string(e.Value)] = held.clone()
 	}
 }
 

@@ -133,13 +133,6 @@ func (v *Value) fact(text string) string {
 	return ""
 }
 
-// drop removes an element if it exists.
-func (v *Value) drop(text string) {
-	if at, found := slices.BinarySearchFunc(v.elements, text, element.compare); found {
-		v.elements = slices.Delete(v.elements, at, at+1)
-	}
-}
-
 // storedStream converts a node's stream to the model's form.
 func storedStream(s keyspace.StreamView) *Value {
 	v := &Value{kind: keyspace.Stream}

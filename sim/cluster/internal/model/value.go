@@ -28,12 +28,10 @@ func (v *Value) Live(wall int64) *Value {
 	if v == nil || Expired(v.Deadline(), wall) {
 		return nil
 	}
-	live := *v
+	live := v.clone()
 	live.digest = 0
-	live.elements = slices.DeleteFunc(slices.Clone(v.elements), func(e element) bool {
-		return Expired(e.expireAt, wall)
-	})
-	return &live
+	live.elements = slices.DeleteFunc(live.elements, func(e element) bool { return Expired(e.expireAt, wall) })
+	return live
 }
 
 // Representable reports whether Text loses nothing that the linearizability checker's model needs.
@@ -151,8 +149,8 @@ func (c Contents) Select(keys []string) Contents {
 	some := Contents{}
 	for _, key := range keys {
 		if held := c[key]; held != nil {
-			some[key] = held
+			some[key] = held.clone()
 		}
 	}
-	return some.Clone()
+	return some
 }
