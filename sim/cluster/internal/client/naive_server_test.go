@@ -186,7 +186,8 @@ func naiveOperations(seed uint64, clients int) (plan sim.Plan) {
 			"WATCH {t}a ; GET {t}a ; MULTI ; SET {t}a " + value + " ; SET {t}b " + value + " ; EXEC",
 		})
 		plan.Inputs = append(plan.Inputs, sim.Input{
-			At: time.Second + time.Duration(i)*400*time.Microsecond, Host: workload.ClientName(1 + source.IntN(clients)), Args: strings.Fields(text),
+			At: time.Second + time.Duration(i)*400*time.Microsecond, Host: workload.ClientName(1 + source.IntN(clients)),
+			Args: strings.Fields(text),
 		})
 	}
 	return plan
