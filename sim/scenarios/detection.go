@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash"
@@ -69,13 +70,7 @@ const (
 
 // detect runs the variants on a sample of cells.
 func detect(options Options, variants []variant) (*Outcome, error) {
-	members, duration := options.Nodes, options.Duration
-	if members == 0 {
-		members = publishedMembers
-	}
-	if duration == 0 {
-		duration = defaultIntervals * experimentTime
-	}
+	members, duration := cmp.Or(options.Nodes, publishedMembers), cmp.Or(options.Duration, defaultIntervals*experimentTime)
 	intervals := max(int(min(duration/experimentTime, maxIntervals)), 1)
 	if members < minMembers || members > maxMembers {
 		return nil, fmt.Errorf("detection needs from %d to %d nodes, not %d", minMembers, maxMembers, members)
@@ -108,31 +103,28 @@ type detectionRun struct {
 func (d *detectionRun) try(cells []cell, variants []variant) {
 	for _, c := range cells {
 		for i, v := range variants {
-			by := observer{trace: d.options.Trace, journal: d.options.Journal}
+			var progress func(time.Duration)
 			if passed := d.outcome.VirtualTime; d.options.Progress != nil {
-				by.progress = func(virtual time.Duration) { d.options.Progress(passed + virtual) }
+				progress = func(virtual time.Duration) { d.options.Progress(passed + virtual) }
 			}
 			if c.experiment == contrast && v.Variant != gossip.SWIM && v.Variant != gossip.Lifeguard {
 				continue // the accuracy check does not use them
 			}
-			m := newTrial(c, v, by).run(by.progress)
-			d.add(&m)
-			if m.report.Verdict != sim.OK {
-				d.outcome.Verdict = m.report.Verdict
-				d.outcome.Detail = fmt.Sprintf("%v, %v\n%s", v.Variant, c, m.report.Detail)
+			t := newTrial(c, v, d.options.Watch)
+			measured := t.run(progress)
+			report := t.world.Report("detection")
+			_, _ = d.hash.Write(binary.BigEndian.AppendUint64(nil, t.world.Hash())) // never fails
+			d.outcome.Events += report.Events
+			d.outcome.VirtualTime += report.VirtualTime
+			d.outcome.Faults["block"] += int64(c.anomalies())
+			if report.Verdict != sim.OK {
+				d.outcome.Verdict = report.Verdict
+				d.outcome.Detail = fmt.Sprintf("%v, %v\n%s", v.Variant, c, report.Detail)
 				return
 			}
-			d.tallies[i].add(&m)
+			d.tallies[i].add(c.experiment, &measured)
 		}
 	}
-}
-
-// add adds one world's measurement to the report.
-func (d *detectionRun) add(m *measurement) {
-	_, _ = d.hash.Write(binary.BigEndian.AppendUint64(nil, m.hash)) // never fails
-	d.outcome.Events += m.report.Events
-	d.outcome.VirtualTime += m.report.VirtualTime
-	d.outcome.Faults["block"] += int64(m.cell.anomalies())
 }
 
 // compareFalsePositives checks that Lifeguard has far fewer false positives than SWIM. The paper

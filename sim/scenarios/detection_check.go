@@ -2,7 +2,7 @@ package scenarios
 
 import (
 	"fmt"
-	"math/bits"
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
@@ -24,24 +24,10 @@ const (
 // n⁶: 6·log10(n) < digits.
 func leastSuspicion(members int) time.Duration {
 	config := gossip.DefaultConfig()
-	digits := 0
-	for power := sixthPower(uint64(members)); power > 0; power /= 10 {
-		digits++
-	}
+	cube := uint64(members * members * members) // its square fits for up to maxMembers
+	digits := len(strconv.FormatUint(cube*cube, 10))
 	// log10(n) counts as at least 1
 	return config.ProbeInterval * time.Duration(config.Alpha*max(digits, 6)) / 6
-}
-
-func sixthPower(n uint64) uint64 {
-	power := uint64(1)
-	for range 6 {
-		high, low := bits.Mul64(power, n)
-		if high > 0 {
-			panic(fmt.Sprintf("scenarios: a group of %d members is too large", n))
-		}
-		power = low
-	}
-	return power
 }
 
 // detectionBound is the time within which every healthy member must declare a silent one dead, in
@@ -66,9 +52,6 @@ func (t *trial) checkComplete() {
 		}
 	}
 }
-
-// healedNow reports whether every member sees every other as alive.
-func (t *trial) healedNow() bool { return t.unhealed() == "" }
 
 // unhealed describes a member that another does not see as alive, or returns "".
 func (t *trial) unhealed() string {

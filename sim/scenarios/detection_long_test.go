@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // A sample passes, is deterministic, and reports measurements for each variant.
@@ -119,8 +120,8 @@ func TestDetectionContrast(t *testing.T) {
 		for seed := uint64(1); seed <= 3; seed++ {
 			cells := drawCells(seed, members, 1)
 			c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.experiment == contrast })]
-			swim := newTrial(c, newVariant(gossip.SWIM), observer{}).run(nil)
-			lifeguard := newTrial(c, newVariant(gossip.Lifeguard), observer{}).run(nil)
+			swim := newTrial(c, newVariant(gossip.SWIM), cluster.Watch{}).run(nil)
+			lifeguard := newTrial(c, newVariant(gossip.Lifeguard), cluster.Watch{}).run(nil)
 			if swim.falsePositives < 2 || lifeguard.falsePositives > swim.falsePositives/4 {
 				t.Errorf("%v: SWIM has %d false positives, Lifeguard %d", c, swim.falsePositives, lifeguard.falsePositives)
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
 )
 
 const (
@@ -33,14 +34,13 @@ type detector interface {
 // source address identifies the sender. Each reliable message uses its own stream and ends when the
 // stream closes.
 type member struct {
-	trial   *trial
-	index   int
-	host    *sim.Host
-	machine detector
-	// sendDatagram and sendStream send a payload to a member.
-	sendDatagram, sendStream func(to netip.AddrPort, payload []byte)
-	arriving                 map[uint64]*arrival // inbound streams
-	checkAt                  time.Duration
+	trial    *trial
+	index    int
+	host     *sim.Host
+	machine  detector
+	bus      transport.Bus
+	arriving map[transport.StreamID]*arrival // inbound streams
+	checkAt  time.Duration
 	blocked
 }
 
@@ -65,14 +65,7 @@ func (p memberProgram) Describe(_ sim.EventKind, _ uint16, data []byte) string {
 func (p memberProgram) Boot(h *sim.Host) sim.Process {
 	t, index := p.trial, p.index
 	machine := t.variant.build(t.variant.config, index, t.ids, h.Random("gossip"))
-	m := &member{trial: t, index: index, host: h, machine: machine, arriving: map[uint64]*arrival{}}
-	bus := h.Listen(gossipPort)
-	m.sendDatagram = bus.SendDatagram
-	m.sendStream = func(to netip.AddrPort, payload []byte) {
-		stream := bus.OpenStream(to)
-		bus.SendStream(stream, payload)
-		bus.CloseStream(stream)
-	}
+	m := &member{trial: t, index: index, host: h, machine: machine, bus: h.Listen(gossipPort), arriving: map[transport.StreamID]*arrival{}}
 	t.members[index] = m
 	m.flush()
 	return m
@@ -99,15 +92,15 @@ func (m *member) Handle(e sim.Event) {
 		m.receive(memberAt(e.From.Addr()), e.Data, false)
 	case sim.EventStreamOpened:
 		if e.Inbound {
-			m.arriving[uint64(e.Stream)] = &arrival{from: memberAt(e.From.Addr())}
+			m.arriving[e.Stream] = &arrival{from: memberAt(e.From.Addr())}
 		}
 	case sim.EventStreamData:
-		if a := m.arriving[uint64(e.Stream)]; a != nil {
+		if a := m.arriving[e.Stream]; a != nil {
 			a.payload = append(a.payload, e.Data...)
 		}
 	case sim.EventStreamClosed:
-		a := m.arriving[uint64(e.Stream)]
-		delete(m.arriving, uint64(e.Stream))
+		a := m.arriving[e.Stream]
+		delete(m.arriving, e.Stream)
 		if a != nil && e.Reason == nil { // ignore outbound and broken streams
 			m.receive(a.from, a.payload, true)
 		}
@@ -173,11 +166,13 @@ func (m *member) transmit(to wire.NodeID, payload []byte, reliable bool) {
 	address := memberAddress(memberIndex(to))
 	switch {
 	case reliable:
-		m.sendStream(address, payload)
+		stream := m.bus.OpenStream(address)
+		m.bus.SendStream(stream, payload)
+		m.bus.CloseStream(stream)
 	case length > wire.MaxDatagram:
 		m.trial.violated("%s sends a datagram of %d bytes, at most %d are allowed", m.host.Name(), length, wire.MaxDatagram)
 	default:
-		m.sendDatagram(address, payload)
+		m.bus.SendDatagram(address, payload)
 	}
 }
 

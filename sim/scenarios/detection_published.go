@@ -22,33 +22,20 @@ type published struct {
 	falsePositives, atHealthy int64
 	messages, mebibytes       int64
 	// Latencies of the Threshold experiment: median, 99th and 99.9th percentile.
-	first, full [3]time.Duration
+	first, full []time.Duration
 }
 
-// publishedFigures returns the paper's measurements of a variant.
-func publishedFigures(v gossip.Variant) published {
-	return [...]published{
-		gossip.SWIM: {339002, 1326, millions(435, 33), gibibytes(149, 15),
-			hundredths(1244, 1696, 1940), hundredths(1290, 1693, 2017)},
-		gossip.LHAProbe: {229574, 436, millions(428, 62), gibibytes(134, 28),
-			hundredths(1242, 1775, 2010), hundredths(1290, 1798, 2056)},
-		gossip.LHASuspicion: {10174, 89, millions(484, 55), gibibytes(158, 87),
-			hundredths(1242, 1747, 2541), hundredths(1289, 1733, 2380)},
-		gossip.Buddy: {318935, 591, millions(435, 62), gibibytes(147, 67),
-			hundredths(1245, 1712, 1916), hundredths(1292, 1718, 1981)},
-		gossip.Lifeguard: {5193, 25, millions(481, 42), gibibytes(146, 13),
-			hundredths(1245, 1790, 2120), hundredths(1291, 1805, 2168)},
-	}[v]
-}
-
-// millions returns whole.hundredths million.
-func millions(whole, hundredths int64) int64 { return (100*whole + hundredths) * 10_000 }
-
-// gibibytes converts whole.hundredths GiB to MiB.
-func gibibytes(whole, hundredths int64) int64 { return (100*whole + hundredths) * 1024 / 100 }
-
-// hundredths converts three percentiles from hundredths of a second.
-func hundredths(median, p99, p999 time.Duration) [3]time.Duration {
-	const unit = 10 * time.Millisecond
-	return [3]time.Duration{median * unit, p99 * unit, p999 * unit}
+// publishedFigures has the paper's measurements of each variant. The paper gives the bytes sent in
+// hundredths of a GiB.
+var publishedFigures = [...]published{
+	gossip.SWIM: {339002, 1326, 435_330_000, 149_15 * 1024 / 100,
+		milliseconds(12440, 16960, 19400), milliseconds(12900, 16930, 20170)},
+	gossip.LHAProbe: {229574, 436, 428_620_000, 134_28 * 1024 / 100,
+		milliseconds(12420, 17750, 20100), milliseconds(12900, 17980, 20560)},
+	gossip.LHASuspicion: {10174, 89, 484_550_000, 158_87 * 1024 / 100,
+		milliseconds(12420, 17470, 25410), milliseconds(12890, 17330, 23800)},
+	gossip.Buddy: {318935, 591, 435_620_000, 147_67 * 1024 / 100,
+		milliseconds(12450, 17120, 19160), milliseconds(12920, 17180, 19810)},
+	gossip.Lifeguard: {5193, 25, 481_420_000, 146_13 * 1024 / 100,
+		milliseconds(12450, 17900, 21200), milliseconds(12910, 18050, 21680)},
 }

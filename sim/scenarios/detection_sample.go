@@ -111,21 +111,21 @@ func drawCells(seed uint64, members, intervals int) []cell {
 		}
 	}
 	source := random.Derive(seed, "detection")
-	counts, lengths := deck{source: source}, deck{source: source}
+	var counts, lengths deck
 	add(silence, 1+intervals/36, func(c *cell) {
-		c.anomalous, c.length = scaled(anomalousCounts[counts.draw(len(anomalousCounts))]), detectionBound(members)+time.Second
+		c.anomalous, c.length = scaled(anomalousCounts[counts.draw(source, len(anomalousCounts))]), detectionBound(members)+time.Second
 	})
 	// Small groups are noisier, so they get more runs.
 	add(contrast, max(publishedMembers/members, 1), func(c *cell) {
 		c.anomalous, c.length, c.gap = members/4, contrastLength, contrastGap
 	})
 	add(threshold, (intervals+1)/2, func(c *cell) {
-		c.anomalous = scaled(anomalousCounts[counts.draw(len(anomalousCounts))])
-		c.length = detectableLengths[lengths.draw(len(detectableLengths))]
+		c.anomalous = scaled(anomalousCounts[counts.draw(source, len(anomalousCounts))])
+		c.length = detectableLengths[lengths.draw(source, len(detectableLengths))]
 	})
-	strata := newStrata(source)
+	strata := strata{gaps: make([]deck, len(anomalyLengths))}
 	add(interval, intervals, func(c *cell) {
-		strata.draw(c)
+		strata.draw(source, c)
 		c.anomalous = scaled(c.anomalous)
 	})
 	return cells
@@ -142,38 +142,24 @@ type strata struct {
 	gaps   []deck  // gaps for each length
 }
 
-func newStrata(source *random.Stream) *strata {
-	s := &strata{pairs: deck{source: source}, gaps: make([]deck, len(anomalyLengths))}
-	for i := range s.counts {
-		s.counts[i].source = source
-	}
-	for i := range s.gaps {
-		s.gaps[i].source = source
-	}
-	return s
-}
-
-func (s *strata) draw(c *cell) {
+func (s *strata) draw(source *random.Stream, c *cell) {
 	third := len(anomalousCounts) / len(s.counts)
-	pair := s.pairs.draw(len(s.counts) * len(anomalyLengths))
+	pair := s.pairs.draw(source, len(s.counts)*len(anomalyLengths))
 	length, part := pair/len(s.counts), pair%len(s.counts)
 	c.length = anomalyLengths[length]
-	c.anomalous = anomalousCounts[part*third+s.counts[part].draw(third)]
-	c.gap = anomalyGaps[s.gaps[length].draw(len(anomalyGaps))]
+	c.anomalous = anomalousCounts[part*third+s.counts[part].draw(source, third)]
+	c.gap = anomalyGaps[s.gaps[length].draw(source, len(anomalyGaps))]
 }
 
 // deck draws without replacement, and is reshuffled when it is empty.
-type deck struct {
-	source *random.Stream
-	cards  []int
-}
+type deck struct{ cards []int }
 
-func (d *deck) draw(size int) int {
+func (d *deck) draw(source *random.Stream, size int) int {
 	if len(d.cards) == 0 {
 		for i := range size {
 			d.cards = append(d.cards, i)
 		}
-		d.source.Shuffle(size, func(i, j int) { d.cards[i], d.cards[j] = d.cards[j], d.cards[i] })
+		source.Shuffle(size, func(i, j int) { d.cards[i], d.cards[j] = d.cards[j], d.cards[i] })
 	}
 	card := d.cards[len(d.cards)-1]
 	d.cards = d.cards[:len(d.cards)-1]

@@ -3,6 +3,7 @@ package scenarios
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
@@ -19,9 +20,9 @@ type tally struct {
 	compared                  int64           // false positives in Interval and contrast runs
 }
 
-func (t *tally) add(m *measurement) {
+func (t *tally) add(e experiment, m *measurement) {
 	t.healed = append(t.healed, m.healed)
-	switch m.cell.experiment {
+	switch e {
 	case contrast:
 		t.compared += m.falsePositives
 	case interval:
@@ -43,8 +44,7 @@ func percentile(sample []time.Duration, thousandths int) time.Duration {
 	if len(sample) == 0 {
 		return 0
 	}
-	sorted := slices.Clone(sample)
-	slices.Sort(sorted)
+	sorted := slices.Sorted(slices.Values(sample))
 	rank := (len(sorted)*thousandths + 999) / 1000
 	return sorted[max(rank, 1)-1]
 }
@@ -79,12 +79,12 @@ func describeCells(cells []cell, variants []variant) []string {
 // published figures are totals over all cells.
 func intervalTable(tallies []tally, members int) []string {
 	lines := []string{
-		heading("Interval experiment: averages of %d runs", tallies[0].intervals, members, "averages of 4320 runs"),
+		fmt.Sprintf("Interval experiment: averages of %d runs", tallies[0].intervals) + bracket(members, "published: averages of 4320 runs"),
 		fmt.Sprintf("%-15s%-15s%-19s%-17s%-18s%s", "", "FP", "of SWIM's", "FP-", "messages", "MiB"),
 	}
-	swim := publishedFigures(gossip.SWIM).falsePositives
+	swim := publishedFigures[gossip.SWIM].falsePositives
 	for i := range tallies {
-		t, p := &tallies[i], publishedFigures(tallies[i].variant)
+		t, p := &tallies[i], publishedFigures[tallies[i].variant]
 		beside := func(total, publishedTotal int64, digits int) string {
 			return average(total, t.intervals, digits) + bracket(members, average(publishedTotal, publishedRuns, digits))
 		}
@@ -109,14 +109,14 @@ func percent(part, whole int64) string {
 // lists the healing times.
 func thresholdTable(tallies []tally, members int) []string {
 	lines := []string{
-		heading("Threshold experiment: median / 99 %% / 99.9 %% of %d detected anomalies, in seconds", int64(len(tallies[0].first)),
-			members, "of all"),
+		fmt.Sprintf("Threshold experiment: median / 99 %% / 99.9 %% of %d detected anomalies, in seconds", len(tallies[0].first)) +
+			bracket(members, "published: of all"),
 		fmt.Sprintf("%-15s%-46s%s", "", "first detection", "known to every healthy member"),
 	}
 	for i := range tallies {
-		t, p := &tallies[i], publishedFigures(tallies[i].variant)
+		t, p := &tallies[i], publishedFigures[tallies[i].variant]
 		lines = append(lines, fmt.Sprintf("%-15s%-46s%s", t.variant,
-			percentiles(t.first)+bracket(members, seconds(p.first[:])), percentiles(t.full)+bracket(members, seconds(p.full[:]))))
+			percentiles(t.first)+bracket(members, seconds(p.first)), percentiles(t.full)+bracket(members, seconds(p.full))))
 	}
 	lines = append(lines, "From the end of the last anomaly until all see each other alive: median, longest")
 	for i := range tallies {
@@ -126,25 +126,17 @@ func thresholdTable(tallies []tally, members int) []string {
 	return lines
 }
 
-// heading formats a table's title, with a note on the published figures.
-func heading(format string, count int64, members int, published string) string {
-	return fmt.Sprintf(format, count) + bracket(members, "published: "+published)
-}
-
 func percentiles(sample []time.Duration) string {
 	return seconds([]time.Duration{percentile(sample, 500), percentile(sample, 990), percentile(sample, 999)})
 }
 
 // seconds formats durations as seconds with two decimal places.
 func seconds(durations []time.Duration) string {
-	text := ""
-	for i, d := range durations {
-		if i > 0 {
-			text += " / "
-		}
-		text += average(int64(d), int64(time.Second), 2)
+	var texts []string
+	for _, d := range durations {
+		texts = append(texts, average(int64(d), int64(time.Second), 2))
 	}
-	return text
+	return strings.Join(texts, " / ")
 }
 
 // bracket formats a published figure to follow a measured one. It returns "" if the group sizes

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // smallSample returns options for a detection run that takes about a second.
@@ -86,7 +87,7 @@ func (i ignored) Receive(now time.Duration, from wire.NodeID, payload []byte, re
 func TestDetectionBlocks(t *testing.T) {
 	var trace bytes.Buffer
 	c := cell{experiment: interval, seed: 1, members: minMembers, anomalous: 2, length: 8192 * time.Millisecond, gap: 1024 * time.Millisecond}
-	trial := newTrial(c, newVariant(gossip.SWIM), observer{trace: &trace})
+	trial := newTrial(c, newVariant(gossip.SWIM), cluster.Watch{Trace: &trace})
 	trial.run(nil)
 	sent, received := 0, 0
 	for line := range strings.Lines(trace.String()) {
@@ -201,7 +202,7 @@ func BenchmarkDetection(b *testing.B) {
 	}
 	messages := int64(0)
 	for range b.N {
-		m := newTrial(c, newVariant(gossip.Lifeguard), observer{}).run(nil)
+		m := newTrial(c, newVariant(gossip.Lifeguard), cluster.Watch{}).run(nil)
 		messages += m.messages
 	}
 	b.ReportMetric(float64(messages)/b.Elapsed().Seconds(), "messages/s")

@@ -2,13 +2,13 @@ package scenarios
 
 import (
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 const (
@@ -38,13 +38,6 @@ func buildMachine(config gossip.Config, index int, ids []wire.NodeID, source *ra
 	return machine
 }
 
-// observer holds the optional outputs of a trial.
-type observer struct {
-	trace    io.Writer
-	journal  *sim.Journal
-	progress func(virtual time.Duration) // virtual time within this trial
-}
-
 // trial is one world, which runs one variant on one cell.
 type trial struct {
 	cell
@@ -56,9 +49,9 @@ type trial struct {
 	isAnomalous []bool
 	healthy     int
 
-	// For each anomalous member, first and full are the times at which the first and the last
-	// healthy member declared it dead, or 0.
-	first, full []time.Duration
+	// detected and known mark the anomalous members that some healthy member, and all of them at
+	// once, have declared dead.
+	detected, known []bool
 	// believers counts the healthy members that currently consider each member dead.
 	believers []int
 	believes  []bool // n×n: element i·n+j is set if i considers j dead
@@ -68,8 +61,6 @@ type trial struct {
 
 // measurement is the result of a trial.
 type measurement struct {
-	cell           cell
-	variant        gossip.Variant
 	falsePositives int64 // declarations, by any member, that a healthy one is dead
 	atHealthy      int64 // those made by a healthy member: FP-
 	messages       int64 // sent between the start of the first anomaly and the end of the last
@@ -78,17 +69,15 @@ type measurement struct {
 	// and the last healthy member declared it dead.
 	first, full []time.Duration
 	healed      time.Duration // from the end of the last anomaly until all see each other alive
-	report      sim.Report
-	hash        uint64
 }
 
 // newTrial creates the world for a variant and a cell.
-func newTrial(c cell, v variant, by observer) *trial {
+func newTrial(c cell, v variant, watch cluster.Watch) *trial {
 	t := &trial{
 		cell: c, variant: v, members: make([]*member, c.members), isAnomalous: make([]bool, c.members),
-		healthy: c.members - c.anomalous, first: make([]time.Duration, c.members), full: make([]time.Duration, c.members),
+		healthy: c.members - c.anomalous, detected: make([]bool, c.members), known: make([]bool, c.members),
 		believers: make([]int, c.members), believes: make([]bool, c.members*c.members),
-		world: sim.New(sim.Config{Seed: c.seed, Trace: by.trace, Journal: by.journal, Window: -1}),
+		world: sim.New(sim.Config{Seed: c.seed, Trace: watch.Trace, Journal: watch.Journal, Window: -1}),
 	}
 	for i := range c.members {
 		t.ids = append(t.ids, memberID(i))
@@ -96,9 +85,9 @@ func newTrial(c cell, v variant, by observer) *trial {
 	for i := range c.members {
 		t.world.AddHost(memberName(i), memberProgram{t, i}, sim.HostOptions{Address: memberAddress(i).Addr()})
 	}
-	order := deck{source: t.world.Random("anomalous")}
+	order, source := deck{}, t.world.Random("anomalous")
 	for range c.anomalous {
-		t.isAnomalous[order.draw(c.members)] = true
+		t.isAnomalous[order.draw(source, c.members)] = true
 	}
 	t.world.Tracef("%v, %v", v.Variant, c)
 	return t
@@ -111,7 +100,7 @@ func (t *trial) run(progress func(time.Duration)) measurement {
 		t.checkComplete()
 	}
 	t.runTo(t.end(), progress)
-	for !t.healedNow() && t.world.Failure() == nil {
+	for t.unhealed() != "" && t.world.Failure() == nil {
 		if t.world.Now() >= t.end()+healTime {
 			t.violated("%v after the last anomaly %s", healTime, t.unhealed())
 			break
@@ -124,7 +113,7 @@ func (t *trial) run(progress func(time.Duration)) measurement {
 			m.check()
 		}
 	}
-	return t.finish()
+	return t.measured
 }
 
 // runTo runs until the given time, reporting progress every virtual second.
@@ -135,22 +124,6 @@ func (t *trial) runTo(until time.Duration, progress func(time.Duration)) {
 			progress(t.world.Now())
 		}
 	}
-}
-
-// finish returns the trial's measurement.
-func (t *trial) finish() measurement {
-	m := &t.measured
-	m.cell, m.variant = t.cell, t.variant.Variant
-	m.report, m.hash = t.world.Report("detection"), t.world.Hash()
-	for i := range t.first {
-		if t.first[i] > 0 {
-			m.first = append(m.first, t.first[i]-quiesce)
-		}
-		if t.full[i] > 0 {
-			m.full = append(m.full, t.full[i]-quiesce)
-		}
-	}
-	return *m
 }
 
 // sent counts a message.
@@ -196,11 +169,13 @@ func (t *trial) recordBelief(at, about int, dead bool) {
 	if t.experiment.repeats() || now > t.end() {
 		return
 	}
-	if t.first[about] == 0 {
-		t.first[about] = now
+	if !t.detected[about] {
+		t.detected[about] = true
+		t.measured.first = append(t.measured.first, now-quiesce)
 	}
-	if t.full[about] == 0 && t.believers[about] == t.healthy {
-		t.full[about] = now
+	if !t.known[about] && t.believers[about] == t.healthy {
+		t.known[about] = true
+		t.measured.full = append(t.measured.full, now-quiesce)
 	}
 }
 

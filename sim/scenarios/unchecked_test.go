@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/internal/longtest"
 )
@@ -27,7 +28,7 @@ func TestChecksChangeNothing(t *testing.T) {
 
 // embersim bench requires the same of its longer runs, which include reads at replicas.
 func TestChecksChangeNothingInTheBenchmark(t *testing.T) {
-	benchmark := swarmBenchmark(longtest.Pick[uint64](1, 5))
+	benchmark := clusterBenchmark("swarm", 0, time.Minute, longtest.Pick[uint64](1, 5), mixOf(mix{clients: 8}))
 	checked, _, err := benchmark(false)
 	if err != nil {
 		t.Fatal(err)
