@@ -222,10 +222,7 @@ func (s *builder) drawOperations() {
 			in.At, in.Args = e.at, slices.Concat(e.aim, in.Args)
 		}
 	}
-	if len(s.plan.Inputs) > 0 {
-		drawn = append(s.plan.Inputs, drawn...)
-	}
-	s.plan.Inputs = drawn
+	s.plan.Inputs = append(s.plan.Inputs, drawn...)
 }
 
 // replicate arranges the nodes in shards with the given number of members, the first of which is
@@ -283,10 +280,8 @@ func (s *builder) keepsLog() bool {
 // makeSpares takes the slots from the last count nodes, which can then crash even if keys are only
 // in memory.
 func (s *builder) makeSpares(count int) {
-	for i := range s.config.Nodes {
-		if i >= len(s.config.Nodes)-count && i > 0 {
-			s.config.Nodes[i].Share = 0
-		}
+	for i := max(len(s.config.Nodes)-count, 1); i < len(s.config.Nodes); i++ {
+		s.config.Nodes[i].Share = 0
 	}
 }
 

@@ -263,9 +263,8 @@ func restartInTurn(e *episode) {
 // takeOver forces a failover, often to a replica that has missed writes, or makes a restarted
 // primary stop waiting for its replica.
 func takeOver(e *episode) {
-	node := 1 + e.source.IntN(len(e.config.Nodes))
-	primary, replica := fmt.Sprintf("primary-%d", node), fmt.Sprintf("replica-%d", node)
-	successor := fmt.Sprintf("successor-%d", node)
+	primary, replica := e.shardMembers()
+	successor := "successor" + strings.TrimPrefix(replica, "replica")
 	switch e.source.IntN(3) {
 	case 0:
 		e.inject(replica, sim.FaultPartition, 4*time.Second)
@@ -283,8 +282,7 @@ func takeOver(e *episode) {
 // stopPlanned shuts down a node that has a role to pass on. Often another member of its shard
 // stops or fails meanwhile.
 func stopPlanned(e *episode) {
-	number := 1 + e.source.IntN(len(e.config.Nodes))
-	primary, replica := fmt.Sprintf("primary-%d", number), fmt.Sprintf("replica-%d", number)
+	primary, replica := e.shardMembers()
 	node := oneOf(e.source, primary, primary, replica, "leader")
 	e.send(node, "SHUTDOWN")
 	e.at += e.source.Exponential(10 * time.Millisecond)

@@ -15,21 +15,19 @@ import (
 // this file make one of them last for much of a run, so that the other episodes meet it.
 
 // activate activates a buggify point on all nodes for the whole run.
-func activate(e *episode, point points.Point, share int64) {
-	e.fault(sim.Fault{Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: point.String(), Amount: share, For: e.options.Duration})
+func activate(e *episode, point string, share int64) {
+	e.fault(sim.Fault{Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: point, Amount: share, For: e.options.Duration})
 }
 
 func unknownOutcomes(e *episode) {
-	activate(e, points.HastyProposal, e.source.Between(100_000, 500_000))
-	activate(e, points.LostProposal, e.source.Between(20_000, 250_000))
+	activate(e, points.HastyProposal.String(), e.source.Between(100_000, 500_000))
+	activate(e, points.LostProposal.String(), e.source.Between(20_000, 250_000))
 }
 
 // lateInput makes nodes read old messages again, and input of the clients that they have closed.
 func lateInput(e *episode) {
 	e.config.LateFrames = 10_000 + e.source.IntN(200_000)
-	e.fault(sim.Fault{
-		Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: "stale-input", Amount: random.Million, For: e.options.Duration,
-	})
+	activate(e, "stale-input", random.Million)
 }
 
 func lostPages(e *episode) {
@@ -48,12 +46,12 @@ func entriesInParts(e *episode) {
 }
 
 func slowRewrites(e *episode) {
-	activate(e, points.SlowRewrite, e.source.Between(300_000, random.Million))
+	activate(e, points.SlowRewrite.String(), e.source.Between(300_000, random.Million))
 }
 
 // slowTransfers migrates keys one at a time, and makes some of them expire meanwhile.
 func slowTransfers(e *episode) {
-	activate(e, points.SmallPage, random.Million)
+	activate(e, points.SmallPage.String(), random.Million)
 	e.shrinkThresholds(e.source)
 	e.config.LostFrames = max(e.config.LostFrames, e.source.IntN(15_000))
 	scatter(e, 120, func(i int) []string {

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -60,12 +61,8 @@ type scaling struct {
 
 // measureScale runs the cluster and takes the measurements.
 func measureScale(options Options) (*cluster.Cluster, scaling, error) {
-	if options.Nodes == 0 {
-		options.Nodes = scaleNodes
-	}
-	if options.Duration == 0 {
-		options.Duration = 2*scaleStart + 5*time.Second
-	}
+	options.Nodes = cmp.Or(options.Nodes, scaleNodes)
+	options.Duration = cmp.Or(options.Duration, 2*scaleStart+5*time.Second)
 	if len(options.Faults) > 0 {
 		return nil, scaling{}, errors.New("this scenario has no faults to switch")
 	}
