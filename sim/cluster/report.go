@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -18,7 +19,7 @@ func (r *Result) Timeline() string {
 }
 
 // Space describes the slot space for the view.
-func Space() view.Space { return report.Space() }
+func Space() view.Space { return view.Space{Name: "slots", Size: slots.Count} }
 
 // ViewMeta returns the run's outcome for the HTML view. The caller adds the title and other lines.
 func (r *Result) ViewMeta() (view.Meta, error) {

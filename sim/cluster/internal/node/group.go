@@ -86,7 +86,7 @@ type Group struct {
 func NewGroup(e *env.Env, settings Settings, hooks Hooks) *Group {
 	count := len(e.Planned)
 	g := &Group{
-		Milestones: &report.Milestones{Run: e.Facts}, env: e, settings: settings, hooks: hooks,
+		Milestones: report.NewMilestones(e.Facts), env: e, settings: settings, hooks: hooks,
 		nodes: make([]*driver, count), backups: map[int]*backup{}, dumps: make([]*dumpFile, count),
 		crashChecks: make([]crashCheck, count),
 	}

@@ -28,15 +28,19 @@ type Milestones struct {
 	firstShards map[int]string
 }
 
+// NewMilestones returns the milestones of a run that has not begun.
+func NewMilestones(run *facts.Run) *Milestones {
+	return &Milestones{
+		Run: run, latest: map[topology.ClusterID]*topology.State{}, begun: map[slots.Slot]time.Duration{},
+		shards: map[topology.ShardID]int{}, firstShards: map[int]string{},
+	}
+}
+
 // Observe records what has changed if state is the newest configuration of its cluster.
 func (m *Milestones) Observe(state *topology.State) {
 	before := m.latest[state.Cluster]
 	if before != nil && !state.Stamp().Newer(before.Stamp()) {
 		return
-	}
-	if m.latest == nil {
-		m.latest = map[topology.ClusterID]*topology.State{}
-		m.begun = map[slots.Slot]time.Duration{}
 	}
 	m.latest[state.Cluster] = state
 	if before == nil {
@@ -125,9 +129,6 @@ func (m *Milestones) endMove(now time.Duration, ended *move, state *topology.Sta
 
 // shardName returns a short name for a shard.
 func (m *Milestones) shardName(id topology.ShardID) string {
-	if m.shards == nil {
-		m.shards = map[topology.ShardID]int{}
-	}
 	if m.shards[id] == 0 {
 		m.shards[id] = len(m.shards) + 1
 	}

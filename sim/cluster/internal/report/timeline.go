@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
@@ -46,14 +45,10 @@ func describeStart(l *layout.Layout, index int) string {
 		return "is a replica of " + layout.NodeName(node.Follows)
 	}
 	own, _ := l.Initial.ShardOf(l.IDs[index])
-	return "serves " + describeSlots(l.Initial.SlotsOf(own.ID))
-}
-
-func describeSlots(set slots.Set) string {
-	if set.Empty() {
-		return "no slots"
+	if set := l.Initial.SlotsOf(own.ID); !set.Empty() {
+		return "serves slots " + set.String()
 	}
-	return "slots " + set.String()
+	return "serves no slots"
 }
 
 // faultLines returns the lines for the start and end of each fault, and for the heal.

@@ -7,14 +7,11 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
-
-// Space describes the slot space for the view.
-func Space() view.Space { return view.Space{Name: "slots", Size: slots.Count} }
 
 // Node is a running node, as the view shows it.
 type Node struct {
@@ -42,7 +39,7 @@ func (n *Node) Facts(f *view.Facts) {
 	f.Detail("configuration", fmt.Sprintf("version %d, epoch %d", state.Version, state.Epoch()), view.Plain)
 	n.consensusFact(f)
 	n.votersFact(f)
-	f.Detail("suspects", n.unhealthyPeers(), n.healthTone())
+	n.suspectsFact(f)
 	n.shardFacts(f, own.ID)
 	f.Milestones(n.Milestones.all)
 	if !n.Host.Paused() && !n.leaseLost(&own) {
@@ -57,9 +54,6 @@ func (n *Node) shardFacts(f *view.Facts, own topology.ShardID) {
 	current := ""
 	if !n.Node.State().SlotsOf(own).Empty() {
 		current = m.shardName(own)
-	}
-	if m.firstShards == nil {
-		m.firstShards = map[int]string{}
 	}
 	first := cmp.Or(m.firstShards[n.Index], current)
 	m.firstShards[n.Index] = first
@@ -98,30 +92,21 @@ func (n *Node) leaseLost(own *topology.Shard) bool {
 	return len(own.Members) > 1 && (machine == nil || !machine.Leased(n.Host.Now()))
 }
 
-// unhealthyPeers lists the nodes that this one does not consider alive.
-func (n *Node) unhealthyPeers() string {
+// suspectsFact shows the nodes that this one does not consider alive.
+func (n *Node) suspectsFact(f *view.Facts) {
 	var peers []string
-	for i, id := range n.Milestones.Run.IDs {
-		if health := n.Node.Health(id); health != topology.Alive {
-			peers = append(peers, n.Milestones.Run.Hosts[i].Name()+" "+healthNames[health])
-		}
-	}
-	return strings.Join(peers, ", ")
-}
-
-var healthNames = map[topology.Health]string{topology.Suspected: "suspect", topology.Failed: "dead"}
-
-func (n *Node) healthTone() view.Tone {
 	tone := view.Plain
-	for _, id := range n.Milestones.Run.IDs {
-		switch n.Node.Health(id) {
+	for i, id := range n.Milestones.Run.IDs {
+		switch name := n.Milestones.Run.Hosts[i].Name(); n.Node.Health(id) {
 		case topology.Suspected:
+			peers = append(peers, name+" suspect")
 			tone = max(tone, view.Worried)
 		case topology.Failed:
+			peers = append(peers, name+" dead")
 			tone = view.Wrong
 		}
 	}
-	return tone
+	f.Detail("suspects", strings.Join(peers, ", "), tone)
 }
 
 // sharedRanges returns the node's slots as pairs of first and last slot.
@@ -131,4 +116,55 @@ func (n *Node) sharedRanges() []int {
 		ranges = append(ranges, int(r.First), int(r.Last))
 	}
 	return ranges
+}
+
+// consensusFact shows the node's raft role.
+func (n *Node) consensusFact(f *view.Facts) {
+	status := n.Node.Consensus().Status()
+	// an observer looks for the leader only when it needs one
+	if status.Role == consensus.Observer {
+		f.Detail("raft", "observer", view.Plain)
+		return
+	}
+	text := fmt.Sprintf("term %d, %s", status.Term, strings.ToLower(status.Role.String()))
+	switch status.Role {
+	case consensus.Leader:
+		f.Detail("raft", text, view.Leading)
+	case consensus.PreCandidate, consensus.Candidate:
+		f.Detail("raft", text, view.Worried)
+	default:
+		leader := "no leader"
+		if !status.Leader.IsZero() {
+			leader = "follows " + n.Milestones.Run.NameOf(status.Leader)
+		}
+		f.Detail("raft", text+", "+leader, view.Plain)
+	}
+}
+
+// votersFact shows the raft voters: from the node's raft state if it is a member of the group, and
+// otherwise from its configuration.
+func (n *Node) votersFact(f *view.Facts) {
+	status := n.Node.Consensus().Status()
+	voters, tone := status.Voters, view.Plain
+	if len(voters) == 0 {
+		voters = n.Node.State().Voters()
+	}
+	text := n.namesOf(voters)
+	if len(status.Outgoing) > 0 {
+		text += ", replacing " + n.namesOf(status.Outgoing)
+		tone = view.Worried
+	}
+	if len(status.Learners) > 0 {
+		text += ", learners: " + n.namesOf(status.Learners)
+	}
+	f.Detail("voters", text, tone)
+}
+
+func (n *Node) namesOf(ids []topology.NodeID) string {
+	names := make([]string, len(ids))
+	for i, id := range ids {
+		names[i] = n.Milestones.Run.NameOf(id)
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
 }
