@@ -71,7 +71,7 @@ func (g *Group) Revive(index int, disk *disksim.Disk, crash string) error {
 	options, revived := g.Options(index), &facts.Revival{Crash: crash, Initial: g.env.Initial}
 	options.Random = random.New(1)
 	options.Marks = nil
-	options.Observer = ledgerObserver{&revived.Ledger}
+	options.Observer = &offlineObserver{Ledger: &revived.Ledger}
 	node, err := core.New(options, recovered)
 	if err != nil {
 		return err
@@ -115,16 +115,19 @@ func (d *driver) loadRevived(disk *disksim.Disk, node *core.Node, revived *facts
 	return nil
 }
 
-// ledgerObserver is the observer of a node that has no clients or peers.
-type ledgerObserver struct{ *facts.Ledger }
-
-// Executed implements core.Observer.
-func (l ledgerObserver) Executed(core.ClientID, uint64) {}
-
-// Applied implements core.Observer.
-func (l ledgerObserver) Applied(_ core.ClientID, _ uint64, mutation *keyspace.Mutation) {
-	l.Add(mutation)
+// offlineObserver is the core.Observer of a node that has no clients or peers.
+type offlineObserver struct {
+	*facts.Ledger
+	// version is that of the last committed configuration.
+	version uint64
 }
 
-// Decided implements core.Observer.
-func (l ledgerObserver) Decided(topology.Command, *topology.State, *topology.State) {}
+func (*offlineObserver) Executed(core.ClientID, uint64) {}
+
+func (o *offlineObserver) Applied(_ core.ClientID, _ uint64, mutation *keyspace.Mutation) {
+	o.Add(mutation)
+}
+
+func (o *offlineObserver) Decided(_ topology.Command, _, after *topology.State) {
+	o.version = after.Version
+}

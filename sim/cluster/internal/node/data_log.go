@@ -224,25 +224,37 @@ func (d *driver) appendData(effect *core.Effect) bool {
 // onDataLogReport tells the node that its data log is written, synced or reopened.
 func (d *driver) onDataLogReport(r logdriver.Report) {
 	switch r.Kind {
-	case logdriver.Written:
-		d.persistedData(r.Position, true)
-	case logdriver.Synced:
-		d.persistedData(r.Position, false)
+	case logdriver.Written, logdriver.Synced:
+		d.data.persisted = max(d.data.persisted, r.Position)
+		d.step(&core.Persisted{Log: core.DataLog, Position: r.Position, Written: r.Kind == logdriver.Written})
 	case logdriver.Reopened:
-		d.reopenedData(r.Position)
+		d.data.persisted = r.Position
+		d.facts.DataLogRepaired.Emit(r.Position)
+		d.reportReopened(r.Position) // in place of beginData, if the log has just been turned on
 	}
 }
 
-// persistedData tells the node that its records up to position are synced or, if written is set,
-// only written.
-func (d *driver) persistedData(position uint64, written bool) {
-	d.data.persisted = max(d.data.persisted, position)
-	d.step(&core.Persisted{Log: core.DataLog, Position: position, Written: written})
+// logRead is an unanswered request of core.Options.ReadLog.
+type logRead struct {
+	request, first uint64
+	bytes          int
 }
 
-// reopenedData tells the node that its failed data log works again, and ends at last.
-func (d *driver) reopenedData(last uint64) {
-	d.data.persisted = last
-	d.facts.DataLogRepaired.Emit(last)
-	d.reportReopened(last) // in place of beginData, if the log has just been turned on
+// readLog implements core.Options.ReadLog. A read takes as long as a sync, so that the log may be
+// released, fail or be turned off meanwhile.
+func (d *driver) readLog(request, first uint64, bytes int) {
+	d.reads = append(d.reads, logRead{request, first, bytes})
+	d.host.After(d.host.DiskLatency(), tokenRead)
+}
+
+// endRead answers the oldest request.
+func (d *driver) endRead() {
+	read := d.reads[0]
+	d.reads = d.reads[1:]
+	records, err := d.data.log.Read(read.first, read.bytes)
+	event := &core.DataRead{Request: read.request, Records: records}
+	if err != nil && !errors.Is(err, storage.ErrNoRecord) {
+		event.Reason = err.Error()
+	}
+	d.step(event)
 }

@@ -35,9 +35,19 @@ type backup struct {
 // BackUp copies a node's directory, as cp -r does if plain is set, and otherwise as embernode
 // backup does. Unless anyNode is set, it does nothing for a raft member.
 func (g *Group) BackUp(index int, plain, anyNode bool) {
-	if d := g.restorable(index, anyNode); d != nil {
-		g.backUp(d, plain, anyNode)
+	d := g.restorable(index, anyNode)
+	if d == nil || d.node.Outdated() || d.nodeLog.failure != nil || d.data.failure != nil {
+		return
 	}
+	saved := &backup{disk: d.host.SimulatedDisk().Clone(), anyNode: anyNode, raftID: d.node.Consensus().ID()}
+	saved.disk.SetFaults(disksim.Faults{})
+	if plain {
+		saved.boot = d.node.Boot()
+	} else if err := skipBoots(saved.disk); err != nil {
+		return // a fault has damaged the directory
+	}
+	g.backups[d.index] = saved
+	g.env.Facts.Copied.Emit(d.index)
 }
 
 // Restore stops a node for a time, and replaces its directory by the latest copy. It does nothing
@@ -92,22 +102,6 @@ func (g *Group) raftAtRest(d *driver) bool {
 		s := voter.node.Consensus().Status()
 		return s.Term != own.Term || s.Leader != own.Leader || s.Last != own.Last || s.Durable != own.Last
 	})
-}
-
-// backUp copies a running node's directory.
-func (g *Group) backUp(d *driver, plain, anyNode bool) {
-	if d.node.Outdated() || d.nodeLog.failure != nil || d.data.failure != nil {
-		return
-	}
-	saved := &backup{disk: d.host.SimulatedDisk().Clone(), anyNode: anyNode, raftID: d.node.Consensus().ID()}
-	saved.disk.SetFaults(disksim.Faults{})
-	if plain {
-		saved.boot = d.node.Boot()
-	} else if err := skipBoots(saved.disk); err != nil {
-		return // a fault has damaged the directory
-	}
-	g.backups[d.index] = saved
-	g.env.Facts.Copied.Emit(d.index)
 }
 
 // skipBoots raises the boot number in a directory's node log.

@@ -14,10 +14,7 @@ const measureInterval = 500 * time.Millisecond
 const ampleDisk = 1 << 40
 
 // hasSmallDisk reports whether Settings.DiskSize applies. The heal enlarges the disk.
-func (d *driver) hasSmallDisk() bool {
-	config := &d.group.settings
-	return config.DiskSize > 0 && d.env.InChaos()
-}
+func (d *driver) hasSmallDisk() bool { return d.group.settings.DiskSize > 0 && d.env.InChaos() }
 
 // measureDisk reports the free space, and does so periodically until the heal.
 func (d *driver) measureDisk() {

@@ -8,7 +8,7 @@
 //
 //	group.go                     all nodes of a run, and what they need from outside
 //	driver.go, ids.go            the event loop
-//	log*.go, data_log.go         the two logs; syncer.go and slow_disk.go sync them
+//	log.go, data_log.go          the two logs; syncer.go and slow_disk.go sync them
 //	dump.go, shutdown.go         saving a dump, and a clean shutdown
 //	directory.go, recover.go     what an operator does to a node's directory
 //	primary_port.go, seal.go     the primary port, and the sealed bus

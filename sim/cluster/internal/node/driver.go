@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
@@ -132,6 +133,8 @@ func (g *Group) bootNode(index int) sim.Program {
 		d := &driver{group: g, env: g.env, index: index, host: h, began: g.env.Now(), asleep: true, wakes: h.Moments("wakes")}
 		d.storage = g.hooks.Storage(index)
 		d.deletions = deletions{}
+		d.conns.clients = map[transport.StreamID]core.ClientID{}
+		d.streams = streamNames{map[transport.StreamID]core.StreamID{}, map[core.StreamID]transport.StreamID{}}
 		d.clients = h.Listen(layout.ClientPort)
 		d.bus = h.Listen(layout.BusPort)
 		if g.env.Standalone() {
@@ -140,8 +143,6 @@ func (g *Group) bootNode(index int) sim.Program {
 		if g.settings.Sealed {
 			d.sealPort()
 		}
-		d.streams.init()
-		d.conns.init()
 		g.env.Facts.StartErrors[index] = d.open()
 		if err := g.env.Facts.StartErrors[index]; err != nil {
 			h.Crash(err.Error())
@@ -188,15 +189,11 @@ func (d *driver) open() error {
 		return err
 	}
 	d.nodeLog = d.newSyncer(core.NodeLog, logdriver.SyncAlways, d.wakes)
-	recovered, log, err := d.openLog()
+	recovered, memory, log, err := d.openLog()
 	if err != nil {
 		return err
 	}
 	d.nodeLog.opened(log)
-	memory, err := memoryOf(recovered.Records)
-	if err != nil {
-		return err
-	}
 	if err := d.openData(); err != nil {
 		return err
 	}
@@ -214,11 +211,14 @@ func (d *driver) open() error {
 		options.SaveDump = func() { d.host.After(0, tokenDump) }
 	}
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())
-	d.facts = d.newFacts(&options)
-	d.facts.Recovered = memory
+	d.facts = &facts.Node{
+		Run: d.env.Facts, Index: d.index, Name: d.host.Name(), Host: d.host, Driver: d,
+		Options: &options, Began: d.began, Ledger: &facts.Ledger{}, Recovered: memory,
+	}
 	d.followSettings(&options)
 	if !d.env.Facts.Unchecked {
-		d.observe(&options)
+		options.Observer = d
+		d.facts.Reconfigured.Subscribe(func(*topology.State) { d.group.Milestones.Observe(d.node.State()) })
 	}
 	if beforeStart := d.group.hooks.BeforeStart; beforeStart != nil {
 		beforeStart(&options)
@@ -315,8 +315,12 @@ func (d *driver) timer(token uint64) {
 		d.reportSpace()
 	case tokenMeasure:
 		d.measureDisk()
-	case tokenGuests, tokenRecalled, tokenRelayStops:
-		d.guestTimer(token)
+	case tokenGuests:
+		d.pollGuests()
+	case tokenRecalled:
+		d.closeRecalled()
+	case tokenRelayStops:
+		d.stopRelay()
 	case tokenLate:
 		d.deliverLate()
 	case tokenDuplicate:
@@ -348,7 +352,7 @@ func (d *driver) clientEvent(e *sim.Event) {
 			d.step(&core.ClientClosed{Client: client})
 		}
 	case sim.EventStreamData:
-		if client, ok := d.conns.client(e.Stream); ok {
+		if client, ok := d.conns.clients[e.Stream]; ok {
 			d.gather(client, e.Data)
 		}
 	}
@@ -396,10 +400,12 @@ func (d *driver) fromPeer(e *sim.Event) {
 		d.step(&d.datagram)
 	case sim.EventStreamOpened:
 		if e.Inbound {
-			d.step(&core.StreamOpened{Stream: d.streams.inbound(e.Stream), Peer: e.From})
+			stream := core.StreamID(e.Stream) | core.InboundStream
+			d.streams.pair(stream, e.Stream)
+			d.step(&core.StreamOpened{Stream: stream, Peer: e.From})
 		}
 	case sim.EventStreamData:
-		if stream, ok := d.streams.ofBus(e.Stream); ok {
+		if stream, ok := d.streams.toNode[e.Stream]; ok {
 			d.keepFrame(e)
 			d.streamData = core.StreamData{Stream: stream, Bytes: e.Data}
 			d.step(&d.streamData)
@@ -495,7 +501,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.releaseDuplicates(effect.To, effect.Bytes)
 	case core.OpenStream:
 		d.useBootNumber()
-		d.streams.outbound(effect.Stream, d.bus.OpenStream(layout.Route(effect.To)))
+		d.streams.pair(effect.Stream, d.bus.OpenStream(layout.Route(effect.To)))
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
 		if !d.loses(effect) {
@@ -539,7 +545,11 @@ func (d *driver) append(effect *core.Effect) bool {
 	if effect.Log == core.DataLog {
 		return d.appendData(effect)
 	}
-	return d.appendNodeLog(effect)
+	if !d.nodeLog.append(effect) {
+		return false
+	}
+	d.facts.NodeLogWritten.Emit(effect)
+	return true
 }
 
 // drainLater schedules the report that a client's output has drained.

@@ -16,8 +16,6 @@ type connectionNames struct {
 	logs    []*facts.Connection // by client ID; nil until the connection has a name
 }
 
-func (n *connectionNames) init() { n.clients = map[transport.StreamID]core.ClientID{} }
-
 func (n *connectionNames) open(stream transport.StreamID) core.ClientID {
 	if len(n.free) == 0 {
 		n.free = append(n.free, core.ClientID(len(n.streams)))
@@ -42,11 +40,6 @@ func (n *connectionNames) close(stream transport.StreamID) (core.ClientID, bool)
 	return client, ok
 }
 
-func (n *connectionNames) client(stream transport.StreamID) (core.ClientID, bool) {
-	client, ok := n.clients[stream]
-	return client, ok
-}
-
 func (n *connectionNames) stream(client core.ClientID) transport.StreamID {
 	if n.streams[client] == 0 {
 		panic(fmt.Sprintf("cluster: the node wrote to client %d, which has disconnected", client))
@@ -60,26 +53,9 @@ type streamNames struct {
 	toBus  map[core.StreamID]transport.StreamID
 }
 
-func (n *streamNames) init() {
-	n.toNode = map[transport.StreamID]core.StreamID{}
-	n.toBus = map[core.StreamID]transport.StreamID{}
-}
-
-func (n *streamNames) inbound(bus transport.StreamID) core.StreamID {
-	return n.pair(core.StreamID(bus)|core.InboundStream, bus)
-}
-
-func (n *streamNames) outbound(node core.StreamID, bus transport.StreamID) { n.pair(node, bus) }
-
-func (n *streamNames) pair(node core.StreamID, bus transport.StreamID) core.StreamID {
+func (n *streamNames) pair(node core.StreamID, bus transport.StreamID) {
 	n.toNode[bus] = node
 	n.toBus[node] = bus
-	return node
-}
-
-func (n *streamNames) ofBus(bus transport.StreamID) (core.StreamID, bool) {
-	node, ok := n.toNode[bus]
-	return node, ok
 }
 
 // ofNode returns the bus's ID for a stream, or the invalid ID 0 if the peer has closed it.

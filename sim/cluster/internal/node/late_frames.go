@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
 )
@@ -118,10 +119,5 @@ func (d *driver) losesSyncFrame(frame []byte) bool {
 }
 
 func (d *driver) sendsFullSync() bool {
-	for _, f := range d.node.Replication().Followers() {
-		if !f.Follows {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(d.node.Replication().Followers(), func(f replication.Follower) bool { return !f.Follows })
 }

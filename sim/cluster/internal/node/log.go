@@ -8,15 +8,6 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// appendNodeLog writes a record to the node log, and reports whether the log has accepted it.
-func (d *driver) appendNodeLog(effect *core.Effect) bool {
-	if !d.nodeLog.append(effect) {
-		return false
-	}
-	d.facts.NodeLogWritten.Emit(effect)
-	return true
-}
-
 // onNodeLogReport tells the node that its node log is synced or reopened.
 func (d *driver) onNodeLogReport(r logdriver.Report) {
 	switch r.Kind {
@@ -31,11 +22,7 @@ func (d *driver) onNodeLogReport(r logdriver.Report) {
 // reopenNodeLog tries to reopen the failed node log, and returns its last position. Unlike
 // logdriver.Reopen it reads the whole log, because the checks need the records that survived.
 func (d *driver) reopenNodeLog() (last uint64, err error) {
-	recovered, log, err := d.openLog()
-	if err != nil {
-		return 0, err
-	}
-	memory, err := memoryOf(recovered.Records)
+	recovered, memory, log, err := d.openLog()
 	if err != nil {
 		return 0, err
 	}
@@ -45,21 +32,15 @@ func (d *driver) reopenNodeLog() (last uint64, err error) {
 	return recovered.Position, nil
 }
 
-// memoryOf returns what the records of a node log hold.
-func memoryOf(records [][]byte) (memory core.Memory, err error) {
-	for _, record := range records {
-		if err := memory.Add(record); err != nil {
-			return memory, err
-		}
-	}
-	return memory, nil
-}
-
-// openLog opens the node log on the host's disk.
-func (d *driver) openLog() (core.Recovered, *storage.Log, error) {
+// openLog opens the node log on the host's disk, and also returns what its records hold.
+func (d *driver) openLog() (recovered core.Recovered, memory core.Memory, log *storage.Log, err error) {
 	salt := d.host.Moments("log").At(d.env.Now()).Uint64()
 	d.nodeLog.disk = &slowDisk{Directory: d.host.Disk()}
-	return recoverLog(d.nodeLog.disk, d.storage.Segment, salt)
+	recovered, log, err = recoverLog(d.nodeLog.disk, d.storage.Segment, salt)
+	for i := 0; i < len(recovered.Records) && err == nil; i++ {
+		err = memory.Add(recovered.Records[i])
+	}
+	return recovered, memory, log, err
 }
 
 // AppendToLog appends records to the node log of a node that is down.

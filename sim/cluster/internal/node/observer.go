@@ -11,12 +11,6 @@ import (
 // The driver is its node's core.Observer. It records when each command was executed and which
 // command caused each mutation, for the checks on the history.
 
-// observe makes the driver the observer of the node that will be created with these options.
-func (d *driver) observe(options *core.Options) {
-	options.Observer = d
-	d.facts.Reconfigured.Subscribe(func(*topology.State) { d.group.Milestones.Observe(d.node.State()) })
-}
-
 // followSettings keeps the settings in the facts current. An unchecked run needs them too, because
 // they decide what it waits for.
 func (d *driver) followSettings(options *core.Options) {

@@ -96,22 +96,11 @@ func (d *driver) guestEvent(e *sim.Event) {
 	}
 }
 
-func (d *driver) guestTimer(token uint64) {
-	switch token {
-	case tokenGuests:
-		d.pollGuests()
-	case tokenRecalled:
-		d.closeRecalled()
-	case tokenRelayStops:
-		d.stopRelay()
-	}
-}
-
 // admitGuest opens a waiting guest's client if the node is the primary, or if hasty is set. It
 // gives the guest back if its entry node has learnt of another primary.
 func (d *driver) admitGuest(g *guest, hasty bool) {
 	entry := d.group.nodes[g.leg.Entry]
-	sameCluster := entry != nil && entry.node != nil && entry.node.State().Cluster == d.node.State().Cluster
+	sameCluster := entry.hasNode() && entry.node.State().Cluster == d.node.State().Cluster
 	switch _, self := d.node.Primary(); {
 	case sameCluster && (self || hasty):
 		d.openGuest(g)
@@ -136,7 +125,7 @@ func (d *driver) openGuest(g *guest) {
 		Client: client, Remote: g.from, Local: netip.AddrPortFrom(d.host.Address(), layout.PrimaryPort),
 		PrimaryPort: true, Relay: uint64(g.leg.Entry + 1), Session: g.leg.Session,
 	})
-	if _, open := d.conns.client(g.stream); open && len(input) > 0 {
+	if _, open := d.conns.clients[g.stream]; open && len(input) > 0 {
 		d.gather(client, input)
 	}
 	if source := d.wakes.At(d.env.Now()); source.Chance(random.Million / 20) {
@@ -166,7 +155,7 @@ func (d *driver) recall(client core.ClientID) {
 func (d *driver) closeRecalled() {
 	d.wake()
 	for _, g := range slices.Clone(d.guests.all) {
-		if client, open := d.conns.client(g.stream); open && g.recalled {
+		if client, open := d.conns.clients[g.stream]; open && g.recalled {
 			d.forgetDrain(client)
 			d.step(&core.ClientClosed{Client: client})
 			d.conns.close(g.stream)

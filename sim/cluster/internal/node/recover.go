@@ -5,10 +5,9 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -61,7 +60,7 @@ func (g *Group) RecoverableVersion(index int) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	var found newestDecision
+	found := offlineObserver{Ledger: &facts.Ledger{}}
 	options := core.DefaultOptions()
 	options.Announce = core.Announce{ClientPort: layout.ClientPort, BusPort: layout.BusPort}
 	options.Random = random.New(1)
@@ -74,14 +73,4 @@ func (g *Group) RecoverableVersion(index int) (uint64, error) {
 	survivor.Step(core.Clock{}, &core.Start{})
 	survivor.Consensus().ApplyUncommitted()
 	return max(found.version, survivor.State().Version), nil
-}
-
-// newestDecision is a core.Observer that keeps the version of the last committed configuration.
-type newestDecision struct{ version uint64 }
-
-func (*newestDecision) Executed(core.ClientID, uint64)                    {}
-func (*newestDecision) Applied(core.ClientID, uint64, *keyspace.Mutation) {}
-
-func (n *newestDecision) Decided(_ topology.Command, _, after *topology.State) {
-	n.version = after.Version
 }

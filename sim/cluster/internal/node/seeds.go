@@ -47,12 +47,12 @@ func (d *driver) lookUpSeeds() {
 	d.step(&core.Seeds{At: at})
 }
 
-// knowsAddress reports whether a node has another's current address: as that of a seed peer, or as
+// KnowsAddress reports whether the node has another's current address: as that of a seed peer, or as
 // the configured or observed address of any member.
-func (g *Group) knowsAddress(index, other int) bool {
-	node, config, at := g.nodes[index].node, &g.env.Planned[index], g.env.Hosts[other].Address()
+func (d *driver) KnowsAddress(other int) bool {
+	node, config, at := d.group.nodes[d.index].node, &d.env.Planned[d.index], d.env.Hosts[other].Address()
 	for _, seed := range config.Seeds {
-		if (config.SeedNames && g.env.Numbered(seed) == other) || (!config.SeedNames && layout.NodeAddress(seed) == at) {
+		if (config.SeedNames && d.env.Numbered(seed) == other) || (!config.SeedNames && layout.NodeAddress(seed) == at) {
 			return true
 		}
 	}

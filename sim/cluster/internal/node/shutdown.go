@@ -39,9 +39,9 @@ func (d *driver) handleStopping(e *sim.Event) {
 	}
 }
 
-// mayBeDeparting reports whether this boot may still be handing over for a SHUTDOWN. The operator
+// MayBeDeparting reports whether this boot may still be handing over for a SHUTDOWN. The operator
 // does not wait for that if it loses its connection.
-func (d *driver) mayBeDeparting() bool {
+func (d *driver) MayBeDeparting() bool {
 	since := max(d.began, d.env.Now()-d.group.settings.ShutdownTimeout)
 	return d.group.hooks.AwaitsShutdown(d.index, since)
 }

@@ -132,8 +132,7 @@ func (s *syncer) schedule() {
 // syncTime draws the duration of a sync that begins now.
 func (d *driver) syncTime() time.Duration {
 	took := d.host.DiskLatency()
-	end := d.env.Now() + took
-	d.env.SyncsEnd = max(d.env.SyncsEnd, end)
+	d.env.SyncsEnd = max(d.env.SyncsEnd, d.env.Now()+took)
 	return took
 }
 
