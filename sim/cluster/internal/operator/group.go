@@ -84,7 +84,8 @@ func (g *Group) Shutdowns() (times []time.Duration) {
 // Lines returns the operators' part of a timeline.
 func (g *Group) Lines() (lines []report.Line) {
 	for _, sent := range g.commands {
-		lines = append(lines, report.Line{At: sent.at, Text: sent.describe()})
+		text := fmt.Sprintf("%s to %s: %s → %s", sent.from, sent.to, strings.Join(sent.args, " "), sent.reply)
+		lines = append(lines, report.Line{At: sent.at, Text: text})
 	}
 	return lines
 }

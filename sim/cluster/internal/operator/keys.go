@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -31,11 +32,7 @@ func validateMoveKeys(args []string) error {
 	if err != nil || slot < 0 || slot >= slots.Count {
 		return fmt.Errorf("%q is not a slot", args[1])
 	}
-	if _, err := parseCount(args[3], 1000); err != nil {
-		return err
-	}
-	_, err = parseCount(args[4], 60_000)
-	return err
+	return cmp.Or(validateCount(args[3], 1000), validateCount(args[4], 60_000))
 }
 
 // nextArgs returns the Redis command to send next.
@@ -70,11 +67,10 @@ func (o *operator) handleKeysReply(next *command, reply *resp.Value) {
 	}
 }
 
-// parseCount parses a number from 1 to most.
-func parseCount(word string, most int) (int, error) {
-	count, err := strconv.Atoi(word)
-	if err != nil || count < 1 || count > most {
-		return 0, fmt.Errorf("%q is not a number from 1 to %d", word, most)
+// validateCount returns an error unless a word is a number from 1 to most.
+func validateCount(word string, most int) error {
+	if count, err := strconv.Atoi(word); err != nil || count < 1 || count > most {
+		return fmt.Errorf("%q is not a number from 1 to %d", word, most)
 	}
-	return count, nil
+	return nil
 }

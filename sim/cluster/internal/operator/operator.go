@@ -180,6 +180,10 @@ func (o *operator) work() {
 		next.attempts++
 		o.tried = !o.env.InChaos()
 		o.group.onCommandSent(next, words)
+		o.given = len(o.group.commands)
+		o.group.commands = append(o.group.commands, sentCommand{
+			at: o.env.Now(), from: o.host.Name(), to: o.env.Hosts[next.node].Name(), args: args, reply: noReply,
+		})
 	}
 	var request []byte
 	if selectsFirst(args) {
@@ -194,12 +198,6 @@ func (o *operator) work() {
 		o.due = append(o.due, true)
 	}
 	o.conn.Send(request)
-	if !o.checking {
-		o.group.commands = append(o.group.commands, sentCommand{
-			at: o.env.Now(), from: o.host.Name(), to: o.env.Hosts[next.node].Name(), args: args, reply: noReply,
-		})
-		o.given = len(o.group.commands) - 1
-	}
 }
 
 // selectsFirst reports whether an input names the database of its command:
@@ -225,10 +223,6 @@ type sentCommand struct {
 	from, to string
 	args     []string
 	reply    string
-}
-
-func (s *sentCommand) describe() string {
-	return fmt.Sprintf("%s to %s: %s → %s", s.from, s.to, strings.Join(s.args, " "), s.reply)
 }
 
 // needsRightNode reports whether a command would do harm on the wrong node. A person would first
@@ -306,23 +300,18 @@ func (o *operator) received(data []byte) {
 		ignored := o.due[0]
 		o.due = o.due[1:]
 		if !ignored {
-			o.answered(&reply)
+			o.handleReply(&reply)
 		}
 	}
 }
 
-func (o *operator) answered(reply *resp.Value) {
+// handleReply decides whether a command is finished. A permanent error finishes it too.
+func (o *operator) handleReply(reply *resp.Value) {
 	o.asked = false
 	o.deadline = sim.Never
 	if !o.checking {
-		o.group.commands[o.given].reply = fmt.Sprintf("%v, at %v",
-			o.group.replies.Model(reply), o.env.Now())
+		o.group.commands[o.given].reply = fmt.Sprintf("%v, at %v", o.group.replies.Model(reply), o.env.Now())
 	}
-	o.handleReply(reply)
-}
-
-// handleReply decides whether a command is finished. A permanent error finishes it too.
-func (o *operator) handleReply(reply *resp.Value) {
 	next := o.queue[0]
 	text := string(reply.Str)
 	switch {
@@ -373,12 +362,9 @@ func refusesRemoval(text string) bool {
 
 // isFinalError reports whether an error is permanent, so that a retry is pointless.
 func isFinalError(text string) bool {
-	for _, transient := range transientErrors {
-		if strings.Contains(strings.ToLower(text), strings.ToLower(transient)) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(transientErrors, func(part string) bool {
+		return strings.Contains(strings.ToLower(text), strings.ToLower(part))
+	})
 }
 
 // namesUnknownNode reports whether a command refers to a node that is not in the run.

@@ -199,7 +199,7 @@ func (d *drill) keepBusy() {
 // readSlowly tests that a write does not wait for a long script at a replica.
 func (d *drill) readSlowly() {
 	replica := d.Facts.Nodes[d.replicas[0]]
-	d.send(replica.Index, "EVAL_RO", drillScript, "0")
+	d.caller.send(replica.Index, "EVAL_RO", drillScript, "0")
 	d.awaitScript(replica)
 	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
 	d.predict(replica.ScriptSuspended(), "a write has waited for the replica's script")
@@ -213,7 +213,7 @@ func (d *drill) stopAlone() {
 		return
 	}
 	boot := d.Facts.Nodes[d.node]
-	d.send(d.node, "SHUTDOWN")
+	d.caller.send(d.node, "SHUTDOWN")
 	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.Driver.Stopping() })
 	shard, _ := d.NewestState().ShardOf(d.IDs[d.node])
 	d.predict(!slices.Contains(shard.InSync, d.IDs[d.node]), "the node has stopped while it was in sync")
@@ -473,9 +473,9 @@ func (d *drill) stopTogether() {
 		first, second = second, first
 	}
 	boots := []*facts.Node{d.Facts.Nodes[first], d.Facts.Nodes[second]}
-	d.send(first, "SHUTDOWN")
+	d.caller.send(first, "SHUTDOWN")
 	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
-	d.send(second, "SHUTDOWN")
+	d.caller.send(second, "SHUTDOWN")
 	stopped := func() bool { return boots[0].Driver.Stopping() && boots[1].Driver.Stopping() }
 	d.require("drill", "a node has not stopped", servesWithin, stopped)
 	shard, _ := d.NewestState().ShardOf(d.IDs[first])

@@ -49,7 +49,7 @@ func (d *drill) finishUnderLoad(to *facts.Node, done func() bool, words ...strin
 	for nth := range warmUp {
 		write(nth)
 	}
-	d.send(to.Index, words...)
+	d.caller.send(to.Index, words...)
 	for nth := 0; nth < int(limit/interval) && !d.World.Ended() && !done(); nth++ {
 		write(nth)
 	}

@@ -56,9 +56,7 @@ func (r *Runner) holdFaults() (all []sim.Fault) {
 			continue
 		}
 		r.AddFault(held)
-		if err := r.World.Apply(held); err != nil {
-			panic("cluster: " + err.Error())
-		}
+		r.apply(held)
 		all = append(all, held)
 	}
 	return all

@@ -115,12 +115,9 @@ func (r *Runner) require(check, problem string, guess time.Duration, holds func(
 	}
 }
 
-// send sends a command to a node on a new connection, and does not wait for the reply.
-func (r *Runner) send(node int, words ...string) { r.caller.send(node, words...) }
-
 // call sends a command that may get no reply, and waits briefly for one.
 func (r *Runner) call(node int, words ...string) callReply {
-	r.send(node, words...)
+	r.caller.send(node, words...)
 	return r.caller.awaitReply(callTimeout)
 }
 
