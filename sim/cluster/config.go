@@ -454,22 +454,19 @@ func (c *Config) validate() error {
 // validatePlan returns an error if an input is invalid. It does not check that the hosts exist.
 func validatePlan(plan sim.Plan) error {
 	for _, in := range plan.Inputs {
-		if procedure.IsStep(in) && len(in.Args) > 0 {
-			if err := procedure.ValidateStep(in.Args); err != nil {
-				return fmt.Errorf("cluster: %q: %w", in, err)
-			}
-			continue
+		var validate func(args []string) error
+		switch {
+		case procedure.IsStep(in):
+			validate = procedure.ValidateStep
+		case strings.HasPrefix(in.Host, "operator-"):
+			validate = operator.ValidateInput
+		case strings.HasPrefix(in.Host, "client-"):
+			validate = sidetask.Parsers.Validate
 		}
-		if strings.HasPrefix(in.Host, "operator-") && len(in.Args) > 0 {
-			if err := operator.ValidateInput(in.Args); err != nil {
-				return fmt.Errorf("cluster: %q: %w", in, err)
-			}
-			continue
-		}
-		if !strings.HasPrefix(in.Host, "client-") || len(in.Args) == 0 {
+		if validate == nil || len(in.Args) == 0 {
 			return fmt.Errorf("cluster: %q is not a command for a client or an operator", in)
 		}
-		if err := sidetask.Parsers.Validate(in.Args); err != nil {
+		if err := validate(in.Args); err != nil {
 			return fmt.Errorf("cluster: %q: %w", in, err)
 		}
 	}

@@ -2,10 +2,7 @@ package cluster
 
 import (
 	"errors"
-	"strconv"
 
-	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
@@ -25,25 +22,6 @@ type NodePlacement struct {
 	NonVoter bool
 }
 
-func (p *NodePlacement) fields() []field {
-	return []field{integer("zone", &p.Zone), integer("name", &p.Name), integer("machine", &p.Machine), flag("non-voter", &p.NonVoter)}
-}
-
-func (p *NodePlacement) apply(options *core.Options) {
-	if p.Zone > 0 {
-		options.Announce.Zone = "zone-" + strconv.Itoa(p.Zone)
-	} else if p.Zone < 0 {
-		options.Announce.Zone = ""
-	}
-	if p.NonVoter {
-		if options.Settings == nil {
-			defaults := settings.Default()
-			options.Settings = &defaults
-		}
-		options.Settings.Voter = false
-	}
-}
-
 func (c *Config) validateMachines() error {
 	shared := c.Nodes[0].Placement.Machine != 0
 	for _, node := range c.Nodes {
@@ -54,10 +32,6 @@ func (c *Config) validateMachines() error {
 		}
 	}
 	return nil
-}
-
-func policyGroup(p *core.Policy) group {
-	return group{"placement", []field{integer("shards", &p.Shards), integer("members", &p.Members), integer("voters", &p.Voters)}}
 }
 
 // repairs reports whether the cluster moves replicas and slots by itself.

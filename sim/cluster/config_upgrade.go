@@ -31,19 +31,12 @@ func (c *Config) ofRelease(release int) Config {
 	if release%2 == 0 {
 		return config
 	}
-	change(&config.ReplyBurst, upgrade.ReplyBurst)
-	change(&config.QueryBuffer, upgrade.QueryBuffer)
-	change(&config.StreamIdle, upgrade.StreamIdle)
-	change(&config.LogSegment, upgrade.LogSegment)
-	change(&config.Gossip.ProbeInterval, upgrade.ProbeInterval)
-	change(&config.Gossip.ProbeTimeout, upgrade.ProbeInterval/2)
-	change(&config.Gossip.MaxPayload, upgrade.MaxPayload)
+	config.ReplyBurst = cmp.Or(upgrade.ReplyBurst, config.ReplyBurst)
+	config.QueryBuffer = cmp.Or(upgrade.QueryBuffer, config.QueryBuffer)
+	config.StreamIdle = cmp.Or(upgrade.StreamIdle, config.StreamIdle)
+	config.LogSegment = cmp.Or(upgrade.LogSegment, config.LogSegment)
+	config.Gossip.ProbeInterval = cmp.Or(upgrade.ProbeInterval, config.Gossip.ProbeInterval)
+	config.Gossip.ProbeTimeout = cmp.Or(upgrade.ProbeInterval/2, config.Gossip.ProbeTimeout)
+	config.Gossip.MaxPayload = cmp.Or(upgrade.MaxPayload, config.Gossip.MaxPayload)
 	return config
-}
-
-// change sets *value to to, unless to is 0.
-func change[T int | int64 | time.Duration](value *T, to T) {
-	if to != 0 {
-		*value = to
-	}
 }

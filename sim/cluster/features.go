@@ -35,10 +35,7 @@ func (f *features) watch(n *facts.Node) {
 func (f *features) watchBoot(options *core.Options) {
 	options.Statistics = command.NewStatistics()
 	f.calls = append(f.calls, options.Statistics)
-	initial := settings.Default()
-	if options.Settings != nil {
-		initial = *options.Settings
-	}
+	initial := *options.Settings
 	initial.FullCoverage = options.RequireFullCoverage
 	initial.ReadsWhenDown = options.AllowReadsWhenDown
 	initial.QueryBuffer = int64(options.Limits.QueryBuffer)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -67,10 +68,16 @@ func (c *Cluster) configure(index int, options *core.Options) {
 	options.TableHomes = c.Config.TableHomes
 	options.ChunkUnits = c.Config.ChunkUnits
 	options.SmallCollections = c.Config.SmallCollections
-	if c.Config.Zones > 0 {
-		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
+	placement := c.Config.Nodes[index].Placement
+	if placement.Zone == 0 && c.Config.Zones > 0 {
+		placement.Zone = 1 + index%c.Config.Zones
 	}
-	c.Config.Nodes[index].Placement.apply(options)
+	if placement.Zone > 0 {
+		options.Announce.Zone = "zone-" + strconv.Itoa(placement.Zone)
+	}
+	if placement.NonVoter {
+		options.Settings.Voter = false
+	}
 	applyScale(options, points.Scale(c.Config.Scale))
 	options.Replication.Backlog = cmp.Or(uint64(c.Config.Backlog), options.Replication.Backlog)
 	// The node scales these intervals by its node timeout.
@@ -88,14 +95,10 @@ func (c *Cluster) configure(index int, options *core.Options) {
 	}
 	options.RequireFullCoverage = config.FullCoverage
 	options.AllowReadsWhenDown = config.AllowReadsWhenDown
-	if c.Config.VoterReplacement > 0 {
-		options.VoterReplacement = c.Config.VoterReplacement
-	}
+	options.VoterReplacement = cmp.Or(c.Config.VoterReplacement, options.VoterReplacement)
 	options.ScriptSlice = client.ScriptSlice
 	options.ScriptPause = cmp.Or(c.Config.ScriptPause, options.ScriptPause)
-	if c.Config.ExpiryInterval > 0 {
-		options.ExpiryInterval = c.Config.ExpiryInterval
-	}
+	options.ExpiryInterval = cmp.Or(c.Config.ExpiryInterval, options.ExpiryInterval)
 	if config.ReplyBurst > 0 {
 		options.Limits.ReplyBurst = config.ReplyBurst
 	}
@@ -132,10 +135,8 @@ func (c *Config) nodeSettings() *settings.Settings {
 	if c.QuorumReads {
 		settings.ReadConsistency = "quorum"
 	}
-	for i, word := range evictionPolicies()[1:] {
-		if word == c.Eviction {
-			settings.Eviction.Policy = keyspace.EvictionPolicy(i)
-		}
+	if i := slices.Index(evictionPolicies()[1:], c.Eviction); i >= 0 {
+		settings.Eviction.Policy = keyspace.EvictionPolicy(i)
 	}
 	if c.savesDumps() { // clients do not expect MISCONF after FLUSHALL has aborted a save
 		settings.Save = strconv.FormatInt(c.SavePoint, 10) + " 1"

@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -184,16 +183,6 @@ func (c *Cluster) describeStall() (check, detail string) {
 	return check, strings.Join(all, "; ")
 }
 
-// finalChecks checks the nodes and the history of a run that has converged.
-func (c *Cluster) finalChecks(r *Result, history facts.History) {
-	end := c.endFacts(history)
-	c.facts.Ended.Emit(end)
-	r.Judgement = end.Judgement
-	for _, reason := range end.Lost {
-		r.Audit.Lost.add(reason)
-	}
-}
-
 // End releases the resources of a cluster that will not run further. Its nodes can still be
 // inspected.
 func (c *Cluster) End() { c.nodes.End() }
@@ -204,7 +193,12 @@ func (c *Cluster) result(scenario string) *Result {
 	defer c.End()
 	history := c.clients.Facts()
 	if !c.World.Ended() && !c.Config.Unchecked {
-		c.finalChecks(r, history)
+		end := c.endFacts(history)
+		c.facts.Ended.Emit(end)
+		r.Judgement = end.Judgement
+		for _, reason := range end.Lost {
+			r.Audit.Lost.add(reason)
+		}
 	}
 	r.Report = c.World.Report(scenario)
 	r.Operations = countOutcomes(r.History.Operations)

@@ -33,11 +33,6 @@ func (c *Cluster) heal() {
 	c.facts.PartlyHealed = true
 }
 
-// failRest fails a run whose nodes still have work after the given time.
-func (c *Cluster) failRest(waited time.Duration) {
-	c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s", waited, c.liveness.PendingWork()))
-}
-
 // voterBackoffFactor is for how many times VoterReplacement an unresponsive former voter may be
 // kept from voting. It may be the only candidate in its zone.
 const voterBackoffFactor = 21
@@ -68,6 +63,6 @@ func (c *Cluster) quiesce() {
 		quiet = c.World.RunUntil(limit, atRest)
 	}
 	if !quiet && !c.World.Ended() {
-		c.failRest(limit - from)
+		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s", limit-from, c.liveness.PendingWork()))
 	}
 }

@@ -124,19 +124,23 @@ func (c *Config) groups() []group {
 			duration("stream-idle", &c.Upgrade.StreamIdle), integer("log-segment", &c.Upgrade.LogSegment),
 			duration("probe-interval", &c.Upgrade.ProbeInterval), integer("max-payload", &c.Upgrade.MaxPayload),
 		}},
-		policyGroup(&c.Placement),
+		{"placement", []field{
+			integer("shards", &c.Placement.Shards), integer("members", &c.Placement.Members), integer("voters", &c.Placement.Voters),
+		}},
 		gossipGroup(&c.Gossip),
 		networkGroup(&c.Network),
 	}
 }
 
 func (n *NodeConfig) group() group {
-	return group{layout.NodeName(n.Number), append([]field{
+	return group{layout.NodeName(n.Number), []field{
 		integer("share", &n.Share), duration("clock-offset", &n.ClockOffset), integer("clock-drift", &n.ClockDrift),
 		duration("wall-offset", &n.WallOffset), duration("disk-latency", &n.DiskLatency), flag("unhealed", &n.Unhealed),
 		flag("empty", &n.Empty), integer("follows", &n.Follows), numbers("seeds", &n.Seeds), flag("seed-names", &n.SeedNames), flag("cluster-init", &n.Init),
 		choice("appendfsync", &n.AppendFsync, fsyncPolicies),
-	}, n.Placement.fields()...)}
+		integer("zone", &n.Placement.Zone), integer("name", &n.Placement.Name), integer("machine", &n.Placement.Machine),
+		flag("non-voter", &n.Placement.NonVoter),
+	}}
 }
 
 func (c *ClientConfig) group() group {

@@ -103,10 +103,10 @@ func numbers(key string, value *[]int) field {
 		return strings.Join(words, ",")
 	}, func(text string) error {
 		*value = nil
+		if text == "" {
+			return nil
+		}
 		for word := range strings.SplitSeq(text, ",") {
-			if word == "" && text == "" {
-				break
-			}
 			number, err := strconv.Atoi(word)
 			if err != nil {
 				return err

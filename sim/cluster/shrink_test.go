@@ -64,11 +64,11 @@ func TestTheTimelineShowsReplicas(t *testing.T) {
 
 // A run that reaches the event limit stops without a verdict.
 func TestARunWithTooManyEventsIsNotChecked(t *testing.T) {
-	whole, err := runUntil(lossyScript(t), 0, limits{})
+	whole, err := runUntil(lossyScript(t), 0, nil)
 	if err != nil || whole.Check != "acknowledged write" {
 		t.Fatalf("%v, %q", err, whole.Signature())
 	}
-	if part, err := runUntil(lossyScript(t), whole.Events/2, limits{}); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
+	if part, err := runUntil(lossyScript(t), whole.Events/2, nil); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
 		t.Errorf("%v, %q after %d events of %d", err, part.Signature(), part.Events, whole.Events)
 	}
 }
