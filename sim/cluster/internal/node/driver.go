@@ -540,18 +540,6 @@ func (d *driver) useBootNumber() {
 	d.hasSent = true
 }
 
-// append executes an Append effect, and reports whether the log has accepted the record.
-func (d *driver) append(effect *core.Effect) bool {
-	if effect.Log == core.DataLog {
-		return d.appendData(effect)
-	}
-	if !d.nodeLog.append(effect) {
-		return false
-	}
-	d.facts.NodeLogWritten.Emit(effect)
-	return true
-}
-
 // drainLater schedules the report that a client's output has drained.
 func (d *driver) drainLater(client core.ClientID) {
 	d.drained = append(d.drained, client)

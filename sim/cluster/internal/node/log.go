@@ -8,6 +8,18 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
+// append executes an Append effect, and reports whether the log has accepted the record.
+func (d *driver) append(effect *core.Effect) bool {
+	if effect.Log == core.DataLog {
+		return d.appendData(effect)
+	}
+	if !d.nodeLog.append(effect) {
+		return false
+	}
+	d.facts.NodeLogWritten.Emit(effect)
+	return true
+}
+
 // onNodeLogReport tells the node that its node log is synced or reopened.
 func (d *driver) onNodeLogReport(r logdriver.Report) {
 	switch r.Kind {
