@@ -91,6 +91,10 @@ type Start struct {
 	// SyncLog reports whether a power loss would keep the whole log, and otherwise begins an fsync.
 	// A node without a data log returns true. It may be nil.
 	SyncLog func() bool
+	// AwaitsBootRecord reports whether the node has yet to sync the record by which its next boot
+	// would know that the log is intact. The shard's first in-sync set waits for that, because a
+	// primary with an empty log that may be short must hear every member. It may be nil.
+	AwaitsBootRecord func() bool
 	// ReadLog returns a cursor over the entries after a position, from the node's data log. If it
 	// is nil, a replica that needs older entries than the backlog has gets a full sync.
 	ReadLog func(after Position) EntryCursor

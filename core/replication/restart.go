@@ -92,13 +92,20 @@ func (m *Machine) choosePrimary() {
 		return
 	}
 	if m.complete() {
-		m.proposeInSync(m.renewed(), nil)
+		if !m.awaitsBootRecord() {
+			m.proposeInSync(m.renewed(), nil)
+		}
 		return
 	}
 	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.incomplete && longest.Node == m.start.Self) {
 		m.Marks.Hit(marks.LongestLogChosen)
 		p.proposing = m.propose(longest, []topology.InSyncReplica{longest}, true, func(bool) { p.proposing = false })
 	}
+}
+
+// awaitsBootRecord reports whether the shard's first in-sync set must wait for this node's disk.
+func (m *Machine) awaitsBootRecord() bool {
+	return m.shard.Revision == 0 && m.start.AwaitsBootRecord != nil && m.start.AwaitsBootRecord()
 }
 
 // AwaitedMember returns a member that a restarted primary must hear, or that must sync its log,

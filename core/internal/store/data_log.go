@@ -129,6 +129,16 @@ func (d *dataLog) saveFlag() { d.link.setFlag(d.integrity.flag()) }
 // recorded that, because a restart in between would wrongly assume that nothing was lost.
 func (d *dataLog) canAck() bool { return d.link.durable() }
 
+// awaitsBootRecord implements replication.Start.AwaitsBootRecord. A restart trusts the record only
+// if the node log names the data log. Only under appendfsync always does the record vouch for the
+// log after a power loss.
+func (d *dataLog) awaitsBootRecord() bool {
+	if d.integrity.state != logIntact || !d.syncsAlways() {
+		return false
+	}
+	return !d.integrity.logged.Synced || d.synced < d.integrity.loggedAt || !d.link.node.RecordDurable()
+}
+
 // fullSyncAwaitsDisk reports whether a full sync has arrived whole and is not durable yet. It is
 // called at the end of each step, and asks for the fsync.
 func (d *dataLog) fullSyncAwaitsDisk(incomplete bool) bool {

@@ -41,8 +41,9 @@ type integrity struct {
 	active uint64
 	// claims is set if this boot keeps a boot record. A node that never replicated needs none.
 	claims bool
-	// logged is the last boot record of this boot.
-	logged shard.BootRecord
+	// logged is the last boot record of this boot, and loggedAt its position.
+	logged   shard.BootRecord
+	loggedAt uint64
 }
 
 const unknownEnd = math.MaxUint64
@@ -337,6 +338,7 @@ func (i *integrity) bootRecord(always, stopping bool) shard.BootRecord {
 func (i *integrity) recordLogged(record shard.BootRecord, position uint64) (weaker bool) {
 	weaker = i.logged.Synced && !record.Synced
 	i.logged = record
+	i.loggedAt = position
 	if weaker {
 		i.handle(ackedUnsynced)
 		i.tailEnd = position

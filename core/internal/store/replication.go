@@ -123,6 +123,7 @@ func (s *Store) startReplication() {
 	}
 	start.HasOldCopy = s.oldCopy.loadable
 	start.SyncLog = s.Acks.syncLog
+	start.AwaitsBootRecord = s.awaitsBootRecord
 	if s.options.ReadLog != nil {
 		start.ReadLog = s.Reader.open
 	}
