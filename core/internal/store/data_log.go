@@ -136,7 +136,7 @@ func (d *dataLog) awaitsBootRecord() bool {
 	if d.integrity.state != logIntact || !d.syncsAlways() {
 		return false
 	}
-	return !d.integrity.logged.Synced || d.synced < d.integrity.loggedAt || !d.link.node.RecordDurable()
+	return !d.integrity.logged.Synced || d.synced < d.integrity.loggedAt || d.link.awaitsChange()
 }
 
 // fullSyncAwaitsDisk reports whether a full sync has arrived whole and is not durable yet. It is

@@ -36,6 +36,10 @@ type logLink struct {
 	// activePending is set from onActive until the node log no longer says that this
 	// boot has acknowledged nothing.
 	activePending bool
+	// written is the last value that save has written at once, without its position.
+	written membership.DataLogID
+	// changePending is set from when written changes until that is durable.
+	changePending bool
 }
 
 // nodeLog is the part of membership.Node that a logLink uses.
@@ -106,7 +110,19 @@ func (l *logLink) onActive() {
 }
 
 // save passes the store's part to the node log, which writes it now or with its next record.
-func (l *logLink) save(now bool) { l.node.SaveDataLog(l.saved, l.skipToBoot, now) }
+func (l *logLink) save(now bool) {
+	l.node.SaveDataLog(l.saved, l.skipToBoot, now)
+	next := l.saved
+	next.Position = 0
+	if now && next != l.written {
+		l.written = next
+		l.changePending = true
+	}
+}
+
+// awaitsChange reports whether the node log has yet to sync a change other than a new position.
+// Rewrites can produce new positions as fast as the node log syncs them.
+func (l *logLink) awaitsChange() bool { return l.changePending && !l.node.RecordDurable() }
 
 // setID records which data log the node relies on, if any.
 func (l *logLink) setID(id [16]byte) {
@@ -142,9 +158,11 @@ func (l *logLink) setFlag(raised bool) {
 
 // checkDurable notices that the node log has synced what was pending.
 func (l *logLink) checkDurable() {
-	if (l.flagPending || l.activePending) && l.node.LogFailure() == nil && l.node.RecordDurable() {
+	pending := l.flagPending || l.activePending || l.changePending
+	if pending && l.node.LogFailure() == nil && l.node.RecordDurable() {
 		l.flagPending = false
 		l.activePending = false
+		l.changePending = false
 	}
 }
 

@@ -41,7 +41,8 @@ type integrity struct {
 	active uint64
 	// claims is set if this boot keeps a boot record. A node that never replicated needs none.
 	claims bool
-	// logged is the last boot record of this boot, and loggedAt its position.
+	// logged is the last boot record of this boot. loggedAt is the position of its first copy,
+	// because each rewrite repeats it.
 	logged   shard.BootRecord
 	loggedAt uint64
 }
@@ -230,6 +231,7 @@ func (i *integrity) flag() bool {
 // restart records that the log continues without some of its records, and that a rewrite has begun.
 func (i *integrity) restart() {
 	i.handle(restarted)
+	i.loggedAt = 0 // the rewrite repeats the record, and logGap lasts until that is synced
 	i.tailEnd = 0
 	i.gapEnd = unknownEnd
 	i.oldCopyEnd = 0
@@ -337,8 +339,10 @@ func (i *integrity) bootRecord(always, stopping bool) shard.BootRecord {
 // the record withdraws a claim, so that the log should be synced now.
 func (i *integrity) recordLogged(record shard.BootRecord, position uint64) (weaker bool) {
 	weaker = i.logged.Synced && !record.Synced
+	if record != i.logged {
+		i.loggedAt = position
+	}
 	i.logged = record
-	i.loggedAt = position
 	if weaker {
 		i.handle(ackedUnsynced)
 		i.tailEnd = position

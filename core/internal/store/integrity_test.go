@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 )
 
@@ -234,6 +235,28 @@ func TestNodeAcknowledgesOnlyOnceTheFlagIsDurable(t *testing.T) {
 	}
 	if node.err = nil; !d.canAck() {
 		t.Fatal("the node does not acknowledge although the flag is durable")
+	}
+}
+
+func TestRewritesDoNotProlongTheWaitForTheBootRecord(t *testing.T) {
+	node := &fakeNodeLog{}
+	d := dataLog{integrity: *syncingAlways(), link: logLink{node: node}, settings: &settings.Settings{}, synced: 1}
+	d.settings.AppendFsync = settings.FsyncAlways
+	d.log.Open(1, shard.Numbers{})
+	d.link.setID([16]byte{1})
+	if !d.awaitsBootRecord() {
+		t.Fatal("the node does not wait until the node log names the data log")
+	}
+	node.durable = node.written
+	d.link.checkDurable()
+
+	d.integrity.recordLogged(d.integrity.logged, 5)
+	if d.awaitsBootRecord() {
+		t.Fatal("the node waits for a rewrite's copy of a synced boot record")
+	}
+	d.link.setPosition(1)
+	if d.awaitsBootRecord() {
+		t.Fatal("the node waits for a node record that has only a new position")
 	}
 }
 
