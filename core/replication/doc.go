@@ -109,7 +109,8 @@
 //
 // Start with testdata/failover.txt, a commented trace of a failover.
 //
-//	machine.go            the interface to the node, and the state common to both roles
+//	node.go               the interface to the node
+//	machine.go            the state common to both roles
 //	replica.go            a replica: append, apply, take over
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
