@@ -98,7 +98,8 @@ func bareBenchmark(bool) (uint64, time.Duration, error) {
 	world := sim.New(sim.Config{Seed: 1})
 	for pair := range pairs {
 		name := string(rune('a' + pair))
-		other := world.AddHost(name+"1", sim.ProgramFunc(func(h *sim.Host) sim.Process { return player{h.Listen(port)} }), sim.HostOptions{})
+		echo := sim.ProgramFunc(func(h *sim.Host) sim.Process { return player{h.Listen(port)} })
+		other := world.AddHost(name+"1", echo, sim.HostOptions{})
 		world.AddHost(name+"2", sim.ProgramFunc(func(h *sim.Host) sim.Process {
 			p := player{h.Listen(port)}
 			for range balls {

@@ -79,7 +79,8 @@ func describeCells(cells []cell, variants []variant) []string {
 // published figures are totals over all cells.
 func intervalTable(tallies []tally, members int) []string {
 	lines := []string{
-		fmt.Sprintf("Interval experiment: averages of %d runs", tallies[0].intervals) + bracket(members, "published: averages of 4320 runs"),
+		fmt.Sprintf("Interval experiment: averages of %d runs", tallies[0].intervals) +
+			bracket(members, "published: averages of 4320 runs"),
 		fmt.Sprintf("%-15s%-15s%-19s%-17s%-18s%s", "", "FP", "of SWIM's", "FP-", "messages", "MiB"),
 	}
 	swim := publishedFigures[gossip.SWIM].falsePositives
