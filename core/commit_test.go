@@ -126,9 +126,11 @@ func TestTransactionWaitsForTheCommitOfEveryKeyThatItReads(t *testing.T) {
 	g := newReplicatedGroup(t, everySecondSync)
 	g.mute[0] = true
 	h := g.nodes[0]
-	h.send(0, request("SET", "a", "uncommitted")) // a library would make the read of any key wait
 	h.open(1)
-	h.send(1, request("MULTI")+request("GET", "a")+request("GET", "{a}other")+request("EXEC"))
+	// The reads are queued before the write, because their QUEUED replies would wait for it too.
+	h.send(1, request("MULTI")+request("GET", "a")+request("GET", "{a}other"))
+	h.send(0, request("SET", "a", "uncommitted")) // a library would make the read of any key wait
+	h.send(1, request("EXEC"))
 	if got := h.take(1); strings.Contains(got, "uncommitted") {
 		t.Errorf("the client got %q before the commit", got)
 	}
