@@ -314,7 +314,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		// A node that has moved may have answered for another address.
 		n := conn.log.By
 		if n != nil && !reply.IsError() && c.env.Announced(n.Index, layout.ClientPort) == conn.address {
-			n.SlotMapLoaded.Emit(c.cache.slotMap())
+			n.SlotMapLoaded.Emit(facts.SlotMap(c.cache))
 		}
 		return
 	}
@@ -394,7 +394,7 @@ func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
 	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")):
 		// The node may have left the cluster, or have the address of one that left, so ask another
 		// node. For any other CLUSTERDOWN the cached owner is still right.
-		c.cache.owners[t.slot] = 0
+		c.cache.set(t.slot, transport.Address{})
 		c.leaveHome(conn.address)
 		c.retry(t)
 	default:

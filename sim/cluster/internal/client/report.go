@@ -50,7 +50,13 @@ func (c *client) dump(b *strings.Builder) {
 	for _, r := range c.retries {
 		fmt.Fprintf(b, "%s, retry at %v\n", r.task.describe(), r.at)
 	}
-	c.cache.dump(b)
+	for _, entry := range c.cache {
+		owner := "unknown"
+		if entry.Address.IsValid() {
+			owner = entry.Address.String()
+		}
+		fmt.Fprintf(b, "slots %d-%d: %s\n", entry.First, entry.Last, owner)
+	}
 }
 
 // describe returns a one-line description of the task.
@@ -62,22 +68,6 @@ func (t *task) describe() string {
 		return "CLUSTER SLOTS"
 	}
 	return fmt.Sprintf("%q since %v", t.op.Args, t.op.Call)
-}
-
-// dump writes the slot map as ranges.
-func (c *slotCache) dump(b *strings.Builder) {
-	for first := 0; first < len(c.owners); {
-		last := first
-		for last+1 < len(c.owners) && c.owners[last+1] == c.owners[first] {
-			last++
-		}
-		owner := "unknown"
-		if number := c.owners[first]; number > 0 {
-			owner = c.nodes[number-1].String()
-		}
-		fmt.Fprintf(b, "slots %d-%d: %s\n", first, last, owner)
-		first = last + 1
-	}
 }
 
 // halfCommandLines returns the lines for the incomplete commands that clients sent.

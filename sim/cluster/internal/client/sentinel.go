@@ -92,5 +92,5 @@ func (c *client) sentinelAnswered(conn *connection, reply *resp.Value) {
 		c.cannotUse(conn.address, reply, "SENTINEL")
 		return
 	}
-	c.cache.setRange(slots.Range{Last: slots.Count - 1}, primary)
+	c.cache = slotCache{{Range: slots.Range{Last: slots.Count - 1}, Address: primary}}
 }

@@ -9,62 +9,36 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport"
 )
 
-// slotCache is a client's map from slots to nodes, as in go-redis.
-type slotCache struct {
-	// nodes are the addresses that the client knows.
-	nodes []transport.Address
-	// owners has, for each slot, an index into nodes plus one, or 0 if the owner is unknown.
-	owners [slots.Count]uint16
-}
-
-// maxCachedNodes limits the length of slotCache.nodes.
-const maxCachedNodes = layout.MaxHosts
+// slotCache is a client's map from slots to nodes, as in go-redis. An entry overrides those before
+// it, and an invalid address means that the owner is unknown.
+type slotCache []facts.SlotOwner
 
 // owner returns the cached owner of a slot.
-func (c *slotCache) owner(slot slots.Slot) (transport.Address, bool) {
-	if c.owners[slot] == 0 {
-		return transport.Address{}, false
-	}
-	return c.nodes[c.owners[slot]-1], true
-}
-
-func (c *slotCache) set(slot slots.Slot, owner transport.Address) { c.owners[slot] = c.number(owner) }
-
-// setRange sets the owner of a range of slots, by doubling the part that is already set.
-func (c *slotCache) setRange(r slots.Range, owner transport.Address) {
-	owners := c.owners[r.First : r.Last+1]
-	owners[0] = c.number(owner)
-	for done := 1; done < len(owners); done *= 2 {
-		copy(owners[done:], owners[:done])
-	}
-}
-
-// forget removes all entries for an address.
-func (c *slotCache) forget(address transport.Address) {
-	if gone := uint16(slices.Index(c.nodes, address) + 1); gone > 0 {
-		for slot, owner := range c.owners {
-			if owner == gone {
-				c.owners[slot] = 0
-			}
+func (c slotCache) owner(slot slots.Slot) (transport.Address, bool) {
+	for _, entry := range slices.Backward(c) {
+		if entry.First <= slot && slot <= entry.Last {
+			return entry.Address, entry.Address.IsValid()
 		}
 	}
+	return transport.Address{}, false
 }
 
-// number returns the value in owners for an address.
-func (c *slotCache) number(address transport.Address) uint16 {
-	i := slices.Index(c.nodes, address)
-	if i < 0 {
-		i = len(c.nodes)
-		if i == maxCachedNodes {
-			panic("cluster: a client knows more addresses than there can be nodes")
+func (c *slotCache) set(slot slots.Slot, owner transport.Address) {
+	r := slots.Range{First: slot, Last: slot}
+	*c = slices.DeleteFunc(*c, func(entry facts.SlotOwner) bool { return entry.Range == r })
+	*c = append(*c, facts.SlotOwner{Range: r, Address: owner})
+}
+
+// forget makes the owner unknown for all slots that are cached at an address.
+func (c slotCache) forget(address transport.Address) {
+	for i := range c {
+		if c[i].Address == address {
+			c[i].Address = transport.Address{}
 		}
-		c.nodes = append(c.nodes, address)
 	}
-	return uint16(i + 1)
 }
 
 // load replaces the map with a CLUSTER SLOTS reply from source. It returns false, and changes
@@ -81,10 +55,12 @@ func (c *slotCache) load(reply *resp.Value, source transport.Address) bool {
 		}
 		owners = append(owners, owner)
 	}
-	clear(c.owners[:])
+	slices.SortFunc(owners, func(a, b facts.SlotOwner) int { return cmp.Compare(a.First, b.First) })
+	var merged facts.SlotMap
 	for _, owner := range owners {
-		c.setRange(owner.Range, owner.Address)
+		merged = merged.Append(owner)
 	}
+	*c = slotCache(merged)
 	return true
 }
 
@@ -132,30 +108,7 @@ func (c *slotCache) fill(start CacheStart, state *topology.State, nodes []transp
 			if start == CacheWrong {
 				owner = nodes[(slices.Index(nodes, owner)+1)%len(nodes)]
 			}
-			c.setRange(r, owner)
+			*c = append(*c, facts.SlotOwner{Range: r, Address: owner})
 		}
 	}
-}
-
-// slotMap returns the cache as a fact.
-func (c *slotCache) slotMap() (owners facts.SlotMap) {
-	// Runs are long, and comparing a block with itself, shifted by one slot, skips them quickly.
-	const block = 64
-	uniform := func(from int) bool { return *(*[block]uint16)(c.owners[from:]) == *(*[block]uint16)(c.owners[from+1:]) }
-	first := 0
-	for slot := 0; slot < slots.Count; slot++ {
-		for slot%block == 0 && slot+block < slots.Count && uniform(slot) {
-			slot += block
-		}
-		owner := c.owners[slot]
-		if slot+1 < slots.Count && c.owners[slot+1] == owner {
-			continue
-		}
-		if owner > 0 {
-			r := slots.Range{First: slots.Slot(first), Last: slots.Slot(slot)}
-			owners = owners.Append(facts.SlotOwner{Range: r, Address: c.nodes[owner-1]})
-		}
-		first = slot + 1
-	}
-	return owners
 }
