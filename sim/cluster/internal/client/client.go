@@ -58,8 +58,7 @@ type client struct {
 	inFlight    int
 	background  int     // tasks in flight that do not count toward depth
 	queue       []*task // tasks that have not started
-	retries     []retry
-	unsent      []unsent
+	timers      []timer
 	connections []*connection
 	opened      int  // connections opened so far, for their names
 	refreshing  bool // a CLUSTER SLOTS is in flight
@@ -68,11 +67,6 @@ type client struct {
 	paused transport.Address
 	// reply is the reply being handled.
 	reply resp.Value
-	// awaited counts the outstanding replies on all connections.
-	awaited int
-	// deadline is when the first of them times out. It must be recomputed if stale is set.
-	deadline time.Duration
-	stale    bool
 	// encoded is scratch space for write.
 	encoded []byte
 }
@@ -108,33 +102,18 @@ func (c *client) handleInput(args []string) {
 	c.queue = append(c.queue, c.newTask(args))
 }
 
-// NextDeadline implements sim.Process. It returns the next reply timeout, retry or delayed send.
+// NextDeadline implements sim.Process. It returns the next reply timeout or timer.
 func (c *client) NextDeadline() time.Duration {
 	deadline := sim.Never
-	if c.awaited > 0 {
-		deadline = c.replyDeadline()
-	}
-	for i := range c.retries {
-		deadline = min(deadline, c.retries[i].at)
-	}
-	for i := range c.unsent {
-		deadline = min(deadline, c.unsent[i].at)
-	}
-	return deadline
-}
-
-// replyDeadline returns when the first outstanding reply times out.
-func (c *client) replyDeadline() time.Duration {
-	if c.stale {
-		c.deadline = sim.Never
-		c.stale = false
-		for _, conn := range c.connections {
-			if len(conn.waiting) > 0 {
-				c.deadline = min(c.deadline, conn.waiting[0].deadline)
-			}
+	for _, conn := range c.connections {
+		if len(conn.waiting) > 0 {
+			deadline = min(deadline, conn.waiting[0].deadline)
 		}
 	}
-	return c.deadline
+	for i := range c.timers {
+		deadline = min(deadline, c.timers[i].at)
+	}
+	return deadline
 }
 
 // idle reports whether the client has nothing left to do.
@@ -186,7 +165,7 @@ func (c *client) send(t *task) {
 		c.sendTransaction(t)
 		return
 	case t.side != nil:
-		t.side.base().resume()
+		t.side.Start()
 		return
 	case t.op == nil && c.gate != nil:
 		c.askSentinel(t, t.target)
@@ -494,29 +473,31 @@ func (c *client) refresh(address transport.Address) {
 // retry schedules a retry of the task, or gives it up.
 func (c *client) retry(t *task) { c.retryUpTo(t, maxRetries) }
 
-// retryUpTo is like retry, with the given limit on retries.
+// retryUpTo is like retry, with the given limit on retries. The task is routed again, because the
+// slot cache may have changed.
 func (c *client) retryUpTo(t *task, retries int) {
 	t.retries++
 	if t.retries > retries {
 		c.finish(t, Refused)
 		return
 	}
-	c.scheduleRetry(t)
-}
-
-// scheduleRetry sends the task again after an exponential backoff. The task is routed again,
-// because the slot cache may have changed.
-func (c *client) scheduleRetry(t *task) {
 	t.redirects = 0
 	t.asked = false
 	t.beforeBlocking = 0
-	wait := c.random.At(c.env.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
-	c.sendAfter(wait, t)
+	c.sendAfter(c.backoff(t), t)
+}
+
+// backoff draws the time before a task's next retry, which grows exponentially.
+func (c *client) backoff(t *task) time.Duration {
+	return c.random.At(c.env.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
 }
 
 // sendAfter schedules a call of send.
-func (c *client) sendAfter(delay time.Duration, t *task) {
-	c.retries = append(c.retries, retry{at: c.host.Now() + delay, task: t})
+func (c *client) sendAfter(delay time.Duration, t *task) { c.after(delay, t, func() { c.send(t) }) }
+
+// after schedules a step of a task.
+func (c *client) after(delay time.Duration, t *task, step func()) {
+	c.timers = append(c.timers, timer{at: c.host.Now() + delay, task: t, step: step})
 }
 
 // replyLost handles a task whose reply will never arrive.
@@ -549,25 +530,17 @@ func (c *client) finish(t *task, outcome Outcome) {
 	c.end(t)
 }
 
-// expire closes the connections whose replies have timed out, and sends what is due.
+// expire closes the connections whose replies have timed out, and takes the steps that are due.
 func (c *client) expire() {
-	c.sendUnsent()
-	c.stale = true // the cached deadline may be that of a reply which waits behind another
 	now := c.host.Now()
 	for _, conn := range slices.Clone(c.connections) {
 		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
 			c.closeConnection(conn)
 		}
 	}
-	var due []*task
-	c.retries = slices.DeleteFunc(c.retries, func(r retry) bool {
-		if r.at > now {
-			return false
-		}
-		due = append(due, r.task)
-		return true
-	})
+	due := slices.DeleteFunc(slices.Clone(c.timers), func(t timer) bool { return t.at > now })
+	c.timers = slices.DeleteFunc(c.timers, func(t timer) bool { return t.at <= now })
 	for _, t := range due {
-		c.send(t)
+		t.step()
 	}
 }

@@ -211,14 +211,6 @@ func (conn *connection) await(c *client, t *task) {
 	if t != nil {
 		deadline += t.timeout
 	}
-	switch {
-	case c.awaited == 0:
-		c.deadline = deadline
-		c.stale = false
-	case !c.stale:
-		c.deadline = min(c.deadline, deadline)
-	}
-	c.awaited++
 	conn.waiting = append(conn.waiting, waiter{task: t, deadline: deadline})
 }
 
@@ -258,8 +250,6 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 			conn.id = clientID(reply)
 		}
 		next := conn.waiting[0].task
-		c.awaited--
-		c.stale = c.stale || conn.waiting[0].deadline == c.deadline
 		conn.waiting = slices.Delete(conn.waiting, 0, 1)
 		if next != nil {
 			c.answered(conn, next, reply)
@@ -287,8 +277,6 @@ func (c *client) closeConnection(conn *connection) {
 func (c *client) drop(conn *connection) {
 	conn.dropped = true
 	c.connections = slices.DeleteFunc(c.connections, func(other *connection) bool { return other == conn })
-	c.awaited -= len(conn.waiting)
-	c.stale = true
 	if !slices.Contains(c.env.Addresses, conn.address) { // the node has moved
 		c.cache.forget(conn.address)
 	}

@@ -36,8 +36,8 @@ var shownOutcomes = [...]view.Outcome{
 }
 
 func (c *client) dump(b *strings.Builder) {
-	fmt.Fprintf(b, "%s at %v: %d operations in flight, %d queued, %d awaiting a retry, refreshing slot map %v\n",
-		c.host.Name(), c.env.Now(), c.inFlight, len(c.queue), len(c.retries), c.refreshing)
+	fmt.Fprintf(b, "%s at %v: %d operations in flight, %d queued, %d delayed, refreshing slot map %v\n",
+		c.host.Name(), c.env.Now(), c.inFlight, len(c.queue), len(c.timers), c.refreshing)
 	for _, conn := range c.connections {
 		fmt.Fprintf(b, "connection %s to %v: %d commands sent, %d unanswered\n",
 			conn.name, conn.address, conn.sent, len(conn.waiting))
@@ -47,8 +47,8 @@ func (c *client) dump(b *strings.Builder) {
 			}
 		}
 	}
-	for _, r := range c.retries {
-		fmt.Fprintf(b, "%s, retry at %v\n", r.task.describe(), r.at)
+	for _, t := range c.timers {
+		fmt.Fprintf(b, "%s, continues at %v\n", t.task.describe(), t.at)
 	}
 	for _, entry := range c.cache {
 		owner := "unknown"

@@ -101,8 +101,7 @@ func (s *scan) retry() {
 		s.stop()
 		return
 	}
-	s.resume = s.ask
-	s.client.scheduleRetry(s.task)
+	s.Sleep(s.client.backoff(s.task), s.ask)
 }
 
 func (s *scan) stop() {

@@ -46,10 +46,9 @@ type Side struct {
 	conn     *connection
 	call     time.Duration
 	finished bool
-	// resume is the step for when the task is due, answered the one for the next reply, and lost
-	// the one for when that will never arrive.
-	resume, lost func()
-	answered     func(*resp.Value)
+	// answered is the step for the next reply, and lost the one for when that will never arrive.
+	answered func(*resp.Value)
+	lost     func()
 }
 
 func (s *Side) base() *Side { return s }
@@ -64,7 +63,6 @@ func (c *client) newSideTask(side SideTask) *task {
 	s.Random = c.random
 	s.client = c
 	s.task = t
-	s.resume = side.Start
 	s.lost = s.Finish
 	if s.Route != "" {
 		t.slot = slots.Of([]byte(s.Route))
@@ -196,10 +194,7 @@ func (s *Side) Download(file *[]byte) {
 }
 
 // Sleep continues after some time.
-func (s *Side) Sleep(delay time.Duration, then func()) {
-	s.resume = then
-	s.client.sendAfter(delay, s.task)
-}
+func (s *Side) Sleep(delay time.Duration, then func()) { s.client.after(delay, s.task, then) }
 
 // Hold is like Sleep, but ends the task instead if the connection has closed by then.
 func (s *Side) Hold(delay time.Duration, then func()) {

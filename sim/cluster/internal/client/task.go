@@ -44,10 +44,11 @@ func (t *task) inBackground() bool {
 	return t.blocking || t.watchesFirst() || (t.side != nil && t.side.base().Background)
 }
 
-// retry is a task that is scheduled to be sent.
-type retry struct {
+// timer is a step of a task that the client takes at a later time.
+type timer struct {
 	at   time.Duration
 	task *task
+	step func()
 }
 
 func (c *client) newTask(args []string) *task {

@@ -140,34 +140,18 @@ func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
 		conn.expect(c, t)
 		switch last := i == len(p.ends)-1; {
 		case last && delays:
-			c.unsent = append(c.unsent, unsent{c.host.Now() + draw.Exponential(200*time.Millisecond), conn, p.encoded[start:end]})
+			rest := p.encoded[start:end]
+			c.after(draw.Exponential(200*time.Millisecond), t, func() {
+				if !conn.dropped {
+					conn.Send(rest)
+				}
+			})
 		case ask || i == cut || last:
 			conn.Send(p.encoded[start:end])
 			start = end
 		}
 	}
 	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Ahead: x.isAhead})
-}
-
-// unsent holds bytes to send later, if the connection is still open then.
-type unsent struct {
-	at   time.Duration
-	conn *connection
-	data []byte
-}
-
-// sendUnsent sends the delayed bytes that are due.
-func (c *client) sendUnsent() {
-	now := c.host.Now()
-	c.unsent = slices.DeleteFunc(c.unsent, func(u unsent) bool {
-		if u.at > now {
-			return false
-		}
-		if !u.conn.dropped {
-			u.conn.Send(u.data)
-		}
-		return true
-	})
 }
 
 // transactionReply handles the reply to one command of a transaction.
