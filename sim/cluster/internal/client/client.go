@@ -44,8 +44,6 @@ type client struct {
 	host    *sim.Host
 	random  *random.Moments
 	bus     transport.Bus
-	// gate is bus in standalone mode, and otherwise nil.
-	gate    *gatedBus
 	style   Style
 	timeout time.Duration // for a reply
 	cache   slotCache
@@ -167,7 +165,7 @@ func (c *client) send(t *task) {
 	case t.side != nil:
 		t.side.Start()
 		return
-	case t.op == nil && c.gate != nil:
+	case t.op == nil && c.env.Standalone():
 		c.askSentinel(t, t.target)
 		return
 	}
@@ -209,7 +207,7 @@ func (c *client) target(t *task) transport.Address {
 			return importer
 		}
 		// In standalone mode no other node would redirect the client to the owner.
-		if owner, ok := c.cache.owner(t.slot); ok && (c.gate != nil || !c.group.unhealedAddress(owner)) {
+		if owner, ok := c.cache.owner(t.slot); ok && (c.env.Standalone() || !c.group.unhealedAddress(owner)) {
 			return owner
 		}
 	}
@@ -367,7 +365,7 @@ func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
 		}
 	case bytes.HasPrefix(refusal, []byte("OOM ")): // memory may stay full
 		c.finish(t, Refused)
-	case c.gate != nil:
+	case c.env.Standalone():
 		c.findPrimary(conn.address)
 		c.retry(t)
 	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")):

@@ -40,6 +40,7 @@ type connection struct {
 	// sentinel is set if the client asks for the primary on it, and unconfirmed until the node has
 	// said what its role is. Both apply only in standalone mode.
 	sentinel, unconfirmed bool
+	held                  []byte
 	// anyRole is set if the node need not be the primary in that mode.
 	anyRole bool
 	// dropped is set once the client has abandoned the connection and ignores further replies.
@@ -143,7 +144,7 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 	}
 	c.connections = append(c.connections, conn)
 	conn.write(c, nil, "HELLO", protocol, "SETNAME", conn.name)
-	c.awaitRole(conn)
+	conn.unconfirmed = c.env.Standalone() && conn.leg == nil
 	return conn
 }
 
@@ -154,6 +155,18 @@ func (c *client) byStream(stream transport.StreamID) *connection {
 		}
 	}
 	return nil
+}
+
+// Send sends encoded commands, or holds them back until the node has said what its role is.
+func (conn *connection) Send(encoded []byte) {
+	if conn.leg != nil {
+		conn.leg.Sent = append(conn.leg.Sent, encoded...)
+	}
+	if conn.unconfirmed {
+		conn.held = append(conn.held, encoded...)
+	} else {
+		conn.Conn.Send(encoded)
+	}
 }
 
 // write sends one command. The task that gets its reply may be nil.
@@ -296,7 +309,7 @@ func (c *client) drop(conn *connection) {
 		}
 	}
 	// there may have been a failover
-	lostRequest := last != nil && (last.op != nil || (last.side != nil && c.gate != nil))
+	lostRequest := last != nil && (last.op != nil || (last.side != nil && c.env.Standalone()))
 	if lostRequest && c.keepsMap() && c.env.Facts.Replicated {
 		c.refresh(c.randomMember())
 	}

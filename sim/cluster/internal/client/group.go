@@ -15,7 +15,6 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
-	"github.com/ember-cluster/ember/transport"
 )
 
 // Config describes one client, as cluster.ClientConfig does.
@@ -81,11 +80,7 @@ func (g *Group) boot(index int, h *sim.Host) *client {
 	c := &client{
 		group: g, env: g.env, history: g.History, number: config.Number, host: h, random: h.Moments("client"), bus: h.Listen(1),
 		depth: config.Depth, style: config.Style, timeout: cmp.Or(config.Timeout, ReplyTimeout),
-	}
-	if g.env.Standalone() {
-		c.gate = &gatedBus{c.bus, map[transport.StreamID][]byte{}, map[transport.StreamID]*env.Leg{}}
-		c.bus = c.gate
-		c.primaryPort = config.PrimaryPort
+		primaryPort: config.PrimaryPort && g.env.Standalone(),
 	}
 	c.cache.fill(config.Cache, g.env.Initial, g.env.InitialMembers)
 	g.clients[index] = c

@@ -24,9 +24,8 @@ func (c *client) openLeg(conn *connection, entry int, session string) {
 	conn.log = &facts.Connection{Name: conn.name, To: c.env.Addresses[entry]}
 	conn.leg = &env.Leg{Entry: entry, To: c.env.PrimaryAccordingTo(entry), Log: conn.log, Session: session}
 	conn.Open(c.bus, netip.AddrPortFrom(conn.leg.To, layout.PrimaryPort))
-	conn.Send(binary.BigEndian.AppendUint32(nil, uint32(len(c.env.Legs))))
+	conn.Conn.Send(binary.BigEndian.AppendUint32(nil, uint32(len(c.env.Legs)))) // no part of Leg.Sent
 	c.env.Legs = append(c.env.Legs, conn.leg)
-	c.gate.legs[conn.Stream] = conn.leg
 }
 
 // followPrimary is called when a connection's stream has ended. It reports whether the connection

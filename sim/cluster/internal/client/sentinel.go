@@ -6,7 +6,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -15,47 +14,17 @@ import (
 // it relies on the node to close the connection when it is deposed, so a node that fails to do that
 // serves stale reads, and the history is not linearizable.
 
-// gatedBus holds back what a client sends on a stream until the client opens the gate.
-type gatedBus struct {
-	transport.Bus
-	held map[transport.StreamID][]byte
-	// legs record what is sent to the primary port.
-	legs map[transport.StreamID]*env.Leg
-}
-
-// SendStream implements transport.Bus.
-func (b *gatedBus) SendStream(id transport.StreamID, data []byte) {
-	if l := b.legs[id]; l != nil {
-		l.Sent = append(l.Sent, data...)
-	}
-	if held, closed := b.held[id]; closed {
-		b.held[id] = append(held, data...)
-	} else {
-		b.Bus.SendStream(id, data)
-	}
-}
-
-// awaitRole holds back the commands that follow HELLO, in standalone mode.
-func (c *client) awaitRole(conn *connection) {
-	if c.gate != nil && conn.leg == nil {
-		conn.unconfirmed = true
-		c.gate.held[conn.Stream] = nil
-	}
-}
-
 // confirmRole handles the reply to HELLO. It closes a connection that needs the primary and has
 // reached a replica.
 func (c *client) confirmRole(conn *connection, hello *resp.Value) {
-	held := c.gate.held[conn.Stream]
-	delete(c.gate.held, conn.Stream)
 	if !conn.anyRole && !slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
 		c.findPrimary(conn.address)
 		c.closeConnection(conn)
 		return
 	}
 	conn.unconfirmed = false
-	if len(held) > 0 {
-		conn.Send(held)
+	if len(conn.held) > 0 {
+		conn.Send(conn.held)
 	}
 }
 
