@@ -18,7 +18,7 @@ import (
 // connectionFor returns the connection for a task's next attempt.
 func (c *client) connectionFor(t *task, address transport.Address) *connection {
 	if !t.blocking {
-		return c.connectionTo(address)
+		return c.connectionTo(address, purpose{})
 	}
 	t.op.blocking = true
 	t.op.timeout = t.timeout

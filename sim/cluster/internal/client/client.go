@@ -156,38 +156,31 @@ func (c *client) end(t *task) {
 // send sends a task's next command to the right node.
 func (c *client) send(t *task) {
 	switch {
-	case t.op != nil && t.op.composed != nil:
-		c.sendComposed(t)
-		return
-	case t.transaction != nil:
-		c.sendTransaction(t)
-		return
 	case t.side != nil:
 		t.side.Start()
-		return
-	case t.op == nil && c.env.Standalone():
-		c.askSentinel(t, t.target)
-		return
+	case t.op.composed != nil:
+		c.sendComposed(t)
+	case t.transaction != nil:
+		c.sendTransaction(t)
+	default:
+		c.askTarget(t)
+		c.sendOperation(c.connectionFor(t, c.target(t)), t)
 	}
-	c.askTarget(t)
-	conn := c.connectionFor(t, c.target(t))
-	if t.asking {
-		conn.write(c, nil, "ASKING")
-	}
-	t.target = transport.Address{}
-	t.asking = false
-	if t.op == nil {
-		conn.write(c, t, "CLUSTER", "SLOTS")
-		return
-	}
-	c.sendOperation(conn, t)
 }
 
 func (c *client) sendOperation(conn *connection, t *task) {
 	args, script := c.asScript(t.op)
 	t.function = script && strings.HasPrefix(args[0], "FCALL")
-	conn.write(c, t, args...)
-	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Script: script})
+	c.sendCommand(conn, t, 0, args, script)
+}
+
+// sendCommand sends an attempt that is one command, or one call of a script, for a database.
+func (c *client) sendCommand(conn *connection, t *task, database int, args []string, script bool) {
+	if t.takeRedirect() {
+		conn.write(c, nil, "ASKING")
+	}
+	ordinal := c.writeIn(database, conn, t, args)
+	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: ordinal, Script: script})
 }
 
 // target returns the node that gets a task next: the one named by a redirect, else the cached owner
@@ -459,13 +452,17 @@ func (c *client) delayAsk(t *task) bool {
 	return true
 }
 
-// refresh sends CLUSTER SLOTS to a node, unless one is already in flight.
+// refresh asks a node for the slot map, or for the primary, unless such a request is in flight.
 func (c *client) refresh(address transport.Address) {
 	if c.refreshing {
 		return
 	}
 	c.refreshing = true
-	c.send(&task{target: address})
+	if c.env.Standalone() {
+		c.connectionTo(address, purpose{sentinel: true}).write(c, &task{}, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+	} else {
+		c.connectionTo(address, purpose{}).write(c, &task{}, "CLUSTER", "SLOTS")
+	}
 }
 
 // retry schedules a retry of the task, or gives it up.

@@ -49,7 +49,7 @@ func (c *client) sendComposed(t *task) {
 	var conn *connection
 	switch replica, found := c.anyReplica(t.slot); {
 	case found && op.Replica && !retry:
-		conn = c.readOnlyConnection(replica)
+		conn = c.connectionTo(replica, purpose{readOnly: true})
 	case t.watchesFirst() && !retry && !t.transaction.conn.dropped:
 		conn = t.transaction.conn
 		if c.random.At(c.env.Now()).Chance(random.Million / 2) {
@@ -60,11 +60,8 @@ func (c *client) sendComposed(t *task) {
 		c.askTarget(t)
 		conn = c.connectionForComposed(op, c.target(t))
 	}
-	asking := t.asking
-	t.target = transport.Address{}
-	t.asking = false
 	if (op.Script == compose.Revised || op.Script == compose.Removed) && !retry {
-		c.changeLibrary(c.exclusiveConnection(conn.address), op.Script == compose.Removed)
+		c.changeLibrary(c.connectionTo(conn.address, purpose{exclusive: true}), op.Script == compose.Removed)
 	}
 	if op.Script == compose.Cached {
 		conn.write(c, nil, compose.LoadScript()...)
@@ -72,7 +69,7 @@ func (c *client) sendComposed(t *task) {
 	request := op.Request(retry)
 	if x := t.transaction; x != nil {
 		x.block = pipeline{}
-		x.asking = asking
+		x.asking = t.takeRedirect()
 		x.refusal = nil
 		x.conn = nil
 		if op.Watched.Log != nil {
@@ -87,24 +84,20 @@ func (c *client) sendComposed(t *task) {
 		c.sendPart(conn, t, &x.block)
 		return
 	}
-	if asking {
-		conn.write(c, nil, "ASKING")
-	}
 	database, scripted := op.Database, op.Script != compose.NoScript
 	if scripted { // the script selects it
 		database = 0
 	}
-	ordinal := c.writeIn(database, conn, t, request[0])
-	t.op.Attempts = append(t.op.Attempts, Attempt{At: c.env.Now(), log: conn.log, Ordinal: ordinal, Script: scripted})
+	c.sendCommand(conn, t, database, request[0], scripted)
 }
 
 // connectionForComposed returns the connection for an operation. On the primary port, a single
 // command relies on its connection's database.
 func (c *client) connectionForComposed(op *facts.Composed, address transport.Address) *connection {
 	if single := !op.Multi && op.Script == compose.NoScript; single && op.Database > 0 && address == Balancer {
-		return c.databaseConnection(op.Database)
+		return c.connectionTo(address, purpose{database: op.Database})
 	}
-	return c.connectionTo(address)
+	return c.connectionTo(address, purpose{})
 }
 
 // watchesFirst reports whether the task is a composed operation that begins with WATCH.

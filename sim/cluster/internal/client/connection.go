@@ -27,20 +27,18 @@ type connection struct {
 	leg *env.Leg
 	// id is the connection's CLIENT ID, or 0 until the node has answered HELLO.
 	id int64
-	// exclusive is set if only one task at a time may use the connection, and inUse while one does.
-	exclusive, inUse bool
-	// readOnly is set if the client has sent READONLY.
-	readOnly bool
-	// selected is set if it has sent SELECT outside a transaction. No other task may use it then.
+	purpose
+	// inUse is set while a task has reserved the connection.
+	inUse bool
+	// selected is set if the client has sent SELECT before a WATCH. No other task may use it then.
 	selected bool
-	// database is the one for which the client keeps the connection, or 0. inDatabase is set once a
-	// command has run there, so that later ones need no SELECT.
-	database   int
+	// inDatabase is set once a command has run in the database of its purpose, so that later ones
+	// need no SELECT.
 	inDatabase bool
-	// sentinel is set if the client asks for the primary on it, and unconfirmed until the node has
-	// said what its role is. Both apply only in standalone mode.
-	sentinel, unconfirmed bool
-	held                  []byte
+	// unconfirmed is set, in standalone mode, until the node has said what its role is. held has
+	// the commands that wait for that.
+	unconfirmed bool
+	held        []byte
 	// anyRole is set if the node need not be the primary in that mode.
 	anyRole bool
 	// dropped is set once the client has abandoned the connection and ignores further replies.
@@ -55,6 +53,17 @@ type connection struct {
 	waiting []waiter
 }
 
+// purpose says which tasks may use a connection. The zero value is that of the shared connection,
+// on which the client pipelines its operations.
+type purpose struct {
+	exclusive bool // one task at a time
+	readOnly  bool // the client has sent READONLY
+	sentinel  bool // the client asks for the primary
+	// database is the one in which a connection to the primary port stays, even when it moves to
+	// another primary.
+	database int
+}
+
 // waiter is an unanswered command. Its task is nil if the reply is ignored, as for HELLO and
 // ASKING.
 type waiter struct {
@@ -62,66 +71,31 @@ type waiter struct {
 	deadline time.Duration
 }
 
-// connectionTo returns the shared connection to a node, and opens it if necessary.
-func (c *client) connectionTo(address transport.Address) *connection {
+// connectionTo returns a free connection to a node for a purpose, and opens one if necessary.
+func (c *client) connectionTo(address transport.Address, p purpose) *connection {
 	for _, conn := range c.connections {
-		if conn.address == address && !conn.exclusive {
-			return conn
-		}
-	}
-	return c.open(address)
-}
-
-// exclusiveConnection returns a connection to a node that no other task is using.
-func (c *client) exclusiveConnection(address transport.Address) *connection {
-	for _, conn := range c.connections {
-		if conn.address == address && conn.exclusive && !conn.inUse && !conn.selected {
+		if conn.address == address && conn.purpose == p && !conn.inUse && !conn.selected {
 			return conn
 		}
 	}
 	conn := c.open(address)
-	conn.exclusive = true
+	conn.purpose = p
+	conn.anyRole = p.readOnly || p.sentinel
+	if p.readOnly {
+		conn.write(c, nil, "READONLY")
+	}
 	return conn
 }
 
 // reserveConnection returns an exclusive connection that stays the caller's until it clears inUse.
 func (c *client) reserveConnection(address transport.Address) *connection {
-	return c.exclusiveConnection(address).reserve()
+	return c.connectionTo(address, purpose{exclusive: true}).reserve()
 }
 
 // reserve keeps other tasks from using the connection, and returns it.
 func (conn *connection) reserve() *connection {
 	conn.exclusive = true
 	conn.inUse = true
-	return conn
-}
-
-// readOnlyConnection returns the connection to a node on which the client has sent READONLY.
-func (c *client) readOnlyConnection(address transport.Address) *connection {
-	for _, conn := range c.connections {
-		if conn.address == address && conn.readOnly {
-			return conn
-		}
-	}
-	conn := c.open(address).reserve()
-	conn.readOnly = true
-	conn.anyRole = true
-	conn.write(c, nil, "READONLY")
-	return conn
-}
-
-// databaseConnection returns the connection to the primary port that stays in a database, even
-// when it moves to another primary.
-func (c *client) databaseConnection(database int) *connection {
-	for _, conn := range c.connections {
-		if conn.database == database {
-			return conn
-		}
-	}
-	conn := c.open(Balancer)
-	conn.exclusive = true
-	conn.selected = true
-	conn.database = database
 	return conn
 }
 

@@ -61,7 +61,7 @@ func (s *Side) ReviseLibrary() {
 	}
 	now := c.env.Now()
 	code := fmt.Sprintf(libraryCode, libraryAt(now)) + "\n-- " + now.String()
-	c.exclusiveConnection(s.conn.address).write(c, nil, "FUNCTION", "LOAD", "REPLACE", code)
+	c.connectionTo(s.conn.address, purpose{exclusive: true}).write(c, nil, "FUNCTION", "LOAD", "REPLACE", code)
 }
 
 // recordFunctionCall reports whether the latest attempt of a task found its function.

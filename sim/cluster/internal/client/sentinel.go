@@ -34,20 +34,6 @@ func (c *client) findPrimary(not transport.Address) {
 	c.refresh(c.randomMember())
 }
 
-// askSentinel takes the place of CLUSTER SLOTS.
-func (c *client) askSentinel(t *task, address transport.Address) {
-	at := slices.IndexFunc(c.connections, func(conn *connection) bool {
-		return conn.sentinel && conn.address == address
-	})
-	if at < 0 {
-		at = len(c.connections)
-		conn := c.open(address).reserve()
-		conn.anyRole = true
-		conn.sentinel = true
-	}
-	c.connections[at].write(c, t, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
-}
-
 // sentinelAnswered routes all keys to the node that a Sentinel has named, if it has named one.
 func (c *client) sentinelAnswered(conn *connection, reply *resp.Value) {
 	if reply.Kind == resp.KindNull {

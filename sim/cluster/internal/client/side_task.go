@@ -125,10 +125,14 @@ func (s *Side) FollowMoved(reply *resp.Value) bool {
 }
 
 // UseShared selects the connection to a node on which the client pipelines its operations.
-func (s *Side) UseShared(address transport.Address) { s.conn = s.client.connectionTo(address) }
+func (s *Side) UseShared(address transport.Address) {
+	s.conn = s.client.connectionTo(address, purpose{})
+}
 
 // UseReadOnly selects the connection to a node on which the client has sent READONLY.
-func (s *Side) UseReadOnly(address transport.Address) { s.conn = s.client.readOnlyConnection(address) }
+func (s *Side) UseReadOnly(address transport.Address) {
+	s.conn = s.client.connectionTo(address, purpose{readOnly: true})
+}
 
 // Reserve selects a connection that no other task uses until Release or Close.
 func (s *Side) Reserve(address transport.Address) { s.conn = s.client.reserveConnection(address) }

@@ -44,6 +44,15 @@ func (t *task) inBackground() bool {
 	return t.blocking || t.watchesFirst() || (t.side != nil && t.side.base().Background)
 }
 
+// takeRedirect reports whether an attempt must begin with ASKING. It clears the redirect, which
+// applies to one attempt only.
+func (t *task) takeRedirect() (asking bool) {
+	asking = t.asking
+	t.target = transport.Address{}
+	t.asking = false
+	return asking
+}
+
 // timer is a step of a task that the client takes at a later time.
 type timer struct {
 	at   time.Duration

@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/linearizability"
-	"github.com/ember-cluster/ember/transport"
 )
 
 // maxWatchRetries limits the retries of a transaction whose watched keys have changed.
@@ -110,13 +109,11 @@ func severalKeys(t linearizability.Transaction) bool {
 func (c *client) sendTransaction(t *task) {
 	x := t.transaction
 	x.isAhead = x.ahead.ends != nil
-	x.asking = t.asking
-	x.refusal = nil
 	target := c.target(t)
-	t.target = transport.Address{}
-	t.asking = false
+	x.asking = t.takeRedirect()
+	x.refusal = nil
 	if !x.isAhead {
-		c.sendPart(c.connectionTo(target), t, &x.block)
+		c.sendPart(c.connectionTo(target, purpose{}), t, &x.block)
 		return
 	}
 	x.conn = c.reserveConnection(target)
