@@ -137,9 +137,10 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/ancestry", ours: []string{"core/replication"}},
 	{packages: "sim/cluster/internal/mirror", ours: []string{"core/keyspace", "core/replication", "core/shard", "core/slots"}},
 	{packages: "sim/cluster/internal/tap", ours: []string{"core/replication", "core/resp", "core/slots", "core/topology", "core/wire"}},
+	{packages: "sim/cluster/internal/respconn", ours: []string{"core/resp", "linearizability", "transport"}},
 	{packages: "sim/cluster/internal/compose", ours: []string{
 		"core/command", "core/keyspace", "core/random", "core/rdb", "core/resp", "core/session", "core/settings", "core/slots",
-		"linearizability", "sim/cluster/internal/model"}},
+		"linearizability", "sim/cluster/internal/model", "sim/cluster/internal/respconn"}},
 	{packages: "sim/cluster/internal/workload", ours: []string{
 		"sim", "core/random", "core/settings", "core/slots", "linearizability",
 		"sim/cluster/internal/compose", "sim/cluster/internal/model"}},
@@ -154,7 +155,6 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/env", ours: []string{
 		"core/**", "sim", "sim/internal/spec",
 		"sim/cluster/internal/expectation", "sim/cluster/internal/facts", "sim/cluster/internal/layout"}},
-	{packages: "sim/cluster/internal/respconn", ours: []string{"core/resp", "linearizability", "transport"}},
 	{packages: "sim/cluster/internal/report", ours: actor("sim/view")},
 	{packages: "sim/cluster/internal/aim", ours: actor()},
 	// The actors do not import each other.

@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
-	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )
 
 // This file turns the settings and the outcome of a run into the types of package facts.
@@ -47,7 +46,6 @@ func (c *Cluster) endFacts(history facts.History) *facts.End {
 		end.Added = append(end.Added, c.operators.PlannedSlots("ADDSLOTS", i))
 	}
 	end.History = history
-	end.ConvertReply = new(respconn.Memory).Model
 	end.Shutdowns = c.operators.Shutdowns()
 	return end
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -85,7 +86,7 @@ func (u *unblock) Start() {
 }
 
 func (u *unblock) unblocked(reply *resp.Value) {
-	u.answer = u.Model(reply).String()
+	u.answer = respconn.Model(reply).String()
 	if reply.Kind != resp.KindInteger {
 		u.CannotUse(reply, "CLIENT", "UNBLOCK")
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -293,7 +294,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		return
 	}
 	if t.op.composed != nil {
-		c.composedAnswered(conn, t, c.history.replies.Model(reply))
+		c.composedAnswered(conn, t, respconn.Model(reply))
 		return
 	}
 	if reply.IsError() && IsKilled(string(reply.Str)) {
@@ -324,7 +325,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		}
 		t.markRefused(reply.Str)
 	}
-	c.finishWith(t, c.history.replies.Model(reply))
+	c.finishWith(t, respconn.Model(reply))
 }
 
 // IsRefusal reports whether an error means that the command was not executed, and must be sent

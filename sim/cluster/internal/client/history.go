@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -84,7 +83,6 @@ type History struct {
 	byClient map[int][]*Operation
 	// slots maps the keys of all operations to their slots.
 	slots        map[string]slots.Slot
-	replies      respconn.Memory
 	moved, asked int
 	sideTasks    []SideTask
 }

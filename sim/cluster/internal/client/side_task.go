@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
@@ -227,11 +226,6 @@ func (s *Side) Spawn(side SideTask) { s.client.start(s.client.newSideTask(side))
 // QueueFirst puts an input before all that the client has not started.
 func (s *Side) QueueFirst(args ...string) {
 	s.client.queue = slices.Insert(s.client.queue, 0, s.client.newTask(args))
-}
-
-// Model converts a reply to the checker's type.
-func (s *Side) Model(reply *resp.Value) linearizability.Reply {
-	return s.client.history.replies.Model(reply)
 }
 
 // CannotUse reports that the node has sent something with which the task cannot go on.

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )
 
 // maxWatchRetries limits the retries of a transaction whose watched keys have changed.
@@ -208,7 +209,7 @@ func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused
 		c.retryTransaction(conn, t)
 		return
 	}
-	x.read = c.history.replies.Model(reply)
+	x.read = respconn.Model(reply)
 	x.isAhead = false
 	c.sendPart(conn, t, &x.block)
 }
@@ -239,7 +240,7 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 		c.retryTransaction(conn, t)
 		return
 	}
-	end, args := c.history.replies.Model(reply), t.op.Args
+	end, args := respconn.Model(reply), t.op.Args
 	if t.op.composed != nil {
 		c.composedAnswered(conn, t, end)
 		return
@@ -266,7 +267,7 @@ func (c *client) crossSlotEnded(conn *connection, t *task, reply *resp.Value) {
 	attempt.Harmless = false
 	attempt.Idle = true
 	attempt.Refusal = "" // it is not retried
-	c.finishWith(t, c.history.replies.Model(reply))
+	c.finishWith(t, respconn.Model(reply))
 }
 
 // retryTransaction handles a refused transaction.

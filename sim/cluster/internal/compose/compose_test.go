@@ -12,14 +12,11 @@ import (
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
-	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )
-
-var convert = new(respconn.Memory).Model
 
 // newNode returns a reference that plays a node, and so keeps its keys between operations.
 func newNode() *Reference {
-	node := NewReference(Databases, convert)
+	node := NewReference(Databases)
 	node.load(&Operation{}, &Execution{Protocol: 2})
 	return node
 }
@@ -46,7 +43,7 @@ func mustParse(t *testing.T, words []string) *Operation {
 // The reference and the model accept whatever a correct node does, and the grammar makes the
 // options succeed.
 func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
-	judge, produced := NewReference(Databases, convert), map[string]bool{}
+	judge, produced := NewReference(Databases), map[string]bool{}
 	for seed := range uint64(longtest.Pick(40, 150)) {
 		node, grammar, values := newNode(), New(random.New(seed)), 0
 		grammar.Standalone, grammar.Largest = true, 3000
@@ -87,7 +84,7 @@ func TestJudgeFindsWrongRepliesAndEffects(t *testing.T) {
 	} {
 		e := newNode().execute(o, epoch)
 		spoil(e)
-		if err := NewReference(Databases, convert).Judge(o, e); err == nil || !strings.Contains(err.Error(), want) {
+		if err := NewReference(Databases).Judge(o, e); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
@@ -154,7 +151,7 @@ func TestSamplesAndDumpsAreComparedWithTheKey(t *testing.T) {
 		}
 		e := newNode().execute(with("a"), epoch)
 		e.Results[1] = newNode().execute(with("b"), epoch).Results[1]
-		if NewReference(Databases, convert).Judge(with("a"), e) == nil {
+		if NewReference(Databases).Judge(with("a"), e) == nil {
 			t.Errorf("%s may show another set", read)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )
 
 // An Execution is what a node did with an operation.
@@ -38,7 +39,6 @@ type Reference struct {
 
 	server  server
 	context command.Context
-	convert func(*resp.Value) linearizability.Reply
 }
 
 // server is as much of a node as commands on keys use.
@@ -60,10 +60,9 @@ func (s *server) Apply(mutation *keyspace.Mutation) {
 	s.space.ApplyBorrowed(mutation)
 }
 
-// NewReference returns a reference with a number of databases, which is 0 in cluster mode. It
-// converts replies with the function that the clients use.
-func NewReference(databases int, convert func(*resp.Value) linearizability.Reply) *Reference {
-	r := &Reference{server: server{space: keyspace.New(1), source: random.New(1)}, convert: convert}
+// NewReference returns a reference with a number of databases, which is 0 in cluster mode.
+func NewReference(databases int) *Reference {
+	r := &Reference{server: server{space: keyspace.New(1), source: random.New(1)}}
 	if databases > 0 {
 		r.server.space.SetStandalone()
 	}
@@ -252,7 +251,7 @@ func (r *Reference) run(args ...string) linearizability.Reply {
 	if err != nil || size != len(c.Reply.Buf) {
 		panic(fmt.Sprintf("compose: %q replies %q", args, c.Reply.Buf))
 	}
-	return r.convert(&reply)
+	return respconn.Model(&reply)
 }
 
 var (

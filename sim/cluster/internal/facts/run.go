@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
-	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
@@ -213,8 +212,6 @@ const NotAppliedError = "-ERR The configuration change is committed, but this no
 // End is the state of a run that has converged. Its slices are indexed by node.
 type End struct {
 	History
-	// ConvertReply converts a reply as the clients do.
-	ConvertReply func(*resp.Value) linearizability.Reply
 	// Healthy is set for the nodes that had to be up, and Together for those of them that had to
 	// form one cluster.
 	Healthy, Together []bool

@@ -14,7 +14,6 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
-	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )
 
 // Directories is what an operator can do to a node's directory; see node.Group.
@@ -36,7 +35,6 @@ type Group struct {
 	operators []*operator
 	// commands are the attempts of all operators, in order.
 	commands []sentCommand
-	replies  respconn.Memory
 }
 
 // Name returns the name of an operator's host. The first has the number 1.

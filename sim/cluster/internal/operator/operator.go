@@ -310,7 +310,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 	o.asked = false
 	o.deadline = sim.Never
 	if !o.checking {
-		o.group.commands[o.given].reply = fmt.Sprintf("%v, at %v", o.group.replies.Model(reply), o.env.Now())
+		o.group.commands[o.given].reply = fmt.Sprintf("%v, at %v", respconn.Model(reply), o.env.Now())
 	}
 	next := o.queue[0]
 	text := string(reply.Str)

@@ -76,13 +76,12 @@ func describeCommands(data []byte) string {
 // describeReplies formats replies.
 func describeReplies(data []byte) string {
 	var replies []string
-	var memory respconn.Memory
 	for len(data) > 0 {
 		reply, size, err := resp.ReadValue(data, resp.ReplyLimits{})
 		if err != nil || size == 0 {
 			return ""
 		}
-		replies = append(replies, memory.Model(&reply).String())
+		replies = append(replies, respconn.Model(&reply).String())
 		data = data[size:]
 	}
 	text := strings.Join(replies, "; ")

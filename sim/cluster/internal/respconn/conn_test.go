@@ -12,7 +12,6 @@ func TestRepliesSurviveEverySplit(t *testing.T) {
 	const stream = "+OK\r\n*2\r\n$3\r\nabc\r\n:7\r\n-ERR no\r\n"
 	for size := 1; size <= len(stream); size++ {
 		var conn Conn
-		var memory Memory
 		var replies []string
 		for piece := range slices.Chunk([]byte(stream), size) {
 			conn.Receive(piece)
@@ -25,7 +24,7 @@ func TestRepliesSurviveEverySplit(t *testing.T) {
 				if !complete {
 					break
 				}
-				replies = append(replies, memory.Model(&reply).String())
+				replies = append(replies, Model(&reply).String())
 			}
 			clear(piece) // it was only borrowed
 		}

@@ -25,7 +25,7 @@ func checkComposed(j *Journal, end *facts.End, events []*Event) {
 	if len(operations) == 0 {
 		return
 	}
-	reference := compose.NewReference(run.Databases, end.ConvertReply)
+	reference := compose.NewReference(run.Databases)
 	for i, e := range events {
 		op := operations[e.At]
 		if op == nil || e.Kind != Command {

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
@@ -178,7 +179,7 @@ func (r *replicaRead) answered(reply *resp.Value) {
 		}
 	case !reply.IsError():
 		r.End = r.Env.Now()
-		r.Reply = r.Model(reply)
+		r.Reply = respconn.Model(reply)
 		r.Env.Facts.ReplicaAnswered.Emit(&r.ReplicaRead)
 	case !client.IsKilled(string(reply.Str)):
 		r.ExpectRefusal(reply, "GET", r.round.Key)

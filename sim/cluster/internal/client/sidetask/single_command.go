@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
@@ -123,7 +124,7 @@ func (a *singleCommand) answered(reply *resp.Value) {
 		return
 	}
 	a.End = a.Env.Now()
-	a.reply = a.Model(reply).String()
+	a.reply = respconn.Model(reply).String()
 	if reply.IsError() && !a.mayFail(string(reply.Str)) {
 		a.CannotUse(reply, a.Args...)
 	}
