@@ -18,11 +18,9 @@ import (
 
 // connectionFor returns the connection for a task's next attempt.
 func (c *client) connectionFor(t *task, address transport.Address) *connection {
-	if !t.blocking {
+	if !t.blocks() {
 		return c.connectionTo(address, purpose{})
 	}
-	t.op.blocking = true
-	t.op.timeout = t.timeout
 	return c.reserveConnection(address)
 }
 
@@ -71,7 +69,7 @@ func parseUnblock(args []string) (SideTask, error) {
 
 func (u *unblock) Start() {
 	for _, conn := range u.client.connections {
-		if conn.id == 0 || len(conn.waiting) != 1 || conn.waiting[0].task == nil || !conn.waiting[0].task.blocking {
+		if conn.id == 0 || len(conn.waiting) != 1 || conn.waiting[0].task == nil || !conn.waiting[0].task.blocks() {
 			continue
 		}
 		u.address = conn.address

@@ -304,7 +304,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 	if t.function && c.functionAnswered(conn, t, reply) {
 		return
 	}
-	if t.blocking {
+	if t.blocks() {
 		conn.inUse = false
 		t.op.unblocked = c.group.mayHaveUnblocked(conn, t.lastAttempt().At)
 	}
@@ -404,7 +404,7 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		c.retry(t)
 		return
 	}
-	if t.blocking && t.lastAttempt().command().Executed > 0 {
+	if t.blocks() && t.lastAttempt().command().Executed > 0 {
 		t.beforeBlocking = t.redirects // it blocked at the owner until the slot migrated
 	}
 	t.redirects++

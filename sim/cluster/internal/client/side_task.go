@@ -210,11 +210,10 @@ func (s *Side) Hold(delay time.Duration, then func()) {
 	})
 }
 
-// Operate starts an operation at once on the connection. After a redirect it continues like any
-// other operation.
+// Operate starts an operation that does not block, at once and on the connection. After a redirect
+// it continues like any other operation.
 func (s *Side) Operate(args ...string) *Operation {
 	t := s.client.newTask(args)
-	t.blocking = false // it needs no further connection to block on
 	s.client.begin(t)
 	s.client.sendOperation(s.conn, t)
 	return t.op

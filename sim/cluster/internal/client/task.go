@@ -30,9 +30,7 @@ type task struct {
 	asking bool
 	// function is set if the latest attempt is an FCALL.
 	function bool
-	// blocking is set for a blocking command.
-	blocking bool
-	// timeout is its timeout. 0 means forever.
+	// timeout is how long the command may block, by which the client extends its wait for a reply.
 	timeout time.Duration
 	// transaction is set if the operation is a transaction.
 	transaction *transaction
@@ -41,8 +39,11 @@ type task struct {
 
 // inBackground reports whether a task is exempt from the client's depth limit.
 func (t *task) inBackground() bool {
-	return t.blocking || t.watchesFirst() || (t.side != nil && t.side.base().Background)
+	return t.blocks() || t.watchesFirst() || (t.side != nil && t.side.base().Background)
 }
+
+// blocks reports whether the task is a blocking operation.
+func (t *task) blocks() bool { return t.op != nil && t.op.blocking }
 
 // takeRedirect reports whether an attempt must begin with ASKING. It clears the redirect, which
 // applies to one attempt only.
@@ -83,7 +84,8 @@ func (c *client) newTask(args []string) *task {
 		return t // the node will reject it
 	}
 	t.op.readOnly = spec.Flags.Has(command.ReadOnly)
-	t.timeout, t.blocking = facts.BlockTimeout(spec, args)
+	t.op.timeout, t.op.blocking = facts.BlockTimeout(spec, args)
+	t.timeout = t.op.timeout
 	return t
 }
 
