@@ -140,6 +140,16 @@ func TestClientFollowsMovedAndRemembers(t *testing.T) {
 	}
 }
 
+// The keys of SORT depend on its options. The client must still find their slot in its map.
+func TestClientRoutesSortByItsSlot(t *testing.T) {
+	empty := func([]string) (string, bool) { return "*0\r\n", false }
+	c, log := clientWorld(t, slices.Repeat([][]string{{"SORT", "foo", "ALPHA"}}, 8), empty, empty, empty)
+	expectLog(t, log, slices.Repeat([]string{"1: SORT foo ALPHA"}, 8)...)
+	if got := SlotOf(c.History.Operations[0]); got != slotOfFoo {
+		t.Errorf("the operation has the slot %v", got)
+	}
+}
+
 // Either node answers the first GET with ASK. The client's style decides where the second goes.
 func TestClientsWithoutAMap(t *testing.T) {
 	for style, stays := range map[Style]bool{StyleRedisCLI: true, StyleNaive: false} {

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -44,11 +43,7 @@ func (g *Group) reportRedirectLoop(t *task) {
 		return
 	}
 	chain := op.Attempts[len(op.Attempts)-maxRedirects-1:]
-	loop := &facts.RedirectLoop{Args: op.Args, Since: chain[0].At, Refusal: chain[len(chain)-1].Refusal}
-	// The client does not know the keys of every command, so the slot is taken from a redirect.
-	if _, err := fmt.Sscan(loop.Refusal, new(string), &loop.Slot); err != nil {
-		loop.Slot = op.slot
-	}
+	loop := &facts.RedirectLoop{Args: op.Args, Slot: op.slot, Since: chain[0].At, Refusal: chain[len(chain)-1].Refusal}
 	for i := range chain {
 		at := slices.Index(g.env.Addresses, chain[i].To())
 		if at < 0 || at >= len(g.env.Facts.Nodes) || g.env.Facts.Nodes[at] == nil {

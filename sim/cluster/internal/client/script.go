@@ -63,7 +63,8 @@ func (c *client) asScript(op *Operation) (words []string, script bool) {
 	if config.Scripts+config.Functions+config.UndeclaredKeys+config.SiblingKeys == 0 || op.crossSlot {
 		return op.Args, false
 	}
-	spec, source := command.Lookup([]byte(op.Args[0])), c.random.At(c.env.Now())
+	spec, keys := resolve(op.Args)
+	source := c.random.At(c.env.Now())
 	// A share of 0 draws nothing, so that plans without that setting keep their random numbers.
 	drawn := func(share int) bool { return share > 0 && source.Chance(share) }
 	switch {
@@ -89,17 +90,14 @@ func (c *client) asScript(op *Operation) (words []string, script bool) {
 	default:
 		return op.Args, false
 	}
-	keys := keysOf(spec, op.Args)
 	return slices.Concat(words, []string{strconv.Itoa(len(keys))}, keys, op.Args), true
 }
 
 // scriptBefore returns a long script that leaves a transaction's outcome as it is, to be queued
 // before one of its commands. If that command writes, so does the script.
 func scriptBefore(args []string) []string {
-	if spec := specOf(args); spec != nil && spec.Flags.Has(command.Write) && spec.ArityFits(len(args)) {
-		if keys := keysOf(spec, args); len(keys) > 0 {
-			return []string{"EVAL", interimScript, "1", keys[0]}
-		}
+	if spec, keys := resolve(args); len(keys) > 0 && spec.Flags.Has(command.Write) && spec.ArityFits(len(args)) {
+		return []string{"EVAL", interimScript, "1", keys[0]}
 	}
 	return []string{"EVAL_RO", IdleScript, "0"}
 }

@@ -92,8 +92,8 @@ func (c *client) newTask(args []string) *task {
 // recordKeys records the keys of one command of a task, and the slot of the task's first key. It
 // returns the command's spec, or nil.
 func (c *client) recordKeys(t *task, args []string) *command.Spec {
-	spec := specOf(args)
-	for _, key := range keysOf(spec, args) {
+	spec, keys := resolve(args)
+	for _, key := range keys {
 		slot := c.history.slot(key)
 		if !t.keyed {
 			t.slot = slot
@@ -107,31 +107,21 @@ func (c *client) recordKeys(t *task, args []string) *command.Spec {
 	return spec
 }
 
-// specOf returns a command's spec, or nil.
-func specOf(args []string) *command.Spec {
-	if len(args) == 1 {
-		return command.Resolve([][]byte{[]byte(args[0])})
+// resolve returns a command's spec and its keys, or nil for both if the command is unknown.
+func resolve(args []string) (spec *command.Spec, keys []string) {
+	words := make([][]byte, len(args))
+	for i, arg := range args {
+		words[i] = []byte(arg)
 	}
-	return command.Resolve([][]byte{[]byte(args[0]), []byte(args[1])})
-}
-
-// keysOf returns the keys of a command, whose spec may be nil.
-func keysOf(spec *command.Spec, args []string) (keys []string) {
-	if spec == nil {
-		return nil
+	spec = command.Resolve(words)
+	if spec == nil || len(args) == 1 {
+		return spec, nil
 	}
-	positions, _ := spec.KeysAmong(len(args))
-	if spec.Keys.Counted || spec.FindKeys != nil {
-		words := make([][]byte, len(args))
-		for i, arg := range args {
-			words[i] = []byte(arg)
-		}
-		positions, _ = spec.KeyPositions(words)
-	}
+	positions, _ := spec.KeyPositions(words)
 	for i := range positions.Count {
 		keys = append(keys, args[positions.At(i)])
 	}
-	return keys
+	return spec, keys
 }
 
 // taskOf returns a task for a new operation.

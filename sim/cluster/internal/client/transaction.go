@@ -101,7 +101,8 @@ func (c *client) newTransaction(args []string) (*task, error) {
 func severalKeys(t linearizability.Transaction) bool {
 	keys := slices.Clone(t.Watch[1:])
 	for _, args := range t.Commands {
-		keys = append(keys, keysOf(specOf(args), args)...)
+		_, named := resolve(args)
+		keys = append(keys, named...)
 	}
 	return len(slices.Compact(keys)) > 1
 }
