@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -266,4 +267,30 @@ func TestFlushSlotsAtAReplicaChangesNothing(t *testing.T) {
 	g.pass(1)
 	g.awaitReply(1, "CLUSTER FLUSHSLOTS", "OK")
 	g.expect(0, "GET before", "$-1\r\n")
+}
+
+// Beyond raft's window, a repeated DELSLOTS is applied again, and is refused because the first
+// attempt has committed.
+func TestSlotIsRefusedAfterRaftHasForgottenItsRelease(t *testing.T) {
+	g := newTestGroupOf(t, 4, testOptions)
+	observer := g.nonVoter()
+	voter := (observer + 1) % len(g.nodes)
+	h := g.nodes[observer]
+	slot, _ := h.node.slots.Owned.Next(0)
+	for node := range g.nodes {
+		g.expect(node, "CONFIG SET cluster-require-full-coverage no", replyOK)
+	}
+	g.uninformed = true
+	h.send(0, request("CLUSTER", "DELSLOTS", fmt.Sprint(slot)))
+	g.within(time.Minute, "the change is committed", func() bool { return strings.Contains(h.take(0), "has not applied") })
+	g.fail(observer)
+	g.awaitReply(voter, fmt.Sprint("CLUSTER ADDSLOTS ", slot), "OK")
+	for range consensus.Window {
+		g.do(voter, "CLUSTER BUMPEPOCH")
+	}
+	g.unmute(observer)
+	g.pass(60)
+	g.expect(observer, "SET "+slotKey(int(slot))+" lost", "-CLUSTERDOWN Hash slot not served\r\n")
+	g.uninformed = false
+	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
 }

@@ -33,6 +33,9 @@ type proposals struct {
 type proposal struct {
 	id     consensus.ProposalID
 	change topology.Command
+	// repeated is set if an earlier attempt may have committed. Beyond consensus.Window raft applies
+	// the change again, so a refusal does not show that it has had no effect.
+	repeated bool
 	// committed is set once result and version are known.
 	committed bool
 	result    topology.Result
@@ -144,7 +147,8 @@ func (n *Node) completeProposals() {
 			i++
 			continue
 		}
-		if n.state.Version < p.version && p.result.Err == nil {
+		mayHaveEffect := p.result.Err == nil || p.repeated
+		if n.state.Version < p.version && mayHaveEffect {
 			n.proposals.complete(i, topology.Result{}, errNotApplied)
 		} else {
 			n.proposals.complete(i, p.result, nil)

@@ -143,6 +143,7 @@ func (n *Node) advanceReleases() {
 			continue
 		}
 		p := &proposal{id: r.id, change: r.change, deadline: step.Never}
+		p.repeated = true
 		p.done = func(_ topology.Result, err error) { n.onReleaseOutcome(r, err) }
 		if n.log.err != nil || n.raft.submit(p) != nil {
 			r.retryAt = n.at.Now + releaseRetryPause
