@@ -294,3 +294,35 @@ func TestSlotIsRefusedAfterRaftHasForgottenItsRelease(t *testing.T) {
 	g.uninformed = false
 	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
 }
+
+// A failover takes the epoch that a cut-off primary has expected from its BUMPEPOCH. The new primary
+// would not know that it must refuse the slot.
+func TestDelSlotsAfterBumpEpochDoesNotOutliveAFailover(t *testing.T) {
+	changes := request("CLUSTER", "BUMPEPOCH") + request("CLUSTER", "DELSLOTS", "5")
+	for name, requests := range map[string]string{"pipeline": changes, "transaction": request("MULTI") + changes + request("EXEC")} {
+		newGroup := func(t *testing.T) *testGroup {
+			g := newReplicatedGroup(t, testOptions)
+			g.awaitReply(2, "CLUSTER BUMPEPOCH", "BUMPED")
+			return g
+		}
+		t.Run(name+" with a failover", func(t *testing.T) {
+			g := newGroup(t)
+			g.mute[0] = true
+			g.nodes[0].send(0, requests)
+			g.pass(30)
+			g.expect(1, "SET "+slotKey(5)+" 1", replyOK)
+			g.unmute(0)
+			g.pass(30)
+			g.expect(1, "GET "+slotKey(5), "$1\r\n1\r\n")
+		})
+		t.Run(name+" without one", func(t *testing.T) {
+			g := newGroup(t)
+			g.nodes[0].send(0, requests)
+			g.pass(3)
+			if got := g.nodes[0].take(0); !strings.Contains(got, "BUMPED") || !strings.HasSuffix(got, replyOK) {
+				t.Errorf("got %q", got)
+			}
+			g.expect(0, "GET "+slotKey(5), "-CLUSTERDOWN Hash slot not served\r\n")
+		})
+	}
+}

@@ -1,6 +1,9 @@
 package clients
 
 import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
@@ -57,11 +60,24 @@ func (c *Client) HoldForProposals(p *Request) bool {
 		return false
 	}
 	mayProposeMore := len(c.Changes) < MaxProposals && c.RepliesOwed+c.Asking == 0
-	if mayProposeMore && p.Spec != nil && p.Spec.Proposes {
+	if mayProposeMore && p.Spec != nil && p.Spec.Proposes && !c.awaitsEpoch(p.Spec) {
 		return false
 	}
 	c.Held |= HeldByProposal
 	return true
+}
+
+// awaitsEpoch reports whether a command unassigns slots while the client's BUMPEPOCH is pending. It
+// must not name the epoch that it expects, because a failover may take that number instead.
+func (c *Client) awaitsEpoch(spec *command.Spec) bool {
+	unassigns := spec.Name == "cluster|delslots" || spec.Name == "cluster|delslotsrange" || spec.Name == "cluster|flushslots"
+	return unassigns && slices.ContainsFunc(c.Changes, func(change *topology.Command) bool { return bumpsEpoch(*change) })
+}
+
+// bumpsEpoch reports whether a change is a BumpEpoch or contains one.
+func bumpsEpoch(change topology.Command) bool {
+	batch, _ := change.(topology.Batch)
+	return change.Kind() == topology.KindBumpEpoch || slices.ContainsFunc(batch.Commands, bumpsEpoch)
 }
 
 // ReleaseIfDone lets the client continue once all its proposals have an outcome.
