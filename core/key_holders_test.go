@@ -326,3 +326,18 @@ func TestDelSlotsAfterBumpEpochDoesNotOutliveAFailover(t *testing.T) {
 		})
 	}
 }
+
+// A cut-off replica sees its primary as failed. If it repeated its DELSLOTS, it would take the slot
+// from that primary whenever it returns.
+func TestReplicaDoesNotRepeatDelSlots(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	h := g.nodes[1]
+	g.mute[1] = true
+	g.within(5*time.Minute, "the primary seems failed", func() bool { return h.node.Health(g.nodes[0].node.ID()) == topology.Failed })
+	h.send(0, request("CLUSTER", "DELSLOTS", "5"))
+	g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
+	g.pass(30)
+	g.unmute(1)
+	g.pass(30)
+	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
+}

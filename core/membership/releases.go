@@ -71,9 +71,13 @@ func (n *Node) tieReleasesToBoot(change topology.Command) topology.Command {
 	return change
 }
 
-// trackRelease begins a release if a proposal that was just submitted is one.
+// trackRelease begins a release if a proposal that was just submitted is one. A replica has none:
+// it would repeat a change for a failed primary after that primary has returned.
 func (n *Node) trackRelease(p *proposal) {
 	own, _ := n.state.ShardOf(n.self)
+	if own.Primary != n.self {
+		return
+	}
 	r := &release{id: p.id, change: p.change, shard: own.ID, retryAt: step.Never}
 	r.include(p.change)
 	if r.slots.Empty() {
