@@ -26,7 +26,7 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 		Drift: driftBound(plan), Scale: points.Scale(c.Scale),
 		Lossless: c.Lossless, Databases: c.Databases, StepBudget: c.StepBudget, LongestWrite: c.LongestWrite,
 		FullCoverage: c.FullCoverage, DropBacklog: c.DropBacklog, Zones: c.Zones, MaxMemory: c.MaxMemory,
-		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval, SmallDisks: c.DiskSize > 0,
+		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval,
 	}
 	for _, node := range c.Nodes {
 		member := facts.Member{Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init}

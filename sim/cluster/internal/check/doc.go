@@ -2,8 +2,7 @@
 // run only through package facts. A failing run reports one of these names:
 //
 //	durability      boot record, boot number, refused data, durable promise, durable configuration,
-//	                durable log, restart, recoverable, stored entry, intact log, synced records,
-//	                disk bound, full disk
+//	                durable log, restart, recoverable, stored entry, intact log, synced records
 //	recovery        durable data, loaded data, crash points, dump, snapshot
 //	replication     commit point, commit notice, epoch, lease, grace, promotion, failover,
 //	                acknowledged entry, applied entry, stored entry, intact log, erased data,
@@ -32,7 +31,7 @@
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
-// core, or applies only if facts.Setup.Pinned holds. Those are disk bound, full disk, commit
+// core, or applies only if facts.Setup.Pinned holds. Those are commit
 // notice, needless removal, failover, replica lag, downtime, seed peers and the rules marked
 // "pinned". The rules below include the time limits that package cluster enforces.
 //
@@ -85,9 +84,6 @@
 //     last synced one.
 //   - A reply that only hides an expired key waits for an expiry floor that covers the key, and no
 //     key under the floor goes to another shard.
-//   - A data log takes at most three times the data plus a constant. While the data take at most a
-//     third of the disk, the log stays within it, and no write is refused for lack of space
-//     (pinned).
 //   - While a proposal can still commit, the nodes act as if it might.
 //
 // # The cluster

@@ -99,8 +99,6 @@ type Node struct {
 	// the last record of a failed data log.
 	NodeLogRepaired Topic[core.Memory]
 	DataLogRepaired Topic[uint64]
-	// DiskUsed precedes StepEnds while the node has a small disk.
-	DiskUsed Topic[DiskUse]
 	// DumpBegins reports that the node is about to execute its driver's SYNC. DumpSaved has the
 	// file, which checks may keep.
 	DumpBegins Topic[struct{}]
@@ -132,15 +130,6 @@ func (s *Step) Refuses() bool {
 func (s *Step) EndsLoading() bool {
 	records, ok := s.Event.(*core.DataRecords)
 	return ok && records.End && !s.Refuses()
-}
-
-// DiskUse describes a small disk, in bytes.
-type DiskUse struct {
-	// Used is the size of the data log's files, Size that of the disk, and Segment that at which
-	// the log begins a new file.
-	Used, Size, Segment int64
-	// AtReserve is set while the node refuses writes for lack of space.
-	AtReserve bool
 }
 
 // SealedDatagram is a datagram on a bus with a secret.

@@ -115,8 +115,6 @@ type Setup struct {
 	Repairs bool
 	// HostsMove is set if the plan changes nodes' addresses, and Suspends if it suspends nodes.
 	HostsMove, Suspends bool
-	// SmallDisks is set if the nodes report the use of their disks; see Node.DiskUsed.
-	SmallDisks bool
 	// Async is set for replication-ack async, and SmallTrackingTable if nodes limit the keys that
 	// they track.
 	Async, SmallTrackingTable bool

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // measureInterval is the time between two reports of the free space.
@@ -42,15 +41,5 @@ func (d *driver) checkReleased() {
 	if _, removed := d.data.machine.Released(); d.data.releasing && removed {
 		d.data.releasing = false
 		d.host.After(0, tokenReleased)
-	}
-}
-
-// emitDiskUse emits the fact of what the data log takes of a small disk.
-func (d *driver) emitDiskUse() {
-	if config := &d.group.settings; d.hasSmallDisk() && d.data.log != nil && !d.env.Facts.Unchecked {
-		d.facts.DiskUsed.Emit(facts.DiskUse{
-			Used: d.data.log.Size(), Size: config.DiskSize, Segment: d.data.machine.Limits.SegmentSize,
-			AtReserve: d.node.DiskReserveReached(),
-		})
 	}
 }

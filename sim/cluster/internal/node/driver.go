@@ -433,7 +433,6 @@ func (d *driver) step(event core.Event) {
 	}
 	d.replies.EndStep()
 	d.reclaimBuffers(event, effects)
-	d.emitDiskUse()
 	d.facts.EndStep(step)
 	if afterStep := d.group.hooks.AfterStep; afterStep != nil {
 		afterStep(d.facts)

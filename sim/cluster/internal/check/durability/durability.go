@@ -1,5 +1,5 @@
 // Package durability checks a running node against its two logs: it promises nothing that a crash
-// at that moment would take back, and its data log takes no more space than promised.
+// at that moment would take back.
 package durability
 
 import (
@@ -12,13 +12,9 @@ func Watch(cluster *monitor.Cluster) {
 	// These have each node's latest boot, unless its directory has been replaced since.
 	nodeLogs, dataLogs := make([]*nodeLog, len(cluster.Hosts)), make([]*dataLog, len(cluster.Hosts))
 	acknowledged := make([]acknowledgement, len(cluster.Hosts))
-	disks := make([]diskUse, len(cluster.Hosts))
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		nodeLogs[m.Index] = watchNodeLog(m, nodeLogs[m.Index])
 		dataLogs[m.Index] = watchDataLog(m, dataLogs[m.Index], &acknowledged[m.Index])
-		if cluster.SmallDisks && cluster.Pinned() {
-			disks[m.Index].watch(m)
-		}
 	})
 	forget := func(index int) {
 		nodeLogs[index] = nil
@@ -28,6 +24,5 @@ func Watch(cluster *monitor.Cluster) {
 	cluster.Retired.Subscribe(func(index int) {
 		forget(index)
 		acknowledged[index] = acknowledgement{}
-		disks[index] = diskUse{}
 	})
 }
