@@ -200,3 +200,21 @@ func (g *testGroup) overwrite(count int) {
 		g.expect(0, fmt.Sprintf("SET v%d %s", i%200, strings.Repeat("x", 1000)), "+OK\r\n")
 	}
 }
+
+func TestDivergedTailIsTruncatedWithoutAFullSync(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions) // without a data log
+	g.must(2, "CONFIG SET cluster-replica-no-failover yes", replyOK)
+	g.must(2, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String(), replyOK)
+	g.awaitInSync(3)
+	g.must(0, "SET a 1", replyOK)
+	g.mute[1] = true
+	g.expect(0, "SET a 7", "") // only node 2 gets the entry
+	g.mute[0] = true
+	g.unmute(1)
+	g.awaitReply(1, "INCR a", ":2")
+	g.must(2, "READONLY", replyOK)
+	g.awaitReply(2, "GET a", "$1\r\n2\r\n")
+	if got := g.nodes[1].node.Counters().Replication.FullSyncs; got != 0 {
+		t.Errorf("%d full syncs: %q", got, g.nodes[1].logLines)
+	}
+}

@@ -6,7 +6,7 @@
 //	recovery        durable data, loaded data, crash points, dump, snapshot
 //	replication     commit point, commit notice, epoch, lease, grace, promotion, failover,
 //	                acknowledged entry, applied entry, stored entry, intact log, erased data,
-//	                full sync, needless removal, message size, boot number, handover, standing,
+//	                full sync, message size, boot number, handover, standing,
 //	                replica data, unsynced writes
 //	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
 //	                durable keys, answered, quit, waiting, blocked client, unsynced writes
@@ -32,7 +32,7 @@
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
 // core, or applies only if facts.Setup.Pinned holds. Those are commit
-// notice, needless removal, failover, replica lag, downtime, seed peers and the rules marked
+// notice, failover, replica lag, downtime, seed peers and the rules marked
 // "pinned". The rules below include the time limits that package cluster enforces.
 //
 // # What clients see

@@ -43,8 +43,6 @@ const Standing = LookupReply + 1
 
 // Values of Message.Code.
 const (
-	// Stopping is the lowest fitness with which a Standing asks to leave the in-sync set.
-	Stopping = 2
 	// Ready and Failed are flags of a MigrationState.
 	Ready, Failed = 2, 4
 	// Migrating and Purging are types of Keys: those that MIGRATE sends, and those that the target
@@ -71,7 +69,7 @@ type Message struct {
 	After, Applied, End                     replication.Position
 
 	Name topology.MigrationName
-	// Number is that of an attempt, a transfer or a lookup, or the rank in a Standing.
+	// Number is that of an attempt, a transfer or a lookup.
 	Number uint64
 	// ToBoot is the boot of the receiver for which the message is meant.
 	ToBoot uint64
@@ -191,8 +189,6 @@ func (m *Message) readReplication(payload []byte) bool {
 		m.Synced = r.Uvarint()
 	case Synced + 1:
 		m.Kind = Standing
-		m.Code = r.Uint8()
-		m.Number = uint64(r.Uint8())
 	default:
 		return false
 	}

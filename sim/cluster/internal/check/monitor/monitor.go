@@ -77,7 +77,7 @@ type Monitor struct {
 	// Clock is the host's time at the latest step, and Ran how long the node has run until then.
 	// LastStep is what that step added. It is at most one beat, because the node too counts a pause
 	// as a single beat.
-	Clock, Ran, LastStep time.Duration
+	Clock, LastStep time.Duration
 	// hits has the counts of watchedMarks before the current step, by mark.
 	hits [marks.Count]uint64
 
@@ -159,8 +159,8 @@ func (c *Cluster) watch(n *facts.Node) {
 // watchedMarks are the decisions that the monitor cannot see in messages, because they become raft
 // proposals or concern only the node itself.
 var watchedMarks = [...]marks.Mark{
-	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.LongestLogChosen,
-	marks.HistoryBegun, marks.Demoted, marks.FullSyncBegun, marks.FullSyncErased, marks.MigrationFrozen,
+	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.LongestLogChosen,
+	marks.HistoryBegun, marks.Demoted, marks.FullSyncErased, marks.MigrationFrozen,
 	marks.OldCopyDropped,
 }
 
@@ -180,7 +180,6 @@ func (m *Monitor) beginStep(step *facts.Step) {
 	m.recordAccepted()
 	now := m.Host.Now()
 	m.LastStep = min(now-m.Clock, m.Limits.Lease/BeatsPerLease)
-	m.Ran += m.LastStep
 	m.Clock = now
 	switch e := step.Event.(type) {
 	case *core.StreamData:

@@ -22,20 +22,12 @@ type Peer struct {
 	Answered bool
 	// Durable, Applied and Synced are the highest numbers that the replica has acknowledged.
 	Durable, Applied, Synced uint64
-	// Matched is the highest entry that it has received. StoredAt is when it last stored one, or
-	// had none to store.
-	Matched  uint64
-	StoredAt time.Duration
 	// HasLog is set if it has reported a position that is not that of a dump.
 	HasLog bool
 	// Declined is set once it has answered that it keeps no data log to sync.
 	Declined bool
-	// LeftAt is Monitor.Ran when it last asked to leave the in-sync set, if Leaves is set.
-	Leaves bool
-	LeftAt time.Duration
-	// Last is the latest state message that the primary has certainly handled, at HeardAt.
-	Last    tap.Message
-	HeardAt time.Duration
+	// Last is the latest state message that the primary has certainly handled.
+	Last tap.Message
 }
 
 // Peer returns what the node has received from a member in an epoch.
@@ -68,11 +60,7 @@ func (m *Monitor) stream(id core.StreamID) *tappedStream {
 // receive records a message. Unless handled is set, the node may drop it.
 func (m *Monitor) receive(message *tap.Message, handled bool) {
 	switch {
-	case message.Kind == tap.Standing:
-		if p := m.Peer(message.Sender, message.Epoch); message.Code >= tap.Stopping {
-			p.Leaves = true
-			p.LeftAt = m.Ran
-		}
+	case message.Kind == tap.Standing: // it promises nothing
 	case message.Kind > tap.Synced:
 		m.FromMigration.Emit(message)
 	case message.Kind == tap.State || message.Kind == tap.Synced:
@@ -92,17 +80,12 @@ func (m *Monitor) receiveFromReplica(message *tap.Message, handled bool) {
 	p.Answered = true
 	p.Stamp = max(p.Stamp, message.Stamp)
 	if message.Matched {
-		if message.Durable > p.Durable || p.Matched <= p.Durable {
-			p.StoredAt = m.Clock
-		}
-		p.Matched = max(p.Matched, message.Match)
 		p.Durable = max(p.Durable, message.Durable)
 		p.Applied = max(p.Applied, message.Applied.Number)
 	}
 	p.HasLog = p.HasLog || message.Applied.Epoch > 0
 	if handled && message.Boot >= p.Last.Boot {
 		p.Last = *message
-		p.HeardAt = m.Clock
 	}
 }
 

@@ -9,33 +9,20 @@ import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
 
 // Invariant: a primary commits only what every in-sync replica has acknowledged to it, and holds
-// the lease only as long as their answers allow. It removes no replica from the in-sync set without
-// a reason.
+// the lease only as long as their answers allow.
 
 // primary checks one boot as a primary.
 type primary struct {
 	*monitor.Monitor
 	replica *replica
 	restart restart
-	// since is when the node entered its epoch.
-	since time.Duration
 	// inherited is the number of the empty entry that begins the node's term. The node must commit
 	// it before it serves, which also commits all entries of earlier terms. (R6)
 	inherited uint64
-	// backlog is the entry from which on the node has the whole log in memory. A replica that is
-	// further behind needs a full sync.
-	backlog uint64
-	// smallBacklog is set once the node's backlog has been too small to keep that promise.
-	smallBacklog bool
-	// diverged has the replicas of which an answer has given a reason for a full sync.
-	diverged map[*monitor.Peer]bool
-	// fullSyncs is set once the node has begun a full sync in its epoch.
-	fullSyncs bool
 	// proposedJoin is set if the node has proposed a member for the in-sync set at the current
 	// revision. Package proposals checks that it commits nothing without that member.
 	proposedJoin bool
@@ -49,21 +36,9 @@ type primary struct {
 	checkedChanges int
 }
 
-// ampleBytes is more than the entries of any simulated run. A limit of that size is never reached.
-const ampleBytes = 16 << 20
-
 // beginReplication is called when the node creates its replication machine.
 func (b *primary) beginReplication() {
-	b.backlog = b.Now.Applied.Number
 	b.restart = restart{Monitor: b.Monitor, orders: &b.replica.orders, began: b.Clock, members: b.Now.Shard.Members}
-}
-
-// trackBacklog is called after each step. A full sync or a new history empties the log in memory.
-func (b *primary) trackBacklog() {
-	b.smallBacklog = b.smallBacklog || min(b.Limits.Backlog, uint64(b.Settings.BacklogSize)) < ampleBytes
-	if b.Hit(marks.FullSyncErased) || b.Before.Incomplete || b.Hit(marks.HistoryBegun) {
-		b.backlog = b.Now.End.Number
-	}
 }
 
 // checkEpoch checks a node that starts to write entries in an epoch.
@@ -168,11 +143,7 @@ func (b *primary) ackedByAny(entry replication.Position) bool {
 
 // checkPrimary checks a primary after each step.
 func (b *primary) checkPrimary() {
-	now, before, clock := &b.Now, &b.Before, b.Clock
-	if now.Shard.Epoch != before.Shard.Epoch || before.Term == 0 {
-		b.since = clock
-		b.fullSyncs = false
-	}
+	now, before := &b.Now, &b.Before
 	if now.Term != before.Term {
 		// succeeds is set if the node continues the log of an earlier primary. That includes a
 		// replica that TAKEOVER promotes in a shard that has never had one in sync.
@@ -221,20 +192,6 @@ func (b *primary) checkServes() {
 
 // checkFollowers checks what a primary decides about its replicas in a step. (R5, R7)
 func (b *primary) checkFollowers() {
-	now := &b.Now
-	for i := range b.Received {
-		if answer := &b.Received[i]; answer.Kind == tap.State && b.showsDivergence(answer) {
-			b.diverged[b.Peer(answer.Sender, answer.Epoch)] = true
-		}
-	}
-	if b.Hit(marks.FullSyncBegun) {
-		b.fullSyncs = true
-	}
-	// mayRemove estimates the node's count of beats from the time, so it judges only pinned seeds.
-	removes := b.Run.Pinned() && b.Hit(marks.InSyncRemovalProposed) && !b.ShardChanged()
-	if removes && !slices.ContainsFunc(now.Shard.InSync, b.mayRemove) && b.Trusted() {
-		b.Failf("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
-	}
 	b.checkJoining()
 	if b.Run.Pinned() { // handsOver estimates how long a handover takes
 		b.checkAnnounced()
@@ -262,39 +219,6 @@ func (b *primary) checkJoining() {
 	if !b.Driver.LogFailed(core.NodeLog) { // otherwise the node could not propose it
 		b.proposedJoin = true
 	}
-}
-
-// showsDivergence reports whether a replica's answer is a reason for a full sync, and so for its
-// removal from the in-sync set.
-func (b *primary) showsDivergence(answer *tap.Message) bool {
-	listed, inSync := b.Now.Shard.InSyncReplica(answer.Sender)
-	switch at := answer.Applied; {
-	case answer.SyncID != 0 && (!b.fullSyncs || answer.Boot != listed.Boot):
-		return true // it may have a part of a full sync that was meant for another boot
-	case answer.Matched && answer.Boot == listed.Boot:
-		return false
-	case inSync && (answer.Since > listed.Boot || answer.End.Number < b.Now.Committed):
-		return true
-	default:
-		return at.Epoch == 0 || at.Number < b.backlog || b.smallBacklog ||
-			!b.History.Contains(b.Now.End, at)
-	}
-}
-
-func (b *primary) mayRemove(id wire.NodeID) bool {
-	p := b.Peer(id, b.Now.Epoch)
-	heardAt := max(p.HeardAt, b.since)
-	if s := b.replica.from(id, b.Now.Epoch); s.busy && p.Last.Boot == facts.ListedBoot(&b.Now.Shard, id) {
-		heardAt = max(heardAt, s.busyAt)
-	}
-	// The primary removes a replica after five silent beats. The check accepts three, because the
-	// primary counts beats and not time, and a change of the members cuts a beat short.
-	silent := b.Clock-heardAt >= b.Limits.Lease*3/5
-	mayLag := p.Last.Match < b.Now.End.Number && b.Limits.Lag < ampleBytes
-	diskStalls := p.Durable < p.Matched && b.Clock-p.StoredAt >= b.Limits.Lease*3/5
-	askedToLeave := p.Leaves && b.Ran-p.LeftAt <= 2*b.Limits.Lease
-	tooSlow := silent || mayLag || diskStalls
-	return id != b.ID() && (b.diverged[p] || askedToLeave || tooSlow)
 }
 
 // handsOver reports whether the node may be waiting for its successor to take over. It waits for

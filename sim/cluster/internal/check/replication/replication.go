@@ -30,7 +30,7 @@ func Watch(monitors *monitor.Cluster) {
 // watchRoles subscribes the checks of a boot as a primary and as a replica.
 func watchRoles(m *monitor.Monitor) *primary {
 	r := &replica{Monitor: m}
-	p := &primary{Monitor: m, replica: r, restart: restart{Monitor: m}, diverged: map[*monitor.Peer]bool{}}
+	p := &primary{Monitor: m, replica: r, restart: restart{Monitor: m}}
 	m.Obeys.Subscribe(func(order monitor.Orders) { r.orders |= order })
 	m.StepBegins.Subscribe(r.beginStep)
 	m.FromPrimary.Subscribe(r.receiveFromPrimary)
@@ -68,7 +68,6 @@ func watchRoles(m *monitor.Monitor) *primary {
 			p.checkPrimary()
 		}
 		if m.Now.Repl != nil {
-			p.trackBacklog()
 			r.checkReplica()
 		}
 	})

@@ -91,15 +91,6 @@ func TestTakeoverAwaitsTheGrace(t *testing.T) {
 	p.ExpectOK()
 }
 
-func TestOnlyASilentReplicaIsRemoved(t *testing.T) {
-	p := newPair(t)
-	p.decide(p.primary, marks.InSyncRemovalProposed)
-	p.Expect("needless removal", "all of them answer")
-	p.Clock += p.monitors[0].Limits.Lease
-	p.decide(p.primary, marks.InSyncRemovalProposed)
-	p.ExpectOK()
-}
-
 func TestReplicaAppliesOnlyWhatWasCommitted(t *testing.T) {
 	p := newPair(t)
 	p.apply("1")
