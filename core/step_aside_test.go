@@ -379,3 +379,14 @@ func TestPrimaryWhoseSyncHangsServesReadsIfNoReplicaCanReplaceIt(t *testing.T) {
 		})
 	}
 }
+
+func TestPrimaryServesAgainIfItsSuccessorDiesAfterTheYield(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.pass(2)
+	g.mute[1] = true
+	if err := g.nodes[0].node.Replication().HandOver(g.nodes[1].node.ID()); err != nil {
+		t.Fatal(err)
+	}
+	g.awaitInSync(1)
+	g.awaitReply(0, "SET a 1", replyOK)
+}

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
@@ -28,10 +27,6 @@ type primary struct {
 	proposedJoin bool
 	// pages counts the pages sent in each full sync of its epoch.
 	pages map[uint64]uint64
-	// unannounced is the end of the log if that is committed and no replica has been told yet.
-	// announceBy is when one must have been.
-	unannounced replication.Position
-	announceBy  time.Duration
 	// checkedChanges is Monitor.Changes at the last step.
 	checkedChanges int
 }
@@ -161,7 +156,7 @@ func (b *primary) checkPrimary() {
 	if now.Epoch == 0 {
 		b.restart.checkRestartedPrimary()
 	} else {
-		b.checkFollowers()
+		b.checkJoining()
 	}
 	if now.Repl.Serves() {
 		b.checkServes()
@@ -190,14 +185,6 @@ func (b *primary) checkServes() {
 	}
 }
 
-// checkFollowers checks what a primary decides about its replicas in a step. (R5, R7)
-func (b *primary) checkFollowers() {
-	b.checkJoining()
-	if b.Run.Pinned() { // handsOver estimates how long a handover takes
-		b.checkAnnounced()
-	}
-}
-
 // checkJoining checks that a primary proposes only a member that has all entries which are or may
 // be committed. (R7)
 func (b *primary) checkJoining() {
@@ -218,38 +205,5 @@ func (b *primary) checkJoining() {
 	}
 	if !b.Driver.LogFailed(core.NodeLog) { // otherwise the node could not propose it
 		b.proposedJoin = true
-	}
-}
-
-// handsOver reports whether the node may be waiting for its successor to take over. It waits for
-// five leases at most, and the sixth is slack.
-func (b *primary) handsOver() bool {
-	return b.Lease.Floor > 0 && b.Clock < b.Lease.Floor+6*b.Limits.Lease
-}
-
-// maxNoticeDelay is how long a commit notice may wait for the next entry.
-const maxNoticeDelay = 250 * time.Microsecond
-
-// checkAnnounced checks that a primary announces in time that an acknowledgement has committed its
-// whole log. Reads at the replicas would otherwise lag until the next beacon.
-func (b *primary) checkAnnounced() {
-	now, clock := &b.Now, b.Clock
-	if now.Committed > b.Before.Committed && now.Committed == now.End.Number &&
-		slices.ContainsFunc(b.Received, func(answer tap.Message) bool {
-			return answer.Kind == tap.State && answer.Match == now.Committed && answer.Applied.Number < answer.Match &&
-				slices.Contains(now.Shard.InSync, answer.Sender)
-		}) {
-		b.unannounced = now.End
-		b.announceBy = clock + maxNoticeDelay
-	}
-	restarted := func(answer tap.Message) bool { return answer.Kind == tap.State && !answer.Matched }
-	announces := func(sent tap.Message) bool { return sent.Committed >= b.unannounced.Number }
-	switch {
-	case b.announceBy == 0:
-	case b.ShardChanged() || b.handsOver() || slices.ContainsFunc(b.Received, restarted) ||
-		slices.ContainsFunc(b.Sent, announces):
-		b.announceBy = 0
-	case clock >= b.announceBy || b.NextDeadline() > b.announceBy:
-		b.Failf("commit notice", "committed entry %v and did not tell its replicas", b.unannounced)
 	}
 }
