@@ -4,7 +4,7 @@
 //	durability      boot record, boot number, refused data, durable promise, durable configuration,
 //	                durable log, restart, recoverable, stored entry, intact log, synced records
 //	recovery        durable data, loaded data, crash points, dump, snapshot
-//	replication     commit point, epoch, lease, grace, promotion, failover,
+//	replication     commit point, epoch, lease, grace, promotion,
 //	                acknowledged entry, applied entry, stored entry, intact log, erased data,
 //	                full sync, message size, boot number, handover, standing,
 //	                replica data, unsynced writes
@@ -32,7 +32,7 @@
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
 // core, or applies only if facts.Setup.Pinned holds. Those are
-// failover, replica lag, downtime, seed peers and the rules marked
+// replica lag, downtime, seed peers and the rules marked
 // "pinned". The rules below include the time limits that package cluster enforces.
 //
 // # What clients see

@@ -17,10 +17,10 @@ type Member struct {
 	// Shard is the node's shard in the configuration that Repl follows.
 	Shard topology.Shard
 	// Term is 0 on a replica. Epoch is that of the entries that the node writes, or 0.
-	Term, Epoch           uint64
-	Applied, End          replication.Position
-	Committed             uint64
-	Incomplete, TakesOver bool
+	Term, Epoch  uint64
+	Applied, End replication.Position
+	Committed    uint64
+	Incomplete   bool
 }
 
 // updateMember reads the node's replication state.
@@ -40,7 +40,6 @@ func (m *Monitor) updateMember() {
 	now.End = repl.End()
 	now.Committed = repl.Committed()
 	now.Incomplete = repl.Incomplete()
-	now.TakesOver = repl.TakesOver()
 	if now.Repl != repl {
 		now.Repl = repl
 		m.ReplicationBegins.Emit(struct{}{})

@@ -63,9 +63,6 @@ func (c *Cluster) Running(id topology.NodeID) *Monitor {
 	return nil
 }
 
-// BeatsPerLease is the number of beats in a lease. A primary sends a beacon at each beat.
-const BeatsPerLease = 5
-
 // Monitor is the account of one boot of a node. Checks may keep the pointer.
 type Monitor struct {
 	*facts.Node
@@ -74,10 +71,8 @@ type Monitor struct {
 	Limits *replication.Options
 	// Changes counts how often the node's settings have changed.
 	Changes int
-	// Clock is the host's time at the latest step, and Ran how long the node has run until then.
-	// LastStep is what that step added. It is at most one beat, because the node too counts a pause
-	// as a single beat.
-	Clock, LastStep time.Duration
+	// Clock is the host's time at the latest step.
+	Clock time.Duration
 	// hits has the counts of watchedMarks before the current step, by mark.
 	hits [marks.Count]uint64
 
@@ -178,9 +173,7 @@ func (m *Monitor) beginStep(step *facts.Step) {
 	}
 	m.Writes.BeforeStep = m.Writes.Last.Count
 	m.recordAccepted()
-	now := m.Host.Now()
-	m.LastStep = min(now-m.Clock, m.Limits.Lease/BeatsPerLease)
-	m.Clock = now
+	m.Clock = m.Host.Now()
 	switch e := step.Event.(type) {
 	case *core.StreamData:
 		m.Received = m.stream(e.Stream).in.Feed(m.Received, e.Bytes)

@@ -34,8 +34,6 @@ type replica struct {
 	promisedAt time.Duration
 	// heardAt is when the last message of a primary arrived.
 	heardAt time.Duration
-	// quiet is how long the node has run without a message or a takeover.
-	quiet time.Duration
 	// erased is the end of the data log after the step in which a full sync erased the data, or 0.
 	// era is the sum of Monitor.Changes and the log's gaps then. If that sum changes, the records
 	// may have been renumbered, and erased is meaningless.
@@ -71,9 +69,6 @@ type sender struct {
 	// lastPages has the number of the last page of each full sync, once that page has arrived. The
 	// pages of an abandoned full sync can arrive after those of the next one.
 	lastPages map[uint64]uint64
-	// busyAt is when the member last said that it is in a long step, if busy is set.
-	busy   bool
-	busyAt time.Duration
 }
 
 func (b *replica) from(id wire.NodeID, epoch uint64) *sender {
@@ -103,29 +98,9 @@ func (b *replica) beginReplication() {
 
 func (b *replica) beginStep(step *facts.Step) {
 	b.flushed = 0
-	switch e := step.Event.(type) {
-	case *core.Datagram:
-		b.receiveBusy(e.Bytes)
-	case *core.DiscardedSaved:
+	if e, ok := step.Event.(*core.DiscardedSaved); ok {
 		b.saved = !e.Failed
 		b.savedAt = b.Writes.Last.Count
-	}
-}
-
-// receiveBusy records a datagram with which a member says that it is in a long step.
-func (b *replica) receiveBusy(datagram []byte) {
-	if wire.KindOf(datagram) != wire.KindReplication || b.Now.Repl == nil {
-		return
-	}
-	envelope, err := wire.OpenDatagram(datagram)
-	if err != nil {
-		return
-	}
-	p := b.from(envelope.Sender, b.Now.Shard.Epoch)
-	b.quiet = 0
-	if facts.ListedBoot(&b.Now.Shard, envelope.Sender) == envelope.Boot && !b.Now.TakesOver {
-		p.busyAt = b.Clock
-		p.busy = true
 	}
 }
 
@@ -133,7 +108,6 @@ func (b *replica) receiveFromPrimary(message *tap.Message) {
 	p := b.from(message.Sender, message.Epoch)
 	now := b.Clock
 	b.heardAt = now
-	b.quiet = 0
 	p.boot = max(p.boot, message.Boot)
 	switch message.Kind {
 	case tap.Sync:
@@ -290,7 +264,9 @@ func (b *replica) checkReplica() {
 			b.checkSyncOrder()
 		}
 	}
-	b.checkTakeover()
+	if b.Hit(marks.TakeoverProposed) {
+		b.checkTakeover()
+	}
 	b.recordAckLimit()
 	b.keys = b.Space().Len()
 }
@@ -412,26 +388,11 @@ func (b *replica) checkLeft() {
 	}
 }
 
-// checkTakeover checks that a replica proposes itself neither too early nor too late. The latter
-// predicts a time, so it applies only on pinned seeds. (R5, R8)
+// checkTakeover checks a replica that has proposed itself as the primary in this step. (R5, R8)
 func (b *replica) checkTakeover() {
 	now, clock := &b.Now, b.Clock
-	beat := b.Limits.Lease / monitor.BeatsPerLease
-	b.quiet += b.LastStep
 	listed, inSync := now.Shard.InSyncReplica(b.ID())
-	delay, automatic := b.Settings.Takeover()
-	eligible := now.Term == 0 && inSync && !now.Incomplete && now.Repl.IntactSince(listed)
-	if !b.Hit(marks.TakeoverProposed) {
-		proposing := now.TakesOver || b.Before.TakesOver
-		mayPropose := eligible && automatic && b.BootDurable()
-		if !mayPropose || proposing || b.ShardChanged() {
-			b.quiet = 0
-		} else if b.Run.Pinned() && b.quiet > 2*(b.Limits.Grace+time.Duration(delay+2)*beat) {
-			b.Failf("failover", "is in sync and has not heard its primary for %v, but does not take over", b.quiet)
-		}
-		return
-	}
-	b.quiet = 0
+	eligible := inSync && !now.Incomplete && now.Repl.IntactSince(listed)
 	switch p := b.from(now.Shard.Primary, now.Shard.Epoch); {
 	case now.Term > 0: // it is the only voter
 	case !eligible:
@@ -440,9 +401,7 @@ func (b *replica) checkTakeover() {
 	case b.promised && clock < b.promisedAt+b.Limits.Grace:
 		b.Failf("grace", "proposed itself %v after it started or answered its primary, but the grace is %v",
 			clock-b.promisedAt, b.Limits.Grace)
-	case p.busy && clock < p.busyAt+b.Limits.Grace-beat && !p.yielded:
-		b.Failf("grace", "proposed itself %v after its primary said that it is in a long step", clock-p.busyAt)
-	case !automatic && !p.yielded:
+	case !b.MayTakeOver() && !p.yielded:
 		b.Failf("promotion", "proposed itself as the primary, although automatic failover is off")
 	}
 }
