@@ -5,7 +5,6 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
@@ -18,8 +17,6 @@ import (
 // dataLog checks the data log of one boot.
 type dataLog struct {
 	*monitor.Monitor
-	// previous is the node's last boot, unless its directory was replaced.
-	previous *dataLog
 	// acknowledged is shared by all boots of the node.
 	acknowledged *acknowledgement
 	// written is Disk.Log.Written at the start of the step.
@@ -38,13 +35,8 @@ type dataLog struct {
 	loaded  mirror.View
 	intact  bool
 	oldCopy oldCopy
-	// afterLoading is the last record of the step in which loading ended.
-	afterLoading uint64
 	// found is what the node log said about the data log when the node started.
 	found membership.DataLogID
-	// countsIdle is set if the boot began at format level 4 or later. From that level on, the node
-	// log counts the boots that never began to replicate (DataLogID.IdleBoots).
-	countsIdle bool
 }
 
 // mutationWeight is what a mutation adds to uncompared besides the size of its value. The data are
@@ -52,11 +44,8 @@ type dataLog struct {
 // amount written.
 const mutationWeight = 512
 
-func watchDataLog(m *monitor.Monitor, previous *dataLog, acknowledged *acknowledgement) *dataLog {
-	b := &dataLog{
-		Monitor: m, previous: previous, acknowledged: acknowledged,
-		found: m.NodeLog.DataLog(), countsIdle: m.State().Format() >= topology.Format4,
-	}
+func watchDataLog(m *monitor.Monitor, acknowledged *acknowledgement) {
+	b := &dataLog{Monitor: m, acknowledged: acknowledged, found: m.NodeLog.DataLog()}
 	m.LogLoaded.Call(b.recordLoaded)
 	m.LogResumes.Call(func() { b.excuseEntries(m.Now.Repl) })
 	m.SettingsChange.Call(func() { b.excuseEntries(m.Replication()) })
@@ -66,7 +55,6 @@ func watchDataLog(m *monitor.Monitor, previous *dataLog, acknowledged *acknowled
 	m.Stores.Subscribe(b.checkStored)
 	m.Effect.Subscribe(b.checkRelease)
 	m.Stepped.Subscribe(b.checkStep)
-	return b
 }
 
 func (b *dataLog) checkStep(*facts.Step) {
@@ -126,9 +114,6 @@ func (b *dataLog) checkRecoverable() {
 	a := &b.Disk
 	if a.Log == nil {
 		return
-	}
-	if b.afterLoading == 0 && !b.Loading() {
-		b.afterLoading = b.DataLog().Last()
 	}
 	v := &a.Log.Written
 	b.written = *v

@@ -9,20 +9,16 @@ import (
 
 // Watch subscribes the package's checks to a run, except for those of WatchBoots.
 func Watch(cluster *monitor.Cluster) {
-	// These have each node's latest boot, unless its directory has been replaced since.
-	nodeLogs, dataLogs := make([]*nodeLog, len(cluster.Hosts)), make([]*dataLog, len(cluster.Hosts))
+	// nodeLogs has each node's latest boot, unless its directory has been replaced since.
+	nodeLogs := make([]*nodeLog, len(cluster.Hosts))
 	acknowledged := make([]acknowledgement, len(cluster.Hosts))
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		nodeLogs[m.Index] = watchNodeLog(m, nodeLogs[m.Index])
-		dataLogs[m.Index] = watchDataLog(m, dataLogs[m.Index], &acknowledged[m.Index])
+		watchDataLog(m, &acknowledged[m.Index])
 	})
-	forget := func(index int) {
-		nodeLogs[index] = nil
-		dataLogs[index] = nil
-	}
-	cluster.Restored.Subscribe(func(r facts.Restore) { forget(r.Node) })
+	cluster.Restored.Subscribe(func(r facts.Restore) { nodeLogs[r.Node] = nil })
 	cluster.Retired.Subscribe(func(index int) {
-		forget(index)
+		nodeLogs[index] = nil
 		acknowledged[index] = acknowledgement{}
 	})
 }

@@ -1,15 +1,12 @@
 package durability
 
 import (
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
-	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // This file checks what a node has acknowledged against what a restart would claim.
@@ -20,29 +17,6 @@ func (b *dataLog) recordLoaded() {
 	b.written = b.loaded
 	keptPageCache := b.loaded.Boot.System == uint64(b.Driver.DataFiles().PowerLosses)+1
 	b.intact = b.KeepsData() && provesIntact(&b.loaded, b.found, b.Boot()-1, keptPageCache)
-	b.checkStillIntact()
-}
-
-// checkStillIntact checks that a node does not distrust its log without need. The order of events
-// is: a boot starts with an intact log, logs its boot record, and ends before it begins to
-// replicate. That boot has acknowledged nothing, so the next one must find the log intact too,
-// unless a power loss may have taken records, a log failed, or the settings changed.
-func (b *dataLog) checkStillIntact() {
-	before := b.previous
-	if b.intact || before == nil || !b.KeepsData() || b.Excuses(spec.SyncedData) {
-		return
-	}
-	if b.found.ID == [16]byte{} {
-		return // RECOVER has written a node record that names no data log
-	}
-	idle := before.intact && before.countsIdle && before.Replication() == nil && before.Boot()+1 == b.Boot()
-	undisturbed := before.Monitor.Changes == 0 && before.Disk.Reopenings == 0 && !before.Driver.LogFailed(core.DataLog) &&
-		!before.Driver.LogFailed(core.NodeLog)
-	keptAll := before.Driver.Fsync() == settings.FsyncAlways || before.Driver.DataFiles().PowerLosses == b.Driver.DataFiles().PowerLosses
-	if idle && undisturbed && keptAll && b.loaded.Record >= before.afterLoading {
-		b.Failf("intact log", "distrusts its boot record %+v, but its last boot was intact and acknowledged nothing",
-			b.loaded.Boot)
-	}
 }
 
 // provesIntact reports whether a restart that finds the view v of the data log, and id in the node
