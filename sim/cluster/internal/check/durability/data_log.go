@@ -17,8 +17,9 @@ import (
 // dataLog checks the data log of one boot.
 type dataLog struct {
 	*monitor.Monitor
-	// acknowledged is shared by all boots of the node.
-	acknowledged *acknowledgement
+	// lastToAcknowledge is the latest boot of the node that has acknowledged an entry, or nil. All
+	// its boots share it.
+	lastToAcknowledge **dataLog
 	// written is Disk.Log.Written at the start of the step.
 	written mirror.View
 	// excused is the last entry from before the settings last changed or the log was reopened.
@@ -44,14 +45,14 @@ type dataLog struct {
 // amount written.
 const mutationWeight = 512
 
-func watchDataLog(m *monitor.Monitor, acknowledged *acknowledgement) {
-	b := &dataLog{Monitor: m, acknowledged: acknowledged, found: m.NodeLog.DataLog()}
+func watchDataLog(m *monitor.Monitor, lastToAcknowledge **dataLog) {
+	b := &dataLog{Monitor: m, lastToAcknowledge: lastToAcknowledge, found: m.NodeLog.DataLog()}
 	m.LogLoaded.Call(b.recordLoaded)
 	m.LogResumes.Call(func() { b.excuseEntries(m.Now.Repl) })
 	m.SettingsChange.Call(func() { b.excuseEntries(m.Replication()) })
 	m.Applies.Subscribe(func(mutation *facts.Mutation) { b.uncompared += int64(len(mutation.Value)) + mutationWeight })
 	m.ReplicationBegins.Call(b.checkRecovered)
-	m.Updated.Call(b.releaseAcknowledgement)
+	m.Updated.Call(b.forgetOtherShard)
 	m.Stores.Subscribe(b.checkStored)
 	m.Effect.Subscribe(b.checkRelease)
 	m.Stepped.Subscribe(b.checkStep)
@@ -60,9 +61,6 @@ func watchDataLog(m *monitor.Monitor, acknowledged *acknowledgement) {
 func (b *dataLog) checkStep(*facts.Step) {
 	b.checkOldCopy()
 	b.checkRecoverable()
-	if b.Now.Repl != nil {
-		b.releaseTruncated()
-	}
 	if !b.Loading() {
 		b.checkSyncedRecords()
 	}

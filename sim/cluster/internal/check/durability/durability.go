@@ -11,14 +11,14 @@ import (
 func Watch(cluster *monitor.Cluster) {
 	// nodeLogs has each node's latest boot, unless its directory has been replaced since.
 	nodeLogs := make([]*nodeLog, len(cluster.Hosts))
-	acknowledged := make([]acknowledgement, len(cluster.Hosts))
+	lastToAcknowledge := make([]*dataLog, len(cluster.Hosts))
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		nodeLogs[m.Index] = watchNodeLog(m, nodeLogs[m.Index])
-		watchDataLog(m, &acknowledged[m.Index])
+		watchDataLog(m, &lastToAcknowledge[m.Index])
 	})
 	cluster.Restored.Subscribe(func(r facts.Restore) { nodeLogs[r.Node] = nil })
 	cluster.Retired.Subscribe(func(index int) {
 		nodeLogs[index] = nil
-		acknowledged[index] = acknowledgement{}
+		lastToAcknowledge[index] = nil
 	})
 }

@@ -3,7 +3,6 @@ package durability
 import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
@@ -37,7 +36,7 @@ func provesIntact(v *mirror.View, id membership.DataLogID, boot uint64, keptPage
 func (b *dataLog) checkStored(stored monitor.StoredEntry) {
 	verb, entry := stored.Verb, stored.Entry
 	a := &b.Disk
-	*b.acknowledged = acknowledgement{b, b.Now.Shard.ID, entry}
+	*b.lastToAcknowledge = b
 	if a.Log == nil || !b.Trusted() {
 		return
 	}
@@ -65,42 +64,13 @@ func (b *dataLog) checkStored(stored monitor.StoredEntry) {
 	}
 }
 
-// acknowledgement is the last entry that a node has acknowledged, and the boot that did.
-type acknowledgement struct {
-	by    *dataLog
-	shard topology.ShardID
-	entry replication.Position
-}
-
-// releaseAcknowledgement ends the promise of an earlier boot once the node has left that shard, or
-// its primary has begun a full sync. In both cases it is no longer in the in-sync set. A node in
-// another shard also discards the position that it has loaded.
-func (b *dataLog) releaseAcknowledgement() {
-	last := b.acknowledged
-	remembers := last.entry != replication.Position{} || b.loaded.Shard != topology.ShardID{}
-	if last.by == b || !remembers || !b.BootRegistered() {
+// forgetOtherShard records that a node in another shard discards the position that it has loaded.
+func (b *dataLog) forgetOtherShard() {
+	if *b.lastToAcknowledge == b || b.loaded.Shard == (topology.ShardID{}) {
 		return
 	}
-	if b.Shard().ID != last.shard || b.Hit(marks.FullSyncErased) {
-		last.entry = replication.Position{}
-	}
-	if !b.Loading() && b.Shard().ID != b.loaded.Shard {
+	if b.BootRegistered() && !b.Loading() && b.Shard().ID != b.loaded.Shard {
 		b.loaded.Shard = topology.ShardID{}
-	}
-}
-
-// releaseTruncated ends the promise if the step has erased the entry or cut it off the log.
-func (b *dataLog) releaseTruncated() {
-	now, before := &b.Now, &b.Before
-	last := b.acknowledged
-	var released bool
-	if last.by == b {
-		released = b.Hit(marks.FullSyncErased) || now.Incomplete || !b.History.Contains(now.End, last.entry)
-	} else if last.by != nil && last.by.History == b.History && now.End != before.End {
-		released = b.History.Contains(before.End, last.entry) && !b.History.Contains(now.End, last.entry)
-	}
-	if released {
-		last.entry = replication.Position{} // a later primary has released it from that promise
 	}
 }
 
@@ -110,8 +80,7 @@ func (b *dataLog) checkRecovered() {
 	if b.Before.Repl != nil || !b.Trusted() || now.Repl.BootReused() {
 		return // a hard reset has replaced the machine
 	}
-	last := *b.acknowledged
-	if last.by != nil && last.by.Disk.Failed && b.intact {
+	if last := *b.lastToAcknowledge; last != nil && last.Disk.Failed && b.intact {
 		// The previous boot's data log failed, and the boot ended before its node log recorded
 		// that. This boot takes the log for intact, although any record may be missing.
 		b.Distrust("a node stopped before it had recorded the failure of its data log")
@@ -128,18 +97,8 @@ func (b *dataLog) checkRecovered() {
 		b.Failf("intact log", "claims to have lost nothing: %t, but its logs say %t, with the boot record %+v",
 			intact, proven, b.loaded.Boot)
 	case now.Incomplete || b.Hit(marks.HistoryBegun):
-	case b.claimsAcknowledged() && !b.History.Contains(now.End, last.entry):
-		b.Failf("intact log", "claims to have lost nothing, but has acknowledged entry %v and its log ends at %v",
-			last.entry, now.End)
 	case b.loaded.Shard == now.Shard.ID && !b.loaded.Gap && b.Writes.Last.Count == 0 &&
 		!b.History.Contains(now.End, b.loaded.End):
 		b.Failf("intact log", "resumes replication at %v, but its data log reaches %v", now.End, b.loaded.End)
 	}
-}
-
-// claimsAcknowledged reports whether the node claims to have lost nothing since the boot that
-// last acknowledged an entry of its shard.
-func (b *dataLog) claimsAcknowledged() bool {
-	by := b.acknowledged.by
-	return by != nil && by.History == b.History && b.Now.Repl.IntactSince(topology.InSyncReplica{Boot: by.Boot()})
 }
