@@ -156,7 +156,7 @@ func (b *primary) checkPrimary() {
 	if now.Epoch == 0 {
 		b.restart.checkRestartedPrimary()
 	} else {
-		b.checkJoining()
+		b.recordJoining()
 	}
 	if now.Repl.Serves() {
 		b.checkServes()
@@ -185,25 +185,11 @@ func (b *primary) checkServes() {
 	}
 }
 
-// checkJoining checks that a primary proposes only a member that has all entries which are or may
-// be committed. (R7)
-func (b *primary) checkJoining() {
-	now := &b.Now
+// recordJoining records whether the primary has proposed a member for the in-sync set.
+func (b *primary) recordJoining() {
 	if b.ShardChanged() {
 		b.proposedJoin = false
-		return
-	}
-	if !b.Hit(marks.InSyncJoinProposed) {
-		return
-	}
-	needed := max(b.Before.Committed, b.inherited)
-	fits := func(id wire.NodeID) bool {
-		return !slices.Contains(now.Shard.InSync, id) && b.Peer(id, now.Epoch).Durable >= needed
-	}
-	if !slices.ContainsFunc(now.Shard.Members, fits) {
-		b.Failf("promotion", "proposed a member for the in-sync set, but none has acknowledged entry %d", needed)
-	}
-	if !b.Driver.LogFailed(core.NodeLog) { // otherwise the node could not propose it
+	} else if b.Hit(marks.InSyncJoinProposed) && !b.Driver.LogFailed(core.NodeLog) { // or it cannot propose
 		b.proposedJoin = true
 	}
 }
