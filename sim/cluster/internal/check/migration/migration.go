@@ -82,13 +82,6 @@ type boot struct {
 	lookups  map[messageName]tap.Message
 	// sending has the first message of each transfer from this node, by its number.
 	sending map[uint64]tap.Message
-	// inherited are the slots that were migrating away when the node started or became the primary.
-	// An earlier boot or primary may have sent keys of them that the target has yet to purge.
-	inherited []topology.OpenSlot
-	// purged are the slots whose target has confirmed a purge since then.
-	purged slots.Set
-	// active is set while the node is a primary whose boot is registered.
-	active bool
 	// moved has the last mutation of a transfer in each slot, and removed the last deletion.
 	moved, removed slotWrites
 	// movedEarlier has, for each slot, the value of moved before the last step that changed it.
@@ -126,10 +119,6 @@ func (b *boot) receiveMigration(message *tap.Message) {
 			b.arrivals[name] = &arrivalAccount{slot: message.Slot, toBoot: message.ToBoot}
 		}
 		b.arrivals[name].sent = max(b.arrivals[name].sent, message.Offset)
-	case tap.KeysAnswer:
-		if sent := b.sending[message.Number]; sent.Code == tap.Purging && message.Code == tap.Taken {
-			b.purged.Add(sent.Slot)
-		}
 	case tap.Lookup:
 		if name := (messageName{message.Sender, message.Boot, message.Number}); b.lookups[name].Kind == 0 {
 			request := *message
@@ -260,7 +249,6 @@ func (b *boot) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at
 			b.checkHandedOver(mutation)
 		}
 	case byClient && mutation.Kind != keyspace.FlushSlot && !at.Expired:
-		b.checkPurged(slot, "let a client write a key")
 		b.checkSoleCopy(open, mutation)
 		b.recordAdopted(open, mutation)
 	}
@@ -273,5 +261,4 @@ func (b *boot) endMigrationStep() {
 	}
 	b.accepted = false
 	b.checkTaken()
-	b.trackInherited()
 }

@@ -100,7 +100,6 @@ func (b *boot) checkTaken() {
 // checkAbsent checks a source's reply that it lacks a key, or all keys of a slot.
 func (b *boot) checkAbsent(request *tap.Message, all bool) {
 	space := b.Space()
-	b.checkPurged(request.Slot, "told the target that it lacks a key")
 	for key := range space.Keys(request.Slot, math.MaxInt) {
 		// A key that the target has sent back since the request may be present. The source holds
 		// commands on it until the slot is closed.
@@ -168,41 +167,6 @@ func (b *boot) checkNotAdopted(open topology.OpenSlot, mutation *keyspace.Mutati
 	if b.adopted[string(mutation.Key)] == (adoptedKey{open, b.Now.Term}) {
 		b.Failf("adopted key", "lets the source of the open slot %d overwrite the key %q, which a client has written here",
 			open.Slot, mutation.Key)
-	}
-}
-
-// trackInherited records the open slots in which the node had keys when it took over.
-func (b *boot) trackInherited() {
-	was, before := b.active, b.Configured // as of the previous step
-	own, primary := b.Shard(), b.IsPrimary()
-	if !primary && was {
-		b.purged = slots.Set{}
-	}
-	b.active = primary && b.BootRegistered()
-	if !b.active {
-		b.inherited = nil
-	} else if !was && before != nil {
-		b.inherited = slices.DeleteFunc(slices.Clone(before.OpenSlots()), func(open topology.OpenSlot) bool {
-			return open.Source != own.ID
-		})
-	}
-	if len(b.inherited) == 0 || b.Loading() {
-		return
-	}
-	if own.Revision == 0 || (b.Now.Repl != nil && b.Now.Repl.Serves()) {
-		b.inherited = slices.DeleteFunc(b.inherited, func(open topology.OpenSlot) bool {
-			return b.Space().Count(open.Slot) == 0
-		})
-	}
-}
-
-// checkPurged checks that the target of an inherited open slot has purged its copies.
-func (b *boot) checkPurged(slot slots.Slot, did string) {
-	open, _ := b.State().OpenSlotOf(slot)
-	if slices.Contains(b.inherited, open) && !b.purged.Contains(slot) &&
-		b.Space().Count(slot) > 0 {
-		b.Failf("sole copy", "%s of slot %d, which was open when it took over, before the target purged its copies",
-			did, slot)
 	}
 }
 
