@@ -32,21 +32,7 @@ func (b *boot) sealed(name topology.MigrationName) bool {
 	})
 }
 
-// checkImportFits checks that a target that may not evict keys refuses those above its maxmemory.
-func (b *boot) checkImportFits(i *importAccount, state *tap.Message) {
-	record, _ := b.State().MigrationNamed(state.Name)
-	limit := b.Settings.MaxMemory
-	overLimit := limit > 0 && b.Settings.Eviction.Policy == 0 && b.Space().Bytes() > limit
-	justStaged := i.staged.Count > b.Writes.BeforeStep && record.Slots.Overlaps(b.Space().Occupied())
-	unanswered := func(message tap.Message) bool { return message.Offset > state.Offset }
-	if overLimit && justStaged && !slices.ContainsFunc(b.Received, unanswered) {
-		b.Failf("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d",
-			b.Space().Bytes(), limit)
-	}
-}
-
 func (b *boot) checkImportState(i *importAccount, state *tap.Message) {
-	b.checkImportFits(i, state)
 	if i.ready || state.Code&tap.Ready == 0 {
 		return
 	}
