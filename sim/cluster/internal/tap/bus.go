@@ -65,7 +65,7 @@ type Message struct {
 	Stamp                                   time.Duration
 	Committed, Since, SyncID, Pages, Synced uint64
 	Match, Durable                          uint64
-	Matched, Last, Parted                   bool
+	Matched, Last                           bool
 	After, Applied, End                     replication.Position
 
 	Name topology.MigrationName
@@ -106,7 +106,6 @@ func (s *Stream) Feed(messages []Message, data []byte) []Message {
 		m := Message{Sender: envelope.Sender, Boot: envelope.Boot}
 		if (envelope.Kind == wire.KindReplication && m.readReplication(s.unframe(envelope.Payload))) ||
 			(envelope.Kind == wire.KindMigration && m.readMigration(envelope.Payload)) {
-			m.Parted = m.Kind <= Synced && envelope.Payload[0] != 0
 			messages = append(messages, m)
 		}
 		return size

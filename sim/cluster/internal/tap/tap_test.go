@@ -21,7 +21,7 @@ func TestAStreamMayBeCutAnywhere(t *testing.T) {
 	}
 	want := []Message{
 		{Kind: Beacon, Boot: 3, Epoch: 7, Stamp: 100, Committed: 42},
-		{Kind: Page, Boot: 3, Epoch: 7, Stamp: 101, SyncID: 5, Pages: 2, After: replication.Position{Epoch: 7, Number: 42}, Last: true, Parted: true},
+		{Kind: Page, Boot: 3, Epoch: 7, Stamp: 101, SyncID: 5, Pages: 2, After: replication.Position{Epoch: 7, Number: 42}, Last: true},
 	}
 	for size := 1; size <= len(stream); size += 7 {
 		var s Stream

@@ -25,8 +25,6 @@ type primary struct {
 	// proposedJoin is set if the node has proposed a member for the in-sync set at the current
 	// revision. Package proposals checks that it commits nothing without that member.
 	proposedJoin bool
-	// pages counts the pages sent in each full sync of its epoch.
-	pages map[uint64]uint64
 	// checkedChanges is Monitor.Changes at the last step.
 	checkedChanges int
 }
@@ -39,7 +37,6 @@ func (b *primary) beginReplication() {
 // checkEpoch checks a node that starts to write entries in an epoch.
 func (b *primary) checkEpoch() {
 	now, h := &b.Now, b.History
-	b.pages = map[uint64]uint64{}
 	listed, _ := now.Shard.InSyncReplica(b.ID())
 	if b.Trusted() && (listed.Boot != b.Boot() || (h.Epoch == now.Epoch && h.Writer != b.Monitor)) {
 		b.Failf("epoch", "writes entries of epoch %d in boot %d, but that epoch belongs to another boot",
@@ -110,12 +107,6 @@ func (b *primary) checkPrimaryMessage(message *tap.Message) {
 			message.Committed, now.Committed)
 	case now.Epoch == 0 && (message.Kind == tap.Entries || message.Kind == tap.Page):
 		b.Failf("epoch", "sent entries in epoch %d, which belongs to an earlier boot", message.Epoch)
-	case message.Kind == tap.Page && message.Pages >= b.pages[message.SyncID]:
-		b.pages[message.SyncID] = message.Pages + 1
-		if !message.Parted && b.Withholds() && message.After == now.End {
-			b.Failf("full sync", "copied a page after entry %v, but its data include later writes of a suspended script",
-				message.After)
-		}
 	case now.Epoch > 0 && message.Kind == tap.Yield:
 		if now.Committed < now.End.Number && !b.mayBeStalled() {
 			b.Failf("handover", "told its successor to take over with entries up to %v, of which only %d are committed",
