@@ -43,3 +43,24 @@ func TestEntryRecords(t *testing.T) {
 		})
 	}
 }
+
+// A crash tears off the last part of an entry, and the next boot logs the entry again.
+func TestPartsOfATornEntryAreIgnored(t *testing.T) {
+	data := bytes.Repeat([]byte("0123456789abc"), 100)
+	var log Log
+	log.SetPartSize(100)
+	log.Open(0, Numbers{})
+	log.AddEntry(&Entry{Epoch: 7, Number: 9, After: 8, Data: data}, nil)
+	replay, position := NewReplay(keyspace.New(1)), uint64(0)
+	for _, parts := range []uint64{log.Last() - 1, log.Last()} {
+		for part := range parts {
+			position++
+			if err := replay.Read(position, log.at(part+1)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if tail := replay.found.entries.Tail; len(tail) != 1 || !bytes.Equal(tail[0].Data, data) {
+		t.Errorf("%d entries recovered, or wrong data", len(tail))
+	}
+}

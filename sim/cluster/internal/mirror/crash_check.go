@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -9,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// This file checks how a log is loaded if it ends at an awkward record: within a step, or within a
-// rewrite with a gap. Real crashes seldom hit those, and a second restart is needed to notice.
+// This file checks how a log is loaded if it ends within a rewrite with a gap. Real crashes seldom
+// hit that, and a second restart is needed to notice.
 
 // crashChecks is the state of those checks.
 type crashChecks struct {
@@ -18,12 +17,7 @@ type crashChecks struct {
 	begun, finished uint64
 	// gap is the position of the record that began the current gap, until it has been checked.
 	gap uint64
-	// torn counts the steps in several parts so far.
-	torn int
 }
-
-// maxTornSteps limits the crash checks of torn steps for each boot, because each replays the log.
-const maxTornSteps = 2
 
 // checkRewriteBegan checks from which record on the replay considers the log needed.
 func (l *Log) checkRewriteBegan(r *shard.Record) error {
@@ -104,37 +98,25 @@ func (l *Log) checkCrashes(record []byte) error {
 	case l.gap > 0 && (r.Kind == shard.KindApplied || r.Kind == shard.KindMutations):
 		return l.checkEndInGap()
 	}
-	if r.Continues && !r.GoesOn && !l.Written.Gap && l.torn < maxTornSteps {
-		l.torn++
-		return l.checkTornStep()
-	}
 	return nil
 }
 
 // load replays records as if they were all that the log has from a position on.
-func load(into *keyspace.Space, first uint64, records ...[][]byte) (View, error) {
-	replay, position := shard.NewReplay(emptied(into)), first
-	for _, some := range records {
-		for _, record := range some {
-			if err := replay.Read(position, record); err != nil {
-				return View{}, err
-			}
-			position++
+func load(into *keyspace.Space, first uint64, records [][]byte) (View, error) {
+	replay := shard.NewReplay(emptied(into))
+	for i, record := range records {
+		if err := replay.Read(first+uint64(i), record); err != nil {
+			return View{}, err
 		}
 	}
-	numbers, err := replay.End(position - 1)
+	numbers, err := replay.End(first + uint64(len(records)) - 1)
 	return viewOf(0, &numbers), err
-}
-
-// needed returns the first record that a restart needs, and the records from it on.
-func (l *Log) needed() (uint64, [][]byte) {
-	first := max(l.first, l.finished)
-	return first, l.records[first-l.first:]
 }
 
 // checkEndInGap checks that a log that ends within a gap gives what it gave before the gap.
 func (l *Log) checkEndInGap() error {
-	first, records := l.needed()
+	first := max(l.first, l.finished) // a restart needs no earlier record
+	records := l.records[first-l.first:]
 	gap := l.gap
 	l.gap = 0
 	if gap <= first {
@@ -152,36 +134,6 @@ func (l *Log) checkEndInGap() error {
 	case got != want || !Equal(before, after):
 		return fmt.Errorf("if it ended within a gap, it would give %d keys and %+v instead of %d keys and %+v",
 			after.Len(), got, before.Len(), want)
-	}
-	return nil
-}
-
-// checkTornStep checks the log as if a crash had torn off the last record, which ends a step in
-// several parts, and the next boot had written the same step again.
-func (l *Log) checkTornStep() error {
-	first, records := l.needed()
-	if _, err := l.replay.End(l.Written.Record); err != nil {
-		return nil //nolint:nilerr // the log has no complete data yet
-	}
-	start := len(records) - 1
-	for ; start >= 0; start-- {
-		r, _ := shard.DecodeRecord(records[start])
-		if last, _ := shard.DecodeRecord(records[len(records)-1]); r.Kind != last.Kind {
-			return nil // records of other kinds lie between the parts
-		}
-		if !r.Continues {
-			break
-		}
-	}
-	if start < 0 {
-		return nil
-	}
-	want, again := l.Written, keyspace.New(3)
-	switch got, err := load(again, first, records[:len(records)-1], records[start:]); {
-	case err != nil:
-		return fmt.Errorf("if its last step had been torn and repeated: %w", err)
-	case !Equal(again, l.data) || (got.Applied != want.Applied && got.Applied.Epoch > 0):
-		return errors.New("if its last step had been torn and repeated, it would give other data")
 	}
 	return nil
 }
