@@ -31,9 +31,9 @@
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
-// core, or applies only if facts.Setup.Pinned holds. Those are
-// replica lag, downtime, seed peers and the rules marked
-// "pinned". The rules below include the time limits that package cluster enforces.
+// core, or applies only if facts.Setup.Pinned holds. Those are replica lag, downtime, seed peers
+// and the rules marked "pinned". The rules below include the time limits that package cluster
+// enforces.
 //
 // # What clients see
 //

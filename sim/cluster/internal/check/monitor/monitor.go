@@ -154,9 +154,8 @@ func (c *Cluster) watch(n *facts.Node) {
 // watchedMarks are the decisions that the monitor cannot see in messages, because they become raft
 // proposals or concern only the node itself.
 var watchedMarks = [...]marks.Mark{
-	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.LongestLogChosen,
-	marks.HistoryBegun, marks.Demoted, marks.FullSyncErased, marks.MigrationFrozen,
-	marks.OldCopyDropped,
+	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.LongestLogChosen, marks.HistoryBegun,
+	marks.Demoted, marks.FullSyncErased, marks.MigrationFrozen, marks.OldCopyDropped,
 }
 
 // Hit reports whether the current step has hit a mark, which must be one of watchedMarks.
