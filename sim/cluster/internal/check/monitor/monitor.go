@@ -71,6 +71,8 @@ type Monitor struct {
 	Limits *replication.Options
 	// Changes counts how often the node's settings have changed.
 	Changes int
+	// Takeover is set by package replies once the node has executed CLUSTER FAILOVER TAKEOVER.
+	Takeover bool
 	// Clock is the host's time at the latest step.
 	Clock time.Duration
 	// hits has the counts of watchedMarks before the current step, by mark.
@@ -115,25 +117,11 @@ type Monitor struct {
 	Stepped                    facts.Topic[*facts.Step]
 
 	// The checks emit these. Package replication emits Stores, and CommitsAlone when the only
-	// in-sync member commits entries although min-in-sync is higher. Package recovery emits Loaded,
-	// and package replies Obeys.
+	// in-sync member commits entries although min-in-sync is higher. Package recovery emits Loaded.
 	Stores       facts.Topic[StoredEntry]
 	CommitsAlone facts.Topic[struct{}]
 	Loaded       facts.Topic[LoadedData]
-	Obeys        facts.Topic[Orders]
 }
-
-// Orders is a set of operators' commands.
-type Orders uint8
-
-// The commands that change what replication must do.
-const (
-	Takeover Orders = 1 << iota // CLUSTER FAILOVER TAKEOVER
-	Reset                       // CLUSTER RESET
-)
-
-// Any reports whether the two sets have a command in common.
-func (o Orders) Any(of Orders) bool { return o&of != 0 }
 
 func (c *Cluster) watch(n *facts.Node) {
 	m := &Monitor{

@@ -19,7 +19,6 @@ import (
 // restart checks a primary that has restarted and needs a new epoch.
 type restart struct {
 	*monitor.Monitor
-	orders *monitor.Orders
 	// began is when replication began, and members were the shard's members then.
 	began   time.Duration
 	members []wire.NodeID
@@ -47,10 +46,10 @@ func (b *restart) checkRestartedPrimary() {
 	awaited := func(id wire.NodeID) bool {
 		return unheard(id) && b.Health(id) != topology.Failed && slices.Contains(now.Shard.Members, id)
 	}
-	b.asked = b.asked || b.orders.Any(monitor.Takeover) || b.Clock >= b.began+intactWait*b.Limits.Lease ||
+	b.asked = b.asked || b.Takeover || b.Clock >= b.began+intactWait*b.Limits.Lease ||
 		!slices.ContainsFunc(b.members, awaited)
 	before := &b.Before
-	if now.End.Epoch == 0 && before.End.Epoch > 0 && before.Shard.ID == now.Shard.ID && !b.orders.Any(monitor.Takeover) {
+	if now.End.Epoch == 0 && before.End.Epoch > 0 && before.Shard.ID == now.Shard.ID && !b.Takeover {
 		b.Failf("epoch", "changed its data in the epoch of an earlier boot, and so gave up its position %v in the shard's log",
 			before.End)
 	}
@@ -92,7 +91,7 @@ func (b *restart) checkRestartedPrimary() {
 	restored := b.Boot() >= facts.ListedBoot(&now.Shard, b.ID())+restoredGap
 	for _, id := range now.Shard.Members {
 		mustHear := slices.Contains(now.Shard.InSync, id) || !sawLog || restored
-		if !b.orders.Any(monitor.Takeover) && (awaited(id) || (unheard(id) && mustHear)) {
+		if !b.Takeover && (awaited(id) || (unheard(id) && mustHear)) {
 			b.Failf("promotion", "chose the longest log without having heard %s, which may have a longer one",
 				b.Run.NameOf(id))
 		}
@@ -167,7 +166,7 @@ func (c *cluster) checkPromoted(change *topology.Reconfigure, was *topology.Shar
 		return
 	}
 	old := c.Running(was.Primary)
-	if old == nil || old.Now.Epoch > 0 || m.replica.orders.Any(monitor.Takeover) {
+	if old == nil || old.Now.Epoch > 0 || m.Takeover {
 		return
 	}
 	a := &c.primaries[old.Index].restart

@@ -31,7 +31,7 @@ type primary struct {
 
 // beginReplication is called when the node creates its replication machine.
 func (b *primary) beginReplication() {
-	b.restart = restart{Monitor: b.Monitor, orders: &b.replica.orders, began: b.Clock, members: b.Now.Shard.Members}
+	b.restart = restart{Monitor: b.Monitor, began: b.Clock, members: b.Now.Shard.Members}
 }
 
 // checkEpoch checks a node that starts to write entries in an epoch.

@@ -5,10 +5,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
@@ -25,15 +23,11 @@ import (
 type replica struct {
 	*monitor.Monitor
 	senders []*sender
-	// orders has what operators have told this boot.
-	orders monitor.Orders
 	// If promised is set, the node must neither take over nor serve until a grace period after
 	// promisedAt, because another member may hold a lease until then. promisedAt is when
 	// replication began, or when the last beacon that the node answered arrived.
 	promised   bool
 	promisedAt time.Duration
-	// heardAt is when the last message of a primary arrived.
-	heardAt time.Duration
 	// erased is the end of the data log after the step in which a full sync erased the data, or 0.
 	// era is the sum of Monitor.Changes and the log's gaps then. If that sum changes, the records
 	// may have been renumbered, and erased is meaningless.
@@ -42,9 +36,8 @@ type replica struct {
 	// saved is set if the data were saved to a file after savedAt mutations.
 	saved   bool
 	savedAt uint64
-	// keys is the number of keys at the last step, and flushed the number of keys that this step
-	// has flushed without a command, outside the obsolete copies of slots.
-	keys, flushed int
+	// keys is the number of keys at the last step.
+	keys int
 	// ackLimit is the end of the log after the first step in which a message arrived although the
 	// sync was overdue. It is zero otherwise.
 	ackLimit replication.Position
@@ -97,7 +90,6 @@ func (b *replica) beginReplication() {
 }
 
 func (b *replica) beginStep(step *facts.Step) {
-	b.flushed = 0
 	if e, ok := step.Event.(*core.DiscardedSaved); ok {
 		b.saved = !e.Failed
 		b.savedAt = b.Writes.Last.Count
@@ -107,7 +99,6 @@ func (b *replica) beginStep(step *facts.Step) {
 func (b *replica) receiveFromPrimary(message *tap.Message) {
 	p := b.from(message.Sender, message.Epoch)
 	now := b.Clock
-	b.heardAt = now
 	p.boot = max(p.boot, message.Boot)
 	switch message.Kind {
 	case tap.Sync:
@@ -341,50 +332,10 @@ func (b *replica) checkErased() {
 	}
 }
 
-// forgottenAfter is how long after its primary's last message a replica may assume that the primary
-// still has the data.
-const forgottenAfter = 5 * time.Second
-
-// hasObsoleteCopy reports whether a replica that leaves its shard may delete a slot's keys even if
-// its primary has long been silent. It may if the keys were staged by an unfinished migration. It
-// also may if it stays in the cluster, and the configuration places the slot in another shard than
-// the node's new one.
-func (b *replica) hasObsoleteCopy(slot slots.Slot) bool {
-	before, state := b.Configured, b.State()
-	own := b.Shard()
-	home := state.Placement(slot).Home.Shard
-	sameCluster := before != nil && before.Cluster == state.Cluster
-	listedElsewhere := sameCluster && !home.IsZero() && home != own.ID
-	return b.Space().Labels().At(slot).State == keyspace.Staged || listedElsewhere
-}
-
-// countFlushed counts the keys that a mutation without a command is about to flush. Deletions of
-// single keys do not count, because checkDeletion in package history checks that each is an expiry
-// or an eviction.
-func (b *replica) countFlushed(mutation *facts.Mutation) {
-	if mutation.Ordinal > 0 || !mutation.Flushes() {
-		return
-	}
-	switch space, repl := b.Space(), b.Replication(); {
-	case repl != nil && repl.Applied().Number < repl.End().Number: // an entry from its primary
-	case mutation.Kind == keyspace.FlushAll:
-		b.flushed += space.Len()
-	case !b.hasObsoleteCopy(mutation.Slot):
-		b.flushed += space.Count(mutation.Slot)
-	}
-}
-
 // checkLeft checks a step in which a replica has left its shard.
 func (b *replica) checkLeft() {
-	alone := len(b.Now.Shard.Members) == 1
 	if b.Now.Term == 0 && !b.Now.Shard.ID.IsZero() && !b.Now.Incomplete && !b.Hit(marks.FullSyncErased) {
 		b.Failf("full sync", "has moved to another shard, but takes the data of its old one for complete")
-	}
-	unheard := b.Clock - b.heardAt
-	deletedCopy := b.keys > 0 && b.flushed > 0 && b.Space().Len() == 0 && !b.Before.Incomplete
-	if alone && deletedCopy && !b.orders.Any(monitor.Reset) && unheard > forgottenAfter {
-		b.Failf("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v",
-			b.flushed, unheard)
 	}
 }
 

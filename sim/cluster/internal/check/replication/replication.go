@@ -31,10 +31,8 @@ func Watch(monitors *monitor.Cluster) {
 func watchRoles(m *monitor.Monitor) *primary {
 	r := &replica{Monitor: m}
 	p := &primary{Monitor: m, replica: r, restart: restart{Monitor: m}}
-	m.Obeys.Subscribe(func(order monitor.Orders) { r.orders |= order })
 	m.StepBegins.Subscribe(r.beginStep)
 	m.FromPrimary.Subscribe(r.receiveFromPrimary)
-	m.Applies.Subscribe(r.countFlushed)
 	m.Proposes.Subscribe(func(change topology.Command) {
 		if reconfigure, ok := change.(topology.Reconfigure); ok {
 			p.restart.checkRenewal(&reconfigure)

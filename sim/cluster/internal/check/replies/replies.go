@@ -87,8 +87,8 @@ func (b *boot) executed(e *facts.Execution) {
 	r.suspected = ""
 	r.delayed = false
 	r.confirmers = nil
-	if r.order != 0 {
-		b.Obeys.Emit(r.order)
+	if r.takeover {
+		b.Takeover = true
 	}
 	if r.usesAll && b.IsReplica() && (r.name() == "sync" || r.name() == "exec") {
 		r.usesData = false // a dump describes the node, and queued commands fail one by one

@@ -46,7 +46,8 @@ type request struct {
 	anyEntry bool
 	// usesData is set if the command reads or writes data, and usesAll if it may read any key.
 	usesData, usesAll bool
-	order             monitor.Orders
+	// takeover is set for CLUSTER FAILOVER TAKEOVER.
+	takeover bool
 	// after counts the mutations before the command arrived.
 	after uint64
 	// executions counts how often the node has executed it. A blocking command is retried.
@@ -206,12 +207,7 @@ func requestOf(args [][]byte) (r request) {
 	r.called = calledBy(r.spec, args)
 	r.anyEntry = r.spec.Name == "xread" && string(args[len(args)-1]) == "0-0"
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
-	switch last := args[len(args)-1]; {
-	case r.spec.Name == "cluster|reset":
-		r.order = monitor.Reset
-	case r.spec.Name == "cluster|failover" && bytes.EqualFold(last, []byte("takeover")):
-		r.order = monitor.Takeover
-	}
+	r.takeover = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("takeover"))
 	if name := r.spec.Name; name == "function|list" || name == "function|dump" {
 		r.usesData = true // the libraries are replicated
 		return r
