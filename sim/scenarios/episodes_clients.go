@@ -19,8 +19,6 @@ func readHeavy(e *episode) {
 	e.workload.Weights[cluster.FamilyGet] *= 3
 }
 
-func appendHeavy(e *episode) { e.workload.Weights[cluster.FamilyAppend] *= 4 }
-
 func largeHeavy(e *episode) { e.workload.Weights[cluster.FamilyLarge] = 200 }
 
 // expiryHeavy gives most keys a short TTL.

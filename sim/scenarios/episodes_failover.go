@@ -129,31 +129,6 @@ func orphanPrimaries(e *episode) {
 	}
 }
 
-// partitionShard cuts the links between a primary, its replica and the voters, in various
-// combinations. A node that is not certain to be the primary must not serve.
-func partitionShard(e *episode) {
-	nodes := e.config.NodeNames()
-	half := len(nodes) / 2
-	shard := e.source.IntN(max(half, 1))
-	one, other := nodes[shard], nodes[half+shard]
-	if e.source.Chance(500_000) { // either may be the primary by now
-		one, other = other, one
-	}
-	f := sim.Fault{At: e.at, Kind: sim.FaultPartition, Hosts: []string{one}, For: e.between(100*time.Millisecond, 12*time.Second)}
-	if e.source.Chance(300_000) {
-		f.Kind = sim.FaultPartitionOneWay
-	}
-	f.Peers = oneOf(e.source, []string{other}, without(nodes, []string{one, other}), without(nodes, f.Hosts))
-	if isolates := len(f.Peers) == len(nodes)-1; isolates && e.source.Chance(700_000) {
-		f.For = e.between(8*time.Second, 12*time.Second) // longer than the node timeout
-	}
-	if f.Kind == sim.FaultPartitionOneWay && e.source.Chance(500_000) {
-		f.Hosts, f.Peers = f.Peers, f.Hosts
-	}
-	e.fault(f)
-	e.at += f.For
-}
-
 // isolation returns a partition of a random node from the other nodes, but not from clients.
 func isolation(e *episode, shortest, longest time.Duration) sim.Fault {
 	nodes := e.config.NodeNames()
@@ -195,17 +170,6 @@ func followFirstNode(nodes []cluster.NodeConfig) {
 // pauseBriefly pauses a node for about a lease plus the grace period.
 func pauseBriefly(e *episode) {
 	e.schedule(sim.FaultPause, e.pick(e.config.NodeNames(), 1, 1), e.source.Exponential(500*time.Millisecond))
-}
-
-// slowDown slows the links, the disk or the steps of a node so much that a replica falls behind.
-func slowDown(e *episode) {
-	f := oneOf(e.source,
-		sim.Fault{Kind: sim.FaultThrottle, Amount: e.source.Between(10_000, 60_000)},
-		sim.Fault{Kind: sim.FaultDelay, Amount: int64(e.between(50*time.Millisecond, 900*time.Millisecond))},
-		sim.Fault{Kind: sim.FaultDiskSlow, Amount: e.source.Between(10, 510)},
-		sim.Fault{Kind: sim.FaultSlow, Amount: int64(e.between(time.Millisecond, 20*time.Millisecond))})
-	f.At, f.Hosts, f.For = e.at, []string{e.any("node")}, e.between(time.Second, 8*time.Second)
-	e.fault(f)
 }
 
 // driftToBound sets the clocks to the most drift that a lease allows.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -20,6 +21,36 @@ func faults(classes sim.FaultMix) episodeFunc {
 		}
 		targets.Allow = func(f sim.Fault, _ []sim.Fault) bool { return tolerable(e, f) }
 		e.drawFaults(classes, targets)
+	}
+}
+
+// faultsOf draws some of the swarm's kinds of fault in every run, each with about the given pause.
+func faultsOf(pause time.Duration, kinds ...sim.FaultKind) episodeFunc {
+	var classes sim.FaultMix
+	for _, class := range swarmFaults {
+		if slices.Contains(kinds, class.Kind) {
+			class.On, class.Every = random.Million, pause
+			classes = append(classes, class)
+		}
+	}
+	return faults(classes)
+}
+
+// partitions draws partitions in one or both directions. The given share of them spares the
+// clients' links.
+func partitions(pause time.Duration, spared int) episodeFunc {
+	return func(e *episode) {
+		faultsOf(pause, sim.FaultPartition, sim.FaultPartitionOneWay)(e)
+		e.spareClients(e.source, spared)
+	}
+}
+
+// spareClients limits a share of the plan's network faults to the links between nodes.
+func (s *builder) spareClients(source *random.Stream, share int) {
+	for i := range s.plan.Faults {
+		if f := &s.plan.Faults[i]; f.Kind.Network() && len(f.Peers) == 0 && source.Chance(share) {
+			f.Peers = without(s.config.NodeNames(), f.Hosts)
+		}
 	}
 }
 
@@ -51,37 +82,10 @@ func outage(nodes int, shortest, longest time.Duration, kinds ...sim.FaultKind) 
 	}
 }
 
-// logsOrSpares lets nodes go down. In half of the runs all keep a data log. In the others, the last
-// few own no slots.
-func logsOrSpares(spares int) episodeFunc {
-	return func(e *episode) {
-		if e.stream("mortals").Chance(500_000) {
-			e.enableDataLog()
-		} else {
-			e.makeSpares(spares)
-		}
-	}
-}
-
 func anyCoverage(e *episode) { e.config.FullCoverage = e.source.Chance(500_000) }
 
 func pauseClients(e *episode) {
 	e.schedule(sim.FaultPause, e.pick(e.config.ClientNames(), 1, 2), e.between(10*time.Millisecond, 10*time.Second))
-}
-
-// degradeLinks degrades the links between some hosts and the rest, without cutting them.
-func degradeLinks(e *episode) {
-	hosts := append(e.config.NodeNames(), e.config.ClientNames()...)
-	f := sim.Fault{At: e.at, For: e.between(time.Second, 15*time.Second), Hosts: e.pick(hosts, 1, len(hosts)/2)}
-	switch f.Kind = oneOf(e.source, sim.FaultLoss, sim.FaultDelay, sim.FaultDuplicate, sim.FaultReorder, sim.FaultCorrupt); f.Kind {
-	case sim.FaultDelay:
-		f.Amount = int64(e.between(time.Millisecond, 400*time.Millisecond))
-	case sim.FaultCorrupt:
-		f.Amount = e.source.Between(1_000, 100_000)
-	default:
-		f.Amount = e.source.Between(1_000, 300_000)
-	}
-	e.fault(f)
 }
 
 // losePackets makes some nodes lose most of their packets.
@@ -143,26 +147,6 @@ func cutSingleLinks(e *episode) {
 	}
 }
 
-// cutOffNode partitions a node from another node, from all nodes or from all hosts, in one or both
-// directions.
-func cutOffNode(e *episode) {
-	nodes := e.config.NodeNames()
-	f := sim.Fault{At: e.at, Kind: sim.FaultPartition, For: e.between(time.Millisecond, 4*time.Second), Hosts: e.pick(nodes, 1, 1)}
-	switch others := without(nodes, f.Hosts); e.source.IntN(3) {
-	case 0:
-		f.Peers = e.pick(others, 1, 1)
-	case 1:
-		f.Peers = others
-	}
-	if e.source.Chance(600_000) {
-		f.Kind = sim.FaultPartitionOneWay
-	}
-	if len(f.Peers) > 0 && e.source.Chance(500_000) {
-		f.Hosts, f.Peers = f.Peers, f.Hosts
-	}
-	e.fault(f)
-}
-
 // holdFaults checks that the shards serve while the last faults go on. Half of these runs end with
 // a partition that is partial, or cuts only one direction.
 func holdFaults(e *episode) {
@@ -203,21 +187,8 @@ func healOnlySome(e *episode) {
 	}
 }
 
-// upgradeInTurn performs repeated rolling upgrades, so that nodes with different settings run
-// together. Each node restarts from its disk.
-func upgradeInTurn(e *episode) {
-	drawUpgrade(&e.config.Upgrade, e.stream("settings"))
-	e.at = e.between(time.Second, 10*time.Second)
-	for release := int64(1); e.at < e.options.Duration; release++ {
-		for _, node := range e.config.NodeNames() {
-			f := sim.Fault{At: e.at, Kind: sim.FaultUpgrade, Hosts: []string{node}, Amount: release}
-			if f.For = e.between(10*time.Millisecond, 3*time.Second); tolerable(e, f) {
-				e.fault(f)
-			}
-			e.at += e.between(100*time.Millisecond, 10*time.Second)
-		}
-	}
-}
+// changeWithRelease makes some settings depend on the release that a node runs.
+func changeWithRelease(e *episode) { drawUpgrade(&e.config.Upgrade, e.source) }
 
 // addressChanges is the class of faults that restart a node at another IP address: either a fresh
 // one or one from a small pool that other nodes may have used.

@@ -97,11 +97,7 @@ func (m *mix) drawDenseFaults() {
 			return m.allows(f, overlapping) && (!isOutage(f) || len(others) < most)
 		},
 	})
-	for i := range m.plan.Faults {
-		if f := &m.plan.Faults[i]; f.Kind.Network() && len(f.Peers) == 0 && source.Chance(750_000) {
-			f.Peers = without(nodes, f.Hosts)
-		}
-	}
+	m.spareClients(source, 750_000)
 }
 
 // isOutage reports whether a fault makes nodes unreachable.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -16,7 +17,8 @@ var table = []recipe{
 		shape{nodes: 6, clients: 8, duration: 30 * time.Second},
 	).requiring(marks.CommandRefused),
 	clusterScenario("lossy", "links lose, delay, duplicate, reorder and corrupt packets",
-		shape{nodes: 6, clients: 8, duration: time.Minute, with: sharedSecret}, every(3*time.Second, degradeLinks),
+		shape{nodes: 6, clients: 8, duration: time.Minute, with: sharedSecret},
+		faultsOf(15*time.Second, sim.FaultLoss, sim.FaultDelay, sim.FaultDuplicate, sim.FaultReorder, sim.FaultCorrupt),
 	).requiring(marks.DatagramDamaged, marks.IndirectProbe, marks.NackSent),
 	clusterScenario("partition", "some hosts are partitioned from the rest, in one or both directions, briefly or for long",
 		shape{nodes: 8, clients: 8, duration: 2 * time.Minute}, suspectOften, every(10*time.Second, splitHosts), isolateNonVoters,
@@ -34,12 +36,12 @@ var table = []recipe{
 		every(2*time.Second, losePackets), every(5*time.Second, outage(2, 500*time.Millisecond, 8*time.Second, sim.FaultPause)),
 	).requiring(marks.SuspicionConfirmed, marks.SuspicionRefuted, marks.SuspicionExpired, marks.PauseForgiven),
 	clusterScenario("flapping", "nodes come and go: short partitions, pauses, crashes and restarts",
-		shape{nodes: 9, clients: 4, duration: 3 * time.Minute, with: sharedSecret}, anyCoverage, logsOrSpares(4),
+		shape{nodes: 9, clients: 4, duration: 3 * time.Minute, with: dataLogs | sharedSecret}, anyCoverage,
 		every(7*time.Second, outage(2, time.Second, 20*time.Second, sim.FaultPartition, sim.FaultPause)),
 		every(12*time.Second, outage(2, time.Millisecond, 40*time.Second, sim.FaultCrash)),
 	).requiring(marks.RebootFromRecord, marks.SuspicionRefuted, marks.Refuted, marks.GossipToTheDead),
-	clusterScenario("upgrade", "rolling upgrades change the nodes' settings back and forth",
-		shape{nodes: 7, clients: 4, duration: 2 * time.Minute}, logsOrSpares(5), upgradeInTurn,
+	clusterScenario("upgrade", "nodes restart with other releases, which change their settings back and forth",
+		shape{nodes: 7, clients: 4, duration: 2 * time.Minute, with: dataLogs}, changeWithRelease, faultsOf(3*time.Second, sim.FaultUpgrade),
 	).requiring(marks.RebootFromRecord),
 	clusterScenario("moving", "nodes restart at other IP addresses, one by one and all at once, under other faults",
 		shape{nodes: 5, duration: 40 * time.Second, with: partialCoverage | lateDatagrams}, every(4*time.Second, bumpEpoch), moveNodes,
@@ -99,7 +101,7 @@ var table = []recipe{
 	clusterScenario("failover", "nodes crash, pause or are partitioned, one at a time, and replicas take over without data loss",
 		shape{nodes: 6, clients: 5, members: 2, duration: time.Minute}, inTurn(failOne)),
 	clusterScenario("partition-primary", "a primary, its replica and the voters are partitioned in every way, while clients reach them all",
-		shape{nodes: 6, clients: 5, members: 2, duration: time.Minute}, inTurn(partitionShard),
+		shape{nodes: 6, clients: 5, members: 2, duration: time.Minute}, partitions(8*time.Second, random.Million),
 	).requiring(marks.LeaseLapsed),
 	clusterScenario("double-failure", "two of a shard's three nodes fail in quick succession, and the third must have all data",
 		shape{nodes: 6, clients: 5, members: 3, duration: time.Minute}, inTurn(failTwo)),
@@ -117,7 +119,8 @@ var table = []recipe{
 		shape{nodes: 4, clients: 6, members: 2, duration: time.Minute},
 		inTurn(isolateFromWriters), every(10*time.Second, outage(1, 10*time.Millisecond, time.Second, sim.FaultKill))),
 	clusterScenario("slow-replica", "replicas fall behind because of slow links, slow disks or slow processing",
-		shape{nodes: 6, clients: 6, members: 2, duration: time.Minute}, appendHeavy, every(3*time.Second, slowDown)),
+		shape{nodes: 6, clients: 6, members: 2, duration: time.Minute},
+		faultsOf(10*time.Second, sim.FaultThrottle, sim.FaultDelay, sim.FaultDiskSlow, sim.FaultSlow)),
 	clusterScenario("clock-drift", "clocks drift up to the lease's bound, while primaries that clients can still reach are replaced",
 		shape{nodes: 6, clients: 6, members: 2, duration: time.Minute}, readHeavy, driftToBound, inTurn(isolateFromWriters)),
 	clusterScenario("pause-between", "nodes pause briefly and often, even between a request and its reply, during failovers",
@@ -145,7 +148,7 @@ var table = []recipe{
 	).requiring(marks.MigrationCommitted),
 	clusterScenario("reshard-partition", "slots migrate between nodes that are partitioned from each other, the voters or clients",
 		shape{nodes: 4, clients: 5, operators: 2, duration: 40 * time.Second, with: migrating | partialCoverage},
-		reshards(time.Second, 0), migrations(time.Second), every(time.Second, cutOffNode),
+		reshards(time.Second, 0), migrations(time.Second), partitions(4*time.Second, 500_000), every(4*time.Second, loseReply),
 	).requiring(marks.KeysMoved, marks.KeysInDoubt, marks.MigrationCommitted, marks.MigrationResent),
 	clusterScenario("migrate-unknown", "the source cannot tell whether a MIGRATE succeeded, and the operator retries it",
 		shape{duration: focusedLength}, focusOn(onKeyByKey, "lost replies"),
