@@ -99,16 +99,6 @@ func crashAll(e *episode) {
 	e.schedule(sim.FaultCrash, e.config.NodeNames(), e.between(time.Millisecond, 2*time.Second))
 }
 
-// restartInBurst stops nodes so often that they are stopped again while they load their keys.
-func restartInBurst(e *episode) {
-	nodes := e.pick(e.config.NodeNames(), 1, 2)
-	for range 1 + e.source.IntN(5) {
-		kind := oneOf(e.source, sim.FaultCrash, sim.FaultCrash, sim.FaultKill)
-		e.at = e.schedule(kind, nodes, e.between(time.Microsecond, 20*time.Millisecond))
-		e.at += e.source.Exponential(5 * time.Millisecond)
-	}
-}
-
 // rewriteConstantly gives the nodes many keys, and low thresholds for rewriting their data logs.
 func rewriteConstantly(e *episode) {
 	e.config.RewriteMinSize, e.config.RewritePercentage = e.source.Between(300, 20_000), e.source.Between(1, 50)

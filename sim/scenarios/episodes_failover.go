@@ -36,14 +36,10 @@ func switchOver(e *episode) {
 	}
 }
 
-// raceFailovers sends CLUSTER FAILOVER to two nodes at once, and often stops a third.
+// raceFailovers sends CLUSTER FAILOVER to two nodes at once.
 func raceFailovers(e *episode) {
-	for _, e := range []*episode{e, e.rival()} {
-		e.when(e.at+e.source.Exponential(20*time.Millisecond)).send(e.any("node"), failoverCommand(e.source)...)
-	}
-	if e.source.Chance(400_000) {
-		stop(e.when(e.at+e.source.Exponential(50*time.Millisecond)), e.any("node"), 100*time.Millisecond, 4*time.Second)
-	}
+	failOver(e)
+	failOver(e.rival().when(e.at + e.source.Exponential(20*time.Millisecond)))
 }
 
 // changeMinimum changes min-in-sync now and then.
@@ -63,69 +59,23 @@ func liftMinimum(e *episode, nodes []string) {
 	}
 }
 
-// shardOfThree returns the names of a shard's nodes, if the shape has three members.
-func shardOfThree(e *episode, shard int) (names []string) {
-	nodes := e.config.NodeNames()
-	for i := shard % len(nodes); i < len(nodes); i += max(len(nodes)/3, 1) {
-		names = append(names, nodes[i])
-	}
-	return names
-}
-
-// stop takes a node away by a crash, a kill, a pause or a partition, and returns when that ends.
-func stop(e *episode, node string, shortest, longest time.Duration) (end time.Duration) {
-	kind := oneOf(e.source, sim.FaultCrash, sim.FaultKill, sim.FaultPause, sim.FaultPartition)
-	return e.schedule(kind, []string{node}, e.between(shortest, longest))
-}
-
-// failOne takes a node away. If that lasts long enough, another member of its shard takes over.
-func failOne(e *episode) {
-	kind, node := oneOf(e.source, sim.FaultCrash, sim.FaultPause, sim.FaultPartition), e.pick(e.config.NodeNames(), 1, 1)
-	length := e.between(100*time.Millisecond, 8*time.Second)
-	if e.source.Chance(400_000) { // it restarts before it can be replaced
-		kind, length = sim.FaultCrash, e.between(10*time.Millisecond, 900*time.Millisecond)
-	}
-	e.at = e.schedule(kind, node, length)
-}
-
-// failTwo takes a member of a shard away, and soon afterwards one that may have replaced it.
-func failTwo(e *episode) {
-	members := shardOfThree(e, e.source.IntN(2))
-	two := e.pick(members, 2, 2)
-	// First make one replica miss the last writes. It is then also the first to notice the failure.
-	if e.source.Chance(500_000) {
-		cut := sim.Fault{At: e.at, Kind: sim.FaultPartition, Hosts: two[:1], Peers: e.pick(without(members, two[:1]), 1, 1)}
-		cut.For = e.between(50*time.Millisecond, 900*time.Millisecond)
-		e.fault(cut)
-		e.at += cut.For
-	}
-	end := stop(e, two[0], 3*time.Second, 9*time.Second)
-	e.wait(4 * time.Second)
-	e.at = max(end, stop(e, two[len(two)-1], time.Second, 6*time.Second))
-}
-
-// failAll takes all but one member of a shard away for long, and the last one after their return.
-func failAll(e *episode) {
-	members := shardOfThree(e, e.source.IntN(2))
-	last, end := oneOf(e.source, members...), e.at
-	for _, member := range without(members, []string{last}) {
-		end = max(end, stop(e.when(e.at+e.between(0, 3*time.Second)), member, 4*time.Second, 10*time.Second))
-	}
-	e.at = stop(e.when(end+e.between(0, 6*time.Second)), last, time.Second, 6*time.Second)
-}
-
-// orphanPrimaries fails both replicas of a primary for long enough that a replica migrates to it
-// from another shard. Then the primary fails, and the migrated replica must have all of its data.
-func orphanPrimaries(e *episode) {
-	victim := e.source.IntN(2)
-	for e.at = e.between(3*time.Second, 6*time.Second); e.at < e.options.Duration; e.at += e.between(5*time.Second, 9*time.Second) {
-		members := shardOfThree(e, victim)
-		for _, replica := range members[1:] {
-			stop(e.when(e.at+e.between(0, time.Second)), replica, 24*time.Second, 28*time.Second)
+// failMembers takes members of a shard away, in a random order. Each leaves at about its
+// own time from the start of the episode, and stays away for about the same length.
+func failMembers(length time.Duration, starts ...time.Duration) episodeFunc {
+	return func(e *episode) {
+		var members []string
+		nodes, shards := e.config.NodeNames(), len(e.config.Nodes)-len(e.config.Spares())
+		for i := e.source.IntN(shards); i < len(nodes); i += shards {
+			members = append(members, nodes[i])
 		}
-		end := stop(e.when(e.at+e.between(16*time.Second, 22*time.Second)), members[0], time.Second, 8*time.Second)
-		e.at = max(end, e.at+29*time.Second)
-		victim = 1 - victim // the other shard now has a replica less
+		e.source.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+		began := e.at
+		for i := range min(len(members), len(starts)) {
+			kind := oneOf(e.source, sim.FaultCrash, sim.FaultKill, sim.FaultPause, sim.FaultPartition)
+			at := began + starts[i] + e.between(0, 2*time.Second)
+			end := e.when(at).schedule(kind, members[i:i+1], length+e.between(0, 3*time.Second))
+			e.at = max(e.at, end)
+		}
 	}
 }
 
@@ -165,11 +115,6 @@ func followFirstNode(nodes []cluster.NodeConfig) {
 	for i := 1; i < len(nodes); i++ {
 		nodes[i].Share, nodes[i].Follows = 0, 1
 	}
-}
-
-// pauseBriefly pauses a node for about a lease plus the grace period.
-func pauseBriefly(e *episode) {
-	e.schedule(sim.FaultPause, e.pick(e.config.NodeNames(), 1, 1), e.source.Exponential(500*time.Millisecond))
 }
 
 // driftToBound sets the clocks to the most drift that a lease allows.

@@ -109,20 +109,6 @@ func suspectOften(e *episode) {
 	e.workload.Weights[cluster.FamilyChannels] = 10
 }
 
-// splitHosts cuts some nodes and clients off from the rest, in one or both directions.
-func splitHosts(e *episode) {
-	nodes, clients := e.config.NodeNames(), e.config.ClientNames()
-	f := sim.Fault{At: e.at, Kind: sim.FaultPartition, For: e.between(100*time.Millisecond, 40*time.Second)}
-	if e.source.Chance(300_000) {
-		f.Kind = sim.FaultPartitionOneWay
-	}
-	f.Hosts = append(e.pick(nodes, 1, len(nodes)/2), e.pick(clients, 0, len(clients)/2)...)
-	if rest := without(nodes, f.Hosts); e.source.Chance(300_000) && len(rest) > 0 {
-		f.Peers = rest[:1] // a partial partition: the remaining hosts reach both sides
-	}
-	e.fault(f)
-}
-
 // isolateNonVoters, in some runs, cuts off the non-voters until both sides have declared each other
 // dead and gossip has died down. No voter then tries to reach them, so only failure detection can
 // reunite the cluster.
