@@ -101,13 +101,6 @@ func moveKeys(e *episode, slot, target string, batch, timeout int, options ...st
 	e.send("owner-"+slot, append([]string{"MOVEKEYS", slot, "@" + target, fmt.Sprint(batch), fmt.Sprint(timeout)}, options...)...)
 }
 
-// reshardAtOnce migrates a slot key by key without pausing.
-func reshardAtOnce(e *episode, slot, target string) {
-	openSlot(e, slot, target)
-	moveKeys(e, slot, target, 10, 1+e.source.IntN(1000))
-	e.setSlot(target, slot, "NODE", "#"+target)
-}
-
 // reshardCarelessly migrates a slot key by key, with random pauses and omitted steps.
 func reshardCarelessly(e *episode, slot, target string) {
 	owner := "owner-" + slot
@@ -298,62 +291,15 @@ func disturbMostRuns(e *episode) {
 	faults(configurationFaults)(e)
 }
 
-// fixMigrationTiming makes all migrations take the same time: network and disk latencies are
-// constant, and each key is sent in its own message, so that a migration has several. It returns
-// that time plus a margin. The first two nodes own the slots, and the others only vote.
-func fixMigrationTiming(e *episode) (length time.Duration) {
-	e.workload.Pause = 10 * time.Millisecond // so that clients hit every phase too
-	disk := e.between(time.Millisecond, 50*time.Millisecond)
-	e.config.Network.Latency, e.config.Network.Jitter = time.Millisecond, 0
-	for i := range e.config.Nodes {
-		node := &e.config.Nodes[i]
-		if node.DiskLatency = disk; i >= 2 {
-			node.DiskLatency, node.Share = time.Millisecond, 0
-		}
+// failOverInMigration replaces the primary at either end of the next migration that reaches some
+// phase, with CLUSTER FAILOVER or by killing it.
+func failOverInMigration(e *episode) {
+	e = e.after(oneOf(e.source, marks.MigrationBegun, marks.MigrationFrozen, marks.KeysArrived, marks.KeysMoved), 0)
+	if e.source.Chance(500_000) {
+		failOverMarked(e)
+		return
 	}
-	for i := range e.config.Clients {
-		e.config.Clients[i].Depth = 1 + e.source.IntN(4)
-	}
-	e.fault(sim.Fault{Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: points.SmallPage.String(), Amount: random.Million})
-	return 40*time.Millisecond + 4*disk
-}
-
-// failOverInEveryPhase moves the shared slots back and forth at a steady pace, and fails an end
-// over slightly later in each group of eight migrations. A group covers both kinds, source and
-// target, and both CLUSTER FAILOVER and a killed primary.
-func failOverInEveryPhase(e *episode) {
-	length := fixMigrationTiming(e)
-	e.config.Lease = 200 * time.Millisecond
-	// Nodes 1 and 3 form one shard, 2 and 4 the other.
-	for i := 2; i < min(4, len(e.config.Nodes)); i++ {
-		e.config.Nodes[i].Follows, e.config.Nodes[i].DiskLatency = i-1, e.config.Nodes[i-2].DiskLatency
-	}
-	const variants = 8
-	offset, primaries := time.Duration(e.options.Seed%variants), [2]int{1, 2}
-	const pace = 2 * time.Second // the old primary has time to get back in sync
-	// These slots never move, so they name the current primaries of the two shards.
-	owners := [2]string{"owner-0", fmt.Sprint("owner-", slots.Count-1)}
-	_, used := e.workload.Slots()
-	all := int(e.options.Duration/pace) - 1
-	for i := range all {
-		e, slot := e.when(time.Duration(i+1)*pace), used[i%len(used)]
-		to := (i/len(used) + 1 + int(slot)*2/slots.Count) % 2
-		e.operator = 1 + i%3
-		if target := owners[to]; i%2 == 0 {
-			e.migrate(fmt.Sprint(slot), target)
-		} else {
-			reshardAtOnce(e, fmt.Sprint(slot), target)
-		}
-		side, phases := (to+i/2)%2, (all+variants-1)/variants
-		last := primaries[side]
-		primaries[side] = 2*side + 4 - last
-		e.at += length * (variants*time.Duration(i/variants) + offset) / time.Duration(variants*phases)
-		if i/4%2 == 0 {
-			e.by(4).send(nodeName(primaries[side]), "CLUSTER", "FAILOVER")
-		} else {
-			e.schedule(sim.FaultKill, []string{nodeName(last)}, e.between(1200*time.Millisecond, 1800*time.Millisecond))
-		}
-	}
+	e.inject(markedNode(e), sim.FaultKill, 4*time.Second)
 }
 
 // migrateSlowly throttles a migration, so that a fault interrupts it with only some keys staged.
