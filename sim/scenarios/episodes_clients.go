@@ -21,12 +21,6 @@ func readHeavy(e *episode) {
 
 func largeHeavy(e *episode) { e.workload.Weights[cluster.FamilyLarge] = 200 }
 
-// expiryHeavy gives most keys a short TTL.
-func expiryHeavy(e *episode) {
-	e.workload.Weights[cluster.FamilyExpiry] = 100
-	e.workload.Crowd, e.workload.Cache, e.workload.Weights[cluster.FamilyCrowd] = 300, true, 100
-}
-
 // narrowWorkload spends most operations on a few commands of up to three families, and on very few
 // keys. A bug that needs two particular commands on one key then gets them often.
 func narrowWorkload(e *episode) {

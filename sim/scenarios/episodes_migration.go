@@ -249,13 +249,6 @@ func drainNode(e *episode) {
 // askTargetsEarly makes clients send some commands to a migration's target before it owns the slot.
 func askTargetsEarly(e *episode) { e.config.Heirs = 100_000 }
 
-// killTarget kills the target of the next atomic migration. That takes milliseconds, so random
-// faults rarely hit one.
-func killTarget(e *episode) {
-	delay := e.between(0, 7*time.Millisecond)
-	e.after(marks.MigrationBegun, delay).strike("partner-marked", sim.Fault{Kind: sim.FaultKill, For: 100 * time.Millisecond})
-}
-
 // loseReply cuts the target of the next MIGRATE off as the keys arrive. The source cannot tell
 // whether they have, and the operator sends them again.
 func loseReply(e *episode) {
@@ -265,31 +258,6 @@ func loseReply(e *episode) {
 
 // useSiblingKeys makes scripts use undeclared keys, which may be at the other end of a migration.
 func useSiblingKeys(e *episode) { e.config.SiblingKeys = 300_000 }
-
-// slowSomeDisks, in some runs, gives some nodes a slow disk, so that they apply changes of slot
-// ownership later than others.
-func slowSomeDisks(e *episode) {
-	source := e.stream("slowly")
-	if !source.Chance(500_000) {
-		return
-	}
-	for i := range e.config.Nodes {
-		if source.Chance(400_000) {
-			e.config.Nodes[i].DiskLatency = source.Duration(20*time.Millisecond, 200*time.Millisecond)
-		}
-	}
-}
-
-// disturbMostRuns adds faults, late datagrams and clients that follow redirects late. In the other
-// runs, clients must notice only a few redirects.
-func disturbMostRuns(e *episode) {
-	if e.stream("calm").Chance(300_000) {
-		return
-	}
-	e.delayDatagrams()
-	e.config.Hesitations = e.stream("hesitations").IntN(300_000)
-	faults(configurationFaults)(e)
-}
 
 // failOverInMigration replaces the primary at either end of the next migration that reaches some
 // phase, with CLUSTER FAILOVER or by killing it.
