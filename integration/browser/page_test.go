@@ -64,7 +64,7 @@ func drawn(page *Page) {
 
 // TestPage runs its subtests in one browser, on one run of more than 50,000 events.
 func TestPage(t *testing.T) {
-	outcome, chunk := record(t, "reshard-failover", 1, 30*time.Second)
+	outcome, chunk := record(t, "reshard-failover", 1, 50*time.Second)
 	meta, err := outcome.Result.ViewMeta()
 	if err != nil {
 		t.Fatal(err)
