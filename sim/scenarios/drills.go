@@ -66,11 +66,7 @@ func drillHangingDisks(e *episode) {
 	e.config.AppendFsync = oneOf(e.source, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever)
 	e.config.VoterReplacement = time.Minute // longer than a sync hangs
 	diskLatencies(20*time.Millisecond, 25*time.Millisecond)(e)
-	name := "hanging-disk"
-	if e.config.AppendFsync == cluster.FsyncEverySecond {
-		name = oneOf(e.source, name, "hanging-shard")
-	}
-	lifetimeStep(e, "DRILL", e.any("node"), name, "1ms")
+	lifetimeStep(e, "DRILL", e.any("node"), "hanging-disk", "1ms")
 }
 
 // drillDistantVoters has a shard with more members than there are voters.

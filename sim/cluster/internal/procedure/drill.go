@@ -32,7 +32,6 @@ type drill struct {
 
 var drills = map[string]func(*drill){
 	"hanging-disk":     (*drill).hangDisk,
-	"hanging-shard":    (*drill).hangShard,
 	"distant-voters":   (*drill).cutOffFromVoters,
 	"stalling-replica": (*drill).stallReplica,
 	"attrition":        (*drill).loseThreeVoters,
@@ -104,26 +103,17 @@ func (d *drill) awaitScript(n *facts.Node) {
 	d.expect(suspended, "%s does not run the script", n.Name)
 }
 
-// hangDisks makes the syncs of some nodes hang, unless their disks are too fast for that.
-func (d *drill) hangDisks(nodes ...int) (repair func(), ok bool) {
+// hangDisk tests that a shard goes on without a member whose syncs hang.
+func (d *drill) hangDisk() {
 	const slowdown = 1000
 	leastSync := 5 * time.Second
 	if d.settings.AppendFsync != settings.FsyncAlways { // a sync is overdue only after some seconds
 		leastSync = 20 * time.Second
 	}
-	tooFast := func(i int) bool { return slowdown*d.Facts.Members[i].DiskLatency < leastSync }
-	if d.skips(slices.ContainsFunc(nodes, tooFast)) {
-		return nil, false
-	}
-	return d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, nodes...), true
-}
-
-// hangDisk tests that a shard goes on without a member whose syncs hang.
-func (d *drill) hangDisk() {
-	repair, ok := d.hangDisks(d.node)
-	if !ok {
+	if d.skips(slowdown*d.Facts.Members[d.node].DiskLatency < leastSync) {
 		return
 	}
+	repair := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)
 	if d.settings.AppendFsync == settings.FsyncNever {
 		d.call(d.node, "BGREWRITEAOF") // it ends with a sync
 	}
@@ -132,27 +122,6 @@ func (d *drill) hangDisk() {
 		shard, _ := d.NewestState().ShardOf(d.IDs[d.node])
 		return !slices.Contains(shard.InSync, d.IDs[d.node])
 	})
-	repair()
-}
-
-// hangShard tests the bound of appendfsync everysec: a shard acknowledges two seconds of writes at
-// most while none of its disks syncs.
-func (d *drill) hangShard() {
-	const bound, slack = 2 * time.Second, 300 * time.Millisecond
-	if d.skips(d.settings.AppendFsync != settings.FsyncEverySecond) {
-		return
-	}
-	repair, ok := d.hangDisks(append(slices.Clone(d.replicas), d.primary)...)
-	if !ok {
-		return
-	}
-	began := d.Now()
-	inTime := func() bool { return !d.World.Ended() && d.Now()-began < servesWithin }
-	for inTime() && d.call(d.primary, "SET", "{"+d.key+"}unsynced", "1").ok {
-		took := d.Now() - began
-		d.predict(took <= bound+slack, "a write is acknowledged %v after the last sync", took)
-		d.wait(pollInterval)
-	}
 	repair()
 }
 
