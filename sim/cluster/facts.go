@@ -21,8 +21,8 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 	setup := facts.Setup{
 		Seed: c.Seed, Unchecked: c.Unchecked, Chaos: c.Chaos, Network: c.Network, Gossip: c.Gossip,
 		Replicated: replicated, Reconfigures: replicated || c.Operators > 0, Repairs: c.repairs(),
-		HostsMove: hasFault(sim.FaultMove), Suspends: hasFault(sim.FaultSuspend),
-		Async: c.Async, HeldFormat: c.heldFormat(), SmallTrackingTable: c.TrackedKeys > 0,
+		Suspends: hasFault(sim.FaultSuspend),
+		Async:    c.Async, HeldFormat: c.heldFormat(), SmallTrackingTable: c.TrackedKeys > 0,
 		Drift: driftBound(plan), Scale: points.Scale(c.Scale),
 		Lossless: c.Lossless, Databases: c.Databases, StepBudget: c.StepBudget, LongestWrite: c.LongestWrite,
 		FullCoverage: c.FullCoverage, DropBacklog: c.DropBacklog, Zones: c.Zones, MaxMemory: c.MaxMemory,

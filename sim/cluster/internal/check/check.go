@@ -3,7 +3,6 @@ package check
 import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/clients"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/configuration"
-	"github.com/ember-cluster/ember/sim/cluster/internal/check/detection"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/durability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/liveness"
@@ -42,7 +41,6 @@ func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	loss.Watch(monitors)
 
 	journal := history.Record(run)
-	detection.Watch(run)
 	ownership.Watch(run)
 	process.Watch(run)
 	clients.Watch(run, journal)

@@ -17,7 +17,6 @@
 //	liveness        convergence, rest
 //	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
-//	detection       incarnations, whereabouts
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change, granted slots, seed peers

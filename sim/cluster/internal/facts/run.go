@@ -113,8 +113,8 @@ type Setup struct {
 	Replicated, Reconfigures bool
 	// Repairs is set if the cluster moves slots and replicas by itself.
 	Repairs bool
-	// HostsMove is set if the plan changes nodes' addresses, and Suspends if it suspends nodes.
-	HostsMove, Suspends bool
+	// Suspends is set if the plan suspends nodes.
+	Suspends bool
 	// Async is set for replication-ack async, and SmallTrackingTable if nodes limit the keys that
 	// they track.
 	Async, SmallTrackingTable bool

@@ -42,9 +42,6 @@ type View interface {
 	Primary() (bus netip.AddrPort, self bool)
 	Info(section string) []command.Field
 	Health(topology.NodeID) topology.Health
-	Incarnation(topology.NodeID) uint64
-	AppendIncarnations([]uint64) []uint64
-	ObservedAddr(topology.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool)
 
 	// The data and their log.
 	Space() *keyspace.Space

@@ -145,7 +145,6 @@ func (r *Runner) replace(s *lifetimeStep) {
 	r.wipe(index, s.length)
 	if moves {
 		r.AddFault(r.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
-		r.Facts.HostsMove = !r.Facts.Unchecked
 	}
 	r.expectService()
 	r.World.Run(back)

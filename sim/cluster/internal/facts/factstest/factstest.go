@@ -100,7 +100,7 @@ func (r *Run) Start(watch ...func(*facts.Run)) *Run {
 // Boot starts the next boot of a node, without data.
 func (r *Run) Boot(index int) *Node {
 	options := core.DefaultOptions()
-	n := &Node{run: r, Number: 1, Config: r.Initial, Data: keyspace.New(1), Incarnations: map[topology.NodeID]uint64{}}
+	n := &Node{run: r, Number: 1, Config: r.Initial, Data: keyspace.New(1)}
 	if before := r.Fakes[index]; before != nil {
 		n.Number = before.Number + 1
 		n.Records = before.Records

@@ -24,12 +24,9 @@ type Node struct {
 	Config *topology.State
 	Data   *keyspace.Space
 	// Repl is nil if the node does not replicate.
-	Repl         *Replication
-	Lease        bool
-	Importing    slots.Set
-	Incarnations map[topology.NodeID]uint64
-	// HeardBoot is the boot in which the node has heard its peers at other addresses, or 0.
-	HeardBoot uint64
+	Repl      *Replication
+	Lease     bool
+	Importing slots.Set
 	IsJoining bool
 	Counted   core.Counters
 	// Broken is the result of Check.

@@ -70,9 +70,6 @@ func (n *Node) Consensus() *consensus.Machine { return n.Raft }
 // Joining implements facts.View.
 func (n *Node) Joining() bool { return n.IsJoining }
 
-// Incarnation implements facts.View.
-func (n *Node) Incarnation(id topology.NodeID) uint64 { return n.Incarnations[id] }
-
 // Space implements facts.View.
 func (n *Node) Space() *keyspace.Space { return n.Data }
 
@@ -87,19 +84,6 @@ func (n *Node) Imports(slot slots.Slot) bool { return n.Importing.Contains(slot)
 
 // ScriptRuns implements facts.View.
 func (n *Node) ScriptRuns() bool { return n.InScript }
-
-// AppendIncarnations implements facts.View.
-func (n *Node) AppendIncarnations(all []uint64) []uint64 {
-	for _, id := range n.Facts.Run.IDs {
-		all = append(all, n.Incarnations[id])
-	}
-	return all
-}
-
-// ObservedAddr implements facts.View.
-func (n *Node) ObservedAddr(topology.NodeID) (netip.AddrPort, uint64, bool) {
-	return netip.AddrPort{}, n.HeardBoot, n.HeardBoot > 0
-}
 
 // Replication implements facts.View.
 func (n *Node) Replication() facts.Replication {
