@@ -7,7 +7,6 @@ import (
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // This file turns the settings and the outcome of a run into the types of package facts.
@@ -29,11 +28,9 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval,
 	}
 	for _, node := range c.Nodes {
-		member := facts.Member{Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init}
-		for _, seed := range node.Seeds {
-			member.Seeds = append(member.Seeds, layout.NodeName(seed))
-		}
-		setup.Members = append(setup.Members, member)
+		setup.Members = append(setup.Members, facts.Member{
+			Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init, HasSeeds: len(node.Seeds) > 0,
+		})
 	}
 	return setup
 }

@@ -32,7 +32,7 @@
 //   - A fault disturbs the hosts of the case. A fault of the network or of a process excuses a
 //     replica's lag, and a slow disk or process excuses a late sync. Corruption excuses a message
 //     that cannot be decoded. A change of address excuses extra redirects, and a wiped node that
-//     does not fence itself. Any fault excuses a new node that has not heard all its seed peers.
+//     does not fence itself.
 //
 // To allow one more outcome, change the page first, and then a table here.
 package spec

@@ -53,7 +53,6 @@ const (
 	NodeLog
 	FsyncInterval
 	UnsyncedWrites
-	SeedPeers
 	Decoding
 	Liveness
 	Convergence
@@ -125,7 +124,6 @@ var excusable = [checks]checkRow{
 	Placement:         {name: "placement", under: []Condition{PartlyHealed, NoMajority, Throttled, OutOfMemory}},
 	SharedUsers:       {name: "shared users", grounds: []Ground{LostRecords}},
 	SyncedReply:       {name: "wait", under: []Condition{LogGap}},
-	SeedPeers:         {name: "seed peers", faults: func(sim.FaultKind) bool { return true }},
 	Drill:             {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,

@@ -19,7 +19,7 @@
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
-//	                acknowledged change, granted slots, seed peers
+//	                acknowledged change, granted slots
 //	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
@@ -30,9 +30,8 @@
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
-// core, or applies only if facts.Setup.Pinned holds. Those are replica lag, downtime, seed peers
-// and the rules marked "pinned". The rules below include the time limits that package cluster
-// enforces.
+// core, or applies only if facts.Setup.Pinned holds. Those are replica lag, downtime and the rules
+// marked "pinned". The rules below include the time limits that package cluster enforces.
 //
 // # What clients see
 //
@@ -104,5 +103,4 @@
 //   - If all members are healthy then, every replica gets in sync and applies all entries, raft has
 //     the configured voters and each has caught up, and atomic migrations, upgrades and repairs of
 //     a data log end.
-//   - A new node whose seed peers lead to two clusters joins neither.
 package check

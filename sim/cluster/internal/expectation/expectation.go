@@ -193,7 +193,7 @@ func (t *Tracker) leftOut(index int, state *topology.State) bool {
 // removed or has lost its disk, and has no seed peers that would lead it out again.
 func (t *Tracker) joinedFormerMember(index int, state *topology.State) bool {
 	n := t.Nodes[index]
-	if n == nil || n.State().Cluster == state.Cluster || len(t.Members[index].Seeds) > 0 {
+	if n == nil || n.State().Cluster == state.Cluster || t.Members[index].HasSeeds {
 		return false
 	}
 	return slices.ContainsFunc(t.Nodes, func(other *facts.Node) bool {

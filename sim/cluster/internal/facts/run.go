@@ -144,11 +144,9 @@ func (s *Setup) Pinned() bool { return s.Seed <= LastPinnedSeed }
 type Member struct {
 	// Empty is set if the node starts outside the cluster, and Unhealed if its faults never end.
 	Empty, Unhealed bool
-	// Init is set for cluster-init.
-	Init bool
-	// Seeds are the names of the node's seed peers.
-	Seeds       []string
-	DiskLatency time.Duration
+	// Init is set for cluster-init, and HasSeeds if the node has seed peers.
+	Init, HasSeeds bool
+	DiskLatency    time.Duration
 }
 
 // World is the true clock of a run, and the receiver of its verdict.

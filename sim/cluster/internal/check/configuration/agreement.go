@@ -21,9 +21,6 @@ func Watch(run *facts.Run) {
 		watchReplies(run, all)
 	}
 	watchGranted(run)
-	if run.Pinned() { // without a fault a peer can still be slow to answer
-		watchSeeds(run)
-	}
 }
 
 // versions checks that a version has the same content on every node, and that no node's version

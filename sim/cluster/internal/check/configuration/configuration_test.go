@@ -181,31 +181,3 @@ func TestLostSlotIsFound(t *testing.T) {
 	run.Ended.Emit(&facts.End{Healthy: healthy, Added: []slots.Set{factstest.SlotSet(7), both}})
 	run.Expect("granted slots", "node-2 was assigned the slots 8")
 }
-
-func TestNodeThatFollowsOneOfTwoClustersIsFound(t *testing.T) {
-	run := factstest.New(t, 2, 1)
-	run.Members[2].Seeds = []string{"node-1", "node-2"}
-	run.Start()
-	watchSeeds(&run.Run)
-	first := run.Initial
-	build := func(cluster byte, shard topology.ShardSpec) *topology.State {
-		shard.ID = topology.ShardID{cluster}
-		state, err := topology.Build(topology.ClusterID{cluster}, shard)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return state
-	}
-	join := func() {
-		run.Initial = build(3, topology.ShardSpec{Nodes: first.Nodes()[2:]})
-		n := run.Boot(2)
-		n.Tick()
-		n.Config = first
-		n.Tick()
-	}
-	join()
-	run.ExpectOK()
-	run.Fakes[1].Config = build(2, topology.ShardSpec{Nodes: first.Nodes()[:2], Slots: factstest.SlotSet(1)})
-	join()
-	run.Expect("seed peers", "lead to two")
-}

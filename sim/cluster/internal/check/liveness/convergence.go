@@ -116,7 +116,7 @@ func (c *Checks) isForgotten(e *expectation.Goal, index int) bool {
 // canFindMember reports whether a node has seed peers, or knows an address at which a healthy
 // member still is. Only it can make contact, because members send nothing to a forgotten node.
 func (c *Checks) canFindMember(e *expectation.Goal, index int) bool {
-	if !c.HasFault(sim.FaultMove) || len(c.Members[index].Seeds) > 0 {
+	if !c.HasFault(sim.FaultMove) || c.Members[index].HasSeeds {
 		return true
 	}
 	for i := range c.Nodes {
