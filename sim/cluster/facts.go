@@ -37,12 +37,7 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 
 // endFacts describes a run that has converged.
 func (c *Cluster) endFacts(history facts.History) *facts.End {
-	e := c.env.Goals.Goal()
-	end := &facts.End{Healthy: e.Nodes, Together: e.Together, Deleted: c.operators.PlannedSlots("DELSLOTS", -1)}
-	for i := range c.facts.Nodes {
-		end.Added = append(end.Added, c.operators.PlannedSlots("ADDSLOTS", i))
-	}
-	end.History = history
+	end := &facts.End{History: history}
 	end.Shutdowns = c.operators.Shutdowns()
 	return end
 }

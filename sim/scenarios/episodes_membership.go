@@ -445,8 +445,6 @@ func removeMember(e *episode) {
 func addMember(e *episode) {
 	node, member := addNode(e, cluster.NodeConfig{Empty: true}), nodeName(1+e.source.IntN(4))
 	if e.source.Chance(500_000) {
-		// The check "granted slots" lets a node lose a slot only to another one that has asked for
-		// it.
 		slot := hotSlot(e)
 		e.send("owner-"+slot, "CLUSTER", "ADDSLOTS", slot)
 		e.send(node, "CLUSTER", "ADDSLOTS", slot)

@@ -19,7 +19,7 @@
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
-//	                acknowledged change, granted slots
+//	                acknowledged change
 //	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,

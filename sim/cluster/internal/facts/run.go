@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
@@ -79,8 +78,6 @@ type Run struct {
 	// that the latest such copy has replaced the directory of a stopped node.
 	Copied   Topic[int]
 	Restored Topic[Restore]
-	// OperatorAnswered reports the outcome of an attempt at an operator's command.
-	OperatorAnswered Topic[*OperatorReply]
 	// Clients report their reads without a key when they get a reply that shows data.
 	KeylessAnswered Topic[*KeylessRead]
 	// They report a round when they send its write.
@@ -191,29 +188,12 @@ type Restore struct {
 	SameBoot bool
 }
 
-// OperatorReply is the outcome of an attempt at an operator's command.
-type OperatorReply struct {
-	// Node is the index of the node that got the command.
-	Node int
-	Args []string
-	// Error is the text of an error reply, or "".
-	Error string
-	// TimedOut is set if there was no reply.
-	TimedOut bool
-}
-
 // NotAppliedError begins the reply to a change that was committed but not applied in time.
 const NotAppliedError = "-ERR The configuration change is committed, but this node has not applied it"
 
-// End is the state of a run that has converged. Its slices are indexed by node.
+// End is the state of a run that has converged.
 type End struct {
 	History
-	// Healthy is set for the nodes that had to be up, and Together for those of them that had to
-	// form one cluster.
-	Healthy, Together []bool
-	// Added has the slots of the plan's ADDSLOTS commands, and Deleted those of all its DELSLOTS.
-	Added   []slots.Set
-	Deleted slots.Set
 
 	// The checks set Lost to the reason for each acknowledged write that was lost, and Judgement to
 	// the linearizability report if they get that far.

@@ -121,9 +121,6 @@ func (o *operator) Handle(e sim.Event) {
 		}
 	case sim.EventDeadline:
 		if o.host.Now() >= o.deadline {
-			if o.asked {
-				o.report(facts.OperatorReply{TimedOut: true})
-			}
 			o.retry()
 			o.deadline = sim.Never
 		}
@@ -323,7 +320,6 @@ func (o *operator) handleReply(reply *resp.Value) {
 	case next.movesKeys():
 		o.handleKeysReply(next, reply)
 	case reply.Kind == resp.KindError:
-		o.report(facts.OperatorReply{Error: text})
 		if isFinalError(text) {
 			// no earlier attempt can have had an effect
 			if next.leaver != nil && next.attempts == 1 && refusesRemoval(text) {
@@ -337,7 +333,6 @@ func (o *operator) handleReply(reply *resp.Value) {
 	case isMeet(next.args):
 		o.checking = true
 	default:
-		o.report(facts.OperatorReply{})
 		o.done()
 	}
 }
@@ -465,13 +460,6 @@ func (g *Group) onCommandSent(o *command, words [][]byte) {
 	}
 	g.env.Facts.Leaving[node] = true
 	g.env.Goals.Invalidate()
-}
-
-// report emits the outcome of an attempt at the first command in the queue.
-func (o *operator) report(outcome facts.OperatorReply) {
-	outcome.Node = o.queue[0].node
-	outcome.Args = o.queue[0].args
-	o.env.Facts.OperatorAnswered.Emit(&outcome)
 }
 
 // mayWipe reports whether the plan wipes a disk, or has an operator do so.

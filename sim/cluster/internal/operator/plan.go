@@ -5,9 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -72,20 +70,6 @@ func (g *Group) meetGroups() []int {
 		}
 	}
 	return groups
-}
-
-// PlannedSlots returns the slots named by the plan's CLUSTER subcommands that start with command.
-// It counts only commands sent to the given node, or all commands if node is -1.
-func (g *Group) PlannedSlots(command string, node int) (set slots.Set) {
-	for _, in := range g.env.Facts.Plan.Inputs {
-		named := len(in.Args) >= 3 && len(in.Args[2]) >= len(command) &&
-			strings.EqualFold(in.Args[2][:len(command)], command)
-		if !named || (node >= 0 && g.env.IndexOf(in.Args[0]) != node) {
-			continue
-		}
-		set = set.Union(facts.SlotsNamed(in.Args[1:]))
-	}
-	return set
 }
 
 // reachableBySeeds reports for each node whether its seed peers lead to the cluster: to an initial

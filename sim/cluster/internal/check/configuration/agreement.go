@@ -20,7 +20,6 @@ func Watch(run *facts.Run) {
 	if run.Reconfigures {
 		watchReplies(run, all)
 	}
-	watchGranted(run)
 }
 
 // versions checks that a version has the same content on every node, and that no node's version

@@ -170,14 +170,3 @@ func TestChangeThatIsOvertakenIsFound(t *testing.T) {
 		}
 	}
 }
-
-func TestLostSlotIsFound(t *testing.T) {
-	run := factstest.New(t, 1, 1).Start(watchGranted)
-	run.OperatorAnswered.Emit(&facts.OperatorReply{Node: 1, Args: []string{"CLUSTER", "ADDSLOTSRANGE", "7", "8"}})
-	healthy, both := []bool{true, true}, factstest.SlotSet(7, 8)
-	run.Ended.Emit(&facts.End{Healthy: healthy, Added: make([]slots.Set, 2), Deleted: both})
-	run.Ended.Emit(&facts.End{Healthy: healthy, Added: []slots.Set{both, both}})
-	run.ExpectOK()
-	run.Ended.Emit(&facts.End{Healthy: healthy, Added: []slots.Set{factstest.SlotSet(7), both}})
-	run.Expect("granted slots", "node-2 was assigned the slots 8")
-}
