@@ -18,7 +18,6 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
@@ -280,12 +279,6 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		}
 		if !c.cache.load(reply, conn.address) && !reply.IsError() {
 			c.cannotUse(conn.address, reply, "CLUSTER", "SLOTS")
-			return
-		}
-		// A node that has moved may have answered for another address.
-		n := conn.log.By
-		if n != nil && !reply.IsError() && c.env.Announced(n.Index, layout.ClientPort) == conn.address {
-			n.SlotMapLoaded.Emit(facts.SlotMap(c.cache))
 		}
 		return
 	}

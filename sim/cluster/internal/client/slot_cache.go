@@ -8,13 +8,18 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
 // slotCache is a client's map from slots to nodes, as in go-redis. An entry overrides those before
 // it, and an invalid address means that the owner is unknown.
-type slotCache []facts.SlotOwner
+type slotCache []slotOwner
+
+// slotOwner is the client port of the node that serves some slots.
+type slotOwner struct {
+	slots.Range
+	Address transport.Address
+}
 
 // owner returns the cached owner of a slot.
 func (c slotCache) owner(slot slots.Slot) (transport.Address, bool) {
@@ -28,8 +33,8 @@ func (c slotCache) owner(slot slots.Slot) (transport.Address, bool) {
 
 func (c *slotCache) set(slot slots.Slot, owner transport.Address) {
 	r := slots.Range{First: slot, Last: slot}
-	*c = slices.DeleteFunc(*c, func(entry facts.SlotOwner) bool { return entry.Range == r })
-	*c = append(*c, facts.SlotOwner{Range: r, Address: owner})
+	*c = slices.DeleteFunc(*c, func(entry slotOwner) bool { return entry.Range == r })
+	*c = append(*c, slotOwner{Range: r, Address: owner})
 }
 
 // forget makes the owner unknown for all slots that are cached at an address.
@@ -47,7 +52,7 @@ func (c *slotCache) load(reply *resp.Value, source transport.Address) bool {
 	if reply.Kind != resp.KindArray {
 		return false
 	}
-	var owners []facts.SlotOwner
+	var owners []slotOwner
 	for i := range reply.Array {
 		owner, ok := slotEntry(&reply.Array[i], source)
 		if !ok {
@@ -55,18 +60,13 @@ func (c *slotCache) load(reply *resp.Value, source transport.Address) bool {
 		}
 		owners = append(owners, owner)
 	}
-	slices.SortFunc(owners, func(a, b facts.SlotOwner) int { return cmp.Compare(a.First, b.First) })
-	var merged facts.SlotMap
-	for _, owner := range owners {
-		merged = merged.Append(owner)
-	}
-	*c = slotCache(merged)
+	*c = owners
 	return true
 }
 
 // slotEntry parses [first, last, [endpoint, port, id, metadata], replicas...]. A null endpoint
 // means the host of source.
-func slotEntry(entry *resp.Value, source transport.Address) (owner facts.SlotOwner, ok bool) {
+func slotEntry(entry *resp.Value, source transport.Address) (owner slotOwner, ok bool) {
 	if entry.Kind != resp.KindArray || len(entry.Array) < 3 {
 		return owner, false
 	}
@@ -108,7 +108,7 @@ func (c *slotCache) fill(start CacheStart, state *topology.State, nodes []transp
 			if start == CacheWrong {
 				owner = nodes[(slices.Index(nodes, owner)+1)%len(nodes)]
 			}
-			*c = append(*c, facts.SlotOwner{Range: r, Address: owner})
+			*c = append(*c, slotOwner{Range: r, Address: owner})
 		}
 	}
 }

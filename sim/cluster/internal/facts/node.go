@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -86,8 +85,6 @@ type Node struct {
 	BusEvent Topic[struct{}]
 	// Seals reports a datagram that a bus with a secret sends, and Unseals one that it accepts.
 	Seals, Unseals Topic[*SealedDatagram]
-	// SlotMapLoaded reports what a client has made of the node's reply to CLUSTER SLOTS.
-	SlotMapLoaded Topic[SlotMap]
 
 	// NodeLogWritten reports an Append that the node log has accepted, and NodeLogSynced the
 	// position up to which the disk has synced that log.
@@ -191,46 +188,6 @@ type Mutation struct {
 
 // Flushes reports whether the mutation deletes all keys of a slot, or of all slots.
 func (m *Mutation) Flushes() bool { return m.Kind == keyspace.FlushAll || m.Kind == keyspace.FlushSlot }
-
-// SlotMap has the owners of the assigned slots, in order. Adjacent ranges have different owners.
-type SlotMap []SlotOwner
-
-// SlotOwner is the client port of the node that serves some slots.
-type SlotOwner struct {
-	slots.Range
-	Address netip.AddrPort
-}
-
-// String returns the slots and the address.
-func (o SlotOwner) String() string { return fmt.Sprintf("%v at %v", o.Range, o.Address) }
-
-// Append returns the map with the owner of slots that follow all others.
-func (m SlotMap) Append(next SlotOwner) SlotMap {
-	if last := len(m) - 1; last >= 0 && m[last].Address == next.Address && m[last].Last+1 == next.First {
-		m[last].Last = next.Last
-		return m
-	}
-	return append(m, next)
-}
-
-// SlotMap returns the map of the node's configuration. That lacks the node's own address if the
-// node is alone and does not know it.
-func (n *Node) SlotMap() (owners SlotMap) {
-	var ranges []SlotOwner
-	state := n.State()
-	for _, shard := range state.Shards() {
-		primary, _ := state.Node(shard.Primary)
-		host := netip.MustParseAddr(cmp.Or(primary.Host, n.Host.Address().String()))
-		for _, r := range state.SlotsOf(shard.ID).Ranges() {
-			ranges = append(ranges, SlotOwner{r, netip.AddrPortFrom(host, primary.ClientPort)})
-		}
-	}
-	slices.SortFunc(ranges, func(a, b SlotOwner) int { return cmp.Compare(a.First, b.First) })
-	for _, owner := range ranges {
-		owners = owners.Append(owner)
-	}
-	return owners
-}
 
 // EndStep emits the facts that follow a step's effects.
 func (n *Node) EndStep(step *Step) {

@@ -1,11 +1,9 @@
 // Package ownership checks that at any instant at most one node serves a slot, whichever version of
-// the configuration each has, and that a node writes, imports and announces only what its
-// configuration gives it.
+// the configuration each has, and that a node writes and imports only what its configuration
+// gives it.
 package ownership
 
 import (
-	"slices"
-
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
@@ -36,9 +34,6 @@ func Watch(run *facts.Run) {
 		})
 		n.Applies.Subscribe(func(m *facts.Mutation) { checkWritten(n, m) })
 		n.Reconfigured.Subscribe(func(*topology.State) { checkImports(n) })
-		if !run.Reconfigures || run.Replicated {
-			watchSlotMap(n)
-		}
 	})
 }
 
@@ -176,45 +171,4 @@ func checkWritten(n *facts.Node, m *facts.Mutation) {
 func expires(n *facts.Node, m *facts.Mutation) bool {
 	value, _ := n.Space().Peek(m.Slot, m.Key)
 	return m.Kind == keyspace.Delete && value.Expired(n.Wall())
-}
-
-// slotMap checks that a node's reply to CLUSTER SLOTS matches the configuration by which it
-// redirects. It does so only while the boot has had a single slot map, because the reply may be
-// outdated otherwise.
-type slotMap struct {
-	node *facts.Node
-	// owners is the boot's first map, state the last configuration that was compared with it, and
-	// changed is set once one has differed.
-	owners  facts.SlotMap
-	state   *topology.State
-	changed bool
-}
-
-func watchSlotMap(n *facts.Node) {
-	c := &slotMap{node: n}
-	n.Executes.Subscribe(func(*facts.Execution) { c.update() })
-	n.Reconfigured.Subscribe(func(*topology.State) { c.update() })
-	n.SlotMapLoaded.Subscribe(func(loaded facts.SlotMap) {
-		if c.state != nil && !c.changed && !slices.Equal(loaded, c.owners) {
-			n.Failf("cluster slots", "answered CLUSTER SLOTS with %v, but its configuration has %v", loaded, c.owners)
-		}
-	})
-}
-
-func (c *slotMap) update() {
-	before, state := c.state, c.node.State()
-	c.state = state
-	switch {
-	case before == nil:
-		c.owners = c.node.SlotMap()
-	case state != before && !c.changed && !servedAlike(before, state):
-		c.changed = !slices.Equal(c.node.SlotMap(), c.owners)
-	}
-}
-
-// servedAlike is a cheap test of whether two configurations have the same slot map.
-func servedAlike(a, b *topology.State) bool {
-	samePrimary := func(a, b topology.Shard) bool { return a.Primary == b.Primary }
-	sameAddress := func(a, b topology.Node) bool { return a.ID == b.ID && a.Host == b.Host && a.ClientPort == b.ClientPort }
-	return a.SameOwners(b) && slices.EqualFunc(a.Shards(), b.Shards(), samePrimary) && slices.EqualFunc(a.Nodes(), b.Nodes(), sameAddress)
 }

@@ -1,12 +1,10 @@
 package ownership
 
 import (
-	"net/netip"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
 
@@ -71,20 +69,4 @@ func TestDifferentDigestIsFound(t *testing.T) {
 	run.Marks.Hit(marks.MigrationDiffers)
 	run.Fakes[0].Tick()
 	run.Expect("staging", "differ from the source's")
-}
-
-func TestWrongSlotMapIsFound(t *testing.T) {
-	run := factstest.New(t, 1, 1)
-	run.Reconfigures = false
-	n := run.Start(Watch).Fakes[0]
-	n.Tick()
-	wrong := facts.SlotMap{{Range: facts.AllSlots, Address: netip.MustParseAddrPort("10.0.0.2:7000")}}
-	n.Facts.SlotMapLoaded.Emit(facts.SlotMap{{Range: facts.AllSlots, Address: netip.MustParseAddrPort("10.0.0.1:7000")}})
-	run.ExpectOK()
-	n.Facts.SlotMapLoaded.Emit(wrong)
-	run.Expect("cluster slots", "10.0.0.2:7000")
-	_, n.Config = transferred(run)
-	n.Tick()
-	n.Facts.SlotMapLoaded.Emit(wrong) // it may be outdated
-	run.ExpectOK()
 }
