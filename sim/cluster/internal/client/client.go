@@ -239,7 +239,6 @@ func (c *client) askTarget(t *task) {
 		if target := c.env.PrimaryOf(open.Target); target != nil {
 			t.target = c.env.Addresses[target.Index]
 			t.asking = true
-			t.asked = true
 		}
 	}
 }
@@ -401,10 +400,8 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		t.beforeBlocking = t.redirects // it blocked at the owner until the slot migrated
 	}
 	t.redirects++
-	t.asked = t.asked || to.Kind == redirect.KindAsk
 	inARow := t.redirects - t.beforeBlocking
 	fact.InARow = inARow
-	fact.Asked = t.asked
 	c.env.Facts.Redirected.Emit(fact)
 	if t.redirects > maxRedirects {
 		if inARow > maxRedirects {
@@ -471,7 +468,6 @@ func (c *client) retryUpTo(t *task, retries int) {
 		return
 	}
 	t.redirects = 0
-	t.asked = false
 	t.beforeBlocking = 0
 	c.sendAfter(c.backoff(t), t)
 }

@@ -19,7 +19,6 @@ type task struct {
 	slot      slots.Slot
 	keyed     bool // slot is valid
 	redirects int
-	asked     bool // one of the redirects was an ASK
 	// beforeBlocking counts the redirects before the command last blocked. Only checks may use it,
 	// because a client cannot know that, and an unchecked run does not record it.
 	beforeBlocking int

@@ -310,9 +310,8 @@ type RelayedReply struct {
 type Redirect struct {
 	Args     []string
 	From, To netip.AddrPort
-	// InARow counts the operation's redirects since it last blocked. Asked is set if one was ASK.
+	// InARow counts the operation's redirects since it last blocked.
 	InARow int
-	Asked  bool
 }
 
 // MaxRedirects is how many redirects a client follows before it waits and starts again.
