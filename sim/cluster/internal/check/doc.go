@@ -21,7 +21,7 @@
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change
 //	ownership       one server per slot, one primary, import, slot written, staging
-//	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
+//	history         acknowledged write, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion, undone script
 //	clients         scan, tracking, watch, notification, messages, pause,

@@ -1,5 +1,7 @@
 package model
 
+import "slices"
+
 // Expired reports whether a key with the given expiry time has expired at the given wall time.
 func Expired(expireAt, wall int64) bool { return expireAt != 0 && expireAt < wall }
 
@@ -26,6 +28,11 @@ func (v *Value) Expiries() (expiries []Expiry) {
 		}
 	}
 	return expiries
+}
+
+// AnyExpired reports whether a key, which may be nil, or one of its fields has expired.
+func (v *Value) AnyExpired(wall int64) bool {
+	return slices.ContainsFunc(v.Expiries(), func(e Expiry) bool { return Expired(e.At, wall) })
 }
 
 // KeepsFieldExpiries reports whether each element of v has the expiry time that it has in earlier,
