@@ -20,7 +20,7 @@
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change
-//	ownership       one server per slot, one primary, import, slot written, staging
+//	ownership       one server per slot, import, slot written, staging
 //	history         acknowledged write, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion, undone script

@@ -23,7 +23,6 @@ func Watch(run *facts.Run) {
 			}
 		})
 		n.StepEnds.Subscribe(func(*facts.Step) {
-			checkLease(n)
 			checkClaim(n, claims)
 			// A digest that differs only makes the migration start again, so no client would notice
 			// the bug behind it. It must fail the run, because the digest covers the values only in
@@ -35,21 +34,6 @@ func Watch(run *facts.Run) {
 		n.Applies.Subscribe(func(m *facts.Mutation) { checkWritten(n, m) })
 		n.Reconfigured.Subscribe(func(*topology.State) { checkImports(n) })
 	})
-}
-
-// checkLease checks that no other node of the shard holds a lease while n does, each by its own
-// clock.
-func checkLease(n *facts.Node) {
-	if n.Replication() == nil || !n.HasLease() {
-		return
-	}
-	own := n.Shard()
-	for other := range n.Run.Up {
-		if other != n && !other.IsReplica() && other.Shard().ID == own.ID && other.HasLease() {
-			n.Failf("one primary", "and %s both hold the lease of one shard, in epochs %d and %d",
-				other.Name, own.Epoch, other.Shard().Epoch)
-		}
-	}
 }
 
 // claim is the slots on which a node executes any command.

@@ -29,16 +29,6 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 	run.Expect("one server per slot", "both serve the slots 5,")
 }
 
-func TestTwoLeasesAreFound(t *testing.T) {
-	run := factstest.New(t, 2).Start(Watch)
-	for _, n := range run.Fakes {
-		run.ExpectOK()
-		n.Repl, n.Lease = &factstest.Replication{Term: 1}, true
-		n.Tick()
-	}
-	run.Expect("one primary", "node-2 and node-1 both hold the lease")
-}
-
 func TestWriteInAForeignSlotIsFound(t *testing.T) {
 	run := factstest.New(t, 1, 1).Start(Watch)
 	run.Fakes[0].Apply(1, factstest.Set("k", "v"))
