@@ -147,3 +147,10 @@ func TestChosenVoters(t *testing.T) {
 		}
 	})
 }
+
+func TestJoinerKeepsUnassignedSlotsWithoutKeys(t *testing.T) {
+	join := Join{Token: JoinToken{1}.WithNewestFormat(), Node: testNode("e"), Shard: shardNamed("e"), Claims: slotSet(t, "5-14")}
+	if got := mustApply(t, testState(t), join).SlotsOf(join.Shard); got != slotSet(t, "10-14") {
+		t.Errorf("the new shard owns %v", got)
+	}
+}
