@@ -103,7 +103,7 @@ func compareSnapshot(got, had model.Contents, named *slots.Set, wall int64) erro
 			continue
 		}
 		// The file omits fields that had expired.
-		partial := slices.ContainsFunc(value.Expiries(), func(e model.Expiry) bool { return model.Expired(e.At, wall) })
+		partial := value.AnyExpired(wall)
 		switch saved := got[key]; {
 		case saved == nil:
 			return fmt.Errorf("the file lacks %q", key)
