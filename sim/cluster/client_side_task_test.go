@@ -101,7 +101,7 @@ func TestInvalidSideTasksAreRefused(t *testing.T) {
 	for _, words := range []string{
 		"CLIENT KILL 1", "CLIENT PAUSE 99999 ALL", "CLUSTER RESET", "PUBLISH news", "cache 5", "cache x s1", "cache 5 s1 s2",
 		"listen 5 UNSUBSCRIBE n", "purge 10 sideways s1", "sized 10 SET", "sized 0 SET k v", "sized 99999999999 SET k v",
-		"quit", "quit scan s1", "flush", "databases FLUSHDB", "databases SELECT,1 SWAPDB,0,1",
+		"quit", "quit scan s1", "flush",
 	} {
 		plan := sim.Plan{Inputs: []sim.Input{{Host: clientName(1), Args: strings.Fields(words)}}}
 		if _, err := New(DefaultConfig(1, 3, 1), plan); err == nil {

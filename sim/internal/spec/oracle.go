@@ -44,6 +44,7 @@ const (
 	ReplicaLag
 	Functions
 	LibraryCode
+	Databases
 	FinalReads
 	SoleCopy
 	LogPositions
@@ -95,6 +96,7 @@ var excusable = [checks]checkRow{
 	ReplicaLag:        {name: "replica lag", grounds: []Ground{LostWrites, Evicted}, faults: delaysStreams},
 	Functions:         {name: "functions", grounds: []Ground{LostWrites}},
 	LibraryCode:       {name: "library code", grounds: []Ground{LostWrites}},
+	Databases:         {name: "databases", grounds: []Ground{LostWrites, Evicted}},
 	FinalReads:        {name: "final reads", grounds: []Ground{LostWrites}, under: []Condition{PartlyHealed}},
 	SoleCopy:          {name: "sole copy", grounds: []Ground{LostAnything}, under: []Condition{EarlierCopy}},
 	LogPositions:      {name: "log positions", grounds: []Ground{DamagedDisk, LostHistory}},

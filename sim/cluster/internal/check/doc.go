@@ -25,7 +25,7 @@
 //	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion, undone script
 //	clients         scan, tracking, watch, notification, messages, pause,
-//	                functions, replica read, replica lag, wait, redirect,
+//	                functions, databases, replica read, replica lag, wait, redirect,
 //	                redirects, downtime, reply, primary port, shared users
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -25,6 +26,7 @@ type History struct {
 	Caches        []*Cache
 	Observations  []*Observation
 	Subscriptions []*Subscription
+	Databases     []*DatabaseTask
 	Grants        []*Grant
 	Loads         []*LibraryLoad
 	Rounds        []*ReplicaRound
@@ -188,6 +190,18 @@ type Subscription struct {
 	// SlotMoved is set if the node ended the subscription because the channel's slot migrated, and
 	// Redirected if it has answered SUNSUBSCRIBE with MOVED.
 	SlotMoved, Redirected bool
+}
+
+// DatabaseTask is a transaction of workload.InputDatabases.
+type DatabaseTask struct {
+	Sent
+	Commands [][]string
+	// Refused is set if the transaction certainly did not run.
+	Refused bool
+	// Before and After are the databases as the transaction read them, and Replies are those to its
+	// commands. Replies is nil unless the client got them.
+	Before, After model.DatabaseContents
+	Replies       []string
 }
 
 // Grant adds a key pattern to a user through the primary port.

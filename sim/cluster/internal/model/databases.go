@@ -11,9 +11,6 @@ import (
 // In standalone mode several slots may have the same key, so the model adds the slot to the name of
 // a key outside slot 0. The ordinary workload uses database 0, which no run swaps.
 
-// TaskDatabases is the highest database that workload.InputDatabases uses, and may swap.
-const TaskDatabases = 3
-
 // Name returns the model's name for a key of standalone mode.
 func Name(slot slots.Slot, key []byte) []byte {
 	if slot == 0 {

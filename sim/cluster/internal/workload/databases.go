@@ -16,16 +16,12 @@ const InputDatabases = "databases"
 // Databases is the highest database that InputDatabases uses.
 const Databases = model.TaskDatabases
 
-// DatabaseKeys are its keys: two strings and a list. Other inputs use the same names in database 0,
-// so that their checks fail if the databases are not kept apart.
-var DatabaseKeys = []string{"s0", "s1", "{t0}:list"}
-
 // databaseTask draws an InputDatabases.
 func (d *drawer) databaseTask() []string {
 	database := func() string { return strconv.Itoa(1 + d.source.IntN(Databases)) }
 	args := []string{InputDatabases, "SELECT," + database()}
 	for range d.source.IntN(5) {
-		key, value := Choose(d.source, DatabaseKeys), strings.TrimSuffix(d.value(), ",")
+		key, value := Choose(d.source, model.DatabaseKeys[:]), strings.TrimSuffix(d.value(), ",")
 		write := "SET," + key + "," + value
 		if strings.HasSuffix(key, ":list") {
 			write = "RPUSH," + key + "," + value
@@ -41,6 +37,6 @@ func (d *drawer) databaseTask() []string {
 	if err != nil {
 		observed = 1 + d.source.IntN(Databases)
 	}
-	d.observe(observed, Choose(d.source, DatabaseKeys[1:]), beforehand)
+	d.observe(observed, Choose(d.source, model.DatabaseKeys[1:]), beforehand)
 	return args
 }

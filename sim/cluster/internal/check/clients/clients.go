@@ -1,5 +1,5 @@
 // Package clients checks what clients see outside the linearizable history: scans, invalidations,
-// messages, pauses, reads at replicas, functions and redirects.
+// messages, pauses, reads at replicas, functions, databases and redirects.
 package clients
 
 import (
@@ -38,6 +38,7 @@ func Watch(run *facts.Run, journal *history.Journal) {
 			checkObservation(observation, journal)
 		}
 		checkPauses(run, end, journal.Deletions)
+		checkDatabases(run, end.Databases, journal.Events)
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 func start(t *testing.T, sizes ...int) (*factstest.Run, *factstest.Node) {
@@ -133,6 +134,18 @@ func TestMissingFunctionIsFound(t *testing.T) {
 	}
 	run.Finish()
 	run.Expect("functions", "lacked library 1")
+}
+
+func TestLostDatabaseIsFound(t *testing.T) {
+	run, n := start(t, 1)
+	for _, want := range [][2]string{{"", ""}, {"databases", "no earlier transaction left them so"}} {
+		task := &facts.DatabaseTask{Sent: n.Execute(n.Connect()),
+			Commands: [][]string{{"SELECT", "1"}, {"SET", model.DatabaseKeys[0], "v"}}}
+		task.Replies, task.After = task.Before.Run(task.Commands)
+		run.End.Databases = append(run.End.Databases, task)
+		run.Finish()
+		run.Expect(want[0], want[1])
+	}
 }
 
 func TestRedirectLoopIsFound(t *testing.T) {

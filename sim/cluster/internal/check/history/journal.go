@@ -91,6 +91,10 @@ const exportedKey = "{t0}exported"
 
 const evictionReason = "an eviction"
 
+// OtherDatabases stands for all keys of the databases from 1 on in an excuse, because SWAPDB and
+// MOVE change their names.
+const OtherDatabases = "@"
+
 // Record subscribes a journal to a run. At the end it checks the attempts and the composed
 // operations, and prepares for Judge.
 func Record(run *facts.Run) *Journal {
@@ -298,6 +302,9 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 			n.Failf("deletion", "deleted %q with expiry time %d at the wall time %d, although %v", m.Key, value.ExpireAt(), wall, err)
 		}
 		return nil
+	}
+	if !model.InFirstDatabase(name) {
+		name = OtherDatabases
 	}
 	n.Run.Oracle.Grant(&spec.Excuse{Ground: spec.Evicted, Reason: evictionReason, Key: name, From: at, To: at})
 	return r.add(eviction, at, m.From)
