@@ -4,10 +4,9 @@
 //	durability      boot record, boot number, refused data, durable promise, durable configuration,
 //	                durable log, restart, recoverable, stored entry, intact log, synced records
 //	recovery        durable data, loaded data, crash points, dump, snapshot
-//	replication     commit point, epoch, lease, grace, promotion,
-//	                acknowledged entry, applied entry, stored entry, intact log, erased data,
-//	                full sync, message size, boot number, handover, standing,
-//	                replica data, unsynced writes
+//	replication     commit point, epoch, lease, grace, promotion, acknowledged entry, applied entry,
+//	                stored entry, intact log, erased data, full sync, message size, boot number,
+//	                handover, standing, replica data, unsynced writes
 //	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
 //	                durable keys, answered, quit, waiting, blocked client, unsynced writes
 //	migration       durable keys, staged keys, absent key, sole copy, whole key, transfer,
@@ -21,7 +20,7 @@
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change
 //	ownership       one server per slot, import, slot written, staging
-//	history         acknowledged write, linearizability, complete log, harmless refusal,
+//	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion, undone script
 //	clients         scan, tracking, watch, notification, messages, pause,

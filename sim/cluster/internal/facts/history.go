@@ -247,6 +247,12 @@ type FunctionCall struct {
 	Missing bool
 }
 
+// KeylessRead is a read that names no key. Checks may keep the pointer.
+type KeylessRead struct {
+	Sent
+	Args []string
+}
+
 // ReplicaRound is a write, a command after it on its connection, and then a read at each replica.
 // Checks may keep the pointer.
 type ReplicaRound struct {

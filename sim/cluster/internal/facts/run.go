@@ -78,7 +78,9 @@ type Run struct {
 	// that the latest such copy has replaced the directory of a stopped node.
 	Copied   Topic[int]
 	Restored Topic[Restore]
-	// Clients report a round when they send its write.
+	// Clients report their reads without a key when they get a reply that shows data.
+	KeylessAnswered Topic[*KeylessRead]
+	// They report a round when they send its write.
 	RoundBegan      Topic[*ReplicaRound]
 	ReplicaAnswered Topic[*ReplicaRead]
 	FunctionCalled  Topic[*FunctionCall]

@@ -86,7 +86,7 @@ func TestKeyThatComesBackIsFound(t *testing.T) {
 	run.WallOffset = -time.Second
 	n.Answer("GET k", "1")
 	run.Finish()
-	run.Expect("linearizability", "")
+	run.Expect("expiry", `key "k" came back`)
 }
 
 func TestRepliesThatContradictTheNodeAreFound(t *testing.T) {

@@ -28,6 +28,8 @@ type Journal struct {
 	Events []Event
 	// Deletions has what nodes deleted on their own, except from hidden slots.
 	Deletions []Deletion
+	// listed has the prefix of each KEYS command that got a reply, by the instant of its execution.
+	listed map[time.Duration]string
 	// dumped has versions.dumped for each key.
 	dumped map[string]map[uint64]uint64
 	// migrates is set once a node has known of a migration.
@@ -98,8 +100,13 @@ const OtherDatabases = "@"
 // Record subscribes a journal to a run. At the end it checks the attempts and the composed
 // operations, and prepares for Judge.
 func Record(run *facts.Run) *Journal {
-	j := &Journal{run: run, dumped: map[string]map[uint64]uint64{}}
+	j := &Journal{run: run, listed: map[time.Duration]string{}, dumped: map[string]map[uint64]uint64{}}
 	run.Booted.Subscribe(j.watch)
+	run.KeylessAnswered.Subscribe(func(read *facts.KeylessRead) {
+		if read.Args[0] == "KEYS" {
+			j.listed[read.Executed()] = strings.TrimSuffix(read.Args[1], "*")
+		}
+	})
 	run.Reloaded.Subscribe(func(r facts.Reloaded) {
 		if j.dumped[r.Key] == nil {
 			j.dumped[r.Key] = map[uint64]uint64{}

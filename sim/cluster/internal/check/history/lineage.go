@@ -47,8 +47,8 @@ type lineage struct {
 	undos   undos
 	// lost has, for each lost write, the name of the rule that allows its loss.
 	lost map[*facts.Operation]string
-	// err is the first violation.
-	err error
+	// err is the first violation, and expiryErr the first of checkExpiry.
+	err, expiryErr error
 }
 
 type countedAttempt struct {
@@ -126,7 +126,7 @@ func (l *lineage) index(op *facts.Operation) {
 func (l *lineage) versionsOf(key string) *versions {
 	k := l.keys[key]
 	if k == nil {
-		k = &versions{Key: spec.NewKey(), dumped: l.journal.dumped[key]}
+		k = &versions{Key: spec.NewKey(), dumped: l.journal.dumped[key], hidden: map[model.Expiry]*Event{}}
 		k.modelled = k.All[0]
 		l.keys[key] = k
 	}
@@ -148,6 +148,9 @@ func (l *lineage) replay(e *Event) {
 		l.allow(e)
 		return
 	}
+	if prefix, listed := l.journal.listed[e.At]; listed {
+		l.hideUnlisted(e, prefix)
+	}
 	op := l.attempts[e.At].op
 	if e.Kind == Command {
 		l.checkWatch(e, op)
@@ -164,10 +167,11 @@ func (l *lineage) replay(e *Event) {
 		if t.named && t.shown && !t.IsLive(t.before) {
 			l.violation(e, op, t, data[t.name])
 		}
-		if t.shown && e.Kind == Command && data[t.name].AnyExpired(e.wall) && l.showsExistence(op) {
-			t.shownExpired = true
+		if t.shown && e.Kind == Command {
+			l.checkExpiry(e, op, t, data[t.name])
 		}
 	}
+	l.forgetHidden(e)
 	l.undos.observe(e, touched, data)
 	data = e.By.Ledger.At(e.To)
 	l.undos.observe(e, touched, data)

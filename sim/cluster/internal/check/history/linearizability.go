@@ -38,6 +38,8 @@ func (j *Journal) Judge(end *facts.End) {
 	switch {
 	case l.err != nil:
 		j.run.Failf("acknowledged write", "%v", l.err)
+	case l.expiryErr != nil:
+		j.run.Failf("expiry", "%v", l.expiryErr)
 	case report.Verdict == linearizability.Illegal:
 		j.run.Failf("linearizability", "not linearizable: %v", &report)
 	case report.Verdict != linearizability.Legal:

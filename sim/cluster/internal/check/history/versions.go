@@ -21,9 +21,8 @@ type versions struct {
 	modelled *spec.Version
 	// overdue has the operations that left the modelled version in place although it had expired.
 	overdue []*facts.Operation
-	// shownExpired is set if a reply since the last allowed loss has shown the key, or one of its
-	// fields, as expired.
-	shownExpired bool
+	// hidden has the expiry times that replies have treated as past, and the first such event.
+	hidden map[model.Expiry]*Event
 	// flushes has the instants at which a client's flush has deleted the key.
 	flushes []time.Duration
 	// revived is the latest allowed loss that has left the key in an open slot.
@@ -104,12 +103,7 @@ func (k *versions) saved(digest uint64) uint64 {
 func (k *versions) allowLoss(key string, e *Event, held *model.Value) {
 	allowed, slot := e.loss, slots.Of([]byte(key))
 	open, isOpen := allowed.Migration(slot)
-	if k.shownExpired {
-		// The checker's model has deleted what has expired, so it needs a revert if that returns.
-		// Inverting the digest makes the model's version match no other, which forces that revert.
-		k.modelled = &spec.Version{Digest: ^k.modelled.Digest}
-		k.shownExpired = false
-	}
+	k.allowReturn()
 	if lost := k.revived; lost != nil && isOpen && lost.loss.Shard != allowed.Shard && slices.Contains(lost.loss.Open, open) {
 		both := spec.Recovery{Shard: allowed.Shard, BothEndsLost: true}
 		k.allowSourceVersion(key, e, both)

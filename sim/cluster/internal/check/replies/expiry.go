@@ -13,8 +13,8 @@ import (
 // and the reply waits for the floor as it would for a write. The floor stays until no key under it
 // is left.
 //
-// The check "linearizability" finds a key that comes back, but only if a node's clock is behind and
-// a client reads the key at the right time. These checks need neither.
+// Package history checks the same from the clients' side. It fires only if a
+// node's clock is behind and a client reads the key at the right time. These checks need neither.
 
 // floorAccount is the monitor's account of the expiry floor.
 type floorAccount struct {
