@@ -132,8 +132,9 @@ func (b *nodeLog) checkConfigDurable() error {
 
 // checkStart compares the log that a node starts with to what its previous boot had synced.
 func (b *nodeLog) checkStart(before *nodeLog) {
+	damaged := b.Excuses(spec.SyncedData)
 	if last := b.Driver.LastRecord(core.NodeLog); last < max(before.durable, before.recovered) {
-		if !b.Excuses(spec.SyncedData) {
+		if !damaged {
 			b.Run.Failf("durable log",
 				"node log record %d of %s was durable, but the log now ends at %d and no disk fault explains the loss",
 				max(before.durable, before.recovered), b.Name, last)
