@@ -113,7 +113,8 @@ func drillSpare(e *episode) {
 	}
 }
 
-// drillStaleSeed starts a new node whose seed peers lead to two clusters.
+// drillStaleSeed starts a new node whose seed peers lead to two clusters. It has no assertion of
+// its own: a test of core holds that the node joins neither.
 func drillStaleSeed(e *episode) {
 	e.limitTo(4 * time.Second)
 	e.config.Nodes = cluster.DefaultConfig(0, 4, 0).Nodes
