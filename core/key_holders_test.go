@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -340,4 +341,18 @@ func TestReplicaDoesNotRepeatDelSlots(t *testing.T) {
 	g.unmute(1)
 	g.pass(30)
 	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
+}
+
+// The transaction is guarded like a change of self-repair, to which such a member would object.
+func TestFailedDataLogDoesNotRefuseAGuardedTransaction(t *testing.T) {
+	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncAlways) })
+	g.nodes[2].step(&LogFailed{Log: DataLog, Reason: "gone"})
+	for _, words := range []string{"MULTI", "CLUSTER BUMPEPOCH", "CLUSTER DELSLOTS 5", "CLUSTER ADDSLOTS 5"} {
+		g.do(0, words)
+	}
+	got := g.do(0, "EXEC")
+	g.pass(3)
+	if got += g.nodes[0].take(0); got != "*3\r\n+BUMPED 4\r\n"+replyOK+replyOK {
+		t.Errorf("got %q", got)
+	}
 }

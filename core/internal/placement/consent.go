@@ -21,7 +21,8 @@ const (
 // without a change asks only whether the node's disk works.
 func (m *Manager) Objection(change topology.Command) error {
 	batch, _ := change.(topology.Batch)
-	if !batch.Guarded() {
+	// The planner guards one change at most. A longer batch is a client's transaction.
+	if !batch.Guarded() || len(batch.Commands) > 2 {
 		return nil
 	}
 	failed := m.store.Status.LogFailed || m.cluster.MayReset() != nil
