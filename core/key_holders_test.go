@@ -343,6 +343,25 @@ func TestReplicaDoesNotRepeatDelSlots(t *testing.T) {
 	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
 }
 
+// A cut-off primary sees the others as failed. If it repeated a DELSLOTS that names their slots
+// too, it would take those whenever it returns.
+func TestPrimaryDoesNotRepeatDelSlotsOfOthers(t *testing.T) {
+	g := newTestGroupOf(t, 3, testOptions)
+	h := g.nodes[0]
+	g.mute[0] = true
+	g.within(5*time.Minute, "the owner seems failed", func() bool { return h.node.Health(g.nodes[1].node.ID()) == topology.Failed })
+	h.send(0, request("CLUSTER", "DELSLOTS", "5", "6000"))
+	g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
+	g.pass(30)
+	if !Inspect(h.node).Releasing().Contains(5) {
+		t.Error("the release has ended without an outcome")
+	}
+	g.unmute(0)
+	g.pass(30)
+	g.expect(1, "SET "+slotKey(6000)+" 1", replyOK)
+	g.expect(0, "SET "+slotKey(5)+" 1", replyOK)
+}
+
 // The transaction is guarded like a change of self-repair, to which such a member would object.
 func TestFailedDataLogDoesNotRefuseAGuardedTransaction(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncAlways) })

@@ -32,7 +32,8 @@ type releases struct {
 
 // release is a proposal that unassigns slots of this node's shard.
 type release struct {
-	id     consensus.ProposalID
+	id consensus.ProposalID
+	// change is what the node submits if the outcome is unknown.
 	change topology.Command
 	// shard and epoch are what the change was made for.
 	shard topology.ShardID
@@ -83,6 +84,11 @@ func (n *Node) trackRelease(p *proposal) {
 	if r.slots.Empty() {
 		return
 	}
+	if unassignsOthers(p.change, own.ID) {
+		// Their primary may have returned by the time a repetition commits. An empty change under
+		// the same ID decides the outcome as well, because raft applies only one of the two.
+		r.change = topology.DeleteSlots{Shard: own.ID, Epoch: own.Epoch}
+	}
 	done := p.done
 	p.done = func(result topology.Result, err error) {
 		n.onReleaseOutcome(r, err)
@@ -91,6 +97,15 @@ func (n *Node) trackRelease(p *proposal) {
 	n.releases.pending = append(n.releases.pending, r)
 	n.releases.slots = n.releases.slots.Union(r.slots)
 	n.notifyReleasingChanged()
+}
+
+// unassignsOthers reports whether a change unassigns slots of another shard than own.
+func unassignsOthers(change topology.Command, own topology.ShardID) bool {
+	batch, _ := change.(topology.Batch)
+	return slices.ContainsFunc(batch.Commands, func(one topology.Command) bool {
+		deletion, deletes := one.(topology.DeleteSlots)
+		return deletes && deletion.Shard != own
+	})
 }
 
 // include records what a command, or each command of a batch, does to the shard's slots.
