@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/wire"
@@ -180,9 +181,10 @@ func (b *boot) showsData(r *request) bool {
 	return r.spec.UsesData() && space.Len()+len(space.Libraries()) > 0
 }
 
-// recordLibraries records a change of the function libraries.
+// recordLibraries records a change of the function libraries. A full sync replaces them even if
+// their bytes stay the same.
 func (b *boot) recordLibraries() {
-	if libraries := b.Space().Libraries(); !bytes.Equal(libraries, b.libraries) {
+	if libraries := b.Space().Libraries(); !bytes.Equal(libraries, b.libraries) || b.Hit(marks.FullSyncErased) {
 		b.libraries = bytes.Clone(libraries)
 		b.librariesAt = monitor.WriteTime{}
 		if b.Now.Term == b.Before.Term && !b.IsReplica() && !b.Driver.Loads() {
