@@ -107,6 +107,29 @@ func TestWriteBeforeAScriptIsLogged(t *testing.T) {
 	}
 }
 
+// A script that begins while the data log has failed hides what has expired. If it writes after the
+// repair, the key or field must not keep its old value and expiry time.
+func TestScriptWritesToAnExpiredKeyAfterTheLogIsRepaired(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.open(1)
+	h.send(0, request("SET", "{k}", "old", "PX", "1")+request("HSETEX", "{k}h", "PX", "1", "FIELDS", "1", "n", "7"))
+	h.persistData()
+	h.take(0)
+	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
+	h.clock.Wall += 10
+	writes := "redis.call('append', '{k}', 'new') " + counting + "return redis.call('hincrby', '{k}h', 'n', 1)"
+	h.send(1, eval(counting+writes))
+	if !h.node.scripts.Suspended() {
+		t.Fatalf("the script is not suspended: %q", h.take(1))
+	}
+	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
+	if got := h.runScript(1); got != ":1\r\n" {
+		t.Errorf("the script: %q", got)
+	}
+	h.expect(0, "GET {k}", "$3\r\nnew\r\n")
+	h.expect(0, "HGET {k}h n", "$1\r\n1\r\n")
+}
+
 // The data log fails between two writes of a script. That script finishes, and others are refused.
 func TestScriptThatWroteSurvivesLogFailure(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
