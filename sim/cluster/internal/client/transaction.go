@@ -174,13 +174,15 @@ func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) 
 	}
 }
 
+// execAbortPrefix precedes the reason in the reply to a refused EXEC.
+const execAbortPrefix = "EXECABORT Transaction discarded because of: "
+
 // refusalOf returns the error text if the reply is a refusal; see IsRefusal.
 func refusalOf(reply *resp.Value) (reason []byte, ok bool) {
 	if !reply.IsError() {
 		return nil, false
 	}
-	// A refused EXEC gives the reason after this prefix.
-	reason = bytes.TrimPrefix(reply.Str, []byte("EXECABORT Transaction discarded because of: "))
+	reason = bytes.TrimPrefix(reply.Str, []byte(execAbortPrefix))
 	return reason, IsRefusal(reason)
 }
 
