@@ -194,3 +194,59 @@ func TestNoFloorBeforeTheUpgradeSwitch(t *testing.T) {
 		})
 	}
 }
+
+// A pause that has run out admits writes before the step ends it.
+func TestWriteToAnExpiredKeyAsAPauseRunsOut(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.send(0, request("SET", "k", "old", "PX", "50")+request("CLIENT", "PAUSE", "100", "WRITE"))
+	h.persistData()
+	h.take(0)
+	h.clock.Now += 100 * time.Millisecond
+	h.clock.Wall += 100
+	h.expect(0, "APPEND k new", ":3\r\n")
+	h.expect(0, "GET k", "$3\r\nnew\r\n")
+}
+
+// A transaction fills the source of a blocked BLMOVE, and then begins a pause.
+func TestBlockedMoveToAnExpiredKeyInAPause(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.open(1)
+	h.send(0, "RPUSH {k}to old\r\nPEXPIRE {k}to 50\r\n")
+	h.block(1, "BLMOVE {k}from {k}to LEFT RIGHT 0")
+	h.clock.Wall += 60
+	h.send(0, "MULTI\r\nRPUSH {k}from new\r\nCLIENT PAUSE 100 WRITE\r\nEXEC\r\n")
+	h.advance(100 * time.Millisecond)
+	h.persistData()
+	h.take(0)
+	if got := h.take(1); got != "$3\r\nnew\r\n" {
+		t.Errorf("BLMOVE: %q", got)
+	}
+	h.expect(0, "LRANGE {k}to 0 -1", bulks("new"))
+}
+
+// A long script fills the source of a blocked BLMOVE, and ends while the primary has no lease.
+func TestBlockedMoveToAnExpiredKeyWithoutALease(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options {
+		options := slicedScripts()
+		options.ScriptPause = time.Millisecond
+		return options
+	})
+	h := g.nodes[0]
+	h.open(1)
+	g.must(0, "RPUSH {k}to old", ":1\r\n")
+	g.must(0, "PEXPIRE {k}to 200", ":1\r\n")
+	h.block(1, "BLMOVE {k}from {k}to LEFT RIGHT 0")
+	g.suspend(0, request("EVAL", longLoop+"return redis.call('rpush', KEYS[1], 'new')", "1", "{k}from"))
+	h.advance(2 * time.Second) // in which the node hears from no other
+	for h.node.ScriptSuspended() {
+		h.advance(time.Millisecond)
+	}
+	if !h.node.store.Status.LeaseLost {
+		t.Fatal("the node still has its lease")
+	}
+	g.pass(3)
+	if got := h.take(1); got != "$3\r\nnew\r\n" {
+		t.Errorf("BLMOVE: %q", got)
+	}
+	g.must(0, "LRANGE {k}to 0 -1", bulks("new"))
+}

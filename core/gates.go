@@ -12,7 +12,7 @@ type gates struct {
 	// noActiveExpiry is set when the node must not expire or evict keys on its own, for example
 	// during a pause, while loading, or with a failed data log. Only ExpireHidden ignores it.
 	noActiveExpiry bool
-	// noLazyExpiry is set when commands must hide expired keys instead of deleting them. During a
+	// noLazyExpiry is set when reads must hide expired keys instead of deleting them. During a
 	// pause or with a failed log that takes the expiry floor, so a cluster that is still being
 	// upgraded deletes them.
 	noLazyExpiry bool

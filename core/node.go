@@ -60,8 +60,7 @@ type Node struct {
 	shared   shared.Keeper
 	batch    batch.Batch
 	context  command.Context
-	// hidesExpired is gates.noLazyExpiry as it was when the running command or its script began. A
-	// script's first write clears it.
+	// hidesExpired is gates.noLazyExpiry as it was when the running command or its script began.
 	hidesExpired bool
 	// out collects the replies of a step.
 	out replies.Out

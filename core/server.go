@@ -18,8 +18,14 @@ func (h commandHost) Scripts() command.Scripts     { return h.Node }
 func (h commandHost) Functions() command.Functions { return h.Node }
 func (h commandHost) Debugger() command.Debugger   { return h.Node }
 func (h commandHost) Format() topology.Format      { return h.State().Format() }
-func (h commandHost) MustHideExpired() bool        { return h.hidesExpired }
 func (h commandHost) ReplaysAOF() bool             { return false }
+
+// MustHideExpired is false for a write, which would otherwise change the expired value and be lost
+// with it. A write can run while hidesExpired is set: in a script that began before the data log
+// was repaired, in the step in which a pause runs out, or when a blocked client is served.
+func (h commandHost) MustHideExpired() bool {
+	return h.hidesExpired && !h.context.Row.Flags.Has(command.Write)
+}
 
 func (h commandHost) DropShared(ctx *command.Context, names []string) { h.shared.Drop(ctx, names) }
 

@@ -25,7 +25,8 @@ type Env struct {
 	Sessions *session.Registry
 	// Context is that of the running command. It also holds the statistics of commands.
 	Context *command.Context
-	// HidesExpired is set if that command must hide expired keys instead of deleting them.
+	// HidesExpired is set if that command, unless it is a write, must hide expired keys instead of
+	// deleting them.
 	HidesExpired *bool
 	// Replies collects the replies of a step.
 	Replies  *replies.Out

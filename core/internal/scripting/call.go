@@ -54,7 +54,6 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	if p.Spec.Flags.Has(command.Write) {
 		run.Wrote = true
 		sr.unit.writes = true
-		sr.stopHidingExpired()
 	}
 	run.published = run.published || p.Spec.Flags.Has(command.PubSub)
 	work := ctx.Work
@@ -69,13 +68,6 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	if len(reply.Buf) == 0 {
 		reply.Error(errNotInScript.Error())
 	}
-}
-
-// stopHidingExpired makes the running script delete what has expired from now on. It may have begun
-// when the node could not write, but a write to a hidden key would change the expired value.
-func (sr *Runner) stopHidingExpired() {
-	sr.Running.hidesExpired = false
-	*sr.hidesExpired = false
 }
 
 // admitCall finds the keys of a script's command and makes Redis's checks in Redis's order.

@@ -40,7 +40,7 @@ type suspendedScript struct {
 	AfterMigrate bool
 	// asking is set if ASKING preceded the script. It lasts until the script ends.
 	asking bool
-	// hidesExpired is set if the script hides expired keys instead of deleting them.
+	// hidesExpired is set if the script's reads hide expired keys instead of deleting them.
 	hidesExpired bool
 	// Muted is set if the replies are suppressed (CLIENT REPLY).
 	Muted bool
