@@ -9,7 +9,7 @@ import (
 // shown again, even by a node whose wall clock is behind.
 //
 // Usually the command deletes it, and the reply waits for that deletion. Some commands only hide
-// it: KEYS, a command on a hash with too many expired fields, and any command during a pause. The
+// it: KEYS, a command on a hash with too many expired fields, and any read during a pause. The
 // primary then logs the expiry floor, which says that everything with an earlier expiry time has
 // expired, and the reply waits for that record instead. The floor reaches replicas, restarts,
 // rewrites and full syncs like any other mutation, and a node's time is never before it. It does
