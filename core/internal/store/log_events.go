@@ -257,7 +257,7 @@ func (s *Store) rewriteWaits() bool {
 	return s.entries.recovered.Place.Epoch > 0 && !s.cluster.BootRegistered()
 }
 
-// updateBacklog is called when the backlog passes its threshold and when records are persisted.
+// updateBacklog is called when the backlog passes its threshold and when records are freed.
 func (s *Store) updateBacklog() {
 	if s.backlog.update() {
 		s.updateStatus()

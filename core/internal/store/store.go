@@ -167,6 +167,10 @@ func (s *Store) EndStep(serving, migrating bool) {
 		s.entries.recordApplied()
 		s.appendData()
 	}
+	// Replication may have freed the records. No later event need come while all writes wait.
+	if s.backlog.level == fullBacklog {
+		s.updateBacklog()
+	}
 	if s.Rewriter.endStep() {
 		s.updateStatus()
 	}
