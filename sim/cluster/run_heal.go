@@ -3,11 +3,14 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // This file ends the faults, and waits until the nodes are at rest.
@@ -57,12 +60,23 @@ func (c *Cluster) quiesce() {
 		limit = synced + expectation.RestTime
 		quiet = c.World.RunUntil(limit, atRest)
 	}
+	replacement := cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
+	if replaced := from + replacement + voterChangeTime; !quiet && replaced > limit && slices.ContainsFunc(c.facts.Nodes, cannotVote) {
+		limit = replaced
+		quiet = c.World.RunUntil(limit, atRest)
+	}
 	// The backoff may also have ended so late that the change of voters is still under way.
 	if !quiet && (c.liveness.AwaitsVoters() || c.World.Now()-awaitedAt < voterChangeTime) {
-		limit += voterBackoffFactor * cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
+		limit += voterBackoffFactor * replacement
 		quiet = c.World.RunUntil(limit, atRest)
 	}
 	if !quiet && !c.World.Ended() {
 		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s", limit-from, c.liveness.PendingWork()))
 	}
+}
+
+// cannotVote reports whether a node is listed as a voter but has no raft log. The leader replaces
+// it only after VoterReplacement.
+func cannotVote(n *facts.Node) bool {
+	return n != nil && slices.Contains(n.State().Voters(), n.ID()) && n.Consensus().Role() == consensus.Observer
 }
