@@ -22,6 +22,9 @@ type primary struct {
 	// inherited is the number of the empty entry that begins the node's term. The node must commit
 	// it before it serves, which also commits all entries of earlier terms. (R6)
 	inherited uint64
+	// tail is the end of the log before the node first served in its term. No client's write of the
+	// term is in it, so it may commit below min-in-sync.
+	tail uint64
 	// proposedJoin is set if the node has proposed a member for the in-sync set at the current
 	// revision. Package proposals checks that it commits nothing without that member.
 	proposedJoin bool
@@ -78,7 +81,7 @@ func (b *primary) checkCommit(at replication.Position) {
 	case now.Epoch != before.Epoch || b.checkedChanges != b.Changes:
 	case len(now.Shard.InSync) == 1 && least > 1 && !b.proposedJoin && !b.ackedByAny(at):
 		b.CommitsAlone.Emit(struct{}{})
-	case members > 1 && members < least && at.Number > b.inherited && !b.Alone():
+	case members > 1 && members < least && at.Number > b.tail && !b.Alone():
 		b.Failf("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
 	}
 	if len(others) > 0 {
@@ -138,6 +141,10 @@ func (b *primary) checkPrimary() {
 		b.inherited = 0
 		if succeeds && now.Epoch > 0 {
 			b.inherited = now.Repl.Origin().Number + 1 // the empty entry that begins the epoch
+		}
+		b.tail = b.inherited
+		if !now.Repl.Serves() {
+			b.tail = max(b.inherited, now.End.Number)
 		}
 	}
 	b.checkedChanges = b.Changes
