@@ -275,10 +275,10 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 		}
 		g.must(node, "CONFIG SET cluster-hold-upgrade no", replyOK)
 	}
-	g.pass(4)
+	g.pass(5)
 	for i, h := range g.nodes {
 		g.expectInfo(i, "cluster_slot_labels:1")
-		g.expectInfo(i, "cluster_format_level:6")
+		g.expectInfo(i, "cluster_format_level:7")
 		guarded := slices.ContainsFunc(h.records, func(data string) bool {
 			record, err := DecodeRecord([]byte(data))
 			return err == nil && record.State.Format() == topology.NewestFormat()
@@ -300,8 +300,8 @@ func TestLostProbeDelaysTheUpgradeOnlyBriefly(t *testing.T) {
 	}
 	g.advance(100 * time.Millisecond)
 	g.unmute(cutOff)
-	g.pass(4)
-	g.expectInfo(cutOff, "cluster_format_level:6")
+	g.pass(5)
+	g.expectInfo(cutOff, "cluster_format_level:7")
 }
 
 // A slot that an earlier release has left half migrated can be finished or aborted, with its keys.

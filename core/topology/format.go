@@ -31,10 +31,12 @@ const (
 	// Format6 is the level of release 0.3.0. It adds shared settings, the message that passes
 	// scripts to the next primary, the claims of the target of an open slot, and DeleteSlots.Boot.
 	Format6
+	// Format7 is the level of release 0.4.0.
+	Format7
 )
 
 // NewestFormat returns the highest level that this release supports.
-func NewestFormat() Format { return Format6 }
+func NewestFormat() Format { return Format7 }
 
 // Format returns the cluster's format level.
 func (s *State) Format() Format { return s.format }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	lastRelease = "d5a7040d"
+	lastRelease = "a69b798d"
 	command     = "../../cmd/embernode"
 )
 
