@@ -126,7 +126,9 @@ var dependencies = []row{
 	{packages: "sim/simtest", ours: []string{"sim", "sim/internal/harness", "sim/shrink", "sim/sweep"}},
 	{packages: "sim/goroutines/internal/overlay"},
 	{packages: "sim/goroutines/internal/suite"},
+	{packages: "sim/goroutines/internal/stacks", ours: []string{"sim"}},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
+		"sim/goroutines/internal/stacks",
 		"core/random", "sim", "storage", "storage/disksim", "transport", "transport/netsim"}, others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines", ours: []string{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/internal/harness",

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"github.com/ember-cluster/ember/sim/internal/harness"
 )
 
@@ -130,7 +131,7 @@ func diverge(first, second []record) *sim.Divergence {
 func (d *driver) ask(asked request) (answer response, err error) {
 	output, decoding, exit := d.runWorker(&asked, &answer)
 	_, exited := errors.AsType[*exec.ExitError](exit)
-	verdict, check, report := kernel.Diagnose(output)
+	verdict, check, report := stacks.Diagnose(output)
 	switch {
 	case exit != nil && !exited:
 		return answer, fmt.Errorf("goroutines: %w", exit)

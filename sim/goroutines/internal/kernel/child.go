@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
 
@@ -246,7 +247,7 @@ func (c *child) died() {
 	output, ending := c.output(0), c.wait()
 	world := c.process.host.World()
 	isFirst := world.Failure() == nil
-	verdict, check, report := Diagnose(output)
+	verdict, check, report := stacks.Diagnose(output)
 	if report == "" {
 		verdict, check, report = sim.Crashed, "process died", ending+"\n"+output
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
 // chances is emberChances in overlay/added/points.go.txt.
@@ -59,7 +60,7 @@ func (p *process) delay(goroutine uint64) time.Duration {
 	least := p.delays.shortest << draws.IntN(p.delays.doublings)
 	d := draws.Duration(least, 2*least).Round(time.Microsecond)
 	if p.host.Tracing() {
-		p.note(NoteDelay, d, fmt.Sprintf("%s is delayed for %v at %s", goroutineName(goroutine), d, p.callSite()))
+		p.note(NoteDelay, d, fmt.Sprintf("%s is delayed for %v at %s", stacks.GoroutineName(goroutine), d, p.callSite()))
 	}
 	return d
 }

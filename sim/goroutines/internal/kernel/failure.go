@@ -4,13 +4,12 @@ package kernel
 
 import (
 	"fmt"
-	"path"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
 // fail ends the run. The stack is not part of the hash.
@@ -21,7 +20,7 @@ func (p *process) fail(verdict sim.Verdict, check, detail string, stack []runtim
 		return
 	}
 	world.Fail(verdict, check, detail)
-	for _, frame := range programFrames(stack) {
+	for _, frame := range stacks.ProgramFrames(stack) {
 		world.Failure().Stack += fmt.Sprintf("%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
 	}
 }
@@ -33,19 +32,8 @@ func (p *process) panicked(value any) {
 		p.exitWith(2)
 		return
 	}
-	stack := fromFirstPanic(p.callers())
-	p.fail(sim.Crashed, culprit(stack), fmt.Sprint("panic: ", value), stack)
-}
-
-// fromFirstPanic removes the deferred calls that a panic has led to. Those may panic again, as in
-// sync.WaitGroup.Go, and all such panics would look like the same failure.
-func fromFirstPanic(stack []runtime.Frame) []runtime.Frame {
-	for i, frame := range slices.Backward(stack) {
-		if frame.Function == "runtime.gopanic" {
-			return stack[i+1:]
-		}
-	}
-	return stack
+	stack := stacks.FromFirstPanic(p.callers())
+	p.fail(sim.Crashed, stacks.Culprit(stack), fmt.Sprint("panic: ", value), stack)
 }
 
 // givesUp reports whether a panic is the program's answer to an error of the disk. An error of the
@@ -67,9 +55,9 @@ func (p *process) handlerPanicked(value any) {
 	if slices.Contains(p.kernel.options.Tolerate, handlerPanic) || p.givesUp(value) {
 		return
 	}
-	stack := fromFirstPanic(p.callers())
+	stack := stacks.FromFirstPanic(p.callers())
 	detail := fmt.Sprintf("panic: %v. net/http has recovered from it; to allow that, add %q to Test.Tolerate.", value, handlerPanic)
-	p.fail(sim.Crashed, culprit(stack), detail, stack)
+	p.fail(sim.Crashed, stacks.Culprit(stack), detail, stack)
 }
 
 // callers returns the stack of the goroutine that has called the kernel.
@@ -78,33 +66,5 @@ func (p *process) callers() []runtime.Frame {
 		return p.child.callers()
 	}
 	stack := make([]uintptr, 64)
-	return framesOf(stack[:runtime.Callers(1, stack)])
+	return stacks.FramesOf(stack[:runtime.Callers(1, stack)])
 }
-
-func framesOf(stack []uintptr) (all []runtime.Frame) {
-	frames := runtime.CallersFrames(stack)
-	for more := len(stack) > 0; more; {
-		var frame runtime.Frame
-		frame, more = frames.Next()
-		all = append(all, frame)
-	}
-	return all
-}
-
-// culprit returns the name of the program's innermost function, such as "unix.EpollCreate1". It
-// skips a logger's Panic and what that calls, or all such panics would look like the same failure.
-func culprit(stack []runtime.Frame) string {
-	frames := programFrames(stack)
-	for i, frame := range slices.Backward(frames) {
-		if loggerPanic.MatchString(frame.Function) {
-			frames = frames[i+1:]
-			break
-		}
-	}
-	if len(frames) == 0 {
-		return "runtime"
-	}
-	return path.Base(frames[0].Function)
-}
-
-var loggerPanic = regexp.MustCompile(`\.Panic(f|ln|w)?$`)

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
 
 // Inspect returns the state of a host's process between two events. It does not change the run.
-func (k *Kernel) Inspect(h *sim.Host) (s Snapshot) {
+func (k *Kernel) Inspect(h *sim.Host) (s stacks.Snapshot) {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if !h.Up() {
@@ -21,13 +22,13 @@ func (k *Kernel) Inspect(h *sim.Host) (s Snapshot) {
 		return s
 	}
 	if p.child == nil {
-		s.parse(p.goroutines.Goroutines())
+		s = stacks.Parse(p.goroutines.Goroutines(), hooks.EmberIsStandard)
 	} else {
 		p.child.link.put(commandGoroutines)
 		answer := p.child.exchange()
-		s.parse(answer.text())
+		s = stacks.Parse(answer.text(), hooks.EmberIsStandard)
 	}
-	s.canBeWoken = p.NextDeadline() != sim.Never || len(p.signals.handlers) > 0
+	s.CanBeWoken = p.NextDeadline() != sim.Never || len(p.signals.handlers) > 0
 	for _, d := range p.descriptors {
 		switch {
 		case d == nil:

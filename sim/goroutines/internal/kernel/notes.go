@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
 
@@ -14,7 +15,7 @@ func (p *process) callSite() string {
 	if !p.host.Tracing() {
 		return ""
 	}
-	return callSite(p.callers())
+	return stacks.CallSite(p.callers(), hooks.EmberIsStandard)
 }
 
 // note describes something that happens on the host from now on, if the run is traced.

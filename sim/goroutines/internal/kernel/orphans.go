@@ -5,6 +5,8 @@ package kernel
 import (
 	"sync"
 	"unsafe"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
 // releaseOrphanedLocks unlocks what the dead processes in the kernel's address space hold. A real
@@ -40,9 +42,9 @@ func (p *process) releaseLocks() {
 
 func unlock(lock unsafe.Pointer, kind int) {
 	switch kind {
-	case heldByReader:
+	case stacks.HeldByReader:
 		(*sync.RWMutex)(lock).RUnlock()
-	case heldByWriter:
+	case stacks.HeldByWriter:
 		(*sync.RWMutex)(lock).Unlock()
 	default:
 		mutex := (*sync.Mutex)(lock)

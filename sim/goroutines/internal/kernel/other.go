@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
 // A Kernel cannot run on this system, for which there is no overlay.
@@ -30,7 +31,7 @@ func (*Kernel) Close() {}
 func (*Kernel) Hints() string { return "" }
 
 // Inspect returns nothing.
-func (*Kernel) Inspect(*sim.Host) Snapshot { return Snapshot{} }
+func (*Kernel) Inspect(*sim.Host) stacks.Snapshot { return stacks.Snapshot{} }
 
 // CPUTime returns 0.
 func (*Kernel) CPUTime() time.Duration { return 0 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
 
@@ -169,7 +170,7 @@ func (p *process) step(prepare func()) {
 	case p.unwinding != nil:
 		panic(p.unwinding)
 	case spinning != nil:
-		p.spins(framesOf(spinning))
+		p.spins(stacks.FramesOf(spinning))
 	case outsideGoroutine:
 		p.unsupported("outside goroutine", "simulated code has synchronized with a goroutine that was started outside the simulation")
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
 
@@ -23,9 +24,9 @@ func (p *process) unsupported(name, detail string) unix.Errno {
 func (p *process) refuse(c *call, advice string) unix.Errno {
 	name, stack := callName(c.number), p.callers()
 	tolerated := p.kernel.options.Tolerate
-	if !slices.Contains(tolerated, name) && !slices.Contains(tolerated, culprit(stack)) {
+	if !slices.Contains(tolerated, name) && !slices.Contains(tolerated, stacks.Culprit(stack)) {
 		const format = "%s called %s: %s. If the program carries on when this call fails with ENOSYS, add %[2]q to Test.Tolerate."
-		p.fail(Unsupported, name, fmt.Sprintf(format, culprit(stack), name, advice), stack)
+		p.fail(Unsupported, name, fmt.Sprintf(format, stacks.Culprit(stack), name, advice), stack)
 	}
 	return unix.ENOSYS
 }

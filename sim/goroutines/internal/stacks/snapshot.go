@@ -1,9 +1,8 @@
-package kernel
+package stacks
 
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"runtime"
 	"slices"
 	"strconv"
@@ -14,11 +13,12 @@ import (
 type Snapshot struct {
 	// Descriptors says what each open descriptor refers to.
 	Descriptors []string
+	// CanBeWoken is set if the process has a timer, or waits for signals.
+	CanBeWoken bool
 
 	goroutines []*goroutine // in the order of their creation
 	locks      []*heldLock
-	// canBeWoken is set if the process has a timer, or waits for signals.
-	canBeWoken bool
+	isStandard IsStandard
 }
 
 type goroutine struct {
@@ -32,9 +32,9 @@ type goroutine struct {
 
 // The ways in which a goroutine holds a lock. overlay/added/goroutines.go.txt has the same list.
 const (
-	heldAsMutex = iota + 1
-	heldByReader
-	heldByWriter
+	HeldAsMutex = iota + 1
+	HeldByReader
+	HeldByWriter
 )
 
 type heldLock struct {
@@ -44,8 +44,9 @@ type heldLock struct {
 	stack   []runtime.Frame
 }
 
-// parse reads the result of scheduler.Goroutines.
-func (s *Snapshot) parse(text string) {
+// Parse reads the patched runtime's list of goroutines and of the locks that they hold.
+func Parse(text string, isStandard IsStandard) Snapshot {
+	s := Snapshot{isStandard: isStandard}
 	number := func(field string) uint64 {
 		n, _ := strconv.ParseUint(field, 10, 64) // the runtime has formatted it
 		return n
@@ -68,6 +69,7 @@ func (s *Snapshot) parse(text string) {
 		}
 	}
 	slices.SortFunc(s.goroutines, func(a, b *goroutine) int { return cmp.Compare(a.id, b.id) })
+	return s
 }
 
 // Goroutines returns the number of goroutines.
@@ -77,7 +79,7 @@ func (s *Snapshot) Goroutines() int { return len(s.goroutines) }
 // "all goroutines are asleep". A main function that ends with an empty select means to stay so.
 func (s *Snapshot) Asleep() bool {
 	waitsForOutside := func(g *goroutine) bool { return g.outside }
-	if len(s.goroutines) == 0 || s.canBeWoken || slices.ContainsFunc(s.goroutines, waitsForOutside) {
+	if len(s.goroutines) == 0 || s.CanBeWoken || slices.ContainsFunc(s.goroutines, waitsForOutside) {
 		return false
 	}
 	return s.goroutines[0].reason != "select (no cases)"
@@ -96,7 +98,7 @@ func (s *Snapshot) find(id uint64) *goroutine {
 func (s *Snapshot) blockers(g *goroutine) (locks []*heldLock) {
 	waitsForReaders := g.reason == "sync.RWMutex.Lock"
 	for _, held := range s.locks {
-		if held.address == g.lock && (held.kind == heldByReader) == waitsForReaders {
+		if held.address == g.lock && (held.kind == HeldByReader) == waitsForReaders {
 			locks = append(locks, held)
 		}
 	}
@@ -119,7 +121,8 @@ func (s *Snapshot) Cycle() string {
 		visited[g] = true
 		for _, held := range s.blockers(g) {
 			waiters = append(waiters, g)
-			step := fmt.Sprintf("  %s waits at %s\n    for %s\n", goroutineName(g.id), callSite(g.stack), s.describeLock(held))
+			site := CallSite(g.stack, s.isStandard)
+			step := fmt.Sprintf("  %s waits at %s\n    for %s\n", GoroutineName(g.id), site, s.describeLock(held))
 			steps = append(steps, step)
 			if cycle := search(s.find(held.holder)); cycle != "" {
 				return cycle
@@ -138,10 +141,10 @@ func (s *Snapshot) Cycle() string {
 
 func (s *Snapshot) describeLock(held *heldLock) string {
 	holder, verb := s.find(held.holder), "has taken"
-	if holder != nil && holder.lock == held.address && held.kind == heldAsMutex && holder.reason == "sync.RWMutex.Lock" {
+	if holder != nil && holder.lock == held.address && held.kind == HeldAsMutex && holder.reason == "sync.RWMutex.Lock" {
 		verb = "has asked for"
 	}
-	text := fmt.Sprintf("the lock that %s %s at %s", goroutineName(held.holder), verb, callSite(held.stack))
+	text := fmt.Sprintf("the lock that %s %s at %s", GoroutineName(held.holder), verb, CallSite(held.stack, s.isStandard))
 	if holder == nil {
 		text += ". That goroutine has ended"
 	}
@@ -182,7 +185,7 @@ func (s *Snapshot) String() string {
 	var text strings.Builder
 	omitted := 0
 	for i, group := range groups {
-		name, others := goroutineName(group.members[0].id), len(group.members)-1
+		name, others := GoroutineName(group.members[0].id), len(group.members)-1
 		switch {
 		case i >= mostGroups || (group.rank == rankStandard && others < 10):
 			omitted += len(group.members)
@@ -200,7 +203,7 @@ func (s *Snapshot) String() string {
 
 func (s *Snapshot) describe(g *goroutine) (text string, rank int) {
 	const mostFrames = 5
-	call, frames := splitStack(g.stack)
+	call, frames := splitStack(g.stack, s.isStandard)
 	reason := g.reason
 	if g.outside && call != "" { // the reason is one of the kernel's
 		reason = "I/O"
@@ -213,7 +216,7 @@ func (s *Snapshot) describe(g *goroutine) (text string, rank int) {
 	for _, frame := range frames[:min(len(frames), mostFrames)] {
 		text += "      " + formatFrame(frame) + "\n"
 	}
-	if creator := programFrames(g.creator); len(creator) > 0 && len(frames) < mostFrames {
+	if creator := ProgramFrames(g.creator); len(creator) > 0 && len(frames) < mostFrames {
 		text += "      started by " + formatFrame(creator[0]) + "\n"
 	}
 	blockers := s.blockers(g)
@@ -232,58 +235,4 @@ func (s *Snapshot) describe(g *goroutine) (text string, rank int) {
 		return text, rankIdle
 	}
 	return text, rankBlocked
-}
-
-// splitStack returns the frames outside the standard library and the simulator, and the function of
-// the standard library that the innermost of them has called, if any.
-func splitStack(stack []runtime.Frame) (call string, frames []runtime.Frame) {
-	entersKernel := func(frame runtime.Frame) bool {
-		return frame.Function == "runtime.emberSyscall" || frame.Function == "runtime.EmberCall"
-	}
-	stack = stack[slices.IndexFunc(stack, entersKernel)+1:]
-	for _, frame := range programFrames(stack) {
-		switch {
-		case strings.HasPrefix(path.Base(frame.Function), "goroutines."):
-		case !hooks.EmberIsStandard(frame.File):
-			frames = append(frames, frame)
-		case len(frames) == 0:
-			call = path.Base(frame.Function)
-		}
-	}
-	return call, frames
-}
-
-// channelOperations names what the functions of the runtime do.
-var channelOperations = map[string]string{
-	"runtime.chansend1": "a send", "runtime.selectnbsend": "a select", "runtime.selectgo": "a select", "runtime.selectnbrecv": "a select",
-	"runtime.chanrecv1": "a receive", "runtime.chanrecv2": "a receive", "runtime.closechan": "a close",
-}
-
-// callSite describes the program's innermost call, as in "os.WriteFile in main.store (main.go:12)".
-func callSite(stack []runtime.Frame) string {
-	call, frames := splitStack(stack)
-	for _, frame := range stack {
-		call = cmp.Or(call, channelOperations[frame.Function])
-	}
-	switch {
-	case len(frames) == 0:
-		return cmp.Or(call, "an unknown place")
-	case call == "":
-		return formatFrame(frames[0])
-	}
-	return call + " in " + formatFrame(frames[0])
-}
-
-func formatFrame(frame runtime.Frame) string {
-	return fmt.Sprintf("%s (%s:%d)", path.Base(frame.Function), path.Base(frame.File), frame.Line)
-}
-
-// goroutineName omits the million that the runtime adds to the IDs of simulated goroutines. Only
-// the main goroutine of a child has a lower one.
-func goroutineName(id uint64) string {
-	const first = 1_000_000
-	if id < first {
-		return "the main goroutine"
-	}
-	return fmt.Sprint("goroutine ", id-first)
 }

@@ -1,0 +1,130 @@
+package stacks
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+)
+
+var hiddenFrames = []string{"runtime.", "syscall.Syscall", "syscall.RawSyscall", "unix.SyscallNoError", "unix.RawSyscallNoError"}
+
+// kernelFunction matches the functions of the kernel's packages. It needs their paths, because a
+// program's own packages may have the same names.
+var kernelFunction = regexp.MustCompile(`/sim/goroutines/internal/(kernel)\.`)
+
+// ProgramFrames returns a stack without the frames of the simulator, the runtime and the entry
+// points of system calls. It is empty for the world's goroutine.
+func ProgramFrames(stack []runtime.Frame) (all []runtime.Frame) {
+	for _, frame := range stack {
+		name := path.Base(frame.Function)
+		if name == "sim.(*World).step" {
+			return nil
+		}
+		hidden := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+		if !slices.ContainsFunc(hiddenFrames, hidden) && !kernelFunction.MatchString(frame.Function) {
+			all = append(all, frame)
+		}
+	}
+	return all
+}
+
+// FramesOf converts the result of runtime.Callers.
+func FramesOf(stack []uintptr) (all []runtime.Frame) {
+	frames := runtime.CallersFrames(stack)
+	for more := len(stack) > 0; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		all = append(all, frame)
+	}
+	return all
+}
+
+// FromFirstPanic removes the deferred calls that a panic has led to. Those may panic again, as in
+// sync.WaitGroup.Go, and all such panics would look like the same failure.
+func FromFirstPanic(stack []runtime.Frame) []runtime.Frame {
+	for i, frame := range slices.Backward(stack) {
+		if frame.Function == "runtime.gopanic" {
+			return stack[i+1:]
+		}
+	}
+	return stack
+}
+
+// Culprit returns the name of the program's innermost function, such as "unix.EpollCreate1". It
+// skips a logger's Panic and what that calls, or all such panics would look like the same failure.
+func Culprit(stack []runtime.Frame) string {
+	frames := ProgramFrames(stack)
+	for i, frame := range slices.Backward(frames) {
+		if loggerPanic.MatchString(frame.Function) {
+			frames = frames[i+1:]
+			break
+		}
+	}
+	if len(frames) == 0 {
+		return "runtime"
+	}
+	return path.Base(frames[0].Function)
+}
+
+var loggerPanic = regexp.MustCompile(`\.Panic(f|ln|w)?$`)
+
+// IsStandard reports whether a source file belongs to the standard library.
+type IsStandard func(file string) bool
+
+// splitStack returns the frames outside the standard library and the simulator, and the function of
+// the standard library that the innermost of them has called, if any.
+func splitStack(stack []runtime.Frame, isStandard IsStandard) (call string, frames []runtime.Frame) {
+	entersKernel := func(frame runtime.Frame) bool {
+		return frame.Function == "runtime.emberSyscall" || frame.Function == "runtime.EmberCall"
+	}
+	stack = stack[slices.IndexFunc(stack, entersKernel)+1:]
+	for _, frame := range ProgramFrames(stack) {
+		switch {
+		case strings.HasPrefix(path.Base(frame.Function), "goroutines."):
+		case !isStandard(frame.File):
+			frames = append(frames, frame)
+		case len(frames) == 0:
+			call = path.Base(frame.Function)
+		}
+	}
+	return call, frames
+}
+
+// channelOperations names what the functions of the runtime do.
+var channelOperations = map[string]string{
+	"runtime.chansend1": "a send", "runtime.selectnbsend": "a select", "runtime.selectgo": "a select", "runtime.selectnbrecv": "a select",
+	"runtime.chanrecv1": "a receive", "runtime.chanrecv2": "a receive", "runtime.closechan": "a close",
+}
+
+// CallSite describes the program's innermost call, as in "os.WriteFile in main.store (main.go:12)".
+func CallSite(stack []runtime.Frame, isStandard IsStandard) string {
+	call, frames := splitStack(stack, isStandard)
+	for _, frame := range stack {
+		call = cmp.Or(call, channelOperations[frame.Function])
+	}
+	switch {
+	case len(frames) == 0:
+		return cmp.Or(call, "an unknown place")
+	case call == "":
+		return formatFrame(frames[0])
+	}
+	return call + " in " + formatFrame(frames[0])
+}
+
+func formatFrame(frame runtime.Frame) string {
+	return fmt.Sprintf("%s (%s:%d)", path.Base(frame.Function), path.Base(frame.File), frame.Line)
+}
+
+// GoroutineName omits the million that the runtime adds to the IDs of simulated goroutines. Only
+// the main goroutine of a child has a lower one.
+func GoroutineName(id uint64) string {
+	const first = 1_000_000
+	if id < first {
+		return "the main goroutine"
+	}
+	return fmt.Sprint("goroutine ", id-first)
+}
