@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -28,8 +29,8 @@ type attributes struct {
 }
 
 // processCall answers the calls about the process. The user is root.
-func (p *process) processCall(c *call) (int, unix.Errno) {
-	switch c.number {
+func (p *process) processCall(c *caller.Call) (int, unix.Errno) {
+	switch c.Number {
 	case unix.SYS_GETPID, unix.SYS_GETTID, unix.SYS_GETPGID, unix.SYS_GETSID, unix.SYS_SETSID:
 		return p.id, 0
 	case unix.SYS_GETPPID:
@@ -37,33 +38,33 @@ func (p *process) processCall(c *call) (int, unix.Errno) {
 	case unix.SYS_GETUID, unix.SYS_GETEUID, unix.SYS_GETGID, unix.SYS_GETEGID, unix.SYS_GETGROUPS:
 	case unix.SYS_GETRESUID, unix.SYS_GETRESGID:
 		for i := range 3 {
-			store[uint32](c.address(i), 0)
+			caller.Store[uint32](c.Address(i), 0)
 		}
 	case unix.SYS_UMASK:
 		previous := p.umask
-		p.umask = c.int(0) & 0o777
+		p.umask = c.Int(0) & 0o777
 		return previous, 0
 	case unix.SYS_EXIT_GROUP:
-		p.exitWith(c.int(0))
+		p.exitWith(c.Int(0))
 	case unix.SYS_RT_SIGACTION:
 		return 0, p.setAction(c)
 	case unix.SYS_KILL:
-		return 0, p.kill(c.int(0), c.int(1))
+		return 0, p.kill(c.Int(0), c.Int(1))
 	case unix.SYS_TGKILL:
-		return 0, p.kill(c.int(0), c.int(2))
+		return 0, p.kill(c.Int(0), c.Int(2))
 	case unix.SYS_GETRLIMIT:
-		return 0, p.exchangeLimit(c.int(0), address{}, c.address(1))
+		return 0, p.exchangeLimit(c.Int(0), caller.Address{}, c.Address(1))
 	case unix.SYS_SETRLIMIT:
-		return 0, p.exchangeLimit(c.int(0), c.address(1), address{})
+		return 0, p.exchangeLimit(c.Int(0), c.Address(1), caller.Address{})
 	case unix.SYS_PRLIMIT64:
-		return 0, p.exchangeLimit(c.int(1), c.address(2), c.address(3))
+		return 0, p.exchangeLimit(c.Int(1), c.Address(2), c.Address(3))
 	case unix.SYS_GETPRIORITY:
 		return 20 - p.attributes.nice, 0
 	case unix.SYS_SETPRIORITY:
-		p.attributes.nice = min(max(int(int32(c.int(2))), -20), 19)
+		p.attributes.nice = min(max(int(int32(c.Int(2))), -20), 19)
 	case unix.SYS_SETPGID, unix.SYS_SCHED_YIELD, unix.SYS_SCHED_SETAFFINITY, unix.SYS_IOPRIO_SET, unix.SYS_IOPRIO_GET:
 	case unix.SYS_PRCTL:
-		switch c.int(0) {
+		switch c.Int(0) {
 		case unix.PR_SET_NAME, unix.PR_SET_DUMPABLE, unix.PR_SET_PDEATHSIG, unix.PR_SET_NO_NEW_PRIVS, unix.PR_SET_THP_DISABLE,
 			unix.PR_SET_TIMERSLACK, unix.PR_SET_VMA:
 		default:
@@ -95,10 +96,10 @@ func (p *process) limit(resource int) unix.Rlimit {
 }
 
 // exchangeLimit sets a limit and reports the previous one. Each address may be null.
-func (p *process) exchangeLimit(resource int, next, previous address) unix.Errno {
+func (p *process) exchangeLimit(resource int, next, previous caller.Address) unix.Errno {
 	old := p.limit(resource)
-	if !next.isNull() {
-		limit := load[unix.Rlimit](next)
+	if !next.IsNull() {
+		limit := caller.Load[unix.Rlimit](next)
 		if limit.Cur > limit.Max {
 			return unix.EINVAL
 		}
@@ -107,45 +108,45 @@ func (p *process) exchangeLimit(resource int, next, previous address) unix.Errno
 		}
 		p.attributes.limits[resource] = limit
 	}
-	if !previous.isNull() {
-		store(previous, old)
+	if !previous.IsNull() {
+		caller.Store(previous, old)
 	}
 	return 0
 }
 
 // machineCall answers the calls about the machine and its use. Computation takes no time.
-func (p *process) machineCall(c *call) (int, unix.Errno) {
-	switch c.number {
+func (p *process) machineCall(c *caller.Call) (int, unix.Errno) {
+	switch c.Number {
 	case unix.SYS_UNAME:
 		var name unix.Utsname
 		copy(name.Sysname[:], "Linux")
 		copy(name.Release[:], release)
 		copy(name.Machine[:], map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH])
 		copy(name.Nodename[:len(name.Nodename)-1], p.host.Name())
-		store(c.address(0), name)
+		caller.Store(c.Address(0), name)
 	case unix.SYS_SYSINFO:
-		store(c.address(0), unix.Sysinfo_t{
+		caller.Store(c.Address(0), unix.Sysinfo_t{
 			Uptime: int64(p.monotonic() / time.Second), Totalram: totalMemory, Freeram: totalMemory - residentMemory, Procs: 1, Unit: 1,
 		})
 	case unix.SYS_GETRANDOM:
-		return c.setBytes(0, p.randomBytes(c.int(1))), 0
+		return c.SetBytes(0, p.randomBytes(c.Int(1))), 0
 	case unix.SYS_GETRUSAGE:
-		store(c.address(1), unix.Rusage{Maxrss: residentMemory >> 10})
+		caller.Store(c.Address(1), unix.Rusage{Maxrss: residentMemory >> 10})
 	case unix.SYS_TIMES:
-		if !c.address(0).isNull() {
-			store(c.address(0), unix.Tms{})
+		if !c.Address(0).IsNull() {
+			caller.Store(c.Address(0), unix.Tms{})
 		}
 		return int(p.monotonic() / clockTick), 0
 	case unix.SYS_SCHED_GETAFFINITY:
-		if c.int(1) < 8 {
+		if c.Int(1) < 8 {
 			return 0, unix.EINVAL
 		}
-		store[uint64](c.address(2), 1<<cpus-1)
+		caller.Store[uint64](c.Address(2), 1<<cpus-1)
 		return 8, 0
 	case unix.SYS_GETCPU:
 		for i := range 2 { // the CPU and its NUMA node
-			if !c.address(i).isNull() {
-				store[uint32](c.address(i), 0)
+			if !c.Address(i).IsNull() {
+				caller.Store[uint32](c.Address(i), 0)
 			}
 		}
 	}
@@ -153,24 +154,24 @@ func (p *process) machineCall(c *call) (int, unix.Errno) {
 }
 
 // clockCall answers the calls that read a clock or sleep.
-func (p *process) clockCall(c *call) {
-	switch c.number {
+func (p *process) clockCall(c *caller.Call) {
+	switch c.Number {
 	case unix.SYS_CLOCK_GETTIME:
-		store(c.address(1), unix.NsecToTimespec(p.clock(c.int(0))))
+		caller.Store(c.Address(1), unix.NsecToTimespec(p.clock(c.Int(0))))
 	case unix.SYS_CLOCK_GETRES:
-		if !c.address(1).isNull() {
-			store(c.address(1), unix.Timespec{Nsec: 1})
+		if !c.Address(1).IsNull() {
+			caller.Store(c.Address(1), unix.Timespec{Nsec: 1})
 		}
 	case unix.SYS_GETTIMEOFDAY:
-		store(c.address(0), unix.NsecToTimeval(p.wall()/1000*1000))
+		caller.Store(c.Address(0), unix.NsecToTimeval(p.wall()/1000*1000))
 	case unix.SYS_NANOSLEEP:
-		duration := load[unix.Timespec](c.address(0))
+		duration := caller.Load[unix.Timespec](c.Address(0))
 		p.sleep(time.Duration(duration.Nano()))
 	case unix.SYS_CLOCK_NANOSLEEP:
-		argument := load[unix.Timespec](c.address(2))
+		argument := caller.Load[unix.Timespec](c.Address(2))
 		duration := argument.Nano()
-		if c.int(1)&unix.TIMER_ABSTIME != 0 {
-			duration -= p.clock(c.int(0))
+		if c.Int(1)&unix.TIMER_ABSTIME != 0 {
+			duration -= p.clock(c.Int(0))
 		}
 		p.sleep(time.Duration(duration))
 	}

@@ -5,12 +5,11 @@ package kernel
 import (
 	"os"
 	"runtime"
-	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
-	"golang.org/x/sys/unix"
 )
 
 // A child is the real process in which a boot runs, if it has its own global variables.
@@ -21,12 +20,12 @@ import (
 type child struct {
 	process *process
 	id      int // of the real process, or 0 once that has ended
-	link    link
+	link    *caller.Link
 	errors  *os.File // its real standard error, which only the runtime writes
 	traced  int64    // how much of errors is in the trace
 
-	// calls leads to the threads, of which idle are waiting for one.
-	calls chan *childCall
+	// turns leads to the threads, of which idle are waiting for one.
+	turns chan caller.Turn
 	idle  int
 	// woken is set if the child has a goroutine to run, and deadline is its next timer, or 0.
 	woken    bool
@@ -36,109 +35,44 @@ type child struct {
 	signals chan os.Signal
 }
 
-// A childCall is a system call or a request of a child.
-type childCall struct {
-	child *child
-	// posted has the calls that the child has made before this one. If goroutine is 0, there are
-	// only those.
-	posted    []*childCall
-	goroutine uintptr
-
-	number uintptr
-	args   [6]uintptr
-	// known has the parts of the child's memory that the kernel need not ask for.
-	known []segment
-
-	name     string // of a request, or empty
-	argument any
-}
-
-type segment struct {
-	address uintptr
-	data    []byte
-}
-
 // step runs the child until all its goroutines are blocked, unless it has nothing to do.
-func (c *child) step(chances chances) {
+func (c *child) step(chances caller.Chances) {
 	p := c.process
 	p.kernel.mutex.Lock()
 	defer p.kernel.mutex.Unlock()
 	c.woken = c.woken || (c.deadline != 0 && c.deadline <= p.monotonic())
 	// A call that was posted at the end of a step can wake a goroutine.
 	for c.woken && !p.dead {
-		c.link.put(commandStep, uintptr(p.monotonic()), uintptr(p.wall()), uintptr(p.random().Uint64()))
-		c.link.put(uintptr(chances.Preempt), uintptr(chances.Yield), uintptr(chances.Delay))
-		// A call may block, and keep its bytes.
-		for !p.dead && c.handle(slices.Clone(c.exchange())) {
-			c.link.put(commandResume)
+		turn := c.link.Step(p.monotonic(), p.wall(), p.random().Uint64(), chances)
+		for c.handle(turn) && !p.dead {
+			turn = c.link.Resume()
 		}
 	}
 }
 
-// handle handles a frame, and reports whether the step goes on.
-func (c *child) handle(message frame) bool {
+// handle answers the calls of a turn, and reports whether the step goes on.
+func (c *child) handle(turn caller.Turn) bool {
 	p := c.process
-	var posted []*childCall
-	for len(message) > 0 {
-		kind := message.word()
-		p.reading = max(p.reading, time.Duration(message.word()))
-		if kind == messageIdle {
-			c.woken, c.deadline = false, time.Duration(message.word())
-			if posted != nil {
-				c.answer(&childCall{child: c, posted: posted})
-			}
-			c.traceErrors()
-			if stack := message.stack(); stack != nil {
-				p.spins(stack)
-			}
-			return false
-		}
-		call := c.decodeCall(kind, &message)
-		if kind != messagePosted {
-			call.posted = posted
-			c.answer(call)
-			return true
-		}
-		posted = append(posted, call)
+	p.reading = max(p.reading, turn.Clock)
+	if turn.Idle {
+		c.woken, c.deadline = false, turn.Deadline
 	}
-	return false // the child has died
+	if turn.Call != nil || turn.Posted != nil {
+		c.answer(turn)
+	}
+	if turn.Idle {
+		c.traceErrors()
+	}
+	if turn.Spinning != nil {
+		p.spins(turn.Spinning)
+	}
+	return turn.Call != nil
 }
 
-// exchange fails the run if the child has died.
-func (c *child) exchange() frame {
-	message, alive := c.link.exchange()
-	if !alive {
-		c.died()
-	}
-	return message
-}
-
-func (c *child) decodeCall(kind uintptr, message *frame) *childCall {
-	call := &childCall{child: c, goroutine: message.word()}
-	if kind == messageRequest {
-		call.name = message.text()
-		isNumber, number := message.word() == kindNumber, int(message.word())
-		if call.argument = message.text(); isNumber {
-			call.argument = number
-		}
-		return call
-	}
-	call.number = message.word()
-	for i := range call.args {
-		call.args[i] = message.word()
-	}
-	for _, address := range call.args {
-		if data := message.bytes(); len(data) > 0 {
-			call.known = append(call.known, segment{address, data})
-		}
-	}
-	return call
-}
-
-// answer gives a call to a thread, and runs the threads until all are blocked.
-func (c *child) answer(call *childCall) {
+// answer gives the calls of a turn to a thread, and runs the threads until all are blocked.
+func (c *child) answer(turn caller.Turn) {
 	p := c.process
-	c.calling = call.goroutine != 0
+	c.calling = turn.Call != nil
 	p.kernel.mutex.Unlock()
 	p.run(noChances, func() {
 		if c.idle == 0 {
@@ -146,7 +80,7 @@ func (c *child) answer(call *childCall) {
 			go hooks.EmberCall(requestThread, nil)
 		}
 		c.idle--
-		c.calls <- call
+		c.turns <- turn
 	})
 	p.kernel.mutex.Lock()
 	c.calling = false
@@ -157,12 +91,13 @@ const requestThread = "thread"
 
 func (c *child) thread() {
 	p := c.process
-	for call := range c.calls {
-		for _, posted := range call.posted {
-			posted.perform()
+	for turn := range c.turns {
+		for _, posted := range turn.Posted {
+			call := posted.SystemCall()
+			p.enter(&call)
 		}
-		if call.goroutine != 0 {
-			call.complete(call.perform())
+		if turn.Call != nil {
+			c.perform(turn.Call)
 		}
 		p.kernel.mutex.Lock()
 		c.idle++
@@ -170,63 +105,21 @@ func (c *child) thread() {
 	}
 }
 
-func (cc *childCall) complete(kind, number, errno uintptr, text string) {
-	c := cc.child
-	c.process.kernel.mutex.Lock()
-	defer c.process.kernel.mutex.Unlock()
-	c.link.put(commandComplete, cc.goroutine, kind, number, errno)
-	c.link.putBytes([]byte(text))
+// perform answers a call for which the child waits. It may block.
+func (c *child) perform(cc *caller.ChildCall) {
+	p := c.process
+	if cc.Request == "" {
+		call := cc.SystemCall()
+		result, errno := p.enter(&call)
+		p.kernel.mutex.Lock()
+		cc.Return(result, errno)
+	} else {
+		result := p.request(cc.Request, cc.Argument)
+		p.kernel.mutex.Lock()
+		cc.Answer(result)
+	}
 	c.woken = true
-}
-
-func (cc *childCall) perform() (kind, number, errno uintptr, text string) {
-	p := cc.child.process
-	if cc.name == "" {
-		number, errno = p.enter(&call{number: cc.number, args: cc.args, remote: cc})
-		return kindNumber, number, errno, ""
-	}
-	switch result := p.request(cc.name, cc.argument).(type) {
-	case int:
-		return kindNumber, uintptr(result), 0, ""
-	case string:
-		return kindText, 0, 0, result
-	}
-	return kindNothing, 0, 0, ""
-}
-
-// peek returns at least size bytes of the child's memory.
-func (cc *childCall) peek(address uintptr, size int) []byte {
-	for _, s := range cc.known {
-		if offset := address - s.address; offset < uintptr(len(s.data)) && size <= len(s.data[offset:]) {
-			return s.data[offset:]
-		}
-	}
-	// The next bytes are probably needed too, and those in the same page are certain to exist.
-	size = max(size, min(256, int(pageSize-address%pageSize)))
-	data := make([]byte, size)
-	cc.child.link.put(commandPeek, address, uintptr(size))
-	answer := cc.child.exchange()
-	copy(data, answer.bytes())
-	cc.known = append(cc.known, segment{address, data})
-	return data
-}
-
-// poke writes to the child's memory, before the child next runs.
-func (cc *childCall) poke(address uintptr, data []byte) {
-	end := address + uintptr(len(data))
-	cc.known = slices.DeleteFunc(cc.known, func(s segment) bool { return s.address < end && address < s.address+uintptr(len(s.data)) })
-	cc.child.link.put(commandPoke, address)
-	cc.child.link.putBytes(data)
-}
-
-func (c *child) realCall(number uintptr, args [6]uintptr) (uintptr, unix.Errno) {
-	c.link.put(commandRealCall, number)
-	c.link.put(args[:]...)
-	answer := c.exchange()
-	if answer == nil {
-		return 0, unix.ESRCH
-	}
-	return answer.word(), unix.Errno(answer.word())
+	p.kernel.mutex.Unlock()
 }
 
 // callers returns the stack of the goroutine whose call the kernel is answering, if there is one.
@@ -234,9 +127,7 @@ func (c *child) callers() []runtime.Frame {
 	if !c.calling {
 		return nil
 	}
-	c.link.put(commandStack)
-	answer := c.exchange()
-	return answer.stack()
+	return c.link.Stack()
 }
 
 // died fails the run with what the child's runtime has printed.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -32,7 +33,7 @@ func (p *process) bootChild(program Program) {
 // startChild starts the real process of a boot. That runs none of the program before its first
 // step.
 func startChild(p *process, program Program) (_ *child, err error) {
-	c := &child{process: p, calls: make(chan *childCall, 1), signals: make(chan os.Signal, 64), woken: true}
+	c := &child{process: p, turns: make(chan caller.Turn, 1), signals: make(chan os.Signal, 64), woken: true}
 	errorFile, err := unix.MemfdCreate("errors", unix.MFD_CLOEXEC)
 	if err != nil {
 		return nil, err
@@ -44,7 +45,7 @@ func startChild(p *process, program Program) (_ *child, err error) {
 	}
 	defer unix.Close(down[0])
 	defer unix.Close(up[1])
-	c.link = link{input: up[0], output: down[1]}
+	c.link = caller.NewLink(up[0], down[1], c.died)
 
 	// Kernel.pages keeps its number, and the pipes get the next two.
 	files := slices.Repeat([]uintptr{math.MaxUint}, p.kernel.pages)
@@ -67,7 +68,7 @@ func startChild(p *process, program Program) (_ *child, err error) {
 	if program.Main != nil {
 		function = hooks.EmberLocate(program.Main)
 	}
-	c.link.put(commandBegin, uintptr(p.kernel.options.SpinLimit), function, uintptr(len(own)))
+	c.link.Begin(p.kernel.options.SpinLimit, function, len(own))
 	return c, nil
 }
 
@@ -78,10 +79,7 @@ func (p *process) endChild() {
 		return
 	}
 	if directory := p.kernel.options.Coverage; directory != "" {
-		c.link.frame = nil // it may let the program run on
-		c.link.put(commandEnd)
-		c.link.putBytes([]byte(directory))
-		c.link.exchange() // returns when the child has exited
+		c.link.End(directory)
 	}
 	c.wait()
 }
@@ -93,10 +91,10 @@ func (c *child) wait() string {
 	for waits := err == nil; waits; waits = err == unix.EINTR {
 		_, err = unix.Wait4(c.id, &status, 0, nil)
 	}
-	if err = errors.Join(err, unix.Close(c.link.input), unix.Close(c.link.output), c.errors.Close()); err != nil {
+	if err = errors.Join(err, c.link.Close(), c.errors.Close()); err != nil {
 		panic("kernel: ending a child: " + err.Error())
 	}
-	c.id, c.link = 0, link{input: -1, output: -1}
+	c.id = 0
 	if status.Signaled() {
 		return "signal: " + status.Signal().String()
 	}

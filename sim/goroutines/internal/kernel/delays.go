@@ -7,13 +7,11 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
-// chances is emberChances in overlay/added/points.go.txt.
-type chances = struct{ Preempt, Yield, Delay uint64 }
-
-var noChances chances
+var noChances caller.Chances
 
 // preemption is the chance of yielding under PointPreempt, in parts per million.
 const preemption = random.Million / 4
@@ -31,7 +29,7 @@ var (
 )
 
 // drawChances decides how the goroutines are disturbed during the next step.
-func (p *process) drawChances() (c chances) {
+func (p *process) drawChances() (c caller.Chances) {
 	if p.host.Point(PointPreempt) {
 		c.Preempt = preemption
 		if !p.kernel.options.BeforeVersion3 {

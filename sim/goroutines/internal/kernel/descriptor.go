@@ -5,6 +5,7 @@ package kernel
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -53,11 +54,11 @@ func (p *process) installAt(i int, d *descriptor) {
 }
 
 // duplicateTo answers dup3.
-func (p *process) duplicateTo(d *descriptor, c *call) (int, unix.Errno) {
-	fd := c.int(1)
+func (p *process) duplicateTo(d *descriptor, c *caller.Call) (int, unix.Errno) {
+	fd := c.Int(1)
 	i := fd - p.firstDescriptor
 	switch {
-	case fd == c.int(0):
+	case fd == c.Int(0):
 		return 0, unix.EINVAL
 	case fd < 0:
 		return 0, unix.EBADF
@@ -75,11 +76,11 @@ func (p *process) duplicateTo(d *descriptor, c *call) (int, unix.Errno) {
 }
 
 // descriptorCall answers the calls whose first argument is a descriptor.
-func (p *process) descriptorCall(c *call) (int, unix.Errno) {
-	fd := c.int(0)
+func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
+	fd := c.Int(0)
 	d := p.descriptor(fd)
 	switch {
-	case c.number == unix.SYS_IOCTL:
+	case c.Number == unix.SYS_IOCTL:
 		return 0, unix.ENOTTY
 	case fd >= unix.Stdin && fd <= unix.Stderr:
 		return p.standardStreamCall(c)
@@ -89,27 +90,27 @@ func (p *process) descriptorCall(c *call) (int, unix.Errno) {
 		p.unsupported("shared descriptor", "the file or connection was opened by another host, an earlier boot or the test's setup, "+
 			"and is probably in a global variable")
 		return 0, unix.EBADF
-	case c.number == unix.SYS_CLOSE:
+	case c.Number == unix.SYS_CLOSE:
 		p.close(fd)
 		return 0, 0
-	case c.number == unix.SYS_DUP:
+	case c.Number == unix.SYS_DUP:
 		return p.install(&descriptor{file: d.file, socket: d.socket})
-	case c.number == unix.SYS_DUP3:
+	case c.Number == unix.SYS_DUP3:
 		return p.duplicateTo(d, c)
-	case c.number == unix.SYS_FCNTL:
+	case c.Number == unix.SYS_FCNTL:
 		return p.control(d, c)
 	case d.file != nil:
 		return p.fileCall(d.file, c)
-	case c.number >= pollOpen:
+	case c.Number >= pollOpen:
 		return d.poller.request(d.socket, c), 0
 	}
 	return p.socketCall(d.socket, c)
 }
 
 // standardStreamCall treats the standard streams as devices that stay open.
-func (p *process) standardStreamCall(c *call) (int, unix.Errno) {
+func (p *process) standardStreamCall(c *caller.Call) (int, unix.Errno) {
 	d := &descriptor{file: &file{node: &inode{mode: unix.S_IFCHR | 0o666, links: 1, device: deviceOutput}, flags: unix.O_RDWR}}
-	switch c.number {
+	switch c.Number {
 	case unix.SYS_FSYNC, unix.SYS_CLOSE:
 		return 0, 0
 	case unix.SYS_DUP:
@@ -140,8 +141,8 @@ func (p *process) close(fd int) {
 }
 
 // control answers fcntl.
-func (p *process) control(d *descriptor, c *call) (int, unix.Errno) {
-	switch c.int(1) {
+func (p *process) control(d *descriptor, c *caller.Call) (int, unix.Errno) {
+	switch c.Int(1) {
 	case unix.F_DUPFD, unix.F_DUPFD_CLOEXEC:
 		return p.install(&descriptor{file: d.file, socket: d.socket})
 	case unix.F_GETFL:
@@ -155,10 +156,10 @@ func (p *process) control(d *descriptor, c *call) (int, unix.Errno) {
 	case unix.F_SETFL:
 		if d.file != nil {
 			const settable = unix.O_APPEND | unix.O_NONBLOCK | unix.O_DIRECT | unix.O_NOATIME
-			d.file.flags = d.file.flags&^settable | c.int(2)&settable
+			d.file.flags = d.file.flags&^settable | c.Int(2)&settable
 		}
 		if d.socket != nil {
-			d.socket.nonblocking = c.int(2)&unix.O_NONBLOCK != 0
+			d.socket.nonblocking = c.Int(2)&unix.O_NONBLOCK != 0
 		}
 	case unix.F_GETFD, unix.F_SETFD, unix.F_SETPIPE_SZ:
 	case unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW, unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW:

@@ -8,21 +8,22 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
 // syscall answers a system call of a simulated goroutine.
 func (p *process) syscall(number uintptr, args [6]uintptr, onStack [6]unsafe.Pointer) (result, errno uintptr) {
-	return p.enter(&call{number: number, args: args, onStack: onStack})
+	return p.enter(&caller.Call{Number: number, Args: args, OnStack: onStack})
 }
 
-func (p *process) enter(c *call) (result, errno uintptr) {
-	isOutput := c.number == unix.SYS_WRITE && (c.int(0) == unix.Stdout || c.int(0) == unix.Stderr)
+func (p *process) enter(c *caller.Call) (result, errno uintptr) {
+	isOutput := c.Number == unix.SYS_WRITE && (c.Int(0) == unix.Stdout || c.Int(0) == unix.Stderr)
 	p.kernel.mutex.Lock()
 	defer p.leave(isOutput)
 	if isOutput {
-		p.output(c.int(0), c.bytes(1))
-		return c.args[2], 0
+		p.output(c.Int(0), c.Bytes(1))
+		return c.Args[2], 0
 	}
 	if p.dead {
 		return 0, 0
@@ -35,7 +36,7 @@ func (p *process) enter(c *call) (result, errno uintptr) {
 	if err != 0 {
 		return ^uintptr(0), uintptr(err)
 	}
-	if c.number == unix.SYS_WRITE || c.number == unix.SYS_PWRITE64 {
+	if c.Number == unix.SYS_WRITE || c.Number == unix.SYS_PWRITE64 {
 		p.chargeWrite(n)
 	}
 	return uintptr(n), 0
@@ -84,7 +85,7 @@ func (p *process) trace(output string) {
 // that an argument may name is Kernel.pages.
 func (p *process) realCall(number uintptr, args [6]uintptr) (uintptr, unix.Errno) {
 	if p.child != nil {
-		return p.child.realCall(number, args)
+		return p.child.link.RealCall(number, args)
 	}
 	result, _, errno := unix.RawSyscall6(number, args[0], args[1], args[2], args[3], args[4], args[5])
 	return result, errno

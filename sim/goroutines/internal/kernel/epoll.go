@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -43,12 +44,12 @@ func (p *process) epollInstance(fd int) (*socket, unix.Errno) {
 }
 
 // epollControl answers epoll_ctl.
-func (p *process) epollControl(c *call) unix.Errno {
-	instance, err := p.epollInstance(c.int(0))
-	fd := c.int(2)
+func (p *process) epollControl(c *caller.Call) unix.Errno {
+	instance, err := p.epollInstance(c.Int(0))
+	fd := c.Int(2)
 	d := p.descriptor(fd)
 	switch {
-	case c.int(1) != unix.EPOLL_CTL_DEL && c.address(3).isNull():
+	case c.Int(1) != unix.EPOLL_CTL_DEL && c.Address(3).IsNull():
 		return unix.EFAULT
 	case err != 0:
 		return err
@@ -59,7 +60,7 @@ func (p *process) epollControl(c *call) unix.Errno {
 	case d.socket == instance:
 		return unix.EINVAL
 	}
-	target, operation := d.socket, c.int(1)
+	target, operation := d.socket, c.Int(1)
 	at := slices.IndexFunc(target.watchers, func(i *interest) bool { return i.instance == instance && i.fd == fd })
 	switch {
 	case operation == unix.EPOLL_CTL_ADD && at >= 0:
@@ -70,11 +71,11 @@ func (p *process) epollControl(c *call) unix.Errno {
 		i := &interest{instance: instance, target: target, fd: fd}
 		instance.epoll.interests = append(instance.epoll.interests, i)
 		target.watchers = append(target.watchers, i)
-		i.set(load[unix.EpollEvent](c.address(3)))
+		i.set(caller.Load[unix.EpollEvent](c.Address(3)))
 	case at < 0:
 		return unix.ENOENT
 	case operation == unix.EPOLL_CTL_MOD:
-		target.watchers[at].set(load[unix.EpollEvent](c.address(3)))
+		target.watchers[at].set(caller.Load[unix.EpollEvent](c.Address(3)))
 	case operation == unix.EPOLL_CTL_DEL:
 		target.watchers[at].remove()
 	default:
@@ -148,12 +149,12 @@ func (e *epoll) collect(limit int) (found []unix.EpollEvent) {
 }
 
 // epollWait answers epoll_wait and its variants.
-func (p *process) epollWait(c *call, timeout time.Duration) (int, unix.Errno) {
-	instance, err := p.epollInstance(c.int(0))
+func (p *process) epollWait(c *caller.Call, timeout time.Duration) (int, unix.Errno) {
+	instance, err := p.epollInstance(c.Int(0))
 	if err != 0 {
 		return 0, err
 	}
-	limit := int(int32(c.int(2)))
+	limit := int(int32(c.Int(2)))
 	if limit <= 0 {
 		return 0, unix.EINVAL
 	}
@@ -162,6 +163,6 @@ func (p *process) epollWait(c *call, timeout time.Duration) (int, unix.Errno) {
 		found = instance.epoll.collect(limit)
 		return len(found) > 0
 	})
-	c.address(1).write(encodeAll(found))
+	c.Address(1).Write(caller.EncodeAll(found))
 	return len(found), err
 }

@@ -5,6 +5,7 @@ package kernel
 import (
 	"math"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -37,11 +38,11 @@ func (s *socket) readEventfd(size int) ([]byte, unix.Errno) {
 	}
 	s.eventfd.count -= taken
 	s.notify(writable)
-	return encode(taken), 0
+	return caller.Encode(taken), 0
 }
 
 func (s *socket) writeEventfd(data []byte) unix.Errno {
-	added := decode[uint64](data)
+	added := caller.Decode[uint64](data)
 	switch {
 	case len(data) != eventfdSize || added > maxEventfdCount:
 		return unix.EINVAL

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -37,15 +38,15 @@ const (
 func (f *file) readable() bool { return f.flags&unix.O_ACCMODE != unix.O_WRONLY }
 func (f *file) writable() bool { return f.flags&unix.O_ACCMODE != unix.O_RDONLY }
 
-func (p *process) fileCall(f *file, c *call) (int, unix.Errno) {
-	switch c.number {
+func (p *process) fileCall(f *file, c *caller.Call) (int, unix.Errno) {
+	switch c.Number {
 	case pollOpen:
 		return 0, unix.EPERM // as for a real file
 	case unix.SYS_FSTAT:
-		store(c.address(1), p.files.stat(f.node))
+		caller.Store(c.Address(1), p.files.stat(f.node))
 		return 0, 0
 	case unix.SYS_FSTATFS:
-		store(c.address(1), p.files.statDisk(f.node))
+		caller.Store(c.Address(1), p.files.statDisk(f.node))
 		return 0, 0
 	case unix.SYS_FCHDIR:
 		return 0, p.changeDirectory(f.node)
@@ -53,34 +54,34 @@ func (p *process) fileCall(f *file, c *call) (int, unix.Errno) {
 	if f.flags&unix.O_PATH != 0 {
 		return 0, unix.EBADF
 	}
-	switch c.number {
+	switch c.Number {
 	case unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_READV, unix.SYS_PREADV, unix.SYS_PREADV2:
 		return p.readCall(f, c)
 	case unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_WRITEV, unix.SYS_PWRITEV, unix.SYS_PWRITEV2:
 		return p.writeCall(f, c)
 	case unix.SYS_LSEEK:
-		return p.seek(f, int64(c.int(1)), c.int(2))
+		return p.seek(f, int64(c.Int(1)), c.Int(2))
 	case unix.SYS_FTRUNCATE:
 		if !f.writable() {
 			return 0, unix.EINVAL
 		}
-		return 0, p.files.resize(f.node, int64(c.int(1)))
+		return 0, p.files.resize(f.node, int64(c.Int(1)))
 	case unix.SYS_FALLOCATE:
-		return 0, p.allocate(f, c.int(1), span{int64(c.int(2)), int64(c.int(2) + c.int(3))})
+		return 0, p.allocate(f, c.Int(1), span{int64(c.Int(2)), int64(c.Int(2) + c.Int(3))})
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
 		return 0, p.syncPart(f.node, wholeFile)
 	case unix.SYS_SYNCFS:
 		return 0, p.duringSync(p.files.syncAll)
 	case unix.SYS_GETDENTS64:
-		buffer := p.kernel.borrow(c.int(2))
+		buffer := p.kernel.borrow(c.Int(2))
 		n, err := p.list(f, buffer)
-		return c.setBytes(1, buffer[:n]), err
+		return c.SetBytes(1, buffer[:n]), err
 	case unix.SYS_FLOCK:
-		return 0, p.lockFile(f, c.int(1))
+		return 0, p.lockFile(f, c.Int(1))
 	case unix.SYS_FCHMOD:
-		f.node.setPermissions(c.int(1))
+		f.node.setPermissions(c.Int(1))
 	case unix.SYS_FCHOWN:
-		f.node.setOwner(c.int(1), c.int(2))
+		f.node.setOwner(c.Int(1), c.Int(2))
 	case unix.SYS_FADVISE64, unix.SYS_READAHEAD:
 	case unix.SYS_SYNC_FILE_RANGE: // it promises no durability
 	default:
@@ -97,9 +98,9 @@ type transfer struct {
 	flags    int  // RWF_APPEND and so on
 }
 
-func (f *file) transfer(c *call) transfer {
-	t := transfer{vectored: true, offset: int64(c.int(3))}
-	switch c.number {
+func (f *file) transfer(c *caller.Call) transfer {
+	t := transfer{vectored: true, offset: int64(c.Int(3))}
+	switch c.Number {
 	case unix.SYS_READ, unix.SYS_WRITE:
 		t.vectored, t.advances = false, true
 	case unix.SYS_PREAD64, unix.SYS_PWRITE64:
@@ -107,7 +108,7 @@ func (f *file) transfer(c *call) transfer {
 	case unix.SYS_READV, unix.SYS_WRITEV:
 		t.advances = true
 	case unix.SYS_PREADV2, unix.SYS_PWRITEV2:
-		t.advances, t.flags = t.offset == -1, c.int(5)
+		t.advances, t.flags = t.offset == -1, c.Int(5)
 	}
 	if t.advances {
 		t.offset = f.offset
@@ -115,24 +116,24 @@ func (f *file) transfer(c *call) transfer {
 	return t
 }
 
-func (p *process) readCall(f *file, c *call) (int, unix.Errno) {
-	t, size := f.transfer(c), c.int(2)
+func (p *process) readCall(f *file, c *caller.Call) (int, unix.Errno) {
+	t, size := f.transfer(c), c.Int(2)
 	if t.vectored {
-		size = c.vectors(1).size()
+		size = c.Vectors(1).Size()
 	}
 	data, err := p.read(f, size, t.offset)
 	if t.advances {
 		f.offset += int64(len(data))
 	}
 	if t.vectored {
-		c.vectors(1).scatter(data)
+		c.Vectors(1).Scatter(data)
 	} else {
-		c.setBytes(1, data)
+		c.SetBytes(1, data)
 	}
 	return len(data), err
 }
 
-func (p *process) writeCall(f *file, c *call) (int, unix.Errno) {
+func (p *process) writeCall(f *file, c *caller.Call) (int, unix.Errno) {
 	t := f.transfer(c)
 	if t.offset < 0 {
 		return 0, unix.EINVAL
@@ -142,9 +143,9 @@ func (p *process) writeCall(f *file, c *call) (int, unix.Errno) {
 	}
 	var data []byte
 	if t.vectored {
-		data = c.vectors(1).gather()
+		data = c.Vectors(1).Gather()
 	} else {
-		data = p.kernel.stage(c.bytes(1))
+		data = p.kernel.stage(c.Bytes(1))
 	}
 	n, err := p.write(f, data, t.offset)
 	if t.advances && n > 0 {

@@ -24,9 +24,7 @@ func (k *Kernel) Inspect(h *sim.Host) (s stacks.Snapshot) {
 	if p.child == nil {
 		s = stacks.Parse(p.goroutines.Goroutines(), hooks.EmberIsStandard)
 	} else {
-		p.child.link.put(commandGoroutines)
-		answer := p.child.exchange()
-		s = stacks.Parse(answer.text(), hooks.EmberIsStandard)
+		s = stacks.Parse(p.child.link.Goroutines(), hooks.EmberIsStandard)
 	}
 	s.CanBeWoken = p.NextDeadline() != sim.Never || len(p.signals.handlers) > 0
 	for _, d := range p.descriptors {

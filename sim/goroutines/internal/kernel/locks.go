@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -85,8 +86,8 @@ func (p *process) lockFile(f *file, operation int) unix.Errno {
 }
 
 // lockRange answers the commands of fcntl for record locks and open file description locks.
-func (p *process) lockRange(f *file, c *call) unix.Errno {
-	command, argument := c.int(1), load[unix.Flock_t](c.address(2))
+func (p *process) lockRange(f *file, c *caller.Call) unix.Errno {
+	command, argument := c.Int(1), caller.Load[unix.Flock_t](c.Address(2))
 	request := lock{kind: argument.Type}
 	if command == unix.F_OFD_GETLK || command == unix.F_OFD_SETLK || command == unix.F_OFD_SETLKW {
 		request.owner = f
@@ -109,7 +110,7 @@ func (p *process) lockRange(f *file, c *call) unix.Errno {
 		if i := held.conflict(request); i >= 0 {
 			argument = p.describeLock((*held)[i])
 		}
-		store(c.address(2), argument)
+		caller.Store(c.Address(2), argument)
 		return 0
 	case request.kind == unix.F_RDLCK && !f.readable(), request.kind == unix.F_WRLCK && !f.writable():
 		return unix.EBADF

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -112,13 +113,13 @@ func (p *process) mustCall(number uintptr, args ...uintptr) uintptr {
 }
 
 // memoryCall answers the calls whose first two arguments are a range of memory.
-func (p *process) memoryCall(c *call) (int, unix.Errno) {
-	start := c.args[0]
-	end := start + wholePages(c.args[1])
+func (p *process) memoryCall(c *caller.Call) (int, unix.Errno) {
+	start := c.Args[0]
+	end := start + wholePages(c.Args[1])
 	if start%realPageSize != 0 || end < start {
 		return 0, unix.EINVAL
 	}
-	switch c.number {
+	switch c.Number {
 	case unix.SYS_MUNMAP:
 		if start == end {
 			return 0, unix.EINVAL
@@ -127,27 +128,27 @@ func (p *process) memoryCall(c *call) (int, unix.Errno) {
 	case unix.SYS_MREMAP:
 		return p.remap(c, start, end)
 	case unix.SYS_MPROTECT:
-		return 0, p.protect(start, end, c.int(2))
+		return 0, p.protect(start, end, c.Int(2))
 	case unix.SYS_MSYNC:
-		return 0, p.syncMemory(start, end, c.int(2))
+		return 0, p.syncMemory(start, end, c.Int(2))
 	case unix.SYS_MADVISE:
 		return p.advise(c, start, end)
 	case unix.SYS_MINCORE: // the real answer would differ between runs
-		c.address(2).write(bytes.Repeat([]byte{1}, int((end-start)/realPageSize)))
+		c.Address(2).Write(bytes.Repeat([]byte{1}, int((end-start)/realPageSize)))
 	}
 	return 0, 0
 }
 
-func (p *process) mmap(c *call) (int, unix.Errno) {
-	size, flags, d := wholePages(c.args[1]), c.int(3), p.descriptor(c.int(4))
-	m := &mapping{offset: int64(c.int(5)), protection: c.int(2), shared: flags&unix.MAP_SHARED != 0}
+func (p *process) mmap(c *caller.Call) (int, unix.Errno) {
+	size, flags, d := wholePages(c.Args[1]), c.Int(3), p.descriptor(c.Int(4))
+	m := &mapping{offset: int64(c.Int(5)), protection: c.Int(2), shared: flags&unix.MAP_SHARED != 0}
 	var f *file
 	if flags&unix.MAP_ANONYMOUS == 0 && d != nil {
 		f = d.file
 	}
 	anonymous := flags&unix.MAP_ANONYMOUS != 0 || (f != nil && f.node.device == deviceZero)
 	switch {
-	case c.int(1) <= 0 || m.offset < 0 || uintptr(m.offset)%realPageSize != 0:
+	case c.Int(1) <= 0 || m.offset < 0 || uintptr(m.offset)%realPageSize != 0:
 		return 0, unix.EINVAL
 	case flags&(unix.MAP_SHARED|unix.MAP_PRIVATE) == 0:
 		return 0, unix.EINVAL
@@ -170,7 +171,7 @@ func (p *process) mmap(c *call) (int, unix.Errno) {
 	if flags&(unix.MAP_FIXED|unix.MAP_FIXED_NOREPLACE) == 0 {
 		m.start, err = p.mapAnywhere(m.realArguments(size))
 	} else {
-		m.start = c.args[0]
+		m.start = c.Args[0]
 		err = p.mapAt(c, m.start, m.realArguments(size))
 	}
 	if err != 0 {
@@ -218,13 +219,13 @@ func (p *process) mapAnywhere(args [6]uintptr) (uintptr, unix.Errno) {
 }
 
 // mapAt performs the real mmap in place of other mappings of the process.
-func (p *process) mapAt(c *call, start uintptr, args [6]uintptr) unix.Errno {
+func (p *process) mapAt(c *caller.Call, start uintptr, args [6]uintptr) unix.Errno {
 	end := start + args[1]
 	replaced, covered := p.memory.overlapping(start, end)
 	switch {
 	case start%realPageSize != 0:
 		return unix.EINVAL
-	case c.int(3)&unix.MAP_FIXED_NOREPLACE != 0 && len(replaced) > 0:
+	case c.Int(3)&unix.MAP_FIXED_NOREPLACE != 0 && len(replaced) > 0:
 		return unix.EEXIST
 	case !covered:
 		return p.refuse(c, "a fixed address is simulated only within an earlier mapping. Pass 0, or reserve the range first")
@@ -272,8 +273,8 @@ func (p *process) freeMappings() {
 }
 
 // remap answers mremap. A mapping that grows always moves, which shows the use of a stale pointer.
-func (p *process) remap(c *call, start, end uintptr) (int, unix.Errno) {
-	size, flags := wholePages(c.args[2]), c.int(3)
+func (p *process) remap(c *caller.Call, start, end uintptr) (int, unix.Errno) {
+	size, flags := wholePages(c.Args[2]), c.Int(3)
 	found, covered := p.memory.overlapping(start, end)
 	switch {
 	case flags&^unix.MREMAP_MAYMOVE != 0:
@@ -375,8 +376,8 @@ func (p *process) syncMemory(start, end uintptr, flags int) unix.Errno {
 }
 
 // advise answers madvise. Only the advice that changes what the program reads has an effect.
-func (p *process) advise(c *call, start, end uintptr) (int, unix.Errno) {
-	switch c.int(2) {
+func (p *process) advise(c *caller.Call, start, end uintptr) (int, unix.Errno) {
+	switch c.Int(2) {
 	case unix.MADV_DONTNEED:
 		p.collect(start, end)
 		_, err := p.realCall(unix.SYS_MADVISE, [6]uintptr{start, end - start, unix.MADV_DONTNEED})

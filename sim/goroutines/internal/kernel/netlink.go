@@ -6,36 +6,37 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
 // netlinkCall answers a call on a socket of NETLINK_ROUTE. That only lists the interfaces, their
 // addresses and the routes, from which servers guess the address to advertise. The whole answer
 // waits in stream.input.
-func (p *process) netlinkCall(s *socket, c *call) (int, unix.Errno) {
-	switch c.number {
+func (p *process) netlinkCall(s *socket, c *caller.Call) (int, unix.Errno) {
+	switch c.Number {
 	case unix.SYS_BIND:
-		if load[unix.RawSockaddrNetlink](c.address(1)).Groups == 0 {
+		if caller.Load[unix.RawSockaddrNetlink](c.Address(1)).Groups == 0 {
 			return 0, 0
 		}
 	case unix.SYS_GETSOCKNAME:
-		writeAddress(c.address(1), c.address(2), encode(unix.RawSockaddrNetlink{Family: unix.AF_NETLINK, Pid: uint32(p.id)}))
+		writeAddress(c.Address(1), c.Address(2), caller.Encode(unix.RawSockaddrNetlink{Family: unix.AF_NETLINK, Pid: uint32(p.id)}))
 		return 0, 0
 	case unix.SYS_SETSOCKOPT:
 		return 0, 0
 	case unix.SYS_SENDTO, unix.SYS_WRITE:
-		if answer := p.netlinkDump(c.bytes(1)); answer != nil {
+		if answer := p.netlinkDump(c.Bytes(1)); answer != nil {
 			s.stream.input = append(s.stream.input, answer...)
 			s.notify(readable)
-			return c.int(2), 0
+			return c.Int(2), 0
 		}
 	case unix.SYS_RECVFROM:
 		if len(s.stream.input) == 0 {
 			return 0, unix.EAGAIN
 		}
-		n := c.setBytes(1, s.stream.input)
-		writeAddress(c.address(4), c.address(5), encode(unix.RawSockaddrNetlink{Family: unix.AF_NETLINK}))
-		if c.int(3)&unix.MSG_PEEK == 0 {
+		n := c.SetBytes(1, s.stream.input)
+		writeAddress(c.Address(4), c.Address(5), caller.Encode(unix.RawSockaddrNetlink{Family: unix.AF_NETLINK}))
+		if c.Int(3)&unix.MSG_PEEK == 0 {
 			s.stream.input = nil
 		}
 		return n, 0
@@ -46,7 +47,7 @@ func (p *process) netlinkCall(s *socket, c *call) (int, unix.Errno) {
 
 // netlinkDump returns the answer to a request, or nil unless that asks for one of the three lists.
 func (p *process) netlinkDump(request []byte) (answer []byte) {
-	header := decode[unix.NlMsghdr](request)
+	header := caller.Decode[unix.NlMsghdr](request)
 	if len(request) <= unix.SizeofNlMsghdr || header.Flags&unix.NLM_F_DUMP != unix.NLM_F_DUMP {
 		return nil
 	}
@@ -55,22 +56,22 @@ func (p *process) netlinkDump(request []byte) (answer []byte) {
 		body := slices.Concat(parts...)
 		size := uint32(unix.SizeofNlMsghdr + len(body))
 		start := unix.NlMsghdr{Len: size, Type: kind, Flags: unix.NLM_F_MULTI, Seq: header.Seq, Pid: uint32(p.id)}
-		answer = slices.Concat(answer, encode(start), body)
+		answer = slices.Concat(answer, caller.Encode(start), body)
 	}
 	addAddress := func(index uint32, of uint8, prefix netip.Prefix) {
 		if family == unix.AF_UNSPEC || family == of {
 			address := prefix.Addr().AsSlice()
-			add(unix.RTM_NEWADDR, encode(unix.IfAddrmsg{Family: of, Prefixlen: uint8(prefix.Bits()), Index: index}),
+			add(unix.RTM_NEWADDR, caller.Encode(unix.IfAddrmsg{Family: of, Prefixlen: uint8(prefix.Bits()), Index: index}),
 				routeAttribute(unix.IFA_ADDRESS, address), routeAttribute(unix.IFA_LOCAL, address))
 		}
 	}
 	const up = unix.IFF_UP | unix.IFF_RUNNING
 	switch header.Type {
 	case unix.RTM_GETLINK:
-		add(unix.RTM_NEWLINK, encode(unix.IfInfomsg{Type: unix.ARPHRD_LOOPBACK, Index: loopbackIndex, Flags: up | unix.IFF_LOOPBACK}),
+		add(unix.RTM_NEWLINK, caller.Encode(unix.IfInfomsg{Type: unix.ARPHRD_LOOPBACK, Index: loopbackIndex, Flags: up | unix.IFF_LOOPBACK}),
 			routeAttribute(unix.IFLA_IFNAME, []byte("lo\x00")))
 		const flags = up | unix.IFF_BROADCAST | unix.IFF_MULTICAST
-		add(unix.RTM_NEWLINK, encode(unix.IfInfomsg{Type: unix.ARPHRD_ETHER, Index: ethernetIndex, Flags: flags}),
+		add(unix.RTM_NEWLINK, caller.Encode(unix.IfInfomsg{Type: unix.ARPHRD_ETHER, Index: ethernetIndex, Flags: flags}),
 			routeAttribute(unix.IFLA_IFNAME, []byte("eth0\x00")))
 	case unix.RTM_GETADDR:
 		addAddress(loopbackIndex, unix.AF_INET, netip.PrefixFrom(loopback, 8))
@@ -78,18 +79,18 @@ func (p *process) netlinkDump(request []byte) (answer []byte) {
 		addAddress(loopbackIndex, unix.AF_INET6, netip.PrefixFrom(netip.IPv6Loopback(), 128))
 	case unix.RTM_GETROUTE:
 		if family == unix.AF_UNSPEC || family == unix.AF_INET { // there is only the default route
-			add(unix.RTM_NEWROUTE, encode(unix.RtMsg{Family: unix.AF_INET, Table: unix.RT_TABLE_MAIN, Type: unix.RTN_UNICAST}),
-				routeAttribute(unix.RTA_PREFSRC, p.host.Address().AsSlice()), routeAttribute(unix.RTA_OIF, encode[uint32](ethernetIndex)))
+			add(unix.RTM_NEWROUTE, caller.Encode(unix.RtMsg{Family: unix.AF_INET, Table: unix.RT_TABLE_MAIN, Type: unix.RTN_UNICAST}),
+				routeAttribute(unix.RTA_PREFSRC, p.host.Address().AsSlice()), routeAttribute(unix.RTA_OIF, caller.Encode[uint32](ethernetIndex)))
 		}
 	default:
 		return nil
 	}
-	add(unix.NLMSG_DONE, encode[int32](0))
+	add(unix.NLMSG_DONE, caller.Encode[int32](0))
 	return answer
 }
 
 // routeAttribute encodes a struct rtattr, with its padding.
 func routeAttribute(kind uint16, value []byte) []byte {
 	header := unix.RtAttr{Len: uint16(unix.SizeofRtAttr + len(value)), Type: kind}
-	return slices.Concat(encode(header), value, make([]byte, -len(value)&(unix.RTA_ALIGNTO-1)))
+	return slices.Concat(caller.Encode(header), value, make([]byte, -len(value)&(unix.RTA_ALIGNTO-1)))
 }

@@ -3,6 +3,7 @@ package kernel
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -52,66 +53,66 @@ var successors = map[uintptr]struct {
 
 // oldCall answers a call that only amd64 has. If it returns false, it may have rewritten c as a
 // newer call.
-func (p *process) oldCall(c *call) (n int, err unix.Errno, answered bool) {
-	switch c.number {
+func (p *process) oldCall(c *caller.Call) (n int, err unix.Errno, answered bool) {
+	switch c.Number {
 	case unix.SYS_TIME:
 		now := p.wall() / 1e9
-		if !c.address(0).isNull() {
-			store(c.address(0), now)
+		if !c.Address(0).IsNull() {
+			caller.Store(c.Address(0), now)
 		}
 		return int(now), 0, true
 	case unix.SYS_UTIME, unix.SYS_UTIMES:
 		return 0, p.setTimes(c), true
 	case unix.SYS_POLL:
-		n, err = p.poll(c.address(0), c.int(1), millisecondTimeout(c.int(2)))
+		n, err = p.poll(c.Address(0), c.Int(1), millisecondTimeout(c.Int(2)))
 		return n, err, true
 	case unix.SYS_SELECT:
-		n, err = p.selectCall(c, timevalTimeout(c.address(4)))
+		n, err = p.selectCall(c, timevalTimeout(c.Address(4)))
 		return n, err, true
 	case unix.SYS_DUP2:
-		if fd := c.int(0); fd == c.int(1) && (p.descriptor(fd) != nil || uint(fd) <= 2) {
+		if fd := c.Int(0); fd == c.Int(1) && (p.descriptor(fd) != nil || uint(fd) <= 2) {
 			return fd, 0, true // dup3 refuses this
 		}
 	}
-	successor, found := successors[c.number]
+	successor, found := successors[c.Number]
 	if !found {
 		return 0, 0, false
 	}
 	old := *c
-	c.number = successor.number
-	clear(c.args[:])
-	clear(c.onStack[:])
+	c.Number = successor.number
+	clear(c.Args[:])
+	clear(c.OnStack[:])
 	for i, a := range successor.args {
-		c.args[i] = uintptr(a.value)
+		c.Args[i] = uintptr(a.value)
 		if a.position > 0 {
-			c.args[i], c.onStack[i] = old.args[a.position-1], old.onStack[a.position-1]
+			c.Args[i], c.OnStack[i] = old.Args[a.position-1], old.OnStack[a.position-1]
 		}
 	}
 	return 0, 0, false
 }
 
-func timevalTimeout(at address) time.Duration {
-	if at.isNull() {
+func timevalTimeout(at caller.Address) time.Duration {
+	if at.IsNull() {
 		return noTimeout
 	}
-	timeout := load[unix.Timeval](at)
+	timeout := caller.Load[unix.Timeval](at)
 	return time.Duration(timeout.Nano())
 }
 
 // setTimes answers utime and utimes.
-func (p *process) setTimes(c *call) unix.Errno {
-	at, err := p.files.walk(p.directory, c.text(0), true, 0)
+func (p *process) setTimes(c *caller.Call) unix.Errno {
+	at, err := p.files.walk(p.directory, c.Text(0), true, 0)
 	switch {
 	case err != 0:
 		return err
 	case at.node == nil:
 		return unix.ENOENT
-	case c.address(1).isNull():
+	case c.Address(1).IsNull():
 		at.node.modified = p.files.now()
-	case c.number == unix.SYS_UTIME:
-		at.node.modified = load[unix.Utimbuf](c.address(1)).Modtime * 1e9
+	case c.Number == unix.SYS_UTIME:
+		at.node.modified = caller.Load[unix.Utimbuf](c.Address(1)).Modtime * 1e9
 	default:
-		times := load[[2]unix.Timeval](c.address(1))
+		times := caller.Load[[2]unix.Timeval](c.Address(1))
 		at.node.modified = times[1].Nano()
 	}
 	return 0

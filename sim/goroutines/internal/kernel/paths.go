@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -105,9 +106,9 @@ func (n *inode) contains(directory *inode) bool {
 }
 
 // resolve resolves the path in argument i+1 from the directory in argument i.
-func (p *process) resolve(c *call, i int, follow bool) (place, unix.Errno) {
-	text := c.text(i + 1)
-	from, err := p.origin(c.int(i))
+func (p *process) resolve(c *caller.Call, i int, follow bool) (place, unix.Errno) {
+	text := c.Text(i + 1)
+	from, err := p.origin(c.Int(i))
 	if err != 0 && !path.IsAbs(text) {
 		return place{}, err
 	}
@@ -129,76 +130,76 @@ func (p *process) origin(fd int) (*inode, unix.Errno) {
 }
 
 // resolveSubject resolves the path that a call is about.
-func (p *process) resolveSubject(c *call) (place, unix.Errno) {
+func (p *process) resolveSubject(c *caller.Call) (place, unix.Errno) {
 	flags := 0
-	switch c.number {
+	switch c.Number {
 	case unix.SYS_TRUNCATE, unix.SYS_CHDIR, unix.SYS_STATFS:
-		return p.files.walk(p.directory, c.text(0), true, 0)
+		return p.files.walk(p.directory, c.Text(0), true, 0)
 	case unix.SYS_SYMLINKAT:
 		return p.resolve(c, 1, false)
 	case unix.SYS_OPENAT:
-		return p.resolve(c, 0, c.int(2)&(unix.O_NOFOLLOW|unix.O_EXCL) == 0)
+		return p.resolve(c, 0, c.Int(2)&(unix.O_NOFOLLOW|unix.O_EXCL) == 0)
 	case unix.SYS_LINKAT:
-		return p.resolve(c, 0, c.int(4)&unix.AT_SYMLINK_FOLLOW != 0)
+		return p.resolve(c, 0, c.Int(4)&unix.AT_SYMLINK_FOLLOW != 0)
 	case unix.SYS_FCHMODAT, unix.SYS_FACCESSAT:
 	case unix.SYS_STATX:
-		flags = c.int(2)
+		flags = c.Int(2)
 	case unix.SYS_NEWFSTATAT, unix.SYS_UTIMENSAT, unix.SYS_FACCESSAT2:
-		flags = c.int(3)
+		flags = c.Int(3)
 	case unix.SYS_FCHOWNAT:
-		flags = c.int(4)
+		flags = c.Int(4)
 	default:
 		return p.resolve(c, 0, false)
 	}
-	if c.address(1).isNull() || (flags&unix.AT_EMPTY_PATH != 0 && c.text(1) == "") {
-		n, err := p.origin(c.int(0))
+	if c.Address(1).IsNull() || (flags&unix.AT_EMPTY_PATH != 0 && c.Text(1) == "") {
+		n, err := p.origin(c.Int(0))
 		return place{node: n}, err
 	}
 	return p.resolve(c, 0, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
 }
 
 // pathCall answers the calls that take a path. Permissions are stored, but do not restrict root.
-func (p *process) pathCall(c *call) (int, unix.Errno) {
+func (p *process) pathCall(c *caller.Call) (int, unix.Errno) {
 	fs := p.files
 	at, err := p.resolveSubject(c)
-	creates := c.number == unix.SYS_MKDIRAT || c.number == unix.SYS_SYMLINKAT || c.number == unix.SYS_MKNODAT
+	creates := c.Number == unix.SYS_MKDIRAT || c.Number == unix.SYS_SYMLINKAT || c.Number == unix.SYS_MKNODAT
 	switch {
 	case err != 0:
 		return 0, err
-	case c.number == unix.SYS_OPENAT:
-		return p.open(at, c.int(2), p.permissions(c.int(3)))
+	case c.Number == unix.SYS_OPENAT:
+		return p.open(at, c.Int(2), p.permissions(c.Int(3)))
 	case creates && at.node != nil:
 		return 0, unix.EEXIST
 	case !creates && at.node == nil:
 		return 0, unix.ENOENT
 	}
-	switch c.number {
+	switch c.Number {
 	case unix.SYS_MKDIRAT:
-		return 0, fs.change(change{to: at.entry, node: fs.newInode(unix.S_IFDIR | p.permissions(c.int(2)))})
+		return 0, fs.change(change{to: at.entry, node: fs.newInode(unix.S_IFDIR | p.permissions(c.Int(2)))})
 	case unix.SYS_SYMLINKAT:
-		return 0, fs.change(change{to: at.entry, node: fs.newLink(c.text(0))})
+		return 0, fs.change(change{to: at.entry, node: fs.newLink(c.Text(0))})
 	case unix.SYS_MKNODAT:
-		if c.int(2)&unix.S_IFMT&^unix.S_IFREG != 0 {
+		if c.Int(2)&unix.S_IFMT&^unix.S_IFREG != 0 {
 			return 0, p.refuse(c, "named pipes and devices are not simulated. Use os.Pipe or a Unix socket")
 		}
-		return 0, fs.change(change{to: at.entry, node: fs.newFile(at.name, p.permissions(c.int(2)))})
+		return 0, fs.change(change{to: at.entry, node: fs.newFile(at.name, p.permissions(c.Int(2)))})
 	case unix.SYS_READLINKAT:
 		switch {
 		case at.node.is(unix.S_IFLNK):
-			return c.setBytes(2, []byte(at.node.target)), 0
+			return c.SetBytes(2, []byte(at.node.target)), 0
 		case at.name == "self" && at.node.path() == processDirectory:
-			return c.setBytes(2, []byte(strconv.Itoa(p.id))), 0
+			return c.SetBytes(2, []byte(strconv.Itoa(p.id))), 0
 		}
 		return 0, unix.EINVAL
 	case unix.SYS_UNLINKAT:
-		if err := at.removable(c.int(2)&unix.AT_REMOVEDIR != 0); err != 0 {
+		if err := at.removable(c.Int(2)&unix.AT_REMOVEDIR != 0); err != 0 {
 			return 0, err
 		}
 		return 0, fs.change(change{from: at.entry, node: at.node})
 	case unix.SYS_LINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2:
 		return p.moveCall(at, c)
 	case unix.SYS_TRUNCATE:
-		return 0, fs.resize(at.node, int64(c.int(1)))
+		return 0, fs.resize(at.node, int64(c.Int(1)))
 	case unix.SYS_CHDIR:
 		return 0, p.changeDirectory(at.node)
 	}
@@ -206,27 +207,27 @@ func (p *process) pathCall(c *call) (int, unix.Errno) {
 }
 
 // attributeCall answers the calls that read or change the attributes of the inode at a path.
-func (fs *fileSystem) attributeCall(n *inode, c *call) unix.Errno {
-	switch c.number {
+func (fs *fileSystem) attributeCall(n *inode, c *caller.Call) unix.Errno {
+	switch c.Number {
 	case unix.SYS_NEWFSTATAT:
-		store(c.address(2), fs.stat(n))
+		caller.Store(c.Address(2), fs.stat(n))
 	case unix.SYS_STATX:
-		store(c.address(4), fs.statx(n))
+		caller.Store(c.Address(4), fs.statx(n))
 	case unix.SYS_STATFS:
-		store(c.address(1), fs.statDisk(n))
+		caller.Store(c.Address(1), fs.statDisk(n))
 	case unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2:
 		executable := n.is(unix.S_IFDIR) || n.mode&0o111 != 0
-		if c.int(2)&unix.X_OK != 0 && !executable {
+		if c.Int(2)&unix.X_OK != 0 && !executable {
 			return unix.EACCES
 		}
 	case unix.SYS_FCHMODAT:
-		n.setPermissions(c.int(2))
+		n.setPermissions(c.Int(2))
 	case unix.SYS_FCHOWNAT:
-		n.setOwner(c.int(2), c.int(3))
+		n.setOwner(c.Int(2), c.Int(3))
 	case unix.SYS_UTIMENSAT:
 		modified := unix.Timespec{Nsec: unix.UTIME_NOW}
-		if !c.address(2).isNull() {
-			modified = load[[2]unix.Timespec](c.address(2))[1]
+		if !c.Address(2).IsNull() {
+			modified = caller.Load[[2]unix.Timespec](c.Address(2))[1]
 		}
 		if modified.Nsec == unix.UTIME_NOW {
 			n.modified = fs.now()
@@ -261,13 +262,13 @@ func (p *process) changeDirectory(n *inode) unix.Errno {
 }
 
 // moveCall answers link and rename.
-func (p *process) moveCall(from place, c *call) (int, unix.Errno) {
+func (p *process) moveCall(from place, c *caller.Call) (int, unix.Errno) {
 	flags := 0
-	if c.number == unix.SYS_RENAMEAT2 {
-		flags = c.int(4)
+	if c.Number == unix.SYS_RENAMEAT2 {
+		flags = c.Int(4)
 	}
 	to, err := p.resolve(c, 2, false)
-	isLink, isDirectory := c.number == unix.SYS_LINKAT, from.node.is(unix.S_IFDIR)
+	isLink, isDirectory := c.Number == unix.SYS_LINKAT, from.node.is(unix.S_IFDIR)
 	switch {
 	case flags&^unix.RENAME_NOREPLACE != 0:
 		return 0, p.refuse(c, "RENAME_NOREPLACE is the only flag that is simulated")

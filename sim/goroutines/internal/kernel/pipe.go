@@ -5,6 +5,7 @@ package kernel
 import (
 	"math/bits"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -17,7 +18,7 @@ const (
 
 // openPipe creates a pipe, which is a stream in one direction. Its capacity is the writer's send
 // buffer.
-func (p *process) openPipe(fds address, flags int) unix.Errno {
+func (p *process) openPipe(fds caller.Address, flags int) unix.Errno {
 	if flags&unix.O_DIRECT != 0 {
 		return p.unsupported("packet pipe", "pipes with O_DIRECT are not simulated, but socket pairs with SOCK_SEQPACKET are")
 	}
@@ -29,7 +30,7 @@ func (p *process) openPipe(fds address, flags int) unix.Errno {
 
 // pipeControl answers the commands of fcntl that are special for pipes. It reports whether c is
 // one.
-func (s *socket) pipeControl(c *call) (n int, err unix.Errno, known bool) {
+func (s *socket) pipeControl(c *caller.Call) (n int, err unix.Errno, known bool) {
 	if !s.isPipe() {
 		return 0, 0, false
 	}
@@ -37,14 +38,14 @@ func (s *socket) pipeControl(c *call) (n int, err unix.Errno, known bool) {
 	if s.kind == kindPipeReader {
 		writer, flags = s.stream.peer, unix.O_RDONLY
 	}
-	switch c.int(1) {
+	switch c.Int(1) {
 	case unix.F_GETFL:
 		if s.nonblocking {
 			flags |= unix.O_NONBLOCK
 		}
 		return flags, 0, true
 	case unix.F_SETPIPE_SZ:
-		err = writer.resizePipe(c.int(2))
+		err = writer.resizePipe(c.Int(2))
 		return writer.sendBuffer, err, true
 	case unix.F_GETPIPE_SZ:
 		return writer.sendBuffer, 0, true

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -74,11 +75,11 @@ func millisecondTimeout(argument int) time.Duration {
 	return time.Duration(int32(argument)) * time.Millisecond
 }
 
-func timespecTimeout(at address) time.Duration {
-	if at.isNull() {
+func timespecTimeout(at caller.Address) time.Duration {
+	if at.IsNull() {
 		return noTimeout
 	}
-	timeout := load[unix.Timespec](at)
+	timeout := caller.Load[unix.Timespec](at)
 	return time.Duration(timeout.Nano())
 }
 
@@ -148,14 +149,14 @@ func (p *process) descriptorEvents(fd int) uint32 {
 }
 
 // poll answers poll and ppoll for an array of struct pollfd.
-func (p *process) poll(array address, count int, timeout time.Duration) (found int, err unix.Errno) {
+func (p *process) poll(array caller.Address, count int, timeout time.Duration) (found int, err unix.Errno) {
 	const size = 8
 	if count < 0 || count > maxDescriptors {
 		return 0, unix.EINVAL
 	}
-	entries, encoded := make([]unix.PollFd, count), array.read(count*size)
+	entries, encoded := make([]unix.PollFd, count), array.Read(count*size)
 	for i := range entries {
-		entries[i] = decode[unix.PollFd](encoded[i*size:])
+		entries[i] = caller.Decode[unix.PollFd](encoded[i*size:])
 	}
 	err = p.awaitEvents(p.polled, timeout, func() bool {
 		for i := range entries {
@@ -167,14 +168,14 @@ func (p *process) poll(array address, count int, timeout time.Duration) (found i
 		}
 		return found > 0
 	})
-	array.write(encodeAll(entries))
+	array.Write(caller.EncodeAll(entries))
 	return found, err
 }
 
 // selectCall answers select and pselect6. Their sets cannot hold the numbers of simulated
 // descriptors, so they can only sleep.
-func (p *process) selectCall(c *call, timeout time.Duration) (int, unix.Errno) {
-	if c.int(0) != 0 {
+func (p *process) selectCall(c *caller.Call, timeout time.Duration) (int, unix.Errno) {
+	if c.Int(0) != 0 {
 		return 0, p.unsupported("select", "the numbers of simulated descriptors are too large for select, but poll and epoll work")
 	}
 	return 0, p.awaitEvents(p.polled, timeout, func() bool { return false })

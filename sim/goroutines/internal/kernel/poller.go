@@ -2,7 +2,11 @@
 
 package kernel
 
-import "time"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+)
 
 // Requests to the poller, which overlay/added/poll.go.txt sends as system calls.
 const (
@@ -33,15 +37,15 @@ type direction struct {
 }
 
 // request answers a request, whose arguments are the descriptor, the mode and a timeout.
-func (p *poller) request(s *socket, c *call) int {
-	mode := c.int(1)
-	switch c.number {
+func (p *poller) request(s *socket, c *caller.Call) int {
+	mode := c.Int(1)
+	switch c.Number {
 	case pollUnblock:
 		p.closing = true
 		s.changed.Broadcast()
 	case pollSetDeadline:
 		var deadline time.Time
-		if timeout := time.Duration(c.int(2)); timeout != 0 {
+		if timeout := time.Duration(c.Int(2)); timeout != 0 {
 			deadline = time.Now().Add(timeout)
 		}
 		if mode != 'w' {
@@ -53,9 +57,9 @@ func (p *poller) request(s *socket, c *call) int {
 		s.changed.Broadcast()
 	case pollReset, pollWait:
 		if mode == 'w' {
-			return p.wait(s, &p.writing, c.number == pollWait)
+			return p.wait(s, &p.writing, c.Number == pollWait)
 		}
-		return p.wait(s, &p.reading, c.number == pollWait)
+		return p.wait(s, &p.reading, c.Number == pollWait)
 	}
 	return pollReady
 }

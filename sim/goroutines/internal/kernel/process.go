@@ -11,13 +11,14 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
 
 // scheduler is the result of EmberNewProcess.
 type scheduler interface {
-	Step(monotonic, wall int64, seed uint64, c chances, prepare func()) (spinning []uintptr)
+	Step(monotonic, wall int64, seed uint64, c caller.Chances, prepare func()) (spinning []uintptr)
 	Advance(d int64)
 	Kill()
 	Abandon()
@@ -184,7 +185,7 @@ func (p *process) step(prepare func()) {
 
 // run is the part of a step that takes place in the kernel's address space. It returns the stack of
 // a goroutine that spins.
-func (p *process) run(c chances, prepare func()) (spinning []uintptr) {
+func (p *process) run(c caller.Chances, prepare func()) (spinning []uintptr) {
 	return p.goroutines.Step(int64(p.monotonic()), p.wall(), p.random().Uint64(), c, func() {
 		p.kernel.mutex.Lock()
 		defer p.kernel.mutex.Unlock()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
@@ -21,8 +22,8 @@ func (p *process) unsupported(name, detail string) unix.Errno {
 
 // refuse fails the run because of a system call, unless the test tolerates the name of the call or
 // that of the Go function that made it.
-func (p *process) refuse(c *call, advice string) unix.Errno {
-	name, stack := callName(c.number), p.callers()
+func (p *process) refuse(c *caller.Call, advice string) unix.Errno {
+	name, stack := callName(c.Number), p.callers()
 	tolerated := p.kernel.options.Tolerate
 	if !slices.Contains(tolerated, name) && !slices.Contains(tolerated, stacks.Culprit(stack)) {
 		const format = "%s called %s: %s. If the program carries on when this call fails with ENOSYS, add %[2]q to Test.Tolerate."
@@ -32,8 +33,8 @@ func (p *process) refuse(c *call, advice string) unix.Errno {
 }
 
 // unsupportedCall refuses a call with the advice for its family.
-func (p *process) unsupportedCall(c *call) (int, unix.Errno) {
-	name := callName(c.number)
+func (p *process) unsupportedCall(c *caller.Call) (int, unix.Errno) {
+	name := callName(c.Number)
 	for _, family := range families {
 		inFamily := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 		if slices.ContainsFunc(strings.Fields(family.prefixes), inFamily) {

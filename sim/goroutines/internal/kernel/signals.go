@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -67,14 +68,14 @@ func (p *process) childSignalRequest(name string, argument any) any {
 
 // setAction answers rt_sigaction. A program can only restore the default action or ignore a signal,
 // as etcd does before it ends itself with the signal that it has handled.
-func (p *process) setAction(c *call) unix.Errno {
+func (p *process) setAction(c *caller.Call) unix.Errno {
 	const defaultAction, ignore = 0, 1
-	if c.address(1).isNull() || !c.address(2).isNull() || load[uintptr](c.address(1)) > ignore {
+	if c.Address(1).IsNull() || !c.Address(2).IsNull() || caller.Load[uintptr](c.Address(1)) > ignore {
 		return p.refuse(c, "handlers of signals are simulated only through package os/signal")
 	}
-	one := []os.Signal{unix.Signal(c.int(0))}
+	one := []os.Signal{unix.Signal(c.Int(0))}
 	p.signals.reset(one)
-	if load[uintptr](c.address(1)) != defaultAction {
+	if caller.Load[uintptr](c.Address(1)) != defaultAction {
 		p.signals.notify(nil, one)
 	}
 	return 0

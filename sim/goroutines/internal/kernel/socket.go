@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -90,28 +91,28 @@ func (s *socket) takeFailure() unix.Errno {
 }
 
 // networkCall answers the calls that concern sockets. It reports whether c is one.
-func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
-	switch c.number {
+func (p *process) networkCall(c *caller.Call) (n int, err unix.Errno, known bool) {
+	switch c.Number {
 	case unix.SYS_SOCKET:
 		n, err = p.openSocket(c)
 	case unix.SYS_SOCKETPAIR:
 		err = p.openSocketPair(c)
 	case unix.SYS_PIPE2:
-		err = p.openPipe(c.address(0), c.int(1))
+		err = p.openPipe(c.Address(0), c.Int(1))
 	case unix.SYS_EVENTFD2:
-		n, err = p.openEventfd(c.int(0), c.int(1))
+		n, err = p.openEventfd(c.Int(0), c.Int(1))
 	case unix.SYS_EPOLL_CREATE1:
 		n, err = p.openEpoll()
 	case unix.SYS_PPOLL:
-		n, err = p.poll(c.address(0), c.int(1), timespecTimeout(c.address(2)))
+		n, err = p.poll(c.Address(0), c.Int(1), timespecTimeout(c.Address(2)))
 	case unix.SYS_PSELECT6:
-		n, err = p.selectCall(c, timespecTimeout(c.address(4)))
+		n, err = p.selectCall(c, timespecTimeout(c.Address(4)))
 	case unix.SYS_EPOLL_CTL:
 		err = p.epollControl(c)
 	case unix.SYS_EPOLL_PWAIT:
-		n, err = p.epollWait(c, millisecondTimeout(c.int(3)))
+		n, err = p.epollWait(c, millisecondTimeout(c.Int(3)))
 	case unix.SYS_EPOLL_PWAIT2:
-		n, err = p.epollWait(c, timespecTimeout(c.address(3)))
+		n, err = p.epollWait(c, timespecTimeout(c.Address(3)))
 	case unix.SYS_IOCTL, unix.SYS_FCNTL:
 		return p.socketControl(c)
 	case pollOpen, pollReset, pollWait, pollSetDeadline, pollUnblock:
@@ -119,8 +120,8 @@ func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
 	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_ACCEPT, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN,
 		unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO,
 		unix.SYS_RECVFROM, unix.SYS_SENDMSG, unix.SYS_RECVMSG, unix.SYS_SENDMMSG, unix.SYS_RECVMMSG:
-		d := p.descriptor(c.int(0))
-		if isSocket := d != nil && d.socket != nil && d.socket.family != 0; !isSocket && p.isOpen(c.int(0)) {
+		d := p.descriptor(c.Int(0))
+		if isSocket := d != nil && d.socket != nil && d.socket.family != 0; !isSocket && p.isOpen(c.Int(0)) {
 			return 0, unix.ENOTSOCK, true
 		}
 		n, err = p.descriptorCall(c)
@@ -131,12 +132,12 @@ func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
 }
 
 // socketControl answers ioctl and fcntl where they have their own meaning for a socket.
-func (p *process) socketControl(c *call) (n int, err unix.Errno, known bool) {
-	d := p.descriptor(c.int(0))
+func (p *process) socketControl(c *caller.Call) (n int, err unix.Errno, known bool) {
+	d := p.descriptor(c.Int(0))
 	if d == nil || d.socket == nil {
 		return 0, 0, false
 	}
-	if c.number == unix.SYS_IOCTL {
+	if c.Number == unix.SYS_IOCTL {
 		return 0, d.socket.ioctl(c), true
 	}
 	return d.socket.pipeControl(c)
@@ -145,18 +146,18 @@ func (p *process) socketControl(c *call) (n int, err unix.Errno, known bool) {
 // fionbio is the ioctl that sets O_NONBLOCK.
 const fionbio = 0x5421
 
-func (s *socket) ioctl(c *call) unix.Errno {
-	switch request := c.int(1); {
+func (s *socket) ioctl(c *caller.Call) unix.Errno {
+	switch request := c.Int(1); {
 	case request == fionbio:
-		s.nonblocking = load[int32](c.address(2)) != 0
+		s.nonblocking = caller.Load[int32](c.Address(2)) != 0
 	case request == unix.SIOCINQ && s.isDatagram():
-		store(c.address(2), int32(s.datagrams.nextSize()))
+		caller.Store(c.Address(2), int32(s.datagrams.nextSize()))
 	case request == unix.SIOCINQ && s.kind == kindPipeWriter:
-		store(c.address(2), int32(s.stream.unread))
+		caller.Store(c.Address(2), int32(s.stream.unread))
 	case request == unix.SIOCINQ:
-		store(c.address(2), int32(len(s.stream.input)))
+		caller.Store(c.Address(2), int32(len(s.stream.input)))
 	case request == unix.SIOCOUTQ && s.family != 0:
-		store(c.address(2), int32(s.stream.inFlight))
+		caller.Store(c.Address(2), int32(s.stream.inFlight))
 	default:
 		return unix.ENOTTY
 	}
@@ -164,8 +165,8 @@ func (s *socket) ioctl(c *call) unix.Errno {
 }
 
 // kindOf returns the kind of socket that the arguments of socket or socketpair ask for.
-func (p *process) kindOf(c *call) (socketKind, unix.Errno) {
-	family, style, protocol := c.int(0), c.int(1)&^(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC), c.int(2)
+func (p *process) kindOf(c *caller.Call) (socketKind, unix.Errno) {
+	family, style, protocol := c.Int(0), c.Int(1)&^(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC), c.Int(2)
 	isInternet := family == unix.AF_INET || family == unix.AF_INET6
 	switch {
 	case isInternet && protocol == unix.IPPROTO_MPTCP: // package net then uses TCP
@@ -180,23 +181,23 @@ func (p *process) kindOf(c *call) (socketKind, unix.Errno) {
 		return kindUnixPacket, 0
 	case family == unix.AF_UNIX && style == unix.SOCK_DGRAM:
 		return kindUnixDatagram, 0
-	case family == unix.AF_NETLINK && protocol == unix.NETLINK_ROUTE && c.number == unix.SYS_SOCKET:
+	case family == unix.AF_NETLINK && protocol == unix.NETLINK_ROUTE && c.Number == unix.SYS_SOCKET:
 		return kindNetlink, 0
 	}
 	return 0, p.unsupported("socket type", fmt.Sprintf("only TCP, UDP and Unix sockets are simulated, not raw, ICMP or other sockets "+
 		"(family %d, type %d, protocol %d)", family, style, protocol))
 }
 
-func (p *process) openSocket(c *call) (int, unix.Errno) {
+func (p *process) openSocket(c *caller.Call) (int, unix.Errno) {
 	kind, err := p.kindOf(c)
 	if err != 0 {
 		return 0, err
 	}
-	return p.install(&descriptor{socket: p.newSocket(kind, c.int(0), c.int(1))})
+	return p.install(&descriptor{socket: p.newSocket(kind, c.Int(0), c.Int(1))})
 }
 
 // installPair gives two sockets descriptors, and stores those in an array.
-func (p *process) installPair(fds address, first, second *socket) unix.Errno {
+func (p *process) installPair(fds caller.Address, first, second *socket) unix.Errno {
 	firstFD, err := p.install(&descriptor{socket: first})
 	if err != 0 {
 		return err
@@ -206,7 +207,7 @@ func (p *process) installPair(fds address, first, second *socket) unix.Errno {
 		p.close(firstFD)
 		return err
 	}
-	store(fds, [2]int32{int32(firstFD), int32(secondFD)})
+	caller.Store(fds, [2]int32{int32(firstFD), int32(secondFD)})
 	return 0
 }
 
@@ -237,36 +238,36 @@ func (p *process) resetBacklog(listener *socket) {
 }
 
 // socketCall answers a call on a socket, and waits if that is blocking.
-func (p *process) socketCall(s *socket, c *call) (int, unix.Errno) {
+func (p *process) socketCall(s *socket, c *caller.Call) (int, unix.Errno) {
 	if s.kind == kindNetlink {
 		return p.netlinkCall(s, c)
 	}
-	switch c.number {
+	switch c.Number {
 	case unix.SYS_SETSOCKOPT:
-		return 0, p.setOption(s, option{c.int(1), c.int(2)}, slices.Clone(c.bytes(3)))
+		return 0, p.setOption(s, option{c.Int(1), c.Int(2)}, slices.Clone(c.Bytes(3)))
 	case unix.SYS_GETSOCKOPT:
 		return 0, p.getOption(s, c)
 	case unix.SYS_FSTAT:
-		store(c.address(1), s.stat())
+		caller.Store(c.Address(1), s.stat())
 	case unix.SYS_BIND:
-		return 0, p.bind(s, c.bytes(1))
+		return 0, p.bind(s, c.Bytes(1))
 	case unix.SYS_LISTEN:
-		return 0, p.startListening(s, c.int(1))
+		return 0, p.startListening(s, c.Int(1))
 	case unix.SYS_CONNECT:
-		return 0, p.connect(s, c.bytes(1))
+		return 0, p.connect(s, c.Bytes(1))
 	case unix.SYS_ACCEPT:
 		return p.accept(s, c, 0)
 	case unix.SYS_ACCEPT4:
-		return p.accept(s, c, c.int(3))
+		return p.accept(s, c, c.Int(3))
 	case unix.SYS_GETSOCKNAME:
-		writeAddress(c.address(1), c.address(2), s.local.encode(s.family))
+		writeAddress(c.Address(1), c.Address(2), s.local.encode(s.family))
 	case unix.SYS_GETPEERNAME:
 		if !s.connected || s.stream.broken {
 			return 0, unix.ENOTCONN
 		}
-		writeAddress(c.address(1), c.address(2), s.remote.encode(s.family))
+		writeAddress(c.Address(1), c.Address(2), s.remote.encode(s.family))
 	case unix.SYS_SHUTDOWN:
-		return 0, p.shutDown(s, c.int(1))
+		return 0, p.shutDown(s, c.Int(1))
 	default:
 		return p.transferCall(s, c)
 	}
@@ -335,7 +336,7 @@ func (p *process) connect(s *socket, encoded []byte) unix.Errno {
 	return p.connectTCP(s, to.ip)
 }
 
-func (p *process) accept(listener *socket, c *call, flags int) (int, unix.Errno) {
+func (p *process) accept(listener *socket, c *caller.Call, flags int) (int, unix.Errno) {
 	err := p.retry(listener, 0, receiveTimeout, func() unix.Errno {
 		switch {
 		case !listener.listening:
@@ -356,7 +357,7 @@ func (p *process) accept(listener *socket, c *call, flags int) (int, unix.Errno)
 	listener.backlog = listener.backlog[1:]
 	s.nonblocking = flags&unix.SOCK_NONBLOCK != 0
 	s.stream.aborts = listener.stream.aborts
-	writeAddress(c.address(1), c.address(2), s.remote.encode(s.family))
+	writeAddress(c.Address(1), c.Address(2), s.remote.encode(s.family))
 	return fd, 0
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -23,23 +24,7 @@ type socketAddress struct {
 // familySize is the size of the field with which each struct sockaddr starts.
 const familySize = 2
 
-// decode reads a value without pointers from bytes. Missing bytes count as zero.
-func decode[T any](data []byte) (value T) {
-	copy(bytesOf(&value), data)
-	return value
-}
-
-// encode returns the bytes of a value without pointers.
-func encode[T any](value T) []byte { return bytesOf(&value) }
-
-func encodeAll[T any](values []T) (data []byte) {
-	for i := range values {
-		data = append(data, bytesOf(&values[i])...)
-	}
-	return data
-}
-
-func familyOf(encoded []byte) int { return int(decode[uint16](encoded)) }
+func familyOf(encoded []byte) int { return int(caller.Decode[uint16](encoded)) }
 
 // decodeAddress decodes an address for a socket of the given family.
 func decodeAddress(encoded []byte, family int) (socketAddress, unix.Errno) {
@@ -53,10 +38,10 @@ func decodeAddress(encoded []byte, family int) (socketAddress, unix.Errno) {
 	case family == unix.AF_UNIX, len(encoded) < unix.SizeofSockaddrInet4:
 		return socketAddress{}, unix.EINVAL
 	case given == unix.AF_INET:
-		a := decode[unix.RawSockaddrInet4](encoded)
+		a := caller.Decode[unix.RawSockaddrInet4](encoded)
 		return socketAddress{ip: netip.AddrPortFrom(netip.AddrFrom4(a.Addr), bits.ReverseBytes16(a.Port))}, 0
 	case given == unix.AF_INET6 && family == unix.AF_INET6:
-		a := decode[unix.RawSockaddrInet6](encoded)
+		a := caller.Decode[unix.RawSockaddrInet6](encoded)
 		return socketAddress{ip: netip.AddrPortFrom(netip.AddrFrom16(a.Addr).Unmap(), bits.ReverseBytes16(a.Port))}, 0
 	}
 	return socketAddress{}, unix.EAFNOSUPPORT
@@ -69,9 +54,9 @@ func (a socketAddress) encode(family int) []byte {
 	port := bits.ReverseBytes16(a.ip.Port())
 	switch family {
 	case unix.AF_INET:
-		return encode(unix.RawSockaddrInet4{Family: unix.AF_INET, Port: port, Addr: a.ip.Addr().As4()})
+		return caller.Encode(unix.RawSockaddrInet4{Family: unix.AF_INET, Port: port, Addr: a.ip.Addr().As4()})
 	case unix.AF_INET6:
-		return encode(unix.RawSockaddrInet6{Family: unix.AF_INET6, Port: port, Addr: a.ip.Addr().As16()})
+		return caller.Encode(unix.RawSockaddrInet6{Family: unix.AF_INET6, Port: port, Addr: a.ip.Addr().As16()})
 	}
 	encoded := append(binary.NativeEndian.AppendUint16(nil, unix.AF_UNIX), a.name...)
 	if a.name != "" && !isAbstract(a.name) {
@@ -82,10 +67,10 @@ func (a socketAddress) encode(family int) []byte {
 
 // writeAddress copies as much of an encoded address as fits to a buffer, unless that is null. It
 // replaces the size of the buffer with that of the address.
-func writeAddress(to, size address, encoded []byte) {
-	if to.isNull() {
+func writeAddress(to, size caller.Address, encoded []byte) {
+	if to.IsNull() {
 		return
 	}
-	to.write(encoded[:min(len(encoded), int(load[uint32](size)))])
-	store(size, uint32(len(encoded)))
+	to.Write(encoded[:min(len(encoded), int(caller.Load[uint32](size)))])
+	caller.Store(size, uint32(len(encoded)))
 }

@@ -6,23 +6,24 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
 // This file has the sockets of the family AF_UNIX. A host has one process, so both ends of a
 // connection belong to it.
 
-func (p *process) openSocketPair(c *call) unix.Errno {
+func (p *process) openSocketPair(c *caller.Call) unix.Errno {
 	kind, err := p.kindOf(c)
 	if err != 0 {
 		return err
 	}
-	if c.int(0) != unix.AF_UNIX {
+	if c.Int(0) != unix.AF_UNIX {
 		return unix.EOPNOTSUPP
 	}
-	first, second := p.newSocket(kind, unix.AF_UNIX, c.int(1)), p.newSocket(kind, unix.AF_UNIX, c.int(1))
+	first, second := p.newSocket(kind, unix.AF_UNIX, c.Int(1)), p.newSocket(kind, unix.AF_UNIX, c.Int(1))
 	join(first, second)
-	return p.installPair(c.address(3), first, second)
+	return p.installPair(c.Address(3), first, second)
 }
 
 // join connects two sockets of one process.

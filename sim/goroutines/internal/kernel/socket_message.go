@@ -8,11 +8,12 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
 // A message is a struct msghdr.
-type message struct{ at address }
+type message struct{ at caller.Address }
 
 const (
 	// batchEntrySize is the size of a struct mmsghdr: a struct msghdr, and the length of its data.
@@ -20,16 +21,20 @@ const (
 	maxBatch       = 1024
 )
 
-func (m message) name() address     { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Name)).follow() }
-func (m message) nameSize() address { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Namelen)) }
-func (m message) flags() address    { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Flags)) }
-func (m message) control() address  { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Control)).follow() }
+func (m message) name() caller.Address     { return m.at.Add(unsafe.Offsetof(unix.Msghdr{}.Name)).Follow() }
+func (m message) nameSize() caller.Address { return m.at.Add(unsafe.Offsetof(unix.Msghdr{}.Namelen)) }
+func (m message) flags() caller.Address    { return m.at.Add(unsafe.Offsetof(unix.Msghdr{}.Flags)) }
+func (m message) control() caller.Address {
+	return m.at.Add(unsafe.Offsetof(unix.Msghdr{}.Control)).Follow()
+}
 
-func (m message) controlSize() address { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Controllen)) }
+func (m message) controlSize() caller.Address {
+	return m.at.Add(unsafe.Offsetof(unix.Msghdr{}.Controllen))
+}
 
-func (m message) vectors() vectors {
-	first := m.at.add(unsafe.Offsetof(unix.Msghdr{}.Iov)).follow()
-	return vectors{first, load[int](m.at.add(unsafe.Offsetof(unix.Msghdr{}.Iovlen)))}
+func (m message) vectors() caller.Vectors {
+	first := m.at.Add(unsafe.Offsetof(unix.Msghdr{}.Iov)).Follow()
+	return caller.Vectors{First: first, Count: caller.Load[int](m.at.Add(unsafe.Offsetof(unix.Msghdr{}.Iovlen)))}
 }
 
 // outgoing is what a call says about the data that it sends. A zero field selects the socket's own
@@ -44,22 +49,22 @@ type outgoing struct {
 }
 
 // setDestination reads a struct sockaddr, if there is one. Only a datagram has a destination.
-func (out *outgoing) setDestination(s *socket, at address, size int) unix.Errno {
-	if at.isNull() || size == 0 || !s.isDatagram() {
+func (out *outgoing) setDestination(s *socket, at caller.Address, size int) unix.Errno {
+	if at.IsNull() || size == 0 || !s.isDatagram() {
 		return 0
 	}
-	to, err := decodeAddress(at.read(size), s.family)
+	to, err := decodeAddress(at.Read(size), s.family)
 	out.to = &to
 	return err
 }
 
 // transferMessages answers sendmmsg and recvmmsg. They fail only if the first message does.
-func (p *process) transferMessages(s *socket, c *call) (done int, err unix.Errno) {
-	flags := c.int(3)
-	for ; done < min(c.int(2), maxBatch); done++ {
-		m := message{c.address(1).add(uintptr(done) * batchEntrySize)}
+func (p *process) transferMessages(s *socket, c *caller.Call) (done int, err unix.Errno) {
+	flags := c.Int(3)
+	for ; done < min(c.Int(2), maxBatch); done++ {
+		m := message{c.Address(1).Add(uintptr(done) * batchEntrySize)}
 		var n int
-		if c.number == unix.SYS_SENDMMSG {
+		if c.Number == unix.SYS_SENDMMSG {
 			n, err = p.sendMessage(s, m, flags)
 		} else {
 			n, err = p.receiveMessage(s, m, flags)
@@ -67,7 +72,7 @@ func (p *process) transferMessages(s *socket, c *call) (done int, err unix.Errno
 		if err != 0 {
 			break
 		}
-		store(m.at.add(unix.SizeofMsghdr), uint32(n))
+		caller.Store(m.at.Add(unix.SizeofMsghdr), uint32(n))
 		if flags&unix.MSG_WAITFORONE != 0 {
 			flags |= unix.MSG_DONTWAIT
 		}
@@ -75,7 +80,7 @@ func (p *process) transferMessages(s *socket, c *call) (done int, err unix.Errno
 	if done == 0 {
 		return 0, err
 	}
-	if c.number == unix.SYS_RECVMMSG && err != 0 && err != unix.EAGAIN {
+	if c.Number == unix.SYS_RECVMMSG && err != 0 && err != unix.EAGAIN {
 		s.failure = err // for the next call
 	}
 	return done, 0
@@ -83,15 +88,15 @@ func (p *process) transferMessages(s *socket, c *call) (done int, err unix.Errno
 
 func (p *process) sendMessage(s *socket, m message, flags int) (int, unix.Errno) {
 	out := outgoing{flags: flags}
-	if err := out.setDestination(s, m.name(), int(load[uint32](m.nameSize()))); err != 0 {
+	if err := out.setDestination(s, m.name(), int(caller.Load[uint32](m.nameSize()))); err != 0 {
 		return 0, err
 	}
-	if size := load[int](m.controlSize()); size > 0 {
-		if err := p.applyControl(&out, slices.Clone(m.control().read(size))); err != 0 {
+	if size := caller.Load[int](m.controlSize()); size > 0 {
+		if err := p.applyControl(&out, slices.Clone(m.control().Read(size))); err != 0 {
 			return 0, err
 		}
 	}
-	return p.send(s, m.vectors().gather(), &out)
+	return p.send(s, m.vectors().Gather(), &out)
 }
 
 // applyControl adds the control messages of a call to out.
@@ -103,15 +108,15 @@ func (p *process) applyControl(out *outgoing, control []byte) unix.Errno {
 	for _, m := range messages {
 		switch o := (option{int(m.Header.Level), int(m.Header.Type)}); o {
 		case option{unix.IPPROTO_IP, unix.IP_PKTINFO}:
-			out.source = netip.AddrFrom4(decode[unix.Inet4Pktinfo](m.Data).Spec_dst)
+			out.source = netip.AddrFrom4(caller.Decode[unix.Inet4Pktinfo](m.Data).Spec_dst)
 		case option{unix.IPPROTO_IPV6, unix.IPV6_PKTINFO}:
-			out.source = netip.AddrFrom16(decode[unix.Inet6Pktinfo](m.Data).Addr).Unmap()
+			out.source = netip.AddrFrom16(caller.Decode[unix.Inet6Pktinfo](m.Data).Addr).Unmap()
 		case option{unix.IPPROTO_IP, unix.IP_TOS}, option{unix.IPPROTO_IPV6, unix.IPV6_TCLASS}:
-			out.trafficClass = decode[byte](m.Data)
+			out.trafficClass = caller.Decode[byte](m.Data)
 		case option{unix.IPPROTO_IP, unix.IP_TTL}, option{unix.IPPROTO_IPV6, unix.IPV6_HOPLIMIT}:
-			out.hops = int(decode[byte](m.Data))
+			out.hops = int(caller.Decode[byte](m.Data))
 		case option{unix.IPPROTO_UDP, unix.UDP_SEGMENT}:
-			out.segment = int(decode[uint16](m.Data))
+			out.segment = int(caller.Decode[uint16](m.Data))
 		case option{unix.SOL_SOCKET, unix.SCM_CREDENTIALS}: // no receiver can have asked for them
 		case option{unix.SOL_SOCKET, unix.SCM_RIGHTS}:
 			return p.unsupported("SCM_RIGHTS", "passing descriptors is not simulated, because a host has only one process")
@@ -124,18 +129,18 @@ func (p *process) applyControl(out *outgoing, control []byte) unix.Errno {
 }
 
 func (p *process) receiveMessage(s *socket, m message, flags int) (int, unix.Errno) {
-	size := m.vectors().size()
+	size := m.vectors().Size()
 	d, err := p.receive(s, size, flags)
 	if err != 0 {
 		return 0, err
 	}
-	m.vectors().scatter(d.data)
+	m.vectors().Scatter(d.data)
 	writeAddress(m.name(), m.nameSize(), s.senderOf(&d))
 	result := int32(flags & unix.MSG_CMSG_CLOEXEC)
 	if len(d.data) > size {
 		result |= unix.MSG_TRUNC
 	}
-	control := controlWriter{room: load[int](m.controlSize())}
+	control := controlWriter{room: caller.Load[int](m.controlSize())}
 	if d.to.IsValid() {
 		p.describe(s, &d, &control)
 	}
@@ -143,10 +148,10 @@ func (p *process) receiveMessage(s *socket, m message, flags int) (int, unix.Err
 		result |= unix.MSG_CTRUNC
 	}
 	if len(control.data) > 0 {
-		m.control().write(control.data)
+		m.control().Write(control.data)
 	}
-	store(m.controlSize(), len(control.data))
-	store(m.flags(), result)
+	caller.Store(m.controlSize(), len(control.data))
+	caller.Store(m.flags(), result)
 	return receivedSize(&d, size, flags), 0
 }
 
@@ -164,17 +169,17 @@ func (p *process) describe(s *socket, d *datagram, w *controlWriter) {
 	if !p.isGroup(target) {
 		own = target
 	}
-	add(unix.SOL_SOCKET, unix.SO_TIMESTAMP, unix.SCM_TIMESTAMP, encode(unix.NsecToTimeval(d.arrived)))
-	add(unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, unix.SCM_TIMESTAMPNS, encode(unix.NsecToTimespec(d.arrived)))
-	add(unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, unix.IPV6_PKTINFO, encode(unix.Inet6Pktinfo{Addr: target.As16(), Ifindex: uint32(index)}))
+	add(unix.SOL_SOCKET, unix.SO_TIMESTAMP, unix.SCM_TIMESTAMP, caller.Encode(unix.NsecToTimeval(d.arrived)))
+	add(unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, unix.SCM_TIMESTAMPNS, caller.Encode(unix.NsecToTimespec(d.arrived)))
+	add(unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, unix.IPV6_PKTINFO, caller.Encode(unix.Inet6Pktinfo{Addr: target.As16(), Ifindex: uint32(index)}))
 	if target.Is6() {
-		add(unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, unix.IPV6_HOPLIMIT, encode(int32(d.hops)))
-		add(unix.IPPROTO_IPV6, unix.IPV6_RECVTCLASS, unix.IPV6_TCLASS, encode(int32(d.trafficClass)))
+		add(unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, unix.IPV6_HOPLIMIT, caller.Encode(int32(d.hops)))
+		add(unix.IPPROTO_IPV6, unix.IPV6_RECVTCLASS, unix.IPV6_TCLASS, caller.Encode(int32(d.trafficClass)))
 		return
 	}
 	info := unix.Inet4Pktinfo{Ifindex: int32(index), Spec_dst: own.As4(), Addr: target.As4()}
-	add(unix.IPPROTO_IP, unix.IP_PKTINFO, unix.IP_PKTINFO, encode(info))
-	add(unix.IPPROTO_IP, unix.IP_RECVTTL, unix.IP_TTL, encode(int32(d.hops)))
+	add(unix.IPPROTO_IP, unix.IP_PKTINFO, unix.IP_PKTINFO, caller.Encode(info))
+	add(unix.IPPROTO_IP, unix.IP_RECVTTL, unix.IP_TTL, caller.Encode(int32(d.hops)))
 	add(unix.IPPROTO_IP, unix.IP_RECVTOS, unix.IP_TOS, []byte{d.trafficClass})
 	add(unix.IPPROTO_IP, unix.IP_RECVORIGDSTADDR, unix.IP_ORIGDSTADDR, socketAddress{ip: d.to}.encode(unix.AF_INET))
 }
@@ -195,7 +200,7 @@ func (w *controlWriter) add(level, kind int, value []byte) {
 		return
 	}
 	entry := make([]byte, unix.CmsgSpace(len(value)))
-	copy(entry, encode(unix.Cmsghdr{Len: uint64(length), Level: int32(level), Type: int32(kind)}))
+	copy(entry, caller.Encode(unix.Cmsghdr{Len: uint64(length), Level: int32(level), Type: int32(kind)}))
 	copy(entry[unix.SizeofCmsghdr:], value)
 	w.data = append(w.data, entry[:min(left, len(entry))]...)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
@@ -102,7 +103,7 @@ func (s *socket) rawOption(o option) []byte {
 
 func (s *socket) intOption(o option) int {
 	if value := s.rawOption(o); value != nil {
-		return int(decode[int32](value))
+		return int(caller.Decode[int32](value))
 	}
 	return optionDefaults[o]
 }
@@ -111,7 +112,7 @@ func (s *socket) isSet(o option) bool { return s.intOption(o) != 0 }
 
 // timeout returns receiveTimeout or sendTimeout. Zero means none.
 func (s *socket) timeout(o option) time.Duration {
-	value := decode[unix.Timeval](s.rawOption(o))
+	value := caller.Decode[unix.Timeval](s.rawOption(o))
 	return time.Duration(value.Nano())
 }
 
@@ -136,7 +137,7 @@ func (p *process) setOption(s *socket, o option, value []byte) unix.Errno {
 	if err := s.checkLevel(o.level); err != 0 {
 		return err
 	}
-	number := int(decode[int32](value))
+	number := int(caller.Decode[int32](value))
 	isDefault := len(value) == intSize && number == optionDefaults[o]
 	if name, refused := refusedOptions[o]; refused && !isDefault {
 		return p.unsupported(name, fmt.Sprintf("the socket option %s is not simulated. Turn off the feature that sets it", name))
@@ -161,7 +162,7 @@ func (p *process) setOption(s *socket, o option, value []byte) unix.Errno {
 }
 
 func (s *socket) applySocketOption(name int, value []byte) {
-	size, limit := int(decode[uint32](value)), defaultBuffer
+	size, limit := int(caller.Decode[uint32](value)), defaultBuffer
 	if name == unix.SO_SNDBUFFORCE || name == unix.SO_RCVBUFFORCE {
 		limit = maxForcedBuffer
 	}
@@ -173,7 +174,7 @@ func (s *socket) applySocketOption(name int, value []byte) {
 	case unix.SO_RCVBUF, unix.SO_RCVBUFFORCE:
 		s.receiveBuffer = max(2*min(size, limit), minReceiveBuffer)
 	case unix.SO_LINGER:
-		linger := decode[unix.Linger](value)
+		linger := caller.Decode[unix.Linger](value)
 		s.stream.aborts = s.kind == kindTCP && linger.Onoff != 0 && linger.Linger == 0
 	}
 }
@@ -186,23 +187,23 @@ func membershipOf(name int, value []byte) (group netip.Addr, joins, ok bool) {
 	}
 	switch name {
 	case unix.IP_ADD_MEMBERSHIP, unix.IP_DROP_MEMBERSHIP:
-		return netip.AddrFrom4(decode[unix.IPMreq](value).Multiaddr), name == unix.IP_ADD_MEMBERSHIP, true
+		return netip.AddrFrom4(caller.Decode[unix.IPMreq](value).Multiaddr), name == unix.IP_ADD_MEMBERSHIP, true
 	case unix.MCAST_JOIN_GROUP, unix.MCAST_LEAVE_GROUP:
-		return netip.AddrFrom4(decode[groupRequest](value).group.Addr), name == unix.MCAST_JOIN_GROUP, true
+		return netip.AddrFrom4(caller.Decode[groupRequest](value).group.Addr), name == unix.MCAST_JOIN_GROUP, true
 	}
 	return netip.Addr{}, false, false
 }
 
 // getOption answers getsockopt.
-func (p *process) getOption(s *socket, c *call) unix.Errno {
-	o := option{c.int(1), c.int(2)}
+func (p *process) getOption(s *socket, c *caller.Call) unix.Errno {
+	o := option{c.Int(1), c.Int(2)}
 	if s.checkLevel(o.level) != 0 {
 		return unix.EOPNOTSUPP
 	}
 	value := p.optionValue(s, o)
-	value = value[:min(len(value), int(load[uint32](c.address(4))))]
-	c.address(3).write(value)
-	store(c.address(4), uint32(len(value)))
+	value = value[:min(len(value), int(caller.Load[uint32](c.Address(4))))]
+	c.Address(3).Write(value)
+	caller.Store(c.Address(4), uint32(len(value)))
 	return 0
 }
 
@@ -210,18 +211,18 @@ func (p *process) optionValue(s *socket, o option) []byte {
 	value := s.rawOption(o)
 	switch o {
 	case option{unix.SOL_SOCKET, unix.SO_PEERCRED}:
-		return encode(unix.Ucred{Pid: int32(p.id)})
+		return caller.Encode(unix.Ucred{Pid: int32(p.id)})
 	case option{unix.SOL_SOCKET, unix.SO_LINGER}:
-		return encode(decode[unix.Linger](value))
+		return caller.Encode(caller.Decode[unix.Linger](value))
 	case receiveTimeout, sendTimeout:
-		return encode(decode[unix.Timeval](value))
+		return caller.Encode(caller.Decode[unix.Timeval](value))
 	case option{unix.IPPROTO_TCP, unix.TCP_INFO}:
-		return encode(unix.TCPInfo{State: s.tcpState()})
+		return caller.Encode(unix.TCPInfo{State: s.tcpState()})
 	}
 	if len(value) > intSize {
 		return value
 	}
-	return encode(int32(s.intOptionValue(o)))
+	return caller.Encode(int32(s.intOptionValue(o)))
 }
 
 // intOptionValue is intOption, but includes the options that report the state of s.

@@ -5,46 +5,47 @@ package kernel
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
 // transferCall answers the calls that send and receive.
-func (p *process) transferCall(s *socket, c *call) (int, unix.Errno) {
-	switch c.number {
+func (p *process) transferCall(s *socket, c *caller.Call) (int, unix.Errno) {
+	switch c.Number {
 	case unix.SYS_READ:
-		d, err := p.receive(s, c.int(2), 0)
-		return c.setBytes(1, d.data), err
+		d, err := p.receive(s, c.Int(2), 0)
+		return c.SetBytes(1, d.data), err
 	case unix.SYS_READV:
-		size := c.vectors(1).size()
+		size := c.Vectors(1).Size()
 		d, err := p.receive(s, size, 0)
-		c.vectors(1).scatter(d.data)
+		c.Vectors(1).Scatter(d.data)
 		return min(size, len(d.data)), err
 	case unix.SYS_RECVFROM:
-		d, err := p.receive(s, c.int(2), c.int(3))
+		d, err := p.receive(s, c.Int(2), c.Int(3))
 		if err != 0 {
 			return 0, err
 		}
-		c.setBytes(1, d.data)
-		if !c.address(4).isNull() {
-			writeAddress(c.address(4), c.address(5), s.senderOf(&d))
+		c.SetBytes(1, d.data)
+		if !c.Address(4).IsNull() {
+			writeAddress(c.Address(4), c.Address(5), s.senderOf(&d))
 		}
-		return receivedSize(&d, c.int(2), c.int(3)), 0
+		return receivedSize(&d, c.Int(2), c.Int(3)), 0
 	case unix.SYS_RECVMSG:
-		return p.receiveMessage(s, message{c.address(1)}, c.int(2))
+		return p.receiveMessage(s, message{c.Address(1)}, c.Int(2))
 	case unix.SYS_RECVMMSG, unix.SYS_SENDMMSG:
 		return p.transferMessages(s, c)
 	case unix.SYS_WRITE:
-		return p.send(s, c.address(1).read(s.sendable(c.int(2))), &outgoing{})
+		return p.send(s, c.Address(1).Read(s.sendable(c.Int(2))), &outgoing{})
 	case unix.SYS_WRITEV:
-		return p.send(s, c.vectors(1).gather(), &outgoing{})
+		return p.send(s, c.Vectors(1).Gather(), &outgoing{})
 	case unix.SYS_SENDTO:
-		out := outgoing{flags: c.int(3)}
-		if err := out.setDestination(s, c.address(4), c.int(5)); err != 0 {
+		out := outgoing{flags: c.Int(3)}
+		if err := out.setDestination(s, c.Address(4), c.Int(5)); err != 0 {
 			return 0, err
 		}
-		return p.send(s, c.address(1).read(s.sendable(c.int(2))), &out)
+		return p.send(s, c.Address(1).Read(s.sendable(c.Int(2))), &out)
 	case unix.SYS_SENDMSG:
-		return p.sendMessage(s, message{c.address(1)}, c.int(2))
+		return p.sendMessage(s, message{c.Address(1)}, c.Int(2))
 	case unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_PREADV, unix.SYS_PWRITEV:
 		return 0, unix.ESPIPE
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FTRUNCATE:

@@ -2,17 +2,20 @@
 
 package kernel
 
-import "golang.org/x/sys/unix"
+import (
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"golang.org/x/sys/unix"
+)
 
 // dispatch passes nothing on to the real kernel, except changes of the program's address space.
-func (p *process) dispatch(c *call) (int, unix.Errno) {
+func (p *process) dispatch(c *caller.Call) (int, unix.Errno) {
 	if n, err, answered := p.oldCall(c); answered {
 		return n, err
 	}
 	if n, err, known := p.networkCall(c); known {
 		return n, err
 	}
-	switch c.number {
+	switch c.Number {
 	case unix.SYS_OPENAT, unix.SYS_NEWFSTATAT, unix.SYS_MKDIRAT, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2,
 		unix.SYS_LINKAT, unix.SYS_SYMLINKAT, unix.SYS_READLINKAT, unix.SYS_FCHMODAT, unix.SYS_FCHOWNAT, unix.SYS_UTIMENSAT,
 		unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_TRUNCATE, unix.SYS_CHDIR, unix.SYS_STATFS, unix.SYS_STATX, unix.SYS_MKNODAT:
@@ -51,13 +54,13 @@ func (p *process) dispatch(c *call) (int, unix.Errno) {
 	return p.processCall(c)
 }
 
-func (p *process) getWorkingDirectory(c *call) (int, unix.Errno) {
+func (p *process) getWorkingDirectory(c *caller.Call) (int, unix.Errno) {
 	path := p.directory.path() + "\x00"
 	switch {
 	case p.directory.links == 0:
 		return 0, unix.ENOENT
-	case len(path) > c.int(1):
+	case len(path) > c.Int(1):
 		return 0, unix.ERANGE
 	}
-	return c.setBytes(0, []byte(path)), 0
+	return c.SetBytes(0, []byte(path)), 0
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )
@@ -256,7 +257,7 @@ func (s *socket) changeMembership(group netip.Addr, joins bool) unix.Errno {
 // multicastsToLoopback reports whether IP_MULTICAST_IF names the loopback interface.
 func (s *socket) multicastsToLoopback() bool {
 	value := s.rawOption(option{unix.IPPROTO_IP, unix.IP_MULTICAST_IF})
-	request := decode[unix.IPMreqn](value)
+	request := caller.Decode[unix.IPMreqn](value)
 	if len(value) < unix.SizeofIPMreq { // only an address
 		request.Address = request.Multiaddr
 	}

@@ -1,9 +1,10 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package caller
 
 import (
 	"encoding/binary"
+	"errors"
 	"runtime"
 	"slices"
 	"unsafe"
@@ -27,7 +28,7 @@ const (
 	commandStep                  // monotonic clock, wall clock, seed, three chances
 	commandResume                // continues the step. A call blocks unless it was completed.
 	commandEnd                   // directory for coverage counters
-	commandGoroutines            // The answer is the text of scheduler.Goroutines.
+	commandGoroutines            // The answer is the list of goroutines, as text.
 )
 
 // The child answers a step or a resumption with any number of posted calls, and then one other
@@ -48,14 +49,37 @@ const (
 
 const wordSize = 8
 
-// A link is the kernel's end of the pipes to a child.
-type link struct {
+// A Link is the kernel's end of the pipes to a child.
+type Link struct {
 	input, output int
+	died          func()
 	frame         []byte // the next one to send, without its size filled in
 	received      []byte
 }
 
-func (l *link) put(words ...uintptr) {
+// NewLink takes ownership of two real descriptors. The link calls died whenever the child fails to
+// answer.
+func NewLink(input, output int, died func()) *Link {
+	return &Link{input: input, output: output, died: died}
+}
+
+// Close closes the pipes. The link then behaves as if the child had died.
+func (l *Link) Close() error {
+	err := errors.Join(unix.Close(l.input), unix.Close(l.output))
+	*l = Link{input: -1, output: -1, died: l.died}
+	return err
+}
+
+// ask is exchange for a child that must be alive.
+func (l *Link) ask() frame {
+	answer, alive := l.exchange()
+	if !alive {
+		l.died()
+	}
+	return answer
+}
+
+func (l *Link) put(words ...uintptr) {
 	if len(l.frame) == 0 {
 		l.frame = binary.NativeEndian.AppendUint64(l.frame, 0)
 	}
@@ -64,14 +88,14 @@ func (l *link) put(words ...uintptr) {
 	}
 }
 
-func (l *link) putBytes(data []byte) {
+func (l *Link) putBytes(data []byte) {
 	l.put(uintptr(len(data)))
 	l.frame = append(l.frame, data...)
 }
 
 // exchange sends the frame and returns the child's, which is valid until the next exchange. It
 // returns false if the child has died.
-func (l *link) exchange() (frame, bool) {
+func (l *Link) exchange() (frame, bool) {
 	rest := l.frame
 	binary.NativeEndian.PutUint64(rest, uint64(len(rest)))
 	l.frame = l.frame[:0]
