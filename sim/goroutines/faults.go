@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 )
 
@@ -18,7 +19,7 @@ const pointTerminate = "sigterm"
 // These identify the default classes that pause goroutines, and those that aim at crash points.
 const pauseStream, aimedStream = "default pauses", "aimed"
 
-var crashPoints = []string{kernel.CrashAtWrite, kernel.CrashAtName, kernel.CrashAtSync}
+var crashPoints = []string{files.CrashAtWrite, files.CrashAtName, files.CrashAtSync}
 
 // DefaultFaults returns the faults of [sim.DefaultFaultMix] except corrupted datagrams, upgrades
 // and failed reads and syncs. It adds:

@@ -41,9 +41,7 @@ func (p *process) processCall(c *caller.Call) (int, unix.Errno) {
 			caller.Store[uint32](c.Address(i), 0)
 		}
 	case unix.SYS_UMASK:
-		previous := p.umask
-		p.umask = c.Int(0) & 0o777
-		return previous, 0
+		return p.files.SetUmask(c.Int(0)), 0
 	case unix.SYS_EXIT_GROUP:
 		p.exitWith(c.Int(0))
 	case unix.SYS_RT_SIGACTION:
@@ -129,7 +127,9 @@ func (p *process) machineCall(c *caller.Call) (int, unix.Errno) {
 			Uptime: int64(p.monotonic() / time.Second), Totalram: totalMemory, Freeram: totalMemory - residentMemory, Procs: 1, Unit: 1,
 		})
 	case unix.SYS_GETRANDOM:
-		return c.SetBytes(0, p.randomBytes(c.Int(1))), 0
+		data := make([]byte, c.Int(1))
+		p.Random().Fill(data)
+		return c.SetBytes(0, data), 0
 	case unix.SYS_GETRUSAGE:
 		caller.Store(c.Address(1), unix.Rusage{Maxrss: residentMemory >> 10})
 	case unix.SYS_TIMES:
@@ -166,14 +166,14 @@ func (p *process) clockCall(c *caller.Call) {
 		caller.Store(c.Address(0), unix.NsecToTimeval(p.wall()/1000*1000))
 	case unix.SYS_NANOSLEEP:
 		duration := caller.Load[unix.Timespec](c.Address(0))
-		p.sleep(time.Duration(duration.Nano()))
+		p.Sleep(time.Duration(duration.Nano()))
 	case unix.SYS_CLOCK_NANOSLEEP:
 		argument := caller.Load[unix.Timespec](c.Address(2))
 		duration := argument.Nano()
 		if c.Int(1)&unix.TIMER_ABSTIME != 0 {
 			duration -= p.clock(c.Int(0))
 		}
-		p.sleep(time.Duration(duration))
+		p.Sleep(time.Duration(duration))
 	}
 }
 

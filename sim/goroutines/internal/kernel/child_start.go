@@ -48,18 +48,19 @@ func startChild(p *process, program Program) (_ *child, err error) {
 	c.link = caller.NewLink(up[0], down[1], c.died)
 
 	// Kernel.pages keeps its number, and the pipes get the next two.
-	files := slices.Repeat([]uintptr{math.MaxUint}, p.kernel.pages)
-	files[unix.Stdin], files[unix.Stdout], files[unix.Stderr] = uintptr(errorFile), uintptr(errorFile), uintptr(errorFile)
-	files = append(files, uintptr(p.kernel.pages), uintptr(down[0]), uintptr(up[1]))
+	pages := p.kernel.pages.Descriptor
+	inherited := slices.Repeat([]uintptr{math.MaxUint}, pages)
+	inherited[unix.Stdin], inherited[unix.Stdout], inherited[unix.Stderr] = uintptr(errorFile), uintptr(errorFile), uintptr(errorFile)
+	inherited = append(inherited, uintptr(pages), uintptr(down[0]), uintptr(up[1]))
 	// The runtime reads the first of two variables with the same name, and then hides these.
 	own := []string{
-		fmt.Sprint("SIM_CHILD=", p.kernel.pages+1),
+		fmt.Sprint("SIM_CHILD=", pages+1),
 		"GOMAXPROCS=1",
 		"GOGC=" + cmp.Or(os.Getenv("GOGC"), "400"),
 		"GORACE=" + os.Getenv("GORACE") + " halt_on_error=1",
 	}
 	c.id, err = syscall.ForkExec(program.Executable, append([]string{p.host.Name()}, program.Args...), &syscall.ProcAttr{
-		Env: slices.Concat(own, program.Env), Files: files, Sys: &syscall.SysProcAttr{Pdeathsig: unix.SIGKILL},
+		Env: slices.Concat(own, program.Env), Files: inherited, Sys: &syscall.SysProcAttr{Pdeathsig: unix.SIGKILL},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("starting %s: %w", program.Executable, err)

@@ -22,7 +22,7 @@ func (p *process) enter(c *caller.Call) (result, errno uintptr) {
 	p.kernel.mutex.Lock()
 	defer p.leave(isOutput)
 	if isOutput {
-		p.output(c.Int(0), c.Bytes(1))
+		p.Output(c.Int(0), c.Bytes(1))
 		return c.Args[2], 0
 	}
 	if p.dead {
@@ -53,8 +53,8 @@ func (p *process) chargeWrite(size int) {
 
 const largeWrite = 64 << 10
 
-// output adds what the program prints to the trace, but not to the hash.
-func (p *process) output(fd int, data []byte) {
+// Output adds what the program prints to the trace, but not to the hash.
+func (p *process) Output(fd int, data []byte) {
 	if fd == unix.Stdout {
 		p.kernel.options.Output(string(data))
 	}
@@ -78,15 +78,4 @@ func (p *process) trace(output string) {
 	for line := range strings.Lines(output) {
 		p.host.Tracef("%s", strings.TrimSpace(line))
 	}
-}
-
-// realCall makes a call of the real kernel in the address space of the program. It is for mmap and
-// its relatives, and no argument may point to the kernel's own memory. The only real descriptor
-// that an argument may name is Kernel.pages.
-func (p *process) realCall(number uintptr, args [6]uintptr) (uintptr, unix.Errno) {
-	if p.child != nil {
-		return p.child.link.RealCall(number, args)
-	}
-	result, _, errno := unix.RawSyscall6(number, args[0], args[1], args[2], args[3], args[4], args[5])
-	return result, errno
 }

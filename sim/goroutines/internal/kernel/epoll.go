@@ -29,11 +29,11 @@ type interest struct {
 }
 
 func (p *process) openEpoll() (int, unix.Errno) {
-	return p.install(&descriptor{socket: p.newSocket(kindEpoll, 0, 0)})
+	return p.descriptors.install(&descriptor{socket: p.newSocket(kindEpoll, 0, 0)})
 }
 
 func (p *process) epollInstance(fd int) (*socket, unix.Errno) {
-	d := p.descriptor(fd)
+	d := p.descriptors.get(fd)
 	switch {
 	case d == nil:
 		return nil, unix.EBADF
@@ -47,13 +47,13 @@ func (p *process) epollInstance(fd int) (*socket, unix.Errno) {
 func (p *process) epollControl(c *caller.Call) unix.Errno {
 	instance, err := p.epollInstance(c.Int(0))
 	fd := c.Int(2)
-	d := p.descriptor(fd)
+	d := p.descriptors.get(fd)
 	switch {
 	case c.Int(1) != unix.EPOLL_CTL_DEL && c.Address(3).IsNull():
 		return unix.EFAULT
 	case err != 0:
 		return err
-	case d == nil && !p.isOpen(fd):
+	case d == nil && !p.descriptors.isOpen(fd):
 		return unix.EBADF
 	case d == nil || d.socket == nil:
 		return unix.EPERM

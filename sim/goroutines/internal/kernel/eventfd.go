@@ -23,7 +23,7 @@ const (
 func (p *process) openEventfd(count, flags int) (int, unix.Errno) {
 	s := p.newSocket(kindEventfd, 0, flags)
 	s.eventfd = eventfd{count: uint64(uint32(count)), isSemaphore: flags&unix.EFD_SEMAPHORE != 0}
-	return p.install(&descriptor{socket: s})
+	return p.descriptors.install(&descriptor{socket: s})
 }
 
 func (s *socket) readEventfd(size int) ([]byte, unix.Errno) {

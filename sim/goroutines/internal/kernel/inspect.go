@@ -27,12 +27,10 @@ func (k *Kernel) Inspect(h *sim.Host) (s stacks.Snapshot) {
 		s = stacks.Parse(p.child.link.Goroutines(), hooks.EmberIsStandard)
 	}
 	s.CanBeWoken = p.NextDeadline() != sim.Never || len(p.signals.handlers) > 0
-	for _, d := range p.descriptors {
-		switch {
-		case d == nil:
-		case d.file != nil:
-			s.Descriptors = append(s.Descriptors, d.file.node.path())
-		default:
+	for _, f := range p.descriptors.Files {
+		if f != nil {
+			s.Descriptors = append(s.Descriptors, f.Path())
+		} else {
 			s.Descriptors = append(s.Descriptors, "a socket or pipe")
 		}
 	}

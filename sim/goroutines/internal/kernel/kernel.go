@@ -9,13 +9,14 @@ import (
 	"sync"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"golang.org/x/sys/unix"
 )
 
 // A Kernel is the operating system of all hosts in one world.
 type Kernel struct {
 	options Options
-	initial []initialFile
+	initial []files.InitialFile
 	// mutex is held while the kernel runs. Only one goroutine runs at a time anyway, but the race
 	// detector does not know that, and condition variables need a lock.
 	mutex    sync.Mutex
@@ -23,11 +24,8 @@ type Kernel struct {
 	shared   []*process // all that have run in this address space
 	boots    int        // of all hosts
 	accesses int        // see Options.Accesses
-	buffer   []byte     // see borrow
-	// pages is the real descriptor of a file in memory, which the kernel and all programs can map.
-	pages int
-	// regions counts the page caches in it, and nextAddress is where the next mapping may go.
-	regions     int64
+	pages    files.Pages
+	// nextAddress is where the next mapping may go.
 	nextAddress uintptr
 
 	sharedNetwork
@@ -36,7 +34,7 @@ type Kernel struct {
 // A machine is the state of a host that outlives its process.
 type machine struct {
 	host    *sim.Host
-	files   fileSystem
+	files   files.FileSystem
 	process *process // the latest, which may be dead
 }
 
@@ -55,7 +53,7 @@ func New(options Options) (*Kernel, error) {
 	if err != nil {
 		return nil, fmt.Errorf("memfd_create: %w", err)
 	}
-	k := &Kernel{options: options, initial: initial, pages: pages, sharedNetwork: newSharedNetwork()}
+	k := &Kernel{options: options, initial: initial, pages: files.Pages{Descriptor: pages}, sharedNetwork: newSharedNetwork()}
 	return k, nil
 }
 
@@ -69,18 +67,15 @@ func (k *Kernel) Boot(h *sim.Host, program Program) sim.Process {
 
 	k.mutex.Lock()
 	m := k.machine(h)
-	switch old := m.process; {
-	case old == nil:
-	case old.globals != nil:
-		old.freeMappings()
-	default:
+	if old := m.process; old != nil {
 		old.endChild()
+		old.memory.free()
 	}
-	m.files.mount(h, slices.Concat(k.initial, givenFiles(program.Files)))
-	m.files.ordered = program.OrderedDirectories
+	image := files.Image{Files: slices.Concat(k.initial, givenFiles(program.Files)), Generated: m.systemFiles()}
+	m.files.Mount(h, image, program.OrderedDirectories)
 	k.boots++
 	p := newProcess(k, m, program)
-	m.process, m.files.process = p, p
+	m.process = p
 	p.noteLosses()
 	k.mutex.Unlock()
 	k.releaseOrphanedLocks(p)

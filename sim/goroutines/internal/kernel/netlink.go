@@ -41,7 +41,7 @@ func (p *process) netlinkCall(s *socket, c *caller.Call) (int, unix.Errno) {
 		}
 		return n, 0
 	}
-	return 0, p.refuse(c, "a netlink socket can only list interfaces, addresses and routes, with sendto and recvfrom. "+
+	return 0, p.Refuse(c.Number, "a netlink socket can only list interfaces, addresses and routes, with sendto and recvfrom. "+
 		"Configure the address instead, or use net.InterfaceAddrs")
 }
 

@@ -4,8 +4,10 @@ package kernel
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
@@ -38,9 +40,9 @@ func (p *process) noteDiskError(err unix.Errno) {
 	p.note(NoteDiskError, 0, fmt.Sprintf("the disk returns %q to %s", err.Error(), site))
 }
 
-// noteAccess describes a read or a write of a file. Their order explains a race that needs no
+// NoteAccess describes a read or a write of a file. Their order explains a race that needs no
 // fault.
-func (p *process) noteAccess(verb string, data []byte, preposition string, n *inode) {
+func (p *process) NoteAccess(verb string, data []byte, preposition string, f *files.File) {
 	if p.kernel.accesses >= p.kernel.options.Accesses {
 		return
 	}
@@ -50,5 +52,30 @@ func (p *process) noteAccess(verb string, data []byte, preposition string, n *in
 	if len(data) > shown {
 		text = fmt.Sprint(len(data), " bytes")
 	}
-	p.note(NoteAccess, 0, fmt.Sprintf("%s %s %s %s at %s", verb, text, preposition, n.path(), p.callSite()))
+	p.note(NoteAccess, 0, fmt.Sprintf("%s %s %s %s at %s", verb, text, preposition, f.Path(), p.callSite()))
+}
+
+// noteLosses is called when the host has booted.
+func (p *process) noteLosses() {
+	const most = 8
+	losses := p.machine.files.TakeLosses()
+	for i, text := range losses {
+		if i == most {
+			p.note(NoteLoss, 0, fmt.Sprintf("the power loss has caused %d more such losses", len(losses)-most))
+			return
+		}
+		p.note(NoteLoss, 0, "the power loss has "+text)
+	}
+}
+
+// Hints returns a note for the report of a failure about each host that has lost names which ext4
+// would have kept.
+func (k *Kernel) Hints() (text string) {
+	const format = "A power loss of %s has undone changes of names, such as %s, because their directories were not synced.\n"
+	for _, m := range k.machines {
+		if undone := m.files.Undone(); len(undone) > 0 {
+			text += fmt.Sprintf(format, m.host.Name(), strings.Join(undone, ", "))
+		}
+	}
+	return text
 }

@@ -62,7 +62,7 @@ func (p *process) oldCall(c *caller.Call) (n int, err unix.Errno, answered bool)
 		}
 		return int(now), 0, true
 	case unix.SYS_UTIME, unix.SYS_UTIMES:
-		return 0, p.setTimes(c), true
+		return 0, p.files.SetModified(c.Text(0), modificationTime(c)), true
 	case unix.SYS_POLL:
 		n, err = p.poll(c.Address(0), c.Int(1), millisecondTimeout(c.Int(2)))
 		return n, err, true
@@ -70,7 +70,7 @@ func (p *process) oldCall(c *caller.Call) (n int, err unix.Errno, answered bool)
 		n, err = p.selectCall(c, timevalTimeout(c.Address(4)))
 		return n, err, true
 	case unix.SYS_DUP2:
-		if fd := c.Int(0); fd == c.Int(1) && (p.descriptor(fd) != nil || uint(fd) <= 2) {
+		if fd := c.Int(0); fd == c.Int(1) && p.descriptors.isOpen(fd) {
 			return fd, 0, true // dup3 refuses this
 		}
 	}
@@ -99,23 +99,16 @@ func timevalTimeout(at caller.Address) time.Duration {
 	return time.Duration(timeout.Nano())
 }
 
-// setTimes answers utime and utimes.
-func (p *process) setTimes(c *caller.Call) unix.Errno {
-	at, err := p.files.walk(p.directory, c.Text(0), true, 0)
+// modificationTime returns the time that utime or utimes sets.
+func modificationTime(c *caller.Call) unix.Timespec {
 	switch {
-	case err != 0:
-		return err
-	case at.node == nil:
-		return unix.ENOENT
 	case c.Address(1).IsNull():
-		at.node.modified = p.files.now()
+		return unix.Timespec{Nsec: unix.UTIME_NOW}
 	case c.Number == unix.SYS_UTIME:
-		at.node.modified = caller.Load[unix.Utimbuf](c.Address(1)).Modtime * 1e9
-	default:
-		times := caller.Load[[2]unix.Timeval](c.Address(1))
-		at.node.modified = times[1].Nano()
+		return unix.Timespec{Sec: caller.Load[unix.Utimbuf](c.Address(1)).Modtime}
 	}
-	return 0
+	times := caller.Load[[2]unix.Timeval](c.Address(1))
+	return unix.NsecToTimespec(times[1].Nano())
 }
 
 // oldCallNames has the other calls that only amd64 has.

@@ -131,16 +131,12 @@ func (p *process) awaitEvents(changed *sync.Cond, timeout time.Duration, find fu
 	return 0
 }
 
-func (p *process) isOpen(fd int) bool {
-	return p.descriptor(fd) != nil || fd >= unix.Stdin && fd <= unix.Stderr
-}
-
 // descriptorEvents returns what poll reports for a descriptor. A file is always ready.
 func (p *process) descriptorEvents(fd int) uint32 {
-	switch d := p.descriptor(fd); {
+	switch d := p.descriptors.get(fd); {
 	case fd < 0:
 		return 0
-	case !p.isOpen(fd):
+	case !p.descriptors.isOpen(fd):
 		return unix.POLLNVAL
 	case d != nil && d.socket != nil:
 		return d.socket.events()

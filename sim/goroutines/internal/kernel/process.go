@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
@@ -74,16 +75,13 @@ type process struct {
 
 	environment []string
 	signals     signals
-	umask       int
 	lastOutput  []byte
 	partialLine []byte // what it has printed since its last newline
 
-	firstDescriptor int
-	descriptors     []*descriptor
-	files           *fileSystem
-	directory       *inode // the working directory
-	memory          addressSpace
-	attributes      attributes
+	descriptors descriptorTable
+	files       *files.View
+	memory      addressSpace
+	attributes  attributes
 
 	network
 }
@@ -92,12 +90,17 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	p := &process{
 		kernel: k, machine: m, host: m.host, input: program.Input,
 		draws: m.host.Moments("goroutines"), delayMoments: m.host.Moments("delays"),
-		id:              firstProcessID,
-		umask:           0o022,
-		environment:     slices.Clone(program.Env),
-		firstDescriptor: lowestDescriptor + k.boots*maxDescriptors,
-		files:           &m.files, directory: m.files.root,
+		id:          firstProcessID,
+		environment: slices.Clone(program.Env),
 	}
+	p.descriptors = descriptorTable{
+		first: lowestDescriptor + k.boots*maxDescriptors,
+		limit: func() uint64 { return p.limit(unix.RLIMIT_NOFILE).Cur },
+
+		closeSocket: p.closeSocket,
+	}
+	p.files = m.files.Attach(p, &p.descriptors)
+	p.memory.process = p
 	p.attributes = attributes{started: p.monotonic(), args: program.Args}
 	draws := m.host.Moments("process").At(m.host.World().Now())
 	if !k.options.Version1 {
@@ -106,7 +109,7 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	if program.Executable == "" {
 		p.globals = newGlobals(append([]string{m.host.Name()}, program.Args...))
 	} else {
-		p.firstDescriptor, p.skew = unix.Stderr+1, draws.Duration(0, maxSkew)
+		p.descriptors.first, p.skew = unix.Stderr+1, draws.Duration(0, maxSkew)
 	}
 	p.startNetwork(program.Listen)
 	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request, int64(k.options.SpinLimit)).(scheduler)
@@ -186,14 +189,18 @@ func (p *process) step(prepare func()) {
 // run is the part of a step that takes place in the kernel's address space. It returns the stack of
 // a goroutine that spins.
 func (p *process) run(c caller.Chances, prepare func()) (spinning []uintptr) {
-	return p.goroutines.Step(int64(p.monotonic()), p.wall(), p.random().Uint64(), c, func() {
+	return p.goroutines.Step(int64(p.monotonic()), p.wall(), p.Random().Uint64(), c, func() {
 		p.kernel.mutex.Lock()
 		defer p.kernel.mutex.Unlock()
 		prepare()
 	})
 }
 
-func (p *process) random() *random.Stream { return p.draws.At(p.host.World().Now()) }
+// ID returns the process ID.
+func (p *process) ID() int { return p.id }
+
+// Random returns the random numbers for this instant.
+func (p *process) Random() *random.Stream { return p.draws.At(p.host.World().Now()) }
 
 func (p *process) monotonic() time.Duration { return max(uptime+p.host.Now(), p.reading) }
 
@@ -221,8 +228,8 @@ func (p *process) leave(local bool) {
 	}
 }
 
-// sleep blocks the calling goroutine in the kernel.
-func (p *process) sleep(d time.Duration) {
+// Sleep blocks the calling goroutine in the kernel.
+func (p *process) Sleep(d time.Duration) {
 	p.kernel.mutex.Unlock()
 	time.Sleep(d) //nolint:forbidigo // virtual time
 	p.kernel.mutex.Lock()
@@ -239,4 +246,26 @@ func (p *process) exit(status int, reason string) {
 	p.die()
 	p.kernel.options.Exit(p.host, status, reason, string(p.lastOutput))
 	p.host.Crash(reason)
+}
+
+// DuringSync calls sync at a random moment of a sync's duration. At the end, it would cover the
+// writes of other goroutines, which a real one need not. At the start, a crash during it could lose
+// nothing.
+func (p *process) DuringSync(sync func() unix.Errno) unix.Errno {
+	latency := p.host.DiskLatency()
+	before := p.Random().Duration(0, latency)
+	site := p.callSite() // a child can tell only now
+	p.Sleep(before)
+	if p.dead {
+		return unix.EINTR
+	}
+	p.syncSite = site
+	p.host.CrashPoint(files.CrashAtSync)
+	err := sync()
+	p.syncSite = ""
+	p.Sleep(latency - before)
+	if err == unix.EIO || err == unix.ENOSPC {
+		p.syncSite = site
+	}
+	return err
 }

@@ -44,3 +44,10 @@ func Lock(f *os.File) error {
 		}
 	}
 }
+
+// mustWork panics if an operation that cannot fail has failed.
+func mustWork(name string, err error) {
+	if err != nil {
+		panic("kernel: " + name + ": " + err.Error())
+	}
+}

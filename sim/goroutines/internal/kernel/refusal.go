@@ -20,10 +20,10 @@ func (p *process) unsupported(name, detail string) unix.Errno {
 	return unix.ENOSYS
 }
 
-// refuse fails the run because of a system call, unless the test tolerates the name of the call or
+// Refuse fails the run because of a system call, unless the test tolerates the name of the call or
 // that of the Go function that made it.
-func (p *process) refuse(c *caller.Call, advice string) unix.Errno {
-	name, stack := callName(c.Number), p.callers()
+func (p *process) Refuse(number uintptr, advice string) unix.Errno {
+	name, stack := callName(number), p.callers()
 	tolerated := p.kernel.options.Tolerate
 	if !slices.Contains(tolerated, name) && !slices.Contains(tolerated, stacks.Culprit(stack)) {
 		const format = "%s called %s: %s. If the program carries on when this call fails with ENOSYS, add %[2]q to Test.Tolerate."
@@ -38,10 +38,10 @@ func (p *process) unsupportedCall(c *caller.Call) (int, unix.Errno) {
 	for _, family := range families {
 		inFamily := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 		if slices.ContainsFunc(strings.Fields(family.prefixes), inFamily) {
-			return 0, p.refuse(c, family.advice)
+			return 0, p.Refuse(c.Number, family.advice)
 		}
 	}
-	return 0, p.refuse(c, "it is not simulated, or not with these arguments")
+	return 0, p.Refuse(c.Number, "it is not simulated, or not with these arguments")
 }
 
 // families has the advice for calls that are not simulated, by the prefixes of their names.

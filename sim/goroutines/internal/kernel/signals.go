@@ -71,7 +71,7 @@ func (p *process) childSignalRequest(name string, argument any) any {
 func (p *process) setAction(c *caller.Call) unix.Errno {
 	const defaultAction, ignore = 0, 1
 	if c.Address(1).IsNull() || !c.Address(2).IsNull() || caller.Load[uintptr](c.Address(1)) > ignore {
-		return p.refuse(c, "handlers of signals are simulated only through package os/signal")
+		return p.Refuse(c.Number, "handlers of signals are simulated only through package os/signal")
 	}
 	one := []os.Signal{unix.Signal(c.Int(0))}
 	p.signals.reset(one)

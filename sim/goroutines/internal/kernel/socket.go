@@ -43,8 +43,8 @@ type socket struct {
 	watchers []*interest // of the epoll instances that watch this socket
 
 	local, remote socketAddress
-	node          *inode // the file to which a Unix socket is bound
-	bound         bool   // it is in network.bound
+	inode         int  // of the file to which a Unix socket is bound
+	bound         bool // it is in network.bound
 	connected     bool
 	listening     bool
 	// failure is the pending error, which only one call reports.
@@ -120,8 +120,8 @@ func (p *process) networkCall(c *caller.Call) (n int, err unix.Errno, known bool
 	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_ACCEPT, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN,
 		unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO,
 		unix.SYS_RECVFROM, unix.SYS_SENDMSG, unix.SYS_RECVMSG, unix.SYS_SENDMMSG, unix.SYS_RECVMMSG:
-		d := p.descriptor(c.Int(0))
-		if isSocket := d != nil && d.socket != nil && d.socket.family != 0; !isSocket && p.isOpen(c.Int(0)) {
+		d := p.descriptors.get(c.Int(0))
+		if isSocket := d != nil && d.socket != nil && d.socket.family != 0; !isSocket && p.descriptors.isOpen(c.Int(0)) {
 			return 0, unix.ENOTSOCK, true
 		}
 		n, err = p.descriptorCall(c)
@@ -133,7 +133,7 @@ func (p *process) networkCall(c *caller.Call) (n int, err unix.Errno, known bool
 
 // socketControl answers ioctl and fcntl where they have their own meaning for a socket.
 func (p *process) socketControl(c *caller.Call) (n int, err unix.Errno, known bool) {
-	d := p.descriptor(c.Int(0))
+	d := p.descriptors.get(c.Int(0))
 	if d == nil || d.socket == nil {
 		return 0, 0, false
 	}
@@ -193,18 +193,18 @@ func (p *process) openSocket(c *caller.Call) (int, unix.Errno) {
 	if err != 0 {
 		return 0, err
 	}
-	return p.install(&descriptor{socket: p.newSocket(kind, c.Int(0), c.Int(1))})
+	return p.descriptors.install(&descriptor{socket: p.newSocket(kind, c.Int(0), c.Int(1))})
 }
 
 // installPair gives two sockets descriptors, and stores those in an array.
 func (p *process) installPair(fds caller.Address, first, second *socket) unix.Errno {
-	firstFD, err := p.install(&descriptor{socket: first})
+	firstFD, err := p.descriptors.install(&descriptor{socket: first})
 	if err != 0 {
 		return err
 	}
-	secondFD, err := p.install(&descriptor{socket: second})
+	secondFD, err := p.descriptors.install(&descriptor{socket: second})
 	if err != 0 {
-		p.close(firstFD)
+		p.descriptors.close(firstFD)
 		return err
 	}
 	caller.Store(fds, [2]int32{int32(firstFD), int32(secondFD)})
@@ -350,7 +350,7 @@ func (p *process) accept(listener *socket, c *caller.Call, flags int) (int, unix
 		return 0, err
 	}
 	s := listener.backlog[0]
-	fd, err := p.install(&descriptor{socket: s})
+	fd, err := p.descriptors.install(&descriptor{socket: s})
 	if err != 0 {
 		return 0, err
 	}

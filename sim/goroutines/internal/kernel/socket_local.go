@@ -47,38 +47,27 @@ func (p *process) bindUnix(s *socket, name string) unix.Errno {
 		if _, err := p.findUnix(s.kind, name); err == 0 {
 			return unix.EADDRINUSE
 		}
-	} else if err := p.createSocketFile(s, name); err != 0 {
-		return err
+	} else {
+		inode, err := p.files.CreateSocket(name)
+		if err != 0 {
+			return err
+		}
+		s.inode = inode
 	}
 	s.local.name, s.bound = name, true
 	p.bound = append(p.bound, s)
 	return 0
 }
 
-func (p *process) createSocketFile(s *socket, path string) unix.Errno {
-	at, err := p.files.walk(p.directory, path, false, 0)
-	if err != 0 {
-		return err
-	}
-	if at.node != nil {
-		return unix.EADDRINUSE
-	}
-	s.node = p.files.newInode(unix.S_IFSOCK | p.permissions(0o777))
-	return p.files.change(change{to: at.entry, node: s.node})
-}
-
 // findUnix returns the socket of a kind that is bound to a name.
 func (p *process) findUnix(kind socketKind, name string) (*socket, unix.Errno) {
 	matches := func(s *socket) bool { return s.kind == kind && s.local.name == name }
 	if !isAbstract(name) {
-		at, err := p.files.walk(p.directory, name, true, 0)
+		inode, err := p.files.InodeAt(name)
 		if err != 0 {
 			return nil, err
 		}
-		if at.node == nil {
-			return nil, unix.ENOENT
-		}
-		matches = func(s *socket) bool { return s.node == at.node }
+		matches = func(s *socket) bool { return s.inode == inode }
 	}
 	i := slices.IndexFunc(p.bound, matches)
 	switch {

@@ -19,16 +19,16 @@ func (p *process) dispatch(c *caller.Call) (int, unix.Errno) {
 	case unix.SYS_OPENAT, unix.SYS_NEWFSTATAT, unix.SYS_MKDIRAT, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2,
 		unix.SYS_LINKAT, unix.SYS_SYMLINKAT, unix.SYS_READLINKAT, unix.SYS_FCHMODAT, unix.SYS_FCHOWNAT, unix.SYS_UTIMENSAT,
 		unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_TRUNCATE, unix.SYS_CHDIR, unix.SYS_STATFS, unix.SYS_STATX, unix.SYS_MKNODAT:
-		return p.pathCall(c)
+		return p.files.PathCall(c)
 	case unix.SYS_GETCWD:
-		return p.getWorkingDirectory(c)
+		return p.files.WorkingDirectory(c)
 	case unix.SYS_SYNC:
-		_ = p.duringSync(p.files.syncAll) // sync reports no error
+		_ = p.files.Sync() // sync reports no error
 		return 0, 0
 	case unix.SYS_MMAP:
-		return p.mmap(c)
+		return p.memory.mmap(c)
 	case unix.SYS_MUNMAP, unix.SYS_MREMAP, unix.SYS_MPROTECT, unix.SYS_MSYNC, unix.SYS_MADVISE, unix.SYS_MINCORE:
-		return p.memoryCall(c)
+		return p.memory.rangeCall(c)
 	case unix.SYS_MLOCK, unix.SYS_MLOCK2, unix.SYS_MUNLOCK, unix.SYS_MLOCKALL, unix.SYS_MUNLOCKALL:
 		return 0, 0
 	case unix.SYS_GETXATTR, unix.SYS_LGETXATTR, unix.SYS_FGETXATTR, unix.SYS_SETXATTR, unix.SYS_LSETXATTR, unix.SYS_FSETXATTR,
@@ -52,15 +52,4 @@ func (p *process) dispatch(c *caller.Call) (int, unix.Errno) {
 		return p.machineCall(c)
 	}
 	return p.processCall(c)
-}
-
-func (p *process) getWorkingDirectory(c *caller.Call) (int, unix.Errno) {
-	path := p.directory.path() + "\x00"
-	switch {
-	case p.directory.links == 0:
-		return 0, unix.ENOENT
-	case len(path) > c.Int(1):
-		return 0, unix.ERANGE
-	}
-	return c.SetBytes(0, []byte(path)), 0
 }

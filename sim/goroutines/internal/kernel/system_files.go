@@ -10,17 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"golang.org/x/sys/unix"
 )
 
-const (
-	processDirectory = "/proc/self"
-	cgroupDirectory  = "/sys/fs/cgroup"
-	// clockTick is the unit of times in /proc.
-	clockTick = 10 * time.Millisecond
-	// generatedNumber is the lowest number of an inode that exists only while it is used.
-	generatedNumber = 1 << 32
-)
+// clockTick is the unit of times in /proc.
+const clockTick = 10 * time.Millisecond
 
 // fixedFiles are the same on all hosts.
 var fixedFiles = map[string]string{
@@ -41,7 +36,7 @@ var fixedFiles = map[string]string{
 		"3 1 0:3 / /sys/fs/cgroup ro - cgroup2 cgroup2 rw\n",
 	"/proc/self/mounts":      mounts,
 	"/proc/self/net/netstat": "IpExt: InOctets OutOctets\nIpExt: 0 0\n",
-	"/proc/self/statm":       fmt.Sprintf("%d %d 0 0 0 0 0\n", virtualMemory/pageSize, residentMemory/pageSize),
+	"/proc/self/statm":       fmt.Sprintf("%d %d 0 0 0 0 0\n", virtualMemory/files.PageSize, residentMemory/files.PageSize),
 
 	"/proc/sys/kernel/osrelease":     release + "\n",
 	"/proc/sys/net/core/somaxconn":   "4096\n",
@@ -82,7 +77,7 @@ var generatedFiles = map[string]func(p *process) string{
 	"/proc/self/stat": func(p *process) string {
 		return fmt.Sprintf("%d (%s) R 1 %[1]d %[1]d 0 -1 0 0 0 0 0 0 0 0 0 %[3]d %d 1 0 %d %d %d %d%s\n",
 			p.id, p.command(), 20+p.attributes.nice, p.attributes.nice, p.attributes.started/clockTick,
-			virtualMemory, residentMemory/pageSize, uint64(unix.RLIM_INFINITY), strings.Repeat(" 0", 27))
+			virtualMemory, residentMemory/files.PageSize, uint64(unix.RLIM_INFINITY), strings.Repeat(" 0", 27))
 	},
 	"/proc/self/status": func(p *process) string {
 		return fmt.Sprintf("Name:\t%s\nState:\tR (running)\nTgid:\t%d\nPid:\t%[2]d\nPPid:\t1\nUid:\t0\t0\t0\t0\nGid:\t0\t0\t0\t0\n"+
@@ -95,45 +90,15 @@ var generatedFiles = map[string]func(p *process) string{
 	},
 }
 
-// addSystemFiles adds /dev, /etc, /proc, /sys and the time zones to a new disk. A file that the
-// disk has already takes precedence.
-func (fs *fileSystem) addSystemFiles() {
-	devices := map[string]device{
-		"null": deviceNull, "zero": deviceZero, "random": deviceRandom, "urandom": deviceRandom,
-		"stdin": deviceNull, "stdout": deviceOutput, "stderr": deviceOutput,
-	}
-	for _, name := range slices.Sorted(maps.Keys(devices)) {
-		fs.provide("/dev/"+name, unix.S_IFCHR|0o666).device = devices[name]
-	}
+// systemFiles returns the generated files of a host. They describe its latest process.
+func (m *machine) systemFiles() (all []files.GeneratedFile) {
 	for _, path := range slices.Sorted(maps.Keys(fixedFiles)) {
-		fs.provide(path, unix.S_IFREG|0o444).text = func(*process) string { return fixedFiles[path] }
+		all = append(all, files.GeneratedFile{Path: path, Text: func() string { return fixedFiles[path] }})
 	}
 	for _, path := range slices.Sorted(maps.Keys(generatedFiles)) {
-		fs.provide(path, unix.S_IFREG|0o444).text = generatedFiles[path]
+		all = append(all, files.GeneratedFile{Path: path, Text: func() string { return generatedFiles[path](m.process) }})
 	}
-	fs.provide(processDirectory+"/exe", unix.S_IFLNK|0o777).target = "/" + fs.host.Name()
-
-	self := fs.directory(processDirectory)
-	fs.directory("/proc").list = func(p *process) map[string]*inode { return map[string]*inode{strconv.Itoa(p.id): self} }
-	fs.directory(processDirectory + "/fd").list = (*process).descriptorLinks
-	listZones(fs.directory("/usr/share/zoneinfo"), "")
-}
-
-// provide returns a new inode, and gives it the path if that is free.
-func (fs *fileSystem) provide(path string, mode uint32) *inode {
-	n := fs.newInode(mode)
-	if at, err := fs.walk(fs.root, path, false, 0); at.node == nil && err != unix.ENOTDIR {
-		fs.attach(n, path)
-	}
-	return n
-}
-
-// directory returns the directory at a path of a new disk, and creates it if it is missing.
-func (fs *fileSystem) directory(path string) *inode {
-	if at, _ := fs.walk(fs.root, path, false, 0); at.node != nil {
-		return at.node
-	}
-	return fs.provide(path, unix.S_IFDIR|0o555)
+	return all
 }
 
 func (p *process) hostIndex() int { return slices.Index(p.host.World().Hosts(), p.host) }
@@ -174,25 +139,4 @@ func (p *process) limitsFile() string {
 		line(unix.RLIMIT_NPROC, "Max processes", "processes") +
 		line(unix.RLIMIT_NOFILE, "Max open files", "files") +
 		line(unix.RLIMIT_AS, "Max address space", "bytes")
-}
-
-// descriptorLinks returns the entries of /proc/self/fd.
-func (p *process) descriptorLinks() map[string]*inode {
-	links := map[string]*inode{}
-	add := func(fd int, target string) {
-		links[strconv.Itoa(fd)] = &inode{number: generatedNumber + fd, mode: unix.S_IFLNK | 0o700, links: 1, target: target}
-	}
-	for fd, name := range []string{"stdin", "stdout", "stderr"} {
-		add(fd, "/dev/"+name)
-	}
-	for i, d := range p.descriptors {
-		switch fd := p.firstDescriptor + i; {
-		case d == nil:
-		case d.file != nil:
-			add(fd, d.file.node.path())
-		default:
-			add(fd, fmt.Sprintf("socket:[%d]", fd))
-		}
-	}
-	return links
 }

@@ -3,7 +3,6 @@
 package kernel
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"golang.org/x/sys/unix"
 )
 
@@ -44,15 +44,8 @@ func IsolateTemporaryFiles() (string, error) {
 	return path, errors.Join(os.Setenv("TMPDIR", temporaryDirectory), os.Unsetenv("GOTMPDIR"))
 }
 
-// An initialFile is a regular file or directory that each new disk has.
-type initialFile struct {
-	path string
-	mode fs.FileMode
-	data []byte
-}
-
 // readTemporaryFiles returns what the setup has left in the temporary directory.
-func readTemporaryFiles() (files []initialFile, err error) {
+func readTemporaryFiles() (all []files.InitialFile, err error) {
 	root := os.DirFS(temporaryDirectory)
 	err = fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || name == "." {
@@ -62,57 +55,24 @@ func readTemporaryFiles() (files []initialFile, err error) {
 		if err != nil || !info.IsDir() && !info.Mode().IsRegular() {
 			return err
 		}
-		f := initialFile{path: filepath.Join(temporaryDirectory, name), mode: info.Mode()}
+		f := files.InitialFile{Path: filepath.Join(temporaryDirectory, name), Mode: info.Mode()}
 		if !info.IsDir() {
-			f.data, err = fs.ReadFile(root, name)
+			f.Data, err = fs.ReadFile(root, name)
 		}
-		files = append(files, f)
+		all = append(all, f)
 		return err
 	})
-	return files, err
+	return all, err
 }
 
 // givenFiles converts Program.Files. Only the owner may read them, as programs demand of a key.
-func givenFiles(contents map[string]string) (files []initialFile) {
+func givenFiles(contents map[string]string) (all []files.InitialFile) {
 	for _, name := range slices.Sorted(maps.Keys(contents)) {
-		f := initialFile{path: filepath.Join("/", name), mode: 0o600, data: []byte(contents[name])}
+		f := files.InitialFile{Path: filepath.Join("/", name), Mode: 0o600, Data: []byte(contents[name])}
 		if strings.HasSuffix(name, "/") {
-			f.mode = fs.ModeDir | 0o700
+			f.Mode = fs.ModeDir | 0o700
 		}
-		files = append(files, f)
+		all = append(all, f)
 	}
-	return files
-}
-
-// install puts a file on a new disk.
-func (fs *fileSystem) install(f initialFile) {
-	permissions := uint32(f.mode.Perm())
-	if f.mode.IsDir() {
-		fs.attach(fs.newInode(unix.S_IFDIR|permissions), f.path)
-		return
-	}
-	n := fs.newFile(filepath.Base(f.path), permissions)
-	fs.attach(n, f.path)
-	fs.reliably(func() error {
-		stored, err := fs.host.SimulatedDisk().Open(n.stored)
-		if err != nil {
-			return err
-		}
-		return cmp.Or(stored.Append(f.data), stored.Sync(), stored.Close())
-	})
-}
-
-// attach gives n a durable name on a new disk, and creates the missing parents.
-func (fs *fileSystem) attach(n *inode, path string) {
-	directory, names := fs.root, strings.Split(path[1:], "/")
-	for i, name := range names {
-		if directory.entries[name] == nil {
-			child := n
-			if i < len(names)-1 {
-				child = fs.newInode(unix.S_IFDIR | 0o755)
-			}
-			directory.entries[name], directory.durable[name] = child, child
-		}
-		directory = directory.entries[name]
-	}
+	return all
 }

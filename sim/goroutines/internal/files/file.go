@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import (
 	"encoding/binary"
@@ -13,11 +13,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxFileSize is also the size of the disk.
-const maxFileSize = 1 << 40
+// MaxSize is the largest size of a file. It is also the size of the disk.
+const MaxSize = 1 << 40
 
-// A file is an open inode.
-type file struct {
+// A File is an open inode.
+type File struct {
 	node    *inode
 	flags   int
 	offset  int64
@@ -35,49 +35,86 @@ const (
 	deviceOutput
 )
 
-func (f *file) readable() bool { return f.flags&unix.O_ACCMODE != unix.O_WRONLY }
-func (f *file) writable() bool { return f.flags&unix.O_ACCMODE != unix.O_RDONLY }
+func (f *File) Readable() bool { return f.flags&unix.O_ACCMODE != unix.O_WRONLY }
+func (f *File) Writable() bool { return f.flags&unix.O_ACCMODE != unix.O_RDONLY }
 
-func (p *process) fileCall(f *file, c *caller.Call) (int, unix.Errno) {
+// Path returns the path under which the file was last linked.
+func (f *File) Path() string { return f.node.path() }
+
+// IsStored reports whether f is a regular file whose content is on the disk.
+func (f *File) IsStored() bool { return f.node.isStored() }
+
+// IsZeroDevice reports whether f is /dev/zero.
+func (f *File) IsZeroDevice() bool { return f.node.device == deviceZero }
+
+// StandardStream returns a device that passes writes to [Process.Output].
+func StandardStream() *File {
+	return &File{node: &inode{mode: unix.S_IFCHR | 0o666, links: 1, device: deviceOutput}, flags: unix.O_RDWR}
+}
+
+// Close is called when a descriptor of f has been closed. isLast is set if f has no other.
+func (f *File) Close(isLast bool) {
+	f.node.rangeLocks.release(nil) // as POSIX demands, whichever descriptor took them
+	if isLast {
+		f.node.fileLocks.release(f)
+		f.node.rangeLocks.release(f)
+	}
+}
+
+// Control answers the commands of fcntl that concern an open file. It reports whether c is one.
+func (v *View) Control(f *File, c *caller.Call) (n int, err unix.Errno, known bool) {
+	switch c.Int(1) {
+	case unix.F_GETFL:
+		return f.flags, 0, true
+	case unix.F_SETFL:
+		const settable = unix.O_APPEND | unix.O_NONBLOCK | unix.O_DIRECT | unix.O_NOATIME
+		f.flags = f.flags&^settable | c.Int(2)&settable
+		return 0, 0, true
+	case unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW, unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
+		return 0, v.lockRange(f, c), true
+	}
+	return 0, 0, false
+}
+
+// FileCall answers the other calls whose first argument is a descriptor of f.
+func (v *View) FileCall(f *File, c *caller.Call) (int, unix.Errno) {
 	switch c.Number {
-	case pollOpen:
-		return 0, unix.EPERM // as for a real file
 	case unix.SYS_FSTAT:
-		caller.Store(c.Address(1), p.files.stat(f.node))
+		caller.Store(c.Address(1), v.fs.stat(f.node))
 		return 0, 0
 	case unix.SYS_FSTATFS:
-		caller.Store(c.Address(1), p.files.statDisk(f.node))
+		caller.Store(c.Address(1), v.fs.statDisk(f.node))
 		return 0, 0
 	case unix.SYS_FCHDIR:
-		return 0, p.changeDirectory(f.node)
+		return 0, v.changeDirectory(f.node)
 	}
 	if f.flags&unix.O_PATH != 0 {
 		return 0, unix.EBADF
 	}
 	switch c.Number {
 	case unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_READV, unix.SYS_PREADV, unix.SYS_PREADV2:
-		return p.readCall(f, c)
+		return v.readCall(f, c)
 	case unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_WRITEV, unix.SYS_PWRITEV, unix.SYS_PWRITEV2:
-		return p.writeCall(f, c)
+		return v.writeCall(f, c)
 	case unix.SYS_LSEEK:
-		return p.seek(f, int64(c.Int(1)), c.Int(2))
+		return v.seek(f, int64(c.Int(1)), c.Int(2))
 	case unix.SYS_FTRUNCATE:
-		if !f.writable() {
+		if !f.Writable() {
 			return 0, unix.EINVAL
 		}
-		return 0, p.files.resize(f.node, int64(c.Int(1)))
+		return 0, v.fs.resize(f.node, int64(c.Int(1)))
 	case unix.SYS_FALLOCATE:
-		return 0, p.allocate(f, c.Int(1), span{int64(c.Int(2)), int64(c.Int(2) + c.Int(3))})
+		return 0, v.allocate(f, c.Int(1), Span{int64(c.Int(2)), int64(c.Int(2) + c.Int(3))})
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
-		return 0, p.syncPart(f.node, wholeFile)
+		return 0, v.syncPart(f.node, wholeFile)
 	case unix.SYS_SYNCFS:
-		return 0, p.duringSync(p.files.syncAll)
+		return 0, v.Sync()
 	case unix.SYS_GETDENTS64:
-		buffer := p.kernel.borrow(c.Int(2))
-		n, err := p.list(f, buffer)
+		buffer := v.borrow(c.Int(2))
+		n, err := v.list(f, buffer)
 		return c.SetBytes(1, buffer[:n]), err
 	case unix.SYS_FLOCK:
-		return 0, p.lockFile(f, c.Int(1))
+		return 0, v.lockFile(f, c.Int(1))
 	case unix.SYS_FCHMOD:
 		f.node.setPermissions(c.Int(1))
 	case unix.SYS_FCHOWN:
@@ -98,7 +135,7 @@ type transfer struct {
 	flags    int  // RWF_APPEND and so on
 }
 
-func (f *file) transfer(c *caller.Call) transfer {
+func (f *File) transfer(c *caller.Call) transfer {
 	t := transfer{vectored: true, offset: int64(c.Int(3))}
 	switch c.Number {
 	case unix.SYS_READ, unix.SYS_WRITE:
@@ -116,12 +153,12 @@ func (f *file) transfer(c *caller.Call) transfer {
 	return t
 }
 
-func (p *process) readCall(f *file, c *caller.Call) (int, unix.Errno) {
+func (v *View) readCall(f *File, c *caller.Call) (int, unix.Errno) {
 	t, size := f.transfer(c), c.Int(2)
 	if t.vectored {
 		size = c.Vectors(1).Size()
 	}
-	data, err := p.read(f, size, t.offset)
+	data, err := v.read(f, size, t.offset)
 	if t.advances {
 		f.offset += int64(len(data))
 	}
@@ -133,39 +170,39 @@ func (p *process) readCall(f *file, c *caller.Call) (int, unix.Errno) {
 	return len(data), err
 }
 
-func (p *process) writeCall(f *file, c *caller.Call) (int, unix.Errno) {
+func (v *View) writeCall(f *File, c *caller.Call) (int, unix.Errno) {
 	t := f.transfer(c)
 	if t.offset < 0 {
 		return 0, unix.EINVAL
 	}
 	if f.flags&unix.O_APPEND != 0 || t.flags&unix.RWF_APPEND != 0 { // on Linux also for pwrite
-		t.offset = p.files.size(f.node)
+		t.offset = v.fs.size(f.node)
 	}
 	var data []byte
 	if t.vectored {
 		data = c.Vectors(1).Gather()
 	} else {
-		data = p.kernel.stage(c.Bytes(1))
+		data = v.stage(c.Bytes(1))
 	}
-	n, err := p.write(f, data, t.offset)
+	n, err := v.write(f, data, t.offset)
 	if t.advances && n > 0 {
 		f.offset = t.offset + int64(n)
 	}
 	syncs := f.flags&unix.O_DSYNC != 0 || t.flags&(unix.RWF_DSYNC|unix.RWF_SYNC) != 0
 	if syncs && n > 0 && f.node.isStored() {
-		err = p.syncPart(f.node, wholeFile)
+		err = v.syncPart(f.node, wholeFile)
 	}
 	return n, err
 }
 
 // position returns the offset that is relative to the start, the file's offset or the end.
-func (p *process) position(f *file, offset int64, whence int) (int64, unix.Errno) {
+func (v *View) position(f *File, offset int64, whence int) (int64, unix.Errno) {
 	switch whence {
 	case io.SeekStart:
 	case io.SeekCurrent:
 		offset += f.offset
 	case io.SeekEnd:
-		offset += p.files.size(f.node)
+		offset += v.fs.size(f.node)
 	default:
 		return 0, unix.EINVAL
 	}
@@ -175,11 +212,11 @@ func (p *process) position(f *file, offset int64, whence int) (int64, unix.Errno
 	return offset, 0
 }
 
-func (p *process) seek(f *file, offset int64, whence int) (_ int, err unix.Errno) {
+func (v *View) seek(f *File, offset int64, whence int) (_ int, err unix.Errno) {
 	if whence == unix.SEEK_DATA || whence == unix.SEEK_HOLE {
-		offset, err = p.files.findExtent(f.node, offset, whence)
+		offset, err = v.fs.findExtent(f.node, offset, whence)
 	} else {
-		offset, err = p.position(f, offset, whence)
+		offset, err = v.position(f, offset, whence)
 	}
 	if err == 0 {
 		f.offset = offset
@@ -188,141 +225,104 @@ func (p *process) seek(f *file, offset int64, whence int) (_ int, err unix.Errno
 }
 
 // read returns at most size bytes, in a borrowed buffer.
-func (p *process) read(f *file, size int, offset int64) ([]byte, unix.Errno) {
+func (v *View) read(f *File, size int, offset int64) ([]byte, unix.Errno) {
 	n := f.node
 	switch {
 	case offset < 0 || size < 0:
 		return nil, unix.EINVAL
-	case !f.readable():
+	case !f.Readable():
 		return nil, unix.EBADF
 	case n.is(unix.S_IFDIR):
 		return nil, unix.EISDIR
 	case n.device == deviceNull, n.device == deviceOutput:
 		return nil, 0
 	case n.device == deviceZero:
-		buffer := p.kernel.borrow(size)
+		buffer := v.borrow(size)
 		clear(buffer)
 		return buffer, 0
 	case n.device == deviceRandom:
-		return p.randomBytes(size), 0
+		buffer := v.borrow(size)
+		v.process.Random().Fill(buffer)
+		return buffer, 0
 	case n.text != nil:
 		if offset == 0 || f.text == "" {
-			f.text = n.text(p)
+			f.text = n.text()
 		}
 		rest := f.text[min(offset, int64(len(f.text))):]
 		return []byte(rest[:min(size, len(rest))]), 0
 	}
-	buffer := p.kernel.borrow(int(max(min(int64(size), p.files.size(n)-offset), 0)))
-	n.cache.writeBack(span{offset, offset + int64(len(buffer))})
-	count, err := p.files.content(n).ReadAt(buffer, offset)
+	buffer := v.borrow(int(max(min(int64(size), v.fs.size(n)-offset), 0)))
+	n.cache.writeBack(Span{offset, offset + int64(len(buffer))})
+	count, err := v.fs.content(n).ReadAt(buffer, offset)
 	if count > 0 {
-		p.noteAccess("reads", buffer[:count], "from", n)
+		v.process.NoteAccess("reads", buffer[:count], "from", f)
 	}
 	return buffer[:count], errno(err)
 }
 
-// randomBytes returns a borrowed buffer.
-func (p *process) randomBytes(size int) []byte {
-	buffer := p.kernel.borrow(size)
-	p.random().Fill(buffer)
-	return buffer
-}
-
-// borrow returns a buffer that is valid until the kernel is unlocked. A caller's own may be on its
-// stack, so it must not be passed to an interface.
-func (k *Kernel) borrow(size int) []byte {
-	k.buffer = slices.Grow(k.buffer[:0], size)
-	return k.buffer[:size]
-}
-
-// stage copies data to a borrowed buffer.
-func (k *Kernel) stage(data []byte) []byte { return append(k.borrow(len(data))[:0], data...) }
-
-func (p *process) write(f *file, data []byte, offset int64) (int, unix.Errno) {
+func (v *View) write(f *File, data []byte, offset int64) (int, unix.Errno) {
 	switch {
-	case !f.writable():
+	case !f.Writable():
 		return 0, unix.EBADF
 	case f.node.device == deviceOutput:
-		p.output(unix.Stderr, data)
+		v.process.Output(unix.Stderr, data)
 		return len(data), 0
 	case !f.node.isStored() || len(data) == 0:
 		return len(data), 0
-	case offset > maxFileSize-int64(len(data)):
+	case offset > MaxSize-int64(len(data)):
 		return 0, unix.EFBIG
 	}
-	n, err := p.files.write(f.node, data, offset)
+	n, err := v.fs.write(f.node, data, offset)
 	if err == 0 || (err == unix.ENOSPC && n > 0) { // a short write
-		p.noteAccess("writes", data[:n], "to", f.node)
+		v.process.NoteAccess("writes", data[:n], "to", f)
 		return n, 0
 	}
 	return 0, err
 }
 
 // allocate answers fallocate. It reserves no space.
-func (p *process) allocate(f *file, mode int, s span) unix.Errno {
+func (v *View) allocate(f *File, mode int, s Span) unix.Errno {
 	const keepSize, punch = unix.FALLOC_FL_KEEP_SIZE, unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_KEEP_SIZE
 	zeroes := mode == punch || mode&^keepSize == unix.FALLOC_FL_ZERO_RANGE
 	switch {
-	case s.start < 0 || s.empty():
+	case s.Start < 0 || s.Empty():
 		return unix.EINVAL
-	case !f.writable():
+	case !f.Writable():
 		return unix.EBADF
 	case !f.node.isStored():
 		return unix.ENODEV
 	case zeroes:
-		if err := p.files.punch(f.node, s); err != 0 {
+		if err := v.fs.punch(f.node, s); err != 0 {
 			return err
 		}
 	case mode&^keepSize != 0:
 		return unix.EOPNOTSUPP
 	}
-	if mode&keepSize == 0 && s.end > p.files.size(f.node) {
-		return p.files.resize(f.node, s.end)
+	if mode&keepSize == 0 && s.End > v.fs.size(f.node) {
+		return v.fs.resize(f.node, s.End)
 	}
 	return 0
 }
 
 // syncPart syncs a file or a directory. Of the stores into mappings, it covers those in s.
-func (p *process) syncPart(n *inode, s span) unix.Errno {
+func (v *View) syncPart(n *inode, s Span) unix.Errno {
 	switch {
 	case n.is(unix.S_IFDIR):
-		return p.duringSync(func() unix.Errno { return p.files.syncDirectory(n) })
+		return v.process.DuringSync(func() unix.Errno { return v.fs.syncDirectory(n) })
 	case n.isStored():
-		return p.duringSync(func() unix.Errno { return p.files.syncFile(n, s) })
+		return v.process.DuringSync(func() unix.Errno { return v.fs.syncFile(n, s) })
 	}
 	return unix.EINVAL
 }
 
-// duringSync calls sync at a random moment of a sync's duration. At the end, it would cover the
-// writes of other goroutines, which a real one need not. At the start, a crash during it could lose
-// nothing.
-func (p *process) duringSync(sync func() unix.Errno) unix.Errno {
-	latency := p.host.DiskLatency()
-	before := p.random().Duration(0, latency)
-	site := p.callSite() // a child can tell only now
-	p.sleep(before)
-	if p.dead {
-		return unix.EINTR
-	}
-	p.syncSite = site
-	p.host.CrashPoint(CrashAtSync)
-	err := sync()
-	p.syncSite = ""
-	p.sleep(latency - before)
-	if err == unix.EIO || err == unix.ENOSPC {
-		p.syncSite = site
-	}
-	return err
-}
-
 // list answers getdents64. It lists names in reverse order, so that a program cannot take the order
 // for sorted.
-func (p *process) list(f *file, to []byte) (n int, err unix.Errno) {
+func (v *View) list(f *File, to []byte) (n int, err unix.Errno) {
 	const sizeOffset, typeOffset, nameOffset = 16, 18, 19 // in struct linux_dirent64
 	if !f.node.is(unix.S_IFDIR) {
 		return 0, unix.ENOTDIR
 	}
-	entries := p.files.entries(f.node)
+	entries := v.fs.entries(f.node)
 	if f.offset == 0 {
 		f.listing = slices.SortedFunc(maps.Keys(entries), func(a, b string) int { return strings.Compare(b, a) })
 	}

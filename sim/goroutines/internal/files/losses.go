@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ type unsyncedWrite struct {
 }
 
 // recordWrite records a write or, without data, a change of the size.
-func (fs *fileSystem) recordWrite(n *inode, data []byte, offset int64) {
+func (fs *FileSystem) recordWrite(n *inode, data []byte, offset int64) {
 	if !fs.host.Tracing() {
 		return
 	}
@@ -45,7 +45,7 @@ func (fs *fileSystem) recordWrite(n *inode, data []byte, offset int64) {
 }
 
 // describeLostWrites compares a file, after a power loss, with what the program had written.
-func (fs *fileSystem) describeLostWrites(n *inode) {
+func (fs *FileSystem) describeLostWrites(n *inode) {
 	u := n.unsynced
 	n.unsynced = nil
 	if u == nil || n.links == 0 {
@@ -91,18 +91,12 @@ func (c *change) String() string {
 }
 
 // recordLoss adds to what the latest power loss has done.
-func (fs *fileSystem) recordLoss(text string) { fs.losses = append(fs.losses, text) }
+func (fs *FileSystem) recordLoss(text string) { fs.losses = append(fs.losses, text) }
 
-// noteLosses is called when the host has booted.
-func (p *process) noteLosses() {
-	const most = 8
-	losses := p.files.losses
-	p.files.losses = nil
-	for i, text := range losses {
-		if i == most {
-			p.note(NoteLoss, 0, fmt.Sprintf("the power loss has caused %d more such losses", len(losses)-most))
-			return
-		}
-		p.note(NoteLoss, 0, "the power loss has "+text)
-	}
+// TakeLosses returns what the latest power loss has done, once. Each text follows "the power loss
+// has".
+func (fs *FileSystem) TakeLosses() []string {
+	losses := fs.losses
+	fs.losses = nil
+	return losses
 }

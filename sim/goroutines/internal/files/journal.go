@@ -1,13 +1,12 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import (
 	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/storage"
@@ -55,7 +54,7 @@ func (c *change) entries() []entry {
 }
 
 // change changes directories. A removal succeeds on a full disk.
-func (fs *fileSystem) change(c change) unix.Errno {
+func (fs *FileSystem) change(c change) unix.Errno {
 	for _, e := range c.entries() {
 		if e.directory.list != nil {
 			return unix.EROFS
@@ -135,7 +134,7 @@ func (j *journal) takeAll() (all []*change) {
 
 // syncDirectory makes the changes of a directory durable, and the earlier ones that they depend on.
 // For nil it does that for all directories.
-func (fs *fileSystem) syncDirectory(n *inode) unix.Errno {
+func (fs *FileSystem) syncDirectory(n *inode) unix.Errno {
 	lies := fs.host.SimulatedDisk().Counters().Lies
 	if err := fs.host.Disk().Sync(); err != nil || fs.host.SimulatedDisk().Counters().Lies > lies {
 		return errno(err)
@@ -153,7 +152,7 @@ func (fs *fileSystem) syncDirectory(n *inode) unix.Errno {
 }
 
 // loseChanges keeps none, some or all of the changes that were not synced.
-func (fs *fileSystem) loseChanges(draws *random.Stream) {
+func (fs *FileSystem) loseChanges(draws *random.Stream) {
 	chance := []int{0, random.Million / 2, random.Million}[draws.IntN(3)]
 	lostAny := false
 	for _, c := range fs.journal.takeAll() {
@@ -171,8 +170,8 @@ func (fs *fileSystem) loseChanges(draws *random.Stream) {
 	}
 }
 
-// recordUndone records a change that a power loss has undone, for the trace and for [Kernel.Hints].
-func (fs *fileSystem) recordUndone(c *change) {
+// recordUndone records a change that a power loss has undone, for the trace and for [FileSystem.Undone].
+func (fs *FileSystem) recordUndone(c *change) {
 	const mostPaths = 3
 	e, j := cmp.Or(c.to, c.from), &fs.journal
 	name := e.path()
@@ -183,14 +182,6 @@ func (fs *fileSystem) recordUndone(c *change) {
 	}
 }
 
-// Hints returns a note for the report of a failure about each host that has lost names which ext4
-// would have kept.
-func (k *Kernel) Hints() (text string) {
-	const format = "A power loss of %s has undone changes of names, such as %s, because their directories were not synced.\n"
-	for _, m := range k.machines {
-		if undone := m.files.journal.undone; len(undone) > 0 {
-			text += fmt.Sprintf(format, m.host.Name(), strings.Join(undone, ", "))
-		}
-	}
-	return text
-}
+// Undone returns the paths of the first few changes that power losses have undone, and that ordered
+// directories would have kept.
+func (fs *FileSystem) Undone() []string { return fs.journal.undone }

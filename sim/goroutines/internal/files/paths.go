@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import (
 	"cmp"
@@ -30,7 +30,7 @@ type place struct {
 
 // walk resolves a path from a directory. It follows a symbolic link at the end only if follow is
 // set.
-func (fs *fileSystem) walk(from *inode, text string, follow bool, depth int) (place, unix.Errno) {
+func (fs *FileSystem) walk(from *inode, text string, follow bool, depth int) (place, unix.Errno) {
 	switch {
 	case text == "":
 		return place{}, unix.ENOENT
@@ -76,12 +76,12 @@ func (fs *fileSystem) walk(from *inode, text string, follow bool, depth int) (pl
 	return at, 0
 }
 
-// entries returns the entries of a directory, with those that the kernel generates.
-func (fs *fileSystem) entries(directory *inode) map[string]*inode {
-	if directory.list == nil || fs.process == nil {
+// entries returns the entries of a directory, with those that are generated.
+func (fs *FileSystem) entries(directory *inode) map[string]*inode {
+	if directory.list == nil || fs.view == nil {
 		return directory.entries
 	}
-	all := directory.list(fs.process)
+	all := directory.list(fs.view)
 	maps.Copy(all, directory.entries)
 	return all
 }
@@ -106,41 +106,41 @@ func (n *inode) contains(directory *inode) bool {
 }
 
 // resolve resolves the path in argument i+1 from the directory in argument i.
-func (p *process) resolve(c *caller.Call, i int, follow bool) (place, unix.Errno) {
+func (v *View) resolve(c *caller.Call, i int, follow bool) (place, unix.Errno) {
 	text := c.Text(i + 1)
-	from, err := p.origin(c.Int(i))
+	from, err := v.origin(c.Int(i))
 	if err != 0 && !path.IsAbs(text) {
 		return place{}, err
 	}
-	return p.files.walk(from, text, follow, 0)
+	return v.fs.walk(from, text, follow, 0)
 }
 
 // origin returns the inode of a descriptor or of AT_FDCWD.
-func (p *process) origin(fd int) (*inode, unix.Errno) {
-	switch d := p.descriptor(fd); {
+func (v *View) origin(fd int) (*inode, unix.Errno) {
+	switch f, isOpen := v.descriptors.File(fd); {
 	case int32(fd) == unix.AT_FDCWD:
-		return p.directory, 0
-	case d == nil:
+		return v.directory, 0
+	case !isOpen:
 		return nil, unix.EBADF
-	case d.file == nil:
+	case f == nil:
 		return &inode{mode: unix.S_IFSOCK, links: 1}, 0
 	default:
-		return d.file.node, 0
+		return f.node, 0
 	}
 }
 
 // resolveSubject resolves the path that a call is about.
-func (p *process) resolveSubject(c *caller.Call) (place, unix.Errno) {
+func (v *View) resolveSubject(c *caller.Call) (place, unix.Errno) {
 	flags := 0
 	switch c.Number {
 	case unix.SYS_TRUNCATE, unix.SYS_CHDIR, unix.SYS_STATFS:
-		return p.files.walk(p.directory, c.Text(0), true, 0)
+		return v.fs.walk(v.directory, c.Text(0), true, 0)
 	case unix.SYS_SYMLINKAT:
-		return p.resolve(c, 1, false)
+		return v.resolve(c, 1, false)
 	case unix.SYS_OPENAT:
-		return p.resolve(c, 0, c.Int(2)&(unix.O_NOFOLLOW|unix.O_EXCL) == 0)
+		return v.resolve(c, 0, c.Int(2)&(unix.O_NOFOLLOW|unix.O_EXCL) == 0)
 	case unix.SYS_LINKAT:
-		return p.resolve(c, 0, c.Int(4)&unix.AT_SYMLINK_FOLLOW != 0)
+		return v.resolve(c, 0, c.Int(4)&unix.AT_SYMLINK_FOLLOW != 0)
 	case unix.SYS_FCHMODAT, unix.SYS_FACCESSAT:
 	case unix.SYS_STATX:
 		flags = c.Int(2)
@@ -149,25 +149,25 @@ func (p *process) resolveSubject(c *caller.Call) (place, unix.Errno) {
 	case unix.SYS_FCHOWNAT:
 		flags = c.Int(4)
 	default:
-		return p.resolve(c, 0, false)
+		return v.resolve(c, 0, false)
 	}
 	if c.Address(1).IsNull() || (flags&unix.AT_EMPTY_PATH != 0 && c.Text(1) == "") {
-		n, err := p.origin(c.Int(0))
+		n, err := v.origin(c.Int(0))
 		return place{node: n}, err
 	}
-	return p.resolve(c, 0, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
+	return v.resolve(c, 0, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
 }
 
-// pathCall answers the calls that take a path. Permissions are stored, but do not restrict root.
-func (p *process) pathCall(c *caller.Call) (int, unix.Errno) {
-	fs := p.files
-	at, err := p.resolveSubject(c)
+// PathCall answers the calls that take a path. Permissions are stored, but do not restrict root.
+func (v *View) PathCall(c *caller.Call) (int, unix.Errno) {
+	fs := v.fs
+	at, err := v.resolveSubject(c)
 	creates := c.Number == unix.SYS_MKDIRAT || c.Number == unix.SYS_SYMLINKAT || c.Number == unix.SYS_MKNODAT
 	switch {
 	case err != 0:
 		return 0, err
 	case c.Number == unix.SYS_OPENAT:
-		return p.open(at, c.Int(2), p.permissions(c.Int(3)))
+		return v.open(at, c.Int(2), v.permissions(c.Int(3)))
 	case creates && at.node != nil:
 		return 0, unix.EEXIST
 	case !creates && at.node == nil:
@@ -175,20 +175,20 @@ func (p *process) pathCall(c *caller.Call) (int, unix.Errno) {
 	}
 	switch c.Number {
 	case unix.SYS_MKDIRAT:
-		return 0, fs.change(change{to: at.entry, node: fs.newInode(unix.S_IFDIR | p.permissions(c.Int(2)))})
+		return 0, fs.change(change{to: at.entry, node: fs.newInode(unix.S_IFDIR | v.permissions(c.Int(2)))})
 	case unix.SYS_SYMLINKAT:
 		return 0, fs.change(change{to: at.entry, node: fs.newLink(c.Text(0))})
 	case unix.SYS_MKNODAT:
 		if c.Int(2)&unix.S_IFMT&^unix.S_IFREG != 0 {
-			return 0, p.refuse(c, "named pipes and devices are not simulated. Use os.Pipe or a Unix socket")
+			return 0, v.process.Refuse(c.Number, "named pipes and devices are not simulated. Use os.Pipe or a Unix socket")
 		}
-		return 0, fs.change(change{to: at.entry, node: fs.newFile(at.name, p.permissions(c.Int(2)))})
+		return 0, fs.change(change{to: at.entry, node: fs.newFile(at.name, v.permissions(c.Int(2)))})
 	case unix.SYS_READLINKAT:
 		switch {
 		case at.node.is(unix.S_IFLNK):
 			return c.SetBytes(2, []byte(at.node.target)), 0
 		case at.name == "self" && at.node.path() == processDirectory:
-			return c.SetBytes(2, []byte(strconv.Itoa(p.id))), 0
+			return c.SetBytes(2, []byte(strconv.Itoa(v.process.ID()))), 0
 		}
 		return 0, unix.EINVAL
 	case unix.SYS_UNLINKAT:
@@ -197,17 +197,17 @@ func (p *process) pathCall(c *caller.Call) (int, unix.Errno) {
 		}
 		return 0, fs.change(change{from: at.entry, node: at.node})
 	case unix.SYS_LINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2:
-		return p.moveCall(at, c)
+		return v.moveCall(at, c)
 	case unix.SYS_TRUNCATE:
 		return 0, fs.resize(at.node, int64(c.Int(1)))
 	case unix.SYS_CHDIR:
-		return 0, p.changeDirectory(at.node)
+		return 0, v.changeDirectory(at.node)
 	}
 	return 0, fs.attributeCall(at.node, c)
 }
 
 // attributeCall answers the calls that read or change the attributes of the inode at a path.
-func (fs *fileSystem) attributeCall(n *inode, c *caller.Call) unix.Errno {
+func (fs *FileSystem) attributeCall(n *inode, c *caller.Call) unix.Errno {
 	switch c.Number {
 	case unix.SYS_NEWFSTATAT:
 		caller.Store(c.Address(2), fs.stat(n))
@@ -229,17 +229,61 @@ func (fs *fileSystem) attributeCall(n *inode, c *caller.Call) unix.Errno {
 		if !c.Address(2).IsNull() {
 			modified = caller.Load[[2]unix.Timespec](c.Address(2))[1]
 		}
-		if modified.Nsec == unix.UTIME_NOW {
-			n.modified = fs.now()
-		} else if modified.Nsec != unix.UTIME_OMIT {
-			n.modified = modified.Nano()
-		}
+		fs.setModified(n, modified)
 	}
 	return 0
 }
 
+func (fs *FileSystem) setModified(n *inode, modified unix.Timespec) {
+	if modified.Nsec == unix.UTIME_NOW {
+		n.modified = fs.now()
+	} else if modified.Nsec != unix.UTIME_OMIT {
+		n.modified = modified.Nano()
+	}
+}
+
+// find returns the inode at a path.
+func (v *View) find(path string) (*inode, unix.Errno) {
+	at, err := v.fs.walk(v.directory, path, true, 0)
+	if err == 0 && at.node == nil {
+		err = unix.ENOENT
+	}
+	return at.node, err
+}
+
+// SetModified sets the time of the file at a path, as utimensat does.
+func (v *View) SetModified(path string, modified unix.Timespec) unix.Errno {
+	n, err := v.find(path)
+	if err == 0 {
+		v.fs.setModified(n, modified)
+	}
+	return err
+}
+
+// InodeAt returns the number of the inode at a path, which is never 0.
+func (v *View) InodeAt(path string) (int, unix.Errno) {
+	n, err := v.find(path)
+	if err != 0 {
+		return 0, err
+	}
+	return n.number, 0
+}
+
+// CreateSocket creates the file of a Unix socket, and returns the number of its inode.
+func (v *View) CreateSocket(path string) (int, unix.Errno) {
+	at, err := v.fs.walk(v.directory, path, false, 0)
+	if err != 0 {
+		return 0, err
+	}
+	if at.node != nil {
+		return 0, unix.EADDRINUSE
+	}
+	n := v.fs.newInode(unix.S_IFSOCK | v.permissions(0o777))
+	return n.number, v.fs.change(change{to: at.entry, node: n})
+}
+
 // permissions applies the umask to the mode of a new file.
-func (p *process) permissions(mode int) uint32 { return uint32(mode&^p.umask) & 0o7777 }
+func (v *View) permissions(mode int) uint32 { return uint32(mode&^v.umask) & 0o7777 }
 
 func (n *inode) setPermissions(mode int) { n.mode = n.mode&unix.S_IFMT | uint32(mode)&0o7777 }
 
@@ -253,25 +297,25 @@ func (n *inode) setOwner(user, group int) {
 	}
 }
 
-func (p *process) changeDirectory(n *inode) unix.Errno {
+func (v *View) changeDirectory(n *inode) unix.Errno {
 	if !n.is(unix.S_IFDIR) {
 		return unix.ENOTDIR
 	}
-	p.directory = n
+	v.directory = n
 	return 0
 }
 
 // moveCall answers link and rename.
-func (p *process) moveCall(from place, c *caller.Call) (int, unix.Errno) {
+func (v *View) moveCall(from place, c *caller.Call) (int, unix.Errno) {
 	flags := 0
 	if c.Number == unix.SYS_RENAMEAT2 {
 		flags = c.Int(4)
 	}
-	to, err := p.resolve(c, 2, false)
+	to, err := v.resolve(c, 2, false)
 	isLink, isDirectory := c.Number == unix.SYS_LINKAT, from.node.is(unix.S_IFDIR)
 	switch {
 	case flags&^unix.RENAME_NOREPLACE != 0:
-		return 0, p.refuse(c, "RENAME_NOREPLACE is the only flag that is simulated")
+		return 0, v.process.Refuse(c.Number, "RENAME_NOREPLACE is the only flag that is simulated")
 	case err != 0:
 		return 0, err
 	case to.node != nil && (isLink || flags != 0):
@@ -283,7 +327,7 @@ func (p *process) moveCall(from place, c *caller.Call) (int, unix.Errno) {
 	case to.slash && !isDirectory:
 		return 0, unix.ENOTDIR
 	case isLink:
-		return 0, p.files.change(change{to: to.entry, node: from.node})
+		return 0, v.fs.change(change{to: to.entry, node: from.node})
 	case from.directory == nil || to.directory == nil:
 		return 0, unix.EBUSY
 	case to.node == from.node:
@@ -293,7 +337,7 @@ func (p *process) moveCall(from place, c *caller.Call) (int, unix.Errno) {
 	case to.node != nil && to.removable(isDirectory) != 0:
 		return 0, to.removable(isDirectory)
 	}
-	return 0, p.files.change(change{from: from.entry, to: to.entry, node: from.node})
+	return 0, v.fs.change(change{from: from.entry, to: to.entry, node: from.node})
 }
 
 func (at place) removable(asDirectory bool) unix.Errno {
@@ -311,7 +355,7 @@ func (at place) removable(asDirectory bool) unix.Errno {
 	return 0
 }
 
-func (p *process) open(at place, flags int, permissions uint32) (int, unix.Errno) {
+func (v *View) open(at place, flags int, permissions uint32) (int, unix.Errno) {
 	const exclusive = unix.O_CREAT | unix.O_EXCL
 	const onlyForOpen = exclusive | unix.O_TRUNC | unix.O_NOCTTY | unix.O_CLOEXEC
 	var err unix.Errno
@@ -323,8 +367,8 @@ func (p *process) open(at place, flags int, permissions uint32) (int, unix.Errno
 	case n == nil && at.slash:
 		err = unix.EISDIR
 	case n == nil:
-		at.node = p.files.newFile(at.name, permissions)
-		err = p.files.change(change{to: at.entry, node: at.node})
+		at.node = v.fs.newFile(at.name, permissions)
+		err = v.fs.change(change{to: at.entry, node: at.node})
 	case flags&exclusive == exclusive:
 		err = unix.EEXIST
 	case flags&unix.O_DIRECTORY != 0 && !n.is(unix.S_IFDIR):
@@ -339,49 +383,10 @@ func (p *process) open(at place, flags int, permissions uint32) (int, unix.Errno
 	case n.is(unix.S_IFDIR) && flags&unix.O_ACCMODE != unix.O_RDONLY:
 		err = unix.EISDIR
 	case n.isStored() && flags&unix.O_TRUNC != 0:
-		err = p.files.resize(n, 0)
+		err = v.fs.resize(n, 0)
 	}
 	if err != 0 {
 		return 0, err
 	}
-	return p.install(&descriptor{file: &file{node: at.node, flags: flags &^ onlyForOpen}})
-}
-
-func (fs *fileSystem) stat(n *inode) unix.Stat_t {
-	modified := unix.NsecToTimespec(n.modified)
-	s := unix.Stat_t{
-		Dev: 1, Ino: uint64(n.number), Mode: n.mode, Uid: n.user, Gid: n.group,
-		Size: fs.size(n), Blksize: pageSize, Blocks: fs.allocated(n) / 512,
-		Atim: modified, Mtim: modified, Ctim: modified,
-	}
-	setCount(&s.Nlink, n.links)
-	return s
-}
-
-// setCount sets a field whose type depends on the architecture.
-func setCount[T uint32 | uint64](field *T, count int) { *field = T(count) }
-
-func (fs *fileSystem) statx(n *inode) unix.Statx_t {
-	s := fs.stat(n)
-	modified := unix.StatxTimestamp{Sec: s.Mtim.Sec, Nsec: uint32(s.Mtim.Nsec)}
-	return unix.Statx_t{
-		Mask: unix.STATX_BASIC_STATS, Dev_minor: 1, Ino: s.Ino, Mode: uint16(s.Mode), Uid: s.Uid, Gid: s.Gid, Nlink: uint32(n.links),
-		Size: uint64(s.Size), Blksize: pageSize, Blocks: uint64(s.Blocks),
-		Atime: modified, Mtime: modified, Ctime: modified,
-	}
-}
-
-// statDisk describes the file system of n. The disk is either empty or full.
-func (fs *fileSystem) statDisk(n *inode) unix.Statfs_t {
-	const blocks = maxFileSize / pageSize
-	s := unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: pageSize, Frsize: pageSize, Namelen: maxName}
-	if n.path() == cgroupDirectory { // libraries find the version of cgroups in this way
-		s.Type = unix.CGROUP2_SUPER_MAGIC
-		return s
-	}
-	s.Blocks, s.Files, s.Ffree = blocks, blocks, blocks
-	if fs.host.SimulatedDisk().Faults().Capacity == 0 {
-		s.Bfree, s.Bavail = blocks, blocks
-	}
-	return s
+	return v.descriptors.InstallFile(&File{node: at.node, flags: flags &^ onlyForOpen})
 }

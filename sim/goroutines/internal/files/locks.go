@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import (
 	"io"
@@ -14,10 +14,10 @@ import (
 
 // A lock is an advisory lock on a range of a file.
 type lock struct {
-	span
+	Span
 	kind int16 // F_RDLCK or F_WRLCK, and in a request also F_UNLCK
 	// owner is nil for a record lock of POSIX, which belongs to the host's only process.
-	owner *file
+	owner *File
 }
 
 // endless is the end of a lock that covers a file however much it grows.
@@ -30,7 +30,7 @@ type locks []lock
 func (held locks) conflict(request lock) int {
 	return slices.IndexFunc(held, func(l lock) bool {
 		exclusive := l.kind == unix.F_WRLCK || request.kind == unix.F_WRLCK
-		overlaps := !l.intersect(request.span).empty()
+		overlaps := !l.Intersect(request.Span).Empty()
 		return request.kind != unix.F_UNLCK && l.owner != request.owner && exclusive && overlaps
 	})
 }
@@ -41,13 +41,13 @@ func (held *locks) set(request lock) {
 	joined := request
 	for _, l := range *held {
 		switch {
-		case l.owner != request.owner || l.end < request.start || request.end < l.start:
+		case l.owner != request.owner || l.End < request.Start || request.End < l.Start:
 			kept = append(kept, l)
 		case l.kind == request.kind:
-			joined.span = span{min(joined.start, l.start), max(joined.end, l.end)}
+			joined.Span = Span{min(joined.Start, l.Start), max(joined.End, l.End)}
 		default:
-			for _, rest := range []span{{l.start, request.start}, {request.end, l.end}} {
-				if !rest.empty() {
+			for _, rest := range []Span{{l.Start, request.Start}, {request.End, l.End}} {
+				if !rest.Empty() {
 					kept = append(kept, lock{rest, l.kind, l.owner})
 				}
 			}
@@ -59,72 +59,72 @@ func (held *locks) set(request lock) {
 	*held = kept
 }
 
-func (held *locks) release(owner *file) {
+func (held *locks) release(owner *File) {
 	*held = slices.DeleteFunc(*held, func(l lock) bool { return l.owner == owner })
 }
 
-func (p *process) acquire(held *locks, request lock, wait bool) unix.Errno {
+func (v *View) acquire(held *locks, request lock, wait bool) unix.Errno {
 	for held.conflict(request) >= 0 {
 		if !wait {
 			return unix.EWOULDBLOCK
 		}
-		p.sleep(time.Millisecond)
+		v.process.Sleep(time.Millisecond)
 	}
 	held.set(request)
 	return 0
 }
 
 // lockFile answers flock.
-func (p *process) lockFile(f *file, operation int) unix.Errno {
+func (v *View) lockFile(f *File, operation int) unix.Errno {
 	kinds := map[int]int16{unix.LOCK_SH: unix.F_RDLCK, unix.LOCK_EX: unix.F_WRLCK, unix.LOCK_UN: unix.F_UNLCK}
 	kind, known := kinds[operation&^unix.LOCK_NB]
 	if !known {
 		return unix.EINVAL
 	}
 	f.node.fileLocks.release(f) // a conversion is not atomic
-	return p.acquire(&f.node.fileLocks, lock{span{0, endless}, kind, f}, operation&unix.LOCK_NB == 0)
+	return v.acquire(&f.node.fileLocks, lock{Span{0, endless}, kind, f}, operation&unix.LOCK_NB == 0)
 }
 
 // lockRange answers the commands of fcntl for record locks and open file description locks.
-func (p *process) lockRange(f *file, c *caller.Call) unix.Errno {
+func (v *View) lockRange(f *File, c *caller.Call) unix.Errno {
 	command, argument := c.Int(1), caller.Load[unix.Flock_t](c.Address(2))
 	request := lock{kind: argument.Type}
 	if command == unix.F_OFD_GETLK || command == unix.F_OFD_SETLK || command == unix.F_OFD_SETLKW {
 		request.owner = f
 	}
-	start, err := p.position(f, argument.Start, int(argument.Whence))
+	start, err := v.position(f, argument.Start, int(argument.Whence))
 	switch {
 	case argument.Len == 0:
-		request.span = span{start, endless}
+		request.Span = Span{start, endless}
 	case argument.Len < 0:
-		request.span = span{start + argument.Len, start}
+		request.Span = Span{start + argument.Len, start}
 	default:
-		request.span = span{start, start + min(argument.Len, endless-start)}
+		request.Span = Span{start, start + min(argument.Len, endless-start)}
 	}
 	held := &f.node.rangeLocks
 	switch {
-	case err != 0 || request.start < 0 || uint16(request.kind) > unix.F_UNLCK:
+	case err != 0 || request.Start < 0 || uint16(request.kind) > unix.F_UNLCK:
 		return unix.EINVAL
 	case command == unix.F_GETLK || command == unix.F_OFD_GETLK:
 		argument.Type = unix.F_UNLCK
 		if i := held.conflict(request); i >= 0 {
-			argument = p.describeLock((*held)[i])
+			argument = v.describeLock((*held)[i])
 		}
 		caller.Store(c.Address(2), argument)
 		return 0
-	case request.kind == unix.F_RDLCK && !f.readable(), request.kind == unix.F_WRLCK && !f.writable():
+	case request.kind == unix.F_RDLCK && !f.Readable(), request.kind == unix.F_WRLCK && !f.Writable():
 		return unix.EBADF
 	}
-	return p.acquire(held, request, command == unix.F_SETLKW || command == unix.F_OFD_SETLKW)
+	return v.acquire(held, request, command == unix.F_SETLKW || command == unix.F_OFD_SETLKW)
 }
 
-func (p *process) describeLock(l lock) unix.Flock_t {
-	result := unix.Flock_t{Type: l.kind, Whence: io.SeekStart, Start: l.start, Pid: -1}
-	if l.end != endless {
-		result.Len = l.end - l.start
+func (v *View) describeLock(l lock) unix.Flock_t {
+	result := unix.Flock_t{Type: l.kind, Whence: io.SeekStart, Start: l.Start, Pid: -1}
+	if l.End != endless {
+		result.Len = l.End - l.Start
 	}
 	if l.owner == nil {
-		result.Pid = int32(p.id)
+		result.Pid = int32(v.process.ID())
 	}
 	return result
 }

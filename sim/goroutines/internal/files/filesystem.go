@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import (
 	"cmp"
@@ -17,11 +17,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A fileSystem is a tree of names. The content of each file is a file on the host's disk, which has
+// A FileSystem is a tree of names. The content of each file is a file on the host's disk, which has
 // only one directory. The disk loses, tears and corrupts that content, and adds it to the hash.
-type fileSystem struct {
+type FileSystem struct {
 	host        *sim.Host
-	process     *process // the latest, which may be dead
+	view        *View // of the latest process, which may be dead
 	root        *inode
 	inodes      []*inode
 	journal     journal
@@ -47,13 +47,13 @@ type inode struct {
 	target  string            // of a symbolic link
 	device  device
 
-	// The kernel generates the text of some files, and further entries of some directories.
-	text func(p *process) string
-	list func(p *process) map[string]*inode
+	// The text of some files is generated, and so are further entries of some directories.
+	text func() string
+	list func(v *View) map[string]*inode
 
-	stored  string     // the name of a regular file on the disk
-	content content    // nil until this boot uses it
-	cache   *pageCache // nil until this boot maps it
+	stored  string  // the name of a regular file on the disk
+	content content // nil until this boot uses it
+	cache   *Cache  // nil until this boot maps it
 	// unsynced is nil unless the run is traced.
 	unsynced *unsynced
 
@@ -76,13 +76,11 @@ type content interface {
 	Extents(offset int64, yield func(start, end int64) bool)
 }
 
-// mount applies what has happened to the host since its last boot.
-func (fs *fileSystem) mount(h *sim.Host, initial []initialFile) {
-	if p := fs.process; p != nil && p.memory.pagemap > 0 {
-		mustWork("close", unix.Close(p.memory.pagemap))
-	}
+// Mount applies what has happened to the host since its last boot. A disk that is new or was wiped
+// gets the image. ordered selects ordered directories from now on.
+func (fs *FileSystem) Mount(h *sim.Host, image Image, ordered bool) {
 	if _, err := h.SimulatedDisk().Open(journalName); err != nil {
-		fs.format(h, initial)
+		fs.format(h, image)
 	}
 	fs.journal.file = fs.open(journalName)
 	lostPower := fs.powerLosses != h.PowerLosses()
@@ -104,6 +102,7 @@ func (fs *fileSystem) mount(h *sim.Host, initial []initialFile) {
 		n.links = 0
 	}
 	fs.root.link(entry{})
+	fs.ordered = ordered
 }
 
 // link counts a name of n, and those of everything below it.
@@ -120,7 +119,7 @@ func (n *inode) link(name entry) {
 
 // closeCache ends the mappings of a dead process. Its stores survive a kill, but only some of the
 // changed pages have reached the disk before a power loss.
-func (fs *fileSystem) closeCache(n *inode, lostPower bool, draws *random.Stream) {
+func (fs *FileSystem) closeCache(n *inode, lostPower bool, draws *random.Stream) {
 	if !lostPower {
 		n.cache.close(nil)
 		return
@@ -145,24 +144,7 @@ func (fs *fileSystem) closeCache(n *inode, lostPower bool, draws *random.Stream)
 	})
 }
 
-func (fs *fileSystem) format(h *sim.Host, initial []initialFile) {
-	for _, n := range fs.inodes {
-		if n.cache != nil {
-			n.cache.discard()
-		}
-	}
-	*fs = fileSystem{host: h, powerLosses: h.PowerLosses()}
-	fs.journal = journal{pending: map[*inode][]*change{}, latest: map[entry]*change{}}
-	fs.store(journalName)
-	fs.root = fs.newInode(unix.S_IFDIR | 0o755)
-	fs.attach(fs.newInode(unix.S_IFDIR|0o777), "/tmp")
-	for _, f := range initial {
-		fs.install(f)
-	}
-	fs.addSystemFiles()
-}
-
-func (fs *fileSystem) newInode(mode uint32) *inode {
+func (fs *FileSystem) newInode(mode uint32) *inode {
 	n := &inode{number: len(fs.inodes) + 1, mode: mode, modified: fs.now()}
 	if n.is(unix.S_IFDIR) {
 		n.entries, n.durable = map[string]*inode{}, map[string]*inode{}
@@ -171,14 +153,14 @@ func (fs *fileSystem) newInode(mode uint32) *inode {
 	return n
 }
 
-func (fs *fileSystem) newLink(target string) *inode {
+func (fs *FileSystem) newLink(target string) *inode {
 	n := fs.newInode(unix.S_IFLNK | 0o777)
 	n.target = target
 	return n
 }
 
 // newFile returns an empty regular file. Its first name appears in traces.
-func (fs *fileSystem) newFile(name string, permissions uint32) *inode {
+func (fs *FileSystem) newFile(name string, permissions uint32) *inode {
 	n := fs.newInode(unix.S_IFREG | permissions)
 	n.stored = fmt.Sprint(n.number, "-", name)
 	if storage.CheckName(n.stored) != nil {
@@ -188,19 +170,19 @@ func (fs *fileSystem) newFile(name string, permissions uint32) *inode {
 	return n
 }
 
-func (fs *fileSystem) now() int64 { return fs.host.Wall() * 1e6 }
+func (fs *FileSystem) now() int64 { return fs.host.Wall() * 1e6 }
 
 // reliably calls f while the disk has no faults, for the kernel's own bookkeeping.
-func (fs *fileSystem) reliably(f func() error) {
+func (fs *FileSystem) reliably(f func() error) {
 	disk := fs.host.SimulatedDisk()
 	defer disk.SetFaults(disk.Faults())
 	disk.SetFaults(disksim.Faults{})
 	if err := f(); err != nil && !errors.Is(err, io.EOF) {
-		panic(fmt.Sprint("kernel: a disk without faults failed: ", err))
+		panic(fmt.Sprint("files: a disk without faults failed: ", err))
 	}
 }
 
-func (fs *fileSystem) readReliably(n *inode, to []byte, offset int64) {
+func (fs *FileSystem) readReliably(n *inode, to []byte, offset int64) {
 	fs.reliably(func() error {
 		_, err := fs.content(n).ReadAt(to, offset)
 		return err
@@ -208,29 +190,29 @@ func (fs *fileSystem) readReliably(n *inode, to []byte, offset int64) {
 }
 
 // store durably creates a file on the disk.
-func (fs *fileSystem) store(name string) {
+func (fs *FileSystem) store(name string) {
 	fs.reliably(func() error {
 		_, err := fs.host.SimulatedDisk().Create(name)
 		return cmp.Or(err, fs.host.SimulatedDisk().Sync())
 	})
 }
 
-func (fs *fileSystem) open(name string) content {
+func (fs *FileSystem) open(name string) content {
 	f, err := fs.host.Disk().Open(name)
 	if err != nil {
-		panic(fmt.Sprint("kernel: the disk has lost a durable file: ", err))
+		panic(fmt.Sprint("files: the disk has lost a durable file: ", err))
 	}
 	return f.(content)
 }
 
-func (fs *fileSystem) content(n *inode) content {
+func (fs *FileSystem) content(n *inode) content {
 	if n.content == nil {
 		n.content = fs.open(n.stored)
 	}
 	return n.content
 }
 
-func (fs *fileSystem) size(n *inode) int64 {
+func (fs *FileSystem) size(n *inode) int64 {
 	if !n.isStored() {
 		return int64(len(n.target))
 	}

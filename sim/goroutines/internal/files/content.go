@@ -1,14 +1,14 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import "golang.org/x/sys/unix"
 
 // The functions in this file keep a regular file's content on the disk and its page cache in step.
 
-func (fs *fileSystem) write(n *inode, data []byte, offset int64) (int, unix.Errno) {
+func (fs *FileSystem) write(n *inode, data []byte, offset int64) (int, unix.Errno) {
 	old := fs.size(n)
-	n.cache.writeBack(span{offset, offset + int64(len(data))})
+	n.cache.writeBack(Span{offset, offset + int64(len(data))})
 	count, err := fs.content(n).WriteAt(data, offset)
 	n.modified = fs.now()
 	if n.cache != nil {
@@ -20,21 +20,22 @@ func (fs *fileSystem) write(n *inode, data []byte, offset int64) (int, unix.Errn
 	return count, errno(err)
 }
 
-func (fs *fileSystem) resize(n *inode, size int64) unix.Errno {
+func (fs *FileSystem) resize(n *inode, size int64) unix.Errno {
 	old := fs.size(n)
 	switch {
 	case n.is(unix.S_IFDIR):
 		return unix.EISDIR
 	case !n.isStored() || size < 0:
 		return unix.EINVAL
-	case size > maxFileSize:
+	case size > MaxSize:
 		return unix.EFBIG
 	case size == old:
 		return 0
 	}
 	// The rest of the last page may hold stores beyond the end, which must not reappear.
-	hole := span{min(old, size), int64(wholePages(uintptr(max(old, size))))}
-	n.cache.writeBack(span{hole.start &^ (pageSize - 1), hole.start})
+	realPage := int64(unix.Getpagesize())
+	hole := Span{min(old, size), (max(old, size) + realPage - 1) &^ (realPage - 1)}
+	n.cache.writeBack(Span{hole.Start &^ (PageSize - 1), hole.Start})
 	if err := fs.content(n).Resize(size); err != nil {
 		return errno(err)
 	}
@@ -49,14 +50,14 @@ func (fs *fileSystem) resize(n *inode, size int64) unix.Errno {
 }
 
 // punch sets a range to zeros.
-func (fs *fileSystem) punch(n *inode, s span) unix.Errno {
-	if s = s.intersect(span{0, fs.size(n)}); s.empty() {
+func (fs *FileSystem) punch(n *inode, s Span) unix.Errno {
+	if s = s.Intersect(Span{0, fs.size(n)}); s.Empty() {
 		return 0
 	}
 	for _, edge := range s.edges() {
 		n.cache.writeBack(edge)
 	}
-	if err := fs.content(n).Punch(s.start, s.end); err != nil {
+	if err := fs.content(n).Punch(s.Start, s.End); err != nil {
 		return errno(err)
 	}
 	n.modified = fs.now()
@@ -67,8 +68,8 @@ func (fs *fileSystem) punch(n *inode, s span) unix.Errno {
 }
 
 // syncFile makes the writes to a file durable, and the stores into a range of it.
-func (fs *fileSystem) syncFile(n *inode, s span) unix.Errno {
-	n.cache.collect(s)
+func (fs *FileSystem) syncFile(n *inode, s Span) unix.Errno {
+	n.cache.Collect(s)
 	err := errno(fs.content(n).Sync())
 	if err != 0 {
 		return err
@@ -82,7 +83,7 @@ func (fs *fileSystem) syncFile(n *inode, s span) unix.Errno {
 }
 
 // syncAll makes everything durable.
-func (fs *fileSystem) syncAll() unix.Errno {
+func (fs *FileSystem) syncAll() unix.Errno {
 	for _, n := range fs.inodes {
 		if n.isStored() && n.links > 0 {
 			if err := fs.syncFile(n, wholeFile); err != 0 {
@@ -94,10 +95,10 @@ func (fs *fileSystem) syncAll() unix.Errno {
 }
 
 // allocated returns the size of the pages of a file that are not holes.
-func (fs *fileSystem) allocated(n *inode) (size int64) {
+func (fs *FileSystem) allocated(n *inode) (size int64) {
 	if n.isStored() {
 		fs.content(n).Extents(0, func(start, end int64) bool {
-			size += (end - start + pageSize - 1) &^ (pageSize - 1)
+			size += (end - start + PageSize - 1) &^ (PageSize - 1)
 			return true
 		})
 	}
@@ -105,19 +106,19 @@ func (fs *fileSystem) allocated(n *inode) (size int64) {
 }
 
 // findExtent returns the first offset of data or of a hole, for SEEK_DATA and SEEK_HOLE.
-func (fs *fileSystem) findExtent(n *inode, offset int64, whence int) (int64, unix.Errno) {
+func (fs *FileSystem) findExtent(n *inode, offset int64, whence int) (int64, unix.Errno) {
 	size := fs.size(n)
 	if !n.isStored() || offset < 0 || offset >= size {
 		return 0, unix.ENXIO
 	}
-	n.cache.collect(wholeFile)
+	n.cache.Collect(wholeFile)
 	data, hole := size, offset
-	fs.content(n).Extents(offset&^(pageSize-1), func(start, end int64) bool {
+	fs.content(n).Extents(offset&^(PageSize-1), func(start, end int64) bool {
 		data = min(data, max(start, offset))
 		if start > hole {
 			return false
 		}
-		hole = (end + pageSize - 1) &^ (pageSize - 1)
+		hole = (end + PageSize - 1) &^ (PageSize - 1)
 		return whence == unix.SEEK_HOLE
 	})
 	switch {

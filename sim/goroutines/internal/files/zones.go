@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package files
 
 import (
 	"archive/zip"
@@ -30,7 +30,7 @@ var zoneFiles = sync.OnceValue(func() []*zip.File {
 
 // listZones makes a directory show the zones whose names begin with prefix.
 func listZones(directory *inode, prefix string) {
-	directory.list = func(*process) map[string]*inode {
+	directory.list = func(*View) map[string]*inode {
 		entries := map[string]*inode{}
 		for i, f := range zoneFiles() {
 			rest, found := strings.CutPrefix(f.Name, prefix)
@@ -44,7 +44,7 @@ func listZones(directory *inode, prefix string) {
 				listZones(n, prefix+name+"/")
 			} else {
 				n.mode = unix.S_IFREG | 0o444
-				n.text = func(*process) string { return readZone(f) }
+				n.text = func() string { return readZone(f) }
 			}
 			entries[name] = n
 		}
