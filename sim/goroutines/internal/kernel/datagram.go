@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -43,7 +44,7 @@ func (s *socket) enqueue(d datagram) {
 	}
 	s.datagrams.waiting = append(s.datagrams.waiting, d)
 	s.datagrams.charged += len(d.data) + datagramOverhead
-	s.notify(readable)
+	s.source.Notify(poll.Readable)
 }
 
 func (s *socket) receiveDatagram(peek bool) (datagram, unix.Errno) {
@@ -81,7 +82,7 @@ func (q *datagramQueue) addSender(s *socket) {
 
 func (q *datagramQueue) wakeSenders() {
 	for _, s := range q.senders {
-		s.notify(writable)
+		s.source.Notify(poll.Writable)
 	}
 	q.senders = nil
 }
@@ -93,5 +94,5 @@ func (s *socket) datagramEvents() uint32 {
 	if !hasRoom {
 		peer.datagrams.addSender(s)
 	}
-	return eventsIf(len(s.datagrams.waiting) > 0 || s.stream.receivedEnd, readable) | eventsIf(hasRoom, writable)
+	return poll.EventsIf(len(s.datagrams.waiting) > 0 || s.stream.receivedEnd, poll.Readable) | poll.EventsIf(hasRoom, poll.Writable)
 }

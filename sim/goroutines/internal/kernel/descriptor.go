@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,7 +23,7 @@ const (
 type descriptor struct {
 	file   *files.File
 	socket *socket
-	poller poller
+	poller poll.Poller
 }
 
 // A descriptorTable has the open descriptors of a process.

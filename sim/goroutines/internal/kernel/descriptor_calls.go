@@ -5,6 +5,7 @@ package kernel
 import (
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -36,7 +37,7 @@ func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
 	switch {
 	case c.Number == unix.SYS_IOCTL:
 		return 0, unix.ENOTTY
-	case c.Number == pollOpen && (isStandardStream(fd) || d != nil && d.file != nil):
+	case c.Number == poll.RequestOpen && (isStandardStream(fd) || d != nil && d.file != nil):
 		return 0, unix.EPERM // as for a real file
 	case isStandardStream(fd):
 		return p.standardStreamCall(c)
@@ -57,8 +58,8 @@ func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
 		return p.control(d, c)
 	case d.file != nil:
 		return p.files.FileCall(d.file, c)
-	case c.Number >= pollOpen:
-		return d.poller.request(d.socket, c), 0
+	case poll.IsRequest(c.Number):
+		return d.poller.Request(d.socket.source, c), 0
 	}
 	return p.socketCall(d.socket, c)
 }

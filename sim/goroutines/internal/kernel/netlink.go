@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -27,7 +28,7 @@ func (p *process) netlinkCall(s *socket, c *caller.Call) (int, unix.Errno) {
 	case unix.SYS_SENDTO, unix.SYS_WRITE:
 		if answer := p.netlinkDump(c.Bytes(1)); answer != nil {
 			s.stream.input = append(s.stream.input, answer...)
-			s.notify(readable)
+			s.source.Notify(poll.Readable)
 			return c.Int(2), 0
 		}
 	case unix.SYS_RECVFROM:

@@ -3,9 +3,8 @@
 package kernel
 
 import (
-	"sync"
-
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -28,9 +27,7 @@ type network struct {
 	bound   []*socket        // the sockets that have claimed a port or a name
 	looped  []loopedDatagram // are on their way over the loopback interface
 	streams map[transport.StreamID]*socket
-	// polled is broadcast when any socket of the process changes.
-	polled *sync.Cond
-	busy   busyPolling
+	waiter  *poll.Waiter
 
 	lastPort          uint16
 	lastAutomaticName int // of a Unix socket
@@ -42,7 +39,7 @@ func (p *process) startNetwork(listen func(port uint16) transport.Bus) {
 		listen = p.host.Listen
 	}
 	p.network = network{listen: listen, buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*socket{}}
-	p.polled = sync.NewCond(&p.kernel.mutex)
+	p.waiter = poll.NewWaiter(&p.kernel.mutex, func() bool { return p.dead })
 	// A script of version 1 keeps the TCP of step functions, on whose timeouts and resets its bug
 	// may depend.
 	if !p.kernel.options.Version1 {

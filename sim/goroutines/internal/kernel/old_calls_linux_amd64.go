@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -93,7 +94,7 @@ func (p *process) oldCall(c *caller.Call) (n int, err unix.Errno, answered bool)
 
 func timevalTimeout(at caller.Address) time.Duration {
 	if at.IsNull() {
-		return noTimeout
+		return poll.NoTimeout
 	}
 	timeout := caller.Load[unix.Timeval](at)
 	return time.Duration(timeout.Nano())

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -68,8 +69,8 @@ func (s *socket) resizePipe(size int) unix.Errno {
 
 func (s *socket) pipeEvents() (events uint32) {
 	if s.kind == kindPipeReader {
-		return eventsIf(len(s.stream.input) > 0, readable) | eventsIf(s.stream.receivedEnd, unix.EPOLLHUP)
+		return poll.EventsIf(len(s.stream.input) > 0, poll.Readable) | poll.EventsIf(s.stream.receivedEnd, unix.EPOLLHUP)
 	}
 	hasRoom := s.stream.unread <= s.sendBuffer-pipeAtom
-	return eventsIf(hasRoom, writable) | eventsIf(s.stream.sentEnd, unix.EPOLLERR)
+	return poll.EventsIf(hasRoom, poll.Writable) | poll.EventsIf(s.stream.sentEnd, unix.EPOLLERR)
 }

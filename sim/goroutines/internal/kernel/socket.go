@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -36,11 +35,7 @@ type socket struct {
 	nonblocking bool
 	closed      bool
 
-	// changed is broadcast, and changes incremented, when a call that failed may now succeed.
-	changed  *sync.Cond
-	changes  uint64
-	polled   *sync.Cond  // of the process
-	watchers []*interest // of the epoll instances that watch this socket
+	source *poll.Source
 
 	local, remote socketAddress
 	inode         int  // of the file to which a Unix socket is bound
@@ -58,16 +53,16 @@ type socket struct {
 	stream       stream
 	datagrams    datagramQueue
 	groups       []netip.Addr // the multicast groups that it has joined
-	eventfd      eventfd
-	epoll        epoll
+	eventfd      *poll.Eventfd
+	epoll        *poll.Epoll
 }
 
 func (p *process) newSocket(kind socketKind, family, flags int) *socket {
 	s := &socket{
 		kind: kind, family: family, nonblocking: flags&unix.O_NONBLOCK != 0,
-		changed: sync.NewCond(&p.kernel.mutex), polled: p.polled,
 		sendBuffer: defaultBuffer, receiveBuffer: defaultBuffer,
 	}
+	s.source = p.waiter.NewSource(s.events)
 	if kind == kindTCP {
 		s.sendBuffer, s.receiveBuffer = tcpSendBuffer, tcpReceiveBuffer
 	}
@@ -108,15 +103,13 @@ func (p *process) networkCall(c *caller.Call) (n int, err unix.Errno, known bool
 	case unix.SYS_PSELECT6:
 		n, err = p.selectCall(c, timespecTimeout(c.Address(4)))
 	case unix.SYS_EPOLL_CTL:
-		err = p.epollControl(c)
+		err = p.descriptors.epollControl(c)
 	case unix.SYS_EPOLL_PWAIT:
-		n, err = p.epollWait(c, millisecondTimeout(c.Int(3)))
+		n, err = p.descriptors.epollWait(c, millisecondTimeout(c.Int(3)))
 	case unix.SYS_EPOLL_PWAIT2:
-		n, err = p.epollWait(c, timespecTimeout(c.Address(3)))
+		n, err = p.descriptors.epollWait(c, timespecTimeout(c.Address(3)))
 	case unix.SYS_IOCTL, unix.SYS_FCNTL:
 		return p.socketControl(c)
-	case pollOpen, pollReset, pollWait, pollSetDeadline, pollUnblock:
-		n, err = p.descriptorCall(c)
 	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_ACCEPT, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN,
 		unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO,
 		unix.SYS_RECVFROM, unix.SYS_SENDMSG, unix.SYS_RECVMSG, unix.SYS_SENDMMSG, unix.SYS_RECVMMSG:
@@ -214,7 +207,7 @@ func (p *process) installPair(fds caller.Address, first, second *socket) unix.Er
 // closeSocket is called when the last descriptor of s has been closed.
 func (p *process) closeSocket(s *socket) {
 	s.closed = true
-	s.leaveEpolls()
+	s.source.Close()
 	if s.bound {
 		p.bound = slices.DeleteFunc(p.bound, func(other *socket) bool { return other == s })
 	}
@@ -371,7 +364,7 @@ func (p *process) admit(listener *socket, local, remote socketAddress) *socket {
 	s.options, s.sendBuffer, s.receiveBuffer = slices.Clone(listener.options), listener.sendBuffer, listener.receiveBuffer
 	s.stream.aborts = true // until it is accepted
 	listener.backlog = append(listener.backlog, s)
-	listener.notify(readable)
+	listener.source.Notify(poll.Readable)
 	return s
 }
 
@@ -393,18 +386,36 @@ func (p *process) retry(s *socket, flags int, timeout option, try func() unix.Er
 	if err != unix.EAGAIN || !s.blocks(flags) {
 		return err
 	}
-	var deadline time.Time
-	if limit := s.timeout(timeout); limit > 0 {
-		deadline = time.Now().Add(limit)
-	}
-	for err == unix.EAGAIN && !hasPassed(deadline) {
-		await(s.changed, deadline)
-		if p.dead {
-			return unix.EINTR
-		}
-		err = try()
-	}
-	return err
+	return s.source.Retry(s.timeout(timeout), try)
 }
 
 func (s *socket) blocks(flags int) bool { return !s.nonblocking && flags&unix.MSG_DONTWAIT == 0 }
+
+// events returns what poll reports for s, unless it is an eventfd or an epoll instance.
+func (s *socket) events() uint32 {
+	switch {
+	case s.kind == kindNetlink:
+		return poll.EventsIf(len(s.stream.input) > 0, poll.Readable) | poll.Writable
+	case s.isPipe():
+		return s.pipeEvents()
+	case s.listening:
+		return poll.EventsIf(len(s.backlog) > 0, poll.Readable)
+	case s.isDatagram():
+		return s.datagramEvents() | poll.EventsIf(s.failure != 0, unix.EPOLLERR)
+	}
+	return s.streamEvents() | poll.EventsIf(s.failure != 0, unix.EPOLLERR)
+}
+
+func (p *process) openEpoll() (int, unix.Errno) {
+	s := p.newSocket(kindEpoll, 0, 0)
+	s.epoll = p.waiter.NewEpoll()
+	s.source = s.epoll.Source()
+	return p.descriptors.install(&descriptor{socket: s})
+}
+
+func (p *process) openEventfd(count, flags int) (int, unix.Errno) {
+	s := p.newSocket(kindEventfd, 0, flags)
+	s.eventfd = p.waiter.NewEventfd(count, flags)
+	s.source = s.eventfd.Source()
+	return p.descriptors.install(&descriptor{socket: s})
+}

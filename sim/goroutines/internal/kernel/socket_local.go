@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -128,5 +129,5 @@ func (s *socket) closeLocalStream() {
 	if s.family == unix.AF_UNIX && s.resetsOnClose() {
 		peer.failure = unix.ECONNRESET
 	}
-	peer.notify(anyEvent)
+	peer.source.Notify(poll.AnyEvent)
 }

@@ -84,7 +84,7 @@ func (p *process) receive(s *socket, size, flags int) (d datagram, err unix.Errn
 		case s.kind == kindEpoll:
 			err = unix.EINVAL
 		case s.kind == kindEventfd:
-			d.data, err = s.readEventfd(size)
+			d.data, err = s.eventfd.Read(size)
 		case s.isDatagram():
 			d, err = s.receiveDatagram(peek)
 		case waitsForAll:
@@ -167,7 +167,7 @@ func (p *process) trySend(s *socket, data []byte, out *outgoing) (n int, err uni
 	case kindEpoll:
 		err = unix.EINVAL
 	case kindEventfd:
-		err = s.writeEventfd(data)
+		err = s.eventfd.Write(data)
 	case kindUDP:
 		err = p.sendUDP(s, data, out)
 	case kindUnixDatagram:

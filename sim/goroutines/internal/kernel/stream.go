@@ -5,6 +5,7 @@ package kernel
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
 	"golang.org/x/sys/unix"
@@ -63,12 +64,12 @@ func (s *socket) streamEvents() uint32 {
 	case s.isDialing():
 		return 0
 	case !s.connected && !st.broken:
-		return writable | unix.EPOLLHUP
+		return poll.Writable | unix.EPOLLHUP
 	}
-	return eventsIf(len(st.input) > 0 || len(st.packets) > 0, readable) |
-		eventsIf(st.receivedEnd, readable|unix.EPOLLRDHUP) |
-		eventsIf(st.sentEnd || st.peerClosed || !st.blocked, writable) |
-		eventsIf(st.sentEnd && st.receivedEnd, unix.EPOLLHUP)
+	return poll.EventsIf(len(st.input) > 0 || len(st.packets) > 0, poll.Readable) |
+		poll.EventsIf(st.receivedEnd, poll.Readable|unix.EPOLLRDHUP) |
+		poll.EventsIf(st.sentEnd || st.peerClosed || !st.blocked, poll.Writable) |
+		poll.EventsIf(st.sentEnd && st.receivedEnd, unix.EPOLLHUP)
 }
 
 // readStream returns all available bytes up to size, because edge-triggered readers take a short
@@ -115,7 +116,7 @@ func (s *socket) unblockIfDrained() {
 	}
 	if s.stream.blocked && s.stream.unread <= limit {
 		s.setBlocked(false)
-		s.notify(writable)
+		s.source.Notify(poll.Writable)
 	}
 }
 
@@ -179,7 +180,7 @@ func (s *socket) transmit(data []byte) {
 	if s.kind == kindUnixPacket {
 		receiver.packets = append(receiver.packets, len(data))
 	}
-	st.peer.notify(readable)
+	st.peer.source.Notify(poll.Readable)
 }
 
 func (p *process) shutDown(s *socket, how int) unix.Errno {
@@ -192,7 +193,7 @@ func (p *process) shutDown(s *socket, how int) unix.Errno {
 		if reading {
 			s.listening = false
 			p.resetBacklog(s)
-			s.notify(anyEvent)
+			s.source.Notify(poll.AnyEvent)
 		}
 		return 0
 	case !s.connected || st.broken:
@@ -203,10 +204,10 @@ func (p *process) shutDown(s *socket, how int) unix.Errno {
 		other := &st.peer.stream
 		other.sentEnd = other.sentEnd || reading
 		other.receivedEnd = other.receivedEnd || writing
-		st.peer.notify(anyEvent)
+		st.peer.source.Notify(poll.AnyEvent)
 	}
 	st.receivedEnd = st.receivedEnd || reading
 	st.sentEnd = st.sentEnd || writing
-	s.notify(anyEvent)
+	s.source.Notify(poll.AnyEvent)
 	return 0
 }

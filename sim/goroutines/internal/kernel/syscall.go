@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
 )
 
@@ -14,6 +15,9 @@ func (p *process) dispatch(c *caller.Call) (int, unix.Errno) {
 	}
 	if n, err, known := p.networkCall(c); known {
 		return n, err
+	}
+	if poll.IsRequest(c.Number) {
+		return p.descriptorCall(c)
 	}
 	switch c.Number {
 	case unix.SYS_OPENAT, unix.SYS_NEWFSTATAT, unix.SYS_MKDIRAT, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2,

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
 	"golang.org/x/sys/unix"
@@ -115,11 +116,11 @@ func (p *process) streamChanged(e *sim.Event) {
 	if s == nil {
 		return
 	}
-	events := uint32(anyEvent)
+	events := uint32(poll.AnyEvent)
 	switch {
 	case e.Kind == sim.EventStreamData:
 		s.arrive(e.Data)
-		events = readable | eventsIf(s.stream.receivedEnd, anyEvent)
+		events = poll.Readable | poll.EventsIf(s.stream.receivedEnd, poll.AnyEvent)
 	case e.Kind == sim.EventStreamClosed:
 		p.removeStream(s)
 		// In version 1, a paused listener still accepts a dial that has timed out.
@@ -132,7 +133,7 @@ func (p *process) streamChanged(e *sim.Event) {
 	default:
 		p.established(s)
 	}
-	s.notify(events)
+	s.source.Notify(events)
 }
 
 func (p *process) established(s *socket) {

@@ -212,7 +212,7 @@ func (p *process) loopedDatagramArrived() {
 	p.looped = p.looped[1:]
 	if refused := p.deliver(d.datagram); refused && d.sender.connected {
 		d.sender.failure = unix.ECONNREFUSED
-		d.sender.notify(unix.EPOLLERR)
+		d.sender.source.Notify(unix.EPOLLERR)
 	}
 }
 

@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package poll
 
 import (
 	"time"
@@ -10,12 +10,15 @@ import (
 
 // Requests to the poller, which overlay/added/poll.go.txt sends as system calls.
 const (
-	pollOpen = 1<<16 + iota
-	pollReset
-	pollWait
-	pollSetDeadline
-	pollUnblock
+	RequestOpen = 1<<16 + iota
+	requestReset
+	requestWait
+	requestSetDeadline
+	requestUnblock
 )
+
+// IsRequest reports whether the number of a system call is that of a request to the poller.
+func IsRequest(number uintptr) bool { return number >= RequestOpen && number <= requestUnblock }
 
 // The results that package internal/poll expects.
 const (
@@ -24,26 +27,26 @@ const (
 	pollTimedOut
 )
 
-// A poller stands in for the runtime's network poller on one descriptor. Like that, it is
+// A Poller stands in for the runtime's network poller on one descriptor. Like that, it is
 // edge-triggered.
-type poller struct {
+type Poller struct {
 	reading, writing direction
 	closing          bool
 }
 
 type direction struct {
-	seen     uint64 // socket.changes at the last reset or wait
+	seen     uint64 // Source.changes at the last reset or wait
 	deadline time.Time
 }
 
-// request answers a request, whose arguments are the descriptor, the mode and a timeout.
-func (p *poller) request(s *socket, c *caller.Call) int {
+// Request answers a request, whose arguments are the descriptor, the mode and a timeout.
+func (p *Poller) Request(s *Source, c *caller.Call) int {
 	mode := c.Int(1)
 	switch c.Number {
-	case pollUnblock:
+	case requestUnblock:
 		p.closing = true
 		s.changed.Broadcast()
-	case pollSetDeadline:
+	case requestSetDeadline:
 		var deadline time.Time
 		if timeout := time.Duration(c.Int(2)); timeout != 0 {
 			deadline = time.Now().Add(timeout)
@@ -55,16 +58,16 @@ func (p *poller) request(s *socket, c *caller.Call) int {
 			p.writing.deadline = deadline
 		}
 		s.changed.Broadcast()
-	case pollReset, pollWait:
+	case requestReset, requestWait:
 		if mode == 'w' {
-			return p.wait(s, &p.writing, c.Number == pollWait)
+			return p.wait(s, &p.writing, c.Number == requestWait)
 		}
-		return p.wait(s, &p.reading, c.Number == pollWait)
+		return p.wait(s, &p.reading, c.Number == requestWait)
 	}
 	return pollReady
 }
 
-func (p *poller) wait(s *socket, d *direction, block bool) int {
+func (p *Poller) wait(s *Source, d *direction, block bool) int {
 	for {
 		switch {
 		case p.closing:
