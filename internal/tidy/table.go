@@ -131,10 +131,13 @@ var dependencies = []row{
 	{packages: "sim/goroutines/internal/files", ours: []string{
 		"core/random", "sim", "sim/goroutines/internal/caller", "storage", "storage/disksim"}, others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/poll", ours: []string{"sim/goroutines/internal/caller"}, others: []string{"golang.org/x/sys"}},
+	{packages: "sim/goroutines/internal/sockets", ours: []string{
+		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
+		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
 		"sim/goroutines/internal/caller", "sim/goroutines/internal/files", "sim/goroutines/internal/poll",
-		"sim/goroutines/internal/stacks",
-		"core/random", "sim", "transport", "transport/netsim"}, others: []string{"golang.org/x/sys"}},
+		"sim/goroutines/internal/sockets", "sim/goroutines/internal/stacks", "core/random", "sim", "transport"},
+		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines", ours: []string{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/internal/harness",
 		"sim/shrink", "sim/simtest", "sim/view", "transport"}},

@@ -37,8 +37,8 @@ type Mapping interface {
 	Resized(old, size int64)
 }
 
-// A Cache is a copy of a file that has been mapped, in a region of [Pages]. All mappings of the file
-// map that region, so they agree with each other.
+// A Cache is a copy of a file that has been mapped, in a region of [Pages]. All mappings of the
+// file map that region, so they agree with each other.
 //
 // A write to the file is copied to the cache at once. A store into a mapping is found later, by the
 // checksum of its page, and is then written back to the disk.

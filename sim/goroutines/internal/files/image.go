@@ -23,8 +23,8 @@ const (
 	generatedNumber = 1 << 32
 )
 
-// An Image is what a new disk has, besides /tmp, the devices, the time zones and the links in /proc.
-// Of two files with the same path, the first takes precedence.
+// An Image is what a new disk has, besides /tmp, the devices, the time zones and the links in
+// /proc. Of two files with the same path, the first takes precedence.
 type Image struct {
 	Files     []InitialFile
 	Generated []GeneratedFile

@@ -170,7 +170,8 @@ func (fs *FileSystem) loseChanges(draws *random.Stream) {
 	}
 }
 
-// recordUndone records a change that a power loss has undone, for the trace and for [FileSystem.Undone].
+// recordUndone records a change that a power loss has undone, for the trace and for
+// [FileSystem.Undone].
 func (fs *FileSystem) recordUndone(c *change) {
 	const mostPaths = 3
 	e, j := cmp.Or(c.to, c.from), &fs.journal

@@ -66,10 +66,10 @@ func (p *process) processCall(c *caller.Call) (int, unix.Errno) {
 		case unix.PR_SET_NAME, unix.PR_SET_DUMPABLE, unix.PR_SET_PDEATHSIG, unix.PR_SET_NO_NEW_PRIVS, unix.PR_SET_THP_DISABLE,
 			unix.PR_SET_TIMERSLACK, unix.PR_SET_VMA:
 		default:
-			return p.unsupportedCall(c)
+			return 0, p.UnsupportedCall(c.Number)
 		}
 	default:
-		return p.unsupportedCall(c)
+		return 0, p.UnsupportedCall(c.Number)
 	}
 	return 0, 0
 }
@@ -79,7 +79,7 @@ func (p *process) kill(id, signal int) unix.Errno {
 	if id != p.id && id != -p.id && id != 0 {
 		return unix.ESRCH
 	}
-	p.signal(unix.Signal(signal))
+	p.Signal(unix.Signal(signal))
 	return 0
 }
 
@@ -163,7 +163,7 @@ func (p *process) clockCall(c *caller.Call) {
 			caller.Store(c.Address(1), unix.Timespec{Nsec: 1})
 		}
 	case unix.SYS_GETTIMEOFDAY:
-		caller.Store(c.Address(0), unix.NsecToTimeval(p.wall()/1000*1000))
+		caller.Store(c.Address(0), unix.NsecToTimeval(p.Wall()/1000*1000))
 	case unix.SYS_NANOSLEEP:
 		duration := caller.Load[unix.Timespec](c.Address(0))
 		p.Sleep(time.Duration(duration.Nano()))
@@ -180,7 +180,7 @@ func (p *process) clockCall(c *caller.Call) {
 // clock reads a clock, in nanoseconds.
 func (p *process) clock(id int) int64 {
 	if id == unix.CLOCK_REALTIME || id == unix.CLOCK_REALTIME_COARSE {
-		return p.wall()
+		return p.Wall()
 	}
 	return int64(p.monotonic())
 }

@@ -43,7 +43,7 @@ func (c *child) step(chances caller.Chances) {
 	c.woken = c.woken || (c.deadline != 0 && c.deadline <= p.monotonic())
 	// A call that was posted at the end of a step can wake a goroutine.
 	for c.woken && !p.dead {
-		turn := c.link.Step(p.monotonic(), p.wall(), p.Random().Uint64(), chances)
+		turn := c.link.Step(p.monotonic(), p.Wall(), p.Random().Uint64(), chances)
 		for c.handle(turn) && !p.dead {
 			turn = c.link.Resume()
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,7 +23,7 @@ const (
 // A descriptor refers to either a file or a socket, which its duplicates share.
 type descriptor struct {
 	file   *files.File
-	socket *socket
+	socket *sockets.Socket
 	poller poll.Poller
 }
 
@@ -31,8 +32,6 @@ type descriptorTable struct {
 	first int           // the number of slots[0]
 	slots []*descriptor // nil where the number is free
 	limit func() uint64 // RLIMIT_NOFILE
-
-	closeSocket func(s *socket)
 }
 
 // get returns the open descriptor with the given number, or nil.
@@ -70,7 +69,8 @@ func (t *descriptorTable) installAt(fd int, d *descriptor) {
 	t.slots[fd-t.first] = d
 }
 
-func (t *descriptorTable) close(fd int) {
+// Close closes an open descriptor.
+func (t *descriptorTable) Close(fd int) {
 	d := t.get(fd)
 	t.slots[fd-t.first] = nil
 	duplicate := func(other *descriptor) bool { return other != nil && other.file == d.file && other.socket == d.socket }
@@ -78,7 +78,7 @@ func (t *descriptorTable) close(fd int) {
 	if d.file != nil {
 		d.file.Close(isLast)
 	} else if isLast {
-		t.closeSocket(d.socket)
+		d.socket.Close()
 	}
 }
 
@@ -102,4 +102,9 @@ func (t *descriptorTable) Files(yield func(fd int, f *files.File) bool) {
 // InstallFile implements files.Descriptors.
 func (t *descriptorTable) InstallFile(f *files.File) (int, unix.Errno) {
 	return t.install(&descriptor{file: f})
+}
+
+// InstallSocket implements sockets.Descriptors.
+func (t *descriptorTable) InstallSocket(s *sockets.Socket) (int, unix.Errno) {
+	return t.install(&descriptor{socket: s})
 }

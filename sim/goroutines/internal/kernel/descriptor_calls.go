@@ -24,7 +24,7 @@ func (p *process) duplicateTo(d *descriptor, c *caller.Call) (int, unix.Errno) {
 		return 0, p.Refuse(c.Number, "the new descriptor must be a standard stream, or a number that this process got from the kernel")
 	}
 	if p.descriptors.get(fd) != nil {
-		p.descriptors.close(fd)
+		p.descriptors.Close(fd)
 	}
 	p.descriptors.installAt(fd, &descriptor{file: d.file, socket: d.socket})
 	return fd, 0
@@ -35,6 +35,8 @@ func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
 	fd := c.Int(0)
 	d := p.descriptors.get(fd)
 	switch {
+	case c.Number == unix.SYS_IOCTL && d != nil && d.socket != nil:
+		return 0, d.socket.Ioctl(c)
 	case c.Number == unix.SYS_IOCTL:
 		return 0, unix.ENOTTY
 	case c.Number == poll.RequestOpen && (isStandardStream(fd) || d != nil && d.file != nil):
@@ -44,11 +46,11 @@ func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
 	case d == nil && (fd < 0 || p.descriptors.owns(fd)):
 		return 0, unix.EBADF
 	case d == nil:
-		p.unsupported("shared descriptor", "the file or connection was opened by another host, an earlier boot or the test's setup, "+
+		p.Unsupported("shared descriptor", "the file or connection was opened by another host, an earlier boot or the test's setup, "+
 			"and is probably in a global variable")
 		return 0, unix.EBADF
 	case c.Number == unix.SYS_CLOSE:
-		p.descriptors.close(fd)
+		p.descriptors.Close(fd)
 		return 0, 0
 	case c.Number == unix.SYS_DUP:
 		return p.descriptors.install(&descriptor{file: d.file, socket: d.socket})
@@ -59,9 +61,18 @@ func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
 	case d.file != nil:
 		return p.files.FileCall(d.file, c)
 	case poll.IsRequest(c.Number):
-		return d.poller.Request(d.socket.source, c), 0
+		return d.poller.Request(d.socket.Source(), c), 0
 	}
-	return p.socketCall(d.socket, c)
+	return p.sockets.Call(d.socket, c)
+}
+
+// socketCall answers the calls that are valid only for a socket proper.
+func (p *process) socketCall(c *caller.Call) (int, unix.Errno) {
+	d := p.descriptors.get(c.Int(0))
+	if isSocket := d != nil && d.socket != nil && d.socket.HasFamily(); !isSocket && p.descriptors.isOpen(c.Int(0)) {
+		return 0, unix.ENOTSOCK
+	}
+	return p.descriptorCall(c)
 }
 
 // standardStreamCall treats the standard streams as devices that stay open.
@@ -86,22 +97,15 @@ func (p *process) control(d *descriptor, c *caller.Call) (int, unix.Errno) {
 		if n, err, known := p.files.Control(d.file, c); known {
 			return n, err
 		}
+	} else if n, err, known := d.socket.Control(c); known {
+		return n, err
 	}
 	switch c.Int(1) {
 	case unix.F_DUPFD, unix.F_DUPFD_CLOEXEC:
 		return p.descriptors.install(&descriptor{file: d.file, socket: d.socket})
-	case unix.F_GETFL:
-		if d.socket.nonblocking {
-			return unix.O_RDWR | unix.O_NONBLOCK, 0
-		}
-		return unix.O_RDWR, 0
-	case unix.F_SETFL:
-		d.socket.nonblocking = c.Int(2)&unix.O_NONBLOCK != 0
 	case unix.F_GETFD, unix.F_SETFD, unix.F_SETPIPE_SZ:
-	case unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW, unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
-		return 0, unix.EINVAL
 	default:
-		return p.unsupportedCall(c)
+		return 0, p.UnsupportedCall(c.Number)
 	}
 	return 0, 0
 }

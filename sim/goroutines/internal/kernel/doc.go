@@ -6,6 +6,15 @@
 //	                       ▲                                            │
 //	                       └─ all are blocked         sim.Host ◄── sockets, files
 //
+// This package has the processes, their descriptors, signals and mappings, and the dispatch of
+// system calls. The rest is in packages that do not import it:
+//
+//	caller   a call's arguments and memory, and the protocol with a child
+//	files    the file system, and what a power loss keeps of it
+//	poll     waiting for descriptors
+//	sockets  TCP, UDP, Unix sockets and pipes
+//	stacks   the text about goroutines in a report
+//
 // The kernel runs on the goroutine that called it, while the world's goroutine waits for the step
 // to end. Virtual time stands still during a step.
 //

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
 	"golang.org/x/sys/unix"
 )
 
@@ -27,8 +28,7 @@ type Kernel struct {
 	pages    files.Pages
 	// nextAddress is where the next mapping may go.
 	nextAddress uintptr
-
-	sharedNetwork
+	network     *sockets.Network
 }
 
 // A machine is the state of a host that outlives its process.
@@ -53,7 +53,8 @@ func New(options Options) (*Kernel, error) {
 	if err != nil {
 		return nil, fmt.Errorf("memfd_create: %w", err)
 	}
-	k := &Kernel{options: options, initial: initial, pages: files.Pages{Descriptor: pages}, sharedNetwork: newSharedNetwork()}
+	k := &Kernel{options: options, initial: initial, pages: files.Pages{Descriptor: pages}, network: sockets.NewNetwork()}
+	k.network.Version1 = options.Version1
 	return k, nil
 }
 

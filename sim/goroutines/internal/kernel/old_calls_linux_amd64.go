@@ -57,7 +57,7 @@ var successors = map[uintptr]struct {
 func (p *process) oldCall(c *caller.Call) (n int, err unix.Errno, answered bool) {
 	switch c.Number {
 	case unix.SYS_TIME:
-		now := p.wall() / 1e9
+		now := p.Wall() / 1e9
 		if !c.Address(0).IsNull() {
 			caller.Store(c.Address(0), now)
 		}

@@ -38,7 +38,7 @@ func (t *descriptorTable) events(fd int) uint32 {
 	case !t.isOpen(fd):
 		return unix.POLLNVAL
 	case d != nil && d.socket != nil:
-		return d.socket.source.Events()
+		return d.socket.Source().Events()
 	}
 	return poll.Readable | poll.Writable
 }
@@ -47,7 +47,7 @@ func (t *descriptorTable) events(fd int) uint32 {
 // descriptors, so they can only sleep.
 func (p *process) selectCall(c *caller.Call, timeout time.Duration) (int, unix.Errno) {
 	if c.Int(0) != 0 {
-		return 0, p.unsupported("select", "the numbers of simulated descriptors are too large for select, but poll and epoll work")
+		return 0, p.Unsupported("select", "the numbers of simulated descriptors are too large for select, but poll and epoll work")
 	}
 	return 0, p.waiter.Sleep(timeout)
 }
@@ -57,10 +57,10 @@ func (t *descriptorTable) epoll(fd int) (*poll.Epoll, unix.Errno) {
 	switch {
 	case d == nil:
 		return nil, unix.EBADF
-	case d.socket == nil || d.socket.epoll == nil:
+	case d.socket == nil || d.socket.Epoll() == nil:
 		return nil, unix.EINVAL
 	}
-	return d.socket.epoll, 0
+	return d.socket.Epoll(), 0
 }
 
 // epollControl answers epoll_ctl.
@@ -78,7 +78,7 @@ func (t *descriptorTable) epollControl(c *caller.Call) unix.Errno {
 	case d == nil || d.socket == nil:
 		return unix.EPERM
 	}
-	return instance.Control(operation, fd, d.socket.source, event)
+	return instance.Control(operation, fd, d.socket.Source(), event)
 }
 
 // epollWait answers epoll_wait and its variants.

@@ -13,6 +13,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
@@ -80,10 +82,10 @@ type process struct {
 
 	descriptors descriptorTable
 	files       *files.View
+	sockets     *sockets.Stack
+	waiter      *poll.Waiter
 	memory      addressSpace
 	attributes  attributes
-
-	network
 }
 
 func newProcess(k *Kernel, m *machine, program Program) *process {
@@ -96,8 +98,6 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	p.descriptors = descriptorTable{
 		first: lowestDescriptor + k.boots*maxDescriptors,
 		limit: func() uint64 { return p.limit(unix.RLIMIT_NOFILE).Cur },
-
-		closeSocket: p.closeSocket,
 	}
 	p.files = m.files.Attach(p, &p.descriptors)
 	p.memory.process = p
@@ -111,7 +111,10 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	} else {
 		p.descriptors.first, p.skew = unix.Stderr+1, draws.Duration(0, maxSkew)
 	}
-	p.startNetwork(program.Listen)
+	p.waiter = poll.NewWaiter(&k.mutex, func() bool { return p.dead })
+	p.sockets = k.network.NewStack(sockets.Config{
+		Host: m.host, Process: p, Descriptors: &p.descriptors, Files: p.files, Waiter: p.waiter, Listen: program.Listen,
+	})
 	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request, int64(k.options.SpinLimit)).(scheduler)
 	return p
 }
@@ -123,7 +126,7 @@ func (p *process) Handle(e sim.Event) {
 		if e.Kind == sim.EventInput {
 			p.inputArrived(e.Args)
 		} else {
-			p.networkEvent(&e)
+			p.sockets.Handle(&e)
 		}
 	})
 }
@@ -145,7 +148,7 @@ func (p *process) inputArrived(args []string) {
 	case p.input != nil:
 		p.input(args)
 	case slices.Equal(args, []string{InputTerminate}):
-		p.signal(unix.SIGTERM)
+		p.Signal(unix.SIGTERM)
 	default:
 		p.fail(Unsupported, "input", fmt.Sprintf("%s is not a client, so its only input is %s", p.host.Name(), InputTerminate), nil)
 	}
@@ -176,10 +179,10 @@ func (p *process) step(prepare func()) {
 	case spinning != nil:
 		p.spins(stacks.FramesOf(spinning))
 	case outsideGoroutine:
-		p.unsupported("outside goroutine", "simulated code has synchronized with a goroutine that was started outside the simulation")
+		p.Unsupported("outside goroutine", "simulated code has synchronized with a goroutine that was started outside the simulation")
 	}
 	if outsideTimer {
-		p.unsupported("outside timer", "simulated code has used a timer, or a context with a deadline, that was created before Run "+
+		p.Unsupported("outside timer", "simulated code has used a timer, or a context with a deadline, that was created before Run "+
 			"and runs on real time")
 	}
 	p.kernel.wakeOthers()
@@ -189,7 +192,7 @@ func (p *process) step(prepare func()) {
 // run is the part of a step that takes place in the kernel's address space. It returns the stack of
 // a goroutine that spins.
 func (p *process) run(c caller.Chances, prepare func()) (spinning []uintptr) {
-	return p.goroutines.Step(int64(p.monotonic()), p.wall(), p.Random().Uint64(), c, func() {
+	return p.goroutines.Step(int64(p.monotonic()), p.Wall(), p.Random().Uint64(), c, func() {
 		p.kernel.mutex.Lock()
 		defer p.kernel.mutex.Unlock()
 		prepare()
@@ -204,8 +207,8 @@ func (p *process) Random() *random.Stream { return p.draws.At(p.host.World().Now
 
 func (p *process) monotonic() time.Duration { return max(uptime+p.host.Now(), p.reading) }
 
-// wall returns the wall clock in Unix nanoseconds. The host's has only milliseconds.
-func (p *process) wall() int64 {
+// Wall returns the wall clock in Unix nanoseconds. The host's has only milliseconds.
+func (p *process) Wall() int64 {
 	ahead := p.monotonic() - (uptime + p.host.Now()) + p.skew
 	return p.host.Wall()*int64(time.Millisecond) + int64(p.host.World().Now()%time.Millisecond+ahead)
 }

@@ -7,13 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
 
-// unsupported fails the run, unless the test tolerates the name.
-func (p *process) unsupported(name, detail string) unix.Errno {
+// Unsupported fails the run, unless the test tolerates the name.
+func (p *process) Unsupported(name, detail string) unix.Errno {
 	if !slices.Contains(p.kernel.options.Tolerate, name) {
 		p.fail(Unsupported, name, fmt.Sprintf("%s. If the program does not need it, add %q to Test.Tolerate.", detail, name), p.callers())
 	}
@@ -32,16 +31,16 @@ func (p *process) Refuse(number uintptr, advice string) unix.Errno {
 	return unix.ENOSYS
 }
 
-// unsupportedCall refuses a call with the advice for its family.
-func (p *process) unsupportedCall(c *caller.Call) (int, unix.Errno) {
-	name := callName(c.Number)
+// UnsupportedCall refuses a call with the advice for its family.
+func (p *process) UnsupportedCall(number uintptr) unix.Errno {
+	name := callName(number)
 	for _, family := range families {
 		inFamily := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 		if slices.ContainsFunc(strings.Fields(family.prefixes), inFamily) {
-			return 0, p.Refuse(c.Number, family.advice)
+			return p.Refuse(number, family.advice)
 		}
 	}
-	return 0, p.Refuse(c.Number, "it is not simulated, or not with these arguments")
+	return p.Refuse(number, "it is not simulated, or not with these arguments")
 }
 
 // families has the advice for calls that are not simulated, by the prefixes of their names.
@@ -63,4 +62,15 @@ var families = []struct{ prefixes, advice string }{
 	},
 	{"settimeofday clock_settime clock_adjtime adjtimex", "a program cannot set its clock. Use the clock faults of Test.Faults"},
 	{"bpf perf_event_open", "it would observe the real machine. Turn off the profiler or probe"},
+}
+
+// BacklogOverflows fails the run, because Linux would make the dialer wait. No goroutine of the
+// program is to blame, so the failure has no stack.
+func (p *process) BacklogOverflows(waiting int) {
+	const name = "listen backlog"
+	if options := &p.kernel.options; options.Version1 || slices.Contains(options.Tolerate, name) {
+		return
+	}
+	p.fail(Unsupported, name, fmt.Sprintf("a listener has not accepted %d connections, and Linux would delay further ones. "+
+		"To queue them without a limit, add %q to Test.Tolerate.", waiting, name), nil)
 }

@@ -51,7 +51,7 @@ func (p *process) request(name string, argument any) any {
 		p.handlerPanicked(argument)
 	case "unsupported":
 		name := argument.(string)
-		p.unsupported(name, cmp.Or(advice[name], "the program uses what is not simulated: "+name))
+		p.Unsupported(name, cmp.Or(advice[name], "the program uses what is not simulated: "+name))
 	case "getenv":
 		if i := p.findVariable(argument.(string)); i >= 0 {
 			_, value, _ := strings.Cut(p.environment[i], "=")
@@ -120,7 +120,7 @@ func (p *process) lookUp(name string) (netip.Addr, bool) {
 			return h.Address(), true
 		}
 	}
-	return loopback, strings.EqualFold(name, "localhost")
+	return netip.AddrFrom4([4]byte{127, 0, 0, 1}), strings.EqualFold(name, "localhost")
 }
 
 func (p *process) findVariable(key string) int {

@@ -81,8 +81,8 @@ func (p *process) setAction(c *caller.Call) unix.Errno {
 	return 0
 }
 
-// signal delivers a signal with the default behaviour of a Go program.
-func (p *process) signal(signal unix.Signal) {
+// Signal delivers a signal with the default behaviour of a Go program.
+func (p *process) Signal(signal unix.Signal) {
 	handled := false
 	for _, h := range p.signals.handlers {
 		if h.signal == signal && signal != unix.SIGKILL {

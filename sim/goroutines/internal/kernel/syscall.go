@@ -13,9 +13,6 @@ func (p *process) dispatch(c *caller.Call) (int, unix.Errno) {
 	if n, err, answered := p.oldCall(c); answered {
 		return n, err
 	}
-	if n, err, known := p.networkCall(c); known {
-		return n, err
-	}
 	if poll.IsRequest(c.Number) {
 		return p.descriptorCall(c)
 	}
@@ -48,6 +45,22 @@ func (p *process) dispatch(c *caller.Call) (int, unix.Errno) {
 		unix.SYS_FTRUNCATE, unix.SYS_FALLOCATE, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNCFS, unix.SYS_SYNC_FILE_RANGE,
 		unix.SYS_FADVISE64, unix.SYS_READAHEAD, unix.SYS_GETDENTS64, unix.SYS_FLOCK, unix.SYS_FCHMOD, unix.SYS_FCHOWN, unix.SYS_FCHDIR:
 		return p.descriptorCall(c)
+	case unix.SYS_SOCKET, unix.SYS_SOCKETPAIR, unix.SYS_PIPE2, unix.SYS_EVENTFD2, unix.SYS_EPOLL_CREATE1:
+		return p.sockets.Open(c)
+	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_ACCEPT, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN,
+		unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO,
+		unix.SYS_RECVFROM, unix.SYS_SENDMSG, unix.SYS_RECVMSG, unix.SYS_SENDMMSG, unix.SYS_RECVMMSG:
+		return p.socketCall(c)
+	case unix.SYS_PPOLL:
+		return p.poll(c.Address(0), c.Int(1), timespecTimeout(c.Address(2)))
+	case unix.SYS_PSELECT6:
+		return p.selectCall(c, timespecTimeout(c.Address(4)))
+	case unix.SYS_EPOLL_CTL:
+		return 0, p.descriptors.epollControl(c)
+	case unix.SYS_EPOLL_PWAIT:
+		return p.descriptors.epollWait(c, millisecondTimeout(c.Int(3)))
+	case unix.SYS_EPOLL_PWAIT2:
+		return p.descriptors.epollWait(c, timespecTimeout(c.Address(3)))
 	case unix.SYS_CLOCK_GETTIME, unix.SYS_CLOCK_GETRES, unix.SYS_GETTIMEOFDAY, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP:
 		p.clockCall(c)
 		return 0, 0

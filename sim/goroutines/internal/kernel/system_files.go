@@ -65,7 +65,7 @@ var generatedFiles = map[string]func(p *process) string{
 	},
 	"/proc/stat": func(p *process) string {
 		const idle = " 0 0 0 0 0 0 0 0 0 0\n"
-		return fmt.Sprintf("cpu %s%sbtime %d\n", idle, forEachCPU("cpu%d"+idle), (p.wall()-int64(p.monotonic()))/1e9)
+		return fmt.Sprintf("cpu %s%sbtime %d\n", idle, forEachCPU("cpu%d"+idle), (p.Wall()-int64(p.monotonic()))/1e9)
 	},
 	"/proc/uptime": func(p *process) string { return fmt.Sprintf("%.2f 0.00\n", p.monotonic().Seconds()) },
 

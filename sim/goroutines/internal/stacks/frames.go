@@ -14,7 +14,7 @@ var hiddenFrames = []string{"runtime.", "syscall.Syscall", "syscall.RawSyscall",
 
 // kernelFunction matches the functions of the kernel's packages. It needs their paths, because a
 // program's own packages may have the same names.
-var kernelFunction = regexp.MustCompile(`/sim/goroutines/internal/(kernel|caller|files|poll)\.`)
+var kernelFunction = regexp.MustCompile(`/sim/goroutines/internal/(kernel|caller|files|poll|sockets)\.`)
 
 // ProgramFrames returns a stack without the frames of the simulator, the runtime and the entry
 // points of system calls. It is empty for the world's goroutine.

@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"slices"
@@ -10,18 +10,18 @@ import (
 )
 
 // transferCall answers the calls that send and receive.
-func (p *process) transferCall(s *socket, c *caller.Call) (int, unix.Errno) {
+func (k *Stack) transferCall(s *Socket, c *caller.Call) (int, unix.Errno) {
 	switch c.Number {
 	case unix.SYS_READ:
-		d, err := p.receive(s, c.Int(2), 0)
+		d, err := k.receive(s, c.Int(2), 0)
 		return c.SetBytes(1, d.data), err
 	case unix.SYS_READV:
 		size := c.Vectors(1).Size()
-		d, err := p.receive(s, size, 0)
+		d, err := k.receive(s, size, 0)
 		c.Vectors(1).Scatter(d.data)
 		return min(size, len(d.data)), err
 	case unix.SYS_RECVFROM:
-		d, err := p.receive(s, c.Int(2), c.Int(3))
+		d, err := k.receive(s, c.Int(2), c.Int(3))
 		if err != 0 {
 			return 0, err
 		}
@@ -31,21 +31,21 @@ func (p *process) transferCall(s *socket, c *caller.Call) (int, unix.Errno) {
 		}
 		return receivedSize(&d, c.Int(2), c.Int(3)), 0
 	case unix.SYS_RECVMSG:
-		return p.receiveMessage(s, message{c.Address(1)}, c.Int(2))
+		return k.receiveMessage(s, message{c.Address(1)}, c.Int(2))
 	case unix.SYS_RECVMMSG, unix.SYS_SENDMMSG:
-		return p.transferMessages(s, c)
+		return k.transferMessages(s, c)
 	case unix.SYS_WRITE:
-		return p.send(s, c.Address(1).Read(s.sendable(c.Int(2))), &outgoing{})
+		return k.send(s, c.Address(1).Read(s.sendable(c.Int(2))), &outgoing{})
 	case unix.SYS_WRITEV:
-		return p.send(s, c.Vectors(1).Gather(), &outgoing{})
+		return k.send(s, c.Vectors(1).Gather(), &outgoing{})
 	case unix.SYS_SENDTO:
 		out := outgoing{flags: c.Int(3)}
 		if err := out.setDestination(s, c.Address(4), c.Int(5)); err != 0 {
 			return 0, err
 		}
-		return p.send(s, c.Address(1).Read(s.sendable(c.Int(2))), &out)
+		return k.send(s, c.Address(1).Read(s.sendable(c.Int(2))), &out)
 	case unix.SYS_SENDMSG:
-		return p.sendMessage(s, message{c.Address(1)}, c.Int(2))
+		return k.sendMessage(s, message{c.Address(1)}, c.Int(2))
 	case unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_PREADV, unix.SYS_PWRITEV:
 		return 0, unix.ESPIPE
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FTRUNCATE:
@@ -53,16 +53,16 @@ func (p *process) transferCall(s *socket, c *caller.Call) (int, unix.Errno) {
 	case unix.SYS_FCHMOD, unix.SYS_FCHOWN:
 		return 0, 0
 	}
-	return p.unsupportedCall(c)
+	return 0, k.process.UnsupportedCall(c.Number)
 }
 
-func (s *socket) isByteStream() bool {
+func (s *Socket) isByteStream() bool {
 	return s.kind == kindTCP || s.kind == kindUnixStream || s.isPipe()
 }
 
 // sendable returns how many of size bytes one call can send, so that the kernel does not read all
 // of a large buffer again for each part of it.
-func (s *socket) sendable(size int) int {
+func (s *Socket) sendable(size int) int {
 	if s.isByteStream() && s.nonblocking && !s.stream.foreign {
 		return min(size, s.window()+1)
 	}
@@ -70,7 +70,7 @@ func (s *socket) sendable(size int) int {
 }
 
 // receive returns the next datagram or packet whatever its size, or else at most size bytes.
-func (p *process) receive(s *socket, size, flags int) (d datagram, err unix.Errno) {
+func (k *Stack) receive(s *Socket, size, flags int) (d datagram, err unix.Errno) {
 	switch {
 	case flags&unix.MSG_ERRQUEUE != 0:
 		return d, unix.EAGAIN
@@ -79,7 +79,7 @@ func (p *process) receive(s *socket, size, flags int) (d datagram, err unix.Errn
 	}
 	peek := flags&unix.MSG_PEEK != 0
 	waitsForAll := flags&unix.MSG_WAITALL != 0 && s.isByteStream() && !peek
-	err = p.retry(s, flags, receiveTimeout, func() (err unix.Errno) {
+	err = s.retry(flags, receiveTimeout, func() (err unix.Errno) {
 		switch {
 		case s.kind == kindEpoll:
 			err = unix.EINVAL
@@ -101,7 +101,7 @@ func (p *process) receive(s *socket, size, flags int) (d datagram, err unix.Errn
 }
 
 // readAll appends to data, and returns EAGAIN until that has size bytes or the stream has ended.
-func (s *socket) readAll(data []byte, size int) ([]byte, unix.Errno) {
+func (s *Socket) readAll(data []byte, size int) ([]byte, unix.Errno) {
 	if len(data) > 0 && len(s.stream.input) == 0 && s.stream.receivedEnd {
 		return data, 0 // the next call reports a failure
 	}
@@ -123,7 +123,7 @@ func receivedSize(d *datagram, buffer, flags int) int {
 
 // senderOf returns the encoded source of what s has received. It is empty for TCP, and for a Unix
 // socket without a name.
-func (s *socket) senderOf(d *datagram) []byte {
+func (s *Socket) senderOf(d *datagram) []byte {
 	from := d.from
 	if !s.isDatagram() {
 		from = socketAddress{name: s.remote.name}
@@ -135,26 +135,26 @@ func (s *socket) senderOf(d *datagram) []byte {
 }
 
 // send sends a copy of data. If s blocks, it waits until all is sent.
-func (p *process) send(s *socket, data []byte, out *outgoing) (sent int, err unix.Errno) {
+func (k *Stack) send(s *Socket, data []byte, out *outgoing) (sent int, err unix.Errno) {
 	switch {
 	case out.flags&unix.MSG_OOB != 0:
-		return 0, p.unsupported("MSG_OOB", "urgent data are not simulated")
+		return 0, k.process.Unsupported("MSG_OOB", "urgent data are not simulated")
 	case out.flags&unix.MSG_FASTOPEN != 0: // as if net.ipv4.tcp_fastopen were 0
 		return 0, unix.EOPNOTSUPP
 	case out.flags&unix.MSG_MORE != 0 && s.kind == kindUDP:
-		return 0, p.unsupported("MSG_MORE", "joining writes into one datagram is not simulated, but writev and sendmsg are")
+		return 0, k.process.Unsupported("MSG_MORE", "joining writes into one datagram is not simulated, but writev and sendmsg are")
 	case s.blocks(out.flags):
 		data = slices.Clone(data)
 	}
-	err = p.retry(s, out.flags, sendTimeout, func() unix.Errno {
-		n, err := p.trySend(s, data[sent:], out)
+	err = s.retry(out.flags, sendTimeout, func() unix.Errno {
+		n, err := k.trySend(s, data[sent:], out)
 		if sent += n; err == 0 && sent < len(data) {
 			return unix.EAGAIN
 		}
 		return err
 	})
 	if err == unix.EPIPE && out.flags&unix.MSG_NOSIGNAL == 0 && s.isByteStream() {
-		p.signal(unix.SIGPIPE)
+		k.process.Signal(unix.SIGPIPE)
 	}
 	if sent > 0 {
 		return sent, 0
@@ -162,16 +162,16 @@ func (p *process) send(s *socket, data []byte, out *outgoing) (sent int, err uni
 	return 0, err
 }
 
-func (p *process) trySend(s *socket, data []byte, out *outgoing) (n int, err unix.Errno) {
+func (k *Stack) trySend(s *Socket, data []byte, out *outgoing) (n int, err unix.Errno) {
 	switch s.kind {
 	case kindEpoll:
 		err = unix.EINVAL
 	case kindEventfd:
 		err = s.eventfd.Write(data)
 	case kindUDP:
-		err = p.sendUDP(s, data, out)
+		err = k.sendUDP(s, data, out)
 	case kindUnixDatagram:
-		err = p.sendUnixDatagram(s, data, out.to)
+		err = k.sendUnixDatagram(s, data, out.to)
 	default:
 		return s.writeStream(data)
 	}

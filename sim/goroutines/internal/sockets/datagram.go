@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"net/netip"
@@ -31,14 +31,14 @@ type datagramQueue struct {
 	waiting []datagram
 	charged int // bytes of the receive buffer in use
 
-	peer    *socket   // to which a Unix socket is connected
-	senders []*socket // Unix sockets that wait for room in this queue
+	peer    *Socket   // to which a Unix socket is connected
+	senders []*Socket // Unix sockets that wait for room in this queue
 }
 
-func (s *socket) isFull() bool { return s.datagrams.charged >= s.receiveBuffer }
+func (s *Socket) isFull() bool { return s.datagrams.charged >= s.receiveBuffer }
 
 // enqueue drops the datagram if the receive buffer is full.
-func (s *socket) enqueue(d datagram) {
+func (s *Socket) enqueue(d datagram) {
 	if s.isFull() {
 		return
 	}
@@ -47,7 +47,7 @@ func (s *socket) enqueue(d datagram) {
 	s.source.Notify(poll.Readable)
 }
 
-func (s *socket) receiveDatagram(peek bool) (datagram, unix.Errno) {
+func (s *Socket) receiveDatagram(peek bool) (datagram, unix.Errno) {
 	q := &s.datagrams
 	switch {
 	case s.failure != 0:
@@ -74,7 +74,7 @@ func (q *datagramQueue) nextSize() int {
 	return len(q.waiting[0].data)
 }
 
-func (q *datagramQueue) addSender(s *socket) {
+func (q *datagramQueue) addSender(s *Socket) {
 	if !slices.Contains(q.senders, s) {
 		q.senders = append(q.senders, s)
 	}
@@ -88,7 +88,7 @@ func (q *datagramQueue) wakeSenders() {
 }
 
 // datagramEvents also arranges that s is notified if it is not writable now.
-func (s *socket) datagramEvents() uint32 {
+func (s *Socket) datagramEvents() uint32 {
 	peer := s.datagrams.peer
 	hasRoom := peer == nil || peer.closed || !peer.isFull()
 	if !hasRoom {

@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"fmt"
@@ -49,7 +49,7 @@ type outgoing struct {
 }
 
 // setDestination reads a struct sockaddr, if there is one. Only a datagram has a destination.
-func (out *outgoing) setDestination(s *socket, at caller.Address, size int) unix.Errno {
+func (out *outgoing) setDestination(s *Socket, at caller.Address, size int) unix.Errno {
 	if at.IsNull() || size == 0 || !s.isDatagram() {
 		return 0
 	}
@@ -59,15 +59,15 @@ func (out *outgoing) setDestination(s *socket, at caller.Address, size int) unix
 }
 
 // transferMessages answers sendmmsg and recvmmsg. They fail only if the first message does.
-func (p *process) transferMessages(s *socket, c *caller.Call) (done int, err unix.Errno) {
+func (k *Stack) transferMessages(s *Socket, c *caller.Call) (done int, err unix.Errno) {
 	flags := c.Int(3)
 	for ; done < min(c.Int(2), maxBatch); done++ {
 		m := message{c.Address(1).Add(uintptr(done) * batchEntrySize)}
 		var n int
 		if c.Number == unix.SYS_SENDMMSG {
-			n, err = p.sendMessage(s, m, flags)
+			n, err = k.sendMessage(s, m, flags)
 		} else {
-			n, err = p.receiveMessage(s, m, flags)
+			n, err = k.receiveMessage(s, m, flags)
 		}
 		if err != 0 {
 			break
@@ -86,21 +86,21 @@ func (p *process) transferMessages(s *socket, c *caller.Call) (done int, err uni
 	return done, 0
 }
 
-func (p *process) sendMessage(s *socket, m message, flags int) (int, unix.Errno) {
+func (k *Stack) sendMessage(s *Socket, m message, flags int) (int, unix.Errno) {
 	out := outgoing{flags: flags}
 	if err := out.setDestination(s, m.name(), int(caller.Load[uint32](m.nameSize()))); err != 0 {
 		return 0, err
 	}
 	if size := caller.Load[int](m.controlSize()); size > 0 {
-		if err := p.applyControl(&out, slices.Clone(m.control().Read(size))); err != 0 {
+		if err := k.applyControl(&out, slices.Clone(m.control().Read(size))); err != 0 {
 			return 0, err
 		}
 	}
-	return p.send(s, m.vectors().Gather(), &out)
+	return k.send(s, m.vectors().Gather(), &out)
 }
 
 // applyControl adds the control messages of a call to out.
-func (p *process) applyControl(out *outgoing, control []byte) unix.Errno {
+func (k *Stack) applyControl(out *outgoing, control []byte) unix.Errno {
 	messages, err := unix.ParseSocketControlMessage(control)
 	if err != nil {
 		return unix.EINVAL
@@ -119,18 +119,18 @@ func (p *process) applyControl(out *outgoing, control []byte) unix.Errno {
 			out.segment = int(caller.Decode[uint16](m.Data))
 		case option{unix.SOL_SOCKET, unix.SCM_CREDENTIALS}: // no receiver can have asked for them
 		case option{unix.SOL_SOCKET, unix.SCM_RIGHTS}:
-			return p.unsupported("SCM_RIGHTS", "passing descriptors is not simulated, because a host has only one process")
+			return k.process.Unsupported("SCM_RIGHTS", "passing descriptors is not simulated, because a host has only one process")
 		default:
 			detail := fmt.Sprintf("control messages of level %d and type %d are not simulated", o.level, o.name)
-			return p.unsupported("control message", detail)
+			return k.process.Unsupported("control message", detail)
 		}
 	}
 	return 0
 }
 
-func (p *process) receiveMessage(s *socket, m message, flags int) (int, unix.Errno) {
+func (k *Stack) receiveMessage(s *Socket, m message, flags int) (int, unix.Errno) {
 	size := m.vectors().Size()
-	d, err := p.receive(s, size, flags)
+	d, err := k.receive(s, size, flags)
 	if err != 0 {
 		return 0, err
 	}
@@ -142,7 +142,7 @@ func (p *process) receiveMessage(s *socket, m message, flags int) (int, unix.Err
 	}
 	control := controlWriter{room: caller.Load[int](m.controlSize())}
 	if d.to.IsValid() {
-		p.describe(s, &d, &control)
+		k.describe(s, &d, &control)
 	}
 	if control.truncated {
 		result |= unix.MSG_CTRUNC
@@ -156,22 +156,23 @@ func (p *process) receiveMessage(s *socket, m message, flags int) (int, unix.Err
 }
 
 // describe writes the control messages that the options of s ask for with a UDP datagram.
-func (p *process) describe(s *socket, d *datagram, w *controlWriter) {
+func (k *Stack) describe(s *Socket, d *datagram, w *controlWriter) {
 	add := func(level, asked, kind int, value []byte) {
 		if s.isSet(option{level, asked}) {
 			w.add(level, kind, value)
 		}
 	}
-	target, index, own := d.to.Addr(), ethernetIndex, p.host.Address()
+	target, index, own := d.to.Addr(), ethernetIndex, k.host.Address()
 	if source := d.from.ip.Addr(); source.IsLoopback() || target.IsLoopback() {
 		index, own = loopbackIndex, loopback
 	}
-	if !p.isGroup(target) {
+	if !k.isGroup(target) {
 		own = target
 	}
 	add(unix.SOL_SOCKET, unix.SO_TIMESTAMP, unix.SCM_TIMESTAMP, caller.Encode(unix.NsecToTimeval(d.arrived)))
 	add(unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, unix.SCM_TIMESTAMPNS, caller.Encode(unix.NsecToTimespec(d.arrived)))
-	add(unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, unix.IPV6_PKTINFO, caller.Encode(unix.Inet6Pktinfo{Addr: target.As16(), Ifindex: uint32(index)}))
+	info6 := unix.Inet6Pktinfo{Addr: target.As16(), Ifindex: uint32(index)}
+	add(unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, unix.IPV6_PKTINFO, caller.Encode(info6))
 	if target.Is6() {
 		add(unix.IPPROTO_IPV6, unix.IPV6_RECVHOPLIMIT, unix.IPV6_HOPLIMIT, caller.Encode(int32(d.hops)))
 		add(unix.IPPROTO_IPV6, unix.IPV6_RECVTCLASS, unix.IPV6_TCLASS, caller.Encode(int32(d.trafficClass)))

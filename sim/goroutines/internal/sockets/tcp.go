@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"errors"
@@ -30,19 +30,19 @@ const (
 	windowProbes        = 180
 )
 
-func (s *socket) isDialing() bool { return s.stream.bus != nil && !s.connected && !s.stream.broken }
+func (s *Socket) isDialing() bool { return s.stream.bus != nil && !s.connected && !s.stream.broken }
 
-func (p *process) connectTCP(s *socket, to netip.AddrPort) unix.Errno {
+func (k *Stack) connectTCP(s *Socket, to netip.AddrPort) unix.Errno {
 	switch {
 	case s.isDialing():
 		return unix.EALREADY
 	case s.failure != 0:
 		return s.takeFailure()
 	}
-	if err := p.dial(s, to); err != 0 {
+	if err := k.dial(s, to); err != 0 {
 		return err
 	}
-	err := p.retry(s, 0, sendTimeout, func() unix.Errno {
+	err := s.retry(0, sendTimeout, func() unix.Errno {
 		if s.isDialing() {
 			return unix.EAGAIN
 		}
@@ -54,38 +54,38 @@ func (p *process) connectTCP(s *socket, to netip.AddrPort) unix.Errno {
 	return err
 }
 
-func (p *process) dial(s *socket, to netip.AddrPort) unix.Errno {
-	source, to, err := p.route(s, to)
+func (k *Stack) dial(s *Socket, to netip.AddrPort) unix.Errno {
+	source, to, err := k.route(s, to)
 	if err != 0 {
 		return err
 	}
-	if p.isGroup(to.Addr()) {
+	if k.isGroup(to.Addr()) {
 		return unix.ENETUNREACH
 	}
 	port := s.local.ip.Port()
 	if port == 0 {
-		port = p.freePort(kindTCP)
+		port = k.freePort(kindTCP)
 	}
 	s.local.ip, s.remote.ip = netip.AddrPortFrom(source, port), to
 	if to.Addr().IsLoopback() { // the simulated network knows only one address for each host
-		to = netip.AddrPortFrom(p.host.Address(), to.Port())
+		to = netip.AddrPortFrom(k.host.Address(), to.Port())
 	}
-	p.closeTCP(s) // the stream of a refused dial may still be open
-	bus := p.bus(kernelPort)
+	k.closeTCP(s) // the stream of a refused dial may still be open
+	bus := k.bus(kernelPort)
 	s.stream = stream{bus: bus, id: bus.OpenStream(to), aborts: s.stream.aborts}
-	p.kernel.dialers[s.stream.id] = s
-	p.addStream(s)
+	k.network.dialers[s.stream.id] = s
+	k.addStream(s)
 	return 0
 }
 
-func (p *process) addStream(s *socket) {
-	p.streams[s.stream.id] = s
-	s.stream.network = p.host.World().Network()
+func (k *Stack) addStream(s *Socket) {
+	k.streams[s.stream.id] = s
+	s.stream.network = k.host.World().Network()
 	s.configureTCP()
 }
 
 // configureTCP passes the options of s to the simulated network, if s has a stream there.
-func (s *socket) configureTCP() {
+func (s *Socket) configureTCP() {
 	if s.stream.bus == nil {
 		return
 	}
@@ -107,12 +107,12 @@ func (s *socket) configureTCP() {
 }
 
 // streamChanged handles an event of a stream.
-func (p *process) streamChanged(e *sim.Event) {
+func (k *Stack) streamChanged(e *sim.Event) {
 	if e.Kind == sim.EventStreamOpened && e.Inbound {
-		p.streamArrived(e)
+		k.streamArrived(e)
 		return
 	}
-	s := p.streams[e.Stream]
+	s := k.streams[e.Stream]
 	if s == nil {
 		return
 	}
@@ -122,49 +122,49 @@ func (p *process) streamChanged(e *sim.Event) {
 		s.arrive(e.Data)
 		events = poll.Readable | poll.EventsIf(s.stream.receivedEnd, poll.AnyEvent)
 	case e.Kind == sim.EventStreamClosed:
-		p.removeStream(s)
+		k.removeStream(s)
 		// In version 1, a paused listener still accepts a dial that has timed out.
-		if p.kernel.options.Version1 && !s.connected {
-			p.kernel.dialers[s.stream.id] = s
+		if k.network.Version1 && !s.connected {
+			k.network.dialers[s.stream.id] = s
 		}
 		s.streamClosed(e.Reason)
 	case s.stream.refused:
 		s.breakConnection(unix.ECONNREFUSED)
 	default:
-		p.established(s)
+		k.established(s)
 	}
 	s.source.Notify(events)
 }
 
-func (p *process) established(s *socket) {
+func (k *Stack) established(s *Socket) {
 	s.connected = true
 	target := s.remote.ip.Addr()
-	isTarget := func(m *machine) bool { return m.host.Address() == target }
-	hasKernel := target.IsLoopback() || slices.ContainsFunc(p.kernel.machines, isTarget)
+	isTarget := func(h *sim.Host) bool { return h.Address() == target }
+	hasKernel := target.IsLoopback() || slices.ContainsFunc(k.network.hosts, isTarget)
 	s.stream.foreign = s.stream.peer == nil && !hasKernel
 }
 
 // streamArrived adds a connection to the backlog of its listener.
-func (p *process) streamArrived(e *sim.Event) {
-	dialer := p.kernel.dialers[netsim.PeerStream(e.Stream)]
-	delete(p.kernel.dialers, netsim.PeerStream(e.Stream))
+func (k *Stack) streamArrived(e *sim.Event) {
+	dialer := k.network.dialers[netsim.PeerStream(e.Stream)]
+	delete(k.network.dialers, netsim.PeerStream(e.Stream))
 	if dialer == nil { // a step function, or a socket that was closed during the handshake
-		p.bus(e.Port).CloseStream(e.Stream)
+		k.bus(e.Port).CloseStream(e.Stream)
 		return
 	}
-	listener := p.receiver(kindTCP, dialer.local.ip, dialer.remote.ip)
+	listener := k.receiver(kindTCP, dialer.local.ip, dialer.remote.ip)
 	if listener == nil {
 		dialer.stream.refused = true
-		p.bus(e.Port).CloseStream(e.Stream)
+		k.bus(e.Port).CloseStream(e.Stream)
 		return
 	}
-	s := p.admit(listener, dialer.remote, dialer.local)
-	s.stream.bus, s.stream.id = p.bus(e.Port), e.Stream
+	s := k.admit(listener, dialer.remote, dialer.local)
+	s.stream.bus, s.stream.id = k.bus(e.Port), e.Stream
 	s.stream.peer, dialer.stream.peer = dialer, s
-	p.addStream(s)
+	k.addStream(s)
 }
 
-func (s *socket) arrive(data []byte) {
+func (s *Socket) arrive(data []byte) {
 	if s.stream.foreign {
 		s.stream.input = append(s.stream.input, data...)
 		return
@@ -178,13 +178,13 @@ func (s *socket) arrive(data []byte) {
 	}
 }
 
-func (s *socket) sendHalfClose() {
+func (s *Socket) sendHalfClose() {
 	if st := &s.stream; st.bus != nil && !st.foreign {
 		st.bus.SendStream(st.id, []byte{0})
 	}
 }
 
-func (s *socket) streamClosed(reason error) {
+func (s *Socket) streamClosed(reason error) {
 	st := &s.stream
 	switch {
 	case st.broken:
@@ -204,7 +204,7 @@ func (s *socket) streamClosed(reason error) {
 
 // breakConnection ends both directions. One call reports the reason. Later reads see the end of the
 // data, and later writes fail with EPIPE.
-func (s *socket) breakConnection(reason unix.Errno) {
+func (s *Socket) breakConnection(reason unix.Errno) {
 	st := &s.stream
 	if reason == unix.ECONNRESET && st.receivedEnd {
 		reason = unix.EPIPE
@@ -213,17 +213,17 @@ func (s *socket) breakConnection(reason unix.Errno) {
 	st.broken, st.sentEnd, st.receivedEnd = true, true, true
 }
 
-func (p *process) removeStream(s *socket) {
-	delete(p.streams, s.stream.id)
+func (k *Stack) removeStream(s *Socket) {
+	delete(k.streams, s.stream.id)
 	if !s.connected { // otherwise a paused listener may still have to accept it
-		delete(p.kernel.dialers, s.stream.id)
+		delete(k.network.dialers, s.stream.id)
 	}
 	s.stream.bus = nil
 }
 
-func (p *process) closeTCP(s *socket) {
+func (k *Stack) closeTCP(s *Socket) {
 	if s.stream.bus != nil {
 		s.stream.bus.CloseStream(s.stream.id)
-		p.removeStream(s)
+		k.removeStream(s)
 	}
 }

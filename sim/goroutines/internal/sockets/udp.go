@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"cmp"
@@ -29,7 +29,7 @@ const (
 	defaultHops = 64
 
 	// packetPrefix is how much of a large datagram travels in its packet. The rest of the packet is
-	// its key in Kernel.largeDatagrams.
+	// its key in Network.largeDatagrams.
 	packetPrefix = transport.MaxDatagram - 8
 	// groupHeader is the size of the address and port that precede the data of a broadcast or
 	// multicast, which travels as one packet to the kernelPort of each host.
@@ -44,30 +44,30 @@ var limitedBroadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
 type loopedDatagram struct {
 	datagram
-	sender *socket
+	sender *Socket
 }
 
 // isBroadcast reports whether a is the broadcast address of all networks, or of one of the host's.
-func (p *process) isBroadcast(a netip.Addr) bool {
+func (k *Stack) isBroadcast(a netip.Addr) bool {
 	if !a.Is4() {
 		return false
 	}
 	bytes := a.As4()
-	isOwnNetwork := a.IsLoopback() || bytes[0] == p.host.Address().AsSlice()[0]
+	isOwnNetwork := a.IsLoopback() || bytes[0] == k.host.Address().AsSlice()[0]
 	return a == limitedBroadcast || isOwnNetwork && [3]byte(bytes[1:]) == [3]byte{255, 255, 255}
 }
 
-func (p *process) isGroup(a netip.Addr) bool { return a.IsMulticast() || p.isBroadcast(a) }
+func (k *Stack) isGroup(a netip.Addr) bool { return a.IsMulticast() || k.isBroadcast(a) }
 
 // routeUDP is route for a UDP socket, which it binds to a port if necessary.
-func (p *process) routeUDP(s *socket, to netip.AddrPort) (source netip.Addr, destination netip.AddrPort, err unix.Errno) {
-	source, to, err = p.route(s, to)
+func (k *Stack) routeUDP(s *Socket, to netip.AddrPort) (source netip.Addr, destination netip.AddrPort, err unix.Errno) {
+	source, to, err = k.route(s, to)
 	switch {
 	case err != 0:
-	case p.isBroadcast(to.Addr()) && !s.isSet(option{unix.SOL_SOCKET, unix.SO_BROADCAST}):
+	case k.isBroadcast(to.Addr()) && !s.isSet(option{unix.SOL_SOCKET, unix.SO_BROADCAST}):
 		err = unix.EACCES
 	case !s.bound:
-		err = p.claimPort(s, s.local.ip)
+		err = k.claimPort(s, s.local.ip)
 	}
 	if to.Addr().IsMulticast() && s.multicastsToLoopback() {
 		source = loopback
@@ -75,8 +75,8 @@ func (p *process) routeUDP(s *socket, to netip.AddrPort) (source netip.Addr, des
 	return source, to, err
 }
 
-func (p *process) connectUDP(s *socket, to netip.AddrPort) unix.Errno {
-	source, to, err := p.routeUDP(s, to)
+func (k *Stack) connectUDP(s *Socket, to netip.AddrPort) unix.Errno {
+	source, to, err := k.routeUDP(s, to)
 	if err == 0 {
 		s.local.ip, s.remote.ip, s.connected = netip.AddrPortFrom(source, s.local.ip.Port()), to, true
 	}
@@ -84,7 +84,7 @@ func (p *process) connectUDP(s *socket, to netip.AddrPort) unix.Errno {
 }
 
 // sendUDP sends a copy of data, in one datagram or in segments.
-func (p *process) sendUDP(s *socket, data []byte, out *outgoing) unix.Errno {
+func (k *Stack) sendUDP(s *Socket, data []byte, out *outgoing) unix.Errno {
 	to := cmp.Or(out.to, &s.remote).ip
 	switch {
 	case !to.IsValid():
@@ -98,7 +98,7 @@ func (p *process) sendUDP(s *socket, data []byte, out *outgoing) unix.Errno {
 	case s.stream.sentEnd:
 		return unix.EPIPE
 	}
-	source, to, err := p.routeUDP(s, to)
+	source, to, err := k.routeUDP(s, to)
 	if err != 0 {
 		return err
 	}
@@ -108,14 +108,14 @@ func (p *process) sendUDP(s *socket, data []byte, out *outgoing) unix.Errno {
 	switch {
 	case source.Is4() != to.Addr().Is4():
 		return unix.EINVAL
-	case !p.isOwn(source):
+	case !k.isOwn(source):
 		return unix.ENETUNREACH
 	}
 	segment := cmp.Or(out.segment, s.intOption(option{unix.IPPROTO_UDP, unix.UDP_SEGMENT}), len(data))
 	switch {
 	case len(data) > segment*maxSegments:
 		return unix.EINVAL
-	case min(segment, len(data)) > maxUnfragmented && !p.isOwn(to.Addr()) && s.forbidsFragments():
+	case min(segment, len(data)) > maxUnfragmented && !k.isOwn(to.Addr()) && s.forbidsFragments():
 		return unix.EMSGSIZE
 	}
 	d := datagram{from: socketAddress{ip: netip.AddrPortFrom(source, s.local.ip.Port())}, to: to}
@@ -123,18 +123,18 @@ func (p *process) sendUDP(s *socket, data []byte, out *outgoing) unix.Errno {
 	for first := true; first || len(data) > 0; first = false {
 		d.data = slices.Clone(data[:min(segment, len(data))])
 		data = data[len(d.data):]
-		p.sendDatagram(s, d)
+		k.sendDatagram(s, d)
 	}
 	return 0
 }
 
-func (s *socket) forbidsFragments() bool {
+func (s *Socket) forbidsFragments() bool {
 	mode := s.intOption(option{unix.IPPROTO_IP, unix.IP_MTU_DISCOVER})
 	return mode == unix.IP_PMTUDISC_DO || mode == unix.IP_PMTUDISC_PROBE
 }
 
 // header returns the traffic class and the TTL of a datagram.
-func (s *socket) header(to netip.Addr, out *outgoing) (trafficClass byte, hops int) {
+func (s *Socket) header(to netip.Addr, out *outgoing) (trafficClass byte, hops int) {
 	class, limit := option{unix.IPPROTO_IP, unix.IP_TOS}, option{unix.IPPROTO_IP, unix.IP_TTL}
 	switch {
 	case to.Is6():
@@ -145,31 +145,31 @@ func (s *socket) header(to netip.Addr, out *outgoing) (trafficClass byte, hops i
 	return cmp.Or(out.trafficClass, byte(s.intOption(class))), cmp.Or(out.hops, s.intOption(limit))
 }
 
-func (p *process) sendDatagram(s *socket, d datagram) {
+func (k *Stack) sendDatagram(s *Socket, d datagram) {
 	target := d.to.Addr()
-	staysHere := p.isOwn(target) || d.from.ip.Addr().IsLoopback()
-	loops := p.isBroadcast(target) || target.IsMulticast() && s.isSet(option{unix.IPPROTO_IP, unix.IP_MULTICAST_LOOP})
+	staysHere := k.isOwn(target) || d.from.ip.Addr().IsLoopback()
+	loops := k.isBroadcast(target) || target.IsMulticast() && s.isSet(option{unix.IPPROTO_IP, unix.IP_MULTICAST_LOOP})
 	if staysHere || loops {
-		p.looped = append(p.looped, loopedDatagram{d, s})
-		p.host.After(loopbackDelay, loopbackToken)
+		k.looped = append(k.looped, loopedDatagram{d, s})
+		k.host.After(loopbackDelay, loopbackToken)
 	}
-	switch bus := p.bus(d.from.ip.Port()); {
+	switch bus := k.bus(d.from.ip.Port()); {
 	case staysHere, d.hops == 0:
-	case p.isGroup(target):
+	case k.isGroup(target):
 		header := binary.BigEndian.AppendUint16(target.AsSlice(), d.to.Port())
-		packet := p.kernel.pack(append(header, d.data...))
-		for _, m := range p.kernel.machines {
-			if m.host != p.host {
-				bus.SendDatagram(netip.AddrPortFrom(m.host.Address(), kernelPort), packet)
+		packet := k.network.pack(append(header, d.data...))
+		for _, h := range k.network.hosts {
+			if h != k.host {
+				bus.SendDatagram(netip.AddrPortFrom(h.Address(), kernelPort), packet)
 			}
 		}
 	default:
-		bus.SendDatagram(d.to, p.kernel.pack(d.data))
+		bus.SendDatagram(d.to, k.network.pack(d.data))
 	}
 }
 
 // pack returns the packet that carries a datagram. It takes ownership of data.
-func (n *sharedNetwork) pack(data []byte) []byte {
+func (n *Network) pack(data []byte) []byte {
 	if len(data) < transport.MaxDatagram {
 		return data
 	}
@@ -180,7 +180,7 @@ func (n *sharedNetwork) pack(data []byte) []byte {
 }
 
 // unpack returns a copy of the datagram that a packet carries. It fails if the key was corrupted.
-func (n *sharedNetwork) unpack(packet []byte) (data []byte, ok bool) {
+func (n *Network) unpack(packet []byte) (data []byte, ok bool) {
 	if len(packet) < transport.MaxDatagram {
 		return slices.Clone(packet), true
 	}
@@ -193,43 +193,43 @@ func (n *sharedNetwork) unpack(packet []byte) (data []byte, ok bool) {
 
 // datagramArrived handles a packet from another host. The network carries neither the traffic class
 // nor the TTL.
-func (p *process) datagramArrived(e *sim.Event) {
-	data, ok := p.kernel.unpack(e.Data)
+func (k *Stack) datagramArrived(e *sim.Event) {
+	data, ok := k.network.unpack(e.Data)
 	if !ok {
 		return
 	}
-	d := datagram{data: data, from: socketAddress{ip: e.From}, to: netip.AddrPortFrom(p.host.Address(), e.Port), hops: defaultHops}
+	d := datagram{data: data, from: socketAddress{ip: e.From}, to: netip.AddrPortFrom(k.host.Address(), e.Port), hops: defaultHops}
 	if e.Port == kernelPort && len(data) >= groupHeader {
-		if group := netip.AddrFrom4([4]byte(data)); p.isGroup(group) {
+		if group := netip.AddrFrom4([4]byte(data)); k.isGroup(group) {
 			d.to, d.data = netip.AddrPortFrom(group, binary.BigEndian.Uint16(data[4:])), data[groupHeader:]
 		}
 	}
-	p.deliver(d)
+	k.deliver(d)
 }
 
-func (p *process) loopedDatagramArrived() {
-	d := p.looped[0]
-	p.looped = p.looped[1:]
-	if refused := p.deliver(d.datagram); refused && d.sender.connected {
+func (k *Stack) loopedDatagramArrived() {
+	d := k.looped[0]
+	k.looped = k.looped[1:]
+	if refused := k.deliver(d.datagram); refused && d.sender.connected {
 		d.sender.failure = unix.ECONNREFUSED
 		d.sender.source.Notify(unix.EPOLLERR)
 	}
 }
 
 // deliver passes a datagram to its sockets, and reports whether it was sent to a closed port.
-func (p *process) deliver(d datagram) (refused bool) {
-	d.arrived = p.wall()
+func (k *Stack) deliver(d datagram) (refused bool) {
+	d.arrived = k.process.Wall()
 	target := d.to.Addr()
-	if !p.isGroup(target) {
-		s := p.receiver(kindUDP, d.from.ip, d.to)
+	if !k.isGroup(target) {
+		s := k.receiver(kindUDP, d.from.ip, d.to)
 		if s != nil {
 			s.enqueue(d)
 		}
 		return s == nil
 	}
-	isMember := func(s *socket) bool { return slices.Contains(s.groups, target) }
-	hostIsMember := slices.ContainsFunc(p.bound, isMember)
-	for _, s := range p.receivers(kindUDP, d.from.ip, d.to) {
+	isMember := func(s *Socket) bool { return slices.Contains(s.groups, target) }
+	hostIsMember := slices.ContainsFunc(k.bound, isMember)
+	for _, s := range k.receivers(kindUDP, d.from.ip, d.to) {
 		getsAll := s.isSet(option{unix.IPPROTO_IP, unix.IP_MULTICAST_ALL})
 		if !target.IsMulticast() || isMember(s) || hostIsMember && getsAll {
 			s.enqueue(d)
@@ -239,7 +239,7 @@ func (p *process) deliver(d datagram) (refused bool) {
 }
 
 // changeMembership joins or leaves a multicast group.
-func (s *socket) changeMembership(group netip.Addr, joins bool) unix.Errno {
+func (s *Socket) changeMembership(group netip.Addr, joins bool) unix.Errno {
 	i := slices.Index(s.groups, group)
 	switch {
 	case !group.IsMulticast():
@@ -255,7 +255,7 @@ func (s *socket) changeMembership(group netip.Addr, joins bool) unix.Errno {
 }
 
 // multicastsToLoopback reports whether IP_MULTICAST_IF names the loopback interface.
-func (s *socket) multicastsToLoopback() bool {
+func (s *Socket) multicastsToLoopback() bool {
 	value := s.rawOption(option{unix.IPPROTO_IP, unix.IP_MULTICAST_IF})
 	request := caller.Decode[unix.IPMreqn](value)
 	if len(value) < unix.SizeofIPMreq { // only an address

@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"net/netip"
@@ -26,17 +26,17 @@ const (
 
 // bus returns the simulated network's endpoint for a port. It stays open until the process ends,
 // because closing it would close the connections that were accepted there.
-func (p *process) bus(port uint16) transport.Bus {
-	if p.buses[port] == nil {
-		p.buses[port] = p.listen(port)
+func (k *Stack) bus(port uint16) transport.Bus {
+	if k.buses[port] == nil {
+		k.buses[port] = k.listen(port)
 	}
-	return p.buses[port]
+	return k.buses[port]
 }
 
-func (p *process) isOwn(a netip.Addr) bool { return a.IsLoopback() || a == p.host.Address() }
+func (k *Stack) isOwn(a netip.Addr) bool { return a.IsLoopback() || a == k.host.Address() }
 
 // route returns the source and the destination of what s sends to an address.
-func (p *process) route(s *socket, to netip.AddrPort) (source netip.Addr, destination netip.AddrPort, err unix.Errno) {
+func (k *Stack) route(s *Socket, to netip.AddrPort) (source netip.Addr, destination netip.AddrPort, err unix.Errno) {
 	switch to.Addr() {
 	case netip.IPv4Unspecified():
 		to = netip.AddrPortFrom(loopback, to.Port())
@@ -47,27 +47,27 @@ func (p *process) route(s *socket, to netip.AddrPort) (source netip.Addr, destin
 	switch {
 	case target.Is6() && !target.IsLoopback(), target.Is4() && s.isOnlyIPv6():
 		return source, to, unix.ENETUNREACH
-	case p.isOwn(source) && source.Is4() != target.Is4():
+	case k.isOwn(source) && source.Is4() != target.Is4():
 		return source, to, unix.ENETUNREACH
-	case source.IsLoopback() && !p.isOwn(target) && !p.isGroup(target):
+	case source.IsLoopback() && !k.isOwn(target) && !k.isGroup(target):
 		return source, to, unix.EINVAL
-	case p.isOwn(source):
+	case k.isOwn(source):
 		return source, to, 0
 	case target.Is6():
 		return target, to, 0
 	case target.IsLoopback():
 		return loopback, to, 0
 	}
-	return p.host.Address(), to, 0
+	return k.host.Address(), to, 0
 }
 
-func (s *socket) isOnlyIPv6() bool { return s.isSet(option{unix.IPPROTO_IPV6, unix.IPV6_V6ONLY}) }
-func (s *socket) reusesPort() bool { return s.isSet(option{unix.SOL_SOCKET, unix.SO_REUSEPORT}) }
+func (s *Socket) isOnlyIPv6() bool { return s.isSet(option{unix.IPPROTO_IPV6, unix.IPV6_V6ONLY}) }
+func (s *Socket) reusesPort() bool { return s.isSet(option{unix.SOL_SOCKET, unix.SO_REUSEPORT}) }
 
-func (s *socket) reusesAddress() bool { return s.isSet(option{unix.SOL_SOCKET, unix.SO_REUSEADDR}) }
+func (s *Socket) reusesAddress() bool { return s.isSet(option{unix.SOL_SOCKET, unix.SO_REUSEADDR}) }
 
 // covers reports whether s, if it is bound to own, receives the traffic for a.
-func (s *socket) covers(own, a netip.Addr) bool {
+func (s *Socket) covers(own, a netip.Addr) bool {
 	switch own {
 	case netip.IPv4Unspecified():
 		return a.Is4()
@@ -77,41 +77,41 @@ func (s *socket) covers(own, a netip.Addr) bool {
 	return own == a
 }
 
-func (p *process) bindInternet(s *socket, at netip.AddrPort) unix.Errno {
+func (k *Stack) bindInternet(s *Socket, at netip.AddrPort) unix.Errno {
 	a := at.Addr()
 	isFree := s.isSet(option{unix.IPPROTO_IP, unix.IP_FREEBIND})
 	switch {
 	case a.Is4() && s.isOnlyIPv6():
 		return unix.EINVAL
-	case !a.IsUnspecified() && !p.isOwn(a) && !p.isGroup(a) && !isFree:
+	case !a.IsUnspecified() && !k.isOwn(a) && !k.isGroup(a) && !isFree:
 		return unix.EADDRNOTAVAIL
 	}
-	return p.claimPort(s, at)
+	return k.claimPort(s, at)
 }
 
 // claimPort binds s to an address, unless another socket has it. For port 0 it chooses a free one.
-func (p *process) claimPort(s *socket, at netip.AddrPort) unix.Errno {
+func (k *Stack) claimPort(s *Socket, at netip.AddrPort) unix.Errno {
 	if at.Port() == 0 {
-		at = netip.AddrPortFrom(at.Addr(), p.freePort(s.kind))
+		at = netip.AddrPortFrom(at.Addr(), k.freePort(s.kind))
 	}
-	conflicts := func(other *socket) bool { return other != s && s.conflicts(at, other) }
-	if at.Port() == 0 || slices.ContainsFunc(p.bound, conflicts) {
+	conflicts := func(other *Socket) bool { return other != s && s.conflicts(at, other) }
+	if at.Port() == 0 || slices.ContainsFunc(k.bound, conflicts) {
 		return unix.EADDRINUSE
 	}
 	s.local.ip = at
 	if !s.bound {
 		s.bound = true
-		p.bound = append(p.bound, s)
+		k.bound = append(k.bound, s)
 	}
 	if s.kind == kindUDP {
-		p.bus(at.Port())
-		p.bus(kernelPort)
+		k.bus(at.Port())
+		k.bus(kernelPort)
 	}
 	return 0
 }
 
 // conflicts reports whether another socket keeps s from binding to an address.
-func (s *socket) conflicts(at netip.AddrPort, other *socket) bool {
+func (s *Socket) conflicts(at netip.AddrPort, other *Socket) bool {
 	if other.kind != s.kind || other.local.ip.Port() != at.Port() {
 		return false
 	}
@@ -123,22 +123,22 @@ func (s *socket) conflicts(at netip.AddrPort, other *socket) bool {
 }
 
 // freePort returns an ephemeral port to which no socket of a kind is bound, or 0.
-func (p *process) freePort(kind socketKind) uint16 {
+func (k *Stack) freePort(kind socketKind) uint16 {
 	for range lastEphemeralPort - firstEphemeralPort + 1 {
-		if p.lastPort++; p.lastPort < firstEphemeralPort || p.lastPort > lastEphemeralPort {
-			p.lastPort = firstEphemeralPort
+		if k.lastPort++; k.lastPort < firstEphemeralPort || k.lastPort > lastEphemeralPort {
+			k.lastPort = firstEphemeralPort
 		}
-		hasPort := func(s *socket) bool { return s.kind == kind && s.local.ip.Port() == p.lastPort }
-		if !slices.ContainsFunc(p.bound, hasPort) {
-			return p.lastPort
+		hasPort := func(s *Socket) bool { return s.kind == kind && s.local.ip.Port() == k.lastPort }
+		if !slices.ContainsFunc(k.bound, hasPort) {
+			return k.lastPort
 		}
 	}
 	return 0
 }
 
 // receivers returns the TCP listeners or the UDP sockets that match a packet's addresses.
-func (p *process) receivers(kind socketKind, from, to netip.AddrPort) (all []*socket) {
-	for _, s := range p.bound {
+func (k *Stack) receivers(kind socketKind, from, to netip.AddrPort) (all []*Socket) {
+	for _, s := range k.bound {
 		if s.kind != kind || s.local.ip.Port() != to.Port() || !s.covers(s.local.ip.Addr(), to.Addr()) {
 			continue
 		}
@@ -150,13 +150,13 @@ func (p *process) receivers(kind socketKind, from, to netip.AddrPort) (all []*so
 }
 
 // receiver returns the socket that matches a packet's addresses best, or nil.
-func (p *process) receiver(kind socketKind, from, to netip.AddrPort) *socket {
-	all := p.receivers(kind, from, to)
+func (k *Stack) receiver(kind socketKind, from, to netip.AddrPort) *Socket {
+	all := k.receivers(kind, from, to)
 	if len(all) == 0 {
 		return nil
 	}
-	best := slices.MaxFunc(all, func(a, b *socket) int { return a.specificity() - b.specificity() })
-	all = slices.DeleteFunc(all, func(s *socket) bool { return s.specificity() < best.specificity() })
+	best := slices.MaxFunc(all, func(a, b *Socket) int { return a.specificity() - b.specificity() })
+	all = slices.DeleteFunc(all, func(s *Socket) bool { return s.specificity() < best.specificity() })
 	if best.reusesPort() { // each peer stays with one socket
 		peer := from.Addr().As16()
 		return all[(int(peer[15])+int(from.Port()))%len(all)]
@@ -164,7 +164,7 @@ func (p *process) receiver(kind socketKind, from, to netip.AddrPort) *socket {
 	return all[len(all)-1]
 }
 
-func (s *socket) specificity() int {
+func (s *Socket) specificity() int {
 	switch {
 	case s.connected:
 		return 2

@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"fmt"
@@ -14,21 +14,21 @@ import (
 // This file has the sockets of the family AF_UNIX. A host has one process, so both ends of a
 // connection belong to it.
 
-func (p *process) openSocketPair(c *caller.Call) unix.Errno {
-	kind, err := p.kindOf(c)
+func (k *Stack) openSocketPair(c *caller.Call) unix.Errno {
+	kind, err := k.kindOf(c)
 	if err != 0 {
 		return err
 	}
 	if c.Int(0) != unix.AF_UNIX {
 		return unix.EOPNOTSUPP
 	}
-	first, second := p.newSocket(kind, unix.AF_UNIX, c.Int(1)), p.newSocket(kind, unix.AF_UNIX, c.Int(1))
+	first, second := k.newSocket(kind, unix.AF_UNIX, c.Int(1)), k.newSocket(kind, unix.AF_UNIX, c.Int(1))
 	join(first, second)
-	return p.installPair(c.Address(3), first, second)
+	return k.installPair(c.Address(3), first, second)
 }
 
 // join connects two sockets of one process.
-func join(a, b *socket) {
+func join(a, b *Socket) {
 	a.connected, b.connected = true, true
 	if a.isDatagram() {
 		a.datagrams.peer, b.datagrams.peer = b, a
@@ -39,56 +39,56 @@ func join(a, b *socket) {
 
 // bindUnix gives s a name. A path becomes a file, which stays when the socket or its process is
 // gone, and keeps others from binding to that path.
-func (p *process) bindUnix(s *socket, name string) unix.Errno {
+func (k *Stack) bindUnix(s *Socket, name string) unix.Errno {
 	if name == "" {
-		p.lastAutomaticName++
-		name = fmt.Sprintf("\x00%05x", p.lastAutomaticName)
+		k.lastAutomaticName++
+		name = fmt.Sprintf("\x00%05x", k.lastAutomaticName)
 	}
 	if isAbstract(name) {
-		if _, err := p.findUnix(s.kind, name); err == 0 {
+		if _, err := k.findUnix(s.kind, name); err == 0 {
 			return unix.EADDRINUSE
 		}
 	} else {
-		inode, err := p.files.CreateSocket(name)
+		inode, err := k.files.CreateSocket(name)
 		if err != 0 {
 			return err
 		}
 		s.inode = inode
 	}
 	s.local.name, s.bound = name, true
-	p.bound = append(p.bound, s)
+	k.bound = append(k.bound, s)
 	return 0
 }
 
 // findUnix returns the socket of a kind that is bound to a name.
-func (p *process) findUnix(kind socketKind, name string) (*socket, unix.Errno) {
-	matches := func(s *socket) bool { return s.kind == kind && s.local.name == name }
+func (k *Stack) findUnix(kind socketKind, name string) (*Socket, unix.Errno) {
+	matches := func(s *Socket) bool { return s.kind == kind && s.local.name == name }
 	if !isAbstract(name) {
-		inode, err := p.files.InodeAt(name)
+		inode, err := k.files.InodeAt(name)
 		if err != 0 {
 			return nil, err
 		}
-		matches = func(s *socket) bool { return s.inode == inode }
+		matches = func(s *Socket) bool { return s.inode == inode }
 	}
-	i := slices.IndexFunc(p.bound, matches)
+	i := slices.IndexFunc(k.bound, matches)
 	switch {
 	case i < 0:
 		return nil, unix.ECONNREFUSED
-	case p.bound[i].kind != kind:
+	case k.bound[i].kind != kind:
 		return nil, unix.EPROTOTYPE
 	}
-	return p.bound[i], 0
+	return k.bound[i], 0
 }
 
-func (p *process) connectUnix(s *socket, name string) unix.Errno {
-	target, err := p.findUnix(s.kind, name)
+func (k *Stack) connectUnix(s *Socket, name string) unix.Errno {
+	target, err := k.findUnix(s.kind, name)
 	switch {
 	case err != 0:
 		return err
 	case s.isDatagram():
 		s.connected, s.datagrams.peer = true, target
 	case target.listening:
-		join(s, p.admit(target, target.local, s.local))
+		join(s, k.admit(target, target.local, s.local))
 	default:
 		return unix.ECONNREFUSED
 	}
@@ -97,10 +97,10 @@ func (p *process) connectUnix(s *socket, name string) unix.Errno {
 }
 
 // sendUnixDatagram never drops a datagram: the sender waits until the receiver has room.
-func (p *process) sendUnixDatagram(s *socket, data []byte, to *socketAddress) (err unix.Errno) {
+func (k *Stack) sendUnixDatagram(s *Socket, data []byte, to *socketAddress) (err unix.Errno) {
 	target := s.datagrams.peer
 	if to != nil {
-		if target, err = p.findUnix(s.kind, to.name); err != 0 {
+		if target, err = k.findUnix(s.kind, to.name); err != 0 {
 			return err
 		}
 	}
@@ -123,7 +123,7 @@ func (p *process) sendUnixDatagram(s *socket, data []byte, to *socketAddress) (e
 }
 
 // closeLocalStream tells the other end of a pipe or Unix socket that s is closed.
-func (s *socket) closeLocalStream() {
+func (s *Socket) closeLocalStream() {
 	peer := s.stream.peer
 	peer.stream.receivedEnd, peer.stream.sentEnd = true, true
 	if s.family == unix.AF_UNIX && s.resetsOnClose() {

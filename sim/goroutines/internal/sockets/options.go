@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"fmt"
@@ -92,7 +92,7 @@ var refusedOptions = map[option]string{
 }
 
 // rawOption returns the value that an option was set to, or nil.
-func (s *socket) rawOption(o option) []byte {
+func (s *Socket) rawOption(o option) []byte {
 	for _, set := range s.options {
 		if set.option == o {
 			return set.value
@@ -101,23 +101,23 @@ func (s *socket) rawOption(o option) []byte {
 	return nil
 }
 
-func (s *socket) intOption(o option) int {
+func (s *Socket) intOption(o option) int {
 	if value := s.rawOption(o); value != nil {
 		return int(caller.Decode[int32](value))
 	}
 	return optionDefaults[o]
 }
 
-func (s *socket) isSet(o option) bool { return s.intOption(o) != 0 }
+func (s *Socket) isSet(o option) bool { return s.intOption(o) != 0 }
 
 // timeout returns receiveTimeout or sendTimeout. Zero means none.
-func (s *socket) timeout(o option) time.Duration {
+func (s *Socket) timeout(o option) time.Duration {
 	value := caller.Decode[unix.Timeval](s.rawOption(o))
 	return time.Duration(value.Nano())
 }
 
 // checkLevel returns an error unless s has the options of a level.
-func (s *socket) checkLevel(level int) unix.Errno {
+func (s *Socket) checkLevel(level int) unix.Errno {
 	switch {
 	case level == unix.SOL_SOCKET:
 	case s.family == unix.AF_UNIX:
@@ -133,14 +133,14 @@ func (s *socket) checkLevel(level int) unix.Errno {
 }
 
 // setOption answers setsockopt. It takes ownership of value.
-func (p *process) setOption(s *socket, o option, value []byte) unix.Errno {
+func (k *Stack) setOption(s *Socket, o option, value []byte) unix.Errno {
 	if err := s.checkLevel(o.level); err != 0 {
 		return err
 	}
 	number := int(caller.Decode[int32](value))
 	isDefault := len(value) == intSize && number == optionDefaults[o]
 	if name, refused := refusedOptions[o]; refused && !isDefault {
-		return p.unsupported(name, fmt.Sprintf("the socket option %s is not simulated. Turn off the feature that sets it", name))
+		return k.process.Unsupported(name, fmt.Sprintf("the socket option %s is not simulated. Turn off the feature that sets it", name))
 	}
 	limits, isLimited := optionRanges[o]
 	isShort := len(value) < intSize && (o.level == unix.IPPROTO_TCP || o.level == unix.SOL_SOCKET && o.name != unix.SO_BINDTODEVICE)
@@ -161,7 +161,7 @@ func (p *process) setOption(s *socket, o option, value []byte) unix.Errno {
 	return 0
 }
 
-func (s *socket) applySocketOption(name int, value []byte) {
+func (s *Socket) applySocketOption(name int, value []byte) {
 	size, limit := int(caller.Decode[uint32](value)), defaultBuffer
 	if name == unix.SO_SNDBUFFORCE || name == unix.SO_RCVBUFFORCE {
 		limit = maxForcedBuffer
@@ -195,23 +195,23 @@ func membershipOf(name int, value []byte) (group netip.Addr, joins, ok bool) {
 }
 
 // getOption answers getsockopt.
-func (p *process) getOption(s *socket, c *caller.Call) unix.Errno {
+func (k *Stack) getOption(s *Socket, c *caller.Call) unix.Errno {
 	o := option{c.Int(1), c.Int(2)}
 	if s.checkLevel(o.level) != 0 {
 		return unix.EOPNOTSUPP
 	}
-	value := p.optionValue(s, o)
+	value := k.optionValue(s, o)
 	value = value[:min(len(value), int(caller.Load[uint32](c.Address(4))))]
 	c.Address(3).Write(value)
 	caller.Store(c.Address(4), uint32(len(value)))
 	return 0
 }
 
-func (p *process) optionValue(s *socket, o option) []byte {
+func (k *Stack) optionValue(s *Socket, o option) []byte {
 	value := s.rawOption(o)
 	switch o {
 	case option{unix.SOL_SOCKET, unix.SO_PEERCRED}:
-		return caller.Encode(unix.Ucred{Pid: int32(p.id)})
+		return caller.Encode(unix.Ucred{Pid: int32(k.process.ID())})
 	case option{unix.SOL_SOCKET, unix.SO_LINGER}:
 		return caller.Encode(caller.Decode[unix.Linger](value))
 	case receiveTimeout, sendTimeout:
@@ -226,7 +226,7 @@ func (p *process) optionValue(s *socket, o option) []byte {
 }
 
 // intOptionValue is intOption, but includes the options that report the state of s.
-func (s *socket) intOptionValue(o option) int {
+func (s *Socket) intOptionValue(o option) int {
 	switch o {
 	case option{unix.SOL_SOCKET, unix.SO_ERROR}:
 		return int(s.takeFailure())
@@ -261,7 +261,7 @@ var socketTypes = [...]struct{ style, protocol int }{
 	kindUnixDatagram: {unix.SOCK_DGRAM, 0},
 }
 
-func (s *socket) tcpState() uint8 {
+func (s *Socket) tcpState() uint8 {
 	st := &s.stream
 	switch {
 	case s.listening:

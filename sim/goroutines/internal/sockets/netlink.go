@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"net/netip"
@@ -14,19 +14,20 @@ import (
 // netlinkCall answers a call on a socket of NETLINK_ROUTE. That only lists the interfaces, their
 // addresses and the routes, from which servers guess the address to advertise. The whole answer
 // waits in stream.input.
-func (p *process) netlinkCall(s *socket, c *caller.Call) (int, unix.Errno) {
+func (k *Stack) netlinkCall(s *Socket, c *caller.Call) (int, unix.Errno) {
 	switch c.Number {
 	case unix.SYS_BIND:
 		if caller.Load[unix.RawSockaddrNetlink](c.Address(1)).Groups == 0 {
 			return 0, 0
 		}
 	case unix.SYS_GETSOCKNAME:
-		writeAddress(c.Address(1), c.Address(2), caller.Encode(unix.RawSockaddrNetlink{Family: unix.AF_NETLINK, Pid: uint32(p.id)}))
+		own := unix.RawSockaddrNetlink{Family: unix.AF_NETLINK, Pid: uint32(k.process.ID())}
+		writeAddress(c.Address(1), c.Address(2), caller.Encode(own))
 		return 0, 0
 	case unix.SYS_SETSOCKOPT:
 		return 0, 0
 	case unix.SYS_SENDTO, unix.SYS_WRITE:
-		if answer := p.netlinkDump(c.Bytes(1)); answer != nil {
+		if answer := k.netlinkDump(c.Bytes(1)); answer != nil {
 			s.stream.input = append(s.stream.input, answer...)
 			s.source.Notify(poll.Readable)
 			return c.Int(2), 0
@@ -42,12 +43,12 @@ func (p *process) netlinkCall(s *socket, c *caller.Call) (int, unix.Errno) {
 		}
 		return n, 0
 	}
-	return 0, p.Refuse(c.Number, "a netlink socket can only list interfaces, addresses and routes, with sendto and recvfrom. "+
+	return 0, k.process.Refuse(c.Number, "a netlink socket can only list interfaces, addresses and routes, with sendto and recvfrom. "+
 		"Configure the address instead, or use net.InterfaceAddrs")
 }
 
 // netlinkDump returns the answer to a request, or nil unless that asks for one of the three lists.
-func (p *process) netlinkDump(request []byte) (answer []byte) {
+func (k *Stack) netlinkDump(request []byte) (answer []byte) {
 	header := caller.Decode[unix.NlMsghdr](request)
 	if len(request) <= unix.SizeofNlMsghdr || header.Flags&unix.NLM_F_DUMP != unix.NLM_F_DUMP {
 		return nil
@@ -56,7 +57,7 @@ func (p *process) netlinkDump(request []byte) (answer []byte) {
 	add := func(kind uint16, parts ...[]byte) {
 		body := slices.Concat(parts...)
 		size := uint32(unix.SizeofNlMsghdr + len(body))
-		start := unix.NlMsghdr{Len: size, Type: kind, Flags: unix.NLM_F_MULTI, Seq: header.Seq, Pid: uint32(p.id)}
+		start := unix.NlMsghdr{Len: size, Type: kind, Flags: unix.NLM_F_MULTI, Seq: header.Seq, Pid: uint32(k.process.ID())}
 		answer = slices.Concat(answer, caller.Encode(start), body)
 	}
 	addAddress := func(index uint32, of uint8, prefix netip.Prefix) {
@@ -76,12 +77,13 @@ func (p *process) netlinkDump(request []byte) (answer []byte) {
 			routeAttribute(unix.IFLA_IFNAME, []byte("eth0\x00")))
 	case unix.RTM_GETADDR:
 		addAddress(loopbackIndex, unix.AF_INET, netip.PrefixFrom(loopback, 8))
-		addAddress(ethernetIndex, unix.AF_INET, netip.PrefixFrom(p.host.Address(), 8))
+		addAddress(ethernetIndex, unix.AF_INET, netip.PrefixFrom(k.host.Address(), 8))
 		addAddress(loopbackIndex, unix.AF_INET6, netip.PrefixFrom(netip.IPv6Loopback(), 128))
 	case unix.RTM_GETROUTE:
 		if family == unix.AF_UNSPEC || family == unix.AF_INET { // there is only the default route
 			add(unix.RTM_NEWROUTE, caller.Encode(unix.RtMsg{Family: unix.AF_INET, Table: unix.RT_TABLE_MAIN, Type: unix.RTN_UNICAST}),
-				routeAttribute(unix.RTA_PREFSRC, p.host.Address().AsSlice()), routeAttribute(unix.RTA_OIF, caller.Encode[uint32](ethernetIndex)))
+				routeAttribute(unix.RTA_PREFSRC, k.host.Address().AsSlice()),
+				routeAttribute(unix.RTA_OIF, caller.Encode[uint32](ethernetIndex)))
 		}
 	default:
 		return nil

@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"math/bits"
@@ -19,19 +19,19 @@ const (
 
 // openPipe creates a pipe, which is a stream in one direction. Its capacity is the writer's send
 // buffer.
-func (p *process) openPipe(fds caller.Address, flags int) unix.Errno {
+func (k *Stack) openPipe(fds caller.Address, flags int) unix.Errno {
 	if flags&unix.O_DIRECT != 0 {
-		return p.unsupported("packet pipe", "pipes with O_DIRECT are not simulated, but socket pairs with SOCK_SEQPACKET are")
+		return k.process.Unsupported("packet pipe", "pipes with O_DIRECT are not simulated, but socket pairs with SOCK_SEQPACKET are")
 	}
-	reader, writer := p.newSocket(kindPipeReader, 0, flags), p.newSocket(kindPipeWriter, 0, flags)
+	reader, writer := k.newSocket(kindPipeReader, 0, flags), k.newSocket(kindPipeWriter, 0, flags)
 	writer.sendBuffer = defaultPipeSize
 	join(reader, writer)
-	return p.installPair(fds, reader, writer)
+	return k.installPair(fds, reader, writer)
 }
 
 // pipeControl answers the commands of fcntl that are special for pipes. It reports whether c is
 // one.
-func (s *socket) pipeControl(c *caller.Call) (n int, err unix.Errno, known bool) {
+func (s *Socket) pipeControl(c *caller.Call) (n int, err unix.Errno, known bool) {
 	if !s.isPipe() {
 		return 0, 0, false
 	}
@@ -54,7 +54,7 @@ func (s *socket) pipeControl(c *caller.Call) (n int, err unix.Errno, known bool)
 	return 0, 0, false
 }
 
-func (s *socket) resizePipe(size int) unix.Errno {
+func (s *Socket) resizePipe(size int) unix.Errno {
 	if size < 0 || size > maxPipeSize {
 		return unix.EINVAL
 	}
@@ -67,7 +67,7 @@ func (s *socket) resizePipe(size int) unix.Errno {
 	return 0
 }
 
-func (s *socket) pipeEvents() (events uint32) {
+func (s *Socket) pipeEvents() (events uint32) {
 	if s.kind == kindPipeReader {
 		return poll.EventsIf(len(s.stream.input) > 0, poll.Readable) | poll.EventsIf(s.stream.receivedEnd, unix.EPOLLHUP)
 	}

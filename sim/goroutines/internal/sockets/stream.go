@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package kernel
+package sockets
 
 import (
 	"slices"
@@ -15,7 +15,7 @@ import (
 // two ends share the counters for flow control in memory, even if they are on different hosts.
 type stream struct {
 	// peer is the other end. A TCP dialer learns it when the other process has seen the connection.
-	peer *socket
+	peer *Socket
 
 	input    []byte // has arrived, and has not been read
 	packets  []int  // for SOCK_SEQPACKET, the sizes of the packets in input
@@ -45,10 +45,10 @@ type stream struct {
 	broken bool
 }
 
-func (s *socket) resetsOnClose() bool { return s.stream.aborts || len(s.stream.input) > 0 }
+func (s *Socket) resetsOnClose() bool { return s.stream.aborts || len(s.stream.input) > 0 }
 
 // window returns the number of bytes that s can write before the other end reads.
-func (s *socket) window() int {
+func (s *Socket) window() int {
 	switch {
 	case s.kind != kindTCP:
 		return s.sendBuffer
@@ -58,7 +58,7 @@ func (s *socket) window() int {
 	return s.sendBuffer + s.stream.peer.receiveBuffer
 }
 
-func (s *socket) streamEvents() uint32 {
+func (s *Socket) streamEvents() uint32 {
 	st := &s.stream
 	switch {
 	case s.isDialing():
@@ -74,7 +74,7 @@ func (s *socket) streamEvents() uint32 {
 
 // readStream returns all available bytes up to size, because edge-triggered readers take a short
 // read to mean that there are no more. Of a packet it returns all bytes, whatever the size.
-func (s *socket) readStream(size int, peek bool) ([]byte, unix.Errno) {
+func (s *Socket) readStream(size int, peek bool) ([]byte, unix.Errno) {
 	st := &s.stream
 	switch {
 	case s.kind == kindPipeWriter:
@@ -109,7 +109,7 @@ func (s *socket) readStream(size int, peek bool) ([]byte, unix.Errno) {
 }
 
 // unblockIfDrained wakes the writers of s once enough of its window is free.
-func (s *socket) unblockIfDrained() {
+func (s *Socket) unblockIfDrained() {
 	limit := s.window() / 2
 	if s.kind == kindPipeWriter {
 		limit = s.window() - pipeAtom
@@ -120,7 +120,7 @@ func (s *socket) unblockIfDrained() {
 	}
 }
 
-func (s *socket) setBlocked(blocked bool) {
+func (s *Socket) setBlocked(blocked bool) {
 	if s.stream.blocked != blocked {
 		s.stream.blocked = blocked
 		s.configureTCP()
@@ -128,7 +128,7 @@ func (s *socket) setBlocked(blocked bool) {
 }
 
 // writeStream sends a copy of as much of data as fits in the window.
-func (s *socket) writeStream(data []byte) (int, unix.Errno) {
+func (s *Socket) writeStream(data []byte) (int, unix.Errno) {
 	st := &s.stream
 	switch {
 	case s.kind == kindPipeReader:
@@ -166,7 +166,7 @@ func (s *socket) writeStream(data []byte) (int, unix.Errno) {
 	return n, 0
 }
 
-func (s *socket) transmit(data []byte) {
+func (s *Socket) transmit(data []byte) {
 	st := &s.stream
 	if s.kind == kindTCP {
 		if !st.foreign {
@@ -183,7 +183,7 @@ func (s *socket) transmit(data []byte) {
 	st.peer.source.Notify(poll.Readable)
 }
 
-func (p *process) shutDown(s *socket, how int) unix.Errno {
+func (k *Stack) shutDown(s *Socket, how int) unix.Errno {
 	st := &s.stream
 	reading, writing := how != unix.SHUT_WR, how != unix.SHUT_RD
 	switch {
@@ -192,7 +192,7 @@ func (p *process) shutDown(s *socket, how int) unix.Errno {
 	case s.listening:
 		if reading {
 			s.listening = false
-			p.resetBacklog(s)
+			s.resetBacklog()
 			s.source.Notify(poll.AnyEvent)
 		}
 		return 0
