@@ -43,8 +43,6 @@ type run struct {
 	// amidFaults is set during the phase of the faults, which lists the planned and injected ones.
 	amidFaults bool
 	faults     []sim.Fault
-	// beforeVersion3 is as in kernel.Options.
-	beforeVersion3 bool
 
 	// lastLines has the latest output of each host, and unchecked what Test.Invariant has not seen.
 	lastLines map[string][]string
@@ -73,10 +71,8 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	current = r
 	config.Seed = script.Seed
 	r.booted, r.exits, r.lastLines = map[string]time.Duration{}, map[string]exit{}, map[string][]string{}
-	r.beforeVersion3 = script.Version == "1" || script.Version == "2"
 	r.kernel, err = kernel.New(kernel.Options{
-		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Coverage: coverageDirectory(),
-		Version1: script.Version == "1", BeforeVersion3: r.beforeVersion3, Accesses: r.accesses,
+		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Coverage: coverageDirectory(), Accesses: r.accesses,
 		Output: r.output, Line: r.recordLine, Note: r.note, Inject: r.inject, Exit: r.recordExit, Event: r.beginEvent,
 	})
 	if err != nil {

@@ -67,22 +67,6 @@ func dialLate() string {
 	return say(errorOf(net.Dial("tcp", "a:80")))
 }
 
-func countConnections() {
-	listener := must(net.Listen("tcp", ":80"))
-	for n := 1; ; n++ {
-		c := must(listener.Accept())
-		fmt.Fprint(c, n)
-		c.Close()
-	}
-}
-
-// dialTwice returns what it reads from its second connection.
-func dialTwice() string {
-	dialLate()
-	time.Sleep(4 * time.Second)
-	return string(must(io.ReadAll(must(net.Dial("tcp", "a:80")))))
-}
-
 func sendHalf() {
 	must(accept(":80").Write([]byte("half")))
 	rest()
@@ -114,13 +98,9 @@ const (
 )
 
 var scenes = map[string]scene{
-	"kill is EOF":          {server: sendHalf, client: readToEnd, plan: "1s kill hosts=a for=2h", want: "4 <nil> at 2s"},
-	"kill in version 1":    {server: sendHalf, client: readToEnd, plan: "1s kill hosts=a for=2h", version: "1", want: "4 ECONNRESET at 2s"},
-	"timeout in version 1": {server: acceptAndRest, client: dialLate, plan: partitioned, version: "1", want: "ETIMEDOUT at 8s"},
-	"late accept in version 1": {
-		server: countConnections, client: dialTwice, version: "1", want: "2 at 12s",
-		plan: "1s partition-one-way hosts=a for=9s\n1s pause hosts=a for=9s",
-	},
+	"kill is EOF":           {server: sendHalf, client: readToEnd, plan: "1s kill hosts=a for=2h", want: "4 <nil> at 2s"},
+	"a fault in version 1":  {server: sendHalf, client: readToEnd, plan: "3s kill hosts=a for=2h", version: "1", want: "4 <nil> at 3s"},
+	"an input in version 2": {server: sendHalf, client: readToEnd, plan: "3s input a SIGTERM", version: "2", want: "4 <nil> at 3s"},
 	"kill with unread data": {
 		server: acceptAndRest, client: writeAndRead, plan: "3s kill hosts=a for=2h", want: "<nil> ECONNRESET at 3s",
 	},
@@ -212,7 +192,7 @@ func TestTwoHostsAsOnLinux(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, path := scenes[name], filepath.Join(t.TempDir(), "scene.sim")
-			script := sim.Script{Program: "goroutines", Version: "2", Scenario: "TestTwoHostsAsOnLinux", Seed: 1}
+			script := sim.Script{Program: "goroutines", Version: "3", Scenario: "TestTwoHostsAsOnLinux", Seed: 1}
 			if s.version != "" {
 				script.Version = s.version
 			}

@@ -12,9 +12,8 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// scriptVersion is the version of new scripts. Those of version 1 were saved by release 0.2.0,
-// whose simulated machine was less like Linux. Those of version 2 have fewer scheduling points. See
-// kernel.Options.
+// scriptVersion is the version of new scripts. A script of an earlier version runs with all its
+// faults and inputs, but its goroutines may have another schedule than when it was saved.
 const scriptVersion = "3"
 
 // draw generates the script for a seed.

@@ -80,7 +80,7 @@ func (r *run) awaitSoundHosts() {
 
 func (r *run) findDefect(host Host) *defect {
 	s := r.kernel.Inspect(r.world.Host(host.Name))
-	checksDeadlocks := !r.beforeVersion3 && !slices.Contains(r.test.Tolerate, checkDeadlock)
+	checksDeadlocks := !slices.Contains(r.test.Tolerate, checkDeadlock)
 	switch {
 	case checksDeadlocks && s.Cycle() != "":
 		return &defect{sim.Stalled, checkDeadlock, "goroutines of " + host.Name + " wait for each other's locks"}

@@ -31,10 +31,7 @@ var (
 // drawChances decides how the goroutines are disturbed during the next step.
 func (p *process) drawChances() (c caller.Chances) {
 	if p.host.Point(PointPreempt) {
-		c.Preempt = preemption
-		if !p.kernel.options.BeforeVersion3 {
-			c.Yield = preemption
-		}
+		c.Preempt, c.Yield = preemption, preemption
 	}
 	switch {
 	case p.host.Point(PointPause):

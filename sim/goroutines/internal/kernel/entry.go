@@ -45,7 +45,7 @@ func (p *process) enter(c *caller.Call) (result, errno uintptr) {
 // chargeWrite lets a large write take some nanoseconds, so that a program can divide by its
 // duration. A child needs no such help, because its clock advances at each reading.
 func (p *process) chargeWrite(size int) {
-	if d := time.Duration(size / largeWrite); d > 0 && p.child == nil && !p.kernel.options.Version1 {
+	if d := time.Duration(size / largeWrite); d > 0 && p.child == nil {
 		p.reading = p.monotonic() + d
 		p.goroutines.Advance(int64(d))
 	}

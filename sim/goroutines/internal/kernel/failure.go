@@ -39,7 +39,7 @@ func (p *process) panicked(value any) {
 // givesUp reports whether a panic is the program's answer to an error of the disk. An error of the
 // runtime, such as a nil pointer, is never deliberate. A child sends only the text of the value.
 func (p *process) givesUp(value any) bool {
-	return p.diskFailed && !p.kernel.options.BeforeVersion3 && !strings.HasPrefix(fmt.Sprint(value), "runtime error: ")
+	return p.diskFailed && !strings.HasPrefix(fmt.Sprint(value), "runtime error: ")
 }
 
 // spins fails the run for a step that has taken too long.

@@ -53,9 +53,7 @@ func New(options Options) (*Kernel, error) {
 	if err != nil {
 		return nil, fmt.Errorf("memfd_create: %w", err)
 	}
-	k := &Kernel{options: options, initial: initial, pages: files.Pages{Descriptor: pages}, network: sockets.NewNetwork()}
-	k.network.Version1 = options.Version1
-	return k, nil
+	return &Kernel{options: options, initial: initial, pages: files.Pages{Descriptor: pages}, network: sockets.NewNetwork()}, nil
 }
 
 // Boot starts a program on a host. It is for the Boot method of a sim.Program.

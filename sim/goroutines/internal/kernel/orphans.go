@@ -13,9 +13,6 @@ import (
 // process takes its locks with it, but here a global one would stay locked for all later boots. The
 // kernel must not be locked. The host of running may be booting.
 func (k *Kernel) releaseOrphanedLocks(running *process) {
-	if k.options.BeforeVersion3 {
-		return
-	}
 	for _, p := range k.shared {
 		isDead := p.machine.process != p || !p.host.Up()
 		// A goroutine that has died waiting for a lock must take it when its turn comes, or the

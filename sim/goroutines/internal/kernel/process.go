@@ -92,7 +92,6 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	p := &process{
 		kernel: k, machine: m, host: m.host, input: program.Input,
 		draws: m.host.Moments("goroutines"), delayMoments: m.host.Moments("delays"),
-		id:          firstProcessID,
 		environment: slices.Clone(program.Env),
 	}
 	p.descriptors = descriptorTable{
@@ -103,9 +102,7 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	p.memory.process = p
 	p.attributes = attributes{started: p.monotonic(), args: program.Args}
 	draws := m.host.Moments("process").At(m.host.World().Now())
-	if !k.options.Version1 {
-		p.id += draws.IntN(lastProcessID - firstProcessID + 1)
-	}
+	p.id = firstProcessID + draws.IntN(lastProcessID-firstProcessID+1)
 	if program.Executable == "" {
 		p.globals = newGlobals(append([]string{m.host.Name()}, program.Args...))
 	} else {

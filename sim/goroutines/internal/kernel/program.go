@@ -39,12 +39,6 @@ type Options struct {
 	// Coverage, if not empty, is the real directory to which children write their coverage
 	// counters.
 	Coverage string
-	// Version1 is set for a script of that version, which must have the run that it had when it was
-	// saved.
-	Version1 bool
-	// BeforeVersion3 is set for a script of version 1 or 2. Its goroutines yield at fewer places,
-	// its dead processes keep their locks, and a panic after a disk error fails it.
-	BeforeVersion3 bool
 	// Line receives each line that a process prints, without the newline.
 	Line func(h *sim.Host, line string)
 	// Note receives a description of something that begins now on a host. It is called only if the

@@ -68,7 +68,7 @@ var families = []struct{ prefixes, advice string }{
 // program is to blame, so the failure has no stack.
 func (p *process) BacklogOverflows(waiting int) {
 	const name = "listen backlog"
-	if options := &p.kernel.options; options.Version1 || slices.Contains(options.Tolerate, name) {
+	if slices.Contains(p.kernel.options.Tolerate, name) {
 		return
 	}
 	p.fail(Unsupported, name, fmt.Sprintf("a listener has not accepted %d connections, and Linux would delay further ones. "+

@@ -81,9 +81,7 @@ func (p *process) request(name string, argument any) any {
 	case "enable signal", "disable signal", "ignore signal", "await signal":
 		return p.childSignalRequest(name, argument)
 	case "IPv6": // any answer but nil means that the host has it
-		if !p.kernel.options.Version1 {
-			return 1
-		}
+		return 1
 	case "address":
 		return p.host.Address().String()
 	case "lookup":

@@ -13,9 +13,6 @@ import (
 
 // A Network holds what the packets of the simulated network cannot carry from host to host.
 type Network struct {
-	// Version1 is as in kernel.Options.
-	Version1 bool
-
 	hosts []*sim.Host // that have had a stack
 	// dialers lets the accepting end of a stream find the dialing end.
 	dialers map[transport.StreamID]*Socket
@@ -95,11 +92,7 @@ func (n *Network) NewStack(c Config) *Stack {
 	if !slices.Contains(n.hosts, c.Host) {
 		n.hosts = append(n.hosts, c.Host)
 	}
-	// A script of version 1 keeps the TCP of step functions, on whose timeouts and resets its bug
-	// may depend.
-	if !n.Version1 {
-		c.Host.World().Network().UseTCP(c.Host.Address())
-	}
+	c.Host.World().Network().UseTCP(c.Host.Address())
 	return &Stack{
 		network: n, host: c.Host, process: c.Process, descriptors: c.Descriptors, files: c.Files, waiter: c.Waiter, listen: c.Listen,
 		buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*Socket{},

@@ -123,10 +123,6 @@ func (k *Stack) streamChanged(e *sim.Event) {
 		events = poll.Readable | poll.EventsIf(s.stream.receivedEnd, poll.AnyEvent)
 	case e.Kind == sim.EventStreamClosed:
 		k.removeStream(s)
-		// In version 1, a paused listener still accepts a dial that has timed out.
-		if k.network.Version1 && !s.connected {
-			k.network.dialers[s.stream.id] = s
-		}
 		s.streamClosed(e.Reason)
 	case s.stream.refused:
 		s.breakConnection(unix.ECONNREFUSED)
