@@ -59,8 +59,10 @@ type Address struct {
 	remote uintptr
 }
 
+// IsNull reports whether a is the null pointer.
 func (a Address) IsNull() bool { return a.local == nil && a.remote == 0 }
 
+// Add returns the address that is some bytes after a.
 func (a Address) Add(offset uintptr) Address {
 	if a.call != nil {
 		return Address{call: a.call, remote: a.remote + offset}
@@ -84,6 +86,7 @@ func (a Address) Read(size int) []byte {
 	return unsafe.Slice((*byte)(a.local), size)
 }
 
+// Write copies data to a. A child gets them before it next runs.
 func (a Address) Write(data []byte) {
 	if a.call != nil && len(data) > 0 {
 		a.call.poke(a.remote, data)

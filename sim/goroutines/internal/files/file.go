@@ -35,7 +35,10 @@ const (
 	deviceOutput
 )
 
+// Readable reports whether f was opened for reading.
 func (f *File) Readable() bool { return f.flags&unix.O_ACCMODE != unix.O_WRONLY }
+
+// Writable reports whether f was opened for writing.
 func (f *File) Writable() bool { return f.flags&unix.O_ACCMODE != unix.O_RDONLY }
 
 // Path returns the path under which the file was last linked.

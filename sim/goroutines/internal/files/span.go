@@ -2,13 +2,15 @@
 
 package files
 
-// A Span is a range of a file.
+// A Span is a range of a file. It includes Start, but not End.
 type Span struct{ Start, End int64 }
 
 var wholeFile = Span{0, MaxSize}
 
+// Empty reports whether s has no byte.
 func (s Span) Empty() bool { return s.Start >= s.End }
 
+// Intersect returns the bytes that are in both spans.
 func (s Span) Intersect(other Span) Span {
 	return Span{max(s.Start, other.Start), min(s.End, other.End)}
 }
