@@ -90,17 +90,22 @@ func (h *testHost) names() map[string]int {
 	return names
 }
 
+var operations = []string{"rename", "append", "sync directory", "sync", "remove", "kill"}
+
 // act performs a random operation on both the host and the model.
 func (m *crashModel) act(t *rapid.T, h *testHost) {
-	at := rapid.SampledFrom(testPaths).Draw(t, "path")
-	inode := h.names()[at]
-	operation := rapid.SampledFrom([]string{"append", "sync", "rename", "sync directory", "remove", "kill"}).Draw(t, "operation")
+	operation := rapid.SampledFrom(operations).Draw(t, "operation")
+	names, paths := h.names(), testPaths
+	if operation != "append" && len(names) > 0 {
+		paths = slices.Sorted(maps.Keys(names))
+	}
+	at := rapid.SampledFrom(paths).Draw(t, "path")
+	inode := names[at]
 	switch {
 	case operation == "sync directory":
 		h.sync(path.Dir(at))
 		m.noteSync(path.Dir(at))
 	case operation == "kill":
-		names := h.names()
 		h.suffer(sim.FaultKill)
 		if !maps.Equal(h.names(), names) || inode != 0 && h.read(at) != m.written[inode] {
 			t.Fatalf("a kill has changed the names %v to %v, or the content of %s", names, h.names(), at)
@@ -152,7 +157,7 @@ func TestWhatAPowerLossMayKeep(t *testing.T) {
 			ordered: rapid.Bool().Draw(t, "ordered"), durable: map[string]int{}, written: map[int]string{}, synced: map[int]int{},
 		}
 		h := newTestHost(rapid.Uint64().Draw(t, "seed"), directories("/a", "/b"), m.ordered)
-		for range 4 {
+		for range 8 {
 			for range rapid.IntRange(3, 10).Draw(t, "operations") {
 				m.act(t, h)
 			}
