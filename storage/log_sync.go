@@ -182,26 +182,35 @@ func (l *Log) switchTo(s *segment, file File) (older File, target syncPoint, err
 // Release declares that the records before a position are no longer needed. It removes the segments
 // that hold only such records, except the last segment.
 func (l *Log) Release(before uint64) error {
+	for {
+		if more, err := l.ReleaseOldest(before); !more {
+			return err
+		}
+	}
+}
+
+// ReleaseOldest is Release for at most one segment, so that the caller can sync between two
+// removals. It reports whether another call would remove more.
+func (l *Log) ReleaseOldest(before uint64) (more bool, err error) {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
-	for {
-		number, err := l.releasable(before)
-		if err != nil || number == 0 {
-			return err
-		}
-		// An earlier Release may have removed the file before it failed.
-		if err := l.removeSegment(number); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		// Sync each removal, because a later one surviving a crash without this one would leave a
-		// gap.
-		if err := l.directory.Sync(); err != nil {
-			return l.failUnsynced(err)
-		}
-		l.mutex.Lock()
-		l.segments = l.segments[1:]
-		l.mutex.Unlock()
+	number, err := l.releasable(before)
+	if err != nil || number == 0 {
+		return false, err
 	}
+	// An earlier Release may have removed the file before it failed.
+	if err := l.removeSegment(number); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	// Sync each removal, because a later one surviving a crash without this one would leave a gap.
+	if err := l.directory.Sync(); err != nil {
+		return false, l.failUnsynced(err)
+	}
+	l.mutex.Lock()
+	l.segments = l.segments[1:]
+	l.mutex.Unlock()
+	number, err = l.releasable(before)
+	return number != 0, err
 }
 
 // releasable returns the oldest segment's number if it can be released, and otherwise 0.

@@ -5,15 +5,30 @@ import "github.com/ember-cluster/ember/storage"
 // The functions of this file wait for the disk. They do not use the Machine, so that the driver can
 // go on appending meanwhile.
 
-// SyncAndRelease makes the written records durable, and returns the durable position. Only then
-// does it remove the records before a position, so that the old copy of the data is never removed
-// before the new one is safe.
-func SyncAndRelease(log *storage.Log, before uint64) (position uint64, err error) {
-	position, err = log.Sync()
-	if err != nil {
-		return 0, err
+// Removal is what one sync removes: at most Segments segments, which have only records before
+// Before.
+type Removal struct {
+	Before   uint64
+	Segments int64
+}
+
+// Outcome is the result of a sync that has succeeded.
+type Outcome struct {
+	// Position is the position up to which the log is durable.
+	Position uint64
+	// More is set if released segments are left for the next sync.
+	More bool
+}
+
+// SyncAndRelease makes the written records durable. Only then does it remove released records, so
+// that the old copy of the data is never removed before the new one is safe.
+func SyncAndRelease(log *storage.Log, removal Removal) (outcome Outcome, err error) {
+	outcome.Position, err = log.Sync()
+	outcome.More = err == nil
+	for i := int64(0); outcome.More && i < removal.Segments; i++ {
+		outcome.More, err = log.ReleaseOldest(removal.Before)
 	}
-	return position, log.Release(before)
+	return outcome, err
 }
 
 // Reopen tries to reopen a failed log on a disk with room bytes of free space, and returns its last

@@ -29,7 +29,7 @@ type Machine struct {
 	// forced makes the next sync due at once.
 	forced bool
 	// Records before release are no longer needed, and those before released have been removed. The
-	// running sync removes those before releasing.
+	// running sync removes some of those before releasing.
 	release, releasing, released uint64
 
 	// failure is the error that disabled the log, until it is reopened.
@@ -49,7 +49,7 @@ type Work uint8
 const (
 	// Wait means that nothing is due yet.
 	Wait Work = iota
-	// Sync makes the written records durable, and removes the released ones.
+	// Sync makes the written records durable, and removes some of the released ones.
 	Sync
 	// Announce reports the written records without a sync.
 	Announce
@@ -202,25 +202,35 @@ func (m *Machine) Announce() Report {
 	return Report{Kind: Written, Position: m.last}
 }
 
-// BeginSync begins a sync, and returns the position to pass to SyncAndRelease. If ok is false, the
+// BeginSync begins a sync, and returns the Removal to pass to SyncAndRelease. If ok is false, the
 // log has failed since Next chose this work, and the driver must not sync it or call EndSync.
-func (m *Machine) BeginSync() (before uint64, ok bool) {
+//
+// A sync removes only a few of the released segments, because the next one waits for it, and a
+// rewrite may release hundreds. It removes more than it writes, so the log shrinks under any load.
+func (m *Machine) BeginSync() (removal Removal, ok bool) {
 	if m.failure != nil {
-		return 0, false
+		return Removal{}, false
+	}
+	removal = Removal{Before: m.release, Segments: 1}
+	if size := m.Limits.SegmentSize; size > 0 {
+		removal.Segments += m.unsynced / size
 	}
 	m.unsynced = 0
 	m.forced = false
 	m.releasing = m.release
-	return m.releasing, true
+	return removal, true
 }
 
 // EndSync takes the results of SyncAndRelease.
-func (m *Machine) EndSync(position uint64, err error) Report {
+func (m *Machine) EndSync(outcome Outcome, err error) Report {
 	if err != nil {
 		return m.fail(err)
 	}
-	m.released = max(m.released, m.releasing)
+	if !outcome.More {
+		m.released = max(m.released, m.releasing)
+	}
 	m.RetryDelay = min(m.RetryDelay, m.Limits.MinRetryDelay)
+	position := outcome.Position
 	if position <= m.durable {
 		return Report{}
 	}

@@ -80,8 +80,9 @@ func (l *testLog) expectReport(got, want Report) {
 func (l *testLog) sync(after time.Duration) (before uint64) {
 	l.t.Helper()
 	l.expect(Sync, after)
-	before, _ = l.BeginSync()
-	l.expectReport(l.EndSync(l.Last(), nil), Report{Kind: Synced, Position: l.Last()})
+	removal, _ := l.BeginSync()
+	before = removal.Before
+	l.expectReport(l.EndSync(Outcome{Position: l.Last()}, nil), Report{Kind: Synced, Position: l.Last()})
 	return before
 }
 
@@ -102,7 +103,7 @@ func TestEverySecondCountsFromTheFirstUnsyncedRecord(t *testing.T) {
 	l.BeginSync()
 	l.add(10)
 	l.now += 400 * time.Millisecond // a slow sync does not postpone the next
-	l.expectReport(l.EndSync(2, nil), Report{Kind: Synced, Position: 2})
+	l.expectReport(l.EndSync(Outcome{Position: 2}, nil), Report{Kind: Synced, Position: 2})
 	l.sync(600 * time.Millisecond)
 	l.expectIdle()
 }
@@ -156,7 +157,7 @@ func TestRequestDuringASyncCausesAnother(t *testing.T) {
 		l.BeginSync()
 		l.add(10)
 		l.RequestSync()
-		l.expectReport(l.EndSync(1, nil), Report{Kind: Synced, Position: 1})
+		l.expectReport(l.EndSync(Outcome{Position: 1}, nil), Report{Kind: Synced, Position: 1})
 		l.sync(0)
 		l.RequestSync()
 		l.expectIdle()
@@ -170,7 +171,7 @@ func TestReleaseWaitsForASyncThatBeginsAfterIt(t *testing.T) {
 		l.BeginSync()
 		l.add(10)
 		l.Release(2)
-		l.EndSync(1, nil)
+		l.EndSync(Outcome{Position: 1}, nil)
 		if _, removed := l.Released(); removed {
 			t.Fatal("the earlier sync has removed the records")
 		}
@@ -188,7 +189,7 @@ func TestFailedLogDoesNothingUntilItIsRetried(t *testing.T) {
 		l.BeginSync()
 		l.add(10)
 		l.expectReport(l.AppendFailed(30, errDisk), Report{Kind: Failed, Err: errDisk})
-		l.expectReport(l.EndSync(0, errors.New("a later error")), Report{})
+		l.expectReport(l.EndSync(Outcome{}, errors.New("a later error")), Report{})
 		if err := l.Admit(40); err != errDisk || l.Unwritten() != 70 {
 			t.Fatalf("Admit returns %v, and %d bytes are unwritten", err, l.Unwritten())
 		}
@@ -248,10 +249,10 @@ func TestReleaseIsCancelledIfReportedRecordsAreLost(t *testing.T) {
 		l.Announce()
 		l.Release(2)
 		l.BeginSync()
-		l.EndSync(0, errDisk)
+		l.EndSync(Outcome{}, errDisk)
 		l.EndReopen(l.now, uint64(last), nil)
-		if before, _ := l.BeginSync(); before != want {
-			t.Errorf("reopened at %d, the log releases before %d, want %d", last, before, want)
+		if removal, _ := l.BeginSync(); removal.Before != want {
+			t.Errorf("reopened at %d, the log releases before %d, want %d", last, removal.Before, want)
 		}
 	}
 }
@@ -292,5 +293,15 @@ func TestRepliesAreDroppedAfterAnAcknowledgedRecordIsRejected(t *testing.T) {
 	}
 	if again := *r.TakeUnanswered(); len(again) > 0 {
 		t.Errorf("clients %v are reported twice", again)
+	}
+}
+
+// The bound on the size of the data log relies on this.
+func TestASyncRemovesMoreThanItWrites(t *testing.T) {
+	l := newTestLog(t, SyncEverySecond)
+	l.add(segmentSize * 5 / 2)
+	l.Release(1)
+	if removal, _ := l.BeginSync(); removal.Segments != 3 {
+		t.Errorf("a sync of two and a half segments removes %d", removal.Segments)
 	}
 }

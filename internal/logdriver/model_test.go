@@ -181,8 +181,8 @@ func (m *driverModel) work(t *rapid.T) {
 }
 
 func (m *driverModel) beginSync(t *rapid.T) {
-	if before, ok := m.machine.BeginSync(); !ok || before != m.release {
-		t.Fatalf("the sync begins: %t, and removes the records before %d, want %d", ok, before, m.release)
+	if removal, ok := m.machine.BeginSync(); !ok || removal.Before != m.release {
+		t.Fatalf("the sync begins: %t, and removes the records before %d, want %d", ok, removal.Before, m.release)
 	}
 	m.syncing, m.policyChanged = true, false
 	m.syncEnd, m.removing = m.last(), m.release
@@ -194,14 +194,14 @@ func (m *driverModel) beginSync(t *rapid.T) {
 func (m *driverModel) endSync(t *rapid.T) {
 	m.syncing = false
 	if diskFails(t) {
-		m.fail(t, m.machine.EndSync(0, errDisk))
+		m.fail(t, m.machine.EndSync(Outcome{}, errDisk))
 		return
 	}
 	var want Report
 	if m.syncEnd > m.durable() {
 		want = Report{Kind: Synced, Position: m.syncEnd}
 	}
-	expectReport(t, m.machine.EndSync(m.syncEnd, nil), want)
+	expectReport(t, m.machine.EndSync(Outcome{Position: m.syncEnd}, nil), want)
 	m.removed, m.retryDelay = m.removing, MinRetryDelay
 	for _, r := range m.records[:m.syncEnd] {
 		r.reported, r.durable = true, true

@@ -35,7 +35,7 @@ import (
 //	 64 MiB   auto-aof-rewrite-min-size
 //	 32 MiB   writes that are not paid for (maxOwed)
 //	 96 MiB   released records in the segment in which the last rewrite began (maxQueuedAtBegin)
-//	256 MiB   what queues for the disk while it removes the released segments (backlog.go)
+//	256 MiB   what queues for the disk until it removes the first released segment (backlog.go)
 type Rewriter struct {
 	// machine writes the pages and paces them.
 	machine *shard.Rewrite

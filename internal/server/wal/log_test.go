@@ -235,3 +235,47 @@ func TestSyncerReopensFailedLog(t *testing.T) {
 		t.Errorf("%d more failures, opened %d times more", len(p.failed), len(p.reopened))
 	}
 }
+
+// slowRemovals is a directory in which the removal of a file takes a time.
+type slowRemovals struct {
+	storage.Directory
+	takes time.Duration
+}
+
+func (d slowRemovals) Remove(name string) error {
+	<-time.After(d.takes)
+	return d.Directory.Remove(name)
+}
+
+// The wait for a sync must not grow with the number of segments that a rewrite has released.
+func TestSyncsGoOnWhileSegmentsAreRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const segments, removal = 30, 200 * time.Millisecond
+		disk := servertest.OpenFaultyDisk(t, t.TempDir())
+		defer disk.Close()
+		log := New(slowRemovals{disk, removal}, storage.LogOptions{Name: "test", SegmentSize: 4096}, logdriver.SyncAlways)
+		if err := log.Open(nil); err != nil {
+			t.Fatal(err)
+		}
+		defer log.Close()
+		p := &testLog{Log: log, t: t, persisted: make(chan uint64, 1000)}
+		p.Start(Events{Persisted: func(position uint64) { p.persisted <- position }, Slow: func(int64) {}})
+		defer p.Finish()
+		for range segments {
+			p.write(strings.Repeat("x", 4096))
+			p.awaitPersisted()
+		}
+		p.ReleaseBefore(p.last + 1)
+		for removed := false; !removed; _, _, removed = p.Usage() {
+			began := time.Now()
+			p.write("a")
+			p.awaitPersisted()
+			if took := time.Since(began); took > 2*removal {
+				t.Fatalf("a sync took %v", took)
+			}
+		}
+		if first := p.Storage.First(); first != segments+1 {
+			t.Errorf("the log begins with record %d", first)
+		}
+	})
+}

@@ -55,7 +55,7 @@ func (l *Log) announce() {
 
 func (l *Log) sync() {
 	l.mutex.Lock()
-	before, ok := l.machine.BeginSync()
+	removal, ok := l.machine.BeginSync()
 	l.syncing = ok
 	l.mutex.Unlock()
 	if !ok {
@@ -63,13 +63,13 @@ func (l *Log) sync() {
 	}
 
 	watch := time.AfterFunc(SlowSync, l.reportSlow)
-	position, err := logdriver.SyncAndRelease(l.Storage, before)
+	outcome, err := logdriver.SyncAndRelease(l.Storage, removal)
 	watch.Stop()
 
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.syncing = false
-	l.report(l.machine.EndSync(position, err))
+	l.report(l.machine.EndSync(outcome, err))
 }
 
 // Flush syncs the records written after Finish, and reports whether there were any.

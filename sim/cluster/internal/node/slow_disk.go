@@ -85,23 +85,23 @@ type slowSync struct {
 	// log is the log being synced, or nil, and disk is its disk.
 	log  *storage.Log
 	disk *slowDisk
-	// release is the position before which the sync removes records.
-	release uint64
+	// removal is what the sync removes.
+	removal logdriver.Removal
 	stopped bool
 
-	position uint64
-	err      error
+	outcome logdriver.Outcome
+	err     error
 }
 
 // begin starts logdriver.SyncAndRelease.
-func (s *slowSync) begin(log *storage.Log, release uint64, disk *slowDisk, source *random.Stream) {
+func (s *slowSync) begin(log *storage.Log, removal logdriver.Removal, disk *slowDisk, source *random.Stream) {
 	disk.early = source.Chance(random.Million / 2)
 	disk.quick = 0
 	if source.Chance(random.Million / 4) {
 		disk.quick = 1 + source.IntN(5)
 	}
 	s.log = log
-	s.release = release
+	s.removal = removal
 	s.disk = disk
 	if s.resume == nil {
 		s.resume, s.abandon = iter.Pull(s.run)
@@ -113,7 +113,7 @@ func (s *slowSync) begin(log *storage.Log, release uint64, disk *slowDisk, sourc
 func (s *slowSync) run(yield func(stopped bool) bool) {
 	for alive := true; alive; alive = yield(false) {
 		s.disk.wait = func() bool { return yield(true) }
-		s.position, s.err = logdriver.SyncAndRelease(s.log, s.release)
+		s.outcome, s.err = logdriver.SyncAndRelease(s.log, s.removal)
 		s.disk.wait = nil
 	}
 }
@@ -122,13 +122,13 @@ func (s *slowSync) run(yield func(stopped bool) bool) {
 func (s *slowSync) busy() bool { return s.log != nil }
 
 // end completes the running sync and returns its results.
-func (s *slowSync) end() (position uint64, err error) {
+func (s *slowSync) end() (logdriver.Outcome, error) {
 	for s.stopped {
 		s.stopped, _ = s.resume()
 	}
 	s.log = nil
 	s.disk = nil
-	return s.position, s.err
+	return s.outcome, s.err
 }
 
 // close ends the coroutine after the process has died.

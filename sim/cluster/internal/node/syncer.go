@@ -118,8 +118,8 @@ func (s *syncer) schedule() {
 			return
 		case s.log.Durable() == s.log.Last():
 			// This sync only removes records, so it takes no time and has no position to report.
-			before, _ := s.machine.BeginSync()
-			s.deliver(s.machine.EndSync(logdriver.SyncAndRelease(s.log, before)))
+			removal, _ := s.machine.BeginSync()
+			s.deliver(s.machine.EndSync(logdriver.SyncAndRelease(s.log, removal)))
 		default:
 			// The sync begins after this step, so that it covers the step's remaining records.
 			s.syncing = true
@@ -160,8 +160,8 @@ func (s *syncer) beginSync() {
 		return
 	}
 	s.begun = true
-	if before, ok := s.machine.BeginSync(); ok {
-		s.running.begin(s.log, before, s.disk, s.draws.At(s.driver.env.Now()))
+	if removal, ok := s.machine.BeginSync(); ok {
+		s.running.begin(s.log, removal, s.disk, s.draws.At(s.driver.env.Now()))
 	}
 }
 
