@@ -114,12 +114,14 @@ func (b *Bus) send(id transport.StreamID, l *busStream, data []byte) {
 		b.inner.SendStream(id, data)
 		return
 	}
-	b.sealed = l.stream.Seal(b.sealed[:0], data)
-	b.inner.SendStream(id, b.sealed)
-	if cap(b.sealed) > maxRetainedBuffer {
-		b.sealed = nil
+	for piece := range slices.Chunk(data, maxSealedAtOnce) {
+		b.sealed = l.stream.Seal(b.sealed[:0], piece)
+		b.inner.SendStream(id, b.sealed)
 	}
 }
+
+// maxSealedAtOnce bounds the buffer for sealed bytes, so that the bus can keep it.
+const maxSealedAtOnce = 16 * maxContent
 
 // CloseStream implements transport.Bus. Bytes queued during the handshake are sent first.
 func (b *Bus) CloseStream(id transport.StreamID) {

@@ -5,6 +5,7 @@ import (
 	"crypto/cipher"
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 )
 
 const (
@@ -262,6 +263,8 @@ func (s *Stream) handleRecord(r *Received, record []byte) error {
 // Seal appends data to dst as sealed records. It panics if the stream is not confirmed.
 func (s *Stream) Seal(dst, data []byte) []byte {
 	s.mustBeConfirmed()
+	// The cipher would grow dst by only one record at a time, and copy it for each.
+	dst = slices.Grow(dst, len(data)+(len(data)/maxContent+1)*recordOverhead)
 	for len(data) > 0 {
 		part := data[:min(len(data), maxContent)]
 		dst = s.out.seal(s.secret, dst, recordData, part)
@@ -301,6 +304,7 @@ func (d *direction) seal(s *secret, dst []byte, kind byte, content []byte) []byt
 
 // open verifies the direction's next record, and appends its content.
 func (d *direction) open(s *secret, dst, record []byte) ([]byte, error) {
+	dst = slices.Grow(dst, len(record)-recordOverhead) // as in Seal
 	dst, err := d.key(s).Open(dst, d.nonce.of(d.number), record[recordHeader:], record[:recordHeader])
 	if err != nil {
 		return nil, refuse(Forged)

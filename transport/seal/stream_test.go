@@ -236,3 +236,17 @@ func TestStreamGenerations(t *testing.T) {
 		t.Error("the key is the same")
 	}
 }
+
+// A buffer that grew by one record at a time would make the cost of a write quadratic.
+func TestLargeWritesGrowTheirBuffersRarely(t *testing.T) {
+	const records = 128
+	p, data := openPair(t), make([]byte, records*maxContent)
+	allocations := testing.AllocsPerRun(1, func() {
+		if got := p.receive(p.acceptor, p.opener.Seal(nil, data)).Data; len(got) != len(data) {
+			t.Fatalf("%d bytes arrived", len(got))
+		}
+	})
+	if allocations > records/4 {
+		t.Errorf("%v allocations for %d records", allocations, records)
+	}
+}
