@@ -146,6 +146,14 @@ type DiskMeasured struct {
 	WasReached bool
 }
 
+// MemoryMeasured reports that the memory available to the process has changed, as when its
+// container is resized.
+type MemoryMeasured struct {
+	// Limit replaces Options.MemoryLimit, and System replaces Options.Process.SystemMemory.
+	Limit  int64
+	System uint64
+}
+
 // DataRecords carries the next records of the DataLog. A driver that keeps one delivers them after
 // Start and before it appends to that log. Clients get LOADING until the last one.
 type DataRecords struct {
@@ -236,6 +244,7 @@ func (*Persisted) event()        {}
 func (*LogFailed) event()        {}
 func (*LogReopened) event()      {}
 func (*DiskMeasured) event()     {}
+func (*MemoryMeasured) event()   {}
 func (*DataRecords) event()      {}
 func (*DataRead) event()         {}
 func (*DeadlineReached) event()  {}

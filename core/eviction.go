@@ -29,6 +29,13 @@ func (h evictionHost) Evict(mutation *keyspace.Mutation) {
 // HeldMemory returns the bytes that count toward maxmemory, plus the free space between keys.
 func (n *Node) HeldMemory() int64 { return n.space.Memory().Total() + int64(n.clients.Memory()) }
 
+// memoryMeasured handles the MemoryMeasured event.
+func (n *Node) memoryMeasured(e *MemoryMeasured) {
+	n.memory.SetCeiling(max(e.Limit, 0))
+	n.info.SetSystemMemory(e.System)
+	n.updateGates()
+}
+
 // PurgeMemory implements command.Purger.
 func (n *Node) PurgeMemory() {
 	if n.options.PurgeMemory != nil {

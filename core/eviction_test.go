@@ -305,3 +305,18 @@ func TestTinyLimitRefusesAllWrites(t *testing.T) {
 	h.expect(0, "SET key value", outOfMemory)
 	h.expect(0, "GET key", "$-1\r\n")
 }
+
+func TestMemoryLimitIsReportedAndCanChange(t *testing.T) {
+	options := testOptions()
+	options.MemoryLimit = 1
+	h := openHarness(t, options)
+	h.open(9)
+	h.expect(0, "SET key value", outOfMemory)
+	h.step(&MemoryMeasured{Limit: 1 << 20, System: 2 << 20})
+	h.expect(0, "SET key value", replyOK)
+	h.expectInfo("maxmemory:1048576", "total_system_memory:2097152", "ember_evictable_keys:0")
+	for policy, keys := range map[string]string{"volatile-lru": "0", "allkeys-lru": "1"} {
+		h.expect(0, "CONFIG SET maxmemory-policy "+policy, replyOK)
+		h.expectInfo("ember_evictable_keys:" + keys)
+	}
+}

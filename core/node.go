@@ -244,6 +244,8 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 		n.logReopened(e)
 	case *DiskMeasured:
 		n.store.DiskMeasured(e.Free, e.Total, e.WasReached)
+	case *MemoryMeasured:
+		n.memoryMeasured(e)
 	case *DataRecords:
 		n.loadData(e)
 		n.memory.WarnIfDataExceed()

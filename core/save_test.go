@@ -13,7 +13,7 @@ import (
 // infoField returns a field of INFO persistence.
 func (h *harness) infoField(name string) string {
 	h.t.Helper()
-	for _, line := range strings.Split(h.do(9, "INFO persistence"), "\r\n") {
+	for _, line := range strings.Split(h.do(9, "INFO"), "\r\n") {
 		if value, found := strings.CutPrefix(line, name+":"); found {
 			return value
 		}

@@ -69,7 +69,7 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	// Catch signals before the ports open, because one may arrive as soon as they do.
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
-	limits := findMemoryLimits()
+	memory := newMemoryBudget(os.DirFS("/"), log)
 	notifier := &notifier{config: c, log: log, parent: report}
 	// Open the HTTP port first, so that a liveness probe succeeds while the directory is opened.
 	inspector := new(server.Inspector)
@@ -78,7 +78,7 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 		return err
 	}
 	defer probes.Close()
-	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, limits), Hooks: notifier.hooks(), Inspector: inspector})
+	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, memory), Hooks: notifier.hooks(), Inspector: inspector})
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 		log.Info("pprof server started", "address", address)
 	}
 	reopenLogOn(output, syscall.SIGHUP)
-	limits.apply(log)
+	memory.apply()
 
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -111,11 +111,11 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 }
 
 // newHost lets the node use the memory of the whole process.
-func newHost(c *config.Config, limits memoryLimits) server.Host {
+func newHost(c *config.Config, memory *memoryBudget) server.Host {
 	scavenger := newScavenger()
 	host := server.Host{
-		SystemMemory: limits.total(), Supervisor: serviceManager(c.Supervised),
-		MemoryLimit: limits.forData(), QueueLimit: limits.forQueue(), LagLimit: limits.forLag(),
+		SystemMemory: memory.first.total(), MeasureMemory: memory.measure, Supervisor: serviceManager(c.Supervised),
+		MemoryLimit: memory.forData(), QueueLimit: memory.first.forQueue(), LagLimit: memory.first.forLag(),
 		PurgeMemory: scavenger.purge, CollectGarbage: debug.FreeOSMemory, WatchMemory: scavenger.run,
 	}
 	if c.DisableTHP == "no" {

@@ -15,7 +15,7 @@ import (
 
 func TestHugePagesCanBeDisabled(t *testing.T) {
 	for word, want := range map[string]bool{"no": true, "yes": false, "YES": false} {
-		if asked := newHost(parse(t, "--disable-thp", word), memoryLimits{}).Allocated != nil; asked != want {
+		if asked := newHost(parse(t, "--disable-thp", word), &memoryBudget{}).Allocated != nil; asked != want {
 			t.Errorf("disable-thp %s: huge pages requested: %v", word, asked)
 		}
 	}

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -11,6 +12,8 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+
+	"github.com/ember-cluster/ember/core"
 )
 
 // memoryLimits is the memory available to the process, in bytes.
@@ -21,7 +24,47 @@ type memoryLimits struct {
 	container uint64
 }
 
-func findMemoryLimits() memoryLimits { return readMemoryLimits(os.DirFS("/")) }
+// memoryBudget divides the memory of the process, and follows changes of its limit.
+type memoryBudget struct {
+	root fs.FS
+	log  *slog.Logger
+	// first are the limits at the start, which fix the sizes of the queues, and last the latest.
+	first, last memoryLimits
+}
+
+func newMemoryBudget(root fs.FS, log *slog.Logger) *memoryBudget {
+	limits := readMemoryLimits(root)
+	return &memoryBudget{root: root, log: log, first: limits, last: limits}
+}
+
+// measure implements server.Host.MeasureMemory.
+func (b *memoryBudget) measure() core.MemoryMeasured {
+	root := &watchedFS{FS: b.root}
+	limits := readMemoryLimits(root)
+	if !root.failed {
+		resized := limits.container != b.last.container
+		b.last = limits
+		if resized {
+			b.apply()
+		}
+	}
+	return core.MemoryMeasured{Limit: b.forData(), System: b.last.total()}
+}
+
+// watchedFS records whether a file could not be opened for a passing reason, such as a lack of file
+// descriptors. That must not look as if the limit had been lifted.
+type watchedFS struct {
+	fs.FS
+	failed bool
+}
+
+// Open implements fs.FS.
+func (w *watchedFS) Open(name string) (fs.File, error) {
+	file, err := w.FS.Open(name)
+	lasting := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+	w.failed = w.failed || (err != nil && !lasting)
+	return file, err
+}
 
 // total returns the most that the process can use, or 0 if unknown.
 func (r memoryLimits) total() uint64 {
@@ -52,22 +95,28 @@ func (r memoryLimits) forLag() uint64 {
 // without a limit. It leaves out the process itself and both queues. That for the disk counts
 // twice, because large records fill only half of their buffers. A quarter of the rest covers
 // fragmentation, and free memory that has not been released yet.
-func (r memoryLimits) forData() int64 {
+func (b *memoryBudget) forData() int64 {
 	const process = 24 << 20
-	rest := int64(r.container) - process - 2*int64(r.forQueue()) - int64(r.forLag())
-	return max(rest/4*3, int64(r.container/4))
+	queues := b.first
+	if queues.container == 0 { // they have their default sizes, which they rarely reach
+		queues = b.last
+	}
+	container := int64(b.last.container)
+	rest := container - process - 2*int64(queues.forQueue()) - int64(queues.forLag())
+	return max(rest/4*3, container/4)
 }
 
 // apply sets the runtime's soft memory limit just below the container's, unless GOMEMLIMIT is set.
-func (r memoryLimits) apply(log *slog.Logger) {
-	if r.container == 0 {
-		return
+func (b *memoryBudget) apply() {
+	soft := int64(math.MaxInt64)
+	if container := b.last.container; container > 0 {
+		soft = int64(container / 100 * 95)
+		b.log.Info("container memory limit detected: the node evicts keys or rejects writes before reaching it",
+			"limit", container, "for_data", b.forData())
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(int64(r.container / 100 * 95))
+		debug.SetMemoryLimit(soft)
 	}
-	log.Info("container memory limit detected: the node evicts keys or rejects writes before reaching it",
-		"limit", r.container, "for_data", r.forData())
 }
 
 // readMemoryLimits reads Linux's /proc and /sys. On other systems it returns zeros.

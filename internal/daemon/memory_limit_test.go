@@ -1,6 +1,9 @@
 package daemon
 
 import (
+	"io/fs"
+	"log/slog"
+	"syscall"
 	"testing"
 	"testing/fstest"
 )
@@ -45,8 +48,9 @@ func TestContainerLimitIsFound(t *testing.T) {
 		if r.container != test.want || r.system != 16384000<<10 {
 			t.Errorf("%s: %+v, want a limit of %d", name, r, test.want)
 		}
-		if want := r.container; want > 0 && (r.total() != want || r.forData() < int64(want/4) || r.forData() > int64(want/4*3)) {
-			t.Errorf("%s: %d bytes are for data", name, r.forData())
+		data := (&memoryBudget{first: r, last: r}).forData()
+		if want := r.container; want > 0 && (r.total() != want || data < int64(want/4) || data > int64(want/4*3)) {
+			t.Errorf("%s: %d bytes are for data", name, data)
 		}
 	}
 }
@@ -55,10 +59,37 @@ func TestContainerLimitIsFound(t *testing.T) {
 func TestDerivedLimitsFitTheContainer(t *testing.T) {
 	for megabytes := uint64(128); megabytes <= 64<<10; megabytes *= 2 {
 		r := memoryLimits{container: megabytes << 20}
-		data := uint64(r.forData())
+		data := uint64((&memoryBudget{first: r, last: r}).forData())
 		worst := 26<<20 + data + data/16 + data/8 + 2*uint64(r.forQueue()) + r.forLag()
 		if r.forQueue() == 0 || r.forLag() == 0 || worst > r.container || data < r.container*45/100 {
 			t.Errorf("in %d MB, the data may take %d MB and the process %d MB", megabytes, data>>20, worst>>20)
 		}
+	}
+}
+
+// exhaustedFS is the file system of a process that has no file descriptor left.
+type exhaustedFS struct{}
+
+func (exhaustedFS) Open(string) (fs.File, error) { return nil, syscall.EMFILE }
+
+func TestBudgetFollowsAResizedContainer(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "off") // leaves the limit of the test's own runtime alone
+	limit := &fstest.MapFile{Data: []byte("134217728\n")}
+	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/\n")}, "sys/fs/cgroup/memory.max": limit}
+	budget := newMemoryBudget(root, slog.New(slog.DiscardHandler))
+	small := budget.measure()
+	limit.Data = []byte("1073741824\n")
+	large := budget.measure()
+	if small.Limit != 60<<20 || large.Limit < 700<<20 || large.System != 1<<30 {
+		t.Errorf("in 128 MB: %+v, in 1 GB: %+v", small, large)
+	}
+	budget.root = exhaustedFS{}
+	if got := budget.measure(); got != large {
+		t.Errorf("while the limit cannot be read: %+v", got)
+	}
+	budget.root = root
+	limit.Data = []byte("max\n")
+	if got := budget.measure(); got.Limit != 0 {
+		t.Errorf("without a limit: %+v", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/logging"
 )
@@ -42,6 +43,9 @@ type Host struct {
 	// memory that MemoryLimit does not count. 0 selects the default.
 	QueueLimit int
 	LagLimit   uint64
+	// MeasureMemory returns the current values of MemoryLimit and SystemMemory. The server calls it
+	// periodically, because a container can be resized.
+	MeasureMemory func() core.MemoryMeasured
 	// Supervisor names the service manager for INFO. It is empty if there is none.
 	Supervisor string
 	// Allocated is called with each large block of memory that the keyspace allocates.

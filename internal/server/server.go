@@ -124,6 +124,7 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 	s.loop.onBootDurable = func() {
 		background.Go(func() { s.watchBus(ctx) })
 		background.Go(func() { s.watchDiskSpace(ctx) })
+		background.Go(func() { s.watchMemoryLimit(ctx) })
 		background.Go(func() { s.reloadCertificates(ctx) })
 		if watch := s.options.Host.WatchMemory; watch != nil {
 			background.Go(func() { watch(ctx, s.loop.heldMemory) })

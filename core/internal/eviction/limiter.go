@@ -64,6 +64,23 @@ func (m *Limiter) SettingsChanged() {
 	m.EvictionPending = m.Limit > 0 || m.Behind
 }
 
+// SetCeiling replaces the limit that the driver has derived from its container.
+func (m *Limiter) SetCeiling(ceiling int64) {
+	m.ceiling = ceiling
+	m.SettingsChanged()
+}
+
+// Evictable returns the number of keys that maxmemory-policy allows the node to evict.
+func (m *Limiter) Evictable() int {
+	switch m.settings.Eviction.Policy {
+	case keyspace.NoEviction:
+		return 0
+	case keyspace.AllKeysLRU, keyspace.AllKeysLFU, keyspace.AllKeysLRM, keyspace.AllKeysRandom:
+		return m.space.Len()
+	}
+	return m.space.Expiring()
+}
+
 // Peak records a usage that was measured, and returns the highest so far.
 func (m *Limiter) Peak(used int64) int64 {
 	m.peak = max(m.peak, used)

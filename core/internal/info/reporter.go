@@ -100,6 +100,9 @@ func New(e *env.Env, parts Parts, options Options) Reporter {
 	}
 }
 
+// SetSystemMemory replaces Process.SystemMemory.
+func (r *Reporter) SetSystemMemory(bytes uint64) { r.options.Process.SystemMemory = bytes }
+
 // ResetCounters makes INFO count from now (CONFIG RESETSTAT).
 func (r *Reporter) ResetCounters() { r.baseline = *r.counters }
 

@@ -150,6 +150,7 @@ func (r *Reporter) Memory() command.MemoryReport {
 	report := command.MemoryReport{
 		Space: r.space.Memory(), Freeing: r.space.Working(), System: int64(r.options.Process.SystemMemory), Links: r.cluster.LinkMemory(),
 	}
+	report.Bound = r.parts.Memory.Limit
 	report.Clients = r.sumClients().memory
 	// This is rare, so it can afford to measure each client, where maxmemory uses running totals.
 	report.Used = r.parts.Memory.Used() - int64(r.parts.Clients.Memory()) + report.Clients + report.Links
@@ -204,6 +205,7 @@ func (r *Reporter) appendStats(fields []command.Field) []command.Field {
 		number("expired_subkeys_active", c.ExpiredFields-since.ExpiredFields),
 		number("client_protocol_errors", c.ProtocolErrors-since.ProtocolErrors),
 		number("cluster_redirections", c.Redirects-since.Redirects),
+		number("ember_evictable_keys", uint64(r.parts.Memory.Evictable())),
 		number("cluster_bus_dropped", c.Bus.Dropped()-since.Bus.Dropped()),
 	}...)
 	fields = append(fields, r.replicationStats()...)
