@@ -42,8 +42,8 @@ func diagnose(c *surveyedCluster) (f findings) {
 	if unassigned := c.unassigned(); !unassigned.Empty() {
 		f.add(down, nil, "No shard owns the slots %s.", brief(unassigned))
 	}
-	f.adviseOnFailedPrimaries(c)
 	f.checkVoters(c)
+	f.adviseOnFailedPrimaries(c)
 	for _, shard := range c.shards {
 		for _, n := range shard {
 			f.checkNode(n)
@@ -84,8 +84,14 @@ func (f *findings) checkShard(shard []*surveyedNode) {
 	}
 }
 
-// adviseOnFailedPrimaries says how to bring back the slots whose primary has failed.
+// adviseOnFailedPrimaries says how to bring back the slots whose primary has failed. Each
+// remedy needs a majority of the voters, so without one it says how to get that back.
 func (f *findings) adviseOnFailedPrimaries(c *surveyedCluster) {
+	if voters, answering := c.countVoters(); answering <= voters/2 && voters > 0 {
+		f.add(degraded, nil, "Start the missing voters if you can. If their disks are gone for good, stop the surviving nodes "+
+			"and run embernode recover on one of them, as \"A majority of the voters is lost\" in docs/recovery.md describes.")
+		return
+	}
 	hasKeys := func(n *surveyedNode) bool { return n.answers() && keysOf(n) != "0" }
 	for _, shard := range c.shards {
 		primary := shard[0]
@@ -133,9 +139,7 @@ func (f *findings) checkNode(n *surveyedNode) {
 	case n.failed:
 		f.add(degraded, n, "%s answers here, but other nodes cannot reach its bus port.", n)
 	}
-	if limit := n.number("maxmemory"); limit > 0 && n.number("used_memory") >= limit/100*nearLimit && n.field("maxmemory_policy") == "noeviction" {
-		f.add(atRisk, n, "%s uses %d%% of its memory limit, and refuses writes at 100%%.", n, 100*n.number("used_memory")/limit)
-	}
+	f.checkMemory(n)
 	if limit := n.number("maxclients"); limit > 0 && 100*n.number("connected_clients") >= limit*nearLimit {
 		f.add(atRisk, n, "%s has %d clients, and accepts %d.", n, n.number("connected_clients"), limit)
 	}
@@ -168,6 +172,19 @@ func (f *findings) checkNode(n *surveyedNode) {
 	}
 	if keys := n.number("cluster_orphaned_keys"); keys > 0 && n.primary == "" {
 		f.add(atRisk, n, "%s hides %d orphaned keys of the slots %s. Adopt or delete them.", n, keys, n.field("cluster_orphaned_slots"))
+	}
+}
+
+// checkMemory warns of a node near its limit, unless it can evict keys, as a full cache does.
+func (f *findings) checkMemory(n *surveyedNode) {
+	used, limit := n.number("used_memory"), n.number("maxmemory")
+	evicts := n.field("maxmemory_policy") != "noeviction" && n.field("ember_evictable_keys") != "0"
+	switch {
+	case limit <= 0 || evicts:
+	case used > limit && n.primary == "":
+		f.add(atRisk, n, "%s has reached its memory limit and has no key to evict, so it refuses writes with OOM.", n)
+	case used >= limit/100*nearLimit:
+		f.add(atRisk, n, "%s uses %d%% of its memory limit, and refuses writes at 100%%.", n, 100*used/limit)
 	}
 }
 

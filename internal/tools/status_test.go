@@ -104,6 +104,12 @@ func TestStatusFindsProblems(t *testing.T) {
 		}, degraded, "certificate of b:1 expired 13s ago"},
 		{func(c fakeCluster) { c.set("b", "maxmemory:2100", "maxmemory_policy:noeviction") }, atRisk, "b:1 uses 97% of its memory"},
 		{func(c fakeCluster) {
+			c.set("b", "maxmemory:2000", "maxmemory_policy:volatile-lru", "ember_evictable_keys:0")
+		}, atRisk, "b:1 has reached its memory limit"},
+		{func(c fakeCluster) {
+			c.set("b", "maxmemory:2000", "maxmemory_policy:volatile-lru", "ember_evictable_keys:5")
+		}, healthy, "is healthy"},
+		{func(c fakeCluster) {
 			c.set("a", "cluster_placement_warnings:1", "cluster_placement_warning_0:one host")
 		}, atRisk, "Warnings:\n  One host."},
 		{func(c fakeCluster) { // the node that is asked first has an old configuration
@@ -131,9 +137,19 @@ func TestStatusPrefersAReplicaToABackup(t *testing.T) {
 	if _, got := c.status(t, "b:1"); !strings.Contains(got, "TAKEOVER to c:1") || strings.Contains(got, "restore-cluster") {
 		t.Errorf("with a replica that has keys:\n%s", got)
 	}
-	c["c:1"].info = "run_id:cc\r\n"
+	c["c:1"].info = "run_id:cc\r\ncluster_voter:1\r\ncluster_voters:3\r\n"
 	c.set("b", "redis_mode:standalone")
 	if _, got := c.status(t, "b:1"); !strings.Contains(got, "run: embernode restore-cluster BACKUP b:1") {
 		t.Errorf("with an empty replica in standalone mode:\n%s", got)
+	}
+}
+
+// TAKEOVER and restore-cluster need a majority of the voters.
+func TestStatusAdvisesRecoverWithoutAMajority(t *testing.T) {
+	c := newFakeCluster()
+	c.fail("a", "b")
+	_, got := c.status(t, "c:1")
+	if !strings.Contains(got, "embernode recover") || strings.Contains(got, "TAKEOVER") || strings.Contains(got, "restore-cluster") {
+		t.Error(got)
 	}
 }
