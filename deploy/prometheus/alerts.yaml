@@ -82,7 +82,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write to its disk."
       - alert: EmberMemoryNearLimit
-        expr: ember_memory_used_bytes / (ember_memory_max_bytes > 0) > 0.9 and increase(ember_evicted_keys_total[1h]) == 0
+        # A cache is meant to be full, and so are its replicas.
+        expr: ember_memory_used_bytes / (ember_memory_max_bytes > 0) > 0.9 unless ember_evictable_keys > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -106,7 +107,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} hides keys that a recovery has left without an owner."
       - alert: EmberBusMessagesRefused
-        expr: rate(ember_bus_refused_total[5m]) > 0
+        expr: rate(ember_bus_unexpected_total[5m]) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

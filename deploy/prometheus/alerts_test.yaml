@@ -18,10 +18,14 @@ tests:
 
       - {series: 'ember_memory_used_bytes{instance="bad"}', values: 95x10}
       - {series: 'ember_memory_max_bytes{instance="bad"}', values: 100x10}
-      - {series: 'ember_evicted_keys_total{instance="bad"}', values: 0x10}
+      - {series: 'ember_evictable_keys{instance="bad"}', values: 0x10}
       - {series: 'ember_memory_used_bytes{instance="good"}', values: 95x10}
       - {series: 'ember_memory_max_bytes{instance="good"}', values: 0x10}
-      - {series: 'ember_evicted_keys_total{instance="good"}', values: 0x10}
+      - {series: 'ember_evictable_keys{instance="good"}', values: 0x10}
+      - {series: 'ember_memory_used_bytes{instance="replica of a cache"}', values: 99x10}
+      - {series: 'ember_memory_max_bytes{instance="replica of a cache"}', values: 100x10}
+      - {series: 'ember_evictable_keys{instance="replica of a cache"}', values: 7x10}
+      - {series: 'ember_evicted_keys_total{instance="replica of a cache"}', values: 0x10}
     alert_rule_test:
       - alertname: EmberLastVoterMajority
         eval_time: 9m
@@ -96,3 +100,17 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: critical}
             exp_annotations: {summary: "A TLS certificate of bad has expired. Renew it before any node restarts."}
+
+  # Each restart of a rolling update makes the other nodes refuse a few messages.
+  - interval: 1m
+    input_series:
+      - {series: 'ember_bus_refused_total{instance="bad"}', values: 0+3x20}
+      - {series: 'ember_bus_unexpected_total{instance="bad"}', values: 0+3x20}
+      - {series: 'ember_bus_refused_total{instance="good"}', values: 0+3x20}
+      - {series: 'ember_bus_unexpected_total{instance="good"}', values: 0x20}
+    alert_rule_test:
+      - alertname: EmberBusMessagesRefused
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations: {summary: "A node has the wrong cluster secret, or another host sends to the bus port of bad."}

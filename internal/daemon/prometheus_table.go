@@ -25,6 +25,7 @@ var infoMetrics = []infoMetric{
 	{"cluster_redirections", "", "redirections_total", "Commands redirected to another node."},
 	{"cluster_bus_dropped", "", "bus_dropped_total", "Bus messages that were received and discarded."},
 	{"cluster_bus_refused", "", "bus_refused_total", "Bus messages that the cluster secret's checks rejected."},
+	{"cluster_bus_unexpected", "", "bus_unexpected_total", "Rejected bus messages that no restart of a node explains."},
 	{"cluster_bus_tls_failures", "", "bus_tls_failures_total", "Failed TLS handshakes between nodes, and refused plain messages."},
 	{"tls_certificate_status", "valid", "tls_certificate_ok", "0 if a TLS certificate of the node has expired, or is about to."},
 	{"tls_certificate_expires_in_seconds", "", "tls_certificate_expires_in_seconds", "Time until the first TLS certificate expires."},
@@ -64,5 +65,6 @@ var infoMetrics = []infoMetric{
 	{"keyspace_misses", "", "keyspace_misses_total", "Lookups that did not find their key."},
 	{"expired_keys", "", "expired_keys_total", "Keys that expired."},
 	{"evicted_keys", "", "evicted_keys_total", "Keys evicted because of maxmemory."},
+	{"ember_evictable_keys", "", "evictable_keys", "Keys that maxmemory-policy allows the node to evict."},
 	{"acl_access_denied_auth", "", "auth_failures_total", "Failed logins."},
 }

@@ -40,7 +40,17 @@ func (b *bus) stats() []command.Field {
 	for kind, count := range refused {
 		fields = append(fields, busField("refused_"+seal.Kind(kind).Word(), count))
 	}
-	return fields
+	return append(fields, busField("unexpected", unexpectedRefusals(&refused)))
+}
+
+// unexpectedRefusals counts the rejections that no restart of a node explains.
+func unexpectedRefusals(refused *seal.Counters) (total uint64) {
+	for kind, count := range refused {
+		if !followsRestart(seal.Kind(kind)) {
+			total += count
+		}
+	}
+	return total
 }
 
 // refusals sums the rejection counters of all sealed ports. Any goroutine may call it.

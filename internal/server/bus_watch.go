@@ -41,13 +41,14 @@ func (s *Server) watchBus(ctx context.Context) {
 // were none. It skips the kinds that an ordinary peer restart causes.
 func reportRefusals(before, now *seal.Counters) (report []any) {
 	for kind := range now {
-		switch seal.Kind(kind) {
-		case seal.StaleSession, seal.Truncated, seal.Unsolicited:
-			continue
-		}
-		if count := now[kind] - before[kind]; count > 0 {
+		if count := now[kind] - before[kind]; count > 0 && !followsRestart(seal.Kind(kind)) {
 			report = append(report, seal.Kind(kind).Word(), count)
 		}
 	}
 	return report
+}
+
+// followsRestart reports whether an ordinary restart of a node causes rejections of a kind.
+func followsRestart(kind seal.Kind) bool {
+	return kind == seal.StaleSession || kind == seal.Truncated || kind == seal.Unsolicited
 }
