@@ -9,9 +9,9 @@ import (
 )
 
 // This file decides which keys a script may use. The answer for a key never changes during a
-// script, and package scripting undoes one that is refused a key of an open slot. If a
-// configuration takes away what a suspended script was admitted to, reviewScript deals with the
-// script as a whole.
+// script. It may use the keys that it has declared or used before. In an open slot, any other key
+// may be at the other node, and the script then gets Redis's error. If a configuration takes away
+// what a suspended script was admitted to, reviewScript deals with the script as a whole.
 
 // admission records where the keys are, for a script that is suspended for the first time.
 func (n *Node) admission() *scripting.Admission {
@@ -28,15 +28,6 @@ func (n *Node) admission() *scripting.Admission {
 		a.Used.Add(c.QueueSlot)
 	}
 	return a
-}
-
-// IsOpen implements scripting.Host.
-func (h scriptHost) IsOpen(slot slots.Slot) bool {
-	n := h.node
-	if a := n.scripts.Admission; a != nil {
-		return a.Open.Contains(slot)
-	}
-	return n.slots.Migrating.Contains(slot) || n.slots.Importing.Contains(slot)
 }
 
 // AdmitKeys implements scripting.Host.

@@ -356,7 +356,7 @@ func TestHandoverWaitsForAScriptThatHasWritten(t *testing.T) {
 	g.expect(1, "GET a", "$1\r\n2\r\n")
 }
 
-// The script must not create the key at the source.
+// The script gets Redis's error, which no client retries. It must not create the key at the source.
 func TestScriptCannotUseAnUndeclaredKeyThatHasLeft(t *testing.T) {
 	g := newUnreplicatedGroup(t, slicedScripts)
 	g.must(0, "MSET a 1 {a}gone 1", replyOK)
@@ -364,10 +364,10 @@ func TestScriptCannotUseAnUndeclaredKeyThatHasLeft(t *testing.T) {
 	g.ask(0, 1, toNode2+"{a}gone 0 1000")
 	g.nodes[0].open(scriptClient)
 	g.nodes[0].send(scriptClient, eval("redis.call('incr', KEYS[1]) return redis.call('incr', '{a}gone')", "1", "a"))
-	if got := g.scriptOutcome(0); !strings.HasPrefix(got, errUndone) {
+	if got := g.scriptOutcome(0); !strings.HasPrefix(got, "-ERR Script attempted to access a non local key") {
 		t.Errorf("the script returned %q", got)
 	}
-	g.expect(0, "GET a", "$1\r\n1\r\n")
+	g.expect(0, "GET a", "$1\r\n2\r\n")
 	g.expect(0, "CLUSTER COUNTKEYSINSLOT 15495", ":1\r\n")
 }
 

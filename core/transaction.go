@@ -23,10 +23,6 @@ func (n *Node) Execute(ctx *command.Context) {
 	}
 	if slices.ContainsFunc(queue, clients.Queued.MayTakeLong) {
 		n.scripts.Begin(n.clients.Current.ChangesData(execSpec), n.memory.Full())
-		if err := n.scripts.SaveQueue(n.clients.Current); err != nil {
-			ctx.Reply.Error(err.Error())
-			return
-		}
 	}
 	ctx.Reply.Array(len(queue))
 	n.executeQueue(queue, false)
@@ -72,12 +68,6 @@ func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 		if n.scripts.Suspended() {
 			n.scripts.Running.Rest = queue[i+1:]
 			n.scripts.Running.AfterMigrate = migrates
-			break
-		}
-		if err := n.scripts.Undone(); err != nil && queue[i].MayTakeLong() {
-			for range queue[i+1:] {
-				ctx.Reply.Error(err.Error())
-			}
 			break
 		}
 	}

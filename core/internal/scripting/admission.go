@@ -8,9 +8,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// A script, or a transaction with scripts, is admitted once, because it can be undone only in an
-// open slot (undo.go). Until it ends, its wall time stands still and its keys stay on this node,
-// whatever it does to them and whatever happens to the configuration.
+// A script, or a transaction with scripts, is admitted once, because it cannot be rolled back.
+// Until it ends, its wall time stands still and its keys stay on this node, whatever it does to
+// them and whatever happens to the configuration.
 
 // unit is what takes effect at one instant: a script, or a transaction that contains scripts.
 type unit struct {
@@ -22,11 +22,6 @@ type unit struct {
 	outOfMemory bool
 	// leaseTimedOut is set if the unit began without a lease, so that it may use no data.
 	leaseTimedOut bool
-	// irreversible is set once it may have made a write for which undo has nothing.
-	irreversible bool
-	// undo is nil until it saves a key, and undone is its error once it has been undone.
-	undo   *undoLog
-	undone error
 	// wall is the wall time that it sees. It is valid while there is an Admission.
 	wall int64
 }
@@ -35,10 +30,7 @@ type unit struct {
 // admitted with a write command.
 func (sr *Runner) Begin(writes, outOfMemory bool) {
 	sr.store.EndRecord()
-	sr.unit = unit{
-		changes: sr.counters.Changes, writes: writes, irreversible: writes, outOfMemory: outOfMemory,
-		leaseTimedOut: sr.store.Status.LeaseTimedOut,
-	}
+	sr.unit = unit{changes: sr.counters.Changes, writes: writes, outOfMemory: outOfMemory, leaseTimedOut: sr.store.Status.LeaseTimedOut}
 }
 
 // ChangedData reports whether the suspended script, or its transaction, has changed any data.

@@ -38,11 +38,7 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	run, caller := sr.Running, ctx.Session
 	run.database, caller.Database = caller.Database, run.database
 	defer func() { run.database, caller.Database = caller.Database, run.database }()
-	err := sr.admitCall(p)
-	if err == nil && changesKeys(p.Spec) {
-		err = sr.beforeWrite(p)
-	}
-	if err != nil {
+	if err := sr.admitCall(p); err != nil {
 		ctx.Statistics.Rejected(p.Spec)
 		reply.Error(err.Error())
 		return
@@ -73,8 +69,6 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 // admitCall finds the keys of a script's command and makes Redis's checks in Redis's order.
 func (sr *Runner) admitCall(p *clients.Request) error {
 	switch {
-	case sr.Running.aborted != nil: // a library function may call on before the slice ends
-		return sr.Running.aborted
 	case p.Spec == nil:
 		return errUnknownInScript
 	case !p.Spec.ArityFits(len(p.Args)):
@@ -133,7 +127,7 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		if standalone {
 			return err
 		}
-		return sr.refuseKey(p)
+		return ErrKeyElsewhere
 	}
 	otherSlot := !standalone && run.keyed && p.Slot != run.slot
 	if otherSlot && run.flags.Has(script.Declared) && !run.flags.Has(script.AllowCrossSlotKeys) {

@@ -27,8 +27,6 @@ type Host interface {
 	Execute(*clients.Request)
 	// AdmitKeys checks that the node serves the keys of a script's command.
 	AdmitKeys(*clients.Request) error
-	// IsOpen reports whether the node serves only some keys of a slot to the running unit.
-	IsOpen(slots.Slot) bool
 	// WritesRefused returns why no script may write now, or nil.
 	WritesRefused() error
 	// Suspend is called when a script needs more than one step. The host calls next when
@@ -115,11 +113,7 @@ type Run struct {
 	database int
 	// published is set once the script has sent a message.
 	published bool
-	// changes is the node's count of mutations when the script began.
-	changes uint64
-	// unanswered is set if the script gets no reply, because its connection is about to close.
-	unanswered bool
-	keys       admittedKeys
+	keys      admittedKeys
 	// request is the command that the script has called last. A local one would be allocated.
 	request clients.Request
 	suspendedScript

@@ -46,7 +46,7 @@ type suspendedScript struct {
 	Muted bool
 	// killed is set by SCRIPT KILL and FUNCTION KILL.
 	killed bool
-	// aborted is the reply of a script that Abort or undo has stopped.
+	// aborted is the reply of a script that Abort has stopped.
 	aborted error
 }
 
@@ -62,11 +62,9 @@ const (
 	errKilled = "ERR Script killed by user with SCRIPT KILL..."
 )
 
-func (sr *Runner) fullSlice() int { return cmp.Or(sr.options.Slice, sliceWork) }
-
 // sliceSize returns how much work a script may do in this step.
 func (sr *Runner) sliceSize() int {
-	work := sr.fullSlice()
+	work := cmp.Or(sr.options.Slice, sliceWork)
 	if sr.points.Take(points.ShortScriptSlice) {
 		return min(work, sliceWork/10_000)
 	}
@@ -79,7 +77,6 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 	run.Client = sr.clients.Current
 	run.wall = ctx.Wall
 	run.began = sr.at.Now
-	run.changes = sr.counters.Changes
 	if sr.runSlice(run, ctx.Reply) {
 		*run = Run{}
 		sr.Running = nil
@@ -100,17 +97,10 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 // runSlice runs one slice. If that ends the script, it writes the reply and returns true.
 func (sr *Runner) runSlice(run *Run, reply *resp.Writer) (done bool) {
 	done = run.engine.Run(sr.sliceSize())
-	if run.aborted == nil {
-		if done {
-			run.engine.Reply(reply)
-		}
-		return done
+	if done {
+		run.engine.Reply(reply)
 	}
-	run.engine.Stop()
-	if !run.unanswered {
-		reply.Error(run.aborted.Error())
-	}
-	return true
+	return done
 }
 
 // Suspended reports whether a script is suspended. The data must not change until it ends.
@@ -167,20 +157,15 @@ func (sr *Runner) Abort(why string) {
 	if sr.ChangedData() {
 		panic("core: a script that has written cannot be aborted")
 	}
-	sr.Running.aborted = sr.Running.stopError("before it wrote anything, because " + why)
+	code := "TRYAGAIN"
+	if sr.Running.published {
+		code = "ERR" // clients repeat a command after TRYAGAIN
+	}
+	sr.Running.aborted = command.Error(code + " The script was stopped before it wrote anything, because " + why)
 	sr.Running.next = sr.at.Now
 }
 
-// stopError returns the reply of a script that is stopped without having changed any data.
-func (r *Run) stopError(how string) error {
-	code := "TRYAGAIN"
-	if r.published {
-		code = "ERR" // clients repeat a command after TRYAGAIN
-	}
-	return command.Error(code + " The script was stopped " + how)
-}
-
-// Aborted returns the error with which the node has stopped the script, or nil.
+// Aborted returns the error with which Abort has stopped the script, or nil.
 func (r *Run) Aborted() error { return r.aborted }
 
 // Began returns when the script started.

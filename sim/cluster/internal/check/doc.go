@@ -22,7 +22,7 @@
 //	ownership       one server per slot, import, slot written, staging
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
-//	                library code, watch, refused deletion, undone script
+//	                library code, watch, refused deletion
 //	clients         scan, tracking, watch, notification, messages, pause,
 //	                functions, databases, replica read, replica lag, wait, redirect,
 //	                redirects, downtime, reply, primary port, shared users

@@ -336,9 +336,6 @@ func IsRefusal(text []byte) bool {
 
 // handleRefusal follows a redirect, schedules a retry, or gives the task up.
 func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
-	if c.isUndone(t.op, refusal) {
-		t.lastAttempt().undone = true
-	}
 	to, redirected := redirect.Parse(refusal)
 	switch {
 	case redirected:

@@ -14,11 +14,9 @@ func (op *Operation) facts(drift time.Duration) facts.Operation {
 	attempts := make([]facts.Attempt, 0, len(op.Attempts))
 	for i := range op.Attempts {
 		a := &op.Attempts[i]
-		command := a.command()
-		command.Effective = command.Effective && !a.undone
 		attempts = append(attempts, facts.Attempt{
-			Command: command, At: a.At, Connection: a.log,
-			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Undone: a.undone, Refusal: a.Refusal,
+			Command: a.command(), At: a.At, Connection: a.log,
+			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Refusal: a.Refusal,
 		})
 	}
 	o := facts.Operation{

@@ -71,8 +71,6 @@ type Attempt struct {
 	Idle bool
 	// Refusal is the error that redirected the client or made it retry.
 	Refusal string
-	// undone is set if the node has undone its script, and had a reason to.
-	undone bool
 }
 
 // History is everything that a run's clients sent and received, and what the nodes report having

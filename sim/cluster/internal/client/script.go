@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
 // A script that only calls one command is equivalent to that command, so the history records it as
@@ -35,7 +34,7 @@ for nth = 1, 1300 do end
 if value then redis.call('set', key, value, 'keepttl') else redis.call('del', key) end
 return reply`
 	// siblingScript runs the command, and then uses an undeclared key that never exists. In an open
-	// slot, the node must undo the command.
+	// slot, the node refuses that key, and the script ignores the error.
 	siblingScript = `
 local reply = redis.pcall(unpack(ARGV))
 redis.pcall('persist', string.find(KEYS[1], '{.+}') and KEYS[1] .. '-sibling' or '{' .. KEYS[1] .. '}')
@@ -110,16 +109,6 @@ func (c *client) drawScriptAt(commands int) int {
 		return source.IntN(commands)
 	}
 	return -1
-}
-
-// isUndone reports whether a refusal says that the node has undone an operation's script. It must
-// not do that to one that has declared all its keys, unless they are too large.
-func (c *client) isUndone(op *Operation, refusal []byte) bool {
-	if !bytes.HasPrefix(refusal, []byte("TRYAGAIN The script was stopped and its writes were undone")) {
-		return false
-	}
-	declaresNone := op.composed != nil && op.composed.Script == compose.Undeclared
-	return declaresNone || c.group.settings.SiblingKeys > 0 || bytes.Contains(refusal, []byte("more than 1 MiB"))
 }
 
 // IsKilled reports whether an error says that a client has killed the script. That script must not

@@ -161,7 +161,7 @@ func TestRefusalAfterAWriteIsFound(t *testing.T) {
 	results := []Result{{}, {Reply: linearizability.Reply{Kind: linearizability.Error, Text: "OOM"}, Refused: true}}
 	for input, whole := range map[string]bool{
 		"script ; GET {t}~a ; INCR {t}~a": true, "script ; DEL {t}~a ; INCR {t}~b": false,
-		"undeclared ; DEL {t}~a ; INCR {t}~b": false,
+		"undeclared ; DEL {t}~a ; INCR {t}~b": true, "undeclared ; DEL {t}~a ; INCR {t}~a": false,
 	} {
 		if err := checkWhole(mustParse(t, strings.Fields("compose "+input)), results); (err == nil) != whole {
 			t.Errorf("%s: %v", input, err)

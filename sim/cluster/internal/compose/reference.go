@@ -111,16 +111,19 @@ func (r *Reference) Judge(o *Operation, e *Execution) error {
 	return nil
 }
 
-// checkWhole returns an error if the node has refused a command after a write, and kept that write.
+// checkWhole returns an error if the node has refused a command after a write, which it cannot take
+// back. It may still refuse a key that a script has neither declared nor used.
 func checkWhole(o *Operation, results []Result) error {
-	var write []string
+	var write, used []string
+	isNew := func(key string) bool { return o.Script == Undeclared && !slices.Contains(used, key) }
 	for i, args := range o.Commands {
 		switch result := &results[i]; {
 		case !result.failed():
+			used = append(used, keysOf(args)...)
 			if specOf(args).Flags.Has(command.Write) {
 				write = args
 			}
-		case result.Refused && write != nil:
+		case result.Refused && write != nil && !slices.ContainsFunc(keysOf(args), isNew):
 			return fmt.Errorf("it took effect only in part: %.60q got %v after %.60q", args, result.Reply, write)
 		}
 	}

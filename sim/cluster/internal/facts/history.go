@@ -61,9 +61,6 @@ type Attempt struct {
 	Connection                    *Connection
 	Ahead, Harmless, Script, Idle bool
 	Refusal                       string
-	// Undone is set if the node has said that it has undone the attempt's mutations. It then does
-	// not count as Effective.
-	Undone bool
 }
 
 // Composed is an operation of package compose, and what its client has learned.

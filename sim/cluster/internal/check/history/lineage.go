@@ -44,7 +44,6 @@ type lineage struct {
 	unfinished map[time.Duration]bool
 	// watches has the watched keys, by the instant of WATCH.
 	watches map[time.Duration]*watch
-	undos   undos
 	// lost has, for each lost write, the name of the rule that allows its loss.
 	lost map[*facts.Operation]string
 	// err is the first violation, and expiryErr the first of checkExpiry.
@@ -71,7 +70,7 @@ func traceLineage(j *Journal, end *facts.End, events []*Event) *lineage {
 		journal: j, run: j.run, end: end, operations: Model(end.Operations), clocks: make([]wallRange, len(end.Operations)),
 		keys: map[string]*versions{}, attempts: make(map[time.Duration]countedAttempt, len(end.Operations)),
 		answered: map[time.Duration]time.Duration{}, unfinished: map[time.Duration]bool{}, lost: map[*facts.Operation]string{},
-		watches: map[time.Duration]*watch{}, undos: undos{at: map[time.Duration]*undo{}},
+		watches: map[time.Duration]*watch{},
 	}
 	for i := range end.Operations {
 		l.index(&end.Operations[i])
@@ -84,7 +83,6 @@ func traceLineage(j *Journal, end *facts.End, events []*Event) *lineage {
 	for _, e := range events {
 		l.replay(e)
 	}
-	l.judgeUndos()
 	for i := range end.Operations {
 		if op := &end.Operations[i]; op.IsAcknowledgedWrite() {
 			l.run.Oracle.Record(spec.AcknowledgedWrite, l.lost[op])
@@ -107,9 +105,6 @@ func (l *lineage) index(op *facts.Operation) {
 		a := &op.Attempts[i]
 		if a.Unfinished {
 			l.unfinished[a.Executed] = true
-		}
-		if a.Undone || (a.Script && a == counted && !op.Answered) {
-			l.undos.expect(op, a)
 		}
 		if !idle && a.Executed > 0 && (a == counted || a.Ahead) {
 			l.clocks[op.ID].include(a.Wall)
@@ -172,9 +167,7 @@ func (l *lineage) replay(e *Event) {
 		}
 	}
 	l.forgetHidden(e)
-	l.undos.observe(e, touched, data)
 	data = e.By.Ledger.At(e.To)
-	l.undos.observe(e, touched, data)
 	for _, t := range touched {
 		l.advance(e, op, t, t.change(e, op, data[t.name]))
 	}
