@@ -45,6 +45,7 @@ func (h clusterHost) Installed(before *topology.State) {
 	n.reviewScript()
 	migrating, importing, owned := n.slots.Migrating, n.slots.Importing, n.slots.Owned
 	creatable := n.slots.Creatable()
+	n.scripts.PassOnScripts(before)
 	if n.space.Standalone() {
 		onPrimaryChanged(n, before)
 	}

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -93,9 +92,8 @@ func (n *Node) endScript() {
 	}
 }
 
-// executeRest executes what follows a script in its transaction. If the client has disconnected,
-// the writes still run, because the transaction is atomic. Other commands do not, because they may
-// need the connection.
+// executeRest executes what follows a script in its transaction. An admitted transaction belongs to
+// the node, so all of it runs even if its client has disconnected.
 func (n *Node) executeRest(run *scripting.Run) {
 	c := run.Client
 	n.out.To(&c.Out)
@@ -105,9 +103,6 @@ func (n *Node) executeRest(run *scripting.Run) {
 		n.muted.Buf = n.muted.Buf[:0]
 		n.muted.Protocol = c.Session.Protocol
 		n.context.Reply = &n.muted
-	}
-	if c.Closed {
-		run.Rest = slices.DeleteFunc(run.Rest, func(q clients.Queued) bool { return !c.MayWrite(q.Spec) && q.Spec.Name != "select" })
 	}
 	if err := run.Aborted(); err != nil {
 		for range run.Rest {

@@ -24,7 +24,6 @@ func onPrimaryChanged(n *Node, before *topology.State) {
 	}
 	// A node that has yet to join calls itself a primary too.
 	if own, _ := before.ShardOf(n.ID()); own.Primary == n.ID() && has && now.ID != n.ID() {
-		n.scripts.SendScripts(now.ID)
 		n.closeApplications()
 	}
 }

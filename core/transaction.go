@@ -15,11 +15,9 @@ var execSpec = command.Lookup([]byte("exec"))
 // Execute implements command.Server. The queue is dropped when the command is over.
 func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
-	if n.space.Standalone() {
-		if err := n.wouldFailHalfway(n.clients.Current); err != nil {
-			ctx.Reply.Error(command.ExecAbort(err).Error())
-			return
-		}
+	if err := n.wouldFailHalfway(n.clients.Current); err != nil {
+		ctx.Reply.Error(command.ExecAbort(err).Error())
+		return
 	}
 	if slices.ContainsFunc(queue, clients.Queued.MayTakeLong) {
 		n.scripts.Begin(n.clients.Current.ChangesData(execSpec), n.memory.Full())
@@ -33,8 +31,11 @@ func (n *Node) Execute(ctx *command.Context) {
 // wouldFailHalfway returns why only a part of a client's transaction might take effect, for a
 // reason that a single Redis server does not have, or nil.
 func (n *Node) wouldFailHalfway(c *clients.Client) error {
-	if c.Session.PrimaryPort && n.scripts.LacksQueuedScript(c) {
+	if len(n.State().Nodes()) > 1 && n.scripts.LacksQueuedScript(c) {
 		return command.ErrNoScript
+	}
+	if !n.space.Standalone() {
+		return nil
 	}
 	return n.shared.AdmitTransaction(c)
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/core/script"
 )
 
 // A configuration change in a transaction is validated as if the earlier ones were applied, and the
@@ -247,4 +249,55 @@ func TestLongTransactionRepliesLikeSingleCommands(t *testing.T) {
 	if got := queued.do(0, "EXEC"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+// The next client has the ID of the one that is gone, and must get none of its replies or pushes.
+func TestTransactionRunsWholeAfterItsClientHasDisconnected(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.open(1)
+	h.open(2)
+	h.expect(2, "SUBSCRIBE other", "*3\r\n$9\r\nsubscribe\r\n$5\r\nother\r\n:1\r\n")
+	self := strings.Trim(h.do(1, "CLIENT ID"), ":\r\n")
+	const source = "return(redis.call('incr','{k}second'))"
+	commands := request("MULTI") + request("INCR", "{k}first") + eval(counting)
+	for _, words := range []string{
+		"SUBSCRIBE own", "CLIENT TRACKING ON BCAST", "CLIENT KILL ID " + self + " SKIPME no", "CLUSTER BUMPEPOCH",
+		"SCRIPT LOAD " + source, "EVALSHA " + script.Digest(source) + " 0", "PUBLISH own news", "PUBLISH other news", "EXEC",
+	} {
+		commands += request(strings.Fields(words)...)
+	}
+	h.send(1, commands)
+	h.take(1)
+	h.step(&ClientClosed{Client: 1})
+	h.open(1)
+	h.send(1, request("MGET", "{k}first", "{k}second"))
+	if got := h.runScript(1); got != "*2\r\n$1\r\n1\r\n$1\r\n1\r\n" || h.closed[1] {
+		t.Errorf("the next client got %q, closed: %t", got, h.closed[1])
+	}
+	if got := h.take(2); !strings.HasSuffix(got, "news\r\n") {
+		t.Errorf("the subscriber got %q", got)
+	}
+	if err := h.node.Check(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTransactionInClusterModeFindsItsScriptOrRunsNothing(t *testing.T) {
+	g := newReplicatedGroup(t, slicedScripts)
+	transaction := request("MULTI") + request("INCR", "a") + request(strings.Fields(runSeven)...) + request("EXEC")
+	expect := func(node int, when, want string) {
+		t.Helper()
+		g.nodes[node].send(0, transaction)
+		if g.settle(); !strings.Contains(g.nodes[node].take(0), want) {
+			t.Errorf("%s, the transaction has not returned %q", when, want)
+		}
+	}
+	g.do(0, "SCRIPT LOAD return(7)")
+	g.must(1, "CLUSTER FAILOVER", replyOK)
+	g.awaitReply(1, "SET a 0", "OK")
+	expect(1, "after a handover", "*2\r\n:1\r\n:7\r\n")
+	g.must(1, migrateA+nodeName(2), replyOK)
+	g.awaitReply(2, "SET a 0", "OK")
+	expect(2, "after a migration", "-EXECABORT Transaction discarded because of: NOSCRIPT")
+	g.expect(2, "GET a", "$1\r\n0\r\n")
 }

@@ -188,6 +188,9 @@ func (o *Out) Send(q *Queue, bytes []byte, drain, kept bool) {
 }
 
 func (o *Out) emit(q *Queue, reply step.Effect) {
+	if q.dropped {
+		return
+	}
 	size := len(reply.Bytes)
 	o.counters.Outputs++
 	o.counters.OutputBytes += uint64(size)

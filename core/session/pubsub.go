@@ -23,7 +23,7 @@ const (
 // Subscribe adds a subscription and reports whether it is new.
 func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
 	ch, ok := r.channels[kind].get(name)
-	if ch.find(s) != nil {
+	if s.closed || ch.find(s) != nil {
 		return false
 	}
 	if !ok {

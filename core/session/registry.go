@@ -51,6 +51,7 @@ func (r *Registry) Open(s *Session) { r.sessions.put(s.ID, s) }
 func (r *Registry) Close(s *Session) {
 	r.forget(s)
 	r.sessions.remove(s.ID)
+	s.closed = true
 }
 
 // Reset returns a session to the state of a new connection (RESET). It keeps the library name and
@@ -118,6 +119,9 @@ func (r *Registry) End() {
 
 // Monitor makes s a monitor, which is sent every command.
 func (r *Registry) Monitor(s *Session) {
+	if s.closed {
+		return
+	}
 	s.Monitor = true
 	r.monitors.put(s.ID, s)
 }

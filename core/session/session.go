@@ -73,6 +73,9 @@ type Session struct {
 	watched []*watchers
 	// retained is the number of bytes that the registry's tables hold for the session.
 	retained int
+	// closed is set by Registry.Close. The rest of a transaction may still run in the session, but
+	// the registry gives it nothing that would be sent to the connection.
+	closed bool
 }
 
 // Local reports whether the client connected from the server's own host.

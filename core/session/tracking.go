@@ -90,6 +90,9 @@ func (r *Registry) SetMaxTrackedKeys(keys int) {
 // StartTracking enables or reconfigures tracking. It uses only those fields of settings that are
 // options of CLIENT TRACKING.
 func (r *Registry) StartTracking(s *Session, settings Tracking, prefixes []string) {
+	if s.closed {
+		return
+	}
 	t := &s.Tracking
 	r.tracking.clients.put(s.ID, s)
 	t.On = true

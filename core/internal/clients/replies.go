@@ -34,7 +34,7 @@ func (t *Table) ofQueue(q *replies.Queue) *Client {
 
 // ReleaseTo sends a client its ready replies, and closes it if the last one asks for that.
 func (t *Table) ReleaseTo(c *Client) {
-	if t.cluster.BootDurable() && !c.Closing && t.out.Release(&c.Out) && c.Session.CloseAfterReply {
+	if t.cluster.BootDurable() && !c.Closing && !c.Closed && t.out.Release(&c.Out) && c.Session.CloseAfterReply {
 		t.Close(c)
 	}
 }

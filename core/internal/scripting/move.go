@@ -11,12 +11,13 @@ import (
 )
 
 // A client may send a script's source once, and from then on only its digest, on any connection.
-// In standalone mode the cache therefore follows the primary:
+// The cache therefore follows the primary:
 //
 //   - A deposed primary sends its scripts to its successor.
 //   - That message may be late or lost, so a client of the primary port also takes along the
 //     scripts that it has used, asked for or queued.
-//   - A primary that fails passes nothing on. EXEC therefore runs nothing if a script is missing.
+//   - A primary that fails passes nothing on, and neither does a migration. EXEC therefore runs
+//     nothing if a script is missing.
 
 const (
 	// maxClientScripts limits the scripts that move with one client.
@@ -95,16 +96,21 @@ func sourceIn(q *clients.Queued) (source []byte, sends bool) {
 	return nil, false
 }
 
-// SendScripts sends the cached scripts to the next primary, as far as maxSentBytes allows.
-func (sr *Runner) SendScripts(to wire.NodeID) {
-	if sr.eval == nil || sr.cluster.State().Format() < topology.Format6 {
+// PassOnScripts is called with the previous configuration. If another node has replaced this one
+// as a primary, it sends that node the cached scripts, as far as maxSentBytes allows.
+func (sr *Runner) PassOnScripts(before *topology.State) {
+	state, self := sr.cluster.State(), sr.cluster.ID()
+	was, _ := before.ShardOf(self)
+	shard, exists := state.Shard(was.ID)
+	deposed := was.Primary == self && exists && shard.Primary != self
+	if !deposed || sr.eval == nil || state.Format() < topology.Format6 {
 		return
 	}
 	room := maxSentBytes
 	for _, s := range sr.eval.All() {
 		if len(s.Source) <= room {
 			room -= len(s.Source) + wire.Overhead
-			sr.cluster.Send(to, wire.KindScript, append(wire.AppendBool(nil, s.Loaded()), s.Source...))
+			sr.cluster.Send(shard.Primary, wire.KindScript, append(wire.AppendBool(nil, s.Loaded()), s.Source...))
 		}
 	}
 }
@@ -117,7 +123,7 @@ type arrivedScript struct {
 	client *clients.Client
 }
 
-// ReceiveScript handles a message of SendScripts.
+// ReceiveScript handles a message of PassOnScripts.
 func (sr *Runner) ReceiveScript(payload []byte) error {
 	r := wire.NewReader(payload)
 	loaded := r.Bool()

@@ -137,9 +137,6 @@ func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 		run.engine.Stop()
 		return [][]byte{reply.Buf}, true
 	}
-	if c.Closed {
-		c.Session.Tracking.On = false // it can no longer receive invalidations
-	}
 	sr.clients.Current = c
 	sr.sessions.Begin(&c.Session)
 	sr.Restore(run)

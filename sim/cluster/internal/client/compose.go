@@ -177,8 +177,8 @@ func (c *client) composedAnswered(conn *connection, t *task, reply linearizabili
 	c.retry(t)
 }
 
-// lacksCode reports whether an error says that a node lacks a script or a function. On the
-// primary port, a missing script aborts its whole transaction.
+// lacksCode reports whether an error says that a node lacks a script or a function. A
+// missing script aborts its whole transaction.
 func lacksCode(text string) bool {
 	text = strings.TrimPrefix(text, execAbortPrefix)
 	return strings.HasPrefix(text, "NOSCRIPT ") || strings.HasPrefix(text, "ERR Function not found")
