@@ -209,7 +209,7 @@ func scanElements(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
-	if cursor, ok = c.positionOf(cursor, keyspace.CursorBits); !ok {
+	if cursor, ok = c.positionOf(cursor, elementOrder); !ok {
 		return
 	}
 	expired, start, count := value.ExpiredFields(c.Wall), len(c.Reply.Buf), 0
@@ -233,7 +233,7 @@ func scanElements(c *Context) {
 	})
 	c.insertHeader(start, func() {
 		c.Reply.Array(2)
-		c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], c.cursorOf(next, keyspace.CursorBits), 10))
+		c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], c.cursorOf(next, elementOrder), 10))
 		c.Reply.Array(count)
 	})
 }

@@ -2,41 +2,60 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// In standalone mode a client may continue a scan on another node or after a restart without
-// knowing it. Each process has its own order of keys and elements, so a cursor names that order:
+// A client may continue a scan on another node or after a restart without knowing it. Each process
+// has its own order of keys and elements, so a cursor names that order:
 //
-//	52                          24 23                   0
-//	┌─────────────────────────────┬──────────────────────┐
-//	│ leading 29 bits of the hash │ keyspace's CursorTag │    0 is the start, and also the end
-//	└─────────────────────────────┴──────────────────────┘
+//	52                              24 23                   0
+//	┌─────────────────────────────────┬──────────────────────┐
+//	│ leading 29 bits of the position │ keyspace's CursorTag │    0 is the start, and also the end
+//	└─────────────────────────────────┴──────────────────────┘
 //
-// The primary continues a foreign cursor from the start, because a scan may repeat elements but not
-// miss any. A replica refuses it, or a client that alternates between nodes would never finish.
+// The position is a hash. For SCAN in cluster mode it begins with a slot, which means the same to
+// all nodes.
+//
+// The primary continues a foreign cursor from the start of its collection, database or slot,
+// because a scan may repeat elements but not miss any. A replica refuses it, or a client that
+// alternates between nodes would never finish.
 
-// cursorHashBits is the number of hash bits in such a cursor.
-const cursorHashBits = keyspace.CursorBits - keyspace.CursorTagBits
+// cursorPositionBits is the number of a position's bits in such a cursor.
+const cursorPositionBits = keyspace.CursorBits - keyspace.CursorTagBits
 
-// positionOf converts a client's cursor to one of the keyspace that is width bits wide, or writes
-// an error reply.
-func (c *Context) positionOf(cursor uint64, width int) (position uint64, ok bool) {
-	if !c.standalone() || cursor == 0 {
-		return cursor, true
+// scanOrder describes the positions of a kind of scan.
+type scanOrder struct {
+	// width is the number of bits in a position, and hashBits those of them that depend on the
+	// node.
+	width, hashBits int
+}
+
+var (
+	elementOrder  = scanOrder{width: keyspace.CursorBits, hashBits: keyspace.CursorBits}
+	databaseOrder = scanOrder{width: scanPositionBits, hashBits: scanPositionBits}
+	slotsOrder    = scanOrder{width: keyspace.CursorBits, hashBits: scanPositionBits}
+)
+
+// positionOf converts a client's cursor to one of the keyspace, or writes an error reply.
+func (c *Context) positionOf(cursor uint64, order scanOrder) (position uint64, ok bool) {
+	if cursor == 0 {
+		return 0, true
 	}
-	hash, tag := cursor>>keyspace.CursorTagBits, cursor%(1<<keyspace.CursorTagBits)
-	if tag == c.Space.CursorTag() && hash < 1<<cursorHashBits {
-		return hash << (width - cursorHashBits), true
+	if cursor>>keyspace.CursorBits == 0 {
+		position = cursor >> keyspace.CursorTagBits << (order.width - cursorPositionBits)
+		if cursor%(1<<keyspace.CursorTagBits) == c.Space.CursorTag() {
+			return position, true
+		}
 	}
-	if view := c.node().View(); !view.State.IsPrimaryOf(0, view.Self) {
+	view := c.node().View()
+	if own, _ := view.State.ShardOf(view.Self); own.Primary != view.Self {
 		c.fail(errBadCursor)
 		return 0, false
 	}
-	return 0, true
+	return position >> order.hashBits << order.hashBits, true
 }
 
 // cursorOf is the inverse of positionOf.
-func (c *Context) cursorOf(position uint64, width int) uint64 {
-	if !c.standalone() || position == 0 {
-		return position
+func (c *Context) cursorOf(position uint64, order scanOrder) uint64 {
+	if position == 0 {
+		return 0
 	}
-	return position>>(width-cursorHashBits)<<keyspace.CursorTagBits | c.Space.CursorTag()
+	return position>>(order.width-cursorPositionBits)<<keyspace.CursorTagBits | c.Space.CursorTag()
 }

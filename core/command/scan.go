@@ -32,7 +32,11 @@ func scan(c *Context) {
 	if !ok {
 		return
 	}
-	if cursor, ok = c.positionOf(cursor, scanPositionBits); !ok {
+	order := slotsOrder
+	if c.standalone() {
+		order = databaseOrder
+	}
+	if cursor, ok = c.positionOf(cursor, order); !ok {
 		return
 	}
 	var expired [][]byte
@@ -49,7 +53,7 @@ func scan(c *Context) {
 	next := c.allData().ScanMatching(c.Session.Database, cursor, options.count, wanted, func(key []byte, value keyspace.Value) {
 		expired = c.scanKey(&options, key, value, expired)
 	})
-	c.writeScanned(strconv.FormatUint(c.cursorOf(next, scanPositionBits), 10), expired)
+	c.writeScanned(strconv.FormatUint(c.cursorOf(next, order), 10), expired)
 }
 
 // scanKey adds a key to c.keys if it matches the options, or to expired.

@@ -2,7 +2,7 @@ package keyspace
 
 // A cursor is a position in an order that depends on the Space's hash secret, so it means nothing
 // to another Space. Sharing the secret would take a rehash of all data on each node that joins.
-// Instead, a scan stops only between keys or elements whose hashes differ in the leading stopBits,
+// Instead, a scan stops only between keys or elements whose cursors differ in the leading stopBits,
 // which leaves room in a cursor for a tag that names the order.
 const (
 	// CursorTagBits is the width of CursorTag.

@@ -189,7 +189,7 @@ func (s *Space) scanSlot(slot slots.Slot, cursor uint64, limit int, wanted func(
 	if cursor>>positionBits != 0 || s.tables[slot] == nil {
 		return 0
 	}
-	_, hash, _ := s.store.scan(s.tables[slot], cursor<<restBits, max(limit, 1), wanted, visit)
+	_, hash, _ := s.store.scan(s.tables[slot], cursor<<restBits, max(limit, 1), stopShift, wanted, visit)
 	return hash >> restBits
 }
 

@@ -14,7 +14,7 @@ import (
 //	│ slot     │ leading 39 bits of the hash        │    0 is the start, and also the end
 //	└──────────┴────────────────────────────────────┘
 //
-// Keys whose positions agree in the leading stopBits are always returned by the same call; see
+// Keys whose cursors agree in the leading stopBits are always returned by the same call; see
 // cursor_tag.go.
 const (
 	// CursorBits is the width of a cursor of SCAN, HSCAN, SSCAN and ZSCAN. Many clients store
@@ -75,7 +75,7 @@ func (s *Space) scanSlots(cursor uint64, limit int, wanted func([]byte) bool, vi
 			return makeCursor(slot, from)
 		}
 		var stopped bool
-		if limit, from, stopped = s.store.scan(s.tables[slot], from, limit, wanted, visit); stopped {
+		if limit, from, stopped = s.store.scan(s.tables[slot], from, limit, stopShift+slotBits, wanted, visit); stopped {
 			return makeCursor(slot, from)
 		}
 		if slot++; !slot.Valid() {
@@ -90,17 +90,18 @@ func makeCursor(slot slots.Slot, hash uint64) uint64 {
 }
 
 // scan visits about limit keys of t whose hash is at least from. It returns the hash at which it
-// stopped or, if it reached the end of the table, the unused part of limit.
+// stopped or, if it reached the end of the table, the unused part of limit. It stops only between
+// hashes that differ in more than their low ignoredBits.
 func (s *store) scan(
-	t *table, from uint64, limit int, wanted func([]byte) bool, visit func([]byte, Value),
+	t *table, from uint64, limit int, ignoredBits uint, wanted func([]byte) bool, visit func([]byte, Value),
 ) (left int, next uint64, stopped bool) {
 	var position uint64
 	s.walkSifted(&t.segment, 0, from, &sieve{wanted, &limit}, func(e hashedRef) bool {
-		if limit == 0 && e.hash>>stopShift != position {
+		if limit == 0 && e.hash>>ignoredBits != position {
 			next, stopped = e.hash, true
 			return false
 		}
-		position = e.hash >> stopShift
+		position = e.hash >> ignoredBits
 		visit(s.key(e.ref), s.value(e.ref))
 		limit = max(limit-1, 0)
 		return true

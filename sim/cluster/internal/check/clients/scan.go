@@ -48,7 +48,7 @@ func checkScans(scans []*facts.Scan) {
 
 // lastPass returns the calls of a scan since it last changed its node. In standalone mode a node
 // restarts a scan with another's cursor, so those calls must return all keys by themselves. In
-// cluster mode such a scan guarantees nothing.
+// cluster mode it restarts only the slot, and no one ledger shows what such a scan owes.
 func lastPass(scan *facts.Scan) (calls []scanCall) {
 	pass := &scanPass{Scan: *scan, owed: map[string]bool{}}
 	for i, step := range scan.Steps {
