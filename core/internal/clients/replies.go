@@ -34,7 +34,8 @@ func (t *Table) ofQueue(q *replies.Queue) *Client {
 
 // ReleaseTo sends a client its ready replies, and closes it if the last one asks for that.
 func (t *Table) ReleaseTo(c *Client) {
-	if t.cluster.BootDurable() && !c.Closing && !c.Closed && t.out.Release(&c.Out) && c.Session.CloseAfterReply {
+	open := !c.Closing && !c.Closed
+	if t.cluster.BootDurable() && open && t.out.Release(&c.Out) && c.Session.CloseAfterReply {
 		t.Close(c)
 	}
 }
