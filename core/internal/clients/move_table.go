@@ -71,7 +71,7 @@ var moveTable = []statePart{
 		present: func(c *Client) bool { return c.Session.Sync != session.SyncOptions{} },
 	},
 	{
-		what: "QUIT and CLIENT KILL", fate: closes, fields: "Closing Closed CloseAfterReply",
+		what: "QUIT and CLIENT KILL", fate: closes, fields: "Closing Closed closed CloseAfterReply",
 		present: func(c *Client) bool { return c.Closing || c.Session.CloseAfterReply },
 	},
 
