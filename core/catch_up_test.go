@@ -218,3 +218,40 @@ func TestDivergedTailIsTruncatedWithoutAFullSync(t *testing.T) {
 		t.Errorf("%d full syncs: %q", got, g.nodes[1].logLines)
 	}
 }
+
+// The replica applies old writes one after another, and must not show them as if they were current.
+func TestReplicaServesNoReadsWhileItCatchesUp(t *testing.T) {
+	const writes = 300
+	g := newReplicatedGroup(t, func() Options {
+		options := smallBacklog()
+		options.Replication.Window, options.Replication.Frame = 4<<10, 1<<10
+		return options
+	})
+	replica := g.nodes[1]
+	replica.open(9)
+	g.must(1, "READONLY", replyOK)
+	g.cutOffReplica()
+	for range writes {
+		g.do(0, "APPEND n "+strings.Repeat("x", 1000))
+	}
+	before, refused := replica.node.Replication().Applied(), 0
+	g.unmute(1)
+	g.stepUntil("the replica serves the last write", func() bool {
+		if replica.node.Replication().Applied() == before {
+			return false
+		}
+		reply := replica.do(0, "STRLEN n")
+		if strings.HasPrefix(reply, "-MOVED") {
+			refused++
+			replica.expectInfo("master_link_status:down")
+			return false
+		}
+		if reply != fmt.Sprintf(":%d\r\n", writes*1000) {
+			t.Fatalf("the replica replies %q", reply)
+		}
+		return true
+	})
+	if replica.expectInfo("master_link_status:up"); refused == 0 {
+		t.Error("the replica was never seen catching up")
+	}
+}

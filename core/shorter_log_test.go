@@ -301,7 +301,9 @@ func TestFullSyncWaitsUntilCommittedDataAreSaved(t *testing.T) {
 		if g.pass(10); *saves != attempt+1 {
 			t.Fatalf("%d saves, want %d", *saves, attempt+1)
 		}
-		g.must(1, "DBSIZE", ":101\r\n")
+		if keys := g.nodes[1].node.Space().Len(); keys != 101 {
+			t.Fatalf("the replica has %d keys", keys)
+		}
 		g.nodes[1].step(&outcome)
 	}
 	g.expectKeys(1)

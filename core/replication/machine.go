@@ -392,9 +392,15 @@ func (m *Machine) Withhold(withholds bool) { m.withholds = withholds }
 // them or know that they may be lost.
 func (m *Machine) SetCanAck(canAck bool) { m.acksSuspended = !canAck }
 
-// Readable reports whether the data are a committed state of the shard, so that a replica may serve
-// reads.
-func (m *Machine) Readable() bool { return !m.incomplete && m.applied.Number <= m.committed }
+// Readable reports whether the data are a committed state of the shard that is not known to be
+// outdated, so that a replica may serve reads.
+func (m *Machine) Readable() bool {
+	return !m.incomplete && m.applied.Number <= m.committed && !m.Behind()
+}
+
+// Behind reports whether a replica lacks entries that its primary has announced as committed, as it
+// does while it catches up. An in-sync replica never does.
+func (m *Machine) Behind() bool { return m.primary == nil && m.announced > m.log.last().Number }
 
 // Incomplete reports whether the data are unusable, because a full sync is running or needed.
 func (m *Machine) Incomplete() bool { return m.incomplete }

@@ -39,8 +39,10 @@ func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 		return fields
 	}
 	primary, _ := r.cluster.State().Node(own.Primary)
+	machine := r.parts.Store.Replication()
+	catchesUp := machine != nil && status.Whole && machine.Behind()
 	link, syncing := "down", uint64(0)
-	if status.Linked {
+	if status.Linked && !catchesUp {
 		link = "up"
 	}
 	if !status.Whole {
@@ -51,7 +53,6 @@ func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 		command.Field{Name: "master_link_status", Value: link},
 		number("master_sync_in_progress", syncing), number("slave_read_repl_offset", status.Offset), number("slave_repl_offset", status.Offset),
 		number("slave_priority", uint64(r.settings.ReplicaPriority)), number("slave_read_only", 1), number("replica_announced", 1))
-	machine := r.parts.Store.Replication()
 	if machine == nil {
 		return append(fields, seconds("master_last_io_seconds_ago", 0, false), oneIf("ember_in_sync", false))
 	}

@@ -95,6 +95,7 @@ func (c *Commits) Newest() uint64 {
 
 // Readable reports whether the data may be shown. They may not on a replica that cannot wait for
 // their commit: a former primary with writes of its own, or one in a full sync or after a restart.
+// Nor may they on one that is catching up.
 func (c *Commits) Readable() bool {
 	return !c.status.Replica() || (c.machine != nil && c.machine.Readable())
 }
