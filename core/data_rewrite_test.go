@@ -212,3 +212,22 @@ func TestRewriteThatIsAheadOfTheDiskRequestsAnFsync(t *testing.T) {
 		t.Errorf("%d fsyncs were requested after %d of %d keys, want 1", h.syncs-before, progress.Processed, progress.Total)
 	}
 }
+
+// Every write waits for the replica, so its rewrite must leave as much time as the primary's.
+func TestReplicaPacesItsRewriteByThePrimarysWrites(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	for i := range 400 {
+		g.expect(0, fmt.Sprintf("SET k%d %s", i, strings.Repeat("x", 10_000)), replyOK)
+	}
+	var writes [2]int
+	for node, h := range g.nodes[:2] {
+		g.do(node, "BGREWRITEAOF")
+		for ; h.node.store.Rewriter.Progress().Running; writes[node]++ {
+			g.expect(0, "SET a 1", replyOK)
+			g.advance(500 * time.Microsecond)
+		}
+	}
+	if writes[0] == 0 || writes[1] < writes[0]*2/3 {
+		t.Errorf("%d writes fit into the primary's rewrite, and %d into the replica's", writes[0], writes[1])
+	}
+}

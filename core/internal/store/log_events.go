@@ -81,7 +81,7 @@ func (s *Store) appendData() {
 		if !s.rewriteWaits() {
 			s.Rewriter.machine.Limits.Resumable = s.cluster.State().Format() >= topology.Format4
 			s.Rewriter.machine.Limits.QueueFull = s.backlog.level == fullBacklog
-			s.Rewriter.advance(s.counters.Commands, s.machine)
+			s.Rewriter.advance(s.clientWork(), s.machine)
 		}
 	}
 	if s.backlog.grown() {

@@ -112,7 +112,7 @@ const (
 )
 
 // advance runs after the step's record is sealed. It starts a rewrite if one is due, and writes the
-// next pages of a running one. commands counts the executed commands, and repl may be nil.
+// next pages of a running one. commands is Store.clientWork, and repl may be nil.
 func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
 	at := r.data.at
 	if repl != nil && !r.machine.Running() && repl.Unapplied() > uint64(at.Scale.Of(maxRewrittenTail)) {
@@ -135,6 +135,15 @@ func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
 	if r.data.log.Last() > before && r.awaitsFsync(commands) {
 		r.data.requestSync()
 	}
+}
+
+// clientWork counts the work that a rewrite would delay, and by which it is paced. On a replica that
+// includes the primary's writes, because their replies wait for it.
+func (s *Store) clientWork() uint64 {
+	if s.Status.Replica() {
+		return s.counters.Commands + s.counters.Changes
+	}
+	return s.counters.Commands
 }
 
 // lingerPause is how often a lingering rewrite checks whether it may go on.

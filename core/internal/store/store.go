@@ -196,7 +196,7 @@ func (s *Store) AdvanceDeadline() time.Duration {
 func (s *Store) NextDeadline() time.Duration {
 	deadline := min(s.Lease.timeoutAt(), s.syncDeadline())
 	if !s.held && !s.rewriteWaits() {
-		deadline = min(deadline, s.Rewriter.machine.Deadline(s.counters.Commands))
+		deadline = min(deadline, s.Rewriter.machine.Deadline(s.clientWork()))
 	}
 	if s.machine != nil && s.cluster.BootDurable() {
 		deadline = min(deadline, s.machine.NextDeadline())
