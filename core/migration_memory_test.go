@@ -72,10 +72,15 @@ func TestImportIsRefusedWhileTheTargetMakesRoom(t *testing.T) {
 // A full cache makes room for a migration with its own keys.
 func TestMigrationEvictsTheTargetsOwnKeys(t *testing.T) {
 	t.Parallel()
-	for _, policy := range []string{"allkeys-lru", "allkeys-random"} {
+	for _, policy := range []string{"allkeys-lru", "allkeys-random", "allkeys-lfu", "volatile-lfu", "volatile-ttl"} {
 		g := newTestGroup(t, 3)
-		g.fill(0, slotKey(5), 400)
-		g.fill(2, "{foo}", 900)
+		g.expect(2, "CONFIG SET maxmemory-policy "+policy, replyOK)
+		for _, key := range g.fill(0, slotKey(5), 400) {
+			g.do(0, "EXPIRE "+key+" 1000")
+		}
+		for _, key := range g.fill(2, "{foo}", 900) { // these are used more, and expire later
+			g.do(2, "EXPIRE "+key+" 2000")
+		}
 		g.limit(2, policy, 0)
 		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2), replyOK)
 		if state := g.migrate(0); state != "success" || g.nodes[2].node.memory.Exceeded() {

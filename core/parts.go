@@ -65,7 +65,7 @@ func (n *Node) connectParts() {
 		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement,
 	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued, Unread: o.Unread})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
-	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement})
+	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, Memory: &n.memory})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
 	n.proposer = propose.New(e, &n.clients, &n.upgrade, &n.store, &n.scripts)
 	n.shared = shared.New(e, &n.clients, &n.proposer, &n.scripts, &n.access)

@@ -208,3 +208,31 @@ func TestForgetDrainedPrimaryWithReplicas(t *testing.T) {
 		n.expect(i, "CLUSTER FORGET "+drained, replyOK)
 	}
 }
+
+// Both shards are full. A cache evicts keys to become one shard, and a store stays as it is.
+func TestSelfRepairDissolvesAShardOnlyIfItsKeysFit(t *testing.T) {
+	t.Parallel()
+	for policy, dissolves := range map[string]bool{"noeviction": false, "allkeys-lru": true} {
+		n := placedNetwork(t, 3, Policy{Shards: 2, Members: 1})
+		shards := func() (count int) {
+			for _, h := range n.nodes {
+				count += min(h.node.slots.Owned.Len(), 1)
+			}
+			return count
+		}
+		for i, h := range n.nodes {
+			for key := range 4000 {
+				h.do(0, fmt.Sprintf("SET key%d %s", key, strings.Repeat("x", 500))) // or a redirect
+			}
+			n.do(i, fmt.Sprint("CONFIG SET maxmemory-policy ", policy, " maxmemory ", h.node.memory.Used()*21/20+100_000))
+		}
+		n.do(0, "CLUSTER PLACEMENT SHARDS 1")
+		n.await(policy+": it is decided", func() bool {
+			refused := n.logged(0, "memory limit") || n.logged(1, "memory limit") || n.logged(2, "memory limit")
+			return refused || shards() == 1
+		})
+		if (shards() == 1) != dissolves {
+			t.Errorf("%s: there are %d shards", policy, shards())
+		}
+	}
+}

@@ -112,7 +112,7 @@ func (s *Space) soonestToExpire() (slots.Slot, []byte, bool) {
 		}
 	}
 	for i := range min(triesPerVictim, s.expiry.size()) {
-		if item := s.expiry.items.at(i); s.isVolatile(item) {
+		if item := s.expiry.items.at(i); s.isVolatile(item) && !s.Hides(item.slot) {
 			return item.slot, s.store.key(item.ref), true
 		}
 	}
@@ -172,7 +172,12 @@ func (s *Space) coldness(ref reference) int64 {
 }
 
 func (s *Space) addCandidate(slot slots.Slot, ref reference) {
-	s.candidates.add(candidate{coldness: s.coldness(ref), hash: s.store.hashAt(ref), slot: slot})
+	coldness := s.coldness(ref)
+	// The keys of an import have never been read here, so they would go first, and fail the import.
+	if s.Hides(slot) {
+		coldness = -1
+	}
+	s.candidates.add(candidate{coldness: coldness, hash: s.store.hashAt(ref), slot: slot})
 }
 
 // bestCandidate removes and returns the coldest candidate that still exists, is evictable, and has

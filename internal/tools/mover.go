@@ -33,6 +33,10 @@ const (
 	// movesAtOnce is the number of concurrent migrations per source, so that one can copy while the
 	// other waits for its target's disk.
 	movesAtOnce = 2
+	// arrivalsAtOnce is that number per target. A cache cannot evict the keys of a running
+	// migration, so each takes at most 1/cacheParts of it, and all together half.
+	arrivalsAtOnce = 4
+	cacheParts     = 2 * arrivalsAtOnce
 	// moveBytes is the approximate size of one migration. It limits the work lost when one is
 	// cancelled or restarted.
 	moveBytes    = 256 << 20
@@ -94,17 +98,28 @@ func (m *mover) awaitLoaded(ctx context.Context, out io.Writer, node *member) er
 	}
 }
 
-// partSize returns how many of a node's slots hold about moveBytes of data.
-func (m *mover) partSize(from *member) (int, error) {
-	reply, err := m.call(from.address, "INFO", "memory")
+// partSize returns how many slots of a move make one migration.
+func (m *mover) partSize(move transfer) (int, error) {
+	source, err := m.call(move.from.address, "INFO", "memory")
 	if err != nil {
 		return 0, err
 	}
-	bytes, err := strconv.Atoi(respclient.InfoField(string(reply.Str), "used_memory_dataset"))
+	sourceInfo := string(source.Str)
+	target, _ := m.call(move.to.address, "INFO", "memory") // the migration waits for a target that is away
+	bytes, err := strconv.Atoi(respclient.InfoField(sourceInfo, "used_memory_dataset"))
 	if err != nil {
-		return 0, fmt.Errorf("%s does not report used_memory_dataset: %w", from, err)
+		return 0, fmt.Errorf("%s does not report used_memory_dataset: %w", move.from, err)
 	}
-	return max(moveBytes/max(bytes/from.slots.Len(), 1), 1), nil
+	return max(partBytes(string(target.Str))/max(bytes/move.from.slots.Len(), 1), 1), nil
+}
+
+// partBytes returns the size of one migration to a node that has returned this INFO memory.
+func partBytes(info string) int {
+	limit, _ := strconv.Atoi(respclient.InfoField(info, "maxmemory"))
+	if limit == 0 || respclient.InfoField(info, "maxmemory_policy") == "noeviction" {
+		return moveBytes
+	}
+	return min(moveBytes, limit/cacheParts)
 }
 
 // findRunning records the migrations that are already running.
@@ -161,10 +176,10 @@ func (m *mover) run(ctx context.Context, moves []transfer) error {
 // errInterrupted is returned after SIGINT or SIGTERM.
 var errInterrupted = errors.New("interrupted")
 
-// begin starts as many moves as movesAtOnce allows, and returns the rest.
+// begin starts as many moves as may run at once, and returns the rest.
 func (m *mover) begin(moves []transfer) (left []transfer, err error) {
 	for _, move := range moves {
-		if m.countFrom(move.from) >= movesAtOnce {
+		if !m.mayBegin(move) {
 			left = append(left, move)
 			continue
 		}
@@ -185,13 +200,17 @@ func (m *mover) begin(moves []transfer) (left []transfer, err error) {
 	return left, nil
 }
 
-func (m *mover) countFrom(from *member) (count int) {
+func (m *mover) mayBegin(next transfer) bool {
+	leaving, arriving := 0, 0
 	for _, move := range m.underway {
-		if move.from == from {
-			count++
+		if move.from == next.from {
+			leaving++
+		}
+		if move.to == next.to {
+			arriving++
 		}
 	}
-	return count
+	return leaving < movesAtOnce && arriving < arrivalsAtOnce
 }
 
 // sources returns the source nodes of the running migrations.

@@ -41,3 +41,18 @@ func TestMoverWaitsForALoadingNode(t *testing.T) {
 		t.Errorf("a long load is not tolerated: %v", err)
 	}
 }
+
+// A cache cannot evict the keys that are still arriving.
+func TestMigrationsToACacheTakeHalfOfItAtMost(t *testing.T) {
+	const limit = 80 << 20
+	size := partBytes("maxmemory:83886080\r\nmaxmemory_policy:allkeys-lru\r\n")
+	m, target := &mover{}, &member{}
+	for range 100 {
+		if move := (transfer{from: &member{}, to: target}); m.mayBegin(move) {
+			m.underway = append(m.underway, move)
+		}
+	}
+	if arriving := size * len(m.underway); arriving == 0 || arriving > limit/2 {
+		t.Errorf("%d migrations of %d bytes run at once", len(m.underway), size)
+	}
+}

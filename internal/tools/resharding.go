@@ -138,7 +138,7 @@ func countSlots(moves []transfer) string {
 func (c *resharding) execute(ctx context.Context, out io.Writer, m *mover, plan []transfer) error {
 	var parts []transfer
 	for _, move := range plan {
-		most, err := m.partSize(move.from)
+		most, err := m.partSize(move)
 		if err != nil {
 			return err
 		}

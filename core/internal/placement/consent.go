@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -15,6 +16,7 @@ const (
 	errNotServing  command.Error = "ERR the shard's primary does not serve"
 	errBelowMin    command.Error = "ERR min-in-sync or min-replicas-to-write needs the replica"
 	errNeedsRepair command.Error = "ERR the node has orphaned or missing slots"
+	errNoMemory    command.Error = "ERR the keys of the slots would probably exceed the node's memory limit"
 )
 
 // Objection returns why this node objects to a change of the planner, or nil. A guarded batch
@@ -41,11 +43,42 @@ func (m *Manager) Objection(change topology.Command) error {
 		if !m.store.Copies.Orphans().Empty() || !m.store.Copies.Missing().Empty() {
 			return errNeedsRepair
 		}
+		if m.lacksMemoryFor(&c) {
+			return errNoMemory
+		}
 	}
 	if failed {
 		return errDiskFailed
 	}
 	return m.objectionTo(leaver)
+}
+
+// lacksMemoryFor reports whether this node is the target of a migration, and would then exceed its
+// limit without a key to evict. The attempt would make it refuse its own clients' writes. It does
+// not know the source's keys, so it assumes that their slots are as large as its own.
+func (m *Manager) lacksMemoryFor(move *topology.BeginMigration) bool {
+	state, memory := m.cluster.State(), m.options.Memory
+	own, _ := state.ShardOf(m.cluster.ID())
+	if own.ID != move.Target || memory.Limit == 0 || memory.Evictable() > 0 {
+		return false
+	}
+	return memory.Used()+m.usualSlotBytes(state.SlotsOf(own.ID))*int64(move.Slots.Len()) > memory.Limit
+}
+
+// usualSlotBytes returns the mean size of some slots. It leaves out the largest 64th, because a few
+// large keys or popular hash tags say nothing about other slots.
+func (m *Manager) usualSlotBytes(set slots.Set) int64 {
+	var sizes []int64
+	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
+		sizes = append(sizes, m.space.SlotBytes(slot))
+	}
+	slices.Sort(sizes)
+	usual := sizes[:len(sizes)*63/64]
+	var sum int64
+	for _, size := range usual {
+		sum += size
+	}
+	return sum / int64(max(len(usual), 1))
 }
 
 // objectionTo checks that no data depend on a node that is to leave its shard, if any.

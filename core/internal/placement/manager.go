@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
@@ -20,6 +21,8 @@ import (
 type Options struct {
 	// Flags is the policy that the node was started with.
 	Flags topology.Policy
+	// Memory is the node's memory limit.
+	Memory *eviction.Limiter
 }
 
 // Manager is one node's part in placement. Every node reports warnings, registers whether it may

@@ -39,6 +39,9 @@ func (l *layout) takePrimary() *shard {
 // migration.
 const tolerance = 2
 
+// smallMove is a number of slots that is not worth several migrations.
+const smallMove = slots.Count / 16
+
 // balance moves slots from a shard that is to be dissolved, or from the one that has the most, to
 // the one that has the fewest. It runs one migration at a time, and none while a member is
 // restarting or syncing.
@@ -64,7 +67,8 @@ func (l *layout) balance() *Change {
 	excess := source.slots - least
 	if dissolves {
 		source = last
-		excess = last.slots
+		// A full cache cannot evict the keys that are arriving, so they must be fewer than its own.
+		excess = min(last.slots, max(target.slots*2/3, smallMove))
 	} else if source.slots-target.slots <= max(1, least*tolerance/100) {
 		return nil
 	}
