@@ -26,8 +26,11 @@ func (h evictionHost) Evict(mutation *keyspace.Mutation) {
 	h.node.applyAs(command.EventEvicted, mutation)
 }
 
-// HeldMemory returns the bytes that count toward maxmemory, plus the free space between keys.
-func (n *Node) HeldMemory() int64 { return n.space.Memory().Total() + int64(n.clients.Memory()) }
+// HeldMemory returns the bytes that count toward maxmemory, plus the free space between keys and
+// the buffers of snapshots.
+func (n *Node) HeldMemory() int64 {
+	return n.space.Memory().Total() + int64(n.clients.Memory()) + n.exports.Memory()
+}
 
 // memoryMeasured handles the MemoryMeasured event.
 func (n *Node) memoryMeasured(e *MemoryMeasured) {

@@ -3,10 +3,13 @@ package core
 import (
 	"crypto/sha256"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
@@ -159,5 +162,68 @@ func TestFlushOfALargeDatabaseWaitsIdlyForAnExport(t *testing.T) {
 	h.step(&ClientClosed{Client: 3})
 	if got := h.take(1); got != replyOK {
 		t.Errorf("the export has ended, but FLUSHDB returned %q", got)
+	}
+}
+
+// fillRandomly sets keys to 1,000 bytes that cannot be compressed, through the client 0.
+func (h *harness) fillRandomly(tag string, count int) {
+	value := make([]byte, 1000)
+	random.New(h.node.counters.Changes).Fill(value)
+	for i := range count {
+		h.send(0, request("SET", fmt.Sprint(tag, i), string(value)))
+		if got := h.take(0); got != replyOK {
+			h.t.Fatalf("SET returned %q", got)
+		}
+	}
+}
+
+// The step that ends the migration must not have to write the departing keys. A reader that has
+// stalled must not hold up the migration, and one that reads must cost no memory.
+func TestExportWritesDepartingSlotsBeforeTheyLeave(t *testing.T) {
+	for _, stalled := range []bool{true, false} {
+		g := newTestGroup(t, 3)
+		source := g.nodes[0]
+		source.fillRandomly(slotKey(4), 100)
+		source.fillRandomly(slotKey(5), 3000) // more than the reader takes during the migration
+		source.fillRandomly(slotKey(6), 1000)
+		want := source.node.Space().Digest()
+		source.askForFile(2)
+		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 6 6 NODE "+nodeName(2), replyOK)
+		for i := 0; source.node.Space().Count(6) > 0; i++ {
+			if i == 10_000 {
+				t.Fatalf("stalled %t: %s", stalled, g.do(0, "CLUSTER GETSLOTMIGRATIONS"))
+			}
+			if !stalled && i%20 == 0 {
+				source.step(&ClientDrained{Client: 2})
+			}
+			before := source.node.exports.Memory()
+			g.advance(2 * time.Millisecond)
+			if held := source.node.exports.Memory(); held > before+200_000 || (!stalled && held > 200_000) {
+				t.Fatalf("stalled %t: the export has grown from %d to %d bytes", stalled, before, held)
+			}
+		}
+		for !source.closed[2] {
+			source.step(&ClientDrained{Client: 2})
+		}
+		if got := source.takeFile(2); got.Digest() != want {
+			t.Errorf("stalled %t: the file has %d keys, which differ from the snapshot", stalled, got.Len())
+		}
+	}
+}
+
+func TestStalledExportEndsBeforeTheContainerIsFull(t *testing.T) {
+	options := testOptions()
+	options.MemoryLimit = 3 << 20
+	h := openHarness(t, options)
+	h.open(9)
+	h.fillRandomly("key", 2500)
+	h.askForFile(2)
+	h.fillRandomly("key", 500)
+	if held, _ := strconv.Atoi(h.infoField("current_cow_size")); h.closed[2] || held < 400_000 {
+		t.Fatalf("the export holds %d bytes, and has ended: %t", held, h.closed[2])
+	}
+	h.fillRandomly("key", 2500)
+	if h.expectInfo("current_cow_size:0"); !h.closed[2] {
+		t.Error("the export goes on")
 	}
 }

@@ -376,11 +376,14 @@ func (n *Node) clusterDeadline() time.Duration {
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
 // past.
 func (n *Node) NextDeadline() time.Duration {
-	if n.dirty.WakeNow || n.hasBackgroundWork() || (n.exports.Len() > 0 && n.exports.Urgent()) {
+	if n.dirty.WakeNow || n.hasBackgroundWork() {
 		return n.at.Now
 	}
 	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout,
 		n.clients.NextDeadline(), n.scripts.NextDeadline(), n.store.NextDeadline())
+	if n.exports.Len() > 0 {
+		deadline = min(deadline, n.exports.NextDeadline())
+	}
 	if n.reclaim.Pending() {
 		deadline = min(deadline, n.reclaim.NextDeadline(n.scripts.Suspended()))
 	}

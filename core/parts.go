@@ -38,6 +38,7 @@ func (n *Node) connectParts() {
 		Upgrade: &n.upgrade, Store: &n.store, Scripts: &n.scripts,
 	})
 	n.migration.MakeRoom = n.makeRoomForImport
+	n.migration.InSnapshot = n.exports.Needs
 	n.access = newAccess(&n.options, &n.settings)
 	n.clients = clients.NewTable(e, clientHost{n}, n.access.users, clients.Options{
 		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread,
@@ -62,7 +63,7 @@ func (n *Node) connectParts() {
 	})
 	n.info = info.New(e, info.Parts{
 		Clients: &n.clients, Batch: &n.batch, Blocking: &n.blocking, Scripts: &n.scripts,
-		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement,
+		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement, Exports: &n.exports,
 	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued, Unread: o.Unread})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
 	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, Memory: &n.memory})

@@ -52,6 +52,9 @@ func (n *Node) Export(ctx *command.Context) {
 
 // continueExports advances all exports.
 func (n *Node) continueExports() {
+	if n.memory.Endangered(n.exports.Memory()) {
+		n.exports.AbortLargest()
+	}
 	n.exports.Continue()
 	if n.exports.Len() == 0 {
 		n.updateObserved()

@@ -78,6 +78,8 @@ const (
 	targetTimeout = 5 * time.Second
 	// proposePause is the time between two proposals for one migration.
 	proposePause = 200 * time.Millisecond
+	// snapshotPause is the time between two checks whether a snapshot still needs the slots.
+	snapshotPause = 20 * time.Millisecond
 	// restartPause is the delay before another attempt if no command waits for it.
 	restartPause = time.Second
 )
@@ -212,7 +214,10 @@ func (m *Machine) advanceExport(e *export) {
 		m.acknowledgeManifest(e)
 	}
 	if m.maySeal(e) && m.at.Now >= e.sealAt {
-		if m.node.ExpireHidden() { // a target whose wall clock lags would revive them
+		if m.InSnapshot != nil && m.InSnapshot(e.record.Slots) {
+			m.update(e.job, "replicating", "Waiting for a backup or a save to write the slots")
+			e.sealAt = m.at.Now + snapshotPause
+		} else if m.node.ExpireHidden() { // a target whose wall clock lags would revive them
 			m.seal(e)
 		} else {
 			e.sealAt = m.at.Now + pagePause

@@ -28,17 +28,23 @@ import (
 // it is complete. A mutation of a large value forces the rest to be written at once, which can be
 // slow. A caller that can delay the client should check ShouldWait first.
 type Snapshot struct {
-	space   *keyspace.Space
-	wanted  slots.Set
-	cursor  *keyspace.KeyCursor
+	space *keyspace.Space
+	// cursor walks the slots wanted. later are those that a new cursor walks afterwards.
+	cursor        *keyspace.KeyCursor
+	wanted, later slots.Set
+	// first is the argument of WriteFirst. reorder is set until the cursor has been changed for it.
+	first   slots.Set
+	reorder bool
 	encoder Encoder
 	// wall is the start time in Unix milliseconds. Keys that had expired by then are skipped.
 	wall int64
 	// early holds, per slot, the keys ahead of the cursor that it must skip.
-	early map[slots.Slot]map[string]struct{}
+	early map[slots.Slot]*earlyKeys
+	// earlyBytes is the memory of all of them.
+	earlyBytes int
 	// out is the output not yet returned by Next. deferred is the output that must follow the large
 	// value.
-	out, deferred []byte
+	out, deferred spool
 	// checksum covers all output returned so far.
 	checksum uint64
 	// large is the value being written in parts, if its key is not nil.
@@ -61,6 +67,20 @@ type Snapshot struct {
 	finished, aborted bool
 }
 
+// earlyKeys are the names of one slot's keys that were written early, and their memory.
+type earlyKeys struct {
+	names map[string]struct{}
+	bytes int
+}
+
+func (e *earlyKeys) has(key []byte) bool {
+	if e == nil {
+		return false
+	}
+	_, found := e.names[string(key)]
+	return found
+}
+
 type awaitedKey struct {
 	slot slots.Slot
 	key  string
@@ -71,6 +91,8 @@ const (
 	wholeSize = 32 << 10
 	// keyCost is the fixed cost per key, in bytes of work.
 	keyCost = 32
+	// nameOverhead is the approximate memory of a name in earlyKeys, besides its bytes.
+	nameOverhead = 48
 )
 
 // NewSnapshot starts a snapshot of the given slots, labelled with the given Redis version. From now
@@ -86,17 +108,17 @@ func (f Format) NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64,
 
 // NewSnapshotFrom is NewSnapshot for a file that names its origin, unless that is nil.
 func (f Format) NewSnapshotFrom(origin *Origin, space *keyspace.Space, wanted slots.Set, wall int64, version string) *Snapshot {
-	s := &Snapshot{space: space, wanted: wanted, cursor: space.Walk(wanted), wall: wall, early: map[slots.Slot]map[string]struct{}{}}
+	s := &Snapshot{space: space, wanted: wanted, cursor: space.Walk(wanted), wall: wall, early: map[slots.Slot]*earlyKeys{}}
 	s.encoder.Wall, s.encoder.Format = wall, f
 	magic, _ := f.header()
-	s.out = append(s.out, magic...)
+	s.out.tail = append(s.out.tail, magic...)
 	s.addAux("redis-ver", version)
 	s.addAux("redis-bits", "64")
 	s.addAux("ctime", strconv.FormatInt(wall/1000, 10))
 	if origin != nil {
 		s.addOrigin(origin)
 	}
-	s.out = append(s.out, space.Libraries()...)
+	s.out.tail = append(s.out.tail, space.Libraries()...)
 	if space.Standalone() {
 		s.selected = -1
 		for slot := range slots.Slot(keyspace.MaxDatabases) {
@@ -104,14 +126,14 @@ func (f Format) NewSnapshotFrom(origin *Origin, space *keyspace.Space, wanted sl
 		}
 		return s
 	}
-	s.out = append(s.out, opDatabase, 0, opResize)
-	s.out = appendLength(appendLength(s.out, space.Len()), space.Expiring())
+	s.out.tail = append(s.out.tail, opDatabase, 0, opResize)
+	s.out.tail = appendLength(appendLength(s.out.tail, space.Len()), space.Expiring())
 	return s
 }
 
 func (s *Snapshot) addAux(name, value string) {
-	s.out = s.encoder.appendText(append(s.out, opAux), []byte(name))
-	s.out = s.encoder.appendText(s.out, []byte(value))
+	s.out.tail = s.encoder.appendText(append(s.out.tail, opAux), []byte(name))
+	s.out.tail = s.encoder.appendText(s.out.tail, []byte(value))
 }
 
 // Done reports whether Next has returned the whole file, or the snapshot was aborted.
@@ -126,17 +148,14 @@ func (s *Snapshot) Next(dst []byte, limit int) []byte {
 	if s.Done() {
 		return dst
 	}
-	if len(s.out) < limit {
-		s.write(limit - len(s.out))
+	if s.out.size() < limit {
+		s.write(limit - s.out.size())
 	}
-	start, size := len(dst), min(len(s.out), 2*limit)
-	dst = append(dst, s.out[:size]...)
-	if s.out = s.out[size:]; len(s.out) == 0 {
-		s.out = nil
-		if s.isWritten() {
-			s.finished = true
-			dst = append(dst, opEnd)
-		}
+	start := len(dst)
+	dst = s.out.take(dst, 2*limit)
+	if s.out.size() == 0 && s.isWritten() {
+		s.finished = true
+		dst = append(dst, opEnd)
 	}
 	s.checksum = addChecksum(s.checksum, dst[start:])
 	if s.finished {
@@ -165,6 +184,7 @@ func (s *Snapshot) write(limit int) {
 		default:
 			s.walk()
 		}
+		s.out.seal()
 	}
 }
 
@@ -172,18 +192,74 @@ func (s *Snapshot) write(limit int) {
 func (s *Snapshot) walk() {
 	slot := s.cursor.Slot()
 	s.cursor.Visit(func() bool { return s.left > 0 }, func(key []byte, value keyspace.Value) bool {
-		if _, early := s.early[slot][string(key)]; early {
-			delete(s.early[slot], string(key))
+		if early := s.early[slot]; early.has(key) {
+			delete(early.names, string(key))
+			s.countEarly(early, -len(key)-nameOverhead)
 			s.left -= keyCost
 		} else {
-			s.out = s.appendKey(s.out, slot, key, value, false)
+			s.out.tail = s.appendKey(s.out.tail, slot, key, value, false)
 		}
 		return s.large.key == nil
 	})
-	if s.cursor.Slot() != slot {
+	if s.cursor.Slot() == slot {
+		return
+	}
+	if early := s.early[slot]; early != nil {
+		s.earlyBytes -= early.bytes
 		delete(s.early, slot)
 	}
+	if s.reorder || s.cursor.Done() {
+		s.chooseSlots()
+	}
 }
+
+func (s *Snapshot) countEarly(early *earlyKeys, bytes int) {
+	early.bytes += bytes
+	s.earlyBytes += bytes
+}
+
+// chooseSlots replaces the cursor, which must be between two slots. The new one walks what is left
+// of the slots to write first, or else all other slots.
+func (s *Snapshot) chooseSlots() {
+	left := s.slotsLeft()
+	s.reorder = false
+	s.wanted = left.Intersect(s.first)
+	if !s.wanted.Overlaps(s.space.Occupied()) {
+		s.wanted = left
+	}
+	s.later = left.Subtract(s.wanted)
+	s.cursor = s.space.Walk(s.wanted)
+}
+
+// slotsLeft returns the slots that no cursor has passed.
+func (s *Snapshot) slotsLeft() slots.Set {
+	if s.cursor.Done() {
+		return s.later
+	}
+	var ahead slots.Set
+	ahead.AddRange(slots.Range{First: s.cursor.Slot(), Last: slots.Count - 1})
+	return s.later.Union(ahead.Intersect(s.wanted))
+}
+
+// WriteFirst makes the snapshot write some slots as soon as it has finished the current one. Slots
+// that are about to be flushed should come first, because Before would write them all at once.
+func (s *Snapshot) WriteFirst(set slots.Set) {
+	s.reorder = s.reorder || set != s.first
+	s.first = set
+}
+
+// Needs reports whether the snapshot has yet to write keys of some slots.
+func (s *Snapshot) Needs(set slots.Set) bool {
+	if s.Done() {
+		return false
+	}
+	inLarge := s.large.key != nil && set.Contains(s.large.slot)
+	return inLarge || s.slotsLeft().Intersect(set).Overlaps(s.space.Occupied())
+}
+
+// Memory returns the approximate size of the output that Next has yet to return, and of the names
+// of the keys that were written early.
+func (s *Snapshot) Memory() int { return s.out.size() + s.deferred.size() + s.earlyBytes }
 
 // appendKey appends a key and its value. For a large value it only starts, unless whole is set.
 func (s *Snapshot) appendKey(dst []byte, slot slots.Slot, key []byte, value keyspace.Value, whole bool) []byte {
@@ -219,11 +295,11 @@ func (s *Snapshot) writeLarge(limit int) {
 	}
 	before := s.encoder.work
 	var done bool
-	s.out, done = s.large.append(&s.encoder, s.out, value, limit)
+	s.out.tail, done = s.large.append(&s.encoder, s.out.tail, value, limit)
 	s.left -= s.encoder.work - before
 	if done {
 		s.large.key, s.large.awaited = nil, false
-		s.out, s.deferred = append(s.out, s.deferred...), nil
+		s.out.join(&s.deferred)
 	}
 }
 
@@ -256,7 +332,7 @@ func (s *Snapshot) save(slot slots.Slot, key []byte) {
 
 // saveSlot finishes writing a slot that is about to be flushed.
 func (s *Snapshot) saveSlot(slot slots.Slot) {
-	if !s.wanted.Contains(slot) {
+	if s.Passed(slot) {
 		return
 	}
 	var one slots.Set
@@ -277,27 +353,27 @@ func (s *Snapshot) isLarge(slot slots.Slot, key []byte) bool {
 
 // isAhead reports whether the cursor has yet to write a key.
 func (s *Snapshot) isAhead(slot slots.Slot, key []byte) bool {
-	if !s.wanted.Contains(slot) || s.cursor.Passed(slot, key) {
-		return false
-	}
-	_, early := s.early[slot][string(key)]
-	return !early
+	ahead := s.later.Contains(slot) || (s.wanted.Contains(slot) && !s.cursor.Passed(slot, key))
+	return ahead && !s.early[slot].has(key)
 }
 
 // writeEarly writes, or starts to write, a key that is ahead of the cursor, if it exists. The
 // cursor will skip it.
 func (s *Snapshot) writeEarly(slot slots.Slot, key []byte, whole bool) {
 	if s.early[slot] == nil {
-		s.early[slot] = map[string]struct{}{}
+		s.early[slot] = &earlyKeys{names: map[string]struct{}{}}
 	}
-	s.early[slot][string(key)] = struct{}{}
+	s.early[slot].names[string(key)] = struct{}{}
+	s.countEarly(s.early[slot], len(key)+nameOverhead)
 	value, found := s.space.Peek(slot, key)
 	switch {
 	case !found:
 	case s.large.key != nil:
-		s.deferred = s.appendKey(s.deferred, slot, key, value, whole)
+		s.deferred.tail = s.appendKey(s.deferred.tail, slot, key, value, whole)
+		s.deferred.seal()
 	default:
-		s.out = s.appendKey(s.out, slot, key, value, whole)
+		s.out.tail = s.appendKey(s.out.tail, slot, key, value, whole)
+		s.out.seal()
 	}
 }
 
@@ -324,7 +400,12 @@ func (s *Snapshot) ShouldWait(slot slots.Slot, key []byte) bool {
 
 // Passed reports whether all keys of a slot have been written, so that flushing it costs nothing.
 func (s *Snapshot) Passed(slot slots.Slot) bool {
-	return s.aborted || !s.wanted.Contains(slot) || s.cursor.Slot() > slot && s.large.key == nil
+	if s.aborted {
+		return true
+	}
+	ahead := s.later.Contains(slot) || (s.wanted.Contains(slot) && s.cursor.Slot() <= slot)
+	inLarge := s.large.key != nil && s.large.slot == slot
+	return !ahead && !inLarge
 }
 
 // Awaited reports whether a value for which ShouldWait returned true is still unwritten.

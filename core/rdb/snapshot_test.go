@@ -147,6 +147,11 @@ func TestSnapshotsArePointInTime(t *testing.T) {
 				continue
 			}
 			e := drawMutation(t, space)
+			if rapid.IntRange(0, 4).Draw(t, "reorder") == 0 {
+				var first slots.Set
+				first.Add(slots.Of(drawKey(t)))
+				s.WriteFirst(first)
+			}
 			if e.Kind != keyspace.FlushSlot && s.ShouldWait(e.Slot, e.Key) && rapid.Bool().Draw(t, "wait") {
 				for s.ShouldWait(e.Slot, e.Key) {
 					s.Work(limit)

@@ -146,6 +146,9 @@ const (
 	SharedOverrides
 	SharedRefused
 	NotShared
+
+	// SnapshotAborted is logged when a backup or a save takes too much memory.
+	SnapshotAborted
 	logEventKinds
 )
 
@@ -236,6 +239,9 @@ var logMessages = [logEventKinds]struct {
 		"the disk is nearly full: only deletions are accepted, until keys are deleted or the disk is enlarged"},
 	QueryBufferExceeded: {LogWarning, "closing a client whose input has reached client-query-buffer-limit, or the limit for all clients"},
 	DataExceedMemory:    {LogWarning, "the data of this node exceed maxmemory: as a primary, it evicts keys or refuses writes"},
+
+	SnapshotAborted: {LogWarning, "a backup or a save is aborted, because it is read so slowly that its old values would exceed " +
+		"the container's memory"},
 
 	SyncHangs: {LogWarning, "the disk hangs: this primary pauses writes and falls silent, so that a replica takes over"},
 	ChangeUncommitted: {LogWarning,

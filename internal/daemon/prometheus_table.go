@@ -39,7 +39,7 @@ var infoMetrics = []infoMetric{
 	{"master_repl_offset", "", "replication_offset", "Changes that the node has applied."},
 	{"ember_in_sync", "", "replica_in_sync", "1 if the replica has all acknowledged writes."},
 	{"ember_replica_lag", "", "replica_lag_changes", "Changes that the replica knows of and has not applied."},
-	{"master_link_status", "up", "replica_link_up", "1 if the replica hears its primary."},
+	{"master_link_status", "up", "replica_link_up", "1 if the replica hears its primary and is not catching up."},
 	{"master_sync_in_progress", "", "replica_full_sync_in_progress", "1 until the replica has finished its full sync."},
 	{"ember_promotions", "", "promotions_total", "Promotions of the node to primary."},
 	{"ember_unclean_takeovers", "", "unclean_takeovers_total", "Promotions while the node was not in sync, which may have lost writes."},
@@ -52,6 +52,7 @@ var infoMetrics = []infoMetric{
 	{"aof_last_write_status", "err", "disk_failed", "1 while a log cannot be written."},
 	{"aof_current_size", "", "data_log_bytes", "Size of the data log."},
 	{"aof_rewrites", "", "data_log_rewrites_total", "Rewrites of the data log."},
+	{"current_cow_size", "", "snapshot_buffer_bytes", "Old values that running backups and saves have yet to send."},
 	{"rdb_last_bgsave_status", "err", "last_save_failed", "1 if the last save failed."},
 
 	{"connected_clients", "", "clients", "Connected clients."},

@@ -65,7 +65,7 @@ func (s *Server) writeDump(path string) (size int64, err error) {
 }
 
 // errDumpAborted means that the node closed the connection before the dump was complete.
-var errDumpAborted = errors.New("aborted, because all keys were deleted or the node is stopping")
+var errDumpAborted = errors.New("aborted, because all keys were deleted, memory is short or the node is stopping")
 
 // copyKeys requests a dump with SYNC, as any client can, and writes it without the EOF mark.
 func (s *Server) copyKeys(to io.Writer) (size int64, err error) {

@@ -122,6 +122,14 @@ func (m *Limiter) Full() bool {
 	return !evictable
 }
 
+// Endangered reports whether bytes that do not count toward the limit could take the process over
+// that of its container. They may use what the data leave of the ceiling, and an eighth more, so
+// that a full cache can be backed up. Evicting keys for them would not help a snapshot, which would
+// then have to keep those keys.
+func (m *Limiter) Endangered(uncounted int64) bool {
+	return m.ceiling > 0 && uncounted > m.ceiling/8+max(m.ceiling-m.Used(), 0)
+}
+
 // WarnIfDataExceed logs that the data exceed the limit. It is for data that no command has checked
 // against it: those that were loaded, and those of a replica.
 func (m *Limiter) WarnIfDataExceed() {

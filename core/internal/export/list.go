@@ -4,17 +4,21 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // List owns the running exports.
@@ -26,6 +30,7 @@ type List struct {
 	list []*export
 
 	clients *clients.Table
+	cluster *membership.Node
 	log     *shard.Log
 	at      *step.Current
 	space   *keyspace.Space
@@ -35,7 +40,7 @@ type List struct {
 
 // NewList returns an empty list. An export waits until log has committed the writes that it shows.
 func NewList(e *env.Env, table *clients.Table, log *shard.Log) List {
-	return List{clients: table, log: log, at: e.At, space: e.Space, out: e.Replies, random: e.Random}
+	return List{clients: table, cluster: e.Cluster, log: log, at: e.At, space: e.Space, out: e.Replies, random: e.Random}
 }
 
 // Len returns the number of running exports.
@@ -58,6 +63,13 @@ type export struct {
 	snapshot *rdb.Snapshot
 	// delimiter is the random string that ends the file.
 	delimiter string
+	// departing are the slots that migrate away from the shard in the configuration state.
+	departing slots.Set
+	state     *topology.State
+	// readAt is when the reader last took a piece.
+	readAt time.Duration
+	// workAt is when to write the next piece of departing without the reader, or Never.
+	workAt time.Duration
 }
 
 // exportPiece is the approximate size of a piece, about 200 µs of work.
@@ -77,7 +89,7 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin)
 		format = rdb.Redis74
 	}
 	snapshot := format.NewSnapshotFrom(origin, l.space, wanted, l.at.Wall, command.Version)
-	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: snapshot}
+	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: snapshot, readAt: l.at.Now, workAt: step.Never}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
 	// A plain dump does not wait for a failed log, so that it can rescue what is in memory.
 	if l.log.Failure() == "" || c.Session.Sync.Slots != "" {
@@ -109,10 +121,12 @@ func (l *List) continueExport(e *export) (ended bool) {
 	if e.snapshot.Awaited() {
 		e.snapshot.Work(l.at.Scale.Of(exportPiece))
 	}
+	l.hastenDeparting(e)
 	l.out.Flush()
 	if c.Out.Draining() || l.out.Waits(&c.Out, c.Out.Until) {
 		return false
 	}
+	e.readAt = l.at.Now
 	piece := e.snapshot.Next(nil, l.at.Scale.Of(exportPiece))
 	if !e.snapshot.Done() {
 		l.out.Send(&c.Out, piece, true, true)
@@ -121,6 +135,26 @@ func (l *List) continueExport(e *export) (ended bool) {
 	l.out.Send(&c.Out, append(piece, e.delimiter...), false, true)
 	l.clients.Close(c)
 	return true
+}
+
+// Memory returns the bytes that the exports hold for readers that are slower than the writes.
+func (l *List) Memory() (bytes int64) {
+	for _, e := range l.list {
+		bytes += int64(e.snapshot.Memory())
+	}
+	return bytes
+}
+
+// AbortLargest ends the export that holds the most memory. There must be one.
+func (l *List) AbortLargest() {
+	largest := slices.MaxFunc(l.list, func(a, b *export) int { return a.snapshot.Memory() - b.snapshot.Memory() })
+	l.at.Log(step.LogEvent{Event: step.SnapshotAborted, Details: []step.LogField{
+		{Name: "bytes", Value: strconv.Itoa(largest.snapshot.Memory())},
+	}})
+	if !largest.client.Closed {
+		l.clients.Abort(largest.client)
+	}
+	l.list = slices.DeleteFunc(l.list, func(e *export) bool { return e == largest })
 }
 
 // Urgent reports whether a client waits for an export to write a large value.

@@ -14,6 +14,7 @@ func (r *Reporter) appendPersistence(fields []command.Field) []command.Field {
 	logFailed := r.cluster.LogFailure() != nil || r.parts.Store.Log().Failure() != ""
 	fields = append(fields, []command.Field{
 		oneIf("loading", r.parts.Store.Status.Loading),
+		number("current_cow_size", uint64(r.parts.Exports.Memory())),
 		number("current_save_keys_processed", uint64(rewrite.Processed)),
 		number("current_save_keys_total", uint64(rewrite.Total)),
 		number("rdb_changes_since_last_save", saves.Unsaved),

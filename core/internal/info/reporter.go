@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/eviction"
+	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
@@ -52,6 +53,7 @@ type Parts struct {
 	Store     *store.Store
 	Saves     *save.Saver
 	Placement *placement.Manager
+	Exports   *export.List
 }
 
 // Options are what a Reporter must know of core.Options.

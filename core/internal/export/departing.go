@@ -1,0 +1,67 @@
+package export
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// The end of a migration deletes whole slots in one step, and an export would have to write all
+// their keys in that step. It therefore writes departing slots first, and the source does not
+// freeze them before. If the reader has stalled, the export writes them into memory, so that the
+// migration still ends.
+
+const (
+	// stalledAfter is how long a reader must have taken nothing to count as stalled.
+	stalledAfter = time.Second
+	// workPause is the time between two pieces that are written into memory.
+	workPause = 2 * time.Millisecond
+)
+
+// Needs reports whether an export has yet to write keys of some slots.
+func (l *List) Needs(set slots.Set) bool {
+	return slices.ContainsFunc(l.list, func(e *export) bool { return e.snapshot.Needs(set) })
+}
+
+// hastenDeparting makes an export write the departing slots, with or without its reader.
+func (l *List) hastenDeparting(e *export) {
+	if state := l.cluster.State(); state != e.state {
+		own, _ := state.ShardOf(l.cluster.ID())
+		e.state = state
+		e.departing = slots.Set{}
+		for _, move := range state.Migrations() {
+			if move.Source == own.ID && !move.Committed {
+				e.departing = e.departing.Union(move.Slots)
+			}
+		}
+		e.snapshot.WriteFirst(e.departing)
+		e.workAt = l.at.Now
+	}
+	stalledAt := e.readAt + stalledAfter
+	switch {
+	case e.workAt > l.at.Now:
+	case e.departing.Empty():
+		e.workAt = step.Never
+	case !e.snapshot.Needs(e.departing):
+		e.workAt = l.at.Now + stalledAfter // an empty slot may still get keys
+	case stalledAt > l.at.Now:
+		e.workAt = stalledAt
+	default:
+		e.snapshot.Work(l.at.Scale.Of(exportPiece))
+		e.workAt = l.at.Now + workPause
+	}
+}
+
+// NextDeadline returns when Continue must be called next, or Never.
+func (l *List) NextDeadline() time.Duration {
+	if l.Urgent() {
+		return l.at.Now
+	}
+	deadline := step.Never
+	for _, e := range l.list {
+		deadline = min(deadline, e.workAt)
+	}
+	return deadline
+}
