@@ -86,9 +86,9 @@ var dependencies = []row{
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
 	{packages: "core/internal/scripting", ours: component("env", "clients", "library", "store")},
-	{packages: "core/internal/placement", ours: component("env", "store")},
+	{packages: "core/internal/placement", ours: component("env", "store", "eviction")},
 	{packages: "core/internal/info", ours: component(
-		"env", "batch", "blocking", "clients", "eviction", "placement", "save", "scripting", "slotlock", "store")},
+		"env", "batch", "blocking", "clients", "eviction", "export", "placement", "save", "scripting", "slotlock", "store")},
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},
 	{packages: "core/internal/shared", ours: component("env", "clients", "propose", "scripting")},
 	{packages: "core/internal/reshard", ours: component("env", "clients", "ownership", "propose", "roles", "scripting", "store")},
