@@ -100,3 +100,51 @@ func TestPasswordsAreNotShown(t *testing.T) {
 		t.Errorf("a password is shown, or nothing is:\n%s", shown)
 	}
 }
+
+func TestLoadingAnACLFileClosesOnlyClientsThatLoseAccess(t *testing.T) {
+	options, file := standaloneOptions(), &textFile{}
+	options.UserFile = file
+	h := standaloneHarness(t, options)
+	connect := func(id ClientID, commands string) shardClient {
+		h.open(id)
+		c := shardClient{h, id}
+		c.ask(commands)
+		return c
+	}
+	const kept = "user app on >p ~* &* +@all\n"
+	file.text = kept + "user narrowed on >p &* +@all\nuser deleted on >p +@all"
+	admin := connect(11, "ACL LOAD")
+	subscriber, worker := connect(12, "AUTH app p, SUBSCRIBE news"), connect(13, "AUTH app p, BLPOP jobs 0")
+	narrowed, deleted := connect(14, "AUTH narrowed p, SUBSCRIBE news"), connect(15, "AUTH deleted p")
+
+	file.text = kept + "user narrowed on >p &other +@all"
+	admin.expect("ACL LOAD, PUBLISH news hello, RPUSH jobs a", "+OK :1 :1")
+	subscriber.expect("", "message news hello")
+	worker.expect("", "jobs a")
+	if !narrowed.closed() || !deleted.closed() {
+		t.Error("a client that has lost its channel or its user stays connected")
+	}
+}
+
+func TestBroadcastTrackingNamesOnlyReadableKeys(t *testing.T) {
+	n := users(t, "+@all ~app:* %W~inbox (%R~public +get)")
+	n.send(1, request("HELLO", "3")+request("CLIENT", "TRACKING", "ON", "BCAST"))
+	n.received(1)
+	for key, readable := range map[string]bool{"app:1": true, "public": true, "inbox": false, "session": false} {
+		n.says(t, 0, "+OK\r\n", "SET "+key+" 1")
+		if got := n.received(1); readable && got != invalidation(key) || !readable && got != "" {
+			t.Errorf("after a write to %s, the client got %q", key, got)
+		}
+	}
+}
+
+func TestSlowLogOmitsTheNamesOfUsers(t *testing.T) {
+	n := users(t, "")
+	n.says(t, 0, "+OK\r\n", "CONFIG SET slowlog-log-slower-than 0")
+	n.says(t, 0, "$-1\r\n", "ACL GETUSER alice")
+	n.says(t, 0, ":0\r\n", "ACL DELUSER alice")
+	n.send(0, request("SLOWLOG", "GET"))
+	if shown := n.received(0); strings.Contains(shown, "alice") || !strings.Contains(shown, "DELUSER") {
+		t.Errorf("the slow log has %q", shown)
+	}
+}

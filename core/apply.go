@@ -112,7 +112,11 @@ func (n *Node) notifyChange(mutation *keyspace.Mutation) {
 		n.sessions.Flushed(func(string) bool { return true })
 	case keyspace.FlushSlot:
 		slot := mutation.Slot
-		n.sessions.Flushed(func(name string) bool { own, _ := n.space.Locate(name); return own == slot })
+		if n.space.Standalone() { // the slot is a database
+			n.sessions.Flushed(func(name string) bool { own, _ := n.space.Locate(name); return own == slot })
+		} else {
+			n.sessions.SlotFlushed(slot)
+		}
 	case keyspace.SwapDatabases:
 		onDatabasesSwapped(n, mutation)
 	case keyspace.Copy:

@@ -61,9 +61,12 @@ func (h clusterHost) Installed(before *topology.State) {
 			return lost.Contains(slot)
 		})
 	}
-	if n.sessions.CachesKeys() && !n.slots.CreatableInShard(before).Subtract(n.slots.CreatableInShard(n.State())).Empty() {
+	if n.sessions.CachesKeys() {
 		// A client that cached a missing key would not be notified when another shard creates it.
-		n.sessions.ForgetCaches()
+		left := n.slots.CreatableInShard(before).Subtract(n.slots.CreatableInShard(n.State()))
+		for slot, ok := left.Next(0); ok; slot, ok = left.Next(slot + 1) {
+			n.sessions.ForgetSlot(slot)
+		}
 	}
 	n.scripts.ReceiveDeferredLibraries()
 	n.reshard.Follow()

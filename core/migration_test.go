@@ -403,8 +403,42 @@ func TestTrackedMissingKeyIsInvalidatedWithItsSlot(t *testing.T) {
 		for range 2000 {
 			g.advance(time.Millisecond)
 		}
-		if got := h.take(1); got != ">2\r\n$10\r\ninvalidate\r\n_\r\n" {
+		if got := h.take(1); got != invalidation(slotKey(5)) {
 			t.Errorf("%s: the tracking client got %q", way, got)
 		}
+	}
+}
+
+func invalidation(key string) string { return ">2\r\n$10\r\ninvalidate\r\n" + request(key) }
+
+func TestMigrationInvalidatesOnlyTheKeysOfItsSlot(t *testing.T) {
+	g := newTestGroup(t, 2)
+	h, moved, staying := g.nodes[0], slotKey(5), slotKey(6)
+	for i, mode := range []string{"ON", "ON BCAST"} {
+		client := ClientID(i + 1)
+		h.open(client)
+		h.do(client, "HELLO 3")
+		h.expect(client, "CLIENT TRACKING "+mode, replyOK)
+	}
+	for _, key := range []string{moved, moved + "changed", moved + "last", staying} {
+		g.expect(0, "SET "+key+" 1", replyOK)
+		h.do(1, "GET "+key)
+	}
+	g.expect(0, "DEL "+moved+"changed", ":1\r\n")
+	h.take(1)
+	h.take(2)
+	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
+	for range 2000 {
+		g.advance(time.Millisecond)
+	}
+	if got := h.take(1); got != invalidation(moved+"last")+invalidation(moved) {
+		t.Errorf("the tracking client got %q", got)
+	}
+	if got := h.take(2); got != allInvalid {
+		t.Errorf("the client in broadcast mode got %q", got)
+	}
+	g.expect(0, "SET "+staying+" 2", replyOK)
+	if got := h.take(1); got != invalidation(staying) {
+		t.Errorf("for the key that stays, the tracking client got %q", got)
 	}
 }

@@ -145,3 +145,31 @@ func TestMessageIsForwardedToASuspectedNode(t *testing.T) {
 	g.do(0, "PUBLISH news hello")
 	expectPushed(t, g, request("message", "news", "hello"))
 }
+
+func TestShardChannelsAreUnsubscribedAtAnyNode(t *testing.T) {
+	g := newTestGroup(t, 2)
+	c, elsewhere := shardClient{g.nodes[1], 0}, slotKey(5)
+	confirmed := "sunsubscribe " + elsewhere + " :0"
+	for range 3 { // the node parses a request that it has seen before in another way
+		c.expect("SUNSUBSCRIBE "+elsewhere, confirmed)
+	}
+	c.expect("SUNSUBSCRIBE "+elsewhere+" other", confirmed+" sunsubscribe other :0")
+	c.expect("MULTI, SUNSUBSCRIBE "+elsewhere+", EXEC", "+OK +QUEUED "+confirmed)
+}
+
+func TestReplicaPublishesToShardChannelsInATransaction(t *testing.T) {
+	g := newUnreplicatedGroupOf(t, 2, testOptions)
+	g.expect(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+	g.awaitInSync(2)
+	c := shardClient{g.nodes[1], 0}
+	c.expect("MULTI, SPUBLISH news hello, EXEC", "+OK +QUEUED :0")
+}
+
+func TestInfoCountsSubscribers(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.open(1)
+	h.do(1, "SUBSCRIBE a b")
+	shardClient{h, 0}.expectAmong("INFO clients", "pubsub_clients:1")
+	h.step(&ClientClosed{Client: 1})
+	shardClient{h, 0}.expectAmong("INFO clients", "pubsub_clients:0")
+}

@@ -82,7 +82,7 @@ func TestGeoSearchMatchesRedis(t *testing.T) {
 }
 
 // sameDistances reports whether two replies match except for the last bits of numbers, which in C
-// depend on the math library.
+// depend on the math library, and for what follows the 17 decimals that Redis 7.0 prints.
 func sameDistances(node, redis string) bool {
 	mine, theirs := strings.Split(node, "\r\n"), strings.Split(redis, "\r\n")
 	if len(mine) != len(theirs) {
@@ -93,7 +93,7 @@ func sameDistances(node, redis string) bool {
 		x, err := strconv.ParseFloat(strings.TrimPrefix(mine[i], ","), 64)
 		y, err2 := strconv.ParseFloat(strings.TrimPrefix(theirs[i], ","), 64)
 		isLength := strings.HasPrefix(mine[i], "$") && strings.HasPrefix(theirs[i], "$")
-		if mine[i] != theirs[i] && !isLength && (err != nil || err2 != nil || math.Abs(x-y) > 1e-14*math.Abs(x)) {
+		if mine[i] != theirs[i] && !isLength && (err != nil || err2 != nil || math.Abs(x-y) > 1e-14*math.Abs(x)+1e-17) {
 			return false
 		}
 	}

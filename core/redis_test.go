@@ -187,6 +187,8 @@ var digits = regexp.MustCompile(`[0-9]+(\.[0-9]+)?`)
 
 var comparisons = map[string]comparison{
 	"": func(node, redis string) bool { return node == redis },
+	// Redis 7.0 prints coordinates with 17 decimals, and later releases with the fewest digits.
+	"coordinates": sameDistances,
 	"digits": func(node, redis string) bool {
 		return digits.ReplaceAllString(node, "0") == digits.ReplaceAllString(redis, "0")
 	},

@@ -35,7 +35,7 @@ func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
 	if p.Keys == clients.CrossSlot {
 		return redirect.CrossSlot
 	}
-	shardChannel := p.Spec.Flags.Has(command.PubSub)
+	shardChannel := c.UsesOnlyChannels(p.Spec)
 	if n.Joining() {
 		n.counters.Unserved++
 		return redirect.ClusterDown
@@ -63,7 +63,7 @@ const errSlotLocked redirect.Error = "CLUSTERDOWN The hash slot is locked while 
 
 // redirectOwned is the rest of redirect, for an assigned slot in a serving cluster.
 func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topology.Node) error {
-	shardChannel := p.Spec.Flags.Has(command.PubSub)
+	shardChannel := c.UsesOnlyChannels(p.Spec)
 	askedHere := n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)
 	switch {
 	case shardChannel:
@@ -126,7 +126,7 @@ func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology
 	}
 	n.counters.Redirects++
 	endpoint, port := n.view.EndpointOf(owner), c.PortFor(owner)
-	if n.slots.Given.Contains(p.Slot) && !p.Spec.Flags.Has(command.PubSub) {
+	if n.slots.Given.Contains(p.Slot) && !c.UsesOnlyChannels(p.Spec) {
 		return redirect.Ask{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}
 	}
 	return redirect.Moved{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}

@@ -17,7 +17,7 @@ var fastPathMix = []string{
 	"CLIENT PAUSE 100 WRITE", "CLIENT UNPAUSE", "ACL SETUSER default -set", "ACL SETUSER default +@all", "CONFIG SET slowlog-log-slower-than 0",
 }
 
-// allInvalid is the invalidation that a tracking client gets when a slot leaves. It may follow the
+// allInvalid is the invalidation that a tracking client gets after a flush. It may follow the
 // replies to commands already sent.
 const allInvalid = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
 

@@ -26,6 +26,13 @@ func (n *Node) OutputClass(id ClientID) settings.OutputClass {
 	return settings.NormalOutput
 }
 
+// Unauthenticated reports whether a client must authenticate, and never has. A driver should buffer
+// little output for it.
+func (n *Node) Unauthenticated(id ClientID) bool {
+	c := n.clients.Get(id)
+	return c != nil && c.Session.NeverAdmitted(n.access.users)
+}
+
 // Blocked reports whether a client waits in a command such as BLPOP or WAIT, or for the end of a
 // pause. Such a client is not idle.
 func (n *Node) Blocked(id ClientID) bool {

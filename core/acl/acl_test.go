@@ -175,7 +175,7 @@ func TestAFileReplacesAllUsersOrNone(t *testing.T) {
 	if err := list.Load("u.acl", "  user old on  \r\nuser z  on\n"); err != nil {
 		t.Fatal(err)
 	}
-	if list.Has(old) || !list.Has(standard) || !list.Default().Open() || len(list.Users()) != 3 {
+	if !list.Has(old) || !list.Has(standard) || !list.Default().Open() || len(list.Users()) != 3 {
 		t.Errorf("after a file without the default user there are\n%s", list.Text())
 	}
 }

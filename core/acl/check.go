@@ -74,6 +74,12 @@ func (u *User) ReadsEveryKey(r *Request) bool {
 	})
 }
 
+// MayRead reports whether any selector of the user allows reading a key.
+func (u *User) MayRead(key string) bool {
+	allows := func(s *Selector) bool { return s.everyKey || s.allowsKey([]byte(key), Read) }
+	return allows(u.root) || slices.ContainsFunc(u.others, allows)
+}
+
 // MayListen reports whether the user may subscribe to a channel or pattern.
 func (u *User) MayListen(name string, isPattern bool) bool {
 	if u.root.allowsChannel([]byte(name), isPattern) {

@@ -7,8 +7,7 @@ import (
 
 // Load replaces all users with those in an ACL file, in the format of Text, where a line that
 // begins with # is a comment. If the file has errors, nothing changes, and the returned error lists
-// them all with path. Every user except the default user becomes a new User, even if its name is
-// unchanged.
+// them all with path. A user that remains keeps its identity, so its clients stay logged in.
 func (l *List) Load(path, text string) error {
 	loaded := &List{commands: l.commands, EveryChannel: l.EveryChannel}
 	var errors strings.Builder
@@ -20,15 +19,16 @@ func (l *List) Load(path, text string) error {
 	if errors.Len() > 0 {
 		return Error(errors.String() + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
-	permissions := l.defaultPermissions()
-	if user := loaded.Find(DefaultName); user != nil {
-		permissions = user.permissions
-		at, _ := loaded.search(DefaultName)
-		loaded.users[at] = l.defaultUser
-	} else {
-		loaded.insert(l.defaultUser)
+	if loaded.Find(DefaultName) == nil {
+		loaded.insert(&User{name: DefaultName, permissions: l.defaultPermissions()})
 	}
-	l.defaultUser.permissions, l.users = permissions, loaded.users
+	for i, user := range loaded.users {
+		if known := l.Find(user.name); known != nil {
+			known.permissions = user.permissions
+			loaded.users[i] = known
+		}
+	}
+	l.users = loaded.users
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/acl"
@@ -207,9 +208,10 @@ func (c *Context) logIn(name, password []byte) bool {
 
 // enforceUsers disconnects the clients of deleted users, and the clients of narrowed that have a
 // subscription which is no longer allowed.
-func (c *Context) enforceUsers(narrowed *acl.User) {
+func (c *Context) enforceUsers(narrowed ...*acl.User) {
 	for s := range c.Sessions.All() {
-		if s.User != nil && (!s.UsersOr(c.Users).Has(s.User) || s.User == narrowed && s.HasForbiddenSubscription()) {
+		deleted := s.User != nil && !s.UsersOr(c.Users).Has(s.User)
+		if deleted || s.Subscribed() && slices.Contains(narrowed, s.User) && s.HasForbiddenSubscription() {
 			s.LogOut(c.Users) // in case the connection stays open briefly
 			c.disconnect(s)
 		}

@@ -25,19 +25,21 @@ var aclUserSpecs = []*Spec{
 		Name: "acl|setuser", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
 		Group: "server", Since: "6.0.0", Summary: "Creates or modifies a user by applying ACL rules.", Complexity: "O(N) in the number of rules",
 		Arguments: []Argument{usernameArgument, {Name: "rule", Type: StringArgument, Optional: true, Multiple: true}},
-		IsSecret:  func(_ [][]byte, index int) bool { return index > 1 },
+		IsSecret:  followsSubcommand,
 		Run:       shareable(aclSetUser),
 	},
 	{
 		Name: "acl|getuser", Arity: 3, Flags: Admin | NoScript | Loading | Stale,
 		Group: "server", Since: "6.0.0", Summary: "Returns a user's permissions.", Complexity: "O(N) in the number of rules",
 		Arguments: []Argument{usernameArgument},
+		IsSecret:  followsSubcommand,
 		Run:       aclGetUser,
 	},
 	{
 		Name: "acl|deluser", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
 		Group: "server", Since: "6.0.0", Summary: "Removes users and closes their connections.", Complexity: "O(N) in the number of connections",
 		Arguments: []Argument{{Name: "username", Type: StringArgument, Multiple: true}},
+		IsSecret:  followsSubcommand,
 		Run:       shareable(aclDeleteUser),
 	},
 	{
@@ -106,6 +108,8 @@ var aclOtherSpecs = []*Spec{
 	helpSpec("acl", "server", "6.0.0", 0),
 }
 
+func followsSubcommand(_ [][]byte, index int) bool { return index > 1 }
+
 // replyOutcome writes OK, or err as an error reply.
 func (c *Context) replyOutcome(err error) {
 	if err != nil {
@@ -118,7 +122,7 @@ func (c *Context) replyOutcome(err error) {
 func aclLoad(c *Context) {
 	err := c.node().LoadUsers()
 	if err == nil {
-		c.enforceUsers(c.Users.Default())
+		c.enforceUsers(c.Users.Users()...)
 	}
 	c.replyOutcome(err)
 }
@@ -136,7 +140,7 @@ func aclSetUser(c *Context) {
 	case narrowed:
 		c.enforceUsers(c.Users.Find(name))
 	default:
-		c.enforceUsers(nil)
+		c.enforceUsers()
 	}
 	c.ok()
 }
@@ -156,7 +160,7 @@ func aclDeleteUser(c *Context) {
 		}
 	}
 	if deleted > 0 {
-		c.enforceUsers(nil)
+		c.enforceUsers()
 	}
 	c.Reply.Int(int64(deleted))
 }

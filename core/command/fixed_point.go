@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"math"
 	"math/bits"
 	"strconv"
 )
@@ -56,15 +55,6 @@ func decimalDigits(text []byte) (number, scale uint64, ok bool) {
 		number, scale = 10*number+uint64(digit-'0'), 10*scale
 	}
 	return number, scale, true
-}
-
-// fixedPointOf converts a number, and reports whether the result is exact.
-//
-// float: scaling by a power of two and splitting off the fraction are exact
-func fixedPointOf(number float64) (x fixedPoint, exact bool) {
-	size := math.Abs(number)
-	high, rest := math.Modf(size * 0x1p16)
-	return fixedPoint{number < 0, uint64(high), uint64(rest * 0x1p64)}, size >= 0x1p-27 && size < 0x1p46
 }
 
 func (x fixedPoint) plus(y fixedPoint) fixedPoint {

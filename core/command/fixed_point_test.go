@@ -48,15 +48,3 @@ func TestShortDecimalsAddLikeExtendedFloats(t *testing.T) {
 		t.Errorf("only %d of %d pairs are short", added, pairs)
 	}
 }
-
-func TestFixedPointsPrintLikeFloats(t *testing.T) {
-	r := rand.New(rand.NewPCG(2, 2))
-	for range 10_000 {
-		number := math.Ldexp(float64(1+r.Int64N(1<<r.IntN(54))), -r.IntN(90)) * float64(1-2*r.IntN(2))
-		x, exact := fixedPointOf(number)
-		want := trimDecimals(strconv.AppendFloat(nil, number, 'f', extendedDecimals, 64))
-		if exact && !bytes.Equal(x.append(nil), want) {
-			t.Fatalf("%s is printed as %s", want, x.append(nil))
-		}
-	}
-}

@@ -147,20 +147,8 @@ func (c *Context) distance(from, to position, unit float64) {
 // float: formatted for the client only
 func (c *Context) coordinates(p position) {
 	c.Reply.Array(2)
-	var room [32]byte
-	for _, number := range [...]float64{p.longitude, p.latitude} {
-		var text []byte
-		if fixed, exact := fixedPointOf(number); exact {
-			text = fixed.append(room[:0])
-		} else {
-			text = trimDecimals(strconv.AppendFloat(room[:0], number, 'f', extendedDecimals, 64))
-		}
-		if c.Reply.Protocol == 3 {
-			c.Reply.Raw(append(append([]byte{','}, text...), "\r\n"...))
-		} else {
-			c.Reply.Bulk(text)
-		}
-	}
+	c.Reply.Double(p.longitude)
+	c.Reply.Double(p.latitude)
 }
 
 func geoPositions(c *Context) {

@@ -16,7 +16,8 @@ func infoLayout(section string) string {
 			io_threads_active`
 	case "clients":
 		return `connected_clients cluster_connections maxclients client_recent_max_input_buffer client_recent_max_output_buffer
-			blocked_clients tracking_clients clients_in_timeout_table total_blocking_keys total_blocking_keys_on_nokey`
+			blocked_clients tracking_clients pubsub_clients clients_in_timeout_table total_blocking_keys
+			total_blocking_keys_on_nokey`
 	case "persistence":
 		return `loading async_loading current_cow_peak current_cow_size current_cow_size_age current_fork_perc=0.00
 			current_save_keys_processed current_save_keys_total rdb_changes_since_last_save rdb_bgsave_in_progress

@@ -18,6 +18,9 @@ type Login struct {
 	Unrestricted bool
 	// Users replaces the node's users for this client, if it is not nil.
 	Users *acl.List
+
+	// loggedOut is set if the client was authenticated before its last LogOut.
+	loggedOut bool
 }
 
 // UsersOr returns the users as which the client can log in, given the node's.
@@ -34,7 +37,9 @@ func (l *Login) Internal() bool { return l.Authenticated && l.User == nil }
 // LogOut resets the client to the default user, like a new connection. If that user has a password,
 // the client must authenticate again.
 func (l *Login) LogOut(users *acl.List) {
+	wasAuthenticated := l.Authenticated || l.loggedOut
 	l.LogIn(l.UsersOr(users).Default())
+	l.loggedOut = wasAuthenticated
 	l.Authenticated = l.User.Open()
 	l.Unrestricted = l.Unrestricted && l.Authenticated
 }
@@ -43,6 +48,9 @@ func (l *Login) LogOut(users *acl.List) {
 func (l *Login) Admitted(users *acl.List) bool {
 	return l.Authenticated || l.UsersOr(users).Default().Open()
 }
+
+// NeverAdmitted reports whether the client must authenticate, and never has.
+func (l *Login) NeverAdmitted(users *acl.List) bool { return !l.loggedOut && !l.Admitted(users) }
 
 // RefreshPermissions recomputes Unrestricted for every session after ACL rules have changed.
 func (r *Registry) RefreshPermissions(users *acl.List) {

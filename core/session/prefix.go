@@ -77,11 +77,12 @@ func (r *Registry) flushPrefixes() {
 	}
 }
 
-// keysFor returns the changed keys to send to s, sorted.
+// keysFor returns the changed keys to send to s, sorted. It omits those that its user may not read.
 func (p *prefix) keysFor(s *Session) []string {
 	var keys []string
 	for key, by := range p.changed.all() {
-		if !(s.Tracking.NoLoop && by == s) {
+		suppressed := s.Tracking.NoLoop && by == s
+		if !suppressed && (s.User == nil || s.User.MayRead(key)) {
 			keys = append(keys, key)
 		}
 	}

@@ -30,6 +30,9 @@ func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
 		ch = &channel{name: name}
 		r.channels[kind].add(name, ch)
 	}
+	if !s.Subscribed() {
+		r.subscribed++
+	}
 	s.subscriptions[kind].add(ch.add(s))
 	r.retain(s, len(name)+entryOverhead)
 	return true
@@ -49,12 +52,18 @@ func (r *Registry) Unsubscribe(s *Session, kind Kind, name string) bool {
 func (r *Registry) cancel(kind Kind, sub *subscription) {
 	s, ch := sub.session, sub.channel
 	s.subscriptions[kind].remove(sub)
+	if !s.Subscribed() {
+		r.subscribed--
+	}
 	ch.remove(s)
 	if ch.len() == 0 {
 		r.channels[kind].remove(ch.name)
 	}
 	r.retain(s, -len(ch.name)-entryOverhead)
 }
+
+// SubscribedSessions returns the number of sessions that have a subscription.
+func (r *Registry) SubscribedSessions() int { return r.subscribed }
 
 // SubscribedNames returns the session's subscriptions of one kind, oldest first.
 func (s *Session) SubscribedNames(kind Kind) []string {

@@ -32,6 +32,8 @@ type Registry struct {
 	writer2, writer3 resp.Writer
 	// retained is the sum of Session.retained over all sessions.
 	retained int
+	// subscribed is the number of sessions that have a subscription.
+	subscribed int
 	// Deliveries is the number of published messages pushed to subscribers.
 	Deliveries uint64
 }

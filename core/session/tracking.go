@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Tracking is a session's CLIENT TRACKING state, which makes it receive invalidations for the keys
@@ -40,6 +41,8 @@ type trackingTable struct {
 	keys     ordered[string, *trackedKey]
 	items    int // the number of (key, session) pairs
 	prefixes ordered[string, *prefix]
+	// bySlot has the first key of each hash slot. It is nil until a key is tracked.
+	bySlot *[slots.Count]*trackedKey
 	// deferred holds invalidations for the current session, which must follow its reply.
 	deferred []invalidation
 	// broadcast is set if any prefix has unsent invalidations.
@@ -56,6 +59,9 @@ type trackedKey struct {
 	readers []reader
 	// room saves the allocation of readers while there is only one.
 	room [1]reader
+	// next is the next key of the same hash slot, and link is the pointer that leads to this key.
+	next *trackedKey
+	link **trackedKey
 }
 
 // reader is a session that caches a key. at is the key's index in its Tracking.keys.
@@ -73,6 +79,27 @@ type invalidation struct {
 func (t *trackingTable) active() bool { return t.clients.len() > 0 }
 
 func (t *trackingTable) pending() bool { return len(t.deferred) > 0 || t.broadcast }
+
+func (t *trackingTable) add(key *trackedKey, slot slots.Slot) {
+	t.keys.add(key.name, key)
+	if t.bySlot == nil {
+		t.bySlot = new([slots.Count]*trackedKey)
+	}
+	key.link = &t.bySlot[slot]
+	key.next = *key.link
+	if key.next != nil {
+		key.next.link = &key.next
+	}
+	*key.link = key
+}
+
+func (t *trackingTable) remove(key *trackedKey) {
+	t.keys.remove(key.name)
+	*key.link = key.next
+	if key.next != nil {
+		key.next.link = key.link
+	}
+}
 
 // TrackingCounts returns the numbers of tracking sessions, tracked keys, (key, session) pairs and
 // tracked prefixes.
@@ -124,7 +151,7 @@ func (r *Registry) Remember(s *Session, name []byte) {
 	if !ok {
 		key = &trackedKey{name: string(name)}
 		key.readers = key.room[:0]
-		r.tracking.keys.add(key.name, key)
+		r.tracking.add(key, slots.Of(name))
 	}
 	at, found := key.find(s)
 	if found {
@@ -155,13 +182,13 @@ func (r *Registry) dropTracked(key *trackedKey, s *Session) {
 	key.readers = slices.Delete(key.readers, at, at+1)
 	r.tracking.items--
 	if len(key.readers) == 0 {
-		r.tracking.keys.remove(key.name)
+		r.tracking.remove(key)
 	}
 }
 
 // removeTracked removes a key from the table and returns its readers.
 func (r *Registry) removeTracked(key *trackedKey) []reader {
-	r.tracking.keys.remove(key.name)
+	r.tracking.remove(key)
 	r.tracking.items -= len(key.readers)
 	for _, reader := range key.readers {
 		reader.session.forgetKey(reader.at)
@@ -214,6 +241,15 @@ func (r *Registry) notifyTracking(readers []reader, name string, by *Session) {
 // CachesKeys reports whether any key that a session has read is tracked.
 func (r *Registry) CachesKeys() bool { return r.tracking.keys.len() > 0 }
 
+// ForgetSlot invalidates the keys of a hash slot that sessions have read.
+func (r *Registry) ForgetSlot(slot slots.Slot) {
+	t := &r.tracking
+	for t.bySlot != nil && t.bySlot[slot] != nil {
+		key := t.bySlot[slot]
+		r.notifyTracking(r.removeTracked(key), key.name, nil)
+	}
+}
+
 // ForgetCaches invalidates the whole cache of every tracking session, even if no key was deleted.
 func (r *Registry) ForgetCaches() {
 	if r.tracking.active() {
@@ -224,15 +260,21 @@ func (r *Registry) ForgetCaches() {
 // invalidateAll invalidates all keys for all tracking sessions.
 func (r *Registry) invalidateAll() {
 	for _, s := range r.tracking.clients.all() {
-		if s == r.current {
-			r.tracking.deferred = append(r.tracking.deferred, invalidation{all: true})
-		} else {
-			r.sendFlush(s)
-		}
+		r.notifyOfFlush(s)
 		s.Tracking.keys = nil
 	}
 	r.tracking.keys.clear()
+	r.tracking.bySlot = nil
 	r.tracking.items = 0
+}
+
+// notifyOfFlush invalidates the whole cache of s. The current session learns so after its reply.
+func (r *Registry) notifyOfFlush(s *Session) {
+	if s == r.current {
+		r.tracking.deferred = append(r.tracking.deferred, invalidation{all: true})
+	} else {
+		r.sendFlush(s)
+	}
 }
 
 // flushInvalidations sends the invalidations that were deferred to the end of the command.

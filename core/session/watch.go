@@ -3,6 +3,8 @@ package session
 import (
 	"iter"
 	"slices"
+
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // watchers are the sessions that watch a key.
@@ -146,6 +148,18 @@ func (r *Registry) markWatchers(key []byte, deleted bool) {
 func (r *Registry) Flushed(gone func(key string) bool) {
 	r.markSessions(func(key string, present bool) bool { return present && gone(key) })
 	r.ForgetCaches()
+}
+
+// SlotFlushed reports that the keys of a hash slot were deleted, in cluster mode. A session in
+// broadcast mode must drop its whole cache, because the registry does not know its keys.
+func (r *Registry) SlotFlushed(slot slots.Slot) {
+	r.markSessions(func(key string, present bool) bool { return present && slots.Of([]byte(key)) == slot })
+	r.ForgetSlot(slot)
+	for _, s := range r.tracking.clients.all() {
+		if s.Tracking.Broadcast {
+			r.notifyOfFlush(s)
+		}
+	}
 }
 
 // Disowned reports that the keys for which elsewhere is true will from now on be created on another

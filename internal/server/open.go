@@ -92,6 +92,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	driver := s.driverOptions()
 	driver.Clock, driver.Class = l.clock.now, func(client core.ClientID) settings.OutputClass { return l.node.OutputClass(client) }
 	driver.Blocked = func(client core.ClientID) bool { return l.node.Blocked(client) }
+	driver.Unauthenticated = func(client core.ClientID) bool { return l.node.Unauthenticated(client) }
 	driver.ReadSize = l.splitter.readSize
 	if l.clients, err = clientio.New(c.Loop, listeners, driver, log); err != nil {
 		return err

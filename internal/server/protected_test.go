@@ -1,11 +1,13 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -65,4 +67,26 @@ func TestTLSFilesMustBeRegular(t *testing.T) {
 	if _, err := readPEM(os.DevNull); err == nil {
 		t.Error("a device was read")
 	}
+}
+
+func TestUnauthenticatedClientCannotFillTheMemory(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		_, address := serveInProcess(t, nil, "--loop", loop, "--requirepass", "secret")
+		flood, pings := servertest.Dial(t, address), []byte(strings.Repeat("PING\r\n", 10_000))
+		var err error
+		for sent := 0; err == nil && sent < 64<<20; sent += len(pings) {
+			_, err = flood.Conn.Write(pings)
+		}
+		if !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
+			t.Errorf("a client that reads none of its errors stays connected: %v", err)
+		}
+
+		// A pool resets a connection that may still have replies to read.
+		c, large := servertest.Dial(t, address), strings.Repeat("x", 16<<20)
+		c.Expect("OK", "AUTH", "secret")
+		c.Send(servertest.Encode("ECHO", large) + servertest.Encode("RESET"))
+		if c.Text() != large || c.Text() != "RESET" {
+			t.Error("a client that was authenticated lost its replies")
+		}
+	})
 }

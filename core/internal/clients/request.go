@@ -34,9 +34,12 @@ const (
 	Malformed                 // unknown command, wrong arity, or no key positions
 )
 
+// sunsubscribeSpec changes only the connection, so it runs wherever the slots of its channels are.
+var sunsubscribeSpec = command.Lookup([]byte("sunsubscribe"))
+
 // FindSlot sets the slot of a command's keys.
 func (p *Request) FindSlot(keys command.KeyRange) {
-	if keys.Count == 0 {
+	if keys.Count == 0 || p.Spec == sunsubscribeSpec {
 		return
 	}
 	p.Slot = slots.Of(p.Args[keys.First])
@@ -84,6 +87,15 @@ func (c *Client) ChangesData(spec *command.Spec) bool {
 		return slices.ContainsFunc(c.Queue, func(q Queued) bool { return isWrite(q.Spec) })
 	}
 	return isWrite(spec)
+}
+
+// UsesOnlyChannels reports whether a command, or each command that EXEC would run, is one of
+// pub/sub.
+func (c *Client) UsesOnlyChannels(spec *command.Spec) bool {
+	if spec == execSpec {
+		return !slices.ContainsFunc(c.Queue, func(q Queued) bool { return !q.Spec.Flags.Has(command.PubSub) })
+	}
+	return spec.Flags.Has(command.PubSub)
 }
 
 // QueuesKeylessWrite reports whether EXEC would run a write that names no key, such as FLUSHALL.

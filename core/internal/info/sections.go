@@ -139,6 +139,7 @@ func (r *Reporter) appendClients(fields []command.Field) []command.Field {
 		number("client_recent_max_output_buffer", uint64(totals.largestOutput)),
 		number("blocked_clients", uint64(r.parts.Clients.CountHeld(clients.HeldByPause)+r.parts.Blocking.Count)),
 		number("tracking_clients", uint64(tracking)),
+		number("pubsub_clients", uint64(r.sessions.SubscribedSessions())),
 		number("clients_in_timeout_table", uint64(timeouts)),
 		number("total_blocking_keys", uint64(keys)),
 		number("total_blocking_keys_on_nokey", uint64(orGone)),

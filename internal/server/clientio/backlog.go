@@ -37,6 +37,10 @@ const (
 	maxStuckTimeout = 2 * time.Second
 )
 
+// maxUnauthenticatedOutput limits the backlog of a client that has not authenticated, which could
+// otherwise fill the memory with NOAUTH errors.
+const maxUnauthenticatedOutput = 64 << 10
+
 // count updates the driver's total of queued bytes.
 func (b *backlog) count(sum *int, queued int) {
 	*sum += queued - b.counted
@@ -77,7 +81,8 @@ func (b *backlog) creditIfStuck(now time.Duration, hasInput func() bool) {
 // when the limit must be checked next.
 func (b *backlog) checkLimits(o *Options, client core.ClientID, queued int) (overrun bool, again time.Duration) {
 	limit := o.OutputLimits[o.Class(client)]
-	if limit.Hard > 0 && int64(queued) >= limit.Hard {
+	floods := queued > maxUnauthenticatedOutput && o.Unauthenticated != nil && o.Unauthenticated(client)
+	if floods || limit.Hard > 0 && int64(queued) >= limit.Hard {
 		b.overrun = true
 		return true, core.Never
 	}

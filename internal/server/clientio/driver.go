@@ -167,6 +167,8 @@ type Options struct {
 	Coalesce bool
 	// Class returns which of OutputLimits applies to a client.
 	Class func(core.ClientID) settings.OutputClass
+	// Unauthenticated reports whether maxUnauthenticatedOutput applies to a client. It may be nil.
+	Unauthenticated func(core.ClientID) bool
 	// Blocked reports whether a client waits for the node. It is optional.
 	Blocked func(core.ClientID) bool
 	// ReadSize, unless nil, returns the size of read that suits the latest requests.
@@ -195,7 +197,7 @@ const idleChecks = 16
 // changed returns updated with the functions of o, which never change.
 func (o *Options) changed(updated Options) Options {
 	updated.Class, updated.ReadSize, updated.Clock = o.Class, o.ReadSize, o.Clock
-	updated.Blocked = o.Blocked
+	updated.Blocked, updated.Unauthenticated = o.Blocked, o.Unauthenticated
 	return updated
 }
 
