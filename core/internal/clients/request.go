@@ -34,12 +34,12 @@ const (
 	Malformed                 // unknown command, wrong arity, or no key positions
 )
 
-// sunsubscribeSpec changes only the connection, so it runs wherever the slots of its channels are.
-var sunsubscribeSpec = command.Lookup([]byte("sunsubscribe"))
+// Sunsubscribe changes only the connection, so it runs wherever the slots of its channels are.
+var Sunsubscribe = command.Lookup([]byte("sunsubscribe"))
 
 // FindSlot sets the slot of a command's keys.
 func (p *Request) FindSlot(keys command.KeyRange) {
-	if keys.Count == 0 || p.Spec == sunsubscribeSpec {
+	if keys.Count == 0 || p.Spec == Sunsubscribe {
 		return
 	}
 	p.Slot = slots.Of(p.Args[keys.First])
