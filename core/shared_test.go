@@ -2,11 +2,13 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -171,15 +173,107 @@ func TestLoadingAnACLFileReplacesTheSharedUsers(t *testing.T) {
 	s.address().expect("AUTH first, AUTH second, ACL USERS", wrongPassword+" +OK default filed")
 }
 
+func TestTransactionChangesSharedValues(t *testing.T) {
+	s := newSentinelShard(t)
+	c, before := s.address(), s.nodes[s.primary].node.State().Version
+	c.ask("MULTI, CONFIG GET timeout, CONFIG SET timeout 9, CONFIG GET timeout, SET a 1, CONFIG SET maxmemory much, " +
+		"ACL SETUSER app on >p, ACL SETUSER app +ping, ACL SETUSER gone, ACL DELUSER gone, ACL USERS")
+	c.expect("EXEC", "timeout 0") // the beginning of the reply
+	s.address().expect("CONFIG GET timeout, ACL USERS", "timeout 0 default") // nothing is committed yet
+	s.run(200 * time.Millisecond)
+	c.expectAmong("", "+OK timeout 9 +OK -ERR CONFIG SET failed", "+OK +OK +OK :1 app default")
+	for i := range s.nodes {
+		s.connect(i, ClientOpened{}).expect("CONFIG GET timeout, ACL USERS, AUTH app p, PING", "timeout 9 app default +OK +PONG")
+	}
+	if changes := s.nodes[s.primary].node.State().Version - before; changes != 1 {
+		t.Errorf("the transaction has made %d changes of the configuration", changes)
+	}
+	s.change(s.connect(s.primary, ClientOpened{}), "MULTI, CLUSTER SHARED DROP timeout, EXEC", "+OK +QUEUED -ERR CLUSTER SHARED DROP cannot")
+}
+
+func TestOvertakenTransactionKeepsBothChanges(t *testing.T) {
+	s := newSentinelShard(t)
+	first, second := s.address(), s.address()
+	second.ask("MULTI, ACL SETUSER app ~second, CONFIG SET requirepass p")
+	first.expect("ACL SETUSER app ~first", "")
+	s.change(second, "EXEC, CONFIG GET requirepass", "+OK +OK requirepass p")
+	s.connect(s.other, ClientOpened{}).expectAmong("AUTH p, ACL GETUSER app", "~first ~second")
+}
+
+func TestTransactionKeepsItsChangesAcrossALongScript(t *testing.T) {
+	s := newSentinelShard(t)
+	c := s.address()
+	c.ask("MULTI, ACL SETUSER early")
+	c.h.send(c.id, eval("for i = 1, 2e7 do end return 1"))
+	c.ask("ACL SETUSER late, ACL USERS, EXEC")
+	if !c.h.node.ScriptSuspended() {
+		t.Fatal("the script has ended too early")
+	}
+	s.runUntil("the script has ended", func() bool { return !c.h.node.ScriptSuspended() })
+	s.change(c, "", "+OK :1 +OK default early late")
+	s.connect(s.other, ClientOpened{}).expect("ACL USERS", "default early late")
+}
+
+func TestSavingUsersWritesTheFileOfEveryNode(t *testing.T) {
+	const original = "user alice on >p +@all\nuser default on nopass ~* &* +@all\n"
+	s, files := newSentinelShard(t), []*textFile{{original}, {original}, {original}}
+	withFile := func(i int) Options {
+		options := ownOptions(t, i)
+		options.UserFile, options.Users = files[i], command.NewUsers("")
+		if err := files[i].Load(options.Users); err != nil {
+			t.Fatal(err)
+		}
+		return options
+	}
+	for i := range s.nodes {
+		s.restartWith(i, withFile(i))
+		s.run(5 * time.Second)
+	}
+	primary := slices.IndexFunc([]int{0, 1, 2}, s.isPrimary)
+	replica, away := (primary+1)%3, (primary+2)%3
+	s.cut[away] = true
+	s.run(5 * time.Second)
+	c := s.connect(primary, ClientOpened{PrimaryPort: true})
+	c.ask("ACL DELUSER alice, ACL SAVE")
+	s.run(3 * time.Second)
+	c.expect("", ":1 +OK")
+	s.change(s.connect(replica, ClientOpened{}), "ACL LOAD", "+OK")
+
+	s.restartWith(away, withFile(away))
+	s.cut[away] = false
+	s.run(5 * time.Second)
+	for i, file := range files {
+		if strings.Contains(file.text, "alice") {
+			t.Errorf("node %d still has the deleted user in its file", i)
+		}
+	}
+	s.change(s.connect(replica, ClientOpened{}), "CLUSTER SHARED DROP users", "+OK")
+	s.connect(away, ClientOpened{}).expect("AUTH alice p", wrongPassword)
+
+	s.change(s.connect(replica, ClientOpened{}), "CLUSTER SHARED ADD users", "+OK")
+	files[away].text += "# an edit\n"
+	s.restartWith(away, withFile(away))
+	s.run(5 * time.Second)
+	if !strings.Contains(files[away].text, "an edit") {
+		t.Error("a restart has overwritten the file")
+	}
+}
+
+func TestOperatorSharesTheValuesOfOneNode(t *testing.T) {
+	s := newSentinelShard(t)
+	c := s.connect(s.replica, ClientOpened{})
+	c.expect("CONFIG SET timeout 9, CLUSTER SHARED ADD timeout maxclients", "+OK -ERR 'maxclients' cannot be shared")
+	s.change(c, "CLUSTER SHARED ADD timeout", "+OK")
+	s.address().expect("CONFIG GET timeout", "timeout 9")
+}
+
 func TestChangesThatCannotBeSharedAreRefused(t *testing.T) {
 	s := newSentinelShard(t)
 	c := s.address()
-	s.change(c, "MULTI, SET a 1, CONFIG SET timeout 9, EXEC", "+OK +QUEUED +QUEUED -EXECABORT")
-	s.change(s.connect(s.primary, ClientOpened{}), "MULTI, CLUSTER SHARED DROP timeout, EXEC", "+OK +QUEUED -EXECABORT")
 	s.change(c, "CONFIG SET timeout 9 maxmemory much", "-ERR CONFIG SET failed")
 	s.change(c, "ACL SETUSER app ~"+strings.Repeat("k", 70_000), "-ERR Invalid cluster-wide setting: the shared users and settings exceed")
 	s.change(c, "CONFIG SET ignore-shared-settings yes, CONFIG SET timeout 9", "+OK -ERR This change cannot be made for all nodes")
-	c.expect("EXISTS a, CONFIG GET timeout, ACL USERS", ":0 timeout 0 default")
+	c.expect("CONFIG GET timeout, ACL USERS", "timeout 0 default")
 
 	options := standaloneOptions()
 	options.Settings.HoldUpgrade = true
@@ -226,8 +320,9 @@ func TestEverySharedSettingFitsIntoTheConfiguration(t *testing.T) {
 		}
 	}
 	s.change(s.address(), all, "+OK")
-	// These are the users, the policy, and the settings whose default is not one word.
-	const notSetAbove = 8
+	// These are the users, the policy, the last ACL SAVE, and the settings whose default is not one
+	// word.
+	const notSetAbove = 9
 	if state := s.nodes[s.primary].node.State(); len(state.Settings())+notSetAbove > topology.MaxSettings {
 		t.Errorf("%d settings leave too little room", len(state.Settings()))
 	}

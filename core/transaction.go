@@ -15,8 +15,9 @@ var execSpec = command.Lookup([]byte("exec"))
 // Execute implements command.Server. The queue is dropped when the command is over.
 func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
-	if err := n.wouldFailHalfway(n.clients.Current); err != nil {
-		ctx.Reply.Error(command.ExecAbort(err).Error())
+	// A failover may have lost the script, and then only a part of the transaction would take effect.
+	if len(n.State().Nodes()) > 1 && n.scripts.LacksQueuedScript(n.clients.Current) {
+		ctx.Reply.Error(command.ExecAbort(command.ErrNoScript).Error())
 		return
 	}
 	if slices.ContainsFunc(queue, clients.Queued.MayTakeLong) {
@@ -26,18 +27,6 @@ func (n *Node) Execute(ctx *command.Context) {
 	n.executeQueue(queue, false)
 	ctx.Row = own
 	ctx.Args = ownArgs
-}
-
-// wouldFailHalfway returns why only a part of a client's transaction might take effect, for a
-// reason that a single Redis server does not have, or nil.
-func (n *Node) wouldFailHalfway(c *clients.Client) error {
-	if len(n.State().Nodes()) > 1 && n.scripts.LacksQueuedScript(c) {
-		return command.ErrNoScript
-	}
-	if !n.space.Standalone() {
-		return nil
-	}
-	return n.shared.AdmitTransaction(c)
 }
 
 // executeQueue executes queued commands. If a script is suspended, endScript runs the rest.
@@ -77,6 +66,7 @@ func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 	}
 	n.proposer.ProposeDraft()
 	ctx.InTransaction = false
+	n.shared.EndTransaction()
 	n.disclaimed = slots.Set{}
 }
 

@@ -60,7 +60,7 @@ var aclUserSpecs = []*Spec{
 	{
 		Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
 		Group: "server", Since: "6.0.0", Summary: "Writes all users to the ACL file.", Complexity: "O(N) in the number of users",
-		Run: func(c *Context) { c.replyOutcome(c.node().SaveUsers()) },
+		Run: shareable(func(c *Context) { c.replyOutcome(c.node().SaveUsers()) }),
 	},
 	{
 		Name: "acl|log", Arity: -2, Flags: Admin | NoScript | Loading | Stale,

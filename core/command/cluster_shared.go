@@ -9,9 +9,11 @@ import (
 
 var clusterSharedSpecs = []*Spec{{
 	Name: "cluster|shared", Arity: -2, Flags: Admin | Stale | NoScript,
-	Group: "cluster", Since: "7.2.0", Summary: "Lists the settings that all members share, or returns some to each member's own value.",
+	Group: "cluster", Since: "7.2.0",
+	Summary:    "Lists the settings that all members share, adds some, or returns some to each member's own value.",
 	Complexity: "O(N) in the number of shared settings",
-	Arguments: []Argument{{Name: "drop", Type: Block, Token: "DROP", Optional: true, Arguments: []Argument{
+	Arguments: []Argument{{Name: "change", Type: Block, Optional: true, Arguments: []Argument{
+		{Name: "operation", Type: OneOf, Arguments: []Argument{token("ADD", ""), token("DROP", "")}},
 		{Name: "name", Type: StringArgument, Multiple: true},
 	}}},
 	Run: clusterShared,
@@ -24,6 +26,10 @@ func clusterShared(c *Context) {
 		for _, set := range shared {
 			c.Reply.BulkString(set.Name)
 		}
+		return
+	}
+	if len(c.Args) > 3 && isWord(c.Args[2], "add") {
+		addShared(c)
 		return
 	}
 	if len(c.Args) == 3 || !isWord(c.Args[2], "drop") {
@@ -42,6 +48,21 @@ func clusterShared(c *Context) {
 		}
 	}
 	c.node().DropShared(c, names)
+}
+
+const errCannotShare Error = "ERR Sharing needs standalone mode, format level 6 and ignore-shared-settings no"
+
+// addShared gives all members this node's values of some names.
+func addShared(c *Context) {
+	for _, word := range c.Args[3:] {
+		if d, _ := settings.Lookup(string(word)); !d.Shared && !isWord(word, "users") {
+			c.fail(Error("ERR '" + string(quotable(word, maxQuoted)) + "' cannot be shared"))
+			return
+		}
+	}
+	if !c.node().Share(c) {
+		c.fail(errCannotShare)
+	}
 }
 
 // shareable returns a command's function that first offers the command to node.Share.

@@ -86,6 +86,9 @@ func (c *backupClusterCommand) run(out io.Writer) (err error) {
 		return err
 	}
 	if err = b.collect(primaries); err == nil {
+		if len(primaries) == 1 { // as in standalone mode
+			b.addShared()
+		}
 		c.leftOut = b.missing
 		b.manifest.Finished, b.manifest.Slots = time.Now().UTC(), wanted.Subtract(c.leftOut).String()
 		excludesOutage := slices.ContainsFunc(primaries, func(m *member) bool {

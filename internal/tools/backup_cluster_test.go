@@ -36,6 +36,8 @@ func serveEmptyPrimary(t *testing.T) string {
 				fmt.Fprintf(connection, "$%d\r\n%s\r\n", len(nodes), nodes)
 			case "REPLCONF", "SETINFO":
 				fmt.Fprint(connection, "+OK\r\n")
+			case "SHARED":
+				fmt.Fprint(connection, "*0\r\n")
 			case "SYNC":
 				fmt.Fprintf(connection, "+SLOTS cluster whole 0-16383\r\n$EOF:%s\r\n%s%s", mark, file, mark)
 				return

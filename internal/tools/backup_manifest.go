@@ -35,7 +35,9 @@ type manifest struct {
 	// Slots are the slots that the files cover together.
 	Slots string       `json:"slots"`
 	Files []backupFile `json:"files"`
-	// SHA256 is the checksum of the manifest's compact encoding, with this field empty.
+	// Shared is nil if the cluster has no shared users or settings.
+	Shared *sharedValues `json:"shared,omitempty"`
+	// SHA256 is the checksum of the manifest's compact encoding, with this field and Shared empty.
 	SHA256 string `json:"sha256"`
 
 	// dir is the directory of an opened backup.
@@ -70,7 +72,7 @@ const (
 
 func (m *manifest) checksum() string {
 	bare := *m
-	bare.SHA256 = ""
+	bare.SHA256, bare.Shared = "", nil
 	encoded, _ := json.Marshal(bare) // cannot fail for these types
 	sum := sha256.Sum256(encoded)
 	return hex.EncodeToString(sum[:])
@@ -144,7 +146,7 @@ func openBackup(dir string, wanted slots.Set) (*manifest, error) {
 }
 
 func (m *manifest) verify(dir string, wanted slots.Set) error {
-	if m.SHA256 != m.checksum() {
+	if m.SHA256 != m.checksum() || m.Shared != nil && m.Shared.SHA256 != m.Shared.checksum() {
 		return fmt.Errorf("%s does not match its own checksum", manifestName)
 	}
 	if err := m.checkCoverage(); err != nil {

@@ -27,6 +27,7 @@ type restoreClusterCommand struct {
 	Replace  bool          `name:"replace" help:"With --match, also replace the keys that exist."`
 	Lost     lostNodes     `name:"lost" placeholder:"ID" help:"Failed nodes that are lost for good, if no new nodes have their names."`
 	Foreign  bool          `name:"other-cluster" help:"With --slots, accept the backup of another cluster."`
+	Shared   bool          `name:"shared" help:"Also replace the shared users and settings with those of the backup."`
 	Check    bool          `name:"check" help:"Only verify the backup. No cluster is needed."`
 	Flush    bool          `name:"flush" help:"First delete all keys and functions, or with --slots the keys of those slots."`
 	Timeout  time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for a shard. Default: 1m."`
@@ -98,6 +99,9 @@ func (c *restoreClusterCommand) run(out io.Writer) error {
 	default:
 		err = r.restoreAll()
 	}
+	if err == nil {
+		err = r.restoreShared()
+	}
 	if err != nil {
 		return err
 	}
@@ -152,6 +156,8 @@ func (c *restoreClusterCommand) open() (backup *manifest, wanted slots.Set, err 
 		return nil, wanted, err
 	}
 	switch lacking := wanted.Subtract(backup.covered()); {
+	case c.Shared && backup.Shared == nil:
+		err = fmt.Errorf("the backup in %s has no shared users or settings", c.Source)
 	case c.selectsSlots() && !lacking.Empty():
 		err = fmt.Errorf("the backup in %s lacks the slots %s", c.Source, lacking)
 	case !c.selectsSlots() && backup.Format == partialFormat:

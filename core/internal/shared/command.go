@@ -19,7 +19,7 @@ import (
 
 const (
 	errIgnored       command.Error = "ERR This change cannot be made for all nodes while this one has ignore-shared-settings set"
-	errInTransaction command.Error = "ERR A change of the users or settings of all nodes cannot be part of a transaction"
+	errInTransaction command.Error = "ERR CLUSTER SHARED DROP cannot be part of a transaction"
 	errRevoked       command.Error = "NOPERM The user has lost the right to make this change before it could be committed"
 	errFileOpens     command.Error = "ERR The ACL file would remove the default user's password on all nodes. " +
 		"Give that user a password in the file, or first send CONFIG SET requirepass \"\""
@@ -44,6 +44,11 @@ func (k *Keeper) namesIn(s *session.Session, spec *command.Spec, args [][]byte) 
 		names = []string{otherUsers}
 	case "acl|load":
 		names = []string{defaultUser, otherUsers}
+	case "cluster|shared": // ADD
+		for _, name := range args[3:] {
+			names = append(names, settings.CanonicalName(string(name)))
+		}
+		return names
 	}
 	if !s.PrimaryPort && !slices.ContainsFunc(names, k.isShared) {
 		return nil
@@ -51,43 +56,66 @@ func (k *Keeper) namesIn(s *session.Session, spec *command.Spec, args [][]byte) 
 	return names
 }
 
-// AdmitTransaction refuses a transaction that changes a shared value. Raft commits that change
-// apart from the writes, so either could take effect without the other.
-func (k *Keeper) AdmitTransaction(c *clients.Client) error {
-	if k.upgrading() {
-		return nil
-	}
-	for i := range c.Queue {
-		q := &c.Queue[i]
-		sets := q.Spec.Flags.Has(command.Admin) && k.namesIn(&c.Session, q.Spec, q.Args) != nil
-		drops := q.Spec.Name == "cluster|shared" && len(q.Args) > 2
-		if sets || drops {
-			return errInTransaction
-		}
-	}
-	return nil
-}
-
-// request is a client's command that changes shared values.
+// request is a client's command or transaction that changes shared values. Raft commits it as one
+// change.
 type request struct {
 	client *clients.Client
+	calls  []*call
+	// drops are the values that it no longer shares.
+	drops []string
+	// result is that of the latest run on a copy.
+	result values
+	// inTransaction is set if the client's other commands have taken effect already.
+	inTransaction bool
+}
+
+// call is one command of a request.
+type call struct {
 	// user is the one as which the client has sent the command.
 	user *acl.User
 	spec *command.Spec
 	args [][]byte
-	// names are the values that it sets, and drops those that it no longer shares.
-	names, drops []string
-	// result and reply are those of the latest run on a copy.
-	result values
-	reply  []byte
-	done   membership.Outcome
+	// names are the values that it sets.
+	names []string
+	// reply is that of the latest run on a copy.
+	reply []byte
+	done  membership.Outcome
+}
+
+func (c *call) loadsFile() bool { return c.spec.Name == "acl|load" }
+func (c *call) savesFile() bool { return c.spec.Name == "acl|save" }
+
+func (c *call) setsPassword() bool {
+	return c.spec.Name == "config|set" && slices.Contains(c.names, defaultUser)
+}
+
+func (r *request) has(is func(*call) bool) bool { return slices.ContainsFunc(r.calls, is) }
+
+// changes returns the values that the request sets.
+func (r *request) changes() (changes []topology.Setting) {
+	for _, c := range r.calls {
+		for _, name := range c.names {
+			if indexOf(changes, name) < 0 {
+				changes = append(changes, topology.Setting{Name: name, Value: r.result.get(name)})
+			}
+		}
+	}
+	return changes
+}
+
+// answer gives each command of the request its reply, or the error.
+func (r *request) answer(version uint64, err error) {
+	for _, c := range r.calls {
+		c.done(version, err)
+	}
 }
 
 // Share takes over a command that changes users or settings for all members, and reports whether it
 // has.
 func (k *Keeper) Share(ctx *command.Context) bool {
 	names := k.namesIn(ctx.Session, ctx.Row, ctx.Args)
-	if names == nil {
+	savesShared := ctx.Row.Name == "acl|save" && k.sharesUsers()
+	if names == nil && !savesShared {
 		return false
 	}
 	if k.upgrading() { // programs that make such a change must keep working meanwhile
@@ -95,53 +123,60 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 		k.at.Log(step.LogEvent{Event: step.NotShared, Details: []step.LogField{changed}})
 		return false
 	}
-	r := k.newRequest(ctx)
-	r.names = names
+	r, c := k.newRequest(ctx)
+	c.names = names
 	err := k.runOnCopy(r)
-	if err == nil && ctx.InTransaction { // it has cleared ignore-shared-settings since EXEC
-		err = errInTransaction
-	}
 	if err == nil && k.unavailable() != nil && !k.changesAnything(r) {
 		return false // programs set values at their start, just to be sure of them
 	}
 	err = cmp.Or(err, k.unavailable())
 	if err == nil {
-		err = k.setLocalPart(r)
+		err = k.runLocalPart(r, c)
 	}
 	if err != nil {
 		ctx.Reply.Error(err.Error())
 		return true
 	}
-	k.submit(r)
+	k.promiseReply(c)
+	if ctx.InTransaction {
+		k.addToDraft(r)
+	} else {
+		k.propose(r)
+	}
 	return true
 }
 
 // Drop implements CLUSTER SHARED DROP. It also works on a node that ignores the shared values,
 // because that is how an operator regains access.
 func (k *Keeper) Drop(ctx *command.Context, names []string) {
-	if err := k.cluster.Fenced(); err != nil {
+	err := k.cluster.Fenced()
+	if ctx.InTransaction {
+		err = errInTransaction
+	}
+	if err != nil {
 		ctx.Reply.Error(err.Error())
 		return
 	}
-	r := k.newRequest(ctx)
+	r, c := k.newRequest(ctx)
 	r.drops = names
-	r.reply = command.OutcomeReply(nil)
-	k.submit(r)
+	k.promiseReply(c)
+	k.propose(r)
 }
 
-func (k *Keeper) newRequest(ctx *command.Context) *request {
-	return &request{client: k.clients.Current, user: ctx.Session.User, spec: ctx.Row, args: clients.CloneArguments(ctx.Args)}
+// newRequest returns a request with the current command as its only call.
+func (k *Keeper) newRequest(ctx *command.Context) (*request, *call) {
+	c := &call{user: ctx.Session.User, spec: ctx.Row, args: clients.CloneArguments(ctx.Args), reply: command.OutcomeReply(nil)}
+	return &request{client: k.clients.Current, calls: []*call{c}}, c
 }
 
-// submit proposes a request, and makes its client wait for the outcome.
-func (k *Keeper) submit(r *request) {
-	r.done = k.proposer.PromiseReplyAs(func(err error) []byte {
+// promiseReply makes the current client wait for the outcome of a call.
+func (k *Keeper) promiseReply(c *call) {
+	c.done = k.proposer.PromiseReplyAs(func(err error) []byte {
 		if err != nil {
 			return command.OutcomeReply(err)
 		}
-		return r.reply
+		return c.reply
 	})
-	k.propose(r)
 }
 
 // upgrading reports whether the cluster cannot store shared values yet.
@@ -156,7 +191,7 @@ func (k *Keeper) unavailable() error {
 }
 
 func (k *Keeper) changesAnything(r *request) bool {
-	return slices.ContainsFunc(r.names, func(name string) bool { return r.result.get(name) != k.current().get(name) })
+	return slices.ContainsFunc(r.changes(), k.differs)
 }
 
 // copyServer is the node as a command sees it that runs on a copy of the users and settings.
@@ -169,13 +204,14 @@ type copyServer struct {
 func (copyServer) Reconfigure(*settings.Settings) error { return nil }
 func (copyServer) SettingsChanged()                     {}
 func (copyServer) UsersChanged()                        {}
+func (copyServer) SaveUsers() error                     { return nil }
 func (s copyServer) LoadUsers() error                   { return s.access.LoadInto(s.users) }
 
-// run runs a request's command with other arguments, and returns its reply or its error.
-func (r *request) run(args [][]byte, v values, server command.Server) (reply []byte, err error) {
+// run runs a command for the request's client, and returns its reply or its error.
+func (r *request) run(spec *command.Spec, args [][]byte, v values, server command.Server) (reply []byte, err error) {
 	w := resp.Writer{Protocol: 2}
-	r.spec.Run(&command.Context{
-		Args: args, Row: r.spec, Reply: &w, Server: server, Settings: v.settings, Users: v.users,
+	spec.Run(&command.Context{
+		Args: args, Row: spec, Reply: &w, Server: server, Settings: v.settings, Users: v.users,
 		Session: &r.client.Session, Sessions: session.NewRegistry(nil),
 	})
 	if w.Buf[0] == '-' {
@@ -184,42 +220,46 @@ func (r *request) run(args [][]byte, v values, server command.Server) (reply []b
 	return w.Buf, nil
 }
 
-// runOnCopy sets the result and the reply of a request, without changing the node.
+// runOnCopy sets the result and the replies of a request, without changing the node.
 func (k *Keeper) runOnCopy(r *request) (err error) {
 	r.result, err = k.current().clone()
 	if err != nil {
 		return err
 	}
 	users := r.result.users
-	r.reply, err = r.run(r.args, r.result, copyServer{k.context.Server, k.access, users})
-	if err != nil {
-		return err
-	}
-	if r.setsPassword() {
-		users.SetDefaultPassword(r.result.settings.RequirePass)
-	}
-	// Loading a file that omits the default user resets it, even if requirepass is set.
-	if r.loadsFile() && users.Default().Open() && !k.context.Users.Default().Open() {
-		return errFileOpens
+	for _, c := range r.calls {
+		if c.spec.Name == "cluster|shared" { // it changes no value
+			continue
+		}
+		wasOpen := users.Default().Open()
+		c.reply, err = r.run(c.spec, c.args, r.result, copyServer{k.context.Server, k.access, users})
+		if err != nil {
+			return err
+		}
+		users.EveryChannel = r.result.settings.NewUserChannels == settings.AllChannels
+		if c.setsPassword() {
+			users.SetDefaultPassword(r.result.settings.RequirePass)
+		}
+		// Loading a file that omits the default user resets it, even if requirepass is set.
+		if c.loadsFile() && users.Default().Open() && !wasOpen {
+			return errFileOpens
+		}
 	}
 	_, err = r.result.clone() // install would disable a user that it cannot recreate
 	return err
 }
 
-func (r *request) loadsFile() bool { return r.spec.Name == "acl|load" }
-
-func (r *request) setsPassword() bool {
-	return r.spec.Name == "config|set" && slices.Contains(r.names, defaultUser)
-}
-
-// setLocalPart sets the parameters of a CONFIG SET that describe only this node. It does so before
-// the proposal, because the driver may still refuse them.
-func (k *Keeper) setLocalPart(r *request) error {
-	if r.spec.Name != "config|set" {
+// runLocalPart writes this node's ACL file, or sets the parameters of a CONFIG SET that describe
+// only this node. It does so before the proposal, because the driver may still refuse either.
+func (k *Keeper) runLocalPart(r *request, c *call) error {
+	if c.savesFile() {
+		return k.context.Server.SaveUsers()
+	}
+	if c.spec.Name != "config|set" {
 		return nil
 	}
-	args := slices.Clone(r.args[:2])
-	for pair := range slices.Chunk(r.args[2:], 2) {
+	args := slices.Clone(c.args[:2])
+	for pair := range slices.Chunk(c.args[2:], 2) {
 		if !isSharedSetting(string(pair[0])) {
 			args = append(args, pair...)
 		}
@@ -227,22 +267,21 @@ func (k *Keeper) setLocalPart(r *request) error {
 	if len(args) == 2 {
 		return nil
 	}
-	_, err := r.run(args, k.current(), k.context.Server)
+	_, err := r.run(c.spec, args, k.current(), k.context.Server)
 	return err
 }
 
 // propose proposes a request's result, on condition that the configuration is still the one from
 // which the result was computed, and by whose users the client was authorized.
 func (k *Keeper) propose(r *request) {
-	change := topology.SetShared{Drop: r.drops}
-	for _, name := range r.names {
-		change.Set = append(change.Set, topology.Setting{Name: name, Value: r.result.get(name)})
-	}
 	basis := k.cluster.State()
-	guarded := basis.Guard(change)
+	guarded := basis.Guard(topology.SetShared{Set: r.changes(), Drop: r.drops})
+	if r.has((*call).savesFile) {
+		guarded.Commands = append(guarded.Commands, announceSave(basis))
+	}
 	// Raft could not even decode a change that is too large.
 	if _, result := basis.Apply(guarded); result.Err != nil {
-		r.done(0, result.Err)
+		r.answer(0, result.Err)
 		return
 	}
 	k.cluster.ProposeWithOutcome(guarded, func(version uint64, err error) {
@@ -252,24 +291,33 @@ func (k *Keeper) propose(r *request) {
 		case overtaken:
 			k.whenApplied(func() { k.retry(r) })
 		case err != nil:
-			r.done(0, err)
+			r.answer(0, err)
 		default:
 			k.whenApplied(func() { k.finish(r, version) })
 		}
 	})
 }
 
-// retry computes a request's result again, from the change that has overtaken it.
+// retry proposes a request again, after another change has overtaken it.
 func (k *Keeper) retry(r *request) {
-	if r.client.Closed { // it may have sent a newer command since
+	if r.client.Closed && !r.inTransaction { // it may have sent a newer command since
 		return
 	}
-	err := cmp.Or(k.authorize(r), k.cluster.Fenced())
+	if err := k.authorize(r); err != nil {
+		r.answer(0, err)
+		return
+	}
+	k.recompute(r)
+}
+
+// recompute computes a request's result from the node's current values, and proposes it.
+func (k *Keeper) recompute(r *request) {
+	err := k.cluster.Fenced()
 	if err == nil && r.drops == nil {
 		err = cmp.Or(k.unavailable(), k.runOnCopy(r))
 	}
 	if err != nil {
-		r.done(0, err)
+		r.answer(0, err)
 		return
 	}
 	k.propose(r)
@@ -279,22 +327,27 @@ func (k *Keeper) retry(r *request) {
 // revocation, with a change that the revocation has overtaken.
 func (k *Keeper) authorize(r *request) error {
 	s := &r.client.Session
-	loggedIn := s.User == r.user && s.Admitted(k.context.Users)
-	if !loggedIn || !(&command.Context{Session: s}).Permits(r.spec, r.args) {
-		return errRevoked
+	for _, c := range r.calls {
+		if c.user == nil { // the node's own connection
+			continue
+		}
+		// The session of a closed client is not kept up to date, so only the user counts.
+		asUser := command.Context{Session: &session.Session{Login: session.Login{User: c.user}}}
+		loggedIn := s.User == c.user && k.context.Users.Has(c.user) && s.Admitted(k.context.Users)
+		if !loggedIn || !asUser.Permits(c.spec, c.args) {
+			return errRevoked
+		}
 	}
 	return nil
 }
 
 // finish answers a request that is committed and applied.
 func (k *Keeper) finish(r *request, version uint64) {
-	if r.setsPassword() {
+	if r.has((*call).setsPassword) {
 		k.access.ShowPassword(r.result.settings.RequirePass)
 	}
-	for i, own := range k.own {
-		if r.loadsFile() && slices.Contains(r.names, own.Name) {
-			k.own[i].Value = r.result.get(own.Name)
-		}
+	if r.has((*call).loadsFile) {
+		k.adoptAsOwn(r.result)
 	}
-	r.done(version, nil)
+	r.answer(version, nil)
 }

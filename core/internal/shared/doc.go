@@ -18,7 +18,9 @@
 //
 // CLUSTER SHARED DROP returns all nodes to their own values, and ignore-shared-settings one node.
 //
-//	keeper.go   applying the configuration's values to the node
-//	command.go  turning a client's command into a proposal
-//	values.go   users and settings as text
+//	keeper.go       applying the configuration's values to the node
+//	command.go      turning a client's command into a proposal
+//	transaction.go  changes inside MULTI
+//	file.go         ACL SAVE on every node
+//	values.go       users and settings as text
 package shared

@@ -35,6 +35,12 @@ type Keeper struct {
 	// currentIn is the cluster whose configuration had this boot at the last Apply, or zero. In any
 	// other, the node's users may have been out of date.
 	currentIn topology.ClusterID
+	// version is that of the configuration at the last Apply.
+	version uint64
+	// saved is the value of lastSave for which the node has written its ACL file.
+	saved string
+	// draft is nil unless the running transaction has changed a shared value.
+	draft *draft
 	// applying is set during Apply, which the node calls again when its settings change.
 	applying bool
 
@@ -50,8 +56,9 @@ type Keeper struct {
 
 // New returns a keeper.
 func New(e *env.Env, table *clients.Table, proposer *propose.Proposer, scripts *scripting.Runner, access Access) Keeper {
+	saved, _ := e.Cluster.State().Setting(lastSave)
 	return Keeper{
-		access: access, clients: table, proposer: proposer, scripts: scripts,
+		saved: saved, access: access, clients: table, proposer: proposer, scripts: scripts,
 		at: e.At, settings: e.Settings, context: e.Context, cluster: e.Cluster,
 	}
 }
@@ -67,19 +74,24 @@ func (k *Keeper) isShared(name string) bool { return indexOf(k.own, name) >= 0 }
 
 // Apply gives the node the configuration's shared values, and its own for the other names. It does
 // nothing while a script is suspended, because new rules could stop that script between two writes.
-// The node calls it again when the script ends.
+// The node calls it again when the script ends, and likewise after a transaction that has a draft.
 func (k *Keeper) Apply() {
-	if k.applying || k.scripts.Suspended() {
+	drafting := k.draft != nil && k.context.InTransaction
+	if k.applying || drafting || k.scripts.Suspended() {
 		return
 	}
 	k.applying = true
+	k.closeDraft()
 	var shared []topology.Setting
 	if !k.settings.IgnoreShared {
 		shared = k.cluster.State().Shared()
 	}
 	restored := k.releaseOwn(shared)
+	k.logOverridden(shared)
 	k.saveOwn(shared)
 	k.install(slices.Concat(restored, shared))
+	k.followSave()
+	k.version = k.cluster.State().Version
 	if k.cluster.BootRegistered() {
 		k.currentIn = k.cluster.State().Cluster
 	}
@@ -115,20 +127,27 @@ func (k *Keeper) releaseOwn(shared []topology.Setting) (released []topology.Sett
 	return released
 }
 
-// saveOwn records the own values of the names that have become shared, and logs which of them are
-// overridden.
+// saveOwn records the own values of the names that have become shared.
 func (k *Keeper) saveOwn(shared []topology.Setting) {
-	var overridden []string
 	for _, set := range shared {
 		if k.isShared(set.Name) {
 			continue
 		}
-		own := k.current().get(set.Name)
-		k.own = append(k.own, topology.Setting{Name: set.Name, Value: own})
+		k.own = append(k.own, topology.Setting{Name: set.Name, Value: k.current().get(set.Name)})
 		if set.Name == defaultUser {
 			k.ownPassword = k.settings.RequirePass
 		}
-		if own != set.Value {
+	}
+}
+
+// differs reports whether the node has another value than set.
+func (k *Keeper) differs(set topology.Setting) bool { return k.current().get(set.Name) != set.Value }
+
+// logOverridden logs the names that have become shared with another value than the node's own.
+func (k *Keeper) logOverridden(shared []topology.Setting) {
+	var overridden []string
+	for _, set := range shared {
+		if !k.isShared(set.Name) && k.differs(set) {
 			overridden = append(overridden, set.Name)
 		}
 	}
@@ -140,7 +159,7 @@ func (k *Keeper) saveOwn(shared []topology.Setting) {
 
 // install sets the values that differ from the node's.
 func (k *Keeper) install(wanted []topology.Setting) {
-	wanted = slices.DeleteFunc(wanted, func(set topology.Setting) bool { return k.current().get(set.Name) == set.Value })
+	wanted = slices.DeleteFunc(wanted, func(set topology.Setting) bool { return !k.differs(set) })
 	if len(wanted) == 0 {
 		return
 	}
