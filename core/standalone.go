@@ -31,6 +31,10 @@ func onPrimaryChanged(n *Node, before *topology.State) {
 // clientOpened adds a client, and closes it at once if this node would mislead it.
 func (n *Node) clientOpened(e *ClientOpened) {
 	c := n.clients.Open(clients.Opened(*e))
+	if e.Certified != "" && !c.Session.Sentinel {
+		n.context.Session = &c.Session
+		n.context.LogInCertified(e.Certified)
+	}
 	switch s := &c.Session; {
 	case !n.space.Standalone() || s.Internal() || s.Unix:
 	case s.PrimaryPort:

@@ -34,13 +34,15 @@ const (
 	DeniedChannel
 	// DeniedLogin means a wrong user name or password.
 	DeniedLogin
+	// DeniedCertificate means that a client's certificate names no enabled user.
+	DeniedCertificate
 
 	reasons
 )
 
 // String returns the reason as ACL LOG shows it.
 func (r Reason) String() string {
-	return [reasons]string{"allowed", "command", "key", "channel", "auth"}[r]
+	return [reasons]string{"allowed", "command", "key", "channel", "auth", "tls-cert"}[r]
 }
 
 // Denial is the reason for denying a command, and the position of the offending key or channel. The

@@ -206,6 +206,19 @@ func (c *Context) logIn(name, password []byte) bool {
 	return true
 }
 
+// LogInCertified authenticates the client as the first enabled user that its certificate names. If
+// there is none, it records that in ACL LOG. Each name ends with a newline.
+func (c *Context) LogInCertified(names string) {
+	for name := range strings.SplitSeq(strings.TrimSuffix(names, "\n"), "\n") {
+		if user := c.Users.Find(name); user != nil && slices.Contains(user.Flags(), "on") {
+			c.Session.LogIn(user)
+			return
+		}
+	}
+	first, _, _ := strings.Cut(names, "\n")
+	c.recordDenial(acl.DeniedCertificate, "", first, fromClient)
+}
+
 // enforceUsers disconnects the clients of deleted users, and the clients of narrowed that have a
 // subscription which is no longer allowed.
 func (c *Context) enforceUsers(narrowed ...*acl.User) {

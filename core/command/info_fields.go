@@ -39,7 +39,7 @@ func infoLayout(section string) string {
 			tracking_total_prefixes unexpected_error_replies total_error_replies dump_payload_sanitizations
 			total_reads_processed total_writes_processed io_threaded_reads_processed io_threaded_writes_processed
 			reply_buffer_shrinks reply_buffer_expands acl_access_denied_auth acl_access_denied_cmd acl_access_denied_key
-			acl_access_denied_channel`
+			acl_access_denied_channel acl_access_denied_tls_cert`
 	case "replication":
 		return `role connected_slaves master_failover_state=no-failover master_replid=0000000000000000000000000000000000000000
 			master_replid2=0000000000000000000000000000000000000000 master_repl_offset second_repl_offset=-1

@@ -15,10 +15,9 @@ const (
 	ownProcess     = "Ember leaves process management to the service manager"
 	ownLog         = "Ember has its own log format, does not use syslog and logs no user data"
 	ownBus         = "nodes communicate over Ember's own cluster bus, which cluster-secret protects"
-	ownTLS         = "Ember uses Go's defaults for TLS ciphers and sessions"
+	ownTLS         = "Ember uses Go's defaults for TLS sessions, the order of ciphers, and the ciphers of TLS 1.3"
 	noModules      = "Ember does not support modules"
 	ownScripts     = "scripts always run in a sandbox and are replicated by their effects"
-	ownLogin       = "clients authenticate with a password, even if they present a certificate"
 	ownStatistics  = "these statistics are not configurable"
 	noTests        = "Ember does not have these testing and debugging options"
 )
@@ -226,7 +225,6 @@ var foreignTable = []struct {
 		{"tls-key-file-pass", "", anyText},
 	}},
 	{ownTLS, ignored, []foreignRow{
-		{"tls-ciphers", "", anyText},
 		{"tls-ciphersuites", "", anyText},
 		{"tls-dh-params-file", "", anyText},
 		{"tls-prefer-server-ciphers", "no", yesOrNo},
@@ -240,9 +238,6 @@ var foreignTable = []struct {
 	{ownScripts, unlisted, []foreignRow{
 		{"lua-enable-insecure-api", "no", yesOrNo},
 		{"lua-replicate-commands", "yes", yesOrNo},
-	}},
-	{ownLogin, rejected, []foreignRow{
-		{"tls-auth-clients-user", "off", oneWord("CN", "URI", "off")},
 	}},
 	{ownStatistics, ignored, []foreignRow{
 		{"cluster-slot-stats-enabled", "no", someWords("yes", "no", "cpu", "net", "mem")},

@@ -145,7 +145,9 @@ type TLSSettings struct {
 	CACertFile     string // tls-ca-cert-file
 	CACertDir      string // tls-ca-cert-dir
 	AuthClients    string // tls-auth-clients
+	ClientUser     string // tls-auth-clients-user
 	Protocols      string // tls-protocols
+	Ciphers        string // tls-ciphers
 	ReloadInterval int64  // tls-auto-reload-interval
 
 	BusTLS         bool   // tls-cluster

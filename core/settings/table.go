@@ -443,6 +443,16 @@ var table = []struct {
 		kind: oneOf([]string{"no", "yes", "optional"}, func(s *Settings) *string { return &s.AuthClients }),
 		Help: `Whether clients must present a certificate.`,
 	}, {
+		Name: "tls-auth-clients-user", Default: "off",
+		kind: oneOf([]string{"CN", "URI", "off"}, func(s *Settings) *string { return &s.ClientUser }),
+		Help: `Field of a client's certificate that names the user as which it is logged in: the common name, or
+			the first URI among the alternative names that is an enabled user.`,
+	}, {
+		Name: "tls-ciphers",
+		kind: text("LIST", func(s *Settings) *string { return &s.Ciphers }),
+		Help: `Ciphers to allow below TLS 1.3, in OpenSSL's syntax. It selects among Go's defaults, which are
+			ECDHE with AES-GCM, ChaCha20 or AES-CBC. Empty means all of those.`,
+	}, {
 		Name: "tls-protocols",
 		kind: text("VERSIONS", func(s *Settings) *string { return &s.Protocols }),
 		Help: `TLS versions to allow, in one quoted value. Empty means "TLSv1.2 TLSv1.3".`,

@@ -34,7 +34,7 @@ func busTLS(s *settings.Settings) (*udp.TLS, error) {
 		return nil, err
 	}
 	client := &tls.Config{
-		Certificates: server.Certificates, MinVersion: server.MinVersion, MaxVersion: server.MaxVersion,
+		Certificates: server.Certificates, MinVersion: server.MinVersion, MaxVersion: server.MaxVersion, CipherSuites: server.CipherSuites,
 		// As in Redis, any certificate of the authority will do. Nodes dial addresses, which
 		// certificates seldom name.
 		InsecureSkipVerify: true, // VerifyConnection verifies the chain

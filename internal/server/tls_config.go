@@ -23,6 +23,9 @@ func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 	if config.MinVersion, config.MaxVersion, err = tlsVersions(s.Protocols); err != nil {
 		return nil, err
 	}
+	if config.CipherSuites, err = tlsCiphers(s.Ciphers); err != nil {
+		return nil, err
+	}
 	if s.AuthClients == "no" {
 		return config, nil
 	}

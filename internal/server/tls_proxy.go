@@ -1,12 +1,18 @@
 package server
 
 import (
+	"context"
 	"crypto/tls"
+	"errors"
+	"io"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/ember-cluster/ember/core/settings"
@@ -29,6 +35,8 @@ type tlsProxy struct {
 	clients     clientio.Driver
 	log         *slog.Logger
 	config      atomic.Pointer[tls.Config]
+	// userField is tls-auth-clients-user.
+	userField atomic.Pointer[string]
 	// keepAlive is tcp-keepalive for new connections, in nanoseconds.
 	keepAlive atomic.Int64
 	// handshakes is a semaphore that limits concurrent handshakes.
@@ -59,6 +67,7 @@ func openTLSProxy(flags *config.Flags, current *settings.Settings, log *slog.Log
 		return nil, err
 	}
 	p.config.Store(config)
+	p.userField.Store(new(current.ClientUser))
 	p.keepAlive.Store(current.TCPKeepalive * int64(time.Second))
 	return p, nil
 }
@@ -104,11 +113,12 @@ func (p *tlsProxy) serve(socket *net.TCPConn) {
 	err := handshake(connection)
 	<-p.handshakes
 	if err != nil {
-		p.log.Debug("client closed: TLS handshake failed", "remote", socket.RemoteAddr().String(), "error", err)
+		p.log.Log(context.Background(), levelOfFailure(err), "client closed: TLS handshake failed",
+			"remote", socket.RemoteAddr().String(), "error", err)
 		return
 	}
 	from := clientio.OriginOf(socket)
-	from.TLS = true
+	from.TLS, from.Certified = true, certifiedNames(connection.ConnectionState(), *p.userField.Load())
 	if from.Local.Port() == p.primaryPort {
 		p.relay.Serve(connection, from)
 		return
@@ -131,6 +141,41 @@ func handshake(connection *tls.Conn) error {
 		return err
 	}
 	return connection.SetDeadline(time.Time{})
+}
+
+// levelOfFailure returns the level at which to log a failed handshake. A client that has only
+// connected and left is a health check or a port scan.
+func levelOfFailure(err error) slog.Level {
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, os.ErrDeadlineExceeded) {
+		return slog.LevelDebug
+	}
+	return slog.LevelWarn
+}
+
+// maxCertified limits what certifiedNames returns, so that it fits into a frame of the relay.
+const maxCertified = 1 << 10
+
+// certifiedNames returns the names in a field of a client's verified certificate, in the format of
+// core.ClientOpened.Certified.
+func certifiedNames(state tls.ConnectionState, field string) (lines string) {
+	if len(state.VerifiedChains) == 0 {
+		return ""
+	}
+	var names []string
+	switch leaf := state.VerifiedChains[0][0]; field {
+	case "CN":
+		names = []string{leaf.Subject.CommonName}
+	case "URI":
+		for _, uri := range leaf.URIs {
+			names = append(names, uri.String())
+		}
+	}
+	for _, name := range names {
+		if name != "" && !strings.Contains(name, "\n") && len(lines)+len(name) < maxCertified {
+			lines += name + "\n"
+		}
+	}
+	return lines
 }
 
 // copyBoth copies in both directions until both have ended.

@@ -34,6 +34,7 @@ func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 		bus.setTLS(forNodes)
 		if proxy != nil {
 			proxy.config.Store(forClients)
+			proxy.userField.Store(new(changed.ClientUser))
 		}
 		s.watchCertificates(forNodes, forClients)
 	}

@@ -143,7 +143,8 @@ func (t *Table) Restore(c *Client, returned []byte, databases int) (moved Moved,
 	if r.Err() != nil || !known || !fits {
 		return Moved{}, false
 	}
-	if authenticated && !acceptsAll(t.users.Find(user), passwords) {
+	loggedIn := s.Authenticated && s.User.Name() == user // as by its certificate
+	if authenticated && !loggedIn && !acceptsAll(t.users.Find(user), passwords) {
 		return Moved{}, false
 	}
 	s.Protocol = int(protocol)
@@ -151,6 +152,8 @@ func (t *Table) Restore(c *Client, returned []byte, databases int) (moved Moved,
 	s.Database = int(database)
 	if authenticated {
 		s.LogIn(t.users.Find(user))
+	} else {
+		s.LogOut(t.users)
 	}
 	if left > 0 {
 		c.BlockedUntil = t.at.Now + time.Duration(left)

@@ -112,6 +112,7 @@ type Opened struct {
 	PrimaryPort   bool
 	Relay         uint64
 	Session       string
+	Certified     string
 }
 
 // Open adds a client.

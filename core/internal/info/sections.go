@@ -200,6 +200,7 @@ func (r *Reporter) appendStats(fields []command.Field) []command.Field {
 		number("acl_access_denied_cmd", r.context.Users.Denials(acl.DeniedCommand)),
 		number("acl_access_denied_key", r.context.Users.Denials(acl.DeniedKey)),
 		number("acl_access_denied_channel", r.context.Users.Denials(acl.DeniedChannel)),
+		number("acl_access_denied_tls_cert", r.context.Users.Denials(acl.DeniedCertificate)),
 		number("client_query_buffer_limit_disconnections", c.QueryBufferOverruns-since.QueryBufferOverruns),
 		number("client_output_buffer_limit_disconnections", c.OutputOverruns-since.OutputOverruns),
 		number("expired_keys_active", c.ExpiredKeys-since.ExpiredKeys),

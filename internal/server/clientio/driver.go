@@ -111,16 +111,17 @@ type Origin struct {
 	// connection back, with its output written, when the client must move to another primary. It
 	// must not block.
 	Return func(socket net.Conn, session []byte)
-	// Relay and Session are as in core.ClientOpened.
-	Relay   uint64
-	Session string
+	// Relay, Session and Certified are as in core.ClientOpened.
+	Relay     uint64
+	Session   string
+	Certified string
 }
 
 // opened returns the event that announces the client to the node, which takes over Session.
 func (o *Origin) opened(client core.ClientID) core.ClientOpened {
 	event := core.ClientOpened{
 		Client: client, Remote: o.Remote, Local: o.Local, Path: o.Path, TLS: o.TLS, Trusted: o.Trusted,
-		PrimaryPort: o.Return != nil || o.Relay != 0, Relay: o.Relay, Session: o.Session,
+		PrimaryPort: o.Return != nil || o.Relay != 0, Relay: o.Relay, Session: o.Session, Certified: o.Certified,
 	}
 	o.Session = ""
 	return event

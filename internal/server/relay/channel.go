@@ -223,13 +223,20 @@ type request struct {
 	// remote and local are the two ends of the client's connection.
 	remote, local netip.AddrPort
 	tls           bool
+	// certified is clientio.Origin.Certified. It is left out if it is empty, because 0.3.0 cannot
+	// read it.
+	certified string
 }
 
 func (r *request) encode() []byte {
 	dst := append([]byte(nil), r.cluster[:]...)
 	dst = wire.AppendPrefixed(dst, r.remote.AppendTo(nil))
 	dst = wire.AppendPrefixed(dst, r.local.AppendTo(nil))
-	return wire.AppendBool(dst, r.tls)
+	dst = wire.AppendBool(dst, r.tls)
+	if r.certified != "" {
+		dst = wire.AppendPrefixed(dst, []byte(r.certified))
+	}
+	return dst
 }
 
 func decodeRequest(payload []byte) (r request, err error) {
@@ -239,5 +246,8 @@ func decodeRequest(payload []byte) (r request, err error) {
 	r.remote, remoteErr = netip.ParseAddrPort(string(reader.Prefixed(len(payload))))
 	r.local, localErr = netip.ParseAddrPort(string(reader.Prefixed(len(payload))))
 	r.tls = reader.Bool()
+	if reader.Len() > 0 {
+		r.certified = string(reader.Prefixed(len(payload)))
+	}
 	return r, cmp.Or(reader.Finish(), remoteErr, localErr)
 }

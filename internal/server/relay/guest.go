@@ -59,6 +59,7 @@ func (g *guest) advance() {
 	case g.stage == accepted && c.isReady:
 		from := clientio.Origin{
 			Remote: g.from.remote, Local: g.from.local, TLS: g.from.tls, Relay: c.link.number, Session: string(c.session),
+			Certified: g.from.certified,
 		}
 		c.session = nil
 		g.stage = served

@@ -55,7 +55,9 @@ func (r *Relay) search(from clientio.Origin, timeout time.Duration) (found way, 
 		var accepted, refused <-chan struct{}
 		link := r.linkTo(now.route.Bus)
 		if link != nil {
-			attempt.channel = link.open(request{cluster: now.route.Cluster, remote: from.Remote, local: from.Local, tls: from.TLS})
+			attempt.channel = link.open(request{
+				cluster: now.route.Cluster, remote: from.Remote, local: from.Local, tls: from.TLS, certified: from.Certified,
+			})
 			accepted, refused = attempt.channel.ready, attempt.channel.gone
 		}
 		select {

@@ -49,9 +49,8 @@ func TestPeersNamesAreAccepted(t *testing.T) {
 
 // choicesOf returns the words that a peer allows for a parameter, which it lists in an error.
 func choicesOf(peer *servertest.Client, name, current string) []string {
-	// Only words are tried, because other parameters take any text. Ember refuses the choices of
-	// tls-auth-clients-user on purpose.
-	if current == "" || strings.Trim(current, "abcdefghijklmnopqrstuvwxyz-") != "" || name == "tls-auth-clients-user" {
+	// Only words are tried, because other parameters take any text.
+	if current == "" || strings.Trim(current, "abcdefghijklmnopqrstuvwxyz-") != "" {
 		return nil
 	}
 	_, list, _ := strings.Cut(peer.Call("CONFIG", "SET", name, "unknown"), "one of the following: ")

@@ -64,3 +64,15 @@ func TestTLSRefusals(t *testing.T) {
 		expectError(t, nodetest.StartFails(t, t.TempDir(), args...), test.want)
 	}
 }
+
+func TestRefusedCertificateIsLogged(t *testing.T) {
+	t.Parallel()
+	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+	p := nodetest.Start(t, t.TempDir(), append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]))...)
+	servertest.Dial(t, fmt.Sprint("127.0.0.1:", ports[0])).Close() // a health check
+	a.Refused(ports[0])
+	p.AwaitLog("provide a certificate")
+	if strings.Count(p.Log.String(), "TLS handshake failed") != 1 {
+		t.Errorf("a health check is logged:\n%s", p.Log)
+	}
+}
