@@ -269,7 +269,7 @@ var foreignTable = []struct {
 		{"cluster-databases", "1", integer(1, math.MaxInt32)},
 		{"databases", "1", integer(1, math.MaxInt32)},
 	}},
-	{"Ember runs in cluster mode unless standalone is yes", unsupported, []foreignRow{
+	{"this chooses the mode only for a new directory, and only without the setting standalone", unsupported, []foreignRow{
 		{"cluster-enabled", "yes", yesOrNo},
 	}},
 	{"Ember does not support Gopher", unsupported, []foreignRow{

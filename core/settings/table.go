@@ -144,7 +144,7 @@ var table = []struct {
 		Name: "standalone", Default: "no", Common: true, kind: startOnly("yes|no"),
 		Help: `Appear to clients as one Redis server with replicas and Sentinel, without slots. It implies
 			cluster-init, and enables the directive databases (1 to 1024, by default 16). Neither can change
-			later. The flag without a value means yes.`,
+			later. The flag without a value means yes. For a new directory, cluster-enabled no means the same.`,
 	}, {
 		Name: "primary-port", Default: "0", kind: startOnly("PORT"),
 		Help: `Additional TCP port on which a client always talks to the primary, whichever node it connects to.
@@ -389,7 +389,8 @@ var table = []struct {
 		Name: "protected-mode", Default: "yes",
 		kind: protectedMode(),
 		Help: `Accept only local clients while the default user has no password. If this setting is not given
-			and bind is, the node accepts all clients and logs a warning.`,
+			and bind is, the node accepts all clients and logs a warning. The environment variable
+			EMBER_PROTECTED_MODE gives the default.`,
 	}, {
 		Name: "aclfile", kind: startOnly("PATH"),
 		Help: `File of ACL users, for startup, ACL LOAD and ACL SAVE. A relative path starts at dir. It cannot be

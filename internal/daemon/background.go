@@ -29,7 +29,7 @@ func shouldDaemonize(c *config.Config, report *os.File) bool {
 }
 
 // startInBackground starts the same command in the background, and returns the exit status.
-func startInBackground(c *config.Config, args []string, stderr io.Writer) int {
+func startInBackground(c *config.Config, program string, args []string, stderr io.Writer) int {
 	executable, err := os.Executable()
 	if err != nil {
 		return logging.PrintFatal(stderr, err)
@@ -40,6 +40,7 @@ func startInBackground(c *config.Config, args []string, stderr io.Writer) int {
 	}
 	defer reading.Close()
 	node := exec.Command(executable, args...)
+	node.Args[0] = program
 	node.Env = append(os.Environ(), backgroundEnv+"=1")
 	if c.Stdin != nil {
 		node.Stdin = bytes.NewReader(c.Stdin)

@@ -23,12 +23,15 @@ func IgnoreSignals() { signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP) }
 
 // Run runs a node as the only task of this process. It takes the arguments without the program's
 // name, and returns the exit status.
-func Run(args []string, stdout, stderr io.Writer) int {
+func Run(args []string, stdout, stderr io.Writer) int { return RunAs(os.Args[0], args, stdout, stderr) }
+
+// RunAs is Run for a program with the given name; see config.ParseAs.
+func RunAs(program string, args []string, stdout, stderr io.Writer) int {
 	report := openReport()
 	if report != nil {
 		stderr = report
 	}
-	c, err := config.Parse(args, stdout)
+	c, err := config.ParseAs(program, args, stdout)
 	switch {
 	case err != nil:
 		return logging.PrintFatal(stderr, err)
@@ -38,7 +41,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stdout, version.Describe("embernode", core.Version))
 		return 0
 	case shouldDaemonize(c, report):
-		return startInBackground(c, args, stderr)
+		return startInBackground(c, program, args, stderr)
 	}
 	standardLog := stderr
 	if report != nil {
@@ -78,7 +81,11 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 		return err
 	}
 	defer probes.Close()
-	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, memory), Hooks: notifier.hooks(), Inspector: inspector})
+	options := server.Options{Log: log, Output: output, Host: newHost(c, memory), Hooks: notifier.hooks(), Inspector: inspector}
+	if !c.ClusterInit && len(c.SeedPeers) == 0 {
+		options.NoClusterHint = noSlotsAdvice
+	}
+	s, err := server.Open(c, options)
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ type notifier struct {
 }
 
 func (n *notifier) hooks() server.Hooks {
-	return server.Hooks{Loading: n.loading, Listening: n.listening, Serving: func(server.Status) { close(n.ready) }, Stopped: n.stopped}
+	return server.Hooks{Loading: n.loading, Listening: n.listening, Serving: n.serving, Stopped: n.stopped}
 }
 
 func (n *notifier) loading(read, size int64) {
@@ -48,6 +48,16 @@ func (n *notifier) listening(status server.Status) {
 	n.endWaiting() // for the previous boot, if the node has restarted
 	n.ready, n.ended = make(chan struct{}), make(chan struct{})
 	n.waiting.Go(n.notifyWhenReady)
+}
+
+// noSlotsAdvice says how a node that is alone gets slots.
+const noSlotsAdvice = "restart this node with --standalone or --cluster-init, or add it to a cluster, as with redis-cli --cluster create"
+
+func (n *notifier) serving(status server.Status) {
+	if !status.HasPeers && !status.HasSlots {
+		n.log.Warn("this node has no slots, and refuses all keys: " + noSlotsAdvice)
+	}
+	close(n.ready)
 }
 
 // notifyWhenReady keeps the service manager waiting until the node serves.

@@ -44,7 +44,7 @@ func (s *Server) openNode(directory nodeDirectory) error {
 		logs = wal.Unsynced(directory)
 	}
 	s.dropBallastIfFull()
-	nodeWAL, recovered, err := wal.OpenNodeLog(logs, c.Dir)
+	nodeWAL, recovered, err := s.openNodeLog(logs)
 	if err != nil {
 		return err
 	}

@@ -85,4 +85,6 @@ type Status struct {
 	BusAddr netip.AddrPort
 	// HasPeers is set if the node has seed peers or is in a cluster with other nodes.
 	HasPeers bool
+	// HasSlots is set if the node's cluster has assigned any slot.
+	HasSlots bool
 }

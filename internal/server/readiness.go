@@ -51,5 +51,6 @@ func (s *Server) status() Status {
 		ClientAddr: netip.AddrPortFrom(host, cmp.Or(s.clientPort, uint16(s.config.TLSPort))),
 		BusAddr:    netip.AddrPortFrom(host, s.busPort),
 		HasPeers:   len(s.config.SeedPeers) > 0 || len(s.loop.node.State().Nodes()) > 1,
+		HasSlots:   s.loop.node.State().AssignedSlots() > 0,
 	}
 }

@@ -28,6 +28,8 @@ type devCommand struct {
 	Settings   []string          `kong:"-"` // passed to every node
 	// databases is the number of databases in standalone mode, and otherwise 0.
 	databases int
+	// password is the requirepass among the settings.
+	password string
 	// noPrimaryPort says why the nodes in standalone mode get no primary port, or is "".
 	noPrimaryPort string
 }
@@ -91,7 +93,7 @@ func (c *devCommand) run(out io.Writer) (err error) {
 	return nil
 }
 
-// findMode sets databases, and in standalone mode Replicas.
+// findMode sets databases and password, and in standalone mode Replicas.
 func (c *devCommand) findMode() error {
 	if c.Standalone {
 		c.Settings = append(c.Settings, "--standalone", "yes")
@@ -99,6 +101,7 @@ func (c *devCommand) findMode() error {
 	// The nodes report invalid settings themselves.
 	if parsed, err := config.Parse(append([]string{"--"}, c.Settings...), io.Discard); err == nil {
 		c.databases = parsed.Databases()
+		c.password = parsed.Settings.RequirePass
 	} else if c.Standalone {
 		return err
 	}
@@ -139,7 +142,7 @@ func (c *devCommand) prepare() ([]*devNode, error) {
 	for i := range nodes {
 		port := c.Port + config.PortNumber(i)
 		dirs[i] = filepath.Join(c.Dir, fmt.Sprintf("node-%d", port))
-		nodes[i] = &devNode{port: port, dir: dirs[i], settings: c.Settings}
+		nodes[i] = &devNode{port: port, dir: dirs[i], settings: c.Settings, password: c.password}
 		if c.databases > 0 && c.noPrimaryPort == "" {
 			nodes[i].settings = append([]string{"--primary-port", fmt.Sprint(int(port) + primaryPortOffset)}, c.Settings...)
 		}

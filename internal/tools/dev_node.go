@@ -23,6 +23,8 @@ type devNode struct {
 	port     config.PortNumber
 	dir      string
 	settings []string
+	// password is the requirepass among the settings.
+	password string
 	command  *exec.Cmd
 	// stderr collects the process's standard error, which explains a failed start.
 	stderr bytes.Buffer
@@ -104,7 +106,8 @@ func awaitServing(stopping context.Context, nodes []*devNode) error {
 	return nil
 }
 
-// serves reports whether the node has loaded its keys and reports cluster_state:ok.
+// serves reports whether the node reports cluster_state:ok and is ready, which for a replica means
+// in sync.
 func (n *devNode) serves() bool {
 	connection, err := net.Dial("tcp", n.address())
 	if err != nil {
@@ -115,11 +118,15 @@ func (n *devNode) serves() bool {
 	if err := connection.SetDeadline(time.Now().Add(devReply)); err != nil {
 		return false
 	}
-	if _, err := client.Do("DBSIZE"); err != nil && strings.HasPrefix(err.Error(), "LOADING") {
+	if n.password != "" {
+		_, _ = client.Do("AUTH", n.password) // the next command shows any failure
+	}
+	info, err := client.Do("INFO", "everything")
+	if err == nil && !strings.Contains(info, "ember_ready:1") {
 		return false
 	}
 	state, err := client.ClusterInfo("cluster_state")
-	// with a password set, no more can be checked
+	// Without the right to ask, no more can be checked.
 	_, refused := errors.AsType[respclient.ErrorReply](err)
 	return refused || err == nil && state == "ok"
 }

@@ -41,9 +41,25 @@ func (c *Config) applyFlags(args []string, out io.Writer) error {
 
 func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") && arg != standardInput }
 
+// applyWords applies an argument that has a flag and its values, quoted as in a configuration file.
+func (c *Config) applyWords(flag string) error {
+	words, err := splitWords([]byte(flag))
+	if err != nil || len(words) == 0 || strings.ContainsAny(words[0], " \t") {
+		return errors.New("an argument that begins with -- has no name or unbalanced quotes")
+	}
+	rest, err := c.applyFlag(words[0], words[1:])
+	if err == nil && len(rest) > 0 {
+		return fmt.Errorf("--%s: %w", words[0], errArgumentCount)
+	}
+	return err
+}
+
 // applyFlag applies "name" or "name=value", and returns the arguments that it has not consumed.
 func (c *Config) applyFlag(flag string, args []string) (rest []string, err error) {
 	name, value, joined := strings.Cut(flag, "=")
+	if strings.ContainsAny(name, " \t") { // "--loglevel warning" as one argument
+		return args, c.applyWords(flag)
+	}
 	name = settings.CanonicalName(name)
 	var values []string
 	if joined {
@@ -65,13 +81,16 @@ func (c *Config) applyFlag(flag string, args []string) (rest []string, err error
 		n = 1
 	}
 	values = append(values, args[:n]...)
+	if name == "save" && len(values) == 0 { // as in redis-server
+		values = []string{""}
+	}
 	if isSetting && len(values) == 0 {
 		return nil, fmt.Errorf("--%s: missing value, expected %s", name, d.Syntax())
 	}
 	if name == "client-output-buffer-limit" {
 		c.reset(&d) // the flag replaces the file's limits for all classes
 	}
-	if name == "rename-command" {
+	if name == "rename-command" || name == "include" {
 		if err := c.applyDirective(name, values, 0); err != nil {
 			return nil, fmt.Errorf("--%s: %w", name, err)
 		}

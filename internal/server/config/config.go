@@ -37,6 +37,10 @@ type Config struct {
 	given map[string]bool
 	// databases is the value of that directive, or 0.
 	databases int
+	// clusterEnabled is the value of that directive, or "".
+	clusterEnabled string
+	// namedRedis is set if the program runs under one of Redis's names.
+	namedRedis bool
 	// users are the "user" directives, in order.
 	users []userDirective
 	// aclText is the content of the ACL file at startup.
@@ -49,8 +53,12 @@ type warning struct{ directive, text string }
 
 // Parse reads the command line, and the configuration file if the first argument names one. It
 // prints the help to out if a flag asks for it. Its errors are one line long.
-func Parse(args []string, out io.Writer) (*Config, error) {
+func Parse(args []string, out io.Writer) (*Config, error) { return ParseAs("embernode", args, out) }
+
+// ParseAs is Parse for a program with the given name or path; see IsRedisName.
+func ParseAs(program string, args []string, out io.Writer) (*Config, error) {
 	c := newConfig()
+	c.namedRedis = IsRedisName(filepath.Base(program))
 	if err := c.applyEnvironment(); err != nil {
 		return nil, err
 	}
@@ -153,6 +161,7 @@ func (c *Config) complete() error {
 	if err := c.completePorts(); err != nil {
 		return err
 	}
+	c.chooseMode()
 	return c.completeStandalone()
 }
 

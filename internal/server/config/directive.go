@@ -65,6 +65,9 @@ func (c *Config) applyForeign(f *settings.Foreign, args []string) error {
 	if f.Name == "databases" {
 		c.databases, _ = strconv.Atoi(args[0]) // Take has checked it
 	}
+	if f.Name == "cluster-enabled" {
+		c.clusterEnabled = strings.ToLower(args[0])
+	}
 	if different {
 		c.warnIgnored(f.Name, f.Instead)
 	}

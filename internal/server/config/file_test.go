@@ -82,7 +82,7 @@ func TestRedisDirectives(t *testing.T) {
 		noted = append(noted, strings.Fields(w.directive)...)
 	}
 	slices.Sort(noted)
-	want := "bind-source-addr cluster-enabled loadmodule maxmemory-samples replica-read-only search-timeout"
+	want := "bind-source-addr loadmodule maxmemory-samples replica-read-only search-timeout"
 	if got := strings.Join(noted, " "); got != want {
 		t.Errorf("got warnings for\n%s, want\n%s", got, want)
 	}

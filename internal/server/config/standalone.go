@@ -23,6 +23,31 @@ func (c *Config) Databases() int {
 	return cmp.Or(c.databases, defaultDatabases)
 }
 
+// IsRedisName reports whether a program of this name has Redis's default for cluster-enabled.
+func IsRedisName(name string) bool { return name == "redis-server" || name == "valkey-server" }
+
+// chooseMode derives standalone from cluster-enabled, unless it is given. Redis's default does not
+// apply to a node that is told to create or join a cluster.
+func (c *Config) chooseMode() {
+	if c.given["standalone"] {
+		return
+	}
+	hasRedisDefault := c.namedRedis && c.clusterEnabled == "" && !bool(c.ClusterInit) && len(c.SeedPeers) == 0
+	c.Standalone = toggle(c.clusterEnabled == "no" || hasRedisDefault)
+}
+
+// ForClusterDirectory returns the configuration for a directory that is in cluster mode. That is c
+// itself if it has the setting standalone. cluster-enabled applies only to a new directory, because
+// earlier releases ignored it.
+func (c *Config) ForClusterDirectory() (*Config, error) {
+	if c.given["standalone"] {
+		return c, nil
+	}
+	kept := *c
+	kept.Standalone = false
+	return &kept, kept.completeStandalone()
+}
+
 // completeStandalone checks the settings that depend on the mode.
 func (c *Config) completeStandalone() error {
 	taken := map[PortNumber]string{c.Port: "port", c.TLSPort: "tls-port", c.ClusterPort: "cluster-port"}

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
+	"regexp"
 	"strings"
 
 	"github.com/ember-cluster/ember/core"
@@ -132,6 +133,30 @@ func RemoveDataLog(directory storage.Directory) error {
 		}
 	}
 	return directory.Sync()
+}
+
+// SetAsidePrefix begins the names that SetAside gives to files.
+const SetAsidePrefix = "unused-"
+
+// logFile matches the files of both logs, but no configuration or log file that is named alike.
+var logFile = regexp.MustCompile(`^(` + DataLogName + `|` + NodeLogName + `)(-\d{6,}\.(wal|log)|\.end)$`)
+
+// SetAside renames the files of both logs, so that a new node starts in the directory. Those of the
+// data log go first, so that a new node never finds them.
+func SetAside(directory storage.Directory) error {
+	names, err := directory.List()
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if !logFile.MatchString(name) {
+			continue
+		}
+		if err := cmp.Or(directory.Rename(name, SetAsidePrefix+name), directory.Sync()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // errFound ends the reading of a log in HasKeys.

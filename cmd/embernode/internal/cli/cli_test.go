@@ -17,6 +17,12 @@ func TestHelpAndVersion(t *testing.T) {
 	if !strings.Contains(out.String(), "--port") {
 		t.Errorf("--help does not list --port:\n%s", &out)
 	}
+	for want, args := range map[string][]string{"Common settings": {"help"}, "--replicas": {"help", "dev"}} {
+		out.Reset()
+		if code := run(args, &out, &stderr); code != 0 || !strings.Contains(out.String(), want) {
+			t.Errorf("%v: exit status %d, %s", args, code, &out)
+		}
+	}
 	for _, word := range []string{"--version", "-v", "version"} {
 		out.Reset()
 		if code := run([]string{word}, &out, &stderr); code != 0 || !strings.HasPrefix(out.String(), "embernode "+core.Version+" go") {

@@ -124,9 +124,11 @@ func TestDevStandaloneHasAPrimaryPort(t *testing.T) {
 	d.read(fmt.Sprintf(`^Connect +redis-cli -p %d$`, port+102))
 	address := fmt.Sprint("127.0.0.1:", port+102)
 	c := servertest.Dial(t, address)
+	if info := c.Call("INFO", "replication"); !strings.Contains(info, "ember_in_sync_replicas:2") {
+		t.Errorf("the cluster is announced before its replicas are in sync:\n%s", info)
+	}
 	c.Expect("OK", "SET", "key", "value")
 	c.Expect("ERR This instance has cluster support disabled", "CLUSTER", "NODES")
-	runOnce(t, "status", "--wait", "1m", "--port", strconv.Itoa(port))
 	for want, args := range map[string][]string{
 		"Nodes: 3 of 3 ready": {"status", address},
 		"Backed up 1 keys":    {"backup-cluster", filepath.Join(t.TempDir(), "backup"), address},

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/nodetest"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+func TestUnderRedisNameANodeIsStandalone(t *testing.T) {
+	t.Parallel()
+	// The second is what an image runs for a Compose file whose command names the server.
+	for _, words := range [][]string{{"/usr/bin/valkey-server"}, {"embernode", "redis-server"}} {
+		command := exec.Command(os.Args[0])
+		command.Args = append(words, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir())
+		command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
+		p := nodetest.Launch(t, command)
+		p.AwaitLog("msg=serving")
+		port := regexp.MustCompile(`client_port=(\d+)`).FindStringSubmatch(p.Log.String())[1]
+		servertest.Dial(t, "127.0.0.1:"+port).Expect("OK", "MSET", "a", "1", "b", "2")
+	}
+}
+
+func TestLoneNodeSaysWhatToDoAndCanStartOver(t *testing.T) {
+	t.Parallel()
+	source, c := startAndDial(t, t.TempDir(), "--standalone")
+	c.Expect("OK", "MSET", "a", "1", "b", "2")
+	c.Expect("OK", "SAVE")
+	dir := t.TempDir()
+	dump, moved := filepath.Join(dir, "dump.rdb"), filepath.Join(source.Dir, "dump.rdb")
+	rename := func(from, to string) {
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rename(moved, dump)
+
+	p := nodetest.Start(t, dir)
+	p.AwaitLog("--standalone or --cluster-init")
+	c = servertest.Dial(t, p.Address())
+	if reply := c.Call("GET", "a"); !strings.HasPrefix(reply, "CLUSTERDOWN Hash slot not served: restart this node with --standalone") {
+		t.Errorf("GET: %s", reply)
+	}
+	c.Expect("OK", "SAVE") // as a node with Redis's save points does when it stops
+	p.Stop(syscall.SIGTERM)
+
+	rename(dump, moved) // the data log now has the only copy
+	expectError(t, nodetest.StartFails(t, dir, "--standalone"), "created in cluster mode")
+	rename(moved, dump)
+	for range 2 {
+		p, c = startAndDial(t, dir, "--standalone")
+		c.Expect("1 2", "MGET", "a", "b")
+		p.Stop(syscall.SIGTERM)
+	}
+}
+
+func TestUsedDirectoryStaysInClusterMode(t *testing.T) {
+	t.Parallel()
+	p, c := startAndDial(t, t.TempDir(), "--cluster-init")
+	c.Expect("OK", "SET", "a", "1")
+	c.Expect("OK", "SAVE")
+	p.Stop(syscall.SIGTERM)
+	p, c = startAndDial(t, p.Dir, "--cluster-enabled", "no")
+	c.Expect("1", "GET", "a")
+	c.Expect("OK", "CLUSTER", "DELSLOTSRANGE", "0", "16383")
+	p.Stop(syscall.SIGTERM)
+	expectError(t, nodetest.StartFails(t, p.Dir, "--standalone"), "created in cluster mode")
+}

@@ -1,0 +1,41 @@
+package config
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+func TestModeOfANewDirectory(t *testing.T) {
+	for line, standalone := range map[string]bool{
+		"embernode":                      false,
+		"embernode --cluster-enabled no": true,
+		"embernode --cluster-enabled no --standalone no": false,
+		"/usr/bin/redis-server":                          true,
+		"valkey-server --appendonly yes":                 true,
+		"redis-server --cluster-enabled yes":             false,
+		"redis-server --cluster-init":                    false,
+		"redis-server --seed-peers a:6379":               false,
+		"redis-server --seed-peers a:6379 --standalone":  true,
+	} {
+		words := strings.Fields(line)
+		if c, err := ParseAs(words[0], words[1:], io.Discard); err != nil || bool(c.Standalone) != standalone {
+			t.Errorf("%s: standalone is not %t: %v", line, standalone, err)
+		}
+	}
+}
+
+func TestFlagsInTheFormsOfRedis(t *testing.T) {
+	file, included := servertest.WriteConfig(t, "save 60 1"), servertest.WriteConfig(t, "timeout 7")
+	s := parse(t, file, "--loglevel warning", "--save", "--include", included, `--requirepass "a =b"`, "--logfile=a b").Settings
+	if s.LogLevel != "warning" || s.Save != "" || s.Timeout != 7 || s.RequirePass != "a =b" || s.LogFile != "a b" {
+		t.Errorf("%+v", s)
+	}
+	for _, arg := range []string{"-- ", "--requirepass two words", `--requirepass "open`, `--"a b" c`, "--* a"} {
+		if _, err := Parse([]string{arg}, io.Discard); err == nil || strings.Contains(err.Error(), "words") {
+			t.Errorf("%q: %v", arg, err)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package server
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
+)
+
+// A directory keeps the mode in which it was first used. A node that is alone and has never had a
+// slot has not been used: it was probably started like redis-server, and may start over in
+// standalone mode.
+
+// openNodeLog opens the node log, and resolves a difference between its mode and the configured
+// one if it can. Otherwise the node reports that.
+func (s *Server) openNodeLog(logs storage.Directory) (*wal.Log, core.Recovered, error) {
+	nodeWAL, recovered, err := wal.OpenNodeLog(logs, s.config.Dir)
+	if err != nil || !s.config.Standalone {
+		return nodeWAL, recovered, err
+	}
+	state := lastConfiguration(recovered)
+	if state == nil || state.Databases() > 0 {
+		return nodeWAL, recovered, nil
+	}
+	if s.isUnused(state, logs) {
+		if err := cmp.Or(nodeWAL.Close(), wal.SetAside(logs)); err != nil {
+			return nil, core.Recovered{}, wal.DescribeError(s.config.Dir, err)
+		}
+		s.log.Warn("starting over in standalone mode, because the node was alone and never had a slot: its old logs can be removed",
+			"files", wal.SetAsidePrefix+"*")
+		return wal.OpenNodeLog(logs, s.config.Dir)
+	}
+	if s.config, err = s.config.ForClusterDirectory(); err != nil {
+		_ = nodeWAL.Close() // nothing was appended
+		return nil, core.Recovered{}, err
+	}
+	if !s.config.Standalone {
+		s.log.Warn("staying in cluster mode, in which this directory has been used: set cluster-enabled yes", "dir", s.config.Dir)
+	}
+	return nodeWAL, recovered, nil
+}
+
+// lastConfiguration returns the configuration in the last node record, or nil if there is none.
+func lastConfiguration(recovered core.Recovered) *topology.State {
+	for _, data := range slices.Backward(recovered.Records) {
+		if record, err := core.DecodeRecord(data); err == nil {
+			return record.State
+		}
+	}
+	return nil
+}
+
+// isUnused reports whether a node is alone, has never had a slot, and can load any keys again.
+func (s *Server) isUnused(state *topology.State, logs storage.Directory) bool {
+	nodes := state.Nodes()
+	if len(nodes) > 1 || state.HasCopies(nodes[0].Shard) {
+		return false
+	}
+	sources := s.findDumpSources()
+	return sources.dump != "" || sources.aof != "" || !wal.HasKeys(logs)
+}
