@@ -375,7 +375,8 @@ func TestAnnouncedAddressesChange(t *testing.T) {
 	g.expect(0, "CONFIG SET cluster-announce-hostname a_b", failed+"hostname') - Hostnames may only contain alphanumeric characters, hyphens or dots\r\n")
 	g.expect(0, "CONFIG SET cluster-announce-human-nodename a@b", failed+"human-nodename') - Announced human node name contained invalid character\r\n")
 	g.expect(0, "CONFIG SET cluster-announce-port 65536", failed+"port') - argument must be between 0 and 65535 inclusive\r\n")
-	g.expect(0, "CONFIG SET cluster-announce-ip here", failed+"ip') - argument must be an IP address at which others reach this node, not \"here\"\r\n")
+	g.expect(0, "CONFIG SET cluster-announce-ip 1.2.3", failed+"ip') - argument must be an IP address or a host name "+
+		"at which others reach this node, not \"1.2.3\"\r\n")
 }
 
 // A client that an earlier migration redirected to the target is sent back for keys that the source

@@ -15,7 +15,7 @@ var ownValues = map[string]string{
 	"appendonly":                 "needs a log",
 	"activedefrag":               "Redis says how it was built",
 	"bind":                       "changing it would end the connection",
-	"cluster-announce-ip":        "has to be an address",
+	"cluster-announce-ip":        "has to be an address or a host name",
 	"cluster-link-sendbuf-limit": "has a sign here",
 	"cluster-node-timeout":       "has a range that failure detection can keep",
 	"cluster-port":               "is the process's",

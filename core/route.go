@@ -125,7 +125,7 @@ func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology
 		return redirect.SlotNotServed
 	}
 	n.counters.Redirects++
-	endpoint, port := n.view.EndpointOf(owner), c.PortFor(owner)
+	endpoint, port := c.AddressOf(&n.view, owner)
 	if n.slots.Given.Contains(p.Slot) && !c.UsesOnlyChannels(p.Spec) {
 		return redirect.Ask{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}
 	}

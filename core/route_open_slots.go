@@ -46,7 +46,8 @@ func (n *Node) routeMigrating(c *clients.Client, p *clients.Request) error {
 	}
 	n.options.Marks.Hit(marks.Asked)
 	n.counters.Redirects++
-	return redirect.Ask{Slot: uint16(p.Slot), Endpoint: n.view.EndpointOf(&target), Port: c.PortFor(&target)}
+	endpoint, port := c.AddressOf(&n.view, &target)
+	return redirect.Ask{Slot: uint16(p.Slot), Endpoint: endpoint, Port: port}
 }
 
 // replacesTarget reports whether a slot is open and this node has taken over its target's address.

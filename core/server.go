@@ -51,6 +51,7 @@ func (n *Node) View() *topology.View {
 	}
 	n.view.Messages = n.cluster.MessageCounts()
 	n.view.TLS = n.clients.Current != nil && n.clients.Current.Session.TLS
+	n.view.IPv6 = n.clients.Current != nil && n.clients.Current.Session.UsesIPv6()
 	if seen := n.proposer.SeenBy(n.clients.Current); seen != n.State() {
 		n.proposedView = n.view
 		n.proposedView.State = seen

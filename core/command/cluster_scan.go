@@ -155,6 +155,7 @@ func clusterScan(c *Context) {
 func (c *Context) scanSlots(cursor clusterCursor, last slots.Slot, options *scanOptions) error {
 	view := c.node().View()
 	owner, assigned := view.State.PrimaryOf(cursor.slot)
+	owner = owner.ForClient(view.IPv6)
 	switch _, open := view.State.OpenSlotOf(cursor.slot); {
 	case !assigned || view.Replaces(&owner):
 		return redirect.SlotNotServed

@@ -108,24 +108,25 @@ func (s *sentinelView) primaryUp() bool { return s.Sentinel.InTouch() && s.Senti
 
 // dataPort returns a node's client port of the same kind as a client's connection, if it has one.
 func dataPort(client *session.Session, node *topology.Node) uint16 {
-	if client.TLS && node.TLSPort != 0 {
-		return node.TLSPort
+	shown := node.ForClient(client.UsesIPv6())
+	if client.TLS && shown.TLSPort != 0 {
+		return shown.TLSPort
 	}
-	return node.ClientPort
+	return shown.ClientPort
 }
 
-// sentinelHost returns the host at which clients reach a node. It is empty only for a single node
+// sentinelHost returns the host at which a client reaches a node. It is empty only for a single node
 // that does not know its own address.
-func sentinelHost(view *topology.View, node *topology.Node) string {
+func sentinelHost(view *topology.View, client *session.Session, node *topology.Node) string {
 	if view.Endpoint == topology.EndpointHostname && node.Hostname != "" {
 		return node.Hostname
 	}
-	return node.Host
+	return node.ForClient(client.UsesIPv6()).Host
 }
 
 // address returns the host and port at which the client reaches a node.
 func (s *sentinelView) address(node *topology.Node) (host, port string) {
-	if host = sentinelHost(s.view, node); host == "" {
+	if host = sentinelHost(s.view, s.client, node); host == "" {
 		host = "127.0.0.1"
 		if local, err := netip.ParseAddrPort(s.client.LocalAddress); err == nil {
 			host = local.Addr().Unmap().String()

@@ -22,9 +22,9 @@ const (
 func AnnouncePrimary(c *Context, old, now *topology.Node) {
 	view := c.node().View()
 	c.Sessions.Announce(switchChannel, matchChannel, func(to *session.Session) string {
-		from := fmt.Sprint(sentinelHost(view, old), " ", dataPort(to, old))
-		next := fmt.Sprint(sentinelHost(view, now), " ", dataPort(to, now))
-		if from == next || sentinelHost(view, old) == "" {
+		from := fmt.Sprint(sentinelHost(view, to, old), " ", dataPort(to, old))
+		next := fmt.Sprint(sentinelHost(view, to, now), " ", dataPort(to, now))
+		if from == next || sentinelHost(view, to, old) == "" {
 			return ""
 		}
 		return c.Settings.SentinelName + " " + from + " " + next

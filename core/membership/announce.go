@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // Announce holds the addresses that a node advertises to clients and peers.
@@ -22,10 +23,22 @@ type Announce struct {
 
 // Override returns a with the cluster-announce-* settings applied.
 func (a Announce) Override(s *settings.Settings) Announce {
-	a.Host = cmp.Or(s.AnnounceIP, a.Host)
+	a.Host = cmp.Or(s.AnnouncedIP(), a.Host)
 	a.Hostname = cmp.Or(s.AnnounceHostname, a.Hostname)
 	a.ClientPort = cmp.Or(uint16(s.AnnouncePort), a.ClientPort)
 	a.TLSPort = cmp.Or(uint16(s.AnnounceTLSPort), a.TLSPort)
 	a.BusPort = cmp.Or(uint16(s.AnnounceBusPort), a.BusPort)
+	return a
+}
+
+// clientAddress returns what the settings announce only to clients. A joining node leaves it out,
+// because it does not know the format level of its host.
+func clientAddress(s *settings.Settings) topology.ClientAddress {
+	a := topology.ClientAddress{
+		IPv4: s.AnnounceClientIPv4, IPv6: s.AnnounceClientIPv6, Port: uint16(s.AnnounceClientPort), TLSPort: uint16(s.AnnounceClientTLSPort),
+	}
+	if s.AnnouncedIP() == "" {
+		a.Name = s.AnnounceIP
+	}
 	return a
 }

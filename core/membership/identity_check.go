@@ -74,7 +74,7 @@ func (n *Node) recordedAddr() (netip.AddrPort, bool) {
 	}
 	own := n.options.Announce
 	// Announced addresses prove nothing, because the configuration file may have been copied too.
-	overridden := n.settings.AnnounceIP != "" || n.settings.AnnounceBusPort != 0
+	overridden := n.settings.AnnouncedIP() != "" || n.settings.AnnounceBusPort != 0
 	return at, overridden || own.Host != known.Host || own.BusPort != known.BusPort
 }
 

@@ -80,9 +80,12 @@ func (n *Node) registrationChanges() []topology.Command {
 	address := n.address(known.Host)
 	address.Node = n.self
 	address.Epoch = shard.Epoch
+	if n.state.Format() >= topology.Format7 {
+		address.Clients = clientAddress(n.settings)
+	}
 	if address != (topology.SetAddress{
 		Node: n.self, Epoch: shard.Epoch, Host: known.Host, Hostname: known.Hostname, Zone: known.Zone,
-		ClientPort: known.ClientPort, BusPort: known.BusPort, TLSPort: known.TLSPort,
+		ClientPort: known.ClientPort, BusPort: known.BusPort, TLSPort: known.TLSPort, Clients: known.Clients,
 	}) {
 		changes = append(changes, address)
 	}

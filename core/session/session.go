@@ -148,6 +148,9 @@ func (s *Session) Subscribed() bool {
 	return s.subscriptions[Channel].count+s.subscriptions[Pattern].count+s.subscriptions[ShardChannel].count > 0
 }
 
+// UsesIPv6 reports whether the client has connected over IPv6.
+func (s *Session) UsesIPv6() bool { return len(s.Address) > 0 && s.Address[0] == '[' }
+
 // AllowsFastPath reports whether the session has no state that affects its next command: no
 // subscriptions, tracking, watches, transaction or ASKING.
 func (s *Session) AllowsFastPath() bool {

@@ -1,9 +1,6 @@
 package settings
 
-import (
-	"math"
-	"net/netip"
-)
+import "math"
 
 // These explain what Ember does instead. They appear in the log, in errors and in the manual.
 const (
@@ -191,10 +188,6 @@ var foreignTable = []struct {
 	}},
 	{ownBus, ignored, []foreignRow{
 		{"bind-source-addr", "", anyText},
-		{"cluster-announce-client-ipv4", "", address("IPv4", netip.Addr.Is4)},
-		{"cluster-announce-client-ipv6", "", address("IPv6", netip.Addr.Is6)},
-		{"cluster-announce-client-port", "0", integer(0, math.MaxUint16)},
-		{"cluster-announce-client-tls-port", "0", integer(0, math.MaxUint16)},
 		{"cluster-blacklist-ttl", "60", integer(math.MinInt64, unlimited)},
 		{"cluster-config-file", "nodes.conf", anyText},
 		{"cluster-config-save-behavior", "sync", oneWord("sync", "best-effort")},

@@ -123,9 +123,17 @@ func memoryOrPercent(f field[int64]) kind {
 	})
 }
 
+// maxAnnouncedName leaves room for the other addresses of a topology.ClientAddress.
+const maxAnnouncedName = 128
+
+// announcedIP accepts an IP address or a host name. Compose's names may have underscores.
 func announcedIP(value string) (string, error) {
-	if address, err := netip.ParseAddr(value); value != "" && (err != nil || address.Zone() != "" || address.IsUnspecified()) {
-		return "", fmt.Errorf("argument must be an IP address at which others reach this node, not %q", value)
+	address, err := netip.ParseAddr(value)
+	isAddress := err == nil && address.Zone() == "" && !address.IsUnspecified()
+	_, err = hostname(strings.ReplaceAll(value, "_", "-"))
+	isName := err == nil && len(value) <= maxAnnouncedName && strings.Trim(value, "0123456789.") != ""
+	if value != "" && !isAddress && !isName {
+		return "", fmt.Errorf("argument must be an IP address or a host name at which others reach this node, not %q", value)
 	}
 	return value, nil
 }

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -65,6 +66,19 @@ type AnnounceSettings struct {
 	AnnouncePort      int64  // cluster-announce-port
 	AnnounceTLSPort   int64  // cluster-announce-tls-port
 	AnnounceBusPort   int64  // cluster-announce-bus-port
+
+	AnnounceClientIPv4    string // cluster-announce-client-ipv4
+	AnnounceClientIPv6    string // cluster-announce-client-ipv6
+	AnnounceClientPort    int64  // cluster-announce-client-port
+	AnnounceClientTLSPort int64  // cluster-announce-client-tls-port
+}
+
+// AnnouncedIP returns cluster-announce-ip, or "" if that is a host name, which only clients get.
+func (s *AnnounceSettings) AnnouncedIP() string {
+	if _, err := netip.ParseAddr(s.AnnounceIP); err != nil {
+		return ""
+	}
+	return s.AnnounceIP
 }
 
 // AppendSettings control persistence.

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"math"
+	"net/netip"
 	"time"
 
 	"github.com/ember-cluster/ember/core/session"
@@ -65,7 +66,7 @@ var table = []struct {
 		Name: "cluster-announce-ip", Common: true,
 		kind: checked("ADDRESS", announcedIP, func(s *Settings) *string { return &s.AnnounceIP }),
 		Help: `IP address at which clients and nodes reach this node. If empty, it is the first bind address,
-			unless that is a wildcard.`,
+			unless that is a wildcard. A host name is given only to clients.`,
 	}, {
 		Name: "cluster-announce-hostname",
 		kind: checked("NAME", hostname, func(s *Settings) *string { return &s.AnnounceHostname }),
@@ -83,6 +84,22 @@ var table = []struct {
 		Name: "cluster-announce-bus-port", Default: "0",
 		kind: port(func(s *Settings) *int64 { return &s.AnnounceBusPort }),
 		Help: `Cluster bus port to advertise. 0 means cluster-port.`,
+	}, {
+		Name: "cluster-announce-client-ipv4",
+		kind: checked("ADDRESS", address("IPv4", netip.Addr.Is4), func(s *Settings) *string { return &s.AnnounceClientIPv4 }),
+		Help: `Address of this node for clients that connect over IPv4, if it differs from that for nodes.`,
+	}, {
+		Name: "cluster-announce-client-ipv6",
+		kind: checked("ADDRESS", address("IPv6", netip.Addr.Is6), func(s *Settings) *string { return &s.AnnounceClientIPv6 }),
+		Help: `The same for clients that connect over IPv6.`,
+	}, {
+		Name: "cluster-announce-client-port", Default: "0",
+		kind: port(func(s *Settings) *int64 { return &s.AnnounceClientPort }),
+		Help: `Port to advertise only to clients. 0 means cluster-announce-port.`,
+	}, {
+		Name: "cluster-announce-client-tls-port", Default: "0",
+		kind: port(func(s *Settings) *int64 { return &s.AnnounceClientTLSPort }),
+		Help: `TLS port to advertise only to clients. 0 means cluster-announce-tls-port.`,
 	}, {
 		Name: "cluster-announce-human-nodename",
 		kind: checked("NAME", humanName, func(s *Settings) *string { return &s.AnnounceHumanName }),

@@ -144,7 +144,7 @@ func sizeOrNone(value string) (string, error) {
 // address accepts an IP address of one family, or the empty string.
 func address(family string, belongs func(netip.Addr) bool) validator {
 	return func(value string) (string, error) {
-		if parsed, err := netip.ParseAddr(value); value != "" && (err != nil || !belongs(parsed)) {
+		if parsed, err := netip.ParseAddr(value); value != "" && (err != nil || !belongs(parsed) || parsed.Zone() != "") {
 			return "", errors.New("Invalid " + family + " address")
 		}
 		return value, nil

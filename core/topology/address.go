@@ -9,7 +9,7 @@ import (
 // can. CLUSTER NODES uses spaces, commas, '@' and newlines as separators, so a name containing them
 // could forge fields. Only a single-node cluster may have an empty host, because clients take an
 // empty host to mean the one they are connected to.
-func invalidAddress(n *Node, alone bool) string {
+func (s *State) invalidAddress(n *Node, alone bool) string {
 	switch {
 	case n.Host == "" && !alone:
 		return "no host"
@@ -22,7 +22,7 @@ func invalidAddress(n *Node, alone bool) string {
 	case n.ClientPort == 0 || n.BusPort == 0:
 		return fmt.Sprintf("ports %d and %d", n.ClientPort, n.BusPort)
 	}
-	return ""
+	return s.invalidClientAddress(n)
 }
 
 // onlyNameBytes reports whether name contains only letters, digits and bytes from extra.

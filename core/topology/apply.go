@@ -159,7 +159,7 @@ func (c SetAddress) apply(s *State) (*State, *Refusal) {
 		return nil, refusal
 	}
 	node := c.Describe(s.nodes[i])
-	if detail := invalidAddress(&node, len(s.nodes) == 1); detail != "" {
+	if detail := s.invalidAddress(&node, len(s.nodes) == 1); detail != "" {
 		return nil, &Refusal{Reason: InvalidAddress, Node: c.Node, Detail: detail}
 	}
 	return s.withNode(i, node), nil
@@ -173,6 +173,7 @@ func (c SetAddress) Describe(node Node) Node {
 	node.ClientPort = c.ClientPort
 	node.BusPort = c.BusPort
 	node.TLSPort = c.TLSPort
+	node.Clients = c.Clients
 	return node
 }
 

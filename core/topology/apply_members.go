@@ -54,11 +54,11 @@ func (s *State) refuseNewcomer(c Join) *Refusal {
 	case c.Epoch == 1<<64-1 || s.epoch == 1<<64-1:
 		return &Refusal{Reason: ClusterFull, Detail: "epochs"}
 	}
-	if detail := invalidAddress(&c.Node, false); detail != "" {
+	if detail := s.invalidAddress(&c.Node, false); detail != "" {
 		return &Refusal{Reason: InvalidAddress, Node: c.Node.ID, Detail: detail}
 	}
 	if len(s.nodes) == 1 { // a single node may not know its own address yet
-		if detail := invalidAddress(&s.nodes[0], false); detail != "" {
+		if detail := s.invalidAddress(&s.nodes[0], false); detail != "" {
 			return &Refusal{Reason: InvalidAddress, Node: s.nodes[0].ID, Detail: detail}
 		}
 	}

@@ -175,7 +175,7 @@ func (s *State) checkNode(n *Node) error {
 	if n.ID.IsZero() {
 		return broken("a node has a zero id")
 	}
-	if reason := invalidAddress(n, len(s.nodes) == 1); reason != "" {
+	if reason := s.invalidAddress(n, len(s.nodes) == 1); reason != "" {
 		return broken("node %v has an invalid address: %s", n.ID, reason)
 	}
 	return nil

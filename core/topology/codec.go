@@ -26,7 +26,8 @@ import (
 // otherwise the previous value plus one.
 //
 //	nodes       count, then for each: ID (20), host, hostname, zone (length and bytes each),
-//	            client port (2), bus port (2), TLS port (2), boot
+//	            client port (2), bus port (2), TLS port (2), boot. A ClientAddress may
+//	            precede the host; see clientAddressFollows.
 //	shards      count, then for each: ID (20), epoch, members, in-sync members, primary.
 //	            Members are positions in the nodes section; in-sync members and the primary are
 //	            positions among the members. A list of positions is a count and their gaps.
@@ -400,6 +401,7 @@ func (d *decoder) slots(s *State) {
 }
 
 func appendAddress(dst []byte, n *Node) []byte {
+	dst = n.Clients.append(dst)
 	dst = wire.AppendPrefixed(dst, []byte(n.Host))
 	dst = wire.AppendPrefixed(dst, []byte(n.Hostname))
 	dst = wire.AppendPrefixed(dst, []byte(n.Zone))
@@ -409,7 +411,7 @@ func appendAddress(dst []byte, n *Node) []byte {
 }
 
 func (d *decoder) address(n *Node) {
-	n.Host = string(d.Prefixed(MaxHost))
+	d.hosts(n)
 	n.Hostname = string(d.Prefixed(MaxHost))
 	n.Zone = string(d.Prefixed(MaxZone))
 	n.ClientPort = d.Uint16()

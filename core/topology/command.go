@@ -94,6 +94,8 @@ type SetAddress struct {
 	Host, Hostname, Zone string
 	ClientPort, BusPort  uint16
 	TLSPort              uint16
+	// Clients must be zero below Format7.
+	Clients ClientAddress
 }
 
 // SetBoot registers a node's boot number after a restart.

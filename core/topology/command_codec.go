@@ -74,6 +74,7 @@ func (d *decoder) command(kind CommandKind) Command {
 		c.ClientPort = n.ClientPort
 		c.BusPort = n.BusPort
 		c.TLSPort = n.TLSPort
+		c.Clients = n.Clients
 		return c
 	case KindSetBoot:
 		return SetBoot{Node: d.NodeID(), Epoch: d.Uvarint(), Boot: d.Uvarint()}

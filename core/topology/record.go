@@ -80,6 +80,8 @@ type Node struct {
 	ClientPort, BusPort uint16
 	// TLSPort is the TCP port for TLS clients, or 0 if there is none.
 	TLSPort uint16
+	// Clients overrides the host and the ports that clients are given.
+	Clients ClientAddress
 	// Boot is the node's latest registered boot number. It never decreases.
 	Boot uint64
 	// Shard is the shard that the node belongs to.

@@ -103,6 +103,8 @@ type View struct {
 	Endpoint EndpointType
 	// TLS is set if the client uses TLS and should be given TLS ports.
 	TLS bool
+	// IPv6 is set if the client has connected over IPv6; see Node.ForClient.
+	IPv6 bool
 	// Messages are shown by CLUSTER INFO in this order. Zero counts are omitted.
 	Messages []MessageCount
 	// LinksOverLimit counts the links dropped for exceeding cluster-link-sendbuf-limit.

@@ -40,6 +40,7 @@ func (v *View) AppendNodeLine(dst []byte, id NodeID) []byte {
 // on one line, without a trailing space. Only primaries show slots, and only this node shows open
 // slots.
 func (v *View) appendNodeLine(dst []byte, node *Node, shard *Shard, ranges []slots.Range) []byte {
+	node = v.forClient(node)
 	dst = node.ID.AppendHex(dst)
 	dst = append(dst, ' ')
 	dst = append(dst, node.Host...)

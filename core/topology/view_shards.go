@@ -34,6 +34,7 @@ func writeRanges(w *resp.Writer, ranges []slots.Range) {
 // writeShardNode writes a node with the fields of Redis 7.2, in its order, and with its zone as in
 // Valkey 9.1.
 func (v *View) writeShardNode(w *resp.Writer, shard *Shard, node *Node) {
+	node = v.forClient(node)
 	fields := 7
 	if node.Hostname != "" {
 		fields++

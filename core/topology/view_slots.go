@@ -42,6 +42,7 @@ func (v *View) availableNodes(shard *Shard) []*Node {
 // writeEndpoint writes a node as CLUSTER SLOTS shows it. The metadata map holds the addresses other
 // than the preferred endpoint, and is written even if empty.
 func (v *View) writeEndpoint(w *resp.Writer, node *Node) {
+	node = v.forClient(node)
 	w.Array(4)
 	if v.Endpoint == EndpointUnknown {
 		w.Null()
@@ -71,6 +72,8 @@ func (v *View) writeEndpoint(w *resp.Writer, node *Node) {
 	}
 }
 
+func (v *View) forClient(node *Node) *Node { return new(node.ForClient(v.IPv6)) }
+
 // PortOf returns the port that clients are given for a node.
 func (v *View) PortOf(node *Node) uint16 {
 	if v.TLS {
@@ -97,7 +100,9 @@ func (v *View) EndpointOf(node *Node) string {
 // Replaces reports whether a client that is redirected to another node would come back to this one.
 // That happens when this node has taken over the other's address, as after the loss of a disk.
 func (v *View) Replaces(node *Node) bool {
-	self, _ := v.State.Node(v.Self)
+	own, _ := v.State.Node(v.Self)
+	self := v.forClient(&own)
+	node = v.forClient(node)
 	if node.ID == v.Self || node.ClientPort != self.ClientPort || node.TLSPort != self.TLSPort {
 		return false
 	}

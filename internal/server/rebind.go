@@ -25,7 +25,7 @@ func (s *Server) rebind(changed *settings.Settings) error {
 	if s.config.HasPrimaryPort() && !busAuthenticated(addresses, changed) {
 		return command.SettingRefused("bind", errOpenBus.Error())
 	}
-	if announced := s.config.Bind[0].Address; changed.AnnounceIP == "" && !announced.IsUnspecified() && !covers(addresses, announced) {
+	if announced := s.config.Bind[0].Address; changed.AnnouncedIP() == "" && !announced.IsUnspecified() && !covers(addresses, announced) {
 		return command.SettingRefused("bind", "clients are redirected to "+announced.String()+": keep that address, or restart the node")
 	}
 	if err := s.listenAt(s.clientFlags(changed)); err != nil {

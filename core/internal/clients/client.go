@@ -94,3 +94,9 @@ func (c *Client) PortFor(node *topology.Node) uint16 {
 	}
 	return node.ClientPort
 }
+
+// AddressOf returns the endpoint and the port to which the client is redirected for a node.
+func (c *Client) AddressOf(view *topology.View, node *topology.Node) (endpoint string, port uint16) {
+	shown := node.ForClient(c.Session.UsesIPv6())
+	return view.EndpointOf(&shown), c.PortFor(&shown)
+}

@@ -56,9 +56,8 @@ func (r *Resharder) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 		ctx.Reply.Error(errMigrateImporting.Error())
 	// The member does not import the slot, so in Redis it would answer RESTORE with MOVED.
 	case !r.roles.Migrating.Contains(ctx.Slot) || target.Primary != member.ID:
-		moved := redirect.Moved{
-			Slot: uint16(ctx.Slot), Endpoint: r.view.EndpointOf(&owner), Port: r.clients.Current.PortFor(&owner),
-		}
+		endpoint, port := r.clients.Current.AddressOf(r.view, &owner)
+		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: endpoint, Port: port}
 		ctx.Reply.Error(targetReplied + moved.Error())
 	case m.Copy:
 		ctx.Reply.Error(errMigrateCopy.Error())
@@ -72,12 +71,15 @@ func (r *Resharder) memberAt(host, port string) (topology.Node, bool) {
 	number, ok := keyspace.ParseInteger([]byte(port))
 	address, _ := netip.ParseAddr(host)
 	for _, node := range r.cluster.State().Nodes() {
-		at, _ := netip.ParseAddr(node.Host)
-		sameName := node.Host == host || (node.Hostname != "" && node.Hostname == host)
-		sameAddress := at.IsValid() && at.Unmap() == address.Unmap()
-		samePort := number == int64(node.ClientPort) || (node.TLSPort != 0 && number == int64(node.TLSPort))
-		if ok && (sameName || sameAddress) && samePort {
-			return node, true
+		// Tools name a node by the address that it gives to clients.
+		for _, shown := range []topology.Node{node, node.ForClient(false), node.ForClient(true)} {
+			at, _ := netip.ParseAddr(shown.Host)
+			sameName := shown.Host == host || (shown.Hostname != "" && shown.Hostname == host)
+			sameAddress := at.IsValid() && at.Unmap() == address.Unmap()
+			samePort := number == int64(shown.ClientPort) || (shown.TLSPort != 0 && number == int64(shown.TLSPort))
+			if ok && (sameName || sameAddress) && samePort {
+				return node, true
+			}
 		}
 	}
 	return topology.Node{}, false

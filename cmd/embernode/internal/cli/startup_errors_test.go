@@ -139,7 +139,7 @@ func TestRefusedConfigFiles(t *testing.T) {
 		"maxmemory lots":                  "maxmemory: argument must be a memory value",
 		"cluster-node-timeout 0":          "cluster-node-timeout: argument must be between",
 		"bind 127.0.0.1 not-an-address":   "bind: argument must be IP addresses",
-		"cluster-announce-ip example.com": "cluster-announce-ip: argument must be an IP address",
+		"cluster-announce-ip 10.0.0.1:80": "cluster-announce-ip: argument must be an IP address",
 	} {
 		path := servertest.WriteConfig(t, "# a comment", "", line)
 		var stderr strings.Builder
