@@ -214,6 +214,19 @@ func TestTransactionKeepsItsChangesAcrossALongScript(t *testing.T) {
 	s.connect(s.other, ClientOpened{}).expect("ACL USERS", "default early late")
 }
 
+func TestTransactionMakesItsChangesAfterItsClientHasGone(t *testing.T) {
+	s := newSentinelShard(t)
+	c := s.address()
+	c.ask("MULTI, ACL SETUSER early")
+	c.h.send(c.id, eval("for i = 1, 2e7 do end return 1"))
+	c.ask("ACL SETUSER late, EXEC")
+	c.h.step(&ClientClosed{Client: c.id})
+	s.connect(s.replica, ClientOpened{}).ask("CLUSTER SHARED ADD timeout") // it overtakes the transaction
+	s.runUntil("the script has ended", func() bool { return !c.h.node.ScriptSuspended() })
+	s.run(200 * time.Millisecond)
+	s.connect(s.other, ClientOpened{}).expect("ACL USERS, CLUSTER SHARED", "default early late timeout users")
+}
+
 func TestSavingUsersWritesTheFileOfEveryNode(t *testing.T) {
 	const original = "user alice on >p +@all\nuser default on nopass ~* &* +@all\n"
 	s, files := newSentinelShard(t), []*textFile{{original}, {original}, {original}}

@@ -23,10 +23,11 @@ func IgnoreSignals() { signal.Ignore(syscall.SIGPIPE, syscall.SIGHUP) }
 
 // Run runs a node as the only task of this process. It takes the arguments without the program's
 // name, and returns the exit status.
-func Run(args []string, stdout, stderr io.Writer) int { return RunAs(os.Args[0], args, stdout, stderr) }
-
-// RunAs is Run for a program with the given name; see config.ParseAs.
-func RunAs(program string, args []string, stdout, stderr io.Writer) int {
+func Run(args []string, stdout, stderr io.Writer) int {
+	program := os.Args[0]
+	if len(args) > 0 && config.IsRedisName(args[0]) { // a container's command, after the image's entry point
+		program, args = args[0], args[1:]
+	}
 	report := openReport()
 	if report != nil {
 		stderr = report

@@ -16,8 +16,11 @@ import (
 
 // openNodeLog opens the node log, and resolves a difference between its mode and the configured
 // one if it can. Otherwise the node reports that.
-func (s *Server) openNodeLog(logs storage.Directory) (*wal.Log, core.Recovered, error) {
+func (s *Server) openNodeLog(logs storage.Directory, usedBefore bool) (*wal.Log, core.Recovered, error) {
 	nodeWAL, recovered, err := wal.OpenNodeLog(logs, s.config.Dir)
+	if err == nil && recovered.Position == 0 && usedBefore {
+		s.log.Warn("starting as a new node in a directory that was used before: the state of any earlier node is lost", "dir", s.config.Dir)
+	}
 	if err != nil || !s.config.Standalone {
 		return nodeWAL, recovered, err
 	}

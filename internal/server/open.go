@@ -38,13 +38,12 @@ type nodeDirectory interface {
 }
 
 func (s *Server) openNode(directory nodeDirectory) error {
-	c, log := s.config, s.log
 	var logs storage.Directory = directory
 	if s.options.Unsynced {
 		logs = wal.Unsynced(directory)
 	}
 	s.dropBallastIfFull()
-	nodeWAL, recovered, err := s.openNodeLog(logs)
+	nodeWAL, recovered, err := s.openNodeLog(logs, directory.UsedBefore())
 	if err != nil {
 		return err
 	}
@@ -53,9 +52,6 @@ func (s *Server) openNode(directory nodeDirectory) error {
 			_ = nodeWAL.Close() // nothing was appended
 			return err
 		}
-	}
-	if recovered.Position == 0 && directory.UsedBefore() {
-		log.Warn("starting as a new node in a directory that was used before: the state of any earlier node is lost", "dir", c.Dir)
 	}
 	data, err := s.openDataLog(logs)
 	if err != nil {

@@ -32,7 +32,8 @@ func (o *knownRequests) find(input []byte) *knownRequest {
 // learn caches a request's prefix if its first argument is a key, and therefore not a subcommand.
 // The positions of the other keys must not depend on the bytes after the prefix.
 func (o *knownRequests) learn(request []byte, spec *command.Spec, keys command.KeyRange) {
-	if keys.Count == 0 || keys.First != 1 || keys.Gap != 0 || spec.OptionKeys != nil || spec == clients.Sunsubscribe {
+	routed := keys.Count > 0 && spec != clients.Sunsubscribe
+	if !routed || keys.First != 1 || keys.Gap != 0 || spec.OptionKeys != nil {
 		return
 	}
 	if opening, ok := resp.NewOpening(request); ok {

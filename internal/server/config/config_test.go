@@ -100,7 +100,7 @@ func TestInvalidFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"--prot 1":            "unknown flag --prot: did you mean --port?",
 		"-x":                  "unknown flag -x",
-		"--include a.conf":    "--include: configuration file a.conf",
+		"--include a.conf":    "--include: configuration file a.conf: no such file or directory",
 		"--dir --port 1":      "--dir: missing value, expected PATH",
 		"--cluster-init=true": "--cluster-init: argument must be 'yes' or 'no'",
 		"--save 1":            "--save: Invalid save parameters",

@@ -5,7 +5,6 @@ import (
 	"os"
 
 	"github.com/ember-cluster/ember/internal/daemon"
-	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/tools"
 )
 
@@ -41,8 +40,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 		args = []string{"--" + args[0]}
 	case len(args) == 2 && args[0] == "help" && subcommands[args[1]] != nil:
 		return subcommands[args[1]]([]string{"--help"}, stdout, stderr)
-	case len(args) > 0 && config.IsRedisName(args[0]): // a container's command, after the image's entry point
-		return daemon.RunAs(args[0], args[1:], stdout, stderr)
 	}
 	return daemon.Run(args, stdout, stderr)
 }

@@ -185,7 +185,7 @@ type Subscription struct {
 	Began, Ended uint64
 	Received     []string
 	// SlotMoved is set if the node ended the subscription because the channel's slot migrated, and
-	// Redirected if it has answered SUNSUBSCRIBE with MOVED.
+	// Redirected if it has answered a second SSUBSCRIBE with MOVED.
 	SlotMoved, Redirected bool
 }
 

@@ -63,16 +63,35 @@ func (l *subscription) subscribed(reply *resp.Value) {
 		l.Close()
 	default:
 		l.Began = l.Last().Ordinal
-		l.Hold(time.Duration(l.seconds)*time.Second, func() {
-			l.Ask(l.unsubscribed, strings.Replace(l.command, "SUB", "UNSUB", 1), l.name())
-		})
+		l.Hold(time.Duration(l.seconds)*time.Second, l.end)
 	}
+}
+
+// end unsubscribes. A shard channel is first subscribed again, because a redirect then shows that
+// its slot has left.
+func (l *subscription) end() {
+	if l.command == "SSUBSCRIBE" {
+		l.Ask(l.subscribedAgain, l.command, l.name())
+	} else {
+		l.unsubscribe()
+	}
+}
+
+func (l *subscription) subscribedAgain(reply *resp.Value) {
+	if reply.IsError() {
+		l.ExpectRefusal(reply, l.command, l.Channel)
+		l.Redirected = bytes.HasPrefix(reply.Str, []byte("MOVED "))
+	}
+	l.unsubscribe()
+}
+
+func (l *subscription) unsubscribe() {
+	l.Ask(l.unsubscribed, strings.Replace(l.command, "SUB", "UNSUB", 1), l.name())
 }
 
 func (l *subscription) unsubscribed(reply *resp.Value) {
 	if reply.IsError() {
 		l.ExpectRefusal(reply, l.command, l.Channel)
-		l.Redirected = bytes.HasPrefix(reply.Str, []byte("MOVED "))
 	} else {
 		l.Ended = l.Last().Ordinal
 	}
