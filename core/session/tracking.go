@@ -212,8 +212,13 @@ func (r *Registry) trimTracked() {
 	t := &r.tracking
 	for t.MaxKeys > 0 && t.keys.len() > t.MaxKeys {
 		_, key, _ := t.keys.oldest()
-		r.notifyTracking(r.removeTracked(key), key.name, nil)
+		r.evict(key)
 	}
+}
+
+// evict invalidates a key that has not changed, so NOLOOP spares no reader.
+func (r *Registry) evict(key *trackedKey) {
+	r.notifyTracking(r.removeTracked(key), key.name, nil)
 }
 
 // invalidate notifies the sessions that cache a key.
@@ -245,8 +250,7 @@ func (r *Registry) CachesKeys() bool { return r.tracking.keys.len() > 0 }
 func (r *Registry) ForgetSlot(slot slots.Slot) {
 	t := &r.tracking
 	for t.bySlot != nil && t.bySlot[slot] != nil {
-		key := t.bySlot[slot]
-		r.notifyTracking(r.removeTracked(key), key.name, nil)
+		r.evict(t.bySlot[slot])
 	}
 }
 

@@ -275,7 +275,8 @@ func (k *Keeper) runLocalPart(r *request, c *call) error {
 // which the result was computed, and by whose users the client was authorized.
 func (k *Keeper) propose(r *request) {
 	basis := k.cluster.State()
-	guarded := basis.Guard(topology.SetShared{Set: r.changes(), Drop: r.drops})
+	change := topology.SetShared{Set: r.changes(), Drop: r.drops}
+	guarded := basis.Guard(change)
 	if r.has((*call).savesFile) {
 		guarded.Commands = append(guarded.Commands, announceSave(basis))
 	}
