@@ -21,7 +21,7 @@ func takesNumber(t *testing.T, d *settings.Definition) bool {
 		"MINUTES", "SECONDS", "MILLISECONDS", "MICROSECONDS":
 		return true
 	case "PATH", "NAME", "GROUP", "PASSWORD", "SECRET", "ADDRESS", "ADDRESS ...", "ADDRESS:PORT", "HOST:PORT,...", "POLICY", "LEVEL",
-		"CLASSES", "VERSIONS", "MAJOR.MINOR.PATCH", "SECONDS CHANGES ...", "CLASS HARD SOFT SECONDS ...":
+		"CLASSES", "LIST", "VERSIONS", "MAJOR.MINOR.PATCH", "SECONDS CHANGES ...", "CLASS HARD SOFT SECONDS ...":
 	default:
 		if first == d.Syntax() {
 			t.Errorf("%s: is %s a number?", d.Name, first)

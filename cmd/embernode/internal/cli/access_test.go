@@ -40,8 +40,8 @@ func TestACLFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "users.acl"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	alice.Expect("OK", "ACL", "LOAD") // replaces the user, which closes its connections
-	alice.ExpectEOF()
+	alice.Expect("OK", "ACL", "LOAD")
+	alice.Expect("alice", "ACL", "WHOAMI")
 	p.Stop(syscall.SIGTERM)
 
 	bob := servertest.Dial(t, nodetest.Start(t, dir, "--aclfile", "users.acl").Address())
