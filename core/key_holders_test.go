@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -177,7 +178,7 @@ func TestOpenSlotSurvivesTheLossOfANode(t *testing.T) {
 	}
 }
 
-// A node refuses a slot while its DELSLOTS may have committed, and proposes a lost one again.
+// A node refuses a slot while its DELSLOTS may have committed, and cancels a lost one.
 func TestSlotIsRefusedUntilItsReleaseIsDecided(t *testing.T) {
 	g := newTestGroupOf(t, 3, testOptions)
 	h := g.nodes[0]
@@ -186,36 +187,86 @@ func TestSlotIsRefusedUntilItsReleaseIsDecided(t *testing.T) {
 	g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
 	g.expect(0, "GET "+slotKey(5), "-CLUSTERDOWN Hash slot not served\r\n")
 	g.unmute(0)
-	g.within(time.Minute, "the slot is unassigned", func() bool { return !h.node.slots.Owned.Contains(5) })
-	g.awaitReply(0, "CLUSTER ADDSLOTS 5", "OK")
 	g.awaitReply(0, "GET "+slotKey(5), "$-1")
 }
 
-// The first attempt of a DELSLOTS arrives after the second has committed and ADDSLOTS has followed.
-func TestLateReleaseDoesNotUndoAnAssignment(t *testing.T) {
-	g := newTestGroupOf(t, 3, testOptions)
-	leader, h := g.nodes[0], g.nodes[1]
-	h.send(0, request("CLUSTER", "DELSLOTS", "6000"))
+// proposalOf sends a node a command while it is cut off, until the outcome is unknown. It returns a
+// function that lets the proposal arrive at last.
+func (g *testGroup) proposalOf(node int, words string) (deliver func()) {
+	h := g.nodes[node]
+	h.send(0, request(strings.Fields(words)...))
 	h.step(&DeadlineReached{})
 	var late []byte
 	for _, effect := range h.streams {
 		late = append(late, effect.Bytes...)
 	}
 	if len(late) == 0 {
-		t.Fatal("the node has sent no proposal")
+		g.t.Fatal("the node has sent no proposal")
 	}
-	g.mute[1] = true
+	g.mute[node] = true
 	g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
-	g.unmute(1)
-	g.within(time.Minute, "the slot is unassigned", func() bool { return !h.node.slots.Owned.Contains(6000) })
-	g.awaitReply(1, "CLUSTER ADDSLOTS 6000", "OK")
-	const stream = InboundStream | 1<<40
-	for _, voter := range []*harness{leader, g.nodes[2]} {
-		voter.step(&StreamOpened{Stream: stream, Peer: netip.MustParseAddrPort("127.0.0.1:17002")})
-		voter.step(&StreamData{Stream: stream, Bytes: late})
+	return func() {
+		const stream = InboundStream | 1<<40
+		g.nodes[0].step(&StreamOpened{Stream: stream, Peer: netip.MustParseAddrPort(fmt.Sprint("127.0.0.1:", 17001+node))})
+		g.nodes[0].step(&StreamData{Stream: stream, Bytes: late})
+		g.nodes[0].step(&StreamClosed{Stream: stream})
+		g.settle()
 	}
-	g.pass(1)
-	g.expect(1, "GET "+slotKey(6000), "$-1\r\n")
+}
+
+func TestCancelledDelSlotsHasNoEffect(t *testing.T) {
+	for _, options := range []func() Options{testOptions, heldOptions} {
+		g := newTestGroupOf(t, 3, options)
+		deliver := g.proposalOf(1, "CLUSTER DELSLOTS 6000")
+		g.unmute(1)
+		g.awaitReply(1, "GET "+slotKey(6000), "$-1")
+		deliver()
+		g.pass(1)
+		g.expect(1, "GET "+slotKey(6000), "$-1\r\n")
+	}
+}
+
+// The operator repeats a DELSLOTS that has timed out, and the second one times out too. The first
+// then commits. The node returns at various times, because that decides what it submits first.
+func TestTimedOutDelSlotsDoesNotUndoAnAssignment(t *testing.T) {
+	for delay := time.Duration(0); delay < time.Second; delay += 100 * time.Millisecond {
+		g := newTestGroupOf(t, 3, testOptions)
+		h := g.nodes[1]
+		deliver := g.proposalOf(1, "CLUSTER DELSLOTS 6000")
+		g.advance(delay)
+		h.send(0, request("CLUSTER", "DELSLOTS", "6000"))
+		g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
+		deliver()
+		g.unmute(1)
+		g.waitFor("the slot is unassigned", func() bool { return !h.node.slots.Owned.Contains(6000) })
+		g.awaitReply(1, "CLUSTER ADDSLOTS 6000", "OK")
+		g.expect(1, "SET "+slotKey(6000)+" 1", replyOK)
+		g.pass(15)
+		g.expect(1, "GET "+slotKey(6000), "$1\r\n1\r\n")
+	}
+}
+
+// Each DELSLOTS voids the attempts of the other nodes, and one pipeline needs several attempts.
+func TestConcurrentDelSlotsAllSucceedInOrder(t *testing.T) {
+	g := newTestGroupOf(t, 3, testOptions)
+	const count = 50
+	for _, h := range g.nodes {
+		first, _ := h.node.slots.Owned.Next(0)
+		var pipeline string
+		for i := range count {
+			pipeline += request("CLUSTER", "DELSLOTS", fmt.Sprint(int(first)+i))
+		}
+		h.send(0, pipeline+request("CLUSTER", "ADDSLOTS", fmt.Sprint(int(first)+count-1)))
+	}
+	g.pass(2)
+	for i, h := range g.nodes {
+		if got := h.take(0); got != strings.Repeat(replyOK, count+1) {
+			t.Errorf("node %d replied %q", i, got)
+		}
+	}
+	if got := g.nodes[0].node.State().AssignedSlots(); got != slots.Count-len(g.nodes)*(count-1) {
+		t.Errorf("%d slots are assigned", got)
+	}
 }
 
 // A node that does not vote learns that its DELSLOTS has committed, but gets no configuration. It
@@ -234,9 +285,9 @@ func TestSlotIsRefusedUntilItsReleaseIsApplied(t *testing.T) {
 	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
 }
 
-// The commands of a transaction are refused one by one, so its ADDSLOTS may fail to undo its
-// DELSLOTS. Here the node does not know that the other slot of its ADDSLOTS has an owner.
-func TestSlotIsRefusedIfItsTransactionMayNotAssignItAgain(t *testing.T) {
+// The node does not know that the other slot of its ADDSLOTS has an owner, so it expects to keep the
+// slot of its DELSLOTS, and goes on serving it.
+func TestDelSlotsOfAnOutdatedNodeHasNoEffect(t *testing.T) {
 	g := newTestGroupOf(t, 4, testOptions)
 	observer := g.nonVoter()
 	voter := (observer + 1) % len(g.nodes)
@@ -251,14 +302,11 @@ func TestSlotIsRefusedIfItsTransactionMayNotAssignItAgain(t *testing.T) {
 	g.awaitReply(voter, "CLUSTER ADDSLOTS "+taken, "OK")
 	changes := request("CLUSTER", "DELSLOTS", released) + request("CLUSTER", "ADDSLOTS", released, taken)
 	h.send(0, request("MULTI")+changes+request("EXEC"))
-	g.within(time.Minute, "the change is committed", func() bool { return strings.Contains(h.take(0), "has not applied") })
-	g.fail(observer)
-	g.awaitReply(voter, "CLUSTER ADDSLOTS "+released, "OK")
-	g.expect(voter, "SET "+slotKey(int(slot))+" kept", replyOK)
-	g.expect(observer, "SET "+slotKey(int(slot))+" lost", "-CLUSTERDOWN Hash slot not served\r\n")
-	g.uninformed = false
-	g.unmute(observer)
-	g.within(time.Minute, "the release ends", func() bool { return Inspect(h.node).Releasing().Empty() })
+	g.within(time.Minute, "the change is refused", func() bool { return strings.Contains(h.take(0), "was made for version") })
+	if _, assigned := g.nodes[voter].node.State().Owner(slot); !assigned {
+		t.Error("the node serves a slot that is unassigned")
+	}
+	g.expect(observer, "SET "+slotKey(int(slot))+" kept", replyOK)
 }
 
 // A replica has no slots of its own. Its primary would not know that it must refuse them.
@@ -270,8 +318,7 @@ func TestFlushSlotsAtAReplicaChangesNothing(t *testing.T) {
 	g.expect(0, "GET before", "$-1\r\n")
 }
 
-// Beyond raft's window, a repeated DELSLOTS is applied again, and is refused because the first
-// attempt has committed.
+// Beyond raft's window, the cancellation of a DELSLOTS succeeds although the DELSLOTS has committed.
 func TestSlotIsRefusedAfterRaftHasForgottenItsRelease(t *testing.T) {
 	g := newTestGroupOf(t, 4, testOptions)
 	observer := g.nonVoter()

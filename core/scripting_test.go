@@ -362,7 +362,7 @@ func TestScriptThatWroteSurvivesClusterDown(t *testing.T) {
 		}
 		// Another node proposes the change, because the owner would refuse the slot at once.
 		own := g.ownShard(c.owner)
-		deletion := topology.DeleteSlots{Shard: own.ID, Epoch: own.Epoch}
+		deletion := topology.DeleteSlots{Shard: own.ID, Epoch: own.Epoch, Abandon: true}
 		deletion.Slots.Add(c.slot)
 		if err := g.nodes[2].node.cluster.Propose(deletion, func(topology.Result, error) {}); err != nil {
 			t.Fatal(err)

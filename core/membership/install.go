@@ -55,7 +55,7 @@ func (n *Node) install(state *topology.State) {
 	n.archiveState()
 	n.peerVersions.prune(n.state)
 	n.propagation.prune(n.state)
-	n.releases.prune(n.state)
+	n.releases.onInstalled()
 	n.voting.reviewAt = n.at.Now
 	n.onBootstrapStateChanged()
 	if state.Format() > before.Format() && state.Cluster == before.Cluster {

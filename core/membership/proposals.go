@@ -33,9 +33,6 @@ type proposals struct {
 type proposal struct {
 	id     consensus.ProposalID
 	change topology.Command
-	// repeated is set if an earlier attempt may have committed. Beyond consensus.Window raft applies
-	// the change again, so a refusal does not show that it has had no effect.
-	repeated bool
 	// committed is set once result and version are known.
 	committed bool
 	result    topology.Result
@@ -49,9 +46,10 @@ type proposal struct {
 const (
 	errUnknownOutcome errorreply.Error = "ERR The configuration change was not committed in time but still may be: " +
 		"its outcome is unknown"
-	errNotApplied     errorreply.Error = "ERR The configuration change is committed, but this node has not applied it yet"
-	errTooManyPending errorreply.Error = "ERR Too many configuration changes are in progress"
-	errChangeTooLarge errorreply.Error = "ERR The configuration change is too large"
+	errNotApplied      errorreply.Error = "ERR The configuration change is committed, but this node has not applied it yet"
+	errTooManyPending  errorreply.Error = "ERR Too many configuration changes are in progress"
+	errChangeTooLarge  errorreply.Error = "ERR The configuration change is too large"
+	errNoLongerPrimary errorreply.Error = "ERR This node is no longer the primary of the slots"
 )
 
 // Propose submits a change to raft. If it returns an error, the change was not submitted. Otherwise
@@ -61,18 +59,29 @@ func (n *Node) Propose(change topology.Command, done func(topology.Result, error
 	if n.log.err != nil {
 		return n.log.err
 	}
-	p := &proposal{change: n.tieReleasesToBoot(change), done: done, deadline: step.Never}
-	if CommandCount(change) > 0 {
-		n.options.Random.Fill(p.id[:])
-		if err := n.raft.submit(p); err != nil {
-			return err
-		}
-		n.trackRelease(p)
-	} else if len(n.proposals.pending) == 0 {
+	switch {
+	case len(deletionsOf(change)) > 0:
+		return n.release(change, done)
+	case CommandCount(change) > 0:
+		var id consensus.ProposalID
+		n.options.Random.Fill(id[:])
+		return n.submit(id, change, done)
+	case len(n.proposals.pending) == 0:
 		done(topology.Result{}, nil)
-		return nil
-	} else {
-		p.committed = true // a barrier has nothing to commit
+	default: // a barrier has nothing to commit
+		n.proposals.pending = append(n.proposals.pending, &proposal{change: change, done: done, deadline: step.Never, committed: true})
+	}
+	return nil
+}
+
+// submit begins a proposal with a given ID.
+func (n *Node) submit(id consensus.ProposalID, change topology.Command, done func(topology.Result, error)) error {
+	if n.log.err != nil {
+		return n.log.err
+	}
+	p := &proposal{id: id, change: change, done: done, deadline: step.Never}
+	if err := n.raft.submit(p); err != nil {
+		return err
 	}
 	n.proposals.pending = append(n.proposals.pending, p)
 	return nil
@@ -147,8 +156,7 @@ func (n *Node) completeProposals() {
 			i++
 			continue
 		}
-		mayHaveEffect := p.result.Err == nil || p.repeated
-		if n.state.Version < p.version && mayHaveEffect {
+		if n.state.Version < p.version && p.result.Err == nil {
 			n.proposals.complete(i, topology.Result{}, errNotApplied)
 		} else {
 			n.proposals.complete(i, p.result, nil)

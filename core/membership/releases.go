@@ -10,142 +10,198 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// releases tracks this node's proposals that unassign slots of its own shard, as DELSLOTS and
-// CLUSTER RESET do.
+// releases makes the changes that unassign slots, as DELSLOTS and CLUSTER RESET do.
 //
-// Invariant: the node does not serve such a slot until it has applied the outcome. The proposal may
-// have committed while the node is cut off, and ADDSLOTS does not ask a node that is flagged as
-// failed, so another shard may own the slot already.
+//	freeze the slots ─► commit, only as the next version ─► apply any newer version: thaw
 //
-// If the outcome is unknown, the node submits the proposal again, because it would otherwise refuse
-// the slot forever after a lost one. All attempts have one ID, so raft applies only one of them
-// within consensus.Window. Under a new ID, a late attempt could unassign the slot again after the
-// release has ended.
+// An attempt names the configuration version in which the node has made it, and takes effect only
+// in that one. Whatever commits first therefore voids it: a failover, this node's next boot,
+// another DELSLOTS, an ADDSLOTS. The node makes a new attempt only while the caller still waits.
 //
-// Releases are not stored. A restarted node serves only once its boot is registered, and from then
-// on the releases of earlier boots are refused.
+// Invariant: the node does not serve a slot that an attempt may have taken from it. ADDSLOTS does
+// not ask a node that is flagged as failed, so another shard may own the slot already.
+//
+// Below Format3 an attempt names no version, and only its outcome thaws the slots.
 type releases struct {
-	pending []*release
-	// slots is the union of their slots.
+	// waiting are the requests for the next attempt. Attempts would void each other, so the node
+	// makes one at a time, and busy is set meanwhile.
+	waiting []releaseRequest
+	busy    bool
+	freezes []*freeze
+	// slots is the union of the frozen slots.
 	slots slots.Set
 }
 
-// release is a proposal that unassigns slots of this node's shard.
-type release struct {
-	id consensus.ProposalID
-	// change is what the node submits if the outcome is unknown.
+// releaseRequest is a call of Propose with a change that unassigns slots.
+type releaseRequest struct {
 	change topology.Command
-	// shard and epoch are what the change was made for.
-	shard topology.ShardID
-	epoch uint64
-	// slots are those that it unassigns. They stay here if the shard loses them, because it may own
-	// them again by the time the proposal commits.
-	slots slots.Set
-	// retryAt is when to submit the proposal again, or Never while an attempt is pending.
-	retryAt time.Duration
+	done   func(topology.Result, error)
+	// lastTry is the time after which the request gets no further attempt.
+	lastTry time.Duration
+	// result is the outcome if the current attempt commits.
+	result topology.Result
 }
 
-// releaseRetryPause is the time between an unknown outcome and the next attempt.
-const releaseRetryPause = 100 * time.Millisecond
+// freeze holds the slots that an attempt may take from this node.
+type freeze struct {
+	slots slots.Set
+	id    consensus.ProposalID
+	// guarded is set if the attempt names a version.
+	guarded bool
+	// cancelAt is when to cancel the attempt because its outcome is unknown, or Never.
+	cancelAt time.Duration
+}
+
+// cancelPause is the time between an unknown outcome and the next try to cancel.
+const cancelPause = 100 * time.Millisecond
 
 // Releasing returns the slots that the node must not serve, because its proposal to unassign them
 // may have committed. The caller must not modify them.
 func (n *Node) Releasing() *slots.Set { return &n.releases.slots }
 
-// tieReleasesToBoot returns the change with this boot's number in each command that unassigns the
-// node's own slots.
-func (n *Node) tieReleasesToBoot(change topology.Command) topology.Command {
-	switch c := change.(type) {
-	case topology.DeleteSlots:
-		shard, _ := n.state.Shard(c.Shard)
-		if shard.Primary == n.self && n.state.Format() >= topology.Format6 {
-			c.Boot = n.Boot()
-		}
-		return c
-	case topology.Batch:
-		c.Commands = slices.Clone(c.Commands)
-		for i, one := range c.Commands {
-			c.Commands[i] = n.tieReleasesToBoot(one)
-		}
-		return c
+// commandsOf returns the commands of a batch, or else the change itself.
+func commandsOf(change topology.Command) []topology.Command {
+	if batch, ok := change.(topology.Batch); ok {
+		return batch.Commands
 	}
-	return change
+	return []topology.Command{change}
 }
 
-// trackRelease begins a release if a proposal that was just submitted is one. A replica has none:
-// it would repeat a change for a failed primary after that primary has returned.
-func (n *Node) trackRelease(p *proposal) {
-	own, _ := n.state.ShardOf(n.self)
-	if own.Primary != n.self {
+// deletionsOf returns the commands of a change that unassign slots.
+func deletionsOf(change topology.Command) (deletions []topology.DeleteSlots) {
+	for _, one := range commandsOf(change) {
+		if deletion, ok := one.(topology.DeleteSlots); ok {
+			deletions = append(deletions, deletion)
+		}
+	}
+	return deletions
+}
+
+// release is Propose for a change that unassigns slots.
+func (n *Node) release(change topology.Command, done func(topology.Result, error)) error {
+	if !n.state.Labeled() {
+		var named slots.Set
+		for _, deletion := range deletionsOf(change) {
+			named = named.Union(deletion.Slots)
+		}
+		return n.proposeFrozen(change, named.Intersect(n.servedIn(n.state)), done)
+	}
+	switch {
+	case !fitsBatch(n.state.Guard(commandsOf(change)...)):
+		return errChangeTooLarge
+	case len(n.releases.waiting) >= n.options.Consensus.MaxPending:
+		return errTooManyPending
+	}
+	request := releaseRequest{change: change, done: done, lastTry: n.at.Now + n.options.Consensus.ProposalTimeout}
+	n.releases.waiting = append(n.releases.waiting, request)
+	n.attemptRelease()
+	return nil
+}
+
+// servedIn returns the slots of which this node is the primary.
+func (n *Node) servedIn(state *topology.State) slots.Set {
+	if own, _ := state.ShardOf(n.self); own.Primary == n.self {
+		return state.SlotsOf(own.ID)
+	}
+	return slots.Set{}
+}
+
+func fitsBatch(batch topology.Batch) bool {
+	return len(batch.Commands) <= topology.MaxBatch && len(topology.AppendCommand(nil, batch)) <= topology.MaxCommandBytes
+}
+
+// attemptRelease proposes as many waiting requests as fit into one batch. The batch applies only to
+// the current configuration, so the node knows each result in advance.
+func (n *Node) attemptRelease() {
+	rs := &n.releases
+	if rs.busy || len(rs.waiting) == 0 {
 		return
 	}
-	r := &release{id: p.id, change: p.change, shard: own.ID, retryAt: step.Never}
-	r.include(p.change)
-	if r.slots.Empty() {
+	batch, next := n.state.Guard(), n.state
+	var taken []releaseRequest
+	for _, request := range rs.waiting {
+		after, result := n.predict(next, request.change)
+		larger := topology.Batch{Commands: append(batch.Commands, acceptedOf(request.change, result)...)}
+		if len(taken) > 0 && !fitsBatch(larger) {
+			break
+		}
+		batch, next = larger, after
+		request.result = result
+		taken = append(taken, request)
+	}
+	rs.waiting = slices.Delete(rs.waiting, 0, len(taken))
+	rs.busy = true
+	done := func(result topology.Result, err error) { n.onReleaseAttempted(taken, result.Err, err) }
+	if err := n.proposeFrozen(batch, n.servedIn(n.state).Subtract(n.servedIn(next)), done); err != nil {
+		done(topology.Result{}, err)
+	}
+}
+
+// predict applies a change to a state. It refuses one that gives up the slots of a shard whose
+// primary is another node by now, because that node has not frozen them.
+func (n *Node) predict(state *topology.State, change topology.Command) (*topology.State, topology.Result) {
+	for _, deletion := range deletionsOf(change) {
+		if shard, exists := state.Shard(deletion.Shard); exists && !deletion.Abandon && shard.Primary != n.self {
+			return state, topology.Result{Err: errNoLongerPrimary}
+		}
+	}
+	return state.Apply(change)
+}
+
+// acceptedOf returns the commands of a change that were not refused.
+func acceptedOf(change topology.Command, result topology.Result) (accepted []topology.Command) {
+	for i, one := range commandsOf(change) {
+		if result.Err == nil && (result.Each == nil || result.Each[i].Err == nil) {
+			accepted = append(accepted, one)
+		}
+	}
+	return accepted
+}
+
+// onReleaseAttempted answers the requests of an attempt. A refusal means that another change came
+// first, so they get another attempt. An error ends the waiting requests too.
+func (n *Node) onReleaseAttempted(requests []releaseRequest, refusal, err error) {
+	rs := &n.releases
+	rs.busy = false
+	switch {
+	case err != nil:
+		requests = append(requests, rs.waiting...)
+		rs.waiting = nil
+	case refusal != nil && n.at.Now < requests[0].lastTry:
+		rs.waiting = append(requests, rs.waiting...)
 		return
 	}
-	if unassignsOthers(p.change, own.ID) {
-		// Their primary may have returned by the time a repetition commits. An empty change under
-		// the same ID decides the outcome as well, because raft applies only one of the two.
-		r.change = topology.DeleteSlots{Shard: own.ID, Epoch: own.Epoch}
+	for _, request := range requests {
+		if err != nil || refusal != nil {
+			request.result = topology.Result{Err: refusal}
+		}
+		request.done(request.result, err)
 	}
-	done := p.done
-	p.done = func(result topology.Result, err error) {
-		n.onReleaseOutcome(r, err)
+}
+
+// proposeFrozen proposes a change, and freezes some slots until it is decided.
+func (n *Node) proposeFrozen(change topology.Command, frozen slots.Set, done func(topology.Result, error)) error {
+	f := &freeze{slots: frozen, guarded: n.state.Labeled(), cancelAt: step.Never}
+	n.options.Random.Fill(f.id[:])
+	err := n.submit(f.id, change, func(result topology.Result, err error) {
+		n.onFreezeDecided(f, err)
 		done(result, err)
-	}
-	n.releases.pending = append(n.releases.pending, r)
-	n.releases.slots = n.releases.slots.Union(r.slots)
-	n.notifyReleasingChanged()
-}
-
-// unassignsOthers reports whether a change unassigns slots of another shard than own.
-func unassignsOthers(change topology.Command, own topology.ShardID) bool {
-	batch, _ := change.(topology.Batch)
-	return slices.ContainsFunc(batch.Commands, func(one topology.Command) bool {
-		deletion, deletes := one.(topology.DeleteSlots)
-		return deletes && deletion.Shard != own
 	})
-}
-
-// include records what a command, or each command of a batch, does to the shard's slots.
-func (r *release) include(change topology.Command) {
-	switch c := change.(type) {
-	case topology.DeleteSlots:
-		if c.Shard == r.shard {
-			r.slots = r.slots.Union(c.Slots)
-			r.epoch = c.Epoch
-		}
-	case topology.Batch:
-		for i, one := range c.Commands {
-			if deletion, ok := one.(topology.DeleteSlots); ok && i+1 < len(c.Commands) {
-				deletion.Slots = deletion.Slots.Subtract(reassigned(&deletion, c.Commands[i+1]))
-				one = deletion
-			}
-			r.include(one)
-		}
+	if err == nil && !frozen.Empty() {
+		n.releases.freezes = append(n.releases.freezes, f)
+		n.releases.slots = n.releases.slots.Union(frozen)
+		n.notifyReleasingChanged()
 	}
+	return err
 }
 
-// reassigned returns the slots of a deletion that the next command of its batch is certain to give
-// back. Any other AddSlots may be refused although the deletion takes effect.
-func reassigned(deletion *topology.DeleteSlots, next topology.Command) slots.Set {
-	add, adds := next.(topology.AddSlots)
-	sameOwner := adds && add.Shard == deletion.Shard && add.Epoch == deletion.Epoch
-	addsOthers := !add.Slots.Subtract(deletion.Slots).Empty()
-	if !sameOwner || addsOthers {
-		return slots.Set{}
-	}
-	return add.Slots
-}
-
-// onReleaseOutcome ends a release, or schedules its next attempt if the outcome is unknown.
-func (n *Node) onReleaseOutcome(r *release, err error) {
+// onFreezeDecided thaws the slots, or schedules the cancellation if the outcome is unknown.
+func (n *Node) onFreezeDecided(f *freeze, err error) {
 	if err != nil {
-		r.retryAt = n.at.Now + releaseRetryPause
+		f.cancelAt = n.at.Now + cancelPause
 		return
 	}
-	n.releases.endIf(func(other *release) bool { return other == r })
+	n.releases.thaw(func(other *freeze) bool { return other == f })
 	n.notifyReleasingChanged()
 }
 
@@ -155,47 +211,39 @@ func (n *Node) notifyReleasingChanged() {
 	}
 }
 
-// advanceReleases submits again the releases whose outcome is unknown.
+// advanceReleases makes the next attempt, and cancels those whose outcome is unknown. To cancel one,
+// it proposes nothing under the same ID, because raft applies only one of the two.
 func (n *Node) advanceReleases() {
-	for _, r := range n.releases.pending {
-		if n.at.Now < r.retryAt {
+	n.attemptRelease()
+	for _, f := range n.releases.freezes {
+		if n.at.Now < f.cancelAt {
 			continue
 		}
-		p := &proposal{id: r.id, change: r.change, deadline: step.Never}
-		p.repeated = true
-		p.done = func(_ topology.Result, err error) { n.onReleaseOutcome(r, err) }
-		if n.log.err != nil || n.raft.submit(p) != nil {
-			r.retryAt = n.at.Now + releaseRetryPause
-			continue
+		f.cancelAt = step.Never
+		done := func(_ topology.Result, err error) { n.onFreezeDecided(f, err) }
+		if err := n.submit(f.id, topology.Batch{}, done); err != nil {
+			done(topology.Result{}, err)
 		}
-		r.retryAt = step.Never
-		n.proposals.pending = append(n.proposals.pending, p)
 	}
 }
 
-// prune ends the releases that can no longer commit, because their shard has a new epoch or is
-// gone.
-func (rs *releases) prune(state *topology.State) {
-	rs.endIf(func(r *release) bool {
-		shard, exists := state.Shard(r.shard)
-		return !exists || shard.Epoch > r.epoch
-	})
-}
+// onInstalled thaws the slots of the attempts that a new configuration contains or has voided.
+func (rs *releases) onInstalled() { rs.thaw(func(f *freeze) bool { return f.guarded }) }
 
-// endIf drops the releases that have ended, and recomputes slots.
-func (rs *releases) endIf(ended func(*release) bool) {
-	rs.pending = slices.DeleteFunc(rs.pending, ended)
+// thaw drops the freezes that have ended.
+func (rs *releases) thaw(ended func(*freeze) bool) {
+	rs.freezes = slices.DeleteFunc(rs.freezes, ended)
 	rs.slots = slots.Set{}
-	for _, r := range rs.pending {
-		rs.slots = rs.slots.Union(r.slots)
+	for _, f := range rs.freezes {
+		rs.slots = rs.slots.Union(f.slots)
 	}
 }
 
-// deadline returns the time of the next attempt.
+// deadline returns the time of the next cancellation.
 func (rs *releases) deadline() time.Duration {
 	deadline := step.Never
-	for _, r := range rs.pending {
-		deadline = min(deadline, r.retryAt)
+	for _, f := range rs.freezes {
+		deadline = min(deadline, f.cancelAt)
 	}
 	return deadline
 }

@@ -80,9 +80,8 @@ type DeleteSlots struct {
 	// Abandon says that the shard has failed. It allows open slots, whose two ends keep their keys
 	// until AddSlots chooses one. It must not be set without labels.
 	Abandon bool
-	// Boot is the boot number of the shard's primary, if that node proposes the command. The command
-	// is refused once a later boot is registered, because a restart makes the node forget that it
-	// must not serve the slots. It must be 0 with Abandon, and below Format6.
+	// Boot is set only by release 0.3.0, to the boot number of the primary that proposes the command.
+	// The command is refused once a later boot is registered.
 	Boot uint64
 }
 

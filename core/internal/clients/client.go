@@ -60,24 +60,25 @@ func (c *Client) HoldForProposals(p *Request) bool {
 		return false
 	}
 	mayProposeMore := len(c.Changes) < MaxProposals && c.RepliesOwed+c.Asking == 0
-	if mayProposeMore && p.Spec != nil && p.Spec.Proposes && !c.awaitsEpoch(p.Spec) {
+	if mayProposeMore && p.Spec != nil && p.Spec.Proposes && c.keepsOrder(p.Spec) {
 		return false
 	}
 	c.Held |= HeldByProposal
 	return true
 }
 
-// awaitsEpoch reports whether a command unassigns slots while the client's BUMPEPOCH is pending. It
-// must not name the epoch that it expects, because a failover may take that number instead.
-func (c *Client) awaitsEpoch(spec *command.Spec) bool {
-	unassigns := spec.Name == "cluster|delslots" || spec.Name == "cluster|delslotsrange" || spec.Name == "cluster|flushslots"
-	return unassigns && slices.ContainsFunc(c.Changes, func(change *topology.Command) bool { return bumpsEpoch(*change) })
+// keepsOrder reports whether a command's change would commit after the client's pending ones. Those
+// that unassign slots have a queue of their own.
+func (c *Client) keepsOrder(spec *command.Spec) bool {
+	deletes := spec.Name == "cluster|delslots" || spec.Name == "cluster|delslotsrange" || spec.Name == "cluster|flushslots"
+	return !slices.ContainsFunc(c.Changes, func(change *topology.Command) bool { return unassigns(*change) != deletes })
 }
 
-// bumpsEpoch reports whether a change is a BumpEpoch or contains one.
-func bumpsEpoch(change topology.Command) bool {
+// unassigns reports whether a change is a DeleteSlots or contains one.
+func unassigns(change topology.Command) bool {
 	batch, _ := change.(topology.Batch)
-	return change.Kind() == topology.KindBumpEpoch || slices.ContainsFunc(batch.Commands, bumpsEpoch)
+	_, deletes := change.(topology.DeleteSlots)
+	return deletes || slices.ContainsFunc(batch.Commands, unassigns)
 }
 
 // ReleaseIfDone lets the client continue once all its proposals have an outcome.

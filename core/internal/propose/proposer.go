@@ -44,8 +44,7 @@ func (p *Proposer) Check() error {
 	return nil
 }
 
-// proposalPart is the change that one client command asks for, and its reply. A draft's guard has
-// no reply.
+// proposalPart is the change that one client command asks for, and its reply.
 type proposalPart struct {
 	change topology.Command
 	reply  *replies.Reply
@@ -57,7 +56,8 @@ type draft struct {
 	parts []proposalPart
 	// ahead is the configuration with all parts applied. The transaction's later commands see it.
 	ahead *topology.State
-	// commands and bytes are the size of the parts, which must fit into one topology.Batch.
+	// commands and bytes are the size of the parts, which must fit into one topology.Batch with
+	// the guard that unassigning slots needs.
 	commands, bytes int
 }
 
@@ -72,16 +72,13 @@ func (p *Proposer) Propose(ctx *command.Context, change topology.Command) {
 		p.proposeParts([]proposalPart{{change, p.clients.AnswerLater()}})
 		return
 	}
-	next, applied := p.draft, p.cluster.State()
-	if applied.Labeled() && deletesAtPredictedEpoch(change, applied) {
-		next.guard(applied)
-	}
+	next := p.draft
 	next.count(change)
-	if next.commands > topology.MaxBatch || next.bytes > topology.MaxCommandBytes {
+	if next.commands >= topology.MaxBatch || next.bytes > topology.MaxCommandBytes {
 		ctx.Reply.Error(errTransactionTooLarge.Error())
 		return
 	}
-	next.ahead, _ = cmp.Or(next.ahead, applied).Apply(change)
+	next.ahead, _ = cmp.Or(next.ahead, p.cluster.State()).Apply(change)
 	next.parts = append(next.parts, proposalPart{change, p.clients.AnswerLater()})
 	p.draft = next
 }
@@ -90,30 +87,6 @@ func (p *Proposer) Propose(ctx *command.Context, change topology.Command) {
 func (d *draft) count(change topology.Command) {
 	d.commands += membership.CommandCount(change)
 	d.bytes += len(topology.AppendCommand(nil, change)) + maxLengthBytes
-}
-
-// guard makes the draft take effect only in the given configuration, and only as a whole.
-func (d *draft) guard(state *topology.State) {
-	var guard topology.Command = topology.ExpectVersion{Version: state.Version}
-	if len(d.parts) > 0 && d.parts[0].change.Kind() == guard.Kind() {
-		return
-	}
-	d.parts = slices.Concat([]proposalPart{{change: guard}}, d.parts)
-	d.count(guard)
-}
-
-// deletesAtPredictedEpoch reports whether a change unassigns slots in an epoch that an earlier
-// BUMPEPOCH has yet to begin. A failover may take that number instead, and the new primary would
-// not know that it must refuse the slots.
-func deletesAtPredictedEpoch(change topology.Command, applied *topology.State) bool {
-	switch c := change.(type) {
-	case topology.DeleteSlots:
-		shard, _ := applied.Shard(c.Shard)
-		return c.Epoch > shard.Epoch
-	case topology.Batch:
-		return slices.ContainsFunc(c.Commands, func(one topology.Command) bool { return deletesAtPredictedEpoch(one, applied) })
-	}
-	return false
 }
 
 // maxLengthBytes is the size of the length prefix of a command in a batch.
@@ -250,9 +223,6 @@ func concernsAll(change topology.Command) bool {
 func (p *Proposer) answerParts(parts []proposalPart, result topology.Result, made *topology.State) {
 	p.cluster.RepliesReady()
 	for i, result := range resultsOf(parts, result) {
-		if parts[i].reply == nil {
-			continue
-		}
 		change := parts[i].change
 		if bump, ok := change.(topology.BumpEpoch); ok {
 			// If a later change has dissolved the shard, report the node's current epoch, as Redis

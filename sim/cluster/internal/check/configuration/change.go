@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -55,9 +56,14 @@ func checkChange(change topology.Command, before, after *topology.State, members
 	if err := checkPlacements(change, before, after); err != nil {
 		return "placements", err
 	}
-	deletion, _ := change.(topology.DeleteSlots)
+	var abandoned slots.Set
+	for _, deletion := range deletionsOf(change) {
+		if deletion.Abandon {
+			abandoned = abandoned.Union(deletion.Slots)
+		}
+	}
 	for _, open := range before.OpenSlots() {
-		if _, assigned := after.Owner(open.Slot); !assigned && !deletion.Abandon {
+		if _, assigned := after.Owner(open.Slot); !assigned && !abandoned.Contains(open.Slot) {
 			return "open slot", fmt.Errorf("%v unassigns slot %d during its migration, when no node has all its keys", change, open.Slot)
 		}
 	}
@@ -68,6 +74,19 @@ func checkChange(change topology.Command, before, after *topology.State, members
 		}
 	}
 	return "", nil
+}
+
+// deletionsOf returns the commands of a change that unassign slots.
+func deletionsOf(change topology.Command) (deletions []topology.DeleteSlots) {
+	switch c := change.(type) {
+	case topology.DeleteSlots:
+		deletions = append(deletions, c)
+	case topology.Batch:
+		for _, one := range c.Commands {
+			deletions = append(deletions, deletionsOf(one)...)
+		}
+	}
+	return deletions
 }
 
 // checkJoin checks that a joining node has no keys in a slot that it claimed but did not get.

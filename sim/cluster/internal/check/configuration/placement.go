@@ -41,6 +41,9 @@ func checkPlacement(change topology.Command, was, now *topology.Placement) error
 	if now.Home == was.Home || was.Home.Shard.IsZero() {
 		return nil
 	}
+	if batch, _ := change.(topology.Batch); batch.Guarded() && len(batch.Commands) == 2 {
+		change = batch.Commands[1]
+	}
 	switch c := change.(type) {
 	case topology.DeleteSlots:
 		return fmt.Errorf("%v makes the keys stale", change)
@@ -61,6 +64,9 @@ func checkRepair(change topology.Command, before, after *topology.State) error {
 	}
 	if planned := batch.Commands[0].(topology.ExpectVersion).Version; planned != before.Version {
 		return fmt.Errorf("%v took effect at version %d", change, before.Version)
+	}
+	if len(deletionsOf(change)) > 0 { // an operator's, which is guarded too
+		return nil
 	}
 	members := before.Policy().Members
 	for _, was := range before.Shards() {
