@@ -125,7 +125,8 @@ func (n *Node) attemptRelease() {
 		if len(taken) > 0 && !fitsBatch(larger) {
 			break
 		}
-		batch, next = larger, after
+		batch = larger
+		next = after
 		request.result = result
 		taken = append(taken, request)
 	}
