@@ -116,6 +116,7 @@
 //	follower.go           the primary's progress of each replica, and what it sends
 //	in_sync.go            changes to the in-sync set
 //	stalls.go             a replica whose disk hangs, or that falls silent repeatedly
+//	health.go             a member for which writes wait briefly, but often
 //	stand_aside.go        a primary whose disk hangs, or that cannot change the in-sync set
 //	handover.go           manual failover; a primary that stops or cannot write
 //	standing.go           a replica that stops or cannot write

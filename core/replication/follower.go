@@ -70,6 +70,9 @@ type follower struct {
 	// heard is what the member last said about itself.
 	heard  heardStanding
 	stalls stalls
+	health health
+	// impairedUntil is the end of the window that began when it last said that it was not fit.
+	impairedUntil time.Duration
 }
 
 func (f *follower) silent() bool { return f.missed > beats }
@@ -164,6 +167,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	}
 	if answer.durable > f.durable {
 		f.stalls.onStored()
+		f.health.onProgress()
 	}
 	f.matched = true
 	f.match = max(f.match, answer.match)

@@ -104,6 +104,9 @@ func (f *follower) succeedsBefore(other *follower) bool {
 	if f.heard.rank != other.heard.rank {
 		return f.heard.rank < other.heard.rank
 	}
+	if f.health.prompt() != other.health.prompt() {
+		return f.health.prompt()
+	}
 	return f.confirmed > other.confirmed
 }
 

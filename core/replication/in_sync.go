@@ -52,7 +52,7 @@ func (m *Machine) renewed() []topology.InSyncReplica {
 // which it also returns as joining.
 func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 	next = []topology.InSyncReplica{m.self()}
-	var lagging []topology.InSyncReplica
+	var lagging, slow []topology.InSyncReplica
 	for _, f := range m.primary.others {
 		listed, ok := m.shard.InSyncReplica(f.id)
 		switch {
@@ -66,10 +66,15 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 		case f.needsFullSync || (f.boot > 0 && listed.Boot < f.since):
 		case m.releases(f), f.stalled() || (m.log.lag(f.match) > m.options.Lag && f.matched):
 			lagging = append(lagging, f.renew(listed))
+		// R5: only while it answers, because this node may be the one that no longer hears.
+		case m.slowsShard(f) && f.missed <= 1:
+			slow = append(slow, f.renew(listed))
 		default:
 			next = append(next, f.renew(listed))
 		}
 	}
+	missing := max(m.fewestMembers()-len(next), 0)
+	next = append(next, slow[:min(missing, len(slow))]...) // slow writes are better than none
 	if len(next) < m.options.Minimum {
 		// R2: without them too few would remain to commit anything. Removing them gains nothing,
 		// and in the set they stay eligible to take over.

@@ -90,6 +90,8 @@ type Machine struct {
 	fitness Fitness
 	// required is the argument of SetRequired.
 	required int
+	// async is the argument of SetAsync.
+	async bool
 	// labeled is set once the cluster has enabled labels. Before that a member may run an earlier
 	// release, which neither sends nor understands a standing.
 	labeled bool

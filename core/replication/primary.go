@@ -76,6 +76,8 @@ type primaryState struct {
 	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it.
 	leaseFloor time.Duration
 	aside      standAside
+	// health measures this node's own disk.
+	health health
 }
 
 const (
@@ -482,6 +484,7 @@ func (m *Machine) beat() {
 	if !m.NeedsAcks() {
 		m.primary.soleUntil = m.log.last().Number
 	}
+	m.measureMembers()
 	for _, f := range m.primary.others {
 		if !m.primary.aside.active() { // otherwise the member had nothing to answer
 			f.missed++

@@ -88,6 +88,9 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 		return "its disk has failed"
 	case f.stalled():
 		return m.describeStall(f)
+	case m.slowsShard(f):
+		return "it is slow, so that writes kept waiting for it; it rejoins after " + (probationLeases * m.options.Lease).String() +
+			" in which it is not"
 	case f.catchUp != nil:
 		return "the backlog no longer has the writes that it missed"
 	case f.needsFullSync:

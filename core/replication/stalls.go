@@ -68,6 +68,9 @@ func (m *Machine) watchStalls(f *follower) {
 		s.syncHangs = s.unsynced > m.syncBeats(m.log.since(f.durable)-m.log.since(f.match))
 	}
 	switch {
+	case m.slowsShard(f):
+		s.count = max(s.count, 2) // its many short waits count as repeated stalls
+		s.quiet = 0
 	case !f.stalled():
 		s.quiet++
 		if s.quiet >= probationLeases*beats {
@@ -83,7 +86,7 @@ func (m *Machine) watchStalls(f *follower) {
 // onProbation reports whether a replica must stay out of the in-sync set although it keeps up. It
 // need not if the shard refuses writes without it, or if the primary wants a successor.
 func (m *Machine) onProbation(f *follower) bool {
-	needed := len(m.shard.InSync) < max(m.options.Minimum, m.required) || m.fitness >= Stopping
+	needed := len(m.shard.InSync) < m.fewestMembers() || m.fitness >= Stopping
 	return f.stalls.count > 1 && !needed
 }
 

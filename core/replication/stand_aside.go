@@ -110,6 +110,7 @@ func (m *Machine) blocksCommits(f *follower) bool {
 // onOwnSync records that the primary's disk has made progress.
 func (p *primaryState) onOwnSync() {
 	p.beaconWanted = p.beaconWanted || p.aside.forDisk
+	p.health.onProgress()
 	p.aside.unsynced = 0
 	p.aside.forDisk = false
 }

@@ -94,6 +94,9 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 	if told.fitness == Stalled && f.heard.fitness == Stopping {
 		m.primary.reviewDue = true
 	}
+	if told.fitness != Fit {
+		f.impairedUntil = m.now + windowBeats*m.options.beat()
+	}
 	f.heard = heardStanding{standing: told, boot: boot}
 }
 

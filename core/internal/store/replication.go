@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -103,6 +104,7 @@ func (s *Store) applySettings() {
 		s.machine.SetAlways(s.syncsAlways())
 		s.machine.SetMinimum(max(int(s.settings.MinInSync), s.options.Replication.Minimum))
 		s.machine.SetRequired(int(s.settings.MinReplicas) + 1)
+		s.machine.SetAsync(s.settings.ReplicationAck != settings.AckInSync)
 		s.machine.SetBacklog(s.BacklogSize())
 		s.machine.SetTakeover(s.settings.Takeover())
 	}

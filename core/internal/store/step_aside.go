@@ -37,6 +37,8 @@ func (f *Failovers) reportFitness(rewriting bool) {
 		f.marks.HitIf(f.Resign("its disk has failed") == nil, marks.FailedDiskResigned)
 	} else if f.Status.Primary && f.Status.ReserveReached && !rewriting {
 		_ = f.Resign("its disk is nearly full") // it stays the primary if no replica has more room
+	} else if f.Status.Primary && f.machine.SlowsShard() {
+		_ = f.Resign("its disk is slow, and a replica's is not") // the next step tries again
 	}
 }
 

@@ -1,0 +1,96 @@
+package core
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// slowShard is a shard of two nodes, some of whose disks are slow, with one client that writes.
+type slowShard struct {
+	*testGroup
+	// waited is how long the client has waited in all.
+	waited time.Duration
+	// changes counts the changes of the primary or of the in-sync set.
+	changes int
+}
+
+// run lets the client write for a time, while each sync of the slow nodes takes syncTime. That is
+// too short for a stall.
+func (s *slowShard) run(length, syncTime time.Duration, slow ...int) {
+	const tick, offset = 50 * time.Millisecond, 300 * time.Millisecond
+	s.prompt, s.slow = false, true
+	syncing := make([]uint64, len(s.nodes))
+	var writer *harness
+	for now := time.Duration(0); now < length; now += tick {
+		before := s.ownShard(0)
+		if writer == nil {
+			writer = s.nodes[s.primary()]
+			writer.send(0, request("SET", "a", "1"))
+		}
+		s.settle()
+		for i, h := range s.nodes {
+			if !slices.Contains(slow, i) {
+				h.persistData()
+			} else if now%syncTime == time.Duration(i)*offset {
+				if syncing[i] > 0 {
+					h.step(&Persisted{Log: DataLog, Position: syncing[i]})
+				}
+				syncing[i] = uint64(len(h.data))
+			}
+		}
+		s.advance(tick)
+		if writer.take(0) == "" {
+			s.waited += tick
+		} else {
+			writer = nil
+		}
+		if s.ownShard(0).Revision != before.Revision {
+			s.changes++
+		}
+	}
+}
+
+func TestShardGoesOnWithoutASlowMember(t *testing.T) {
+	t.Parallel()
+	const length = time.Minute
+	syncTimes := map[string]time.Duration{settings.FsyncEverySecond: 1400 * time.Millisecond, settings.FsyncAlways: 700 * time.Millisecond}
+	for policy, syncTime := range syncTimes {
+		for _, test := range []struct {
+			name, setting string
+			slow          []int
+			// The shard ends with this primary and this many in-sync members, after so many changes.
+			primary, inSync, changes int
+		}{
+			{"replica", "", []int{1}, 0, 1, 1},
+			{"primary", "", []int{0}, 1, 1, 2},
+			{"both", "", []int{0, 1}, 0, 2, 0},
+			{"needed replica", "min-replicas-to-write 1", []int{1}, 0, 2, 0},
+			{"needed primary", "min-in-sync 2", []int{0}, 0, 2, 0},
+			{"replica that no write waits for", "replication-ack async", []int{1}, 0, 2, 0},
+		} {
+			t.Run(policy+"/"+test.name, func(t *testing.T) {
+				s := &slowShard{testGroup: newReplicatedGroup(t, func() Options { return dataOptions(policy) })}
+				if test.setting != "" {
+					s.must(0, "CONFIG SET "+test.setting, replyOK)
+				}
+				s.run(length, syncTime, test.slow...)
+				if shard := s.ownShard(0); s.primary() != test.primary || len(shard.InSync) != test.inSync || s.changes != test.changes {
+					t.Fatalf("after %d changes the shard is %+v\n%s", s.changes, shard, strings.Join(s.nodes[0].logLines, "\n"))
+				}
+				if test.changes == 0 {
+					return
+				}
+				if s.waited > length/8 {
+					t.Errorf("writes have waited for %v", s.waited)
+				}
+				if s.run(length, syncTime); len(s.ownShard(0).InSync) != 2 {
+					t.Error("the member has not rejoined, although its disk has recovered")
+				}
+			})
+		}
+	}
+}
