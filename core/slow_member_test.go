@@ -57,7 +57,7 @@ func (s *slowShard) run(length, syncTime time.Duration, slow ...int) {
 func TestShardGoesOnWithoutASlowMember(t *testing.T) {
 	t.Parallel()
 	const length = time.Minute
-	syncTimes := map[string]time.Duration{settings.FsyncEverySecond: 1400 * time.Millisecond, settings.FsyncAlways: 700 * time.Millisecond}
+	syncTimes := map[string]time.Duration{settings.FsyncEverySecond: 1400 * time.Millisecond, settings.FsyncAlways: 450 * time.Millisecond}
 	for policy, syncTime := range syncTimes {
 		for _, test := range []struct {
 			name, setting string
@@ -73,7 +73,13 @@ func TestShardGoesOnWithoutASlowMember(t *testing.T) {
 			{"replica that no write waits for", "replication-ack async", []int{1}, 0, 2, 0},
 		} {
 			t.Run(policy+"/"+test.name, func(t *testing.T) {
-				s := &slowShard{testGroup: newReplicatedGroup(t, func() Options { return dataOptions(policy) })}
+				s := &slowShard{testGroup: newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })}
+				s.prompt = true
+				s.pass(12) // forgets the syncs that were overdue while the shard formed
+				for i, h := range s.nodes[:2] {
+					s.must(i, "CONFIG SET appendfsync "+policy, replyOK)
+					h.logLines = nil
+				}
 				if test.setting != "" {
 					s.must(0, "CONFIG SET "+test.setting, replyOK)
 				}

@@ -22,14 +22,16 @@ const (
 	// A member is slow if at least slowWaits waits have taken slowBeats in all. One outage, however
 	// long, says nothing about the next.
 	slowWaits, slowBeats = 3, 8
-	// promptBeats is the most that writes may have waited for a prompt member.
-	promptBeats = 2
+	// A member is prompt if it has let at most promptBeats whole beats pass without progress. That is
+	// far from slow, so that chance does not decide between two members with the same disks.
+	promptBeats = 3
 )
 
 // health records when writes have waited for a member.
 type health struct {
-	// waited has a bit for each beat of the window, the latest in the lowest.
-	waited uint64
+	// waited has a bit for each beat of the window, the latest in the lowest. It is set during a wait
+	// that counts, and that of missed for any whole beat without progress.
+	waited, missed uint64
 	// idle counts the beats in which the member has had entries to store, since it last stored one.
 	idle int
 }
@@ -37,11 +39,15 @@ type health struct {
 // onBeat advances the window. owes says whether the member has entries to store.
 func (h *health) onBeat(owes bool) {
 	h.idle = countWhile(owes, h.idle)
-	h.waited <<= 1
+	const window = 1<<windowBeats - 1
+	h.waited = h.waited << 1 & window
+	h.missed = h.missed << 1 & window
+	if h.idle > 1 {
+		h.missed |= 1
+	}
 	if h.idle >= waitBeats {
 		h.waited |= 1<<(waitBeats-1) - 1 // the beats since the first that saw the wait
 	}
-	h.waited &= 1<<windowBeats - 1
 }
 
 func (h *health) onProgress() { h.idle = 0 }
@@ -51,7 +57,7 @@ func (h *health) slow() bool {
 	return waits >= slowWaits && bits.OnesCount64(h.waited) >= slowBeats
 }
 
-func (h *health) prompt() bool { return bits.OnesCount64(h.waited) <= promptBeats }
+func (h *health) prompt() bool { return bits.OnesCount64(h.missed) <= promptBeats }
 
 // maxPromptBytes is the most that a replica is expected to receive and store within a beat.
 const maxPromptBytes = 1 << 20

@@ -12,12 +12,12 @@ func TestWhichWaitsMakeAMemberSlow(t *testing.T) {
 		beats string
 		slow  bool
 	}{
-		"repeated waits":           {strings.Repeat("wwww...", 3), true},
-		"waits without a pause":    {strings.Repeat("+www", 3), true},
-		"waits that have passed":   {strings.Repeat("wwww...", 3) + strings.Repeat(".", windowBeats), false},
-		"one outage":               {strings.Repeat("w", windowBeats), false},
-		"a steady queue":           {strings.Repeat("+", windowBeats), false},
-		"a round trip of 2 beats":  {strings.Repeat("+w", windowBeats), false},
+		"repeated waits":            {strings.Repeat("wwww...", 3), true},
+		"waits without a pause":     {strings.Repeat("+www", 3), true},
+		"waits that have passed":    {strings.Repeat("wwww...", 3) + strings.Repeat(".", windowBeats), false},
+		"one outage":                {strings.Repeat("w", windowBeats), false},
+		"a steady queue":            {strings.Repeat("+", windowBeats), false},
+		"a round trip of 2 beats":   {strings.Repeat("+w", windowBeats), false},
 		"a short wait now and then": {strings.Repeat("www..............", 9), false},
 	} {
 		var h health
