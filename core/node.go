@@ -23,6 +23,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/shared"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
@@ -72,6 +73,7 @@ type Node struct {
 	blocking  blocking.Table
 	scripts   scripting.Runner
 	stopwatch stopwatch.Stopwatch
+	waits     waits.Meter
 	info      info.Reporter
 
 	// Keys and persistence.

@@ -1,6 +1,8 @@
 package core
 
 import (
+	"time"
+
 	"github.com/ember-cluster/ember/core/internal/batch"
 	"github.com/ember-cluster/ember/core/internal/blocking"
 	"github.com/ember-cluster/ember/core/internal/clients"
@@ -19,6 +21,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/shared"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/waits"
 )
 
 // This file connects the parts of Node, which are listed in node.go.
@@ -40,8 +43,10 @@ func (n *Node) connectParts() {
 	n.migration.MakeRoom = n.makeRoomForImport
 	n.migration.InSnapshot = n.exports.Needs
 	n.access = newAccess(&n.options, &n.settings)
+	n.waits = waits.New(e)
+	n.out.Waited = func(took time.Duration) { n.waits.RecordReply(n.store.Commits.LastStored, took) }
 	n.clients = clients.NewTable(e, clientHost{n}, n.access.users, clients.Options{
-		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread,
+		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread, Waits: &n.waits,
 		SentinelPorts: [2]uint16{o.SentinelPort, o.TLSSentinelPort},
 	})
 	n.batch = batch.New(e, &n.clients, &n.slots.Owned, o.Names)
@@ -63,7 +68,7 @@ func (n *Node) connectParts() {
 	})
 	n.info = info.New(e, info.Parts{
 		Clients: &n.clients, Batch: &n.batch, Blocking: &n.blocking, Scripts: &n.scripts,
-		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement, Exports: &n.exports,
+		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement, Exports: &n.exports, Waits: &n.waits,
 	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued, Unread: o.Unread})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
 	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, Memory: &n.memory})

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -24,19 +25,34 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 	switch reason {
 	case clients.HeldByPause: // a change of the configuration may redirect the command
 		changes := n.slots.Updates + n.memory.CatchUps
-		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.StatusChanges, Changes: changes}
+		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.StatusChanges, Changes: changes, Cause: h.pauseCause()}
 	case clients.HeldByConfig:
-		return clients.Condition{Changes: n.slots.Updates}
+		return clients.Condition{Changes: n.slots.Updates, Cause: waits.Configuration}
 	case clients.HeldByMigration:
-		return clients.Condition{Over: !n.blockedSlots.any(), Changes: n.blockedSlots.changes}
+		return clients.Condition{Over: !n.blockedSlots.any(), Changes: n.blockedSlots.changes, Cause: waits.Migration}
 	case clients.HeldByValue:
-		return clients.Condition{Over: n.exports.Len() == 0, Changes: n.exports.Rounds}
+		return clients.Condition{Over: n.exports.Len() == 0, Changes: n.exports.Rounds, Cause: waits.Snapshot}
 	case clients.HeldByScript:
-		return clients.Condition{Over: !n.scripts.Suspended()}
+		return clients.Condition{Over: !n.scripts.Suspended(), Cause: waits.Script}
 	case clients.HeldByYield:
 		return clients.Condition{Over: true}
 	}
 	panic(fmt.Sprintf("core: hold %b has no condition", reason))
+}
+
+// pauseCause returns which of the reasons for clients.HeldByPause applies.
+func (h clientHost) pauseCause() waits.Cause {
+	switch status := &h.node.store.Status; {
+	case h.node.pause.mode != notPaused:
+		return waits.Pause
+	case status.BacklogFull:
+		return waits.Disk
+	case status.LeaseLost:
+		return waits.Lease
+	case status.WritesPaused:
+		return waits.Replica
+	}
+	return waits.Eviction
 }
 
 // mayPostpone reports whether postpone could hold the client's next command.

@@ -56,7 +56,8 @@ type latencySample struct {
 
 const maxLatencySamples = 160
 
-func (s *Statistics) recordLatency(name string, wall int64, duration time.Duration) {
+// RecordLatency adds a sample to a LATENCY event. wall is in Unix milliseconds.
+func (s *Statistics) RecordLatency(name string, wall int64, duration time.Duration) {
 	at, found := s.findEvent(name)
 	if !found {
 		s.events = slices.Insert(s.events, at, latencyEvent{name: name})

@@ -174,7 +174,7 @@ func (s *Statistics) recordSpike(e *Execution, settings *settings.Settings) {
 	if e.Row.Flags.Has(Fast) {
 		event = "fast-command"
 	}
-	s.recordLatency(event, e.Wall, e.Duration)
+	s.RecordLatency(event, e.Wall, e.Duration)
 }
 
 // Rejected counts a command that was refused before it ran. spec is nil for an unknown command.

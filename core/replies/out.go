@@ -55,6 +55,9 @@ type Out struct {
 	// Answered, unless nil, is set to true whenever a promised reply is completed, so that the node
 	// releases the reply in the same step.
 	Answered *bool
+	// Waited, unless nil, is called with the time for which a reply has waited for the Gate, when it
+	// is sent.
+	Waited func(time.Duration)
 	// Sizes repeats two figures of each open client by its ClientID, so that INFO need not visit
 	// the clients.
 	Sizes struct{ Parked, LargestSent tally.Tally }
@@ -145,6 +148,10 @@ func (o *Out) Flush() {
 func (o *Out) parkWritten(q *Queue) {
 	r := &Reply{ready: true, waitPosition: q.Until, read: q.Read}
 	r.bytes = r.short[:0]
+	if len(q.waiting) == 0 || q.waiting[0].timed { // otherwise it waits for a promised reply or a push
+		r.timed = true
+		r.parkedAt = o.at.Now
+	}
 	from := o.written
 	if o.attached > 0 {
 		r.bytes = make([]byte, 0, o.Unsent())
@@ -273,6 +280,9 @@ func (o *Out) List(q *Queue) {
 func (o *Out) Release(q *Queue) (empty bool) {
 	for len(q.waiting) > 0 && o.sendable(q.waiting[0]) {
 		o.marks.Hit(marks.ParkedReplySent)
+		if r := q.waiting[0]; r.timed && o.Waited != nil {
+			o.Waited(o.at.Now - r.parkedAt)
+		}
 		bytes := q.waiting[0].bytes
 		q.waiting[0] = nil
 		if len(q.waiting) == 1 {

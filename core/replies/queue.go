@@ -111,13 +111,17 @@ func (q *Queue) AnswerInParts(r *Reply, until uint64, parts [][]byte) {
 type Reply struct {
 	// ready is set once bytes is complete.
 	ready bool
+	// reads is set if read must be determined when the reply becomes ready.
+	reads bool
+	// timed is set if the reply waits only for the Gate.
+	timed bool
 	// waitPosition is the log position that must be committed first.
 	waitPosition uint64
 	// read is the time of the read that the reply reveals, like Queue.Read.
 	read time.Duration
-	// reads is set if read must be determined when the reply becomes ready.
-	reads bool
-	bytes []byte
+	// parkedAt is when the reply began to wait, if timed is set.
+	parkedAt time.Duration
+	bytes    []byte
 	// short backs bytes if they fit, as the replies to most writes do.
 	short [14]byte
 	// muted is set if the client has turned the promised reply off with CLIENT REPLY.

@@ -64,6 +64,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replicas of {{ $labels.instance }} keep leaving the in-sync set. Its log says why."
+      - alert: EmberMemberSlow
+        expr: avg_over_time(ember_member_slow[5m]) > 0.3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.address }} is slow to store the writes of {{ $labels.instance }}. Check its disk and its CPU."
       - alert: EmberLastVoterMajority
         expr: ember_cluster_failed_voters > 0 and ember_cluster_voters - ember_cluster_failed_voters - 1 <= ember_cluster_voters / 2
         for: 5m
@@ -81,6 +87,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot write to its disk."
+      - alert: EmberDiskNearlyFull
+        expr: ember_disk_free_bytes / ember_disk_size_bytes < 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is over 90% full."
       - alert: EmberMemoryNearLimit
         # A cache is meant to be full, and so are its replicas.
         expr: ember_memory_used_bytes / (ember_memory_max_bytes > 0) > 0.9 unless ember_evictable_keys > 0

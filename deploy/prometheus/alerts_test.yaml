@@ -114,3 +114,23 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations: {summary: "A node has the wrong cluster secret, or another host sends to the bus port of bad."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'ember_member_slow{instance="primary", address="bad"}', values: 1x20}
+      - {series: 'ember_member_slow{instance="primary", address="good"}', values: 0x15 1 0x4}
+      - {series: 'ember_disk_free_bytes{instance="bad"}', values: 5x20}
+      - {series: 'ember_disk_size_bytes{instance="bad"}', values: 100x20}
+      - {series: 'ember_disk_free_bytes{instance="good"}', values: 50x20}
+      - {series: 'ember_disk_size_bytes{instance="good"}', values: 100x20}
+    alert_rule_test:
+      - alertname: EmberMemberSlow
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {instance: primary, address: bad, severity: warning}
+            exp_annotations: {summary: "bad is slow to store the writes of primary. Check its disk and its CPU."}
+      - alertname: EmberDiskNearlyFull
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations: {summary: "The disk of bad is over 90% full."}

@@ -68,19 +68,24 @@ func checkAlertRules(t *testing.T, d *deployment) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	dashboard, err := os.ReadFile(deployDir + "grafana/why-is-it-slow.json")
+	if err != nil {
+		t.Fatal(err)
+	}
 	manual, err := os.ReadFile(deployDir + "../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, _ := strings.Cut(string(manual), "\n## Metrics\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	for text, metrics := range map[string]string{string(rules): primary, section: all} {
+	for text, metrics := range map[string]string{string(rules): primary, string(dashboard): all, section: all} {
 		names := regexp.MustCompile(`\bember_\w+`).FindAllString(text, -1)
 		if len(names) == 0 {
 			t.Errorf("no metric is named in:\n%s", text)
 		}
 		for _, name := range names {
-			if !strings.Contains(metrics, "# TYPE "+name+" ") {
+			family := strings.TrimSuffix(strings.TrimSuffix(name, "_sum"), "_bucket") // of a histogram
+			if !strings.Contains(metrics, "# TYPE "+family+" ") {
 				t.Errorf("there is no metric %s", name)
 			}
 		}

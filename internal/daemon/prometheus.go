@@ -48,6 +48,7 @@ func (c nodeCollector) Collect(out chan<- prometheus.Metric) {
 	if err == nil {
 		sink(out).addState(s)
 		sink(out).addCommands(&s.Statistics)
+		sink(out).addWaits(s.Info)
 	}
 }
 
@@ -57,6 +58,9 @@ func (m *infoMetric) parse(text string) (float64, bool) {
 		return oneIf(text == m.is), text != ""
 	}
 	value, err := strconv.ParseFloat(text, 64)
+	if strings.HasSuffix(m.field, "_usec") {
+		value /= microsecondsPerSecond
+	}
 	return value, err == nil
 }
 

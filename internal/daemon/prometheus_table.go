@@ -51,6 +51,12 @@ var infoMetrics = []infoMetric{
 
 	{"aof_last_write_status", "err", "disk_failed", "1 while a log cannot be written."},
 	{"aof_current_size", "", "data_log_bytes", "Size of the data log."},
+	{"aof_fsyncs", "", "fsyncs_total", "Syncs of the data log."},
+	{"aof_fsync_usec", "", "fsync_seconds_total", "Time spent in syncs of the data log, and in removing its old files."},
+	{"aof_delayed_fsync", "", "slow_fsyncs_total", "Syncs of the data log that took over a second."},
+	{"disk_free_bytes", "", "disk_free_bytes", "Free space of the file system that has the node's directory."},
+	{"disk_total_bytes", "", "disk_size_bytes", "Size of that file system."},
+	{"aof_rewrite_in_progress", "", "data_log_rewrite_in_progress", "1 while the data log is rewritten."},
 	{"aof_rewrites", "", "data_log_rewrites_total", "Rewrites of the data log."},
 	{"current_cow_size", "", "snapshot_buffer_bytes", "Old values that running backups and saves have yet to send."},
 	{"rdb_last_bgsave_status", "err", "last_save_failed", "1 if the last save failed."},

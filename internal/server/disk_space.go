@@ -4,10 +4,12 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
 )
 
 // measureInterval is how often the node learns the free space of its disk. In between it counts
@@ -68,6 +70,7 @@ func (s *Server) reportDiskSpace(wasReached bool, reserve *reserveState) bool {
 	if !ok {
 		return true
 	}
+	s.diskSpace.Store(new(space))
 	if diskIsFull(space) { // the node may begin a rewrite, and gets the room when a write fails
 		space.Free += ballast{s.config.Dir}.held()
 	}
@@ -85,6 +88,18 @@ func (s *Server) reportDiskSpace(wasReached bool, reserve *reserveState) bool {
 		}
 	})
 	return true
+}
+
+// diskFields returns the latest measurement for INFO persistence, if there is one.
+func (s *Server) diskFields() []command.Field {
+	space := s.diskSpace.Load()
+	if space == nil {
+		return nil
+	}
+	return []command.Field{
+		{Name: "disk_free_bytes", Value: strconv.FormatInt(space.Free, 10)},
+		{Name: "disk_total_bytes", Value: strconv.FormatInt(space.Total, 10)},
+	}
 }
 
 // diskMeasure returns the space of the file system that has a directory, or false if it is unknown.

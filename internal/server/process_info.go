@@ -19,7 +19,7 @@ func (s *Server) processInfo(section string) []command.Field {
 			{Name: "availability_zone", Value: string(s.config.AvailabilityZone)},
 		}, append(s.readinessFields(), s.certificates.fields(time.Now())...)...)
 	case "persistence":
-		return s.loop.logs[core.DataLog].Info()
+		return append(s.loop.logs[core.DataLog].Info(), s.diskFields()...)
 	case "cpu":
 		return cpuFields()
 	}

@@ -35,6 +35,8 @@ type Server struct {
 	bootIDFile string
 	// measureDisk is the function of that name. Tests replace it.
 	measureDisk diskMeasure
+	// diskSpace is its latest result, or nil.
+	diskSpace atomic.Pointer[core.DiskMeasured]
 
 	loop *loop
 	// log writes to options.Log through limiter.

@@ -74,7 +74,8 @@ var dependencies = []row{
 
 	// The components of core.Node. Each may import the packages above, and the listed components.
 	{packages: "core/internal/env", ours: component()},
-	{packages: "core/internal/clients", ours: component("env")},
+	{packages: "core/internal/waits", ours: component("env")},
+	{packages: "core/internal/clients", ours: component("env", "waits")},
 	{packages: "core/internal/eviction", ours: component("env", "clients")},
 	{packages: "core/internal/export", ours: component("env", "clients")},
 	{packages: "core/internal/ownership", ours: component("env")},
@@ -88,7 +89,7 @@ var dependencies = []row{
 	{packages: "core/internal/scripting", ours: component("env", "clients", "library", "store")},
 	{packages: "core/internal/placement", ours: component("env", "store", "eviction")},
 	{packages: "core/internal/info", ours: component(
-		"env", "batch", "blocking", "clients", "eviction", "export", "placement", "save", "scripting", "slotlock", "store")},
+		"env", "batch", "blocking", "clients", "eviction", "export", "placement", "save", "scripting", "slotlock", "store", "waits")},
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},
 	{packages: "core/internal/shared", ours: component("env", "clients", "propose", "scripting")},
 	{packages: "core/internal/reshard", ours: component("env", "clients", "ownership", "propose", "roles", "scripting", "store")},

@@ -37,6 +37,7 @@ func (f findings) verdict() verdict {
 func diagnose(c *surveyedCluster) (f findings) {
 	for _, shard := range c.shards {
 		f.checkShard(shard)
+		f.checkSlowMembers(shard)
 		f.compareMembers(shard)
 	}
 	if unassigned := c.unassigned(); !unassigned.Empty() {
@@ -81,6 +82,27 @@ func (f *findings) checkShard(shard []*surveyedNode) {
 		f.add(down, primary, "%s owns the slots %s but has given their keys away.", primary, primary.field("cluster_missing_slots"))
 	case len(shard) > 1 && primary.number("ember_in_sync_replicas") == 0:
 		f.add(degraded, primary, "No replica of %s is in sync, so none can take over the slots %s.", primary, brief(primary.slots))
+	}
+}
+
+// checkSlowMembers names the members for which a primary's writes keep waiting.
+func (f *findings) checkSlowMembers(shard []*surveyedNode) {
+	primary := shard[0]
+	for i := range shard {
+		field := primary.field("ember_member" + strconv.Itoa(i))
+		at := slices.IndexFunc(shard, func(n *surveyedNode) bool { return strings.HasPrefix(field, "id="+n.id+",") })
+		if at < 0 || part(field, "slow") == 0 {
+			continue
+		}
+		switch member, percent := shard[at], part(field, "recent_wait_percent"); {
+		case member == primary:
+			f.add(atRisk, member, "The disk of %s is slow: its writes wait for it %d%% of the time.", member, percent)
+		case member.field("ember_in_sync") == "0":
+			f.add(atRisk, member, "%s is slow, so %s keeps it out of the in-sync set. Check its disk and its CPU.", member, primary)
+		default:
+			f.add(atRisk, member, "%s is slow: the writes of %s wait for it %d%% of the time. Check its disk and its CPU.",
+				member, primary, percent)
+		}
 	}
 }
 

@@ -110,6 +110,10 @@ func TestStatusFindsProblems(t *testing.T) {
 			c.set("b", "maxmemory:2000", "maxmemory_policy:volatile-lru", "ember_evictable_keys:5")
 		}, healthy, "is healthy"},
 		{func(c fakeCluster) {
+			c.set("a", "ember_member0:id=aa,recent_wait_percent=0,slow=0", "ember_member1:id=cc,recent_wait_percent=40,slow=1")
+		}, atRisk, "c:1 is slow: the writes of a:1 wait for it 40% of the time."},
+		{func(c fakeCluster) { c.set("a", "ember_member0:id=aa,recent_wait_percent=30,slow=1") }, atRisk, "The disk of a:1 is slow"},
+		{func(c fakeCluster) {
 			c.set("a", "cluster_placement_warnings:1", "cluster_placement_warning_0:one host")
 		}, atRisk, "Warnings:\n  One host."},
 		{func(c fakeCluster) { // the node that is asked first has an old configuration

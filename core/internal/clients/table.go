@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/tally"
+	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
@@ -30,6 +31,8 @@ type Host interface {
 
 // Options configure a table. core.Options and core.Limits document them.
 type Options struct {
+	// Waits records how long clients are held.
+	Waits         *waits.Meter
 	QueryBuffers  int
 	Queued        func(step.ClientID) int
 	Unread        func() int

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -51,6 +52,8 @@ type Condition struct {
 	Pause uint8
 	// Store counts the changes of the store's status, such as its role and its lease.
 	Store uint64
+	// Cause is what the wait is recorded under.
+	Cause waits.Cause
 }
 
 type wait struct {
@@ -58,15 +61,15 @@ type wait struct {
 	reason Hold
 	// under is the reason's condition when the wait began.
 	under Condition
-	// end is when the wait times out, or Never.
-	end time.Duration
+	// began is when the wait began, and end when it times out, or Never.
+	began, end time.Duration
 }
 
 // Hold holds a client for a listed reason, until end at the latest.
 func (t *Table) Hold(reason Hold, c *Client, end time.Duration) {
 	if c.Held&reason == 0 {
 		c.Held |= reason
-		t.waits = append(t.waits, wait{c, reason, t.host.Condition(reason), end})
+		t.waits = append(t.waits, wait{c, reason, t.host.Condition(reason), t.at.Now, end})
 	}
 }
 
@@ -102,6 +105,7 @@ func (t *Table) Retest() {
 		if w.reason == HeldByConfig || w.reason == HeldByMigration {
 			w.client.HasWaited = !changed
 		}
+		t.options.Waits.Record(w.under.Cause, t.at.Now-w.began)
 		w.client.Held &^= w.reason
 		released = append(released, w.client)
 		return true

@@ -36,7 +36,7 @@ func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 			fields = append(fields, command.Field{Name: "slave" + strconv.Itoa(i), Value: fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d",
 				replica.Node.Host, r.portOf(&replica.Node), state, replica.Offset, replica.Silence/time.Second)})
 		}
-		return fields
+		return r.appendMembers(fields)
 	}
 	primary, _ := r.cluster.State().Node(own.Primary)
 	machine := r.parts.Store.Replication()
@@ -61,6 +61,22 @@ func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 		fields = append(fields, seconds("master_link_down_since_seconds", machine.Silence(), true))
 	}
 	return append(fields, oneIf("ember_in_sync", machine.InSync()), number("ember_replica_lag", machine.KnownEnd()-status.Offset))
+}
+
+// appendMembers shows how long a primary's writes wait for each member of its shard.
+func (r *Reporter) appendMembers(fields []command.Field) []command.Field {
+	machine, first := r.parts.Store.Replication(), len(fields)
+	if machine == nil {
+		return fields
+	}
+	machine.EachHealth(func(id topology.NodeID, percent int, slow bool) {
+		node, _ := r.cluster.State().Node(id)
+		address := node.Host + ":" + strconv.Itoa(int(r.portOf(&node)))
+		value := fmt.Sprintf("id=%v,addr=%s,wait_usec=%d,recent_wait_percent=%d,slow=%s",
+			id, address, r.parts.Waits.Microseconds(id), percent, oneIf("", slow).Value)
+		fields = append(fields, command.Field{Name: "ember_member" + strconv.Itoa(len(fields)-first), Value: value})
+	})
+	return fields
 }
 
 // portOf returns a node's port of the same kind as the asking client's connection, if it has one.

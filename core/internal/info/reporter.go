@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replies"
@@ -54,6 +55,7 @@ type Parts struct {
 	Saves     *save.Saver
 	Placement *placement.Manager
 	Exports   *export.List
+	Waits     *waits.Meter
 }
 
 // Options are what a Reporter must know of core.Options.
@@ -106,7 +108,10 @@ func New(e *env.Env, parts Parts, options Options) Reporter {
 func (r *Reporter) SetSystemMemory(bytes uint64) { r.options.Process.SystemMemory = bytes }
 
 // ResetCounters makes INFO count from now (CONFIG RESETSTAT).
-func (r *Reporter) ResetCounters() { r.baseline = *r.counters }
+func (r *Reporter) ResetCounters() {
+	r.baseline = *r.counters
+	r.parts.Waits.Reset()
+}
 
 // Describe returns the sizes of a client's buffers, for CLIENT LIST.
 func (r *Reporter) Describe(s *session.Session) command.Buffers {

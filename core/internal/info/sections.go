@@ -29,6 +29,8 @@ func (r *Reporter) Append(fields []command.Field, section string) []command.Fiel
 		fields = r.appendReplication(fields)
 	case "cluster":
 		fields = r.appendCluster(fields)
+	case "waits": // not a section of INFO: a metric must exist before its first wait
+		fields = r.parts.Waits.Append(fields, true)
 	}
 	if process := r.options.Process.Info; process != nil {
 		fields = append(fields, process(section)...)
@@ -211,6 +213,7 @@ func (r *Reporter) appendStats(fields []command.Field) []command.Field {
 		number("cluster_bus_dropped", c.Bus.Dropped()-since.Bus.Dropped()),
 	}...)
 	fields = append(fields, r.replicationStats()...)
+	fields = r.parts.Waits.Append(fields, false)
 	if stats := r.options.Process.Stats; stats != nil {
 		fields = append(fields, stats()...)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // Commits moves the commit point, and gives up the replies whose writes will never reach it. A
@@ -26,6 +27,9 @@ import (
 // rewritten. A replica then leaves the in-sync set, and a primary commits nothing until it has
 // handed over or its log has recovered.
 type Commits struct {
+	// LastStored is the replica that the commit point has last waited for, or zero if that was the
+	// node's own disk. It explains the wait of the replies that are released now.
+	LastStored wire.NodeID
 	// machine is the store's, or nil.
 	machine *replication.Machine
 	// written is the last entry that the data log is known to have accepted.

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // This file passes what happens to the data log to the parts of the store, in the right order.
@@ -99,6 +100,7 @@ func (s *Store) Persisted(position uint64, written bool) {
 		s.synced = max(s.synced, position)
 	}
 	s.log.Persisted(position)
+	s.Commits.LastStored = wire.NodeID{}
 	s.watch.onPersisted(position, s.log.Kept())
 	s.entries.reportPersisted()
 	s.LinkLogs()

@@ -180,6 +180,8 @@ func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
 	}
 	if envelope.Sender == own.Primary {
 		s.Reads.onPrimaryMessage(envelope.Stamp, !isWhole(envelope))
+	} else {
+		s.Commits.LastStored = envelope.Sender
 	}
 	if s.Status.QuorumReads && len(s.replies.Waiting()) > 0 {
 		s.dirty.Replies = true

@@ -23,6 +23,7 @@ func (s *Store) report(event step.LogEvent) {
 	case step.InSyncLeft:
 		if s.placement.primary {
 			counts.InSyncRemovals++
+			s.Commits.LastStored = event.Node
 		}
 	}
 	s.at.Log(event)

@@ -41,6 +41,9 @@ type Log struct {
 	syncing bool
 	// delayed counts the syncs that took longer than SlowSync.
 	delayed int
+	// syncs counts the syncs that have ended, and syncTime is their duration in all.
+	syncs    int64
+	syncTime time.Duration
 	// slowReported is when Events.Slow was last called.
 	slowReported time.Time
 }
@@ -245,6 +248,7 @@ func (l *Log) Info() []command.Field {
 	return []command.Field{
 		{Name: "aof_pending_bio_fsync", Value: pending}, {Name: "aof_delayed_fsync", Value: fmt.Sprint(l.delayed)},
 		{Name: "aof_unsynced_bytes", Value: fmt.Sprint(l.machine.Unsynced())},
+		{Name: "aof_fsyncs", Value: fmt.Sprint(l.syncs)}, {Name: "aof_fsync_usec", Value: fmt.Sprint(l.syncTime.Microseconds())},
 	}
 }
 

@@ -277,5 +277,8 @@ func TestSyncsGoOnWhileSegmentsAreRemoved(t *testing.T) {
 		if first := p.Storage.First(); first != segments+1 {
 			t.Errorf("the log begins with record %d", first)
 		}
+		if spent := (command.Field{Name: "aof_fsync_usec", Value: "6000000"}); !slices.Contains(p.Info(), spent) {
+			t.Errorf("INFO has %v, want %v", p.Info(), spent)
+		}
 	})
 }

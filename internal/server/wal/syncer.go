@@ -62,6 +62,7 @@ func (l *Log) sync() {
 		return
 	}
 
+	began := l.now()
 	watch := time.AfterFunc(SlowSync, l.reportSlow)
 	outcome, err := logdriver.SyncAndRelease(l.Storage, removal)
 	watch.Stop()
@@ -69,6 +70,8 @@ func (l *Log) sync() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.syncing = false
+	l.syncs++
+	l.syncTime += l.now() - began
 	l.report(l.machine.EndSync(outcome, err))
 }
 

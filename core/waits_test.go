@@ -1,0 +1,72 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+func TestWaitsAreRecordedByCause(t *testing.T) {
+	const wait = 300 * time.Millisecond
+	write := func(g *testGroup) { g.expect(0, "SET a 1", "") }
+	for cause, waitFor := range map[string]func(*testGroup){
+		"replica": func(g *testGroup) {
+			pass := g.hangDisks(1)
+			write(g)
+			pass(wait)
+			g.nodes[1].persistData()
+		},
+		"disk": func(g *testGroup) {
+			pass := g.hangDisks(0)
+			write(g)
+			pass(wait)
+			g.nodes[0].persistData()
+		},
+		"pause": func(g *testGroup) {
+			g.must(0, "CLIENT PAUSE 300 WRITE", replyOK)
+			write(g)
+			g.advance(wait)
+		},
+	} {
+		t.Run(cause, func(t *testing.T) {
+			g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+			g.prompt = true
+			g.must(0, "CONFIG SET appendfsync always", replyOK)
+			g.must(1, "CONFIG SET appendfsync always", replyOK)
+			primary := g.nodes[0]
+			primary.open(9)
+			g.must(0, "CONFIG SET latency-monitor-threshold 100", replyOK)
+			g.must(0, "CONFIG RESETSTAT", replyOK)
+			waitFor(g)
+			if g.settle(); primary.take(0) != replyOK {
+				t.Fatal("the write still waits")
+			}
+			field := primary.infoField("ember_wait_" + cause)
+			if !strings.HasPrefix(field, "count=1,usec=300000,") || !strings.Contains(field, "le_250000=0,le_1000000=1") {
+				t.Errorf("the waits are %q", field)
+			}
+			if got := g.do(0, "LATENCY LATEST"); !strings.HasPrefix(got, "*1\r\n") || !strings.Contains(got, "wait-"+cause) {
+				t.Errorf("LATENCY LATEST is %q", got)
+			}
+			for i, own := range []string{"disk", "replica"} {
+				field := primary.infoField(fmt.Sprint("ember_member", i))
+				if !strings.Contains(field, g.nodes[i].node.ID().String()) || strings.Contains(field, "wait_usec=300000,") != (cause == own) {
+					t.Errorf("member %d is %q", i, field)
+				}
+			}
+		})
+	}
+}
+
+// A client that blocks on a key waits because it wants to.
+func TestBlockingIsNoWait(t *testing.T) {
+	g := newUnreplicatedGroup(t, testOptions)
+	g.expect(0, "BLPOP list 1", "")
+	g.pass(2)
+	if got := g.nodes[0].take(0) + g.do(0, "INFO stats"); !strings.HasPrefix(got, "*-1") || strings.Contains(got, "ember_wait_") {
+		t.Errorf("got %q", got)
+	}
+}
