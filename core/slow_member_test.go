@@ -62,7 +62,8 @@ func TestShardGoesOnWithoutASlowMember(t *testing.T) {
 		for _, test := range []struct {
 			name, setting string
 			slow          []int
-			// The shard ends with this primary and this many in-sync members, after so many changes.
+			// The shard ends with this primary and this many in-sync members, after so many
+			// changes.
 			primary, inSync, changes int
 		}{
 			{"replica", "", []int{1}, 0, 1, 1},

@@ -70,8 +70,8 @@ type Machine struct {
 	// MakeRoom evicts keys if the node is over its memory limit, and reports false if that does not
 	// help. Optional: without it an atomic migration is accepted whatever its size.
 	MakeRoom func() bool
-	// InSnapshot reports whether a snapshot has yet to write keys of some slots. An atomic migration
-	// waits for that before it freezes them. Optional.
+	// InSnapshot reports whether a snapshot has yet to write keys of some slots. An atomic
+	// migration waits for that before it freezes them. Optional.
 	InSnapshot func(slotset.Set) bool
 	at         Clock
 	// self and boot identify the node and its boot, and state is the current configuration.

@@ -22,15 +22,15 @@ const (
 	// A member is slow if at least slowWaits waits have taken slowBeats in all. One outage, however
 	// long, says nothing about the next.
 	slowWaits, slowBeats = 3, 8
-	// A member is prompt if it has let at most promptBeats whole beats pass without progress. That is
-	// far from slow, so that chance does not decide between two members with the same disks.
+	// A member is prompt if it has let at most promptBeats whole beats pass without progress. That
+	// is far from slow, so that chance does not decide between two members with the same disks.
 	promptBeats = 3
 )
 
 // health records when writes have waited for a member.
 type health struct {
-	// waited has a bit for each beat of the window, the latest in the lowest. It is set during a wait
-	// that counts, and that of missed for any whole beat without progress.
+	// waited has a bit for each beat of the window, the latest in the lowest. It is set during a
+	// wait that counts, and that of missed for any whole beat without progress.
 	waited, missed uint64
 	// idle counts the beats in which the member has had entries to store, since it last stored one.
 	idle int

@@ -7,7 +7,8 @@ import (
 )
 
 func TestWhichWaitsMakeAMemberSlow(t *testing.T) {
-	// Each character is a beat: w if the member owes entries, + if it does but has just stored some.
+	// Each character is a beat: w if the member owes entries, + if it does but has just stored
+	// some.
 	for name, test := range map[string]struct {
 		beats string
 		slow  bool

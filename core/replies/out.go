@@ -55,8 +55,8 @@ type Out struct {
 	// Answered, unless nil, is set to true whenever a promised reply is completed, so that the node
 	// releases the reply in the same step.
 	Answered *bool
-	// Waited, unless nil, is called with the time for which a reply has waited for the Gate, when it
-	// is sent.
+	// Waited, unless nil, is called with the time for which a reply has waited for the Gate, when
+	// it is sent.
 	Waited func(time.Duration)
 	// Sizes repeats two figures of each open client by its ClientID, so that INFO need not visit
 	// the clients.

@@ -137,8 +137,8 @@ func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
 	}
 }
 
-// clientWork counts the work that a rewrite would delay, and by which it is paced. On a replica that
-// includes the primary's writes, because their replies wait for it.
+// clientWork counts the work that a rewrite would delay, and by which it is paced. On a replica
+// that includes the primary's writes, because their replies wait for it.
 func (s *Store) clientWork() uint64 {
 	if s.Status.Replica() {
 		return s.counters.Commands + s.counters.Changes
