@@ -106,6 +106,8 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 		return true, h.node.store.Receive(message, reliable)
 	case message.Kind == wire.KindSentinel:
 		return true, h.node.sentinel.receiveHello(message)
+	case message.Kind == wire.KindClock:
+		return true, h.node.placement.Clocks.Receive(message)
 	case message.Kind == wire.KindOffset:
 		return true, h.node.store.Offsets.Receive(message)
 	}

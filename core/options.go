@@ -114,6 +114,9 @@ type Options struct {
 	// ShareOffsets makes a primary send its replication offset to the nodes of other shards, for
 	// CLUSTER SHARDS.
 	ShareOffsets bool
+	// ShareClocks makes a node send its wall time to the other members. They then warn if it is
+	// ahead, and move no slot to it if it is far ahead.
+	ShareClocks bool
 	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
 	// It tells the user how to get a cluster, and must be one line.
 	NoClusterHint string

@@ -37,7 +37,8 @@ func (n *Node) connectParts() {
 	}
 	n.slots = roles.New(n.cluster, &n.view)
 	n.migration = n.reshard.Init(e, migrationHost{n}, reshard.Parts{
-		Roles: &n.slots, View: &n.view, Clients: &n.clients, Proposer: &n.proposer,
+		Clocks: &n.placement.Clocks,
+		Roles:  &n.slots, View: &n.view, Clients: &n.clients, Proposer: &n.proposer,
 		Upgrade: &n.upgrade, Store: &n.store, Scripts: &n.scripts,
 	})
 	n.migration.MakeRoom = n.makeRoomForImport
@@ -71,7 +72,7 @@ func (n *Node) connectParts() {
 		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement, Exports: &n.exports, Waits: &n.waits,
 	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued, Unread: o.Unread})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
-	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, Memory: &n.memory})
+	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, ShareClocks: o.ShareClocks, Memory: &n.memory})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
 	n.proposer = propose.New(e, &n.clients, &n.upgrade, &n.store, &n.scripts)
 	n.shared = shared.New(e, &n.clients, &n.proposer, &n.scripts, &n.access)

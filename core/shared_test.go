@@ -178,7 +178,7 @@ func TestTransactionChangesSharedValues(t *testing.T) {
 	c, before := s.address(), s.nodes[s.primary].node.State().Version
 	c.ask("MULTI, CONFIG GET timeout, CONFIG SET timeout 9, CONFIG GET timeout, SET a 1, CONFIG SET maxmemory much, " +
 		"ACL SETUSER app on >p, ACL SETUSER app +ping, ACL SETUSER gone, ACL DELUSER gone, ACL USERS")
-	c.expect("EXEC", "timeout 0") // the beginning of the reply
+	c.expect("EXEC", "timeout 0")                                            // the beginning of the reply
 	s.address().expect("CONFIG GET timeout, ACL USERS", "timeout 0 default") // nothing is committed yet
 	s.run(200 * time.Millisecond)
 	c.expectAmong("", "+OK timeout 9 +OK -ERR CONFIG SET failed", "+OK +OK +OK :1 app default")

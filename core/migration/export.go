@@ -196,6 +196,15 @@ func Committed(state *topology.State, record *topology.Migration) bool {
 	return listed.Committed || state.Placement(first).Home.Shard == record.Target
 }
 
+// refusalOfTarget returns why an export must not go on, or "". The node's reason may be outdated
+// until the target has answered, and comes too late once the commit may have been proposed.
+func (m *Machine) refusalOfTarget(e *export) string {
+	if m.TargetRefusal == nil || e.targetBoot == 0 || e.phase == committing {
+		return ""
+	}
+	return m.TargetRefusal(e.target)
+}
+
 // advanceExport is Advance for one export.
 func (m *Machine) advanceExport(e *export) {
 	switch {
@@ -207,6 +216,10 @@ func (m *Machine) advanceExport(e *export) {
 		return
 	case m.Unusable.Overlaps(e.record.Slots):
 		m.fail(e, "The source does not have the keys of some slots")
+		return
+	}
+	if refusal := m.refusalOfTarget(e); refusal != "" {
+		m.fail(e, refusal)
 		return
 	}
 	m.copy(e)

@@ -40,12 +40,14 @@ const (
 	KindSentinel Kind = 13
 	// KindScript carries a cached script from a deposed primary to its successor.
 	KindScript Kind = 14
+	// KindClock carries a node's wall time to another member.
+	KindClock Kind = 15
 )
 
 var kindNames = [...]string{
 	KindGossip: "gossip", KindPublish: "publish", KindConsensus: "consensus", KindConfiguration: "configuration", KindMeet: "meet", KindSlot: "slot",
 	KindDiscovery: "whereabouts", KindAddressed: "consensus", KindMigration: "migration", KindReplication: "replication", KindLibrary: "library",
-	KindOffset: "offset", KindSentinel: "sentinel", KindScript: "script",
+	KindOffset: "offset", KindSentinel: "sentinel", KindScript: "script", KindClock: "clock",
 }
 
 // String returns the kind's name.

@@ -44,7 +44,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.Parameters = c.Parameters(clientPort, busPort)
 	options.Process = processOptions(c)
 	options.Process.SystemMemory, options.MemoryLimit = host.SystemMemory, host.MemoryLimit
-	options.News, options.ShareOffsets = true, true
+	options.News, options.ShareOffsets, options.ShareClocks = true, true, true
 	options.System = systemBootID(s.bootIDFile)
 	options.Allocated, options.PurgeMemory = host.Allocated, host.PurgeMemory
 	options.CollectGarbage = host.CollectGarbage

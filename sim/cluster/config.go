@@ -111,6 +111,8 @@ type Config struct {
 	SmallCollections bool
 	// ShareOffsets is core.Options.ShareOffsets.
 	ShareOffsets bool
+	// ShareClocks is core.Options.ShareClocks.
+	ShareClocks bool
 	// Scale makes all size thresholds small; see points.Scale. It also applies to the backlogs,
 	// windows and frames of replication and raft.
 	Scale int

@@ -44,6 +44,7 @@ func (c *Config) savesDumps() bool { return c.SavePoint > 0 && c.AppendFsync == 
 
 func (c *Cluster) beforeStart(options *core.Options) {
 	options.ShareOffsets = c.Config.ShareOffsets
+	options.ShareClocks = c.Config.ShareClocks
 	c.features.watchBoot(options)
 	if c.Customize != nil {
 		c.Customize(options)

@@ -109,7 +109,7 @@ func (c *Config) groups() []group {
 			duration("node-timeout", &c.NodeTimeout), duration("election-timeout", &c.ElectionTimeout), flag("hasty-proposals", &c.HastyProposals),
 			duration("hold-upgrade", &c.HoldUpgrade), integer("inherited-open-slot", &c.InheritedOpenSlot), integer("inherited-migration", &c.InheritedMigration),
 			integer("held-format", &c.HeldFormat),
-			integer("databases", &c.Databases), flag("share-offsets", &c.ShareOffsets),
+			integer("databases", &c.Databases), flag("share-offsets", &c.ShareOffsets), flag("share-clocks", &c.ShareClocks),
 			integer("disk-size", &c.DiskSize),
 			integer("record-bytes", &c.RecordBytes), integer("shutdown-timeout", &c.ShutdownTimeout), integer("save-point", &c.SavePoint),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),

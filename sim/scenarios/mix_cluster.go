@@ -188,6 +188,7 @@ func (m *mix) drawReplicas() {
 // drawReplicationSettings draws what reads and writes wait for, and gives the members of a shard
 // different fsync policies in some runs.
 func (m *mix) drawReplicationSettings() {
+	m.config.ShareClocks = m.stream("shared clocks").Chance(500_000)
 	if !m.replicated() {
 		return
 	}

@@ -21,6 +21,8 @@ import (
 type Options struct {
 	// Flags is the policy that the node was started with.
 	Flags topology.Policy
+	// ShareClocks enables Clocks.
+	ShareClocks bool
 	// Memory is the node's memory limit.
 	Memory *eviction.Limiter
 }
@@ -28,6 +30,9 @@ type Options struct {
 // Manager is one node's part in placement. Every node reports warnings, registers whether it may
 // vote, and answers the leader's questions. The raft leader also repairs the cluster (repair.go).
 type Manager struct {
+	Clocks Clocks
+	// clocksSeen is Clocks.changes at the last Advance.
+	clocksSeen uint64
 	// seen is the configuration at the last Advance, and healthChanged is set if a node's health
 	// has changed since.
 	seen          *topology.State
@@ -64,6 +69,9 @@ func New(e *env.Env, store *store.Store, options Options) Manager {
 	return Manager{
 		logAt: step.Never, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
 		store: store,
+		Clocks: Clocks{
+			peers: map[topology.NodeID]peerClock{}, shares: options.ShareClocks, at: e.At, cluster: e.Cluster, counters: e.Counters,
+		},
 	}
 }
 
@@ -93,6 +101,11 @@ func (m *Manager) Advance() {
 		m.healthChanged = false
 		m.onChanged()
 	}
+	m.Clocks.share()
+	if m.clocksSeen != m.Clocks.changes {
+		m.clocksSeen = m.Clocks.changes
+		m.logAt = min(m.logAt, m.at.Now+logDelay)
+	}
 	if m.logAt <= m.at.Now {
 		m.logWarnings()
 	}
@@ -108,6 +121,7 @@ func (m *Manager) onChanged() {
 		m.repair.planAt = m.at.Now
 	}
 	m.recordHealth()
+	m.Clocks.forgetOthers()
 	if len(m.seen.Nodes()) > 1 || len(m.logged) > 0 || m.repair.enabled || m.options.Flags != (topology.Policy{}) {
 		m.logAt = min(m.logAt, m.at.Now+logDelay)
 	}
@@ -152,7 +166,7 @@ func (m *Manager) condition(id topology.NodeID) Condition {
 func (m *Manager) layout() *layout { return newLayout(m.cluster.State(), m.condition) }
 
 func (m *Manager) warnings(l *layout) []string {
-	all := l.warnings()
+	all := append(l.warnings(), m.Clocks.warnings(l)...)
 	if len(l.active) > 0 { // until then the flags may still apply
 		all = append(all, flagWarnings(m.options.Flags, l.policy)...)
 	}
@@ -184,6 +198,8 @@ type description struct {
 	fields []command.Field
 	state  *topology.State
 	voter  bool
+	// clocks is Clocks.changes.
+	clocks uint64
 	// conditions are those of the state's nodes.
 	conditions []Condition
 }
@@ -192,9 +208,9 @@ type description struct {
 // nothing changes, because they take a whole plan to compute.
 func (m *Manager) Info() []command.Field {
 	d, state := &m.described, m.cluster.State()
-	current := d.state == state && d.voter == m.settings.Voter
+	current := d.state == state && d.voter == m.settings.Voter && d.clocks == m.Clocks.changes
 	if !current {
-		*d = description{state: state, voter: m.settings.Voter, conditions: make([]Condition, len(state.Nodes()))}
+		*d = description{state: state, voter: m.settings.Voter, clocks: m.Clocks.changes, conditions: make([]Condition, len(state.Nodes()))}
 	}
 	for i := range d.conditions {
 		condition := m.condition(state.Nodes()[i].ID)

@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/propose"
 	"github.com/ember-cluster/ember/core/internal/roles"
 	"github.com/ember-cluster/ember/core/internal/scripting"
@@ -45,6 +46,7 @@ type Parts struct {
 	Upgrade  *ownership.Upgrade
 	Store    *store.Store
 	Scripts  *scripting.Runner
+	Clocks   *placement.Clocks
 }
 
 // Resharder runs the migrations of one node. It must not be copied after Init.
@@ -73,6 +75,7 @@ type Resharder struct {
 	upgrade  *ownership.Upgrade
 	store    *store.Store
 	scripts  *scripting.Runner
+	clocks   *placement.Clocks
 	at       *step.Current
 	settings *settings.Settings
 	sessions *session.Registry
@@ -89,10 +92,11 @@ func (r *Resharder) Init(e *env.Env, host Host, p Parts) *migration.Machine {
 	*r = Resharder{
 		host: host, roles: p.Roles, view: p.View, clients: p.Clients, proposer: p.Proposer, upgrade: p.Upgrade,
 		store: p.Store, scripts: p.Scripts, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
-		sessions: e.Sessions, counters: e.Counters, dirty: e.Dirty, random: e.Random,
+		sessions: e.Sessions, counters: e.Counters, dirty: e.Dirty, random: e.Random, clocks: p.Clocks,
 	}
 	r.machine = migration.New(machineHost{host, r}, e.Space, e.Marks)
 	r.machine.Points = e.Points
+	r.machine.TargetRefusal = p.Clocks.Refusal
 	return r.machine
 }
 
@@ -170,6 +174,7 @@ func (h machineHost) Send(to wire.NodeID, payload []byte) {
 	if len(h.resharder.space.Libraries()) > 0 {
 		h.resharder.scripts.SendLibraries(to)
 	}
+	h.resharder.clocks.SendBeforeMigration(to)
 	h.resharder.cluster.Send(to, wire.KindMigration, payload)
 }
 

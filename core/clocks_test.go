@@ -1,0 +1,90 @@
+package core
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+func sharedClocks() Options {
+	options := everySecondSync()
+	options.News = true
+	options.ShareClocks = true
+	return options
+}
+
+const anHour = int64(time.Hour / time.Millisecond)
+
+func TestBothNodesWarnOfAClockThatIsAhead(t *testing.T) {
+	g := newUnreplicatedGroup(t, sharedClocks)
+	g.nodes[2].clock.Wall += 3000
+	g.pass(15)
+	tells(t, g.nodes[0].logLines, "over 2s ahead of that of 127.0.0.1:7001")
+	g.expectInfo(0, "10s ahead: 127.0.0.1:7003.")
+	g.awaitReply(2, "CLUSTER INFO", "over 2s behind that of 127.0.0.1:7003")
+	g.must(0, migrateA+nodeName(2), replyOK)
+	g.awaitReply(2, "SET a 1", "OK")
+
+	g.nodes[2].clock.Wall -= 3000
+	g.pass(15)
+	for node := range g.nodes {
+		if info := g.do(node, "CLUSTER INFO"); strings.Contains(info, "clocks") {
+			t.Errorf("node %d still warns: %s", node, info)
+		}
+	}
+}
+
+// The clock jumps just before the migration, so the source has had no datagram with it.
+func TestNoSlotMigratesToAClockThatIsAhead(t *testing.T) {
+	g := newUnreplicatedGroup(t, sharedClocks)
+	g.must(0, "SET a 1 EX 1800", replyOK)
+	g.nodes[2].clock.Wall += anHour
+	g.must(0, migrateA+nodeName(2), replyOK)
+	g.awaitReply(0, "CLUSTER GETSLOTMIGRATIONS", "ahead of the source's")
+	g.pass(1)
+	g.expect(0, "GET a", "$1\r\n1\r\n")
+
+	g.nodes[2].clock.Wall -= anHour
+	g.must(0, migrateA+nodeName(2), replyOK)
+	g.awaitReply(2, "GET a", "$1\r\n1\r\n")
+}
+
+func TestNoKeyMigratesToAClockThatIsAhead(t *testing.T) {
+	g := newUnreplicatedGroup(t, sharedClocks)
+	g.must(0, "SET a 1 EX 1800", replyOK)
+	g.nodes[2].clock.Wall += anHour
+	g.pass(3)
+	g.must(0, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(2), replyOK)
+	if got := g.do(0, toNode2+"a 0 1000"); !strings.HasPrefix(got, "-ERR The target's clock is") {
+		t.Errorf("MIGRATE returned %q", got)
+	}
+	g.expect(0, "GET a", "$1\r\n1\r\n")
+}
+
+func TestSlotsLeaveAClockThatIsAhead(t *testing.T) {
+	g := newUnreplicatedGroup(t, sharedClocks)
+	g.nodes[0].clock.Wall += anHour
+	g.pass(3)
+	g.must(0, migrateA+nodeName(2), replyOK)
+	g.awaitReply(2, "SET a 1", "OK")
+}
+
+func TestClocksAreNotSentToEarlierReleases(t *testing.T) {
+	g := newUnreplicatedGroup(t, func() Options {
+		options := heldOptions()
+		options.ShareClocks = true
+		return options
+	})
+	h := g.nodes[0]
+	for range 20 {
+		h.clock.Now += 100 * time.Millisecond
+		h.step(&DeadlineReached{})
+		for _, datagram := range h.datagrams {
+			if wire.KindOf(datagram.Bytes) == wire.KindClock {
+				t.Fatal("the node has sent its time below format level 7")
+			}
+		}
+	}
+}
