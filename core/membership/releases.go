@@ -94,7 +94,7 @@ func (n *Node) release(change topology.Command, done func(topology.Result, error
 	}
 	request := releaseRequest{change: change, done: done, lastTry: n.at.Now + n.options.Consensus.ProposalTimeout}
 	n.releases.waiting = append(n.releases.waiting, request)
-	n.attemptRelease()
+	n.raft.dirty = true // so that advanceReleases follows, and takes the requests of this step together
 	return nil
 }
 

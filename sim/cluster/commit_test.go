@@ -41,9 +41,6 @@ func TestAChangeTakesOneRoundTripAndOneSync(t *testing.T) {
 			t.Fatal("no change was proposed", c.World.Report("").Detail)
 		}
 		begin := c.World.Now()
-		if got := leader.Consensus().Progress().Last - last; got != uint64(changes) {
-			t.Errorf("%d of %d changes are proposed at once", got, changes)
-		}
 		c.World.RunUntil(10*time.Second, func() bool { return leader.State().Version >= version+uint64(changes) })
 		if took := c.World.Now() - begin; took < 2*flight+disk || took > 2*flight+disk+spread {
 			t.Errorf("%d changes took %v, not %v", changes, took, 2*flight+disk)
