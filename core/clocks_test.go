@@ -23,14 +23,14 @@ func TestBothNodesWarnOfAClockThatIsAhead(t *testing.T) {
 	g.pass(15)
 	tells(t, g.nodes[0].logLines, "over 2s ahead of that of 127.0.0.1:7001")
 	g.expectInfo(0, "10s ahead: 127.0.0.1:7003.")
-	g.awaitReply(2, "CLUSTER INFO", "over 2s behind that of 127.0.0.1:7003")
+	g.awaitReply(2, "INFO cluster", "over 2s behind that of 127.0.0.1:7003")
 	g.must(0, migrateA+nodeName(2), replyOK)
 	g.awaitReply(2, "SET a 1", "OK")
 
 	g.nodes[2].clock.Wall -= 3000
 	g.pass(15)
 	for node := range g.nodes {
-		if info := g.do(node, "CLUSTER INFO"); strings.Contains(info, "clocks") {
+		if info := g.do(node, "INFO cluster"); strings.Contains(info, "clocks") {
 			t.Errorf("node %d still warns: %s", node, info)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/ownership"
-	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/propose"
 	"github.com/ember-cluster/ember/core/internal/roles"
 	"github.com/ember-cluster/ember/core/internal/scripting"
@@ -37,6 +36,12 @@ type Host interface {
 	Changed()
 }
 
+// Clocks compares the wall clocks of the two ends of a migration. placement.Clocks implements it.
+type Clocks interface {
+	SendBeforeMigration(to wire.NodeID)
+	Refusal(to wire.NodeID) string
+}
+
 // Parts are the components that a Resharder uses.
 type Parts struct {
 	Roles    *roles.Roles
@@ -46,7 +51,7 @@ type Parts struct {
 	Upgrade  *ownership.Upgrade
 	Store    *store.Store
 	Scripts  *scripting.Runner
-	Clocks   *placement.Clocks
+	Clocks   Clocks
 }
 
 // Resharder runs the migrations of one node. It must not be copied after Init.
@@ -75,7 +80,7 @@ type Resharder struct {
 	upgrade  *ownership.Upgrade
 	store    *store.Store
 	scripts  *scripting.Runner
-	clocks   *placement.Clocks
+	clocks   Clocks
 	at       *step.Current
 	settings *settings.Settings
 	sessions *session.Registry
