@@ -420,9 +420,13 @@ func TestMigrationInvalidatesOnlyTheKeysOfItsSlot(t *testing.T) {
 		h.do(client, "HELLO 3")
 		h.expect(client, "CLIENT TRACKING "+mode, replyOK)
 	}
-	for _, key := range []string{moved, moved + "changed", moved + "last", staying} {
+	for i, key := range []string{moved, moved + "changed", moved + "last", staying} {
 		g.expect(0, "SET "+key+" 1", replyOK)
 		h.do(1, "GET "+key)
+		if i == 0 { // the other keys are read after the first slot has left
+			g.expect(0, "CLUSTER SETSLOT 7 MIGRATING "+nodeName(1), replyOK)
+			g.expect(0, "CLUSTER SETSLOT 7 STABLE", replyOK)
+		}
 	}
 	g.expect(0, "DEL "+moved+"changed", ":1\r\n")
 	h.take(1)

@@ -41,7 +41,8 @@ type trackingTable struct {
 	keys     ordered[string, *trackedKey]
 	items    int // the number of (key, session) pairs
 	prefixes ordered[string, *prefix]
-	// bySlot has the first key of each hash slot. It is nil until a key is tracked.
+	// bySlot has the first key of each hash slot. It is nil until ForgetSlot needs it, so that reads
+	// pay for it only where slots move.
 	bySlot *[slots.Count]*trackedKey
 	// deferred holds invalidations for the current session, which must follow its reply.
 	deferred []invalidation
@@ -80,12 +81,15 @@ func (t *trackingTable) active() bool { return t.clients.len() > 0 }
 
 func (t *trackingTable) pending() bool { return len(t.deferred) > 0 || t.broadcast }
 
-func (t *trackingTable) add(key *trackedKey, slot slots.Slot) {
+func (t *trackingTable) add(key *trackedKey) {
 	t.keys.add(key.name, key)
-	if t.bySlot == nil {
-		t.bySlot = new([slots.Count]*trackedKey)
+	if t.bySlot != nil {
+		t.linkToSlot(key)
 	}
-	key.link = &t.bySlot[slot]
+}
+
+func (t *trackingTable) linkToSlot(key *trackedKey) {
+	key.link = &t.bySlot[slots.Of([]byte(key.name))]
 	key.next = *key.link
 	if key.next != nil {
 		key.next.link = &key.next
@@ -95,6 +99,9 @@ func (t *trackingTable) add(key *trackedKey, slot slots.Slot) {
 
 func (t *trackingTable) remove(key *trackedKey) {
 	t.keys.remove(key.name)
+	if t.bySlot == nil {
+		return
+	}
 	*key.link = key.next
 	if key.next != nil {
 		key.next.link = key.link
@@ -151,7 +158,7 @@ func (r *Registry) Remember(s *Session, name []byte) {
 	if !ok {
 		key = &trackedKey{name: string(name)}
 		key.readers = key.room[:0]
-		r.tracking.add(key, slots.Of(name))
+		r.tracking.add(key)
 	}
 	at, found := key.find(s)
 	if found {
@@ -249,7 +256,16 @@ func (r *Registry) CachesKeys() bool { return r.tracking.keys.len() > 0 }
 // ForgetSlot invalidates the keys of a hash slot that sessions have read.
 func (r *Registry) ForgetSlot(slot slots.Slot) {
 	t := &r.tracking
-	for t.bySlot != nil && t.bySlot[slot] != nil {
+	if t.keys.len() == 0 {
+		return
+	}
+	if t.bySlot == nil {
+		t.bySlot = new([slots.Count]*trackedKey)
+		for _, key := range t.keys.all() {
+			t.linkToSlot(key)
+		}
+	}
+	for t.bySlot[slot] != nil {
 		r.evict(t.bySlot[slot])
 	}
 }
