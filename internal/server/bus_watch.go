@@ -48,7 +48,8 @@ func reportRefusals(before, now *seal.Counters) (report []any) {
 	return report
 }
 
-// followsRestart reports whether an ordinary restart of a node causes rejections of a kind.
+// followsRestart reports whether an ordinary restart of a node causes rejections of a kind. A
+// starting node reflects messages if it is among its own seed peers.
 func followsRestart(kind seal.Kind) bool {
-	return kind == seal.StaleSession || kind == seal.Truncated || kind == seal.Unsolicited
+	return kind == seal.StaleSession || kind == seal.Truncated || kind == seal.Unsolicited || kind == seal.Reflected
 }

@@ -21,7 +21,7 @@ func TestRefusalsAreReported(t *testing.T) {
 }
 
 func TestRestartsCauseNoUnexpectedRefusals(t *testing.T) {
-	refused := seal.Counters{seal.StaleSession: 5, seal.Truncated: 3, seal.Unsolicited: 1, seal.UnknownSecret: 2}
+	refused := seal.Counters{seal.StaleSession: 5, seal.Truncated: 3, seal.Unsolicited: 1, seal.Reflected: 4, seal.UnknownSecret: 2}
 	if got := unexpectedRefusals(&refused); got != 2 {
 		t.Errorf("%d refusals are unexpected", got)
 	}
