@@ -53,7 +53,8 @@ func TestWaitsAreRecordedByCause(t *testing.T) {
 			}
 			for i, own := range []string{"disk", "replica"} {
 				field := primary.infoField(fmt.Sprint("ember_member", i))
-				if !strings.Contains(field, g.nodes[i].node.ID().String()) || strings.Contains(field, "wait_usec=300000,") != (cause == own) {
+				charged := strings.Contains(field, "wait_usec=300000,")
+				if !strings.Contains(field, g.nodes[i].node.ID().String()) || charged != (cause == own) {
 					t.Errorf("member %d is %q", i, field)
 				}
 			}

@@ -71,7 +71,8 @@ func TestWaitsAreMetrics(t *testing.T) {
 	}}}
 	_, body := get(node, "/metrics")
 	for _, want := range []string{
-		`ember_wait_duration_seconds_bucket{cause="replica",le="0.00025"} 1`, `ember_wait_duration_seconds_bucket{cause="replica",le="+Inf"} 3`,
+		`ember_wait_duration_seconds_bucket{cause="replica",le="0.00025"} 1`,
+		`ember_wait_duration_seconds_bucket{cause="replica",le="+Inf"} 3`,
 		`ember_wait_duration_seconds_sum{cause="replica"} 1.5`, `ember_member_wait_seconds_total{address="b:1",member="bb"} 1.5`,
 		`ember_member_recent_wait_ratio{address="b:1",member="bb"} 0.18`, `ember_member_slow{address="b:1",member="bb"} 1`,
 		`ember_fsync_seconds_total 0.25`,
