@@ -31,8 +31,8 @@ type ClientOpened struct {
 	// Session continues such a client after a change of primary. It holds the bytes of a
 	// ReturnClient effect, followed by any input that the driver has read since.
 	Session string
-	// Certified has the names that the client's verified certificate gives to its user, each followed
-	// by a newline (tls-auth-clients-user).
+	// Certified has the names that the client's verified certificate gives to its user, each
+	// followed by a newline (tls-auth-clients-user).
 	Certified string
 }
 

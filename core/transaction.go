@@ -15,7 +15,8 @@ var execSpec = command.Lookup([]byte("exec"))
 // Execute implements command.Server. The queue is dropped when the command is over.
 func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
-	// A failover may have lost the script, and then only a part of the transaction would take effect.
+	// A failover may have lost the script, and then only a part of the transaction would take
+	// effect.
 	if len(n.State().Nodes()) > 1 && n.scripts.LacksQueuedScript(n.clients.Current) {
 		ctx.Reply.Error(command.ExecAbort(command.ErrNoScript).Error())
 		return

@@ -41,8 +41,8 @@ type trackingTable struct {
 	keys     ordered[string, *trackedKey]
 	items    int // the number of (key, session) pairs
 	prefixes ordered[string, *prefix]
-	// bySlot has the first key of each hash slot. It is nil until ForgetSlot needs it, so that reads
-	// pay for it only where slots move.
+	// bySlot has the first key of each hash slot. It is nil until ForgetSlot needs it, so that
+	// reads pay for it only where slots move.
 	bySlot *[slots.Count]*trackedKey
 	// deferred holds invalidations for the current session, which must follow its reply.
 	deferred []invalidation
