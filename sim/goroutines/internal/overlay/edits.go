@@ -2,45 +2,22 @@ package overlay
 
 import (
 	"embed"
+	"errors"
 	"io/fs"
 	"regexp"
 	"strings"
 )
 
-//go:embed added
+// added has the files that the overlay adds, at their paths in the standard library. The go command
+// ignores a directory whose name begins with an underscore, but editors and gofmt do not.
+//
+//go:embed _added
 var added embed.FS
-
-// addedFiles maps the files that the overlay adds to their names in added.
-var addedFiles = map[string]string{
-	"runtime/ember_scheduler.go":     "scheduler.go.txt",
-	"runtime/ember_points.go":        "points.go.txt",
-	"runtime/ember_goroutines.go":    "goroutines.go.txt",
-	"runtime/ember_child.go":         "child.go.txt",
-	"runtime/ember_random.go":        "random.go.txt",
-	"runtime/ember_numbers.go":       "numbers.go.txt",
-	"runtime/ember_statistics.go":    "statistics.go.txt",
-	"internal/runtime/maps/ember.go": "maps.go.txt",
-	"internal/sync/ember.go":         "trie.go.txt",
-	"context/ember.go":               "context.go.txt",
-	"log/ember.go":                   "log.go.txt",
-	"log/slog/ember.go":              "slog.go.txt",
-	"internal/poll/ember.go":         "poll.go.txt",
-	"net/ember.go":                   "net.go.txt",
-	"sync/ember.go":                  "pool.go.txt",
-	"sync/atomic/ember.go":           "atomic.go.txt",
-	"syscall/ember.go":               "syscall.go.txt",
-}
 
 // patch returns the changed and added files of a standard library.
 func patch(original fs.FS) (map[string]string, error) {
 	s := &source{original: original, files: map[string]string{}}
-	for file, name := range addedFiles {
-		text, err := added.ReadFile("added/" + name)
-		if err != nil {
-			return nil, err
-		}
-		s.files[file] = string(text)
-	}
+	s.addFiles()
 	s.editScheduler()
 	s.editPreemption()
 	s.editSchedulingPoints()
@@ -61,6 +38,18 @@ func patch(original fs.FS) (map[string]string, error) {
 	s.editChild()
 	s.editCoverage()
 	return s.files, s.err
+}
+
+func (s *source) addFiles() {
+	err := fs.WalkDir(added, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := added.ReadFile(name)
+		s.files[strings.TrimPrefix(name, "_added/")] = string(text)
+		return err
+	})
+	s.err = errors.Join(s.err, err)
 }
 
 // ifSimulated returns a statement that runs body only in a simulated goroutine.
@@ -138,7 +127,7 @@ func (s *source) editPreemption() {
 }
 
 // editSchedulingPoints adds the scheduling points, except those at system calls. See
-// added/points.go.txt.
+// _added/runtime/ember_points.go.
 func (s *source) editSchedulingPoints() {
 	for _, function := range []string{"chansend1(", "chanrecv1(", "chanrecv2(", "closechan(", "selectnbsend(", "selectnbrecv("} {
 		s.prepend("runtime/chan.go", function, "EmberPoint()")
@@ -170,7 +159,7 @@ func (s *source) editSchedulingPoints() {
 	}
 }
 
-// editLocks records who holds each lock. See added/goroutines.go.txt.
+// editLocks records who holds each lock. See _added/runtime/ember_goroutines.go.
 func (s *source) editLocks() {
 	const mutex, rwmutex = "sync/mutex.go", "sync/rwmutex.go"
 	record := func(verb, lock, kind string) string {
@@ -224,14 +213,17 @@ func (s *source) editRandomness() {
 	s.replace("os/tempfile.go", "func nextRandom(", "runtime_rand()", "runtime.EmberTemporaryName()")
 }
 
+// renamedPrefix begins the new names of the functions that linknamedCall matches.
+const renamedPrefix = "emberReal"
+
 var linknamedCall = regexp.MustCompile(`\b(nanotime|cheaprandn?)\(`)
 
 // editLinknames gives virtual time and seeded numbers to libraries that link to the runtime's own
-// functions. See added/random.go.txt.
+// functions. See _added/runtime/ember_random.go.
 func (s *source) editLinknames() {
 	for _, name := range []string{"nanotime(", "cheaprand"} {
 		for _, file := range s.containing(name, "runtime/*.go") {
-			s.files[file] = linknamedCall.ReplaceAllString(s.read(file), "emberReal$1(")
+			s.files[file] = linknamedCall.ReplaceAllString(s.read(file), renamedPrefix+"$1(")
 		}
 	}
 	s.prepend("runtime/vgetrandom_linux.go", "vgetrandom(", "if EmberSimulated() { return -1, false }")
@@ -259,7 +251,7 @@ func (s *source) editMaps() {
 	}
 }
 
-// editAddresses hides the addresses of objects, which differ between runs. See added/maps.go.txt.
+// editAddresses hides the addresses of objects, which differ between runs. See _added/internal/runtime/maps/ember.go.
 func (s *source) editAddresses() {
 	const maps, trie = "internal/runtime/maps/", "internal/sync/hashtriemap.go"
 	for _, file := range s.containing("\nfunc runtime_mapassign_fast64ptr(", maps+"*.go") {
@@ -333,7 +325,7 @@ func (s *source) editSystemCalls() {
 
 // unixFlags is the flag of go build for the three functions with which golang.org/x/sys/unix enters
 // the real kernel by itself. The go command overlays no file of the module cache, so macros rename
-// their assembly, and added/syscall.go.txt defines the original names.
+// their assembly, and _added/syscall/ember.go defines the original names.
 const unixFlags = "-asmflags=golang.org/x/sys/unix=" +
 	"-D=·SyscallNoError=·unused1 -D=·RawSyscallNoError=·unused2 -D=·gettimeofday=·unused3"
 

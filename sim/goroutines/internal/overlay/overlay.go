@@ -1,7 +1,7 @@
 // Package overlay patches the standard library of the user's Go toolchain, through go build
 // -overlay, so that package kernel can schedule goroutines and answer their system calls.
 //
-// The directory added has the files that the overlay adds, and edits.go and process_edits.go have
+// The directory _added has the files that the overlay adds, and edits.go and process_edits.go have
 // the changes to existing files. No edit adds a line, so stack traces keep their line numbers. Any
 // change makes the go command compile the whole standard library again, so logic belongs in package
 // kernel.

@@ -2,23 +2,13 @@ package overlay
 
 import (
 	"io/fs"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
 )
 
 func TestEditsKeepLineNumbers(t *testing.T) {
-	root, _, err := findToolchain()
-	if err != nil {
-		t.Fatal(err)
-	}
-	original := os.DirFS(filepath.Join(root, "src"))
-	files, err := patch(original)
-	if err != nil {
-		t.Fatal(err)
-	}
+	original, files := patchToolchain(t)
 	for name, text := range files {
 		if before, err := fs.ReadFile(original, name); err == nil && strings.Count(text, "\n") != strings.Count(string(before), "\n") {
 			t.Errorf("the edits change the number of lines in %s", name)

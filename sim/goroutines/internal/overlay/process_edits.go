@@ -26,7 +26,7 @@ func (s *source) editProcessState() {
 	s.prepend("runtime/runtime.go", "syscall_Exit(", `if EmberSimulated() { EmberCall("exit", code) }`)
 }
 
-// editChild lets a whole program run in the simulation. See added/child.go.txt.
+// editChild lets a whole program run in the simulation. See _added/runtime/ember_child.go.
 func (s *source) editChild() {
 	const proc, main = "runtime/proc.go", "\nfunc main() {"
 	s.replace(proc, main, "last := lastmoduledatap", "if emberChild != nil { needUnlock = false; emberJoin() }; §")

@@ -34,7 +34,7 @@ const (
 	emberPosted
 )
 
-// Some requests to the poller. See poll.go.txt.
+// Some requests to the poller. See internal/poll/ember.go.
 const (
 	emberPollOpen = 1<<16 + iota
 	emberPollReset
