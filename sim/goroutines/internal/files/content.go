@@ -85,7 +85,7 @@ func (fs *FileSystem) syncFile(n *inode, s Span) unix.Errno {
 // syncAll makes everything durable.
 func (fs *FileSystem) syncAll() unix.Errno {
 	for _, n := range fs.inodes {
-		if n.isStored() && n.links > 0 {
+		if n.isStored() && !n.isUncopied() && n.links > 0 {
 			if err := fs.syncFile(n, wholeFile); err != 0 {
 				return err
 			}
@@ -96,6 +96,9 @@ func (fs *FileSystem) syncAll() unix.Errno {
 
 // allocated returns the size of the pages of a file that are not holes.
 func (fs *FileSystem) allocated(n *inode) (size int64) {
+	if n.isUncopied() {
+		return (n.real.size + PageSize - 1) &^ (PageSize - 1)
+	}
 	if n.isStored() {
 		fs.content(n).Extents(0, func(start, end int64) bool {
 			size += (end - start + PageSize - 1) &^ (PageSize - 1)

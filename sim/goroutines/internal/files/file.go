@@ -119,9 +119,9 @@ func (v *View) FileCall(f *File, c *caller.Call) (int, unix.Errno) {
 	case unix.SYS_FLOCK:
 		return 0, v.lockFile(f, c.Int(1))
 	case unix.SYS_FCHMOD:
-		f.node.setPermissions(c.Int(1))
+		return 0, v.fs.setPermissions(f.node, c.Int(1))
 	case unix.SYS_FCHOWN:
-		f.node.setOwner(c.Int(1), c.Int(2))
+		return 0, v.fs.setOwner(f.node, c.Int(1), c.Int(2))
 	case unix.SYS_FADVISE64, unix.SYS_READAHEAD:
 	case unix.SYS_SYNC_FILE_RANGE: // it promises no durability
 	default:

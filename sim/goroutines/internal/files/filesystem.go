@@ -23,6 +23,7 @@ type FileSystem struct {
 	host        *sim.Host
 	view        *View // of the latest process, which may be dead
 	root        *inode
+	user        User
 	inodes      []*inode
 	journal     journal
 	powerLosses int // of the host, at the last mount
@@ -50,6 +51,9 @@ type inode struct {
 	// The text of some files is generated, and so are further entries of some directories.
 	text func() string
 	list func(v *View) map[string]*inode
+
+	// real is nil unless the inode shows a directory or a file of the real machine.
+	real *realFile
 
 	stored  string  // the name of a regular file on the disk
 	content content // nil until this boot uses it
@@ -145,7 +149,7 @@ func (fs *FileSystem) closeCache(n *inode, lostPower bool, draws *random.Stream)
 }
 
 func (fs *FileSystem) newInode(mode uint32) *inode {
-	n := &inode{number: len(fs.inodes) + 1, mode: mode, modified: fs.now()}
+	n := &inode{number: len(fs.inodes) + 1, mode: mode, user: fs.user.ID, group: fs.user.Group, modified: fs.now()}
 	if n.is(unix.S_IFDIR) {
 		n.entries, n.durable = map[string]*inode{}, map[string]*inode{}
 	}
@@ -162,12 +166,16 @@ func (fs *FileSystem) newLink(target string) *inode {
 // newFile returns an empty regular file. Its first name appears in traces.
 func (fs *FileSystem) newFile(name string, permissions uint32) *inode {
 	n := fs.newInode(unix.S_IFREG | permissions)
-	n.stored = fmt.Sprint(n.number, "-", name)
-	if storage.CheckName(n.stored) != nil {
-		n.stored = fmt.Sprint(n.number)
-	}
+	n.stored = storedName(n, name)
 	fs.store(n.stored)
 	return n
+}
+
+func storedName(n *inode, name string) string {
+	if stored := fmt.Sprint(n.number, "-", name); storage.CheckName(stored) == nil {
+		return stored
+	}
+	return fmt.Sprint(n.number)
 }
 
 func (fs *FileSystem) now() int64 { return fs.host.Wall() * 1e6 }
@@ -206,6 +214,9 @@ func (fs *FileSystem) open(name string) content {
 }
 
 func (fs *FileSystem) content(n *inode) content {
+	if n.isUncopied() {
+		fs.copyReal(n)
+	}
 	if n.content == nil {
 		n.content = fs.open(n.stored)
 	}
@@ -215,6 +226,9 @@ func (fs *FileSystem) content(n *inode) content {
 func (fs *FileSystem) size(n *inode) int64 {
 	if !n.isStored() {
 		return int64(len(n.target))
+	}
+	if n.isUncopied() {
+		return n.real.size
 	}
 	size, _ := fs.content(n).Size() // it fails only for a closed file
 	return size

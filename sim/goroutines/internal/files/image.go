@@ -28,6 +28,11 @@ const (
 type Image struct {
 	Files     []InitialFile
 	Generated []GeneratedFile
+	// Real has directories that show the real machine's files, other than /dev, /proc, /sys and
+	// /tmp themselves. The time zones are then the real ones too.
+	Real []string
+	// User is that of the programs. The image itself belongs to root.
+	User User
 }
 
 // An InitialFile is a regular file or a directory.
@@ -58,6 +63,15 @@ func (fs *FileSystem) format(h *sim.Host, image Image) {
 		fs.install(f)
 	}
 	fs.addSystemFiles(image.Generated)
+	if image.Real == nil {
+		listZones(fs.directory("/usr/share/zoneinfo"), "")
+	}
+	for _, name := range image.Real {
+		if directory := fs.directory(name); directory.real == nil {
+			fs.showReal(directory, name)
+		}
+	}
+	fs.user = image.User
 }
 
 // install puts a file on a new disk.
@@ -69,12 +83,17 @@ func (fs *FileSystem) install(f InitialFile) {
 	}
 	n := fs.newFile(filepath.Base(f.Path), permissions)
 	fs.attach(n, f.Path)
+	fs.fill(n, f.Data)
+}
+
+// fill gives a new file its durable content.
+func (fs *FileSystem) fill(n *inode, data []byte) {
 	fs.reliably(func() error {
 		stored, err := fs.host.SimulatedDisk().Open(n.stored)
 		if err != nil {
 			return err
 		}
-		return cmp.Or(stored.Append(f.Data), stored.Sync(), stored.Close())
+		return cmp.Or(stored.Append(data), stored.Sync(), stored.Close())
 	})
 }
 
@@ -93,7 +112,7 @@ func (fs *FileSystem) attach(n *inode, path string) {
 	}
 }
 
-// addSystemFiles adds /dev, the generated files and the time zones to a new disk.
+// addSystemFiles adds /dev and the generated files to a new disk.
 func (fs *FileSystem) addSystemFiles(generated []GeneratedFile) {
 	devices := map[string]device{
 		"null": deviceNull, "zero": deviceZero, "random": deviceRandom, "urandom": deviceRandom,
@@ -110,7 +129,6 @@ func (fs *FileSystem) addSystemFiles(generated []GeneratedFile) {
 	self := fs.directory(processDirectory)
 	fs.directory("/proc").list = func(v *View) map[string]*inode { return map[string]*inode{strconv.Itoa(v.process.ID()): self} }
 	fs.directory(processDirectory + "/fd").list = (*View).descriptorLinks
-	listZones(fs.directory("/usr/share/zoneinfo"), "")
 }
 
 // provide returns a new inode, and gives it the path if that is free.

@@ -62,6 +62,9 @@ func (fs *FileSystem) change(c change) unix.Errno {
 		if e.directory.links == 0 {
 			return unix.ENOENT
 		}
+		if !fs.user.may(e.directory, unix.W_OK) {
+			return unix.EACCES
+		}
 	}
 	line := c.from.name + " -> " + c.to.name
 	err := errno(fs.journal.file.Append([]byte(line)))

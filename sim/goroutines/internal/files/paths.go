@@ -48,6 +48,8 @@ func (fs *FileSystem) walk(from *inode, text string, follow bool, depth int) (pl
 			return place{}, unix.ENOENT
 		case !directory.is(unix.S_IFDIR):
 			return place{}, unix.ENOTDIR
+		case !fs.user.may(directory, unix.X_OK):
+			return place{}, unix.EACCES
 		case len(name) > maxName:
 			return place{}, unix.ENAMETOOLONG
 		case name == ".":
@@ -55,8 +57,9 @@ func (fs *FileSystem) walk(from *inode, text string, follow bool, depth int) (pl
 		case name == "..":
 			at = place{node: cmp.Or(directory.name.directory, directory)}
 		default:
+			fs.findReal(directory, name)
 			at = place{entry: entry{directory, name}, node: directory.entries[name]}
-			if at.node == nil {
+			if at.node == nil && directory.list != nil {
 				at.node = fs.entries(directory)[name]
 			}
 		}
@@ -78,6 +81,7 @@ func (fs *FileSystem) walk(from *inode, text string, follow bool, depth int) (pl
 
 // entries returns the entries of a directory, with those that are generated.
 func (fs *FileSystem) entries(directory *inode) map[string]*inode {
+	fs.listReal(directory)
 	if directory.list == nil || fs.view == nil {
 		return directory.entries
 	}
@@ -158,7 +162,7 @@ func (v *View) resolveSubject(c *caller.Call) (place, unix.Errno) {
 	return v.resolve(c, 0, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
 }
 
-// PathCall answers the calls that take a path. Permissions are stored, but do not restrict root.
+// PathCall answers the calls that take a path.
 func (v *View) PathCall(c *caller.Call) (int, unix.Errno) {
 	fs := v.fs
 	at, err := v.resolveSubject(c)
@@ -192,7 +196,7 @@ func (v *View) PathCall(c *caller.Call) (int, unix.Errno) {
 		}
 		return 0, unix.EINVAL
 	case unix.SYS_UNLINKAT:
-		if err := at.removable(c.Int(2)&unix.AT_REMOVEDIR != 0); err != 0 {
+		if err := fs.removable(at, c.Int(2)&unix.AT_REMOVEDIR != 0); err != 0 {
 			return 0, err
 		}
 		return 0, fs.change(change{from: at.entry, node: at.node})
@@ -217,13 +221,13 @@ func (fs *FileSystem) attributeCall(n *inode, c *caller.Call) unix.Errno {
 		caller.Store(c.Address(1), fs.statDisk(n))
 	case unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2:
 		executable := n.is(unix.S_IFDIR) || n.mode&0o111 != 0
-		if c.Int(2)&unix.X_OK != 0 && !executable {
+		if c.Int(2)&unix.X_OK != 0 && !executable || !fs.user.may(n, uint32(c.Int(2))) {
 			return unix.EACCES
 		}
 	case unix.SYS_FCHMODAT:
-		n.setPermissions(c.Int(2))
+		return fs.setPermissions(n, c.Int(2))
 	case unix.SYS_FCHOWNAT:
-		n.setOwner(c.Int(2), c.Int(3))
+		return fs.setOwner(n, c.Int(2), c.Int(3))
 	case unix.SYS_UTIMENSAT:
 		modified := unix.Timespec{Nsec: unix.UTIME_NOW}
 		if !c.Address(2).IsNull() {
@@ -285,18 +289,6 @@ func (v *View) CreateSocket(path string) (int, unix.Errno) {
 // permissions applies the umask to the mode of a new file.
 func (v *View) permissions(mode int) uint32 { return uint32(mode&^v.umask) & 0o7777 }
 
-func (n *inode) setPermissions(mode int) { n.mode = n.mode&unix.S_IFMT | uint32(mode)&0o7777 }
-
-// setOwner leaves an ID of -1 unchanged.
-func (n *inode) setOwner(user, group int) {
-	if int32(user) != -1 {
-		n.user = uint32(user)
-	}
-	if int32(group) != -1 {
-		n.group = uint32(group)
-	}
-}
-
 func (v *View) changeDirectory(n *inode) unix.Errno {
 	if !n.is(unix.S_IFDIR) {
 		return unix.ENOTDIR
@@ -334,13 +326,13 @@ func (v *View) moveCall(from place, c *caller.Call) (int, unix.Errno) {
 		return 0, 0
 	case isDirectory && from.node.contains(to.directory):
 		return 0, unix.EINVAL
-	case to.node != nil && to.removable(isDirectory) != 0:
-		return 0, to.removable(isDirectory)
+	case to.node != nil && v.fs.removable(to, isDirectory) != 0:
+		return 0, v.fs.removable(to, isDirectory)
 	}
 	return 0, v.fs.change(change{from: from.entry, to: to.entry, node: from.node})
 }
 
-func (at place) removable(asDirectory bool) unix.Errno {
+func (fs *FileSystem) removable(at place, asDirectory bool) unix.Errno {
 	isDirectory := at.node.is(unix.S_IFDIR)
 	switch {
 	case asDirectory && !isDirectory:
@@ -349,7 +341,7 @@ func (at place) removable(asDirectory bool) unix.Errno {
 		return unix.EISDIR
 	case at.directory == nil:
 		return unix.EBUSY
-	case len(at.node.entries) > 0:
+	case len(fs.entries(at.node)) > 0:
 		return unix.ENOTEMPTY
 	}
 	return 0
@@ -382,6 +374,8 @@ func (v *View) open(at place, flags int, permissions uint32) (int, unix.Errno) {
 		err = unix.EROFS
 	case n.is(unix.S_IFDIR) && flags&unix.O_ACCMODE != unix.O_RDONLY:
 		err = unix.EISDIR
+	case !v.fs.user.may(n, neededToOpen(flags)):
+		err = unix.EACCES
 	case n.isStored() && flags&unix.O_TRUNC != 0:
 		err = v.fs.resize(n, 0)
 	}

@@ -52,6 +52,9 @@ func (fs *FileSystem) Attach(p Process, descriptors Descriptors) *View {
 	return fs.view
 }
 
+// Enter changes the working directory to one that exists on a new disk.
+func (v *View) Enter(path string) { v.directory = v.fs.directory(path) }
+
 // SetUmask answers umask.
 func (v *View) SetUmask(mask int) (previous int) {
 	previous, v.umask = v.umask, mask&0o777
