@@ -125,20 +125,26 @@ var dependencies = []row{
 	// The specification imports no protocol, so that the product cannot excuse itself.
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
 	{packages: "sim/simtest", ours: []string{"sim", "sim/internal/harness", "sim/shrink", "sim/sweep"}},
-	{packages: "sim/goroutines/internal/overlay"},
+	{packages: "sim/goroutines/internal/emberabi"},
+	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi"}},
+	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
-	{packages: "sim/goroutines/internal/stacks", ours: []string{"sim"}},
-	{packages: "sim/goroutines/internal/caller", others: []string{"golang.org/x/sys"}},
+	{packages: "sim/goroutines/internal/stacks", ours: []string{"sim", "sim/goroutines/internal/emberabi"}},
+	{packages: "sim/goroutines/internal/caller", ours: []string{"sim/goroutines/internal/emberabi"}, others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/files", ours: []string{
 		"core/random", "sim", "sim/goroutines/internal/caller", "storage", "storage/disksim"}, others: []string{"golang.org/x/sys"}},
-	{packages: "sim/goroutines/internal/poll", ours: []string{"sim/goroutines/internal/caller"}, others: []string{"golang.org/x/sys"}},
+	{packages: "sim/goroutines/internal/poll", ours: []string{"sim/goroutines/internal/caller", "sim/goroutines/internal/emberabi"},
+		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/sockets", ours: []string{
 		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
 		"sim/goroutines/internal/caller", "sim/goroutines/internal/files", "sim/goroutines/internal/poll",
-		"sim/goroutines/internal/sockets", "sim/goroutines/internal/stacks", "core/random", "sim", "transport"},
+		"sim/goroutines/internal/sockets", "sim/goroutines/internal/stacks", "sim/goroutines/internal/emberabi",
+		"sim/goroutines/internal/schedule", "core/random", "sim", "transport"},
 		others: []string{"golang.org/x/sys"}},
+	{packages: "sim/goroutines/gotest", ours: []string{
+		"core/random", "sim", "sim/goroutines/internal/**", "sim/shrink", "sim/sweep", "transport/netsim"}},
 	{packages: "sim/goroutines", ours: []string{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/internal/harness",
 		"sim/shrink", "sim/simtest", "sim/view", "transport"}},
@@ -259,7 +265,7 @@ var dependencies = []row{
 
 	// Commands and tools.
 	{packages: "cmd/embersim", ours: []string{
-		"sim", "sim/cluster", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks", "internal/simulator"}},
+		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks", "internal/simulator"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},

@@ -20,7 +20,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/iotest"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/longtest"
@@ -137,16 +136,13 @@ func idle() { time.Sleep(time.Hour) }
 
 // isolatedSubjects are the hosts of TestIsolatedSubject.
 var isolatedSubjects = map[string]goroutines.Host{
-	"idle":    {Main: idle},
-	"chaos":   {Main: func() { chaos(); idle() }},
-	"panic":   {Main: func() { check(errors.New("boom")) }},
-	"number":  {Main: func() { panic(42) }},
-	"handler": {Main: func() { http.Get(httptest.NewServer(http.HandlerFunc(panicInHandler)).URL) }},
-	"fatal":   {Main: func() { new(sync.Mutex).Unlock() }},
-	"spin":    {Main: spin},
-	"polling": {Main: func() {
-		io.Copy(must(os.OpenFile(os.DevNull, os.O_WRONLY, 0)), iotest.OneByteReader(must(os.Open("/dev/urandom"))))
-	}},
+	"idle":     {Main: idle},
+	"chaos":    {Main: func() { chaos(); idle() }},
+	"panic":    {Main: func() { check(errors.New("boom")) }},
+	"number":   {Main: func() { panic(42) }},
+	"handler":  {Main: func() { http.Get(httptest.NewServer(http.HandlerFunc(panicInHandler)).URL) }},
+	"fatal":    {Main: func() { new(sync.Mutex).Unlock() }},
+	"spin":     {Main: spin},
 	"race":     {Main: func() { lockFreeRace(); idle() }},
 	"exiting":  {Main: func() { fmt.Fprintln(os.Stderr, "bad file"); os.Exit(3) }},
 	"exec":     {Main: func() { exec.Command("/bin/true").Run() }},
@@ -180,7 +176,7 @@ func TestIsolatedSubject(t *testing.T) {
 	switch subject {
 	case "chaos":
 		test.Faults = often(sim.FaultPoint, 1e6, "preempt")
-	case "spin", "polling":
+	case "spin":
 		*goroutines.SpinLimit = 30 * time.Millisecond
 	case "hanging": // until TestChildDiesWithItsRun kills it
 		*goroutines.SpinLimit = time.Minute
@@ -196,7 +192,6 @@ func TestVerdictsOfAnIsolatedHost(t *testing.T) {
 		"handler":  `(?s)crashed: goroutines_test.panicInHandler.*panic: boom`,
 		"fatal":    `(?s)crashed: fatal error: sync: unlock of unlocked mutex.*child_test.go`,
 		"spin":     `(?s)stalled: spinning.*goroutines_test.spin`,
-		"polling":  `(?s)stalled: spinning.*child_test.go`,
 		"exiting":  `(?s)crashed: keeps exiting.*status 3.*bad file`,
 		"exec":     `(?s)unsupported: child process.*child_test.go`,
 		"call":     `(?s)unsupported: .*hroot.*child_test.go`,

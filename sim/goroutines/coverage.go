@@ -57,18 +57,3 @@ func markCounters(directory string) error {
 	}
 	return err
 }
-
-// moveCounters moves the coverage files of a worker and its children to where the test binary will
-// find them, and removes the worker's directory.
-func moveCounters(from, to string) error {
-	entries, err := os.ReadDir(from)
-	for _, entry := range entries {
-		name := entry.Name()
-		if strings.HasPrefix(name, "covcounters.") {
-			// The name ends with the process ID and the time, which stands still in a worker.
-			name += strings.TrimPrefix(filepath.Base(from), "worker")
-		}
-		err = cmp.Or(err, os.Rename(filepath.Join(from, entry.Name()), filepath.Join(to, name)))
-	}
-	return cmp.Or(err, os.RemoveAll(from))
-}

@@ -181,7 +181,7 @@ func (d *driver) runWorker(asked *request, answer *response) (output string, dec
 		if err != nil {
 			return "", nil, err
 		}
-		defer func() { exit = cmp.Or(moveCounters(own, coverage), exit) }()
+		defer func() { exit = cmp.Or(kernel.MoveCounters(own, coverage), exit) }()
 		args = append([]string{coverageFlag + own}, args...)
 	}
 	reader, writer, err := os.Pipe()

@@ -27,12 +27,13 @@ var crashPoints = []string{files.CrashAtWrite, files.CrashAtName, files.CrashAtS
 //   - Kills and power losses at the crash points "write", "name" and "sync": after a write to a
 //     file, after a change of a directory, and during a sync.
 //   - Disks that are slow for most of a run.
-//   - The point "preempt", under which goroutines yield to each other at locks, channels, atomic
-//     values and system calls.
 //   - The points "slow-goroutines" and "pause-goroutines", under which goroutines are delayed at
-//     those places while the rest of the world goes on, for up to 8 ms and 2 s. The second is drawn
-//     only where the test also allows a [sim.FaultPause].
+//     locks, channels, atomic values and system calls while the rest of the world goes on, for up
+//     to 8 ms and 2 s. The second is drawn only where the test also allows a [sim.FaultPause].
 //   - The point "sigterm", which sends that signal.
+//
+// Goroutines yield to each other with any mix, because each seed has its own schedule. Under the
+// point "preempt", which a test can add, they yield more often.
 func DefaultFaults() sim.FaultMix {
 	const always, half, third = random.Million, random.Million / 2, random.Million / 3
 	const ms, s = time.Millisecond, time.Second
@@ -44,7 +45,7 @@ func DefaultFaults() sim.FaultMix {
 	}
 	mix := sim.DefaultFaultMix().Without(sim.FaultCorrupt, sim.FaultUpgrade, sim.FaultDiskReadError, sim.FaultDiskSyncError)
 	return append(mix,
-		sim.PointClass(kernel.PointPreempt, pointTerminate),
+		sim.PointClass(pointTerminate),
 		aimed(sim.FaultCrash),
 		aimed(sim.FaultKill),
 		sim.FaultClass{
@@ -119,13 +120,31 @@ func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) 
 		switch {
 		case f.Point == pointTerminate:
 			plan.Inputs = append(plan.Inputs, sim.Input{At: f.At, Host: f.Hosts[0], Args: []string{kernel.InputTerminate}})
-		case slices.Contains(crashPoints, f.Point) && f.Kind.Down() && r.IntN(3) == 0:
+		case isAimed(f) && r.IntN(3) == 0:
 			plan.Faults = append(plan.Faults, strikeTwice(f, r)...)
 		default:
 			plan.Faults = append(plan.Faults, f)
 		}
 	}
+	first, found := test.aimAtFirstBoot(plan.Faults, r)
+	if found && test.allows(first, overlapping(slices.Concat(plan.Faults, upgrades), first)) {
+		plan.Faults = slices.Insert(plan.Faults, 0, first)
+	}
 }
+
+// aimAtFirstBoot returns, for half of the plans that have one, a copy of an aimed fault that begins
+// before the programs start. A first boot creates files that later ones only read.
+func (test *Test) aimAtFirstBoot(faults []sim.Fault, r *random.Stream) (f sim.Fault, found bool) {
+	aimed := slices.DeleteFunc(slices.Clone(faults), func(f sim.Fault) bool { return !isAimed(f) })
+	if test.Prepare != nil || len(aimed) == 0 || r.IntN(2) == 0 {
+		return f, false
+	}
+	f = aimed[r.IntN(len(aimed))]
+	f.At, f.For = time.Microsecond, min(f.For, 100*time.Millisecond)
+	return f, true
+}
+
+func isAimed(f sim.Fault) bool { return f.Kind.Down() && slices.Contains(crashPoints, f.Point) }
 
 // allows applies Test.Allow. A program that must not be paused, for example because it trusts a
 // lease, must not have a goroutine paused either.

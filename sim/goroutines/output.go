@@ -86,7 +86,7 @@ func (r *run) callInvariant(line printedLine) (err error) {
 	return err
 }
 
-// A story has room for the last shownDisturbances delays and disk errors, which are the likeliest
+// A story has room for the last shownDisturbances switches and disk errors, which are the likeliest
 // causes. It shows the reads and writes of files only if they are at most shownAccesses.
 const shownDisturbances, shownAccesses = 60, 12
 
@@ -107,7 +107,7 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	switch kind {
 	case kernel.NoteAccess:
 		r.noted.Accesses++
-	case kernel.NoteDelay, kernel.NoteDiskError:
+	case kernel.NoteSwitch, kernel.NoteBusy, kernel.NoteDiskError:
 		r.noted.Disturbances++
 		omitted := max(r.foreseen.Disturbances-shownDisturbances, 0)
 		number := r.noted.Disturbances - omitted
@@ -115,7 +115,7 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 			return
 		}
 		if number == 1 && omitted > 0 {
-			text += fmt.Sprintf(". Only the trace has the %d earlier delays and disk errors", omitted)
+			text += fmt.Sprintf(". Only the trace has the %d earlier switches and disk errors", omitted)
 		}
 	}
 	now := r.world.Now()

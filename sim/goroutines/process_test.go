@@ -69,9 +69,15 @@ func TestExitRestartsWithAFreshEnvironment(t *testing.T) {
 	})
 }
 
-// It would run outside the simulation, on real files.
-func TestCleanupOfSimulatedCodeIsDropped(t *testing.T) {
-	once(t, func() { t.Cleanup(func() { t.Error("the cleanup ran") }) })
+// Outside the simulation it would run on real files.
+func TestCleanupOfSimulatedCodeRunsOnItsHost(t *testing.T) {
+	test := goroutines.Test{Faults: noFaults, Options: seeds(t, 1, "second, first on a")}
+	test.Hosts = hosts(func() {
+		order := ""
+		t.Cleanup(func() { goroutines.Mark(order + "first on " + must(os.Hostname())) })
+		t.Cleanup(func() { order += "second, " })
+	})
+	goroutines.Run(t, test)
 }
 
 func TestCleanupOfASimulatedSubtestRuns(t *testing.T) {
@@ -91,7 +97,7 @@ func TestExitStopsAllGoroutines(t *testing.T) {
 		}
 		exit := exits[0]
 		exits = exits[1:]
-		go t.Error("a goroutine ran after the exit")
+		time.AfterFunc(time.Microsecond, func() { t.Error("a goroutine ran after the exit") })
 		exit(3)
 		t.Error("the exit returned")
 	})
@@ -158,47 +164,6 @@ func TestClockFaults(t *testing.T) {
 		Faults:  slices.Concat(often(sim.FaultWallJump, int64(time.Hour)), often(sim.FaultPause, 0), often(sim.FaultDrift, 100_000)),
 		Options: seeds(t, 1, "wall clock went back", "paused"),
 	})
-}
-
-func TestPreemptionLosesUpdates(t *testing.T) {
-	for name, faults := range map[string]sim.FaultMix{"on": often(sim.FaultPoint, 1e6, "preempt"), "off": noFaults} {
-		t.Run(name, func(t *testing.T) {
-			var mutex sync.Mutex
-			var locked int64
-			var counter atomic.Int64
-			twice := func(mark string, increment func() int64) {
-				var results [2]int64
-				var both sync.WaitGroup
-				for i := range results {
-					both.Go(func() { results[i] = increment() })
-				}
-				if both.Wait(); (results[0] == results[1]) == (name == "on") {
-					goroutines.Mark(mark)
-				} else if name == "off" {
-					t.Errorf("%s: an update was lost without preemption", mark)
-				}
-			}
-			program := func() {
-				for range time.Tick(50 * time.Millisecond) {
-					twice("mutex", func() int64 {
-						mutex.Lock()
-						n := locked + 1
-						mutex.Unlock()
-						mutex.Lock()
-						defer mutex.Unlock()
-						locked = n
-						return n
-					})
-					twice("atomic", func() int64 {
-						n := counter.Load() + 1
-						counter.Store(n)
-						return n
-					})
-				}
-			}
-			goroutines.Run(t, goroutines.Test{Hosts: hosts(program), Faults: faults, Options: seeds(t, 1, "mutex", "atomic")})
-		})
-	}
 }
 
 func TestHostsCanShareAChannel(t *testing.T) {
@@ -293,8 +258,7 @@ func TestEachProcessHasItsOwnPools(t *testing.T) {
 		own := new(int)
 		pool.Put(own)
 		time.Sleep(time.Second)
-		runtime.GC()
-		runtime.GC()
+		runtime.GC() // a value survives one
 		if first, second := pool.Get(), pool.Get(); first != own || second != nil {
 			t.Errorf("put %v, got %v and %v", own, first, second)
 		}

@@ -39,6 +39,31 @@ func lockInBothOrders() {
 	}
 }
 
+func waitBesideTicker() {
+	go func() {
+		for range time.Tick(time.Second) { //nolint:revive // it only ticks
+		}
+	}()
+	waitForNobody()
+}
+
+// blockUnderLocks has more waiters than a report has room for, if each formed a group of its own.
+func blockUnderLocks() {
+	for range 12 {
+		mutex, locked := new(sync.Mutex), make(chan bool)
+		go sendUnderLock(mutex, locked)
+		<-locked
+		go func() { mutex.Lock() }()
+	}
+	select {}
+}
+
+func sendUnderLock(mutex *sync.Mutex, locked chan bool) {
+	mutex.Lock()
+	close(locked)
+	make(chan bool) <- true
+}
+
 func waitForNobody() { <-make(chan int) }
 
 func leakFiles() {
@@ -148,6 +173,10 @@ func TestReported(t *testing.T) {
 		host.Main, test.Faults = lockOftenAndPanic, often(sim.FaultPoint, 1e6, "slow-goroutines")
 	case "asleep":
 		host.Main = waitForNobody
+	case "stuck":
+		host.Main = waitBesideTicker
+	case "holders":
+		host.Main, host.MaxGoroutines = blockUnderLocks, 1
 	case "goroutines":
 		host.Main, host.MaxGoroutines = leakFiles, 3
 	case "descriptors":
@@ -203,7 +232,9 @@ func TestReports(t *testing.T) {
 		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +
 			`.*a has a cycle of locks:.* waits at sync.\(\*(RW)?Mutex\).Lock in ` + here + `\s+for the lock that [^\n]* has taken at sync`},
 		{"long", "", `the saved run has \d+ earlier lines(\n[^\n]+){101}\n\s+crashed at [^\n]*at last`},
-		{"delays", "", `Only the trace has the \d+ earlier delays and disk errors.*is delayed.*panic: at last`},
+		{"delays", "", `Only the trace has the \d+ earlier switches and disk errors.*is delayed.*panic: at last`},
+		{"stuck", "", `nothing can wake the first goroutine of a.*\[chan receive\]\s+goroutines_test.waitForNobody`},
+		{"holders", "", `and 11 more \[chan send\]\s+goroutines_test.sendUnderLock.*and 11 more \[sync.Mutex.Lock\]`},
 		{"asleep", "", `all goroutines of a are asleep.*\[chan receive\]\s+goroutines_test.waitForNobody`},
 		{"goroutines", "", `goroutine leak.*a has 4 goroutines.* and 2 more \[chan receive\].*started by goroutines_test.leakFiles`},
 		{"descriptors", "", `descriptor leak.*3 of them refer to /leaked`},

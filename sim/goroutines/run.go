@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -53,8 +54,9 @@ type run struct {
 	milestones []view.Milestone
 	// noted counts the notes so far, and foreseen those of an earlier run of the same script.
 	noted, foreseen noteCount
-	// accesses is kernel.Options.Accesses.
-	accesses int
+	// These are kernel.Options.Accesses and RecordsSwitches.
+	accesses        int
+	recordsSwitches bool
 }
 
 // current is the run of this process, once it has begun.
@@ -71,7 +73,12 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	current = r
 	config.Seed = script.Seed
 	r.booted, r.exits, r.lastLines = map[string]time.Duration{}, map[string]exit{}, map[string][]string{}
+	order, err := schedule.Of(script)
+	if err != nil {
+		return nil, err
+	}
 	r.kernel, err = kernel.New(kernel.Options{
+		Schedule: order, RecordsSwitches: r.recordsSwitches,
 		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Coverage: coverageDirectory(), Accesses: r.accesses,
 		Output: r.output, Line: r.recordLine, Note: r.note, Inject: r.inject, Exit: r.recordExit, Event: r.beginEvent,
 	})
@@ -80,7 +87,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	if r.test.simulation != nil {
-		return r.performSimulation(config, *script)
+		return r.performSimulation(config, withoutSchedule(*script))
 	}
 	end, err := healTime(script)
 	if err != nil {
@@ -155,7 +162,19 @@ func (r *run) checkRecovery(healed time.Duration) {
 		r.history.check(r.world)
 	}
 	r.awaitHosts(healed)
-	r.awaitSoundHosts()
+	r.awaitSoundHosts(healed)
+	r.runCleanups()
+}
+
+// runCleanups calls what simulated code has passed to t.Cleanup, where mocks check their calls. A
+// cleanup that blocks is no failure, because it may wait for a server that is meant to run for
+// ever.
+func (r *run) runCleanups() {
+	for _, h := range r.world.Hosts() {
+		if _, isOurs := r.booted[h.Name()]; isOurs && !r.world.Ended() {
+			r.world.RunUntil(r.world.Now()+time.Second, r.kernel.RunCleanups(h))
+		}
+	}
 }
 
 // close ends the processes of the hosts.

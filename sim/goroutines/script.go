@@ -9,15 +9,23 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// scriptVersion is the version of new scripts. A script of an earlier version runs with all its
-// faults and inputs, but its goroutines may have another schedule than when it was saved.
-const scriptVersion = "3"
+// scriptVersion is the version of new scripts. An older one has no schedule, and runs in the
+// default order.
+const scriptVersion = "4"
 
 // draw generates the script for a seed.
 func (test *Test) draw(name string, seed uint64) sim.Script {
+	script := test.drawPlan(name, seed)
+	order := schedule.Draw(seed, 0, 0) // delays are faults, which Test.Allow can forbid
+	order.Write(&script)
+	return script
+}
+
+func (test *Test) drawPlan(name string, seed uint64) sim.Script {
 	script := sim.Script{Program: "goroutines", Version: scriptVersion, Scenario: name, Seed: seed}
 	if test.simulation != nil {
 		drawn := test.simulation.Draw(seed)
@@ -59,17 +67,22 @@ func (test *Test) drawUpgrades(seed uint64, plan *sim.Plan) (stops []sim.Fault) 
 	return stops
 }
 
-// setDuration writes the script's only setting, so that a saved run is independent of later changes
+// setDuration writes the script's own setting, so that a saved run is independent of later changes
 // to Test.Duration.
 func setDuration(script *sim.Script, d time.Duration) {
-	script.Settings = []sim.Setting{{Name: "run", Values: []sim.Value{{Key: "duration", Text: d.String()}}}}
+	setting := sim.Setting{Name: "run", Values: []sim.Value{{Key: "duration", Text: d.String()}}}
+	if i := slices.IndexFunc(script.Settings, func(s sim.Setting) bool { return s.Name == setting.Name }); i >= 0 {
+		script.Settings[i] = setting
+	} else {
+		script.Settings = append(script.Settings, setting)
+	}
 }
 
 // duration returns the script's setting.
 func duration(script *sim.Script) (time.Duration, error) {
-	settings := script.Settings
+	settings := withoutSchedule(*script).Settings
 	if len(settings) != 1 || settings[0].Name != "run" || len(settings[0].Values) != 1 || settings[0].Values[0].Key != "duration" {
-		return 0, errors.New(`the script must have one setting, such as "set run duration=20s"`)
+		return 0, errors.New(`the script must have one setting besides its schedule, such as "set run duration=20s"`)
 	}
 	d, err := time.ParseDuration(settings[0].Values[0].Text)
 	if err != nil {

@@ -61,11 +61,11 @@ type defect struct {
 
 // awaitSoundHosts fails the run if a host stays deadlocked, or keeps too many goroutines or
 // descriptors. It waits, because even a cycle of locks ends if a third goroutine unlocks one.
-func (r *run) awaitSoundHosts() {
+func (r *run) awaitSoundHosts(healed time.Duration) {
 	limit := r.world.Now() + r.test.RecoveryTime
 	for _, host := range r.test.Hosts {
 		for wait := time.Second / 4; !r.world.Ended(); wait *= 2 {
-			found := r.findDefect(host)
+			found := r.findDefect(host, healed)
 			if found == nil {
 				break
 			}
@@ -73,19 +73,25 @@ func (r *run) awaitSoundHosts() {
 				r.failAfterRecovery(found.verdict, found.check, found.detail)
 				return
 			}
+			r.kernel.Finalize(r.world.Host(host.Name)) // a cleanup may end a goroutine or close a file
 			r.world.Run(min(r.world.Now()+wait, limit))
 		}
 	}
 }
 
-func (r *run) findDefect(host Host) *defect {
-	s := r.kernel.Inspect(r.world.Host(host.Name))
+func (r *run) findDefect(host Host, healed time.Duration) *defect {
+	h := r.world.Host(host.Name)
+	s := r.kernel.Inspect(h)
+	// Some servers block their main function on purpose, so it counts only if they do nothing else.
+	isIdle := s.MainIsBlocked() && r.kernel.LastCall(h) < healed
 	checksDeadlocks := !slices.Contains(r.test.Tolerate, checkDeadlock)
 	switch {
 	case checksDeadlocks && s.Cycle() != "":
 		return &defect{sim.Stalled, checkDeadlock, "goroutines of " + host.Name + " wait for each other's locks"}
 	case checksDeadlocks && s.Asleep():
 		return &defect{sim.Stalled, checkDeadlock, "all goroutines of " + host.Name + " are asleep"}
+	case checksDeadlocks && isIdle && new(r.kernel.FindLeaks(h)).MainIsStuck():
+		return &defect{sim.Stalled, checkDeadlock, "nothing can wake the first goroutine of " + host.Name + ", and the others make no system call"}
 	case host.MaxGoroutines > 0 && s.Goroutines() > host.MaxGoroutines:
 		detail := fmt.Sprintf("%s has %d goroutines, and MaxGoroutines is %d", host.Name, s.Goroutines(), host.MaxGoroutines)
 		return &defect{sim.Violation, "goroutine leak", detail}

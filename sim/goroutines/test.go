@@ -14,6 +14,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/internal/harness"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/simtest"
@@ -121,7 +122,7 @@ func Run(t *testing.T, test Test) {
 	switch subject {
 	case "":
 		options := harness.Options(test.Options)
-		options.Shrink.Reductions = append([]shrink.Reduction{shorterRuns}, options.Shrink.Reductions...)
+		options.Shrink.Reductions = slices.Concat(schedule.Reductions, []shrink.Reduction{shorterRuns}, options.Shrink.Reductions)
 		d := &driver{name: t.Name(), test: &test, temporary: t.TempDir()}
 		harness.Run(t, d, options)
 		if gap := d.vacuity(); gap != "" && !t.Failed() {

@@ -335,7 +335,7 @@ func TestVerdicts(t *testing.T) {
 		"outside":      `unsupported: outside goroutine`,
 		"pull":         `unsupported: outside iterator`,
 		"shared":       `unsupported: shared descriptor`,
-		"pid":          `(?s)not deterministic.*differ at event 2\s+run 1:.*write to \d+-pid.*run 2:.*write to \d+-pid`,
+		"pid":          `(?s)not deterministic.*differ at event 3\s+run 1:.*write to \d+-pid.*run 2:.*write to \d+-pid`,
 		"wrong-port":   `no operation returned in any run`,
 		"unrecovered":  `(?s)stalled: recovery.*after 1m0s without faults: no leader.*a last exited.*status 1.*bad file`,
 		"stuck-client": `(?s)stalled: clients.*client-1, client-2, client-3 did not return`,

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/internal/harness"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -32,16 +33,19 @@ type request struct {
 	Foreseen noteCount
 	// Trace asks for the records.
 	Trace bool
+	// Switches asks for those that the run makes.
+	Switches bool
 	// Ordered sets Host.OrderedDirectories for all hosts.
 	Ordered bool
 }
 
 type response struct {
-	Error   string // why the script could not be run
-	Report  sim.Report
-	Story   harness.Story
-	Records []record
-	Noted   noteCount
+	Error    string // why the script could not be run
+	Report   sim.Report
+	Story    harness.Story
+	Records  []record
+	Switches []emberabi.Switch
+	Noted    noteCount
 	// LostNames is set if a power loss has undone a change that ordered directories would have
 	// kept.
 	LostNames bool
@@ -62,7 +66,7 @@ func work(t *testing.T, test *Test) {
 	if err := gob.NewDecoder(os.Stdin).Decode(&asked); err != nil {
 		t.Fatal("goroutines: reading the request: ", err)
 	}
-	answer, err := (&run{t: t, test: test, foreseen: asked.Foreseen}).answer(&asked)
+	answer, err := (&run{t: t, test: test, foreseen: asked.Foreseen, recordsSwitches: asked.Switches}).answer(&asked)
 	if err != nil {
 		answer.Error = err.Error()
 	}
@@ -107,6 +111,9 @@ func (r *run) answer(asked *request) (answer response, err error) {
 	}
 	answer.Report = r.world.Report(asked.Script.Scenario)
 	answer.Noted = r.noted
+	if asked.Switches {
+		answer.Switches = r.kernel.Switches()
+	}
 	answer.Restarted = r.restarted()
 	answer.LostNames = r.kernel.Hints() != ""
 	if s := r.test.simulation; s != nil && s.Timeline != nil && asked.Title != "" {

@@ -32,6 +32,18 @@ type Runner interface {
 	Explain(script sim.Script, title string) (Story, error)
 }
 
+// A Scheduler is a Runner whose scripts also decide the order of goroutines.
+type Scheduler interface {
+	// ListSwitches returns a script for the same run, which lists its switches between goroutines
+	// instead of drawing them, so that each can be removed.
+	ListSwitches(script sim.Script) (sim.Script, error)
+	// Tidy is called with each script that has been shrunk.
+	Tidy(script *sim.Script)
+	// Nearby returns variations of a saved script, which may still reach its bug after an edit of
+	// the program has moved the switches.
+	Nearby(saved sim.Script) []sim.Script
+}
+
 // Options has the fields of simtest.Options, which documents them.
 type Options struct {
 	For       time.Duration
@@ -91,7 +103,7 @@ func Run(t *testing.T, s Runner, options Options) {
 		t.Fatal(err)
 	}
 	for _, path := range paths {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) { replay(t, s, path) })
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) { replay(t, s, path, &options) })
 	}
 	keepGoing := !slices.Contains([]string{"", "0", "false"}, os.Getenv("SIM_KEEP_GOING"))
 	if t.Failed() && !keepGoing {
@@ -121,7 +133,7 @@ func (o *Options) draw(s Runner, seed uint64) sim.Script {
 }
 
 // replay runs a saved script.
-func replay(t *testing.T, s Runner, path string) {
+func replay(t *testing.T, s Runner, path string, options *Options) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -136,7 +148,27 @@ func replay(t *testing.T, s Runner, path string) {
 	}
 	if report.Verdict != sim.OK {
 		t.Errorf("%s: %s\n%s", path, report.Signature(), report.Detail)
+	} else if scheduler, ok := s.(Scheduler); ok {
+		tryNearby(t, s, scheduler.Nearby(script), options)
 	}
+}
+
+// tryNearby fails the test of a saved run that has passed, if one of its variations fails.
+func tryNearby(t *testing.T, s Runner, scripts []sim.Script, options *Options) {
+	errs := make([]error, len(scripts))
+	first := parallel.First(len(scripts), runtime.GOMAXPROCS(0), func(i int) bool {
+		report, err := s.Attempt(scripts[i], 0)
+		errs[i] = err
+		return err != nil || report.Verdict != sim.OK && report.Verdict != sim.Unknown
+	})
+	if first < 0 {
+		return
+	}
+	if errs[first] != nil {
+		t.Fatal(errs[first])
+	}
+	t.Log("The saved run passes, but its faults and inputs fail with another schedule.")
+	saveFailure(t, s, &scripts[first], options)
 }
 
 // search sweeps seeds and returns the report of the lowest one that fails. With keepGoing, it
@@ -214,12 +246,7 @@ func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
 	if err := s.CheckDeterminism(*script); err != nil {
 		t.Fatal(err)
 	}
-	begun := time.Now()
-	o := options.Shrink
-	o.Run = s.Attempt
-	o.First = func(n int, holds func(i int) bool) int { return parallel.First(n, runtime.GOMAXPROCS(0), holds) }
-	o.Stop = func() bool { return time.Since(begun) >= options.ShrinkFor }
-	small, err := shrink.Shrink(*script, o)
+	small, err := shrinkAll(s, *script, options)
 	if err != nil {
 		t.Fatalf("seed %d failed in the sweep, but when it was run again: %v", script.Seed, err)
 	}
@@ -249,6 +276,35 @@ func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
 		t.Error(err) // still report the failure
 	}
 	t.Errorf("seed %d fails: %s\n\n%s\n%s", script.Seed, small.Report.Signature(), abridge(timeline, &small.Report), advice)
+}
+
+// shrinkAll shrinks the faults and inputs, and then the switches that remain. Each part has its own
+// time.
+func shrinkAll(s Runner, script sim.Script, options *Options) (shrink.Result, error) {
+	shrinkOnce := func(script sim.Script) (shrink.Result, error) {
+		begun := time.Now()
+		o := options.Shrink
+		o.Run = s.Attempt
+		o.First = func(n int, holds func(i int) bool) int { return parallel.First(n, runtime.GOMAXPROCS(0), holds) }
+		o.Stop = func() bool { return time.Since(begun) >= options.ShrinkFor }
+		return shrink.Shrink(script, o)
+	}
+	small, err := shrinkOnce(script)
+	scheduler, ok := s.(Scheduler)
+	if err != nil || !ok {
+		return small, err
+	}
+	scheduler.Tidy(&small.Script)
+	listed, err := scheduler.ListSwitches(small.Script)
+	if err != nil || listed.String() == small.Script.String() {
+		return small, err
+	}
+	// A run that dies may not have reported its switches.
+	if smaller, err := shrinkOnce(listed); err == nil && smaller.Report.Signature() == small.Report.Signature() {
+		scheduler.Tidy(&smaller.Script)
+		return smaller, nil
+	}
+	return small, nil
 }
 
 // write writes files, creating directory if necessary.

@@ -2,12 +2,16 @@
 
 package caller
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
+)
 
 // A ChildCall is a system call or a request of a child.
 type ChildCall struct {
-	// Request is the name of a request, or empty for a system call. Argument is an int or a string.
-	Request  string
+	// Request is 0 for a system call. Argument is an int or a string.
+	Request  emberabi.Request
 	Argument any
 
 	link      *Link
@@ -28,9 +32,9 @@ const pageSize = 4096
 
 func (l *Link) decodeCall(kind uintptr, message *frame) *ChildCall {
 	call := &ChildCall{link: l, goroutine: message.word()}
-	if kind == messageRequest {
-		call.Request = message.text()
-		isNumber, number := message.word() == kindNumber, int(message.word())
+	if kind == emberabi.MessageRequest {
+		call.Request = emberabi.Request(message.word())
+		isNumber, number := message.word() == emberabi.KindNumber, int(message.word())
 		if call.Argument = message.text(); isNumber {
 			call.Argument = number
 		}
@@ -52,22 +56,24 @@ func (l *Link) decodeCall(kind uintptr, message *frame) *ChildCall {
 func (cc *ChildCall) SystemCall() Call { return Call{Number: cc.number, Args: cc.args, Child: cc} }
 
 // Return completes a system call. Its goroutine goes on when the child next runs.
-func (cc *ChildCall) Return(result, errno uintptr) { cc.complete(kindNumber, result, errno, "") }
+func (cc *ChildCall) Return(result, errno uintptr) {
+	cc.complete(emberabi.KindNumber, result, errno, "")
+}
 
 // Answer completes a request. A result that is neither an int nor a string arrives as nil.
 func (cc *ChildCall) Answer(result any) {
 	switch result := result.(type) {
 	case int:
-		cc.complete(kindNumber, uintptr(result), 0, "")
+		cc.complete(emberabi.KindNumber, uintptr(result), 0, "")
 	case string:
-		cc.complete(kindText, 0, 0, result)
+		cc.complete(emberabi.KindText, 0, 0, result)
 	default:
-		cc.complete(kindNothing, 0, 0, "")
+		cc.complete(emberabi.KindNothing, 0, 0, "")
 	}
 }
 
 func (cc *ChildCall) complete(kind, number, errno uintptr, text string) {
-	cc.link.put(commandComplete, cc.goroutine, kind, number, errno)
+	cc.link.put(emberabi.CommandComplete, cc.goroutine, kind, number, errno)
 	cc.link.putBytes([]byte(text))
 }
 
@@ -81,7 +87,7 @@ func (cc *ChildCall) peek(address uintptr, size int) []byte {
 	// The next bytes are probably needed too, and those in the same page are certain to exist.
 	size = max(size, min(256, int(pageSize-address%pageSize)))
 	data := make([]byte, size)
-	cc.link.put(commandPeek, address, uintptr(size))
+	cc.link.put(emberabi.CommandPeek, address, uintptr(size))
 	answer := cc.link.ask()
 	copy(data, answer.bytes())
 	cc.known = append(cc.known, segment{address, data})
@@ -92,6 +98,6 @@ func (cc *ChildCall) peek(address uintptr, size int) []byte {
 func (cc *ChildCall) poke(address uintptr, data []byte) {
 	end := address + uintptr(len(data))
 	cc.known = slices.DeleteFunc(cc.known, func(s segment) bool { return s.address < end && address < s.address+uintptr(len(s.data)) })
-	cc.link.put(commandPoke, address)
+	cc.link.put(emberabi.CommandPoke, address)
 	cc.link.putBytes(data)
 }

@@ -3,7 +3,7 @@
 // the same way whether the program shares the kernel's address space or runs in a child, a real
 // process of its own.
 //
-// A [Link] is the kernel's half of the protocol with a child. link.go describes its frames.
+// A [Link] is the kernel's half of the protocol with a child.
 //
 // # Pointers into the caller's stack
 //

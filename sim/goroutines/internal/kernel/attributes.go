@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,6 +23,7 @@ const (
 // attributes are what a process can ask or set about itself. Only the limit of descriptors has an
 // effect.
 type attributes struct {
+	user    files.User
 	started time.Duration // on the monotonic clock
 	args    []string
 	nice    int
@@ -35,7 +37,11 @@ func (p *process) processCall(c *caller.Call) (int, unix.Errno) {
 		return p.id, 0
 	case unix.SYS_GETPPID:
 		return 1, 0
-	case unix.SYS_GETUID, unix.SYS_GETEUID, unix.SYS_GETGID, unix.SYS_GETEGID, unix.SYS_GETGROUPS:
+	case unix.SYS_GETUID, unix.SYS_GETEUID:
+		return int(p.attributes.user.ID), 0
+	case unix.SYS_GETGID, unix.SYS_GETEGID:
+		return int(p.attributes.user.Group), 0
+	case unix.SYS_GETGROUPS:
 	case unix.SYS_GETRESUID, unix.SYS_GETRESGID:
 		for i := range 3 {
 			caller.Store[uint32](c.Address(i), 0)
@@ -124,7 +130,7 @@ func (p *process) machineCall(c *caller.Call) (int, unix.Errno) {
 		caller.Store(c.Address(0), name)
 	case unix.SYS_SYSINFO:
 		caller.Store(c.Address(0), unix.Sysinfo_t{
-			Uptime: int64(p.monotonic() / time.Second), Totalram: totalMemory, Freeram: totalMemory - residentMemory, Procs: 1, Unit: 1,
+			Uptime: int64(p.Now() / time.Second), Totalram: totalMemory, Freeram: totalMemory - residentMemory, Procs: 1, Unit: 1,
 		})
 	case unix.SYS_GETRANDOM:
 		data := make([]byte, c.Int(1))
@@ -136,7 +142,7 @@ func (p *process) machineCall(c *caller.Call) (int, unix.Errno) {
 		if !c.Address(0).IsNull() {
 			caller.Store(c.Address(0), unix.Tms{})
 		}
-		return int(p.monotonic() / clockTick), 0
+		return int(p.Now() / clockTick), 0
 	case unix.SYS_SCHED_GETAFFINITY:
 		if c.Int(1) < 8 {
 			return 0, unix.EINVAL
@@ -182,5 +188,5 @@ func (p *process) clock(id int) int64 {
 	if id == unix.CLOCK_REALTIME || id == unix.CLOCK_REALTIME_COARSE {
 		return p.Wall()
 	}
-	return int64(p.monotonic())
+	return int64(p.Now())
 }

@@ -4,46 +4,54 @@ package kernel
 
 import (
 	"os"
-	"runtime"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
 // A child is the real process in which a boot runs, if it has its own global variables.
-//
-// The kernel answers each of its calls in a thread, which is a goroutine of the process in the
-// kernel's address space. A call therefore blocks as any other does, while the child lets its other
-// goroutines run.
 type child struct {
 	process *process
-	id      int // of the real process, or 0 once that has ended
+	threads threads
+	id      int // of the real process, or 0 unless that exists
 	link    *caller.Link
 	errors  *os.File // its real standard error, which only the runtime writes
 	traced  int64    // how much of errors is in the trace
 
-	// turns leads to the threads, of which idle are waiting for one.
-	turns chan caller.Turn
-	idle  int
 	// woken is set if the child has a goroutine to run, and deadline is its next timer, or 0.
 	woken    bool
 	deadline time.Duration
+	// finalizing is set from Kernel.Finalize until the next step.
+	finalizing bool
 	// calling is set while the child waits to hear whether its latest call blocks.
 	calling bool
-	signals chan os.Signal
+
+	signals  chan os.Signal
+	signaled poll.Condition
 }
 
-// step runs the child until all its goroutines are blocked, unless it has nothing to do.
-func (c *child) step(chances caller.Chances) {
+func newChild(p *process) *child {
+	c := &child{process: p, threads: threads{mutex: &p.kernel.mutex}, signals: make(chan os.Signal, 64), woken: true}
+	c.signaled = &threadCondition{threads: &c.threads}
+	return c
+}
+
+// step is process.step for a child, which runs only if it has something to do.
+func (c *child) step(chances emberabi.Chances, prepare func()) {
 	p := c.process
 	p.kernel.mutex.Lock()
 	defer p.kernel.mutex.Unlock()
-	c.woken = c.woken || (c.deadline != 0 && c.deadline <= p.monotonic())
+	prepare()
+	c.runThreads()
+	c.woken = c.woken || c.finalizing || (c.deadline != 0 && c.deadline <= p.Now())
+	c.finalizing = false
 	// A call that was posted at the end of a step can wake a goroutine.
 	for c.woken && !p.dead {
-		turn := c.link.Step(p.monotonic(), p.Wall(), p.Random().Uint64(), chances)
+		turn := c.link.Step(p.Now(), p.Wall(), p.Random().Uint64(), chances)
 		for c.handle(turn) && !p.dead {
 			turn = c.link.Resume()
 		}
@@ -56,6 +64,10 @@ func (c *child) handle(turn caller.Turn) bool {
 	p.reading = max(p.reading, turn.Clock)
 	if turn.Idle {
 		c.woken, c.deadline = false, turn.Deadline
+		if tests := p.kernel.options.Tests; tests != nil {
+			tests.Places, tests.Competed = turn.Places, turn.Competed
+			c.deadline = tests.loosen(turn.Deadline, p.Now())
+		}
 	}
 	if turn.Call != nil || turn.Posted != nil {
 		c.answer(turn)
@@ -63,52 +75,39 @@ func (c *child) handle(turn caller.Turn) bool {
 	if turn.Idle {
 		c.traceErrors()
 	}
-	if turn.Spinning != nil {
-		p.spins(turn.Spinning)
+	if turn.Spinning != "" {
+		p.spins(stacks.ParseFrames(turn.Spinning))
 	}
 	return turn.Call != nil
 }
 
 // answer gives the calls of a turn to a thread, and runs the threads until all are blocked.
 func (c *child) answer(turn caller.Turn) {
-	p := c.process
 	c.calling = turn.Call != nil
-	p.kernel.mutex.Unlock()
-	p.run(noChances, func() {
-		if c.idle == 0 {
-			c.idle++
-			go hooks.EmberCall(requestThread, nil)
-		}
-		c.idle--
-		c.turns <- turn
-	})
-	p.kernel.mutex.Lock()
-	c.calling = false
-}
-
-// requestThread makes the calling goroutine a thread.
-const requestThread = "thread"
-
-func (c *child) thread() {
-	p := c.process
-	for turn := range c.turns {
+	c.threads.start(func() {
 		for _, posted := range turn.Posted {
 			call := posted.SystemCall()
-			p.enter(&call)
+			c.process.enter(&call)
 		}
 		if turn.Call != nil {
 			c.perform(turn.Call)
 		}
-		p.kernel.mutex.Lock()
-		c.idle++
-		p.kernel.mutex.Unlock()
-	}
+	})
+	c.runThreads()
+	c.calling = false
+}
+
+func (c *child) runThreads() {
+	mutex := &c.process.kernel.mutex
+	mutex.Unlock()
+	defer mutex.Lock()
+	c.threads.run(c.process.Now())
 }
 
 // perform answers a call for which the child waits. It may block.
 func (c *child) perform(cc *caller.ChildCall) {
 	p := c.process
-	if cc.Request == "" {
+	if cc.Request == 0 {
 		call := cc.SystemCall()
 		result, errno := p.enter(&call)
 		p.kernel.mutex.Lock()
@@ -123,11 +122,11 @@ func (c *child) perform(cc *caller.ChildCall) {
 }
 
 // callers returns the stack of the goroutine whose call the kernel is answering, if there is one.
-func (c *child) callers() []runtime.Frame {
+func (c *child) callers() []stacks.Frame {
 	if !c.calling {
 		return nil
 	}
-	return c.link.Stack()
+	return stacks.ParseFrames(c.link.Stack())
 }
 
 // died fails the run with what the child's runtime has printed.

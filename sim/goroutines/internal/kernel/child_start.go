@@ -16,42 +16,51 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// bootChild starts the child of a new process, and performs its first step.
-func (p *process) bootChild(program Program) {
-	stayOnOneCPU()
-	c, err := startChild(p, program)
-	if err != nil {
+// start starts the real process, and performs its first step.
+func (c *child) start(program Program) {
+	p := c.process
+	if Available() { // this program performs only one run
+		stayOnOneCPU()
+	}
+	if err := c.execute(program); err != nil {
 		p.fail(Unsupported, "start", err.Error(), nil)
 		return
 	}
-	p.kernel.mutex.Lock()
-	p.child = c
-	p.kernel.mutex.Unlock()
+	if debug := p.kernel.options.Debug; debug != nil {
+		// Where Yama restricts ptrace, only an ancestor could attach otherwise.
+		c.link.RealCall(unix.SYS_PRCTL, [6]uintptr{unix.PR_SET_PTRACER, unix.PR_SET_PTRACER_ANY})
+		debug(c.id)
+	}
 	p.step(func() {})
 }
 
-// startChild starts the real process of a boot. That runs none of the program before its first
-// step.
-func startChild(p *process, program Program) (_ *child, err error) {
-	c := &child{process: p, turns: make(chan caller.Turn, 1), signals: make(chan os.Signal, 64), woken: true}
+// execute starts the real process. That runs none of the program before its first step.
+func (c *child) execute(program Program) error {
+	p := c.process
 	errorFile, err := unix.MemfdCreate("errors", unix.MFD_CLOEXEC)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	c.errors = os.NewFile(uintptr(errorFile), "errors")
 	var down, up [2]int
 	if err := errors.Join(unix.Pipe2(down[:], unix.O_CLOEXEC), unix.Pipe2(up[:], unix.O_CLOEXEC)); err != nil {
-		return nil, err
+		return err
 	}
 	defer unix.Close(down[0])
 	defer unix.Close(up[1])
 	c.link = caller.NewLink(up[0], down[1], c.died)
+	c.link.Raw = Available()
 
-	// Kernel.pages keeps its number, and the pipes get the next two.
+	// Kernel.pages keeps its number, and the pipes and the log of switches get the next three.
 	pages := p.kernel.pages.Descriptor
 	inherited := slices.Repeat([]uintptr{math.MaxUint}, pages)
 	inherited[unix.Stdin], inherited[unix.Stdout], inherited[unix.Stderr] = uintptr(errorFile), uintptr(errorFile), uintptr(errorFile)
 	inherited = append(inherited, uintptr(pages), uintptr(down[0]), uintptr(up[1]))
+	settings := p.settings()
+	if settings.Log != 0 {
+		inherited = append(inherited, uintptr(settings.Log))
+		settings.Log = int32(len(inherited) - 1)
+	}
 	// The runtime reads the first of two variables with the same name, and then hides these.
 	own := []string{
 		fmt.Sprint("SIM_CHILD=", pages+1),
@@ -59,18 +68,22 @@ func startChild(p *process, program Program) (_ *child, err error) {
 		"GOGC=" + cmp.Or(os.Getenv("GOGC"), "400"),
 		"GORACE=" + os.Getenv("GORACE") + " halt_on_error=1",
 	}
-	c.id, err = syscall.ForkExec(program.Executable, append([]string{p.host.Name()}, program.Args...), &syscall.ProcAttr{
+	name := p.host.Name()
+	if program.Tested != "" { // tests start themselves again by this path
+		name = "/" + name
+	}
+	c.id, err = syscall.ForkExec(program.Executable, append([]string{name}, program.Args...), &syscall.ProcAttr{
 		Env: slices.Concat(own, program.Env), Files: inherited, Sys: &syscall.SysProcAttr{Pdeathsig: unix.SIGKILL},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("starting %s: %w", program.Executable, err)
+		return errors.Join(fmt.Errorf("starting %s: %w", program.Executable, err), c.link.Close(), c.errors.Close())
 	}
-	var function uintptr
+	start := caller.Start{Settings: settings, Switches: p.kernel.options.Schedule.Switches, Tested: program.Tested, HiddenVariables: len(own)}
 	if program.Main != nil {
-		function = hooks.EmberLocate(program.Main)
+		start.Function = hooks.EmberLocate(program.Main)
 	}
-	c.link.Begin(p.kernel.options.SpinLimit, function, len(own))
-	return c, nil
+	c.link.Begin(start)
+	return nil
 }
 
 // endChild ends the real process of a child, unless that has ended.
@@ -88,10 +101,12 @@ func (p *process) endChild() {
 // wait kills the real process, frees what belongs to it, and describes how it ended.
 func (c *child) wait() string {
 	var status unix.WaitStatus
+	var usage unix.Rusage
 	err := unix.Kill(c.id, unix.SIGKILL)
 	for waits := err == nil; waits; waits = err == unix.EINTR {
-		_, err = unix.Wait4(c.id, &status, 0, nil)
+		_, err = unix.Wait4(c.id, &status, 0, &usage)
 	}
+	c.process.kernel.endedCPU += usedTime(&usage)
 	if err = errors.Join(err, c.link.Close(), c.errors.Close()); err != nil {
 		panic("kernel: ending a child: " + err.Error())
 	}
@@ -111,11 +126,12 @@ func (c *child) output(offset int64) string {
 	return string(text)
 }
 
-// traceErrors adds what the program has printed with println to the trace.
+// traceErrors adds what the program has printed with println to the trace and to Tests.Output.
 func (c *child) traceErrors() {
-	if c.process.host.Tracing() && c.id != 0 {
+	if tests := c.process.kernel.options.Tests; (tests != nil || c.process.host.Tracing()) && c.id != 0 {
 		text := c.output(c.traced)
 		c.traced += int64(len(text))
+		tests.print([]byte(text))
 		c.process.trace(text)
 	}
 }

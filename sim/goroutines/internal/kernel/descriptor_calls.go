@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"golang.org/x/sys/unix"
@@ -39,7 +40,7 @@ func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
 		return 0, d.socket.Ioctl(c)
 	case c.Number == unix.SYS_IOCTL:
 		return 0, unix.ENOTTY
-	case c.Number == poll.RequestOpen && (isStandardStream(fd) || d != nil && d.file != nil):
+	case c.Number == emberabi.PollOpen && (isStandardStream(fd) || d != nil && d.file != nil):
 		return 0, unix.EPERM // as for a real file
 	case isStandardStream(fd):
 		return p.standardStreamCall(c)

@@ -1,5 +1,5 @@
-// Package kernel runs ordinary Go as a sim.Process, in a program that was built with package
-// overlay. It is a small Linux: it answers the system calls of simulated goroutines with the
+// Package kernel runs ordinary Go as a sim.Process, if that was built with package overlay. It
+// is a small Linux: it answers the system calls of simulated goroutines with the
 // network, disk and clocks of their sim.Host.
 //
 //	world ──Handle──► process.step ──► goroutines, one at a time ──► system call
@@ -20,7 +20,7 @@
 //
 // A program either shares the kernel's address space, or runs in a child, a real process of its
 // own. A child schedules its goroutines in the same way, and sends its system calls to the kernel.
-// See child.go.
+// Only the first kind needs the overlay in the kernel's own program. See shared.go and child.go.
 //
 // A process that is killed runs no more of its program, and so no deferred call. The kernel kills
 // its child, or else releases its locks. Its goroutines in the kernel's address space are not

@@ -21,6 +21,7 @@ func (p *process) enter(c *caller.Call) (result, errno uintptr) {
 	isOutput := c.Number == unix.SYS_WRITE && (c.Int(0) == unix.Stdout || c.Int(0) == unix.Stderr)
 	p.kernel.mutex.Lock()
 	defer p.leave(isOutput)
+	p.lastCall = p.host.World().Now()
 	if isOutput {
 		p.Output(c.Int(0), c.Bytes(1))
 		return c.Args[2], 0
@@ -46,7 +47,7 @@ func (p *process) enter(c *caller.Call) (result, errno uintptr) {
 // duration. A child needs no such help, because its clock advances at each reading.
 func (p *process) chargeWrite(size int) {
 	if d := time.Duration(size / largeWrite); d > 0 && p.child == nil {
-		p.reading = p.monotonic() + d
+		p.reading = p.Now() + d
 		p.goroutines.Advance(int64(d))
 	}
 }
@@ -61,6 +62,7 @@ func (p *process) Output(fd int, data []byte) {
 	if p.dead {
 		return
 	}
+	p.kernel.options.Tests.print(data)
 	p.lastOutput = append(p.lastOutput[:0], data...)
 	if p.host.Tracing() {
 		p.trace(string(data))

@@ -13,7 +13,7 @@ import (
 )
 
 // fail ends the run. The stack is not part of the hash.
-func (p *process) fail(verdict sim.Verdict, check, detail string, stack []runtime.Frame) {
+func (p *process) fail(verdict sim.Verdict, check, detail string, stack []stacks.Frame) {
 	p.die()
 	world := p.host.World()
 	if world.Failure() != nil {
@@ -43,8 +43,12 @@ func (p *process) givesUp(value any) bool {
 }
 
 // spins fails the run for a step that has taken too long.
-func (p *process) spins(stack []runtime.Frame) {
-	p.fail(sim.Stalled, CheckSpinning, "goroutines keep running, and virtual time passes only while all are blocked", stack)
+func (p *process) spins(stack []stacks.Frame) {
+	verdict := sim.Stalled
+	if p.kernel.options.Tests != nil && p.NextDeadline() != sim.Never {
+		verdict = Unsupported // on a real machine, another goroutine or a timer may end the loop
+	}
+	p.fail(verdict, CheckSpinning, "a goroutine keeps running without reaching a scheduling point, so virtual time cannot pass", stack)
 }
 
 // handlerPanic names a panic that a server of net/http has recovered from.
@@ -61,10 +65,10 @@ func (p *process) handlerPanicked(value any) {
 }
 
 // callers returns the stack of the goroutine that has called the kernel.
-func (p *process) callers() []runtime.Frame {
+func (p *process) callers() []stacks.Frame {
 	if p.child != nil {
 		return p.child.callers()
 	}
 	stack := make([]uintptr, 64)
-	return stacks.FramesOf(stack[:runtime.Callers(1, stack)])
+	return stacks.ParseFrames(hooks.EmberDescribe(stack[:runtime.Callers(1, stack)]))
 }

@@ -5,19 +5,20 @@ import (
 	"unsafe"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 )
 
 // patchedRuntime has the methods that the overlay adds to *runtime.Frames. They are documented in
-// overlay/added/scheduler.go.txt.
+// overlay/_added/runtime.
 type patchedRuntime interface {
-	EmberNewProcess(syscall func(uintptr, [6]uintptr, [6]unsafe.Pointer) (uintptr, uintptr), call func(string, any) any,
-		spinLimit int64) any
+	EmberNewProcess(syscall func(uintptr, [6]uintptr, [6]unsafe.Pointer) (uintptr, uintptr), call func(emberabi.Request, any) any,
+		settings emberabi.Settings, switches []emberabi.Switch) any
 	EmberLocate(f func()) uintptr
-	EmberCall(request string, argument any) (simulated bool)
-	EmberBarrier()
+	EmberCall(request emberabi.Request, argument any) (simulated bool)
+	EmberCatchUp()
 	EmberCrossed() (goroutine, timer bool)
 	EmberEndSetup()
-	EmberIsStandard(file string) bool
+	EmberDescribe(stack []uintptr) string
 }
 
 var hooks, _ = any((*runtime.Frames)(nil)).(patchedRuntime)
@@ -33,16 +34,16 @@ func EndSetup() { hooks.EmberEndSetup() }
 func Captures(f func()) bool { return hooks.EmberLocate(f) == 0 }
 
 // Mark increments a coverage counter, if the caller is simulated.
-func Mark(name string) (simulated bool) { return Available() && hooks.EmberCall("mark", name) }
+func Mark(name string) (simulated bool) { return Available() && hooks.EmberCall(emberabi.Mark, name) }
 
 // Inject passes a fault to Options.Inject, if the caller is simulated.
 func Inject(f sim.Fault) (simulated bool) {
-	return Available() && hooks.EmberCall("inject", f.String())
+	return Available() && hooks.EmberCall(emberabi.Inject, f.String())
 }
 
 // Enter calls f with the host of the calling goroutine, which f may use as a step function would.
 // If the caller is not simulated, Enter does nothing and returns false. In a child, it fails the
 // run.
 func Enter(f func(h *sim.Host)) (simulated bool) {
-	return Available() && hooks.EmberCall("enter", f)
+	return Available() && hooks.EmberCall(emberabi.Enter, f)
 }

@@ -17,12 +17,13 @@ func (p *process) callSite() string {
 	if !p.host.Tracing() {
 		return ""
 	}
-	return stacks.CallSite(p.callers(), hooks.EmberIsStandard)
+	return stacks.CallSite(p.callers())
 }
 
 // note describes something that happens on the host from now on, if the run is traced.
 func (p *process) note(kind string, lasts time.Duration, text string) {
 	if p.host.Tracing() {
+		p.readSwitches() // they came first
 		p.kernel.options.Note(p.host, kind, lasts, text)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 )
 
 // releaseOrphanedLocks unlocks what the dead processes in the kernel's address space hold. A real
@@ -28,9 +28,10 @@ func (p *process) releaseLocks() {
 	p.dead, p.abandoned = true, true
 	p.kernel.mutex.Unlock()
 	p.goroutines.Abandon()
-	hooks.EmberBarrier()
+	hooks.EmberCatchUp()
+	p.goroutines.Order()
 	// The clock stays before all timers.
-	run := func(prepare func()) { p.goroutines.Step(1, 1, 0, noChances, prepare) }
+	run := func(prepare func()) { p.goroutines.Step(1, 1, 0, emberabi.Chances{}, prepare) }
 	run(func() {})
 	for lock, kind := p.goroutines.TakeLock(); lock != nil; lock, kind = p.goroutines.TakeLock() {
 		run(func() { unlock(lock, kind) })
@@ -39,9 +40,9 @@ func (p *process) releaseLocks() {
 
 func unlock(lock unsafe.Pointer, kind int) {
 	switch kind {
-	case stacks.HeldByReader:
+	case emberabi.Reader:
 		(*sync.RWMutex)(lock).RUnlock()
-	case stacks.HeldByWriter:
+	case emberabi.Writer:
 		(*sync.RWMutex)(lock).Unlock()
 	default:
 		mutex := (*sync.Mutex)(lock)

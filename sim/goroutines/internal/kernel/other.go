@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
@@ -32,6 +33,33 @@ func (*Kernel) Hints() string { return "" }
 
 // Inspect returns nothing.
 func (*Kernel) Inspect(*sim.Host) stacks.Snapshot { return stacks.Snapshot{} }
+
+// FindLeaks returns nothing.
+func (*Kernel) FindLeaks(*sim.Host) stacks.Snapshot { return stacks.Snapshot{} }
+
+// Finalize does nothing.
+func (*Kernel) Finalize(*sim.Host) bool { return false }
+
+// RunCleanups does nothing.
+func (*Kernel) RunCleanups(*sim.Host) func() bool { return func() bool { return true } }
+
+// LastCall returns 0.
+func (*Kernel) LastCall(*sim.Host) time.Duration { return 0 }
+
+// Switches returns nothing.
+func (*Kernel) Switches() []emberabi.Switch { return nil }
+
+// Unreached returns nothing.
+func (*Kernel) Unreached() []string { return nil }
+
+// ChildrenCPUTime returns 0.
+func (*Kernel) ChildrenCPUTime() time.Duration { return 0 }
+
+// OnOneCPU calls f.
+func OnOneCPU(f func()) time.Duration {
+	f()
+	return 0
+}
 
 // CPUTime returns 0.
 func (*Kernel) CPUTime() time.Duration { return 0 }

@@ -6,30 +6,16 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
-	"unsafe"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/poll"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
-
-// scheduler is the result of EmberNewProcess.
-type scheduler interface {
-	Step(monotonic, wall int64, seed uint64, c caller.Chances, prepare func()) (spinning []uintptr)
-	Advance(d int64)
-	Kill()
-	Abandon()
-	TakeLock() (lock unsafe.Pointer, kind int)
-	Goroutines() string
-	Runnable() bool
-	Deadline() int64
-}
 
 const (
 	// uptime is added to the monotonic clock, because package time takes 0 to mean none.
@@ -47,26 +33,31 @@ type process struct {
 	machine    *machine
 	host       *sim.Host
 	id         int
-	goroutines scheduler
 	draws      *random.Moments
+	delayDraws *random.Moments
 	input      func(args []string)
-	// A process either has a child, or runs in the kernel's address space and has globals.
-	child   *child
-	globals *globals
+	// start is nil once the program has been started.
+	start func()
+
+	// A process either has a child, or runs in the kernel's address space and has the other three.
+	child      *child
+	goroutines scheduler
+	globals    *globals
+	cleanups   []func()
 
 	// reading is the latest one of the program's monotonic clock, which can be a little ahead of
 	// the host's. skew is added to its wall clock.
 	reading, skew time.Duration
 
-	// delays is the range of the delays in this step.
-	delays       delayRange
-	delayMoments *random.Moments
+	// lastCall is the time of the world at its latest system call.
+	lastCall time.Duration
 
 	// waking is set from Kernel.wakeOthers until the next step.
 	waking bool
 	// dead is set once the process has exited, failed or lost power during the current step.
 	dead bool
-	// syncSite describes the call whose sync is taking effect or has just failed, if the run is traced.
+	// syncSite describes the call whose sync is taking effect or has just failed, if the run is
+	// traced.
 	syncSite string
 	// abandoned is set once the kernel has released the locks of a dead process.
 	abandoned bool
@@ -91,7 +82,7 @@ type process struct {
 func newProcess(k *Kernel, m *machine, program Program) *process {
 	p := &process{
 		kernel: k, machine: m, host: m.host, input: program.Input,
-		draws: m.host.Moments("goroutines"), delayMoments: m.host.Moments("delays"),
+		draws: m.host.Moments("goroutines"), delayDraws: m.host.Moments("delays"),
 		environment: slices.Clone(program.Env),
 	}
 	p.descriptors = descriptorTable{
@@ -100,25 +91,37 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	}
 	p.files = m.files.Attach(p, &p.descriptors)
 	p.memory.process = p
-	p.attributes = attributes{started: p.monotonic(), args: program.Args}
+	p.attributes = attributes{started: p.Now(), args: program.Args}
 	draws := m.host.Moments("process").At(m.host.World().Now())
 	p.id = firstProcessID + draws.IntN(lastProcessID-firstProcessID+1)
 	if program.Executable == "" {
 		p.globals = newGlobals(append([]string{m.host.Name()}, program.Args...))
+		p.goroutines = hooks.EmberNewProcess(p.syscall, p.request, p.settings(), k.options.Schedule.Switches).(scheduler)
+		p.start = func() { p.startMain(program.Main) }
+		k.shared = append(k.shared, p)
 	} else {
+		p.child = newChild(p)
+		p.start = func() { p.child.start(program) }
+		k.children = append(k.children, p.child)
 		p.descriptors.first, p.skew = unix.Stderr+1, draws.Duration(0, maxSkew)
 	}
-	p.waiter = poll.NewWaiter(&k.mutex, func() bool { return p.dead })
+	p.waiter = poll.NewWaiter(p)
 	p.sockets = k.network.NewStack(sockets.Config{
 		Host: m.host, Process: p, Descriptors: &p.descriptors, Files: p.files, Waiter: p.waiter, Listen: program.Listen,
 	})
-	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request, int64(k.options.SpinLimit)).(scheduler)
 	return p
 }
 
 // Handle implements sim.Process.
 func (p *process) Handle(e sim.Event) {
 	p.kernel.options.Event(p.host.World().Events())
+	if start := p.start; start != nil {
+		p.start = nil
+		start()
+	}
+	if p.dead {
+		return
+	}
 	p.step(func() {
 		if e.Kind == sim.EventInput {
 			p.inputArrived(e.Args)
@@ -130,9 +133,11 @@ func (p *process) Handle(e sim.Event) {
 
 // NextDeadline implements sim.Process.
 func (p *process) NextDeadline() time.Duration {
-	next := cmp.Or(time.Duration(p.goroutines.Deadline()), sim.Never)
-	if p.child != nil {
-		next = min(next, cmp.Or(p.child.deadline, sim.Never))
+	var next time.Duration
+	if c := p.child; c != nil {
+		next = min(cmp.Or(c.deadline, sim.Never), cmp.Or(c.threads.nextDeadline(), sim.Never))
+	} else {
+		next = cmp.Or(time.Duration(p.goroutines.Deadline()), sim.Never)
 	}
 	if next == sim.Never {
 		return sim.Never
@@ -156,44 +161,40 @@ func (p *process) step(prepare func()) {
 	chances := p.drawChances()
 	p.waking = false
 
-	var spinning []uintptr
-	if p.globals != nil {
-		p.globals.swap()
-		spinning = p.run(chances, prepare)
-		p.globals.swap()
-	} else if p.child != nil {
-		p.run(noChances, prepare)
-		p.child.step(chances)
+	if p.child != nil {
+		p.child.step(chances, prepare)
+	} else {
+		p.stepShared(chances, prepare)
 	}
 	p.kernel.releaseOrphanedLocks(p)
 
 	p.kernel.mutex.Lock()
 	defer p.kernel.mutex.Unlock()
-	outsideGoroutine, outsideTimer := hooks.EmberCrossed()
-	switch {
-	case p.unwinding != nil:
+	p.readSwitches()
+	if p.unwinding != nil {
 		panic(p.unwinding)
-	case spinning != nil:
-		p.spins(stacks.FramesOf(spinning))
-	case outsideGoroutine:
-		p.Unsupported("outside goroutine", "simulated code has synchronized with a goroutine that was started outside the simulation")
-	}
-	if outsideTimer {
-		p.Unsupported("outside timer", "simulated code has used a timer, or a context with a deadline, that was created before Run "+
-			"and runs on real time")
 	}
 	p.kernel.wakeOthers()
 	p.kernel.endKilledChildren(p)
 }
 
-// run is the part of a step that takes place in the kernel's address space. It returns the stack of
-// a goroutine that spins.
-func (p *process) run(c caller.Chances, prepare func()) (spinning []uintptr) {
-	return p.goroutines.Step(int64(p.monotonic()), p.Wall(), p.Random().Uint64(), c, func() {
-		p.kernel.mutex.Lock()
-		defer p.kernel.mutex.Unlock()
-		prepare()
-	})
+// runnable reports whether something has been woken since the last step.
+func (p *process) runnable() bool {
+	if c := p.child; c != nil {
+		return len(c.threads.ready) > 0 || c.finalizing
+	}
+	return p.goroutines.Runnable()
+}
+
+// Dead implements poll.Process.
+func (p *process) Dead() bool { return p.dead }
+
+// NewCondition implements poll.Process.
+func (p *process) NewCondition() poll.Condition {
+	if p.child != nil {
+		return &threadCondition{threads: &p.child.threads}
+	}
+	return &sharedCondition{process: p, cond: sync.NewCond(&p.kernel.mutex)}
 }
 
 // ID returns the process ID.
@@ -202,26 +203,32 @@ func (p *process) ID() int { return p.id }
 // Random returns the random numbers for this instant.
 func (p *process) Random() *random.Stream { return p.draws.At(p.host.World().Now()) }
 
-func (p *process) monotonic() time.Duration { return max(uptime+p.host.Now(), p.reading) }
+// Now reads the monotonic clock.
+func (p *process) Now() time.Duration { return max(uptime+p.host.Now(), p.reading) }
 
 // Wall returns the wall clock in Unix nanoseconds. The host's has only milliseconds.
 func (p *process) Wall() int64 {
-	ahead := p.monotonic() - (uptime + p.host.Now()) + p.skew
+	ahead := p.Now() - (uptime + p.host.Now()) + p.skew
 	return p.host.Wall()*int64(time.Millisecond) + int64(p.host.World().Now()%time.Millisecond+ahead)
 }
 
-// leave is deferred by a goroutine that has entered the kernel and locked its mutex. It never
-// returns if the process is dead, unless the call has no effect outside the process: its caller may
-// hold a lock that all hosts share, such as that of package log.
+// leave is deferred by a goroutine that has entered the kernel and locked its mutex. In the
+// kernel's address space it never returns if the process is dead, unless the call has no effect
+// outside the process: its caller may hold a lock that all hosts share, such as that of package
+// log.
 func (p *process) leave(local bool) {
-	if cause := recover(); cause != nil {
+	cause := recover()
+	if cause == errThreadStopped { //nolint:errorlint // it is never wrapped
+		panic(cause)
+	}
+	if cause != nil {
 		if p.unwinding == nil {
 			p.note(NoteDown, 0, "the fault strikes during "+cmp.Or(p.syncSite, p.callSite()))
 		}
 		p.unwinding = cause
 		p.die()
 	}
-	blocks := p.dead && !local
+	blocks := p.dead && !local && p.child == nil
 	p.kernel.mutex.Unlock()
 	if blocks {
 		select {}
@@ -230,6 +237,10 @@ func (p *process) leave(local bool) {
 
 // Sleep blocks the calling goroutine in the kernel.
 func (p *process) Sleep(d time.Duration) {
+	if p.child != nil {
+		p.NewCondition().Wait(p.Now() + min(max(d, 1), sim.Never-p.Now()))
+		return
+	}
 	p.kernel.mutex.Unlock()
 	time.Sleep(d) //nolint:forbidigo // virtual time
 	p.kernel.mutex.Lock()
@@ -237,7 +248,17 @@ func (p *process) Sleep(d time.Duration) {
 
 func (p *process) die() {
 	p.dead = true
-	p.goroutines.Kill()
+	if p.child == nil {
+		p.goroutines.Kill()
+	}
+}
+
+// linger blocks for ever the exit of a test binary that has passed.
+func (p *process) linger(status int) {
+	if tests := p.kernel.options.Tests; tests != nil && status == 0 {
+		tests.Passed = true
+		p.NewCondition().Wait(0)
+	}
 }
 
 func (p *process) exitWith(status int) { p.exit(status&0xff, fmt.Sprint("status ", status)) }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -17,6 +18,13 @@ type Program struct {
 	// Files has the content of the files with which the disk begins, by path. A path that ends with
 	// a slash is a directory.
 	Files map[string]string
+	// Real has the directories in which the disk shows the real machine's files, as in files.Image.
+	// With any, the program runs as the real user. Directory is the working directory, unless it is
+	// empty.
+	Real      []string
+	Directory string
+	// Tested is the import path of the package whose test binary Executable is, if any.
+	Tested string
 	// Args are the arguments after the program's name, which is that of the host.
 	Args []string
 	// Env is the initial environment, as "key=value".
@@ -36,6 +44,13 @@ type Options struct {
 	Tolerate []string
 	// SpinLimit is the real CPU time after which a step fails the run as spinning.
 	SpinLimit time.Duration
+	// Schedule orders the goroutines. RecordsSwitches makes Kernel.Switches work.
+	Schedule        schedule.Schedule
+	RecordsSwitches bool
+	// Tests is nil unless the only host runs an ordinary test binary.
+	Tests *Tests
+	// Debug, if not nil, receives the real process ID of each child before its first step.
+	Debug func(id int)
 	// Coverage, if not empty, is the real directory to which children write their coverage
 	// counters.
 	Coverage string
@@ -74,7 +89,8 @@ const (
 
 // The kinds of Options.Note.
 const (
-	NoteDelay     = "goroutine"
+	NoteSwitch    = "goroutine"
+	NoteBusy      = "busy"
 	NoteDiskError = "disk error"
 	NoteAccess    = "file"
 	NoteLoss      = "data lost"

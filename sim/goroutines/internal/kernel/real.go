@@ -5,8 +5,10 @@ package kernel
 import (
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"sync"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -22,12 +24,7 @@ func EndWithParent(command *exec.Cmd) {
 // it runs. Only one of them runs at a time, and waking a process on another CPU costs more than a
 // system call does. If the real kernel refuses, the run is only slower.
 var stayOnOneCPU = sync.OnceFunc(func() {
-	var cpu uint32
-	if _, _, errno := unix.RawSyscall(unix.SYS_GETCPU, uintptr(unsafe.Pointer(&cpu)), 0, 0); errno != 0 {
-		return
-	}
-	var one unix.CPUSet
-	one.Set(int(cpu))
+	one := currentCPU()
 	threads, _ := os.ReadDir("/proc/self/task")
 	for _, thread := range threads {
 		if id, err := strconv.Atoi(thread.Name()); err == nil {
@@ -35,6 +32,31 @@ var stayOnOneCPU = sync.OnceFunc(func() {
 		}
 	}
 })
+
+// OnOneCPU is stayOnOneCPU for a program that performs several runs at once. It binds only the
+// calls of f, which should create a Kernel and close it. It returns the CPU time of f itself.
+func OnOneCPU(f func()) time.Duration {
+	runtime.LockOSThread() // which also keeps the children's parent thread alive
+	defer runtime.UnlockOSThread()
+	var all unix.CPUSet
+	if one := currentCPU(); unix.SchedGetaffinity(0, &all) == nil && unix.SchedSetaffinity(0, &one) == nil {
+		defer unix.SchedSetaffinity(0, &all) //nolint:errcheck // the thread had that set
+	}
+	var before, after unix.Rusage
+	mustWork("getrusage", unix.Getrusage(unix.RUSAGE_THREAD, &before))
+	f()
+	mustWork("getrusage", unix.Getrusage(unix.RUSAGE_THREAD, &after))
+	return usedTime(&after) - usedTime(&before)
+}
+
+// currentCPU returns an empty set, which the real kernel refuses, if it cannot tell.
+func currentCPU() (one unix.CPUSet) {
+	var cpu uint32
+	if _, _, errno := unix.RawSyscall(unix.SYS_GETCPU, uintptr(unsafe.Pointer(&cpu)), 0, 0); errno == 0 {
+		one.Set(int(cpu))
+	}
+	return one
+}
 
 // Lock waits until no other real process has locked a file. Closing the file unlocks it.
 func Lock(f *os.File) error {

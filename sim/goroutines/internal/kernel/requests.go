@@ -4,91 +4,96 @@ package kernel
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"golang.org/x/sys/unix"
 )
 
 // finalRequests are the requests that a dead process does not return from.
-var finalRequests = []string{"enter", "mark", "inject", "delay", "exit", "panic", handlerPanic, "unsupported"}
+var finalRequests = []emberabi.Request{
+	emberabi.Enter, emberabi.Mark, emberabi.Inject, emberabi.Exit, emberabi.Panic, emberabi.HandlerPanic, emberabi.Unsupported,
+}
 
 // request answers the calls of runtime.EmberCall in package overlay, which are not system calls.
-func (p *process) request(name string, argument any) any {
-	if name == requestThread {
-		p.child.thread()
-	}
-	final := slices.Contains(finalRequests, name)
+func (p *process) request(request emberabi.Request, argument any) any {
+	final := slices.Contains(finalRequests, request)
 	p.kernel.mutex.Lock()
 	defer p.leave(!final)
 	if p.dead && final {
 		return nil
 	}
-	switch name {
-	case "enter":
+	switch request {
+	case emberabi.Enter:
 		if p.child != nil {
 			const detail = "a host with its own process cannot use a History; record operations in the clients"
 			p.fail(Unsupported, "history", detail, p.callers())
 			return nil
 		}
 		argument.(func(*sim.Host))(p.host)
-	case "mark":
+	case emberabi.Mark:
 		p.host.Mark(argument.(string))
-	case "inject":
+	case emberabi.Inject:
 		if err := p.kernel.options.Inject(p.host, argument.(string)); err != nil {
 			p.fail(Unsupported, "inject", err.Error(), p.callers())
 		}
-	case "delay":
-		return int(p.delay(uint64(argument.(int))))
-	case "exit":
+	case emberabi.Cleanup:
+		p.cleanups = append(p.cleanups, argument.(func()))
+	case emberabi.Exit:
+		p.linger(argument.(int))
 		p.exitWith(argument.(int))
-	case "panic":
+	case emberabi.Panic:
 		p.panicked(argument)
-	case handlerPanic:
+	case emberabi.HandlerPanic:
 		p.handlerPanicked(argument)
-	case "unsupported":
+	case emberabi.Unsupported:
 		name := argument.(string)
 		p.Unsupported(name, cmp.Or(advice[name], "the program uses what is not simulated: "+name))
-	case "getenv":
+	case emberabi.Getenv:
 		if i := p.findVariable(argument.(string)); i >= 0 {
 			_, value, _ := strings.Cut(p.environment[i], "=")
 			return value
 		}
-	case "setenv":
+	case emberabi.Setenv:
 		pair := argument.([2]string)
 		return p.setVariable(pair[0], pair[1])
-	case "unsetenv":
+	case emberabi.Unsetenv:
 		p.unsetVariable(argument.(string))
-	case "clearenv":
+	case emberabi.Clearenv:
 		p.environment = nil
-	case "environ":
+	case emberabi.Environ:
 		return slices.Clone(p.environment)
-	case "notify":
+	case emberabi.Notify:
 		pair := argument.([2]any)
 		p.signals.notify(pair[0].(chan<- os.Signal), pair[1].([]os.Signal))
-	case "stop":
+	case emberabi.StopNotify:
 		p.signals.stop(argument.(chan<- os.Signal))
-	case "ignore":
+	case emberabi.IgnoreSignals:
 		p.signals.reset(argument.([]os.Signal))
 		p.signals.notify(nil, argument.([]os.Signal))
-	case "reset":
+	case emberabi.ResetSignals:
 		p.signals.reset(argument.([]os.Signal))
-	case "ignored":
+	case emberabi.SignalIgnored:
 		return slices.Contains(p.signals.handlers, handler{nil, argument.(os.Signal)})
-	case "enable signal", "disable signal", "ignore signal", "await signal":
-		return p.childSignalRequest(name, argument)
-	case "IPv6": // any answer but nil means that the host has it
-		return 1
-	case "address":
+	case emberabi.EnableSignal, emberabi.DisableSignal, emberabi.IgnoreSignal, emberabi.AwaitSignal:
+		return p.childSignalRequest(request, argument)
+	case emberabi.SelectTest, emberabi.ListTest, emberabi.ReadStatistics:
+		if tests := p.kernel.options.Tests; tests != nil {
+			return tests.answer(request, argument)
+		}
+	case emberabi.Address:
 		return p.host.Address().String()
-	case "lookup":
+	case emberabi.Lookup:
 		if address, found := p.lookUp(argument.(string)); found {
 			return address.String()
 		}
-	case "reverse":
+		p.kernel.network.RecordUnknownName(argument.(string))
+	case emberabi.Reverse:
 		if address, err := netip.ParseAddr(argument.(string)); err == nil && address.IsLoopback() {
 			return "localhost"
 		}
@@ -98,7 +103,7 @@ func (p *process) request(name string, argument any) any {
 			}
 		}
 	default:
-		panic("kernel: unknown request " + name)
+		panic(fmt.Sprint("kernel: unknown request ", request))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"golang.org/x/sys/unix"
 )
 
@@ -49,18 +50,19 @@ func (s *signals) reset(list []os.Signal) {
 }
 
 // childSignalRequest answers the runtime of a child, whose package os/signal keeps the channels.
-func (p *process) childSignalRequest(name string, argument any) any {
-	if name == "await signal" {
-		p.kernel.mutex.Unlock()
-		defer p.kernel.mutex.Lock()
+func (p *process) childSignalRequest(request emberabi.Request, argument any) any {
+	if request == emberabi.AwaitSignal {
+		for len(p.child.signals) == 0 {
+			p.child.signaled.Wait(0)
+		}
 		return int((<-p.child.signals).(unix.Signal))
 	}
 	one := []os.Signal{unix.Signal(argument.(int))}
 	p.signals.reset(one)
-	switch name {
-	case "enable signal":
+	switch request {
+	case emberabi.EnableSignal:
 		p.signals.notify(p.child.signals, one)
-	case "ignore signal":
+	case emberabi.IgnoreSignal:
 		p.signals.notify(nil, one)
 	}
 	return nil
@@ -92,6 +94,9 @@ func (p *process) Signal(signal unix.Signal) {
 			default:
 			}
 		}
+	}
+	if p.child != nil {
+		p.child.signaled.Broadcast()
 	}
 	fatal := []unix.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGABRT, unix.SIGKILL, unix.SIGTERM}
 	if !handled && slices.Contains(fatal, signal) {

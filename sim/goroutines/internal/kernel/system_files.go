@@ -65,9 +65,9 @@ var generatedFiles = map[string]func(p *process) string{
 	},
 	"/proc/stat": func(p *process) string {
 		const idle = " 0 0 0 0 0 0 0 0 0 0\n"
-		return fmt.Sprintf("cpu %s%sbtime %d\n", idle, forEachCPU("cpu%d"+idle), (p.Wall()-int64(p.monotonic()))/1e9)
+		return fmt.Sprintf("cpu %s%sbtime %d\n", idle, forEachCPU("cpu%d"+idle), (p.Wall()-int64(p.Now()))/1e9)
 	},
-	"/proc/uptime": func(p *process) string { return fmt.Sprintf("%.2f 0.00\n", p.monotonic().Seconds()) },
+	"/proc/uptime": func(p *process) string { return fmt.Sprintf("%.2f 0.00\n", p.Now().Seconds()) },
 
 	"/proc/self/cmdline": func(p *process) string {
 		return strings.Join(slices.Concat([]string{p.host.Name()}, p.attributes.args), "\x00") + "\x00"

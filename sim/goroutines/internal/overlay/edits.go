@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"regexp"
 	"strings"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 )
 
 // added has the files that the overlay adds, at their paths in the standard library. The go command
@@ -19,10 +21,11 @@ func patch(original fs.FS) (map[string]string, error) {
 	s := &source{original: original, files: map[string]string{}}
 	s.addFiles()
 	s.editScheduler()
-	s.editPreemption()
+	s.editMachine()
+	s.editFinalizers()
 	s.editSchedulingPoints()
 	s.editLocks()
-	s.editSharing()
+	s.editSynctest()
 	s.editClocks()
 	s.editRandomness()
 	s.editLinknames()
@@ -50,146 +53,14 @@ func (s *source) addFiles() {
 		return err
 	})
 	s.err = errors.Join(s.err, err)
+	s.files["internal/emberabi/abi.go"] = emberabi.Source
 }
 
 // ifSimulated returns a statement that runs body only in a simulated goroutine.
 func ifSimulated(body string) string { return "if runtime.EmberSimulated() { " + body + " }" }
 
-// editScheduler runs the goroutines of a process one at a time.
-func (s *source) editScheduler() {
-	const proc, synctest = "runtime/proc.go", "runtime/synctest.go"
-	s.replace("runtime/runtime2.go", "type g struct", "bubble  *synctestBubble", "§; ember emberGoroutine")
-	s.replace(synctest, "type synctestBubble struct", "mu      mutex", "§; ember *emberProcess")
-	for _, method := range []string{"changegstatus(", "incActive(", "decActive("} {
-		s.prepend(synctest, "(bubble *synctestBubble) "+method, "if bubble.ember != nil { return }")
-	}
-	s.prepend(synctest, "(bubble *synctestBubble) raceaddr(", "if bubble.ember != nil { return unsafe.Pointer(&emberBlocked) }")
-	s.replace(proc, "func ready(", "runqput(mp.p.ptr(), gp, next)", "if emberReady(gp) { releasem(mp); return }; §")
-	s.replace(proc, "func newproc(", "pp := getg().m.p.ptr()", "if emberStart(newg) { return }; §")
-	s.replace(proc, "func park_m(", "bubble := gp.bubble", "§; released := emberPark(gp)")
-	s.replace(proc, "func park_m(", "if !ok {", "§ gp.ember.parked = false")
-	s.replace(proc, "func park_m(", "\tschedule()", "if released != nil { released.runNext() }; §")
-	s.replace(proc, "func goexit0(", "gdestroy(gp)", "p := emberOf(gp); §; if p != nil { p.goroutines--; p.runNext() }")
-	s.prepend(proc, "Gosched(", "if EmberSimulated() { emberGosched(); return }")
-	s.prepend(proc, "gopreempt_m(", "emberStopIfSpinning(gp)")
-	s.prepend(proc, "wakeNetPoller(", "if emberOf(getg()) != nil { return }")
-	// A goroutine that exits while it is locked to its thread never returns from gdestroy.
-	s.prepend(proc, "LockOSThread(", "if EmberSimulated() { return }")
-	s.prepend("runtime/sema.go", "poll_runtime_Semacquire(",
-		"if EmberSimulated() { semacquire1(addr, false, semaBlockProfile, 0, waitReasonSyncMutexLock); return }")
-	s.replace("runtime/panic.go", "func gopanic(", "preprintpanics(&p)",
-		`if EmberSimulated() { runningPanicDefers.Add(-1); EmberCall("panic", p.arg) }; §`)
-
-	// What depends on the machine or on the garbage collector.
-	s.prepend("runtime/debug.go", "GOMAXPROCS(", "if emberWorker { return emberCPUs }")
-	s.prepend("runtime/debug.go", "NumCPU(", "if emberWorker { return emberCPUs }")
-	for range 2 { // GC yields once for each span that it sweeps
-		s.replace("runtime/mgc.go", "\nfunc GC(", "\tGosched()", "\tmcall(gosched_m)")
-	}
-	s.prepend("runtime/mfinal.go", "SetFinalizer(", "if EmberSimulated() { return }")
-	s.prepend("runtime/mcleanup.go", "AddCleanup[", "if EmberSimulated() { return Cleanup{} }")
-	s.prepend("sync/pool.go", "(p *Pool) Put(", "if runtime.EmberWorker() { p.emberPut(x); return }")
-	s.prepend("sync/pool.go", "(p *Pool) Get(", "if runtime.EmberWorker() { return p.emberGet() }")
-	s.replace("sync/pool.go", "type Pool struct", "noCopy noCopy", "§; ember *emberPool")
-	s.replace("runtime/time.go", "func (ts *timers) cleanHead(", "if gp.preemptStop", "§ && !emberWorker")
-
-	// A select visits its channels in the order of their addresses, which depend on the collector.
-	// It also starts their timers in that order, which decides between timers that expire together.
-	s.replace("runtime/chan.go", "type hchan struct", "lock mutex", "§; serial uintptr")
-	s.replace("runtime/chan.go", "\nfunc makechan(", "c.elemtype = elem", "§; c.serial = emberChannels.Add(1)")
-	s.replace("runtime/select.go", "func (c *hchan) sortkey(", "uintptr(unsafe.Pointer(c))", "c.serial")
-}
-
-// editPreemption lets a goroutine yield before it takes a lock or writes an atomic value. The
-// functions of sync/atomic are built into the compiler, so only its methods can be edited.
-func (s *source) editPreemption() {
-	s.prepend("sync/mutex.go", "(m *Mutex) Lock(", "runtime.EmberPreempt()")
-	s.prepend("sync/rwmutex.go", "(rw *RWMutex) Lock(", "runtime.EmberPreempt()")
-	s.prepend("sync/rwmutex.go", "(rw *RWMutex) RLock(", "runtime.EmberPreempt()")
-	for _, receiver := range []string{"Bool", "Pointer[T]", "Int32", "Int64", "Uint32", "Uint64"} {
-		methods := []string{"Store(", "Swap(", "CompareAndSwap("}
-		if receiver != "Bool" && receiver != "Pointer[T]" {
-			methods = append(methods, "Add(")
-		}
-		for _, method := range methods {
-			s.prepend("sync/atomic/type.go", "(x *"+receiver+") "+method, "emberPreempt()")
-		}
-	}
-	// The simulator may have filled a cache behind a sync.Once while it traced, and the number of
-	// atomic writes in a sync.Map depends on the addresses in its keys. Neither may change the run.
-	const hold = "runtime.EmberHold(1); defer runtime.EmberHold(-1)"
-	s.prepend("sync/once.go", "(o *Once) doSlow(", hold)
-	// The writes of package unique depend on the garbage collector.
-	s.prepend("unique/canonmap.go", "(m *canonMap[T]) LoadOrStore(", hold)
-	for _, method := range []string{"initSlow(", "LoadOrStore(", "Swap(", "CompareAndSwap(", "LoadAndDelete(", "CompareAndDelete("} {
-		s.prepend("internal/sync/hashtriemap.go", "(ht *HashTrieMap[K, V]) "+method, hold)
-	}
-}
-
-// editSchedulingPoints adds the scheduling points, except those at system calls. See
-// _added/runtime/ember_points.go.
-func (s *source) editSchedulingPoints() {
-	for _, function := range []string{"chansend1(", "chanrecv1(", "chanrecv2(", "closechan(", "selectnbsend(", "selectnbrecv("} {
-		s.prepend("runtime/chan.go", function, "EmberPoint()")
-	}
-	s.prepend("runtime/select.go", "selectgo(", "EmberPoint()")
-
-	const point = "runtime.EmberPoint()"
-	for _, edit := range []struct{ file, receiver, methods, statement string }{
-		{"sync/mutex.go", "m *Mutex", "Lock TryLock", point},
-		{"sync/mutex.go", "m *Mutex", "Unlock", "defer " + point},
-		{"sync/rwmutex.go", "rw *RWMutex", "Lock RLock TryLock TryRLock", point},
-		{"sync/rwmutex.go", "rw *RWMutex", "Unlock RUnlock", "defer " + point},
-		{"sync/waitgroup.go", "wg *WaitGroup", "Add Done Wait Go", point},
-		{"sync/cond.go", "c *Cond", "Wait Signal Broadcast", point},
-		{"sync/once.go", "o *Once", "Do", point},
-		{"sync/pool.go", "p *Pool", "Put", "defer " + point},
-		{"sync/map.go", "m *Map", "Load Store Clear LoadOrStore LoadAndDelete Delete Swap CompareAndSwap CompareAndDelete Range", point},
-		{"sync/atomic/value.go", "v *Value", "Load Store Swap CompareAndSwap", "emberPoint()"},
-		{"sync/atomic/type.go", "x *Bool", "Load Store Swap CompareAndSwap", "emberPoint()"},
-		{"sync/atomic/type.go", "x *Pointer[T]", "Load Store Swap CompareAndSwap", "emberPoint()"},
-		{"sync/atomic/type.go", "x *Int32", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
-		{"sync/atomic/type.go", "x *Int64", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
-		{"sync/atomic/type.go", "x *Uint32", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
-		{"sync/atomic/type.go", "x *Uint64", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
-	} {
-		for method := range strings.FieldsSeq(edit.methods) {
-			s.prepend(edit.file, "("+edit.receiver+") "+method+"(", edit.statement)
-		}
-	}
-}
-
-// editLocks records who holds each lock. See _added/runtime/ember_goroutines.go.
-func (s *source) editLocks() {
-	const mutex, rwmutex = "sync/mutex.go", "sync/rwmutex.go"
-	record := func(verb, lock, kind string) string {
-		return "runtime.Ember" + verb + "(emberAddress(" + lock + "), runtime.Ember" + kind + ")"
-	}
-	s.replace(mutex, "func (m *Mutex) Lock(", "m.mu.Lock()", "§; "+record("Locked", "m", "Mutex"))
-	s.replace(mutex, "func (m *Mutex) TryLock(", "return m.mu.TryLock()",
-		"if !m.mu.TryLock() { return false }; "+record("Locked", "m", "Mutex")+"; return true")
-	s.replace(mutex, "func (m *Mutex) Unlock(", "m.mu.Unlock()", record("Unlocked", "m", "Mutex")+"; §")
-
-	s.replace(rwmutex, "func (rw *RWMutex) RLock(", "\n}", "; "+record("Locked", "rw", "Reader")+"§")
-	s.replace(rwmutex, "func (rw *RWMutex) TryRLock(", "return true", record("Locked", "rw", "Reader")+"; §")
-	s.replace(rwmutex, "func (rw *RWMutex) RUnlock(", "\n}", "; "+record("Unlocked", "rw", "Reader")+"§")
-	s.replace(rwmutex, "func (rw *RWMutex) Lock(", "\n}", "; "+record("Locked", "rw", "Writer")+"§")
-	s.replace(rwmutex, "func (rw *RWMutex) TryLock(", "return true", record("Locked", "rw", "Writer")+"; §")
-}
-
-// editSharing allows what a synctest bubble forbids: hosts share global variables, and with them
-// channels, condition variables and wait groups.
-func (s *source) editSharing() {
-	s.replaceAll("runtime/chan.go", "c.bubble != nil && getg()", "!emberWorker && §")
-	s.replaceAll("runtime/select.go", "getg().bubble != cas.c.bubble", "!emberWorker && §")
-	s.replaceAll("runtime/sema.go", "s.g.bubble != nil && getg()", "!emberWorker && §")
-	s.replace("sync/waitgroup.go", "func (wg *WaitGroup) Add(", "synctest.IsInBubble()", "§ && !runtime.EmberWorker()")
-	// After the run, the end of t.Context stops the timers of the contexts that derive from it.
-	s.replace("runtime/time.go", "\nfunc stopTimer(", "t.isFake", "§ && !emberWorker")
-}
-
 func (s *source) editClocks() {
-	s.prepend("runtime/time.go", "time_runtimeNow(", "if emberWorker { return emberNow() }")
+	s.prepend("runtime/time.go", "time_runtimeNow(", "if emberWorker && !getg().bubble.emberIsSynctest() { return emberNow() }")
 	s.prepend("runtime/sema.go", "internal_sync_nanotime(", "if p := emberOf(getg()); p != nil { return p.bubble.now }")
 	s.replace("time/time.go", "var startNano", "runtimeNano() - 1", "0")
 	s.prepend("time/zoneinfo_unix.go", "initLocal(", `if runtime.EmberWorker() && !runtime.EmberChild() { localLoc.name = "UTC"; return }`)
@@ -251,7 +122,8 @@ func (s *source) editMaps() {
 	}
 }
 
-// editAddresses hides the addresses of objects, which differ between runs. See _added/internal/runtime/maps/ember.go.
+// editAddresses hides the addresses of objects, which differ between runs. See
+// _added/internal/runtime/maps/ember.go.
 func (s *source) editAddresses() {
 	const maps, trie = "internal/runtime/maps/", "internal/sync/hashtriemap.go"
 	for _, file := range s.containing("\nfunc runtime_mapassign_fast64ptr(", maps+"*.go") {
@@ -279,14 +151,14 @@ func (s *source) editStatistics() {
 	s.prepend("runtime/mstats.go", "readGCStats(", "if EmberSimulated() { *pauses = append((*pauses)[:0], 0, 0, 0); return }")
 	s.replace("runtime/metrics.go", "func readMetricsLocked(", "data.compute(&agg, &sample.value)",
 		"§; if EmberSimulated() { emberReplaceMetric(sample) }")
-	s.prepend("runtime/mprof.go", "ThreadCreateProfile(", "if EmberSimulated() { return emberCPUs, len(p) >= emberCPUs }")
+	s.prepend("runtime/mprof.go", "ThreadCreateProfile(", "if EmberSimulated() { return emberabi.CPUs, len(p) >= emberabi.CPUs }")
 	s.prepend("runtime/debug.go", "NumGoroutine(", "if EmberSimulated() { return emberOf(getg()).goroutines }")
 }
 
 // editProfiling refuses CPU profiles and execution traces. Their readers wait for the real runtime,
 // so the step would never end.
 func (s *source) editProfiling() {
-	refuse := ifSimulated(`runtime.EmberCall("unsupported", "profiling"); return fmt.Errorf("profiling is not simulated")`)
+	refuse := ifSimulated(`runtime.EmberCall(emberabi.Unsupported, "profiling"); return fmt.Errorf("profiling is not simulated")`)
 	s.prepend("runtime/pprof/pprof.go", "StartCPUProfile(", refuse)
 	s.prepend("runtime/trace/subscribe.go", "(t *traceMultiplexer) subscribeTraceStartWriter(", refuse)
 	s.prepend("runtime/trace/subscribe.go", "(t *traceMultiplexer) subscribeFlightRecorder(", refuse)
@@ -314,12 +186,13 @@ func (s *source) editSystemCalls() {
 	}
 
 	// These would leave the simulation.
-	s.prepend("syscall/exec_unix.go", "forkExec(", ifSimulated(`runtime.EmberCall("unsupported", "child process"); return 0, ENOSYS`))
+	s.prepend("syscall/exec_unix.go", "forkExec(",
+		ifSimulated(`runtime.EmberCall(emberabi.Unsupported, "child process"); return 0, ENOSYS`))
 	s.prepend(linux, "AllThreadsSyscall(", ifSimulated("return RawSyscall(trap, a1, a2, a3)"))
 	s.prepend(linux, "AllThreadsSyscall6(", ifSimulated("return RawSyscall6(trap, a1, a2, a3, a4, a5, a6)"))
 	s.prepend("runtime/cgocall.go", "cgocall(", `if EmberSimulated() { emberCgo() }`)
 	s.prepend("runtime/coro.go", "coroswitch(",
-		`if EmberSimulated() && emberOf(c.gp.ptr()) != emberOf(getg()) { EmberCall("unsupported", "outside iterator") }`)
+		`if EmberSimulated() && emberOf(c.gp.ptr()) != emberOf(getg()) { EmberCall(emberabi.Unsupported, "outside iterator") }`)
 	s.prepend("context/context.go", "AfterFunc(", ifSimulated("f = emberOnlySimulated(f)"))
 }
 
@@ -329,43 +202,23 @@ func (s *source) editSystemCalls() {
 const unixFlags = "-asmflags=golang.org/x/sys/unix=" +
 	"-D=·SyscallNoError=·unused1 -D=·RawSyscallNoError=·unused2 -D=·gettimeofday=·unused3"
 
-// editTesting keeps simulated code from passing a test that should fail, or acting after its run.
-func (s *source) editTesting() {
-	const testing = "testing/testing.go"
-	s.replace(testing, "\ntype common struct", "{", "{ simulated bool;")
-	s.prepend(testing, "tRunner(", "t.simulated = runtime.EmberSimulated()")
-	// The cleanups of a test that began outside the simulation run outside, on real files.
-	s.prepend(testing, "(c *common) Cleanup(", "if runtime.EmberSimulated() && !c.simulated { return }")
-	s.prepend(testing, "(c *common) SkipNow(", ifSimulated(`runtime.EmberCall("unsupported", "t.Skip")`))
-	s.prepend("internal/testlog/log.go", "Logger(", ifSimulated("return nil"))
-
-	// The servers of net/http recover from a handler's panic, and only log it. A handler that has
-	// replied with an error may panic on purpose, to close the connection.
-	report := func(value, hasRefused string) string {
-		isBug := "_, isFault := " + value + ".(runtime.Error); isFault || !(" + hasRefused + ")"
-		return ifSimulated("if " + isBug + ` { runtime.EmberCall("handler panic", ` + value + ") }")
-	}
-	const http1, http2 = `c.server.logf("http: panic serving`, `sc.logf("http2: panic serving`
-	s.replaceAll("net/http/server.go", http1, report("err", "inFlightResponse != nil && inFlightResponse.status >= 400")+"; §")
-	for _, file := range s.containing(http2, "net/http/*.go", "net/http/internal/http2/*.go") {
-		s.replaceAll(file, http2, report("e", "rw.rws.status >= 400")+"; §")
-	}
-}
-
-// editNames resolves the names of hosts without DNS, because the resolver's state is global.
+// editNames resolves the names of hosts without DNS. Hosts that share the address space also bypass
+// the resolver's global state.
 func (s *source) editNames() {
 	const lookup = "net/lookup_unix.go"
-	s.replace("net/lookup.go", "func (r *Resolver) lookupIPAddr(", "trace, _ :=", ifSimulated("return emberLookupIP(host)")+"; §")
-	s.prepend(lookup, "(r *Resolver) lookupHost(", ifSimulated(`return emberLookup("lookup", host)`))
-	s.prepend(lookup, "(r *Resolver) lookupAddr(", ifSimulated(`return emberLookup("reverse", addr)`))
-	s.prepend(lookup, "(r *Resolver) lookupCNAME(", ifSimulated(`_, err := emberLookup("lookup", name); return absDomainName(name), err`))
+	s.replace("net/lookup.go", "func (r *Resolver) lookupIPAddr(", "trace, _ :=", ifShared("return emberLookupIP(host)")+"; §")
+	s.prepend(lookup, "(r *Resolver) lookupIP(", ifSimulated("return emberLookupIP(host)"))
+	s.prepend(lookup, "(r *Resolver) lookupHost(", ifSimulated(`return emberLookup(emberabi.Lookup, host)`))
+	s.prepend(lookup, "(r *Resolver) lookupAddr(", ifSimulated(`return emberLookup(emberabi.Reverse, addr)`))
+	s.prepend(lookup, "(r *Resolver) lookupCNAME(",
+		ifSimulated(`_, err := emberLookup(emberabi.Lookup, name); return absDomainName(name), err`))
 	s.prepend("net/dnsclient_unix.go", "(r *Resolver) lookup(",
 		ifSimulated(`return dnsmessage.Parser{}, "", newDNSError(errNoSuchHost, name, "")`))
 	s.prepend("net/conf.go", "(c *conf) mustUseGoResolver(", ifSimulated("return true"))
 	// These cache what the real machine supports, if the test's setup is the first to ask.
 	s.prepend("net/ipsock.go", "supportsIPv4(", ifSimulated("return true"))
-	s.prepend("net/ipsock.go", "supportsIPv6(", ifSimulated(`return runtime.EmberCall("IPv6", nil) != nil`))
-	s.prepend("net/ipsock.go", "supportsIPv4map(", ifSimulated("return supportsIPv6()"))
+	s.prepend("net/ipsock.go", "supportsIPv6(", ifSimulated("return true"))
+	s.prepend("net/ipsock.go", "supportsIPv4map(", ifSimulated("return true"))
 	s.prepend("net/net.go", "listenerBacklog(", ifSimulated("return 4096"))
 	s.prepend("net/interface_linux.go", "interfaceTable(", ifSimulated("return emberInterfaces(ifindex), nil"))
 	s.prepend("net/interface_linux.go", "interfaceAddrTable(", ifSimulated("return emberAddresses(ifi), nil"))

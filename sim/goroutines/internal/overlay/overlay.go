@@ -1,13 +1,14 @@
 // Package overlay patches the standard library of the user's Go toolchain, through go build
 // -overlay, so that package kernel can schedule goroutines and answer their system calls.
 //
-// The directory _added has the files that the overlay adds, and edits.go and process_edits.go have
-// the changes to existing files. No edit adds a line, so stack traces keep their line numbers. Any
-// change makes the go command compile the whole standard library again, so logic belongs in package
-// kernel.
+// The directory _added has the files that the overlay adds, and the files whose names end in
+// edits.go have the changes to existing files. No edit adds a line, so stack traces keep their line
+// numbers. Any change makes the go command compile the whole standard library again, so logic
+// belongs in package kernel.
 package overlay
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -41,13 +42,45 @@ func Supported(goVersion, system, architecture string) error {
 	return nil
 }
 
-// Command returns the command "go verb -overlay FILE args", for the toolchain that built the
-// running program. It writes the overlay to the user's cache directory.
+// A Toolchain is the go command of the working directory, with its overlay.
+type Toolchain struct{ root, index string }
+
+// Command is [Toolchain.Command] for the toolchain that built the running program.
 func Command(verb string, args ...string) (*exec.Cmd, error) {
-	root, modules, err := findToolchain()
+	env, err := ownEnvironment()
 	if err != nil {
 		return nil, err
 	}
+	toolchain, err := env.prepare()
+	if err != nil {
+		return nil, err
+	}
+	return toolchain.Command(verb, args...), nil
+}
+
+// Prepare returns the toolchain, whichever built the running program.
+func Prepare() (*Toolchain, error) {
+	env, err := readEnvironment()
+	if err != nil {
+		return nil, err
+	}
+	if err := Supported(env.GOVERSION, env.GOOS, env.GOARCH); err != nil {
+		return nil, err
+	}
+	return env.prepare()
+}
+
+// Command returns the command "go verb -overlay FILE args".
+func (t *Toolchain) Command(verb string, args ...string) *exec.Cmd {
+	command := exec.Command(filepath.Join(t.root, "bin", "go"), append([]string{verb, "-overlay", t.index, unixFlags}, args...)...)
+	// With the default, the compiler would spend a quarter of its time collecting garbage.
+	command.Env = append(os.Environ(), "GOROOT="+t.root, "GOTOOLCHAIN=local", "GOGC="+cmp.Or(os.Getenv("GOGC"), "400"))
+	return command
+}
+
+// prepare writes the overlay to the user's cache directory.
+func (env *environment) prepare() (*Toolchain, error) {
+	root := env.GOROOT
 	files, err := patch(os.DirFS(filepath.Join(root, "src")))
 	if err != nil {
 		return nil, fmt.Errorf("cannot patch the Go in %s:\n%w", root, err)
@@ -61,7 +94,7 @@ func Command(verb string, args ...string) (*exec.Cmd, error) {
 		return nil, err
 	}
 	// GOTOOLCHAIN downloads into the module cache, which the go command refuses to overlay.
-	if strings.HasPrefix(root, modules+string(filepath.Separator)) {
+	if strings.HasPrefix(root, env.GOMODCACHE+string(filepath.Separator)) {
 		link := filepath.Join(cache, "goroot-"+digest(root))
 		if err := os.Symlink(root, link); err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
@@ -69,34 +102,37 @@ func Command(verb string, args ...string) (*exec.Cmd, error) {
 		root = link
 	}
 	index, err := storeOverlay(cache, root, files)
-	if err != nil {
-		return nil, err
-	}
-	command := exec.Command(filepath.Join(root, "bin", "go"), append([]string{verb, "-overlay", index, unixFlags}, args...)...)
-	command.Env = append(os.Environ(), "GOROOT="+root, "GOTOOLCHAIN=local")
-	return command, nil
+	return &Toolchain{root, index}, err
 }
 
 // Root returns the GOROOT of the toolchain that built the running program.
 func Root() (string, error) {
-	root, _, err := findToolchain()
-	return root, err
+	env, err := ownEnvironment()
+	return env.GOROOT, err
 }
 
-// findToolchain returns GOROOT and GOMODCACHE.
-func findToolchain() (root, modules string, err error) {
-	output, err := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOVERSION").Output()
+// An environment has values of go env.
+type environment struct{ GOROOT, GOMODCACHE, GOVERSION, GOOS, GOARCH string }
+
+func readEnvironment() (env environment, err error) {
+	command := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOVERSION", "GOOS", "GOARCH")
+	command.Stderr = os.Stderr
+	output, err := command.Output()
+	if err == nil {
+		err = json.Unmarshal(output, &env)
+	}
 	if err != nil {
-		return "", "", fmt.Errorf("go env: %w", err)
+		return env, fmt.Errorf("go env: %w", err)
 	}
-	var env struct{ GOROOT, GOMODCACHE, GOVERSION string }
-	if err := json.Unmarshal(output, &env); err != nil {
-		return "", "", fmt.Errorf("go env: %w", err)
+	return env, nil
+}
+
+func ownEnvironment() (environment, error) {
+	env, err := readEnvironment()
+	if err == nil && !strings.HasPrefix(runtime.Version(), env.GOVERSION) {
+		err = fmt.Errorf("the test was built with %s, but the go command in PATH is %s", runtime.Version(), env.GOVERSION)
 	}
-	if !strings.HasPrefix(runtime.Version(), env.GOVERSION) {
-		return "", "", fmt.Errorf("the test was built with %s, but the go command in PATH is %s", runtime.Version(), env.GOVERSION)
-	}
-	return env.GOROOT, env.GOMODCACHE, nil
+	return env, err
 }
 
 // storeOverlay writes the files and their index, and returns the path of the index.

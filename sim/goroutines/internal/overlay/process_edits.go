@@ -12,18 +12,52 @@ func ifShared(body string) string { return "if runtime.EmberShared() { " + body 
 // its address space.
 func (s *source) editProcessState() {
 	const env, signal = "syscall/env_unix.go", "os/signal/signal.go"
-	s.prepend(env, "Getenv(", ifShared(`value, found = runtime.EmberCall("getenv", key).(string); return`))
-	s.prepend(env, "Setenv(", ifShared(`err, _ := runtime.EmberCall("setenv", [2]string{key, value}).(error); return err`))
-	s.prepend(env, "Unsetenv(", ifShared(`runtime.EmberCall("unsetenv", key); return nil`))
-	s.prepend(env, "Clearenv(", ifShared(`runtime.EmberCall("clearenv", nil); return`))
-	s.prepend(env, "Environ(", ifShared(`return runtime.EmberCall("environ", nil).([]string)`))
-	s.prepend(signal, "Notify(", ifShared(`runtime.EmberCall("notify", [2]any{c, sig}); return`))
-	s.prepend(signal, "Stop(", ifShared(`runtime.EmberCall("stop", c); return`))
-	s.prepend(signal, "Ignore(", ifShared(`runtime.EmberCall("ignore", sig); return`))
-	s.prepend(signal, "Reset(", ifShared(`runtime.EmberCall("reset", sig); return`))
-	s.prepend(signal, "Ignored(", ifShared(`return runtime.EmberCall("ignored", sig).(bool)`))
-	s.prepend("os/proc.go", "Exit(", ifSimulated(`runtime.EmberCall("exit", code)`))
-	s.prepend("runtime/runtime.go", "syscall_Exit(", `if EmberSimulated() { EmberCall("exit", code) }`)
+	s.prepend(env, "Getenv(", ifShared(`value, found = runtime.EmberCall(emberabi.Getenv, key).(string); return`))
+	s.prepend(env, "Setenv(", ifShared(`err, _ := runtime.EmberCall(emberabi.Setenv, [2]string{key, value}).(error); return err`))
+	s.prepend(env, "Unsetenv(", ifShared(`runtime.EmberCall(emberabi.Unsetenv, key); return nil`))
+	s.prepend(env, "Clearenv(", ifShared(`runtime.EmberCall(emberabi.Clearenv, nil); return`))
+	s.prepend(env, "Environ(", ifShared(`return runtime.EmberCall(emberabi.Environ, nil).([]string)`))
+	s.prepend(signal, "Notify(", ifShared(`runtime.EmberCall(emberabi.Notify, [2]any{c, sig}); return`))
+	s.prepend(signal, "Stop(", ifShared(`runtime.EmberCall(emberabi.StopNotify, c); return`))
+	s.prepend(signal, "Ignore(", ifShared(`runtime.EmberCall(emberabi.IgnoreSignals, sig); return`))
+	s.prepend(signal, "Reset(", ifShared(`runtime.EmberCall(emberabi.ResetSignals, sig); return`))
+	s.prepend(signal, "Ignored(", ifShared(`return runtime.EmberCall(emberabi.SignalIgnored, sig).(bool)`))
+	s.prepend("os/proc.go", "Exit(", ifSimulated(`runtime.EmberCall(emberabi.Exit, code)`))
+	s.prepend("runtime/runtime.go", "syscall_Exit(", `if EmberSimulated() { EmberCall(emberabi.Exit, code) }`)
+}
+
+// editTesting keeps simulated code from passing a test that should fail, or acting after its run.
+func (s *source) editTesting() {
+	const testing = "testing/testing.go"
+	s.replace(testing, "\ntype common struct", "{", "{ simulated bool;")
+	s.prepend(testing, "tRunner(", "t.simulated = runtime.EmberSimulated()")
+	// The cleanups of a test that began outside the simulation would run outside, on real files.
+	const fromOutside = "if runtime.EmberSimulated() && !c.simulated "
+	s.prepend(testing, "(c *common) Cleanup(", fromOutside+"{ runtime.EmberCall(emberabi.Cleanup, f); return }")
+	s.prepend(testing, "(c *common) SkipNow(", fromOutside+`{ runtime.EmberCall(emberabi.Unsupported, "t.Skip") }`)
+	// A host has its own flag.CommandLine, but the test's flags were parsed.
+	for _, function := range []string{"Short", "Verbose"} {
+		s.replace(testing, "\nfunc "+function+"(", "!flag.Parsed()", "§ && !runtime.EmberShared()")
+	}
+	s.prepend("internal/testlog/log.go", "Logger(", "if runtime.EmberShared() { return nil }")
+
+	// See _added/testing/ember.go. The kernel collects the coverage of a selected test.
+	s.replace(testing, "\nfunc (m *M) Run(", `if *matchList != ""`, "m.emberSelect(); §")
+	s.replace(testing, "\nfunc (m *M) writeProfiles(", `if CoverMode() != ""`, "§ && !emberSelected")
+	s.prepend("testing/allocs.go", "AllocsPerRun(", `emberRefuse("testing.AllocsPerRun")`)
+	s.prepend("testing/benchmark.go", "Benchmark(", `emberRefuse("testing.Benchmark")`)
+
+	// The servers of net/http recover from a handler's panic, and only log it. A handler that has
+	// replied with an error may panic on purpose, to close the connection.
+	report := func(value, hasRefused string) string {
+		isBug := "_, isFault := " + value + ".(runtime.Error); isFault || !(" + hasRefused + ")"
+		return ifSimulated("if " + isBug + " { runtime.EmberCall(emberabi.HandlerPanic, " + value + ") }")
+	}
+	const http1, http2 = `c.server.logf("http: panic serving`, `sc.logf("http2: panic serving`
+	s.replaceAll("net/http/server.go", http1, report("err", "inFlightResponse != nil && inFlightResponse.status >= 400")+"; §")
+	for _, file := range s.containing(http2, "net/http/*.go", "net/http/internal/http2/*.go") {
+		s.replaceAll(file, http2, report("e", "rw.rws.status >= 400")+"; §")
+	}
 }
 
 // editChild lets a whole program run in the simulation. See _added/runtime/ember_child.go.
@@ -32,12 +66,13 @@ func (s *source) editChild() {
 	s.replace(proc, main, "last := lastmoduledatap", "if emberChild != nil { needUnlock = false; emberJoin() }; §")
 	s.replace(proc, "\n\tneedUnlock = false\n", "unlockOSThread()", "if emberChild == nil { § }")
 	s.replace(proc, main, "fn := main_main", "fn := emberMain(main_main)")
-	s.replace(proc, main, "\n\tfn()", `§; if emberChild != nil { EmberCall("exit", 0) }`)
+	s.replace(proc, main, "\n\tfn()", `§; if emberChild != nil { EmberCall(emberabi.Exit, 0) }`)
 
-	for _, verb := range []string{"enable", "disable", "ignore"} {
-		s.prepend("runtime/signal_unix.go", "sig"+verb+"(", `if EmberSimulated() { EmberCall("`+verb+` signal", int(sig)); return }`)
+	for _, verb := range []string{"Enable", "Disable", "Ignore"} {
+		s.prepend("runtime/signal_unix.go", "sig"+strings.ToLower(verb)+"(",
+			"if EmberSimulated() { EmberCall(emberabi."+verb+"Signal, int(sig)); return }")
 	}
-	s.prepend("runtime/sigqueue.go", "signal_recv(", `if EmberSimulated() { return uint32(EmberCall("await signal", nil).(int)) }`)
+	s.prepend("runtime/sigqueue.go", "signal_recv(", `if EmberSimulated() { return uint32(EmberCall(emberabi.AwaitSignal, nil).(int)) }`)
 	s.prepend("runtime/sigqueue.go", "signalWaitUntilIdle(", "if EmberSimulated() { return }")
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
 	"regexp"
 	"strings"
 )
@@ -57,9 +56,7 @@ func (s *source) replace(file, anchor, old, replacement string) {
 		return
 	}
 	s.files[file] = before + strings.Replace(after, old, strings.ReplaceAll(replacement, "§", old), 1)
-	if strings.Contains(replacement, "runtime.Ember") && path.Dir(file) != "runtime" {
-		s.importRuntime(file)
-	}
+	s.importFor(file, replacement)
 }
 
 // replaceAll replaces every old in a file. In replacement, § stands for old.
@@ -69,6 +66,7 @@ func (s *source) replaceAll(file, old, replacement string) {
 		s.failf("%s has no %q", file, old)
 	}
 	s.files[file] = strings.ReplaceAll(text, old, strings.ReplaceAll(replacement, "§", old))
+	s.importFor(file, replacement)
 }
 
 // prepend inserts statements at the start of the function whose declaration begins with "func " and
@@ -83,15 +81,21 @@ func (s *source) prepend(file, signature, statements string) {
 	s.replace(file, "\nfunc "+signature, brace, "{ "+statements+";"+brace[1:])
 }
 
-var (
-	packageClause = regexp.MustCompile(`(?m)^package \w+`)
-	runtimeImport = regexp.MustCompile(`(?m)(import |^\t)"runtime"`)
-)
+// append inserts statements at the end of such a function, which must have several lines. They do
+// not run if it returns earlier.
+func (s *source) append(file, signature, statements string) {
+	s.replace(file, "\nfunc "+signature, "\n}\n", "\n"+statements+" }\n")
+}
 
-func (s *source) importRuntime(file string) {
-	text := s.files[file]
-	if !runtimeImport.MatchString(text) {
-		end := packageClause.FindStringIndex(text)[1]
-		s.files[file] = text[:end] + `; import "runtime"` + text[end:]
+var packageClause = regexp.MustCompile(`(?m)^package \w+`)
+
+// importFor adds the imports that the code of an edit needs.
+func (s *source) importFor(file, code string) {
+	for _, needed := range []struct{ use, path string }{{"runtime.Ember", "runtime"}, {"emberabi.", "internal/emberabi"}} {
+		text, quoted := s.files[file], `"`+needed.path+`"`
+		isImported := strings.Contains(text, "import "+quoted) || strings.Contains(text, "\n\t"+quoted+"\n")
+		if clause := packageClause.FindStringIndex(text); clause != nil && strings.Contains(code, needed.use) && !isImported {
+			s.files[file] = text[:clause[1]] + "; import " + quoted + text[clause[1]:]
+		}
 	}
 }

@@ -4,7 +4,6 @@
 // Whatever can be waited for has a [Source]. Its owner says which events it has now, and calls
 // [Source.Notify] when one may have begun. The package knows nothing else about sockets or files.
 //
-// Each process has a [Waiter]. A call that blocks waits on a condition variable of the kernel's
-// lock, and takes its timeout from package time, which is virtual in a simulated goroutine. All
-// functions need that lock.
+// Each process has a [Waiter]. A call that blocks waits on a [Condition] of its process. All
+// functions need the kernel's lock.
 package poll

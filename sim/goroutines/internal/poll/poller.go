@@ -6,19 +6,13 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
-)
-
-// Requests to the poller, which overlay/added/poll.go.txt sends as system calls.
-const (
-	RequestOpen = 1<<16 + iota
-	requestReset
-	requestWait
-	requestSetDeadline
-	requestUnblock
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 )
 
 // IsRequest reports whether the number of a system call is that of a request to the poller.
-func IsRequest(number uintptr) bool { return number >= RequestOpen && number <= requestUnblock }
+func IsRequest(number uintptr) bool {
+	return number >= emberabi.PollOpen && number <= emberabi.PollUnblock
+}
 
 // The results that package internal/poll expects.
 const (
@@ -35,21 +29,22 @@ type Poller struct {
 }
 
 type direction struct {
-	seen     uint64 // Source.changes at the last reset or wait
-	deadline time.Time
+	seen     uint64        // Source.changes at the last reset or wait
+	deadline time.Duration // or 0
 }
 
 // Request answers a request, whose arguments are the descriptor, the mode and a timeout.
 func (p *Poller) Request(s *Source, c *caller.Call) int {
 	mode := c.Int(1)
 	switch c.Number {
-	case requestUnblock:
+	case emberabi.PollUnblock:
 		p.closing = true
 		s.changed.Broadcast()
-	case requestSetDeadline:
-		var deadline time.Time
-		if timeout := time.Duration(c.Int(2)); timeout != 0 {
-			deadline = time.Now().Add(timeout)
+	case emberabi.PollSetDeadline:
+		timeout := time.Duration(c.Int(2))
+		deadline := s.waiter.deadlineAfter(timeout)
+		if timeout < 0 {
+			deadline = s.waiter.process.Now()
 		}
 		if mode != 'w' {
 			p.reading.deadline = deadline
@@ -58,11 +53,11 @@ func (p *Poller) Request(s *Source, c *caller.Call) int {
 			p.writing.deadline = deadline
 		}
 		s.changed.Broadcast()
-	case requestReset, requestWait:
+	case emberabi.PollReset, emberabi.PollWait:
 		if mode == 'w' {
-			return p.wait(s, &p.writing, c.Number == requestWait)
+			return p.wait(s, &p.writing, c.Number == emberabi.PollWait)
 		}
-		return p.wait(s, &p.reading, c.Number == requestWait)
+		return p.wait(s, &p.reading, c.Number == emberabi.PollWait)
 	}
 	return pollReady
 }
@@ -72,12 +67,12 @@ func (p *Poller) wait(s *Source, d *direction, block bool) int {
 		switch {
 		case p.closing:
 			return pollClosing
-		case hasPassed(d.deadline):
+		case s.waiter.hasPassed(d.deadline):
 			return pollTimedOut
 		case !block || d.seen != s.changes:
 			d.seen = s.changes
 			return pollReady
 		}
-		await(s.changed, d.deadline)
+		s.changed.Wait(d.deadline)
 	}
 }

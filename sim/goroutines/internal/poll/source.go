@@ -5,7 +5,6 @@ package poll
 import (
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -32,7 +31,7 @@ type Source struct {
 	waiter *Waiter
 	events func() uint32
 	// changed is broadcast, and changes incremented, when a call that failed may now succeed.
-	changed *sync.Cond
+	changed Condition
 	changes uint64
 
 	watchers []*interest // of the epoll instances that watch this source
@@ -41,7 +40,7 @@ type Source struct {
 
 // NewSource returns a source of the process. The function returns what poll reports for it now.
 func (w *Waiter) NewSource(events func() uint32) *Source {
-	return &Source{waiter: w, events: events, changed: sync.NewCond(w.polled.L)}
+	return &Source{waiter: w, events: events, changed: w.process.NewCondition()}
 }
 
 // Events returns what poll reports for s.
@@ -60,10 +59,10 @@ func (s *Source) Notify(events uint32) {
 // Retry calls try after each change of s, until it does not return EAGAIN or the timeout has
 // passed. A timeout of 0 means none, as for a socket.
 func (s *Source) Retry(timeout time.Duration, try func() unix.Errno) unix.Errno {
-	deadline, err := deadlineAfter(timeout), unix.EAGAIN
-	for err == unix.EAGAIN && !hasPassed(deadline) {
-		await(s.changed, deadline)
-		if s.waiter.isDead() {
+	deadline, err := s.waiter.deadlineAfter(timeout), unix.EAGAIN
+	for err == unix.EAGAIN && !s.waiter.hasPassed(deadline) {
+		s.changed.Wait(deadline)
+		if s.waiter.process.Dead() {
 			return unix.EINTR
 		}
 		err = try()

@@ -3,57 +3,62 @@
 package poll
 
 import (
-	"sync"
+	"math"
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
 
-// A Waiter blocks the goroutines of one process.
+// A Process has the callers that wait. The kernel implements it.
+type Process interface {
+	// Now reads the monotonic clock, which is never 0.
+	Now() time.Duration
+	NewCondition() Condition
+	// Dead reports whether the process has died. Its waits then end with EINTR.
+	Dead() bool
+}
+
+// A Condition is a condition variable of the kernel's lock.
+type Condition interface {
+	// Wait blocks the caller until a broadcast, or until a deadline unless that is 0.
+	Wait(deadline time.Duration)
+	Broadcast()
+}
+
+// A Waiter blocks the callers of one process.
 type Waiter struct {
-	isDead func() bool
+	process Process
 	// polled is broadcast when any source of the process changes.
-	polled *sync.Cond
+	polled Condition
 	busy   busyPolling
 }
 
-// NewWaiter returns a Waiter that releases the kernel's lock while it blocks. A wait ends with
-// EINTR if the process has died meanwhile.
-func NewWaiter(lock sync.Locker, isDead func() bool) *Waiter {
-	return &Waiter{isDead: isDead, polled: sync.NewCond(lock)}
-}
+// NewWaiter returns the Waiter of a process.
+func NewWaiter(p Process) *Waiter { return &Waiter{process: p, polled: p.NewCondition()} }
 
 // NoTimeout makes a poll endless, like any negative timeout.
 const NoTimeout time.Duration = -1
 
-// deadlineAfter returns the zero time unless the timeout is positive.
-func deadlineAfter(timeout time.Duration) time.Time {
+// deadlineAfter returns 0 unless the timeout is positive.
+func (w *Waiter) deadlineAfter(timeout time.Duration) time.Duration {
 	if timeout <= 0 {
-		return time.Time{}
+		return 0
 	}
-	return time.Now().Add(timeout)
+	now := w.process.Now()
+	return now + min(timeout, math.MaxInt64-now)
 }
 
-// await waits for a broadcast, or until a deadline unless that is zero.
-func await(changed *sync.Cond, deadline time.Time) {
-	if deadline.IsZero() {
-		changed.Wait()
-		return
-	}
-	timer := time.AfterFunc(time.Until(deadline), changed.Broadcast)
-	changed.Wait()
-	timer.Stop()
+func (w *Waiter) hasPassed(deadline time.Duration) bool {
+	return deadline != 0 && deadline <= w.process.Now()
 }
-
-func hasPassed(deadline time.Time) bool { return !deadline.IsZero() && time.Until(deadline) <= 0 }
 
 // busyPolling gives a poll with a zero timeout a short one instead, because virtual time would
 // never pass in a loop of such polls. The timeout doubles while each poll directly follows an empty
 // one, so that a long loop costs few events.
 type busyPolling struct {
 	timeout time.Duration
-	ended   time.Time // when the last timeout passed
+	ended   time.Duration // when the last timeout passed
 }
 
 const (
@@ -61,28 +66,28 @@ const (
 	longestPoll  = time.Millisecond
 )
 
-func (b *busyPolling) nextTimeout() time.Duration {
-	if time.Since(b.ended) < shortestPoll {
+func (b *busyPolling) nextTimeout(now time.Duration) time.Duration {
+	if now-b.ended < shortestPoll {
 		b.timeout = min(2*b.timeout, longestPoll)
 	} else {
 		b.timeout = shortestPoll
 	}
-	b.ended = time.Now().Add(b.timeout)
+	b.ended = now + b.timeout
 	return b.timeout
 }
 
 // awaitEvents calls find after each broadcast, until it returns true or the timeout has passed.
-func (w *Waiter) awaitEvents(changed *sync.Cond, timeout time.Duration, find func() bool) unix.Errno {
+func (w *Waiter) awaitEvents(changed Condition, timeout time.Duration, find func() bool) unix.Errno {
 	if find() {
 		return 0
 	}
 	if timeout == 0 {
-		timeout = w.busy.nextTimeout()
+		timeout = w.busy.nextTimeout(w.process.Now())
 	}
-	deadline := deadlineAfter(timeout)
-	for !hasPassed(deadline) {
-		await(changed, deadline)
-		if w.isDead() {
+	deadline := w.deadlineAfter(timeout)
+	for !w.hasPassed(deadline) {
+		changed.Wait(deadline)
+		if w.process.Dead() {
 			return unix.EINTR
 		}
 		if find() {

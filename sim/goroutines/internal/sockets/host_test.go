@@ -4,7 +4,6 @@ package sockets
 
 import (
 	"net/netip"
-	"sync"
 	"testing"
 	"time"
 	"unsafe"
@@ -34,7 +33,7 @@ func newTestHosts(t *testing.T) (a, b *testHost) {
 	add := func(name string) *testHost {
 		h := &testHost{t: t}
 		h.host = world.AddHost(name, sim.ProgramFunc(func(host *sim.Host) sim.Process {
-			waiter := poll.NewWaiter(new(sync.Mutex), func() bool { return false })
+			waiter := poll.NewWaiter(h)
 			h.stack = network.NewStack(Config{Host: host, Process: h, Descriptors: h, Waiter: waiter})
 			return h
 		}), sim.HostOptions{})
@@ -63,6 +62,12 @@ func (h *testHost) Refuse(uintptr, string) unix.Errno  { return unix.ENOSYS }
 func (h *testHost) UnsupportedCall(uintptr) unix.Errno { return unix.ENOSYS }
 func (h *testHost) BacklogOverflows(int)               { h.t.Error("a backlog overflows") }
 func (h *testHost) Close(fd int)                       { h.open[fd].Close() }
+
+func (h *testHost) Now() time.Duration           { return time.Hour + h.host.Now() }
+func (h *testHost) Dead() bool                   { return false }
+func (h *testHost) NewCondition() poll.Condition { return h }
+func (h *testHost) Wait(time.Duration)           { h.t.Fatal("a call blocks") }
+func (h *testHost) Broadcast()                   {}
 
 func (h *testHost) InstallSocket(s *Socket) (int, unix.Errno) {
 	h.open = append(h.open, s)

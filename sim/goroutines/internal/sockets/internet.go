@@ -99,6 +99,7 @@ func (k *Stack) claimPort(s *Socket, at netip.AddrPort) unix.Errno {
 		return unix.EADDRINUSE
 	}
 	s.local.ip = at
+	k.network.recordPort(at.Port())
 	if !s.bound {
 		s.bound = true
 		k.bound = append(k.bound, s)

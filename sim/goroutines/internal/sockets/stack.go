@@ -18,6 +18,7 @@ type Network struct {
 	dialers map[transport.StreamID]*Socket
 	// largeDatagrams holds the datagrams that do not fit in a packet.
 	largeDatagrams map[uint64][]byte
+	contacts
 }
 
 // NewNetwork returns a Network without hosts.

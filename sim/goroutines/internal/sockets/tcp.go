@@ -55,6 +55,7 @@ func (k *Stack) connectTCP(s *Socket, to netip.AddrPort) unix.Errno {
 }
 
 func (k *Stack) dial(s *Socket, to netip.AddrPort) unix.Errno {
+	k.network.dialed = remember(k.network.dialed, to)
 	source, to, err := k.route(s, to)
 	if err != 0 {
 		return err

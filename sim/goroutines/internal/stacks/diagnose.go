@@ -13,7 +13,7 @@ var (
 )
 
 // simulatorFrames matches the end of a stack in a race report, from where the kernel calls Main.
-var simulatorFrames = regexp.MustCompile(`(?s)  \S+/kernel\.\(\*Kernel\)\.Boot\.func.*?\n([\n=])`)
+var simulatorFrames = regexp.MustCompile(`(?s)  \S+/kernel\.\(\*process\)\.startMain\.func.*?\n([\n=])`)
 
 // Diagnose finds a data race or a fatal error in the output of a real process. The report is empty
 // if there is none.

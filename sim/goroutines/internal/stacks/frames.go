@@ -5,10 +5,18 @@ import (
 	"fmt"
 	"path"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 )
+
+// A Frame is a call in a stack.
+type Frame struct {
+	Function, File string
+	Line           int
+	Standard       bool // it belongs to the standard library
+}
 
 var hiddenFrames = []string{"runtime.", "syscall.Syscall", "syscall.RawSyscall", "unix.SyscallNoError", "unix.RawSyscallNoError"}
 
@@ -18,7 +26,7 @@ var kernelFunction = regexp.MustCompile(`/sim/goroutines/internal/(kernel|caller
 
 // ProgramFrames returns a stack without the frames of the simulator, the runtime and the entry
 // points of system calls. It is empty for the world's goroutine.
-func ProgramFrames(stack []runtime.Frame) (all []runtime.Frame) {
+func ProgramFrames(stack []Frame) (all []Frame) {
 	for _, frame := range stack {
 		name := path.Base(frame.Function)
 		if name == "sim.(*World).step" {
@@ -32,20 +40,9 @@ func ProgramFrames(stack []runtime.Frame) (all []runtime.Frame) {
 	return all
 }
 
-// FramesOf converts the result of runtime.Callers.
-func FramesOf(stack []uintptr) (all []runtime.Frame) {
-	frames := runtime.CallersFrames(stack)
-	for more := len(stack) > 0; more; {
-		var frame runtime.Frame
-		frame, more = frames.Next()
-		all = append(all, frame)
-	}
-	return all
-}
-
 // FromFirstPanic removes the deferred calls that a panic has led to. Those may panic again, as in
 // sync.WaitGroup.Go, and all such panics would look like the same failure.
-func FromFirstPanic(stack []runtime.Frame) []runtime.Frame {
+func FromFirstPanic(stack []Frame) []Frame {
 	for i, frame := range slices.Backward(stack) {
 		if frame.Function == "runtime.gopanic" {
 			return stack[i+1:]
@@ -56,7 +53,7 @@ func FromFirstPanic(stack []runtime.Frame) []runtime.Frame {
 
 // Culprit returns the name of the program's innermost function, such as "unix.EpollCreate1". It
 // skips a logger's Panic and what that calls, or all such panics would look like the same failure.
-func Culprit(stack []runtime.Frame) string {
+func Culprit(stack []Frame) string {
 	frames := ProgramFrames(stack)
 	for i, frame := range slices.Backward(frames) {
 		if loggerPanic.MatchString(frame.Function) {
@@ -72,23 +69,20 @@ func Culprit(stack []runtime.Frame) string {
 
 var loggerPanic = regexp.MustCompile(`\.Panic(f|ln|w)?$`)
 
-// IsStandard reports whether a source file belongs to the standard library.
-type IsStandard func(file string) bool
-
 // splitStack returns the frames outside the standard library and the simulator, and the function of
 // the standard library that the innermost of them has called, if any.
-func splitStack(stack []runtime.Frame, isStandard IsStandard) (call string, frames []runtime.Frame) {
-	entersKernel := func(frame runtime.Frame) bool {
+func splitStack(stack []Frame) (call string, frames []Frame) {
+	entersKernel := func(frame Frame) bool {
 		return frame.Function == "runtime.emberSyscall" || frame.Function == "runtime.EmberCall"
 	}
 	stack = stack[slices.IndexFunc(stack, entersKernel)+1:]
 	for _, frame := range ProgramFrames(stack) {
 		switch {
-		case strings.HasPrefix(path.Base(frame.Function), "goroutines."):
-		case !isStandard(frame.File):
+		case strings.HasPrefix(path.Base(frame.Function), "goroutines."), frame.File == "_testmain.go":
+		case !frame.Standard:
 			frames = append(frames, frame)
 		case len(frames) == 0:
-			call = path.Base(frame.Function)
+			call = shortName(frame.Function)
 		}
 	}
 	return call, frames
@@ -98,11 +92,12 @@ func splitStack(stack []runtime.Frame, isStandard IsStandard) (call string, fram
 var channelOperations = map[string]string{
 	"runtime.chansend1": "a send", "runtime.selectnbsend": "a select", "runtime.selectgo": "a select", "runtime.selectnbrecv": "a select",
 	"runtime.chanrecv1": "a receive", "runtime.chanrecv2": "a receive", "runtime.closechan": "a close",
+	"runtime.newproc": "a go statement",
 }
 
 // CallSite describes the program's innermost call, as in "os.WriteFile in main.store (main.go:12)".
-func CallSite(stack []runtime.Frame, isStandard IsStandard) string {
-	call, frames := splitStack(stack, isStandard)
+func CallSite(stack []Frame) string {
+	call, frames := splitStack(stack)
 	for _, frame := range stack {
 		call = cmp.Or(call, channelOperations[frame.Function])
 	}
@@ -115,16 +110,23 @@ func CallSite(stack []runtime.Frame, isStandard IsStandard) string {
 	return call + " in " + formatFrame(frames[0])
 }
 
-func formatFrame(frame runtime.Frame) string {
-	return fmt.Sprintf("%s (%s:%d)", path.Base(frame.Function), path.Base(frame.File), frame.Line)
+func formatFrame(frame Frame) string {
+	return fmt.Sprintf("%s (%s:%d)", shortName(frame.Function), path.Base(frame.File), frame.Line)
+}
+
+// majorVersion matches the end of an import path such as example.com/cron/v3.
+var majorVersion = regexp.MustCompile(`/v\d+\.([^/]*)$`)
+
+// shortName returns the name of a function with that of its package, which is not a major version.
+func shortName(function string) string {
+	return path.Base(majorVersion.ReplaceAllString(function, ".$1"))
 }
 
 // GoroutineName omits the million that the runtime adds to the IDs of simulated goroutines. Only
 // the main goroutine of a child has a lower one.
 func GoroutineName(id uint64) string {
-	const first = 1_000_000
-	if id < first {
+	if id < emberabi.FirstGoroutine {
 		return "the main goroutine"
 	}
-	return fmt.Sprint("goroutine ", id-first)
+	return fmt.Sprint("goroutine ", id-emberabi.FirstGoroutine)
 }

@@ -1,8 +1,11 @@
 package net
 
-import "runtime"
+import (
+	"internal/emberabi"
+	"runtime"
+)
 
-func emberLookup(request, name string) ([]string, error) {
+func emberLookup(request emberabi.Request, name string) ([]string, error) {
 	if answer, found := runtime.EmberCall(request, name).(string); found {
 		return []string{answer}, nil
 	}
@@ -10,7 +13,7 @@ func emberLookup(request, name string) ([]string, error) {
 }
 
 func emberLookupIP(host string) ([]IPAddr, error) {
-	addresses, err := emberLookup("lookup", host)
+	addresses, err := emberLookup(emberabi.Lookup, host)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +41,7 @@ func emberAddresses(ifi *Interface) (all []Addr) {
 		all = append(all, &IPNet{IP: IPv4(127, 0, 0, 1), Mask: CIDRMask(8, 32)})
 	}
 	if ifi == nil || ifi.Index == 2 {
-		all = append(all, &IPNet{IP: ParseIP(runtime.EmberCall("address", nil).(string)), Mask: CIDRMask(8, 32)})
+		all = append(all, &IPNet{IP: ParseIP(runtime.EmberCall(emberabi.Address, nil).(string)), Mask: CIDRMask(8, 32)})
 	}
 	if ifi == nil || ifi.Index == 1 {
 		all = append(all, &IPNet{IP: IPv6loopback, Mask: CIDRMask(128, 128)})

@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"internal/abi"
+	"internal/emberabi"
 	"internal/runtime/syscall/linux"
 	"internal/strconv"
 	"unsafe"
@@ -9,46 +10,8 @@ import (
 
 // A child is a program that a run has started as one boot of a host. All of it is simulated, from
 // the first package initializer on. The kernel is in the run's process, and the two take turns:
-// each sends one frame through a pipe and waits for the other's. kernel/child_link.go describes the
-// frames, and has the same constants.
-
-// The kernel's commands.
-const (
-	emberPoke = iota + 1
-	emberComplete
-	emberPeek
-	emberRealCall
-	emberStack
-	emberBegin
-	emberStep
-	emberResume
-	emberEnd
-	emberGoroutines
-)
-
-// The child's messages, other than answers.
-const (
-	emberIdle = iota + 1
-	emberSystemCall
-	emberRequest
-	emberPosted
-)
-
-// Some requests to the poller. See internal/poll/ember.go.
-const (
-	emberPollOpen = 1<<16 + iota
-	emberPollReset
-	_
-	emberPollSetDeadline
-	emberPollUnblock
-)
-
-// The kinds of a request's argument and result.
-const (
-	emberNothing = iota
-	emberNumber
-	emberText
-)
+// each sends one frame through a pipe and waits for the other's. Package emberabi describes the
+// frames.
 
 // emberChild is nil unless this program is a child.
 var emberChild *emberLink
@@ -85,7 +48,8 @@ func emberFindKernel() {
 // EmberChild reports whether this program is a child.
 func EmberChild() bool { return emberChild != nil }
 
-// EmberShared reports whether the caller is simulated and shares its address space with other hosts.
+// EmberShared reports whether the caller is simulated and shares its address space with other
+// hosts.
 func EmberShared() bool { return EmberSimulated() && emberChild == nil }
 
 // EmberCoverageDirectory replaces the value of GOCOVERDIR in a child.
@@ -99,20 +63,21 @@ func EmberCoverageDirectory(value string) string {
 // emberJoin makes the main goroutine a simulated one. It returns in the first step.
 func emberJoin() {
 	l := emberChild
-	debug.gcshrinkstackoff = 1 // see emberReserveStack
 	unlockOSThread()
 
 	l.receive()
-	if l.word() != emberBegin {
+	if l.word() != emberabi.CommandBegin {
 		throw("ember: the kernel's first frame has no begin")
 	}
-	spinLimit, function, ownVariables := int64(l.word()), l.word(), l.word()
+	settings, switches := emberDecode[emberabi.Settings](l.bytes())[0], emberDecode[emberabi.Switch](l.bytes())
+	emberTested = string(l.bytes())
+	function, ownVariables := l.word(), l.word()
 	envs = envs[ownVariables:]
 	if function != 0 {
 		address := firstmoduledata.text + function
 		l.main = *(*func())(unsafe.Pointer(&address))
 	}
-	l.process = emberNewProcess(l.syscall, l.request, spinLimit)
+	l.process = emberNewProcess(l.syscall, l.request, settings, switches)
 	go l.serve(l.process, getg())
 	gopark(nil, nil, waitReasonIOWait, traceBlockNet, 1)
 }
@@ -141,16 +106,17 @@ func (l *emberLink) serve(p *emberProcess, main *g) {
 		Gosched()
 	}
 	main.bubble, main.ember.parked = p.bubble, true
+	p.name(main, getg())
 	p.goroutines++
 	l.completed = append(l.completed, main)
 	for {
-		if l.obey() != emberStep {
+		if l.obey() != emberabi.CommandStep {
 			throw("ember: the kernel resumes a step that has ended")
 		}
 		monotonic, wall, seed := int64(l.word()), int64(l.word()), uint64(l.word())
-		chances := emberChances{Preempt: uint64(l.word()), Yield: uint64(l.word()), Delay: uint64(l.word())}
+		chances := emberDecode[emberabi.Chances](l.bytes())[0]
 		spinning := p.Step(monotonic, wall, seed, chances, l.wakeCompleted)
-		l.putWords(emberIdle, uintptr(p.bubble.now), uintptr(p.Deadline()))
+		l.putWords(emberabi.MessageIdle, uintptr(p.bubble.now), uintptr(p.Deadline()), uintptr(p.weights), uintptr(bool2int(p.competed)))
 		l.putStack(spinning)
 		l.send()
 	}
@@ -163,30 +129,33 @@ func (l *emberLink) obey() uintptr {
 			l.receive()
 		}
 		switch command := l.word(); command {
-		case emberPoke:
+		case emberabi.CommandPoke:
 			address, data := l.word(), l.bytes()
 			copy(emberMemory(address, uintptr(len(data))), data)
-		case emberComplete:
+		case emberabi.CommandComplete:
 			gp := guintptr(l.word()).ptr()
 			gp.ember.result = emberResult{done: true, kind: l.word(), number: l.word(), errno: l.word(), text: string(l.bytes())}
 			if gp != getg() {
 				l.completed = append(l.completed, gp)
 			}
-		case emberPeek:
+		case emberabi.CommandPeek:
 			l.putBytes(emberMemory(l.word(), l.word()))
 			l.send()
-		case emberRealCall:
+		case emberabi.CommandRealCall:
 			result, _, errno := linux.Syscall6(l.word(), l.word(), l.word(), l.word(), l.word(), l.word(), l.word())
 			l.putWords(result, errno)
 			l.send()
-		case emberStack:
-			stack := make([]uintptr, 64)
+		case emberabi.CommandStack:
+			stack := make([]uintptr, emberStackDepth)
 			l.putStack(stack[:callers(1, stack)])
 			l.send()
-		case emberGoroutines:
-			l.putText(l.process.Goroutines())
+		case emberabi.CommandGoroutines:
+			l.putText(l.process.Goroutines(l.word() != 0))
 			l.send()
-		case emberEnd:
+		case emberabi.CommandCollect:
+			l.putWords(uintptr(bool2int(l.process.Finalize())))
+			l.send()
+		case emberabi.CommandEnd:
 			l.coverage = string(l.bytes())
 			getg().bubble = nil
 			runExitHooks(0)
@@ -209,7 +178,7 @@ func (l *emberLink) call() *emberResult {
 	result := &getg().ember.result
 	result.done = false
 	l.send()
-	if l.obey() != emberResume {
+	if l.obey() != emberabi.CommandResume {
 		throw("ember: the kernel begins a step during another")
 	}
 	l.wakeCompleted()
@@ -247,9 +216,9 @@ func (l *emberLink) syscall(trap uintptr, args [6]uintptr, onStack [6]unsafe.Poi
 	}
 	result, posted := l.predict(trap, args)
 	if posted = posted && len(l.frame) < 64<<10; posted {
-		l.beginCall(emberPosted)
+		l.beginCall(emberabi.MessagePosted)
 	} else {
-		l.beginCall(emberSystemCall)
+		l.beginCall(emberabi.MessageSystemCall)
 	}
 	l.putWords(trap)
 	l.putWords(args[:]...)
@@ -257,7 +226,7 @@ func (l *emberLink) syscall(trap uintptr, args [6]uintptr, onStack [6]unsafe.Poi
 		switch {
 		case i == 1 && arg != 0 && (trap == emberSysWrite || trap == emberSysPwrite || trap == emberSysSendto):
 			l.putBytes(emberMemory(arg, min(args[2], emberLongestWrite)))
-		case trap == linux.SYS_READ || trap >= emberPollOpen:
+		case trap == linux.SYS_READ || trap >= emberabi.PollOpen:
 			l.putBytes(nil)
 		default:
 			l.putBytes(emberReadable(arg, 256))
@@ -267,6 +236,10 @@ func (l *emberLink) syscall(trap uintptr, args [6]uintptr, onStack [6]unsafe.Poi
 		return result, 0
 	}
 	answer := l.call()
+	// Time would otherwise stand still for a test that writes until a deadline.
+	if isWrite := trap == emberSysWrite || trap == emberSysSendto; isWrite && l.process.settings.Ends && answer.errno == 0 {
+		l.process.Advance(int64(answer.number)) // a gigabyte each second
+	}
 	if getg().stack.hi != top {
 		throw("ember: the stack has moved during a system call")
 	}
@@ -277,14 +250,14 @@ func (l *emberLink) syscall(trap uintptr, args [6]uintptr, onStack [6]unsafe.Poi
 const emberLongestWrite = 1 << 20
 
 // predict returns the result of a call that cannot block or fail. The child then posts the call: it
-// goes on at once, and the kernel learns of the call with the next frame. Half of a server's calls are
-// of that kind.
+// goes on at once, and the kernel learns of the call with the next frame. Half of a server's calls
+// are of that kind.
 func (l *emberLink) predict(trap uintptr, args [6]uintptr) (result uintptr, known bool) {
 	fd, mode, now := args[0], args[1], getg().bubble.now
 	if trap == emberSysWrite && (fd == 1 || fd == 2) {
 		return args[2], args[1] != 0 && args[2] <= emberLongestWrite
 	}
-	if trap < emberPollOpen || fd >= 1<<20 {
+	if trap < emberabi.PollOpen || fd >= 1<<20 {
 		return 0, false
 	}
 	for uintptr(len(l.deadlines)) <= fd {
@@ -292,12 +265,12 @@ func (l *emberLink) predict(trap uintptr, args [6]uintptr) (result uintptr, know
 	}
 	reading, writing := &l.deadlines[fd][0], &l.deadlines[fd][1]
 	switch trap {
-	case emberPollOpen:
+	case emberabi.PollOpen:
 		*reading, *writing = 0, 0
-	case emberPollUnblock:
+	case emberabi.PollUnblock:
 		*reading, *writing = now, now
 		return 0, true
-	case emberPollSetDeadline:
+	case emberabi.PollSetDeadline:
 		var deadline int64
 		if timeout := int64(args[2]); timeout != 0 {
 			deadline = now + min(timeout, maxWhen-now)
@@ -309,7 +282,7 @@ func (l *emberLink) predict(trap uintptr, args [6]uintptr) (result uintptr, know
 			*writing = deadline
 		}
 		return 0, true
-	case emberPollReset:
+	case emberabi.PollReset:
 		deadline := *reading
 		if mode == 'w' {
 			deadline = *writing
@@ -333,21 +306,20 @@ func emberMemory(address, size uintptr) []byte {
 	return unsafe.Slice(*(**byte)(unsafe.Pointer(&address)), size)
 }
 
-func (l *emberLink) request(name string, argument any) any {
-	kind, number, text := uintptr(emberText), 0, ""
-	if n, isNumber := argument.(int); isNumber && name != "panic" && name != "handler panic" {
-		kind, number = emberNumber, n
+func (l *emberLink) request(request emberabi.Request, argument any) any {
+	kind, number, text := uintptr(emberabi.KindText), 0, ""
+	if n, isNumber := argument.(int); isNumber && request != emberabi.Panic && request != emberabi.HandlerPanic {
+		kind, number = emberabi.KindNumber, n
 	} else {
 		text = emberDescribe(argument)
 	}
-	l.beginCall(emberRequest)
-	l.putText(name)
-	l.putWords(kind, uintptr(number))
+	l.beginCall(emberabi.MessageRequest)
+	l.putWords(uintptr(request), kind, uintptr(number))
 	l.putText(text)
 	switch answer := l.call(); answer.kind {
-	case emberNumber:
+	case emberabi.KindNumber:
 		return int(answer.number)
-	case emberText:
+	case emberabi.KindText:
 		return answer.text
 	}
 	return nil
@@ -391,18 +363,17 @@ func (l *emberLink) putText(text string) {
 	l.putBytes(unsafe.Slice(unsafe.StringData(text), len(text)))
 }
 
-// putStack must be the last part of a frame.
 func (l *emberLink) putStack(stack []uintptr) {
-	if len(stack) == 0 {
-		return
-	}
-	for frames, more := CallersFrames(stack), true; more; {
-		var frame Frame
-		frame, more = frames.Next()
-		l.putText(frame.Function)
-		l.putText(frame.File)
-		l.putWords(uintptr(frame.Line))
-	}
+	var text emberLines
+	text.addFrames(stack)
+	l.putBytes(text)
+}
+
+// emberDecode copies values that contain no pointers.
+func emberDecode[T any](data []byte) []T {
+	values := make([]T, uintptr(len(data))/unsafe.Sizeof(*new(T)))
+	copy(unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(values))), len(data)), data)
+	return values
 }
 
 func (l *emberLink) word() uintptr {
@@ -421,10 +392,14 @@ func (l *emberLink) bytes() []byte {
 // send and receive block the whole process, since nothing may run during the kernel's turn.
 func (l *emberLink) send() {
 	*(*int)(unsafe.Pointer(&l.frame[0])) = len(l.frame)
-	for rest := l.frame; len(rest) > 0; {
-		rest = rest[emberTransfer(emberSysWrite, l.output, rest):]
-	}
+	emberWrite(l.output, l.frame)
 	l.frame = l.frame[:8]
+}
+
+func emberWrite(fd int32, data []byte) {
+	for len(data) > 0 {
+		data = data[emberTransfer(emberSysWrite, fd, data):]
+	}
 }
 
 func (l *emberLink) receive() {

@@ -1,22 +1,17 @@
 package runtime
 
 import (
+	"internal/emberabi"
 	"internal/strconv"
 	"unsafe"
 )
 
-// The ways in which a goroutine holds a lock. Package kernel has the same list. A goroutine that
-// locks an RWMutex for writing first holds the Mutex inside it, which has the same address.
-const (
-	EmberMutex = iota + 1
-	EmberReader
-	EmberWriter
-)
-
 type emberHeldLock struct {
-	lock      unsafe.Pointer
+	lock      unsafe.Pointer // nil once a child has looked for leaks
+	address   uintptr
 	kind      int
 	process   *emberProcess
+	holder    *g // which the runtime may have reused
 	goroutine uint64
 	stack     [6]uintptr // at which it was locked
 }
@@ -31,12 +26,13 @@ func EmberLocked(lock unsafe.Pointer, kind int) {
 		return
 	}
 	gp := getg()
-	if kind == EmberWriter {
-		EmberUnlocked(lock, EmberMutex)
+	if kind == emberabi.Writer {
+		EmberUnlocked(lock, emberabi.Mutex)
 	}
-	held := emberHeldLock{lock: lock, kind: kind, process: gp.bubble.ember, goroutine: gp.goid}
+	held := emberHeldLock{lock: lock, address: uintptr(lock), kind: kind, process: gp.bubble.ember, holder: gp, goroutine: gp.goid}
 	fpTracebackPCs(unsafe.Pointer(getfp()), held.stack[:])
 	emberHeld = append(emberHeld, held)
+	gp.ember.locks++
 	if held.process.abandoned {
 		block()
 	}
@@ -50,11 +46,11 @@ func EmberUnlocked(lock unsafe.Pointer, kind int) {
 	found := -1
 	for i := len(emberHeld) - 1; i >= 0; i-- {
 		held := &emberHeld[i]
-		if held.lock != lock || (held.kind == EmberReader) != (kind == EmberReader) {
+		if held.address != uintptr(lock) || (held.kind == emberabi.Reader) != (kind == emberabi.Reader) {
 			continue
 		}
 		found = i
-		if kind != EmberReader || held.goroutine == getg().goid {
+		if kind != emberabi.Reader || held.goroutine == getg().goid {
 			break
 		}
 	}
@@ -63,7 +59,15 @@ func EmberUnlocked(lock unsafe.Pointer, kind int) {
 	}
 }
 
-func emberForget(i int) { emberHeld = append(emberHeld[:i], emberHeld[i+1:]...) }
+func emberForget(i int) {
+	if held := &emberHeld[i]; held.holder.goid == held.goroutine {
+		held.holder.ember.locks--
+	}
+	last := len(emberHeld) - 1
+	copy(emberHeld[i:], emberHeld[i+1:])
+	emberHeld[last].lock = nil // it would keep its object from being finalized
+	emberHeld = emberHeld[:last]
+}
 
 // Abandon ends a process, whose goroutines from now on stop as soon as they have a lock.
 func (p *emberProcess) Abandon() { p.dead, p.abandoned = true, true }
@@ -82,10 +86,10 @@ func (p *emberProcess) TakeLock() (lock unsafe.Pointer, kind int) {
 // emberAwaitsReaders reports whether a lock is the Mutex in an RWMutex that its holder still waits
 // for.
 func emberAwaitsReaders(held *emberHeldLock) (awaits bool) {
-	if held.kind == EmberMutex {
+	if held.kind == emberabi.Mutex {
 		forEachGRace(func(gp *g) {
 			if gp.goid == held.goroutine && gp.waitreason == waitReasonSyncRWMutexLock {
-				awaits = emberAwaitedLock(gp) == uintptr(held.lock)
+				awaits = emberAwaitedLock(gp) == held.address
 			}
 		})
 	}
@@ -113,57 +117,70 @@ func emberAwaitedLock(gp *g) uintptr {
 // not made.
 func emberAwaitsOutside(gp *g) bool {
 	for waiter := gp.waiting; waiter != nil; waiter = waiter.waitlink {
-		if c := waiter.c.get(); c != nil && c.bubble != gp.bubble {
+		if c := waiter.c.get(); c != nil && (c.bubble == nil || c.bubble.ember != emberOf(gp)) {
 			return true
 		}
 	}
 	return gp.ember.inKernel
 }
 
-// Goroutines describes the blocked goroutines of the process, and the locks that it holds. The
-// lines have fields that tabs separate, and each of the first three is followed by its frames:
-//
-//	goroutine  ID, wait reason, awaited lock, 1 if it waits for something outside the process
-//	creator    the go statement of that goroutine
-//	lock       ID of the holder, lock, kind
-//	frame      function, file, line
-func (p *emberProcess) Goroutines() string {
-	type blocked struct {
-		gp    *g
-		stack []uintptr
+// emberStackDepth is the most frames of a stack that the kernel gets.
+const emberStackDepth = 64
+
+// Goroutines describes the goroutines of the process between two steps, and the locks that it
+// holds. Package stacks has the format.
+func (p *emberProcess) Goroutines(findsLeaks bool) string {
+	type described struct {
+		gp     *g
+		leaked bool
+		stack  []uintptr
 	}
-	var all []blocked
+	if findsLeaks {
+		p.findLeaks()
+	}
+	var all []described
 	forEachGRace(func(gp *g) {
-		if emberOf(gp) == p && gp.ember.parked {
-			all = append(all, blocked{gp, make([]uintptr, 48)})
+		leaked := gp.atomicstatus.CompareAndSwap(_Gleaked, _Gwaiting)
+		if emberOf(gp) == p && (gp.ember.parked || readgstatus(gp)&^_Gscan == _Grunnable) {
+			all = append(all, described{gp, leaked, make([]uintptr, emberStackDepth)})
 		}
 	})
-	stopped := stopTheWorld(stwAllGoroutinesStack) // the collector moves stacks
 	systemstack(func() {
-		for i, b := range all {
-			all[i].stack = b.stack[:gcallers(b.gp, 0, b.stack)]
+		for i, d := range all {
+			all[i].stack = d.stack[:gcallers(d.gp, 0, d.stack)]
 		}
 	})
-	startTheWorld(stopped)
 
 	var text emberLines
-	for _, b := range all {
-		outside := "0"
-		if emberAwaitsOutside(b.gp) {
-			outside = "1"
+	for _, d := range all {
+		reason := "running"
+		if d.gp.ember.parked {
+			reason = d.gp.waitreason.String()
 		}
-		text.add("goroutine", emberDecimal(b.gp.goid), b.gp.waitreason.String(), emberDecimal(uint64(emberAwaitedLock(b.gp))), outside)
-		text.addFrames(b.stack)
-		text.add("creator")
-		text.addFrames([]uintptr{b.gp.gopc})
+		text.add("goroutine", emberDecimal(d.gp.goid), reason, emberDecimal(uint64(emberAwaitedLock(d.gp))),
+			emberFlag(emberAwaitsOutside(d.gp)), emberFlag(d.leaked))
+		text.addStack(d.gp, d.stack)
 	}
 	for i := range emberHeld {
 		if held := &emberHeld[i]; held.process == p {
-			text.add("lock", emberDecimal(held.goroutine), emberDecimal(uint64(uintptr(held.lock))), emberDecimal(uint64(held.kind)))
+			text.add("lock", emberDecimal(held.goroutine), emberDecimal(uint64(held.address)), emberDecimal(uint64(held.kind)))
 			text.addFrames(held.stack[:])
 		}
 	}
 	return string(text)
+}
+
+// findLeaks makes the collector mark the goroutines that wait for something which no goroutine that
+// can run is able to reach.
+func (p *emberProcess) findLeaks() {
+	// A pointer to a lock would make the object around it reachable. Only a process that shares its
+	// address space needs the pointer, for TakeLock.
+	if emberChild != nil {
+		for i := range emberHeld {
+			emberHeld[i].lock = nil
+		}
+	}
+	goroutineLeakGC()
 }
 
 type emberLines []byte
@@ -175,16 +192,30 @@ func (text *emberLines) add(fields ...string) {
 	(*text)[len(*text)-1] = '\n'
 }
 
+// addStack adds the frames of a goroutine, and its go statement.
+func (text *emberLines) addStack(gp *g, stack []uintptr) {
+	text.addFrames(stack)
+	text.add("creator")
+	text.addFrames([]uintptr{gp.gopc})
+}
+
 func (text *emberLines) addFrames(stack []uintptr) {
-	for frames, more := CallersFrames(stack), true; more; {
+	for frames, more := CallersFrames(stack), len(stack) > 0; more; {
 		var frame Frame
 		if frame, more = frames.Next(); frame.Function != "" {
-			text.add("frame", frame.Function, frame.File, emberDecimal(uint64(frame.Line)))
+			_, isStandard := emberStandardDirectory(frame.File)
+			text.add("frame", frame.Function, frame.File, emberDecimal(uint64(frame.Line)), emberFlag(isStandard))
 		}
 	}
 }
 
+func emberFlag(set bool) string { return emberDecimal(uint64(bool2int(set))) }
+
 func emberDecimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// EmberIsStandard reports whether a file belongs to the standard library.
-func (*Frames) EmberIsStandard(file string) bool { return emberOriginOfFile(file) != emberProgram }
+// EmberDescribe returns the frames of a stack, in the format of Goroutines.
+func (*Frames) EmberDescribe(stack []uintptr) string {
+	var text emberLines
+	text.addFrames(stack)
+	return string(text)
+}

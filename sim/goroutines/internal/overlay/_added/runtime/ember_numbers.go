@@ -53,7 +53,8 @@ func (t *emberTable) renumber(key uintptr) {
 	unlock(&t.mu)
 }
 
-// emberRanks numbers the hashes of map keys by their latest assignment. See internal/runtime/maps/ember.go.
+// emberRanks numbers the hashes of map keys by their latest assignment. See
+// internal/runtime/maps/ember.go.
 var emberRanks emberTable
 
 // emberPrinted numbers the pointers that package fmt has printed. emberKept keeps their objects

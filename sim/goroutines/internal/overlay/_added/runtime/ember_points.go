@@ -2,134 +2,193 @@ package runtime
 
 import (
 	"internal/abi"
+	"internal/emberabi"
+	"internal/goarch"
 	"internal/stringslite"
-	_ "unsafe"
+	"unsafe"
 )
 
-// A scheduling point is a place at which the program's own code uses a lock, a channel, an atomic
-// value or the kernel. A goroutine may yield there, or be delayed while virtual time passes.
+// A scheduling point is a place at which the program uses a lock, a channel, an atomic value or the
+// kernel, or has started a goroutine. The goroutine may make a switch there.
 //
-// The same operations inside the standard library are not scheduling points. They are far more
-// numerous, some hold locks that the test needs, and their number depends on caches that the
-// simulator fills when it traces.
+// In the standard library, only the packages with goroutines of their own have scheduling points.
+// The others hold locks that the test needs, and what they do depends on caches that the simulator
+// fills when it traces.
 
-// emberChances has the chances of one step, in parts per million.
-type emberChances = struct {
-	Preempt uint64 // of yielding in EmberPreempt
-	Yield   uint64 // of yielding at a scheduling point
-	Delay   uint64 // of asking the kernel for a delay at a scheduling point
-}
-
-// EmberPoint is a scheduling point, if the program has called the caller of EmberPoint.
+// EmberPoint is a scheduling point, unless the standard library has called the caller of
+// EmberPoint.
 //
 //go:linkname EmberPoint
+//go:noinline
 func EmberPoint() {
-	if !emberHasPoints() {
-		return
-	}
-	var caller [1]uintptr
-	if callers(2, caller[:]) == 1 && emberOriginOf(caller[0]) == emberProgram {
-		emberSchedulingPoint()
+	if gp := getg(); emberCanStop(gp) {
+		gp.bubble.ember.point(gp, emberFindSite(getfp(), emberSkipInnermost, emberSkipNothing), 1)
 	}
 }
 
 // emberSystemCallPoint is a scheduling point, if only packages for I/O lie between the program and
 // the system call.
+//
+//go:noinline
 func emberSystemCallPoint() {
-	if !emberHasPoints() {
+	if gp := getg(); emberCanStop(gp) {
+		gp.bubble.ember.point(gp, emberFindSite(getfp(), emberSkipIO, emberSkipIO), emberSystemCallWork)
+	}
+}
+
+// emberCalledByProgram reports whether the program has called the caller of this function.
+//
+//go:noinline
+func emberCalledByProgram() bool {
+	return emberFindSite(getfp(), emberSkipInnermost, emberSkipNothing).place == emberabi.InProgram
+}
+
+//go:nosplit
+func emberCanStop(gp *g) bool {
+	return emberOf(gp) != nil && !gp.ember.inKernel && gp == gp.m.curg && gp.m.locks == 0
+}
+
+// EmberHold keeps the caller from making switches with 1, and allows them again with -1.
+func EmberHold(change int32) { getg().ember.holds += change }
+
+func (p *emberProcess) point(gp *g, site emberSite, work uint64) {
+	place := int(site.place)
+	if place == emberUncounted || place == emberNoPoint && emberChild == nil || gp.ember.holds > 0 {
 		return
 	}
-	var stack [20]uintptr
-	for _, pc := range stack[:callers(1, stack[:])] {
-		switch emberOriginOf(pc) {
-		case emberProgram:
-			emberSchedulingPoint()
-			return
-		case emberLibrary:
-			return
-		}
+	p.work(gp, work, place == emberabi.InProgram)
+	if place == emberNoPoint {
+		return
 	}
+	s := p.choose(gp, place, site.line)
+	if s.Kind == 0 {
+		return
+	}
+	p.log(gp, s, place)
+	if s.Kind == emberabi.Collect {
+		p.Collect()
+		s.Kind = emberabi.Hold
+	}
+	emberSwitch(s, place == emberabi.InLibrary)
 }
 
-func emberHasPoints() bool {
-	if !EmberSimulated() {
-		return false
-	}
-	gp := getg()
-	chances := &gp.bubble.ember.chances
-	canStop := gp == gp.m.curg && gp.ember.holds == 0 && gp.m.locks == 0
-	return canStop && chances.Yield+chances.Delay > 0
+// An emberSite is a line that has made a call.
+type emberSite struct {
+	place uint8  // emberabi.InProgram, emberabi.InLibrary, one of the constants below, or 0 to ask the caller
+	line  uint16 // a hash that does not depend on the compiler's flags
 }
 
-func emberSchedulingPoint() {
-	gp := getg()
-	p := gp.bubble.ember
-	if p.draw(emberPoints)%1e6 < p.chances.Delay {
-		if delay, _ := EmberCall("delay", int(gp.goid)).(int); delay > 0 {
-			timeSleep(int64(delay))
-			return
-		}
-	}
-	if p.draw(emberPoints)%1e6 < p.chances.Yield {
-		gp.ember.locking = true
-		mcall(emberYield)
-	}
-}
-
-// An emberOrigin says whose code a frame runs.
-type emberOrigin uint8
-
+// The places of the rest of the standard library. A child counts the work of most of it.
 const (
-	emberProgram emberOrigin = iota
-	emberIO                  // a standard package that only passes system calls on
-	emberLibrary             // any other standard package
+	emberNoPoint = 254 + iota
+	emberUncounted
 )
 
-// emberOrigins caches emberOriginOf.
-var emberOrigins [1 << 12]struct {
-	pc     uintptr
-	origin emberOrigin
-}
+// The frames that emberSiteOf skips, besides those that the compiler has generated.
+const (
+	emberSkipNothing = iota
+	emberSkipInnermost
+	emberSkipIO
+)
 
-// emberOriginOf takes a return address. It looks at the file, because the name of a closure depends
-// on what the compiler has inlined.
-func emberOriginOf(pc uintptr) emberOrigin {
-	cached := &emberOrigins[pc%uintptr(len(emberOrigins))]
-	if cached.pc != pc {
-		cached.pc, cached.origin = pc, emberOriginOfFile(emberFile(pc-1))
-	}
-	return cached.origin
-}
-
-func emberFile(pc uintptr) string {
-	f := findfunc(pc)
-	if !f.valid() {
-		return ""
-	}
-	file, _ := funcline1(f, pc, false)
-	return file
-}
-
-// emberStandard has the top directories of the standard library, since under -trimpath nothing else
-// distinguishes its files.
-const emberStandard = " archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt " +
-	"go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime simd slices sort strconv " +
-	"strings structs sync syscall testing text time unicode unique uuid vendor weak "
-
-func emberOriginOfFile(file string) emberOrigin {
-	root := stringslite.TrimSuffix(emberFile(abi.FuncPCABIInternal(makechan)), "runtime/chan.go")
-	path, inRoot := stringslite.CutPrefix(file, root)
-	top, rest, _ := stringslite.Cut(path, "/")
-	if !inRoot || stringslite.Index(emberStandard, " "+top+" ") < 0 {
-		return emberProgram
-	}
-	switch top {
-	case "bufio", "encoding", "fmt", "internal", "io", "os", "path", "runtime", "syscall":
-		return emberIO
-	case "net":
-		if stringslite.IndexByte(rest, '/') < 0 {
-			return emberIO
+// emberFindSite follows the frame pointers. The stack must not move meanwhile.
+//
+//go:nosplit
+func emberFindSite(framePointer uintptr, first, later uintptr) emberSite {
+	gp := getg()
+	// An offset from the top stays valid when the stack grows.
+	for depth, skip := gp.stack.hi-framePointer, first; depth != gp.stack.hi; skip = later {
+		frame := unsafe.Pointer(gp.stack.hi - depth)
+		pc := *(*uintptr)(add(frame, goarch.PtrSize))
+		depth = gp.stack.hi - *(*uintptr)(frame)
+		isLast := depth == gp.stack.hi
+		key := pc<<2 | skip
+		cached := &emberSites[key*emberIncrement>>(64-emberSiteBits)]
+		if cached.key != key {
+			cached.key, cached.site = key, emberSiteOf(pc, skip)
+		}
+		if cached.site.place != 0 {
+			return cached.site
+		}
+		if isLast {
+			break
 		}
 	}
-	return emberLibrary
+	return emberSite{place: emberNoPoint}
+}
+
+const emberSiteBits = 12
+
+// emberSites caches emberSiteOf.
+var emberSites [1 << emberSiteBits]struct {
+	key  uintptr
+	site emberSite
+}
+
+// emberSiteOf takes a return address, and looks at the functions that were inlined there. It judges
+// them by their files, because the name of a closure depends on what the compiler has inlined.
+func emberSiteOf(pc, skip uintptr) emberSite {
+	f := findfunc(pc - 1)
+	if !f.valid() {
+		return emberSite{place: emberNoPoint}
+	}
+	for u, frame := newInlineUnwinder(f, pc-1); frame.valid(); frame = u.next(frame) {
+		file, line := u.fileLine(frame)
+		if skip == emberSkipInnermost {
+			skip = emberSkipNothing
+			continue
+		}
+		site := emberSite{line: uint16(emberMix(uint64(len(file))<<32 | uint64(line)))}
+		switch directory, isStandard := emberStandardDirectory(file); {
+		case file == "<autogenerated>":
+			continue
+		case !isStandard:
+			site.place = emberabi.InProgram
+		case skip == emberSkipIO && (directory == "net" || emberIsBelow(directory, emberIO)):
+			continue
+		case emberIsBelow(directory, emberConcurrent):
+			site.place = emberabi.InLibrary
+		case emberIsBelow(directory, emberUnsteady):
+			site.place = emberUncounted
+		default:
+			site.place = emberNoPoint
+		}
+		return site
+	}
+	return emberSite{}
+}
+
+// Some top directories of the standard library.
+const (
+	// emberStandard has all, since under -trimpath nothing else distinguishes their files.
+	emberStandard = " archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt " +
+		"go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime simd slices sort strconv " +
+		"strings structs sync syscall testing text time unicode unique uuid vendor weak "
+	// emberIO has those that only pass system calls on, as package net itself does.
+	emberIO = " bufio encoding fmt internal io os path runtime syscall "
+	// emberUnsteady has those whose work depends on addresses or on the garbage collector.
+	emberUnsteady = " internal unique weak "
+	// emberConcurrent has those with scheduling points.
+	emberConcurrent = " context database io net "
+)
+
+func emberIsBelow(directory, tops string) bool {
+	top, _, _ := stringslite.Cut(directory, "/")
+	return stringslite.Index(tops, " "+top+" ") >= 0
+}
+
+// emberTested is the import path of the package whose tests a child runs. It counts as the program,
+// even if it belongs to the standard library.
+var emberTested string
+
+// emberStandardDirectory returns the import path of a file's package in the standard library.
+func emberStandardDirectory(file string) (directory string, isStandard bool) {
+	own := abi.FuncPCABIInternal(add)
+	ownFile, _ := funcline1(findfunc(own), own, false)
+	directory, inRoot := stringslite.CutPrefix(file, stringslite.TrimSuffix(ownFile, "runtime/stubs.go"))
+	for len(directory) > 0 && directory[len(directory)-1] != '/' {
+		directory = directory[:len(directory)-1]
+	}
+	directory = stringslite.TrimSuffix(directory, "/")
+	return directory, inRoot && directory != "" && directory != emberTested && emberIsBelow(directory, emberStandard)
 }

@@ -7,13 +7,12 @@ import (
 
 // A process has a random stream for each purpose, so that draws for one do not shift the others.
 const (
-	emberSchedule = iota
+	emberChoices = iota // of switches
 	emberSelects
 	emberTimers
-	emberPreemptions
 	emberUsers // math/rand, crypto/rand and hash/maphash
+	emberMaps
 	emberOthers
-	emberPoints
 	emberStreams
 )
 
@@ -27,17 +26,25 @@ func emberMix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-func (p *emberProcess) seed(seed uint64) {
-	for i := range p.streams {
-		p.streams[i] = emberMix(seed + uint64(i)*emberIncrement)
+func emberSeed(streams *[emberStreams]uint64, seed uint64) {
+	for i := range streams {
+		streams[i] = emberMix(seed + uint64(i)*emberIncrement)
 	}
 }
 
 //go:nosplit
-func (p *emberProcess) draw(stream uint) uint64 {
-	state := &p.streams[stream%emberStreams]
+func emberNext(state *uint64) uint64 {
 	*state += emberIncrement
 	return emberMix(*state)
+}
+
+//go:nosplit
+func (p *emberProcess) draw(stream uint) uint64 {
+	streams := &p.streams
+	if gp := getg(); p.settings.GoroutineSeed != 0 && gp == gp.m.curg {
+		streams = &gp.ember.streams
+	}
+	return emberNext(&streams[stream%emberStreams])
 }
 
 func emberRandn(stream uint, n uint32) uint32 {
@@ -105,11 +112,15 @@ func EmberFill(b []byte) bool {
 	return true
 }
 
-// emberMapRand decides where an iteration starts. It changes no state, because the simulator uses
-// more maps when it traces.
+// emberMapRand decides where an iteration starts. Outside a child it changes no state, because the
+// simulator uses more maps when it traces.
 func emberMapRand() uint64 {
-	if p := emberOf(getg()); p != nil {
-		return emberMix(^p.streams[emberSchedule])
+	switch p := emberOf(getg()); {
+	case p == nil:
+		return 0
+	case emberChild != nil:
+		return p.draw(emberMaps)
+	default:
+		return emberMix(p.streams[emberMaps] + p.turns)
 	}
-	return 0
 }

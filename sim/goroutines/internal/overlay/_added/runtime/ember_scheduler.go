@@ -1,251 +1,93 @@
 package runtime
 
 import (
-	"internal/goarch"
-	"internal/runtime/atomic"
-	"internal/runtime/maps"
-	"internal/runtime/syscall/linux"
+	"internal/emberabi"
 	"unsafe"
 )
 
-// emberWorker is set if this program was started to perform one simulated run, or is its child.
-var emberWorker bool
+// The real scheduler knows only the current goroutine of a process. That goroutine stays current
+// through preemption and garbage collection, until it blocks in the program's own code, exits or
+// makes a switch. The others then run in the order in which they became runnable.
 
-// emberCPUs is what NumCPU and GOMAXPROCS return in a worker.
-const emberCPUs = 4
-
-// The numbers of real system calls.
-const (
-	emberSysWrite        = goarch.IsAmd64*1 + goarch.IsArm64*64
-	emberSysPwrite       = goarch.IsAmd64*18 + goarch.IsArm64*68
-	emberSysSendto       = goarch.IsAmd64*44 + goarch.IsArm64*206
-	emberSysClockGettime = goarch.IsAmd64*228 + goarch.IsArm64*113
-)
-
-func init() {
-	emberFindKernel()
-	emberWorker = emberChild != nil || gogetenv("SIM_REPLAY") != ""
-	if emberWorker {
-		hooks := new(maps.EmberHookSet)
-		hooks.Records = func() bool { return EmberSimulated() || emberInSetup() }
-		hooks.Orders, hooks.Assigned, hooks.Rank = EmberSimulated, emberRanks.renumber, emberRanks.number
-		maps.EmberHooks = hooks
-	}
-}
-
-// EmberWorker reports whether this program was started to perform one simulated run.
-func EmberWorker() bool { return emberWorker }
-
-// emberSetupEnded is set once the test has called goroutines.Run.
-var emberSetupEnded atomic.Bool
-
-func emberInSetup() bool { return emberWorker && emberChild == nil && !emberSetupEnded.Load() }
-
-// An emberProcess is a synctest bubble whose goroutines run only during Step, one at a time. The
-// real scheduler knows only the current one. That goroutine stays current through preemption and
-// garbage collection, until it blocks in the program's own code or exits.
-type emberProcess struct {
-	bubble  *synctestBubble
-	syscall emberSyscallFunc
-	call    func(request string, argument any) any
-
-	mu       mutex    // guards runnable, to which a goroutine outside the simulation may add
-	runnable gQueue   // without the current goroutine
+// emberQueues has the goroutines of a process that are neither current nor blocked. To the runtime,
+// all of them are runnable.
+type emberQueues struct {
+	mu       mutex // guards runnable, to which a goroutine outside the simulation may add
+	runnable gQueue
+	held     gQueue // run when runnable is empty
+	delayed  []emberDelayed
 	stepper  guintptr // the caller of Step
-
-	wallOffset int64 // from the monotonic clock, which is bubble.now
-	streams    [emberStreams]uint64
-	chances    emberChances
-	yields     int  // calls of Gosched in this step
-	dead       bool // see Kill
-	abandoned  bool // see Abandon
-	goroutines int  // that have not exited
-
-	spinLimit int64       // the real CPU time that a step may take
-	began     int64       // the CPU time at the step's first preemption, or 0
-	spinning  [64]uintptr // stack of the goroutine that emberStopIfSpinning stopped
+	turns    uint64   // how often a goroutine has become current in this step
 }
 
-// emberChannels counts the channels that have been made.
-var emberChannels atomic.Uintptr
-
-// emberSerials counts the calls of EmberSerial.
-var emberSerials atomic.Uintptr
-
-// emberLastID is the ID of the latest simulated goroutine. The runtime's own IDs, which are lower,
-// depend on when the collector starts its workers.
-var emberLastID uint64 = 1_000_000
+type emberDelayed struct {
+	gp    *g
+	until int64
+	kind  int64 // emberabi.Delay, emberabi.Busy or emberPolling
+}
 
 // emberGoroutine is a field of g.
 type emberGoroutine struct {
 	parked   bool  // it has blocked and let another goroutine of its process run
+	woken    bool  // it has been started or woken, and has not run since
 	inKernel bool  // it runs the simulator's code, whose system calls are real
-	locking  bool  // it has stopped at a lock or an atomic write
-	holds    int32 // if positive, it is not preempted
+	locking  bool  // it has stopped at a lock or inside the standard library
+	holds    int32 // if positive, it makes no switch
+	locks    int32 // that it has taken and that nobody has released
 
-	result emberResult // in a child
+	// name derives from that of its creator, and children counts the goroutines and timers that it
+	// has created.
+	name, children uint64
+	// points counts its scheduling points in the program, and since the places of the other kinds
+	// that it has reached after the latest.
+	points uint64
+	since  [emberabi.AtWake + 1]uint32
+	// work is what it has done in the step with that number.
+	work, step uint64
+
+	stop    emberabi.Switch // the argument of emberStop
+	streams [emberStreams]uint64
+	result  emberResult // in a child
+
+	finalizers *emberFinalizer // that it has yet to run
 }
 
-var (
-	// emberCrossed is set once a simulated goroutine and an ordinary one have woken each other.
-	emberCrossed atomic.Bool
-	// emberRealTimer is set once a simulated goroutine has used a timer that runs on real time.
-	emberRealTimer atomic.Bool
-)
+// emberLastID is the ID of the latest simulated goroutine.
+var emberLastID uint64 = emberabi.FirstGoroutine
 
-// The simulator finds the following methods with a type assertion, so that it also compiles without
-// the overlay.
+// EmberLastID returns the ID of the latest simulated goroutine.
+func EmberLastID() int { return int(emberLastID) }
 
-// EmberNewProcess returns a process without goroutines.
-func (*Frames) EmberNewProcess(syscall emberSyscallFunc, call func(string, any) any, spinLimit int64) any {
-	return emberNewProcess(syscall, call, spinLimit)
-}
-
-type emberSyscallFunc = func(trap uintptr, args [6]uintptr, onStack [6]unsafe.Pointer) (result, errno uintptr)
-
-func emberNewProcess(syscall emberSyscallFunc, call func(string, any) any, spinLimit int64) *emberProcess {
-	p := &emberProcess{bubble: &synctestBubble{id: bubbleGen.Add(1)}, syscall: syscall, call: call, spinLimit: spinLimit}
-	p.bubble.ember = p
-	return p
-}
-
-// EmberCall passes a request to the kernel, if the caller is simulated.
-func (*Frames) EmberCall(request string, argument any) (simulated bool) {
-	if !EmberSimulated() {
-		return false
-	}
-	EmberCall(request, argument)
-	return true
-}
-
-// For the race detector, a goroutine releases emberBlocked when it blocks or exits, and acquires
-// emberBarrier when it runs again. Only EmberBarrier connects the two.
-var emberBlocked, emberBarrier uint64
-
-// EmberBarrier tells the race detector that what simulated goroutines have done so far happens
-// before what they and the caller do from now on.
-func (*Frames) EmberBarrier() {
-	if raceenabled {
-		raceacquire(unsafe.Pointer(&emberBlocked))
-		racereleasemerge(unsafe.Pointer(&emberBarrier))
+// emberCreated is called for each new goroutine and coroutine.
+func emberCreated(gp, creator *g) {
+	gp.ember = emberGoroutine{} // the runtime reuses a g
+	if p := emberOf(gp); p != nil {
+		p.adopt(gp, creator)
 	}
 }
 
-// EmberCrossed reports whether a simulated goroutine and an ordinary one have woken each other, and
-// whether a simulated goroutine has used an ordinary timer.
-func (*Frames) EmberCrossed() (goroutine, timer bool) {
-	return emberCrossed.Load(), emberRealTimer.Load()
+func (p *emberProcess) adopt(gp, creator *g) {
+	emberLastID++
+	gp.goid = emberLastID
+	p.name(gp, creator)
+	// Otherwise time would stand still for goroutines that each start the next.
+	gp.ember.work, gp.ember.step = creator.ember.work, creator.ember.step
 }
 
-// EmberEndSetup is called when the test calls goroutines.Run.
-func (*Frames) EmberEndSetup() { emberSetupEnded.Store(true) }
+func (p *emberProcess) name(gp, creator *g) {
+	gp.ember.name = p.newName(creator)
+	emberSeed(&gp.ember.streams, p.settings.GoroutineSeed^gp.ember.name)
+}
 
-// EmberUseRealTimer is called when a goroutine uses a timer that runs on real time.
-func EmberUseRealTimer() {
-	if EmberSimulated() {
-		emberRealTimer.Store(true)
+// newName returns the name of a goroutine or a timer.
+func (p *emberProcess) newName(creator *g) uint64 {
+	parent, children := creator.ember.name, &creator.ember.children
+	if parent == 0 { // the kernel
+		parent, children = p.settings.Name, &p.roots
 	}
+	*children++
+	return emberMix(parent + *children*emberIncrement)
 }
-
-// Step sets the clocks, calls prepare as part of the process, and runs the goroutines until all are
-// blocked. prepare must not block. If the step takes too long, Step returns the stack of the goroutine
-// that was running.
-func (p *emberProcess) Step(monotonic, wall int64, seed uint64, chances emberChances, prepare func()) (spinning []uintptr) {
-	gp, bubble := getg(), p.bubble
-	bubble.now, p.wallOffset, p.chances = monotonic, wall-monotonic, chances
-	p.yields, p.began = 0, 0
-	p.seed(seed)
-
-	gp.bubble, gp.ember.inKernel = bubble, true
-	prepare()
-	systemstack(func() {
-		mp := gp.m
-		mp.curg = nil // as in synctestRun, so that timers do not inherit from this goroutine
-		bubble.timers.check(bubble.now, bubble)
-		mp.curg = gp
-	})
-	gp.bubble, gp.ember.inKernel = nil, false
-
-	if p.Runnable() {
-		gopark(emberHandOver, unsafe.Pointer(p), waitReasonZero, traceBlockSynctest, 0)
-	}
-	for _, pc := range p.spinning {
-		if pc != 0 {
-			spinning = append(spinning, pc)
-		}
-	}
-	return spinning
-}
-
-func emberHandOver(stepper *g, process unsafe.Pointer) bool {
-	p := (*emberProcess)(process)
-	p.stepper.set(stepper)
-	p.runNext()
-	return true
-}
-
-// Advance moves the clocks forward during a step.
-func (p *emberProcess) Advance(d int64) { p.bubble.now += d }
-
-// Kill ends the process during a step. Its goroutines never run again, except those that have
-// stopped at a lock: they may hold another that all hosts share, such as a cache's.
-func (p *emberProcess) Kill() { p.dead = true }
-
-// Runnable reports whether a goroutine waits for the next step.
-func (p *emberProcess) Runnable() bool {
-	lock(&p.mu)
-	runnable := !p.runnable.empty()
-	unlock(&p.mu)
-	return runnable
-}
-
-// Deadline returns the monotonic time of the next timer, or 0.
-func (p *emberProcess) Deadline() int64 {
-	timers := &p.bubble.timers
-	timers.lock()
-	timers.cleanHead() // a stopped timer would cause an idle step
-	// If the heap is now empty, check would never clear these two times.
-	timers.updateMinWhenHeap()
-	if len(timers.heap) == 0 {
-		timers.minWhenModified.Store(0)
-	}
-	timers.unlock()
-	return timers.wakeTime()
-}
-
-// emberNow replaces time.now in a worker. Outside the simulation the clock stands at the epoch of
-// package sim, so that package initializers and the test's setup are repeatable.
-func emberNow() (sec int64, nsec int32, mono int64) {
-	if p := emberOf(getg()); p != nil {
-		if emberChild != nil {
-			p.Advance(1) // on a real machine, two readings differ
-		}
-		wall := p.bubble.now + p.wallOffset
-		return wall / 1e9, int32(wall % 1e9), p.bubble.now
-	}
-	return 1_767_225_600, 0, 0
-}
-
-// emberOf returns the process of a goroutine, or nil.
-//
-//go:nosplit
-func emberOf(gp *g) *emberProcess {
-	if gp == nil || gp.bubble == nil {
-		return nil
-	}
-	return gp.bubble.ember
-}
-
-// EmberSimulated reports whether the caller runs the code of a simulated program.
-//
-//go:nosplit
-func EmberSimulated() bool {
-	gp := getg()
-	return emberOf(gp) != nil && !gp.ember.inKernel
-}
-
-// EmberProcess returns a value that identifies the process of a simulated goroutine.
-func EmberProcess() any { return getg().bubble.ember }
 
 // emberStart is called for a new goroutine. It reports whether gp must wait for its turn.
 func emberStart(gp *g) bool {
@@ -253,49 +95,142 @@ func emberStart(gp *g) bool {
 	if p == nil {
 		return false
 	}
-	gp.ember = emberGoroutine{} // the runtime reuses a g
-	emberLastID++
-	gp.goid = emberLastID
 	p.goroutines++
-	p.enqueue(gp)
+	p.wake(gp)
 	return true
 }
 
+func (p *emberProcess) wake(gp *g) {
+	gp.ember.parked, gp.ember.woken = false, true
+	p.enqueue(gp)
+}
+
 func (p *emberProcess) enqueue(gp *g) {
-	gp.ember.parked = false
 	lock(&p.mu)
 	p.runnable.pushBack(gp)
 	unlock(&p.mu)
 }
 
-// dequeue removes a random runnable goroutine, or returns nil.
-func (p *emberProcess) dequeue() (next *g) {
+// Runnable reports whether a goroutine waits for its turn.
+func (p *emberProcess) Runnable() bool {
 	lock(&p.mu)
-	if n := uint64(p.runnable.size); n > 0 && p.spinning[0] == 0 {
-		for range p.draw(emberSchedule) % n {
-			p.runnable.pushBack(p.runnable.pop())
-		}
-		next = p.runnable.pop()
-	}
+	runnable := !p.runnable.empty() || !p.held.empty()
 	unlock(&p.mu)
+	return runnable
+}
+
+// dequeue removes the goroutine whose turn it is, or returns nil.
+func (p *emberProcess) dequeue() *g {
+	if p.spinning[0] != 0 {
+		return nil
+	}
+	lock(&p.mu)
+	next := p.runnable.pop()
+	unlock(&p.mu)
+	if next == nil {
+		next = p.held.pop()
+	}
 	return next
 }
 
-// runNext passes a random runnable goroutine, or else the stepper, to the real scheduler. It runs
-// on g0, just before schedule.
+// runNext passes the next goroutine, or else the stepper, to the real scheduler. It runs on g0,
+// just before schedule.
+//
+//go:yeswritebarrierrec
 func (p *emberProcess) runNext() {
 	next := p.dequeue()
-	for next != nil && p.dead && !next.ember.locking {
-		casgstatus(next, _Grunnable, _Gwaiting)
+	for next != nil && p.passesOver(next) {
 		next = p.dequeue()
 	}
 	if next == nil {
 		next = p.stepper.ptr()
 		casgstatus(next, _Gwaiting, _Grunnable)
-	} else if raceenabled {
-		raceacquireg(next, unsafe.Pointer(&emberBarrier))
+	} else {
+		p.turns++
+		if raceenabled {
+			raceacquireg(next, unsafe.Pointer(&p.barrier))
+		}
 	}
 	runqput(getg().m.p.ptr(), next, true)
+}
+
+// passesOver reports whether a goroutine does not run although it is its turn.
+func (p *emberProcess) passesOver(gp *g) bool {
+	if p.dead && !gp.ember.locking {
+		casgstatus(gp, _Grunnable, _Gwaiting)
+		return true
+	}
+	if !gp.ember.woken {
+		return false
+	}
+	s := p.choose(gp, emberabi.AtWake, uint16(emberMix(uint64(gp.startpc-firstmoduledata.text))))
+	// A goroutine can yield repeatedly, so that every order is possible.
+	gp.ember.woken = s.Kind == emberabi.Yield
+	if s.Kind == 0 {
+		return false
+	}
+	p.log(gp, s, emberabi.AtWake)
+	p.setAside(gp, s)
+	return true
+}
+
+// setAside puts a goroutine where a switch sends it.
+func (p *emberProcess) setAside(gp *g, s emberabi.Switch) {
+	switch s.Kind {
+	case emberabi.Yield:
+		p.enqueue(gp)
+	case emberabi.Hold:
+		p.held.pushBack(gp)
+	default:
+		p.delayed = append(p.delayed, emberDelayed{gp, p.bubble.now + s.Delay, s.Kind})
+	}
+}
+
+// resumeDelayed ends the delays whose time has come. A goroutine that polls runs in every step,
+// after the others, because any of them may have changed what it waits for.
+func (p *emberProcess) resumeDelayed() {
+	left := p.delayed[:0]
+	for _, d := range p.delayed {
+		switch {
+		case d.kind == emberPolling:
+			p.held.pushBack(d.gp)
+		case d.until <= p.bubble.now:
+			p.enqueue(d.gp)
+		default:
+			left = append(left, d)
+		}
+	}
+	p.delayed = left
+}
+
+// emberSwitch makes the calling goroutine stop, and returns when it has its next turn.
+func emberSwitch(s emberabi.Switch, locking bool) {
+	gp := getg()
+	gp.ember.stop, gp.ember.locking = s, locking
+	mcall(emberStop)
+}
+
+//go:yeswritebarrierrec
+func emberStop(gp *g) {
+	p := gp.bubble.ember
+	if raceenabled {
+		racereleasemergeg(gp, unsafe.Pointer(&emberBlocked))
+	}
+	casgstatus(gp, _Grunning, _Grunnable)
+	dropg()
+	p.setAside(gp, gp.ember.stop)
+	p.runNext()
+	schedule()
+}
+
+// emberGosched replaces Gosched. The caller has a P, even if it is exitsyscall.
+//
+//go:yeswritebarrierrec
+func emberGosched() {
+	emberWorkUnseen(emberGoschedWork)
+	if emberOf(getg()).Runnable() {
+		emberSwitch(emberabi.Switch{Kind: emberabi.Hold}, false)
+	}
 }
 
 // emberWaitsForProgram distinguishes waits for other goroutines and timers from waits for the
@@ -324,7 +259,8 @@ func emberPark(gp *g) *emberProcess {
 	return p
 }
 
-// emberReady is called on g0 when gp becomes runnable. It reports whether gp must wait for its turn.
+// emberReady is called on g0 when gp becomes runnable. It reports whether gp must wait for its
+// turn.
 func emberReady(gp *g) bool {
 	if !emberWorker {
 		return false
@@ -336,116 +272,10 @@ func emberReady(gp *g) bool {
 		}
 		return false
 	}
-	if !fromInside {
+	// A bubble of package synctest wakes its root while no goroutine is current.
+	if !fromInside && !gp.bubble.emberIsSynctest() {
 		emberCrossed.Store(true)
 	}
-	gp.bubble.ember.enqueue(gp)
+	gp.bubble.ember.wake(gp)
 	return true
-}
-
-func emberYield(gp *g) {
-	p := gp.bubble.ember
-	casgstatus(gp, _Grunning, _Grunnable)
-	dropg()
-	p.enqueue(gp)
-	p.runNext()
-	schedule()
-}
-
-// emberGosched replaces Gosched. A loop of such calls may wait for a timer or another host, so
-// eventually they let virtual time pass. The caller has a P, even if it is exitsyscall.
-//
-//go:yeswritebarrierrec
-func emberGosched() {
-	const maxYields, millisecond = 1000, 1e6
-	p := getg().bubble.ember
-	if p.yields++; p.yields > maxYields {
-		timeSleep(millisecond)
-		return
-	}
-	getg().ember.locking = false
-	mcall(emberYield)
-}
-
-// EmberPreempt may let another goroutine run.
-//
-//go:linkname EmberPreempt
-func EmberPreempt() {
-	if !EmberSimulated() {
-		return
-	}
-	gp := getg()
-	p := gp.bubble.ember
-	if p.chances.Preempt > 0 && gp.ember.holds == 0 && gp.m.locks == 0 && p.draw(emberPreemptions)%1e6 < p.chances.Preempt {
-		gp.ember.locking = true
-		mcall(emberYield)
-	}
-}
-
-// EmberHold disables preemption of the caller with 1, and enables it again with -1.
-func EmberHold(change int32) { getg().ember.holds += change }
-
-// emberStopIfSpinning parks gp for ever if the step takes too long. It runs on g0 when Go preempts
-// gp, so it also reaches a loop without calls. It measures CPU time, so that neither a loaded
-// machine nor a debugger causes a failure.
-func emberStopIfSpinning(gp *g) {
-	p := emberOf(gp)
-	if p == nil {
-		return
-	}
-	const processCPUTime = 2
-	var used timespec
-	linux.Syscall6(emberSysClockGettime, processCPUTime, uintptr(unsafe.Pointer(&used)), 0, 0, 0, 0)
-	now := int64(used.tv_sec)*1e9 + int64(used.tv_nsec)
-	if p.began == 0 {
-		p.began = now
-	}
-	if gp.ember.inKernel || now-p.began < p.spinLimit {
-		return
-	}
-	gcallers(gp, 0, p.spinning[:])
-	gp.waitreason = waitReasonZero
-	casgstatus(gp, _Grunning, _Gwaiting)
-	dropg()
-	p.runNext()
-	schedule()
-}
-
-// EmberCall passes a request that is not a system call to the kernel.
-func EmberCall(request string, argument any) any {
-	gp := getg()
-	gp.ember.inKernel = true
-	result := gp.bubble.ember.call(request, argument)
-	gp.ember.inKernel = false
-	return result
-}
-
-//go:noinline
-func emberCgo() { EmberCall("unsupported", "cgo") }
-
-// EmberSyscall passes a system call to the kernel. An argument may be an address on the stack,
-// which moves when it grows, so the bounds of the stack are read before anything can move it.
-//
-//go:nosplit
-func EmberSyscall(trap, a1, a2, a3, a4, a5, a6 uintptr) (result, errno uintptr) {
-	return emberSyscall(trap, a1, a2, a3, a4, a5, a6, getg().stack.lo, getg().stack.hi)
-}
-
-//go:noinline
-func emberSyscall(trap, a1, a2, a3, a4, a5, a6, low, high uintptr) (result, errno uintptr) {
-	gp := getg()
-	args := [6]uintptr{a1, a2, a3, a4, a5, a6}
-	var onStack [6]unsafe.Pointer
-	for i, arg := range args {
-		if low <= arg && arg < high {
-			onStack[i] = unsafe.Pointer(arg - high + gp.stack.hi)
-		}
-	}
-	if isOutput := trap == emberSysWrite && (a1 == 1 || a1 == 2); !isOutput && trap < emberPollOpen {
-		emberSystemCallPoint()
-	}
-	gp.ember.inKernel = true
-	result, errno = gp.bubble.ember.syscall(trap, args, onStack)
-	gp.ember.inKernel = false
-	return result, errno
 }

@@ -1,6 +1,9 @@
 package runtime
 
-import "internal/stringslite"
+import (
+	"internal/emberabi"
+	"internal/stringslite"
+)
 
 // The real statistics of the runtime differ between runs. Simulated code sees those of a small heap
 // that is never collected.
@@ -10,6 +13,9 @@ const (
 )
 
 func emberMemStats() MemStats {
+	if emberChild != nil {
+		EmberCall(emberabi.ReadStatistics, nil)
+	}
 	return MemStats{
 		Alloc: emberHeapUsed, TotalAlloc: emberHeapUsed, HeapAlloc: emberHeapUsed, HeapInuse: emberHeapUsed,
 		Sys: emberHeapTotal, HeapSys: emberHeapTotal, HeapIdle: emberHeapTotal - emberHeapUsed,
@@ -29,7 +35,7 @@ func emberReplaceMetric(sample *metricSample) {
 	case "/gc/gogc:percent":
 		value.scalar = 100
 	case "/sched/gomaxprocs:threads", "/sched/threads/total:threads":
-		value.scalar = emberCPUs
+		value.scalar = emberabi.CPUs
 	case "/sched/goroutines:goroutines":
 		value.scalar = uint64(NumGoroutine())
 	case "/memory/classes/heap/objects:bytes", "/gc/heap/allocs:bytes", "/gc/heap/live:bytes":

@@ -8,16 +8,19 @@ import (
 
 func emberAddress[T any](lock *T) unsafe.Pointer { return unsafe.Pointer(lock) }
 
-// An emberPool is the part of a Pool that belongs to one simulated process. It is a stack that the
-// garbage collector never empties, so reuse is repeatable.
+// An emberPool is the part of a Pool that belongs to one simulated process. It returns values in
+// the order of a real one on one CPU. Only the collections that the program or the seed asks for
+// drop them, so reuse is repeatable.
 type emberPool struct {
 	process any
+	private emberPooled
 	top     *emberPooled
 	next    *emberPool
 }
 
 type emberPooled struct {
 	value any
+	age   int // the collections before it was put
 	below *emberPooled
 }
 
@@ -42,14 +45,16 @@ func (p *Pool) emberPut(x any) {
 		race.ReleaseMerge(poolRaceAddr(x))
 	}
 	own := p.emberOwn()
-	own.top = &emberPooled{x, own.top}
+	if own.private.value == nil {
+		own.private = emberPooled{value: x, age: runtime.EmberCollections()}
+	} else {
+		own.top = &emberPooled{x, runtime.EmberCollections(), own.top}
+	}
 }
 
 func (p *Pool) emberGet() any {
 	if runtime.EmberSimulated() {
-		if own := p.emberOwn(); own.top != nil {
-			x := own.top.value
-			own.top = own.top.below
+		if x := p.emberOwn().take(); x != nil {
 			if race.Enabled {
 				race.Acquire(poolRaceAddr(x))
 			}
@@ -60,4 +65,17 @@ func (p *Pool) emberGet() any {
 		return nil
 	}
 	return p.New()
+}
+
+// take returns a value that has not seen two collections, or nil.
+func (own *emberPool) take() any {
+	taken := own.private
+	own.private.value = nil
+	for taken.value == nil || taken.age+2 <= runtime.EmberCollections() {
+		if own.top == nil {
+			return nil
+		}
+		taken, own.top = *own.top, own.top.below
+	}
+	return taken.value
 }

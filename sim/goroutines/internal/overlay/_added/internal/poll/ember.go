@@ -1,15 +1,8 @@
 package poll
 
-import "runtime"
-
-// Requests to the poller travel as system calls with these numbers. Package kernel has the same
-// list.
-const (
-	emberOpen = 1<<16 + iota
-	emberReset
-	emberWait
-	emberSetDeadline
-	emberUnblock
+import (
+	"internal/emberabi"
+	"runtime"
 )
 
 // The poll context of a simulated descriptor is odd. A real one is an aligned pointer.
@@ -30,7 +23,7 @@ func emberPollOpen(fd uintptr) (uintptr, int) {
 	if !runtime.EmberSimulated() {
 		return runtime_pollOpen(fd)
 	}
-	_, errno := runtime.EmberSyscall(emberOpen, fd, 0, 0, 0, 0, 0)
+	_, errno := runtime.EmberSyscall(emberabi.PollOpen, fd, 0, 0, 0, 0, 0)
 	return fd<<1 | 1, int(errno)
 }
 
@@ -45,21 +38,21 @@ func emberPollUnblock(ctx uintptr) {
 		runtime_pollUnblock(ctx)
 		return
 	}
-	emberPoll(emberUnblock, ctx, 0, 0)
+	emberPoll(emberabi.PollUnblock, ctx, 0, 0)
 }
 
 func emberPollReset(ctx uintptr, mode int) int {
 	if emberIsReal(ctx) {
 		return runtime_pollReset(ctx, mode)
 	}
-	return emberPoll(emberReset, ctx, mode, 0)
+	return emberPoll(emberabi.PollReset, ctx, mode, 0)
 }
 
 func emberPollWait(ctx uintptr, mode int) int {
 	if emberIsReal(ctx) {
 		return runtime_pollWait(ctx, mode)
 	}
-	return emberPoll(emberWait, ctx, mode, 0)
+	return emberPoll(emberabi.PollWait, ctx, mode, 0)
 }
 
 func emberPollSetDeadline(ctx uintptr, timeout int64, mode int) {
@@ -67,5 +60,5 @@ func emberPollSetDeadline(ctx uintptr, timeout int64, mode int) {
 		runtime_pollSetDeadline(ctx, timeout, mode)
 		return
 	}
-	emberPoll(emberSetDeadline, ctx, mode, timeout)
+	emberPoll(emberabi.PollSetDeadline, ctx, mode, timeout)
 }

@@ -1,0 +1,184 @@
+// Package emberabi has the numbers and layouts on which the patched standard library and the
+// simulated kernel agree. The overlay adds this file to that library as internal/emberabi.
+//
+// The two copies are different packages to the compiler, so every type is an alias. The runtime
+// imports this one, so it has no code and no imports.
+package emberabi
+
+// A Request is a call of the kernel that is not a system call.
+type Request = uint8
+
+// The requests, with their arguments and results. A child can pass only a number or a text.
+const (
+	Exit         Request = iota + 1 // status
+	Panic                           // value
+	HandlerPanic                    // value, from which a server of net/http has recovered
+	Unsupported                     // name
+	Enter                           // function that takes the host
+	Mark                            // name
+	Inject                          // fault, as text
+	Cleanup                         // function that was passed to t.Cleanup
+
+	Address // The result is the host's.
+	Lookup  // name. The result is its address, or nil.
+	Reverse // address. The result is its name, or nil.
+
+	// A process that shares its address space has these in place of package variables.
+	Getenv
+	Setenv
+	Unsetenv
+	Clearenv
+	Environ
+	Notify
+	StopNotify
+	IgnoreSignals
+	ResetSignals
+	SignalIgnored
+
+	// The runtime of a child asks these for its package os/signal.
+	EnableSignal
+	DisableSignal
+	IgnoreSignal
+	AwaitSignal
+
+	// Package testing asks these in a child.
+	SelectTest // ID of the latest goroutine. The result is the only test to run, ListTests or nil.
+	ListTest   // name
+	// ReadStatistics tells the kernel that a child has been given constants in place of real
+	// figures.
+	ReadStatistics
+)
+
+// ListTests is the result of SelectTest that asks for the names of the tests, and runs none.
+const ListTests = "*"
+
+// Requests to the poller travel as system calls with these numbers. Their arguments are the
+// descriptor, the mode and a timeout.
+const (
+	PollOpen = 1<<16 + iota
+	PollReset
+	PollWait
+	PollSetDeadline
+	PollUnblock
+)
+
+// The ways in which a goroutine holds a lock. A goroutine that locks an RWMutex for writing first
+// holds the Mutex inside it, which has the same address.
+const (
+	Mutex = iota + 1
+	Reader
+	Writer
+)
+
+// FirstGoroutine is added to the IDs of simulated goroutines. The runtime's own IDs, which are
+// lower, depend on when the collector starts its workers.
+const FirstGoroutine = 1_000_000
+
+// CPUs is the number of CPUs of each host.
+const CPUs = 4
+
+// The kinds of [Switch].
+const (
+	Yield   = iota + 1 // the goroutine goes to the end of the run queue
+	Hold               // it runs on when no other is runnable
+	Delay              // it runs on after some virtual time
+	Collect            // the garbage collector runs, and then the finalizers
+	// Busy is no choice, and appears only in a log that describes: the goroutine has worked for so
+	// long that virtual time passes.
+	Busy
+)
+
+// The places at which a switch can happen.
+const (
+	InProgram = iota + 1 // a scheduling point in the program's own code
+	InLibrary            // one in the standard library
+	AtWake               // a goroutine that has been started or woken is about to run
+)
+
+// A Switch is a departure from the default schedule, in which each goroutine runs until it blocks,
+// in the order in which they became runnable.
+type Switch = struct {
+	// Name has NameBits bits. It depends on the goroutine's ancestry and on how far it has come,
+	// but not on other goroutines, so it survives the removal of most other switches.
+	Name  uint64
+	Kind  int64
+	Delay int64 // in nanoseconds
+}
+
+// NameBits is the size of Switch.Name.
+const NameBits = 40
+
+// FullWeight is the weight of the first visit of a place. The weight of later ones falls, and the
+// chances with it.
+const FullWeight = 1 << 20
+
+// Chances says how the switches of one step are drawn. Its chances are in parts per million.
+type Chances = struct {
+	// Program, Library and Wake are the chances of yielding at each place, and Hold is the share of
+	// those switches that hold the goroutine instead.
+	Program, Library, Wake, Hold uint64
+	// ProgramDelay and WakeDelay are the chances of a delay. Its length has one of Doublings
+	// equally likely magnitudes from ShortestDelay on, because a race may need a microsecond or a
+	// timeout.
+	ProgramDelay, WakeDelay  uint64
+	ShortestDelay, Doublings uint64
+	// Collect is the chance of a collection at a point of a program that has finalizers.
+	Collect uint64
+}
+
+// Settings has what stays the same during a process.
+type Settings = struct {
+	// Name distinguishes the names of its switches from those of other processes.
+	Name uint64
+	// SpinLimit is the real CPU time, in nanoseconds, that it may use while virtual time stands
+	// still.
+	SpinLimit int64
+	// DelayBudget, if not 0, limits the sum of the delays that it draws.
+	DelayBudget int64
+	// GoroutineSeed, if not 0, gives each goroutine its own random numbers, which other goroutines
+	// then cannot shift. Otherwise the goroutines share those of the step.
+	GoroutineSeed uint64
+	// Ends is set for a test, as opposed to a server. The weights then fall throughout the run, and
+	// a write takes time.
+	Ends bool
+	// Log, if not 0, is the real descriptor to which it writes each switch, and Describes adds the
+	// goroutine's stack. Package stacks has the format.
+	Log       int32
+	Describes bool
+}
+
+// The kernel and a child take turns: each sends one frame through a pipe, and waits for the
+// other's. A frame is its own size, and then words of 64 bits and strings, each preceded by its
+// length. A struct travels as a string. A stack is a function, a file and a line for each of its
+// frames.
+//
+// The kernel's frame has any number of pokes and completions, and then one other command.
+const (
+	CommandPoke       = iota + 1 // address, bytes
+	CommandComplete              // goroutine, kind, number, errno, text
+	CommandPeek                  // address, size. The answer is the bytes.
+	CommandRealCall              // number, six arguments. The answer is the result and the errno.
+	CommandStack                 // The answer is the stack of the goroutine that has sent a call.
+	CommandBegin                 // Settings, switches, tested package, function, number of variables to hide
+	CommandStep                  // monotonic clock, wall clock, seed, Chances
+	CommandResume                // continues the step. A call blocks unless it was completed.
+	CommandEnd                   // directory for coverage counters
+	CommandGoroutines            // 1 to look for leaks. The answer describes the goroutines.
+	CommandCollect               // The answer is 1 if finalizers wait for the next step.
+)
+
+// The child answers a step or a resumption with any number of posted calls, and then one other
+// message. Each begins with the child's clock.
+const (
+	MessageIdle       = iota + 1 // deadline, sum of the weights, 1 if goroutines have competed, stack of a goroutine that spins
+	MessageSystemCall            // goroutine, number, six arguments, some bytes at each argument
+	MessageRequest               // goroutine, request, kind, number, text
+	MessagePosted                // a system call for which the child has not waited
+)
+
+// The kinds of a request's argument and result in a frame.
+const (
+	KindNothing = iota
+	KindNumber
+	KindText
+)

@@ -1,0 +1,44 @@
+package testing
+
+import (
+	"internal/emberabi"
+	"runtime"
+	"slices"
+)
+
+// emberSelected is set if embersim test has started this program.
+var emberSelected bool
+
+// emberSelect leaves only the test that the kernel asks for, so that -test.run and -test.skip can
+// still select among its subtests.
+func (m *M) emberSelect() {
+	if !runtime.EmberChild() {
+		return
+	}
+	selected, found := runtime.EmberCall(emberabi.SelectTest, runtime.EmberLastID()).(string)
+	if !found {
+		return
+	}
+	emberSelected = true
+	matcher := newMatcher(m.deps.MatchString, *match, "-test.run", *skip)
+	omits := func(name string, hasSubtests bool) bool {
+		if selected != emberabi.ListTests {
+			return name != selected
+		}
+		if _, matches, partial := matcher.fullName(nil, name); matches && (hasSubtests || !partial) {
+			runtime.EmberCall(emberabi.ListTest, name)
+		}
+		return true
+	}
+	m.tests = slices.DeleteFunc(m.tests, func(t InternalTest) bool { return omits(t.Name, true) })
+	m.fuzzTargets = slices.DeleteFunc(m.fuzzTargets, func(t InternalFuzzTarget) bool { return omits(t.Name, true) })
+	m.examples = slices.DeleteFunc(m.examples, func(e InternalExample) bool { return omits(e.Name, false) })
+}
+
+// emberRefuse ends a test that measures what is not simulated, because its result would mean
+// nothing.
+func emberRefuse(name string) {
+	if emberSelected {
+		runtime.EmberCall(emberabi.Unsupported, name)
+	}
+}
