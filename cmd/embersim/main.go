@@ -2,7 +2,7 @@
 // settings, so every failure can be reproduced.
 //
 // Package internal/simulator implements the commands. This package adds what is specific to Ember:
-// the settings of a run, its statistics, and the commands demo and bench.
+// the settings of a run, its statistics, and the commands test, demo and bench.
 package main
 
 import (
@@ -15,6 +15,7 @@ func main() { embersim().Main() }
 
 // ownCommands are the commands that only embersim has.
 type ownCommands struct {
+	hostCommands
 	Demo  demoCommand  `cmd:"" help:"Catch a lost write under asynchronous replication, and shrink the run."`
 	Bench benchCommand `cmd:"" help:"Measure the simulator's own speed."`
 }

@@ -34,3 +34,9 @@ type Session struct {
 	// exit is the exit code if the command returns no error.
 	exit int
 }
+
+// SetExit sets the exit code of a command that returns no error.
+func (s *Session) SetExit(code int) { s.exit = code }
+
+// HasTerminal reports whether Err is a terminal.
+func (s *Session) HasTerminal() bool { return s.terminal }

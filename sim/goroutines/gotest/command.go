@@ -1,0 +1,106 @@
+// Package gotest is the command embersim test, which runs ordinary Go tests under the simulator. It
+// is an implementation package: its exported names keep working, but new programs should not use
+// them.
+//
+// The command builds each package's test binary with the patched standard library, and runs each
+// test in a new process for each seed. That process is the only host of a world, and the kernel
+// that answers its system calls runs in the command itself. Its initializers, its TestMain and
+// package testing are all simulated, so the tests need no line that names Ember.
+//
+//	flags.go      the command line
+//	packages.go   lists and builds the packages, and lists their tests
+//	run.go        one run of one test, and its verdict
+//	seeds.go      shares the runs among the cores
+//	failure.go    shrinks and explains a failure
+//	output.go     prints what go test would
+package gotest
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
+)
+
+// The exit statuses, which are those of go test.
+const exitPassed, exitFailed, exitUsage = 0, 1, 2
+
+// Main executes the command with the arguments after its name, and returns the exit status. It
+// shows its progress if stderr is a terminal.
+func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
+	o, err := parseFlags(args)
+	if errors.Is(err, flag.ErrHelp) {
+		fmt.Fprint(stdout, usage)
+		return exitPassed
+	}
+	if err != nil {
+		fmt.Fprintf(stderr, "embersim test: %v; see embersim test -help\n", err)
+		return exitUsage
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	c := &command{options: o, stdout: stdout, stderr: stderr, progress: newProgress(stderr, terminal)}
+	passed, err := c.run(ctx)
+	c.debugger.Wait()
+	c.progress.close()
+	switch {
+	case err != nil:
+		fmt.Fprintln(stderr, "embersim test:", err)
+		return exitFailed
+	case !passed:
+		return exitFailed
+	}
+	return exitPassed
+}
+
+// A command is one execution of embersim test.
+type command struct {
+	*options
+	stdout, stderr io.Writer
+	progress       *progress
+
+	toolchain *overlay.Toolchain
+	scratch   string // a directory for the binaries and the coverage counters
+	debugger  sync.WaitGroup
+}
+
+func (c *command) run(ctx context.Context) (passed bool, err error) {
+	if c.directory != "" {
+		if err := os.Chdir(c.directory); err != nil {
+			return false, err
+		}
+	}
+	if c.toolchain, err = overlay.Prepare(); err != nil {
+		return false, err
+	}
+	packages, err := c.listPackages()
+	if err != nil {
+		return false, err
+	}
+	if c.replay != nil && len(packages) != 1 {
+		return false, fmt.Errorf("-replay needs one package, but %d match", len(packages))
+	}
+	if c.scratch, err = os.MkdirTemp("", "embersim-test"); err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(c.scratch)
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	pool := c.startPool(ctx)
+	go func() {
+		for _, p := range packages {
+			c.prepare(ctx, p)
+			pool.add(p.tests)
+			close(p.prepared)
+		}
+	}()
+	return c.printAll(ctx, packages)
+}

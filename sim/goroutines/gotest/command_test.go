@@ -1,0 +1,173 @@
+//go:build linux && (amd64 || arm64)
+
+package gotest
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
+)
+
+// sample is a module that knows nothing of Ember.
+const sample = "testdata/sample"
+
+// execute runs the command in a directory, and returns what it has printed.
+func execute(t *testing.T, directory string, wantStatus int, args ...string) string {
+	t.Helper()
+	t.Chdir(directory)
+	var stdout, stderr strings.Builder
+	if status := Main(args, &stdout, &stderr, false); status != wantStatus {
+		t.Fatalf("%v exits with %d, want %d\n%s%s", args, status, wantStatus, &stdout, &stderr)
+	}
+	if wantStatus == exitUsage || stdout.Len() == 0 {
+		return stderr.String()
+	}
+	return stdout.String()
+}
+
+func expect(t *testing.T, output string, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(output) {
+			t.Errorf("want a match of %s\n%s", pattern, output)
+		}
+	}
+}
+
+// reportOf returns the lines about one failed test.
+func reportOf(output, test string) string {
+	return regexp.MustCompile(`--- FAIL: ` + test + ` .*\n( .*\n)*`).FindString(output)
+}
+
+func TestSoundTestsPass(t *testing.T) {
+	t.Setenv("SAMPLE", "set")
+	output := execute(t, sample, exitPassed, "-v", "./sound", "./empty", "-seeds", "20", "-short", "-now=2031-01-01", "-word", "given")
+	expect(t, output,
+		`short: true word: given variable: set year: 2031\n--- PASS: TestSetup`,
+		`--- PASS: TestParallel .*\n(    --- (PASS|SKIP): TestParallel/\w+ .*\n){3}`,
+		`not today\n--- SKIP: TestSkip`, `--- PASS: ExampleSign`,
+		`\nPASS\nok  \texample.com/sample/sound\t\S+ \[9 tests, 180 runs\]\n\?   \texample.com/sample/empty\t\[no test files\]\n$`)
+	if _, err := os.Stat("sound/testdata/greeting.txt"); err != nil {
+		t.Error("a test has changed the real module:", err)
+	}
+}
+
+func TestFailuresAreExplained(t *testing.T) {
+	output := execute(t, sample, exitFailed, "./flaky", "-seeds=100")
+	const oneSwitch = `\n +t=\S+ +goroutine \d [^\n]*\.go:\d+\)\n +To repeat`
+	for test, want := range map[string]string{
+		"TestOrder":            `--- FAIL: TestOrder/two.*\n.*got 1, want 2\n.*\d+ of 100 seeds fail. This one needs no delay, only this order:` + oneSwitch,
+		"TestLate":             `only if a goroutine is late, here by 2ms:` + oneSwitch,
+		"TestMapOrder":         `needs no switch`,
+		"TestPanic":            `panic: send on closed channel\n.*TestPanic.func1\n.*flaky_test.go`,
+		"TestLeak":             `nothing can ever wake.*\n.*\[chan send\]\n.*flaky.TestLeak.func1`,
+		"TestHangBesideTicker": `(?s)the test hangs: nothing can ever wake it.*TestHangBesideTicker.func1.*100 of 100 seeds fail`,
+		"TestTimeout":          `has not ended after 10m0s of virtual time`,
+		"TestLockOrder":        `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*only this order:` + `\n`,
+		"TestExit":             `exits with status 3\n.*The order of the goroutines does not matter`,
+	} {
+		expect(t, reportOf(output, test), want)
+	}
+	// Long delays are off by default, a goroutine that ticks is not stuck, and only -race sees a
+	// race.
+	for _, test := range []string{"TestVeryLate", "TestLeftover", "TestRace"} {
+		if report := reportOf(output, test); report != "" {
+			t.Errorf("a false alarm:\n%s", report)
+		}
+	}
+
+	// The printed command repeats the failure, also without optimizations.
+	command := regexp.MustCompile(`embersim test (.*)`).FindStringSubmatch(reportOf(output, "TestOrder"))[1]
+	for _, flags := range []string{"", " -gcflags=-N", " -gcflags=-l"} {
+		expect(t, execute(t, ".", exitFailed, strings.Fields(command+flags)...), `got 1, want 2\n.*It has made 1 switch\.`)
+	}
+}
+
+func TestStricterFlags(t *testing.T) {
+	output := execute(t, sample, exitFailed, "-run", "VeryLate|Leftover", "-delay=1s", "-leaks=all", "./flaky")
+	expect(t, reportOf(output, "TestVeryLate"), `late, here by 100ms`)
+	expect(t, reportOf(output, "TestLeftover"), `leaves goroutines behind.*\n.*\n.*flaky.tick`, `embersim test -leaks=all -replay=`)
+	execute(t, ".", exitPassed, "-run", "Late|Leak", "-delay=0", "-leaks=none", "-seeds=100", "./flaky")
+}
+
+func TestWhatCannotBeSimulatedIsListed(t *testing.T) {
+	expect(t, execute(t, sample, exitPassed, "./outside", "./setup", "-seeds=5"),
+		`--- SKIP: TestProcess .*\n.*not simulated: it starts another process`,
+		`--- SKIP: TestDatabase .*\n.*not simulated: it fails after trying to reach 127.0.0.1:5432`,
+		`--- SKIP: TestAllocations .*\n.*it counts allocations`,
+		`--- SKIP: TestStatistics .*\n.*the statistics of the allocator`,
+		`4 not simulated\]`, `\?   \texample.com/sample/setup\t\[not simulated: before its tests, it starts another process\]`)
+}
+
+func TestSelection(t *testing.T) {
+	output := execute(t, sample, exitPassed, "-v", "-run=Parallel/skip|Skip|Setup", "-skip=TestSetup", "-seeds=1", "./sound")
+	names := regexp.MustCompile(`=== RUN +(\S+)`).FindAllString(output, -1)
+	if got := strings.Join(names, ","); got != "=== RUN   TestParallel,=== RUN   TestParallel/skipped,=== RUN   TestSkip" {
+		t.Errorf("these have run: %s", got)
+	}
+}
+
+func TestMistakes(t *testing.T) {
+	expect(t, execute(t, sample, exitFailed, "./broken", "./missing"), `undefined: undefined\n(.*\n)*FAIL\t\S+/broken \[build failed\]`, `missing`)
+	for args, want := range map[string]string{
+		"-seeds 9..1": "want a number of seeds", "-for 5": "want a duration", "-leaks some": "want stuck, all or none", "-run": "needs a value",
+		"-debug": "needs -replay", "-replay TestOrder:1:zz=yield": "not the name of a switch", "-bench .": "use go test",
+	} {
+		expect(t, execute(t, ".", exitUsage, strings.Fields(args)...), want)
+	}
+}
+
+// The two tools are built on first use, which takes a while.
+func TestJSONAndCoverage(t *testing.T) {
+	longtest.External(t)
+	profile := filepath.Join(t.TempDir(), "profile")
+	args := []string{"-json", "-seeds=30", "-coverprofile", profile, "-run=Order$|Ticker|Sign|Skip|Process", "-skip=Map|Lock", "./flaky", "./sound", "./outside"}
+	var results []string
+	output := ""
+	for line := range strings.Lines(execute(t, sample, exitFailed, args...)) {
+		var event struct{ Action, Package, Test, Output string }
+		if err := json.Unmarshal([]byte(line), &event); err != nil {
+			t.Fatal(line, err)
+		}
+		if slices.Contains([]string{"pass", "fail", "skip"}, event.Action) {
+			results = append(results, event.Action+" "+filepath.Base(event.Package)+" "+event.Test)
+		}
+		if event.Test == "TestOrder" || event.Test == "" {
+			output += event.Output
+		}
+	}
+	want := []string{
+		"fail flaky TestOrder/two", "fail flaky TestOrder", "fail flaky TestHangBesideTicker/inner", "fail flaky TestHangBesideTicker", "fail flaky ",
+		"skip sound TestSkip", "pass sound ExampleSign", "pass sound ", "skip outside TestProcess", "pass outside ",
+	}
+	if !slices.Equal(results, want) {
+		t.Errorf("results:\n%q\nwant:\n%q", results, want)
+	}
+	expect(t, output, `seeds fail`, `coverage: 66.7% of statements`)
+	text, err := os.ReadFile(profile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect(t, string(text), `^mode: set\n(example.com/sample/sound/sound.go:\S+ 1 [01]\n){3}$`)
+}
+
+// It needs a third build of the standard library, and a C compiler.
+func TestRace(t *testing.T) {
+	longtest.External(t, "gcc")
+	t.Setenv("CGO_ENABLED", "1")
+	output := execute(t, sample, exitFailed, "-race", "-run=Race", "./flaky")
+	expect(t, output, `(?s)DATA RACE.*TestRace.*embersim test -race -replay=TestRace:0 ./flaky`)
+}
+
+// Tests that were written without a thought of Ember must pass.
+func TestStandardLibrary(t *testing.T) {
+	packages := longtest.Pick([]string{"context"}, []string{"context", "io", "sync/atomic", "net/http/httptest"})
+	output := execute(t, ".", exitPassed, append(packages, "-short", "-seeds=3", "-delay=0")...)
+	expect(t, output, `ok  \tcontext\t\S+ \[\d\d tests`)
+}

@@ -1,0 +1,147 @@
+package gotest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+)
+
+// A testPackage is a package that the command line names.
+type testPackage struct {
+	// These fields are those of go list.
+	ImportPath, Dir           string
+	Module                    struct{ Dir string }
+	TestGoFiles, XTestGoFiles []string
+	Error                     *struct{ Err string }
+
+	binary   string
+	counters string // the directory of its coverage counters
+	// prepared is closed when the following fields are set.
+	prepared chan struct{}
+	// buildError is what the go command has printed if the tests cannot be built.
+	buildError string
+	// listing is the run that has listed the tests. It may have failed in an initializer or
+	// TestMain.
+	listing *result
+	tests   []*test
+}
+
+func (p *testPackage) hasTests() bool { return len(p.TestGoFiles)+len(p.XTestGoFiles) > 0 }
+
+// elapsed returns the time from the first run of some tests that are done to the end of the last.
+func elapsed(tests []*test) (d time.Duration) {
+	for _, t := range tests {
+		d = max(d, t.began.Add(t.elapsed).Sub(tests[0].began))
+	}
+	return d
+}
+
+func (c *command) listPackages() (packages []*testPackage, err error) {
+	fields := "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Error"
+	list := exec.Command("go", slices.Concat([]string{"list", "-e", "-find", fields}, c.buildFlags, c.patterns)...)
+	list.Stderr = c.stderr
+	output, err := list.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list: %w", err)
+	}
+	for decoder := json.NewDecoder(bytes.NewReader(output)); decoder.More(); {
+		p := &testPackage{prepared: make(chan struct{})}
+		if err := decoder.Decode(p); err != nil {
+			return nil, fmt.Errorf("go list: %w", err)
+		}
+		packages = append(packages, p)
+	}
+	if len(packages) == 0 {
+		return nil, fmt.Errorf("no package matches %s", strings.Join(c.patterns, " "))
+	}
+	return packages, nil
+}
+
+// prepare builds a package's tests, and lists those that the flags select.
+func (c *command) prepare(ctx context.Context, p *testPackage) {
+	if p.Error != nil {
+		p.buildError = p.Error.Err + "\n"
+		return
+	}
+	if !p.hasTests() || ctx.Err() != nil {
+		return
+	}
+	if err := c.build(p); err != nil {
+		p.buildError = err.Error()
+		return
+	}
+	p.listing = c.perform(p, attempt{})
+	if p.listing.verdict != sim.OK {
+		return
+	}
+	for _, name := range p.listing.listed {
+		isNew := !slices.ContainsFunc(p.tests, func(t *test) bool { return t.name == name }) // TestMain may run them twice
+		if isNew && c.list == nil && (c.replay == nil || c.replay.test == name) {
+			p.tests = append(p.tests, &test{pkg: p, name: name, done: make(chan struct{})})
+		}
+	}
+}
+
+// slowBuild is how long a build may take before the user is told why.
+const slowBuild = 10 * time.Second
+
+func (c *command) build(p *testPackage) (err error) {
+	directory, err := os.MkdirTemp(c.scratch, "")
+	if err != nil {
+		return err
+	}
+	p.binary, p.counters = filepath.Join(directory, "test"), directory
+	flags := []string{"-c", "-vet=off", "-o", p.binary}
+	if !c.debug { // the linker is much faster without debug information
+		flags = append(flags, "-ldflags=-w")
+	}
+	targets := []string{p.ImportPath}
+	if p.ImportPath == "command-line-arguments" { // the patterns are files
+		targets = c.patterns
+	}
+	c.progress.setBuilding(p.ImportPath)
+	defer c.progress.setBuilding("")
+	notice := time.AfterFunc(slowBuild, c.progress.explainBuild)
+	defer notice.Stop()
+	output, err := c.toolchain.Command("test", slices.Concat(flags, c.buildFlags, targets)...).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%s", cmp.Or(string(output), err.Error()+"\n"))
+	}
+	return nil
+}
+
+// hostName is that of the simulated machine, and of the test binary on it.
+func (p *testPackage) hostName() string {
+	name := path.Base(p.ImportPath) + ".test"
+	if (sim.Fault{Kind: sim.FaultKill, Hosts: []string{name}}).Check() != nil {
+		return "package.test"
+	}
+	return name
+}
+
+// argument names the package on a command line.
+func (c *command) argument(p *testPackage) []string {
+	if p.ImportPath == "command-line-arguments" {
+		return c.patterns
+	}
+	here, _ := os.Getwd() // then there is no relative path
+	relative, err := filepath.Rel(here, p.Dir)
+	switch {
+	case err != nil || !filepath.IsLocal(relative):
+		return []string{p.ImportPath}
+	case relative == ".":
+		return []string{"."}
+	}
+	return []string{"./" + relative}
+}

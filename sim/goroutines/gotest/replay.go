@@ -1,0 +1,116 @@
+package gotest
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
+)
+
+// A replay is one run of a test, whose switches are all listed. Its text is TEST:SEED:SWITCHES.
+type replay struct {
+	test     string
+	seed     uint64
+	schedule schedule.Schedule
+}
+
+// word returns the value of -replay. That is the path of a file if the text is long.
+func (r *replay) word() string {
+	const longest = 300
+	text := strings.TrimSuffix(fmt.Sprintf("%s:%d:%s", r.test, r.seed, schedule.FormatSwitches(r.schedule.Switches)), ":")
+	cache, err := os.UserCacheDir()
+	if len(text) <= longest || err != nil {
+		return text
+	}
+	path := filepath.Join(cache, "ember-goroutines", fmt.Sprintf("run-%.6x", sha256.Sum256([]byte(text))))
+	if os.WriteFile(path, []byte(text), 0o644) != nil {
+		return text
+	}
+	return path
+}
+
+func parseReplay(word string) (*replay, error) {
+	if strings.Contains(word, "/") {
+		text, err := os.ReadFile(word)
+		if err != nil {
+			return nil, err
+		}
+		word = strings.TrimSpace(string(text))
+	}
+	r := &replay{}
+	name, rest, _ := strings.Cut(word, ":")
+	seed, switches, _ := strings.Cut(rest, ":")
+	var err error
+	if r.seed, err = strconv.ParseUint(seed, 10, 64); err != nil || name == "" {
+		return nil, errors.New("want what a failure has printed, such as TestName:7:3fa9c2d1e4=yield")
+	}
+	r.test = name
+	r.schedule.Switches, err = schedule.ParseSwitches(switches)
+	return r, err
+}
+
+// commandLine returns the command that runs only one test, with some flags of its own.
+func (c *command) commandLine(t *test, own ...string) string {
+	selectsSubtests := slices.ContainsFunc(c.repeatFlags, func(flag string) bool { return strings.HasPrefix(flag, "-run=") })
+	if !strings.HasPrefix(own[0], "-replay") && !selectsSubtests {
+		own = append(own, "-run=^"+t.name+"$")
+	}
+	words := slices.Concat([]string{"embersim", "test"}, c.repeatFlags, own, c.argument(t.pkg))
+	if c.binaryArgs != nil {
+		words = slices.Concat(words, []string{"-args"}, c.binaryArgs)
+	}
+	for i, word := range words {
+		if !plainWord.MatchString(word) {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// plainWord matches what a shell takes as it is.
+var plainWord = regexp.MustCompile(`^[\w./,:=@+-]+$`)
+
+// attachDebugger returns when a debugger has attached to a test binary that has not run yet.
+func (c *command) attachDebugger(id int) {
+	c.progress.close()
+	signal.Ignore(os.Interrupt) // it is meant for the debugger
+	delve := exec.Command("dlv", "attach", strconv.Itoa(id))
+	delve.Stdin, delve.Stdout, delve.Stderr = os.Stdin, c.stdout, c.stderr
+	ended := make(chan struct{})
+	if err := delve.Start(); err != nil {
+		signal.Reset(os.Interrupt)
+		fmt.Fprintf(c.stderr, "embersim test: cannot start Delve (%v). Waiting for a debugger to attach to process %d.\n", err, id)
+	} else {
+		fmt.Fprintln(c.stderr, "embersim test: the test has not begun. Set breakpoints and continue; virtual time stands still while you step.")
+		c.debugger.Go(func() {
+			_ = delve.Wait() // it has printed its errors
+			close(ended)
+		})
+	}
+	for !isTraced(id) {
+		select {
+		case <-ended:
+			return
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
+
+// isTraced reports whether a debugger controls all threads of a process, or the process has ended.
+func isTraced(id int) bool {
+	paths, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", id)) // the pattern is valid
+	return !slices.ContainsFunc(paths, func(path string) bool {
+		status, _ := os.ReadFile(path) // the thread may have ended
+		return strings.Contains(string(status), "\nTracerPid:\t0\n") && !strings.Contains(string(status), "\nState:\tZ")
+	})
+}

@@ -1,0 +1,291 @@
+package gotest
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
+	"github.com/ember-cluster/ember/transport/netsim"
+)
+
+// An attempt says which run to perform.
+type attempt struct {
+	test     string // or empty, to list the tests
+	seed     uint64
+	schedule schedule.Schedule
+	// records asks for the switches, and describes for the story too.
+	records, describes bool
+	covers             bool
+	// until, if not 0, abandons the run after that many events.
+	// hangsAfter, if not 0, makes it count as timed out instead.
+	until, hangsAfter uint64
+}
+
+// A result is the outcome of a run.
+type result struct {
+	seed    uint64
+	verdict sim.Verdict
+	// check names the kind of failure, and detail says what the test binary's output does not.
+	check, detail string
+	output        string
+	// lacked, unless empty, is something outside the simulation that the test has tried to use. It
+	// may be why the test has failed.
+	lacked string
+
+	listed   []string
+	switches []emberabi.Switch
+	story    []string
+	delayed  bool // its schedule could delay goroutines
+	events   uint64
+	// places and competed are as in kernel.Tests.
+	places   uint64
+	competed bool
+	cpu      time.Duration
+}
+
+func (r *result) failed() bool { return r.verdict != sim.OK && r.verdict != kernel.Unsupported }
+
+// The checks, besides those of the kernel and the names of failed tests.
+const (
+	checkHang    = "hang"
+	checkTimeout = "timeout"
+	checkBudget  = "budget"
+	checkLeak    = "goroutine leak"
+	checkExit    = "exit"
+	checkSetup   = "setup"
+)
+
+// A run is the world of an attempt.
+type run struct {
+	*options
+	world  *sim.World
+	host   *sim.Host
+	kernel *kernel.Kernel
+	tests  kernel.Tests
+}
+
+// perform performs a run in a new process.
+func (c *command) perform(p *testPackage, a attempt) (outcome *result) {
+	kernelCPU := kernel.OnOneCPU(func() {
+		var err error
+		if outcome, err = c.simulate(p, a); err != nil {
+			outcome = &result{verdict: sim.Crashed, check: checkSetup, detail: err.Error() + "\n"}
+		}
+	})
+	outcome.cpu += kernelCPU
+	outcome.seed, outcome.delayed = a.seed, a.schedule.DelayBudget > 0
+	return outcome
+}
+
+func (c *command) simulate(p *testPackage, a attempt) (_ *result, err error) {
+	r, outcome := &run{options: c.options, tests: kernel.Tests{Select: a.test}}, &result{}
+	options := kernel.Options{
+		Schedule: a.schedule, RecordsSwitches: a.records, Tests: &r.tests, SpinLimit: c.budget,
+		Tolerate: []string{"handler panic", "listen backlog"},
+		Line:     func(*sim.Host, string) {}, Output: func(string) {}, Event: func(uint64) {}, Exit: r.exited,
+		Inject: func(*sim.Host, string) error { return nil },
+		Note: func(_ *sim.Host, _ string, _ time.Duration, text string) {
+			outcome.story = append(outcome.story, fmt.Sprintf("  t=%-8v %s", r.world.Now().Round(time.Microsecond), text))
+		},
+	}
+	if c.debug && a.test != "" {
+		options.Debug, options.SpinLimit = c.attachDebugger, time.Hour
+	}
+	if a.covers {
+		if options.Coverage, err = os.MkdirTemp(p.counters, "run"); err != nil {
+			return nil, err
+		}
+		defer func() { err = cmp.Or(err, kernel.MoveCounters(options.Coverage, p.counters)) }()
+	}
+	if r.kernel, err = kernel.New(options); err != nil {
+		return nil, err
+	}
+	defer r.kernel.Close()
+
+	r.world = sim.New(c.worldConfig(a))
+	boot := func(h *sim.Host) sim.Process { return r.kernel.Boot(h, c.program(p)) }
+	r.host = r.world.AddHost(p.hostName(), sim.ProgramFunc(boot), sim.HostOptions{DiskLatency: 20 * time.Microsecond, DiskJitter: 20 * time.Microsecond})
+	r.awaitExit(a.hangsAfter)
+	if r.tests.Passed && a.test != "" {
+		r.checkLeftovers()
+	}
+	r.describe(outcome)
+	return outcome, nil
+}
+
+// worldConfig makes the network a loopback interface, which is fast and never splits a write.
+func (c *command) worldConfig(a attempt) sim.Config {
+	config := sim.Config{Seed: a.seed, Window: -1, Until: a.until, Network: netsim.DefaultProfile(), Streams: netsim.DefaultStreamProfile()}
+	// Some tests fail if a second ends at the wrong moment, and some seed a generator from the
+	// clock.
+	config.Epoch = c.now.UnixMilli() + int64(random.Derive(a.seed, "epoch").IntN(1000))
+	config.Network.Latency, config.Network.Jitter = time.Microsecond, time.Microsecond
+	config.Streams.Split, config.Streams.Join = 0, 0
+	if a.describes {
+		config.Observe = func(*sim.Record) {}
+	}
+	return config
+}
+
+// program gives the test what go test would: the user's environment and files, in the package's
+// directory.
+func (c *command) program(p *testPackage) kernel.Program {
+	environment := slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains([]string{"PWD", "TMPDIR", "GOTMPDIR", "GOCOVERDIR"}, name)
+	})
+	return kernel.Program{
+		Executable: p.binary, Tested: p.ImportPath,
+		Args: slices.Concat([]string{"-test.paniconexit0"}, c.testFlags, c.binaryArgs), Env: append(environment, "PWD="+p.Dir),
+		// The module may lie below /tmp, which is otherwise empty.
+		Real: []string{"/", cmp.Or(p.Module.Dir, p.Dir)}, Directory: p.Dir,
+	}
+}
+
+// failedTest matches the line with which package testing reports a failed test or subtest.
+var failedTest = regexp.MustCompile(`(?m)^[\x16 ]*--- FAIL: (\S+)`)
+
+// exited is called unless the status is 0.
+func (r *run) exited(_ *sim.Host, _ int, reason, _ string) {
+	var deepest []byte // the first of the most deeply nested
+	for _, match := range failedTest.FindAllSubmatch(r.tests.Output, -1) {
+		if deepest == nil || bytes.Count(match[1], []byte("/")) > bytes.Count(deepest, []byte("/")) {
+			deepest = match[1]
+		}
+	}
+	if deepest != nil {
+		r.world.Fail(sim.Violation, string(deepest), "")
+	} else {
+		r.world.Fail(sim.Crashed, checkExit, "the test binary exits with "+reason)
+	}
+}
+
+// awaitExit runs the world until the test binary exits, and fails the run if it hangs.
+func (r *run) awaitExit(mostEvents uint64) {
+	// A ticker keeps a hung test's world busy until the timeout. The collector often sees the hang
+	// much earlier, but it takes as long as a hundred events.
+	const firstLook, cpuInterval = 2000, 64
+	nextLook := uint64(firstLook)
+	for !r.tests.Passed && !r.world.Ended() {
+		next := r.world.Events() + cpuInterval
+		inTime := r.world.RunUntil(r.timeout, func() bool { return r.tests.Passed || r.world.Events() >= next })
+		switch {
+		case r.tests.Passed || r.world.Ended():
+		case !inTime && r.kernel.Inspect(r.host).CanBeWoken, mostEvents > 0 && r.world.Events() >= mostEvents:
+			r.hang(checkTimeout, fmt.Sprintf("the test has not ended after %v of virtual time (-timeout)", r.timeout))
+		case !inTime:
+			r.hang(checkHang, "the test hangs: all goroutines are blocked")
+		case r.kernel.ChildrenCPUTime() > r.budget && !r.debug:
+			r.hang(checkBudget, fmt.Sprintf("the test has not ended after %v of CPU time (-budget), and %v of virtual time",
+				r.budget, r.world.Now().Round(time.Millisecond)))
+		case r.world.Events() >= nextLook:
+			nextLook *= 4
+			if new(r.kernel.FindLeaks(r.host)).HasLeaked("testing.tRunner") {
+				r.hang(checkHang, "the test hangs: nothing can ever wake it")
+			}
+		}
+	}
+}
+
+func (r *run) hang(check, reason string) {
+	all := r.kernel.Inspect(r.host)
+	text := new(all.Without("testing.(*M).Run")).String()
+	if cycle := all.Cycle(); cycle != "" {
+		reason, text = "the test hangs in a cycle of locks", cycle
+	}
+	r.world.Fail(sim.Stalled, check, reason+":\n"+text)
+}
+
+// After the tests have ended, the other goroutines go on for so much virtual time, or for so many
+// events.
+const lingerTime, lingerEvents = 5 * time.Second, 1000
+
+// checkLeftovers fails the run if goroutines of the test remain that -leaks forbids. Those that
+// began before the test, in an initializer or TestMain, may remain.
+func (r *run) checkLeftovers() {
+	leftovers := func(s stacks.Snapshot) stacks.Snapshot {
+		s = s.StartedAfter(r.tests.Began)
+		return s.Without("os/signal.loop")
+	}
+	if r.leaks == leaksNone || new(leftovers(r.kernel.Inspect(r.host))).Goroutines() == 0 {
+		return
+	}
+	const mostCollections = 4 // a finalizer can make another due
+	for range mostCollections {
+		last := r.world.Events() + lingerEvents
+		r.world.RunUntil(r.world.Now()+lingerTime, func() bool { return r.world.Events() >= last })
+		if r.world.Ended() || !r.kernel.Finalize(r.host) {
+			break
+		}
+	}
+	if failure := r.world.Failure(); failure != nil {
+		failure.Detail = "after the test has ended: " + failure.Detail
+		return
+	}
+	left, reason := leftovers(r.kernel.Inspect(r.host)), "the test leaves goroutines behind (-leaks=all)"
+	if r.leaks == leaksStuck && left.Goroutines() > 0 {
+		all := r.kernel.FindLeaks(r.host)
+		left, reason = leftovers(all.Stuck()), "the test leaves goroutines that nothing can ever wake (-leaks=none allows them)"
+	}
+	if left.Goroutines() > 0 && !r.world.Ended() {
+		r.world.Fail(sim.Violation, checkLeak, reason+":\n"+left.String())
+	}
+}
+
+func (r *run) describe(outcome *result) {
+	outcome.verdict, outcome.output, outcome.listed = sim.OK, string(r.tests.Output), r.tests.Listed
+	outcome.switches, outcome.events, outcome.cpu = r.kernel.Switches(), r.world.Events(), r.kernel.ChildrenCPUTime()
+	outcome.places, outcome.competed = r.tests.Places, r.tests.Competed
+	failure := r.world.Failure()
+	if failure == nil {
+		return
+	}
+	outcome.verdict, outcome.check, outcome.lacked = failure.Verdict, failure.Check, r.lacked()
+	if failure.Verdict == kernel.Unsupported {
+		outcome.detail = whyUnsupported(failure)
+		return
+	}
+	if strings.HasPrefix(failure.Detail, "the process of ") { // the stack is the runtime's own report
+		failure.Detail = ""
+	}
+	outcome.detail = strings.TrimSpace(strings.TrimSpace(failure.Detail) + "\n" + failure.Stack)
+}
+
+func (r *run) lacked() string {
+	if unreached := r.kernel.Unreached(); len(unreached) > 0 {
+		return "trying to reach " + unreached[0] + ", and the real network is out of reach"
+	}
+	if r.tests.ReadStatistics {
+		return "reading the statistics of the allocator, which are constant"
+	}
+	return ""
+}
+
+// unsupportedReasons replaces advice that is meant for the author of a simulation.
+var unsupportedReasons = map[string]string{
+	"cgo":                  "it calls C code. Many libraries do without under CGO_ENABLED=0",
+	"child process":        "it starts another process",
+	"profiling":            "it takes a CPU profile or an execution trace",
+	"testing.AllocsPerRun": "it counts allocations",
+	"testing.Benchmark":    "it runs a benchmark",
+	kernel.CheckSpinning:   "a goroutine has used the -budget without reaching a scheduling point, and may wait for another",
+}
+
+func whyUnsupported(failure *sim.Failure) string {
+	if reason, found := unsupportedReasons[failure.Check]; found {
+		return reason
+	}
+	firstSentence, _, _ := strings.Cut(failure.Detail, ". ")
+	return firstSentence
+}
