@@ -160,7 +160,8 @@ var pollers = map[string]func(after time.Duration){
 		}
 	},
 	"atomic function": func(after time.Duration) {
-		var set int32                                                                                    //nolint:modernize // the functions have no scheduling point
+		var set int32 //nolint:modernize // the functions have no scheduling point
+
 		for time.AfterFunc(after, func() { atomic.StoreInt32(&set, 1) }); atomic.LoadInt32(&set) == 0; { //nolint:revive // it polls
 		}
 	},

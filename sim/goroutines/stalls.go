@@ -91,7 +91,8 @@ func (r *run) findDefect(host Host, healed time.Duration) *defect {
 	case checksDeadlocks && s.Asleep():
 		return &defect{sim.Stalled, checkDeadlock, "all goroutines of " + host.Name + " are asleep"}
 	case checksDeadlocks && isIdle && new(r.kernel.FindLeaks(h)).MainIsStuck():
-		return &defect{sim.Stalled, checkDeadlock, "nothing can wake the first goroutine of " + host.Name + ", and the others make no system call"}
+		detail := "nothing can wake the first goroutine of " + host.Name + ", and the others make no system call"
+		return &defect{sim.Stalled, checkDeadlock, detail}
 	case host.MaxGoroutines > 0 && s.Goroutines() > host.MaxGoroutines:
 		detail := fmt.Sprintf("%s has %d goroutines, and MaxGoroutines is %d", host.Name, s.Goroutines(), host.MaxGoroutines)
 		return &defect{sim.Violation, "goroutine leak", detail}

@@ -60,16 +60,17 @@ func TestSoundTestsPass(t *testing.T) {
 
 func TestFailuresAreExplained(t *testing.T) {
 	output := execute(t, sample, exitFailed, "./flaky", "-seeds=100")
+	const ordering = `This one needs no delay, only this order:`
 	const oneSwitch = `\n +t=\S+ +goroutine \d [^\n]*\.go:\d+\)\n +To repeat`
 	for test, want := range map[string]string{
-		"TestOrder":            `--- FAIL: TestOrder/two.*\n.*got 1, want 2\n.*\d+ of 100 seeds fail. This one needs no delay, only this order:` + oneSwitch,
+		"TestOrder":            `--- FAIL: TestOrder/two.*\n.*got 1, want 2\n.*\d+ of 100 seeds fail. ` + ordering + oneSwitch,
 		"TestLate":             `only if a goroutine is late, here by 2ms:` + oneSwitch,
 		"TestMapOrder":         `needs no switch`,
 		"TestPanic":            `panic: send on closed channel\n.*TestPanic.func1\n.*flaky_test.go`,
 		"TestLeak":             `nothing can ever wake.*\n.*\[chan send\]\n.*flaky.TestLeak.func1`,
 		"TestHangBesideTicker": `(?s)the test hangs: nothing can ever wake it.*TestHangBesideTicker.func1.*100 of 100 seeds fail`,
 		"TestTimeout":          `has not ended after 10m0s of virtual time`,
-		"TestLockOrder":        `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*only this order:` + `\n`,
+		"TestLockOrder":        `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*` + ordering,
 		"TestExit":             `exits with status 3\n.*The order of the goroutines does not matter`,
 	} {
 		expect(t, reportOf(output, test), want)
@@ -114,10 +115,12 @@ func TestSelection(t *testing.T) {
 }
 
 func TestMistakes(t *testing.T) {
-	expect(t, execute(t, sample, exitFailed, "./broken", "./missing"), `undefined: undefined\n(.*\n)*FAIL\t\S+/broken \[build failed\]`, `missing`)
+	expect(t, execute(t, sample, exitFailed, "./broken", "./missing"),
+		`undefined: undefined\n(.*\n)*FAIL\t\S+/broken \[build failed\]`, `missing`)
 	for args, want := range map[string]string{
-		"-seeds 9..1": "want a number of seeds", "-for 5": "want a duration", "-leaks some": "want stuck, all or none", "-run": "needs a value",
-		"-debug": "needs -replay", "-replay TestOrder:1:zz=yield": "not the name of a switch", "-bench .": "use go test",
+		"-seeds 9..1": "want a number of seeds", "-for 5": "want a duration", "-leaks some": "want stuck, all or none",
+		"-run": "needs a value", "-debug": "needs -replay", "-replay TestOrder:1:zz=yield": "not the name of a switch",
+		"-bench .": "use go test",
 	} {
 		expect(t, execute(t, ".", exitUsage, strings.Fields(args)...), want)
 	}
@@ -127,7 +130,10 @@ func TestMistakes(t *testing.T) {
 func TestJSONAndCoverage(t *testing.T) {
 	longtest.External(t)
 	profile := filepath.Join(t.TempDir(), "profile")
-	args := []string{"-json", "-seeds=30", "-coverprofile", profile, "-run=Order$|Ticker|Sign|Skip|Process", "-skip=Map|Lock", "./flaky", "./sound", "./outside"}
+	args := []string{
+		"-json", "-seeds=30", "-coverprofile", profile, "-run=Order$|Ticker|Sign|Skip|Process", "-skip=Map|Lock",
+		"./flaky", "./sound", "./outside",
+	}
 	var results []string
 	output := ""
 	for line := range strings.Lines(execute(t, sample, exitFailed, args...)) {
@@ -143,8 +149,8 @@ func TestJSONAndCoverage(t *testing.T) {
 		}
 	}
 	want := []string{
-		"fail flaky TestOrder/two", "fail flaky TestOrder", "fail flaky TestHangBesideTicker/inner", "fail flaky TestHangBesideTicker", "fail flaky ",
-		"skip sound TestSkip", "pass sound ExampleSign", "pass sound ", "skip outside TestProcess", "pass outside ",
+		"fail flaky TestOrder/two", "fail flaky TestOrder", "fail flaky TestHangBesideTicker/inner", "fail flaky TestHangBesideTicker",
+		"fail flaky ", "skip sound TestSkip", "pass sound ExampleSign", "pass sound ", "skip outside TestProcess", "pass outside ",
 	}
 	if !slices.Equal(results, want) {
 		t.Errorf("results:\n%q\nwant:\n%q", results, want)

@@ -72,7 +72,7 @@ func (c *command) explain(t *test) report {
 	if small == nil {
 		lines = append(lines, count)
 		if !shown.isSlow() {
-			lines = append(lines, "The failure does not repeat, so the test depends on something outside the simulation, such as an address.")
+			lines = append(lines, "It does not repeat, so the test depends on something that is not simulated, such as an address.")
 		}
 		lines = append(lines, "To run the seed again:", "    "+c.commandLine(t, c.seedFlags(shown.seed)...))
 		return report{status: statusFail, output: shown.output, lines: lines}

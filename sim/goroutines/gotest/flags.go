@@ -234,7 +234,8 @@ func setSeeds(o *options, _, value string) error {
 // parseFlags accepts flags before and after the packages, as go test does.
 func parseFlags(args []string) (*options, error) {
 	o := &options{
-		now: defaultNow, delay: defaultDelay, leaks: leaksStuck, timeout: 10 * time.Minute, budget: time.Minute, jobs: runtime.GOMAXPROCS(0),
+		now: defaultNow, delay: defaultDelay, leaks: leaksStuck,
+		timeout: 10 * time.Minute, budget: time.Minute, jobs: runtime.GOMAXPROCS(0),
 	}
 	// After a flag of the test binary, a word may be its value, and so names no package.
 	afterUnknown := false

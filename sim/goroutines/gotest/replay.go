@@ -91,7 +91,7 @@ func (c *command) attachDebugger(id int) {
 		signal.Reset(os.Interrupt)
 		fmt.Fprintf(c.stderr, "embersim test: cannot start Delve (%v). Waiting for a debugger to attach to process %d.\n", err, id)
 	} else {
-		fmt.Fprintln(c.stderr, "embersim test: the test has not begun. Set breakpoints and continue; virtual time stands still while you step.")
+		fmt.Fprintln(c.stderr, "embersim test: the test has not begun. Set breakpoints, and continue.")
 		c.debugger.Go(func() {
 			_ = delve.Wait() // it has printed its errors
 			close(ended)

@@ -115,7 +115,8 @@ func (c *command) simulate(p *testPackage, a attempt) (_ *result, err error) {
 
 	r.world = sim.New(c.worldConfig(a))
 	boot := func(h *sim.Host) sim.Process { return r.kernel.Boot(h, c.program(p)) }
-	r.host = r.world.AddHost(p.hostName(), sim.ProgramFunc(boot), sim.HostOptions{DiskLatency: 20 * time.Microsecond, DiskJitter: 20 * time.Microsecond})
+	const sync = 20 * time.Microsecond
+	r.host = r.world.AddHost(p.hostName(), sim.ProgramFunc(boot), sim.HostOptions{DiskLatency: sync, DiskJitter: sync})
 	r.awaitExit(a.hangsAfter)
 	if r.tests.Passed && a.test != "" {
 		r.checkLeftovers()

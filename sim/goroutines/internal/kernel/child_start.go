@@ -78,7 +78,9 @@ func (c *child) execute(program Program) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("starting %s: %w", program.Executable, err), c.link.Close(), c.errors.Close())
 	}
-	start := caller.Start{Settings: settings, Switches: p.kernel.options.Schedule.Switches, Tested: program.Tested, HiddenVariables: len(own)}
+	start := caller.Start{
+		Settings: settings, Switches: p.kernel.options.Schedule.Switches, Tested: program.Tested, HiddenVariables: len(own),
+	}
 	if program.Main != nil {
 		start.Function = hooks.EmberLocate(program.Main)
 	}

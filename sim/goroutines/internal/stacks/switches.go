@@ -71,7 +71,8 @@ func (s *Switch) callSite() string {
 // isPointAfter reports whether a scheduling point follows its operation.
 func isPointAfter(call string, stack []Frame) bool {
 	isGo := slices.ContainsFunc(stack, func(frame Frame) bool { return frame.Function == "runtime.newproc" })
-	return isGo || strings.HasSuffix(call, "Unlock") || slices.Contains([]string{"time.AfterFunc", "sync.(*WaitGroup).Go", "sync.(*Pool).Put"}, call)
+	others := []string{"time.AfterFunc", "sync.(*WaitGroup).Go", "sync.(*Pool).Put"}
+	return isGo || strings.HasSuffix(call, "Unlock") || slices.Contains(others, call)
 }
 
 // origin names the function of a goroutine that has not run yet, or else its go statement.
