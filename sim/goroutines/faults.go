@@ -30,10 +30,9 @@ var crashPoints = []string{files.CrashAtWrite, files.CrashAtName, files.CrashAtS
 //   - The points "slow-goroutines" and "pause-goroutines", under which goroutines are delayed at
 //     locks, channels, atomic values and system calls while the rest of the world goes on, for up
 //     to 8 ms and 2 s. The second is drawn only where the test also allows a [sim.FaultPause].
+//   - The point "preempt", under which goroutines yield to each other there more often. They yield
+//     with any mix, because each seed has its own schedule.
 //   - The point "sigterm", which sends that signal.
-//
-// Goroutines yield to each other with any mix, because each seed has its own schedule. Under the
-// point "preempt", which a test can add, they yield more often.
 func DefaultFaults() sim.FaultMix {
 	const always, half, third = random.Million, random.Million / 2, random.Million / 3
 	const ms, s = time.Millisecond, time.Second
@@ -45,7 +44,7 @@ func DefaultFaults() sim.FaultMix {
 	}
 	mix := sim.DefaultFaultMix().Without(sim.FaultCorrupt, sim.FaultUpgrade, sim.FaultDiskReadError, sim.FaultDiskSyncError)
 	return append(mix,
-		sim.PointClass(pointTerminate),
+		sim.PointClass(kernel.PointPreempt, pointTerminate),
 		aimed(sim.FaultCrash),
 		aimed(sim.FaultKill),
 		sim.FaultClass{
