@@ -138,7 +138,10 @@ check_served() {
 }
 
 # check_toolchain tests sim/goroutines with the newer of the two releases of Go that it patches.
-# The suite of buggy programs runs only in the section test.
+# The suite of buggy programs runs only in the section test. So do the tests that build the library once
+# more, unless CI_ALL is set.
 check_toolchain() {
-  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 15m $(go list ./sim/goroutines/... | grep -v /internal/suite)
+  local builds='^(TestRace|TestJSONAndCoverage|TestPatchedLibraryPassesVet)$'
+  [[ -z ${CI_ALL:-} ]] || builds='^$'
+  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 15m -skip "$builds" $(go list ./sim/goroutines/... | grep -v /internal/suite)
 }

@@ -41,6 +41,19 @@ jobs:
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
         if: ${{ !cancelled() }}
 
+  # Each release of Go can break the patched standard library, and with it all its users.
+  next-go:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.26", check-latest: true}
+      - run: |
+          newest=$(curl -fsS 'https://go.dev/dl/?mode=json&include=all' | jq -r '.[0].version')
+          .ci/try-go "$newest"
+
   release:
     if: startsWith(github.ref, 'refs/tags/')
     needs: quick
