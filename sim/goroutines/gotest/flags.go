@@ -22,7 +22,7 @@ goroutines, and a failure repeats exactly. The module needs no change.
   -seeds N, -seeds A..B
         Run each test with so many seeds, or with these. Seed 0 always runs first.
         The default is 1000, or as many as take two seconds of CPU time, or 50 if
-        the test's goroutines never compete.
+        the test has no goroutines or timers.
   -for DURATION
         Run each test for this much CPU time instead.
   -delay DURATION
@@ -59,7 +59,7 @@ const (
 	defaultSeeds    = 1000
 	defaultTime     = 2 * time.Second
 	defaultFailures = 20 // which tell the rate well enough
-	// sequentialSeeds is for a test in which no two goroutines were ever runnable at once.
+	// sequentialSeeds is for a test in which no goroutine competes with another or with a timer.
 	sequentialSeeds = 50
 )
 

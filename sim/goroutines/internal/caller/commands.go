@@ -28,7 +28,7 @@ type Turn struct {
 	// Places is the number of places at which it could have made a switch so far, each by its
 	// weight.
 	Places uint64
-	// Competed is set if another goroutine was runnable at any of them.
+	// Competed is set if another goroutine was runnable at any of them, or it has made a timer.
 	Competed bool
 }
 

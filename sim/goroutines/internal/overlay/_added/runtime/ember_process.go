@@ -275,6 +275,7 @@ type emberTimer struct {
 func (t *timer) emberInit(creator *g) {
 	if p := emberOf(creator); p != nil {
 		t.ember = emberTimer{ofProcess: creator.bubble == p.bubble, name: p.newName(creator)}
+		p.competed = true
 	}
 }
 

@@ -17,7 +17,7 @@ type emberSwitches struct {
 	collections int
 	// weights is the sum of the results of weigh.
 	weights uint64
-	// competed is set once another goroutine was runnable at a place.
+	// competed is set once another goroutine was runnable at a place, or a timer has been made.
 	competed bool
 	visits   [1 << 10]struct{ step, count uint32 }
 	lines    emberLines // for log
