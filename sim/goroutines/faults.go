@@ -140,6 +140,13 @@ func (test *Test) aimAtFirstBoot(faults []sim.Fault, r *random.Stream) (f sim.Fa
 	}
 	f = aimed[r.IntN(len(aimed))]
 	f.At, f.For = time.Microsecond, min(f.For, 100*time.Millisecond)
+	// Most of what a first boot does is to create names, and every program has a first one.
+	if r.IntN(2) == 0 {
+		f.Point, f.Amount = files.CrashAtName, 1
+		for r.IntN(2) == 0 {
+			f.Amount++
+		}
+	}
 	return f, true
 }
 
