@@ -116,6 +116,7 @@ linters:
         no-process-state-in-libraries:
           files:
             - "!**/cmd/**"
+            - "!**/gotest/**" # the command embersim test
             - "!**/bench/**"
             - "!**/examples/**"
             - "!**/integration/**"

@@ -41,7 +41,7 @@ func lockInBothOrders() {
 
 func waitBesideTicker() {
 	go func() {
-		for range time.Tick(time.Second) { //nolint:revive // it only ticks
+		for range time.Tick(time.Second) {
 		}
 	}()
 	waitForNobody()

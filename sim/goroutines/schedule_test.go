@@ -57,7 +57,7 @@ func useTimerBeforeAssignment() {
 func useAfterCleanup() {
 	type handle struct{ closed *atomic.Bool }
 	closed := new(atomic.Bool)
-	runtime.AddCleanup(&handle{closed}, func(closed *atomic.Bool) { closed.Store(true) }, closed)
+	runtime.AddCleanup(&handle{closed}, func(closed *atomic.Bool) { closed.Store(true) }, closed) //nolint:forbidigo // the bug
 	if closed.Load() {
 		panic("used after its cleanup")
 	}
@@ -152,21 +152,21 @@ func TestSavedRunFindsItsBugAfterAnEdit(t *testing.T) {
 	}
 }
 
-// pollers wait for a goroutine that is runnable, and then for a timer.
+// pollers wait for a timer. One that expires at once has started a goroutine that is runnable.
 var pollers = map[string]func(after time.Duration){
 	"atomic value": func(after time.Duration) {
 		var set atomic.Bool
-		for time.AfterFunc(after, func() { set.Store(true) }); !set.Load(); { //nolint:revive // it polls
+		for time.AfterFunc(after, func() { set.Store(true) }); !set.Load(); {
 		}
 	},
 	"atomic function": func(after time.Duration) {
 		var set int32 //nolint:modernize // the functions have no scheduling point
 
-		for time.AfterFunc(after, func() { atomic.StoreInt32(&set, 1) }); atomic.LoadInt32(&set) == 0; { //nolint:revive // it polls
+		for time.AfterFunc(after, func() { atomic.StoreInt32(&set, 1) }); atomic.LoadInt32(&set) == 0; {
 		}
 	},
 	"clock": func(after time.Duration) {
-		for start := time.Now(); time.Since(start) < after; { //nolint:revive // it polls
+		for start := time.Now(); time.Since(start) < after; {
 		}
 	},
 	"file": func(after time.Duration) {
@@ -200,7 +200,7 @@ func TestCleanupEndsAGoroutineBeforeItCountsAsALeak(t *testing.T) {
 		type cache struct{ stop chan bool }
 		stop := make(chan bool)
 		go func() { <-stop }()
-		runtime.SetFinalizer(&cache{stop}, func(c *cache) { close(c.stop) })
+		runtime.SetFinalizer(&cache{stop}, func(c *cache) { close(c.stop) }) //nolint:forbidigo // it is what is tested
 	})
 	test.Hosts[0].MaxGoroutines = 1
 	goroutines.Run(t, test)

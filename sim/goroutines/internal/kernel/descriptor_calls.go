@@ -88,6 +88,12 @@ func (p *process) standardStreamCall(c *caller.Call) (int, unix.Errno) {
 		return p.duplicateTo(d, c)
 	case unix.SYS_FCNTL:
 		return p.control(d, c)
+	case unix.SYS_FSTAT:
+		// Under go test the output is a pipe. Programs take a device for a terminal, and print colors.
+		if p.kernel.options.Tests != nil && c.Int(0) != unix.Stdin {
+			caller.Store(c.Address(1), unix.Stat_t{Mode: unix.S_IFIFO | 0o600, Nlink: 1})
+			return 0, 0
+		}
 	}
 	return p.files.FileCall(d.file, c)
 }

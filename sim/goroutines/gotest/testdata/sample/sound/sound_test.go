@@ -29,6 +29,9 @@ func TestSetup(t *testing.T) {
 	if !prepared {
 		t.Error("TestMain has not run")
 	}
+	if info, err := os.Stdout.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
+		t.Error("the output is no pipe:", info, err)
+	}
 	t.Log("short:", testing.Short(), "word:", *word, "variable:", os.Getenv("SAMPLE"), "year:", time.Now().Year())
 }
 
