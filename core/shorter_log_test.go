@@ -79,6 +79,53 @@ func TestReplicaIsChosenOnlyWhenItsLogIsSynced(t *testing.T) {
 	g.expectKeys(102)
 }
 
+// newGroupWithLongestLogInMemory returns a shard whose primary has restarted with 101 keys. The
+// replica has 102, but its disk has failed with only one.
+func newGroupWithLongestLogInMemory(t *testing.T) (g *testGroup, replicasDisk []string) {
+	g = newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
+	g.dropReplica()
+	g.writeKeys("v")
+	synced := slices.Clone(g.nodes[0].data)
+	replicasDisk = slices.Clone(g.nodes[1].data)
+	g.prompt, g.slow = false, true
+	g.must(0, "SET late 1", replyOK)
+	g.unmute(1)
+	for g.nodes[1].node.space.Len() < 102 {
+		g.advance(10 * time.Millisecond)
+	}
+	g.nodes[1].step(&LogFailed{Log: DataLog, Reason: "gone"})
+	g.nodes[0].data = synced
+	g.prompt, g.slow = true, false
+	g.reload(0)
+	return g, replicasDisk
+}
+
+func TestShardDoesNotWaitForTheFailedDiskOfItsLongestLog(t *testing.T) {
+	g, _ := newGroupWithLongestLogInMemory(t)
+	g.pass(20)
+	g.awaitReply(0, "INCR late", ":2")
+	g.expect(0, "DBSIZE", ":102\r\n")
+	if g.ownShard(0).Unsynced {
+		t.Error("the shard is still recorded as unsynced")
+	}
+}
+
+// The chosen member restarts before it has passed on its data, while the other is away.
+func TestPrimaryChosenWithAFailedDiskWaitsForAllAfterARestart(t *testing.T) {
+	g, disk := newGroupWithLongestLogInMemory(t)
+	g.pass(5)
+	g.heard = func(int, int, []byte) { g.unreplicated = g.ownShard(1).Primary == g.nodes[1].node.ID() }
+	g.waitFor("the replica is chosen", func() bool { return g.ownShard(1).Primary == g.nodes[1].node.ID() })
+	g.mute[0] = true
+	g.heard, g.unreplicated = nil, false
+	g.nodes[1].data = disk
+	g.reload(1)
+	g.pass(60)
+	g.expect(1, "GET k1", "-CLUSTERDOWN The cluster is down\r\n")
+	g.unmute(0)
+	g.expectKeys(101)
+}
+
 func TestTakeoverEndsTheWaitOfAnEmptyPrimary(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(0, "CLUSTER FAILOVER TAKEOVER", "-ERR You should send CLUSTER FAILOVER to a replica\r\n")

@@ -212,8 +212,8 @@ func (n *Node) notifyReleasingChanged() {
 	}
 }
 
-// advanceReleases makes the next attempt, and cancels those whose outcome is unknown. To cancel one,
-// it proposes nothing under the same ID, because raft applies only one of the two.
+// advanceReleases makes the next attempt, and cancels those whose outcome is unknown. To cancel
+// one, it proposes nothing under the same ID, because raft applies only one of the two.
 func (n *Node) advanceReleases() {
 	n.attemptRelease()
 	for _, f := range n.releases.freezes {

@@ -95,6 +95,8 @@ type Machine struct {
 	// labeled is set once the cluster has enabled labels. Before that a member may run an earlier
 	// release, which neither sends nor understands a standing.
 	labeled bool
+	// recordsUnsynced is set once the format level has topology.Shard.Unsynced.
+	recordsUnsynced bool
 	// urgentSyncs is set from format level 4 on, when every member answers an urgent sync request.
 	urgentSyncs bool
 	// term numbers this node's uninterrupted spells as primary.
@@ -148,6 +150,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	shard, _ := state.ShardOf(m.start.Self)
 	before := m.shard
 	m.labeled = state.Labeled()
+	m.recordsUnsynced = state.Format() >= topology.Format7
 	m.config = state
 	m.shard = shard
 	m.urgentSyncs = state.Format() >= topology.Format4
@@ -494,7 +497,7 @@ func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSy
 	number := m.proposal
 	change := topology.Reconfigure{
 		Shard: m.shard.ID, Epoch: m.shard.Epoch, Revision: m.shard.Revision, Primary: primary.Node,
-		Since: m.start.Since, InSync: inSync, Unclean: unclean,
+		Since: m.start.Since, InSync: inSync, Unclean: unclean, Unsynced: unclean && m.isUnsyncedChoice(primary.Node),
 	}
 	return m.node.Propose(change, func(result topology.Result, err error) {
 		if number == m.proposal {
@@ -522,5 +525,6 @@ func (m *Machine) self() topology.InSyncReplica {
 func (m *Machine) complete() bool {
 	own, inSync := m.shard.InSyncReplica(m.start.Self)
 	neverReplicated := len(m.shard.InSync) == 1 && m.shard.Revision == 0
-	return inSync && !m.incomplete && (m.IntactSince(own) || neverReplicated)
+	lostUnsynced := m.shard.Unsynced && own.Boot != m.start.Boot
+	return inSync && !m.incomplete && !lostUnsynced && (m.IntactSince(own) || neverReplicated)
 }

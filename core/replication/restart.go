@@ -18,14 +18,19 @@ import (
 //	empty, as are all heard  every member, or TakeOver               the same
 //	a dump, as are all heard every member, or TakeOver               the same
 //	restored from a copy     every member, or TakeOver               the same
+//	chosen while unsynced    every member, or TakeOver               the same
 //
 // A log that claims to be intact counts as short once a member reports committed entries that it
 // lacks. That happens when an older copy of the directory is put back. (R8, R9)
 //
-// The member with the longest log becomes the whole in-sync set, and may restart at once. The primary
-// therefore waits until that log is synced, because it would replace logs that are. (R7)
+// The member with the longest log becomes the whole in-sync set, and may restart at once. The
+// primary therefore waits until that log is synced, because it would replace logs that are. If the
+// member's disk does not sync it within intactWait, the configuration records that with the choice.
+// The member then passes on its data from memory, and compares logs with all others if it restarts
+// before one of them is in sync. (R7)
 
-// intactWait bounds, in leases, how long a primary with an intact log waits for a live member.
+// intactWait bounds, in leases, how long a primary with an intact log waits for a live member, and
+// how long any primary waits for a member's disk.
 const intactWait = 10
 
 // restoredGap is a gap between boot numbers that only a restored directory has, because a backup
@@ -69,9 +74,9 @@ func (m *Machine) forgetMemberLog(f *follower) {
 	f.unsynced = false
 }
 
-// reportUnsynced adds to a replica's answer to a restarted primary whether its whole log is on disk.
-// It uses the fields of an acknowledgement, which earlier releases ignore in such an answer. A
-// complete replica does not compete, because it takes over by itself.
+// reportUnsynced adds to a replica's answer to a restarted primary whether its whole log is on
+// disk. It uses the fields of an acknowledgement, which earlier releases ignore in such an answer.
+// A complete replica does not compete, because it takes over by itself.
 func (m *Machine) reportUnsynced(answer *message) {
 	if m.complete() || m.incomplete || m.start.SyncLog == nil {
 		return
@@ -120,6 +125,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	logKnown := (!m.incomplete && m.log.last().Epoch > 0) || slices.ContainsFunc(p.others, hasLog)
 	own, _ := m.shard.InSyncReplica(m.start.Self)
 	restored := m.start.Boot >= own.Boot+restoredGap
+	mayBeOld := !logKnown || restored || m.shard.Unsynced
 	for _, f := range p.others {
 		_, inSync := m.shard.InSyncReplica(f.id)
 		live := !m.hasFailed(f.id)
@@ -129,14 +135,23 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 			if live && m.now < m.start.Now+intactWait*m.options.Lease {
 				return f.id, true
 			}
-		case inSync || live || !logKnown || restored:
+		case inSync || live || mayBeOld:
 			return f.id, true
 		}
 	}
-	if m.complete() {
+	if m.complete() || (m.recordsUnsynced && m.now >= m.start.Now+intactWait*m.options.Lease) {
 		return id, false
 	}
 	return m.awaitedSync()
+}
+
+// isUnsyncedChoice reports whether a restarted primary chooses a member without its awaited sync.
+func (m *Machine) isUnsyncedChoice(member wire.NodeID) bool {
+	if m.primary == nil || !m.recordsUnsynced {
+		return false
+	}
+	winner, unsynced := m.awaitedSync()
+	return unsynced && winner == member
 }
 
 // awaitedSync returns the member with the longest log if it has yet to sync that log. The only copy

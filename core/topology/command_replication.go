@@ -31,7 +31,16 @@ type Reconfigure struct {
 	// Unclean promotes a member that may lack acknowledged writes (CLUSTER FAILOVER TAKEOVER). It
 	// must then be the only one in InSync.
 	Unclean bool
+	// Unsynced sets Shard.Unsynced. It needs Unclean, and must not be set below Format7.
+	Unsynced bool
 }
+
+// The values of the byte that encodes Unclean and Unsynced.
+const (
+	cleanChange byte = iota
+	uncleanChange
+	unsyncedChange
+)
 
 // Kind implements Command.
 func (Reconfigure) Kind() CommandKind { return KindReconfigure }
@@ -62,8 +71,10 @@ func (c Reconfigure) apply(s *State) (*State, *Refusal) {
 		return nil, &Refusal{Reason: NotInSync, Node: c.Primary}
 	}
 	if serving, _ := before.InSyncReplica(before.Primary); serving == own {
+		next.Unsynced = before.Unsynced && len(next.InSync) == 1
 		return s.withShard(i, next), nil
 	}
+	next.Unsynced = c.Unclean && c.Unsynced && s.format >= Format7
 	if refusal := c.refusePromotion(before); refusal != nil {
 		return nil, refusal
 	}
@@ -109,7 +120,15 @@ func (c Reconfigure) refusePromotion(before *Shard) *Refusal {
 func (c Reconfigure) appendBody(dst []byte) []byte {
 	dst = wire.AppendUvarint(appendShard(dst, c.Shard, c.Epoch), c.Revision)
 	dst = wire.AppendUvarint(append(dst, c.Primary[:]...), c.Since)
-	dst = wire.AppendUvarint(wire.AppendBool(dst, c.Unclean), uint64(len(c.InSync)))
+	switch {
+	case !c.Unclean:
+		dst = append(dst, cleanChange)
+	case !c.Unsynced:
+		dst = append(dst, uncleanChange)
+	default:
+		dst = append(dst, unsyncedChange)
+	}
+	dst = wire.AppendUvarint(dst, uint64(len(c.InSync)))
 	for _, replica := range c.InSync {
 		dst = wire.AppendUvarint(append(dst, replica.Node[:]...), replica.Boot)
 	}
@@ -121,7 +140,13 @@ func (d *decoder) replicationCommand(kind CommandKind) Command {
 	if kind != KindReconfigure {
 		return nil
 	}
-	c := Reconfigure{Shard: d.shardID(), Epoch: d.Uvarint(), Revision: d.Uvarint(), Primary: d.NodeID(), Since: d.Uvarint(), Unclean: d.Bool()}
+	c := Reconfigure{Shard: d.shardID(), Epoch: d.Uvarint(), Revision: d.Uvarint(), Primary: d.NodeID(), Since: d.Uvarint()}
+	how := d.Uint8()
+	if how > unsyncedChange {
+		d.Fail(wire.Malformed)
+	}
+	c.Unclean = how != cleanChange
+	c.Unsynced = how == unsyncedChange
 	for range d.Count(MaxInSync, len(NodeID{})+1) {
 		c.InSync = append(c.InSync, InSyncReplica{Node: d.NodeID(), Boot: d.Uvarint()})
 	}
@@ -139,6 +164,9 @@ func (c Reconfigure) String() string {
 		shortNode(c.Primary), c.Since, strings.Join(words, ","))
 	if c.Unclean {
 		text += ", unclean"
+	}
+	if c.Unsynced {
+		text += ", unsynced"
 	}
 	return text
 }

@@ -109,6 +109,10 @@ type Shard struct {
 	// Starts[i] is the boot number in which InSync[i] had every acknowledged write. Invariant:
 	// parallel to InSync, but empty while Revision is 0.
 	Starts []uint64
+	// Unsynced is set if the primary was chosen for a log that its disk lacks, until another member
+	// is in sync or is chosen. Invariant: it is set only from Format7 on, if Revision is not 0 and
+	// InSync has only the primary.
+	Unsynced bool
 }
 
 // OpenSlot is a slot that is being migrated key by key (CLUSTER SETSLOT): MIGRATING on the source

@@ -66,6 +66,8 @@ func (shard *Shard) checkRevision() error {
 	case shard.Revision > 0 && len(shard.Starts) != len(shard.InSync):
 		return broken("shard %v has %d in-sync members but %d boot numbers",
 			shard.ID, len(shard.InSync), len(shard.Starts))
+	case shard.Unsynced && len(shard.Starts) != 1:
+		return broken("shard %v is unsynced, but has %d boot numbers", shard.ID, len(shard.Starts))
 	}
 	return nil
 }
@@ -75,7 +77,8 @@ func (s *State) hasRevisions() bool {
 }
 
 // appendRevisions appends the revisions section: the number of shards that have a revision, then
-// for each its position (as a gap), its revision and the boot number of each in-sync member.
+// for each its position (as a gap), a zero if it is Unsynced, its revision and the boot number of
+// each in-sync member.
 func (s *State) appendRevisions(dst []byte) []byte {
 	return s.appendRevisionsOf(dst, func(shard *Shard) bool { return shard.Revision > 0 })
 }
@@ -103,7 +106,11 @@ func (s *State) appendRevisionsOf(dst []byte, wanted func(*Shard) bool) []byte {
 		if !wanted(shard) {
 			continue
 		}
-		dst = wire.AppendUvarint(wire.AppendUvarint(dst, uint64(i-next)), shard.Revision)
+		dst = wire.AppendUvarint(dst, uint64(i-next))
+		if shard.Unsynced {
+			dst = append(dst, 0)
+		}
+		dst = wire.AppendUvarint(dst, shard.Revision)
 		for _, start := range shard.Starts {
 			dst = wire.AppendUvarint(dst, start)
 		}
@@ -118,6 +125,10 @@ func (d *decoder) revisions(s *State) {
 	for range d.Count(MaxShards, minRevisionBytes) {
 		at := next + d.below(len(s.shards)-next)
 		revision := d.Uvarint()
+		unsynced := revision == 0
+		if unsynced {
+			revision = d.Uvarint()
+		}
 		if d.Err() == nil && revision == 0 {
 			d.Fail(wire.Malformed)
 		}
@@ -126,6 +137,7 @@ func (d *decoder) revisions(s *State) {
 		}
 		shard := &s.shards[at]
 		shard.Revision = revision
+		shard.Unsynced = unsynced
 		shard.Starts = make([]uint64, len(shard.InSync))
 		for i := range shard.Starts {
 			shard.Starts[i] = d.Uvarint()

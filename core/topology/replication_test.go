@@ -179,6 +179,7 @@ func drawReconfigure(t *rapid.T, s *State) Command {
 		return AddMember{Shard: shard.ID, Epoch: shard.Epoch, Node: other.Primary, NodeEpoch: other.Epoch}
 	}
 	c := Reconfigure{Shard: shard.ID, Epoch: shard.Epoch, Revision: shard.Revision, Primary: node, Unclean: rapid.IntRange(0, 9).Draw(t, "unclean") == 0}
+	c.Unsynced = c.Unclean && rapid.Bool().Draw(t, "unsynced")
 	c.Since = rapid.Uint64Range(1, 4).Draw(t, "since")
 	for _, id := range shard.Members {
 		record, _ := s.Node(id)

@@ -132,9 +132,11 @@ func (t *Tracker) CanServe(e *Goal, shard topology.Shard) bool {
 	if t.NeedsTakeover(t.Running(shard.Primary)) {
 		return false
 	}
-	// A primary with an empty or restored log waits for every member, until an operator steps in.
-	if n := t.Running(shard.Primary); n != nil && n.Replication() != nil && (t.LostSynced(n.Index) || n.Replication().End().Epoch == 0) {
-		if awaited, waits := n.Replication().AwaitedMember(); waits && missing(awaited) {
+	// A primary with an empty, restored or unsynced log waits for every member, until an operator
+	// steps in.
+	if n := t.Running(shard.Primary); n != nil && n.Replication() != nil {
+		mayBeOld := t.LostSynced(n.Index) || n.Replication().End().Epoch == 0 || shard.Unsynced
+		if awaited, waits := n.Replication().AwaitedMember(); mayBeOld && waits && missing(awaited) {
 			return false
 		}
 	}
