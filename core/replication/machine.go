@@ -526,5 +526,6 @@ func (m *Machine) complete() bool {
 	own, inSync := m.shard.InSyncReplica(m.start.Self)
 	neverReplicated := len(m.shard.InSync) == 1 && m.shard.Revision == 0
 	lostUnsynced := m.shard.Unsynced && own.Boot != m.start.Boot
-	return inSync && !m.incomplete && !lostUnsynced && (m.IntactSince(own) || neverReplicated)
+	intact := (m.IntactSince(own) && !lostUnsynced) || neverReplicated
+	return inSync && !m.incomplete && intact
 }

@@ -130,7 +130,7 @@ func TestOtherCommandsKeepRevisions(t *testing.T) {
 func TestRevisionsRoundTrip(t *testing.T) {
 	epochs := 0
 	rapid.Check(t, func(t *rapid.T) {
-		s := replicated(&testing.T{})
+		s := replicated(&testing.T{}).WithFormat(rapid.SampledFrom([]Format{Format2, NewestFormat()}).Draw(t, "format"))
 		archive := NewArchive(8)
 		for range rapid.IntRange(1, 12).Draw(t, "commands") {
 			archive.Add(s)

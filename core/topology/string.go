@@ -27,6 +27,9 @@ func (s *State) String() string {
 		if shard.Revision > 0 {
 			fmt.Fprintf(&b, "shard %s revision %d starts %v\n", shortShard(shard.ID), shard.Revision, shard.Starts)
 		}
+		if shard.Unsynced {
+			fmt.Fprintf(&b, "shard %s unsynced\n", shortShard(shard.ID))
+		}
 	}
 	for i := range s.nodes {
 		n := &s.nodes[i]
