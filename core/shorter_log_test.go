@@ -110,6 +110,20 @@ func TestShardDoesNotWaitForTheFailedDiskOfItsLongestLog(t *testing.T) {
 	}
 }
 
+// The replica cannot even record that its data log has failed, so it acknowledges nothing.
+func TestRestartedPrimaryHearsAMemberWhoseWholeDiskHasFailed(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
+	g.nodes[1].step(&LogFailed{Log: NodeLog, Reason: "gone"})
+	g.nodes[1].step(&LogFailed{Log: DataLog, Reason: "gone"})
+	g.awaitInSync(1)
+	g.mute[1] = true
+	g.writeKeys("v")
+	g.unmute(1)
+	g.reload(0)
+	g.pass(5)
+	g.expect(0, "SET k1 w GET", "$1\r\nv\r\n")
+}
+
 // The chosen member restarts before it has passed on its data, while the other is away.
 func TestPrimaryChosenWithAFailedDiskWaitsForAllAfterARestart(t *testing.T) {
 	g, disk := newGroupWithLongestLogInMemory(t)

@@ -260,7 +260,7 @@ func (m *Machine) advanceReplica() {
 	r := &m.replica
 	m.sendStanding()
 	// A primary that cannot be sent the standing removes a stalled replica for its silence.
-	if r.ackDue && !m.acksSuspended && (m.labeled || m.fitness != Stalled) {
+	if r.ackDue && m.mayAnswer() && (m.labeled || m.fitness != Stalled) {
 		waited := r.unwritten
 		// Wait one step at most, so that a steady stream of entries cannot starve the answer.
 		r.unwritten = m.written < r.match && m.fitness != Stalled
@@ -285,8 +285,19 @@ func (m *Machine) advanceReplica() {
 	}
 }
 
+// mayAnswer reports whether the replica may send its state. One that cannot acknowledge entries
+// still tells a restarted primary where its log ends, because that primary counts no
+// acknowledgement, and would otherwise wait for this node's disk.
+func (m *Machine) mayAnswer() bool {
+	if !m.acksSuspended {
+		return true
+	}
+	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
+	return m.recordsUnsynced && m.shard.Revision > 0 && m.replica.primaryBoot > serving.Boot && !m.complete()
+}
+
 func (m *Machine) answer() {
-	if m.acksSuspended {
+	if !m.mayAnswer() {
 		m.panicf("a replica acknowledges entries that a restart might lose unnoticed")
 	}
 	r := &m.replica
