@@ -217,8 +217,8 @@ func (f *FileReader) opcode(code byte) bool {
 		case f.Databases > 0:
 			f.reject("there are keys in database %d, but the setting databases is %d", number, f.Databases)
 		case number != 0:
-			f.reject("there are keys in database %d, but a cluster has only database 0. On the source server, MOVE them to database 0 or "+
-				"delete them, then save again", number)
+			f.reject("there are keys in database %d, but a cluster has only database 0. Use standalone mode, or on the source server "+
+				"MOVE them to database 0 or delete them, then save again", number)
 		}
 	case opMilliseconds:
 		if data := f.take(8); data != nil {

@@ -67,6 +67,7 @@ func TestUnsupportedFilesAreRejected(t *testing.T) {
 		"at byte 9: the data extends past the end":  "REDIS0010",
 		"at byte 9: not an RDB file":                "REDISabcd and so on",
 		"at byte 20: the stored checksum":           "REDIS0010\xfe\x00\xff12345678",
+		"database 0. Use standalone mode":           "REDIS0010\xfe\x01\x00\x01a\x01b\xff",
 		"keys in database 5":                        "REDIS0010\xfe\x05\x00\x01a\x01b\xff",
 		"key \"j\" belongs to the module ReJSON-RL": "REDIS0010\xfe\x00\x07\x01j\x81" + moduleID("ReJSON-RL") + "\x00\xff",
 		"key \"a\" has the unknown type 200":        "REDIS0010\xfe\x00\xc8\x01a\x01b\xff",
