@@ -1,6 +1,7 @@
 package core
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -270,6 +271,37 @@ func TestSavingUsersWritesTheFileOfEveryNode(t *testing.T) {
 	if !strings.Contains(files[away].text, "an edit") {
 		t.Error("a restart has overwritten the file")
 	}
+}
+
+// fullDiskFile is an ACL file that cannot be written while full is set.
+type fullDiskFile struct {
+	textFile
+	full bool
+}
+
+func (f *fullDiskFile) Save(users *acl.List) error {
+	if f.full {
+		return errors.New("no space left on device")
+	}
+	return f.textFile.Save(users)
+}
+
+func TestFileThatHasMissedASaveIsNotLoaded(t *testing.T) {
+	s, stale := newSentinelShard(t), &fullDiskFile{textFile{"user alice on >p +@all"}, true}
+	files := map[int]UserFile{s.replica: stale, s.other: &textFile{}}
+	for _, i := range []int{s.replica, s.other} {
+		options := ownOptions(t, i)
+		options.UserFile = files[i]
+		s.restartWith(i, options)
+		s.run(5 * time.Second)
+	}
+	s.change(s.address(), "ACL SETUSER alice, ACL DELUSER alice", "+OK :1")
+	s.change(s.connect(s.other, ClientOpened{}), "ACL SAVE", "+OK")
+	operator := s.connect(s.replica, ClientOpened{})
+	s.change(operator, "ACL LOAD", "-ERR This node could not write its ACL file")
+	stale.full = false
+	s.change(operator, "ACL SAVE, ACL LOAD", "+OK +OK")
+	s.address().expect("AUTH alice p", wrongPassword)
 }
 
 func TestOperatorSharesTheValuesOfOneNode(t *testing.T) {

@@ -21,7 +21,9 @@ const (
 	errIgnored       command.Error = "ERR This change cannot be made for all nodes while this one has ignore-shared-settings set"
 	errInTransaction command.Error = "ERR CLUSTER SHARED DROP cannot be part of a transaction"
 	errRevoked       command.Error = "NOPERM The user has lost the right to make this change before it could be committed"
-	errFileOpens     command.Error = "ERR The ACL file would remove the default user's password on all nodes. " +
+	errMissedSave    command.Error = "ERR This node could not write its ACL file at the last ACL SAVE, so the file is out of date. " +
+		"Send ACL SAVE again, or ACL LOAD to another node"
+	errFileOpens command.Error = "ERR The ACL file would remove the default user's password on all nodes. " +
 		"Give that user a password in the file, or first send CONFIG SET requirepass \"\""
 )
 
@@ -239,6 +241,9 @@ func (k *Keeper) runOnCopy(r *request) (err error) {
 		users.EveryChannel = r.result.settings.NewUserChannels == settings.AllChannels
 		if c.setsPassword() {
 			users.SetDefaultPassword(r.result.settings.RequirePass)
+		}
+		if c.loadsFile() && k.missedSave && k.sharesUsers() {
+			return errMissedSave
 		}
 		// Loading a file that omits the default user resets it, even if requirepass is set.
 		if c.loadsFile() && users.Default().Open() && !wasOpen {

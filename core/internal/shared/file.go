@@ -27,8 +27,11 @@ func (k *Keeper) followSave() {
 		return
 	}
 	k.saved = saved
-	// The driver logs why it cannot write the file.
-	if saved != "" && k.sharesUsers() && k.context.Server.SaveUsers() == nil {
+	if saved == "" || !k.sharesUsers() {
+		return
+	}
+	k.missedSave = k.context.Server.SaveUsers() != nil // the driver logs why
+	if !k.missedSave {
 		k.adoptAsOwn(k.current())
 	}
 }

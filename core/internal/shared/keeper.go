@@ -39,6 +39,8 @@ type Keeper struct {
 	version uint64
 	// saved is the value of lastSave for which the node has written its ACL file.
 	saved string
+	// missedSave is set if that write has failed, so the file may still have deleted users.
+	missedSave bool
 	// draft is nil unless the running transaction has changed a shared value.
 	draft *draft
 	// applying is set during Apply, which the node calls again when its settings change.
