@@ -54,9 +54,10 @@ type run struct {
 	milestones []view.Milestone
 	// noted counts the notes so far, and foreseen those of an earlier run of the same script.
 	noted, foreseen noteCount
-	// These are kernel.Options.Accesses and RecordsSwitches.
+	// These are kernel.Options.Accesses, RecordsSwitches and HidesSwitches.
 	accesses        int
 	recordsSwitches bool
+	hidesSwitches   bool
 }
 
 // current is the run of this process, once it has begun.
@@ -78,7 +79,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 		return nil, err
 	}
 	r.kernel, err = kernel.New(kernel.Options{
-		Schedule: order, RecordsSwitches: r.recordsSwitches,
+		Schedule: order, RecordsSwitches: r.recordsSwitches, HidesSwitches: r.hidesSwitches,
 		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Coverage: coverageDirectory(), Accesses: r.accesses,
 		Output: r.output, Line: r.recordLine, Note: r.note, Inject: r.inject, Exit: r.recordExit, Event: r.beginEvent,
 	})

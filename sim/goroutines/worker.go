@@ -66,7 +66,8 @@ func work(t *testing.T, test *Test) {
 	if err := gob.NewDecoder(os.Stdin).Decode(&asked); err != nil {
 		t.Fatal("goroutines: reading the request: ", err)
 	}
-	answer, err := (&run{t: t, test: test, foreseen: asked.Foreseen, recordsSwitches: asked.Switches}).answer(&asked)
+	r := &run{t: t, test: test, foreseen: asked.Foreseen, recordsSwitches: asked.Switches, hidesSwitches: asked.Trace}
+	answer, err := r.answer(&asked)
 	if err != nil {
 		answer.Error = err.Error()
 	}

@@ -22,7 +22,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -35,7 +37,8 @@ const exitPassed, exitFailed, exitUsage = 0, 1, 2
 // Main executes the command with the arguments after its name, and returns the exit status. It
 // shows its progress if stderr is a terminal.
 func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
-	o, err := parseFlags(args)
+	goFlags, _ := exec.Command("go", "env", "GOFLAGS").Output() // the toolchain's errors are reported later
+	o, err := parseFlags(slices.Concat(testFlagsOf(string(goFlags)), args))
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(stdout, usage)
 		return exitPassed
@@ -44,9 +47,9 @@ func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
 		fmt.Fprintf(stderr, "embersim test: %v; see embersim test -help\n", err)
 		return exitUsage
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
 	defer stop()
-	c := &command{options: o, stdout: stdout, stderr: stderr, progress: newProgress(stderr, terminal)}
+	c := &command{options: o, goFlags: string(goFlags), stdout: stdout, stderr: stderr, progress: newProgress(stderr, terminal)}
 	passed, err := c.run(ctx)
 	c.debugger.Wait()
 	c.progress.close()
@@ -63,6 +66,7 @@ func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
 // A command is one execution of embersim test.
 type command struct {
 	*options
+	goFlags        string // the value of GOFLAGS
 	stdout, stderr io.Writer
 	progress       *progress
 

@@ -4,6 +4,7 @@ package gotest
 
 import (
 	"encoding/json"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -47,7 +48,8 @@ func reportOf(output, test string) string {
 
 func TestSoundTestsPass(t *testing.T) {
 	t.Setenv("SAMPLE", "set")
-	output := execute(t, sample, exitPassed, "-v", "./sound", "./empty", "-seeds", "20", "-short", "-now=2031-01-01", "-word", "given")
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -short")
+	output := execute(t, sample, exitPassed, "-v", "./sound", "./empty", "-seeds", "20", "-now=2031-01-01", "-word", "given")
 	expect(t, output,
 		`short: true word: given variable: set year: 2031\n--- PASS: TestSetup`,
 		`--- PASS: TestParallel .*\n(    --- (PASS|SKIP): TestParallel/\w+ .*\n){3}`,
@@ -63,15 +65,20 @@ func TestFailuresAreExplained(t *testing.T) {
 	const ordering = `This one needs no delay, only this order:`
 	const oneSwitch = `\n +t=\S+ +goroutine \d [^\n]*\.go:\d+\)\n +To repeat`
 	for test, want := range map[string]string{
-		"TestOrder":            `--- FAIL: TestOrder/two.*\n.*got 1, want 2\n.*\d+ of 100 seeds fail. ` + ordering + oneSwitch,
-		"TestLate":             `only if a goroutine is late, here by 2ms:` + oneSwitch,
-		"TestMapOrder":         `needs no switch`,
-		"TestPanic":            `panic: send on closed channel\n.*TestPanic.func1\n.*flaky_test.go`,
-		"TestLeak":             `nothing can ever wake.*\n.*\[chan send\]\n.*flaky.TestLeak.func1`,
-		"TestHangBesideTicker": `(?s)the test hangs: nothing can ever wake it.*TestHangBesideTicker.func1.*100 of 100 seeds fail`,
-		"TestTimeout":          `has not ended after 10m0s of virtual time`,
-		"TestLockOrder":        `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*` + ordering,
-		"TestExit":             `exits with status 3\n.*The order of the goroutines does not matter`,
+		"TestOrder":                `--- FAIL: TestOrder/two.*\n.*got 1, want 2\n.*\d+ of 100 seeds fail. ` + ordering + oneSwitch,
+		"TestLate":                 `only if a goroutine is late, here by 2ms:` + oneSwitch,
+		"TestMapOrder":             `needs no switch`,
+		"TestPanic":                `panic: send on closed channel\n.*TestPanic.func1\n.*flaky_test.go`,
+		"TestLeak":                 `nothing can ever wake.*\n.*\[chan send\]\n.*flaky.TestLeak.func1`,
+		"TestHangBesideTicker":     `(?s)go:\d+: waiting.*the test hangs: nothing can ever wake it.*TestHangBesideTicker.func1.*100 of 100 seeds fail`,
+		"TestTimeout":              `has not ended after 10m0s of virtual time`,
+		"TestLockOrder":            `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*` + ordering,
+		"TestExitZero":             `unexpected call to os.Exit\(0\)`,
+		"TestLatePanic":            `after the test has ended: panic: too late`,
+		"TestFailureBeforeProcess": `go:\d+: wrong\n.*the test has failed, and the rest is not simulated`,
+		"TestForgottenListener":    `connection refused`,
+		"TestLeakAfterLookup":      `nothing can ever wake`,
+		"TestExit":                 `exits with status 3\n.*The order of the goroutines does not matter`,
 	} {
 		expect(t, reportOf(output, test), want)
 	}
@@ -94,16 +101,23 @@ func TestStricterFlags(t *testing.T) {
 	output := execute(t, sample, exitFailed, "-run", "VeryLate|Leftover", "-delay=1s", "-leaks=all", "./flaky")
 	expect(t, reportOf(output, "TestVeryLate"), `late, here by 100ms`)
 	expect(t, reportOf(output, "TestLeftover"), `leaves goroutines behind.*\n.*\n.*flaky.tick`, `embersim test -leaks=all -replay=`)
-	execute(t, ".", exitPassed, "-run", "Late|Leak", "-delay=0", "-leaks=none", "-seeds=100", "./flaky")
+	execute(t, ".", exitPassed, "-run", "TestLate$|Leak", "-delay=0", "-leaks=none", "-seeds=100", "./flaky")
 }
 
 func TestWhatCannotBeSimulatedIsListed(t *testing.T) {
+	database, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer database.Close()
+	t.Setenv("DATABASE", database.Addr().String())
 	expect(t, execute(t, sample, exitPassed, "./outside", "./setup", "-seeds=5"),
 		`--- SKIP: TestProcess .*\n.*not simulated: it starts another process`,
-		`--- SKIP: TestDatabase .*\n.*not simulated: it fails after trying to reach 127.0.0.1:5432`,
+		`--- SKIP: TestDatabase .*\n.*connection refused\n.*not simulated: it fails after trying to reach `+database.Addr().String(),
+		`--- SKIP: TestLookup .*\n.*no such host\n.*after trying to reach db.invalid`,
 		`--- SKIP: TestAllocations .*\n.*it counts allocations`,
-		`--- SKIP: TestStatistics .*\n.*the statistics of the allocator`,
-		`4 not simulated\]`, `\?   \texample.com/sample/setup\t\[not simulated: before its tests, it starts another process\]`)
+		`--- SKIP: TestStatistics .*\n.*\n.*the statistics of the runtime`,
+		`5 not simulated\]`, `--- SKIP: TestMain .*\n.*before the tests, it starts another process\nok .*\[no test was simulated\]`)
 }
 
 func TestSelection(t *testing.T) {
@@ -115,8 +129,8 @@ func TestSelection(t *testing.T) {
 }
 
 func TestMistakes(t *testing.T) {
-	expect(t, execute(t, sample, exitFailed, "./broken", "./missing"),
-		`undefined: undefined\n(.*\n)*FAIL\t\S+/broken \[build failed\]`, `missing`)
+	expect(t, execute(t, sample, exitFailed, "./broken", "./missing", "./untested"),
+		`undefined: undefined\n(.*\n)*FAIL\t\S+/broken \[build failed\]`, `FAIL\t./missing`, `FAIL\t\S+/untested`)
 	for args, want := range map[string]string{
 		"-seeds 9..1": "want a number of seeds", "-for 5": "want a duration", "-leaks some": "want stuck, all or none",
 		"-run": "needs a value", "-debug": "needs -replay", "-replay TestOrder:1:zz=yield": "not the name of a switch",
@@ -131,7 +145,7 @@ func TestJSONAndCoverage(t *testing.T) {
 	longtest.External(t)
 	profile := filepath.Join(t.TempDir(), "profile")
 	args := []string{
-		"-json", "-seeds=30", "-coverprofile", profile, "-run=Order$|Ticker|Sign|Skip|Process", "-skip=Map|Lock",
+		"-json", "-seeds=30", "-coverprofile", profile, "-run=Order$|Ticker|Sign|Skip|TestProcess", "-skip=Map|Lock",
 		"./flaky", "./sound", "./outside",
 	}
 	var results []string

@@ -47,7 +47,10 @@ func (c *command) judge(t *test) report {
 		heading := fmt.Sprintf("embersim: the run fails. It has made %s.", plural(uint64(len(t.first.switches)), "switch"))
 		return report{status: statusFail, output: t.first.output, lines: slices.Concat(details(t.first), []string{heading}, story(t.first))}
 	case alwaysFails && !slices.ContainsFunc(t.failures, lacksNothing):
-		return notSimulated("it fails after " + t.first.lacked)
+		// The user must be able to see that this is the cause.
+		r := notSimulated("it fails after " + t.first.lacked)
+		r.output, r.lines = t.first.output, append(details(t.first), r.lines...)
+		return r
 	}
 	return c.explain(t)
 }

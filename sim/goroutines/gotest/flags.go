@@ -231,6 +231,17 @@ func setSeeds(o *options, _, value string) error {
 	return nil
 }
 
+// testFlagsOf returns the flags in GOFLAGS that go test applies when it runs a test binary. The go
+// command applies the others to the build.
+func testFlagsOf(goFlags string) []string {
+	names := strings.Fields(`run skip short v json count failfast parallel cpu shuffle fullpath timeout
+		cover covermode coverpkg coverprofile`)
+	return slices.DeleteFunc(strings.Fields(goFlags), func(word string) bool {
+		name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		return !strings.HasPrefix(word, "-") || !slices.Contains(names, name)
+	})
+}
+
 // parseFlags accepts flags before and after the packages, as go test does.
 func parseFlags(args []string) (*options, error) {
 	o := &options{
@@ -294,6 +305,8 @@ func (o *options) complete() error {
 		return errors.New("-debug needs -replay, with the run that a failure has printed")
 	case o.delay > time.Hour:
 		return errors.New("-delay: want at most 1h")
+	case slices.Contains(o.testFlags, "-test.count=0"):
+		return errors.New("-count: want at least 1")
 	case o.budget == 0:
 		return errors.New("-budget: want more than 0")
 	case o.seeds != nil:

@@ -84,16 +84,23 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 	case !p.hasTests():
 		fmt.Fprintf(out, "?   \t%s\t[no test files]\n", p.ImportPath)
 		return true, nil
-	case p.listing.verdict == kernel.Unsupported:
-		fmt.Fprintf(out, "?   \t%s\t[not simulated: before its tests, %s]\n", p.ImportPath, p.listing.detail)
-		return true, nil
-	case p.listing.verdict != sim.OK && p.listing.lacked != "":
-		fmt.Fprintf(out, "?   \t%s\t[not simulated: before its tests, it fails after %s]\n", p.ImportPath, p.listing.lacked)
+	case p.listing.verdict == kernel.Unsupported, p.listing.lacked != "":
+		r := notSimulated("before the tests, " + p.listing.detail)
+		if p.listing.lacked != "" {
+			r = notSimulated("before the tests, it fails after " + p.listing.lacked)
+			r.output = p.listing.output
+		}
+		c.printTest(out, &test{name: "TestMain", report: r})
+		c.printSummary(out, p, true, "\t"+seconds(p.listing.cpu)+" [no test was simulated]")
 		return true, nil
 	case p.listing.verdict != sim.OK:
 		fmt.Fprintf(out, "%sembersim: before any test has run: %s\n", p.listing.output, p.listing.detail)
 		c.printSummary(out, p, false, "\t"+seconds(p.listing.cpu))
 		return false, nil
+	case !p.listing.began:
+		fmt.Fprint(out, p.listing.output)
+		c.printSummary(out, p, true, "\t"+seconds(p.listing.cpu)+" [TestMain has not run the tests]")
+		return true, nil
 	case c.replay != nil && len(p.tests) == 0:
 		return false, fmt.Errorf("-replay: %s has no test %s", p.ImportPath, c.replay.test)
 	}
@@ -206,6 +213,8 @@ func (c *command) printTest(out *output, t *test) {
 // splitOutput divides a test binary's output at the last verdict of a test, and drops that of the
 // whole binary. It also returns the subtests that have begun but not ended.
 func splitOutput(text, test string) (before []string, verdict string, after, unfinished []string) {
+	// The test's own output may lack its last newline.
+	text = regexp.MustCompile(`([^\n\x16])(--- (PASS|FAIL|SKIP): `+regexp.QuoteMeta(test)+` \()`).ReplaceAllString(text, "$1\n$2")
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n") + "\n"
 		switch bare, match := strings.TrimSpace(strings.TrimPrefix(line, "\x16")), framing.FindStringSubmatch(line); {

@@ -21,7 +21,6 @@ import (
 type testPackage struct {
 	// These fields are those of go list.
 	ImportPath, Dir           string
-	Module                    struct{ Dir string }
 	TestGoFiles, XTestGoFiles []string
 	Error                     *struct{ Err string }
 
@@ -48,7 +47,7 @@ func elapsed(tests []*test) (d time.Duration) {
 }
 
 func (c *command) listPackages() (packages []*testPackage, err error) {
-	fields := "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Error"
+	fields := "-json=ImportPath,Dir,TestGoFiles,XTestGoFiles,Error"
 	list := exec.Command("go", slices.Concat([]string{"list", "-e", "-find", fields}, c.buildFlags, c.patterns)...)
 	list.Stderr = c.stderr
 	output, err := list.Output()
@@ -74,11 +73,14 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		p.buildError = p.Error.Err + "\n"
 		return
 	}
-	if !p.hasTests() || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return
 	}
 	if err := c.build(p); err != nil {
 		p.buildError = err.Error()
+		return
+	}
+	if !p.hasTests() {
 		return
 	}
 	p.listing = c.perform(p, attempt{})
@@ -102,8 +104,11 @@ func (c *command) build(p *testPackage) (err error) {
 		return err
 	}
 	p.binary, p.counters = filepath.Join(directory, "test"), directory
-	flags := []string{"-c", "-vet=off", "-o", p.binary}
-	if !c.debug { // the linker is much faster without debug information
+	verb, flags := "test", []string{"-c", "-vet=off", "-o", p.binary}
+	if !p.hasTests() { // as for go test, it must compile
+		verb, flags = "build", []string{"-o", os.DevNull}
+	}
+	if !c.debug && !strings.Contains(c.goFlags, "-ldflags") { // the linker is much faster without debug information
 		flags = append(flags, "-ldflags=-w")
 	}
 	targets := []string{p.ImportPath}
@@ -114,7 +119,7 @@ func (c *command) build(p *testPackage) (err error) {
 	defer c.progress.setBuilding("")
 	notice := time.AfterFunc(slowBuild, c.progress.explainBuild)
 	defer notice.Stop()
-	output, err := c.toolchain.Command("test", slices.Concat(flags, c.buildFlags, targets)...).CombinedOutput()
+	output, err := c.toolchain.Command(verb, slices.Concat(flags, c.buildFlags, targets)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s", cmp.Or(string(output), err.Error()+"\n"))
 	}

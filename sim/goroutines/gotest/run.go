@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"net/netip"
 	"os"
 	"regexp"
 	"slices"
@@ -43,6 +44,7 @@ type result struct {
 	// may be why the test has failed.
 	lacked string
 
+	began    bool // TestMain has called m.Run
 	listed   []string
 	switches []emberabi.Switch
 	story    []string
@@ -118,7 +120,10 @@ func (c *command) simulate(p *testPackage, a attempt) (_ *result, err error) {
 	const sync = 20 * time.Microsecond
 	r.host = r.world.AddHost(p.hostName(), sim.ProgramFunc(boot), sim.HostOptions{DiskLatency: sync, DiskJitter: sync})
 	r.awaitExit(a.hangsAfter)
-	if r.tests.Passed && a.test != "" {
+	switch {
+	case r.tests.Passed && r.tests.Failed:
+		r.exited(r.host, 0, "status 0", "") // TestMain has ignored the result
+	case r.tests.Passed && a.test != "" && c.leaks != leaksNone:
 		r.checkLeftovers()
 	}
 	r.describe(outcome)
@@ -149,18 +154,24 @@ func (c *command) program(p *testPackage) kernel.Program {
 	return kernel.Program{
 		Executable: p.binary, Tested: p.ImportPath,
 		Args: slices.Concat([]string{"-test.paniconexit0"}, c.testFlags, c.binaryArgs), Env: append(environment, "PWD="+p.Dir),
-		// The module may lie below /tmp, which is otherwise empty.
-		Real: []string{"/", cmp.Or(p.Module.Dir, p.Dir)}, Directory: p.Dir,
+		Real: []string{"/", topDirectory(p.Dir)}, Directory: p.Dir,
 	}
+}
+
+// topDirectory returns the first two levels of a path. That keeps a module visible if it lies below
+// /tmp, which is otherwise empty.
+func topDirectory(path string) string {
+	names := strings.SplitN(path, "/", 4)
+	return strings.Join(names[:min(len(names), 3)], "/")
 }
 
 // failedTest matches the line with which package testing reports a failed test or subtest.
 var failedTest = regexp.MustCompile(`(?m)^[\x16 ]*--- FAIL: (\S+)`)
 
-// exited is called unless the status is 0.
+// exited fails the run. The kernel calls it unless the status is 0.
 func (r *run) exited(_ *sim.Host, _ int, reason, _ string) {
 	var deepest []byte // the first of the most deeply nested
-	for _, match := range failedTest.FindAllSubmatch(r.tests.Output, -1) {
+	for _, match := range failedTest.FindAllSubmatch([]byte(r.tests.Output.String()), -1) {
 		if deepest == nil || bytes.Count(match[1], []byte("/")) > bytes.Count(deepest, []byte("/")) {
 			deepest = match[1]
 		}
@@ -213,13 +224,13 @@ func (r *run) hang(check, reason string) {
 const lingerTime, lingerEvents = 5 * time.Second, 1000
 
 // checkLeftovers fails the run if goroutines of the test remain that -leaks forbids. Those that
-// began before the test, in an initializer or TestMain, may remain.
+// an initializer or TestMain has started may remain.
 func (r *run) checkLeftovers() {
 	leftovers := func(s stacks.Snapshot) stacks.Snapshot {
-		s = s.StartedAfter(r.tests.Began)
+		s = s.OfTests(r.tests.Began)
 		return s.Without("os/signal.loop")
 	}
-	if r.leaks == leaksNone || new(leftovers(r.kernel.Inspect(r.host))).Goroutines() == 0 {
+	if all := r.kernel.Inspect(r.host); !all.CanBeWoken && new(leftovers(all)).Goroutines() == 0 {
 		return
 	}
 	const mostCollections = 4 // a finalizer can make another due
@@ -245,32 +256,60 @@ func (r *run) checkLeftovers() {
 }
 
 func (r *run) describe(outcome *result) {
-	outcome.verdict, outcome.output, outcome.listed = sim.OK, string(r.tests.Output), r.tests.Listed
+	outcome.verdict, outcome.output, outcome.listed = sim.OK, r.tests.Output.String(), r.tests.Listed
 	outcome.switches, outcome.events, outcome.cpu = r.kernel.Switches(), r.world.Events(), r.kernel.ChildrenCPUTime()
-	outcome.places, outcome.competed = r.tests.Places, r.tests.Competed
+	outcome.places, outcome.competed, outcome.began = r.tests.Places, r.tests.Competed, r.tests.Began != 0
 	failure := r.world.Failure()
 	if failure == nil {
 		return
 	}
-	outcome.verdict, outcome.check, outcome.lacked = failure.Verdict, failure.Check, r.lacked()
-	if failure.Verdict == kernel.Unsupported {
+	outcome.verdict, outcome.check = failure.Verdict, failure.Check
+	switch {
+	case failure.Verdict == kernel.Unsupported && !r.tests.Failed:
 		outcome.detail = whyUnsupported(failure)
 		return
+	case failure.Verdict == kernel.Unsupported:
+		outcome.verdict, outcome.detail = sim.Violation, "the test has failed, and the rest is not simulated: "+whyUnsupported(failure)
+	case strings.HasPrefix(failure.Detail, "the process of "): // the stack is the runtime's own report
+		outcome.detail = strings.TrimSpace(failure.Stack)
+	default:
+		outcome.detail = strings.TrimSpace(strings.TrimSpace(failure.Detail) + "\n" + failure.Stack)
 	}
-	if strings.HasPrefix(failure.Detail, "the process of ") { // the stack is the runtime's own report
-		failure.Detail = ""
+	if !r.tests.Passed && !failedTest.MatchString(outcome.output) { // the test has not ended, so it has printed no log
+		outcome.detail = strings.TrimSpace(r.tests.Log.String() + outcome.detail)
 	}
-	outcome.detail = strings.TrimSpace(strings.TrimSpace(failure.Detail) + "\n" + failure.Stack)
+	// Nothing outside the simulation could have ended a deadlock, a leak or a race.
+	if !slices.Contains([]string{checkHang, checkLeak, "data race"}, failure.Check) {
+		outcome.lacked = r.lacked()
+	}
 }
 
+// lacked returns what the test itself has tried to use of the real machine, or "". Before the tests
+// begin, that is the program.
 func (r *run) lacked() string {
-	if unreached := r.kernel.Unreached(); len(unreached) > 0 {
-		return "trying to reach " + unreached[0] + ", and the real network is out of reach"
+	for _, place := range r.kernel.Unreached() {
+		if !slices.Contains(r.tests.UnreachedBefore, place) && existsOutside(place) {
+			return "trying to reach " + place + ", and the real network is out of reach"
+		}
 	}
 	if r.tests.ReadStatistics {
-		return "reading the statistics of the allocator, which are constant"
+		return "reading the statistics of the runtime, which are constant"
 	}
 	return ""
+}
+
+// existsOutside reports whether go test might reach a name or an address. For a local port it can
+// tell without connecting.
+func existsOutside(place string) bool {
+	address, err := netip.ParseAddrPort(place)
+	if isLocal := err == nil && (address.Addr().IsLoopback() || address.Addr().IsUnspecified()); !isLocal {
+		return true
+	}
+	listening := regexp.MustCompile(fmt.Sprintf(`(?m)^ *\d+: \w+:%04X \S+ 0A `, address.Port()))
+	return slices.ContainsFunc([]string{"/proc/net/tcp", "/proc/net/tcp6"}, func(path string) bool {
+		sockets, _ := os.ReadFile(path) // the machine may have no IPv6
+		return listening.Match(sockets)
+	})
 }
 
 // unsupportedReasons replaces advice that is meant for the author of a simulation.

@@ -141,7 +141,7 @@ func (p *pool) record(t *test, number uint64, r *result) (isLast bool) {
 	case r.verdict == kernel.Unsupported:
 		t.unsupported = r
 	case r.failed():
-		if isNew := !slices.ContainsFunc(t.failures, r.failsAs); !isNew {
+		if isNew := !slices.ContainsFunc(t.failures, r.failsAs); !isNew && number > 0 {
 			r.output, r.detail = "", "" // there may be thousands
 		}
 		t.failures = append(t.failures, r)

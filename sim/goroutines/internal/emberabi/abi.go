@@ -44,6 +44,8 @@ const (
 	// Package testing asks these in a child.
 	SelectTest // ID of the latest goroutine. The result is the only test to run, ListTests or nil.
 	ListTest   // name
+	FailTest
+	LogInTest // a line that package testing keeps until the test ends
 	// ReadStatistics tells the kernel that a child has been given constants in place of real
 	// figures.
 	ReadStatistics

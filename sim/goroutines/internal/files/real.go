@@ -43,7 +43,7 @@ func (fs *FileSystem) showReal(directory *inode, name string) {
 	}
 }
 
-// findReal adds a name of the real directory, if that has it and the user may read it.
+// findReal adds a name of the real directory, if that has it.
 func (fs *FileSystem) findReal(directory *inode, name string) {
 	if directory.real == nil || directory.real.seen[name] || directory.entries[name] != nil {
 		return
@@ -65,7 +65,7 @@ func (fs *FileSystem) findReal(directory *inode, name string) {
 	case kind == unix.S_IFDIR:
 		n = fs.newInode(info.Mode)
 		n.real, original.seen = original, map[string]bool{}
-	case kind == unix.S_IFREG && unix.Access(original.path, unix.R_OK) == nil:
+	case kind == unix.S_IFREG:
 		n = fs.newInode(info.Mode)
 		n.stored = storedName(n, name)
 		n.real, original.size = original, info.Size
@@ -94,7 +94,8 @@ func (n *inode) isUncopied() bool { return n.isStored() && n.real != nil }
 
 // copyReal puts the content of such a file on the disk.
 func (fs *FileSystem) copyReal(n *inode) {
-	data, _ := os.ReadFile(n.real.path) // it is empty if it has just been removed
+	data, err := os.ReadFile(n.real.path)
+	mustWork("reading a file of the machine", err) // the program must not take it for empty
 	n.real = nil
 	fs.store(n.stored)
 	fs.fill(n, data)

@@ -45,18 +45,19 @@ func TestRealFilesAreSeenButNeverChanged(t *testing.T) {
 func TestPermissionsRestrictAllButRoot(t *testing.T) {
 	for _, user := range []User{{}, {ID: 1000, Group: 1000}} {
 		h := newTestHost(1, Image{User: user}, false)
-		h.must(nil, unix.SYS_OPENAT, unix.AT_FDCWD, "/tmp/read-only", unix.O_CREAT|unix.O_WRONLY, 0o400)
-		h.must(nil, unix.SYS_MKDIRAT, unix.AT_FDCWD, "/tmp/closed", 0o600)
+		h.must(nil, unix.SYS_CHDIR, "/tmp")
+		h.must(nil, unix.SYS_OPENAT, unix.AT_FDCWD, "read-only", unix.O_CREAT|unix.O_WRONLY, 0o400)
+		h.must(nil, unix.SYS_MKDIRAT, unix.AT_FDCWD, "closed", 0o600)
 		for name, c := range map[string]struct {
 			number  uintptr
 			args    []any
 			refusal unix.Errno
 		}{
-			"read":   {unix.SYS_OPENAT, []any{unix.AT_FDCWD, "/tmp/read-only", unix.O_RDONLY}, 0},
-			"write":  {unix.SYS_OPENAT, []any{unix.AT_FDCWD, "/tmp/read-only", unix.O_WRONLY}, unix.EACCES},
-			"search": {unix.SYS_MKDIRAT, []any{unix.AT_FDCWD, "/tmp/closed/new", 0o700}, unix.EACCES},
+			"read":   {unix.SYS_OPENAT, []any{unix.AT_FDCWD, "read-only", unix.O_RDONLY}, 0},
+			"write":  {unix.SYS_OPENAT, []any{unix.AT_FDCWD, "read-only", unix.O_WRONLY}, unix.EACCES},
+			"search": {unix.SYS_MKDIRAT, []any{unix.AT_FDCWD, "closed/new", 0o700}, unix.EACCES},
 			"create": {unix.SYS_MKDIRAT, []any{unix.AT_FDCWD, "/new", 0o700}, unix.EACCES},
-			"chown":  {unix.SYS_FCHOWNAT, []any{unix.AT_FDCWD, "/tmp/read-only", 5, -1}, unix.EPERM},
+			"chown":  {unix.SYS_FCHOWNAT, []any{unix.AT_FDCWD, "read-only", 5, -1}, unix.EPERM},
 		} {
 			if user.ID == 0 {
 				c.refusal = 0

@@ -47,6 +47,8 @@ type Options struct {
 	// Schedule orders the goroutines. RecordsSwitches makes Kernel.Switches work.
 	Schedule        schedule.Schedule
 	RecordsSwitches bool
+	// HidesSwitches leaves the switches out of the trace, because each costs a stack.
+	HidesSwitches bool
 	// Tests is nil unless the only host runs an ordinary test binary.
 	Tests *Tests
 	// Debug, if not nil, receives the real process ID of each child before its first step.

@@ -82,8 +82,11 @@ func (p *process) request(request emberabi.Request, argument any) any {
 		return slices.Contains(p.signals.handlers, handler{nil, argument.(os.Signal)})
 	case emberabi.EnableSignal, emberabi.DisableSignal, emberabi.IgnoreSignal, emberabi.AwaitSignal:
 		return p.childSignalRequest(request, argument)
-	case emberabi.SelectTest, emberabi.ListTest, emberabi.ReadStatistics:
+	case emberabi.SelectTest, emberabi.ListTest, emberabi.FailTest, emberabi.LogInTest, emberabi.ReadStatistics:
 		if tests := p.kernel.options.Tests; tests != nil {
+			if request == emberabi.SelectTest {
+				tests.UnreachedBefore = p.kernel.network.Unreached()
+			}
 			return tests.answer(request, argument)
 		}
 	case emberabi.Address:

@@ -20,7 +20,8 @@ func (p *process) settings() emberabi.Settings {
 	// The names of switches must not depend on the seed, so that a nearby run can keep them.
 	name := random.Derive(uint64(p.host.Boots()), p.host.Name()).Uint64()
 	s := emberabi.Settings{
-		Name: name, SpinLimit: int64(options.SpinLimit), DelayBudget: int64(options.Schedule.DelayBudget), Describes: p.host.Tracing(),
+		Name: name, SpinLimit: int64(options.SpinLimit), DelayBudget: int64(options.Schedule.DelayBudget),
+		Describes: p.describesSwitches(),
 	}
 	if options.Tests != nil { // such a run has no inputs whose removal would shift the goroutines
 		s.GoroutineSeed, s.Ends = p.host.Random("goroutines").Uint64()|1, true
@@ -29,6 +30,10 @@ func (p *process) settings() emberabi.Settings {
 		s.Log = p.kernel.switches.descriptor()
 	}
 	return s
+}
+
+func (p *process) describesSwitches() bool {
+	return p.host.Tracing() && !p.kernel.options.HidesSwitches
 }
 
 // drawChances returns the chances of the next step: those of the schedule, and more under a fault.
@@ -92,7 +97,7 @@ func (p *process) readSwitches() {
 		} else {
 			l.made = append(l.made, s.Switch)
 		}
-		if p.host.Tracing() {
+		if p.describesSwitches() {
 			p.kernel.options.Note(p.host, kind, time.Duration(s.Delay), s.String())
 		}
 	}

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
@@ -12,14 +13,19 @@ type Tests struct {
 	// those that its flags select to Listed.
 	Select string
 	Listed []string
-	// Output has what it has printed, up to mostOutput bytes.
-	Output []byte
+	// Output has what it has printed, and Log what its tests have logged without -test.v. Package
+	// testing prints that only when a test ends.
+	Output, Log Tail
+	// Failed is set once a test has failed.
+	Failed bool
+	// UnreachedBefore is Kernel.Unreached at the time when the tests began.
+	UnreachedBefore []string
 	// Began is the ID of the latest goroutine at the time when the tests began, or 0.
 	Began uint64
 	// Passed is set once the binary has called exit with the status 0. That call never returns, and
 	// the other goroutines go on, so that one can see which of them end.
 	Passed bool
-	// ReadStatistics is set once it has called runtime.ReadMemStats.
+	// ReadStatistics is set once it has read the statistics of the runtime.
 	ReadStatistics bool
 	// Places and Competed are as in caller.Turn.
 	Places   uint64
@@ -39,11 +45,31 @@ func (t *Tests) loosen(deadline, now time.Duration) time.Duration {
 	return earliest
 }
 
-const mostOutput = 64 << 20
+// A Tail keeps the end of a long text.
+type Tail struct {
+	data    []byte
+	omitted int
+}
+
+const mostOutput = 8 << 20
+
+func (t *Tail) add(data []byte) {
+	if t.data = append(t.data, data...); len(t.data) > 2*mostOutput {
+		t.omitted += len(t.data) - mostOutput
+		t.data = append(t.data[:0], t.data[len(t.data)-mostOutput:]...)
+	}
+}
+
+func (t *Tail) String() string {
+	if t.omitted > 0 {
+		return fmt.Sprintf("embersim: the first %d bytes of output are left out\n%s", t.omitted, t.data)
+	}
+	return string(t.data)
+}
 
 func (t *Tests) print(data []byte) {
-	if t != nil && len(t.Output) < mostOutput {
-		t.Output = append(t.Output, data...)
+	if t != nil {
+		t.Output.add(data)
 	}
 }
 
@@ -52,11 +78,17 @@ func (t *Tests) answer(request emberabi.Request, argument any) any {
 	case emberabi.ListTest:
 		t.Listed = append(t.Listed, argument.(string))
 		return nil
+	case emberabi.FailTest:
+		t.Failed = true
+		return nil
+	case emberabi.LogInTest:
+		t.Log.add([]byte(argument.(string)))
+		return nil
 	case emberabi.ReadStatistics:
 		t.ReadStatistics = true
 		return nil
 	}
-	t.Began = uint64(argument.(int))
+	t.Began, t.ReadStatistics = uint64(argument.(int)), false
 	if t.Select == "" {
 		return emberabi.ListTests
 	}

@@ -147,7 +147,8 @@ func (s *source) editAddresses() {
 
 // editStatistics replaces the figures of the collector and the scheduler, which servers export.
 func (s *source) editStatistics() {
-	s.prepend("runtime/mstats.go", "ReadMemStats(", "if EmberSimulated() { *m = emberMemStats(); return }")
+	s.prepend("runtime/mstats.go", "ReadMemStats(", "if EmberSimulated() { EmberReadsStatistics(); *m = emberMemStats(); return }")
+	s.prepend("runtime/metrics/sample.go", "Read(", "runtime.EmberReadsStatistics()")
 	s.prepend("runtime/mstats.go", "readGCStats(", "if EmberSimulated() { *pauses = append((*pauses)[:0], 0, 0, 0); return }")
 	s.replace("runtime/metrics.go", "func readMetricsLocked(", "data.compute(&agg, &sample.value)",
 		"§; if EmberSimulated() { emberReplaceMetric(sample) }")

@@ -22,7 +22,10 @@ func (s *source) editProcessState() {
 	s.prepend(signal, "Ignore(", ifShared(`runtime.EmberCall(emberabi.IgnoreSignals, sig); return`))
 	s.prepend(signal, "Reset(", ifShared(`runtime.EmberCall(emberabi.ResetSignals, sig); return`))
 	s.prepend(signal, "Ignored(", ifShared(`return runtime.EmberCall(emberabi.SignalIgnored, sig).(bool)`))
-	s.prepend("os/proc.go", "Exit(", ifSimulated(`runtime.EmberCall(emberabi.Exit, code)`))
+	// Only in a child does a call of Exit(0) during a test belong to that test, and panic.
+	const exit = "runtime.EmberCall(emberabi.Exit, code)"
+	s.prepend("os/proc.go", "Exit(", ifShared(exit))
+	s.replace("os/proc.go", "\nfunc Exit(", "runtime_beforeExit(code)", ifSimulated(exit)+"; §")
 	s.prepend("runtime/runtime.go", "syscall_Exit(", `if EmberSimulated() { EmberCall(emberabi.Exit, code) }`)
 }
 
@@ -42,7 +45,9 @@ func (s *source) editTesting() {
 	s.prepend("internal/testlog/log.go", "Logger(", "if runtime.EmberShared() { return nil }")
 
 	// See _added/testing/ember.go. The kernel collects the coverage of a selected test.
-	s.replace(testing, "\nfunc (m *M) Run(", `if *matchList != ""`, "m.emberSelect(); §")
+	s.replace(testing, "\nfunc (m *M) Run(", `if *matchList != ""`, "m.emberSelect(); defer runtime.EmberEndTests(); §")
+	s.prepend(testing, "(c *common) Fail(", "c.emberFail()")
+	s.prepend(testing, "(o *outputWriter) writeLine(", "o.c.emberLog(b)")
 	s.replace(testing, "\nfunc (m *M) writeProfiles(", `if CoverMode() != ""`, "§ && !emberSelected")
 	s.prepend("testing/allocs.go", "AllocsPerRun(", `emberRefuse("testing.AllocsPerRun")`)
 	s.prepend("testing/benchmark.go", "Benchmark(", `emberRefuse("testing.Benchmark")`)

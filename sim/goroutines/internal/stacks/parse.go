@@ -12,7 +12,8 @@ import (
 // The patched runtime describes goroutines in lines whose fields are separated by tabs. A flag is 1
 // or 0. Each of the first four kinds of line is followed by its frames.
 //
-//	goroutine  ID, wait reason, awaited lock, whether it waits for the outside, whether it has leaked
+//	goroutine  ID, wait reason, awaited lock, whether it waits for the outside, has leaked,
+//	           and follows the tests
 //	switch     ID of the goroutine, name, kind, delay, place
 //	creator    the go statement of that goroutine
 //	lock       ID of the holder, lock, kind
@@ -34,7 +35,7 @@ func parse(text string) *description {
 	for line := range strings.Lines(text) {
 		switch f := strings.Split(strings.TrimSuffix(line, "\n"), "\t"); f[0] {
 		case "goroutine":
-			g := &goroutine{id: number(f[1]), reason: f[2], lock: f[3], outside: f[4] == "1", leaked: f[5] == "1"}
+			g := &goroutine{id: number(f[1]), reason: f[2], lock: f[3], outside: f[4] == "1", leaked: f[5] == "1", teardown: f[6] == "1"}
 			d.goroutines = append(d.goroutines, g)
 			frames, creator = &g.stack, &g.creator
 		case "switch":

@@ -27,8 +27,10 @@ type goroutine struct {
 	lock    string // the address of the lock that it waits for, or "0"
 	outside bool   // it waits for the kernel or for a channel of the test
 	leaked  bool   // nothing that can run is able to reach what it waits for
-	stack   []Frame
-	creator []Frame
+	// teardown is set if TestMain has started it after the tests.
+	teardown bool
+	stack    []Frame
+	creator  []Frame
 }
 
 type heldLock struct {
@@ -141,9 +143,10 @@ func (g *goroutine) isIn(function string) bool {
 	return slices.ContainsFunc(g.stack, func(frame Frame) bool { return frame.Function == function })
 }
 
-// StartedAfter returns the goroutines with a higher ID.
-func (s *Snapshot) StartedAfter(id uint64) Snapshot {
-	return s.filter(func(g *goroutine) bool { return g.id > id })
+// OfTests returns the goroutines with a higher ID than the last before the tests, except those of
+// the teardown.
+func (s *Snapshot) OfTests(last uint64) Snapshot {
+	return s.filter(func(g *goroutine) bool { return g.id > last && !g.teardown })
 }
 
 // filter returns a snapshot that counts and lists only some goroutines.

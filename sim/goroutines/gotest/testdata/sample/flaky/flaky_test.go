@@ -2,7 +2,9 @@ package flaky
 
 import (
 	"context"
+	"net"
 	"os"
+	"os/exec"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -75,7 +77,10 @@ func tick(period time.Duration) {
 
 func TestHangBesideTicker(t *testing.T) {
 	go tick(time.Millisecond)
-	t.Run("inner", func(t *testing.T) { <-make(chan bool) })
+	t.Run("inner", func(t *testing.T) {
+		t.Log("waiting")
+		<-make(chan bool)
+	})
 }
 
 var never = make(chan bool)
@@ -100,6 +105,27 @@ func TestLockOrder(t *testing.T) {
 }
 
 func TestExit(t *testing.T) { os.Exit(3) }
+
+func TestExitZero(t *testing.T) { os.Exit(0) }
+
+func TestLatePanic(t *testing.T) { time.AfterFunc(time.Second, func() { panic("too late") }) }
+
+func TestFailureBeforeProcess(t *testing.T) {
+	t.Error("wrong")
+	exec.Command(os.Args[0]).Run()
+}
+
+// Nothing listens on the real machine either.
+func TestForgottenListener(t *testing.T) {
+	if _, err := net.Dial("tcp", "127.0.0.1:1"); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestLeakAfterLookup(t *testing.T) {
+	net.LookupHost("db.invalid")
+	go func() { select {} }()
+}
 
 func TestRace(t *testing.T) {
 	value := new(int)

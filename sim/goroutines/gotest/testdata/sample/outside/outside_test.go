@@ -12,7 +12,13 @@ import (
 func TestProcess(t *testing.T) { exec.Command(os.Args[0]).Run() }
 
 func TestDatabase(t *testing.T) {
-	if _, err := net.Dial("tcp", "localhost:5432"); err != nil {
+	if _, err := net.Dial("tcp", os.Getenv("DATABASE")); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestLookup(t *testing.T) {
+	if _, err := net.LookupHost("db.invalid"); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 	prepared = true
 	go func() { select {} }() // no test has leaked it
 	m.Run()
+	go func() { select {} }() // nor this one
 }
 
 func TestSetup(t *testing.T) {

@@ -158,7 +158,7 @@ func (p *emberProcess) Goroutines(findsLeaks bool) string {
 			reason = d.gp.waitreason.String()
 		}
 		text.add("goroutine", emberDecimal(d.gp.goid), reason, emberDecimal(uint64(emberAwaitedLock(d.gp))),
-			emberFlag(emberAwaitsOutside(d.gp)), emberFlag(d.leaked))
+			emberFlag(emberAwaitsOutside(d.gp)), emberFlag(d.leaked), emberFlag(d.gp.ember.teardown))
 		text.addStack(d.gp, d.stack)
 	}
 	for i := range emberHeld {

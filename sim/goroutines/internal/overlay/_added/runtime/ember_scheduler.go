@@ -32,6 +32,7 @@ type emberGoroutine struct {
 	woken    bool  // it has been started or woken, and has not run since
 	inKernel bool  // it runs the simulator's code, whose system calls are real
 	locking  bool  // it has stopped at a lock or inside the standard library
+	teardown bool  // it belongs to what follows the tests in TestMain
 	holds    int32 // if positive, it makes no switch
 	locks    int32 // that it has taken and that nobody has released
 
@@ -55,8 +56,15 @@ type emberGoroutine struct {
 // emberLastID is the ID of the latest simulated goroutine.
 var emberLastID uint64 = emberabi.FirstGoroutine
 
-// EmberLastID returns the ID of the latest simulated goroutine.
-func EmberLastID() int { return int(emberLastID) }
+// EmberBeginTests returns the ID of the latest simulated goroutine.
+func EmberBeginTests() int {
+	getg().ember.teardown = false
+	return int(emberLastID)
+}
+
+// EmberEndTests marks the caller, and the goroutines that it starts from now on, as no part of a
+// test.
+func EmberEndTests() { getg().ember.teardown = true }
 
 // emberCreated is called for each new goroutine and coroutine.
 func emberCreated(gp, creator *g) {
@@ -70,6 +78,7 @@ func (p *emberProcess) adopt(gp, creator *g) {
 	emberLastID++
 	gp.goid = emberLastID
 	p.name(gp, creator)
+	gp.ember.teardown = creator.ember.teardown
 	// Otherwise time would stand still for goroutines that each start the next.
 	gp.ember.work, gp.ember.step = creator.ember.work, creator.ember.step
 }

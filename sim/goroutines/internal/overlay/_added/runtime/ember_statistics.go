@@ -12,10 +12,16 @@ const (
 	emberHeapTotal = 16 << 20
 )
 
-func emberMemStats() MemStats {
-	if emberChild != nil {
+// EmberReadsStatistics tells the kernel if the program of a child has called the caller.
+//
+//go:noinline
+func EmberReadsStatistics() {
+	if emberChild != nil && EmberSimulated() && emberFindSite(getfp(), emberSkipInnermost, emberSkipNothing).place == emberabi.InProgram {
 		EmberCall(emberabi.ReadStatistics, nil)
 	}
+}
+
+func emberMemStats() MemStats {
 	return MemStats{
 		Alloc: emberHeapUsed, TotalAlloc: emberHeapUsed, HeapAlloc: emberHeapUsed, HeapInuse: emberHeapUsed,
 		Sys: emberHeapTotal, HeapSys: emberHeapTotal, HeapIdle: emberHeapTotal - emberHeapUsed,

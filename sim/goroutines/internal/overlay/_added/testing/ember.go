@@ -15,7 +15,7 @@ func (m *M) emberSelect() {
 	if !runtime.EmberChild() {
 		return
 	}
-	selected, found := runtime.EmberCall(emberabi.SelectTest, runtime.EmberLastID()).(string)
+	selected, found := runtime.EmberCall(emberabi.SelectTest, runtime.EmberBeginTests()).(string)
 	if !found {
 		return
 	}
@@ -33,6 +33,24 @@ func (m *M) emberSelect() {
 	m.tests = slices.DeleteFunc(m.tests, func(t InternalTest) bool { return omits(t.Name, true) })
 	m.fuzzTargets = slices.DeleteFunc(m.fuzzTargets, func(t InternalFuzzTarget) bool { return omits(t.Name, true) })
 	m.examples = slices.DeleteFunc(m.examples, func(e InternalExample) bool { return omits(e.Name, false) })
+	if selected == emberabi.ListTests { // the rest of TestMain expects that tests have run
+		runtime.EmberCall(emberabi.Exit, 0)
+	}
+}
+
+// emberFail tells the kernel at once, because the run may end before the test does. A T without a
+// parent is a mock.
+func (c *common) emberFail() {
+	if emberSelected && c.parent != nil {
+		runtime.EmberCall(emberabi.FailTest, nil)
+	}
+}
+
+// emberLog does the same for a line of the log.
+func (c *common) emberLog(line []byte) {
+	if emberSelected && c.parent != nil && c.chatty == nil {
+		runtime.EmberCall(emberabi.LogInTest, string(line))
+	}
 }
 
 // emberRefuse ends a test that measures what is not simulated, because its result would mean

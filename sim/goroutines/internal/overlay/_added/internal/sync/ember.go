@@ -6,7 +6,8 @@ import (
 )
 
 // The order of a sync.Map whose keys contain pointers depends on their addresses, which differ
-// between runs. A simulated Range over such a map visits the entries in the order of their stores.
+// between runs. A simulated Range over such a map visits the entries in the order of their stores,
+// from a random start.
 
 //go:norace
 func (ht *HashTrieMap[K, V]) emberStores(key K) {
@@ -24,6 +25,10 @@ func (ht *HashTrieMap[K, V]) emberOrders() bool { return ht.hashesAddress && map
 func (ht *HashTrieMap[K, V]) emberRange(yield func(K, V) bool) {
 	keys := ht.emberKeys(ht.root.Load(), nil)
 	maps.EmberSort(keys)
+	if len(keys) > 1 {
+		start := maps.EmberStart(len(keys))
+		keys = append(keys[start:], keys[:start]...)
+	}
 	for _, key := range keys {
 		if value, present := ht.Load(key.Value); present && !yield(key.Value, value) {
 			return

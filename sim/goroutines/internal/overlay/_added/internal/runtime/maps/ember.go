@@ -69,6 +69,9 @@ func EmberSort[T any](list []EmberRanked[T]) {
 	}
 }
 
+// EmberStart returns the index of the first of n keys.
+func EmberStart(n int) int { return int(rand() % uint64(n)) }
+
 // Init replaces the method that is now emberInit.
 func (it *Iter) Init(typ *abi.MapType, m *Map) {
 	it.emberInit(typ, m)
@@ -83,7 +86,7 @@ func (it *Iter) Init(typ *abi.MapType, m *Map) {
 		keys = append(keys, EmberRanked[unsafe.Pointer]{key, EmberHooks.Rank(typ.Hasher(key, 0))})
 	}
 	EmberSort(keys)
-	loop := &emberLoop{keys: keys, next: int(rand() % uint64(len(keys)))}
+	loop := &emberLoop{keys: keys, next: EmberStart(len(keys))}
 	it.tab, it.dirIdx = (*table)(unsafe.Pointer(loop)), emberOrdered
 }
 
