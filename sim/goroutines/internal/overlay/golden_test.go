@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"go/version"
@@ -94,11 +95,36 @@ func TestPatchedLibraryPassesVet(t *testing.T) {
 		packages = append(packages, path.Dir(name))
 	}
 	slices.Sort(packages)
-	vet, err := Command("vet", slices.Compact(packages)...)
+	root, err := Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if output, err := vet.CombinedOutput(); err != nil {
+	toolchain := Toolchain{root: mirror(t, root, "src", "internal", "emberabi")}
+	if toolchain.index, err = storeOverlay(t.TempDir(), toolchain.root, files); err != nil {
+		t.Fatal(err)
+	}
+	if output, err := toolchain.Command("vet", slices.Compact(packages)...).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)
 	}
+}
+
+// mirror returns a tree of links to the files of root that has one more directory. Vet enters each
+// package's directory, so an overlay alone cannot add a package.
+func mirror(t *testing.T, root string, added ...string) string {
+	t.Helper()
+	top := t.TempDir()
+	dir := top
+	for _, next := range added {
+		entries, err := os.ReadDir(root)
+		for _, entry := range entries {
+			if entry.Name() != next {
+				err = errors.Join(err, os.Symlink(filepath.Join(root, entry.Name()), filepath.Join(dir, entry.Name())))
+			}
+		}
+		root, dir = filepath.Join(root, next), filepath.Join(dir, next)
+		if err := errors.Join(err, os.Mkdir(dir, 0o755)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return top
 }
