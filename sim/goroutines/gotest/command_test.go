@@ -54,7 +54,7 @@ func TestSoundTestsPass(t *testing.T) {
 		`short: true word: given variable: set year: 2031\n--- PASS: TestSetup`,
 		`--- PASS: TestParallel .*\n(    --- (PASS|SKIP): TestParallel/\w+ .*\n){3}`,
 		`not today\n--- SKIP: TestSkip`, `--- PASS: ExampleSign`,
-		`\nPASS\nok  \texample.com/sample/sound\t\S+ \[9 tests, 180 runs\]\n\?   \texample.com/sample/empty\t\[no test files\]\n$`)
+		`\nPASS\nok  \texample.com/sample/sound\t\S+ \[10 tests, 200 runs\]\n\?   \texample.com/sample/empty\t\[no test files\]\n$`)
 	if _, err := os.Stat("sound/testdata/greeting.txt"); err != nil {
 		t.Error("a test has changed the real module:", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -97,6 +98,18 @@ func TestPolling(t *testing.T) {
 	var set atomic.Bool
 	for time.AfterFunc(time.Millisecond, func() { set.Store(true) }); !set.Load(); {
 	}
+}
+
+func TestPoolIsEmptied(t *testing.T) {
+	var pool sync.Pool
+	collected := make(chan bool)
+	value := new([100]byte)
+	runtime.AddCleanup(value, func(c chan bool) { close(c) }, collected)
+	pool.Put(value)
+	runtime.GC()
+	runtime.GC()
+	<-collected
+	runtime.KeepAlive(&pool)
 }
 
 // The finalizer ends the goroutine, so that is no leak.

@@ -16,6 +16,14 @@ type emberFinalizers struct {
 	finalizers int             // that have been set and have not run
 	due        *emberFinalizer // guarded by mu
 	collected  int             // the calls of Collect
+	pools      *emberPool
+}
+
+// An emberPool is a sync.Pool that may have values. The race detector would see a slice of them
+// grow.
+type emberPool struct {
+	drop func(collections int) bool
+	next *emberPool
 }
 
 // An emberFinalizer is a finalizer or a cleanup of the program.
@@ -127,6 +135,12 @@ func emberGC() {
 // EmberCollections returns how often the caller's process has collected its garbage.
 func EmberCollections() int { return emberOf(getg()).collected }
 
+// EmberAddPool makes each collection of the caller's process call drop, until it returns false.
+func EmberAddPool(drop func(collections int) bool) {
+	p := emberOf(getg())
+	p.pools = &emberPool{drop, p.pools}
+}
+
 // emberOutside calls f as an ordinary goroutine would. No other goroutine of the caller's process
 // runs meanwhile.
 func emberOutside(f func()) {
@@ -150,6 +164,13 @@ func (p *emberProcess) Finalize() bool {
 // Collect collects garbage, and starts a goroutine for the finalizers and cleanups that are due.
 func (p *emberProcess) Collect() {
 	p.collected++
+	for link := &p.pools; *link != nil; {
+		if pool := *link; pool.drop(p.collected) {
+			link = &pool.next
+		} else {
+			*link = pool.next
+		}
+	}
 	emberOutside(func() {
 		const timeout = 10e9 // a finalizer of the test's setup may block
 		GC()

@@ -15,6 +15,7 @@ type emberPool struct {
 	process any
 	private emberPooled
 	top     *emberPooled
+	listed  bool // the next collection calls drop
 	next    *emberPool
 }
 
@@ -45,6 +46,10 @@ func (p *Pool) emberPut(x any) {
 		race.ReleaseMerge(poolRaceAddr(x))
 	}
 	own := p.emberOwn()
+	if !own.listed {
+		own.listed = true
+		runtime.EmberAddPool(own.drop)
+	}
 	if own.private.value == nil {
 		own.private = emberPooled{value: x, age: runtime.EmberCollections()}
 	} else {
@@ -67,15 +72,27 @@ func (p *Pool) emberGet() any {
 	return p.New()
 }
 
-// take returns a value that has not seen two collections, or nil.
+// take returns a value, or nil.
 func (own *emberPool) take() any {
 	taken := own.private
 	own.private.value = nil
-	for taken.value == nil || taken.age+2 <= runtime.EmberCollections() {
-		if own.top == nil {
-			return nil
-		}
+	if taken.value == nil && own.top != nil {
 		taken, own.top = *own.top, own.top.below
 	}
 	return taken.value
+}
+
+// drop removes the values that see their second collection, and reports whether any remain.
+func (own *emberPool) drop(collections int) bool {
+	oldest := collections - 1
+	if own.private.age < oldest {
+		own.private.value = nil
+	}
+	link := &own.top
+	for *link != nil && (*link).age >= oldest {
+		link = &(*link).below
+	}
+	*link = nil
+	own.listed = own.private.value != nil || own.top != nil
+	return own.listed
 }
