@@ -189,7 +189,8 @@ func TestTransactionChangesSharedValues(t *testing.T) {
 	if changes := s.nodes[s.primary].node.State().Version - before; changes != 1 {
 		t.Errorf("the transaction has made %d changes of the configuration", changes)
 	}
-	s.change(s.connect(s.primary, ClientOpened{}), "MULTI, CLUSTER SHARED DROP timeout, EXEC", "+OK +QUEUED -ERR CLUSTER SHARED DROP cannot")
+	s.change(s.connect(s.primary, ClientOpened{}), "MULTI, CLUSTER SHARED DROP timeout, EXEC",
+		"+OK +QUEUED -ERR CLUSTER SHARED DROP cannot")
 }
 
 func TestOvertakenTransactionKeepsBothChanges(t *testing.T) {

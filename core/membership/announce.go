@@ -35,7 +35,8 @@ func (a Announce) Override(s *settings.Settings) Announce {
 // because it does not know the format level of its host.
 func clientAddress(s *settings.Settings) topology.ClientAddress {
 	a := topology.ClientAddress{
-		IPv4: s.AnnounceClientIPv4, IPv6: s.AnnounceClientIPv6, Port: uint16(s.AnnounceClientPort), TLSPort: uint16(s.AnnounceClientTLSPort),
+		IPv4: s.AnnounceClientIPv4, IPv6: s.AnnounceClientIPv6,
+		Port: uint16(s.AnnounceClientPort), TLSPort: uint16(s.AnnounceClientTLSPort),
 	}
 	if s.AnnouncedIP() == "" {
 		a.Name = s.AnnounceIP

@@ -47,7 +47,8 @@ func (out sink) addWaitHistogram(cause string, parts fieldParts) {
 	}
 	waits := prometheus.NewDesc("ember_wait_duration_seconds",
 		"Waits of connections before a command runs or its reply is sent, by cause.", []string{"cause"}, nil)
-	out <- prometheus.MustNewConstHistogram(waits, uint64(parts.number("count")), parts.number("usec")/microsecondsPerSecond, buckets, cause)
+	seconds := parts.number("usec") / microsecondsPerSecond
+	out <- prometheus.MustNewConstHistogram(waits, uint64(parts.number("count")), seconds, buckets, cause)
 }
 
 func (out sink) addMember(parts fieldParts) {

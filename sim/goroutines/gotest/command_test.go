@@ -70,7 +70,7 @@ func TestFailuresAreExplained(t *testing.T) {
 		"TestMapOrder":             `needs no switch`,
 		"TestPanic":                `panic: send on closed channel\n.*TestPanic.func1\n.*flaky_test.go`,
 		"TestLeak":                 `nothing can ever wake.*\n.*\[chan send\]\n.*flaky.TestLeak.func1`,
-		"TestHangBesideTicker":     `(?s)go:\d+: waiting.*the test hangs: nothing can ever wake it.*TestHangBesideTicker.func1.*100 of 100 seeds fail`,
+		"TestHangBesideTicker":     `(?s)go:\d+: waiting.*hangs: nothing can ever wake it.*BesideTicker.func1.*100 of 100 seeds fail`,
 		"TestTimeout":              `has not ended after 10m0s of virtual time`,
 		"TestLockOrder":            `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*` + ordering,
 		"TestExitZero":             `unexpected call to os.Exit\(0\)`,

@@ -144,7 +144,8 @@ func (m *crashModel) losePower(t *rapid.T, h *testHost) {
 		inode, content := names[path], h.read(path)
 		written, synced := m.written[inode], m.synced[inode]
 		if len(content) > len(written) || !strings.HasPrefix(content, written[:synced]) {
-			t.Fatalf("%s has %.80q (%d bytes), after %d bytes were written and %d synced", path, content, len(content), len(written), synced)
+			t.Fatalf("%s has %.80q (%d bytes), after %d bytes were written and %d synced",
+				path, content, len(content), len(written), synced)
 		}
 		m.written[inode], m.synced[inode] = content, len(content)
 	}

@@ -55,17 +55,17 @@ func (fs *FileSystem) findReal(directory *inode, name string) {
 		return
 	}
 	var n *inode
-	switch kind := info.Mode & unix.S_IFMT; {
-	case kind == unix.S_IFLNK:
+	switch info.Mode & unix.S_IFMT {
+	case unix.S_IFLNK:
 		target, err := os.Readlink(original.path)
 		if err != nil {
 			return
 		}
 		n = fs.newLink(target)
-	case kind == unix.S_IFDIR:
+	case unix.S_IFDIR:
 		n = fs.newInode(info.Mode)
 		n.real, original.seen = original, map[string]bool{}
-	case kind == unix.S_IFREG:
+	case unix.S_IFREG:
 		n = fs.newInode(info.Mode)
 		n.stored = storedName(n, name)
 		n.real, original.size = original, info.Size

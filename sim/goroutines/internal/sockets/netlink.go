@@ -70,7 +70,8 @@ func (k *Stack) netlinkDump(request []byte) (answer []byte) {
 	const up = unix.IFF_UP | unix.IFF_RUNNING
 	switch header.Type {
 	case unix.RTM_GETLINK:
-		add(unix.RTM_NEWLINK, caller.Encode(unix.IfInfomsg{Type: unix.ARPHRD_LOOPBACK, Index: loopbackIndex, Flags: up | unix.IFF_LOOPBACK}),
+		const loopback = up | unix.IFF_LOOPBACK
+		add(unix.RTM_NEWLINK, caller.Encode(unix.IfInfomsg{Type: unix.ARPHRD_LOOPBACK, Index: loopbackIndex, Flags: loopback}),
 			routeAttribute(unix.IFLA_IFNAME, []byte("lo\x00")))
 		const flags = up | unix.IFF_BROADCAST | unix.IFF_MULTICAST
 		add(unix.RTM_NEWLINK, caller.Encode(unix.IfInfomsg{Type: unix.ARPHRD_ETHER, Index: ethernetIndex, Flags: flags}),
