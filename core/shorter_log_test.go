@@ -110,6 +110,28 @@ func TestShardDoesNotWaitForTheFailedDiskOfItsLongestLog(t *testing.T) {
 	}
 }
 
+func TestShardDoesNotWaitForTheWholeDiskOfItsLongestLog(t *testing.T) {
+	g, _ := newGroupWithLongestLogInMemory(t)
+	g.nodes[1].step(&LogFailed{Log: NodeLog, Reason: "gone"})
+	g.pass(25)
+	g.awaitReply(0, "INCR late", ":2")
+	g.expect(0, "DBSIZE", ":102\r\n")
+}
+
+func TestOnlyInSyncMemberHandsOverWithoutItsDisk(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
+	g.dropReplica()
+	g.writeKeys("v")
+	g.nodes[0].step(&LogFailed{Log: NodeLog, Reason: "gone"})
+	g.nodes[0].step(&LogFailed{Log: DataLog, Reason: "gone"})
+	g.unmute(1)
+	g.pass(15)
+	g.expect(1, "SET k1 w GET", "$1\r\nv\r\n")
+	if g.ownShard(0).Primary != g.nodes[1].node.ID() {
+		t.Error("the former primary has not learned of its successor")
+	}
+}
+
 // The replica cannot even record that its data log has failed, so it acknowledges nothing.
 func TestRestartedPrimaryHearsAMemberWhoseWholeDiskHasFailed(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })

@@ -119,6 +119,7 @@
 //	health.go             a member for which writes wait briefly, but often
 //	stand_aside.go        a primary whose disk hangs, or that cannot change the in-sync set
 //	handover.go           manual failover; a primary that stops or cannot write
+//	offer.go              a primary that cannot write, and has no in-sync replica
 //	standing.go           a replica that stops or cannot write
 //	catch_up.go           sending entries from the data log
 //	full_sync.go          sending the whole dataset

@@ -182,11 +182,20 @@ func (m *Machine) TakeOver() error {
 	case m.incomplete:
 		return ErrIncomplete
 	}
-	m.replica.proposing = true
 	m.estimateLoss()
-	if !m.propose(m.self(), []topology.InSyncReplica{m.self()}, true, func(bool) { m.replica.proposing = false }) {
-		m.replica.proposing = false
+	if !m.proposeAlone() {
 		return ErrNotDecidable
 	}
 	return nil
+}
+
+// proposeAlone proposes a replica as the primary and the whole in-sync set, and reports whether it
+// could.
+func (m *Machine) proposeAlone() bool {
+	m.replica.proposing = true
+	proposed := m.propose(m.self(), []topology.InSyncReplica{m.self()}, true, func(bool) { m.replica.proposing = false })
+	if !proposed {
+		m.replica.proposing = false
+	}
+	return proposed
 }

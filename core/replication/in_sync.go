@@ -10,7 +10,8 @@ import (
 // reviewInSync proposes a new in-sync set if one is needed. It runs at each beat.
 func (m *Machine) reviewInSync() {
 	p := m.primary
-	if p.proposing || p.yielded || (len(p.others) == 0 && m.entitled()) {
+	handsOver := p.yielded || p.offers()
+	if p.proposing || handsOver || (len(p.others) == 0 && m.entitled()) {
 		return
 	}
 	if !p.owned {
@@ -103,14 +104,17 @@ func (m *Machine) proposeInSync(next, joining []topology.InSyncReplica) {
 	p := m.primary
 	before := p.adding
 	for _, listed := range joining {
-		p.adding = slices.DeleteFunc(slices.Clone(p.adding), func(c topology.InSyncReplica) bool {
-			return c.Node == listed.Node
-		})
-		p.adding = append(p.adding, listed)
+		p.add(listed)
 	}
 	p.proposing = true
 	if !m.propose(m.self(), next, false, func(bool) { p.proposing = false }) {
 		p.proposing = false
 		p.adding = before
 	}
+}
+
+// add makes a member count until the next revision, in place of an earlier boot of it.
+func (p *primaryState) add(listed topology.InSyncReplica) {
+	isEarlier := func(c topology.InSyncReplica) bool { return c.Node == listed.Node }
+	p.adding = append(slices.DeleteFunc(slices.Clone(p.adding), isEarlier), listed)
 }

@@ -18,12 +18,13 @@ import (
 //	sync     6, epoch, stamp, syncID, synced, and a 1 if it is urgent (format level 4)
 //	synced   7, epoch, stamp, syncID, synced
 //	standing 8, epoch, stamp, fitness (1), rank (1)
+//	offer    9, epoch, stamp, revision, boot, after (format level 7)
 //
 // Numbers are uvarints unless a width is given. A position is an epoch and a number. An entry's
 // data have a length prefix, and a page's data fill the rest of the message. The primary sends the
-// first four kinds, and a replica answers with its state. For sync and synced, see acks.go, and
-// for standing, standing.go. A stamp is the send time on the primary's clock, which the answer
-// echoes.
+// first four kinds, and a replica answers with its state. For sync and synced, see acks.go, for
+// standing, standing.go, and for offer, offer.go. A stamp is the send time on the primary's clock,
+// which the answer echoes.
 //
 // A beacon with stamp 0 only announces the commit point and needs no answer. A sync that names a
 // full sync says that the primary has the data which that full sync erases (see discard.go). Both
@@ -37,6 +38,7 @@ const (
 	messageSync
 	messageSynced
 	messageStanding
+	messageOffer
 )
 
 // noAnswer is the stamp of a beacon that needs no answer.
@@ -70,6 +72,8 @@ type message struct {
 	// applied is the position of the replica's data, and end the end of its log.
 	applied, end Position
 	standing     standing
+	// revision is the shard's revision, and boot the replica's boot, for which an offer is valid.
+	revision, boot uint64
 	// data holds encoded entries or a page.
 	data []byte
 }
@@ -93,6 +97,8 @@ func (m *message) append(dst []byte) []byte {
 		return dst
 	case messageStanding:
 		return append(dst, byte(m.standing.fitness), m.standing.rank)
+	case messageOffer:
+		return appendPosition(wire.AppendUvarint(wire.AppendUvarint(dst, m.revision), m.boot), m.after)
 	case messageState:
 		dst = wire.AppendBool(wire.AppendUvarint(wire.AppendUvarint(dst, m.since), m.moves), m.matched)
 		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.syncID), m.pages)
@@ -135,6 +141,10 @@ func decodeMessage(payload []byte) (message, error) {
 		if m.standing.fitness > Stalled {
 			r.Fail(wire.Malformed)
 		}
+	case messageOffer:
+		m.revision = r.Uvarint()
+		m.boot = r.Uvarint()
+		m.after = readPosition(&r)
 	case messageState:
 		m.since = r.Uvarint()
 		m.moves = r.Uvarint()

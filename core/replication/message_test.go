@@ -23,6 +23,7 @@ func FuzzMessages(f *testing.F) {
 		{kind: messageYield, epoch: 4, stamp: 1, since: 3},
 		{kind: messageSync, epoch: 4, stamp: 1, synced: 7},
 		{kind: messageSynced, epoch: 4, stamp: 1, syncID: 5, synced: 7},
+		{kind: messageOffer, epoch: 4, stamp: 1, revision: 2, boot: 3, after: Position{Epoch: 4, Number: 9}},
 		{kind: messageState, epoch: 4, stamp: 1, since: 3, moves: 1, matched: true, syncID: 5, pages: 6, match: 7, durable: 8, applied: after, end: Position{9, 10}},
 	} {
 		encoded := m.append(nil)

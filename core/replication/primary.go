@@ -76,6 +76,8 @@ type primaryState struct {
 	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it.
 	leaseFloor time.Duration
 	aside      standAside
+	// stranded counts the consecutive beats in which the primary has had an heir. See offer.go.
+	stranded int
 	// health measures this node's own disk.
 	health health
 }
@@ -457,6 +459,7 @@ func (m *Machine) advancePrimary() {
 		m.beat()
 		m.sendBeacons()
 		m.reviewInSync()
+		m.offerRole()
 	} else {
 		if p.beaconWanted {
 			m.sendBeacons()

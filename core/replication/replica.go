@@ -48,6 +48,8 @@ type replica struct {
 	proposing bool
 	// forcing is set while Force makes that proposal.
 	forcing bool
+	// offered is set while handleOffer makes it.
+	offered bool
 	// told is the standing that the primary is assumed to have.
 	told standing
 	// primaryBoot is the latest boot of the primary that has sent a message.
@@ -72,6 +74,10 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	// The restarted primary chooses the longest log by this node's answer, so a late message of
 	// its earlier boot must neither extend the log nor erase it. (R9)
 	if boot < r.primaryBoot {
+		return
+	}
+	if message.kind == messageOffer {
+		m.handleOffer(message)
 		return
 	}
 	if message.kind == messageSync {

@@ -64,6 +64,8 @@ func (r *reasons) removal(member wire.NodeID) string {
 
 func (m *Machine) whyTakeOver(unclean bool) string {
 	switch r := &m.replica; {
+	case r.offered:
+		return "the primary's disk has failed, and it handed over"
 	case unclean:
 		return "an operator ran CLUSTER FAILOVER TAKEOVER"
 	case r.yielded && r.primaryLostLog:
@@ -143,7 +145,7 @@ func (m *Machine) reportChanges(before *topology.Shard) {
 
 func (m *Machine) whyDemoted() string {
 	switch p := m.primary; {
-	case p != nil && p.yielded:
+	case p != nil && (p.yielded || p.offers()):
 		return "this node handed over"
 	case p != nil && p.aside.forDisk:
 		return "this node's disk hangs"

@@ -31,8 +31,8 @@ const (
 	// Format6 is the level of release 0.3.0. It adds shared settings, the message that passes
 	// scripts to the next primary, the claims of the target of an open slot, and DeleteSlots.Boot.
 	Format6
-	// Format7 is the level of release 0.4.0. It adds the message with a wall time, and
-	// Shard.Unsynced.
+	// Format7 is the level of release 0.4.0. It adds the message with a wall time, the one
+	// in which a primary offers its role, and Shard.Unsynced.
 	Format7
 )
 

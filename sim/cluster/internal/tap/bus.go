@@ -38,8 +38,11 @@ const (
 	LookupReply
 )
 
-// Standing is a message between the members of a shard. Its number on the wire follows Synced.
-const Standing = LookupReply + 1
+// More messages between the members of a shard. Their numbers on the wire follow Synced.
+const (
+	Standing Kind = iota + LookupReply + 1
+	Offer
+)
 
 // Values of Message.Code.
 const (
@@ -188,6 +191,8 @@ func (m *Message) readReplication(payload []byte) bool {
 		m.Synced = r.Uvarint()
 	case Synced + 1:
 		m.Kind = Standing
+	case Synced + 2:
+		m.Kind = Offer
 	default:
 		return false
 	}

@@ -60,7 +60,7 @@ func (m *Monitor) stream(id core.StreamID) *tappedStream {
 // receive records a message. Unless handled is set, the node may drop it.
 func (m *Monitor) receive(message *tap.Message, handled bool) {
 	switch {
-	case message.Kind == tap.Standing: // it promises nothing
+	case message.Kind == tap.Standing, message.Kind == tap.Offer: // they promise nothing
 	case message.Kind > tap.Synced:
 		m.FromMigration.Emit(message)
 	case message.Kind == tap.State || message.Kind == tap.Synced:
@@ -101,7 +101,7 @@ func (m *Monitor) send(s *tappedStream, frame []byte) {
 	m.Sent = s.out.Feed(m.Sent, frame)
 	for i := first; i < len(m.Sent); i++ {
 		switch message := &m.Sent[i]; {
-		case message.Kind == tap.Standing:
+		case message.Kind == tap.Standing, message.Kind == tap.Offer:
 			m.ToShard.Emit(message)
 		case message.Kind > tap.Synced:
 			m.recordReady(message)

@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -52,7 +53,10 @@ func (b *boot) record(change topology.Command) {
 	case topology.Reconfigure:
 		own, _ := b.State().Shard(c.Shard)
 		joins := func(r topology.InSyncReplica) bool { return !slices.Contains(own.InSync, r.Node) }
-		if !slices.ContainsFunc(c.InSync, joins) {
+		// Of the unclean changes, only a replica's answer to an offer must keep the primary's
+		// writes.
+		offered := slices.ContainsFunc(b.Received, func(message tap.Message) bool { return message.Kind == tap.Offer })
+		if (c.Unclean && !offered) || !slices.ContainsFunc(c.InSync, joins) {
 			return
 		}
 	case topology.CloseImports:
@@ -118,11 +122,10 @@ func (b *boot) checkProposals(*facts.Step) {
 	}
 }
 
-// checkProposedMembers checks a primary whose proposal to add members can still commit. (R2)
+// checkProposedMembers checks a primary while a proposal that adds members can still commit. (R2)
 func (b *boot) checkProposedMembers(change *topology.Reconfigure) {
 	now := &b.Now
-	if change.Unclean || change.Shard != now.Shard.ID || change.Epoch != now.Epoch ||
-		change.Revision != now.Shard.Revision {
+	if change.Shard != now.Shard.ID || change.Epoch != now.Epoch || change.Revision != now.Shard.Revision {
 		return
 	}
 	for _, listed := range change.InSync {

@@ -53,6 +53,10 @@ func watchRoles(m *monitor.Monitor) *primary {
 			if !m.State().Labeled() { // an earlier release closes the stream on receiving it
 				m.Failf("standing", "sent its standing before the cluster has enabled labels")
 			}
+		case tap.Offer:
+			if m.State().Format() < topology.Format7 {
+				m.Failf("handover", "offered its role below format level 7")
+			}
 		case tap.State:
 			r.checkAck(message)
 		case tap.Synced:

@@ -1,0 +1,75 @@
+package replication
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// A primary whose disk has failed hands over to an in-sync replica. If it has none, it first adds
+// one, but canJoin forbids that while its node log cannot record the failure. It then offers its
+// role to a replica outside the set that has its whole log. That replica syncs the log, and
+// proposes itself as the whole set.
+//
+// The replica counts as a joining member from the offer on, so it has every committed entry and
+// the lease depends on it whenever its proposal commits (R2, R6). An offer is valid for one boot of
+// the replica and one revision of the shard. The primary withdraws it by proposing the same
+// set, once its disk is repaired or the replica is silent.
+
+// offerRole runs at each beat. It leaves changeBeats to the ordinary way, after which the other
+// members need no full sync.
+func (m *Machine) offerRole() {
+	p := m.primary
+	heir := m.heir()
+	p.stranded = countWhile(heir != nil, p.stranded)
+	if !p.offers() {
+		return
+	}
+	listed := topology.InSyncReplica{Node: heir.id, Boot: heir.boot}
+	if !slices.Contains(p.adding, listed) {
+		m.report(step.HandingOver, heir.id, reasonField("its disk has failed, and it cannot add a replica to the in-sync set"))
+		p.add(listed)
+	}
+	m.send(heir.id, &message{kind: messageOffer, stamp: p.stamp, revision: m.shard.Revision, boot: heir.boot, after: m.log.last()})
+}
+
+func (p *primaryState) offers() bool { return p.stranded > changeBeats }
+
+// heir returns the replica to which the primary may offer its role, or nil.
+func (m *Machine) heir() (best *follower) {
+	stranded := m.fitness == Stalled && m.acksSuspended && m.primary.owned && len(m.shard.InSync) == 1
+	if !stranded || !m.recordsUnsynced || m.withholds {
+		return nil
+	}
+	// Reads stop while the replica proposes itself, so a majority must be in sight.
+	votes := func(id wire.NodeID) bool { return id != m.start.Self && !m.hasFailed(id) }
+	if !m.config.HasQuorum(votes) {
+		return nil
+	}
+	for _, f := range m.primary.others {
+		hasLog := m.keepsUp(f) && f.durable == m.log.last().Number
+		if hasLog && m.isWilling(f) && (best == nil || f.heard.rank < best.heard.rank) {
+			best = f
+		}
+	}
+	return best
+}
+
+// handleOffer makes a replica propose itself. The primary repeats the offer at each beat.
+func (m *Machine) handleOffer(offer *message) {
+	r := &m.replica
+	valid := offer.revision == m.shard.Revision && offer.boot == m.start.Boot
+	hasLog := r.matched && !m.incomplete && m.log.last() == offer.after
+	if !valid || !hasLog || m.fitness != Fit {
+		return
+	}
+	// The log replaces those of the others, so it must outlast a power loss.
+	if m.start.SyncLog != nil && !m.start.SyncLog() {
+		return
+	}
+	r.offered = true
+	m.proposeAlone()
+	r.offered = false
+}
