@@ -74,7 +74,8 @@ func (c *command) explain(t *test) report {
 	lines := details(shown)
 	if small == nil {
 		lines = append(lines, count)
-		if !shown.isSlow() {
+		// Shrinking may have taken a run that is only slow for one that times out.
+		if !shown.isSlow() && shown.check != checkTimeout {
 			lines = append(lines, "It does not repeat, so the test depends on something that is not simulated, such as an address.")
 		}
 		lines = append(lines, "To run the seed again:", "    "+c.commandLine(t, c.seedFlags(shown.seed)...))

@@ -26,6 +26,11 @@ type emberDelayed struct {
 	kind  int64 // emberabi.Delay, emberabi.Busy or emberPolling
 }
 
+// spins reports whether the goroutine has used up its quota in a step in which it called Gosched.
+func (d emberDelayed) spins() bool {
+	return d.kind == emberabi.Busy && d.gp.ember.yielded == d.gp.ember.step
+}
+
 // emberGoroutine is a field of g.
 type emberGoroutine struct {
 	parked   bool  // it has blocked and let another goroutine of its process run
@@ -45,6 +50,8 @@ type emberGoroutine struct {
 	since  [emberabi.AtWake + 1]uint32
 	// work is what it has done in the step with that number.
 	work, step uint64
+	// yielded is the latest step in which it has called Gosched.
+	yielded uint64
 
 	stop    emberabi.Switch // the argument of emberStop
 	streams [emberStreams]uint64
@@ -197,13 +204,20 @@ func (p *emberProcess) setAside(gp *g, s emberabi.Switch) {
 
 // resumeDelayed ends the delays whose time has come. A goroutine that polls runs in every step,
 // after the others, because any of them may have changed what it waits for.
+//
+// Goroutines that spin on Gosched resume together. They probably wait for each other, so each would
+// use up its quota in vain if it ran alone.
 func (p *emberProcess) resumeDelayed() {
+	spinnerIsDue := false
+	for _, d := range p.delayed {
+		spinnerIsDue = spinnerIsDue || (d.spins() && d.until <= p.bubble.now)
+	}
 	left := p.delayed[:0]
 	for _, d := range p.delayed {
 		switch {
 		case d.kind == emberPolling:
 			p.held.pushBack(d.gp)
-		case d.until <= p.bubble.now:
+		case d.until <= p.bubble.now, spinnerIsDue && d.spins():
 			p.enqueue(d.gp)
 		default:
 			left = append(left, d)
@@ -236,8 +250,10 @@ func emberStop(gp *g) {
 //
 //go:yeswritebarrierrec
 func emberGosched() {
+	gp := getg()
+	gp.ember.yielded = emberOf(gp).steps
 	emberWorkUnseen(emberGoschedWork)
-	if emberOf(getg()).Runnable() {
+	if emberOf(gp).Runnable() {
 		emberSwitch(emberabi.Switch{Kind: emberabi.Hold}, false)
 	}
 }
