@@ -62,7 +62,8 @@
 //     revision last changed. When the member has kept up for a while, commits start to wait for it,
 //     because it could otherwise never catch up under constant writes. A member leaves the set
 //     before a full sync erases its data, and rejoins only when the full sync is on its disk. One
-//     that catches up by entries first syncs those that may have brought migrated keys.
+//     that catches up by entries first syncs those that may have brought migrated keys. A
+//     primary without a disk may instead offer its role to such a member (offer.go).
 //   - R8. Membership in the set belongs to one boot. A later boot that may have lost the tail of
 //     its log is not in sync, whatever the configuration says. A primary in that state says so at
 //     once, and a replica takes over. Every node waits a grace period after it starts. The
