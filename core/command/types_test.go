@@ -5,7 +5,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -126,6 +128,8 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 			switch e.spec.Name {
 			case "dump", "memory|usage", "object|encoding", "object|idletime":
 				got, want = got[:1], want[:1] // the rest depends on the version or on the clock
+			case "geopos":
+				want = shortenFloats(want)
 			}
 			if got != want {
 				t.Errorf("%s: got %q, Redis returns %q", description, got, want)
@@ -135,6 +139,18 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 			}
 		}
 	}
+}
+
+var bulkFloat = regexp.MustCompile(`\$\d+\r\n-?\d+\.\d+\r\n`)
+
+// shortenFloats gives each coordinate in a reply the fewest digits that identify it, as Redis 8
+// does.
+func shortenFloats(reply string) string {
+	return bulkFloat.ReplaceAllStringFunc(reply, func(bulk string) string {
+		value, _ := strconv.ParseFloat(strings.Fields(bulk)[1], 64) // the pattern matches only numbers
+		text := strconv.FormatFloat(value, 'f', -1, 64)
+		return "$" + strconv.Itoa(len(text)) + "\r\n" + text + "\r\n"
+	})
 }
 
 // startRedis starts a standalone redis-server on a Unix socket.
