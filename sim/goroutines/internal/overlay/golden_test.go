@@ -103,7 +103,9 @@ func TestPatchedLibraryPassesVet(t *testing.T) {
 	if toolchain.index, err = storeOverlay(t.TempDir(), toolchain.root, files); err != nil {
 		t.Fatal(err)
 	}
-	if output, err := toolchain.Command("vet", slices.Compact(packages)...).CombinedOutput(); err != nil {
+	// The runtime never passes that analyzer, and any flag in GOFLAGS would enable it.
+	args := append([]string{"-unsafeptr=false"}, slices.Compact(packages)...)
+	if output, err := toolchain.Command("vet", args...).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)
 	}
 }
