@@ -43,7 +43,7 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 		}
 	}
 	// A simulated run may lose nothing by these.
-	withoutRule := []string{"`embernode recover`", "`embernode recover --damaged`", "`--cluster-init`"}
+	withoutRule := []string{"`embernode recover`", "`embernode recover --damaged`", "`--cluster-init`", "shared user or setting"}
 	rows := 0
 	for section := range strings.SplitSeq(string(page), "\n## ") {
 		if !strings.HasPrefix(section, "When an acknowledged write can be lost") && !strings.HasPrefix(section, "What is outside it") {
