@@ -1,5 +1,5 @@
 // Command bench runs the same load against embernode and the installed Redis and Valkey. By default
-// it prints the headline table of docs/performance.md, which also describes the method:
+// it prints the headline table of docs/store/performance.md, which also describes the method:
 //
 //	go run ./bench                        # the headline suite, about four minutes
 //	go run ./bench --peers ~/peers        # with ~/peers/redis/bin and ~/peers/valkey/bin
@@ -52,7 +52,8 @@
 // others. With --json, it also has the latencies of the workloads.
 //
 // A shared machine's speed varies from minute to minute. Runs are therefore interleaved (A B A B),
-// and each figure is the median of several runs, shown with half their range. Each throughput figure
-// comes with the server's CPU time per request. That depends less on other activity on the machine,
-// and it still distinguishes servers without pipelining, where the client is the bottleneck.
+// and each figure is the median of several runs, shown with half their range. Each throughput
+// figure comes with the server's CPU time per request. That depends less on other activity on the
+// machine, and it still distinguishes servers without pipelining, where the client is the
+// bottleneck.
 package main

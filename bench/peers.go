@@ -57,7 +57,8 @@ func findClient(ctx context.Context, name string) (client, error) {
 			program, err = exec.LookPath("redis-benchmark")
 		}
 		if err != nil {
-			err = errors.New("neither valkey-benchmark nor redis-benchmark is installed: see docs/performance.md, or use --client " + generatorName)
+			err = errors.New("neither valkey-benchmark nor redis-benchmark is installed: " +
+				"see docs/store/performance.md, or use --client " + generatorName)
 		}
 	}
 	if err != nil {

@@ -25,8 +25,8 @@ const (
 
 const (
 	megabyte = 1 << 20
-	// diskAllowance is what docs/persistence.md allows beyond three times the data: the constant of
-	// the data log, and the ballast.
+	// diskAllowance is what docs/store/persistence.md allows beyond three times the data: the
+	// constant of the data log, and the ballast.
 	diskAllowance = (512 + 128) * megabyte
 	// peakInterval is the time between two samples of disk and memory.
 	peakInterval = 250 * time.Millisecond

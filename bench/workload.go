@@ -41,8 +41,8 @@ func (o *options) onStrings(test string, keys, pipeline int) workload {
 	}
 }
 
-// headline returns the workloads of the table at the top of docs/performance.md. The replicated
-// ones come last, so that each set of servers starts only once.
+// headline returns the workloads of the table at the top of docs/store/performance.md. The
+// replicated ones come last, so that each set of servers starts only once.
 func (o *options) headline() []workload {
 	keys := o.keys / 10
 	plain := func(name, test string, pipeline int) workload {

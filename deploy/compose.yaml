@@ -1,4 +1,4 @@
-# Three shards with one replica each, on one host. See docs/deployment.md.
+# Three shards with one replica each, on one host. See docs/store/deployment.md.
 #
 #   export EMBER_PASSWORD=$(openssl rand -hex 32) EMBER_CLUSTER_SECRET=$(openssl rand -hex 32)
 #   docker build -f deploy/Dockerfile -t ember .

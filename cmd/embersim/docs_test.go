@@ -24,7 +24,7 @@ var measured = regexp.MustCompile(`in [\d.]+m?s(, \d+ times|;)|"wall_ns":\d+`)
 type shown struct{ command, before, after string }
 
 func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
-	manual, err := filepath.Abs("../../docs/simulator.md")
+	manual, err := filepath.Abs("../../docs/internals/simulator.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@
 //
 // Every setting has one entry in the table in table.go, which also explains how to add one. The
 // command line, the configuration file, CONFIG GET and SET, the defaults, embernode --help and
-// docs/settings.md are all derived from that table.
+// docs/store/settings.md are all derived from that table.
 //
 // [Settings] holds the values that CONFIG SET can change. To change several at once, copy it, call
 // [Settings.Set] for each, and replace the original once all have been accepted. The rest of the

@@ -16,7 +16,7 @@ import (
 //  2. Add an entry here. Its kind is startOnly for a field of Flags. For a field of Settings it is
 //     yesNo, number, between, memorySize, oneOf, text or checked, with a function that selects it.
 //     Set Shared if it describes the service rather than one machine.
-//  3. Run "go test ./internal/server/config -rewrite" to regenerate docs/settings.md.
+//  3. Run "go test ./internal/server/config -rewrite" to regenerate docs/store/settings.md.
 //
 // The flag, the directive, CONFIG GET, SET and REWRITE, and the help then work. Code that reads the
 // field each time sees changes at once. Code that caches the value must refresh it in the core's

@@ -72,7 +72,7 @@ func checkAlertRules(t *testing.T, d *deployment) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manual, err := os.ReadFile(deployDir + "../docs/monitoring.md")
+	manual, err := os.ReadFile(deployDir + "../docs/store/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

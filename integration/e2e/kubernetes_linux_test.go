@@ -15,8 +15,9 @@ import (
 	"github.com/ember-cluster/ember/internal/testcert"
 )
 
-// The Helm chart runs under a real control plane, through the procedures of docs/deployment.md and
-// docs/recovery.md. The releases run side by side, because they mostly wait.
+// The Helm chart runs under a real control plane, through the procedures of
+// docs/store/deployment.md and docs/store/recovery.md. The releases run side by side, because they
+// mostly wait.
 func TestDeployKubernetes(t *testing.T) {
 	t.Parallel()
 	m := startMachines(t)

@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// These tests follow the section "In Kubernetes" of docs/recovery.md.
+// These tests follow the section "In Kubernetes" of docs/store/recovery.md.
 
 const runTool = deployDir + "helm/run-tool.sh"
 

@@ -13,8 +13,8 @@ import (
 )
 
 // A cluster of an earlier release is upgraded one node at a time under load, by the steps of
-// docs/upgrades.md. The history stays linearizable, failover works in both directions between the
-// releases, and slots migrate afterwards.
+// docs/store/upgrades.md. The history stays linearizable, failover works in both directions between
+// the releases, and slots migrate afterwards.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	if *from == "" {

@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-var pages = []string{"README.md", "docs/embedding.md", "docs/embertest.md", "docs/member.md", "docs/your-program.md"}
+var pages = []string{"README.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md", "docs/simulator/your-program.md"}
 
 const ember = "github.com/ember-cluster/ember"
 

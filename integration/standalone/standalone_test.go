@@ -61,7 +61,8 @@ type server struct {
 	processes                          []*nodetest.Process
 }
 
-// start starts three nodes as docs/standalone.md does, and waits until the replicas are in sync.
+// start starts three nodes as docs/store/standalone.md does, and waits until the replicas are in
+// sync.
 func start(t *testing.T) *server {
 	s := &server{}
 	logging.Disable() // go-redis logs every attempt to find the primary

@@ -63,7 +63,8 @@ func block(t *testing.T, operation *sync.RWMutex) {
 	t.Cleanup(operation.Unlock)
 }
 
-// These are the cases of "A disk stalls" in docs/recovery.md. A busy signal would outlast the test.
+// These are the cases of "A disk stalls" in docs/store/recovery.md. A busy signal would outlast the
+// test.
 func TestStalledDisk(t *testing.T) {
 	t.Parallel()
 	run := func(name, policy string, test func(t *testing.T, primary, replica, other faultyMember)) {

@@ -115,7 +115,7 @@ func (d *disaster) victim(stopped func()) {
 	d.cluster.serve("data")
 }
 
-// forgetFailedNodes is the last step of the procedure in docs/recovery.md.
+// forgetFailedNodes is the last step of the procedure in docs/store/recovery.md.
 func forgetFailedNodes(address string) {
 	c := newClient(nil)
 	nodes, _ := c.sendTo(address, "CLUSTER", "NODES")

@@ -120,7 +120,7 @@ DONE. %s is now the only voter, in generation %d.
 
 Do not recover any other directory. Start this node first, then the other surviving nodes, which adopt its
 configuration. Lost nodes stay in the configuration until you remove them with CLUSTER FORGET, and adopt it
-too if they come back. Then check INFO cluster on each primary for orphaned and missing slots (docs/recovery.md).
+too if they come back. Then check INFO cluster on each primary for orphaned and missing slots (docs/store/recovery.md).
 Never start a majority of the old voters where they cannot reach this node.
 `, voter.Node, plan.next.Generation)
 	return nil
@@ -294,7 +294,7 @@ func (p *recoveryPlan) printShards(out io.Writer) {
 		case shard.Primary == was.Primary:
 			fmt.Fprintf(out, `
 Slots %v have no member among these survivors. They stay down until one starts.
-If all are lost, wait until they are flagged fail, and restore or give up the keys (docs/recovery.md).
+If all are lost, wait until they are flagged fail, and restore or give up the keys (docs/store/recovery.md).
 `, owned)
 		case slices.Contains(was.InSync, shard.Primary):
 			fmt.Fprintf(out, "\nSlots %v: the in-sync replica %s replaces the primary %s.\n", owned, shard.Primary, was.Primary)

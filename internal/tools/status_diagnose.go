@@ -111,7 +111,7 @@ func (f *findings) checkSlowMembers(shard []*surveyedNode) {
 func (f *findings) adviseOnFailedPrimaries(c *surveyedCluster) {
 	if voters, answering := c.countVoters(); answering <= voters/2 && voters > 0 {
 		f.add(degraded, nil, "Start the missing voters if you can. If their disks are gone for good, stop the surviving nodes "+
-			"and run embernode recover on one of them, as \"A majority of the voters is lost\" in docs/recovery.md describes.")
+			"and run embernode recover on one of them, as \"A majority of the voters is lost\" in docs/store/recovery.md describes.")
 		return
 	}
 	hasKeys := func(n *surveyedNode) bool { return n.answers() && keysOf(n) != "0" }

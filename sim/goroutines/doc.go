@@ -33,5 +33,6 @@
 // decides, and passes system calls to a simulated kernel. That needs Go 1.26 or 1.27 on linux/amd64
 // or linux/arm64.
 //
-// docs/your-program.md has a tutorial, and docs/simulated-linux.md lists what is simulated.
+// docs/simulator/your-program.md has a tutorial, and docs/simulator/simulated-linux.md lists what
+// is simulated.
 package goroutines

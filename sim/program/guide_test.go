@@ -37,12 +37,12 @@ type reader struct {
 }
 
 const (
-	manual  = "../../docs/your-protocol.md"
+	manual  = "../../docs/simulator/your-protocol.md"
 	example = "../../examples/lease"
 )
 
-// Following the guide in docs/your-protocol.md produces the output that it shows, and ends with the
-// files of examples/lease.
+// Following the guide in docs/simulator/your-protocol.md produces the output that it shows, and
+// ends with the files of examples/lease.
 func TestTheGuideWorks(t *testing.T) {
 	text, err := os.ReadFile(manual)
 	if err != nil {

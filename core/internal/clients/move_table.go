@@ -33,7 +33,7 @@ type statePart struct {
 
 // moveTable lists everything that a client of the primary port can observe or set. A test fails for
 // a field of Client or session.Session that no row names, and for one that does not move as its row
-// says. docs/standalone.md describes the same for users.
+// says. docs/store/standalone.md describes the same for users.
 var moveTable = []statePart{
 	{what: "keys, their expiry, and function libraries: in the data log", fate: ofShard},
 	{what: "users and shared settings: in the configuration, see package shared", fate: ofShard},

@@ -3,7 +3,7 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The cluster has shards × (1 + replicas) + spares pods. Read docs/deployment.md before you change
+# The cluster has shards × (1 + replicas) + spares pods. Read docs/store/deployment.md before you change
 # these in a running cluster.
 shards: 3
 replicas: 1
@@ -52,7 +52,7 @@ backup:
   resources:
     requests: {cpu: 100m, memory: 128Mi}
 
-# Further settings of docs/settings.md, such as maxmemory-policy: allkeys-lru.
+# Further settings of docs/store/settings.md, such as maxmemory-policy: allkeys-lru.
 settings: {}
 
 storage:

@@ -27,7 +27,7 @@ Commands, each with its own --help:
 
 const usageEnd = `
   -h, --help      Show the common settings.
-  --help-all      Show all settings. They are also in docs/settings.md.
+  --help-all      Show all settings. They are also in docs/store/settings.md.
   -v, --version   Show the version.
 `
 

@@ -95,12 +95,13 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-var rewrite = flag.Bool("rewrite", false, "regenerate the reference in docs/settings.md")
+var rewrite = flag.Bool("rewrite", false, "regenerate the reference in docs/store/settings.md")
 
-// TestReferenceIsCurrent compares the part of docs/settings.md after the marker with the tables.
+// TestReferenceIsCurrent compares the part of docs/store/settings.md after the marker with the
+// tables.
 func TestReferenceIsCurrent(t *testing.T) {
 	const (
-		path    = "../../../docs/settings.md"
+		path    = "../../../docs/store/settings.md"
 		command = "go test ./internal/server/config -rewrite"
 		marker  = "<!-- The rest of this page is generated: " + command + " -->\n"
 	)

@@ -88,8 +88,8 @@ const (
 	conditionCount
 )
 
-// conditions has the name of each condition, and the text of docs/guarantees.md that tells users of
-// it. A condition that cannot be written there is a bug.
+// conditions has the name of each condition, and the text of docs/store/guarantees.md that tells
+// users of it. A condition that cannot be written there is a bug.
 var conditions = [conditionCount]struct{ name, line string }{
 	NoExpiryFloor:      {"format level 2", "| 3 | An expired key can return"},
 	UnpinnedKeys:       {"a key migrates below format level 4", "can expire at one end and be served at the other"},
@@ -127,7 +127,7 @@ var conditions = [conditionCount]struct{ name, line string }{
 	OutOfTime:  {name: "the run had no time left"},
 }
 
-// Texts of docs/guarantees.md on which several rows rest.
+// Texts of docs/store/guarantees.md on which several rows rest.
 const (
 	unsyncedLine = "| 4 | A failover and a power loss can take migrated keys"
 	restoreLine  = "| starting a directory's [backup or copy]"

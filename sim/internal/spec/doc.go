@@ -1,7 +1,7 @@
-// Package spec is docs/guarantees.md as code: what a cluster promises, and the only ways out of
-// those promises. It imports no protocol of core, so a rule of the product cannot become an excuse
-// for the product. Its inputs are a run's settings, its faults, what the simulated disks have kept,
-// what clients were shown, and the true clock.
+// Package spec is docs/store/guarantees.md as code: what a cluster promises, and the only ways out
+// of those promises. It imports no protocol of core, so a rule of the product cannot become an
+// excuse for the product. Its inputs are a run's settings, its faults, what the simulated disks
+// have kept, what clients were shown, and the true clock.
 //
 //	setup.go     whether a run is lossless, so that nothing may be lost
 //	loss.go      the table of allowed losses, each with its line in that page

@@ -40,8 +40,8 @@ type Version struct {
 const NeverImplied = math.MaxInt64
 
 // A Key has the versions of one key. A node that answers a command on the key must hold a live
-// version. For a single key, that rule covers promises 2, 4 and 5 of docs/guarantees.md, whether
-// the key reached the node by replication, migration or recovery.
+// version. For a single key, that rule covers promises 2, 4 and 5 of docs/store/guarantees.md,
+// whether the key reached the node by replication, migration or recovery.
 type Key struct {
 	// All has every version, oldest first.
 	All []*Version

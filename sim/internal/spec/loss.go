@@ -81,7 +81,7 @@ type Write struct {
 // A Rule is one way in which acknowledged writes may be lost.
 type Rule struct {
 	Name string
-	// Line is the text of docs/guarantees.md that allows it.
+	// Line is the text of docs/store/guarantees.md that allows it.
 	Line string
 	// applies is the condition, and covers says which writes may then be lost.
 	applies func(r *Recovery) bool

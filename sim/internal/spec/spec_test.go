@@ -18,7 +18,7 @@ func outside() *Oracle { return New(Setup{Unlabeled: true}) }
 // Each rule and each condition quotes the page, and each row of the page's tables of losses has a
 // rule.
 func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/guarantees.md")
+	page, err := os.ReadFile("../../../docs/store/guarantees.md")
 	if err != nil {
 		t.Fatal(err)
 	}

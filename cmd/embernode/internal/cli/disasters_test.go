@@ -18,7 +18,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// These tests follow the procedures of docs/recovery.md that need only new nodes and a backup.
+// These tests follow the procedures of docs/store/recovery.md that need only new nodes and a
+// backup.
 
 // fleet is a cluster whose nodes have one command line.
 type fleet struct {

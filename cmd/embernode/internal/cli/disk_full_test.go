@@ -54,8 +54,8 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// This is the procedure "Disks are full" of docs/recovery.md, on a shard whose two real disks have
-// the same size.
+// This is the procedure "Disks are full" of docs/store/recovery.md, on a shard whose two real disks
+// have the same size.
 func TestDeletingKeysFreesFullDisks(t *testing.T) {
 	t.Parallel()
 	longtest.External(t)

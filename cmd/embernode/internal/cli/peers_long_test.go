@@ -222,7 +222,7 @@ func TestPeersAOFIsLoaded(t *testing.T) {
 // shakeConfiguration returns a configuration of RedisShake from the manual, with other addresses.
 func shakeConfiguration(t *testing.T, number int, addresses ...string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../../docs/migrating.md")
+	page, err := os.ReadFile("../../../../docs/store/migrating.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,7 +230,8 @@ func shakeConfiguration(t *testing.T, number int, addresses ...string) string {
 	return strings.NewReplacer(addresses...).Replace(text)
 }
 
-// The configurations in docs/migrating.md move the keys of a live Redis to a cluster, and back.
+// The configurations in docs/store/migrating.md move the keys of a live Redis to a cluster, and
+// back.
 func TestRedisShake(t *testing.T) {
 	t.Parallel()
 	longtest.External(t, "redis-shake", "redis-server")

@@ -14,7 +14,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// recoveryPage runs the console blocks of docs/recovery.md in a shell. Only the names of the
+// recoveryPage runs the console blocks of docs/store/recovery.md in a shell. Only the names of the
 // page's machines and of their data directory are replaced.
 type recoveryPage struct {
 	t *testing.T
@@ -26,7 +26,7 @@ type recoveryPage struct {
 }
 
 func readRecoveryPage(t *testing.T, nodes []*nodetest.Process) *recoveryPage {
-	text, err := os.ReadFile("../../../../docs/recovery.md")
+	text, err := os.ReadFile("../../../../docs/store/recovery.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@
 {{- $excess := sub $running (include "ember.neededPods" .) }}
 {{- $last := printf "%s-%d" (include "ember.name" .) (sub $running 1) }}
 {{- if and (gt $excess 0) (ne (.Values.removePod | default "") $last) (not .Values.allowFewerPods) }}
-{{- fail (printf "this would remove %d pods: see Fewer pods in docs/deployment.md, and then set removePod=%s" $excess $last) }}
+{{- fail (printf "this would remove %d pods: see Fewer pods in docs/store/deployment.md, and then set removePod=%s" $excess $last) }}
 {{- end }}
 {{- if and .Values.standalone (or .Values.spares (eq (int .Values.replicas) 1)) }}
 {{- fail "standalone needs no spares, and replicas=2 or more to fail over (or 0 for one node)" }}

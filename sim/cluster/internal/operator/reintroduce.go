@@ -11,7 +11,7 @@ import (
 
 // Members that have moved find each other only through an address that one of them knows. The
 // scenarios keep one member at its address for that, but operators may remove that member. They
-// must then send CLUSTER MEET, as docs/cluster.md says.
+// must then send CLUSTER MEET, as docs/store/cluster.md says.
 
 // reintroduceAfter is how long the members have to find each other on their own.
 const reintroduceAfter = 10 * time.Second
