@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
@@ -26,7 +27,32 @@ func buildPatched(binary string, coverage []string) error {
 	if err != nil {
 		return err
 	}
-	return runBuild(build, "the tests")
+	return firstAlone(overlay.Stamp(build, buildFlags()), func() error { return runBuild(build, "the tests") })
+}
+
+// firstAlone calls build. Until a build has succeeded and created the stamp, it lets only one
+// process do so at a time, because go test starts several packages at once and each would compile
+// the same patched library.
+func firstAlone(stamp string, build func() error) error {
+	exists := func() bool {
+		_, err := os.Stat(stamp)
+		return err == nil
+	}
+	if exists() {
+		return build()
+	}
+	lock, err := os.Create(stamp + ".lock")
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if kernel.Lock(lock) != nil || exists() { // some file systems have no locks
+		_ = lock.Close()
+	}
+	if err := build(); err != nil {
+		return err
+	}
+	return os.WriteFile(stamp, nil, 0o644)
 }
 
 func runBuild(build *exec.Cmd, subject string) error {
@@ -48,13 +74,18 @@ func buildInfo() *debug.BuildInfo {
 	return &debug.BuildInfo{}
 }
 
-// buildFlags returns the flags with which this binary was built, as far as it can see them.
+// buildFlags returns the flags with which this binary was built, as far as it can see them. It
+// turns debug information off, which shortens the build, unless the user may want it. The
+// patched binary passes its own flags on to the programs, so that they share its library.
 func buildFlags() (flags []string) {
 	for _, setting := range buildInfo().Settings {
 		switch setting.Key {
 		case "-race", "-tags", "-gcflags", "-ldflags", "-trimpath":
 			flags = append(flags, setting.Key+"="+setting.Value)
 		}
+	}
+	if !kernel.Available() && os.Getenv(binaryVariable) == "" && flagValue(flags, "-gcflags") == "" {
+		flags = append(flags, "-gcflags=all=-dwarf=false")
 	}
 	return flags
 }

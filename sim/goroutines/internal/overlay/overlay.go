@@ -78,6 +78,18 @@ func (t *Toolchain) Command(verb string, args ...string) *exec.Cmd {
 	return command
 }
 
+// Stamp returns a path in the overlay's directory that is the same for all results of [Command]
+// which compile the same standard library into the same build cache. The flags are those of its
+// arguments that affect the library.
+func Stamp(command *exec.Cmd, flags []string) string {
+	index := command.Args[slices.Index(command.Args, "-overlay")+1]
+	settings := slices.Clone(flags)
+	for _, name := range []string{"GOCACHE", "GOFLAGS", "GOOS", "GOARCH", "CGO_ENABLED"} {
+		settings = append(settings, os.Getenv(name))
+	}
+	return index + "-built-" + digest(strings.Join(settings, "\n"))
+}
+
 // prepare writes the overlay to the user's cache directory.
 func (env *environment) prepare() (*Toolchain, error) {
 	root := env.GOROOT
