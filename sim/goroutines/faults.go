@@ -1,6 +1,7 @@
 package goroutines
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,7 +33,8 @@ var crashPoints = []string{files.CrashAtWrite, files.CrashAtName, files.CrashAtS
 //     to 8 ms and 2 s. The second is drawn only where the test also allows a [sim.FaultPause].
 //   - The point "preempt", under which goroutines yield to each other there more often. They yield
 //     with any mix, because each seed has its own schedule.
-//   - The point "sigterm", which sends that signal.
+//   - The point "sigterm", which sends that signal. Test.Allow sees it also as a [sim.FaultKill]
+//     that lasts for two seconds and the host's RestartDelay.
 func DefaultFaults() sim.FaultMix {
 	const always, half, third = random.Million, random.Million / 2, random.Million / 3
 	const ms, s = time.Millisecond, time.Second
@@ -78,7 +80,7 @@ func focusedFaults(r *random.Stream) (mix sim.FaultMix) {
 		if isBrief {
 			class.Every, class.Shortest, class.Longest = class.Every/brevity, class.Shortest/brevity, class.Longest/brevity
 		}
-		isPoint, ofDisk := class.Kind == sim.FaultPoint, strings.HasPrefix(class.Kind.String(), "disk-")
+		isPoint, ofDisk := class.Kind == sim.FaultPoint, isOfDisk(class.Kind)
 		class.Points = slices.DeleteFunc(class.Points, func(point string) bool { return point == pointTerminate && keepsHostsUp })
 		switch {
 		case focus == scheduling && isPoint, focus == storage && (ofDisk || class.Stream == aimedStream):
@@ -98,24 +100,13 @@ func focusedFaults(r *random.Stream) (mix sim.FaultMix) {
 // drawFaults adds a seed's faults to a plan that has its upgrades. Those stop hosts for the given
 // periods.
 func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) {
-	targets := sim.FaultTargets{Until: test.Duration}
-	for _, h := range test.Hosts {
-		targets.Hosts = append(targets.Hosts, h.Name)
-	}
-	if test.Allow != nil {
-		targets.Allow = func(f sim.Fault, earlier []sim.Fault) bool {
-			return test.allows(f, slices.Concat(earlier, overlapping(upgrades, f)))
-		}
-	}
-	mix := test.Faults
-	if mix == nil {
-		mix = focusedFaults(random.Derive(seed, "focus"))
-	}
-	if !slices.ContainsFunc(mix, func(c sim.FaultClass) bool { return c.Kind == sim.FaultPause }) {
-		mix = slices.DeleteFunc(slices.Clone(mix), func(c sim.FaultClass) bool { return c.Stream == pauseStream })
-	}
 	r := random.Derive(seed, "recoveries")
-	for _, f := range mix.Draw(seed, targets) {
+	allowed := slices.Clone(upgrades)
+	for _, f := range test.drawCandidates(seed) {
+		if !test.allows(f, allowed) {
+			continue
+		}
+		allowed = append(allowed, test.effect(f))
 		switch {
 		case f.Point == pointTerminate:
 			plan.Inputs = append(plan.Inputs, sim.Input{At: f.At, Host: f.Hosts[0], Args: []string{kernel.InputTerminate}})
@@ -125,11 +116,41 @@ func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) 
 			plan.Faults = append(plan.Faults, f)
 		}
 	}
-	first, found := test.aimAtFirstBoot(plan.Faults, r)
-	if found && test.allows(first, overlapping(slices.Concat(plan.Faults, upgrades), first)) {
+	if first, found := test.aimAtFirstBoot(plan.Faults, r); found && test.allows(first, allowed) {
 		plan.Faults = slices.Insert(plan.Faults, 0, first)
 	}
 }
+
+// drawCandidates returns the faults of a seed in order of time, before Test.Allow has seen them.
+func (test *Test) drawCandidates(seed uint64) (faults []sim.Fault) {
+	mix := test.Faults
+	if mix == nil {
+		mix = focusedFaults(random.Derive(seed, "focus"))
+	}
+	hasPauses := slices.ContainsFunc(mix, func(c sim.FaultClass) bool { return c.Kind == sim.FaultPause })
+	for _, class := range mix {
+		if hasPauses || class.Stream != pauseStream {
+			faults = append(faults, sim.FaultMix{class}.Draw(seed, test.targets(class.Kind))...)
+		}
+	}
+	slices.SortStableFunc(faults, func(a, b sim.Fault) int { return cmp.Compare(a.At, b.At) })
+	// SIGTERM shares a class with points that suit any host.
+	return slices.DeleteFunc(faults, func(f sim.Fault) bool { return f.Point == pointTerminate && test.host(f.Hosts[0]).InMemory })
+}
+
+// targets returns the hosts that a kind of fault may strike, and when.
+func (test *Test) targets(kind sim.FaultKind) sim.FaultTargets {
+	targets := sim.FaultTargets{Until: test.Duration}
+	needsDisk := kind.Down() || kind == sim.FaultRestart || isOfDisk(kind)
+	for _, h := range test.Hosts {
+		if !needsDisk || !h.InMemory {
+			targets.Hosts = append(targets.Hosts, h.Name)
+		}
+	}
+	return targets
+}
+
+func isOfDisk(kind sim.FaultKind) bool { return strings.HasPrefix(kind.String(), "disk-") }
 
 // aimAtFirstBoot returns, for half of the plans that have one, a copy of an aimed fault that begins
 // before the programs start. A first boot creates files that later ones only read.
@@ -152,14 +173,42 @@ func (test *Test) aimAtFirstBoot(faults []sim.Fault, r *random.Stream) (f sim.Fa
 
 func isAimed(f sim.Fault) bool { return f.Kind.Down() && slices.Contains(crashPoints, f.Point) }
 
-// allows applies Test.Allow. A program that must not be paused, for example because it trusts a
-// lease, must not have a goroutine paused either.
-func (test *Test) allows(f sim.Fault, overlapping []sim.Fault) bool {
+// allows applies Test.Allow to a fault and to its effect. A program that must not be paused, for
+// example because it trusts a lease, must not have a goroutine paused either.
+func (test *Test) allows(f sim.Fault, others []sim.Fault) bool {
 	if test.Allow == nil {
 		return true
 	}
-	pause := sim.Fault{At: f.At, For: f.For, Kind: sim.FaultPause, Hosts: f.Hosts}
-	return test.Allow(f, overlapping) && (f.Point != kernel.PointPause || test.Allow(pause, overlapping))
+	effect := test.effect(f)
+	if f.Point == kernel.PointPause {
+		effect = sim.Fault{At: f.At, For: f.For, Kind: sim.FaultPause, Hosts: f.Hosts}
+	}
+	others = overlapping(others, effect)
+	return test.Allow(f, others) && (effect.Kind == f.Kind || test.Allow(effect, others))
+}
+
+// shutdownTime is how long a program is assumed to take from SIGTERM to its exit.
+const shutdownTime = 2 * time.Second
+
+// effect returns a fault as Test.Allow must count it: SIGTERM is a kill that lasts until the host
+// has booted again.
+func (test *Test) effect(f sim.Fault) sim.Fault {
+	host := test.host(f.Hosts[0])
+	if f.Point != pointTerminate || host == nil {
+		return f
+	}
+	return sim.Fault{At: f.At, For: shutdownTime + host.restartDelay(), Kind: sim.FaultKill, Hosts: f.Hosts}
+}
+
+// effects returns the faults of a plan, with its SIGTERMs, as Test.Allow must count them.
+func (test *Test) effects(plan sim.Plan) []sim.Fault {
+	faults := slices.Clone(plan.Faults)
+	for _, in := range plan.Inputs {
+		if test.host(in.Host) != nil {
+			faults = append(faults, test.effect(sim.Fault{At: in.At, Point: pointTerminate, Hosts: []string{in.Host}}))
+		}
+	}
+	return faults
 }
 
 // overlapping returns the faults that are active at some time at which f is.
@@ -210,7 +259,7 @@ func (r *run) inject(from *sim.Host, text string) error {
 		return err
 	}
 	for _, name := range f.Hosts {
-		if !f.Kind.Network() && !r.test.hasHost(name) {
+		if !f.Kind.Network() && r.test.host(name) == nil {
 			return fmt.Errorf("%q is not in Test.Hosts", name)
 		}
 	}
@@ -219,7 +268,7 @@ func (r *run) inject(from *sim.Host, text string) error {
 	switch {
 	case !r.amidFaults:
 		from.Tracef("does not inject %s outside the phase of the faults", description)
-	case !r.test.allows(f, overlapping(r.faults, f)):
+	case !r.test.allows(f, r.faults):
 		from.Tracef("does not inject %s, which Test.Allow refuses", description)
 	default:
 		r.faults = append(r.faults, f)

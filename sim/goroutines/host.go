@@ -1,12 +1,14 @@
 package goroutines
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
@@ -42,6 +44,11 @@ type Host struct {
 	// boots share package variables, which survive a crash.
 	Isolated bool
 
+	// InMemory marks a host that keeps its data in memory, such as a stand-in for a message broker.
+	// A restart would lose what the real service keeps, so no drawn fault stops it, sends it
+	// SIGTERM or strikes its disk. It is still paused, and has the faults of networks and clocks.
+	InMemory bool
+
 	// Args is os.Args without its first element, which is Name.
 	Args []string
 	// Env is the environment of the process, as "key=value". It inherits nothing from the test.
@@ -65,6 +72,8 @@ type Host struct {
 // sharesGlobals reports whether the host's first release runs in the process of the test.
 func (h *Host) sharesGlobals() bool { return h.Main != nil && !h.Isolated }
 
+func (h *Host) restartDelay() time.Duration { return cmp.Or(h.Options.RestartDelay, time.Second) }
+
 // check also builds the host's packages, so that a mistake in one is reported before any run.
 func (h *Host) check() error {
 	switch {
@@ -75,6 +84,8 @@ func (h *Host) check() error {
 	case h.Main != nil && h.Isolated && kernel.Captures(h.Main):
 		return errors.New("is isolated, but its Main uses variables of the function around it, which its process does not have. " +
 			"Declare Main as a function of the package, and give it Args, Env or Files")
+	case h.InMemory && h.Upgrade != "":
+		return errors.New("is InMemory, but its Upgrade would restart it")
 	case h.MaxGoroutines < 0 || h.MaxDescriptors < 0:
 		return errors.New("has a negative limit")
 	case slices.ContainsFunc(slices.Concat(h.Args, h.Env), func(text string) bool { return strings.Contains(text, "\x00") }):

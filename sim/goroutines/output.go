@@ -44,7 +44,7 @@ type printedLine struct{ host, text string }
 // recordLine keeps a line for Test.Invariant and for the report of a stall.
 func (r *run) recordLine(h *sim.Host, text string) {
 	const kept, width = 4, 300
-	if r.test.Invariant != nil && r.test.hasHost(h.Name()) {
+	if r.test.Invariant != nil && r.test.host(h.Name()) != nil {
 		r.unchecked = append(r.unchecked, printedLine{h.Name(), text})
 	}
 	lines := append(r.lastLines[h.Name()], text[:min(len(text), width)])

@@ -139,7 +139,7 @@ func (r *run) runFaults(plan sim.Plan, end time.Duration) error {
 	if err := r.world.Load(plan); err != nil {
 		return err
 	}
-	r.faults, r.amidFaults = slices.Clone(plan.Faults), true
+	r.faults, r.amidFaults = r.test.effects(plan), true
 	r.world.Run(end)
 	r.amidFaults = false
 	if !r.world.Ended() {
@@ -196,7 +196,7 @@ func (r *run) addHost(name string, options sim.HostOptions, program func(h *sim.
 
 func (r *run) addServer(host Host) {
 	options := host.Options
-	options.RestartDelay = cmp.Or(options.RestartDelay, time.Second)
+	options.RestartDelay = host.restartDelay()
 	options.DiskLatency = cmp.Or(options.DiskLatency, time.Millisecond)
 	options.DiskJitter = cmp.Or(options.DiskJitter, time.Millisecond)
 	r.addHost(host.Name, options, host.program)

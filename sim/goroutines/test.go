@@ -191,8 +191,12 @@ func (test *Test) check() error {
 	return nil
 }
 
-func (test *Test) hasHost(name string) bool {
-	return slices.ContainsFunc(test.Hosts, func(h Host) bool { return h.Name == name })
+// host returns the element of Hosts with a name, or nil.
+func (test *Test) host(name string) *Host {
+	if i := slices.IndexFunc(test.Hosts, func(h Host) bool { return h.Name == name }); i >= 0 {
+		return &test.Hosts[i]
+	}
+	return nil
 }
 
 func (test *Test) clientNames() (names []string) {
