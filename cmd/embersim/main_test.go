@@ -26,12 +26,43 @@ func TestRunPrintsResultAndReproduceLine(t *testing.T) {
 		t.Fatalf("exit %d, stderr %q", code, errors)
 	}
 	for _, words := range []string{
-		"scenario    steady", "seed        7", "3 primaries", "0 failovers", "all judged", " 0 lost",
+		"scenario    steady", "seed        7", "3 primaries", "0 failovers", " 0 lost",
 		"embersim view --seed 7 ", "faults      none", "operations ", " MOVED", "hash ", "verdict     ok",
 		"reproduce   go run ./cmd/embersim run --seed 7 --scenario steady --nodes 3 --duration 2s\n",
 	} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output lacks %q:\n%s", words, out)
+		}
+	}
+}
+
+func TestOnlyVerboseListsTheChecks(t *testing.T) {
+	args := []string{"run", "--seed", "7", "--scenario", "steady", "--duration", "1s"}
+	if _, out, _ := execute(args...); !strings.HasPrefix(out, "verdict ") || line(out, "all judged") != "" {
+		t.Errorf("the report must begin with the verdict, and list no checks:\n%s", out)
+	}
+	if _, out, _ := execute(append(args, "--verbose")...); line(out, "all judged") == "" {
+		t.Errorf("--verbose lists no checks:\n%s", out)
+	}
+}
+
+func TestTheReportExplainsALossBeforeItCountsIt(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "run.sim")
+	_, strict, _ := execute("run", "--seed", "1", "--scenario", "async-failover", "--save", path)
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, bytes.Replace(text, []byte("lossless=true"), []byte("lossless=false"), 1), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	_, lenient, _ := execute("replay", path)
+	for out, want := range map[string]string{
+		strict:  "this run counts every lost write as a violation, although its settings or faults can lose some\nwrites ",
+		lenient: "this run has replication-ack async, so a failover may lose the latest writes\nwrites ",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the output lacks %q:\n%s", want, out)
 		}
 	}
 }

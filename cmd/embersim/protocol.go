@@ -100,7 +100,9 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simulator.Outcome, error)
 		outcome.Features = o.Result.Features()
 		outcome.Checks = cases(&o.Result.Audit)
 		outcome.Line = markedOutcome{o, o.Marks, outcome.Features, outcome.Checks}
-		outcome.Counts, outcome.Passed = func() []simulator.Count { return counts(o.Result) }, passed(o.Result)
+		outcome.Counts = func() []simulator.Count { return counts(o.Result) }
+		outcome.Details = func() []simulator.Count { return checkCounts(&o.Result.Audit) }
+		outcome.Passed = passed(o.Result)
 		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Timeline, o.Result.Cluster.Dump
 	}
 	return outcome, nil

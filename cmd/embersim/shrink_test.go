@@ -1,14 +1,20 @@
 package main
 
 import (
+	"bytes"
+	"compress/gzip"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/simulator"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/view"
 )
 
 // savedFailure saves a run in which nodes that own slots lose their keys, and returns its path.
@@ -41,6 +47,9 @@ func TestShrinkSavesMinimalRun(t *testing.T) {
 	if code, replay, _ := execute("replay", output); code != simulator.ExitViolation {
 		t.Errorf("the smaller run: exit %d\n%s", code, replay)
 	}
+	if story := pageMeta(t, output).Story; !strings.Contains(story, "crash hosts=") {
+		t.Errorf("the page of the smaller run does not open with the fault: %q", story)
+	}
 	if text, err := os.ReadFile(output); err != nil || !strings.HasPrefix(string(text), "# steady, seed 11, shrunk from 1 fault,") {
 		t.Errorf("%v, the file begins %.80q", err, text)
 	}
@@ -66,4 +75,28 @@ func TestScriptSize(t *testing.T) {
 	if got := fmt.Sprint(protocol{}.Size(&script)); got != "0 faults, 0 operations, 2 nodes, 1 client" {
 		t.Error(got)
 	}
+}
+
+// pageMeta writes the page of a saved run, and returns the description that the page holds.
+func pageMeta(t *testing.T, run string) view.Meta {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "run.html")
+	execute("view", run, "-o", path)
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	packed := regexp.MustCompile(`packedRun = "([^"]*)"`).FindSubmatch(page)
+	if packed == nil {
+		t.Fatal("the page holds no run")
+	}
+	text, err := gzip.NewReader(base64.NewDecoder(base64.URLEncoding, bytes.NewReader(packed[1])))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var content struct{ Meta view.Meta }
+	if err := json.NewDecoder(text).Decode(&content); err != nil {
+		t.Fatal(err)
+	}
+	return content.Meta
 }

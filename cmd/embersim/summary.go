@@ -1,28 +1,59 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// counts returns the statistics of a run.
+// counts returns the statistics of a run. What the run may lose comes before what it has lost.
 func counts(r *cluster.Result) []simulator.Count {
 	ops, audit := r.Operations, &r.Audit
-	lines := []simulator.Count{
+	return []simulator.Count{
 		{Name: "cluster", Text: fmt.Sprintf("%s, %s moved in %s",
 			plural(r.Changes.Failovers, "failover"), plural(r.Changes.SlotsMoved, "slot"), plural(r.Changes.Migrations, "migration"))},
-		{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d unknown", ops.OK, ops.Failed, ops.Unknown)},
+		{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d without a reply", ops.OK, ops.Failed, ops.Unknown)},
 		{Name: "redirects", Text: fmt.Sprintf("%d MOVED, %d ASK", r.Redirects.Moved, r.Redirects.Ask)},
-		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},
+		{Name: "promise", Text: promise(r)},
 		{Name: "writes", Text: fmt.Sprintf("%d acknowledged, %d lost%s", audit.Acknowledged, audit.Lost.Total(), reasons(audit.Lost))},
-		{Name: "promise", Text: promise(audit)},
+		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},
+		{Name: "porcupine", Text: linearizabilityVerdict(r)},
 	}
+}
+
+// linearizabilityVerdict says what the checker has found.
+func linearizabilityVerdict(r *cluster.Result) string {
+	switch {
+	case r.Judgement == nil:
+		return "not run"
+	case r.Judgement.Verdict == linearizability.Illegal:
+		return "not linearizable"
+	case r.Judgement.Verdict == linearizability.Undecided:
+		return "undecided"
+	case r.Audit.Lost.Total() > 0:
+		return "linearizable, apart from the lost writes"
+	case excusesHistory(&r.Audit):
+		return "linearizable, apart from what the guarantees allow"
+	}
+	return "linearizable"
+}
+
+// excusesHistory reports whether the check of linearizability had to let a case pass, as it does
+// for a key that was evicted.
+func excusesHistory(audit *cluster.Audit) bool {
+	return slices.ContainsFunc(audit.Checks, func(c cluster.CheckCount) bool {
+		return c.Check == "linearizability" && c.Excused.Total() > 0
+	})
+}
+
+// checkCounts returns how many cases each check has excused and judged.
+func checkCounts(audit *cluster.Audit) []simulator.Count {
+	var lines []simulator.Count
 	var judged []string
 	for _, check := range audit.Checks {
 		if excused := check.Excused.Total(); excused == 0 {
@@ -46,13 +77,27 @@ var allowedLosses = map[string]string{
 	"replication-ack async": "a failover may lose the latest writes",
 }
 
-// promise says which acknowledged writes a run may lose.
-func promise(audit *cluster.Audit) string {
-	if audit.Outside == "" {
+// promise says which acknowledged writes a run may lose. Audit.Outside has only the first reason, so
+// it adds asynchronous replication, which is the likeliest to cause a loss.
+func promise(r *cluster.Result) string {
+	const async = "replication-ack async"
+	config, reason := &r.Cluster.Config, r.Audit.Outside
+	switch {
+	case reason == "":
 		return "no acknowledged write may be lost"
+	case config.Lossless:
+		return "this run counts every lost write as a violation, although its settings or faults can lose some"
+	case config.Async && reason != async:
+		return explainLoss(reason) + "; " + explainLoss(async)
 	}
-	loss := cmp.Or(allowedLosses[audit.Outside], "writes may be lost as the guarantees allow")
-	return fmt.Sprintf("%s (%s)", loss, audit.Outside)
+	return explainLoss(reason)
+}
+
+func explainLoss(reason string) string {
+	if loss, isSetting := allowedLosses[reason]; isSetting {
+		return fmt.Sprintf("this run has %s, so %s", reason, loss)
+	}
+	return "this run may lose writes as the guarantees allow, because it includes: " + reason
 }
 
 // cases returns what the checks have judged and excused. The run itself is the one case of
@@ -73,10 +118,10 @@ func passed(r *cluster.Result) string {
 	switch {
 	case r.Cluster.Config.Unchecked:
 		return "the cluster recovered; this scenario does not check the history"
-	case r.Audit.Excused.Total()+r.Audit.Lost.Total() > 0:
-		return "linearizable but for the exceptions above, which the guarantees allow; the cluster recovered"
+	case r.Audit.Lost.Total() > 0:
+		return "the cluster recovered; the settings or faults of this run can lose writes, and it lost only those"
 	}
-	return "the history is linearizable, every invariant held, and the cluster recovered"
+	return "no acknowledged write was lost, every check passed, and the cluster recovered"
 }
 
 func reasons(tally cluster.Tally) string {

@@ -23,7 +23,11 @@ func (s *Session) Demonstrate(settings Settings, output string) error {
 			continue
 		}
 		fmt.Fprintf(s.Out, "Seed %d fails after %d events. This is all that the failure needs:\n\n", seed, outcome.Events)
-		return (&shrinkCommand{Seed: &seed, Settings: settings, Output: output}).Run(s)
+		if err := (&shrinkCommand{Seed: &seed, Settings: settings, Output: output}).Run(s); err != nil {
+			return err
+		}
+		fmt.Fprintf(s.Out, "%s view %s\n", s.invocation(), output)
+		return nil
 	}
 	return fmt.Errorf("none of %d seeds of %s fails", seeds, scenario.Name)
 }

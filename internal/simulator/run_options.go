@@ -15,10 +15,11 @@ import (
 
 // runOptions are the flags that control how a run is checked, traced and printed.
 type runOptions struct {
-	Check  bool   `help:"Run twice and compare the runs event by event."`
-	Trace  string `help:"Write a line per event to this file, or to standard output if FILE is -." placeholder:"FILE"`
-	Hashes bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
-	JSON   bool   `help:"Print one JSON object instead of text." name:"json"`
+	Check   bool   `help:"Run twice and compare the runs event by event."`
+	Trace   string `help:"Write a line per event to this file, or to standard output if FILE is -." placeholder:"FILE"`
+	Hashes  bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
+	JSON    bool   `help:"Print one JSON object instead of text." name:"json"`
+	Verbose bool   `help:"Also print how many cases each check has judged or excused, if the checks count them."`
 }
 
 // runFunc executes a run. Every call executes the same run.
@@ -96,7 +97,7 @@ func (o *runOptions) report(s *Session, outcome *Outcome, summary, reproduce str
 		}
 		return json.NewEncoder(s.Out).Encode(outcome.Object)
 	}
-	printOutcome(s.Out, outcome, summary, reproduce)
+	o.print(s.Out, outcome, summary, reproduce)
 	return nil
 }
 
@@ -124,39 +125,44 @@ func openTrace(path string, stdout io.Writer) (io.Writer, func() error, error) {
 	}, nil
 }
 
-// printOutcome prints an outcome as text.
-func printOutcome(w io.Writer, o *Outcome, summary, reproduce string) {
-	row := func(name, format string, args ...any) {
-		fmt.Fprintf(w, "%-12s%s\n", name, fmt.Sprintf(format, args...))
-	}
-	row("scenario", "%s: %s", o.Scenario, summary)
-	row("seed", "%d", o.Seed)
-	for i, line := range o.Setting {
-		row([]string{"setting", ""}[min(i, 1)], "%s", line)
-	}
-	row("faults", "%s", describeFaults(o.Faults))
-	for _, line := range o.Absent {
-		row("", "%s", line)
-	}
-	if o.Counts != nil {
-		for _, count := range o.Counts() {
-			row(count.Name, "%s", count.Text)
+// print prints an outcome as text. The verdict and its cause come first.
+func (o *runOptions) print(w io.Writer, outcome *Outcome, summary, reproduce string) {
+	rows := func(name string, lines ...string) {
+		for _, line := range lines {
+			fmt.Fprintf(w, "%-12s%s\n", name, line)
+			name = ""
 		}
 	}
-	for i, line := range o.Findings {
-		row([]string{"findings", ""}[min(i, 1)], "%s", line)
+	counts := func(list func() []Count) {
+		if list == nil {
+			return
+		}
+		for _, count := range list() {
+			rows(count.Name, count.Text)
+		}
 	}
-	row("events", "%d, hash %s", o.Events, o.Hash)
-	row("time", "%v virtual in %v, %.0f times real time", o.VirtualTime.Round(time.Millisecond), o.WallTime.Round(time.Millisecond),
-		float64(o.VirtualTime)/float64(max(o.WallTime, 1)))
-	row("verdict", "%s", o.Verdict)
-	if o.Verdict == sim.OK && o.Passed != "" {
-		row("", "%s", o.Passed)
+	rows("verdict", string(outcome.Verdict))
+	if outcome.Verdict == sim.OK && outcome.Passed != "" {
+		rows("", outcome.Passed)
 	}
-	if o.Detail != "" {
-		fmt.Fprintf(w, "\n%s\n\n", indent(o.Detail))
+	if outcome.Detail != "" {
+		fmt.Fprintf(w, "\n%s\n\n", indent(outcome.Detail))
 	}
-	row("reproduce", "%s", reproduce)
+	rows("scenario", outcome.Scenario+": "+summary)
+	rows("seed", fmt.Sprint(outcome.Seed))
+	rows("setting", outcome.Setting...)
+	rows("faults", describeFaults(outcome.Faults))
+	rows("", outcome.Absent...)
+	counts(outcome.Counts)
+	if o.Verbose {
+		counts(outcome.Details)
+	}
+	rows("findings", outcome.Findings...)
+	rows("events", fmt.Sprintf("%d, hash %s", outcome.Events, outcome.Hash))
+	virtual, wall := outcome.VirtualTime, outcome.WallTime
+	speed := float64(virtual) / float64(max(wall, 1))
+	rows("time", fmt.Sprintf("%v virtual in %v, %.0f times real time", virtual.Round(time.Millisecond), wall.Round(time.Millisecond), speed))
+	rows("reproduce", reproduce)
 }
 
 func indent(text string) string {

@@ -125,6 +125,8 @@ type Outcome struct {
 
 	// Counts returns the run's statistics.
 	Counts func() []Count
+	// Details returns the statistics that only --verbose prints. It may be nil.
+	Details func() []Count
 	// Meta returns the metadata for the run's page, without Title and Lines.
 	Meta func() (view.Meta, error)
 	// Timeline describes the run in chronological order. It is meant for short runs.

@@ -251,7 +251,7 @@ func TestInterruptedShrinkSavesSmallestRun(t *testing.T) {
 func TestTraceToADashGoesToStandardOutput(t *testing.T) {
 	t.Chdir(t.TempDir())
 	code, out, errors := execute(failing, "run", "--seed", "2", "--trace", "-")
-	if code != ExitOK || !strings.HasPrefix(out, "an event\nscenario") {
+	if code != ExitOK || !strings.HasPrefix(out, "an event\nverdict") {
 		t.Errorf("exit code %d, output %q, errors %q; want the trace and then the outcome", code, out, errors)
 	}
 	code, out, errors = execute(failing, "run", "--seed", "2", "--trace", "-", "--json")

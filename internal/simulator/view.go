@@ -44,7 +44,12 @@ func (c *viewCommand) Run(s *Session) error {
 type describedRun struct {
 	outcome            *Outcome
 	summary, reproduce string
+	// short is set for a saved run that is small enough to read line by line.
+	short bool
 }
+
+// shortPlan is the most faults and inputs that a short run has.
+const shortPlan = 50
 
 // execute runs the saved file or the seed.
 func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
@@ -54,7 +59,8 @@ func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
 			return describedRun{}, err
 		}
 		outcome, err := s.simulator.Protocol.Replay(script, watch)
-		return describedRun{outcome, "replay of " + c.File, s.replayLine(c.File)}, err
+		short := len(script.Plan.Faults)+len(script.Plan.Inputs) <= shortPlan
+		return describedRun{outcome: outcome, summary: "replay of " + c.File, reproduce: s.replayLine(c.File), short: short}, err
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {
@@ -68,7 +74,7 @@ func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
 		c.Seed = &seed
 	}
 	outcome, err := scenario.Run(*c.Seed, watch)
-	return describedRun{outcome, scenario.Summary, s.reproduce(c.Settings, *c.Seed)}, err
+	return describedRun{outcome: outcome, summary: scenario.Summary, reproduce: s.reproduce(c.Settings, *c.Seed)}, err
 }
 
 // meta describes the run as `embersim run` does.
@@ -79,8 +85,13 @@ func (r describedRun) meta() (view.Meta, error) {
 	}
 	meta.Title = fmt.Sprintf("%s, seed %d", r.outcome.Scenario, r.outcome.Seed)
 	o := r.outcome
+	if r.short && meta.Failure != nil {
+		// The page then opens with the whole run, because a failure's cause may be long before it.
+		meta.Story = o.Timeline()
+	}
 	meta.Lines = []string{
-		"scenario: " + r.summary, "verdict: " + o.describeVerdict(), "setting: " + strings.Join(o.Setting, "; "), "faults: " + describeFaults(o.Faults),
+		"verdict: " + o.describeVerdict(), "scenario: " + r.summary,
+		"setting: " + strings.Join(o.Setting, "; "), "faults: " + describeFaults(o.Faults),
 	}
 	for _, count := range o.Counts() {
 		meta.Lines = append(meta.Lines, count.Name+": "+count.Text)

@@ -87,7 +87,7 @@ func TestCommands(t *testing.T) {
 		{"sweep --seeds 1..4 --scenario stormy --faults reset=1000h,loss=1s", 0, "a requested fault never occurred: no reset: the first one would start at "},
 		{"run --seed 4 --check", 0, "setting     1 host, 4 operations\nfaults      1 × pause\n"},
 		{"run --seed 4 --faults pause=off", 0, "faults      none\n"},
-		{"run --seed 5 --scenario dry", 0, "verdict     ok\nreproduce   go run ./sim/program run --seed 5 --scenario dry\n"},
+		{"run --seed 5 --scenario dry", 0, "\nreproduce   go run ./sim/program run --seed 5 --scenario dry\n"},
 		{"sweep --seeds 1..4", 2, "seed 1: violation\n  violation at 2m0s, event 4: the lamp is on\n"},
 		{"run --seed 5 --save " + saved, 2, "verdict     violation\n"},
 		{"shrink " + saved + " -o " + small, 0, "          0s  input lamp on\n        2m0s  violation: rain\n"},

@@ -14,10 +14,14 @@ func describe(config *cluster.Config) []string {
 	for _, client := range config.Clients {
 		depth = max(depth, client.Depth)
 	}
-	return []string{
-		describeNodes(config),
-		fmt.Sprintf("%d clients with up to %d operations in flight, for %v", len(config.Clients), depth, config.Chaos),
+	clients := fmt.Sprint(len(config.Clients), " clients")
+	if len(config.Clients) == 1 {
+		clients = "1 client"
 	}
+	if depth > 1 {
+		clients += fmt.Sprintf(" with up to %d operations in flight", depth)
+	}
+	return []string{describeNodes(config), fmt.Sprintf("%s, for %v", clients, config.Chaos)}
 }
 
 // describeNodes says how the nodes are arranged at the start, and how they keep their data.
