@@ -266,7 +266,7 @@ var dependencies = []row{
 	// Commands and tools.
 	{packages: "cmd/embersim", ours: []string{
 		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",
-		"internal/simulator"}},
+		"internal/simulator", "linearizability"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
