@@ -15,12 +15,16 @@ const s = time.Second
 
 func outside() *Oracle { return New(Setup{Unlabeled: true}) }
 
-// Each rule and each condition quotes the page, and each row of the page's tables of losses has a
-// rule.
+// Each rule and each condition quotes one of the two pages, and each row of their tables of losses
+// has a rule.
 func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/store/guarantees.md")
-	if err != nil {
-		t.Fatal(err)
+	var page []byte
+	for _, name := range []string{"guarantees.md", "guarantees-details.md"} {
+		part, err := os.ReadFile("../../../docs/store/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = append(page, part...)
 	}
 	text := strings.Join(strings.Fields(string(page)), " ")
 	for _, rule := range rules {
