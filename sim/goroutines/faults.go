@@ -35,6 +35,8 @@ var crashPoints = []string{files.CrashAtWrite, files.CrashAtName, files.CrashAtS
 //     with any mix, because each seed has its own schedule.
 //   - The point "sigterm", which sends that signal. Test.Allow sees it also as a [sim.FaultKill]
 //     that lasts for two seconds and the host's RestartDelay.
+//   - For a host from [Postgres], the points "overlap-transactions", "slow-statements",
+//     "break-before-commit" and "break-after-commit".
 func DefaultFaults() sim.FaultMix {
 	const always, half, third = random.Million, random.Million / 2, random.Million / 3
 	const ms, s = time.Millisecond, time.Second
@@ -45,6 +47,7 @@ func DefaultFaults() sim.FaultMix {
 		}
 	}
 	mix := sim.DefaultFaultMix().Without(sim.FaultCorrupt, sim.FaultUpgrade, sim.FaultDiskReadError, sim.FaultDiskSyncError)
+	mix = append(mix, postgresFaults()...)
 	return append(mix,
 		sim.PointClass(kernel.PointPreempt, pointTerminate),
 		aimed(sim.FaultCrash),
@@ -130,7 +133,7 @@ func (test *Test) drawCandidates(seed uint64) (faults []sim.Fault) {
 	hasPauses := slices.ContainsFunc(mix, func(c sim.FaultClass) bool { return c.Kind == sim.FaultPause })
 	for _, class := range mix {
 		if hasPauses || class.Stream != pauseStream {
-			faults = append(faults, sim.FaultMix{class}.Draw(seed, test.targets(class.Kind))...)
+			faults = append(faults, sim.FaultMix{class}.Draw(seed, test.targets(class))...)
 		}
 	}
 	slices.SortStableFunc(faults, func(a, b sim.Fault) int { return cmp.Compare(a.At, b.At) })
@@ -138,12 +141,12 @@ func (test *Test) drawCandidates(seed uint64) (faults []sim.Fault) {
 	return slices.DeleteFunc(faults, func(f sim.Fault) bool { return f.Point == pointTerminate && test.host(f.Hosts[0]).InMemory })
 }
 
-// targets returns the hosts that a kind of fault may strike, and when.
-func (test *Test) targets(kind sim.FaultKind) sim.FaultTargets {
-	targets := sim.FaultTargets{Until: test.Duration}
+// targets returns the hosts that a class of faults may strike, and when.
+func (test *Test) targets(class sim.FaultClass) sim.FaultTargets {
+	targets, kind := sim.FaultTargets{Until: test.Duration}, class.Kind
 	needsDisk := kind.Down() || kind == sim.FaultRestart || isOfDisk(kind)
 	for _, h := range test.Hosts {
-		if !needsDisk || !h.InMemory {
+		if lacksDisk := needsDisk && h.InMemory; !lacksDisk && suits(class, &h) {
 			targets.Hosts = append(targets.Hosts, h.Name)
 		}
 	}

@@ -67,6 +67,8 @@ type Host struct {
 	// Options sets the address, the clocks and the disk. RestartDelay defaults to one second, and
 	// DiskLatency and DiskJitter to one millisecond.
 	Options sim.HostOptions
+
+	postgres *postgresHost
 }
 
 // sharesGlobals reports whether the host's first release runs in the process of the test.
@@ -77,6 +79,8 @@ func (h *Host) restartDelay() time.Duration { return cmp.Or(h.Options.RestartDel
 // check also builds the host's packages, so that a mistake in one is reported before any run.
 func (h *Host) check() error {
 	switch {
+	case h.postgres != nil:
+		return h.checkPostgres()
 	case h.Main == nil && h.Package == "":
 		return errors.New("has no Main and no Package")
 	case h.Main != nil && h.Package != "":

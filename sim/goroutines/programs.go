@@ -30,12 +30,26 @@ func executable(pkg string, isolated bool) (string, error) {
 	if pkg == "" && !isolated {
 		return "", nil
 	}
+	if pkg == "" {
+		return os.Executable()
+	}
+	return buildOnce(pkg, func(path string) error {
+		if os.Getenv(containedVariable) != "" {
+			return requestProgram(pkg, path)
+		}
+		return buildProgram(pkg, path)
+	})
+}
+
+// buildOnce returns the path at which this test binary keeps what the key identifies. It calls
+// build if nothing is there yet.
+func buildOnce(key string, build func(path string) error) (string, error) {
 	tests, err := os.Executable()
-	if pkg == "" || err != nil {
-		return tests, err
+	if err != nil {
+		return "", err
 	}
 	programs := tests + programsSuffix
-	path := filepath.Join(programs, fmt.Sprintf("%.8x", sha256.Sum256([]byte(pkg))))
+	path := filepath.Join(programs, fmt.Sprintf("%.8x", sha256.Sum256([]byte(key))))
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
@@ -55,10 +69,7 @@ func executable(pkg string, isolated bool) (string, error) {
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
-	if os.Getenv(containedVariable) != "" {
-		return path, requestProgram(pkg, path)
-	}
-	return path, buildProgram(pkg, path)
+	return path, build(path)
 }
 
 // buildProgram builds a main package with the overlay.

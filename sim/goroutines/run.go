@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -30,6 +31,8 @@ type run struct {
 
 	world  *sim.World
 	kernel *kernel.Kernel
+	// databases has the programs of the hosts from Postgres.
+	databases []*postgres.Program
 	// testLog is what package testing has printed during the current event.
 	testLog strings.Builder
 	// history is nil until the first operation.
@@ -100,7 +103,9 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	r.world = sim.New(config)
 	r.addChecks()
 	for _, h := range r.test.Hosts {
-		r.addServer(h)
+		if err := r.addServer(h); err != nil {
+			return nil, err
+		}
 	}
 	if r.test.Prepare != nil {
 		r.retry(preparerName, "preparation", "Prepare", r.test.Prepare)
@@ -179,12 +184,15 @@ func (r *run) runCleanups() {
 }
 
 // close ends the processes of the hosts.
-func (r *run) close() error {
+func (r *run) close() (err error) {
 	r.kernel.Close()
-	if directory := coverageDirectory(); directory != "" {
-		return markCounters(directory)
+	for _, database := range r.databases {
+		err = errors.Join(err, database.Close())
 	}
-	return nil
+	if directory := coverageDirectory(); directory != "" {
+		err = errors.Join(err, markCounters(directory))
+	}
+	return err
 }
 
 func (r *run) addHost(name string, options sim.HostOptions, program func(h *sim.Host) kernel.Program) {
@@ -194,12 +202,16 @@ func (r *run) addHost(name string, options sim.HostOptions, program func(h *sim.
 	}), options)
 }
 
-func (r *run) addServer(host Host) {
+func (r *run) addServer(host Host) error {
 	options := host.Options
 	options.RestartDelay = host.restartDelay()
 	options.DiskLatency = cmp.Or(options.DiskLatency, time.Millisecond)
 	options.DiskJitter = cmp.Or(options.DiskJitter, time.Millisecond)
+	if host.postgres != nil {
+		return r.addPostgres(host, options)
+	}
 	r.addHost(host.Name, options, host.program)
+	return nil
 }
 
 func (r *run) addClient(name string, mostInputs int) {

@@ -80,6 +80,9 @@ func (r *run) awaitSoundHosts(healed time.Duration) {
 }
 
 func (r *run) findDefect(host Host, healed time.Duration) *defect {
+	if host.postgres != nil {
+		return nil
+	}
 	h := r.world.Host(host.Name)
 	s := r.kernel.Inspect(h)
 	// Some servers block their main function on purpose, so it counts only if they do nothing else.

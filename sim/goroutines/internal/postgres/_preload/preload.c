@@ -1,0 +1,282 @@
+// This library runs inside PostgreSQL, by LD_PRELOAD. It lets each backend run only when the relay
+// says so, and gives it the clock, the random numbers and the process IDs of the simulation.
+//
+// A backend reports to the relay in lines, which backend.go describes. Times are in microseconds.
+
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+// REAL is the function of the C library that this file replaces.
+#define REAL(name) ({ static __typeof__(&name) next; next ? next : (next = dlsym(RTLD_NEXT, #name)); })
+
+// PostgreSQL exports these to its extensions. Declaring them here spares the user its headers.
+enum { XACT_EVENT_COMMIT = 0, XACT_EVENT_PRE_COMMIT = 5 };
+void RegisterXactCallback(void (*callback)(int, void *), void *argument);
+uint32_t GetTopTransactionIdIfAny(void);
+bool IsTransactionState(void);
+void ProcessInterrupts(void);
+uintptr_t pg_blocking_pids(void *call);
+uintptr_t DirectFunctionCall1Coll(uintptr_t (*function)(void *), uint32_t collation, uintptr_t argument);
+
+static const long long NEVER = INT64_MAX, SECOND = 1000000;
+
+// control is the socket to the relay. Only a backend has one.
+static int control = -1;
+// now is the monotonic clock, and wall_offset its distance from Unix time.
+static long long now, wall_offset, alarm_at = INT64_MAX;
+static int explains, terminates;
+static uint64_t random_state;
+
+// The children of the postmaster get process IDs from FIRST_ID on, which is above any real one.
+// Backends have their own range, so that their IDs are the same with any release of PostgreSQL.
+enum { FIRST_ID = 5000000, FIRST_BACKEND = 100, MOST_CHILDREN = 1 << 20 };
+static pid_t *real_ids; // shared by all processes
+static pid_t own_id;    // 0 in the postmaster
+static int auxiliaries, backends;
+static bool has_accepted;
+
+__attribute__((constructor)) static void begin(void) {
+	random_state = strtoull(getenv("SIM_SEED"), NULL, 10);
+	wall_offset = strtoll(getenv("SIM_WALL"), NULL, 10);
+	real_ids = mmap(NULL, MOST_CHILDREN * sizeof(pid_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (real_ids == MAP_FAILED) abort();
+}
+
+__attribute__((destructor)) static void end(void) {
+	if (control >= 0) dprintf(control, "exits %lld\n", now);
+}
+
+// Turns
+
+// end_turn waits for the next turn. Signals stay pending until then, so that a commit cannot start
+// two other backends at once.
+static void end_turn(const char *reason, long long deadline) {
+	sigset_t held, before;
+	sigfillset(&held);
+	sigdelset(&held, SIGQUIT);
+	sigprocmask(SIG_BLOCK, &held, &before);
+
+	char line[128] = {0};
+	int length = snprintf(line, sizeof line, "%s %lld %lld\n", reason, now, deadline);
+	if (write(control, line, length) != length || (length = read(control, line, sizeof line - 1)) <= 0) _exit(2);
+	line[length] = 0;
+	if (sscanf(line, "%lld %lld %d %d", &now, &wall_offset, &explains, &terminates) != 4) abort();
+
+	if (now >= alarm_at) {
+		alarm_at = NEVER;
+		raise(SIGALRM);
+	}
+	if (terminates) raise(SIGTERM);
+	sigprocmask(SIG_SETMASK, &before, NULL);
+}
+
+static void report_blockers(void) {
+	if (!explains || !IsTransactionState()) return;
+	// This is how PostgreSQL stores an array of integers, also on disk.
+	struct {
+		int32_t size, dimensions, offset, type, length, first_index, ids[];
+	} *array = (void *)DirectFunctionCall1Coll(pg_blocking_pids, 0, own_id);
+	for (int i = 0; array->dimensions == 1 && i < array->length; i++) dprintf(control, "blocker %d\n", array->ids[i]);
+}
+
+// A backend waits here for its client, for a lock and in pg_sleep.
+int epoll_wait(int set, struct epoll_event *events, int most, int timeout) {
+	if (control < 0) {
+		// The background writers would wake on real time, and could then disturb a backend.
+		bool is_periodic = own_id != 0 && timeout > 1000;
+		return REAL(epoll_wait)(set, events, most, is_periodic ? -1 : timeout);
+	}
+	long long deadline = timeout < 0 ? NEVER : now + timeout * 1000LL;
+	for (;;) {
+		int ready = REAL(epoll_wait)(set, events, most, 0);
+		if (ready != 0 || now >= deadline) return ready;
+		report_blockers();
+		end_turn("waits", deadline < alarm_at ? deadline : alarm_at);
+	}
+}
+
+// The relay reads throughout a turn, so a full socket must not end one.
+ssize_t send(int socket, const void *data, size_t length, int flags) {
+	for (;;) {
+		ssize_t sent = REAL(send)(socket, data, length, flags);
+		if (control < 0 || sent >= 0 || errno != EAGAIN) return sent;
+		poll(&(struct pollfd){.fd = socket, .events = POLLOUT}, 1, -1);
+	}
+}
+
+static void observe_transaction(int event, void *unused) {
+	bool has_written = GetTopTransactionIdIfAny() != 0;
+	if (has_written && event == XACT_EVENT_PRE_COMMIT) {
+		end_turn("commits", NEVER);
+		if (terminates) ProcessInterrupts();
+	}
+	if (has_written && event == XACT_EVENT_COMMIT) dprintf(control, "committed\n");
+}
+
+// Processes
+
+int accept(int listener, __SOCKADDR_ARG address, socklen_t *length) {
+	has_accepted = true;
+	return REAL(accept)(listener, address, length);
+}
+
+static void become_backend(void) {
+	struct sockaddr_un relay = {.sun_family = AF_UNIX, .sun_path = "control"};
+	int connection = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (REAL(connect)(connection, (struct sockaddr *)&relay, sizeof relay) != 0) _exit(2);
+	control = connection;
+	// Virtual time stands still during a turn, so no timeout ends an endless statement.
+	setrlimit(RLIMIT_CPU, &(struct rlimit){60, 61});
+	setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
+	RegisterXactCallback(observe_transaction, NULL);
+	dprintf(control, "is %d\n", own_id);
+	end_turn("waits", NEVER);
+}
+
+pid_t fork(void) {
+	bool is_backend = has_accepted;
+	has_accepted = false;
+	int index = is_backend ? FIRST_BACKEND + ++backends : ++auxiliaries;
+	if (index >= MOST_CHILDREN || auxiliaries >= FIRST_BACKEND) abort();
+	pid_t child = REAL(fork)();
+	if (child < 0) return child;
+	// Either side may need the entry first.
+	real_ids[index] = child != 0 ? child : REAL(getpid)();
+	if (child != 0) return FIRST_ID + index;
+	own_id = FIRST_ID + index;
+	random_state ^= index * 0xd1b54a32d192ed03;
+	if (is_backend) become_backend();
+	return 0;
+}
+
+pid_t getpid(void) { return own_id != 0 ? own_id : REAL(getpid)(); }
+
+// The postmaster always waits for any child.
+pid_t waitpid(pid_t any, int *status, int options) {
+	pid_t child = REAL(waitpid)(any, status, options);
+	for (int index = FIRST_BACKEND + backends; child > 0 && index > 0; index--) {
+		if (real_ids[index] == child) {
+			real_ids[index] = 0;
+			return FIRST_ID + index;
+		}
+	}
+	return child;
+}
+
+// Backends wake each other with signals: when a lock is free, for NOTIFY and to cancel a statement.
+int kill(pid_t target, int signal) {
+	int index = abs(target) - FIRST_ID; // a negative target is a process group
+	if (index <= 0 || index >= MOST_CHILDREN) return REAL(kill)(target, signal);
+	pid_t id = real_ids[index];
+	if (id == 0) {
+		errno = ESRCH;
+		return -1;
+	}
+	if (control >= 0 && signal != 0 && abs(target) != own_id) {
+		if (index < FIRST_BACKEND) return 0; // see epoll_wait
+		dprintf(control, "signals %d\n", abs(target));
+	}
+	return REAL(kill)(target < 0 ? -id : id, signal);
+}
+
+// Clocks
+
+// A backend's clock advances with each reading, so that two are never equal. The other processes
+// keep the time at which the server started.
+static long long read_clock(void) { return control >= 0 ? now++ : now; }
+
+int gettimeofday(struct timeval *restrict result, void *restrict zone) {
+	long long wall = read_clock() + wall_offset;
+	*result = (struct timeval){wall / SECOND, wall % SECOND};
+	return 0;
+}
+
+time_t time(time_t *result) {
+	time_t seconds = (now + wall_offset) / SECOND;
+	if (result != NULL) *result = seconds;
+	return seconds;
+}
+
+int clock_gettime(clockid_t clock, struct timespec *result) {
+	if (control < 0) return REAL(clock_gettime)(clock, result);
+	long long reading = read_clock() + (clock == CLOCK_REALTIME ? wall_offset : 0);
+	*result = (struct timespec){reading / SECOND, reading % SECOND * 1000};
+	return 0;
+}
+
+// PostgreSQL drives all its timeouts, and the check for deadlocks, with this one timer.
+int setitimer(__itimer_which_t which, const struct itimerval *restrict timer, struct itimerval *restrict old) {
+	if (control < 0) return REAL(setitimer)(which, timer, old);
+	long long delay = timer->it_value.tv_sec * SECOND + timer->it_value.tv_usec;
+	alarm_at = delay != 0 ? now + delay : NEVER;
+	return 0;
+}
+
+// Random numbers
+
+// This function of OpenSSL seeds random(), and feeds gen_random_uuid, pgcrypto and cancel keys.
+int RAND_bytes(unsigned char *result, int length) {
+	for (int i = 0; i < length; i++) { // SplitMix64
+		uint64_t x = random_state += 0x9e3779b97f4a7c15;
+		x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9;
+		x = (x ^ x >> 27) * 0x94d049bb133111eb;
+		result[i] = x >> 56;
+	}
+	return 1;
+}
+
+// The generator needs no seeding, which would cost each new backend a millisecond.
+int RAND_status(void) { return 1; }
+int RAND_poll(void) { return 1; }
+
+// The extension uuid-ossp gets its UUIDs from these functions of libuuid.
+void uuid_generate_random(unsigned char uuid[16]) {
+	RAND_bytes(uuid, 16);
+	uuid[6] = (uuid[6] & 0x0f) | 0x40;
+	uuid[8] = (uuid[8] & 0x3f) | 0x80;
+}
+
+void uuid_generate_time(unsigned char uuid[16]) {
+	const uint64_t since_1582 = 0x01b21dd213814000;
+	uint64_t ticks = (read_clock() + wall_offset) * 10 + since_1582;
+	static const int shifts[8] = {24, 16, 8, 0, 40, 32, 56, 48};
+	uuid_generate_random(uuid);
+	for (int i = 0; i < 8; i++) uuid[i] = ticks >> shifts[i];
+	uuid[6] = (uuid[6] & 0x0f) | 0x10;
+}
+
+// What would leave the simulation
+
+static int refuse(const char *name) {
+	dprintf(control, "refuses %s\n", name);
+	errno = EPERM;
+	return -1;
+}
+
+FILE *popen(const char *command, const char *mode) {
+	if (control < 0) return REAL(popen)(command, mode);
+	refuse("a program that the server starts");
+	return NULL;
+}
+
+// The extensions dblink and postgres_fdw would reach a real server.
+int connect(int socket, __CONST_SOCKADDR_ARG address, socklen_t length) {
+	if (control < 0) return REAL(connect)(socket, address, length);
+	return refuse("a connection that the server opens");
+}

@@ -1,0 +1,17 @@
+// Package postgres makes a real PostgreSQL server a host of a simulation.
+//
+//	program ──simulated TCP──► relay ──Unix socket──► backend ┐ one for each connection,
+//	                             └────control socket──► library ┘ inside the real server
+//
+// The relay is a step function. It lets one backend run at a time, for one turn, which lasts until
+// that backend would block: for input, for a lock or in pg_sleep. It also stops before the commit
+// of a write, where faults strike. A turn takes no virtual time.
+//
+// The server is not changed, but it loads a small library, _preload/preload.c, which replaces the
+// functions of the C library through which a backend waits, reads the clock, draws random numbers
+// and learns process IDs. Timeouts and deadlock detection are therefore PostgreSQL's own code, on
+// virtual time.
+//
+// Each run starts its own server on a copy of a template, so transaction IDs, object IDs and the
+// order of rows repeat too.
+package postgres
