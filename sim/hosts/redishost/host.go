@@ -1,0 +1,52 @@
+// Package redishost provides a simulated host that stands in for Redis. It runs Ember's server in
+// standalone mode. docs/simulator/hosts.md says what it does not model.
+package redishost
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/ember-cluster/ember"
+	"github.com/ember-cluster/ember/sim/goroutines"
+)
+
+// New returns a host with one server on port 6379, which needs no password. A setting is a
+// directive of redis.conf and its value, without quotes, such as "appendfsync always".
+//
+// The server keeps its keys on the host's disk, so it suffers every fault. Like Redis with an AOF,
+// it loses the last second of writes in a power loss, unless appendfsync is always.
+func New(name string, settings ...string) goroutines.Host {
+	return goroutines.Host{Name: name, Main: run, Isolated: true, Args: settings}
+}
+
+func run() {
+	if err := serve(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "redishost:", err)
+		os.Exit(1)
+	}
+}
+
+// serve runs the server until it fails or receives SIGTERM.
+func serve(directives []string) error {
+	settings := map[string]string{"standalone": "yes", "protected-mode": "no"}
+	for _, directive := range directives {
+		name, value, _ := strings.Cut(directive, " ")
+		settings[name] = value
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	node, err := ember.Start(ctx, ember.Config{Dir: "data", Addr: "0.0.0.0:6379", Init: true, Settings: settings, Logger: slog.Default()})
+	if err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+	case <-node.Done():
+	}
+	return node.Close()
+}
