@@ -131,6 +131,11 @@ check_examples() {
   done
 }
 
+# check_services tests the ready hosts.
+check_services() {
+  go -C sim/hosts test -vet=off -count=1 -timeout 10m ./...
+}
+
 # check_served runs the real server and its tools under sim/goroutines.
 check_served() {
   run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/simulated
