@@ -18,7 +18,7 @@ const allPackages = "core/..."
 // A sweep runs in batches, each with coverage counters of its own. Counters for each run would take
 // longer to convert than the runs take. A block that at most rareBatches reach was reached by about
 // that many runs.
-const batches, rareBatches = 12, 2
+const batches, rareBatches = 40, 3
 
 // blocks has the basic blocks of the core, by "file:range".
 type blocks map[string]block

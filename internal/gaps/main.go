@@ -10,6 +10,10 @@
 //	go run ./internal/gaps                    compare
 //	go run ./internal/gaps --accept           rewrite accepted.txt, to be committed
 //	go run ./internal/gaps --profile c.out    keep the coverage, for go tool cover -html
+//	go run ./internal/gaps --rare --seeds 1..400
+//
+// With --rare it compares nothing. It lists the branches that protect data, and that neither four
+// runs nor a unit test take. Each of them needs a script (see CONTRIBUTING.md) or a test, or is dead.
 //
 // Almost any change gives every seed a different run, so each comparison has a margin that chance
 // does not cross; see ratchet.go.
@@ -32,11 +36,28 @@ func main() {
 	accept := flag.Bool("accept", false, "rewrite "+acceptedFile)
 	profile := flag.String("profile", "", "file in which to keep the coverage profile")
 	jobs := flag.Int("jobs", 0, "number of parallel runs (0: one per core)")
+	rare := flag.Bool("rare", false, "list the rare branches that protect data, instead of comparing")
 	flag.Parse()
-	if err := run(*seeds, *profile, *jobs, *accept); err != nil {
+	var err error
+	if *rare {
+		err = printRare(*seeds, *profile, *jobs)
+	} else {
+		err = run(*seeds, *profile, *jobs, *accept)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "gaps:", err)
 		os.Exit(1)
 	}
+}
+
+func printRare(seeds, profile string, jobs int) error {
+	m, failure := measure(seeds, profile, jobs)
+	if m == nil {
+		return failure
+	}
+	list, err := listRareBranches(m.blocks)
+	fmt.Fprint(os.Stdout, list)
+	return errors.Join(failure, err)
 }
 
 func run(seeds, profile string, jobs int, accept bool) error {
