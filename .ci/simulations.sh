@@ -80,16 +80,17 @@ fresh_seed() {
   echo $((day * 100000000 + 16#${commit:0:6}))
 }
 
-# check_mutants checks that all planted bugs compile, and that saved runs catch those that they name. It
-# tries a twelfth of the bugs, which the commit's hash chooses, and fails if the simulator misses any.
+# check_mutants checks that the simulator catches a few planted bugs that almost any seed shows, so
+# that chance cannot fail a change. With CI_ALL it hunts all bugs, and replays the saved runs with
+# those that they name.
 check_mutants() {
-  local commit shard=1/1
   use_only_go
-  commit=$(git rev-parse --short=8 HEAD)
-  [[ -n ${CI_ALL:-} ]] || shard=$((16#${commit:0:8} % 12 + 1))/12
+  if [[ -z ${CI_ALL:-} ]]; then
+    go run ./sim/mutants --only "$common_bugs" --seeds "$hunted_seeds"
+    return
+  fi
   go run ./sim/mutants --build --saved
-  echo "go run ./sim/mutants --shard $shard --seeds $hunted_seeds"
-  go run ./sim/mutants --shard "$shard" --seeds "$hunted_seeds"
+  go run ./sim/mutants --seeds "$hunted_seeds"
 }
 
 check_determinism() {

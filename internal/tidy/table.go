@@ -227,8 +227,9 @@ var dependencies = []row{
 		"process", "sim", "storage", "transport", "transport/seal", "transport/udp",
 	}},
 
+	{packages: "sim/internal/variants", ours: []string{"core/random", "sim"}},
 	// Builds and runs the simulator with planted bugs, so it does not import it.
-	{packages: "sim/mutants", ours: []string{"sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
+	{packages: "sim/mutants", ours: []string{"sim", "sim/internal/variants", "sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
 
 	// A real node. internal/server changes no process-wide state; internal/daemon does.
 	{packages: "internal/oserror", ours: []string{"storage"}},

@@ -62,12 +62,9 @@ func keysOf(args []string) []string {
 	return keys
 }
 
-// minSettle is the shortest settle time for shrinking a stall. With less, a correct cluster would
-// seem to stall too.
-const minSettle = time.Minute
-
-// shorterRun returns edits that shorten the phases of a run.
-func shorterRun(script *sim.Script, report *sim.Report) []shrink.Edit {
+// shorterRun returns edits that shorten the chaos phase. The time to settle is only a limit, and a
+// saved run needs it when its timing changes.
+func shorterRun(script *sim.Script, _ *sim.Report) []shrink.Edit {
 	var edits []shrink.Edit
 	last := time.Duration(0)
 	for _, f := range script.Plan.Faults {
@@ -82,28 +79,20 @@ func shorterRun(script *sim.Script, report *sim.Report) []shrink.Edit {
 		}
 		for number, value := range script.Settings[at].Values {
 			span, err := time.ParseDuration(value.Text)
-			if err != nil {
-				continue // not a duration
-			}
-			least := time.Millisecond
-			if value.Key == "settle" && report.Verdict == sim.Stalled {
-				least = minSettle
+			if err != nil || value.Key != "chaos" {
+				continue
 			}
 			shorter := []time.Duration{20 * time.Second, 10 * time.Second, 5 * time.Second, 2 * time.Second, time.Second}
 			for part := span / 2; part >= time.Second; part /= 2 {
 				shorter = append(shorter, part)
 			}
-			if value.Key == "chaos" {
-				shorter = append(shorter, last+time.Second, last+time.Millisecond)
-			} else {
-				shorter = append(shorter, 100*time.Millisecond, 10*time.Millisecond, time.Millisecond)
-			}
+			shorter = append(shorter, last+time.Second, last+time.Millisecond)
 			slices.SortFunc(shorter, func(a, b time.Duration) int { return cmp.Compare(b, a) })
 			for _, to := range shorter {
 				edits = append(edits, func(script *sim.Script) {
 					text := &script.Settings[at].Values[number].Text
-					if current, err := time.ParseDuration(*text); err == nil && max(to, least) < current {
-						*text = max(to, least).String()
+					if current, err := time.ParseDuration(*text); err == nil && to < current {
+						*text = to.String()
 					}
 				})
 			}

@@ -92,6 +92,9 @@ func TestShrinkingStaysWithinTheFaultModel(t *testing.T) {
 	if err != nil || !config.toleratesAll(plan) || result.Report.Verdict != sim.Unknown {
 		t.Errorf("%v, %s:\n%s", err, result.Report.Verdict, result.Script.String())
 	}
+	if original, _ := smallRun(2); config.Settle != original.Settle {
+		t.Errorf("the time to settle has shrunk from %v to %v", original.Settle, config.Settle)
+	}
 }
 
 func TestDefaultsAreKnownForEverySetting(t *testing.T) {

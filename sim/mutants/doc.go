@@ -2,7 +2,7 @@
 // catches each.
 //
 //	go run ./sim/mutants                     all of Ember's bugs
-//	go run ./sim/mutants --only stale-read   one bug
+//	go run ./sim/mutants --only NAME         one bug
 //	go run ./sim/mutants --shard 3/10        the third of every ten bugs
 //	go run ./sim/mutants --shrink            also shrink the failing runs
 //	go run ./sim/mutants --saved             replay the saved runs with the bugs that they name
@@ -26,8 +26,8 @@
 //		if value.Expired(c.Wall - 1000) {
 //
 // The old text must occur exactly once. "caught-by: any" names no particular check. "caught-by:
-// saved run" tries no seeds, and replays the runs in sim/scenarios/testdata that have the line
-// "# catches: BUG". Other header lines are:
+// saved run" tries no seeds, and replays variants of the runs in sim/scenarios/testdata that have
+// the line "# catches: BUG". Other header lines are:
 //
 //   - "scenario: NAME" runs that scenario instead of the simulator's default.
 //   - "test: ./package", instead of caught-by, runs a package's tests. It needs "because: ...",

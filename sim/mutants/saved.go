@@ -9,6 +9,9 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/variants"
 )
 
 // savedRuns is the directory of Ember's saved runs, relative to the module's root.
@@ -53,8 +56,8 @@ func withSavedRuns(bugs []bug) []bug {
 	return slices.DeleteFunc(slices.Clone(bugs), func(b bug) bool { return len(b.saved) == 0 })
 }
 
-// replaySaved replays each saved run with the bug that it names. It returns an error for those that
-// pass, because they no longer guard against anything.
+// replaySaved replays each saved run with the bug that it names. It returns an error for those of
+// which all variants pass, because they no longer guard against anything.
 func (r runner) replaySaved(bugs []bug, out io.Writer) (err error) {
 	for _, b := range withSavedRuns(bugs) {
 		program, failed := r.simulator(&b)
@@ -62,18 +65,55 @@ func (r runner) replaySaved(bugs []bug, out io.Writer) (err error) {
 			return failed
 		}
 		for _, path := range b.saved {
-			result, failed := r.simulate(program, b.name, "replay", "--json", path)
+			result, number, failed := r.replayVariants(program, &b, path)
 			switch {
 			case failed != nil:
-				return fmt.Errorf("%s: %w", path, failed)
+				err = errors.Join(err, failed)
 			case !result.fails():
-				err = errors.Join(err, fmt.Errorf("%s passes although %s is planted: repair it (see CONTRIBUTING.md)", path, b.name))
+				err = errors.Join(err, fmt.Errorf("%s passes although %s is planted: aim it at a mark (see CONTRIBUTING.md)", path, b.name))
 			default:
-				fmt.Fprintf(out, "%s catches %s: %s\n", filepath.Base(path), b.name, result.Check)
+				fmt.Fprintf(out, "%s catches %s in variant %d: %s\n", filepath.Base(path), b.name, number, result.Check)
 			}
 		}
 	}
 	return err
+}
+
+// replayVariants replays the variants of a saved run with a bug until one fails, and returns its
+// outcome and number. It returns an error if that variant fails without the bug too.
+func (r runner) replayVariants(program string, b *bug, path string) (result outcome, number int, err error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return result, 0, err
+	}
+	script, err := sim.ParseScript(string(text))
+	if err != nil {
+		return result, 0, fmt.Errorf("%s: %w", path, err)
+	}
+	file := filepath.Join(r.scratch, b.name+".variant.sim")
+	var cpu time.Duration
+	for number = range variants.Limit {
+		variant := variants.Of(script, number)
+		if err := os.WriteFile(file, []byte(variant.String()), 0o600); err != nil {
+			return result, number, err
+		}
+		if result, err = r.simulate(program, b.name, "replay", "--json", file); err != nil {
+			return result, number, fmt.Errorf("%s: %w", path, err)
+		}
+		cpu += result.cpu
+		result.cpu = cpu
+		if result.fails() {
+			break
+		}
+	}
+	if !result.fails() {
+		return result, number, nil
+	}
+	without, err := r.simulate(r.shared, "", "replay", "--json", file)
+	if err == nil && without.Verdict != "ok" {
+		err = fmt.Errorf("%s: variant %d of %s fails without the bug too: %s: %s", b.name, number, path, without.Verdict, without.Detail)
+	}
+	return result, number, err
 }
 
 // huntBySavedRuns replays the saved runs that name a bug until one catches it. If that run fails
@@ -82,25 +122,17 @@ func (r runner) huntBySavedRuns(program string, b *bug) (*finding, error) {
 	f := &finding{Bug: b.name, Description: b.description, Expected: savedRunCheck}
 	begun := time.Now()
 	for _, path := range b.saved {
-		result, err := r.simulate(program, b.name, "replay", "--json", path)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
+		result, _, err := r.replayVariants(program, b, path)
 		f.CPU += result.cpu
 		f.Wall = time.Since(begun)
-		if !result.fails() {
-			continue
-		}
-		without, err := r.simulate(r.shared, "", "replay", "--json", path)
 		if err != nil {
-			return f, fmt.Errorf("%s: %w", path, err)
+			return f, err
 		}
-		if without.Verdict != "ok" {
-			return f, fmt.Errorf("%s: %s fails without the bug too: %s: %s", b.name, path, without.Verdict, without.Detail)
+		if result.fails() {
+			f.Caught = true
+			f.outcome = result
+			break
 		}
-		f.Caught = true
-		f.outcome = result
-		break
 	}
 	return f, nil
 }

@@ -1,15 +1,13 @@
 package main
 
 import (
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
@@ -52,7 +50,7 @@ func TestBugsHaveTheSavedRunsThatTheyRelyOn(t *testing.T) {
 	}
 }
 
-// Repairing saved runs builds one simulator with all their bugs.
+// Replaying the saved runs builds one simulator with all their bugs.
 func TestBugsOfSavedRunsShareOneSimulator(t *testing.T) {
 	root, bugs := emberSavedRuns(t)
 	s := switched{root: root, edits: map[string][]insertion{}, bugs: map[string]bool{}}
@@ -66,53 +64,19 @@ func TestBugsOfSavedRunsShareOneSimulator(t *testing.T) {
 	}
 }
 
-var acceptedByLine = regexp.MustCompile(`(?m)^# accepted-by: (.*)$`)
-
-// A run that guards a deleted check against a false alarm guards nothing.
-func TestSavedRunsNameChecksThatExist(t *testing.T) {
-	root, _ := emberSavedRuns(t)
-	source := sourceOf(t, filepath.Join(root, "sim", "cluster"))
-	paths, err := filepath.Glob(filepath.Join(root, savedRuns, "*.sim"))
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("there are no saved runs: %v", err)
-	}
-	for _, path := range paths {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, match := range acceptedByLine.FindAllSubmatch(text, -1) {
-			if check := string(match[1]); !strings.Contains(source, `"`+check+`"`) {
-				t.Errorf("%s: sim/cluster has no check %q", filepath.Base(path), check)
-			}
-		}
-	}
-}
-
-// sourceOf returns the text of all Go files under a directory, except for tests.
-func sourceOf(t *testing.T, directory string) string {
-	t.Helper()
-	var source strings.Builder
-	err := filepath.WalkDir(directory, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		text, err := os.ReadFile(path)
-		source.Write(text)
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return source.String()
-}
-
-// replayer is a simulator that judges a saved run by its name.
+// replayer is a simulator that judges a saved run by its seed.
 const replayer = `package main
 
-import "os"
+import (
+	"os"
+	"strings"
+)
 
-func fails(file string) bool { return file == "broken.sim" }
+func fails(file string) bool {
+	text, _ := os.ReadFile(file)
+	has := func(seed string) bool { return strings.Contains(string(text), "seed "+seed+"\n") }
+	return has("1000")
+}
 
 func main() {
 	verdict := "ok"
@@ -130,7 +94,15 @@ func TestHuntReplaysSavedRuns(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b := bug{name: "planted", check: savedRunCheck, file: "main.go", old: `== "broken.sim"`, new: `!= "misses.sim"`}
+	// Only the third variant of the first run catches the bug.
+	b := bug{name: "planted", check: savedRunCheck, file: "main.go", old: `has("1000")`, new: `has("1000") || has("3")`}
+	for name, seed := range map[string]uint64{"catches.sim": 1, "misses.sim": 10, "broken.sim": 1000} {
+		script := sim.Script{Program: "p", Version: "1", Scenario: "s", Seed: seed}
+		if err := os.WriteFile(filepath.Join(r.root, name), []byte(script.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Chdir(r.root)
 	if err := r.build([]bug{b}); err != nil {
 		t.Fatal(err)
 	}

@@ -17,24 +17,16 @@ import (
 //	# reaches: fault \S+ crash hosts=node-2
 //
 // Each is a regular expression for a line without its time and with single spaces. A "without" must
-// match no line between the two steps around it. The line "# lapsed: REASON" marks a plan that is
-// known not to reach its situation.
+// match no line between the two steps around it.
 //
-// The comment also says what the plan guards against, in one of two ways:
-//
-//	# catches: BUG          the plan must fail with this planted bug; there may be several
-//	# accepted-by: CHECK    the run is correct, and this check once raised a false alarm
-//
-// "go run ./sim/mutants --saved" checks the first, and -repair keeps it true.
+// Each line "# catches: BUG" names a planted bug with which some variant of the run must fail.
+// "go run ./sim/mutants --saved" checks that.
 
 // situation is the steps that a plan's comment lists.
 type situation struct {
-	steps  []situationStep
-	lapsed bool
+	steps []situationStep
 	// bugs are the planted bugs that the plan catches.
 	bugs []string
-	// falseAlarm is set by the line "accepted-by".
-	falseAlarm bool
 }
 
 type situationStep struct {
@@ -48,12 +40,8 @@ func parseSituation(note string) (s situation, err error) {
 	for line := range strings.Lines(note) {
 		word, pattern, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		switch word {
-		case "lapsed":
-			s.lapsed = true
 		case "catches":
 			s.bugs = append(s.bugs, pattern)
-		case "accepted-by":
-			s.falseAlarm = pattern != ""
 		case "without":
 			without, err = regexp.Compile(pattern)
 		case "reaches":
@@ -68,17 +56,10 @@ func parseSituation(note string) (s situation, err error) {
 	if len(s.steps) == 0 || without != nil || s.steps[0].without != nil {
 		return s, fmt.Errorf("the comment needs %q lines, and each %q between two of them (see situation_test.go)", "# reaches:", "# without:")
 	}
-	if !s.hasOnePurpose() {
-		return s, fmt.Errorf("the comment needs exactly one of %q and %q (see situation_test.go)",
-			"# catches: BUG", "# accepted-by: CHECK")
+	if len(s.bugs) == 0 {
+		return s, fmt.Errorf("the comment needs a line %q (see situation_test.go)", "# catches: BUG")
 	}
 	return s, nil
-}
-
-// hasOnePurpose reports whether the comment says in exactly one way what the plan guards against.
-func (s *situation) hasOnePurpose() bool {
-	catchesBugs := len(s.bugs) > 0
-	return catchesBugs != s.falseAlarm
 }
 
 // progress is the trace of a run, which follows the steps of a situation.
@@ -145,13 +126,10 @@ func TestSituationNeedsItsStepsInOrder(t *testing.T) {
 	}
 }
 
-func TestSituationNeedsOnePurpose(t *testing.T) {
+func TestSituationNeedsABug(t *testing.T) {
 	for lines, valid := range map[string]bool{
-		"catches: a\ncatches: b\n":        true,
-		"accepted-by: rest\n":             true,
-		"":                                false,
-		"accepted-by\n":                   false,
-		"catches: a\naccepted-by: rest\n": false,
+		"catches: a\ncatches: b\n": true,
+		"":                         false,
 	} {
 		if _, err := parseSituation(lines + "reaches: crash\n"); (err == nil) != valid {
 			t.Errorf("%q: the error is %v", lines, err)
