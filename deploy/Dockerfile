@@ -1,6 +1,8 @@
 # Build from the root of the repository:
 #
 #   docker build -f deploy/Dockerfile -t ember .
+#
+# deploy/pack.sh replaces the stage "build" with a directory that has a released binary.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -58,13 +58,26 @@ jobs:
     if: startsWith(github.ref, 'refs/tags/')
     needs: quick
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
+    permissions: {contents: write, packages: write}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with: {go-version: "1.26", check-latest: true}
+      - uses: azure/setup-helm@v4
+        with: {version: v4.2.0}
+      - run: sudo apt-get update && sudo apt-get install -y buildah skopeo
+      - name: Check that the tag is the version
+        run: grep -Fx "const Version = \"${GITHUB_REF_NAME#v}\"" core/version.go
       - run: deploy/release.sh "$RUNNER_TEMP/release"
-      - uses: actions/upload-artifact@v4
-        with:
-          name: embernode
-          path: ${{ runner.temp }}/release
+      - run: sudo env "PATH=$PATH" deploy/pack.sh "$RUNNER_TEMP/release"
+      - name: Publish the image, and then the files
+        env: {GH_TOKEN: "${{ github.token }}"}
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$GH_TOKEN"
+          skopeo copy --all "oci-archive:$RUNNER_TEMP/release/ember-$version-image.tar" \
+            "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$version"
+          gh release create "$GITHUB_REF_NAME" --verify-tag \
+            --notes "Before you upgrade, read $GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md" \
+            "$RUNNER_TEMP"/release/*
