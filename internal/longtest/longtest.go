@@ -47,7 +47,7 @@ func Skip(t testing.TB, format string, args ...any) {
 // programs are installed.
 func External(t testing.TB, programs ...string) {
 	t.Helper()
-	if !hasExternalTag() {
+	if !HasExternalTag() {
 		Skip(t, "it needs more than Go: run it with -tags external")
 	}
 	for _, program := range programs {
@@ -57,9 +57,9 @@ func External(t testing.TB, programs ...string) {
 	}
 }
 
-// hasExternalTag reports whether the test was built with the tag external. A build constraint in
+// HasExternalTag reports whether the test was built with the tag external. A build constraint in
 // this package would make the go command compile and vet nearly all tests again for the tag.
-func hasExternalTag() bool {
+func HasExternalTag() bool {
 	info, ok := debug.ReadBuildInfo()
 	return ok && slices.ContainsFunc(info.Settings, func(setting debug.BuildSetting) bool {
 		return setting.Key == "-tags" && slices.Contains(strings.Split(setting.Value, ","), "external")

@@ -29,12 +29,7 @@ type installation struct {
 	compiler []string
 }
 
-// Installed returns an error, with advice, if a program that the host needs is missing.
-func Installed() error {
-	_, err := findInstallation()
-	return err
-}
-
+// findInstallation returns an error, with advice, if a program is missing.
 func findInstallation() (installation, error) {
 	programs, err := findPrograms()
 	if err != nil {

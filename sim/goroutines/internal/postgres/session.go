@@ -130,6 +130,9 @@ func (r *relay) redirect(s *session, f fields) (parameters []string) {
 			parameters = append(parameters, key, value)
 		}
 	}
+	if role == "" { // the server refuses that
+		return parameters
+	}
 	name = cmp.Or(name, role)
 	r.databaseName = cmp.Or(r.databaseName, name)
 	if name != r.databaseName && !r.SharesDatabase {

@@ -1,0 +1,228 @@
+//go:build linux
+
+package postgres
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
+	"golang.org/x/sys/unix"
+)
+
+var scratch string
+
+func TestMain(m *testing.M) {
+	if template := os.Getenv("ORPHAN_TEMPLATE"); template != "" {
+		orphan(template)
+	}
+	var err error
+	if scratch, err = os.MkdirTemp("", "templates"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(scratch)
+	m.Run()
+}
+
+var writeTemplate = sync.OnceValue(func() error {
+	return WriteTemplate(filepath.Join(scratch, "template"), scratch, []string{
+		"\uFEFFCREATE TABLE account (id int PRIMARY KEY, n int);\r\nINSERT INTO account VALUES (1, 0); SELECT pg_sleep(3600); -- the end",
+		"CREATE EXTENSION dblink",
+	})
+})
+
+func template(t *testing.T) string {
+	longtest.External(t)
+	if err := writeTemplate(); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(scratch, "template")
+}
+
+// A client sends each input as a query. After the word "raw" it sends bytes on a new connection,
+// and "close" ends the connection.
+type client struct {
+	bus    transport.Bus
+	server transport.Address
+	stream transport.StreamID
+}
+
+func (*client) NextDeadline() time.Duration { return sim.Never }
+
+func (c *client) Handle(e sim.Event) {
+	switch {
+	case e.Kind != sim.EventInput:
+	case e.Args[0] == "raw":
+		c.bus.SendStream(c.bus.OpenStream(c.server), []byte(e.Args[1]))
+	case e.Args[0] == "close":
+		c.bus.CloseStream(c.stream)
+	default:
+		c.bus.SendStream(c.stream, frame('Q', []byte(strings.Join(e.Args, " ")+"\x00")))
+	}
+}
+
+var greeting = startupMessage(protocol3, []string{"user", "app", "database", "shop"})
+
+// perform runs a plan for the clients a and b, and returns the story.
+func perform(t *testing.T, seed uint64, text string) (story string, world *sim.World) {
+	t.Helper()
+	server, err := Start(template(t), t.TempDir(), seed, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	program := &Program{Server: server, Note: func(_ *sim.Host, _ string, _ time.Duration, line string) { story += line + "\n" }}
+	defer program.Close()
+	world = sim.New(sim.Config{Seed: seed, Observe: func(*sim.Record) {}})
+	address := netip.AddrPortFrom(world.AddHost("db", program, sim.HostOptions{}).Address(), Port)
+	for _, name := range []string{"a", "b"} {
+		world.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
+			h.World().Network().UseTCP(h.Address())
+			c := &client{bus: h.Listen(1), server: address}
+			c.stream = c.bus.OpenStream(address)
+			c.bus.SendStream(c.stream, greeting)
+			return c
+		}), sim.HostOptions{})
+	}
+	plan, err := sim.ParsePlan(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := world.Load(plan); err != nil {
+		t.Fatal(err)
+	}
+	world.Run(time.Minute)
+	return story, world
+}
+
+func TestStoryShowsStatementsWaitsAndCommits(t *testing.T) {
+	story, world := perform(t, 1, `
+		1s input a BEGIN
+		2s input a UPDATE account SET n = n + 1
+		3s input b UPDATE account SET n = n + 1 RETURNING *
+		5s input a COMMIT
+		6s input a SELECT 1 / 0
+		7s input a BEGIN; DELETE FROM account
+		8s input a close
+		9s point hosts=db name=break-before-commit amount=1000000ppm for=1s
+		9.5s input b DELETE FROM account`)
+	want := `a#1 BEGIN
+a#1 UPDATE account SET n = n + 1 → UPDATE 1
+b#1 waits for a lock of a#1, in UPDATE account SET n = n + 1 RETURNING *
+a#1 COMMIT
+b#1 UPDATE account SET n = n + 1 RETURNING * → (1, 2), committed
+a#1 SELECT 1 / 0 → error 22012: division by zero
+a#1 BEGIN; DELETE FROM account → BEGIN; DELETE 1
+a#1 ends, and its transaction rolls back
+b#1 loses its connection during the commit, which does not take effect, in DELETE FROM account
+`
+	if story != want || world.Failure() != nil {
+		t.Errorf("the run ends with %v, and its story is:\n%s", world.Failure(), story)
+	}
+}
+
+func TestShutdownTellsTheClients(t *testing.T) {
+	story, _ := perform(t, 1, "1s input a SELECT pg_sleep(9)\n2s input db SIGTERM")
+	if strings.Count(story, "error 57P01") != 2 {
+		t.Errorf("the story is:\n%s", story)
+	}
+}
+
+func TestSeedDecidesOrderAndRandomNumbers(t *testing.T) {
+	const plan = "1s input a SELECT random()\n1s input b SELECT random()"
+	stories, firsts := map[string]bool{}, map[byte]bool{}
+	for seed := range uint64(6) {
+		story, _ := perform(t, seed, plan)
+		stories[story], firsts[story[0]] = true, true
+	}
+	again, _ := perform(t, 0, plan)
+	if len(stories) != 6 || len(firsts) != 2 || !stories[again] {
+		t.Errorf("six seeds give %v, and the first then gives %q", stories, again)
+	}
+}
+
+func TestWhatCannotRepeatIsNamed(t *testing.T) {
+	for name, input := range map[string]string{
+		"CREATE DATABASE":                    "CREATE DATABASE other",
+		"a program that the server starts":   "COPY account TO PROGRAM 'true'",
+		"a connection that the server opens": "SELECT dblink_connect('host=" + inherited + "')",
+		"second database":                    fmt.Sprintf("raw %q", startupMessage(protocol3, []string{"user", "other"})),
+		"large reply":                        "SELECT repeat('x', 70000000)",
+	} {
+		_, world := perform(t, 1, "1s input a "+input)
+		if f := world.Failure(); f == nil || f.Verdict != Unsupported || f.Check != name {
+			t.Errorf("%s ends with %v", input, f)
+		}
+	}
+}
+
+func TestBadMessagesEndOnlyTheirConnection(t *testing.T) {
+	var plan string
+	for _, bytes := range []string{
+		"GET / HTTP/1.1\r\n\r\n", "\x00\x00\x00\x08\x00\x02\x00\x00", "\x00\x00\x00\x09\x00\x03\x00\x00u", "\x00\x00\x00\x08\x04\xd2\x16\x2e",
+		string(greeting) + "Q\xff\xff\xff\xff", string(greeting) + "B\x00\x00\x00\x05xE\x00\x00\x00\x04S\x00\x00\x00\x04",
+		string(greeting) + "?\x00\x00\x00\x04",
+	} {
+		plan += fmt.Sprintf("1s input a raw %q\n", bytes)
+	}
+	story, world := perform(t, 1, plan+"2s input b TABLE account")
+	if world.Failure() != nil || !strings.HasSuffix(story, "b#1 TABLE account → (1, 0)\n") {
+		t.Errorf("the run ends with %v, and its story is:\n%s", world.Failure(), story)
+	}
+}
+
+func TestErrorOfTheSetupNamesItsLine(t *testing.T) {
+	longtest.External(t)
+	work := t.TempDir()
+	err := WriteTemplate(filepath.Join(work, "template"), work, []string{"SELECT 1", "SELECT 'é';\n\\connect shop\n"})
+	if err == nil || !strings.Contains(err.Error(), "setup script 2: line 2: error 42601") || !strings.Contains(err.Error(), "psql") {
+		t.Errorf("the error is %v", err)
+	}
+	if left, _ := os.ReadDir(work); len(left) > 0 {
+		t.Errorf("%v is left", left)
+	}
+}
+
+// orphan starts a server with a backend, prints the ID of the postmaster, and dies.
+func orphan(template string) {
+	runtime.LockOSThread()
+	server, err := Start(template, os.TempDir(), 1, 0)
+	if err == nil {
+		_, err = server.connect()
+	}
+	if err != nil {
+		panic(err)
+	}
+	fmt.Fprint(os.Stdout, server.postmaster.Process.Pid)
+	unix.Kill(os.Getpid(), unix.SIGKILL)
+}
+
+func TestServerEndsWithAKilledTest(t *testing.T) {
+	test := exec.Command(os.Args[0])
+	test.Env = append(os.Environ(), "ORPHAN_TEMPLATE="+template(t), "TMPDIR="+t.TempDir())
+	// All processes of the server inherit the pipe, which thus ends when the last of them does.
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	test.ExtraFiles = slices.Repeat([]*os.File{writer}, 2)
+	id, err := test.Output()
+	writer.Close()
+	if len(id) == 0 {
+		t.Fatal(err)
+	}
+	reader.SetReadDeadline(time.Now().Add(time.Minute))
+	if _, err := reader.Read(make([]byte, 1)); os.IsTimeout(err) {
+		t.Errorf("the server %s still runs", id)
+	}
+}
