@@ -34,7 +34,7 @@ func TestRandomNumbersAndIDsRepeat(t *testing.T) {
 		equal(t, "the process ID", get[uint32](one, "SELECT pg_backend_pid()"), one.PgConn().PID())
 		// These only enter the hash.
 		one.must("SELECT *, xmin, ctid, tableoid FROM account")
-		one.must("SELECT *, pg_postmaster_start_time(), pg_current_wal_insert_lsn() FROM pg_stat_activity WHERE backend_type = 'client backend'")
+		one.must("SELECT *, pg_postmaster_start_time(), pg_current_wal_insert_lsn() FROM pg_stat_activity WHERE datname = 'postgres'")
 		one.must("EXPLAIN ANALYZE SELECT * FROM account")
 		one.must("VACUUM ANALYZE")
 	})

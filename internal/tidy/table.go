@@ -138,7 +138,8 @@ var dependencies = []row{
 	{packages: "sim/goroutines/internal/sockets", ours: []string{
 		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
-	{packages: "sim/goroutines/internal/postgres", ours: []string{"core/random", "sim", "sim/view", "transport", "transport/netsim"},
+	{packages: "sim/goroutines/internal/postgres", ours: []string{
+		"core/random", "sim", "sim/internal/harness", "sim/view", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
 		"sim/goroutines/internal/caller", "sim/goroutines/internal/files", "sim/goroutines/internal/poll",

@@ -3,10 +3,12 @@ package postgres
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/harness"
 	"github.com/ember-cluster/ember/sim/view"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
@@ -225,7 +227,11 @@ func (r *relay) refuse(name, culprit string) {
 // they have real times and paths.
 func (r *relay) crash(s *session, err error) {
 	world := r.host.World()
-	if world.Failure() == nil {
+	switch {
+	case world.Failure() != nil:
+	case strings.Contains(err.Error(), "CPU time limit exceeded"): // the library sets it
+		world.Fail(sim.Unknown, harness.CheckBudget, "the server has used a minute of CPU time for "+s.name)
+	default:
 		world.Fail(sim.Crashed, "postgres", "the real server has failed while it served "+s.name)
 		world.Failure().Stack = err.Error()
 	}

@@ -82,7 +82,7 @@ func perform(t *testing.T, seed uint64, text string) (story string, world *sim.W
 		t.Fatal(err)
 	}
 	program := &Program{Server: server, Note: func(_ *sim.Host, _ string, _ time.Duration, line string) { story += line + "\n" }}
-	defer program.Close()
+	t.Cleanup(func() { program.Close() })
 	world = sim.New(sim.Config{Seed: seed, Observe: func(*sim.Record) {}})
 	address := netip.AddrPortFrom(world.AddHost("db", program, sim.HostOptions{}).Address(), Port)
 	for _, name := range []string{"a", "b"} {
@@ -169,7 +169,8 @@ func TestWhatCannotRepeatIsNamed(t *testing.T) {
 func TestBadMessagesEndOnlyTheirConnection(t *testing.T) {
 	var plan string
 	for _, bytes := range []string{
-		"GET / HTTP/1.1\r\n\r\n", "\x00\x00\x00\x08\x00\x02\x00\x00", "\x00\x00\x00\x09\x00\x03\x00\x00u", "\x00\x00\x00\x08\x04\xd2\x16\x2e",
+		"GET / HTTP/1.1\r\n\r\n", "\x00\x00\x00\x08\x00\x02\x00\x00", "\x00\x00\x00\x09\x00\x03\x00\x00u",
+		"\x00\x00\x00\x08\x04\xd2\x16\x2e",
 		string(greeting) + "Q\xff\xff\xff\xff", string(greeting) + "B\x00\x00\x00\x05xE\x00\x00\x00\x04S\x00\x00\x00\x04",
 		string(greeting) + "?\x00\x00\x00\x04",
 	} {
@@ -178,6 +179,22 @@ func TestBadMessagesEndOnlyTheirConnection(t *testing.T) {
 	story, world := perform(t, 1, plan+"2s input b TABLE account")
 	if world.Failure() != nil || !strings.HasSuffix(story, "b#1 TABLE account → (1, 0)\n") {
 		t.Errorf("the run ends with %v, and its story is:\n%s", world.Failure(), story)
+	}
+}
+
+func TestDeathOfABackendFailsTheRun(t *testing.T) {
+	for signal, check := range map[unix.Signal]string{unix.SIGKILL: "postgres", unix.SIGXCPU: "budget"} {
+		_, world := perform(t, 1, "")
+		r := world.Host("db").Process().(*relay)
+		peer, err := unix.GetsockoptUcred(r.sessions[0].backend.control, unix.SOL_SOCKET, unix.SO_PEERCRED)
+		if err != nil {
+			t.Fatal(err)
+		}
+		unix.Kill(int(peer.Pid), signal)
+		r.giveTurn(r.sessions[0], false)
+		if f := world.Failure(); f == nil || f.Check != check {
+			t.Errorf("after %v, the run ends with %v", signal, f)
+		}
 	}
 }
 

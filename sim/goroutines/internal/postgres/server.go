@@ -189,7 +189,10 @@ func (s *Server) explainStart(program string, err error) error {
 // explainCrash adds the end of the server's log to an error.
 func (s *Server) explainCrash(err error) error {
 	const shown = 2000
-	_, _ = unix.Poll(nil, 200) // the postmaster logs what has happened to its child
+	// The postmaster logs what has happened to its child, and exits.
+	for wait := 0; wait < 500 && s.postmaster != nil && !s.hasExited(); wait++ {
+		_, _ = unix.Poll(nil, 10)
+	}
 	log, _ := os.ReadFile(s.path(logFile))
 	return fmt.Errorf("%w. PostgreSQL's log ends with:\n%s", err, log[max(len(log)-shown, 0):])
 }
