@@ -2,6 +2,7 @@ package shrink
 
 import (
 	"crypto/sha256"
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/sim"
@@ -100,6 +101,27 @@ type trial struct {
 // first runs n candidates and adopts the first that fails in the same way. It returns that
 // candidate's index, or -1.
 func (s *search) first(n int, candidate func(i int) sim.Script) int {
+	for from := 0; from < n && !s.stopped(); {
+		count := min(n-from, s.affordable())
+		if found := s.firstOfBatch(count, func(i int) sim.Script { return candidate(from + i) }); found >= 0 {
+			return from + found
+		}
+		from += count
+	}
+	return -1
+}
+
+// affordable returns the number of runs that the rest of the budget probably pays for. The budget
+// is charged only between batches, because the order of runs within one depends on the scheduler.
+func (s *search) affordable() int {
+	if s.options.Budget <= 0 {
+		return math.MaxInt
+	}
+	return 1 + int(min((s.options.Budget-s.spent)/max(s.options.Cost(&s.report), 1), math.MaxInt32-1))
+}
+
+// firstOfBatch is first for candidates that may run concurrently.
+func (s *search) firstOfBatch(n int, candidate func(i int) sim.Script) int {
 	trials := make([]*trial, n)
 	found := s.options.First(n, func(i int) bool {
 		t := s.try(candidate(i))
@@ -116,6 +138,9 @@ func (s *search) first(n int, candidate func(i int) sim.Script) int {
 	for _, t := range trials {
 		if t != nil && t.ran {
 			s.runs++
+			if s.options.Budget > 0 {
+				s.spent += s.options.Cost(&t.report)
+			}
 			if !t.same {
 				s.rejected[t.digest] = true
 			}

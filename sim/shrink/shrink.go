@@ -2,7 +2,9 @@ package shrink
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ember-cluster/ember/sim"
 )
@@ -28,6 +30,11 @@ type Options struct {
 	// Stop ends the search by returning true. The result is then the best script so far. Like Run,
 	// it may be called concurrently.
 	Stop func() bool
+	// Budget, if positive, ends the search once the costs of its runs add up to that much. Cost
+	// estimates the time that a run takes, and must then be set. Unlike a Stop that reads a clock,
+	// they give the same result on every machine and for any First.
+	Budget time.Duration
+	Cost   func(report *sim.Report) time.Duration
 	// Progress is called at the start of each pass and after each batch of candidates.
 	Progress func(p Progress)
 }
@@ -46,7 +53,8 @@ type Result struct {
 	Report sim.Report // the report of Script's run
 	// Runs is the number of runs that the search needed. It is the same for any Options.First.
 	Runs int
-	// Complete is set if the search finished, rather than being ended by Options.Stop.
+	// Complete is set if the search finished, rather than being ended by Options.Stop or
+	// Options.Budget.
 	Complete bool
 }
 
@@ -56,6 +64,9 @@ const maxRounds = 12
 // Shrink returns a smaller script whose run fails in the same way. It returns an error if the
 // script cannot be run or its run does not fail.
 func Shrink(script sim.Script, options Options) (Result, error) {
+	if options.Budget > 0 && options.Cost == nil {
+		return Result{}, errors.New("shrink: Options.Budget needs Options.Cost")
+	}
 	report, err := options.Run(script, 0)
 	if err != nil {
 		return Result{}, err
@@ -96,12 +107,15 @@ type search struct {
 	report sim.Report
 	digest [sha256.Size]byte // of best
 	runs   int
+	spent  time.Duration // of Options.Budget
 	pass   string
 	// rejected holds the digests of scripts that did not fail in the same way.
 	rejected map[[sha256.Size]byte]bool
 }
 
-func (s *search) stopped() bool { return s.options.Stop != nil && s.options.Stop() }
+func (s *search) stopped() bool {
+	return s.options.Budget > 0 && s.spent >= s.options.Budget || s.options.Stop != nil && s.options.Stop()
+}
 
 func (s *search) progress() {
 	if s.options.Progress != nil {
