@@ -46,7 +46,8 @@ type moment struct {
 	at   time.Duration
 	text string
 	// gist is the text without its times. Lines with the same gist are repetitions.
-	gist string
+	gist    string
+	isFault bool
 }
 
 // Timeline formats a finished run of script as text, in time order: its faults, its inputs, its
@@ -59,20 +60,20 @@ func (c *Chunk) Timeline(world *sim.World, script *sim.Script) string {
 	var moments []moment
 	for _, f := range script.Plan.Faults {
 		text := withoutTime(f.String())
-		moments = append(moments, moment{f.At, text, text})
+		moments = append(moments, moment{f.At, text, text, true})
 	}
 	requests := Requests(world)
 	for _, in := range script.Plan.Inputs {
 		if !slices.ContainsFunc(requests, func(r Request) bool { return r.repeats(in) }) {
 			text := withoutTime(in.String())
-			moments = append(moments, moment{in.At, text, text})
+			moments = append(moments, moment{in.At, text, text, false})
 		}
 	}
 	for _, r := range requests {
-		moments = append(moments, moment{r.Call, r.String(), fmt.Sprintln(r.Host, r.Request, r.Outcome, r.Reply)})
+		moments = append(moments, moment{r.Call, r.String(), fmt.Sprintln(r.Host, r.Request, r.Outcome, r.Reply), false})
 	}
 	for _, m := range c.Milestones {
-		moments = append(moments, moment{m.Start, m.Text, m.Text})
+		moments = append(moments, moment{m.Start, m.Text, m.Text, false})
 	}
 	slices.SortStableFunc(moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
 	report := world.Report(script.Scenario)
@@ -85,15 +86,25 @@ func (r *Request) repeats(in sim.Input) bool {
 	return r.Host == in.Host && r.Call == in.At && !slices.ContainsFunc(in.Args, missing)
 }
 
-// formatMoments returns a line for each moment, but only two lines for a series of repetitions.
+// formatMoments returns a line for each moment, but folds a series of repetitions of one line, and
+// a loop of several.
 func formatMoments(moments []moment) string {
 	var text strings.Builder
+	shown := map[string]bool{} // the gists since the last fault
 	for len(moments) > 0 {
 		first := moments[0]
-		fmt.Fprintf(&text, "%12v  %s\n", first.at, first.text)
 		count := 1
 		for count < len(moments) && moments[count].gist == first.gist {
 			count++
+		}
+		if loop := loopLength(moments, shown); loop > count {
+			fmt.Fprintf(&text, "%12s  and %d lines that repeat earlier ones, until %v\n", "", loop, moments[loop-1].at)
+			moments = moments[loop:]
+			continue
+		}
+		fmt.Fprintf(&text, "%12v  %s\n", first.at, first.text)
+		if shown[first.gist] = true; first.isFault {
+			clear(shown)
 		}
 		if count > 2 {
 			fmt.Fprintf(&text, "%12s  and %d more times, until %v\n", "", count-1, moments[count-1].at)
@@ -103,6 +114,22 @@ func formatMoments(moments []moment) string {
 		moments = moments[count:]
 	}
 	return text.String()
+}
+
+// loopLength returns the number of leading moments that can be left out, because they only repeat
+// shown ones, many times. It spares the last round, which leads to what happens next. A few
+// repetitions stay too, because their order may be the bug.
+func loopLength(moments []moment, shown map[string]bool) int {
+	const leastLines, leastRounds = 20, 5
+	distinct := map[string]bool{}
+	length := 0
+	for ; length < len(moments) && shown[moments[length].gist]; length++ {
+		distinct[moments[length].gist] = true
+	}
+	if length < max(leastLines, leastRounds*len(distinct)) {
+		return 0
+	}
+	return length - len(distinct)
 }
 
 // withoutTime removes the leading time from a line of a plan.

@@ -42,3 +42,29 @@ func TestTimelineShowsOtherInputsAndFoldsRepetitions(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
+
+func TestTimelineFoldsLoopsButNoFaults(t *testing.T) {
+	var script sim.Script
+	for i := range 46 {
+		in := sim.Input{At: time.Duration(i+1) * time.Second, Host: "a", Args: []string{"xy"[i%2:][:1]}}
+		script.Plan.Inputs = append(script.Plan.Inputs, in)
+	}
+	script.Plan.Faults = []sim.Fault{{At: 41 * time.Second, Kind: sim.FaultKill, Hosts: []string{"a"}}}
+	const want = `          1s  input a x
+          2s  input a y
+              and 36 lines that repeat earlier ones, until 38s
+         39s  input a x
+         40s  input a y
+         41s  kill hosts=a
+         41s  input a x
+         42s  input a y
+         43s  input a x
+         44s  input a y
+         45s  input a x
+         46s  input a y
+          0s  passed
+`
+	if got := view.Timeline(sim.New(sim.Config{}), &script); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
