@@ -138,7 +138,7 @@ func floorDivide(a, b int64) int64 {
 
 // Random returns this host's random stream for the given purpose, named "use/host". Calls with the
 // same use return the same stream, which continues across restarts.
-func (h *Host) Random(use string) *random.Stream {
+func (h *Host) Random(use string) *Random {
 	if h.machine != nil {
 		return h.machine.Random(use)
 	}

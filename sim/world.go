@@ -202,7 +202,7 @@ func (w *World) Events() uint64 { return w.events }
 
 // Random returns the random stream for the given purpose. Calls with the same use return the same
 // stream.
-func (w *World) Random(use string) *random.Stream {
+func (w *World) Random(use string) *Random {
 	stream := w.streams[use]
 	if stream == nil {
 		stream = random.Derive(w.config.Seed, use)
