@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
@@ -26,39 +25,50 @@ type driver struct {
 	test *Test
 	// temporary is the TMPDIR of the workers, so that one that dies leaves no files.
 	temporary string
-	// marks has the names that any run has hit.
-	marks sync.Map
+	evidence  evidence
 }
 
 func (d *driver) Draw(seed uint64) sim.Script { return d.test.draw(d.name, seed) }
 
 func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 	answer, err := d.ask(request{Script: script, Until: most})
-	for name := range answer.Report.Marks {
-		d.marks.Store(name, true)
-	}
+	d.evidence.add(&answer)
 	return answer.Report, err
 }
 
-// vacuity says why the histories of all runs so far could not have failed, or returns "".
-func (d *driver) vacuity() string {
-	hit := func(name string) bool {
-		_, found := d.marks.Load(name)
-		return found
+func (d *driver) Traits() harness.Traits {
+	traits := harness.Traits{Cost: estimateCost, Successes: describeSuccesses, Vacuity: d.vacuity}
+	if d.test.simulation == nil {
+		traits.FirstSeeds = firstSeeds
 	}
-	switch {
-	case hit(markCalled) && !hit(markReturned):
-		return "no operation returned"
-	case hit(markWriteCalled) && !hit(markWriteReturned):
-		return "no write succeeded"
+	return traits
+}
+
+// estimateCost returns the CPU time that a run with this report takes for a typical program.
+func estimateCost(report *sim.Report) time.Duration {
+	const perRun, perEvent = 20 * time.Millisecond, 50 * time.Microsecond
+	if report.Check == kernel.CheckSpinning {
+		return spinLimit
 	}
-	return ""
+	return perRun + time.Duration(report.Events)*perEvent
+}
+
+func (d *driver) vacuity() error {
+	if gap := d.evidence.vacuity(d.test.Tolerate); gap != "" {
+		return fmt.Errorf("goroutines: %s To see a run:\n\t%s=1 go test -run '^%s$'", gap, replayVariable, d.name)
+	}
+	return nil
 }
 
 func (d *driver) Explain(script sim.Script, title string) (harness.Story, error) {
 	answer, err := d.ask(request{Script: script, Title: title})
 	if !answer.Noted.fitsStory() {
 		answer, err = d.ask(request{Script: script, Title: title, Foreseen: answer.Noted})
+	}
+	for _, in := range script.Plan.Inputs {
+		if isTermination(in) {
+			answer.Story.Causes = append(answer.Story.Causes, "input "+in.Host+" "+kernel.InputTerminate)
+		}
 	}
 	if err != nil || !answer.LostNames || d.test.simulation != nil {
 		return answer.Story, err
@@ -160,7 +170,7 @@ func (r *response) fail(script *sim.Script, verdict sim.Verdict, check, detail s
 	if r.Report.Hash == "" { // the worker died at an unknown time
 		r.Report.VirtualTime, _ = healTime(script)
 	}
-	r.Story.Timeline = script.Plan.String() + r.Report.Ending()
+	r.Story = harness.Outline(script, &r.Report)
 }
 
 // runWorker returns the worker's output, the error from decoding its answer, and that from running

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
@@ -19,7 +20,12 @@ type exit struct {
 	at, uptime time.Duration
 	status     int // negative for a signal
 	text       string
+	// gist is the note without its digits, because most programs print the time.
+	gist string
 }
+
+// exitsAgain begins the note for an exit that is like the host's last. Equal notes can be folded.
+const exitsAgain = "exits again"
 
 func (r *run) recordExit(h *sim.Host, status int, reason, lastOutput string) {
 	now := r.world.Now()
@@ -28,9 +34,13 @@ func (r *run) recordExit(h *sim.Host, status int, reason, lastOutput string) {
 	if lastOutput != "" {
 		note += fmt.Sprintf(", after printing %.200q", lastOutput)
 	}
+	gist := strings.Join(strings.FieldsFunc(note, unicode.IsDigit), "")
+	if last := r.exits[h.Name()]; last.gist == gist && last.status == status && last.boot == h.Boots()-1 {
+		note = exitsAgain + " with " + reason
+	}
 	r.note(h, kernel.NoteDown, 0, note)
 	r.exits[h.Name()] = exit{
-		boot: h.Boots(), at: now, uptime: now - r.booted[h.Name()], status: status,
+		boot: h.Boots(), at: now, uptime: now - r.booted[h.Name()], status: status, gist: gist,
 		text: fmt.Sprintf("%s last exited at %v with %s, after printing: %.1000s\n", h.Name(), now, reason, lastOutput),
 	}
 }

@@ -17,8 +17,15 @@ import (
 // pointTerminate is a buggify point in name only: drawing turns its faults into inputs.
 const pointTerminate = "sigterm"
 
-// These identify the default classes that pause goroutines, and those that aim at crash points.
-const pauseStream, aimedStream = "default pauses", "aimed"
+// These identify the default classes that pause goroutines, disturb DNS and aim at crash points.
+const pauseStream, dnsStream, aimedStream = "default pauses", "default dns", "aimed"
+
+// resembles has the points that a program must expect only if it expects a kind of fault. One that
+// must not be paused, for example because it trusts a lease, must not have a goroutine paused
+// either.
+var resembles = map[string]sim.FaultKind{
+	kernel.PointPause: sim.FaultPause, kernel.PointSlowDNS: sim.FaultPartition, kernel.PointFailingDNS: sim.FaultPartition,
+}
 
 var crashPoints = []string{files.CrashAtWrite, files.CrashAtName, files.CrashAtSync}
 
@@ -33,6 +40,9 @@ var crashPoints = []string{files.CrashAtWrite, files.CrashAtName, files.CrashAtS
 //     to 8 ms and 2 s. The second is drawn only where the test also allows a [sim.FaultPause].
 //   - The point "preempt", under which goroutines yield to each other there more often. They yield
 //     with any mix, because each seed has its own schedule.
+//   - The points "slow-dns" and "failing-dns", under which a host's lookups of other hosts take up
+//     to 5 s or return a temporary error. They are drawn only where the test also allows a
+//     [sim.FaultPartition].
 //   - The point "sigterm", which sends that signal. Test.Allow sees it also as a [sim.FaultKill]
 //     that lasts for two seconds and the host's RestartDelay.
 //   - For a host from [Postgres], the points "overlap-transactions", "slow-statements",
@@ -63,6 +73,10 @@ func DefaultFaults() sim.FaultMix {
 			Kind: sim.FaultPoint, Stream: pauseStream, Points: []string{kernel.PointPause},
 			On: half, Every: 5 * s, Shortest: s, Longest: 10 * s, Least: always / 100, Most: half,
 		},
+		sim.FaultClass{
+			Kind: sim.FaultPoint, Stream: dnsStream, Points: []string{kernel.PointSlowDNS, kernel.PointFailingDNS},
+			On: always / 5, Every: 8 * s, Shortest: s, Longest: 5 * s, Least: half, Most: always,
+		},
 	)
 }
 
@@ -86,6 +100,8 @@ func focusedFaults(r *random.Stream) (mix sim.FaultMix) {
 		isPoint, ofDisk := class.Kind == sim.FaultPoint, isOfDisk(class.Kind)
 		class.Points = slices.DeleteFunc(class.Points, func(point string) bool { return point == pointTerminate && keepsHostsUp })
 		switch {
+		case class.Stream == dnsStream && (focus == scheduling || focus == storage):
+			class.On = 0
 		case focus == scheduling && isPoint, focus == storage && (ofDisk || class.Stream == aimedStream):
 			class.On = random.Million * 2 / 3
 		case focus == scheduling && class.Kind != sim.FaultDiskSlow:
@@ -100,16 +116,35 @@ func focusedFaults(r *random.Stream) (mix sim.FaultMix) {
 	return mix
 }
 
+// mix returns the classes from which a seed draws. They have the same indexes for all seeds.
+func (test *Test) mix(seed uint64) sim.FaultMix {
+	if test.Faults == nil {
+		return focusedFaults(random.Derive(seed, "focus"))
+	}
+	mix := slices.Clone(test.Faults)
+	for i, class := range mix {
+		isDefault := (class.Stream == pauseStream || class.Stream == dnsStream) && len(class.Points) > 0
+		if isDefault && !slices.ContainsFunc(mix, func(c sim.FaultClass) bool { return c.Kind == resembles[class.Points[0]] }) {
+			mix[i].On = 0
+		}
+	}
+	return mix
+}
+
 // drawFaults adds a seed's faults to a plan that has its upgrades. Those stop hosts for the given
 // periods.
 func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) {
+	var candidates, drawn []sim.Fault
+	for _, class := range test.mix(seed) {
+		candidates = append(candidates, test.drawClass(seed, class, 0, test.Duration)...)
+	}
+	slices.SortStableFunc(candidates, func(a, b sim.Fault) int { return cmp.Compare(a.At, b.At) })
+
 	r := random.Derive(seed, "recoveries")
-	allowed := slices.Clone(upgrades)
-	for _, f := range test.drawCandidates(seed) {
-		if !test.allows(f, allowed) {
-			continue
-		}
-		allowed = append(allowed, test.effect(f))
+	effects := slices.Clone(upgrades)
+	isAllowed := func(f sim.Fault) bool { return test.allows(f, effects) }
+	add := func(f sim.Fault) {
+		drawn, effects = append(drawn, f), append(effects, test.effect(f))
 		switch {
 		case f.Point == pointTerminate:
 			plan.Inputs = append(plan.Inputs, sim.Input{At: f.At, Host: f.Hosts[0], Args: []string{kernel.InputTerminate}})
@@ -119,39 +154,39 @@ func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) 
 			plan.Faults = append(plan.Faults, f)
 		}
 	}
-	if first, found := test.aimAtFirstBoot(plan.Faults, r); found && test.allows(first, allowed) {
-		plan.Faults = slices.Insert(plan.Faults, 0, first)
-	}
-}
-
-// drawCandidates returns the faults of a seed in order of time, before Test.Allow has seen them.
-func (test *Test) drawCandidates(seed uint64) (faults []sim.Fault) {
-	mix := test.Faults
-	if mix == nil {
-		mix = focusedFaults(random.Derive(seed, "focus"))
-	}
-	hasPauses := slices.ContainsFunc(mix, func(c sim.FaultClass) bool { return c.Kind == sim.FaultPause })
-	for _, class := range mix {
-		if hasPauses || class.Stream != pauseStream {
-			faults = append(faults, sim.FaultMix{class}.Draw(seed, test.targets(class))...)
+	for _, f := range candidates {
+		if isAllowed(f) {
+			add(f)
 		}
 	}
-	slices.SortStableFunc(faults, func(a, b sim.Fault) int { return cmp.Compare(a.At, b.At) })
-	// SIGTERM shares a class with points that suit any host.
-	return slices.DeleteFunc(faults, func(f sim.Fault) bool { return f.Point == pointTerminate && test.host(f.Hosts[0]).InMemory })
+	if first, found := test.aimAtFirstBoot(plan.Faults, r); found && isAllowed(first) {
+		plan.Faults, effects = slices.Insert(plan.Faults, 0, first), append(effects, first)
+	}
+	for _, class := range test.dueClasses(seed) {
+		choices := test.drawDue(seed, class, drawn)
+		if i := slices.IndexFunc(choices, isAllowed); i >= 0 {
+			add(choices[i])
+		}
+	}
 }
 
-// targets returns the hosts that a class of faults may strike, and when.
-func (test *Test) targets(class sim.FaultClass) sim.FaultTargets {
-	targets, kind := sim.FaultTargets{Until: test.Duration}, class.Kind
-	needsDisk := kind.Down() || kind == sim.FaultRestart || isOfDisk(kind)
+// drawClass returns the faults of a class that begin within a period, before Test.Allow has seen
+// them.
+func (test *Test) drawClass(seed uint64, class sim.FaultClass, from, until time.Duration) []sim.Fault {
+	targets := sim.FaultTargets{From: from, Until: until}
+	needsDisk := class.Kind.Down() || class.Kind == sim.FaultRestart || isOfDisk(class.Kind)
 	for _, h := range test.Hosts {
 		if lacksDisk := needsDisk && h.InMemory; !lacksDisk && suits(class, &h) {
 			targets.Hosts = append(targets.Hosts, h.Name)
 		}
 	}
-	return targets
+	// SIGTERM shares a class with points that suit any host.
+	return slices.DeleteFunc(sim.FaultMix{class}.Draw(seed, targets), func(f sim.Fault) bool {
+		return f.Point == pointTerminate && test.host(f.Hosts[0]).InMemory
+	})
 }
+
+func isTermination(in sim.Input) bool { return slices.Equal(in.Args, []string{kernel.InputTerminate}) }
 
 func isOfDisk(kind sim.FaultKind) bool { return strings.HasPrefix(kind.String(), "disk-") }
 
@@ -176,15 +211,14 @@ func (test *Test) aimAtFirstBoot(faults []sim.Fault, r *random.Stream) (f sim.Fa
 
 func isAimed(f sim.Fault) bool { return f.Kind.Down() && slices.Contains(crashPoints, f.Point) }
 
-// allows applies Test.Allow to a fault and to its effect. A program that must not be paused, for
-// example because it trusts a lease, must not have a goroutine paused either.
+// allows applies Test.Allow to a fault, and to its effect or the fault that it resembles.
 func (test *Test) allows(f sim.Fault, others []sim.Fault) bool {
 	if test.Allow == nil {
 		return true
 	}
 	effect := test.effect(f)
-	if f.Point == kernel.PointPause {
-		effect = sim.Fault{At: f.At, For: f.For, Kind: sim.FaultPause, Hosts: f.Hosts}
+	if kind, found := resembles[f.Point]; found {
+		effect = sim.Fault{At: f.At, For: f.For, Kind: kind, Hosts: f.Hosts}
 	}
 	others = overlapping(others, effect)
 	return test.Allow(f, others) && (effect.Kind == f.Kind || test.Allow(effect, others))
@@ -207,7 +241,7 @@ func (test *Test) effect(f sim.Fault) sim.Fault {
 func (test *Test) effects(plan sim.Plan) []sim.Fault {
 	faults := slices.Clone(plan.Faults)
 	for _, in := range plan.Inputs {
-		if test.host(in.Host) != nil {
+		if isTermination(in) {
 			faults = append(faults, test.effect(sim.Fault{At: in.At, Point: pointTerminate, Hosts: []string{in.Host}}))
 		}
 	}
@@ -275,7 +309,7 @@ func (r *run) inject(from *sim.Host, text string) error {
 		from.Tracef("does not inject %s, which Test.Allow refuses", description)
 	default:
 		r.faults = append(r.faults, f)
-		r.note(from, "injected", 0, "injects "+description)
+		r.note(from, noteInjected, 0, "injects "+description)
 		// Between events, Apply would begin the fault amid the checks.
 		return r.world.Load(sim.Plan{Faults: []sim.Fault{f}})
 	}

@@ -2,6 +2,7 @@ package goroutines
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/sim"
@@ -47,6 +48,47 @@ func TestAtMostStoppedCountsSIGTERM(t *testing.T) {
 		}
 		if (terminations > 0) != (limit > 0) {
 			t.Errorf("%d times SIGTERM with the limit %d", terminations, limit)
+		}
+	}
+}
+
+func TestFirstSeedsHaveEveryFault(t *testing.T) {
+	test := Test{Hosts: []Host{{Name: "a"}, Postgres("db")}}
+	test.setDefaults()
+	for _, first := range []uint64{1, 7001, 123456001} {
+		seen, plainCrashes := map[string]bool{}, 0
+		for seed := first; seed < first+firstSeeds; seed++ {
+			plan := test.draw("test", seed).Plan
+			for _, f := range plan.Faults {
+				seen[f.Kind.String()+f.Point] = true
+				if f.Kind == sim.FaultCrash && f.Amount == 0 {
+					plainCrashes++
+				}
+			}
+			seen["point"+pointTerminate] = seen["point"+pointTerminate] || len(plan.Inputs) > 0
+		}
+		for _, sort := range sortsOf(DefaultFaults()) {
+			if name := DefaultFaults()[sort.class].Kind.String() + sort.point; !seen[name] {
+				t.Errorf("the seeds from %d lack %s", first, name)
+			}
+		}
+		if plainCrashes < 4 {
+			t.Errorf("the seeds from %d have %d power losses that are certain to strike", first, plainCrashes)
+		}
+	}
+}
+
+func TestDNSFailsOnlyWherePartitionsMay(t *testing.T) {
+	for name, test := range map[string]Test{
+		"Faults": {Faults: DefaultFaults().Without(sim.FaultPartition)},
+		"Allow":  {Allow: func(f sim.Fault, _ []sim.Fault) bool { return !f.Kind.Network() }},
+	} {
+		test.Hosts = []Host{{Name: "a"}}
+		test.setDefaults()
+		for seed := range uint64(50) {
+			if plan := test.draw("test", seed).Plan.String(); strings.Contains(plan, "dns") {
+				t.Fatalf("%s does not keep DNS out of seed %d:\n%s", name, seed, plan)
+			}
 		}
 	}
 }

@@ -20,6 +20,9 @@ type Host struct {
 	// Name is the result of os.Hostname, and resolves to the host's address on all hosts. It
 	// consists of letters, digits, '.', '-' and '_'.
 	Name string
+	// Aliases are further names that resolve to the host's address. One that several hosts have
+	// resolves to all their addresses, whether they are up or not, in a new order at each lookup.
+	Aliases []string
 
 	// Package is a main package. Each boot is a new process of it, which has its own package
 	// variables and runs its own initializers. It has one of three forms:

@@ -144,7 +144,10 @@ func preventCaching(binary string) error {
 	if _, err := os.Stat(binary + programsSuffix); err != nil || log == "" {
 		return nil
 	}
-	return os.Remove(log)
+	if err := os.Remove(log); !errors.Is(err, os.ErrNotExist) { // a sweep of fresh seeds removes it too
+		return err
+	}
+	return nil
 }
 
 // startArguments is os.Args, which simulated code may see changed.

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -97,6 +99,13 @@ func (c noteCount) fitsStory() bool {
 	return c.Disturbances <= shownDisturbances && c.Accesses <= shownAccesses
 }
 
+// noteInjected is the kind of note for a fault from Inject.
+const noteInjected = "injected"
+
+// causeKinds are the kinds of note that tell of a fault or of what it has destroyed. A story that
+// is too long to print keeps them.
+var causeKinds = []string{noteInjected, kernel.NoteDown, kernel.NoteLoss, kernel.NoteDiskError, postgres.NoteConnection}
+
 // note adds something that begins now to the trace, the timeline and the page.
 func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	h.Tracef("%s", text)
@@ -107,7 +116,7 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	switch kind {
 	case kernel.NoteAccess:
 		r.noted.Accesses++
-	case kernel.NoteSwitch, kernel.NoteBusy, kernel.NoteDiskError:
+	case kernel.NoteSwitch, kernel.NoteBusy, kernel.NoteDiskError, kernel.NoteDNS:
 		r.noted.Disturbances++
 		omitted := max(r.foreseen.Disturbances-shownDisturbances, 0)
 		number := r.noted.Disturbances - omitted
@@ -119,7 +128,9 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 		}
 	}
 	now := r.world.Now()
-	r.milestones = append(r.milestones, view.Milestone{
-		Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: h.Name() + ": " + text,
-	})
+	milestone := view.Milestone{Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: h.Name() + ": " + text}
+	r.milestones = append(r.milestones, milestone)
+	if slices.Contains(causeKinds, kind) && !strings.HasPrefix(text, exitsAgain) {
+		r.causes = append(r.causes, milestone.Text)
+	}
 }

@@ -55,6 +55,8 @@ type run struct {
 	printer *sim.Host
 	// milestones has what the kernel has noted, if the run is traced.
 	milestones []view.Milestone
+	// causes has the texts of the milestones that a shortened story must keep.
+	causes []string
 	// noted counts the notes so far, and foreseen those of an earlier run of the same script.
 	noted, foreseen noteCount
 	// These are kernel.Options.Accesses, RecordsSwitches and HidesSwitches.
@@ -83,7 +85,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	}
 	r.kernel, err = kernel.New(kernel.Options{
 		Schedule: order, RecordsSwitches: r.recordsSwitches, HidesSwitches: r.hidesSwitches,
-		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Coverage: coverageDirectory(), Accesses: r.accesses,
+		Tolerate: r.test.Tolerate, Aliases: r.test.aliases(), SpinLimit: spinLimit, Coverage: coverageDirectory(), Accesses: r.accesses,
 		Output: r.output, Line: r.recordLine, Note: r.note, Inject: r.inject, Exit: r.recordExit, Event: r.beginEvent,
 	})
 	if err != nil {
@@ -247,7 +249,14 @@ func (r *run) retry(host, check, name string, function func() error) {
 		}
 	}
 	r.addHost(host, sim.HostOptions{}, func(*sim.Host) kernel.Program { return kernel.Program{Main: main} })
-	r.await(check, func() bool { return slices.Contains(r.returned, host) }, func() string { return latest.Error() })
+	if r.world.RunUntil(r.world.Now()+r.test.RecoveryTime, func() bool { return slices.Contains(r.returned, host) }) || r.world.Ended() {
+		return
+	}
+	if _, isLost := errors.AsType[lostWrite](latest); isLost {
+		r.world.Fail(sim.Violation, "lost write", fmt.Sprintf("after %v without faults: %v", r.test.RecoveryTime, latest))
+	} else {
+		r.failAfterRecovery(sim.Stalled, check, latest.Error())
+	}
 }
 
 // finish records that the caller's host has done its work. It does not return, because the page

@@ -125,3 +125,15 @@ var shorterRuns = shrink.Reduction{Name: "duration", Edits: func(script *sim.Scr
 	}
 	return edits
 }}
+
+// plainCrashes replaces a crash or a kill that waits for a call with one that strikes at once. That
+// works above all if the call has never come, and the fault has struck at its end.
+var plainCrashes = shrink.Reduction{Name: "plain crashes", Edits: func(script *sim.Script, _ *sim.Report) (edits []shrink.Edit) {
+	for i, f := range script.Plan.Faults {
+		if (f.Kind == sim.FaultCrash || f.Kind == sim.FaultKill) && f.Amount > 0 && f.For > 0 {
+			plain := sim.Fault{At: f.At + f.For, For: time.Millisecond, Kind: f.Kind, Hosts: f.Hosts}
+			edits = append(edits, func(script *sim.Script) { script.Plan.Faults[i] = plain })
+		}
+	}
+	return edits
+}}

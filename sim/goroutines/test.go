@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
@@ -26,7 +25,8 @@ import (
 // and inputs reach the clients. At last all faults end, the clients finish, Recovered must succeed,
 // and the hosts must stay up.
 //
-// [Test.UseStore] and its relatives provide Input and Client for common kinds of service.
+// [Test.UseWrites], [Test.UseStore] and their relatives provide Input and Client for common kinds
+// of service.
 type Test struct {
 	// Hosts are the machines under test.
 	Hosts []Host
@@ -40,7 +40,7 @@ type Test struct {
 	// inputs of a run from 1, which helps to write unique values. Inputs are drawn before the run,
 	// so that they can be saved and shrunk. Input may be called again with the same n, and then
 	// only its last result counts.
-	Input func(r *random.Stream, n int) []string
+	Input func(r *sim.Random, n int) []string
 	// Client runs once on each of the hosts client-1, client-2 and so on, which never crash. It
 	// performs the inputs, and must return soon after the channel is closed.
 	Client func(inputs <-chan []string)
@@ -74,7 +74,8 @@ type Test struct {
 	// Tolerate lists things that are not simulated but that the program can do without, by the
 	// names in the verdict "unsupported". Such a system call then returns ENOSYS instead of failing
 	// the run. "handler panic" allows a panic that net/http recovers from, "keeps exiting" a
-	// host that does not stay up after the faults, and "deadlock" a host that is deadlocked.
+	// host that does not stay up after the faults, "deadlock" a host that is deadlocked, and "no
+	// answer" clients that never get one.
 	Tolerate []string
 	// Options configures the sweep and the shrinking.
 	Options simtest.Options
@@ -93,6 +94,10 @@ var started sync.Map
 // describes this, and the environment variables SIM_FOR, SIM_SEEDS, SIM_SHRINK_FOR and
 // SIM_KEEP_GOING. SIM_BUDGET replaces the CPU time that a run may use, which is a minute or three
 // times Test.Duration.
+//
+// The first eight seeds together have every kind of fault that the test allows, and no limit on the
+// time of the sweep cuts them off. The test fails if its clients dial, but never get an answer in
+// any run.
 //
 // A test or subtest may call Run only once. The code before the call is executed again for each
 // run.
@@ -122,13 +127,9 @@ func Run(t *testing.T, test Test) {
 	switch subject {
 	case "":
 		options := harness.Options(test.Options)
-		options.Shrink.Reductions = slices.Concat(schedule.Reductions, []shrink.Reduction{shorterRuns}, options.Shrink.Reductions)
-		d := &driver{name: t.Name(), test: &test, temporary: t.TempDir()}
-		harness.Run(t, d, options)
-		if gap := d.vacuity(); gap != "" && !t.Failed() {
-			t.Errorf("goroutines: %s in any run, so the history proves nothing. To see why:\n"+
-				"\t%s=1 go test -run '^%s$'", gap, replayVariable, t.Name())
-		}
+		own := []shrink.Reduction{shorterRuns, plainCrashes}
+		options.Shrink.Reductions = slices.Concat(schedule.Reductions, own, options.Shrink.Reductions)
+		harness.Run(t, &driver{name: t.Name(), test: &test, temporary: t.TempDir()}, options)
 	case workerSubject:
 		work(t, &test)
 	default:
@@ -180,15 +181,35 @@ func (test *Test) check() error {
 		if slices.Contains(names, h.Name) {
 			return fmt.Errorf("the host name %q is in use", h.Name)
 		}
-		if (sim.Fault{Kind: sim.FaultKill, Hosts: []string{h.Name}}).Check() != nil {
-			return fmt.Errorf("the host name %q does not consist of letters, digits, '.', '-' and '_'", h.Name)
+		for _, name := range append([]string{h.Name}, h.Aliases...) {
+			if (sim.Fault{Kind: sim.FaultKill, Hosts: []string{name}}).Check() != nil {
+				return fmt.Errorf("the host name %q does not consist of letters, digits, '.', '-' and '_'", name)
+			}
 		}
 		if err := h.check(); err != nil {
 			return fmt.Errorf("the host %q %w", h.Name, err)
 		}
 		names = append(names, h.Name)
 	}
+	aliases := test.aliases()
+	for _, name := range append(names, "localhost") {
+		if aliases[strings.ToLower(name)] != nil {
+			return fmt.Errorf("the alias %q is the name of a host", name)
+		}
+	}
 	return nil
+}
+
+// aliases returns kernel.Options.Aliases.
+func (test *Test) aliases() map[string][]string {
+	hosts := map[string][]string{}
+	for _, h := range test.Hosts {
+		for _, alias := range h.Aliases {
+			alias = strings.ToLower(strings.TrimSuffix(alias, "."))
+			hosts[alias] = append(hosts[alias], h.Name)
+		}
+	}
+	return hosts
 }
 
 // host returns the element of Hosts with a name, or nil.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/gob"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
 	"github.com/ember-cluster/ember/sim/internal/harness"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -46,6 +48,7 @@ type response struct {
 	Records  []record
 	Switches []emberabi.Switch
 	Noted    noteCount
+	Traffic  sockets.Traffic
 	// LostNames is set if a power loss has undone a change that ordered directories would have
 	// kept.
 	LostNames bool
@@ -112,6 +115,15 @@ func (r *run) answer(asked *request) (answer response, err error) {
 	}
 	answer.Report = r.world.Report(asked.Script.Scenario)
 	answer.Noted = r.noted
+	answer.Story.Causes = append(answer.Story.Causes, r.causes...)
+	if r.test.simulation == nil {
+		r.countFaults(&answer.Report, &asked.Script.Plan)
+		answer.Traffic = r.traffic()
+	}
+	if answer.Traffic.Answers > 0 {
+		answer.Report.Marks = maps.Collect(maps.All(answer.Report.Marks))
+		answer.Report.Marks[markAnswer] = answer.Traffic.Answers
+	}
 	if asked.Switches {
 		answer.Switches = r.kernel.Switches()
 	}

@@ -7,7 +7,7 @@
 // [Run] does three things:
 //  1. It replays the scripts saved in testdata/TestRegister, each of which must pass.
 //  2. It runs one seed twice and checks that the runs are identical.
-//  3. It sweeps seeds on all cores for a few seconds.
+//  3. It sweeps seeds on all cores for a few seconds, and prints a line about what they covered.
 //
 // If a seed fails, Run shrinks it and saves the script in testdata/TestRegister, with an HTML page
 // for stepping through the run. It prints both paths. The saved script makes the test fail until
@@ -17,6 +17,7 @@
 //
 //	SIM_FOR=10m go test ./...                        sweep for that long, beyond Options.Seeds
 //	SIM_SEEDS=7 go test -run TestRegister ./...      run one seed, or a range such as 1000..2000
+//	SIM_SEEDS=fresh go test ./...                    sweep other seeds each time
 //	SIM_SHRINK_FOR=5m go test ./...                  shrink a failure for longer
 //	SIM_KEEP_GOING=1 go test ./...                   sweep on after a failure, and report each kind
 package simtest

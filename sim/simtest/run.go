@@ -11,13 +11,18 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
+// Seeds is a range of seeds, from the field First to the field Last, which it includes.
+type Seeds = sweep.Range
+
 // Options configures [Run]. The zero value is valid.
 type Options struct {
 	// For limits the duration of the sweep. The default is 5 seconds, or no limit if Seeds is set.
 	For time.Duration
 	// Seeds is the range to sweep. By default the sweep starts at 1 and runs until the time is up.
-	Seeds sweep.Range
-	// ShrinkFor limits the time spent shrinking a failure. The default is 30 seconds.
+	Seeds Seeds
+	// ShrinkFor limits the real time spent shrinking a failure. By default the limit is an amount
+	// of work, about a minute of CPU, so that the result does not depend on the machine or its
+	// load.
 	ShrinkFor time.Duration
 	// Shrink holds protocol-specific options for shrinking. Its Run, First and Stop fields are
 	// overwritten.
@@ -46,6 +51,11 @@ func (r runner) Draw(seed uint64) sim.Script { return r.simulation.Draw(seed) }
 
 func (r runner) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 	return r.simulation.Attempt(script, most)
+}
+
+func (runner) Traits() harness.Traits {
+	const perRun, perEvent = 500 * time.Microsecond, 2 * time.Microsecond
+	return harness.Traits{Cost: func(report *sim.Report) time.Duration { return perRun + time.Duration(report.Events)*perEvent }}
 }
 
 func (r runner) Explain(script sim.Script, title string) (harness.Story, error) {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -144,5 +145,33 @@ func TestEnvironmentOverridesOptions(t *testing.T) {
 		if passed, output := test(t, "", t.TempDir(), setting); passed == strings.Contains(want, "is not") || !strings.Contains(output, want) {
 			t.Errorf("%s: passed %t\n%s", setting, passed, output)
 		}
+	}
+}
+
+func TestFreshSeedsDifferAndArePrinted(t *testing.T) {
+	printed := map[string]bool{}
+	for range 3 {
+		passed, output := test(t, "", t.TempDir(), "SIM_SEEDS=fresh", "LAMPS_ONE_SEED=1")
+		seeds := regexp.MustCompile(`1 runs passed in \S+ seeds (\d+003)\.\.(\d+),`).FindStringSubmatch(output)
+		if !passed || seeds == nil || seeds[1] != seeds[2] {
+			t.Fatalf("passed %t\n%s", passed, output)
+		}
+		printed[seeds[1]] = true
+	}
+	if len(printed) == 1 {
+		t.Errorf("each sweep had the seeds %v", printed)
+	}
+}
+
+// Go test caches a result only if it finds this log.
+func TestFreshSeedsAreNotCachedAndNeedNoVerboseFlag(t *testing.T) {
+	log := filepath.Join(t.TempDir(), "log")
+	command := exec.Command(os.Args[0], "-test.run=^TestLamps$", "-test.testlogfile="+log)
+	command.Env = append(os.Environ(), "SIM_SEEDS=fresh")
+	if output, err := command.CombinedOutput(); err != nil || !strings.Contains(string(output), "runs passed") {
+		t.Errorf("%v\n%s", err, output)
+	}
+	if _, err := os.Stat(log); err == nil {
+		t.Error("the log is still there")
 	}
 }

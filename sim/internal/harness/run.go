@@ -5,6 +5,7 @@ package harness
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -30,6 +31,19 @@ type Runner interface {
 	CheckDeterminism(script sim.Script) error
 	// Explain runs a script and describes the run.
 	Explain(script sim.Script, title string) (Story, error)
+	Traits() Traits
+}
+
+// Traits describes the runs of a Runner. Only Cost is required.
+type Traits struct {
+	// Cost estimates the CPU time of a run from its report, which is the same on every machine.
+	Cost func(report *sim.Report) time.Duration
+	// FirstSeeds is the number of seeds that a sweep runs even if its time is up.
+	FirstSeeds int
+	// Successes says what the clients of a sweep have achieved, given the sums of its marks.
+	Successes func(marks map[string]uint64) string
+	// Vacuity returns an error if the runs so far could not have failed.
+	Vacuity func() error
 }
 
 // A Scheduler is a Runner whose scripts also decide the order of goroutines.
@@ -67,9 +81,10 @@ func (o Options) withDefaults(name string, lookup func(string) (string, bool)) (
 	if _, set := lookup("SIM_FOR"); set {
 		o.Seeds = sweep.Range{First: cmp.Or(o.Seeds.First, 1), Last: endless}
 	}
-	if text, set := lookup("SIM_SEEDS"); set {
-		if err := o.Seeds.UnmarshalText([]byte(text)); err != nil {
-			return o, fmt.Errorf("SIM_SEEDS: %w", err)
+	seeds, hasSeeds := lookup("SIM_SEEDS")
+	if hasSeeds && seeds != freshSeeds {
+		if err := o.Seeds.UnmarshalText([]byte(seeds)); err != nil {
+			return o, fmt.Errorf("SIM_SEEDS: %w, or %q", err, freshSeeds)
 		}
 		o.For = 0
 	}
@@ -85,7 +100,10 @@ func (o Options) withDefaults(name string, lookup func(string) (string, bool)) (
 		o.Seeds = sweep.Range{First: 1, Last: endless}
 		o.For = cmp.Or(o.For, 5*time.Second)
 	}
-	o.ShrinkFor = cmp.Or(o.ShrinkFor, 30*time.Second)
+	if seeds == freshSeeds {
+		o.Seeds = moveToFreshSeeds(o.Seeds)
+		preventCaching()
+	}
 	o.Directory = cmp.Or(o.Directory, filepath.Join("testdata", filepath.FromSlash(name)))
 	return o, nil
 }
@@ -176,14 +194,14 @@ func tryNearby(t *testing.T, s Runner, scripts []sim.Script, options *Options) {
 func search(t *testing.T, s Runner, options *Options, keepGoing bool) ([]sim.Report, error) {
 	t.Helper()
 	begun := time.Now()
-	tally := sweep.NewTally(sweep.Plan{Scenario: t.Name(), Seeds: &options.Seeds})
+	traits, sum := s.Traits(), newSummary(options.Seeds.First)
 	var (
-		mutex  sync.Mutex // guards tally, failed and broken
+		mutex  sync.Mutex // guards sum, failed and broken
 		failed []sim.Report
 		broken error
 	)
 	parallel.First(int(options.Seeds.Count()), runtime.GOMAXPROCS(0), func(i int) bool {
-		if options.For > 0 && time.Since(begun) >= options.For {
+		if options.For > 0 && i >= max(traits.FirstSeeds, 1) && time.Since(begun) >= options.For {
 			return true // end the sweep
 		}
 		script := options.draw(s, options.Seeds.First+uint64(i))
@@ -194,9 +212,7 @@ func search(t *testing.T, s Runner, options *Options, keepGoing bool) ([]sim.Rep
 			broken = err
 			return true
 		}
-		tally.Add(sweep.Run{
-			Seed: script.Seed, Verdict: string(report.Verdict), Events: report.Events, Virtual: report.VirtualTime, Marks: report.Marks,
-		})
+		sum.add(script.Seed, &report)
 		if report.Verdict == sim.OK {
 			return false
 		}
@@ -204,10 +220,12 @@ func search(t *testing.T, s Runner, options *Options, keepGoing bool) ([]sim.Rep
 		failed = append(failed, report)
 		return !keepGoing
 	})
+	if broken == nil && failed == nil && traits.Vacuity != nil {
+		broken = traits.Vacuity()
+	}
 	if broken == nil && failed == nil {
-		t.Logf("%d runs passed: %d events, %v of virtual time, in %v", tally.Runs(), tally.Events, tally.Virtual.Round(time.Second),
-			time.Since(begun).Round(time.Millisecond))
-		if unhit := tally.Unhit(options.Marks); len(unhit) > 0 {
+		sum.print(t, traits, time.Since(begun))
+		if unhit := sum.unhit(options.Marks); len(unhit) > 0 {
 			t.Errorf("no run hit these marks: %s. Add faults or inputs that reach them, or sweep for longer.", strings.Join(unhit, ", "))
 		}
 	}
@@ -219,7 +237,7 @@ func search(t *testing.T, s Runner, options *Options, keepGoing bool) ([]sim.Rep
 		return failed[:1], broken
 	}
 	firsts, table := group(failed)
-	t.Errorf("%d of %d runs fail:\n%s", len(failed), tally.Runs(), table)
+	t.Errorf("%d of %d runs fail:\n%s", len(failed), sum.runs, table)
 	return firsts, broken
 }
 
@@ -246,7 +264,7 @@ func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
 	if err := s.CheckDeterminism(*script); err != nil {
 		t.Fatal(err)
 	}
-	small, err := shrinkAll(s, *script, options)
+	small, err := shrinkAll(t, s, *script, options)
 	if err != nil {
 		t.Fatalf("seed %d failed in the sweep, but when it was run again: %v", script.Seed, err)
 	}
@@ -255,12 +273,11 @@ func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
 		t.Fatal(err)
 	}
 	timeline := story.Timeline
-	if legend := Legend(small.Script.Plan.Faults); legend != "" {
+	if legend := story.legend(small.Script.Plan.Faults); legend != "" {
 		timeline += "\n" + legend
 	}
 	if !small.Complete {
-		timeline += fmt.Sprintf("\nShrinking ran out of time after %v (SIM_SHRINK_FOR), so a smaller run may fail too.\n",
-			options.ShrinkFor)
+		timeline += "\nShrinking has stopped at its limit, so a smaller run may fail too. SIM_SHRINK_FOR=10m lets it take that long.\n"
 	}
 	small.Script.Note = fmt.Sprintf("seed %d, shrunk from %d faults and %d inputs to %d and %d\nfails: %s\n\n%s", script.Seed,
 		len(script.Plan.Faults), len(script.Plan.Inputs), len(small.Script.Plan.Faults), len(small.Script.Plan.Inputs),
@@ -275,18 +292,37 @@ func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
 	if err := write(options.Directory, files); err != nil {
 		t.Error(err) // still report the failure
 	}
-	t.Errorf("seed %d fails: %s\n\n%s\n%s", script.Seed, small.Report.Signature(), abridge(timeline, &small.Report), advice)
+	t.Errorf("seed %d fails: %s\n\n%s\n%s", script.Seed, small.Report.Signature(), abridge(timeline, story.Causes, &small.Report), advice)
+}
+
+// shrinkBudget is the estimated CPU time for each part of shrinking, unless Options.ShrinkFor is
+// set. Unlike real time, it gives a busy machine the same result as an idle one.
+const shrinkBudget = time.Minute
+
+// shrinkTime returns the real time for one part of shrinking. Without Options.ShrinkFor, it is only
+// meant to save the report from go test's timeout, if runs cost far more than their estimate.
+func shrinkTime(t *testing.T, options *Options) time.Duration {
+	if deadline, set := t.Deadline(); set && options.ShrinkFor == 0 {
+		return time.Until(deadline) / 2
+	}
+	return cmp.Or(options.ShrinkFor, math.MaxInt64)
 }
 
 // shrinkAll shrinks the faults and inputs, and then the switches that remain. Each part has its own
-// time.
-func shrinkAll(s Runner, script sim.Script, options *Options) (shrink.Result, error) {
+// limit.
+func shrinkAll(t *testing.T, s Runner, script sim.Script, options *Options) (shrink.Result, error) {
 	shrinkOnce := func(script sim.Script) (shrink.Result, error) {
-		begun := time.Now()
+		begun, limit := time.Now(), shrinkTime(t, options)
 		o := options.Shrink
 		o.Run = s.Attempt
 		o.First = func(n int, holds func(i int) bool) int { return parallel.First(n, runtime.GOMAXPROCS(0), holds) }
-		o.Stop = func() bool { return time.Since(begun) >= options.ShrinkFor }
+		o.Stop = func() bool { return time.Since(begun) >= limit }
+		if o.Cost == nil {
+			o.Cost = s.Traits().Cost
+		}
+		if options.ShrinkFor == 0 {
+			o.Budget = cmp.Or(o.Budget, shrinkBudget)
+		}
 		return shrink.Shrink(script, o)
 	}
 	small, err := shrinkOnce(script)
@@ -302,6 +338,7 @@ func shrinkAll(s Runner, script sim.Script, options *Options) (shrink.Result, er
 	// A run that dies may not have reported its switches.
 	if smaller, err := shrinkOnce(listed); err == nil && smaller.Report.Signature() == small.Report.Signature() {
 		scheduler.Tidy(&smaller.Script)
+		smaller.Complete = smaller.Complete && small.Complete
 		return smaller, nil
 	}
 	return small, nil

@@ -1,9 +1,11 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
@@ -13,6 +15,8 @@ import (
 type Story struct {
 	Timeline string
 	Page     string // HTML; empty if the run could not be recorded
+	// Causes has the texts of the lines that tell of faults and of what they have destroyed.
+	Causes []string
 }
 
 // Explain calls perform, which must run the script with the given configuration, and describes
@@ -29,38 +33,89 @@ func Explain(script *sim.Script, title string, perform func(sim.Config) (*sim.Wo
 	}
 	meta.Title = title
 	chunk := recorder.Take()
-	timeline := chunk.Timeline(world, script)
-	meta.Story = timeline + "\n" + Legend(script.Plan.Faults)
+	story := Story{Timeline: chunk.Timeline(world, script), Causes: causes(&script.Plan)}
+	meta.Story = story.Timeline + "\n" + story.legend(script.Plan.Faults)
 	var page strings.Builder
 	if err := view.WritePage(&page, meta, chunk); err != nil {
 		return Story{}, err
 	}
-	return Story{Timeline: timeline, Page: page.String()}, nil
+	story.Page = page.String()
+	return story, nil
 }
 
-// abridge leaves out the beginning of a long timeline, which would bury the failure.
-func abridge(timeline string, report *sim.Report) string {
+// Outline describes a run of which only the script and the report are left.
+func Outline(script *sim.Script, report *sim.Report) Story {
+	type item struct {
+		at   time.Duration
+		text string
+	}
+	var items []item
+	for _, f := range script.Plan.Faults {
+		items = append(items, item{f.At, withoutTime(f.String())})
+	}
+	for _, in := range script.Plan.Inputs {
+		items = append(items, item{in.At, withoutTime(in.String())})
+	}
+	slices.SortStableFunc(items, func(a, b item) int { return cmp.Compare(a.at, b.at) })
+	var timeline strings.Builder
+	for _, item := range items {
+		fmt.Fprintf(&timeline, "%12v  %s\n", item.at, item.text)
+	}
+	return Story{Timeline: timeline.String() + report.Ending(), Causes: causes(&script.Plan)}
+}
+
+func causes(plan *sim.Plan) (texts []string) {
+	for _, f := range plan.Faults {
+		texts = append(texts, withoutTime(f.String()))
+	}
+	return texts
+}
+
+// withoutTime returns the text of a line of a plan or of a timeline.
+func withoutTime(line string) string {
+	_, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+	return strings.TrimSpace(text)
+}
+
+// abridge shortens a long timeline, which would bury the failure. It keeps the end, and the causes
+// before that.
+func abridge(timeline string, causes []string, report *sim.Report) string {
 	const most = 100
 	lines := strings.SplitAfter(timeline, "\n")
 	verdict := slices.IndexFunc(lines, func(line string) bool { return strings.HasSuffix(line, "  "+report.Signature()+"\n") })
 	if verdict <= most {
 		return timeline
 	}
-	return fmt.Sprintf("%12s  the saved run has %d earlier lines\n", "", verdict-most) + strings.Join(lines[verdict-most:], "")
+	var kept strings.Builder
+	omitted := 0
+	for _, line := range lines[:verdict-most] {
+		if slices.ContainsFunc(causes, func(cause string) bool { return strings.TrimSpace(cause) == withoutTime(line) }) {
+			kept.WriteString(line)
+		} else {
+			omitted++
+		}
+	}
+	if kept.Len() > 0 {
+		fmt.Fprintf(&kept, "%12s  up to here, only faults and their effects are shown, and the saved run has %d more lines\n", "", omitted)
+	} else {
+		fmt.Fprintf(&kept, "%12s  the saved run has %d earlier lines\n", "", omitted)
+	}
+	return kept.String() + strings.Join(lines[verdict-most:], "")
 }
 
-// Legend says what the faults of a timeline mean, where their names do not.
-func Legend(faults []sim.Fault) string {
+// legend says what the faults of a story mean, where their names do not.
+func (s *Story) legend(faults []sim.Fault) string {
+	namesCalls := strings.Contains(s.Timeline, ": the fault strikes during ")
 	var lines []string
 	for _, f := range faults {
-		if line := gloss(f); line != "" && !slices.Contains(lines, line+"\n") {
+		if line := gloss(f, namesCalls); line != "" && !slices.Contains(lines, line+"\n") {
 			lines = append(lines, line+"\n")
 		}
 	}
 	return strings.Join(lines, "")
 }
 
-func gloss(f sim.Fault) string {
+func gloss(f sim.Fault, namesCalls bool) string {
 	const ending = ", or else when the fault ends. The host boots when it ends."
 	effect := "the power fails"
 	if f.Kind == sim.FaultKill {
@@ -81,6 +136,8 @@ func gloss(f sim.Fault) string {
 		return ""
 	case f.Point != "":
 		return fmt.Sprintf("%v name=%s amount=N: %s at the host's Nth crash point %q%s", f.Kind, f.Point, effect, f.Point, ending)
+	case f.Amount > 0 && namesCalls:
+		return fmt.Sprintf("%v amount=N: %s during the call that the timeline names%s", f.Kind, effect, ending)
 	case f.Amount > 0:
 		return fmt.Sprintf("%v amount=N: %s at the Nth send, write or sync that follows another in one event%s", f.Kind, effect, ending)
 	}

@@ -20,7 +20,7 @@ const (
 	Cleanup                         // function that was passed to t.Cleanup
 
 	Address // The result is the host's.
-	Lookup  // name. The result is its address, or nil.
+	Lookup  // name. The result is nil, or a delay and then the addresses, of which a failure has none.
 	Reverse // address. The result is its name, or nil.
 
 	// A process that shares its address space has these in place of package variables.

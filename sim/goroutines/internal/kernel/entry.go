@@ -31,7 +31,7 @@ func (p *process) enter(c *caller.Call) (result, errno uintptr) {
 	}
 	n, err := p.dispatch(c)
 	if err == unix.EIO || err == unix.ENOSPC {
-		p.diskFailed = true
+		p.hadError = true
 		p.noteDiskError(err)
 	}
 	if err != 0 {

@@ -36,10 +36,11 @@ func (p *process) panicked(value any) {
 	p.fail(sim.Crashed, stacks.Culprit(stack), fmt.Sprint("panic: ", value), stack)
 }
 
-// givesUp reports whether a panic is the program's answer to an error of the disk. An error of the
-// runtime, such as a nil pointer, is never deliberate. A child sends only the text of the value.
+// givesUp reports whether a panic is the program's answer to an error of the disk or of DNS. An
+// error of the runtime, such as a nil pointer, is never deliberate. A child sends only the text of
+// the value.
 func (p *process) givesUp(value any) bool {
-	return p.diskFailed && !strings.HasPrefix(fmt.Sprint(value), "runtime error: ")
+	return p.hadError && !strings.HasPrefix(fmt.Sprint(value), "runtime error: ")
 }
 
 // spins fails the run for a step that has taken too long.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"golang.org/x/sys/unix"
 )
@@ -69,6 +70,13 @@ func (k *Kernel) LastCall(h *sim.Host) time.Duration {
 
 // Unreached returns the names and addresses that programs have tried, and that no host has had.
 func (k *Kernel) Unreached() []string { return k.network.Unreached() }
+
+// Traffic returns what the processes of a host have done on the network.
+func (k *Kernel) Traffic(h *sim.Host) sockets.Traffic {
+	k.mutex.Lock()
+	defer k.mutex.Unlock()
+	return *k.network.Traffic(h)
+}
 
 // CPUTime returns the real CPU time that this program and the kernel's children have used.
 func (k *Kernel) CPUTime() time.Duration {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
 
@@ -51,6 +52,9 @@ func (*Kernel) Switches() []emberabi.Switch { return nil }
 
 // Unreached returns nothing.
 func (*Kernel) Unreached() []string { return nil }
+
+// Traffic returns nothing.
+func (*Kernel) Traffic(*sim.Host) sockets.Traffic { return sockets.Traffic{} }
 
 // ChildrenCPUTime returns 0.
 func (*Kernel) ChildrenCPUTime() time.Duration { return 0 }

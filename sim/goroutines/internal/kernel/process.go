@@ -61,8 +61,9 @@ type process struct {
 	syncSite string
 	// abandoned is set once the kernel has released the locks of a dead process.
 	abandoned bool
-	// diskFailed is set once a system call has returned an error of the disk.
-	diskFailed bool
+	// hadError is set once a system call has returned an error of the disk, or a fault has made a
+	// lookup fail.
+	hadError bool
 	// unwinding is a panic of the simulator, which is how a fault strikes during an event.
 	unwinding any
 

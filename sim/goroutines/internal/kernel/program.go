@@ -42,6 +42,8 @@ type Program struct {
 type Options struct {
 	// Tolerate lists the unsupported calls that return ENOSYS instead of failing the run.
 	Tolerate []string
+	// Aliases has the hosts for which each further name stands. The names are in lower case.
+	Aliases map[string][]string
 	// SpinLimit is the real CPU time after which a step fails the run as spinning.
 	SpinLimit time.Duration
 	// Schedule orders the goroutines. RecordsSwitches makes Kernel.Switches work.
@@ -85,6 +87,9 @@ const (
 	PointSlow = "slow-goroutines"
 	// PointPause is the point under which they are delayed for up to seconds.
 	PointPause = "pause-goroutines"
+	// PointSlowDNS and PointFailingDNS are the points under which a host's lookups take time or
+	// return a temporary error.
+	PointSlowDNS, PointFailingDNS = "slow-dns", "failing-dns"
 	// InputTerminate is the input that sends SIGTERM.
 	InputTerminate = "SIGTERM"
 )
@@ -94,6 +99,7 @@ const (
 	NoteSwitch    = "goroutine"
 	NoteBusy      = "busy"
 	NoteDiskError = "disk error"
+	NoteDNS       = "dns"
 	NoteAccess    = "file"
 	NoteLoss      = "data lost"
 	NoteDown      = "down"

@@ -92,10 +92,10 @@ func (p *process) request(request emberabi.Request, argument any) any {
 	case emberabi.Address:
 		return p.host.Address().String()
 	case emberabi.Lookup:
-		if address, found := p.lookUp(argument.(string)); found {
-			return address.String()
+		if answer, found := p.lookUp(argument.(string)); found {
+			return answer
 		}
-		p.kernel.network.RecordUnknownName(argument.(string))
+		p.sockets.RecordUnknownName(argument.(string))
 	case emberabi.Reverse:
 		if address, err := netip.ParseAddr(argument.(string)); err == nil && address.IsLoopback() {
 			return "localhost"
@@ -116,17 +116,6 @@ var advice = map[string]string{
 	"cgo":           "C code would run outside the simulation. Many libraries do without it under CGO_ENABLED=0",
 	"child process": "a host has only one process. Run the other program as a host of its own",
 	"profiling":     "a CPU profile or an execution trace would observe the real machine. Turn it off",
-}
-
-// lookUp resolves a name. It takes no time and is not subject to faults.
-func (p *process) lookUp(name string) (netip.Addr, bool) {
-	name = strings.TrimSuffix(name, ".")
-	for _, h := range p.host.World().Hosts() {
-		if strings.EqualFold(h.Name(), name) {
-			return h.Address(), true
-		}
-	}
-	return netip.AddrFrom4([4]byte{127, 0, 0, 1}), strings.EqualFold(name, "localhost")
 }
 
 func (p *process) findVariable(key string) int {

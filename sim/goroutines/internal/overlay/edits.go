@@ -207,12 +207,12 @@ const unixFlags = "-asmflags=golang.org/x/sys/unix=" +
 // the resolver's global state.
 func (s *source) editNames() {
 	const lookup = "net/lookup_unix.go"
-	s.replace("net/lookup.go", "func (r *Resolver) lookupIPAddr(", "trace, _ :=", ifShared("return emberLookupIP(host)")+"; §")
-	s.prepend(lookup, "(r *Resolver) lookupIP(", ifSimulated("return emberLookupIP(host)"))
-	s.prepend(lookup, "(r *Resolver) lookupHost(", ifSimulated(`return emberLookup(emberabi.Lookup, host)`))
-	s.prepend(lookup, "(r *Resolver) lookupAddr(", ifSimulated(`return emberLookup(emberabi.Reverse, addr)`))
+	s.replace("net/lookup.go", "func (r *Resolver) lookupIPAddr(", "trace, _ :=", ifShared("return emberLookupIP(ctx, host)")+"; §")
+	s.prepend(lookup, "(r *Resolver) lookupIP(", ifSimulated("return emberLookupIP(ctx, host)"))
+	s.prepend(lookup, "(r *Resolver) lookupHost(", ifSimulated(`return emberLookup(ctx, host)`))
+	s.prepend(lookup, "(r *Resolver) lookupAddr(", ifSimulated(`return emberReverse(addr)`))
 	s.prepend(lookup, "(r *Resolver) lookupCNAME(",
-		ifSimulated(`_, err := emberLookup(emberabi.Lookup, name); return absDomainName(name), err`))
+		ifSimulated(`_, err := emberLookup(ctx, name); return absDomainName(name), err`))
 	s.prepend("net/dnsclient_unix.go", "(r *Resolver) lookup(",
 		ifSimulated(`return dnsmessage.Parser{}, "", newDNSError(errNoSuchHost, name, "")`))
 	s.prepend("net/conf.go", "(c *conf) mustUseGoResolver(", ifSimulated("return true"))

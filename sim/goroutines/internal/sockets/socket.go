@@ -195,6 +195,7 @@ func (k *Stack) startListening(s *Socket, backlog int) unix.Errno {
 			return err
 		}
 		k.bus(s.local.ip.Port())
+		k.traffic.Listening = remember(k.traffic.Listening, s.local.ip.String())
 	}
 	s.listening = true
 	s.backlogLimit = int(min(uint32(backlog), maxBacklog)) + 1 // Linux admits one more

@@ -75,6 +75,7 @@ type Stack struct {
 	files       Files
 	waiter      *poll.Waiter
 	listen      func(port uint16) transport.Bus
+	traffic     *Traffic
 
 	buses   map[uint16]transport.Bus
 	bound   []*Socket        // the sockets that have claimed a port or a name
@@ -96,7 +97,7 @@ func (n *Network) NewStack(c Config) *Stack {
 	c.Host.World().Network().UseTCP(c.Host.Address())
 	return &Stack{
 		network: n, host: c.Host, process: c.Process, descriptors: c.Descriptors, files: c.Files, waiter: c.Waiter, listen: c.Listen,
-		buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*Socket{},
+		traffic: n.Traffic(c.Host), buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*Socket{},
 	}
 }
 

@@ -33,6 +33,9 @@ type stream struct {
 	bus     transport.Bus
 	id      transport.StreamID
 	network *netsim.Network
+	traffic *Traffic
+	// answered is set if data has arrived since this end last sent any.
+	answered bool
 	// foreign is set if the other end is a step function. The stream then has no peer, no window
 	// and no half-close.
 	foreign bool
@@ -76,6 +79,9 @@ func (s *Socket) streamEvents() uint32 {
 // read to mean that there are no more. Of a packet it returns all bytes, whatever the size.
 func (s *Socket) readStream(size int, peek bool) ([]byte, unix.Errno) {
 	st := &s.stream
+	if s.isRemote() {
+		st.traffic.Awaited = true
+	}
 	switch {
 	case s.kind == kindPipeWriter:
 		return nil, unix.EBADF
@@ -169,6 +175,7 @@ func (s *Socket) writeStream(data []byte) (int, unix.Errno) {
 func (s *Socket) transmit(data []byte) {
 	st := &s.stream
 	if s.kind == kindTCP {
+		st.answered = false
 		if !st.foreign {
 			st.inFlight += len(data)
 		}

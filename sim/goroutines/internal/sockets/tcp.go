@@ -56,6 +56,9 @@ func (k *Stack) connectTCP(s *Socket, to netip.AddrPort) unix.Errno {
 
 func (k *Stack) dial(s *Socket, to netip.AddrPort) unix.Errno {
 	k.network.dialed = remember(k.network.dialed, to)
+	if !to.Addr().IsLoopback() {
+		k.traffic.Dialed = remember(k.traffic.Dialed, to.String())
+	}
 	source, to, err := k.route(s, to)
 	if err != 0 {
 		return err
@@ -81,7 +84,7 @@ func (k *Stack) dial(s *Socket, to netip.AddrPort) unix.Errno {
 
 func (k *Stack) addStream(s *Socket) {
 	k.streams[s.stream.id] = s
-	s.stream.network = k.host.World().Network()
+	s.stream.network, s.stream.traffic = k.host.World().Network(), k.traffic
 	s.configureTCP()
 }
 
@@ -120,7 +123,10 @@ func (k *Stack) streamChanged(e *sim.Event) {
 	events := uint32(poll.AnyEvent)
 	switch {
 	case e.Kind == sim.EventStreamData:
-		s.arrive(e.Data)
+		held := len(s.stream.input)
+		if s.arrive(e.Data); len(s.stream.input) > held { // otherwise it was a half-close
+			s.recordAnswer()
+		}
 		events = poll.Readable | poll.EventsIf(s.stream.receivedEnd, poll.AnyEvent)
 	case e.Kind == sim.EventStreamClosed:
 		k.removeStream(s)
@@ -135,6 +141,7 @@ func (k *Stack) streamChanged(e *sim.Event) {
 
 func (k *Stack) established(s *Socket) {
 	s.connected = true
+	k.traffic.Connected = k.traffic.Connected || s.isRemote()
 	target := s.remote.ip.Addr()
 	isTarget := func(h *sim.Host) bool { return h.Address() == target }
 	hasKernel := target.IsLoopback() || slices.ContainsFunc(k.network.hosts, isTarget)

@@ -149,6 +149,7 @@ func (k *Stack) sendDatagram(s *Socket, d datagram) {
 	target := d.to.Addr()
 	staysHere := k.isOwn(target) || d.from.ip.Addr().IsLoopback()
 	loops := k.isBroadcast(target) || target.IsMulticast() && s.isSet(option{unix.IPPROTO_IP, unix.IP_MULTICAST_LOOP})
+	k.traffic.SentDatagram = k.traffic.SentDatagram || !staysHere
 	if staysHere || loops {
 		k.looped = append(k.looped, loopedDatagram{d, s})
 		k.host.After(loopbackDelay, loopbackToken)
@@ -204,6 +205,7 @@ func (k *Stack) datagramArrived(e *sim.Event) {
 			d.to, d.data = netip.AddrPortFrom(group, binary.BigEndian.Uint16(data[4:])), data[groupHeader:]
 		}
 	}
+	k.traffic.Answers++
 	k.deliver(d)
 }
 

@@ -1,23 +1,46 @@
 package net
 
 import (
+	"context"
 	"internal/emberabi"
 	"runtime"
+	"time"
 )
 
-func emberLookup(request emberabi.Request, name string) ([]string, error) {
-	if answer, found := runtime.EmberCall(request, name).(string); found {
-		return []string{answer}, nil
+func emberLookup(ctx context.Context, name string) ([]string, error) {
+	answer, found := runtime.EmberCall(emberabi.Lookup, name).(string)
+	if !found {
+		return nil, newDNSError(errNoSuchHost, name, "")
 	}
-	return nil, newDNSError(errNoSuchHost, name, "")
+	words := getFields(answer)
+	if delay, _ := time.ParseDuration(words[0]); delay > 0 {
+		timer := time.NewTimer(delay)
+		defer timer.Stop()
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			return nil, newDNSError(mapErr(ctx.Err()), name, "")
+		}
+	}
+	if len(words) == 1 {
+		return nil, newDNSError(errServerTemporarilyMisbehaving, name, "")
+	}
+	return words[1:], nil
 }
 
-func emberLookupIP(host string) ([]IPAddr, error) {
-	addresses, err := emberLookup(emberabi.Lookup, host)
-	if err != nil {
-		return nil, err
+func emberLookupIP(ctx context.Context, host string) (all []IPAddr, err error) {
+	addresses, err := emberLookup(ctx, host)
+	for _, address := range addresses {
+		all = append(all, IPAddr{IP: ParseIP(address)})
 	}
-	return []IPAddr{{IP: ParseIP(addresses[0])}}, nil
+	return all, err
+}
+
+func emberReverse(address string) ([]string, error) {
+	if name, found := runtime.EmberCall(emberabi.Reverse, address).(string); found {
+		return []string{name}, nil
+	}
+	return nil, newDNSError(errNoSuchHost, address, "")
 }
 
 // emberInterfaces returns the interface with the given index, or all of them for 0.

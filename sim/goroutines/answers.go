@@ -1,0 +1,154 @@
+package goroutines
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
+)
+
+// noAnswer, in Test.Tolerate, lets a test pass whose clients never get an answer.
+const noAnswer = "no answer"
+
+// markAnswer counts the answers that clients have got, in the report of a run.
+const markAnswer = "answer to a client"
+
+// traffic returns what the clients have done on the network, and where the hosts have listened.
+// Addresses have the names of their hosts.
+func (r *run) traffic() (sum sockets.Traffic) {
+	for _, name := range r.test.clientNames() {
+		if h := r.world.Host(name); h != nil { // Prepare may have failed
+			client := r.kernel.Traffic(h)
+			client.Listening = nil
+			addTraffic(&sum, &client)
+		}
+	}
+	for i, text := range sum.Dialed {
+		to := netip.MustParseAddrPort(text)
+		for _, h := range r.world.Hosts() {
+			if h.Address() == to.Addr() {
+				sum.Dialed[i] = fmt.Sprint(h.Name(), ":", to.Port())
+			}
+		}
+	}
+	for _, host := range r.test.Hosts {
+		if host.postgres != nil {
+			sum.Listening = append(sum.Listening, host.Name+":5432")
+		}
+		for _, text := range r.kernel.Traffic(r.world.Host(host.Name)).Listening {
+			at := netip.MustParseAddrPort(text)
+			text = fmt.Sprint(host.Name, ":", at.Port())
+			if at.Addr().IsLoopback() {
+				text += " (only on loopback)"
+			}
+			sum.Listening = append(sum.Listening, text)
+		}
+	}
+	return sum
+}
+
+func addTraffic(sum, more *sockets.Traffic) {
+	const most = 20
+	union := func(a, b []string) []string {
+		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+		return all[:min(len(all), most)]
+	}
+	sum.Dialed = union(sum.Dialed, more.Dialed)
+	sum.Unknown = union(sum.Unknown, more.Unknown)
+	sum.Listening = union(sum.Listening, more.Listening)
+	sum.Answers += more.Answers
+	sum.Connected = sum.Connected || more.Connected
+	sum.Awaited = sum.Awaited || more.Awaited
+	sum.SentDatagram = sum.SentDatagram || more.SentDatagram
+}
+
+// countFaults refines the numbers of faults in a report. It counts each point by its name, adds
+// SIGTERM, and leaves out the crashes that waited in vain for a call of a process that was killed.
+func (r *run) countFaults(report *sim.Report, plan *sim.Plan) {
+	if report.Faults == nil {
+		report.Faults = map[string]int64{}
+	}
+	crash, powerLosses := sim.FaultCrash.String(), int64(0)
+	for _, h := range r.world.Hosts() {
+		powerLosses += int64(h.PowerLosses())
+	}
+	if report.Faults[crash] = min(report.Faults[crash], powerLosses); report.Faults[crash] == 0 {
+		delete(report.Faults, crash)
+	}
+	delete(report.Faults, sim.FaultPoint.String())
+	for _, f := range plan.Faults {
+		if f.Kind == sim.FaultPoint {
+			report.Faults[f.Point]++
+		}
+	}
+	for _, in := range plan.Inputs {
+		if isTermination(in) {
+			report.Faults[pointTerminate]++
+		}
+	}
+}
+
+// describeSuccesses says what the clients of a sweep have achieved, given the sums of its marks.
+func describeSuccesses(marks map[string]uint64) string {
+	switch {
+	case marks[markCalled] > 0:
+		return fmt.Sprintf("%d of %d operations succeeded", marks[markReturned], marks[markCalled])
+	case marks[markAnswer] > 0:
+		return fmt.Sprintf("the clients got %d answers", marks[markAnswer])
+	}
+	return ""
+}
+
+// An evidence sums up all runs of a test, to notice that it passes only because nothing has
+// happened. A single run proves nothing, because its faults may keep every request from its answer.
+type evidence struct {
+	mutex   sync.Mutex
+	marks   map[string]bool
+	traffic sockets.Traffic
+}
+
+func (e *evidence) add(answer *response) {
+	e.mutex.Lock()
+	defer e.mutex.Unlock()
+	if e.marks == nil {
+		e.marks = map[string]bool{}
+	}
+	for name := range answer.Report.Marks {
+		e.marks[name] = true
+	}
+	addTraffic(&e.traffic, &answer.Traffic)
+}
+
+// vacuity says why the runs could not have failed, or returns "".
+func (e *evidence) vacuity(tolerate []string) string {
+	switch {
+	case e.isUnanswered() && !slices.Contains(tolerate, noAnswer):
+		list := func(items []string) string { return cmp.Or(strings.Join(items, ", "), "none") }
+		text := "no client got an answer from a host in any run, so the test proves nothing.\n" +
+			"Addresses that the clients dialed: " + list(e.traffic.Dialed) + "\n"
+		if len(e.traffic.Unknown) > 0 {
+			text += "Names that no host has: " + list(e.traffic.Unknown) + "\n"
+		}
+		return text + fmt.Sprintf("Ports on which the hosts listened: %s\nIf that is intended, add %q to Test.Tolerate.",
+			list(e.traffic.Listening), noAnswer)
+	case e.marks[markCalled] && !e.marks[markReturned]:
+		return "no operation returned in any run, so the history proves nothing."
+	case e.marks[markWriteCalled] && !e.marks[markWriteReturned]:
+		return "no write succeeded in any run, so the history proves nothing."
+	}
+	return ""
+}
+
+// isUnanswered reports whether the clients have wanted an answer, and never got one. Those that
+// only send want none.
+func (e *evidence) isUnanswered() bool {
+	t := &e.traffic
+	hasTried := len(t.Dialed) > 0 || len(t.Unknown) > 0 && !t.SentDatagram
+	onlySends := t.Connected && !t.Awaited
+	return t.Answers == 0 && hasTried && !onlySends
+}
