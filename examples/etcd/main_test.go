@@ -10,11 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/simtest"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
@@ -50,7 +49,7 @@ func (c client) send(in []string) (reply string, err error) {
 // TestEtcd checks that the cluster is linearizable, and that each member serves after the faults.
 func TestEtcd(t *testing.T) {
 	test := goroutines.Test{Duration: 10 * time.Second, Every: 100 * time.Millisecond}
-	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
+	test.Options.Seeds = simtest.Seeds{First: 1, Last: 10}
 	for _, name := range nodes {
 		test.Hosts = append(test.Hosts, goroutines.Host{
 			Name: name, Package: "go.etcd.io/etcd/server/v3",
@@ -64,7 +63,7 @@ func TestEtcd(t *testing.T) {
 			Options:            sim.HostOptions{AtomicSectors: true}, // as etcd's log assumes
 		})
 	}
-	test.Input = func(r *random.Stream, n int) []string {
+	test.Input = func(r *sim.Random, n int) []string {
 		node, key := nodes[r.IntN(len(nodes))], fmt.Sprint("k", r.IntN(2))
 		return [][]string{{node, "GET", key, ""}, {node, "PUT", key, fmt.Sprint(n)}}[r.IntN(2)]
 	}

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/simtest"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -63,9 +63,9 @@ func TestCounter(t *testing.T) {
 	certificate, key := newCertificate()
 	env := []string{"CERTIFICATE=" + string(certificate), "KEY=" + string(key), "DEDUPLICATE=" + os.Getenv("DEDUPLICATE")}
 	test := goroutines.Test{Hosts: []goroutines.Host{{Name: "counter", Package: ".", Env: env}}, Duration: 10 * time.Second}
-	test.Options.Seeds = sweep.Range{First: 1, Last: 20}
+	test.Options.Seeds = simtest.Seeds{First: 1, Last: 20}
 	test.Every = 50 * time.Millisecond
-	test.Input = func(_ *random.Stream, n int) []string { return []string{fmt.Sprint("request-", n)} }
+	test.Input = func(_ *sim.Random, n int) []string { return []string{fmt.Sprint("request-", n)} }
 	history := goroutines.NewHistory(checker.Model[int64, string, int64]{
 		Step: func(value int64, _ string) (next, reply int64) { return value + 1, value + 1 },
 	}, checker.Options{})

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/simtest"
 )
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
@@ -62,7 +62,7 @@ func sendTo(node, method, path, body string) (string, error) {
 // TestRaft checks that the store is linearizable, and that it serves again after the faults.
 func TestRaft(t *testing.T) {
 	var test goroutines.Test
-	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
+	test.Options.Seeds = simtest.Seeds{First: 1, Last: 10}
 	test.Every = 50 * time.Millisecond
 	env := []string{"NODES=" + strings.Join(nodes, ",")}
 	for _, name := range []string{"SNAPSHOTS", "READS", "TIMEOUTS"} {
@@ -76,7 +76,7 @@ func TestRaft(t *testing.T) {
 		}
 		test.Hosts = append(test.Hosts, host)
 	}
-	test.Input = func(r *random.Stream, n int) []string { // method, path, body
+	test.Input = func(r *sim.Random, n int) []string { // method, path, body
 		if os.Getenv("TRANSFERS") == "on" && r.IntN(2) == 0 {
 			return []string{"POST", "/leader/" + nodes[r.IntN(len(nodes))], ""}
 		}

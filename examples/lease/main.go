@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/program"
 )
@@ -39,7 +38,7 @@ func draw(seed uint64, mix sim.FaultMix) sim.Script {
 		Hosts: append([]string{"server"}, clients...), Until: time.Minute,
 		Allow: sim.AtMostStopped(0, clients...),
 	})
-	source := random.Derive(seed, "inputs")
+	source := sim.NewRandom(seed, "inputs")
 	for at := time.Duration(0); at < time.Minute; at += source.Exponential(time.Second) {
 		host := clients[source.IntN(len(clients))]
 		script.Plan.Inputs = append(script.Plan.Inputs, sim.Input{At: at, Host: host, Args: []string{"lock"}})

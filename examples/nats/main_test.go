@@ -9,10 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/simtest"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -67,7 +66,7 @@ func TestJetStream(t *testing.T) {
 	test.Allow = func(f sim.Fault, _ []sim.Fault) bool {
 		return f.Kind != sim.FaultDiskFull && f.Kind != sim.FaultDiskWriteError
 	}
-	test.Options.Seeds, test.Options.Marks = sweep.Range{First: 1, Last: 10}, []string{"message kept"}
+	test.Options.Seeds, test.Options.Marks = simtest.Seeds{First: 1, Last: 10}, []string{"message kept"}
 	for _, name := range []string{"node-1", "node-2", "node-3"} {
 		test.Hosts = append(test.Hosts, goroutines.Host{
 			Name: name, Package: "github.com/nats-io/nats-server/v2", Args: []string{"-c", "nats.conf", "-n", name},
@@ -76,7 +75,7 @@ func TestJetStream(t *testing.T) {
 			OrderedDirectories: true, Options: sim.HostOptions{AtomicSectors: true},
 		})
 	}
-	test.Input = func(_ *random.Stream, n int) []string { return []string{fmt.Sprint("message-", n)} }
+	test.Input = func(_ *sim.Random, n int) []string { return []string{fmt.Sprint("message-", n)} }
 	p := &publisher{acknowledged: map[uint64]string{}}
 	test.Client = func(inputs <-chan []string) {
 		var err error

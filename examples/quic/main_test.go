@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/simtest"
 	"github.com/quic-go/quic-go/http3"
 )
 
@@ -71,8 +71,8 @@ func TestEcho(t *testing.T) {
 		Files: map[string]string{"certificate.pem": string(certificate), "key.pem": string(key)},
 	}
 	test := goroutines.Test{Hosts: []goroutines.Host{server}, Duration: 10 * time.Second}
-	test.Options.Seeds, test.Options.Marks = sweep.Range{First: 1, Last: 20}, []string{"echoed"}
-	test.Input = func(r *random.Stream, n int) []string { // a word, and how often it is repeated
+	test.Options.Seeds, test.Options.Marks = simtest.Seeds{First: 1, Last: 20}, []string{"echoed"}
+	test.Input = func(r *sim.Random, n int) []string { // a word, and how often it is repeated
 		return []string{fmt.Sprint(n, ","), fmt.Sprint(1 + r.IntN(4000))}
 	}
 	test.Client = func(inputs <-chan []string) {

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/history"
@@ -39,7 +38,7 @@ func scenario(name, summary string, hasty bool) program.Scenario {
 
 func draw(seed uint64) (script sim.Script) {
 	script.Plan.Faults = mix.Draw(seed, sim.FaultTargets{Hosts: names, Until: chaos})
-	source := random.Derive(seed, "inputs")
+	source := sim.NewRandom(seed, "inputs")
 	for at := time.Duration(0); at < chaos; at += source.Exponential(200 * time.Millisecond) {
 		script.Plan.Inputs = append(script.Plan.Inputs, sim.Input{At: at, Host: names[source.IntN(len(names))], Args: []string{"increment"}})
 	}

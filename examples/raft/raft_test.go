@@ -5,11 +5,10 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 func TestCounterIsDeterministicAndLinearizable(t *testing.T) {
-	simtest.Run(t, scenario("counter", "", false).Simulation, simtest.Options{Seeds: sweep.Range{First: 1, Last: 60}, Scenario: "counter"})
+	simtest.Run(t, scenario("counter", "", false).Simulation, simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 60}, Scenario: "counter"})
 }
 
 func TestSendingBeforeSyncingIsCaught(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/history"
@@ -41,7 +40,7 @@ var mix = sim.DefaultFaultMix().Without(sim.FaultCorrupt)
 
 // draw generates the script for a seed.
 func draw(seed uint64, hasty bool, mix sim.FaultMix) sim.Script {
-	source := random.Derive(seed, "story")
+	source := sim.NewRandom(seed, "story")
 	var script sim.Script
 	script.Settings = []sim.Setting{{Name: "register", Values: []sim.Value{{Key: "hasty", Text: fmt.Sprint(hasty)}}}}
 	var hosts, clients []string
@@ -65,7 +64,7 @@ func draw(seed uint64, hasty bool, mix sim.FaultMix) sim.Script {
 	for _, host := range clients {
 		for at, n := source.Exponential(time.Second), 1; at < chaos; at, n = at+source.Exponential(time.Second), n+1 {
 			args := []string{"read"}
-			if source.Chance(random.Million / 3) {
+			if source.Chance(1_000_000 / 3) {
 				args = []string{"write", fmt.Sprintf("%s/%d", host, n)}
 			}
 			script.Plan.Inputs = append(script.Plan.Inputs, sim.Input{At: at, Host: host, Args: args})

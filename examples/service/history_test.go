@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
@@ -20,7 +20,7 @@ func TestService(t *testing.T) {
 	for _, name := range []string{"node-1", "node-2", "node-3"} {
 		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Env: env})
 	}
-	test.Input = func(r *random.Stream, n int) []string { // node, method, key, value
+	test.Input = func(r *sim.Random, n int) []string { // node, method, key, value
 		node, key := fmt.Sprint("node-", 1+r.IntN(3)), fmt.Sprint("k", r.IntN(5))
 		return [][]string{{node, "GET", key, ""}, {node, "PUT", key, fmt.Sprint(n)}}[r.IntN(2)]
 	}

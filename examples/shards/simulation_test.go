@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
@@ -38,7 +38,7 @@ func TestSimulation(t *testing.T) {
 		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946"}
 		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
 	}
-	test.Input = func(r *random.Stream, _ int) []string {
+	test.Input = func(r *sim.Random, _ int) []string {
 		return []string{hosts[r.IntN(len(hosts))], keys[r.IntN(len(keys))]}
 	}
 	var mutex sync.Mutex

@@ -13,11 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/simtest"
 )
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
@@ -47,7 +46,7 @@ func send(method, key, value string) (string, error) {
 func TestSQLite(t *testing.T) {
 	const ms = time.Millisecond
 	test := goroutines.Test{Duration: 5 * time.Second, Every: 20 * ms}
-	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
+	test.Options.Seeds = simtest.Seeds{First: 1, Last: 10}
 	test.Hosts = []goroutines.Host{{
 		Name: "store", Package: ".",
 		Args: []string{"-journal=" + cmp.Or(os.Getenv("JOURNAL"), "delete"), "-synchronous=" + cmp.Or(os.Getenv("SYNC"), "extra")},
@@ -58,7 +57,7 @@ func TestSQLite(t *testing.T) {
 		{Kind: sim.FaultDiskSlow, On: 500_000, Every: time.Second, Shortest: 100 * ms, Longest: time.Second, Least: 2, Most: 20},
 		sim.PointClass("preempt"),
 	}
-	test.Input = func(r *random.Stream, n int) []string { // method, key, value
+	test.Input = func(r *sim.Random, n int) []string { // method, key, value
 		key := fmt.Sprint("k", r.IntN(10))
 		put, get := []string{"PUT", key, fmt.Sprint(n)}, []string{"GET", key, ""}
 		return [][]string{put, put, get, get, {"DELETE", key, ""}}[r.IntN(5)]

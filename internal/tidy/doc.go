@@ -26,7 +26,7 @@
 // These need no compilation: "go test ./internal/tidy -run TestReadability".
 //
 //   - tier: the first paragraph of an importable package's documentation says whether the package
-//     is part of the supported API.
+//     is part of the supported API. The examples import only packages that are.
 //   - embedding: the structs in structure.go embed nothing.
 //   - packed: in the packages that packing.go lists, a statement has one effect, a condition has at
 //     most four terms, and && stands inside || only in parentheses.

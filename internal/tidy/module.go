@@ -43,20 +43,24 @@ func load(root string) (*module, error) {
 		return nil, err
 	}
 	m := &module{root: root, path: modulePath, files: token.NewFileSet()}
-	err = filepath.WalkDir(root, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.IsDir() {
-			return err
-		}
-		if name != root && (isIgnoredDirectory(entry.Name()) || isModule(name)) {
-			return fs.SkipDir
-		}
-		return m.loadPackage(name)
-	})
-	if err != nil {
+	if err := m.loadTree(root); err != nil {
 		return nil, err
 	}
 	slices.SortFunc(m.packages, func(a, b *goPackage) int { return cmp.Compare(a.dir, b.dir) })
 	return m, nil
+}
+
+// loadTree parses the packages of the module whose root is top.
+func (m *module) loadTree(top string) error {
+	return filepath.WalkDir(top, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return err
+		}
+		if name != top && (isIgnoredDirectory(entry.Name()) || isModule(name)) {
+			return fs.SkipDir
+		}
+		return m.loadPackage(name)
+	})
 }
 
 // isIgnoredDirectory follows the go command.

@@ -1,6 +1,7 @@
 package tidy
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -19,6 +20,9 @@ func CheckReadability(root string) ([]Finding, error) {
 			c.checkPacking(p)
 		}
 	}
+	if err := c.checkExamples(); err != nil {
+		return nil, err
+	}
 	return c.sorted(), nil
 }
 
@@ -35,6 +39,32 @@ const (
 	implementationSentence = "It is an implementation package: its exported names keep working, " +
 		"but new programs should not use them."
 )
+
+// checkExamples checks that the examples, which users copy, import only supported packages. They
+// need nothing from core, whose stream of random numbers is also sim.Random.
+func (c *checker) checkExamples() error {
+	modules, err := filepath.Glob(filepath.Join(c.module.root, "examples", "*", "go.mod"))
+	if err != nil {
+		return err
+	}
+	examples := &module{root: c.module.root, path: c.module.path, files: c.module.files}
+	for _, name := range modules {
+		if err := examples.loadTree(filepath.Dir(name)); err != nil {
+			return err
+		}
+	}
+	for _, p := range examples.packages {
+		for _, file := range p.all() {
+			for _, spec := range file.syntax.Imports {
+				local, ok := c.module.local(importPath(spec))
+				if ok && (!matchesAny(supported, local) || local == "core/random") {
+					c.reportAt(spec.Pos(), RuleTier, "an example may import only packages that are meant for users, and not %s", local)
+				}
+			}
+		}
+	}
+	return nil
+}
 
 // checkTier checks that the first paragraph of an importable package's documentation says whether
 // the package is meant for users.
