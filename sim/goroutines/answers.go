@@ -129,7 +129,7 @@ func (e *evidence) vacuity(tolerate []string) string {
 	switch {
 	case e.isUnanswered() && !slices.Contains(tolerate, noAnswer):
 		list := func(items []string) string { return cmp.Or(strings.Join(items, ", "), "none") }
-		text := "no client got an answer from a host in any run, so the test proves nothing.\n" +
+		text := "no client got an answer from a host in any run, even without faults.\n" +
 			"Addresses that the clients dialed: " + list(e.traffic.Dialed) + "\n"
 		if len(e.traffic.Unknown) > 0 {
 			text += "Names that no host has: " + list(e.traffic.Unknown) + "\n"

@@ -105,6 +105,12 @@ func TestSwept(t *testing.T) {
 		db.Main = hosts(func() { must(net.Listen("tcp", ":80")) })[0].Main
 	case "tolerated":
 		db.Main, test.Tolerate = serveFromMemory(":8080"), []string{"no answer"}
+	case "partitioned":
+		test.Faults = sim.FaultMix{{Kind: sim.FaultPartition, On: 1e6, Every: time.Second / 50, Shortest: time.Hour, Longest: time.Hour}}
+		test.Client = func(<-chan []string) {
+			time.Sleep(time.Second)
+			_, _ = (&http.Client{Timeout: time.Second / 2}).Head("http://db")
+		}
 	case "sends-tcp":
 		test.Client = sendOnly("tcp")
 	case "sends-udp":
@@ -161,6 +167,7 @@ func TestSweepsAreReported(t *testing.T) {
 		"wrong-name":  unanswered + `dialed: none\s+Names that no host has: db\s+Ports [^\n]*: database:80\n`,
 		"mute":        unanswered + `dialed: db:80\s+Ports [^\n]*: db:80\n`,
 		"tolerated":   passed,
+		"partitioned": passed + `. Faults`,
 		"sends-tcp":   passed,
 		"sends-udp":   passed,
 		"short":       `8 runs passed.* Faults: [^\n]*\d+ crash, [^\n]*\d+ failing-dns, [^\n]*\d+ sigterm`,

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,8 +55,15 @@ func estimateCost(report *sim.Report) time.Duration {
 }
 
 func (d *driver) vacuity() error {
+	if d.evidence.isUnanswered() { // the faults of a few seeds can explain that
+		control := d.Draw(1)
+		control.Plan = sim.Plan{Inputs: slices.DeleteFunc(control.Plan.Inputs, isTermination)}
+		if _, err := d.Attempt(control, 0); err != nil {
+			return err
+		}
+	}
 	if gap := d.evidence.vacuity(d.test.Tolerate); gap != "" {
-		return fmt.Errorf("goroutines: %s To see a run:\n\t%s=1 go test -run '^%s$'", gap, replayVariable, d.name)
+		return fmt.Errorf("goroutines: %s\nTo see a run:\n\t%s=1 go test -run '^%s$'", gap, replayVariable, d.name)
 	}
 	return nil
 }

@@ -116,9 +116,20 @@ func focusedFaults(r *random.Stream) (mix sim.FaultMix) {
 	return mix
 }
 
-// mix returns the classes from which a seed draws. They have the same indexes for all seeds.
-func (test *Test) mix(seed uint64) sim.FaultMix {
+// wholeMix returns the classes of all seeds.
+func (test *Test) wholeMix() sim.FaultMix {
 	if test.Faults == nil {
+		return DefaultFaults()
+	}
+	return test.Faults
+}
+
+// mix returns wholeMix as one seed has it, with some classes turned off.
+func (test *Test) mix(seed uint64) sim.FaultMix {
+	switch {
+	case test.isCalm(seed):
+		return make(sim.FaultMix, len(test.wholeMix()))
+	case test.Faults == nil:
 		return focusedFaults(random.Derive(seed, "focus"))
 	}
 	mix := slices.Clone(test.Faults)
@@ -135,6 +146,9 @@ func (test *Test) mix(seed uint64) sim.FaultMix {
 // periods.
 func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) {
 	var candidates, drawn []sim.Fault
+	if test.isCalm(seed) {
+		candidates = test.drawPowerLosses(seed)
+	}
 	for _, class := range test.mix(seed) {
 		candidates = append(candidates, test.drawClass(seed, class, 0, test.Duration)...)
 	}
@@ -173,17 +187,22 @@ func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) 
 // drawClass returns the faults of a class that begin within a period, before Test.Allow has seen
 // them.
 func (test *Test) drawClass(seed uint64, class sim.FaultClass, from, until time.Duration) []sim.Fault {
-	targets := sim.FaultTargets{From: from, Until: until}
-	needsDisk := class.Kind.Down() || class.Kind == sim.FaultRestart || isOfDisk(class.Kind)
-	for _, h := range test.Hosts {
-		if lacksDisk := needsDisk && h.InMemory; !lacksDisk && suits(class, &h) {
-			targets.Hosts = append(targets.Hosts, h.Name)
-		}
-	}
+	targets := sim.FaultTargets{Hosts: test.targets(class), From: from, Until: until}
 	// SIGTERM shares a class with points that suit any host.
 	return slices.DeleteFunc(sim.FaultMix{class}.Draw(seed, targets), func(f sim.Fault) bool {
 		return f.Point == pointTerminate && test.host(f.Hosts[0]).InMemory
 	})
+}
+
+// targets returns the hosts that a class of faults may strike.
+func (test *Test) targets(class sim.FaultClass) (names []string) {
+	needsDisk := class.Kind.Down() || class.Kind == sim.FaultRestart || isOfDisk(class.Kind)
+	for _, h := range test.Hosts {
+		if lacksDisk := needsDisk && h.InMemory; !lacksDisk && suits(class, &h) {
+			names = append(names, h.Name)
+		}
+	}
+	return names
 }
 
 func isTermination(in sim.Input) bool { return slices.Equal(in.Args, []string{kernel.InputTerminate}) }

@@ -72,7 +72,7 @@ func TestFirstSeedsHaveEveryFault(t *testing.T) {
 				t.Errorf("the seeds from %d lack %s", first, name)
 			}
 		}
-		if plainCrashes < 4 {
+		if plainCrashes < 8 {
 			t.Errorf("the seeds from %d have %d power losses that are certain to strike", first, plainCrashes)
 		}
 	}

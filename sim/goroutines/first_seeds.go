@@ -48,11 +48,7 @@ func (test *Test) dueClasses(seed uint64) (due []sim.FaultClass) {
 	for i := range mixes {
 		mixes[i] = test.mix(seed - position + uint64(i))
 	}
-	whole := test.Faults
-	if whole == nil {
-		whole = DefaultFaults()
-	}
-	for n, sort := range sortsOf(whole) {
+	for n, sort := range sortsOf(test.wholeMix()) {
 		if !sort.isIn(mixes[position]) {
 			continue
 		}
@@ -64,38 +60,49 @@ func (test *Test) dueClasses(seed uint64) (due []sim.FaultClass) {
 		if sort.point != "" {
 			class.Points = []string{sort.point}
 		}
-		switch {
-		case isPowerLoss(class):
-			due = append(due, powerLosses(class)...)
-		case turn == int(position):
+		if turn == int(position) {
 			due = append(due, class)
 		}
 	}
 	return due
 }
 
-func isPowerLoss(class sim.FaultClass) bool {
-	return class.Kind == sim.FaultCrash && len(class.Points) == 0
+// isCalm reports whether a seed has nothing but power losses, which the very first does if the test's
+// faults derive from DefaultFaults. Amid other faults, a host may be down for most of a run, and have
+// nothing to lose.
+func (test *Test) isCalm(seed uint64) bool {
+	isAimed := func(c sim.FaultClass) bool { return c.Stream == aimedStream }
+	isPowerLoss := func(c sim.FaultClass) bool { return c.Kind == sim.FaultCrash && c.Stream == "" && c.On > 0 }
+	mix := test.wholeMix()
+	return seed%harness.SeedBlock == 1 && slices.ContainsFunc(mix, isAimed) && slices.ContainsFunc(mix, isPowerLoss)
 }
 
-// powerLosses returns two classes that are due in each of the first seeds, because a third of all
-// power losses undo no change of a directory. They are as plain as the class allows: one that waits
-// for a call never strikes if a kill comes first, and a long one keeps the clients from writing.
-func powerLosses(class sim.FaultClass) []sim.FaultClass {
-	class.Most, class.Longest = class.Least, min(class.Longest, class.Shortest+time.Second)
-	second := class
-	second.Stream += " second"
-	return []sim.FaultClass{class, second}
+// drawPowerLosses returns the faults of a calm seed. It has several, because a power loss may happen
+// to destroy nothing. Every other strikes all hosts, so that replicas cannot make up for a loss.
+func (test *Test) drawPowerLosses(seed uint64) (faults []sim.Fault) {
+	const rounds = 8
+	r := random.Derive(seed, "power losses")
+	hosts, part := test.targets(sim.FaultClass{Kind: sim.FaultCrash}), test.Duration/(rounds+1)
+	for round := 1; round <= rounds && len(hosts) > 0; round++ {
+		at, struck := time.Duration(round)*part+r.Duration(0, part/2), hosts
+		if round%2 == 1 {
+			struck = []string{hosts[r.IntN(len(hosts))]}
+		}
+		for _, name := range struck {
+			faults = append(faults, sim.Fault{At: at, For: 1 + part/20, Kind: sim.FaultCrash, Hosts: []string{name}})
+		}
+	}
+	return faults
 }
 
-// drawDue returns faults of a due class in random order, of which the seed needs one. It returns
-// none if the seed has one already, except for power losses. Only those after the first quarter of
-// the run count, when the system has something to lose.
+// drawDue returns faults of a due class in random order, of which the seed needs one. It returns none
+// if the seed has one already. Only those after the first quarter of the run count, when the system
+// has something to lose.
 func (test *Test) drawDue(seed uint64, class sim.FaultClass, present []sim.Fault) []sim.Fault {
 	from, until := test.Duration/4, test.Duration*3/4
 	point := strings.Join(class.Points, "")
 	isAlike := func(f sim.Fault) bool { return f.At >= from && f.Kind == class.Kind && f.Point == point }
-	if !isPowerLoss(class) && slices.ContainsFunc(present, isAlike) {
+	if slices.ContainsFunc(present, isAlike) {
 		return nil
 	}
 	class.On, class.Every = random.Million, test.Duration/256

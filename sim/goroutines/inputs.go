@@ -25,6 +25,9 @@ func drawPace(r *random.Stream, every time.Duration) pace {
 func (test *Test) drawInputs(seed uint64) (inputs []sim.Input) {
 	r, timing, clients := random.Derive(seed, "inputs"), random.Derive(seed, "pace"), test.clientNames()
 	pace := drawPace(timing, test.Every)
+	if test.isCalm(seed) {
+		pace.burst = 1 // so that inputs precede and follow each power loss
+	}
 	var previous sim.Input
 	hot := -1 // the position of the word that the inputs of this burst share, if any
 	for n, due := 1, r.Exponential(test.Every); due < test.Duration; n, due = n+1, due+r.Exponential(test.Every) {

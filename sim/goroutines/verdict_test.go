@@ -292,6 +292,7 @@ func TestSubject(t *testing.T) {
 		test = counter(subject == "counter", "80")
 	case "wrong-port":
 		test = counter(true, "81")
+		test.Tolerate = []string{"no answer"}
 	case "chaos":
 		test.Faults = often(sim.FaultPoint, 1e6, "preempt")
 	case "name":
