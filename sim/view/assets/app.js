@@ -288,7 +288,8 @@ const opened = unpack(packedRun).then(({meta, actions, chunks}) => {
   page.fit();
   page.redraw();
   if (meta.failure) page.goToFailure();
-  if (meta.story) page.fit(); // such a run is shrunk, so all of it matters
+  // A run with a story is shrunk, so everything before its failure matters.
+  if (meta.story) page.viewport.show(-0.02 * page.viewport.end, page.viewport.end);
   if (meta.story || (!meta.failure && meta.lines?.length && !meta.live)) page.summary.show(true);
   page.goToFragment(location.hash.slice(1));
   byID("timeline").focus();

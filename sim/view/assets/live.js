@@ -70,6 +70,7 @@ class Live {
 
   // begin loads the list of scenarios from the simulator.
   async begin() {
+    this.controls.status.textContent = "loading the simulator…";
     const {scenarios, sized} = await this.simulator.call("choices");
     this.controls.scenario.append(...scenarios.map((name) => element("option", {}, name)));
     if (!sized) this.controls.nodes.parentElement.remove();
