@@ -14,4 +14,7 @@
 // is "<!-- fails: TEXT -->", the block's test must fail and print TEXT. If it is
 // "<!-- from: FILE -->", the block is not run, but must be part of that file, which has its own
 // tests.
+//
+// The simulator's start page is a tutorial, whose blocks name their files. It has a test of its
+// own.
 package manual
