@@ -11,7 +11,6 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -104,7 +103,7 @@ const noteInjected = "injected"
 
 // causeKinds are the kinds of note that tell of a fault or of what it has destroyed. A story that
 // is too long to print keeps them.
-var causeKinds = []string{noteInjected, kernel.NoteDown, kernel.NoteLoss, kernel.NoteDiskError, postgres.NoteConnection}
+var causeKinds = []string{noteInjected, kernel.NoteDown, kernel.NoteLoss, kernel.NoteDiskError}
 
 // note adds something that begins now to the trace, the timeline and the page.
 func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {

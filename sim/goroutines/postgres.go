@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
+	"github.com/ember-cluster/ember/sim/view"
 )
 
 // Postgres returns a host that serves PostgreSQL's protocol on port 5432. It relays to a real
@@ -67,8 +68,15 @@ func (r *run) addPostgres(host Host, options sim.HostOptions) error {
 	if err != nil {
 		return fmt.Errorf("starting PostgreSQL for %s: %w", host.Name, err)
 	}
+	note := func(l postgres.Line) {
+		label, text := host.Name+" "+l.Kind, host.Name+": "+l.Text
+		r.milestones = append(r.milestones, view.Milestone{Start: l.At, End: l.At, Kind: l.Kind, Label: label, Text: text})
+		if l.Kind == postgres.KindConnection {
+			r.causes = append(r.causes, text)
+		}
+	}
 	program := &postgres.Program{
-		Server: server, Note: r.note, CrashPoint: files.CrashAtSync,
+		Server: server, Note: note, CrashPoint: files.CrashAtSync,
 		SharesDatabase: slices.Contains(r.test.Tolerate, postgres.CheckSecondDatabase),
 	}
 	r.databases = append(r.databases, program)
@@ -89,7 +97,7 @@ func postgresFaults() (mix sim.FaultMix) {
 	add(postgres.PointOverlap, all*3/4, all/20, all/3)
 	add(postgres.PointSlow, all/3, all/200, all/20)
 	add(postgres.PointBreakBefore, all/2, all/50, all/5)
-	add(postgres.PointBreakAfter, all/2, all/50, all/5)
+	add(postgres.PointBreakAfter, all*2/3, all/20, all/2)
 	return mix
 }
 

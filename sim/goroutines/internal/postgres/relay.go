@@ -41,13 +41,6 @@ const (
 	recoveryTime = 200 * time.Millisecond
 )
 
-// The kinds of note.
-const (
-	NoteStatement  = "statement"
-	NoteWait       = "lock wait"
-	NoteConnection = "connection"
-)
-
 // Unsupported is the verdict for what cannot repeat.
 const Unsupported sim.Verdict = "unsupported"
 
@@ -56,7 +49,7 @@ const Unsupported sim.Verdict = "unsupported"
 type Program struct {
 	Server *Server
 	// Note receives the lines of the story, if the run is traced.
-	Note func(h *sim.Host, kind string, lasts time.Duration, text string)
+	Note func(Line)
 	// SharesDatabase lets programs connect with different names of databases.
 	SharesDatabase bool
 	// CrashPoint is the name of the crash point between a commit and its reply.
@@ -65,6 +58,8 @@ type Program struct {
 	latest       *relay
 	databaseName string         // with which the first program has connected
 	connections  map[string]int // so far, by the name of the client's host
+	polls        map[string]int // counts each narration.prefixes of the polls so far
+	hasOmitted   bool           // a poll
 }
 
 // A relay is one boot of the host.
@@ -83,7 +78,7 @@ func (p *Program) Boot(h *sim.Host) sim.Process {
 	h.World().Network().UseTCP(h.Address())
 	r := &relay{Program: p, host: h, bus: h.Listen(Port)}
 	if p.latest == nil {
-		p.connections = map[string]int{}
+		p.connections, p.polls = map[string]int{}, map[string]int{}
 	} else {
 		r.readyAt = h.Now() + recoveryTime
 		for _, s := range p.latest.sessions {
@@ -211,12 +206,6 @@ func (r *relay) soon() time.Duration {
 // wallClock returns the Unix time on a host, to the nanosecond.
 func wallClock(h *sim.Host) time.Duration {
 	return time.Duration(h.Wall())*time.Millisecond + h.World().Now()%time.Millisecond
-}
-
-func (r *relay) note(s *session, kind string, text string) {
-	if s.story != nil {
-		r.Note(r.host, kind, 0, s.name+" "+text)
-	}
 }
 
 func (r *relay) refuse(name, culprit string) {

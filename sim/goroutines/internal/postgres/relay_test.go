@@ -81,7 +81,7 @@ func perform(t *testing.T, seed uint64, text string) (story string, world *sim.W
 	if err != nil {
 		t.Fatal(err)
 	}
-	program := &Program{Server: server, Note: func(_ *sim.Host, _ string, _ time.Duration, line string) { story += line + "\n" }}
+	program := &Program{Server: server, Note: func(l Line) { story += l.Text + "\n" }}
 	t.Cleanup(func() { program.Close() })
 	world = sim.New(sim.Config{Seed: seed, Observe: func(*sim.Record) {}})
 	address := netip.AddrPortFrom(world.AddHost("db", program, sim.HostOptions{}).Address(), Port)
@@ -118,16 +118,35 @@ func TestStoryShowsStatementsWaitsAndCommits(t *testing.T) {
 		9.5s input b DELETE FROM account`)
 	want := `a#1 BEGIN
 a#1 UPDATE account SET n = n + 1 → UPDATE 1
-b#1 waits for a lock of a#1, in UPDATE account SET n = n + 1 RETURNING *
+b#1 waits in [UPDATE account SET n = n + 1 RETURNING *] for a lock of a#1
 a#1 COMMIT
 b#1 UPDATE account SET n = n + 1 RETURNING * → (1, 2), committed
 a#1 SELECT 1 / 0 → error 22012: division by zero
 a#1 BEGIN; DELETE FROM account → BEGIN; DELETE 1
 a#1 ends, and its transaction rolls back
-b#1 loses its connection during the commit, which does not take effect, in DELETE FROM account
+b#1 loses its connection in [DELETE FROM account], and the commit does not take effect
 `
 	if story != want || world.Failure() != nil {
 		t.Errorf("the run ends with %v, and its story is:\n%s", world.Failure(), story)
+	}
+}
+
+func TestStoryOmitsPollsButNoWrite(t *testing.T) {
+	var plan string
+	for i := range 5 {
+		plan += fmt.Sprintf("%d.1s input a BEGIN\n%[1]d.2s input a TABLE account\n%[1]d.3s input a COMMIT\n%[1]d.4s input b SELECT 1\n", i)
+	}
+	const write = "UPDATE account SET n = 0"
+	plan += "6s input a BEGIN\n7s input a TABLE account\n8s input a " + write + "\n9s input a COMMIT\n"
+	for i := range 4 {
+		plan += fmt.Sprintf("1%ds input b %s\n", i, write)
+	}
+	story, _ := perform(t, 1, plan)
+	// Each poll stands twice, and once more before the write that may depend on it.
+	for text, want := range map[string]int{"a#1 BEGIN": 3, "a#1 TABLE": 3, "b#1 SELECT 1": 3, write: 5, "repeats": 1} {
+		if got := strings.Count(story, text); got != want {
+			t.Errorf("%q stands %d times, want %d:\n%s", text, got, want, story)
+		}
 	}
 }
 

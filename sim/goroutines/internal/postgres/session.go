@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
@@ -16,9 +15,11 @@ import (
 type session struct {
 	name    string // the client's host, and a number once it has had a backend
 	stream  transport.StreamID
-	isCut   bool        // the stream is closed
-	backend *backend    // nil before the first message is complete, and after it has exited
-	story   *transcript // nil unless the run is traced
+	isCut   bool     // the stream is closed
+	backend *backend // nil before the first message is complete, and after it has exited
+	// story is nil unless the run is traced.
+	story     *transcript
+	narration narration
 
 	// queued is what the client has sent and the backend gets at deliverAt. unchecked is the start
 	// of a message that is not complete.
@@ -252,36 +253,11 @@ func (r *relay) beginCommit(s *session) {
 	switch {
 	case s.isCut:
 	case r.host.Point(PointBreakBefore):
-		r.note(s, NoteConnection, "loses its connection during the commit, which does not take effect"+s.story.running())
+		r.note(s, KindConnection, "loses its connection"+s.story.running()+", and the commit does not take effect")
 		r.cut(s)
 		r.terminate(s)
 	case r.host.Point(PointBreakAfter):
-		r.note(s, NoteConnection, "loses its connection during the commit, which takes effect all the same"+s.story.running())
+		r.note(s, KindConnection, "loses its connection"+s.story.running()+", but the commit takes effect")
 		r.cut(s)
-	}
-}
-
-// tell adds a turn to the story.
-func (r *relay) tell(s *session, t *turn) {
-	if s.story == nil {
-		return
-	}
-	wasInTransaction := s.story.inTransaction
-	for _, line := range s.story.readReplies(t.output, t.committed) {
-		r.note(s, NoteStatement, line)
-	}
-	var names []string
-	for _, id := range t.blockers {
-		if other := r.withBackend(id); other != nil && !slices.Contains(names, other.name) {
-			names = append(names, other.name)
-		}
-	}
-	blockers := strings.Join(names, " and ")
-	if blockers != "" && blockers != s.story.blockers {
-		r.note(s, NoteWait, "waits for a lock of "+blockers+s.story.running())
-	}
-	s.story.blockers = blockers
-	if t.end == exits && wasInTransaction && s.story.inTransaction && !t.committed {
-		r.note(s, NoteConnection, "ends, and its transaction rolls back")
 	}
 }

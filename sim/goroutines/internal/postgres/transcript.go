@@ -172,8 +172,10 @@ func (t *transcript) running() string {
 	if len(started) != 1 {
 		return ""
 	}
-	return ", in " + started[0].text()
+	return " in [" + started[0].text() + "]"
 }
+
+func (t *transcript) isIdle() bool { return !t.inTransaction && len(t.pending) == 0 }
 
 func readColumnTypes(f fields) (types []int64) {
 	for n := f.count(); n > 0 && len(f) > 0; n-- {
