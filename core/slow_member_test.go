@@ -18,8 +18,18 @@ type slowShard struct {
 	changes int
 }
 
-// run lets the client write for a time, while each sync of the slow nodes takes syncTime. That is
-// too short for a stall.
+func newSlowShard(t *testing.T, policy string) *slowShard {
+	s := &slowShard{testGroup: newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })}
+	s.prompt = true
+	s.pass(12) // forgets the syncs that were overdue while the shard formed
+	for i, h := range s.nodes[:2] {
+		s.must(i, "CONFIG SET appendfsync "+policy, replyOK)
+		h.logLines = nil
+	}
+	return s
+}
+
+// run lets the client write for a time, while each sync of the slow nodes takes syncTime.
 func (s *slowShard) run(length, syncTime time.Duration, slow ...int) {
 	const tick, offset = 50 * time.Millisecond, 300 * time.Millisecond
 	s.prompt, s.slow = false, true
@@ -35,7 +45,7 @@ func (s *slowShard) run(length, syncTime time.Duration, slow ...int) {
 		for i, h := range s.nodes {
 			if !slices.Contains(slow, i) {
 				h.persistData()
-			} else if now%syncTime == time.Duration(i)*offset {
+			} else if now%syncTime == time.Duration(i)*offset%syncTime {
 				if syncing[i] > 0 {
 					h.step(&Persisted{Log: DataLog, Position: syncing[i]})
 				}
@@ -74,13 +84,7 @@ func TestShardGoesOnWithoutASlowMember(t *testing.T) {
 			{"replica that no write waits for", "replication-ack async", []int{1}, 0, 2, 0},
 		} {
 			t.Run(policy+"/"+test.name, func(t *testing.T) {
-				s := &slowShard{testGroup: newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })}
-				s.prompt = true
-				s.pass(12) // forgets the syncs that were overdue while the shard formed
-				for i, h := range s.nodes[:2] {
-					s.must(i, "CONFIG SET appendfsync "+policy, replyOK)
-					h.logLines = nil
-				}
+				s := newSlowShard(t, policy)
 				if test.setting != "" {
 					s.must(0, "CONFIG SET "+test.setting, replyOK)
 				}
@@ -96,6 +100,24 @@ func TestShardGoesOnWithoutASlowMember(t *testing.T) {
 				}
 				if s.run(length, syncTime); len(s.ownShard(0).InSync) != 2 {
 					t.Error("the member has not rejoined, although its disk has recovered")
+				}
+			})
+		}
+	}
+}
+
+// The members' syncs end at different times, so each is ahead of the other for a while.
+func TestShardStaysAsItIsIfAllDisksAreSlow(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{settings.FsyncEverySecond, settings.FsyncAlways} {
+		for _, syncTime := range []time.Duration{1400 * time.Millisecond, 1900 * time.Millisecond, 3 * time.Second} {
+			t.Run(policy+"/"+syncTime.String(), func(t *testing.T) {
+				s := newSlowShard(t, policy)
+				if s.run(time.Minute, syncTime, 0, 1); s.changes != 0 {
+					t.Errorf("the shard has changed %d times\n%s", s.changes, strings.Join(s.nodes[0].logLines, "\n"))
+				}
+				if own := s.nodes[0].infoField("ember_member0"); !strings.HasSuffix(own, "slow=1") {
+					t.Errorf("the primary reports itself as %q", own)
 				}
 			})
 		}

@@ -29,7 +29,6 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	f.resendAt = now + m.options.beat()
 	f.missed = 0
 	f.steady = 0
-	f.stalls.onStored()
 	f.health.onProgress()
 	return true
 }

@@ -116,8 +116,8 @@
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
 //	in_sync.go            changes to the in-sync set
-//	stalls.go             a replica whose disk hangs, or that falls silent repeatedly
-//	health.go             a member for which writes wait briefly, but often
+//	health.go             the measure of each member; one that hangs or is slow
+//	overdue.go            what a member acknowledges while its sync is overdue
 //	stand_aside.go        a primary whose disk hangs, or that cannot change the in-sync set
 //	handover.go           manual failover; a primary that stops or cannot write
 //	offer.go              a primary that cannot write, and has no in-sync replica

@@ -69,10 +69,7 @@ type follower struct {
 	awaited bool
 	// heard is what the member last said about itself.
 	heard  heardStanding
-	stalls stalls
 	health health
-	// impairedUntil is the end of the window that began when it last said that it was not fit.
-	impairedUntil time.Duration
 }
 
 func (f *follower) silent() bool { return f.missed > beats }
@@ -166,7 +163,6 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 		m.primary.beatAt = m.now // writes wait for its entry, so review the set at once
 	}
 	if answer.durable > f.durable {
-		f.stalls.onStored()
 		f.health.onProgress()
 	}
 	f.matched = true

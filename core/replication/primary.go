@@ -487,14 +487,13 @@ func (m *Machine) beat() {
 	if !m.NeedsAcks() {
 		m.primary.soleUntil = m.log.last().Number
 	}
-	m.measureMembers()
 	for _, f := range m.primary.others {
 		if !m.primary.aside.active() { // otherwise the member had nothing to answer
 			f.missed++
 		}
 		f.heard.expire()
 		f.batching.onBeat()
-		m.watchStalls(f)
+		m.measureReplica(f)
 		if m.keepsUp(f) {
 			f.steady++
 		} else {
@@ -502,6 +501,7 @@ func (m *Machine) beat() {
 		}
 		m.await(f)
 	}
+	m.measureSelf()
 	m.watchObstacles()
 	if m.allSilent() {
 		m.primary.unheard++

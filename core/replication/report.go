@@ -106,7 +106,7 @@ func (m *Machine) describeStall(f *follower) string {
 	if !f.silent() {
 		why = "its disk synced nothing for " + m.options.Lease.String()
 	}
-	if f.stalls.count > 1 {
+	if f.health.stalls > 1 {
 		why += "; it has stalled before, and rejoins after " + (probationLeases * m.options.Lease).String() +
 			" without a stall"
 	}

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
@@ -21,12 +20,11 @@ import (
 
 // standAside is the primary's record of what keeps it from accepting writes.
 type standAside struct {
-	// unsynced counts the consecutive beats in which writes have waited for this node's disk, and
-	// would not have at a successor.
-	unsynced int
-	// uncommitted does the same for a change of the in-sync set.
+	// uncommitted counts the consecutive beats in which writes have waited for a change of the
+	// in-sync set, and would not have at a successor.
 	uncommitted int
-	// forDisk and forVoters are set while the node stands aside for these two reasons.
+	// forDisk and forVoters are set while the node stands aside because its disk hangs, or for that
+	// change.
 	forDisk, forVoters bool
 }
 
@@ -40,9 +38,8 @@ const changeBeats = 3 * beats
 func (m *Machine) watchObstacles() {
 	s := &m.primary.aside
 	before := *s
-	s.unsynced = countWhile(m.syncHoldsUpSuccessor(), s.unsynced)
 	s.uncommitted = countWhile(m.changeHoldsUpSuccessor(), s.uncommitted)
-	s.forDisk = isSilentAfter(s.unsynced - m.syncBeats(m.syncingBytes()))
+	s.forDisk = isSilentAfter(m.primary.health.hung)
 	s.forVoters = isSilentAfter(s.uncommitted - changeBeats)
 	if s.forDisk && !before.forDisk {
 		m.Marks.Hit(marks.PrimaryStandsAside)
@@ -54,35 +51,32 @@ func (m *Machine) watchObstacles() {
 	}
 }
 
-func countWhile(holds bool, count int) int {
-	if holds {
-		return count + 1
-	}
-	return 0
-}
-
 // isSilentAfter reports whether a primary stands aside that many beats after it has begun to. If no
 // replica has taken over after handoverBeats, it serves reads for as long before it tries again.
 func isSilentAfter(elapsed int) bool { return elapsed > 0 && elapsed%(2*handoverBeats) < handoverBeats }
 
-// syncHoldsUpSuccessor reports whether writes wait for this primary's sync, and would not if a
-// replica took over.
-func (m *Machine) syncHoldsUpSuccessor() bool {
+// excuseOfPrimary reports whether writes wait for this primary's sync, and would not if a replica
+// took over. If so, it also returns the excuse that the best such replica gives it.
+func (m *Machine) excuseOfPrimary() (excuse int, behind bool) {
 	// A replica keeps the old primary in the set if too few members would remain.
 	dispensable := len(m.shard.InSync) > m.options.Minimum
 	if m.fitness == Stalled || !m.labeled || !dispensable {
-		return false
+		return 0, false
 	}
 	// Entries from before a change of appendfsync may be committed, but not synced.
 	settled := max(m.durable, m.committed)
-	isFaster := func(f *follower) bool {
+	excuse = maxExcusedBeats
+	for _, f := range m.primary.others {
 		isAhead := m.options.Always && f.durable > settled
 		// A replica whose own sync is overdue is Impaired, and so not willing.
-		return (isAhead || m.overdue.is) && m.isWilling(f) && m.isIntact(f)
+		if (isAhead || m.overdue.is) && m.isWilling(f) && m.isIntact(f) {
+			behind = true
+			excuse = min(excuse, f.health.excuse())
+		}
 	}
 	// This node's vote would wait for the same disk.
 	votes := func(id wire.NodeID) bool { return id != m.start.Self && !m.hasFailed(id) }
-	return slices.ContainsFunc(m.primary.others, isFaster) && m.config.HasQuorum(votes)
+	return excuse, behind && m.config.HasQuorum(votes)
 }
 
 // changeHoldsUpSuccessor reports whether writes wait for a change of the in-sync set while a
@@ -111,7 +105,6 @@ func (m *Machine) blocksCommits(f *follower) bool {
 func (p *primaryState) onOwnSync() {
 	p.beaconWanted = p.beaconWanted || p.aside.forDisk
 	p.health.onProgress()
-	p.aside.unsynced = 0
 	p.aside.forDisk = false
 }
 
@@ -120,18 +113,4 @@ func (p *primaryState) onChangeCommitted() {
 	p.beaconWanted = p.beaconWanted || p.aside.forVoters
 	p.aside.uncommitted = 0
 	p.aside.forVoters = false
-}
-
-// syncingBytes returns the most that the running sync of this node may have to write.
-func (m *Machine) syncingBytes() uint64 {
-	if m.options.Always {
-		return max(m.log.since(m.durable), m.overdue.bytes)
-	}
-	return m.overdue.bytes
-}
-
-// syncBeats returns how many beats a working disk may take to sync that many bytes.
-func (m *Machine) syncBeats(bytes uint64) int {
-	writeTime := time.Duration(bytes/slowestSync) * time.Second
-	return beats + int(writeTime/m.options.beat())
 }

@@ -94,8 +94,8 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 	if told.fitness == Stalled && f.heard.fitness == Stopping {
 		m.primary.reviewDue = true
 	}
-	if told.fitness != Fit {
-		f.impairedUntil = m.now + windowBeats*m.options.beat()
+	if told.fitness == Impaired {
+		f.health.onOverdue() // or its disk has other trouble, which makes it no better a successor
 	}
 	f.heard = heardStanding{standing: told, boot: boot}
 }
