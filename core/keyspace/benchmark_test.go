@@ -175,3 +175,28 @@ func BenchmarkExpire(b *testing.B) {
 		}
 	}
 }
+
+// BenchmarkExpireFields removes half the fields of a large hash, in the batches of active expiry.
+func BenchmarkExpireFields(b *testing.B) {
+	const fields, batch = 300_000, 256
+	for b.Loop() {
+		b.StopTimer()
+		s := New(1)
+		for i := range fields {
+			field := fmt.Append(nil, "f", i)
+			s.Apply(Mutation{Kind: Add, Key: []byte("h"), Value: AppendElement(AppendElement(BeginAdd(nil, Hash), field), []byte("1"))})
+			if i%2 == 0 {
+				times := Mutation{Kind: ExpireFields, Key: []byte("h")}
+				times.AddFieldTime(1, field)
+				s.Apply(times)
+			}
+		}
+		b.StartTimer()
+		for s.Expiring() > 0 {
+			for mutation := range s.Expirations(2, batch) {
+				s.Apply(mutation)
+			}
+		}
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*fields/2), "ns/field")
+}

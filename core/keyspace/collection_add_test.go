@@ -65,6 +65,38 @@ func TestNewCollectionIsAsAfterOneAddForEachRow(t *testing.T) {
 	}
 }
 
+func TestRemovingManyTimedFieldsIsAsRemovingEach(t *testing.T) {
+	for seed := range uint64(100) {
+		draws, got, want := random.New(seed), New(1), New(1)
+		rows := drawAdd(draws, Hash, 50+draws.IntN(500))
+		times, all := Mutation{Kind: ExpireFields}, Mutation{Kind: Remove}
+		timed, removed := 1+draws.IntN(2), 1+draws.IntN(3)
+		for i, row := range rows {
+			if field, _ := cutElement(row); i%timed == 0 {
+				times.AddFieldTime(int64(1+draws.IntN(3)), field)
+			}
+		}
+		for _, s := range []*Space{got, want} {
+			s.Apply(addOf(Hash, rows...))
+			s.Apply(times)
+			if seed%2 == 0 { // so that the leaves are shared
+				s.Apply(Mutation{Kind: Copy, Value: []byte("copy{06S}")}) // in slot 0
+			}
+		}
+		for i, row := range rows {
+			if field, _ := cutElement(row); i%removed == 0 {
+				all.Value = AppendElement(all.Value, field)
+				want.Apply(Mutation{Kind: Remove, Value: AppendElement(nil, field)})
+			}
+		}
+		all.Value = AppendElement(all.Value, []byte("missing"))
+		got.Apply(all)
+		if err := got.Check(); err != nil || got.Digest() != want.Digest() {
+			t.Fatalf("seed %d: the hashes differ, or %v", seed, err)
+		}
+	}
+}
+
 func TestFirstTimesAreAsAfterOneMutationForEachField(t *testing.T) {
 	for seed := range uint64(500) {
 		draws, got, want := random.New(seed), New(1), New(1)

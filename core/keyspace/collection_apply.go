@@ -149,6 +149,9 @@ func (s *Space) removeElements(mutation *Mutation) {
 	var e editor
 	e.openAt(s, mutation.Slot, mutation.Key, kind, at, found)
 	elements := wire.NewReader(mutation.Value)
+	if e.times != 0 && e.meta.members != 0 && elements.Len() >= s.Scale().Of(manyTimesFrom) {
+		e.removeTimedFields(&elements)
+	}
 	for elements.Len() > 0 && e.count() > 0 {
 		var element cell
 		element.set(elements.Prefixed(maxText))

@@ -230,9 +230,14 @@ func (e *editor) remove(element *cell, more bool) {
 
 // removeFromTree is remove for a large hash or set. at is the position of element.
 func (e *editor) removeFromTree(at *elementPos, element *cell) {
-	if !at.found {
-		return
+	if at.found {
+		e.removeRow(at)
+		e.setTime(element, at.hash, 0)
 	}
+}
+
+// removeRow removes a row that was found from a large hash or set, but leaves its expiry time.
+func (e *editor) removeRow(at *elementPos) {
 	t := e.tree()
 	leaf := t.edit(&at.path)
 	leaf.releaseRows(at.row.at, at.row.next)
@@ -240,7 +245,6 @@ func (e *editor) removeFromTree(at *elementPos, element *cell) {
 	t.put(&at.path, &leaf, inMiddle)
 	e.meta.root = t.root
 	e.meta.count--
-	e.setTime(element, at.hash, 0)
 }
 
 // remove removes a row of a hash or set.

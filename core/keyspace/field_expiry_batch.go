@@ -7,7 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// manyTimesFrom is the size of an ExpireFields from which setTimes is faster than setTime.
+// manyTimesFrom is the size of a mutation from which the functions of this file are faster than
+// setTime.
 const manyTimesFrom = 64
 
 // setTimes is a fast path for the many fields of a RESTORE or a copy. It takes fields up to the
@@ -86,4 +87,38 @@ func (e *editor) setFirstTimes(fields *wire.Reader) bool {
 	e.closeTimes(&expiring)
 	*fields = rest
 	return true
+}
+
+// removeTimedFields is a fast path for the many fields that expire together, in a hash whose times
+// have a member index. Those fields are adjacent among the times, so it edits each leaf of these
+// once. In the other two trees they are scattered, so it overlaps their cache misses. It stops when
+// no field has a time any more.
+func (e *editor) removeTimedFields(fields *wire.Reader) {
+	s := &e.space.store
+	s.lastLookup.ref = noReference
+	var expiring editor
+	e.openTimes(&expiring)
+	var window [windowKeys]cell
+	var hashes [windowKeys]uint64
+	var at elementPos
+	for fields.Len() > 0 && expiring.meta.members != 0 {
+		count := 0
+		for ; count < len(window) && fields.Len() > 0; count++ {
+			window[count].set(fields.Prefixed(maxText))
+			hashes[count] = s.hashCell(&window[count])
+		}
+		s.fetchFields(hashes[:count], e.meta.root, expiring.meta.members)
+		for i := 0; i < count && e.meta.count > 0; i++ {
+			field := &window[i]
+			if at.search(s, Hash, e.meta.root, field, hashes[i]); !at.found {
+				continue
+			}
+			e.removeRow(&at)
+			if expiring.meta.members != 0 {
+				at.search(s, SortedSet, expiring.meta.members, field, hashes[i])
+				expiring.removeMember(&at, field, true)
+			}
+		}
+	}
+	e.closeTimes(&expiring)
 }

@@ -128,6 +128,25 @@ func (s *Space) fetchElements() {
 	}
 }
 
+// fetchFields prefetches at most windowKeys fields of one hash, and their times. It replaces the
+// paths of the window.
+func (s *store) fetchFields(hashes []uint64, root, timeRoot uint32) {
+	d := &s.pathCache
+	d.forget()
+	for i, hash := range hashes {
+		cached := &d.paths[i]
+		cached.hash, cached.root, cached.path.height, cached.path.leaf = hash, root, 0, root
+		d.byHash[uint8(hash)] = uint8(i)
+		d.timeRoots[i] = timeRoot
+	}
+	d.count = len(hashes)
+	for level := 0; s.descend(d.paths[:d.count], level); {
+		level++
+	}
+	d.timesFetched = false
+	s.fetchTimes()
+}
+
 // fetchTimes prefetches the times of the expected fields, when the first command of a window needs
 // one.
 func (s *store) fetchTimes() {
