@@ -24,6 +24,8 @@ type slowDisk struct {
 	quick int
 	// early makes the slow sync take effect when it begins instead of when it ends.
 	early bool
+	// removed counts the files that were removed since the last call of takeRemoved.
+	removed int
 }
 
 // errGone ends the Sync of a process that has died. It is never reported.
@@ -42,6 +44,19 @@ func (d *slowDisk) opened(file storage.File, err error) (storage.File, error) {
 		return nil, err
 	}
 	return slowFile{file, d}, nil
+}
+
+// Remove implements storage.Directory.
+func (d *slowDisk) Remove(name string) error {
+	d.removed++
+	return d.Directory.Remove(name)
+}
+
+// takeRemoved returns the number of files that were removed since its last call.
+func (d *slowDisk) takeRemoved() int {
+	removed := d.removed
+	d.removed = 0
+	return removed
 }
 
 // Sync implements storage.Directory.

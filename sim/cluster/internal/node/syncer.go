@@ -25,6 +25,8 @@ type syncer struct {
 	// syncing is set from when a sync is scheduled until it ends, and begun once it has begun.
 	syncing, begun bool
 	running        slowSync
+	// removing is the result of a sync that is still spending the time for the files it has removed.
+	removing *logdriver.Outcome
 	// releasing is set from a Release until the node is sent the free space, on a small disk.
 	releasing bool
 	// dueAt is the time of the timer for the machine's next work, or sim.Never.
@@ -117,9 +119,9 @@ func (s *syncer) schedule() {
 			}
 			return
 		case s.log.Durable() == s.log.Last():
-			// This sync only removes records, so it takes no time and has no position to report.
+			// This sync only removes records, so it has no position to report.
 			removal, _ := s.machine.BeginSync()
-			s.deliver(s.machine.EndSync(logdriver.SyncAndRelease(s.log, removal)))
+			s.chargeRemovals(logdriver.SyncAndRelease(s.log, removal))
 		default:
 			// The sync begins after this step, so that it covers the step's remaining records.
 			s.syncing = true
@@ -169,9 +171,29 @@ func (s *syncer) endSync() {
 	s.beginSync() // a sync that takes no time may end before its other timer fires
 	s.syncing = false
 	s.begun = false
-	if s.running.busy() {
-		s.deliver(s.machine.EndSync(s.running.end()))
+	if outcome := s.removing; outcome != nil {
+		s.removing = nil
+		s.deliver(s.machine.EndSync(*outcome, nil))
+	} else if s.running.busy() {
+		s.chargeRemovals(s.running.end())
 	}
+}
+
+// chargeRemovals ends a sync. If the sync has removed files, it first lasts as long as one more
+// sync for each of them.
+func (s *syncer) chargeRemovals(outcome logdriver.Outcome, err error) {
+	removed := s.disk.takeRemoved()
+	if removed == 0 || err != nil {
+		s.deliver(s.machine.EndSync(outcome, err))
+		return
+	}
+	d := s.driver
+	took := time.Duration(removed) * d.host.MeanDiskLatency()
+	d.env.SyncsEnd = max(d.env.SyncsEnd, d.env.Now()+took)
+	s.syncing = true
+	s.begun = true
+	s.removing = &outcome
+	d.host.After(took, syncerTokens[s.id].ends)
 }
 
 // doDueWork does the work that is due and takes no time.
