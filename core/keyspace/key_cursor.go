@@ -29,6 +29,10 @@ func (s *Space) walk(set slots.Set) keyWalk {
 	return w
 }
 
+// KeysWalked returns how many keys the cursors of the Space have visited in all. It measures the
+// work of copies and snapshots.
+func (s *Space) KeysWalked() uint64 { return s.walked }
+
 // Done reports whether all keys have been passed.
 func (w *keyWalk) Done() bool { return !w.slot.Valid() }
 
@@ -66,6 +70,7 @@ func (w *keyWalk) visit(room func() bool, take func(key []byte, value Value) boo
 		if !room() {
 			return false
 		}
+		w.space.walked++
 		w.begun, w.hash, w.key = true, e.hash, append(w.key[:0], key...)
 		return take(key, s.value(e.ref))
 	})

@@ -46,6 +46,8 @@ type Space struct {
 	pinned func(slots.Slot, []byte) bool
 	// cursors lists the open copy cursors, which Apply notifies of some mutations.
 	cursors []*CopyCursor
+	// walked is the result of KeysWalked.
+	walked uint64
 	// progress is that of the copy that the Space follows, or nil; see FollowCopy.
 	progress *copyProgress
 	// spareCursor is the cursor that CopyKey reuses, or nil.

@@ -15,7 +15,8 @@
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
 //	liveness        convergence, rest
 //	monitor         log records, recoverable; it keeps the account that the packages above share
-//	process         node state, ledger, script isolation, understanding, storm, lent record, seal
+//	process         node state, ledger, script isolation, understanding, storm, lent record, seal,
+//	                step work
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change
@@ -81,6 +82,7 @@
 //     last synced one.
 //   - A reply that only hides an expired key waits for an expiry floor that covers the key, and no
 //     key under the floor goes to another shard.
+//   - The keys that a node copies in one step do not grow with its data (pinned).
 //   - While a proposal can still commit, the nodes act as if it might.
 //
 // # The cluster

@@ -1,5 +1,6 @@
 // Package process checks what holds for any node, whatever its role: its own invariants, its
-// ledger, the isolation of its scripts, the buffers that it lends, and its traffic.
+// ledger, the isolation of its scripts, the buffers that it lends, its traffic, and the work of its
+// steps.
 package process
 
 import (
@@ -26,6 +27,7 @@ func Watch(run *facts.Run) {
 			joining = n.Joining()
 		})
 		watchScripts(n)
+		watchWork(n)
 		watchBorrowedRecords(n)
 		n.BusEvent.Subscribe((&storm{node: n}).count)
 	})

@@ -2,9 +2,12 @@ package process
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
@@ -90,4 +93,21 @@ func TestChangeInTheMiddleOfAScriptIsFound(t *testing.T) {
 	n.InScript = false
 	n.Apply(0, factstest.Delete("a"))
 	run.ExpectOK()
+}
+
+func TestLongStepIsFound(t *testing.T) {
+	run := factstest.New(t, 1)
+	run.Scale = 1
+	n := run.Start(Watch).Fakes[0]
+	n.Load()
+	for i := range maxStepPages + 1 {
+		n.Data.Apply(keyspace.Mutation{Kind: keyspace.Set, Key: fmt.Append(nil, "{06S}", i)})
+	}
+	n.Tick()
+	run.ExpectOK()
+	n.Facts.StepBegins.Subscribe(func(*facts.Step) {
+		n.Data.Walk(slots.All()).Visit(func() bool { return true }, func([]byte, keyspace.Value) bool { return true })
+	})
+	n.Tick()
+	run.Expect("step work", "visited 13 keys")
 }
