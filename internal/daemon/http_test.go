@@ -67,7 +67,7 @@ func TestWaitsAreMetrics(t *testing.T) {
 	node := &fakeNode{snapshot: server.Snapshot{Info: map[string]string{
 		"ember_wait_replica": "count=3,usec=1500000,le_250=1,le_1000000=2",
 		"ember_member1":      "id=bb,addr=b:1,wait_usec=1500000,recent_wait_percent=18,slow=1",
-		"aof_fsync_usec":     "250000",
+		"aof_fsyncs":         "count=2,usec=250000,le_1000=1",
 	}}}
 	_, body := get(node, "/metrics")
 	for _, want := range []string{
@@ -75,7 +75,7 @@ func TestWaitsAreMetrics(t *testing.T) {
 		`ember_wait_duration_seconds_bucket{cause="replica",le="+Inf"} 3`,
 		`ember_wait_duration_seconds_sum{cause="replica"} 1.5`, `ember_member_wait_seconds_total{address="b:1",member="bb"} 1.5`,
 		`ember_member_recent_wait_ratio{address="b:1",member="bb"} 0.18`, `ember_member_slow{address="b:1",member="bb"} 1`,
-		`ember_fsync_seconds_total 0.25`,
+		`ember_fsync_duration_seconds_sum 0.25`, `ember_fsync_duration_seconds_bucket{le="0.001"} 1`,
 	} {
 		if !strings.Contains(body, want+"\n") {
 			t.Errorf("there is no %s", want)

@@ -58,9 +58,6 @@ func (m *infoMetric) parse(text string) (float64, bool) {
 		return oneIf(text == m.is), text != ""
 	}
 	value, err := strconv.ParseFloat(text, 64)
-	if strings.HasSuffix(m.field, "_usec") {
-		value /= microsecondsPerSecond
-	}
 	return value, err == nil
 }
 

@@ -51,8 +51,6 @@ var infoMetrics = []infoMetric{
 
 	{"aof_last_write_status", "err", "disk_failed", "1 while a log cannot be written."},
 	{"aof_current_size", "", "data_log_bytes", "Size of the data log."},
-	{"aof_fsyncs", "", "fsyncs_total", "Syncs of the data log."},
-	{"aof_fsync_usec", "", "fsync_seconds_total", "Time spent in syncs of the data log, and in removing its old files."},
 	{"aof_delayed_fsync", "", "slow_fsyncs_total", "Syncs of the data log that took over a second."},
 	{"disk_free_bytes", "", "disk_free_bytes", "Free space of the file system that has the node's directory."},
 	{"disk_total_bytes", "", "disk_size_bytes", "Size of that file system."},

@@ -9,11 +9,20 @@ import (
 
 const microsecondsPerSecond = 1e6
 
+var (
+	waitDuration = prometheus.NewDesc("ember_wait_duration_seconds",
+		"Waits of connections before a command runs or its reply is sent, by cause.", []string{"cause"}, nil)
+	fsyncDuration = prometheus.NewDesc("ember_fsync_duration_seconds",
+		"Syncs of the data log, with the removal of its old files.", nil, nil)
+)
+
 // addWaits adds the metrics that say for what clients wait.
 func (out sink) addWaits(info map[string]string) {
 	for name, value := range info {
 		if cause, found := strings.CutPrefix(name, "ember_wait_"); found {
-			out.addWaitHistogram(cause, splitField(value))
+			out.addHistogram(waitDuration, splitField(value), cause)
+		} else if name == "aof_fsyncs" {
+			out.addHistogram(fsyncDuration, splitField(value))
 		} else if strings.HasPrefix(name, "ember_member") {
 			out.addMember(splitField(value))
 		}
@@ -38,17 +47,16 @@ func (p fieldParts) number(name string) float64 {
 	return number
 }
 
-func (out sink) addWaitHistogram(cause string, parts fieldParts) {
+// addHistogram adds an INFO field with the parts count, usec and le_N.
+func (out sink) addHistogram(metric *prometheus.Desc, parts fieldParts, labels ...string) {
 	buckets := map[float64]uint64{}
 	for name := range parts {
 		if bound, err := strconv.ParseFloat(strings.TrimPrefix(name, "le_"), 64); err == nil {
 			buckets[bound/microsecondsPerSecond] = uint64(parts.number(name))
 		}
 	}
-	waits := prometheus.NewDesc("ember_wait_duration_seconds",
-		"Waits of connections before a command runs or its reply is sent, by cause.", []string{"cause"}, nil)
 	seconds := parts.number("usec") / microsecondsPerSecond
-	out <- prometheus.MustNewConstHistogram(waits, uint64(parts.number("count")), seconds, buckets, cause)
+	out <- prometheus.MustNewConstHistogram(metric, uint64(parts.number("count")), seconds, buckets, labels...)
 }
 
 func (out sink) addMember(parts fieldParts) {

@@ -40,10 +40,8 @@ type Log struct {
 	// syncing is set during a sync.
 	syncing bool
 	// delayed counts the syncs that took longer than SlowSync.
-	delayed int
-	// syncs counts the syncs that have ended, and syncTime is their duration in all.
-	syncs    int64
-	syncTime time.Duration
+	delayed   int
+	syncTimes syncTimes
 	// slowReported is when Events.Slow was last called.
 	slowReported time.Time
 }
@@ -248,7 +246,7 @@ func (l *Log) Info() []command.Field {
 	return []command.Field{
 		{Name: "aof_pending_bio_fsync", Value: pending}, {Name: "aof_delayed_fsync", Value: fmt.Sprint(l.delayed)},
 		{Name: "aof_unsynced_bytes", Value: fmt.Sprint(l.machine.Unsynced())},
-		{Name: "aof_fsyncs", Value: fmt.Sprint(l.syncs)}, {Name: "aof_fsync_usec", Value: fmt.Sprint(l.syncTime.Microseconds())},
+		{Name: "aof_fsyncs", Value: l.syncTimes.String()},
 	}
 }
 

@@ -277,8 +277,10 @@ func TestSyncsGoOnWhileSegmentsAreRemoved(t *testing.T) {
 		if first := p.Storage.First(); first != segments+1 {
 			t.Errorf("the log begins with record %d", first)
 		}
-		if spent := (command.Field{Name: "aof_fsync_usec", Value: "6000000"}); !slices.Contains(p.Info(), spent) {
-			t.Errorf("INFO has %v, want %v", p.Info(), spent)
+		// The syncs that filled the segments took no time, and each later one removed a segment.
+		const want = "count=60,usec=6000000,le_250=30,le_1000=30,le_4000=30,le_16000=30,le_64000=30,le_250000=60,"
+		if got := p.syncTimes.String(); !strings.HasPrefix(got, want) {
+			t.Errorf("the sync times are %s, want %s", got, want)
 		}
 	})
 }

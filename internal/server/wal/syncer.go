@@ -70,8 +70,7 @@ func (l *Log) sync() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.syncing = false
-	l.syncs++
-	l.syncTime += l.now() - began
+	l.syncTimes.record(l.now() - began)
 	l.report(l.machine.EndSync(outcome, err))
 }
 
