@@ -31,7 +31,7 @@
 //	migration    the speed of slot migration and its impact on clients; needs redis-cli
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
 //	relay        embernode only: the CPU time and latency that the primary port and TLS between nodes cost
-//	soak         disk, memory and restarts of a primary and a replica under steady overwrites
+//	soak         steady overwrites during a rewrite, a backup, a migration and restarts
 //
 // The number of keys derives from --keys: cached uses a hundredth of it, collector five times it,
 // and growth both a tenth and ten times it. headline uses a tenth, a hundredth for values of 4 kB,

@@ -34,6 +34,7 @@ const (
 	loadTime          figure = "seconds until loaded"
 	loadProcessor     figure = "CPU seconds until loaded"
 	inSyncTime        figure = "seconds until in sync"
+	failovers         figure = "failovers"
 	fullSyncs         figure = "full syncs"
 )
 

@@ -43,6 +43,9 @@ func runSuites(t *testing.T, binary, suites, seconds string, more ...string) (r 
 func checkSoak(t *testing.T, r result) {
 	positive := []figure{peakDisk, peakMemory, rate, p99, loadTime, inSyncTime}
 	found := 0
+	if !slices.ContainsFunc(r.Rows, func(r row) bool { return r.Figure == failovers }) {
+		t.Error("failovers are not reported")
+	}
 	for _, row := range r.Rows {
 		if slices.Contains(positive, row.Figure) && row.Values[0].Median > 0 {
 			found++

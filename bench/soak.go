@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ember-cluster/ember/bench/load"
@@ -30,6 +32,8 @@ const (
 	diskAllowance = (512 + 128) * megabyte
 	// peakInterval is the time between two samples of disk and memory.
 	peakInterval = 250 * time.Millisecond
+	// soakedSlots is the number of slots that migrate, and soakPeriods that of the soak's jobs.
+	soakedSlots, soakPeriods = allSlots / 16, 4
 )
 
 // soakResult is what the soak has measured of one kind of server.
@@ -39,6 +43,8 @@ type soakResult struct {
 	// writes covers the time before the primary restarts, and lateWrites the rest.
 	writes, lateWrites load.ClusterSample
 	replica, primary   restart
+	// failovers counts the promotions before the primary restarts.
+	failovers int
 }
 
 // restart describes the restart of one node. Its durations count from the start of the process.
@@ -47,8 +53,9 @@ type restart struct {
 	fullSyncs                 int
 }
 
-// soak overwrites the keys of a primary with a replica at a fixed rate, and restarts the replica
-// after a third of the time and the primary after two thirds. The servers take turns, because each
+// soak overwrites the keys of a primary with a replica at a fixed rate. Each quarter of the time
+// begins with a job, and lasts at least as long as that: a rewrite of both logs, a migration during
+// a backup, a restart of the replica, and one of the primary. The servers take turns, because each
 // needs the disk and the processors to itself.
 func (b *bench) soak(ctx context.Context) ([]row, error) {
 	results := make([][]soakResult, len(b.servers))
@@ -78,6 +85,7 @@ func soakRows(results [][]soakResult, data int64) []row {
 	add(testSoakWrites, refusedWrites, func(r soakResult) float64 { return float64(r.writes.Errors) })
 	add(testSoakWrites, p99, func(r soakResult) float64 { return 1000 * r.writes.P99.Seconds() })
 	add(testSoakWrites, longestTrip, func(r soakResult) float64 { return 1000 * r.writes.LongestTrip.Seconds() })
+	add(testSoakWrites, failovers, func(r soakResult) float64 { return float64(r.failovers) })
 	addRestart := func(test string, of func(soakResult) restart) {
 		add(test, loadTime, func(r soakResult) float64 { return of(r).loaded.Seconds() })
 		add(test, loadProcessor, func(r soakResult) float64 { return of(r).processor.Seconds() })
@@ -91,18 +99,19 @@ func soakRows(results [][]soakResult, data int64) []row {
 }
 
 func (b *bench) soakShard(ctx context.Context, kind string) (result soakResult, err error) {
-	shard, err := b.fleet.StartLoggedShard(ctx, kind)
+	shard, err := b.fleet.StartSoakShard(ctx, kind)
 	if err != nil {
 		return result, err
 	}
 	defer shard.Stop()
 	b.versions[kind] = shard.Primary.Version
 	c := contender{nodes: []*server.Server{shard.Primary, shard.Replica}, shard: shard}
-	if err := c.reset(ctx, server.Strings(b.keys, b.valueSize, 0)); err != nil {
+	if err := c.reset(ctx, server.RandomStrings(b.keys, b.valueSize)); err != nil {
 		return result, err
 	}
-	s := &soakedShard{Shard: shard, keys: b.keys + 1} // AwaitIdle adds one
+	s := &soakedShard{Shard: shard, keys: b.keys + 1, log: b.log} // AwaitIdle adds one
 	s.primary.Server = shard.Primary
+	s.primary.isPrimary = true
 	s.replica.Server = shard.Replica
 	watching, stopWatching := context.WithCancel(ctx)
 	var watchers sync.WaitGroup
@@ -112,7 +121,7 @@ func (b *bench) soakShard(ctx context.Context, kind string) (result soakResult, 
 	fmt.Fprintf(b.log, "%s: %s overwrites/s for %v\n", kind, thousands(int64(b.rate)), b.runLength())
 	err = s.run(ctx, load.Cluster{
 		Keys: b.keys, ValueSize: b.valueSize, Connections: b.connections, Rate: b.rate, WritesOnly: true, Fallback: shard.Replica.Port,
-	}, b.runLength()/3, &result)
+	}, b.runLength()/soakPeriods, &result)
 	stopWatching()
 	watchers.Wait()
 	result.disk = max(s.primary.disk, s.replica.disk)
@@ -125,30 +134,50 @@ type soakedShard struct {
 	*server.Shard
 	primary, replica soakedNode
 	keys             int
+	log              io.Writer
 }
 
-// run sends the writes for three periods, and restarts a node after each of the first two.
+// run sends the writes during the soak's jobs.
 func (s *soakedShard) run(ctx context.Context, writes load.Cluster, period time.Duration, result *soakResult) (err error) {
-	result.writes, err = writes.Run(ctx, s.primary.Port, func(ctx context.Context) (err error) {
-		if err := sleep(ctx, period); err != nil {
+	result.writes, err = writes.Run(ctx, s.primary.Port, func(ctx context.Context) error {
+		if err := s.during(ctx, "a rewrite", period, s.Rewrite); err != nil {
 			return err
 		}
-		result.replica, err = s.restart(ctx, &s.replica, &s.primary, period)
-		return err
+		migrate := func(ctx context.Context) error { return s.MigrateDuringBackup(ctx, soakedSlots) }
+		if err := s.during(ctx, "a migration during a backup", period, migrate); err != nil {
+			return err
+		}
+		return s.during(ctx, testReplicaRestart, period, func(ctx context.Context) (err error) {
+			result.replica, err = s.restart(ctx, &s.replica, &s.primary)
+			return err
+		})
 	})
 	if err != nil {
 		return err
 	}
-	result.lateWrites, err = writes.Run(ctx, s.primary.Port, func(ctx context.Context) (err error) {
-		result.primary, err = s.restart(ctx, &s.primary, &s.replica, period)
-		return err
+	fmt.Fprintf(s.log, "%s the longest round trip began\n", result.writes.LongestTripSent.Format(time.StampMilli))
+	result.failovers = int(s.primary.promotions.Load() + s.replica.promotions.Load())
+	result.lateWrites, err = writes.Run(ctx, s.primary.Port, func(ctx context.Context) error {
+		return s.during(ctx, testPrimaryRestart, period, func(ctx context.Context) (err error) {
+			result.primary, err = s.restart(ctx, &s.primary, &s.replica)
+			return err
+		})
 	})
 	return err
 }
 
-// restart restarts a node. It returns when the shard is in sync again and the period has passed.
-func (s *soakedShard) restart(ctx context.Context, node, other *soakedNode, period time.Duration) (r restart, err error) {
-	end := time.Now().Add(period)
+// during runs a job, and waits for the rest of the period.
+func (s *soakedShard) during(ctx context.Context, name string, period time.Duration, job func(context.Context) error) error {
+	began := time.Now()
+	if err := job(ctx); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	fmt.Fprintf(s.log, "%s %s, for %.1f s\n", began.Format(time.StampMilli), name, time.Since(began).Seconds())
+	return sleep(ctx, period-time.Since(began))
+}
+
+// restart restarts a node. It returns when the shard is in sync again.
+func (s *soakedShard) restart(ctx context.Context, node, other *soakedNode) (r restart, err error) {
 	before, err := countFullSyncs(ctx, other.Server)
 	if err != nil {
 		return r, err
@@ -172,7 +201,7 @@ func (s *soakedShard) restart(ctx context.Context, node, other *soakedNode, peri
 		return r, err
 	}
 	r.fullSyncs = after - before
-	return r, sleep(ctx, time.Until(end))
+	return r, nil
 }
 
 // countFullSyncs returns how many full syncs some nodes have sent since they started.
@@ -193,12 +222,14 @@ func countFullSyncs(ctx context.Context, nodes ...*server.Server) (total int, er
 	return total, nil
 }
 
-// soakedNode records the peaks of a node's disk and memory.
+// soakedNode records the peaks of a node's disk and memory, and its promotions.
 type soakedNode struct {
 	*server.Server
 	// restarting is held while the process is replaced, and for each sample.
 	restarting   sync.Mutex
 	disk, memory int64
+	isPrimary    bool
+	promotions   atomic.Int64
 	err          error
 }
 
@@ -208,11 +239,25 @@ func (n *soakedNode) watch(ctx context.Context) {
 		n.restarting.Lock()
 		disk, diskErr := n.DiskBytes()
 		memory, memoryErr := n.AllBytes()
+		n.checkRole(ctx)
 		n.restarting.Unlock()
 		n.disk = max(n.disk, disk)
 		n.memory = max(n.memory, memory)
 		n.err = errors.Join(diskErr, memoryErr)
 	}
+}
+
+// checkRole counts a promotion if the node has become a primary since the last call.
+func (n *soakedNode) checkRole(ctx context.Context) {
+	info, err := n.Call(ctx, "INFO", "replication")
+	if err != nil {
+		return // the clients count a node that does not answer
+	}
+	isPrimary := strings.Contains(info, "role:master")
+	if isPrimary && !n.isPrimary {
+		n.promotions.Add(1)
+	}
+	n.isPrimary = isPrimary
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

@@ -40,6 +40,8 @@ type ClusterSample struct {
 	// LongestTrip measures from when a request was sent instead. A server stall shows in both;
 	// clients that fall behind their rate show only in Longest.
 	LongestTrip time.Duration
+	// LongestTripSent is when that request was sent.
+	LongestTripSent time.Time
 	// Errors counts the replies that are errors other than redirects.
 	Errors int
 }
@@ -81,7 +83,10 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 	var latencies []time.Duration
 	for _, c := range clients {
 		latencies, sample.Errors = append(latencies, c.latencies...), sample.Errors+c.errors
-		sample.LongestTrip = max(sample.LongestTrip, c.longestTrip)
+		if c.longestTrip > sample.LongestTrip {
+			sample.LongestTrip = c.longestTrip
+			sample.LongestTripSent = c.longestTripSent
+		}
 	}
 	slices.Sort(latencies)
 	sample.Rate, sample.P99, sample.Longest = float64(len(latencies))/took.Seconds(), percentile(latencies, 99), percentile(latencies, 100)
@@ -91,13 +96,14 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 type clusterClient struct {
 	Cluster
 	// first is the node for slots whose owner is unknown, and other the one to try if it fails.
-	first, other string
-	owners       *[slots.Count]atomic.Pointer[string]
-	links        map[string]*link
-	source       *rand.Rand
-	latencies    []time.Duration
-	longestTrip  time.Duration
-	errors       int
+	first, other    string
+	owners          *[slots.Count]atomic.Pointer[string]
+	links           map[string]*link
+	source          *rand.Rand
+	latencies       []time.Duration
+	longestTrip     time.Duration
+	longestTripSent time.Time
+	errors          int
 }
 
 func (c *clusterClient) close() {
@@ -141,8 +147,13 @@ func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan st
 		if err := c.do(slots.Of(key), request); err != nil {
 			return err
 		}
-		if due.After(began) {
-			c.latencies, c.longestTrip = append(c.latencies, time.Since(due)), max(c.longestTrip, time.Since(sent))
+		if !due.After(began) {
+			continue
+		}
+		c.latencies = append(c.latencies, time.Since(due))
+		if trip := time.Since(sent); trip > c.longestTrip {
+			c.longestTrip = trip
+			c.longestTripSent = sent
 		}
 	}
 }

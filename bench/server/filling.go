@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"strconv"
 	"time"
@@ -37,6 +38,17 @@ func Strings(keys, valueSize int, timeToLive time.Duration) Filling {
 	}
 	f.add = func(arguments []string, key int) []string {
 		return append(append(arguments, "SET", fmt.Sprintf("key:%012d", key), value), options...)
+	}
+	return f
+}
+
+// RandomStrings is like Strings, with a value that cannot be compressed and no expiry.
+func RandomStrings(keys, valueSize int) Filling {
+	random := make([]byte, valueSize)
+	_, _ = rand.Read(random) // never fails
+	f, value := Strings(keys, valueSize, 0), string(random)
+	f.add = func(arguments []string, key int) []string {
+		return append(arguments, "SET", fmt.Sprintf("key:%012d", key), value)
 	}
 	return f
 }

@@ -13,7 +13,11 @@ import (
 // StartLoggedShard starts an empty primary and its replica, both with appendonly yes and
 // appendfsync everysec.
 func (f *Fleet) StartLoggedShard(ctx context.Context, kind string) (*Shard, error) {
-	settings := []string{"--appendonly", "yes", "--appendfsync", "everysec"}
+	return f.startLoggedShard(ctx, kind, nil)
+}
+
+func (f *Fleet) startLoggedShard(ctx context.Context, kind string, settings []string) (*Shard, error) {
+	settings = append(settings, "--appendonly", "yes", "--appendfsync", "everysec")
 	if kind != Ember {
 		// By default, Redis waits five seconds for more replicas before a full sync.
 		settings = append(settings, "--repl-diskless-sync-delay", "0")
@@ -47,8 +51,7 @@ func (s *Shard) AwaitIdle(ctx context.Context) error {
 	for _, node := range []*Server{s.Primary, s.Replica} {
 		if err := node.await(ctx, "became idle", loadLimit, func() bool {
 			info, err := node.Call(ctx, "INFO", "persistence", "replication")
-			return err == nil && !strings.Contains(info, "aof_rewrite_in_progress:1") &&
-				!strings.Contains(info, "aof_rewrite_scheduled:1") && !strings.Contains(info, "ember_in_sync_replicas:0")
+			return err == nil && !isRewriting(info) && !strings.Contains(info, "ember_in_sync_replicas:0")
 		}); err != nil {
 			return err
 		}
@@ -57,6 +60,11 @@ func (s *Shard) AwaitIdle(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// isRewriting reports whether INFO persistence shows a running or scheduled rewrite.
+func isRewriting(info string) bool {
+	return strings.Contains(info, "aof_rewrite_in_progress:1") || strings.Contains(info, "aof_rewrite_scheduled:1")
 }
 
 // AwaitInSync waits until either node is the primary, and the other has its latest write and is in
