@@ -58,6 +58,8 @@ type harness struct {
 	restartAsked bool
 	// reads are the unanswered calls of Options.ReadLog.
 	reads []logRead
+	// mostWork is the most that work has risen in one step.
+	mostWork uint64
 	// stopped is called for a Stop without an error.
 	stopped func(command.StopOptions)
 }
@@ -117,7 +119,10 @@ func (h *harness) step(event Event) {
 	if persisted, ok := event.(*Persisted); ok && persisted.Log == NodeLog {
 		h.durable = persisted.Position
 	}
-	for _, effect := range h.node.Step(h.clock, event) {
+	before := h.work()
+	effects := h.node.Step(h.clock, event)
+	h.mostWork = max(h.mostWork, h.work()-before)
+	for _, effect := range effects {
 		switch effect.Kind {
 		case Reply, ReplyAndDrain:
 			if h.closed[effect.Client] {
@@ -188,6 +193,9 @@ func (h *harness) step(event Event) {
 		h.step(&Datagram{From: netip.MustParseAddrPort("127.0.0.1:17000"), Bytes: claim})
 	}
 }
+
+// work returns how many keys the node has visited with a cursor or changed.
+func (h *harness) work() uint64 { return h.node.space.KeysWalked() + h.node.counters.Changes }
 
 // persist makes the node log durable, including the records that this causes.
 func (h *harness) persist() {

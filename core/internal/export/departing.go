@@ -11,13 +11,16 @@ import (
 // The end of a migration deletes whole slots in one step, and an export would have to write all
 // their keys in that step. It therefore writes departing slots first, and the source does not
 // freeze them before. If the reader has stalled, the export writes them into memory, so that the
-// migration still ends.
+// migration still ends. The source does not wait for a replica, so an export there never waits for
+// its reader.
 
 const (
 	// stalledAfter is how long a reader must have taken nothing to count as stalled.
 	stalledAfter = time.Second
 	// workPause is the time between two pieces that are written into memory.
 	workPause = 2 * time.Millisecond
+	// replicaPause replaces it on a replica, which must keep up with the migration.
+	replicaPause = 250 * time.Microsecond
 )
 
 // Needs reports whether an export has yet to write keys of some slots.
@@ -30,6 +33,7 @@ func (l *List) hastenDeparting(e *export) {
 	if state := l.cluster.State(); state != e.state {
 		own, _ := state.ShardOf(l.cluster.ID())
 		e.state = state
+		e.onReplica = own.Primary != l.cluster.ID()
 		e.departing = slots.Set{}
 		for _, move := range state.Migrations() {
 			if move.Source == own.ID && !move.Committed {
@@ -46,6 +50,9 @@ func (l *List) hastenDeparting(e *export) {
 		e.workAt = step.Never
 	case !e.snapshot.Needs(e.departing):
 		e.workAt = l.at.Now + stalledAfter // an empty slot may still get keys
+	case e.onReplica:
+		e.snapshot.Work(l.at.Scale.Of(exportPiece))
+		e.workAt = l.at.Now + replicaPause
 	case stalledAt > l.at.Now:
 		e.workAt = stalledAt
 	default:

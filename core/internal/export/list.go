@@ -55,7 +55,8 @@ func (l *List) Before(mutation *keyspace.Mutation) {
 
 var execSpec, flushSpec = command.Lookup([]byte("exec")), command.Lookup([]byte("flushdb"))
 
-// flushedAtOnce is the most keys that an export writes in one step because FLUSHDB deletes them.
+// flushedAtOnce is the most keys that an export writes in one step because a command flushes their
+// slot.
 const flushedAtOnce = 1000
 
 type export struct {
@@ -63,8 +64,10 @@ type export struct {
 	snapshot *rdb.Snapshot
 	// delimiter is the random string that ends the file.
 	delimiter string
-	// departing are the slots that migrate away from the shard in the configuration state.
+	// departing are the slots that migrate away from the shard in the configuration state, and
+	// onReplica is set if the node is a replica in it.
 	departing slots.Set
+	onReplica bool
 	state     *topology.State
 	// readAt is when the reader last took a piece.
 	readAt time.Duration
@@ -187,10 +190,9 @@ func (l *List) Hold(c *clients.Client, p *clients.Request) bool {
 }
 
 // needs reports whether an export has yet to write a large value under one of a command's keys.
-// FLUSHDB of a large database waits until the exports have written all of it.
+// A flush of a large slot or database waits until the exports have written all of it.
 func (l *List) needs(c *clients.Client, spec *command.Spec, args [][]byte) (needed bool) {
-	if spec == flushSpec && l.space.Standalone() {
-		slot := l.space.DatabaseSlot(c.Session.Database)
+	if slot, flushes := l.flushedSlot(c, spec, args); flushes {
 		return l.space.Count(slot) > l.at.Scale.Of(flushedAtOnce) &&
 			slices.ContainsFunc(l.list, func(e *export) bool { return !e.snapshot.Passed(slot) })
 	}
@@ -202,6 +204,18 @@ func (l *List) needs(c *clients.Client, spec *command.Spec, args [][]byte) (need
 		}
 	}
 	return needed
+}
+
+// flushedSlot returns the slot that a command flushes, if there is exactly one.
+func (l *List) flushedSlot(c *clients.Client, spec *command.Spec, args [][]byte) (_ slots.Slot, flushes bool) {
+	switch {
+	case spec == flushSpec && l.space.Standalone():
+		return l.space.DatabaseSlot(c.Session.Database), true
+	case spec.Name == "cluster|flushslot" && len(args) > 2:
+		slot, err := strconv.ParseUint(string(args[2]), 10, 16)
+		return slots.Slot(slot), err == nil && slots.Slot(slot).Valid()
+	}
+	return 0, false
 }
 
 // Check verifies that every client that waits for an export has one.
