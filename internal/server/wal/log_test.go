@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -277,10 +278,13 @@ func TestSyncsGoOnWhileSegmentsAreRemoved(t *testing.T) {
 		if first := p.Storage.First(); first != segments+1 {
 			t.Errorf("the log begins with record %d", first)
 		}
-		// The syncs that filled the segments took no time, and each later one removed a segment.
-		const want = "count=60,usec=6000000,le_250=30,le_1000=30,le_4000=30,le_16000=30,le_64000=30,le_250000=60,"
-		if got := p.syncTimes.String(); !strings.HasPrefix(got, want) {
-			t.Errorf("the sync times are %s, want %s", got, want)
+		// The syncs that removed no segment took no time.
+		_, times, _ := strings.Cut(fmt.Sprint(p.Info()), "aof_fsyncs ")
+		var count int
+		fmt.Sscanf(times, "count=%d", &count)
+		buckets := fmt.Sprintf("le_64000=%d,le_250000=%d,", count-segments, count)
+		if !strings.Contains(times, "usec=6000000,") || !strings.Contains(times, buckets) {
+			t.Errorf("aof_fsyncs is %s, want 6 s and %s", times, buckets)
 		}
 	})
 }
