@@ -16,13 +16,14 @@ import (
 type backgroundJob struct {
 	name  string
 	start func(g *testGroup)
-	// poll is called every millisecond, and reports whether the job has ended.
+	// poll is called after each jobTick, and reports whether the job has ended.
 	poll func(g *testGroup) bool
 }
 
 const (
 	// Half of the keys of the slots 5 and 6 expire after jobTTL.
 	jobKeysPerSlot, jobTTL = 1500, 24 * time.Hour
+	jobTick                = 250 * time.Microsecond
 	jobWriter, jobReader   = ClientID(3), ClientID(4)
 )
 
@@ -66,14 +67,15 @@ func backupJob(name string, node int) backgroundJob {
 			h.takeFile(jobReader)
 			return true
 		}
-		if h.clock.Now/time.Millisecond%20 == 0 {
+		if h.clock.Now%(10*time.Millisecond) < jobTick {
 			h.step(&ClientDrained{Client: jobReader})
 		}
 		return false
 	}}
 }
 
-// Each pair of jobs must end, in short steps, while a client writes and the shard keeps its members.
+// Each pair of jobs must end, in short steps, while a client writes and the shard keeps its
+// members.
 func TestPairsOfBackgroundJobs(t *testing.T) {
 	defer func(interval int) { checkInterval = interval }(checkInterval)
 	checkInterval = 4096 // the keys are many
@@ -96,7 +98,7 @@ func runJobs(t *testing.T, maxStepKeys uint64, jobs ...backgroundJob) {
 		job.start(g)
 	}
 	began := primary.clock.Now
-	for sentAt := time.Duration(0); len(jobs) > 0; g.advance(time.Millisecond) {
+	for sentAt := time.Duration(0); len(jobs) > 0; g.advance(jobTick) {
 		now := primary.clock.Now
 		if sentAt == 0 {
 			primary.send(jobWriter, request("SET", slotKey(4), fmt.Sprint(now)))

@@ -116,8 +116,9 @@ func TestShardStaysAsItIsIfAllDisksAreSlow(t *testing.T) {
 				if s.run(time.Minute, syncTime, 0, 1); s.changes != 0 {
 					t.Errorf("the shard has changed %d times\n%s", s.changes, strings.Join(s.nodes[0].logLines, "\n"))
 				}
-				if own := s.nodes[0].infoField("ember_member0"); !strings.HasSuffix(own, "slow=1") {
-					t.Errorf("the primary reports itself as %q", own)
+				s.nodes[0].open(7)
+				if !strings.Contains(s.nodes[0].do(7, "INFO replication"), "slow=1") {
+					t.Error("the primary does not report that a member is slow")
 				}
 			})
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// StartSoakShard is like StartLoggedShard. Embernodes also have a cluster secret, and the cluster has
-// a third node without slots, which makes a majority for a failover.
+// StartSoakShard is like StartLoggedShard. Embernodes also have a cluster secret, and the cluster
+// has a third node without slots, which makes a majority for a failover.
 func (f *Fleet) StartSoakShard(ctx context.Context, kind string) (s *Shard, err error) {
 	settings := []string{"--cluster-allow-replica-migration", "no"} // or a node without slots becomes a replica
 	if kind == Ember {
@@ -91,15 +91,15 @@ func (s *Shard) migrate(ctx context.Context, from, count int) (err error) {
 	return err
 }
 
-// readSnapshot reads an RDB file as redis-cli --rdb does, and discards it. A real backup would go to
-// another machine's disk.
+// readSnapshot reads an RDB file as redis-cli --rdb does, and discards it. A real backup would go
+// to another machine's disk.
 func (s *Server) readSnapshot(ctx context.Context) error {
 	c, err := dial(ctx, s.Port)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
 	if _, err := c.call("REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
 		return err
 	}

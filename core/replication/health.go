@@ -57,7 +57,8 @@ type health struct {
 	// entries to store, behind those in which another member was ahead, and hung those in which it
 	// has hung.
 	idle, behind, hung int
-	// stalls is the number of stalls that the primary remembers, and quiet the beats since the last.
+	// stalls is the number of stalls that the primary remembers, and quiet the beats since the
+	// last.
 	stalls, quiet int
 }
 

@@ -25,7 +25,8 @@ type syncer struct {
 	// syncing is set from when a sync is scheduled until it ends, and begun once it has begun.
 	syncing, begun bool
 	running        slowSync
-	// removing is the result of a sync that is still spending the time for the files it has removed.
+	// removing is the result of a sync that is still spending the time for the files it has
+	// removed.
 	removing *logdriver.Outcome
 	// releasing is set from a Release until the node is sent the free space, on a small disk.
 	releasing bool

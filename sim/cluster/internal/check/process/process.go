@@ -192,7 +192,8 @@ func watchScripts(n *facts.Node) {
 		if isOwn || !n.ScriptRuns() {
 			return
 		}
-		// In an open slot, the node deletes an expired key in its own name when the script names it.
+		// In an open slot, the node deletes an expired key in its own name when the script names
+		// it.
 		value, _ := n.Space().Peek(m.Slot, m.Key)
 		_, isOpen := n.State().OpenSlotOf(m.Slot)
 		if wasAbsent := m.Kind == keyspace.Delete && value.Expired(wall); !wasAbsent || !isOpen {

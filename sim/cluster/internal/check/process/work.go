@@ -9,8 +9,8 @@ import (
 // snapshots all visit their keys with a cursor, so the check counts the keys that cursors visit.
 
 const (
-	// maxStepBytes is the most that the copies of one step may cost, before the run's Scale applies.
-	// A key costs at least leastKeyCost.
+	// maxStepBytes is the most that the copies of one step may cost, before the run's Scale
+	// applies. A key costs at least leastKeyCost.
 	maxStepBytes, leastKeyCost = 4 << 20, 32
 	// maxStepPages allows for small pages, each of which visits at least one key.
 	maxStepPages = 12
