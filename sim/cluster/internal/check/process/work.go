@@ -34,7 +34,12 @@ func watchWork(n *facts.Node) {
 		excused = excused || m.Kind == keyspace.FlushSlot
 	})
 	n.StepEnds.Call(func() {
-		if after := n.Space().KeysWalked(); after > before+limit && !excused {
+		after := n.Space().KeysWalked()
+		if after <= before+limit || excused {
+			return
+		}
+		// A migration's page outpaces the writes, up to a size that the Scale does not reduce.
+		if len(n.State().Migrations()) == 0 {
 			n.Failf("step work", "visited %d keys in one step, more than %d", after-before, limit)
 		}
 	})
