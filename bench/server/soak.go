@@ -29,8 +29,9 @@ func (f *Fleet) StartSoakShard(ctx context.Context, kind string) (s *Shard, err 
 	}
 	s.voters = append(s.voters, third)
 	return s, third.await(ctx, "became a voter", startLimit, func() bool {
-		info, err := third.Call(ctx, "CLUSTER", "INFO")
-		return err == nil && strings.Contains(info, "cluster_state:ok") && (kind != Ember || strings.Contains(info, "cluster_voters:3"))
+		state, _ := third.Call(ctx, "CLUSTER", "INFO")
+		info, _ := third.Call(ctx, "INFO", "cluster")
+		return strings.Contains(state, "cluster_state:ok") && (kind != Ember || strings.Contains(info, "cluster_voters:3"))
 	})
 }
 
