@@ -179,7 +179,7 @@ func TestSweepsAreReported(t *testing.T) {
 		"crash-loop":  `crash hosts=db.*` + loss + `.*is damaged.*lines that repeat[^\n]*(\n[^\n]*){1,5}stalled: recovery`,
 		"long":        `crash hosts=db.*` + loss + `.*up to here, only faults[^\n]*(\n[^\n]+){100}\n[^\n]*violation`,
 		"aimed":       `crash hosts=db for=1ms.*crash: the power fails at once`,
-		"fatal":       `input client[^\n]*\s+\S+  kill hosts=db.*fatal error: sync: unlock.*All boots of db share their package variables`,
+		"fatal":       `input client[^\n]*\s+\S+  kill hosts=db.*All boots of db share their package variables.*\[running\]`,
 	} {
 		t.Run(subject, func(t *testing.T) {
 			limit := "SIM_SHRINK_FOR=1ns"

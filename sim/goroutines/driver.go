@@ -158,7 +158,7 @@ func (d *driver) ask(asked request) (answer response, err error) {
 	case verdict == sim.Violation, verdict == sim.Crashed && decoding != nil:
 		mayHaveRestarted := answer.Restarted || decoding != nil
 		if hint := d.test.sharingHint(mayHaveRestarted); hint != "" {
-			report += "\n" + hint
+			report = hint + "\n" + report // the stack can fill several screens
 		}
 		answer.fail(&asked.Script, verdict, check, report)
 	case decoding == nil && exit != nil && answer.Report.Verdict == sim.OK:

@@ -54,7 +54,7 @@ func (r runner) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 }
 
 func (runner) Traits() harness.Traits {
-	const perRun, perEvent = 500 * time.Microsecond, 2 * time.Microsecond
+	const perRun, perEvent = 500 * time.Microsecond, 5 * time.Microsecond
 	return harness.Traits{Cost: func(report *sim.Report) time.Duration { return perRun + time.Duration(report.Events)*perEvent }}
 }
 

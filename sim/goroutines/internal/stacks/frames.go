@@ -20,9 +20,14 @@ type Frame struct {
 
 var hiddenFrames = []string{"runtime.", "syscall.Syscall", "syscall.RawSyscall", "unix.SyscallNoError", "unix.RawSyscallNoError"}
 
-// kernelFunction matches the functions of the kernel's packages. It needs their paths, because a
-// program's own packages may have the same names.
-var kernelFunction = regexp.MustCompile(`/sim/goroutines/internal/(kernel|caller|files|poll|sockets)\.`)
+// isInKernel reports whether a function belongs to the kernel's packages. It needs their paths,
+// because a program's own packages may have the same names. It uses no regular expression, because
+// a traced run asks for each frame of each sync.
+func isInKernel(function string) bool {
+	_, rest, _ := strings.Cut(function, "/sim/goroutines/internal/")
+	pkg, _, _ := strings.Cut(rest, ".")
+	return slices.Contains([]string{"kernel", "caller", "files", "poll", "sockets"}, pkg)
+}
 
 // ProgramFrames returns a stack without the frames of the simulator, the runtime and the entry
 // points of system calls. It is empty for the world's goroutine.
@@ -33,7 +38,7 @@ func ProgramFrames(stack []Frame) (all []Frame) {
 			return nil
 		}
 		hidden := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		if !slices.ContainsFunc(hiddenFrames, hidden) && !kernelFunction.MatchString(frame.Function) {
+		if !slices.ContainsFunc(hiddenFrames, hidden) && !isInKernel(frame.Function) {
 			all = append(all, frame)
 		}
 	}
