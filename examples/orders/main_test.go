@@ -1,0 +1,177 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/hosts/kafkahost"
+	"github.com/ember-cluster/ember/sim/simtest"
+	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestMain(m *testing.M) { goroutines.Main(m) }
+
+//go:embed schema.sql
+var schema string
+
+const firstRows = `
+	INSERT INTO customers SELECT id, 100 FROM generate_series(0, 99) id;
+	INSERT INTO products VALUES ('book', 40, 100), ('lamp', 50, 100)`
+
+// The timeout frees the locks of an instance that has lost its power or its network.
+const databaseURL = "postgres://app:secret@db:5432/orders?idle_in_transaction_session_timeout=5s"
+
+var seeds = sweep.Range{First: 1, Last: 20}
+
+var other = map[string]string{"api-1": "api-2", "api-2": "api-1"}
+
+func TestOrders(t *testing.T) {
+	env := []string{"DATABASE_URL=" + databaseURL, "KAFKA_ADDR=kafka:9092", "BUG=" + bug}
+	var told replies
+	goroutines.Run(t, goroutines.Test{
+		Hosts: []goroutines.Host{
+			{Name: "api-1", Package: ".", Env: env},
+			{Name: "api-2", Package: ".", Env: env},
+			goroutines.Postgres("db", schema, firstRows),
+			kafkahost.New("kafka", "orders"),
+		},
+		Input: func(r *random.Stream, n int) []string {
+			manner := []string{"once", "once", "retry", "double-click"}[r.IntN(4)]
+			// Neighbouring inputs compete for the credit of a customer, and for a product.
+			customer, product := n/3+r.IntN(2), []string{"book", "lamp"}[r.IntN(2)]
+			return []string{manner, fmt.Sprint("api-", 1+r.IntN(2)), fmt.Sprintf("customer=%d&product=%s&note=n%d", customer, product, n)}
+		},
+		Client: func(inputs <-chan []string) {
+			var requests sync.WaitGroup
+			for in := range inputs {
+				manner, instance, query := in[0], in[1], in[2]
+				switch manner {
+				case "once": // without a key, a request must not be repeated
+					requests.Go(func() { told.post(instance, query, "") })
+				case "retry":
+					requests.Go(func() {
+						if !told.post(instance, query, query) {
+							told.post(other[instance], query, query)
+						}
+					})
+				case "double-click":
+					requests.Go(func() { told.post(instance, query, query) })
+					requests.Go(func() { told.post(other[instance], query, query) })
+				}
+			}
+			requests.Wait()
+		},
+		Recovered: func() error { return check(t, &told) },
+		Options:   simtest.Options{Seeds: seeds, Marks: []string{"placed", "refused"}},
+	})
+}
+
+// replies is what the service has told the clients.
+type replies struct {
+	mutex   sync.Mutex
+	placed  []string // the IDs of orders
+	refused []string // their notes
+}
+
+// post sends an order, and reports whether its outcome is known.
+func (r *replies) post(instance, query, key string) bool {
+	request, _ := http.NewRequest("POST", "http://"+instance+"/orders?"+query, nil)
+	if key != "" {
+		request.Header.Set("Idempotency-Key", key)
+	}
+	reply, err := (&http.Client{Timeout: 2 * time.Second}).Do(request)
+	if err != nil {
+		return false
+	}
+	defer reply.Body.Close()
+	id, err := io.ReadAll(reply.Body)
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	switch {
+	case err == nil && reply.StatusCode == http.StatusOK:
+		r.placed = append(r.placed, string(id))
+		goroutines.Mark("placed")
+	case reply.StatusCode == http.StatusUnprocessableEntity:
+		r.refused = append(r.refused, request.URL.Query().Get("note"))
+		goroutines.Mark("refused")
+	default:
+		return false
+	}
+	return true
+}
+
+// invariants describes each row that breaks a promise of the service.
+const invariants = `
+	SELECT format('the order %s was placed %s times', note, count(*)) FROM orders GROUP BY note HAVING count(*) > 1
+	UNION ALL
+	SELECT format('the order %s was placed, but is lost', id) FROM unnest(@placed::text[]) id WHERE id NOT IN (SELECT id FROM orders)
+	UNION ALL
+	SELECT format('the order %s was placed, but its client was refused', note) FROM orders WHERE note = ANY (@refused)
+	UNION ALL
+	SELECT format('%s of 100 %ss are sold, but %s are in stock', count(id), name, stock)
+	FROM products LEFT JOIN orders ON product = name GROUP BY name HAVING count(id) + stock <> 100
+	UNION ALL
+	SELECT format('customer %s has spent %s of a credit of 100', customer, sum(price)) FROM orders GROUP BY customer HAVING sum(price) > 100
+	UNION ALL
+	SELECT format('Kafka has no event for the order %s', id) FROM unnest(@relayed::text[]) id WHERE id <> ALL (@events::text[])
+	UNION ALL
+	SELECT format('Kafka has an event for the order %s, which does not exist', id) FROM unnest(@events::text[]) id
+	WHERE id NOT IN (SELECT id FROM orders)`
+
+// check fails the test if a promise is broken. It returns an error if it must be called again.
+func check(t *testing.T, told *replies) error {
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	db, err := pgx.Connect(ctx, databaseURL)
+	if err != nil {
+		return err
+	}
+	defer db.Close(ctx)
+	var relayed []string
+	var waiting bool
+	if err := db.QueryRow(ctx, `SELECT array(SELECT id FROM orders), exists(SELECT FROM outbox)`).Scan(&relayed, &waiting); err != nil {
+		return err
+	} else if waiting {
+		return errors.New("the outbox is not empty")
+	}
+	events, err := readEvents(ctx)
+	if err != nil {
+		return err
+	}
+	facts := pgx.NamedArgs{"placed": told.placed, "refused": told.refused, "relayed": relayed, "events": events}
+	rows, _ := db.Query(ctx, invariants, facts)
+	broken, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if len(broken) > 0 {
+		t.Fatal(broken[0])
+	}
+	return err
+}
+
+// readEvents returns the IDs of the orders that reach Kafka within the relay's timeout.
+func readEvents(ctx context.Context) ([]string, error) {
+	kafka, err := kgo.NewClient(kgo.SeedBrokers("kafka:9092"), kgo.ConsumeTopics("orders"))
+	if err != nil {
+		return nil, err
+	}
+	defer kafka.Close()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	ids := []string{} // nil would be NULL
+	for ctx.Err() == nil {
+		for _, record := range kafka.PollFetches(ctx).Records() {
+			ids = append(ids, string(record.Key))
+		}
+	}
+	return ids, nil
+}
