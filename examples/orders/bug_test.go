@@ -36,6 +36,7 @@ func runOrders(tb testing.TB, env ...string) *exec.Cmd {
 func TestPlantedBugsAreFound(t *testing.T) {
 	for _, b := range bugs {
 		t.Run(b.name, func(t *testing.T) {
+			t.Parallel()
 			for seed := seeds.First; seed <= seeds.Last; seed++ {
 				output, err := runOrders(t, "BUG="+b.name, fmt.Sprint("SIM_REPLAY=", seed)).CombinedOutput()
 				if err == nil {

@@ -11,11 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/hosts/kafkahost"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -32,7 +31,7 @@ const firstRows = `
 // The timeout frees the locks of an instance that has lost its power or its network.
 const databaseURL = "postgres://app:secret@db:5432/orders?idle_in_transaction_session_timeout=5s"
 
-var seeds = sweep.Range{First: 1, Last: 20}
+var seeds = simtest.Seeds{First: 1, Last: 20}
 
 var other = map[string]string{"api-1": "api-2", "api-2": "api-1"}
 
@@ -46,7 +45,7 @@ func TestOrders(t *testing.T) {
 			goroutines.Postgres("db", schema, firstRows),
 			kafkahost.New("kafka", "orders"),
 		},
-		Input: func(r *random.Stream, n int) []string {
+		Input: func(r *sim.Random, n int) []string {
 			manner := []string{"once", "once", "retry", "double-click"}[r.IntN(4)]
 			// Neighbouring inputs compete for the credit of a customer, and for a product.
 			customer, product := n/3+r.IntN(2), []string{"book", "lamp"}[r.IntN(2)]

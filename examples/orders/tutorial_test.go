@@ -10,6 +10,7 @@ import (
 
 // TestTutorial follows docs/simulator/postgres-tutorial.md, whose listings are in testdata.
 func TestTutorial(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -27,7 +28,7 @@ func TestTutorial(t *testing.T) {
 	}
 	goTest := func() (string, error) {
 		test := exec.Command("go", "test", "-vet=off")
-		test.Dir, test.Env = dir, append(os.Environ(), "SIM_SEEDS=1..5", "SIM_SHRINK_FOR=1ms")
+		test.Dir, test.Env = dir, append(os.Environ(), "SIM_SEEDS=1..8", "SIM_SHRINK_FOR=1ms")
 		output, err := test.CombinedOutput()
 		return string(output), err
 	}

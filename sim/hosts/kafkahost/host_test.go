@@ -7,11 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/hosts/kafkahost"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -29,7 +28,7 @@ func TestAGroupReadsEachAcknowledgedRecordOnce(t *testing.T) {
 	var consumer *kgo.Client
 	goroutines.Run(t, goroutines.Test{
 		Hosts: []goroutines.Host{kafkahost.New("kafka", "events")},
-		Input: func(_ *random.Stream, n int) []string { return []string{fmt.Sprint("event-", n)} },
+		Input: func(_ *sim.Random, n int) []string { return []string{fmt.Sprint("event-", n)} },
 		Client: func(inputs <-chan []string) {
 			producer := connect(kgo.DefaultProduceTopic("events"))
 			for in := range inputs {
@@ -58,6 +57,6 @@ func TestAGroupReadsEachAcknowledgedRecordOnce(t *testing.T) {
 			}
 			return nil
 		},
-		Options: simtest.Options{Seeds: sweep.Range{First: 1, Last: 20}, Marks: []string{"acknowledged"}},
+		Options: simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 20}, Marks: []string{"acknowledged"}},
 	})
 }

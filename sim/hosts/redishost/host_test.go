@@ -7,7 +7,6 @@ import (
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/hosts/redishost"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -34,7 +33,7 @@ func TestSyncedKeysAreLinearizable(t *testing.T) {
 	}
 	test := goroutines.Test{
 		Hosts:   []goroutines.Host{redishost.New("redis", "appendfsync always")},
-		Options: simtest.Options{Seeds: sweep.Range{First: 1, Last: 20}},
+		Options: simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 20}},
 	}
 	test.UseStore(get, put)
 	goroutines.Run(t, test)

@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/hosts/s3host"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
@@ -49,7 +48,7 @@ func TestObjectsAreLinearizable(t *testing.T) {
 	}
 	test := goroutines.Test{
 		Hosts:   []goroutines.Host{s3host.New("s3", "files")},
-		Options: simtest.Options{Seeds: sweep.Range{First: 1, Last: 20}},
+		Options: simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 20}},
 	}
 	test.UseStore(get, put)
 	goroutines.Run(t, test)
@@ -65,6 +64,6 @@ func TestMissingFeaturesAreRefused(t *testing.T) {
 			}
 			return nil
 		},
-		Options: simtest.Options{Seeds: sweep.Range{First: 1, Last: 1}},
+		Options: simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 1}},
 	})
 }

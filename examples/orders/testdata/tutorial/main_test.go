@@ -1,11 +1,9 @@
 package main
 
 import (
-	"net/http"
 	"testing"
-	"time"
 
-	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/jackc/pgx/v5"
 )
@@ -14,17 +12,16 @@ func TestMain(m *testing.M) { goroutines.Main(m) }
 
 func TestDeposits(t *testing.T) {
 	const url = "postgres://app:secret@db:5432/bank"
-	web, deposited := http.Client{Timeout: time.Second}, 0
+	deposited := 0
 	goroutines.Run(t, goroutines.Test{
 		Hosts: []goroutines.Host{
 			{Name: "api", Package: ".", Env: []string{"DATABASE_URL=" + url}},
 			goroutines.Postgres("db", "CREATE TABLE wallet AS SELECT 0 AS coins"),
 		},
-		Input: func(*random.Stream, int) []string { return []string{"http://api:8080/deposit"} },
+		Input: func(*sim.Random, int) []string { return []string{"http://api:8080/deposit"} },
 		Client: func(inputs <-chan []string) { // three of these run amid the faults
 			for in := range inputs {
-				reply, err := web.Post(in[0], "", nil)
-				if err == nil && reply.Body.Close() == nil && reply.StatusCode == http.StatusOK {
+				if _, err := goroutines.HTTP("POST", in[0], ""); err == nil {
 					deposited++
 				}
 			}
