@@ -15,7 +15,10 @@ import (
 	"testing"
 )
 
-var pages = []string{"README.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md", "docs/simulator/your-program.md"}
+var pages = []string{
+	"README.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md",
+	"docs/simulator/your-program.md", "docs/simulator/postgres-tutorial.md",
+}
 
 const ember = "github.com/ember-cluster/ember"
 
