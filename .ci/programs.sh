@@ -39,6 +39,14 @@ need_redis() {
   need "redis-server redis-cli redis-benchmark" redis-tools redis-server
 }
 
+# need_postgres provides PostgreSQL, and the compiler for the library that the simulator loads into it.
+# Debian keeps initdb out of the PATH.
+need_postgres() {
+  need cc gcc libc6-dev
+  have initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || apt_install postgresql ||
+    skip "it needs PostgreSQL, which cannot be installed here"
+}
+
 need_browser() {
   have google-chrome || need chromium chromium
 }

@@ -33,6 +33,7 @@ check_quick() {
 check_test() {
   local packages failed=0
   need_redis
+  need_postgres
   need_browser
   need_namespaces
   need_32_bits
@@ -123,7 +124,9 @@ check_examples() {
   local module
   for module in examples/*/go.mod; do
     module=$(dirname "$module")
-    if [[ -z ${CI_ALL:-} && $module =~ badger|etcd|nats|pebble|sqlite ]]; then
+    if [[ $module =~ orders|river ]]; then
+      echo "$module runs in the section services"
+    elif [[ -z ${CI_ALL:-} && $module =~ badger|etcd|nats|pebble|sqlite ]]; then
       echo "$module runs only with CI_ALL"
     else
       go -C "$module" test -vet=off -count=1 -timeout 10m ./...
@@ -131,9 +134,14 @@ check_examples() {
   done
 }
 
-# check_services tests the ready hosts.
+# check_services tests the ready hosts, and the examples that need PostgreSQL.
 check_services() {
-  go -C sim/hosts test -vet=off -count=1 -timeout 10m ./...
+  local module failed=0
+  need_postgres
+  for module in sim/hosts examples/orders; do
+    go -C "$module" test -vet=off -count=1 -timeout 10m ./... || failed=1
+  done
+  return $failed
 }
 
 # check_served runs the real server and its tools under sim/goroutines.
@@ -146,6 +154,7 @@ check_served() {
 # The suite of buggy programs runs only in the section test. So do the tests that build the library once
 # more, unless CI_ALL is set.
 check_toolchain() {
+  need_postgres
   local builds='^(TestRace|TestJSONAndCoverage|TestPatchedLibraryPassesVet)$'
   [[ -z ${CI_ALL:-} ]] || builds='^$'
   GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 15m -skip "$builds" $(go list ./sim/goroutines/... | grep -v /internal/suite)
