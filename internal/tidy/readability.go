@@ -31,7 +31,7 @@ func CheckReadability(root string) ([]Finding, error) {
 var supported = []string{
 	".", "embertest", "member", "core", "core/random", "linearizability/**", "process",
 	"sim", "sim/goroutines", "sim/history", "sim/message", "sim/program", "sim/scenarios", "sim/shrink", "sim/simtest", "sim/view",
-	"storage", "transport", "transport/netsim", "transport/udp",
+	"sim/hosts/**", "storage", "transport", "transport/netsim", "transport/udp",
 }
 
 const (

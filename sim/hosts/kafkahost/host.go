@@ -1,5 +1,6 @@
 // Package kafkahost provides a simulated host that stands in for Kafka. It runs kfake, the broker
-// that comes with franz-go. docs/simulator/hosts.md says what it does not model.
+// that comes with franz-go. docs/simulator/hosts.md says what it does not model. The package is
+// part of Ember's supported API.
 package kafkahost
 
 import (

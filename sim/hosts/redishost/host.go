@@ -1,5 +1,6 @@
 // Package redishost provides a simulated host that stands in for Redis. It runs Ember's server in
-// standalone mode. docs/simulator/hosts.md says what it does not model.
+// standalone mode. docs/simulator/hosts.md says what it does not model. The package is part of
+// Ember's supported API.
 package redishost
 
 import (

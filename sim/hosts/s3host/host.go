@@ -1,5 +1,6 @@
 // Package s3host provides a simulated host that stands in for Amazon S3. It runs gofakes3.
-// docs/simulator/hosts.md says what it does not model.
+// docs/simulator/hosts.md says what it does not model. The package is part of Ember's supported
+// API.
 package s3host
 
 import (
