@@ -73,7 +73,8 @@ type primaryState struct {
 	resignAt time.Duration
 	// yielded is set once the successor has been told to take over.
 	yielded bool
-	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it.
+	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it. It begins at
+	// noAnswer, the stamp with which a replica answers before it has had a beacon.
 	leaseFloor time.Duration
 	aside      standAside
 	// stranded counts the consecutive beats in which the primary has had an heir. See offer.go.
@@ -166,7 +167,7 @@ func (m *Machine) resetPrimary() *primaryState {
 	own, _ := m.shard.InSyncReplica(m.start.Self)
 	m.primary = &primaryState{
 		owned:  m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.incomplete,
-		origin: m.log.last(), from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: longAgo,
+		origin: m.log.last(), from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: noAnswer,
 	}
 	return m.primary
 }
