@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -75,12 +76,13 @@ func coverUnitTests() (blocks, error) {
 }
 
 // rareBranches returns the rare branches in the order of the source. It leaves out assertions,
-// which no run may reach.
+// which no run may reach, and the forwarders of deprecated names.
 func rareBranches(swept, tested blocks, read func(file string) ([]byte, error)) (rare []branch, err error) {
 	sources := map[string][]string{}
 	for name, block := range swept {
 		file, span, _ := strings.Cut(name, ":")
-		if block.batches > rareBatches || block.statements == 0 || !slices.Contains(dataPackages, path.Dir(file)) {
+		protectsData := slices.Contains(dataPackages, path.Dir(file)) && path.Base(file) != "deprecated.go"
+		if block.batches > rareBatches || block.statements == 0 || !protectsData {
 			continue
 		}
 		if sources[file] == nil {
@@ -95,10 +97,29 @@ func rareBranches(swept, tested blocks, read func(file string) ([]byte, error)) 
 		if _, err := fmt.Sscanf(span, "%d.%d,%d", &first, &column, &last); err != nil || last > len(lines) {
 			return nil, fmt.Errorf("the coverage profile's block %s is not in the source", name)
 		}
-		if !strings.Contains(strings.Join(lines[first-1:last], "\n"), "panic(") {
+		if path.Base(file) != "check.go" && !isAssertion(lines, first, last) {
 			rare = append(rare, branch{file, first, block.batches, tested[name].batches > 0, strings.TrimSpace(lines[first-1])})
 		}
 	}
 	slices.SortFunc(rare, func(a, b branch) int { return cmp.Or(cmp.Compare(a.file, b.file), cmp.Compare(a.line, b.line)) })
 	return rare, nil
+}
+
+var (
+	panics        = regexp.MustCompile(`\bpanicf?\(`)
+	checkFunction = regexp.MustCompile(`^func (\(.*?\) )?[cC]heck\w*\(.*\) error {`)
+)
+
+// isAssertion reports whether some lines, counted from 1, panic or are part of a function that
+// checks invariants.
+func isAssertion(lines []string, first, last int) bool {
+	if slices.ContainsFunc(lines[first-1:last], panics.MatchString) {
+		return true
+	}
+	for _, line := range slices.Backward(lines[:first]) {
+		if strings.HasPrefix(line, "func ") {
+			return checkFunction.MatchString(line)
+		}
+	}
+	return false
 }
