@@ -62,6 +62,7 @@ type Node struct {
 	StepBegins, StepReturns, StepEnds Topic[*Step]
 	Executes                          Topic[*Execution]
 	Applies                           Topic[*Mutation]
+	AppliesMetadata                   Topic[*keyspace.Mutation]
 	Proposes                          Topic[topology.Command]
 	Decides                           Topic[*Change]
 	Outputs                           Topic[*core.Effect]

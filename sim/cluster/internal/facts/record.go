@@ -206,6 +206,7 @@ func (n *Node) Apply(client core.ClientID, ordinal uint64, conn *Connection, mut
 
 // ApplyMetadata records a mutation of no key that the node is about to make.
 func (n *Node) ApplyMetadata(mutation *keyspace.Mutation) {
+	n.AppliesMetadata.Emit(mutation)
 	n.beforeMutation()
 	n.Ledger.addMetadata(mutation)
 }

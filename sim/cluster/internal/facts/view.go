@@ -137,6 +137,8 @@ type Driver interface {
 	// LastRecord returns the position of the last record in an open log's files.
 	LastRecord(core.LogID) uint64
 	DataFiles() DataFiles
+	// DataLogSize returns the size of the open data log's files in bytes.
+	DataLogSize() int64
 	// Closes reports whether the node has closed a bus stream whose input still reaches it.
 	Closes(core.StreamID) bool
 	// Route returns the address of the host that an announced address leads to.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/storage"
@@ -37,6 +38,8 @@ type dataLog struct {
 	asked, persisted uint64
 	// unloaded has the recovered records that the node has not received yet.
 	unloaded [][]byte
+	// ahead has read all recovered records, or is nil if this boot replays them as they are.
+	ahead *shard.Lookahead
 	// first is the position of unloaded[0].
 	first uint64
 	// read and size count the loaded and the recovered bytes.
@@ -69,7 +72,28 @@ func (d *driver) openData() error {
 	if err != nil {
 		return fmt.Errorf("data: %w", err)
 	}
+	// The server looks ahead only in a large log.
+	if d.host.Moments("lookahead").At(d.env.Now()).Chance(500_000) {
+		l.ahead = new(shard.Lookahead)
+		for i, record := range l.unloaded {
+			l.ahead.Read(l.first+uint64(i), record)
+		}
+	}
 	return nil
+}
+
+// annotate tells the node which full syncs in an event's records will finish. It is called after
+// the checks have seen the records as they are on disk.
+func (l *dataLog) annotate(event core.Event) {
+	e, loads := event.(*core.DataRecords)
+	if !loads || l.ahead == nil {
+		return
+	}
+	for i, record := range e.Records {
+		if shard.BeginsFullSync(record) {
+			e.Records[i] = l.ahead.Annotate(e.First+uint64(i), record)
+		}
+	}
 }
 
 // drawReportInterval draws this boot's logdriver.Limits.ReportInterval, which is the server's or

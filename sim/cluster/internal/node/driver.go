@@ -424,6 +424,7 @@ func (d *driver) step(event core.Event) {
 		return
 	}
 	step := d.beginStep(event)
+	d.data.annotate(event)
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
 	step.Effects = effects
 	d.traceMarks()

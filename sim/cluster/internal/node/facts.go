@@ -18,6 +18,7 @@ func (d *driver) Fsync() string                      { return d.data.policy }
 func (d *driver) SavesDumps() bool                   { return d.storage.SavesDumps }
 func (d *driver) LogFailed(id core.LogID) bool       { return d.syncerOf(id).failure != nil }
 func (d *driver) LastRecord(id core.LogID) uint64    { return d.syncerOf(id).log.Last() }
+func (d *driver) DataLogSize() int64                 { return d.data.log.Size() }
 
 func (d *driver) Closes(stream core.StreamID) bool {
 	return len(d.closing) > 0 && slices.Contains(d.closing, d.streams.ofNode(stream))

@@ -102,8 +102,10 @@ type Monitor struct {
 	// LogLoaded reports that Disk.Log has all recovered records, and LogResumes that the data log
 	// continues without some of the node's mutations.
 	LogLoaded, LogResumes facts.Topic[struct{}]
-	// During a step, Mutates reports a mutation before it enters Writes.
+	// During a step, Mutates reports a mutation before it enters Writes, and Swaps a swap of
+	// two databases.
 	Mutates facts.Topic[Write]
+	Swaps   facts.Topic[WriteTime]
 
 	// These follow a step in this order, before its effects are carried out. ReplicationBegins
 	// reports a new replication machine, and Updated that Now is current. Commits reports an entry
@@ -134,6 +136,7 @@ func (c *Cluster) watch(n *facts.Node) {
 	m.watchUnsynced()
 	n.StepBegins.Subscribe(m.beginStep)
 	n.Applies.Subscribe(m.applied)
+	n.AppliesMetadata.Subscribe(m.appliedMetadata)
 	n.SettingsChange.Call(func() { m.Changes++ })
 	c.Watched.Emit(m)
 	n.StepReturns.Subscribe(m.endStep)

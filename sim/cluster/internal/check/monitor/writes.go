@@ -51,7 +51,8 @@ func Later(a, b WriteTime) WriteTime {
 // WriteTimes has the last mutation of each key.
 type WriteTimes struct {
 	keys map[string]*WriteTime
-	// flushed has the last flush of each slot, and flushedAll the last flush of all slots.
+	// flushed has the last flush of each slot, and flushedAll the last flush of all slots or swap
+	// of two databases.
 	flushed    map[slots.Slot]WriteTime
 	flushedAll WriteTime
 	Last       WriteTime
@@ -71,7 +72,7 @@ func (w *WriteTimes) Of(slot slots.Slot, key string) WriteTime {
 func (w *WriteTimes) add(mutation *keyspace.Mutation, at WriteTime) {
 	w.Last = at
 	switch mutation.Kind {
-	case keyspace.FlushAll:
+	case keyspace.FlushAll, keyspace.SwapDatabases:
 		w.flushedAll = at
 	case keyspace.FlushSlot:
 		w.flushed[mutation.Slot] = at
@@ -93,8 +94,8 @@ func (w *WriteTimes) set(key []byte) {
 	w.keys[string(key)] = new(w.Last)
 }
 
-// applied records a mutation that the node is about to apply.
-func (m *Monitor) applied(mutation *facts.Mutation) {
+// nextWrite locates the mutation that the node is about to apply.
+func (m *Monitor) nextWrite() WriteTime {
 	at := WriteTime{Count: m.Writes.Last.Count + 1, Moved: m.MovesKeys()}
 	repl := m.Replication()
 	own := repl == nil || repl.PrimaryTerm() > 0
@@ -106,6 +107,21 @@ func (m *Monitor) applied(mutation *facts.Mutation) {
 		at.Entry = replication.Position{Epoch: repl.Epoch(), Number: repl.End().Number + 1}
 		at.Term = repl.PrimaryTerm()
 	}
+	return at
+}
+
+// appliedMetadata records a swap of databases, which may change what any key name stands for.
+func (m *Monitor) appliedMetadata(mutation *keyspace.Mutation) {
+	if mutation.Kind == keyspace.SwapDatabases {
+		at := m.nextWrite()
+		m.Swaps.Emit(at)
+		m.Writes.add(mutation, at)
+	}
+}
+
+// applied records a mutation that the node is about to apply.
+func (m *Monitor) applied(mutation *facts.Mutation) {
+	at := m.nextWrite()
 	if mutation.Kind == keyspace.Delete || mutation.Kind == keyspace.Remove {
 		value, _ := m.Space().Peek(mutation.Slot, mutation.Key)
 		at.Expired = value.AnyExpired(m.Wall())

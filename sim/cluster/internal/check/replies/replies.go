@@ -22,12 +22,14 @@ import (
 
 // Watch subscribes the package's checks to a run.
 func Watch(cluster *monitor.Cluster) {
+	moved := movedClients{}
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
-		b := &boot{Monitor: m}
+		b := &boot{Monitor: m, moved: moved}
 		m.StepBegins.Subscribe(b.beginStep)
 		m.Executes.Subscribe(b.executed)
 		m.Mutates.Subscribe(b.recordWrite)
 		m.Mutates.Subscribe(b.recordNotified)
+		m.Swaps.Subscribe(b.recordSwap)
 		m.SettingsChange.Call(b.waive)
 		m.LogResumes.Call(func() { b.unsynced = m.Writes.Last.Count })
 		m.Updated.Subscribe(func(struct{}) {
@@ -61,6 +63,11 @@ type boot struct {
 	// connections is indexed by client ID. An element is nil if the connection is not followed.
 	connections []*tappedConnection
 	subscribers []subscriber
+	// closed is the connection that the latest ClientClosed has ended. The node may return it.
+	closed *tappedConnection
+	moved  movedClients
+	// latest is the command that the node has executed last.
+	latest facts.Execution
 	// A reply need not wait for the disk for mutations whose count is at most unsynced, nor for
 	// replicas for those up to unreplicated. The settings or the in-sync set did not require that
 	// wait when the node applied them.
@@ -75,6 +82,7 @@ type boot struct {
 
 // executed records the state in which the node executes a command.
 func (b *boot) executed(e *facts.Execution) {
+	b.latest = *e
 	r := b.request(e.Client, e.Ordinal)
 	if r == nil || b.ScriptSuspended() {
 		return
@@ -169,6 +177,16 @@ func (b *boot) recordWrite(w monitor.Write) {
 	if r := b.request(w.Client, w.Ordinal); r != nil && !b.ScriptSuspended() {
 		r.shows = w.Time
 		r.wrote = r.wrote || !w.Time.Expired
+	}
+}
+
+// recordSwap records that the reply to SWAPDB, or to its transaction or script, reveals the swap.
+// So does a later read of any key.
+func (b *boot) recordSwap(at monitor.WriteTime) {
+	b.uncommitted.keys = append(b.uncommitted.keys, []byte("any key"))
+	if r := b.request(b.latest.Client, b.latest.Ordinal); r != nil && !b.IsReplica() && !b.ScriptSuspended() {
+		r.shows = at
+		r.wrote = true
 	}
 }
 

@@ -206,3 +206,30 @@ func TestWriteAwaitsAnOverdueSync(t *testing.T) {
 	execute(n, "DEL b", nil)
 	run.ExpectOK()
 }
+
+func TestSwapIsAWriteToEveryKey(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	run.Policy = settings.FsyncAlways
+	n := run.Fakes[0]
+	n.Load()
+	n.StepWith(&core.DeadlineReached{}, func() { n.Facts.ApplyMetadata(new(n.Data.Swap(0, 1))) })
+	run.Expect("committed reply", "would answer a read")
+}
+
+func TestMovedClientMustBeAnswered(t *testing.T) {
+	for _, answers := range []bool{true, false} {
+		run := factstest.New(t, 2).Start(watch)
+		old, next := run.Fakes[0], run.Fakes[1]
+		old.Step(&core.ClientOpened{})
+		old.Step(&core.ClientBatch{Inputs: []core.ClientInput{{Bytes: []byte("PING\r\n")}}})
+		old.Step(&core.ClientClosed{}, core.Effect{Kind: core.ReturnClient, Bytes: []byte("session")})
+		next.OwesNothing = true
+		if answers {
+			next.Step(&core.ClientOpened{Session: "session"}, reply("+PONG"))
+			run.ExpectOK()
+		} else {
+			next.Step(&core.ClientOpened{Session: "session"})
+			run.Expect("answered", "has not answered ping")
+		}
+	}
+}

@@ -79,8 +79,8 @@ type request struct {
 	// time suspectedAt.
 	suspected   string
 	suspectedAt time.Duration
-	// delayed is set if a transfer has kept the blocked command from a ready key. It then also waits
-	// for whatever holds new writes, such as a pause.
+	// delayed is set if a transfer has kept the blocked command from a ready key. It then also
+	// waits for whatever holds new writes, such as a pause.
 	delayed bool
 }
 
@@ -95,9 +95,10 @@ func (b *boot) beginStep(step *facts.Step) {
 			b.connections = append(b.connections, nil)
 		}
 		b.connections[e.Client] = &tappedConnection{}
-		// The input of a relayed session begins at another node. The trusted client is the driver,
-		// whose dump describes its node, even a deposed primary.
-		if e.Session != "" || e.Trusted {
+		if e.Session != "" {
+			b.connections[e.Client] = b.moved.resume(e.Session, b.Writes.Last.Count)
+		}
+		if e.Trusted { // it is the driver, whose dump describes its node, even a deposed primary
 			b.close(e.Client)
 		}
 	case *core.ClientDrained:
@@ -105,6 +106,7 @@ func (b *boot) beginStep(step *facts.Step) {
 			conn.draining = false
 		}
 	case *core.ClientClosed:
+		b.closed = b.connections[e.Client]
 		b.close(e.Client)
 	}
 }
@@ -117,6 +119,8 @@ func (b *boot) checkEffect(effect *core.Effect) {
 		}
 		b.readReplies(effect.Client, effect.Bytes)
 		b.checkNotified(effect.Client, effect.Bytes)
+	case core.ReturnClient:
+		b.moved.suspend(string(effect.Bytes), b.closed)
 	case core.CloseClient:
 		b.close(effect.Client)
 	}
@@ -185,7 +189,8 @@ func (b *boot) readRequests(client core.ClientID, data []byte) {
 	})
 }
 
-// isUnpaired reports whether a node need not send exactly one reply for each command after this one.
+// isUnpaired reports whether a node need not send exactly one reply for each command after this
+// one.
 func isUnpaired(name string, args [][]byte) bool {
 	if name == "replconf" { // the options that precede a snapshot are answered
 		return len(args) > 1 && bytes.HasSuffix(bytes.ToLower(args[1]), []byte("ack"))

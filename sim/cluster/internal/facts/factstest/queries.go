@@ -30,6 +30,7 @@ func (idle) Idle() bool                              { return true }
 func (idle) KnowsAddress(int) bool                   { return true }
 func (idle) LacksKeys() bool                         { return false }
 func (idle) Loading() bool                           { return false }
+func (idle) DataLogSize() int64                      { return 0 }
 func (idle) Loads() bool                             { return false }
 func (idle) LogFailed(core.LogID) bool               { return false }
 func (idle) MayBeDeparting() bool                    { return false }
