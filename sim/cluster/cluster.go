@@ -131,7 +131,7 @@ func (c *Cluster) addProcedures() {
 	config := &c.Config
 	settings := procedure.Settings{
 		Progress: config.Progress, AppendFsync: config.AppendFsync, ShutdownTimeout: config.ShutdownTimeout,
-		Placement: config.Placement, Clients: config.ClientNames(),
+		LogSegment: config.LogSegment, Placement: config.Placement, Clients: config.ClientNames(),
 	}
 	c.isLifetime = slices.ContainsFunc(c.facts.Plan.Inputs, procedure.IsStep)
 	if c.isLifetime || config.HoldFaults {

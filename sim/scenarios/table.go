@@ -214,6 +214,17 @@ var table = []recipe{
 		shape{clients: 2}, ownSize(drawDrill)),
 	clusterScenario("trials", "a few faults are aimed at one operation of a healthy cluster, which must then finish its work",
 		shape{clients: 3}, ownSize(drawTrial)),
+
+	// Scripts of hard cases.
+	clusterScenario("sessions", "the primary changes in the middle of scans, transactions and the sessions of users",
+		shape{clients: 2}, ownSize(changePrimaryUnderClients),
+	).requiring(marks.HandoverYielded, marks.DataRewritten),
+	clusterScenario("old-copy", "a primary restarts without its last writes, while its replica is in a full sync and has an old copy",
+		shape{clients: 3}, ownSize(askOldCopy),
+	).requiring(marks.OldCopyNeeded, marks.OldCopyLoaded),
+	clusterScenario("failed-disk", "the whole disk of a shard's only in-sync member fails, amid migrations and upgrades",
+		shape{clients: 3}, ownSize(failOnlyMember),
+	).requiring(marks.LogFailed, marks.Promoted),
 }
 
 // asyncFailover demonstrates a failure, so the table does not list it.

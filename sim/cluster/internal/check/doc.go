@@ -52,6 +52,8 @@
 //     the step after the one in which its keys leave the node. A read is redirected, and a key of
 //     a migrating slot is served, within 200 ms (pinned).
 //   - SCAN returns every string that existed throughout the scan, and no key that did not exist.
+//   - HSCAN, SSCAN and ZSCAN return every element that existed throughout, also across a change of
+//     the primary, and rewrites keep a data log near the size of its data. Drills check both.
 //   - A change of a user through the primary port holds at every later primary.
 //   - Replicas show only committed writes. WAIT and WAITAOF count only replicas and disks that have
 //     the write.

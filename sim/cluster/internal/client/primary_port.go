@@ -1,11 +1,8 @@
 package client
 
 import (
-	"encoding/binary"
 	"net/netip"
 
-	"github.com/ember-cluster/ember/sim/cluster/internal/env"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -21,11 +18,11 @@ var Balancer = netip.AddrPortFrom(netip.IPv4Unspecified(), layout.PrimaryPort)
 
 // openLeg gives a connection a new stream and a new log.
 func (c *client) openLeg(conn *connection, entry int, session string) {
-	conn.log = &facts.Connection{Name: conn.name, To: c.env.Addresses[entry]}
-	conn.leg = &env.Leg{Entry: entry, To: c.env.PrimaryAccordingTo(entry), Log: conn.log, Session: session}
-	conn.Open(c.bus, netip.AddrPortFrom(conn.leg.To, layout.PrimaryPort))
-	conn.Conn.Send(binary.BigEndian.AppendUint32(nil, uint32(len(c.env.Legs)))) // no part of Leg.Sent
-	c.env.Legs = append(c.env.Legs, conn.leg)
+	leg, to, header := c.env.NewLeg(conn.name, entry, session)
+	conn.leg = leg
+	conn.log = leg.Log
+	conn.Open(c.bus, to)
+	conn.Conn.Send(header)
 }
 
 // followPrimary is called when a connection's stream has ended. It reports whether the connection

@@ -1,6 +1,7 @@
 package env
 
 import (
+	"encoding/binary"
 	"net/netip"
 
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -25,6 +26,15 @@ type Leg struct {
 
 // LegHeaderSize is the size of that index.
 const LegHeaderSize = 4
+
+// NewLeg registers the next leg of a connection. It returns the address to which the client must
+// open a stream, and the header that it must send first, which is no part of Leg.Sent.
+func (e *Env) NewLeg(name string, entry int, session string) (leg *Leg, to netip.AddrPort, header []byte) {
+	leg = &Leg{Entry: entry, To: e.PrimaryAccordingTo(entry), Log: &facts.Connection{Name: name, To: e.Addresses[entry]}, Session: session}
+	header = binary.BigEndian.AppendUint32(nil, uint32(len(e.Legs)))
+	e.Legs = append(e.Legs, leg)
+	return leg, netip.AddrPortFrom(leg.To, layout.PrimaryPort), header
+}
 
 // PrimaryAccordingTo returns the host to which a node leads clients. That is its own while it knows
 // no primary.

@@ -27,6 +27,10 @@ type caller struct {
 	bus  transport.Bus
 	to   transport.Address
 	conn *respconn.Conn // nil unless it is open
+	// relayed is set if the next connection goes to the primary port, and leg while the open one
+	// does.
+	relayed bool
+	leg     *env.Leg
 	// reply is nil while a call is in progress.
 	reply *callReply
 }
@@ -36,6 +40,9 @@ type callReply struct {
 	ok   bool
 	text string
 }
+
+// lost reports whether there was no reply.
+func (r callReply) lost() bool { return r == callReply{} }
 
 const (
 	callTimeout = time.Second
@@ -56,8 +63,14 @@ func newCaller(e *env.Env, name string, number byte) *caller {
 	return c
 }
 
-// sameNode is the node of a caller's last command, which must have been answered.
-const sameNode = -1
+// These stand in place of a node's index.
+const (
+	// sameNode is the node of a caller's last command, which must have been answered.
+	sameNode = -1
+	// primaryPort is the primary, through the primary port of the first node. The connection
+	// follows a handover.
+	primaryPort = -2
+)
 
 // send sends a command as soon as the world runs: to sameNode on the open connection, and to any
 // other on a new one.
@@ -66,7 +79,10 @@ func (c *caller) send(node int, words ...string) {
 		c.input(againInput, words)
 		return
 	}
-	c.to = layout.Route(c.env.Addresses[node])
+	c.relayed = node == primaryPort
+	if !c.relayed {
+		c.to = layout.Route(c.env.Addresses[node])
+	}
 	c.input(callInput, words)
 }
 
@@ -101,6 +117,8 @@ func (c *caller) Handle(e sim.Event) {
 	case e.Kind == sim.EventInput:
 		c.reconnect(e.Args[1:])
 	case c.conn == nil || e.Stream != c.conn.Stream:
+	case e.Kind == sim.EventStreamClosed && c.leg != nil && c.leg.Returned:
+		c.followPrimary()
 	case e.Kind == sim.EventStreamClosed:
 		c.conn = nil
 		c.reply = &callReply{}
@@ -115,10 +133,33 @@ func (c *caller) reconnect(words []string) {
 		c.conn.Close()
 		c.conn = nil
 	}
-	if len(words) > 0 {
-		c.conn = &respconn.Conn{}
+	c.leg = nil
+	if len(words) == 0 {
+		return
+	}
+	c.conn = &respconn.Conn{}
+	if c.relayed {
+		c.openLeg("")
+	} else {
 		c.conn.Open(c.bus, c.to)
-		c.write(words)
+	}
+	c.write(words)
+}
+
+// openLeg gives the connection a stream to the primary port; see package client.
+func (c *caller) openLeg(session string) {
+	leg, to, header := c.env.NewLeg(c.host.Name(), 0, session)
+	c.leg = leg
+	c.conn.Open(c.bus, to)
+	c.conn.Send(header)
+}
+
+// followPrimary continues a session that a node has returned.
+func (c *caller) followPrimary() {
+	old := c.leg
+	c.openLeg(old.Session)
+	if unread := old.Sent[old.Consumed:]; len(unread) > 0 {
+		c.transmit(unread)
 	}
 }
 
@@ -138,12 +179,21 @@ func (c *caller) received(data []byte) {
 	}
 }
 
-// write sends a command, unless the connection has closed.
+// write sends a command. On a closed connection its reply is lost at once.
 func (c *caller) write(words []string) {
-	c.reply = nil
-	if c.conn != nil {
-		c.conn.Send(resp.AppendCommand(nil, words...))
+	if c.conn == nil {
+		c.reply = &callReply{}
+		return
 	}
+	c.reply = nil
+	c.transmit(resp.AppendCommand(nil, words...))
+}
+
+func (c *caller) transmit(encoded []byte) {
+	if c.leg != nil {
+		c.leg.Sent = append(c.leg.Sent, encoded...)
+	}
+	c.conn.Send(encoded)
 }
 
 // textOf returns a reply as text, with spaces between the elements of an array.

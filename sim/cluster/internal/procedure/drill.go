@@ -57,6 +57,12 @@ var drills = map[string]func(*drill){
 	"under-load":       (*drill).workUnderLoad,
 	"libraries":        (*drill).changeLibraries,
 	"hang-up":          (*drill).abandonTransaction,
+	"overwrites":       (*drill).overwrite,
+
+	"scan-across":             (*drill).scanAcrossPrimaries,
+	"interrupted-transaction": (*drill).interruptTransaction,
+	"moved-transactions":      (*drill).moveTransactions,
+	"revoked-user":            (*drill).revokeUser,
 }
 
 // drillScript is suspended for longer than a command takes.
@@ -66,9 +72,23 @@ const drillScript = "for nth = 1, 400000 do end"
 func (r *Runner) runDrill(s *lifetimeStep) {
 	d := drill{Runner: r, node: r.lost[0], length: s.length}
 	r.lost = nil
-	state := r.NewestState()
-	shard, _ := state.ShardOf(r.IDs[d.node])
-	for i, id := range r.IDs {
+	d.findMembers()
+	switch {
+	case d.skips(d.key == "" || len(d.replicas) == 0):
+	case r.shows("cluster_placement_state", "repairing"):
+		d.skipped = spec.Unsettled
+	default:
+		drills[s.drill](&d)
+	}
+	r.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
+}
+
+// findMembers sets primary, replicas and key.
+func (d *drill) findMembers() {
+	d.replicas = nil
+	state := d.NewestState()
+	shard, _ := state.ShardOf(d.IDs[d.node])
+	for i, id := range d.IDs {
 		if id == shard.Primary {
 			d.primary = i
 		} else if slices.Contains(shard.InSync, id) {
@@ -80,14 +100,6 @@ func (r *Runner) runDrill(s *lifetimeStep) {
 			d.key = key
 		}
 	}
-	switch {
-	case d.skips(d.key == "" || len(d.replicas) == 0):
-	case r.shows("cluster_placement_state", "repairing"):
-		d.skipped = spec.Unsettled
-	default:
-		drills[s.drill](&d)
-	}
-	r.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
 }
 
 // configure changes a setting of all nodes.
@@ -393,6 +405,29 @@ func (d *drill) save() {
 	d.expect(!changed(), "LASTSAVE changes without a save")
 	d.must(d.node, "BGSAVE")
 	d.require("drill", "LASTSAVE does not show the save", servesWithin, changed)
+}
+
+// overwrite tests that rewrites keep the files of each member's data log near the size of its data,
+// however much clients write.
+func (d *drill) overwrite() {
+	const valueSize, writes, leastRewrite = 1_000, 100, 4_000
+	if d.skips(d.settings.LogSegment == 0 || d.settings.LogSegment > leastRewrite) {
+		return
+	}
+	before := strings.Fields(d.must(d.primary, "CONFIG", "GET", "auto-aof-rewrite-min-size"))
+	d.configure("auto-aof-rewrite-min-size", strconv.Itoa(leastRewrite))
+	for range writes {
+		d.must(d.primary, "SET", "{"+d.key+"}overwritten", strings.Repeat("x", valueSize))
+	}
+	for _, member := range append([]int{d.primary}, d.replicas...) {
+		n := d.Facts.Nodes[member]
+		// A rewrite is due at twice the data. The oldest and the newest segment may have more.
+		small := func() bool { return n.Driver.DataLogSize() <= 3*n.Space().Bytes()+5*leastRewrite }
+		d.require("drill", "the data log of "+n.Name+" is far larger than its data", servesWithin, small)
+	}
+	if !d.World.Ended() {
+		d.configure(before[0], before[1])
+	}
 }
 
 // expireCollections tests that expiry keeps up when many collections expire at once.

@@ -26,6 +26,7 @@ type Settings struct {
 	Progress        func(virtual time.Duration)
 	AppendFsync     string
 	ShutdownTimeout int64
+	LogSegment      int64
 	Placement       core.Policy
 	// Clients are the names of the clients' hosts.
 	Clients []string
@@ -100,7 +101,8 @@ func (r *Runner) expect(holds bool, format string, args ...any) {
 	}
 }
 
-// predict is expect for a condition that a correct cluster misses if something takes unusually long.
+// predict is expect for a condition that a correct cluster misses if something takes unusually
+// long.
 func (r *Runner) predict(holds bool, format string, args ...any) {
 	r.expect(holds || !r.Facts.Pinned(), format, args...)
 }
