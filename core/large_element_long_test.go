@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // A large element shares its memory with the logs, and a large string with its input buffer. Writes
@@ -18,6 +19,9 @@ func TestKeptValuesDoNotChange(t *testing.T) {
 	text := largeText(clients.LargeInput + 100)
 	small, writes := request("SET", "{k}small", strings.Repeat("s", 100)), largeWrites(text)
 	for i, w := range slices.Concat(writes, writes) {
+		if i%longtest.Pick(4, 1) != 0 {
+			continue
+		}
 		input := request(w.write...)
 		if i >= len(writes) {
 			w.name += " in a transaction"

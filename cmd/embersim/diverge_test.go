@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/simulator"
 )
 
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) {
 func TestDivergeFindsNoDifferenceBetweenProcesses(t *testing.T) {
 	t.Setenv(childVariable, "1")
 	path := savedFailure(t) // diverge must also accept a failing run
-	for _, args := range [][]string{{"diverge", "--seed", "3", "--duration", "2s"}, {"diverge", path}} {
+	for _, args := range [][]string{{"diverge", "--seed", "3", "--duration", longtest.Pick("300ms", "2s")}, {"diverge", path}} {
 		code, out, errors := execute(args...)
 		if code != simulator.ExitOK || !strings.HasPrefix(out, "the runs are the same, in ") {
 			t.Errorf("%q: exit %d, %s\n%s", args, code, errors, out)

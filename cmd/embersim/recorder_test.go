@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/scenarios"
@@ -32,9 +33,10 @@ func record(t *testing.T, name string, seed uint64, duration time.Duration) (*sc
 }
 
 func TestRecordingDoesNotChangeTheRun(t *testing.T) {
-	outcome, chunk := record(t, "swarm", 7, 10*time.Second)
+	length := longtest.Pick(2*time.Second, 10*time.Second)
+	outcome, chunk := record(t, "swarm", 7, length)
 	scenario, _ := scenarios.Find("swarm")
-	alone, err := scenario.Run(scenarios.Options{Seed: 7, Duration: 10 * time.Second})
+	alone, err := scenario.Run(scenarios.Options{Seed: 7, Duration: length})
 	if err != nil {
 		t.Fatal(err)
 	}

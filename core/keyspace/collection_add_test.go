@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // drawAdd returns the rows of an Add. Few are repeated, long, or out of order.
@@ -49,7 +50,7 @@ func addOf(kind Type, rows ...[]byte) Mutation {
 }
 
 func TestNewCollectionIsAsAfterOneAddForEachRow(t *testing.T) {
-	for seed := range uint64(1500) {
+	for seed := range longtest.Pick[uint64](300, 1500) {
 		draws, kind := random.New(seed), []Type{PlainSet, Hash, SortedSet}[seed%3]
 		rows := drawAdd(draws, kind, 1+draws.IntN(1+draws.IntN(60)))
 		got, want := New(1), New(1)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // No order costs much more than another, and the cost per key does not grow with ten times as many
@@ -37,8 +38,8 @@ func TestNoOrderIsSlow(t *testing.T) {
 	}
 	for _, order := range orders {
 		t.Run(order.name, func(t *testing.T) {
-			few, _ := cost(10_000, order.arrange)
-			touched, displaced := cost(100_000, order.arrange)
+			few, _ := cost(longtest.Pick(3_000, 10_000), order.arrange)
+			touched, displaced := cost(longtest.Pick(30_000, 100_000), order.arrange)
 			t.Logf("for ten keys %d entries are touched, of ten times as many %d, which lie %d buckets from their homes", few, touched, displaced)
 			if touched > 150 || touched > 2*few || displaced > 60 {
 				t.Errorf("for ten keys %d entries are touched, with a tenth of them %d, and the keys lie up to %d buckets from their homes",

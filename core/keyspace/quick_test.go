@@ -2,4 +2,4 @@ package keyspace
 
 import "github.com/ember-cluster/ember/internal/longtest"
 
-func init() { longtest.QuickRapidChecks(20) }
+func init() { longtest.QuickRapidChecks(10) }

@@ -243,7 +243,7 @@ func TestSimulatedPrimaryPort(t *testing.T) {
 
 // The relay of the last release works with this one, on the client's node and on the primary.
 func TestSimulatedRelayUpgrade(t *testing.T) {
-	needOverlay(t)
+	needLargeSize(t)
 	c, hosts := standaloneHosts(filepath.Join(checkOut(t, lastRelease), "cmd", "embernode"))
 	for i := range hosts {
 		hosts[i].Upgrade = command

@@ -29,7 +29,7 @@ func TestSimulatedSyncs(t *testing.T) {
 	test.Faults = sim.FaultMix{
 		{Kind: sim.FaultCrash, On: 1_000_000, Every: 600 * time.Millisecond, Shortest: time.Millisecond, Longest: 20 * time.Millisecond},
 	}
-	simulate(t, test, 3, markWritten, markUnknown)
+	sweepSeeds(t, test, 3, markWritten, markUnknown)
 }
 
 // Under appendfsync always, failovers lose nothing either, here on an encrypted bus.

@@ -73,7 +73,7 @@ func TestSimulatedCommand(t *testing.T) {
 // A cluster of the last release is upgraded node by node amid the faults. It loses nothing, and
 // ends at the newest format level.
 func TestSimulatedUpgrade(t *testing.T) {
-	needOverlay(t)
+	needLargeSize(t)
 	c := newCluster("node", 2, 1, map[string]string{"appendfsync": "always"})
 	w := newWorkload(c)
 	test := w.test()

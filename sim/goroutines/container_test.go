@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // standIn takes the place of Docker. Like a container, it gives the tests only the variables that
@@ -50,6 +52,7 @@ cd "$directory" && PATH=/nowhere exec "$@"
 `
 
 func TestTestsRunInAContainer(t *testing.T) {
+	longtest.External(t) // it builds the patched library again, for the container's platform
 	engine, saved := filepath.Join(t.TempDir(), "docker"), t.TempDir()
 	check(os.WriteFile(engine, []byte(standIn), 0o700))
 	command := exec.Command("go", "test", "-vet=off", "-v", "./testdata/contained")

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	// These imports make the go command rerun the test when a package that the guide uses changes.
 	_ "github.com/ember-cluster/ember/process"
 	_ "github.com/ember-cluster/ember/sim/simtest"
@@ -148,15 +149,27 @@ func (r *reader) write(path, text string) {
 	}
 }
 
+// allSeeds ends the commands that sweep without stopping at a failure.
+const allSeeds = " --seeds 1..1000\n"
+
 // run runs the commands of a block and returns them with their output.
 func (r *reader) run(text string) string {
 	var shown strings.Builder
+	shortened := false
 	for line := range strings.Lines(text) {
 		command, ok := strings.CutPrefix(line, "$ ")
 		if !ok {
+			if shortened {
+				shown.WriteString(line)
+			}
 			continue // old output
 		}
 		shown.WriteString(line)
+		// At the small size, a sweep of all seeds runs only a few, and keeps its old output.
+		shortened = strings.HasSuffix(command, allSeeds) && !longtest.Enabled() && !*rewrite
+		if shortened {
+			command = strings.Replace(command, allSeeds, " --seeds 1..20", 1)
+		}
 		words := strings.Fields(strings.ReplaceAll(command, "127.0.0.1", r.loopback))
 		switch {
 		case strings.HasPrefix(command, "go mod init "):
@@ -171,7 +184,9 @@ func (r *reader) run(text string) string {
 			if exit, exited := err.(*exec.ExitError); err != nil && (!exited || words[0] != "./lease") {
 				r.t.Fatalf("%s%v\n%s%s", command, err, output, exit.Stderr)
 			}
-			shown.Write(output)
+			if !shortened {
+				shown.Write(output)
+			}
 		}
 	}
 	return shown.String()

@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
 )
 
 // A configuration change reaches all nodes quickly, and no single node carries the load of
 // distributing it, whether by pushing it to all or by being asked by all.
 func TestDisseminationScales(t *testing.T) {
-	c, s, err := measureScale(Options{Seed: 3})
+	c, s, err := measureScale(Options{Seed: 3, Nodes: longtest.Pick(scaleNodes/4, scaleNodes)})
 	if err != nil || c.World.Report("scale").Verdict != sim.OK {
 		t.Fatal(err, c.World.Report("scale").Detail)
 	}

@@ -28,7 +28,8 @@ func TestChecksChangeNothing(t *testing.T) {
 
 // embersim bench requires the same of its longer runs, which include reads at replicas.
 func TestChecksChangeNothingInTheBenchmark(t *testing.T) {
-	benchmark := clusterBenchmark("swarm", 0, time.Minute, longtest.Pick[uint64](1, 5), mixOf(mix{clients: 8}))
+	length := longtest.Pick(10*time.Second, time.Minute)
+	benchmark := clusterBenchmark("swarm", 0, length, longtest.Pick[uint64](1, 5), mixOf(mix{clients: 8}))
 	checked, _, err := benchmark(false)
 	if err != nil {
 		t.Fatal(err)
