@@ -52,23 +52,40 @@ simulate() {
 }
 
 # check_sweep runs a fixed range of seeds, which must hit every mark in the core and exercise as much as
-# internal/gaps/accepted.txt says, and some short lifetimes. Then it runs new seeds of both until
-# CI_SWEEP_SECONDS have passed. Package member has its sweep among its tests.
+# internal/gaps/accepted.txt says, and some short lifetimes. Then it sweeps fresh seeds for
+# CI_SWEEP_SECONDS. Package member has its sweep among its tests.
 check_sweep() {
-  local first last start=$SECONDS jobs round=20
+  local jobs
   jobs=$(getconf _NPROCESSORS_ONLN)
   timeout "$swept_limit" go run ./internal/gaps --seeds "$swept_seeds" --jobs "$jobs"
-  first=$(fresh_seed)
   go build -o "$scratch/bin/" ./cmd/embersim
-  local lifetimes=("$scratch/bin/embersim" sweep --scenario lifetime --duration 4m --jobs "$jobs")
-  timeout "$swept_limit" "${lifetimes[@]}" --seeds "$lifetime_seeds"
-  while ((SECONDS - start < sweep_seconds)); do
-    last=$((first + round - 1))
-    echo "embersim sweep --seeds $first..$last"
-    timeout "$run_limit" "$scratch/bin/embersim" sweep --seeds "$first..$last" --jobs "$jobs"
-    timeout "$run_limit" "${lifetimes[@]}" --seeds "$first..$first"
-    first=$((last + 1))
+  timeout "$swept_limit" "$scratch/bin/embersim" sweep --scenario lifetime --duration 4m --jobs "$jobs" --seeds "$lifetime_seeds"
+  ((sweep_seconds == 0)) || sweep_fresh "$sweep_seconds"
+}
+
+# sweep_fresh SECONDS sweeps fresh seeds of the default scenario, and of long lifetimes for a tenth of the
+# time. It goes on after a failure, and saves each failing run in the directory failing-runs.
+sweep_fresh() {
+  local failed=0
+  go build -o "$scratch/bin/" ./cmd/embersim
+  sweep_and_save $(($1 - $1 / 10)) swarm || failed=1
+  sweep_and_save $(($1 / 10 + 1)) lifetime --duration 4m || failed=1
+  return $failed
+}
+
+# sweep_and_save SECONDS SCENARIO FLAG... is one sweep of sweep_fresh.
+sweep_and_save() {
+  local seconds=$1 scenario=$2 first seed failed=0 sim=$scratch/bin/embersim log=$scratch/fresh.json
+  shift 2
+  first=$(fresh_seed)
+  timeout $((seconds + run_limit)) "$sim" sweep --scenario "$scenario" "$@" --seeds "$first..$((first + 9999999))" \
+    --for "${seconds}s" --json >"$log" || failed=1
+  for seed in $(grep -v '"verdict":"ok"' "$log" | sed -n 's/^{"seed":\([0-9]*\),.*/\1/p'); do
+    mkdir -p failing-runs
+    timeout "$run_limit" "$sim" run --scenario "$scenario" "$@" --seed "$seed" --save "failing-runs/$scenario-$seed.sim" || true
   done
+  grep '^{"seed":' "$log" | grep -o '"verdict":"[a-z]*"' | sort | uniq -c | sed "s/^/$scenario, from seed $first: /"
+  return $failed
 }
 
 # fresh_seed depends on the day and the commit, so that both nightly runs and new commits try new

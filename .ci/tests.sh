@@ -16,6 +16,20 @@ use_only_go() {
   unset EMBER_NO_SKIP
 }
 
+# test_half runs the tests of the simulator, of the store, or without an argument of both, at their small
+# sizes. It does not vet, because the linter does. The simulator is the list framework of internal/tidy.
+test_half() {
+  local simulator packages=./...
+  use_only_go
+  unset EMBER_LONG_TESTS
+  simulator=$(go list $(sed -n '/^var framework /,/^}/p' internal/tidy/table.go | grep -o '"[^"]*"' | sed 's,",,g; s,^,./,; s,\*\*,...,'))
+  case $1 in
+    simulator) packages=$simulator ;;
+    store) packages=$(go list ./... | grep -vxF "$simulator") ;;
+  esac
+  go test -vet=off $packages
+}
+
 # check_quick runs the README's test commands, as a newcomer would. The section test does not show that
 # the tests pass at their small sizes and without other programs.
 check_quick() {

@@ -37,9 +37,25 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
-        env: {CI_ALL: "1", CI_SWEEP_SECONDS: "1800"}
+        env: {CI_ALL: "1"}
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
         if: ${{ !cancelled() }}
+
+  # Fresh seeds find what the pinned ones cannot. The runs that fail are kept, for replay and shrink.
+  sweep:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.26", check-latest: true}
+      - run: .ci/run sweep 14400
+      - uses: actions/upload-artifact@v4
+        if: ${{ failure() }}
+        with:
+          name: failing-runs-${{ github.sha }}
+          path: failing-runs
 
   # Each release of Go can break the patched standard library, and with it all its users.
   next-go:
