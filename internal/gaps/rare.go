@@ -60,10 +60,12 @@ func coverUnitTests() (blocks, error) {
 	}
 	defer os.RemoveAll(directory)
 	profile := filepath.Join(directory, "profile")
-	arguments := []string{"test", "-vet=off", "-coverpkg=./core/...", "-coverprofile", profile, "./core"}
+	var packages []string
 	for _, name := range dataPackages {
-		arguments = append(arguments, "./"+name)
+		packages = append(packages, "./"+name)
 	}
+	arguments := []string{"test", "-vet=off", "-coverpkg", strings.Join(packages, ","), "-coverprofile", profile, "./core"}
+	arguments = append(arguments, packages...)
 	if err := command(directory, "go", arguments...).Run(); err != nil {
 		return nil, fmt.Errorf("running the unit tests: %w", err)
 	}
