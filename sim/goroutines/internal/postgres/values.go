@@ -13,11 +13,13 @@ import (
 
 // The object IDs of the types whose binary format the story can read.
 const (
-	typeBool, typeBigint, typeSmallint, typeInteger  = 16, 20, 21, 23
-	typeReal, typeDouble, typeNumeric                = 700, 701, 1700
-	typeTimestamp, typeTimestampTZ                   = 1114, 1184
-	typeUUID, typeJSONB                              = 2950, 3802
-	typeIntegerArray, typeTextArray, typeBigintArray = 1007, 1009, 1016
+	typeBool, typeBigint, typeSmallint, typeInteger = 16, 20, 21, 23
+	typeReal, typeDouble, typeNumeric               = 700, 701, 1700
+	typeTimestamp, typeTimestampTZ                  = 1114, 1184
+	typeUUID, typeJSONB                             = 2950, 3802
+
+	typeBoolArray, typeSmallintArray, typeIntegerArray, typeBigintArray = 1000, 1005, 1007, 1016
+	typeTextArray, typeTimestampTZArray, typeUUIDArray, typeJSONBArray  = 1009, 1185, 2951, 3807
 )
 
 // formatValues returns values as SQL writes them. A single format applies to all, and the format 1
@@ -81,7 +83,8 @@ func formatBinary(value fields, id int64) string {
 		return fmt.Sprintf("'%x-%x-%x-%x-%x'", value.bytes(4), value.bytes(2), value.bytes(2), value.bytes(2), value.bytes(6))
 	case typeJSONB:
 		return formatText(value[1:]) // after its version
-	case typeIntegerArray, typeTextArray, typeBigintArray:
+	case typeBoolArray, typeSmallintArray, typeIntegerArray, typeBigintArray,
+		typeTextArray, typeTimestampTZArray, typeUUIDArray, typeJSONBArray:
 		return formatArray(value)
 	}
 	return formatText(value)
