@@ -152,7 +152,7 @@ check_examples() {
 check_services() {
   local module failed=0
   need_postgres
-  for module in sim/hosts examples/orders; do
+  for module in sim/hosts examples/orders examples/river; do
     go -C "$module" test -vet=off -count=1 -timeout 10m ./... || failed=1
   done
   return $failed
