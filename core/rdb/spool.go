@@ -56,7 +56,12 @@ func (s *spool) take(dst []byte, limit int) []byte {
 	}
 	size := min(len(s.tail), limit)
 	dst = append(dst, s.tail[:size]...)
-	if s.tail = s.tail[size:]; len(s.tail) == 0 {
+	switch {
+	case size < len(s.tail):
+		s.tail = s.tail[size:]
+	case cap(s.tail) <= spoolPiece: // a reader that keeps up then causes no garbage
+		s.tail = s.tail[:0]
+	default:
 		s.tail = nil
 	}
 	return dst

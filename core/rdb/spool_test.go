@@ -35,3 +35,15 @@ func TestSpoolIsAQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestSpoolThatIsEmptiedDoesNotAllocate(t *testing.T) {
+	var s spool
+	piece := make([]byte, spoolPiece/4)
+	if allocations := testing.AllocsPerRun(10, func() {
+		s.tail = append(s.tail, piece...)
+		s.seal()
+		piece = s.take(piece[:0], spoolPiece)
+	}); allocations != 0 {
+		t.Errorf("a piece takes %v allocations", allocations)
+	}
+}

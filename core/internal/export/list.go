@@ -69,6 +69,8 @@ type export struct {
 	departing slots.Set
 	onReplica bool
 	state     *topology.State
+	// piece is the latest output. The next one reuses its memory, once it has drained.
+	piece []byte
 	// readAt is when the reader last took a piece.
 	readAt time.Duration
 	// workAt is when to write the next piece of departing without the reader, or Never.
@@ -130,12 +132,12 @@ func (l *List) continueExport(e *export) (ended bool) {
 		return false
 	}
 	e.readAt = l.at.Now
-	piece := e.snapshot.Next(nil, l.at.Scale.Of(exportPiece))
+	e.piece = e.snapshot.Next(e.piece[:0], l.at.Scale.Of(exportPiece))
 	if !e.snapshot.Done() {
-		l.out.Send(&c.Out, piece, true, true)
+		l.out.Send(&c.Out, e.piece, true, false)
 		return false
 	}
-	l.out.Send(&c.Out, append(piece, e.delimiter...), false, true)
+	l.out.Send(&c.Out, append(e.piece, e.delimiter...), false, true)
 	l.clients.Close(c)
 	return true
 }
