@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +18,8 @@ type Shard struct {
 	// voters are extra primaries with one slot each and no keys, because a Redis replica needs the
 	// votes of other primaries to fail over.
 	voters []*Server
+	// isLarge makes Stop remove the nodes' directories, because the next shard needs the space.
+	isLarge bool
 }
 
 // StartShard starts and fills a primary, and adds a replica. Neither has persistence.
@@ -182,4 +185,12 @@ func (s *Shard) Failover(ctx context.Context) (time.Duration, error) {
 }
 
 // Stop stops all nodes.
-func (s *Shard) Stop() { StopAll(append(s.voters, s.Primary, s.Replica)) }
+func (s *Shard) Stop() {
+	nodes := append(s.voters, s.Primary, s.Replica)
+	StopAll(nodes)
+	for _, node := range nodes {
+		if s.isLarge {
+			_ = os.RemoveAll(node.command.Dir) // the owner of the fleet's directory removes the rest
+		}
+	}
+}

@@ -23,6 +23,7 @@ func (f *Fleet) StartSoakShard(ctx context.Context, kind string) (s *Shard, err 
 	if s, err = f.startLoggedShard(ctx, kind, settings); err != nil {
 		return nil, err
 	}
+	s.isLarge = true
 	third, err := s.join(ctx, -1)
 	if err != nil {
 		return nil, err
