@@ -231,3 +231,17 @@ func TestLossesAtBothEndsMustBeOfOneMigration(t *testing.T) {
 		run.Expect(check, "")
 	}
 }
+
+func TestHashExpiresWithItsLastField(t *testing.T) {
+	for fields, check := range map[string]string{"\x01f\x01v": "", "\x01f\x01v\x01g\x01v": "deletion"} {
+		run, n := start(t)
+		add, expire := factstest.Set("k", ""), factstest.Set("k", "")
+		add.Kind, add.Value = keyspace.Add, append([]byte{byte(keyspace.Hash)}, fields...)
+		expire.Kind = keyspace.ExpireFields
+		expire.AddFieldTime(factstest.Epoch+10, []byte("f"))
+		n.Execute(n.Connect(), add, expire)
+		run.Clock = time.Second
+		n.Apply(0, factstest.Delete("k"))
+		run.Expect(check, "")
+	}
+}

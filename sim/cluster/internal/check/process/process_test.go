@@ -111,3 +111,20 @@ func TestLongStepIsFound(t *testing.T) {
 	n.Tick()
 	run.Expect("step work", "visited 13 keys")
 }
+
+// In an open slot, the node deletes an expired key in its own name when a script names it.
+func TestScriptMayNameAnExpiredKeyOfAnOpenSlot(t *testing.T) {
+	for open, check := range map[bool]string{true: "", false: "script isolation"} {
+		run := factstest.New(t, 1, 1).Start(Watch)
+		n, key := run.Fakes[0], factstest.Set("a", "1")
+		key.ExpireAt = factstest.Epoch - 1
+		n.Apply(0, key)
+		if open {
+			run.Open(key.Slot)
+		}
+		n.Facts.Execute(0, 1, nil)
+		n.InScript = true
+		n.Apply(0, factstest.Delete("a"))
+		run.Expect(check, "")
+	}
+}

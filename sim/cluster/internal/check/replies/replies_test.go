@@ -233,3 +233,28 @@ func TestMovedClientMustBeAnswered(t *testing.T) {
 		}
 	}
 }
+
+// XREADGROUP records its consumer before it blocks. A redirect does not acknowledge that write.
+func TestRedirectedConsumerAwaitsNoCommit(t *testing.T) {
+	for text, check := range map[string]string{"-MOVED 15495 10.0.0.2:7000": "", "*-1": "committed reply"} {
+		run := factstest.New(t, 1).Start(watch)
+		run.Policy = settings.FsyncAlways
+		n, consumer := run.Fakes[0], factstest.Set("a", "1")
+		n.Load()
+		n.Log.Pending = 1
+		execute(n, "XREADGROUP GROUP g c BLOCK 0 STREAMS a >", consumer, n.Record(consumer), reply(text))
+		run.Expect(check, "")
+	}
+}
+
+// A pause or backpressure may hold a blocking command for longer than its timeout.
+func TestTimeoutBeginsAtTheExecution(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	n := run.Fakes[0]
+	n.Step(&core.ClientOpened{})
+	n.Step(&core.ClientBatch{Inputs: []core.ClientInput{{Bytes: []byte("BLPOP a 1\r\n")}}})
+	run.Clock = time.Minute
+	n.Deadline = run.Clock + time.Second
+	n.StepWith(&core.DeadlineReached{}, func() { n.Facts.Execute(0, 1, nil) })
+	run.ExpectOK()
+}
