@@ -197,7 +197,21 @@ func (d *drill) moveTransactions() {
 			d.expect(reply.ok && found == value+"!", "a moved transaction gets the reply %q, and its key is %q", reply.text, found)
 		}
 	}
+	d.moveBlockedClient()
 	d.session.hangUp()
+}
+
+// moveBlockedClient tests that the next primary serves a client that was blocked at the last one.
+func (d *drill) moveBlockedClient() {
+	list := "{" + d.key + "}awaited"
+	d.session.send(primaryPort, "BLPOP", list, "0")
+	d.wait(pollInterval)
+	d.handOver()
+	d.must(d.primary, "RPUSH", list, "element")
+	reply := d.session.awaitReply(d.limit(callTimeout))
+	closed := d.session.conn == nil
+	d.expect(reply.text == list+" element" || closed, "a moved client gets the reply %q to BLPOP", reply.text)
+	d.must(d.primary, "DEL", list)
 }
 
 // revokeUser tests that a user exists on every primary from its creation until ACL DELUSER, which
