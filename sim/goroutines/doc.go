@@ -33,6 +33,6 @@
 // decides, and passes system calls to a simulated kernel. That needs Go 1.26 or 1.27 on linux/amd64
 // or linux/arm64.
 //
-// docs/simulator/your-program.md has a tutorial, and docs/simulator/simulated-linux.md lists what
+// docs/simulator/start.md is a tutorial, and docs/simulator/simulated-linux.md lists what
 // is simulated.
 package goroutines
