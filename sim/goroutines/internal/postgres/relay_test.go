@@ -157,6 +157,23 @@ func TestShutdownTellsTheClients(t *testing.T) {
 	}
 }
 
+func TestExitOfABackendIsVisibleAtOnce(t *testing.T) {
+	_, world := perform(t, 1, "")
+	r := world.Host("db").Process().(*relay)
+	// A stopped postmaster collects no child, like one on a busy machine.
+	r.Server.postmaster.Process.Signal(unix.SIGSTOP)
+	defer r.Server.postmaster.Process.Signal(unix.SIGCONT)
+	var story string
+	r.Note = func(l Line) { story += l.Text + "\n" }
+	asker, other := r.sessions[0], r.sessions[1]
+	sql := fmt.Sprintf("SELECT pg_terminate_backend(%d, 5000)", other.backend.id)
+	world.Load(sim.Plan{Inputs: []sim.Input{{At: world.Now() + time.Second, Host: asker.name[:1], Args: []string{sql}}}})
+	world.Run(2 * time.Minute)
+	if !strings.Contains(story, sql+" → 't'") {
+		t.Errorf("the story is:\n%s", story)
+	}
+}
+
 func TestSeedDecidesOrderAndRandomNumbers(t *testing.T) {
 	const plan = "1s input a SELECT random()\n1s input b SELECT random()"
 	stories, firsts := map[string]bool{}, map[byte]bool{}

@@ -46,20 +46,27 @@ static uint64_t random_state;
 // The children of the postmaster get process IDs from FIRST_ID on, which is above any real one.
 // Backends have their own range, so that their IDs are the same with any release of PostgreSQL.
 enum { FIRST_ID = 5000000, FIRST_BACKEND = 100, MOST_CHILDREN = 1 << 20 };
-static pid_t *real_ids; // shared by all processes
-static pid_t own_id;    // 0 in the postmaster
+static pid_t own_id; // 0 in the postmaster
 static int auxiliaries, backends;
 static bool has_accepted;
+
+// All processes share this.
+static volatile struct {
+	pid_t real_ids[MOST_CHILDREN];
+	bool has_exited[MOST_CHILDREN];
+} *shared;
 
 __attribute__((constructor)) static void begin(void) {
 	random_state = strtoull(getenv("SIM_SEED"), NULL, 10);
 	wall_offset = strtoll(getenv("SIM_WALL"), NULL, 10);
-	real_ids = mmap(NULL, MOST_CHILDREN * sizeof(pid_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (real_ids == MAP_FAILED) abort();
+	shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (shared == MAP_FAILED) abort();
 }
 
 __attribute__((destructor)) static void end(void) {
-	if (control >= 0) dprintf(control, "exits %lld\n", now);
+	if (control < 0) return;
+	shared->has_exited[own_id - FIRST_ID] = true;
+	dprintf(control, "exits %lld\n", now);
 }
 
 // Turns
@@ -157,7 +164,7 @@ pid_t fork(void) {
 	pid_t child = REAL(fork)();
 	if (child < 0) return child;
 	// Either side may need the entry first.
-	real_ids[index] = child != 0 ? child : REAL(getpid)();
+	shared->real_ids[index] = child != 0 ? child : REAL(getpid)();
 	if (child != 0) return FIRST_ID + index;
 	own_id = FIRST_ID + index;
 	random_state ^= index * 0xd1b54a32d192ed03;
@@ -171,8 +178,8 @@ pid_t getpid(void) { return own_id != 0 ? own_id : REAL(getpid)(); }
 pid_t waitpid(pid_t any, int *status, int options) {
 	pid_t child = REAL(waitpid)(any, status, options);
 	for (int index = FIRST_BACKEND + backends; child > 0 && index > 0; index--) {
-		if (real_ids[index] == child) {
-			real_ids[index] = 0;
+		if (shared->real_ids[index] == child) {
+			shared->real_ids[index] = 0;
 			return FIRST_ID + index;
 		}
 	}
@@ -183,8 +190,9 @@ pid_t waitpid(pid_t any, int *status, int options) {
 int kill(pid_t target, int signal) {
 	int index = abs(target) - FIRST_ID; // a negative target is a process group
 	if (index <= 0 || index >= MOST_CHILDREN) return REAL(kill)(target, signal);
-	pid_t id = real_ids[index];
-	if (id == 0) {
+	pid_t id = shared->real_ids[index];
+	// A backend must not see when the postmaster collects another, which happens on real time.
+	if (id == 0 || (control >= 0 && shared->has_exited[index])) {
 		errno = ESRCH;
 		return -1;
 	}
