@@ -174,6 +174,14 @@ func TestExitOfABackendIsVisibleAtOnce(t *testing.T) {
 	}
 }
 
+// Each TRUNCATE queues several requests for the checkpointer, which has room for 4,096.
+func TestRemovingManyFilesDoesNotBlock(t *testing.T) {
+	story, _ := perform(t, 1, `1s input a "DO $$ BEGIN FOR i IN 1..700 LOOP TRUNCATE account; COMMIT; END LOOP; END $$"`)
+	if !strings.HasSuffix(story, ", committed\n") {
+		t.Errorf("the story is:\n%s", story)
+	}
+}
+
 func TestSeedDecidesOrderAndRandomNumbers(t *testing.T) {
 	const plan = "1s input a SELECT random()\n1s input b SELECT random()"
 	stories, firsts := map[string]bool{}, map[byte]bool{}

@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -31,6 +32,8 @@ void RegisterXactCallback(void (*callback)(int, void *), void *argument);
 uint32_t GetTopTransactionIdIfAny(void);
 bool IsTransactionState(void);
 void ProcessInterrupts(void);
+extern int MyBackendType;
+const char *GetBackendTypeDesc(int type);
 uintptr_t pg_blocking_pids(void *call);
 uintptr_t DirectFunctionCall1Coll(uintptr_t (*function)(void *), uint32_t collation, uintptr_t argument);
 
@@ -54,6 +57,8 @@ static bool has_accepted;
 static volatile struct {
 	pid_t real_ids[MOST_CHILDREN];
 	bool has_exited[MOST_CHILDREN];
+	pid_t checkpointer;
+	unsigned checkpointer_sleeps;
 } *shared;
 
 __attribute__((constructor)) static void begin(void) {
@@ -107,6 +112,10 @@ int epoll_wait(int set, struct epoll_event *events, int most, int timeout) {
 	if (control < 0) {
 		// The background writers would wake on real time, and could then disturb a backend.
 		bool is_periodic = own_id != 0 && timeout > 1000;
+		if (is_periodic && strcmp(GetBackendTypeDesc(MyBackendType), "checkpointer") == 0) {
+			shared->checkpointer = own_id;
+			shared->checkpointer_sleeps++;
+		}
 		return REAL(epoll_wait)(set, events, most, is_periodic ? -1 : timeout);
 	}
 	long long deadline = timeout < 0 ? NEVER : now + timeout * 1000LL;
@@ -186,6 +195,14 @@ pid_t waitpid(pid_t any, int *status, int options) {
 	return child;
 }
 
+// Backends queue a request for each file that they write or remove, and wait if that queue is full.
+// The checkpointer therefore empties it within the turn of the backend that wakes it.
+static void run_checkpointer(pid_t real_id) {
+	unsigned sleeps = shared->checkpointer_sleeps;
+	if (REAL(kill)(real_id, SIGURG) != 0) return;
+	while (shared->checkpointer_sleeps == sleeps) usleep(100);
+}
+
 // Backends wake each other with signals: when a lock is free, for NOTIFY and to cancel a statement.
 int kill(pid_t target, int signal) {
 	int index = abs(target) - FIRST_ID; // a negative target is a process group
@@ -197,6 +214,7 @@ int kill(pid_t target, int signal) {
 		return -1;
 	}
 	if (control >= 0 && signal != 0 && abs(target) != own_id) {
+		if (target == shared->checkpointer && signal == SIGURG) run_checkpointer(id);
 		if (index < FIRST_BACKEND) return 0; // see epoll_wait
 		dprintf(control, "signals %d\n", abs(target));
 	}
