@@ -13,8 +13,8 @@ const checkLargeReply = "large reply"
 // Some statements need the server's background processes, which do not take turns. Some functions
 // and views tell of those processes, or of the real machine.
 var (
-	unrepeatableStatement = regexp.MustCompile(`(?:^|;) ?(checkpoint|(?:create|drop) (?:database|tablespace)|` +
-		`alter system|create subscription)\b`)
+	unrepeatableStatement = regexp.MustCompile(`(?:^|;) ?(?:(checkpoint) ?(?:$|[;(])|((?:create|drop) (?:database|tablespace)|` +
+		`alter system|create subscription)\b)`)
 	unrepeatableName = regexp.MustCompile(`\b(pg_(?:reload_conf|rotate_logfile|backup_start|start_backup|stat_file|read_file|` +
 		`read_binary_file|ls_\w+|control_\w+|stat_bgwriter|stat_checkpointer|stat_io|stat_wal)|lo_import|lo_export)\b`)
 )
@@ -24,7 +24,7 @@ var (
 func findUnrepeatable(sql string) string {
 	code := strings.ToLower(condense(sql, func(string) string { return "''" }))
 	if match := unrepeatableStatement.FindStringSubmatch(code); match != nil {
-		return strings.ToUpper(match[1])
+		return strings.ToUpper(match[1] + match[2])
 	}
 	if !strings.Contains(code, "pg_") && !strings.Contains(code, "lo_") { // spares the slow search
 		return ""

@@ -21,6 +21,7 @@ func TestUnrepeatableSQLIsFoundOnlyInCode(t *testing.T) {
 	for sql, want := range map[string]string{
 		"/* first */ create\n\tDATABASE x":                     "CREATE DATABASE",
 		"SELECT 1;checkpoint":                                  "CHECKPOINT",
+		"DO $$ DECLARE n int; checkpoint int; BEGIN END $$":    "",
 		"SELECT PG_LS_DIR('.')":                                "pg_ls_dir",
 		"UPDATE checkpoint SET n = 1; SELECT hello_import":     "",
 		"SELECT '; checkpoint', 'it''s pg_stat_io' -- pg_ls_x": "",
