@@ -182,6 +182,18 @@ func TestRemovingManyFilesDoesNotBlock(t *testing.T) {
 	}
 }
 
+func TestStoryClaimsNoCommitThatFails(t *testing.T) {
+	story, _ := perform(t, 1, `
+		1s input a BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE account; INSERT INTO account VALUES (2, 0)
+		2s input b BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE account; INSERT INTO account VALUES (3, 0)
+		3s input a COMMIT
+		4s point hosts=db name=break-after-commit amount=1000000ppm for=1s
+		4.5s input b COMMIT`)
+	if !strings.Contains(story, "in [COMMIT], but the server goes on with the commit\nb#1 COMMIT → error 40001") {
+		t.Errorf("the story is:\n%s", story)
+	}
+}
+
 func TestSeedDecidesOrderAndRandomNumbers(t *testing.T) {
 	const plan = "1s input a SELECT random()\n1s input b SELECT random()"
 	stories, firsts := map[string]bool{}, map[byte]bool{}

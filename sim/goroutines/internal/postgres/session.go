@@ -257,7 +257,7 @@ func (r *relay) beginCommit(s *session) {
 		r.cut(s)
 		r.terminate(s)
 	case r.host.Point(PointBreakAfter):
-		r.note(s, KindConnection, "loses its connection"+s.story.running()+", but the commit takes effect")
+		r.note(s, KindConnection, "loses its connection"+s.story.running()+", but the server goes on with the commit")
 		r.cut(s)
 	}
 }
