@@ -35,10 +35,27 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// dump has the forms that pg_dump writes.
+const dump = `\restrict 4fGh
+SELECT pg_catalog.set_config('search_path', '', false);
+CREATE TABLE public.note (id integer, body text);
+COPY public.note (id, body) FROM stdin;
+\.
+
+COPY public.note (id, body) FROM stdin;
+1	it's; checkpoint;
+2	\N
+\.
+
+ALTER TABLE ONLY public.note ADD PRIMARY KEY (id);
+\unrestrict 4fGh
+`
+
 var writeTemplate = sync.OnceValue(func() error {
 	return WriteTemplate(filepath.Join(scratch, "template"), scratch, []string{
 		"\uFEFFCREATE TABLE account (id int PRIMARY KEY, n int);\r\nINSERT INTO account VALUES (1, 0); SELECT pg_sleep(3600); -- the end",
 		"CREATE EXTENSION dblink",
+		dump, strings.ReplaceAll(strings.ReplaceAll(dump, "\n", "\r\n"), "note", "windows"),
 	})
 })
 
@@ -263,6 +280,32 @@ func TestErrorOfTheSetupNamesItsLine(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(work); len(left) > 0 {
 		t.Errorf("%v is left", left)
+	}
+}
+
+func TestSetupReadsADump(t *testing.T) {
+	story, _ := perform(t, 1, "1s input a TABLE note\n2s input a TABLE windows")
+	if strings.Count(story, "→ (1, 'it's; checkpoint;'), (2, NULL)\n") != 2 {
+		t.Errorf("the story is:\n%s", story)
+	}
+}
+
+func TestMistakesOfTheSetupAreExplained(t *testing.T) {
+	server, err := Start(template(t), t.TempDir(), 1, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	for script, want := range map[string]string{
+		"BEGIN; CREATE TABLE lost ()":                         "does not commit",
+		"SELECT 1; ALTER TABLE account OWNER TO app":          "statement 2: error 42704",
+		"SELECT 1; CREATE INDEX CONCURRENTLY ON account (n)":  "a script of its own",
+		"COPY account FROM stdin;\n7\t7\n\\.\nTABLE missing;": "line 4: error 42P01",
+		"COPY account FROM stdin":                             "rows must follow",
+	} {
+		if _, err := server.query(script, new(time.Duration), 0); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q has the error %v, want %q", script, err, want)
+		}
 	}
 }
 

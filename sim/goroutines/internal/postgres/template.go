@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -140,6 +141,7 @@ func (s *Server) query(script string, now *time.Duration, wall time.Duration) (r
 	if strings.Contains(script, "\x00") {
 		return nil, errors.New("it has a zero byte. If it is in UTF-16, save it as UTF-8")
 	}
+	script, copies := readDump(script)
 	if name := findUnrepeatable(script); name != "" {
 		return nil, errors.New(explainRefusal(name))
 	}
@@ -149,7 +151,7 @@ func (s *Server) query(script string, now *time.Duration, wall time.Duration) (r
 	}
 	defer b.close()
 	b.input = slices.Concat(startupMessage(protocol3, []string{"user", superuser, "database", database}), frame('Q', []byte(script+"\x00")))
-	b.inputEnded = true
+	b.input, b.inputEnded = append(b.input, copies...), true
 	var output []byte
 	for {
 		t, err := b.run(order{now: *now, wallOffset: wall})
@@ -171,17 +173,41 @@ func (s *Server) query(script string, now *time.Duration, wall time.Duration) (r
 	}
 }
 
+// pg_dump writes these for psql: the rows of a table, and two commands that restrict psql itself.
+var (
+	dumpedRows  = regexp.MustCompile(`(?ims)^COPY [^\n]* FROM stdin;\r?\n.*?^\\\.\r?$`)
+	restriction = regexp.MustCompile(`(?m)^\\(un)?restrict \w+`)
+)
+
+// readDump divides a script into SQL, whose lines keep their numbers, and the messages that feed
+// its COPY statements.
+func readDump(script string) (sql string, copies []byte) {
+	sql = dumpedRows.ReplaceAllStringFunc(script, func(table string) string {
+		statement, rows, _ := strings.Cut(table[:strings.LastIndex(table, `\.`)], "\n")
+		copies = slices.Concat(copies, frame('d', []byte(rows)), frame('c', nil))
+		return statement + strings.Repeat("\n", strings.Count(table, "\n"))
+	})
+	// The server ignores this unless a COPY still waits.
+	copies = append(copies, frame('f', []byte(`its rows must follow on the next lines, and end with \.`+"\x00"))...)
+	return restriction.ReplaceAllString(sql, ""), copies
+}
+
 func readResult(output []byte, script string) (rows []string, err error) {
+	completed := 0
 	for m := range messages(&output) {
 		switch m.kind {
 		case 'D':
 			if values := readValues(&m.body); len(values) > 0 {
 				rows = append(rows, string(values[0]))
 			}
-		case 'G':
-			return nil, errors.New("it has COPY FROM stdin, which only psql feeds. Write a dump with pg_dump --inserts")
+		case 'C':
+			completed++
 		case 'E':
-			return nil, errors.New(readFailure(m.body).locate(script))
+			return nil, errors.New(readFailure(m.body).locate(script, completed))
+		case 'Z':
+			if m.body.number(1) != 'I' {
+				return nil, errors.New("it begins a transaction, but does not commit it")
+			}
 		}
 	}
 	return rows, nil

@@ -143,11 +143,15 @@ func readFailure(f fields) (e failure) {
 
 func (e failure) String() string { return "error " + e.code + ": " + e.text }
 
-// locate adds the line of a script at which the error is.
-func (e failure) locate(script string) string {
+// locate adds the line of a script at which the error is, or else the number of its statement.
+func (e failure) locate(script string, completed int) string {
+	const inTransactionBlock = "25001"
+	if e.code == inTransactionBlock {
+		e.text += ". A script is one transaction, so pass this statement as a script of its own"
+	}
 	characters := []rune(script)
 	if e.position < 1 || e.position > len(characters) {
-		return e.String()
+		return fmt.Sprintf("statement %d: %v", completed+1, e)
 	}
 	text := fmt.Sprintf("line %d: %v", 1+strings.Count(string(characters[:e.position-1]), "\n"), e)
 	if characters[e.position-1] == '\\' {
