@@ -174,6 +174,13 @@ func TestShutdownTellsTheClients(t *testing.T) {
 	}
 }
 
+func TestStoryShowsARefusalAfterARestart(t *testing.T) {
+	story, _ := perform(t, 1, fmt.Sprintf("1s kill hosts=db for=1s\n2.1s input a raw %q", greeting))
+	if !strings.Contains(story, "a gets error 57P03") {
+		t.Errorf("the story is:\n%s", story)
+	}
+}
+
 func TestExitOfABackendIsVisibleAtOnce(t *testing.T) {
 	_, world := perform(t, 1, "")
 	r := world.Host("db").Process().(*relay)

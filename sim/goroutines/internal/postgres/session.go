@@ -106,7 +106,9 @@ func (r *relay) greet(s *session) {
 	case code == cancelRequest:
 		r.startBackend(s, first)
 	case r.host.Now() < r.readyAt:
-		r.bus.SendStream(s.stream, fatalMessage("57P03", "the database system is starting up"))
+		refusal := fatalMessage("57P03", "the database system is starting up")
+		r.tell(s, &turn{output: refusal})
+		r.reply(s, refusal)
 		r.cut(s)
 	default:
 		r.startBackend(s, startupMessage(code, r.redirect(s, f.bytes(size-8))))
