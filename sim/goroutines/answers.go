@@ -9,10 +9,12 @@ import (
 	"sync"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
 )
 
-// noAnswer, in Test.Tolerate, lets a test pass whose clients never get an answer.
+// noAnswer, in Test.Tolerate, lets a test pass whose clients never get an answer, or whose programs
+// never query a database.
 const noAnswer = "no answer"
 
 // markAnswer counts the answers that clients have got, in the report of a run.
@@ -69,6 +71,7 @@ func addTraffic(sum, more *sockets.Traffic) {
 
 // countFaults refines the numbers of faults in a report. It counts each point by its name, adds
 // SIGTERM, and leaves out the crashes that waited in vain for a call of a process that was killed.
+// A point of a database counts once for each statement that it has struck.
 func (r *run) countFaults(report *sim.Report, plan *sim.Plan) {
 	if report.Faults == nil {
 		report.Faults = map[string]int64{}
@@ -82,8 +85,13 @@ func (r *run) countFaults(report *sim.Report, plan *sim.Plan) {
 	}
 	delete(report.Faults, sim.FaultPoint.String())
 	for _, f := range plan.Faults {
-		if f.Kind == sim.FaultPoint {
+		if f.Kind == sim.FaultPoint && !postgres.IsPoint(f.Point) {
 			report.Faults[f.Point]++
+		}
+	}
+	for mark, hits := range report.Marks {
+		if point, found := strings.CutPrefix(mark, postgres.MarkPoint); found {
+			report.Faults[point] = int64(hits)
 		}
 	}
 	for _, in := range plan.Inputs {
@@ -94,14 +102,18 @@ func (r *run) countFaults(report *sim.Report, plan *sim.Plan) {
 }
 
 // describeSuccesses says what the clients of a sweep have achieved, given the sums of its marks.
-func describeSuccesses(marks map[string]uint64) string {
+func (test *Test) describeSuccesses(marks map[string]uint64) string {
+	var parts []string
 	switch {
 	case marks[markCalled] > 0:
-		return fmt.Sprintf("%d of %d operations succeeded", marks[markReturned], marks[markCalled])
+		parts = append(parts, fmt.Sprintf("%d of %d operations succeeded", marks[markReturned], marks[markCalled]))
 	case marks[markAnswer] > 0:
-		return fmt.Sprintf("the clients got %d answers", marks[markAnswer])
+		parts = append(parts, fmt.Sprintf("the clients got %d answers", marks[markAnswer]))
 	}
-	return ""
+	if len(test.databases()) > 0 {
+		parts = append(parts, fmt.Sprintf("PostgreSQL committed %d writes", marks[postgres.MarkCommit]))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // An evidence sums up all runs of a test, to notice that it passes only because nothing has
@@ -110,13 +122,17 @@ type evidence struct {
 	mutex   sync.Mutex
 	marks   map[string]bool
 	traffic sockets.Traffic
+	queried map[string]bool // the databases
 }
 
 func (e *evidence) add(answer *response) {
 	e.mutex.Lock()
 	defer e.mutex.Unlock()
 	if e.marks == nil {
-		e.marks = map[string]bool{}
+		e.marks, e.queried = map[string]bool{}, map[string]bool{}
+	}
+	for _, name := range answer.Queried {
+		e.queried[name] = true
 	}
 	for name := range answer.Report.Marks {
 		e.marks[name] = true
@@ -125,9 +141,10 @@ func (e *evidence) add(answer *response) {
 }
 
 // vacuity says why the runs could not have failed, or returns "".
-func (e *evidence) vacuity(tolerate []string) string {
-	switch {
-	case e.isUnanswered() && !slices.Contains(tolerate, noAnswer):
+func (e *evidence) vacuity(test *Test) string {
+	isTolerated := slices.Contains(test.Tolerate, noAnswer)
+	switch idle := e.idleDatabase(test); {
+	case e.isUnanswered() && !isTolerated:
 		list := func(items []string) string { return cmp.Or(strings.Join(items, ", "), "none") }
 		text := "no client got an answer from a host in any run, even without faults.\n" +
 			"Addresses that the clients dialed: " + list(e.traffic.Dialed) + "\n"
@@ -136,10 +153,27 @@ func (e *evidence) vacuity(tolerate []string) string {
 		}
 		return text + fmt.Sprintf("Ports on which the hosts listened: %s\nIf that is intended, add %q to Test.Tolerate.",
 			list(e.traffic.Listening), noAnswer)
+	case idle != "" && !isTolerated:
+		return fmt.Sprintf("no program or client sent a statement to %s in any run, even without faults.\n"+
+			"The URL must be like postgres://app@%[1]s:%d/name?sslmode=disable. If that is intended, add %q to Test.Tolerate.",
+			idle, postgres.Port, noAnswer)
 	case e.marks[markCalled] && !e.marks[markReturned]:
 		return "no operation returned in any run, so the history proves nothing."
 	case e.marks[markWriteCalled] && !e.marks[markWriteReturned]:
 		return "no write succeeded in any run, so the history proves nothing."
+	}
+	return ""
+}
+
+// idleDatabase returns a host from Postgres that no program or client has queried, or "". A test
+// without either can use it only in Prepare and Recovered.
+func (e *evidence) idleDatabase(test *Test) string {
+	databases := test.databases()
+	hasUsers := test.Client != nil || len(test.Hosts) > len(databases)
+	for _, name := range databases {
+		if hasUsers && !e.queried[name] {
+			return name
+		}
 	}
 	return ""
 }

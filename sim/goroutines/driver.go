@@ -38,7 +38,7 @@ func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 }
 
 func (d *driver) Traits() harness.Traits {
-	traits := harness.Traits{Cost: estimateCost, Successes: describeSuccesses, Vacuity: d.vacuity}
+	traits := harness.Traits{Cost: estimateCost, Successes: d.test.describeSuccesses, Vacuity: d.vacuity}
 	if d.test.simulation == nil {
 		traits.FirstSeeds = firstSeeds
 	}
@@ -55,14 +55,14 @@ func estimateCost(report *sim.Report) time.Duration {
 }
 
 func (d *driver) vacuity() error {
-	if d.evidence.isUnanswered() { // the faults of a few seeds can explain that
+	if d.evidence.isUnanswered() || d.evidence.idleDatabase(d.test) != "" { // the faults of a few seeds can explain that
 		control := d.Draw(1)
 		control.Plan = sim.Plan{Inputs: slices.DeleteFunc(control.Plan.Inputs, isTermination)}
 		if _, err := d.Attempt(control, 0); err != nil {
 			return err
 		}
 	}
-	if gap := d.evidence.vacuity(d.test.Tolerate); gap != "" {
+	if gap := d.evidence.vacuity(d.test); gap != "" {
 		return fmt.Errorf("goroutines: %s\nTo see a run:\n\t%s=1 go test -run '^%s$'", gap, replayVariable, d.name)
 	}
 	return nil

@@ -79,9 +79,31 @@ func (r *run) addPostgres(host Host, options sim.HostOptions) error {
 		Server: server, Note: note, CrashPoint: files.CrashAtSync,
 		SharesDatabase: slices.Contains(r.test.Tolerate, postgres.CheckSecondDatabase),
 	}
-	r.databases = append(r.databases, program)
+	r.databases[host.Name] = program
 	r.world.AddHost(host.Name, program, options)
 	return nil
+}
+
+// queriedDatabases returns the hosts from Postgres that have got a statement from a program or a
+// client.
+func (r *run) queriedDatabases() (names []string) {
+	isUnderTest := func(host string) bool { return host != preparerName && host != checkerName }
+	for name, database := range r.databases {
+		if slices.ContainsFunc(database.Queriers, isUnderTest) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// databases returns the names of the hosts from Postgres.
+func (test *Test) databases() (names []string) {
+	for _, h := range test.Hosts {
+		if h.postgres != nil {
+			names = append(names, h.Name)
+		}
+	}
+	return names
 }
 
 // postgresFaults returns the default classes that strike only hosts from Postgres. They are on in

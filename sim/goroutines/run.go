@@ -31,8 +31,8 @@ type run struct {
 
 	world  *sim.World
 	kernel *kernel.Kernel
-	// databases has the programs of the hosts from Postgres.
-	databases []*postgres.Program
+	// databases has the programs of the hosts from Postgres, by name.
+	databases map[string]*postgres.Program
 	// testLog is what package testing has printed during the current event.
 	testLog strings.Builder
 	// history is nil until the first operation.
@@ -79,6 +79,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	current = r
 	config.Seed = script.Seed
 	r.booted, r.exits, r.lastLines = map[string]time.Duration{}, map[string]exit{}, map[string][]string{}
+	r.databases = map[string]*postgres.Program{}
 	order, err := schedule.Of(script)
 	if err != nil {
 		return nil, err

@@ -75,7 +75,7 @@ type Test struct {
 	// names in the verdict "unsupported". Such a system call then returns ENOSYS instead of failing
 	// the run. "handler panic" allows a panic that net/http recovers from, "keeps exiting" a
 	// host that does not stay up after the faults, "deadlock" a host that is deadlocked, and "no
-	// answer" clients that never get one.
+	// answer" clients that never get one, or a database that no program queries.
 	Tolerate []string
 	// Options configures the sweep and the shrinking.
 	Options simtest.Options

@@ -49,6 +49,8 @@ type response struct {
 	Switches []emberabi.Switch
 	Noted    noteCount
 	Traffic  sockets.Traffic
+	// Queried is the result of run.queriedDatabases.
+	Queried []string
 	// LostNames is set if a power loss has undone a change that ordered directories would have
 	// kept.
 	LostNames bool
@@ -118,7 +120,7 @@ func (r *run) answer(asked *request) (answer response, err error) {
 	answer.Story.Causes = append(answer.Story.Causes, r.causes...)
 	if r.test.simulation == nil {
 		r.countFaults(&answer.Report, &asked.Script.Plan)
-		answer.Traffic = r.traffic()
+		answer.Traffic, answer.Queried = r.traffic(), r.queriedDatabases()
 	}
 	if answer.Traffic.Answers > 0 {
 		answer.Report.Marks = maps.Collect(maps.All(answer.Report.Marks))

@@ -34,6 +34,10 @@ func IsPoint(name string) bool {
 	return name == PointOverlap || name == PointSlow || name == PointBreakBefore || name == PointBreakAfter
 }
 
+// MarkCommit counts the commits of writes. A point that strikes hits the mark MarkPoint plus its
+// name.
+const MarkCommit, MarkPoint = "postgres commits", "postgres point "
+
 const (
 	longestOverlap = 400 * time.Millisecond
 	longestDelay   = 3 * time.Second
@@ -54,6 +58,8 @@ type Program struct {
 	SharesDatabase bool
 	// CrashPoint is the name of the crash point between a commit and its reply.
 	CrashPoint string
+	// Queriers receives the names of the hosts that have sent a statement.
+	Queriers []string
 
 	latest       *relay
 	databaseName string         // with which the first program has connected
@@ -183,7 +189,7 @@ func (r *relay) open(e *sim.Event) {
 			client = h.Name()
 		}
 	}
-	s := &session{name: client, stream: e.Stream, deliverAt: sim.Never, wakeAt: sim.Never, timeoutAt: sim.Never}
+	s := &session{client: client, name: client, stream: e.Stream, deliverAt: sim.Never, wakeAt: sim.Never, timeoutAt: sim.Never}
 	if r.host.Tracing() {
 		s.story = newTranscript()
 	}
@@ -197,6 +203,15 @@ func (r *relay) open(e *sim.Event) {
 // random returns numbers that depend on the time but not on earlier draws, so that shrinking can
 // remove one statement without moving all later ones.
 func (r *relay) random() *random.Stream { return r.host.Moments("postgres").At(r.host.World().Now()) }
+
+// strikes reports whether a point is active now, and counts that.
+func (r *relay) strikes(point string) bool {
+	isActive := r.host.Point(point)
+	if isActive {
+		r.host.Mark(MarkPoint + point)
+	}
+	return isActive
+}
 
 // soon returns the time at which an idle server reacts. Its jitter orders the connections.
 func (r *relay) soon() time.Duration {

@@ -13,6 +13,7 @@ import (
 
 // A session is a client's connection and its backend. Either may outlive the other.
 type session struct {
+	client  string // the name of its host
 	name    string // the client's host, and a number once it has had a backend
 	stream  transport.StreamID
 	isCut   bool     // the stream is closed
@@ -56,7 +57,11 @@ func (r *relay) receive(s *session, data []byte) {
 		if s.story != nil {
 			s.story.readRequest(m)
 		}
-		if name := findUnrepeatable(sqlOf(m)); name != "" {
+		sql := sqlOf(m)
+		if sql != "" && !slices.Contains(r.Queriers, s.client) {
+			r.Queriers = append(r.Queriers, s.client)
+		}
+		if name := findUnrepeatable(sql); name != "" {
 			r.refuse(name, s.name)
 		}
 	}
@@ -65,9 +70,9 @@ func (r *relay) receive(s *session, data []byte) {
 	}
 	s.deliverAt = r.soon()
 	switch {
-	case r.host.Point(PointSlow):
+	case r.strikes(PointSlow):
 		s.deliverAt += r.random().Duration(0, longestDelay)
-	case r.host.Point(PointOverlap):
+	case r.strikes(PointOverlap):
 		s.deliverAt += r.random().Duration(0, longestOverlap)
 		s.awaitsCommit = true
 	}
@@ -217,6 +222,7 @@ func (r *relay) giveTurn(s *session, terminates bool) {
 	}
 	r.tell(s, &t)
 	if t.committed {
+		r.host.Mark(MarkCommit)
 		r.host.CrashPoint(r.CrashPoint)
 	}
 	r.reply(s, t.output)
@@ -254,11 +260,11 @@ func (r *relay) beginCommit(s *session) {
 	s.wakeAt = r.host.Now() + r.host.DiskLatency()
 	switch {
 	case s.isCut:
-	case r.host.Point(PointBreakBefore):
+	case r.strikes(PointBreakBefore):
 		r.note(s, KindConnection, "loses its connection"+s.story.running()+", and the commit does not take effect")
 		r.cut(s)
 		r.terminate(s)
-	case r.host.Point(PointBreakAfter):
+	case r.strikes(PointBreakAfter):
 		r.note(s, KindConnection, "loses its connection"+s.story.running()+", but the server goes on with the commit")
 		r.cut(s)
 	}

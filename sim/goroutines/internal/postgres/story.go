@@ -83,7 +83,7 @@ func (r *relay) noteStatement(s *session, text string) {
 		r.note(s, kindStatement, text)
 		return
 	}
-	prefix, _, _ := strings.Cut(s.name, "#")
+	prefix := s.client
 	if len(n.prefixes) > 0 {
 		prefix = n.prefixes[len(n.prefixes)-1]
 	}
