@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // The patched build must not test other code than the user has built.
@@ -28,6 +30,27 @@ func TestRebuildHasTheSameSource(t *testing.T) {
 	if output, err = list.CombinedOutput(); err != nil || !strings.Contains(string(output), t.Name()) {
 		t.Errorf("in the directory of another package, the binary has other tests: %v\n%s", err, output)
 	}
+
+	t.Run("an interrupt leaves no files", func(t *testing.T) {
+		temporary := t.TempDir()
+		sweep := exec.Command(binary, "-test.run=^TestSwept$", "-test.timeout=5m")
+		sweep.Env = append(os.Environ(), "SIM_BINARY=", "SIM_FOR=5m", "TMPDIR="+temporary)
+		check(sweep.Start())
+		ended := make(chan error)
+		go func() { ended <- sweep.Wait() }()
+		for len(must(filepath.Glob(temporary+"/goroutines*/runs*"))) == 0 {
+			select {
+			case err := <-ended:
+				t.Fatal("the sweep has ended by itself: ", err)
+			case <-time.After(10 * time.Millisecond):
+			}
+		}
+		check(sweep.Process.Signal(syscall.SIGTERM))
+		<-ended
+		if left := must(filepath.Glob(temporary + "/goroutines*")); len(left) > 0 {
+			t.Errorf("%v is left", left)
+		}
+	})
 }
 
 // The directory of go test has no go.mod, and the pattern means other packages in that of the

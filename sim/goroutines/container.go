@@ -151,7 +151,7 @@ func sharedDirectories(binary string) []string {
 func portableEnvironment() (names []string) {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
-		if name != "" && !slices.Contains([]string{"PATH", "HOME", "TMPDIR", "GOROOT", "GOTMPDIR"}, name) {
+		if name != "" && !slices.Contains([]string{"PATH", "HOME", "TMPDIR", "GOROOT", "GOTMPDIR", scratchVariable}, name) {
 			names = append(names, name)
 		}
 	}

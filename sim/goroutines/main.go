@@ -1,13 +1,16 @@
 package goroutines
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
@@ -24,6 +27,7 @@ const (
 	containedVariable = "SIM_CONTAINED" // set in the container
 	rebuiltVariable   = "SIM_REBUILT"   // set for the patched test binary
 	coverVariable     = "SIM_COVER"     // the patched test binary's flags for coverage
+	scratchVariable   = "SIM_SCRATCH"   // a directory that Main removes, however the tests end
 	sourceVariable    = "SIM_SOURCE"    // where the patched test binary was built
 	testVariable      = "SIM_TEST"      // in a worker, the name of the test whose run it performs
 )
@@ -88,16 +92,16 @@ func runPatched() error {
 	if os.Getenv(rebuiltVariable) == os.Args[0] {
 		return errors.New("the rebuilt test binary lacks the patches")
 	}
-	binary := os.Getenv(binaryVariable)
-	if binary == "" {
-		directory, err := os.MkdirTemp("", "goroutines")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(directory)
-		binary = filepath.Join(directory, filepath.Base(os.Args[0]))
+	temporary, err := filepath.Abs(os.TempDir())
+	if err != nil {
+		return err
 	}
-	binary, err := filepath.Abs(binary)
+	scratch, err := os.MkdirTemp(temporary, "goroutines")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	binary, err := filepath.Abs(cmp.Or(os.Getenv(binaryVariable), filepath.Join(scratch, filepath.Base(os.Args[0]))))
 	if err != nil {
 		return err
 	}
@@ -120,7 +124,7 @@ func runPatched() error {
 	if engine != "" {
 		err = runInContainer(engine, binary, environment)
 	} else {
-		err = runHere(binary, environment)
+		err = runHere(binary, append(environment, scratchVariable+"="+scratch))
 	}
 	if err != nil {
 		return err
@@ -133,7 +137,36 @@ func runHere(binary string, environment []string) error {
 	tests.Env = append(os.Environ(), environment...)
 	tests.Stdin, tests.Stdout, tests.Stderr = os.Stdin, os.Stdout, os.Stderr
 	kernel.EndWithParent(tests)
-	return tests.Run()
+	// This process must outlive an interrupt, to remove the files of the tests.
+	interrupts := make(chan os.Signal, 1)
+	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
+		if !signal.Ignored(s) {
+			signal.Notify(interrupts, s)
+		}
+	}
+	defer close(interrupts)
+	defer signal.Stop(interrupts)
+	if err := tests.Start(); err != nil {
+		return err
+	}
+	go func() {
+		for s := range interrupts {
+			_ = tests.Process.Signal(s) // they may have exited
+		}
+	}()
+	return tests.Wait()
+}
+
+// scratchDirectory creates a directory for the files of runs, such as their databases. Unlike one
+// from t.TempDir, it is also removed after an interrupt or go test's timeout.
+func scratchDirectory(t *testing.T) string {
+	t.Helper()
+	directory, err := os.MkdirTemp(os.Getenv(scratchVariable), "runs")
+	if err != nil {
+		t.Fatal("goroutines: ", err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(directory) })
+	return directory
 }
 
 // preventCaching keeps go test from caching the result of tests that have built programs, because

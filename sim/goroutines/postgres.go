@@ -1,6 +1,7 @@
 package goroutines
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -40,7 +41,7 @@ func (p *postgresHost) template() (string, error) {
 		if os.Getenv(containedVariable) != "" {
 			return errors.New("the container has no PostgreSQL, so run this test on Linux")
 		}
-		return postgres.WriteTemplate(path, os.TempDir(), p.setup)
+		return postgres.WriteTemplate(path, cmp.Or(os.Getenv(scratchVariable), os.TempDir()), p.setup)
 	})
 }
 

@@ -129,7 +129,7 @@ func Run(t *testing.T, test Test) {
 		options := harness.Options(test.Options)
 		own := []shrink.Reduction{shorterRuns, plainCrashes}
 		options.Shrink.Reductions = slices.Concat(schedule.Reductions, own, options.Shrink.Reductions)
-		harness.Run(t, &driver{name: t.Name(), test: &test, temporary: t.TempDir()}, options)
+		harness.Run(t, &driver{name: t.Name(), test: &test, temporary: scratchDirectory(t)}, options)
 	case workerSubject:
 		work(t, &test)
 	default:
