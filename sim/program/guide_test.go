@@ -27,7 +27,7 @@ var rewrite = flag.Bool("rewrite", false, "update the command output in the guid
 var blocks = regexp.MustCompile("(?ms)^```(go|diff|console) ?(\\S*)\n(.*?)^```$")
 
 // measured matches timings, which differ between machines.
-var measured = regexp.MustCompile(`(in|by \d+ runs in) [\d.]+(m|µ)?s\b|\d+ times real time|\t(\(cached\)|[\d.]+s)\n`)
+var measured = regexp.MustCompile(`\d+ runs passed in .*|(in|by \d+ runs in) [\d.]+(m|µ)?s\b|\d+ times real time|\t(\(cached\)|[\d.]+s)\n`)
 
 // reader follows the guide in an empty directory.
 type reader struct {
