@@ -71,3 +71,20 @@ func TestBlockingIsNoWait(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// Each step tests the held command again, and holds it again.
+func TestWaitThatIsTestedAgainIsOneWait(t *testing.T) {
+	g := newUnreplicatedGroup(t, testOptions)
+	h := g.nodes[0]
+	h.open(9)
+	h.fillRandomly(slotKey(5), 1500)
+	h.askForFile(2)
+	g.expect(0, "CLUSTER FLUSHSLOT 5", "")
+	for range 30 {
+		g.advance(10 * time.Millisecond)
+	}
+	h.step(&ClientClosed{Client: 2})
+	if reply, field := h.take(0), h.infoField("ember_wait_snapshot"); reply != replyOK || !strings.HasPrefix(field, "count=1,usec=300000,") {
+		t.Errorf("the reply is %q, and the waits are %q", reply, field)
+	}
+}

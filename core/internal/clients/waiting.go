@@ -95,7 +95,7 @@ func (c *conditions) changed(w *wait) bool {
 // Retest resumes, in order of arrival, the clients whose condition has changed or whose wait has
 // timed out. Those that still have to wait are held again.
 func (t *Table) Retest() {
-	var released []*Client
+	var released []wait
 	current := conditions{host: t.host}
 	t.waits = slices.DeleteFunc(t.waits, func(w wait) bool {
 		changed := current.changed(&w)
@@ -105,14 +105,27 @@ func (t *Table) Retest() {
 		if w.reason == HeldByConfig || w.reason == HeldByMigration {
 			w.client.HasWaited = !changed
 		}
-		t.options.Waits.Record(w.under.Cause, t.at.Now-w.began)
 		w.client.Held &^= w.reason
-		released = append(released, w.client)
+		released = append(released, w)
 		return true
 	})
-	for _, c := range released {
-		t.host.Resume(c)
+	for i := range released {
+		t.resume(&released[i])
 	}
+}
+
+// resume resumes a released client, and records its wait. If the same command is held again for the
+// same cause, the wait goes on instead, so that a long one does not look like many short ones.
+func (t *Table) resume(w *wait) {
+	ordinal := w.client.Ordinal
+	t.host.Resume(w.client)
+	if len(t.waits) > 0 && w.client.Ordinal == ordinal {
+		if next := &t.waits[len(t.waits)-1]; next.client == w.client && next.under.Cause == w.under.Cause {
+			next.began = w.began
+			return
+		}
+	}
+	t.options.Waits.Record(w.under.Cause, t.at.Now-w.began)
 }
 
 // CountHeld returns how many clients are held for a listed reason.
