@@ -211,6 +211,40 @@ func TestExportWritesDepartingSlotsBeforeTheyLeave(t *testing.T) {
 	}
 }
 
+// The flush waits neither for a reader that has stalled, nor for the slots before its own.
+func TestFlushSlotDoesNotWaitForAWholeExport(t *testing.T) {
+	for _, stalled := range []bool{true, false} {
+		g := newUnreplicatedGroup(t, testOptions)
+		h := g.nodes[0]
+		h.fillRandomly(slotKey(4), 100)
+		h.fillRandomly(slotKey(5), 3000)
+		h.fillRandomly(slotKey(6), 1100)
+		want := h.node.Space().Digest()
+		h.askForFile(2)
+		g.expect(0, "CLUSTER FLUSHSLOT 6", "")
+		for i := 0; h.take(0) != replyOK; i++ {
+			if i == 1000 {
+				t.Fatalf("stalled %t: the flush still waits", stalled)
+			}
+			if !stalled && i%20 == 0 {
+				h.step(&ClientDrained{Client: 2})
+			}
+			g.advance(2 * time.Millisecond)
+		}
+		var before slots.Set
+		before.Add(5)
+		if !h.node.exports.Needs(before) {
+			t.Errorf("stalled %t: the flush has waited for another slot", stalled)
+		}
+		for !h.closed[2] {
+			h.step(&ClientDrained{Client: 2})
+		}
+		if got := h.takeFile(2); got.Digest() != want {
+			t.Errorf("stalled %t: the file has %d keys, which differ from the snapshot", stalled, got.Len())
+		}
+	}
+}
+
 func TestStalledExportEndsBeforeTheContainerIsFull(t *testing.T) {
 	options := testOptions()
 	options.MemoryLimit = 3 << 20

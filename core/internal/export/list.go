@@ -64,8 +64,10 @@ type export struct {
 	snapshot *rdb.Snapshot
 	// delimiter is the random string that ends the file.
 	delimiter string
-	// departing are the slots that migrate away from the shard in the configuration state, and
-	// onReplica is set if the node is a replica in it.
+	// flushed are the slots for which a CLUSTER FLUSHSLOT waits.
+	flushed []slots.Slot
+	// departing are those, and the slots that migrate away from the shard in the configuration
+	// state. onReplica is set if the node is a replica in it. A nil state makes both outdated.
 	departing slots.Set
 	onReplica bool
 	state     *topology.State
@@ -195,8 +197,7 @@ func (l *List) Hold(c *clients.Client, p *clients.Request) bool {
 // A flush of a large slot or database waits until the exports have written all of it.
 func (l *List) needs(c *clients.Client, spec *command.Spec, args [][]byte) (needed bool) {
 	if slot, flushes := l.flushedSlot(c, spec, args); flushes {
-		return l.space.Count(slot) > l.at.Scale.Of(flushedAtOnce) &&
-			slices.ContainsFunc(l.list, func(e *export) bool { return !e.snapshot.Passed(slot) })
+		return l.space.Count(slot) > l.at.Scale.Of(flushedAtOnce) && l.awaitSlot(slot)
 	}
 	keys, _ := spec.KeyPositions(args)
 	for i := range keys.Count {
