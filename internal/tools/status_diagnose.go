@@ -99,6 +99,8 @@ func (f *findings) checkSlowMembers(shard []*surveyedNode) {
 			f.add(atRisk, member, "The disk of %s is slow: its writes wait for it %d%% of the time.", member, percent)
 		case member.field("ember_in_sync") == "0":
 			f.add(atRisk, member, "%s is slow, so %s keeps it out of the in-sync set. Check its disk and its CPU.", member, primary)
+		case primary.field("ember_replication_ack") == "async":
+			f.add(atRisk, member, "%s is slow: it lags behind %s %d%% of the time. Check its disk and its CPU.", member, primary, percent)
 		default:
 			f.add(atRisk, member, "%s is slow: the writes of %s wait for it %d%% of the time. Check its disk and its CPU.",
 				member, primary, percent)
