@@ -16,7 +16,7 @@ type evictionHost struct{ node *Node }
 func (h evictionHost) ExpireOne() bool {
 	due := h.node.expiry.mayExpireNow()
 	if due {
-		h.node.expire(h.node.at.Wall, 1)
+		h.node.expire(h.node.at.Wall, 1, false)
 	}
 	return due
 }

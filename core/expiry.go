@@ -71,7 +71,8 @@ func (e *activeExpiry) countTTLs(mutation *keyspace.Mutation) {
 
 // expiryCycle runs one cycle and schedules the next.
 func (n *Node) expiryCycle() {
-	removed := n.expire(n.at.Wall, max(n.at.Scale.Of(expiryBatch), n.expiry.cycleSize, n.expiry.newTTLs+n.expiry.newTTLs/2))
+	limit := max(n.at.Scale.Of(expiryBatch), n.expiry.cycleSize, n.expiry.newTTLs+n.expiry.newTTLs/2)
+	removed := n.expire(n.at.Wall, limit, true)
 	n.options.Marks.HitIf(removed == 0, marks.ExpiryEarly)
 	n.expiry.newTTLs = 0
 	n.expiry.interval = min(2*cmp.Or(n.expiry.interval, n.options.ExpiryInterval), n.options.ExpiryInterval)
@@ -85,10 +86,14 @@ func (n *Node) expiryCycle() {
 }
 
 // expire examines up to limit keys and fields that seem to have expired at a wall time, deletes
-// those that have, and returns how many it deleted.
-func (n *Node) expire(wall int64, limit int) (removed int) {
+// those that have, and returns how many it deleted. If mayWait is set it stops at a large value
+// that an export has yet to write, which the export would otherwise have to do in this step.
+func (n *Node) expire(wall int64, limit int, mayWait bool) (removed int) {
 	fields := 0
 	for mutation := range n.space.Expirations(wall, limit) {
+		if mayWait && n.exports.AwaitValue(mutation.Slot, mutation.Key) {
+			break
+		}
 		if mutation.Kind == keyspace.Remove {
 			fields += mutation.Elements()
 		} else {

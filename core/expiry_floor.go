@@ -45,7 +45,7 @@ func (e *activeExpiry) followFloor() {
 func (h migrationHost) ExpireHidden() (done bool) {
 	n := h.node
 	if n.space.MayHaveExpired(n.space.Floor()) {
-		n.expire(n.space.Floor(), n.space.Scale().Of(maxExpiryBatch))
+		n.expire(n.space.Floor(), n.space.Scale().Of(maxExpiryBatch), false)
 	}
 	return !n.space.MayHaveExpired(n.space.Floor())
 }

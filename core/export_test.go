@@ -245,6 +245,39 @@ func TestFlushSlotDoesNotWaitForAWholeExport(t *testing.T) {
 	}
 }
 
+func TestActiveExpiryLetsAnExportWriteALargeValueInSteps(t *testing.T) {
+	for _, expire := range []string{"PEXPIRE large 500", "HPEXPIRE large 500 FIELDS 1 7"} {
+		g := newUnreplicatedGroup(t, testOptions)
+		h := g.nodes[0]
+		value := make([]byte, 1000)
+		random.New(1).Fill(value)
+		for i := range 1500 {
+			h.send(0, request("HSET", "large", strconv.Itoa(i), string(value)))
+		}
+		h.send(0, expire+"\r\n")
+		want := h.node.Space().Digest()
+		h.askForFile(2)
+		for end := h.clock.Now + time.Second; h.node.Space().Expiring() > 0; {
+			if h.clock.Now > end {
+				t.Fatalf("%s: nothing has expired", expire)
+			}
+			before := h.node.exports.Memory()
+			h.clock.Now += time.Millisecond
+			h.clock.Wall++
+			h.step(&DeadlineReached{})
+			if written := h.node.exports.Memory() - before; written > 200_000 {
+				t.Fatalf("%s: one step has written %d bytes", expire, written)
+			}
+		}
+		for !h.closed[2] {
+			h.step(&ClientDrained{Client: 2})
+		}
+		if h.takeFile(2).Digest() != want {
+			t.Errorf("%s: the file differs from the snapshot", expire)
+		}
+	}
+}
+
 func TestStalledExportEndsBeforeTheContainerIsFull(t *testing.T) {
 	options := testOptions()
 	options.MemoryLimit = 3 << 20

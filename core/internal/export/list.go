@@ -202,9 +202,16 @@ func (l *List) needs(c *clients.Client, spec *command.Spec, args [][]byte) (need
 	keys, _ := spec.KeyPositions(args)
 	for i := range keys.Count {
 		key := args[keys.At(i)]
-		for _, e := range l.list {
-			needed = e.snapshot.ShouldWait(l.space.KeySlot(c.Session.Database, key), key) || needed
-		}
+		needed = l.AwaitValue(l.space.KeySlot(c.Session.Database, key), key) || needed
+	}
+	return needed
+}
+
+// AwaitValue reports whether an export has yet to write a large value under a key. If so, the
+// export writes it in the next steps, with or without its reader.
+func (l *List) AwaitValue(slot slots.Slot, key []byte) (needed bool) {
+	for _, e := range l.list {
+		needed = e.snapshot.ShouldWait(slot, key) || needed
 	}
 	return needed
 }
