@@ -25,7 +25,7 @@ import (
 // Each element of setup is SQL, such as a schema. It runs once, and each run begins with a copy of
 // the result. A kill or a crash of the host restarts the server, which keeps what has committed.
 //
-// The machine needs PostgreSQL 14 or later and a C compiler. SIM_POSTGRES names the directory of
+// The machine needs PostgreSQL 15 or later and a C compiler. SIM_POSTGRES names the directory of
 // initdb, if that is not in PATH or where Debian and Red Hat put it. docs/simulator/postgres.md
 // describes the faults and the limits.
 func Postgres(name string, setup ...string) Host {

@@ -15,8 +15,8 @@ import (
 // programsVariable names the directory of PostgreSQL's programs.
 const programsVariable = "SIM_POSTGRES"
 
-// oldestRelease is the first in which backends wake each other as the library expects.
-const oldestRelease = 14
+// oldestRelease is the first without a collector of statistics, which would run on real time.
+const oldestRelease = 15
 
 const advice = `Install PostgreSQL's server and a C compiler, for example:
 	Debian, Ubuntu:  apt-get install postgresql gcc
