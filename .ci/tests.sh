@@ -160,7 +160,7 @@ check_services() {
 
 # check_served runs the real server and its tools under sim/goroutines.
 check_served() {
-  run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/simulated
+  run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/servedtest
   run_tests -C integration -count=1 -timeout 10m -run '^TestSimulated' ./simulated
 }
 

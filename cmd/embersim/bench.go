@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 
 // benchCommand is `embersim bench`.
 type benchCommand struct {
-	simulator.Simulating
+	simcommand.Simulating
 	Loads   []string `arg:"" optional:"" help:"Workloads to measure (default: all)."`
 	Repeats int      `help:"Number of runs of each workload. The table shows the median and the fastest." default:"5"`
 	JSON    bool     `help:"Print one JSON object per workload instead of a table." name:"json"`
@@ -39,7 +39,7 @@ type benchResult struct {
 
 // Run executes the command. It alternates between the workloads, so that a slowdown of the machine
 // affects all of them equally.
-func (c *benchCommand) Run(s *simulator.Session) error {
+func (c *benchCommand) Run(s *simcommand.Session) error {
 	if c.Repeats < 1 {
 		return fmt.Errorf("--repeats must be at least 1")
 	}
@@ -112,7 +112,7 @@ func median[T cmp.Ordered](values []T) T {
 	return values[len(values)/2]
 }
 
-func (c *benchCommand) print(s *simulator.Session, loads []scenarios.Benchmark, results []benchResult) error {
+func (c *benchCommand) print(s *simcommand.Session, loads []scenarios.Benchmark, results []benchResult) error {
 	if c.JSON {
 		encoder := json.NewEncoder(s.Out)
 		for i := range results {

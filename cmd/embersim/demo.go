@@ -3,17 +3,17 @@ package main
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 )
 
 // demoCommand shows a bug being caught and shrunk.
 type demoCommand struct {
-	simulator.Simulating
+	simcommand.Simulating
 	Output string `help:"File to save the shrunk run to." short:"o" default:"demo.sim" placeholder:"FILE"`
 }
 
 // Run executes the command.
-func (c *demoCommand) Run(s *simulator.Session) error {
+func (c *demoCommand) Run(s *simcommand.Session) error {
 	fmt.Fprint(s.Out, "With replication-ack async, a primary replies before its replicas have a write, as in Redis.\n"+
 		"The simulator partitions such a shard and looks for a lost write.\n\n")
 	return s.Demonstrate(&settings{Scenario: "async-failover"}, c.Output)

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 )
 
 // childVariable makes the test binary act as embersim, so that diverge can execute it.
@@ -27,11 +27,12 @@ func TestDivergeFindsNoDifferenceBetweenProcesses(t *testing.T) {
 	path := savedFailure(t) // diverge must also accept a failing run
 	for _, args := range [][]string{{"diverge", "--seed", "3", "--duration", longtest.Pick("300ms", "2s")}, {"diverge", path}} {
 		code, out, errors := execute(args...)
-		if code != simulator.ExitOK || !strings.HasPrefix(out, "the runs are the same, in ") {
+		if code != simcommand.ExitOK || !strings.HasPrefix(out, "the runs are the same, in ") {
 			t.Errorf("%q: exit %d, %s\n%s", args, code, errors, out)
 		}
 	}
-	if code, _, errors := execute("diverge", "--seed", "3", "--nodes", "5000"); code != simulator.ExitUsage || !strings.Contains(errors, "from 1 to 1000") {
+	if code, _, errors := execute("diverge", "--seed", "3", "--nodes", "5000"); code != simcommand.ExitUsage ||
+		!strings.Contains(errors, "from 1 to 1000") {
 		t.Errorf("invalid settings: exit %d, %s", code, errors)
 	}
 }
@@ -58,18 +59,18 @@ func tracesOf(t *testing.T, old, edited string) (first, second string) {
 func TestDivergeShowsFirstDifference(t *testing.T) {
 	first, second := tracesOf(t, "seed 3", "seed 4")
 	code, out, _ := execute("diverge", first, second)
-	if code != simulator.ExitNondeterministic || !strings.Contains(out, "the runs differ after ") || strings.Count(out, "\n") > 20 {
+	if code != simcommand.ExitNondeterministic || !strings.Contains(out, "the runs differ after ") || strings.Count(out, "\n") > 20 {
 		t.Errorf("exit %d\n%s", code, out)
 	}
 	code, out, _ = execute("diverge", first, first)
-	if code != simulator.ExitOK || !strings.HasPrefix(out, "the runs are the same") {
+	if code != simcommand.ExitOK || !strings.HasPrefix(out, "the runs are the same") {
 		t.Errorf("exit %d\n%s", code, out)
 	}
 }
 
 func TestDivergeNeedsTwoRuns(t *testing.T) {
 	for _, args := range [][]string{{"diverge"}, {"diverge", "--seed", "1", "--scenario", "odd"}, {"diverge", "a", "b", "c"}} {
-		if code, _, errors := execute(args...); code != simulator.ExitUsage || errors == "" {
+		if code, _, errors := execute(args...); code != simcommand.ExitUsage || errors == "" {
 			t.Errorf("%q: exit %d, %s", args, code, errors)
 		}
 	}

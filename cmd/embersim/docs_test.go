@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 )
 
 // With -rewrite the test updates the manual instead of comparing it. That is needed after most
@@ -64,7 +64,7 @@ func checkSamples(t *testing.T, path string, samples []shown) {
 			continue
 		}
 		code, printed, errors := execute(strings.Fields(sample.command)...)
-		if code != simulator.ExitOK {
+		if code != simcommand.ExitOK {
 			t.Fatalf("%s: exit %d, %s", sample.command, code, errors)
 		}
 		if sample.omitted != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 
@@ -22,7 +22,7 @@ func execute(args ...string) (code int, out, errors string) {
 
 func TestRunPrintsResultAndReproduceLine(t *testing.T) {
 	code, out, errors := execute("run", "--seed", "7", "--scenario", "steady", "--nodes", "3", "--duration", "2s")
-	if code != simulator.ExitOK || errors != "" {
+	if code != simcommand.ExitOK || errors != "" {
 		t.Fatalf("exit %d, stderr %q", code, errors)
 	}
 	for _, words := range []string{
@@ -114,10 +114,11 @@ func TestTraceIsWritten(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "trace")
 	code, _, errors := execute("run", "--seed", "1", "--scenario", "steady", "--duration", "1s", "--trace", path, "--check")
 	trace, err := os.ReadFile(path)
-	if code != simulator.ExitOK || err != nil || bytes.Count(trace, []byte("\n")) < 100 {
+	if code != simcommand.ExitOK || err != nil || bytes.Count(trace, []byte("\n")) < 100 {
 		t.Errorf("exit %d, %s, %v, trace of %d bytes", code, errors, err, len(trace))
 	}
-	if code, _, errors := execute("run", "--trace", filepath.Join(path, "x")); code != simulator.ExitUsage || strings.Count(errors, "\n") != 1 {
+	if code, _, errors := execute("run", "--trace", filepath.Join(path, "x")); code != simcommand.ExitUsage ||
+		strings.Count(errors, "\n") != 1 {
 		t.Errorf("a trace that cannot be written: exit %d, %q", code, errors)
 	}
 }
@@ -128,7 +129,7 @@ func TestUsageErrors(t *testing.T) {
 		{"run", "--duration", "-1s"}, {"sweep"}, {"sweep", "--seeds", "5..1"}, {"sweep", "--seeds", "a"}, {"sweep", "--seeds", "1", "--scenario", "none"},
 	} {
 		code, out, errors := execute(args...)
-		if code != simulator.ExitUsage || !strings.HasPrefix(errors, "embersim: ") || out != "" {
+		if code != simcommand.ExitUsage || !strings.HasPrefix(errors, "embersim: ") || out != "" {
 			t.Errorf("%v: exit %d, stdout %q, stderr %q", args, code, out, errors)
 		}
 	}
@@ -150,12 +151,12 @@ func TestMistakesGetAdvice(t *testing.T) {
 }
 
 func TestHelpAndList(t *testing.T) {
-	if code, out, _ := execute("--help"); code != simulator.ExitOK || !strings.Contains(out, "sweep") {
+	if code, out, _ := execute("--help"); code != simcommand.ExitOK || !strings.Contains(out, "sweep") {
 		t.Errorf("help: exit %d, %q", code, out)
 	}
 	code, out, _ := execute("list")
 	for _, scenario := range scenarios.All() {
-		if !strings.Contains(out, scenario.Name+" ") || code != simulator.ExitOK {
+		if !strings.Contains(out, scenario.Name+" ") || code != simcommand.ExitOK {
 			t.Errorf("exit %d, the list lacks %s", code, scenario.Name)
 		}
 	}
@@ -163,7 +164,8 @@ func TestHelpAndList(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	for _, word := range []string{"--version", "-v", "version"} {
-		if code, out, errors := execute(word); code != simulator.ExitOK || errors != "" || !strings.HasPrefix(out, "embersim "+core.Version+" go") {
+		if code, out, errors := execute(word); code != simcommand.ExitOK || errors != "" ||
+			!strings.HasPrefix(out, "embersim "+core.Version+" go") {
 			t.Errorf("%s: exit %d, %q, stderr %q", word, code, out, errors)
 		}
 	}
@@ -171,7 +173,7 @@ func TestVersion(t *testing.T) {
 
 func TestSweepPrintsTotals(t *testing.T) {
 	code, out, _ := execute("sweep", "--seeds", "3..6", "--duration", "1s", "--jobs", "2")
-	if code != simulator.ExitOK || !strings.Contains(out, "swarm: 4 runs: 4 ok; ") {
+	if code != simcommand.ExitOK || !strings.Contains(out, "swarm: 4 runs: 4 ok; ") {
 		t.Errorf("exit %d, %q", code, out)
 	}
 }
@@ -179,7 +181,7 @@ func TestSweepPrintsTotals(t *testing.T) {
 func TestFaultsFlag(t *testing.T) {
 	code, out, errors := execute("run", "--seed", "7", "--duration", "10s", "--faults", "delay=off,clog=on", "--faults", "reset=100ms")
 	faults := line(out, "faults")
-	if code != simulator.ExitOK || strings.Contains(faults, "delay") || !strings.Contains(faults, "reset") {
+	if code != simcommand.ExitOK || strings.Contains(faults, "delay") || !strings.Contains(faults, "reset") {
 		t.Errorf("exit %d, %s, %q", code, errors, faults)
 	}
 	if want := "--faults delay=off --faults clog=on --faults reset=100ms\n"; !strings.HasSuffix(line(out, "reproduce"), want) {
@@ -189,7 +191,7 @@ func TestFaultsFlag(t *testing.T) {
 		t.Errorf("got %q", line(out, "faults"))
 	}
 	for _, args := range [][]string{{"--faults", "rain=on"}, {"--faults", "wipe=on"}, {"--faults", "pause=on", "--scenario", "pause"}} {
-		if code, _, errors := execute(append([]string{"run", "--seed", "1"}, args...)...); code != simulator.ExitUsage || errors == "" {
+		if code, _, errors := execute(append([]string{"run", "--seed", "1"}, args...)...); code != simcommand.ExitUsage || errors == "" {
 			t.Errorf("%q: exit %d, %s", args, code, errors)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/scenarios"
@@ -13,36 +13,36 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// protocol implements simulator.Protocol for Ember.
+// protocol implements simcommand.Protocol for Ember.
 type protocol struct{}
 
-// Scenarios implements simulator.Protocol.
-func (protocol) Scenarios() []simulator.Scenario {
-	var all []simulator.Scenario
+// Scenarios implements simcommand.Protocol.
+func (protocol) Scenarios() []simcommand.Scenario {
+	var all []simcommand.Scenario
 	for _, scenario := range scenarios.All() {
 		all = append(all, (&settings{}).applyTo(scenario))
 	}
 	return all
 }
 
-// Settings implements simulator.Protocol.
-func (protocol) Settings() simulator.Settings { return &settings{} }
+// Settings implements simcommand.Protocol.
+func (protocol) Settings() simcommand.Settings { return &settings{} }
 
-// Replay implements simulator.Protocol.
-func (protocol) Replay(script sim.Script, watch simulator.Watch) (*simulator.Outcome, error) {
+// Replay implements simcommand.Protocol.
+func (protocol) Replay(script sim.Script, watch simcommand.Watch) (*simcommand.Outcome, error) {
 	return convertOutcome(scenarios.Replay(script, watchOf(watch)))
 }
 
-// Shrink implements simulator.Protocol.
+// Shrink implements simcommand.Protocol.
 func (protocol) Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	return cluster.Shrink(script, options)
 }
 
 // applyTo returns a scenario with these settings applied.
-func (s *settings) applyTo(scenario scenarios.Scenario) simulator.Scenario {
-	applied := simulator.Scenario{
+func (s *settings) applyTo(scenario scenarios.Scenario) simcommand.Scenario {
+	applied := simcommand.Scenario{
 		Name: scenario.Name, Summary: scenario.Summary,
-		Run: func(seed uint64, watch simulator.Watch) (*simulator.Outcome, error) {
+		Run: func(seed uint64, watch simcommand.Watch) (*simcommand.Outcome, error) {
 			options := s.options(seed)
 			options.Watch = watchOf(watch)
 			return convertOutcome(scenario.Run(options))
@@ -76,7 +76,7 @@ func markNames(list []marks.Mark) []string {
 	return names
 }
 
-func watchOf(w simulator.Watch) cluster.Watch {
+func watchOf(w simcommand.Watch) cluster.Watch {
 	return cluster.Watch{Trace: w.Trace, Observe: w.Observe, Journal: w.Journal, Until: w.Until, Progress: w.Progress}
 }
 
@@ -88,20 +88,20 @@ type markedOutcome struct {
 	Checks   map[string]sweep.Cases `json:"checks,omitempty"`
 }
 
-// convertOutcome converts the result of a scenario for package simulator.
-func convertOutcome(o *scenarios.Outcome, err error) (*simulator.Outcome, error) {
+// convertOutcome converts the result of a scenario for package simcommand.
+func convertOutcome(o *scenarios.Outcome, err error) (*simcommand.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	outcome := &simulator.Outcome{
+	outcome := &simcommand.Outcome{
 		Report: &o.Report, Object: o, Line: markedOutcome{Outcome: o, Marks: o.Marks}, Marks: o.Marks, Setting: o.Setting, Findings: o.Findings,
 	}
 	if o.Result != nil { // a scenario with clients
 		outcome.Features = o.Result.Features()
 		outcome.Checks = cases(&o.Result.Audit)
 		outcome.Line = markedOutcome{o, o.Marks, outcome.Features, outcome.Checks}
-		outcome.Counts = func() []simulator.Count { return counts(o.Result) }
-		outcome.Details = func() []simulator.Count { return checkCounts(&o.Result.Audit) }
+		outcome.Counts = func() []simcommand.Count { return counts(o.Result) }
+		outcome.Details = func() []simcommand.Count { return checkCounts(&o.Result.Audit) }
 		outcome.Passed = passed(o.Result)
 		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Timeline, o.Result.Cluster.Dump
 	}
@@ -116,7 +116,7 @@ type size struct {
 	Clients    int `json:"clients"`
 }
 
-// Size implements simulator.Protocol.
+// Size implements simcommand.Protocol.
 func (protocol) Size(script *sim.Script) any {
 	s := size{Faults: len(script.Plan.Faults), Operations: len(script.Plan.Inputs)}
 	for _, host := range script.Hosts {

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 )
 
 func TestReplayMatchesSavedRun(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.sim")
 	_, run, _ := execute("run", "--seed", "11", "--duration", "3s", "--save", path)
 	code, replay, errors := execute("replay", path, "--check")
-	if code != simulator.ExitOK || errors != "" {
+	if code != simcommand.ExitOK || errors != "" {
 		t.Fatalf("exit %d, %s", code, errors)
 	}
 	for _, name := range []string{"seed", "setting", "faults", "operations", "redirects", "events", "verdict"} {
@@ -27,10 +27,10 @@ func TestReplayUntilAndDump(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.sim")
 	execute("run", "--seed", "11", "--duration", "3s", "--save", path)
 	code, out, errors := execute("replay", path, "--until", "500", "--dump", "node-1")
-	if code != simulator.ExitOK || !strings.HasPrefix(out, "node-1 at ") || !strings.Contains(out, "stopped after event 500") {
+	if code != simcommand.ExitOK || !strings.HasPrefix(out, "node-1 at ") || !strings.Contains(out, "stopped after event 500") {
 		t.Errorf("exit %d, %s\n%s", code, errors, out)
 	}
-	if code, _, _ := execute("replay", path, "--dump", "node-99"); code != simulator.ExitUsage {
+	if code, _, _ := execute("replay", path, "--dump", "node-99"); code != simcommand.ExitUsage {
 		t.Errorf("unknown node: exit %d", code)
 	}
 }
@@ -51,17 +51,19 @@ func TestReplayRejectsIncompatibleFiles(t *testing.T) {
 		if err := os.WriteFile(path, []byte(strings.Replace(string(saved), old, changed, 1)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if code, _, errors := execute("replay", path); code != simulator.ExitUsage || !strings.Contains(errors, words) || !strings.Contains(errors, path) {
+		if code, _, errors := execute("replay", path); code != simcommand.ExitUsage || !strings.Contains(errors, words) ||
+			!strings.Contains(errors, path) {
 			t.Errorf("%s: exit %d, %s", edit, code, errors)
 		}
 	}
 	if err := os.WriteFile(path, []byte(strings.Replace(string(saved), "version ", "version 0.0.", 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errors := execute("replay", path); code != simulator.ExitOK || !strings.Contains(errors, "the run may differ") {
+	if code, _, errors := execute("replay", path); code != simcommand.ExitOK || !strings.Contains(errors, "the run may differ") {
 		t.Errorf("another version: exit %d, %s", code, errors)
 	}
-	if code, _, errors := execute("run", "--scenario", "detection", "--save", path); code != simulator.ExitUsage || !strings.Contains(errors, "many runs") {
+	if code, _, errors := execute("run", "--scenario", "detection", "--save", path); code != simcommand.ExitUsage ||
+		!strings.Contains(errors, "many runs") {
 		t.Errorf("a scenario of many runs: exit %d, %s", code, errors)
 	}
 }

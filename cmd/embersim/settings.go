@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
@@ -19,7 +19,7 @@ type settings struct {
 	Faults   []sim.FaultSwitch `help:"Turn kinds of faults off or on, or set their mean interval, such as crash=off,loss=on,reset=2s. The seed decides the other kinds." placeholder:"KIND=..."`
 }
 
-// Arguments implements simulator.Settings.
+// Arguments implements simcommand.Settings.
 func (s *settings) Arguments() []string {
 	var args []string
 	if s.Scenario != "swarm" {
@@ -37,24 +37,24 @@ func (s *settings) Arguments() []string {
 	return args
 }
 
-// Switches implements simulator.Switchable.
+// Switches implements simcommand.Switchable.
 func (s *settings) Switches() []sim.FaultSwitch { return s.Faults }
 
-// Switched implements simulator.Switchable.
-func (s *settings) Switched(faults []sim.FaultSwitch) simulator.Settings {
+// Switched implements simcommand.Switchable.
+func (s *settings) Switched(faults []sim.FaultSwitch) simcommand.Settings {
 	more := *s
 	more.Faults = slices.Concat(s.Faults, faults)
 	return &more
 }
 
-// Resolve implements simulator.Settings.
-func (s *settings) Resolve() (simulator.Scenario, error) {
+// Resolve implements simcommand.Settings.
+func (s *settings) Resolve() (simcommand.Scenario, error) {
 	if s.Nodes < 0 || s.Duration < 0 {
-		return simulator.Scenario{}, fmt.Errorf("--nodes and --duration cannot be negative")
+		return simcommand.Scenario{}, fmt.Errorf("--nodes and --duration cannot be negative")
 	}
 	scenario, err := scenarios.Find(s.Scenario)
 	if err != nil {
-		return simulator.Scenario{}, err
+		return simcommand.Scenario{}, err
 	}
 	return s.applyTo(scenario), nil
 }

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -36,7 +36,7 @@ func savedFailure(t *testing.T) string {
 func TestShrinkSavesMinimalRun(t *testing.T) {
 	path, output := savedFailure(t), filepath.Join(t.TempDir(), "small.sim")
 	code, out, errors := execute("shrink", path, "-o", output, "--jobs", "2")
-	if code != simulator.ExitOK || errors != "" {
+	if code != simcommand.ExitOK || errors != "" {
 		t.Fatalf("exit %d, %s", code, errors)
 	}
 	for _, words := range []string{"crash hosts=", "violation: ", "to 1 fault, ", "1 node, 1 client by ", "nothing more can be removed"} {
@@ -44,7 +44,7 @@ func TestShrinkSavesMinimalRun(t *testing.T) {
 			t.Errorf("the output lacks %q:\n%s", words, out)
 		}
 	}
-	if code, replay, _ := execute("replay", output); code != simulator.ExitViolation {
+	if code, replay, _ := execute("replay", output); code != simcommand.ExitViolation {
 		t.Errorf("the smaller run: exit %d\n%s", code, replay)
 	}
 	if story := pageMeta(t, output).Story; !strings.Contains(story, "crash hosts=") {
@@ -64,7 +64,7 @@ func TestShrinkUsageErrors(t *testing.T) {
 		`there is no scenario "odd"`: {"--seed", "1", "--scenario", "odd"},
 	} {
 		code, _, errors := execute(append([]string{"shrink", "-o", output}, args...)...)
-		if code != simulator.ExitUsage || !strings.Contains(errors, words) {
+		if code != simcommand.ExitUsage || !strings.Contains(errors, words) {
 			t.Errorf("%q: exit %d, %s", args, code, errors)
 		}
 	}

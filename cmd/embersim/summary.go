@@ -5,16 +5,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // counts returns the statistics of a run. What the run may lose comes before what it has lost.
-func counts(r *cluster.Result) []simulator.Count {
+func counts(r *cluster.Result) []simcommand.Count {
 	ops, audit := r.Operations, &r.Audit
-	return []simulator.Count{
+	return []simcommand.Count{
 		{Name: "cluster", Text: fmt.Sprintf("%s, %s moved in %s",
 			plural(r.Changes.Failovers, "failover"), plural(r.Changes.SlotsMoved, "slot"), plural(r.Changes.Migrations, "migration"))},
 		{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d without a reply", ops.OK, ops.Failed, ops.Unknown)},
@@ -52,19 +52,19 @@ func excusesHistory(audit *cluster.Audit) bool {
 }
 
 // checkCounts returns how many cases each check has excused and judged.
-func checkCounts(audit *cluster.Audit) []simulator.Count {
-	var lines []simulator.Count
+func checkCounts(audit *cluster.Audit) []simcommand.Count {
+	var lines []simcommand.Count
 	var judged []string
 	for _, check := range audit.Checks {
 		if excused := check.Excused.Total(); excused == 0 {
 			judged = append(judged, fmt.Sprint(check.Check, " ", check.Judged))
 		} else {
 			text := fmt.Sprintf("%s: %d of %d%s", check.Check, excused, excused+check.Judged, reasons(check.Excused))
-			lines = append(lines, simulator.Count{Name: "excused", Text: text})
+			lines = append(lines, simcommand.Count{Name: "excused", Text: text})
 		}
 	}
 	for some := range slices.Chunk(judged, 4) {
-		lines = append(lines, simulator.Count{Name: "all judged", Text: strings.Join(some, ", ")})
+		lines = append(lines, simcommand.Count{Name: "all judged", Text: strings.Join(some, ", ")})
 	}
 	return lines
 }
@@ -77,8 +77,8 @@ var allowedLosses = map[string]string{
 	"replication-ack async": "a failover may lose the latest writes",
 }
 
-// promise says which acknowledged writes a run may lose. Audit.Outside has only the first reason, so
-// it adds asynchronous replication, which is the likeliest to cause a loss.
+// promise says which acknowledged writes a run may lose. Audit.Outside has only the first reason,
+// so it adds asynchronous replication, which is the likeliest to cause a loss.
 func promise(r *cluster.Result) string {
 	const async = "replication-ack async"
 	config, reason := &r.Cluster.Config, r.Audit.Outside

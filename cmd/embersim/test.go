@@ -3,7 +3,7 @@
 package main
 
 import (
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/goroutines/gotest"
 )
 
@@ -18,7 +18,7 @@ type testCommand struct {
 }
 
 // Run executes the command.
-func (c *testCommand) Run(s *simulator.Session) error {
+func (c *testCommand) Run(s *simcommand.Session) error {
 	s.SetExit(gotest.Main(c.Args, s.Out, s.Err, s.HasTerminal()))
 	return nil
 }

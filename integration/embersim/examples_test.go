@@ -12,7 +12,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 )
 
 // process is one process of a sharded sweep, as its scheduler starts it.
@@ -178,7 +178,7 @@ func TestSweepExamplesCoverAllSeeds(t *testing.T) {
 					t.Setenv(variable, value)
 				}
 				code, out, errors := execute(s.arguments(t, fmt.Sprintf("1..%d", seeds))...)
-				if code != simulator.ExitOK || !strings.Contains(errors, fmt.Sprintf("this is shard %d/%d of a ", i+1, len(starts))) {
+				if code != simcommand.ExitOK || !strings.Contains(errors, fmt.Sprintf("this is shard %d/%d of a ", i+1, len(starts))) {
 					t.Fatalf("process %d: exit %d, %s", i, code, errors)
 				}
 				file := filepath.Join(directory, strconv.Itoa(i))
@@ -188,10 +188,10 @@ func TestSweepExamplesCoverAllSeeds(t *testing.T) {
 				report = append(report, file)
 			}
 			code, out, errors := execute(report...)
-			if code != simulator.ExitOK || !strings.HasPrefix(out, fmt.Sprintf("swarm: %d runs: %d ok; ", seeds, seeds)) {
+			if code != simcommand.ExitOK || !strings.HasPrefix(out, fmt.Sprintf("swarm: %d runs: %d ok; ", seeds, seeds)) {
 				t.Errorf("report: exit %d, %s%s", code, out, errors)
 			}
-			if code, out, _ := execute(report[:len(report)-1]...); code != simulator.ExitUnknown || !strings.Contains(out, "FAILED, ") {
+			if code, out, _ := execute(report[:len(report)-1]...); code != simcommand.ExitUnknown || !strings.Contains(out, "FAILED, ") {
 				t.Errorf("report of all but one: exit %d, %s", code, out)
 			}
 		})

@@ -213,10 +213,10 @@ var dependencies = []row{
 	{packages: "internal/textfile"},
 
 	// The simulator's command line. It uses neither the real storage nor the real transport.
-	{packages: "internal/simulator", ours: []string{
+	{packages: "internal/simcommand", ours: []string{
 		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view", "internal/textfile", "internal/version"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
-	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/simulator", "internal/spelling"}},
+	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/simcommand", "internal/spelling"}},
 
 	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},
@@ -270,7 +270,7 @@ var dependencies = []row{
 	// Commands and tools.
 	{packages: "cmd/embersim", ours: []string{
 		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",
-		"internal/simulator", "linearizability"}},
+		"internal/simcommand", "linearizability"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
@@ -285,8 +285,8 @@ var dependencies = []row{
 	{packages: "internal/api"},
 	{packages: "internal/gaps", ours: []string{"sim/sweep"}},
 	{packages: "internal/longtest"},
-	{packages: "internal/portable"},  // tests
-	{packages: "internal/simulated"}, // tests
+	{packages: "internal/portable"},   // tests
+	{packages: "internal/servedtest"}, // tests
 }
 
 // component returns what a component of core.Node may import: the packages on which core is built,
@@ -326,7 +326,7 @@ var framework = []string{
 	"core/random", "linearizability/checker", "process", "storage/**", "transport/**",
 	"sim", "sim/goroutines/**", "sim/history", "sim/internal/harness", "sim/live", "sim/message", "sim/parallel", "sim/program",
 	"sim/shrink", "sim/simtest", "sim/sweep", "sim/view",
-	"internal/freeport", "internal/longtest", "internal/simulator", "internal/spelling", "internal/testcert", "internal/textfile",
+	"internal/freeport", "internal/longtest", "internal/simcommand", "internal/spelling", "internal/testcert", "internal/textfile",
 	"internal/version",
 }
 

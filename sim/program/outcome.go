@@ -3,29 +3,29 @@ package program
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
 // run runs a script.
-func run(scenario *Scenario, script sim.Script, watch simulator.Watch) (*simulator.Outcome, error) {
+func run(scenario *Scenario, script sim.Script, watch simcommand.Watch) (*simcommand.Outcome, error) {
 	world, err := scenario.Perform(sim.Config{Trace: watch.Trace, Observe: watch.Observe, Journal: watch.Journal, Until: watch.Until}, script)
 	if err != nil {
 		return nil, err
 	}
 	report := world.Report(script.Scenario)
-	return &simulator.Outcome{
+	return &simcommand.Outcome{
 		Report: &report, Object: &report, Line: &report, Marks: report.Marks, Setting: describe(world, &script),
 		Meta:     func() (view.Meta, error) { return view.NewMeta(world) },
-		Counts:   func() []simulator.Count { return count(view.Requests(world)) },
+		Counts:   func() []simcommand.Count { return count(view.Requests(world)) },
 		Timeline: func() string { return view.Timeline(world, &script) },
 		Dump:     func(host string) (string, error) { return dump(world, host) },
 	}, nil
 }
 
 // count counts operations by outcome.
-func count(requests []view.Request) []simulator.Count {
+func count(requests []view.Request) []simcommand.Count {
 	if len(requests) == 0 {
 		return nil
 	}
@@ -33,7 +33,7 @@ func count(requests []view.Request) []simulator.Count {
 	for _, r := range requests {
 		by[r.Outcome]++
 	}
-	return []simulator.Count{{
+	return []simcommand.Count{{
 		Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d unknown", by[view.Answered], by[view.Refused], by[view.Unknown]+by[view.Pending]),
 	}}
 }
@@ -54,7 +54,7 @@ type size struct {
 	Hosts      int `json:"hosts,omitempty"` // 0 if the scenario's hosts are fixed
 }
 
-// Size implements simulator.Protocol.
+// Size implements simcommand.Protocol.
 func (protocol) Size(script *sim.Script) any {
 	return size{len(script.Plan.Faults), len(script.Plan.Inputs), len(script.Hosts)}
 }

@@ -3,7 +3,7 @@ package program
 import (
 	"cmp"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -45,11 +45,11 @@ func Main(name, version string, scenarios ...Scenario) {
 // Main runs the command in os.Args and exits.
 func (p *Program) Main() { p.simulator().Main() }
 
-func (p *Program) simulator() *simulator.Simulator {
+func (p *Program) simulator() *simcommand.Simulator {
 	if len(p.Scenarios) == 0 {
 		panic("program: " + p.Name + " has no scenario")
 	}
-	return &simulator.Simulator{
+	return &simcommand.Simulator{
 		Name: p.Name, Description: cmp.Or(p.Description, "Deterministic simulation of "+p.Name+". The same seed always gives the same run."),
 		Subject: p.Name, Version: p.Version, Marked: "protocol", Host: "host", Commands: p.Commands, Protocol: protocol{p},
 	}

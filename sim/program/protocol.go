@@ -4,29 +4,29 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// protocol adapts a Program to simulator.Protocol.
+// protocol adapts a Program to simcommand.Protocol.
 type protocol struct{ program *Program }
 
-// Scenarios implements simulator.Protocol.
-func (p protocol) Scenarios() []simulator.Scenario {
-	var all []simulator.Scenario
+// Scenarios implements simcommand.Protocol.
+func (p protocol) Scenarios() []simcommand.Scenario {
+	var all []simcommand.Scenario
 	for i := range p.program.Scenarios {
 		all = append(all, (&settings{program: p.program}).applyTo(&p.program.Scenarios[i]))
 	}
 	return all
 }
 
-// Settings implements simulator.Protocol.
-func (p protocol) Settings() simulator.Settings { return &settings{program: p.program} }
+// Settings implements simcommand.Protocol.
+func (p protocol) Settings() simcommand.Settings { return &settings{program: p.program} }
 
-// Replay implements simulator.Protocol.
-func (p protocol) Replay(script sim.Script, watch simulator.Watch) (*simulator.Outcome, error) {
+// Replay implements simcommand.Protocol.
+func (p protocol) Replay(script sim.Script, watch simcommand.Watch) (*simcommand.Outcome, error) {
 	scenario, err := p.program.scenarioOf(&script)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (p protocol) Replay(script sim.Script, watch simulator.Watch) (*simulator.O
 	return run(scenario, script, watch)
 }
 
-// Shrink implements simulator.Protocol.
+// Shrink implements simcommand.Protocol.
 func (p protocol) Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	scenario, err := p.program.scenarioOf(&script)
 	if err != nil {
@@ -77,7 +77,7 @@ type settings struct {
 	program  *Program
 }
 
-// Arguments implements simulator.Settings.
+// Arguments implements simcommand.Settings.
 func (s *settings) Arguments() []string {
 	var args []string
 	if s.Scenario != s.program.Scenarios[0].Name {
@@ -89,34 +89,34 @@ func (s *settings) Arguments() []string {
 	return args
 }
 
-// Switches implements simulator.Switchable.
+// Switches implements simcommand.Switchable.
 func (s *settings) Switches() []sim.FaultSwitch { return s.Faults }
 
-// Switched implements simulator.Switchable.
-func (s *settings) Switched(faults []sim.FaultSwitch) simulator.Settings {
+// Switched implements simcommand.Switchable.
+func (s *settings) Switched(faults []sim.FaultSwitch) simcommand.Settings {
 	more := *s
 	more.Faults = slices.Concat(s.Faults, faults)
 	return &more
 }
 
-// Resolve implements simulator.Settings.
-func (s *settings) Resolve() (simulator.Scenario, error) {
+// Resolve implements simcommand.Settings.
+func (s *settings) Resolve() (simcommand.Scenario, error) {
 	scenario, err := s.program.find(s.Scenario)
 	if err != nil {
-		return simulator.Scenario{}, err
+		return simcommand.Scenario{}, err
 	}
 	return s.applyTo(scenario), nil
 }
 
-func (s *settings) applyTo(scenario *Scenario) simulator.Scenario {
+func (s *settings) applyTo(scenario *Scenario) simcommand.Scenario {
 	draw := func(seed uint64) (sim.Script, error) {
 		script, err := scenario.draw(seed, s.Faults)
 		script.Program, script.Version, script.Scenario, script.Seed = s.program.Name, s.program.Version, scenario.Name, seed
 		return script, err
 	}
-	return simulator.Scenario{
+	return simcommand.Scenario{
 		Name: scenario.Name, Summary: scenario.Summary, Draw: draw, Marks: scenario.Marks, Reachable: scenario.Marks, Meanings: scenario.Meanings,
-		Run: func(seed uint64, watch simulator.Watch) (*simulator.Outcome, error) {
+		Run: func(seed uint64, watch simcommand.Watch) (*simcommand.Outcome, error) {
 			script, err := draw(seed)
 			if err != nil {
 				return nil, err

@@ -1,0 +1,104 @@
+package simcommand
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/ember-cluster/ember/sim"
+)
+
+// arguments returns the command line of a run.
+func arguments(settings Settings, seed uint64) []string {
+	return append([]string{"run", "--seed", strconv.FormatUint(seed, 10)}, settings.Arguments()...)
+}
+
+// reproduce returns the command line that reproduces a run.
+func (s *Session) reproduce(settings Settings, seed uint64) string {
+	return s.invocation() + " " + strings.Join(arguments(settings, seed), " ")
+}
+
+// seedPlaceholder stands for the seed in the result of reproduceAny.
+const seedPlaceholder = "SEED"
+
+// reproduceAny is like reproduce, with a placeholder for the seed.
+func (s *Session) reproduceAny(settings Settings) string {
+	return strings.Replace(s.reproduce(settings, 0), "--seed 0", "--seed "+seedPlaceholder, 1)
+}
+
+// runCommand runs one seed.
+type runCommand struct {
+	Simulating
+	Seed     *uint64  `help:"Seed to run (default: random)."`
+	Settings Settings `embed:""`
+	runOptions
+	Save string `help:"Save the run's settings, faults and inputs to this file, for replay." placeholder:"FILE"`
+}
+
+// Run executes the command.
+func (c *runCommand) Run(s *Session) error {
+	scenario, err := c.Settings.Resolve()
+	if err != nil {
+		return err
+	}
+	if c.Seed == nil {
+		seed := pickSeed()
+		c.Seed = &seed
+	}
+	if c.Save != "" {
+		if err := c.save(&scenario); err != nil {
+			return err
+		}
+	}
+	outcome, err := c.execute(s, func(watch Watch) (*Outcome, error) { return scenario.Run(*c.Seed, watch) })
+	if err != nil {
+		return err
+	}
+	if outcome.Absent, err = explainAbsentFaults(c.Settings, *c.Seed, outcome.Report); err != nil {
+		return err
+	}
+	if err := c.report(s, outcome, scenario.Summary, s.reproduce(c.Settings, *c.Seed)); err != nil || c.JSON || scenario.Draw == nil {
+		return err
+	}
+	c.suggest(s, outcome.Verdict)
+	return nil
+}
+
+// suggest prints the commands to try next.
+func (c *runCommand) suggest(s *Session, verdict sim.Verdict) {
+	flags := strings.Join(arguments(c.Settings, *c.Seed)[1:], " ")
+	next := []Suggestion{{"view " + flags, "write this run as a web page"}}
+	if verdict == sim.OK {
+		next = append(next, s.simulator.Next...)
+	} else {
+		next = append(next, Suggestion{"shrink " + flags + " -o small.sim", "remove all that the failure does not need"})
+	}
+	table, label := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', 0), "next"
+	for _, step := range next {
+		fmt.Fprintf(table, "%-12s%s %s\t# %s\n", label, s.invocation(), step.Command, step.Purpose)
+		label = ""
+	}
+	_ = table.Flush() // like the other output
+}
+
+// save writes the script of the run.
+func (c *runCommand) save(scenario *Scenario) error {
+	script, err := scenario.script(*c.Seed)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(c.Save, []byte(script.String()), 0o644)
+}
+
+// pickSeed returns a random seed of at most nine digits, so that it is easy to copy.
+func pickSeed() uint64 {
+	var bytes [8]byte
+	if _, err := rand.Read(bytes[:]); err != nil {
+		panic(err) // documented never to happen
+	}
+	return binary.LittleEndian.Uint64(bytes[:]) % 1_000_000_000
+}

@@ -1,0 +1,170 @@
+package simcommand
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+)
+
+// runOptions are the flags that control how a run is checked, traced and printed.
+type runOptions struct {
+	Check   bool   `help:"Run twice and compare the runs event by event."`
+	Trace   string `help:"Write a line per event to this file, or to standard output if FILE is -." placeholder:"FILE"`
+	Hashes  bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
+	JSON    bool   `help:"Print one JSON object instead of text." name:"json"`
+	Verbose bool   `help:"Also print how many cases each check has judged or excused, if the checks count them."`
+}
+
+// runFunc executes a run. Every call executes the same run.
+type runFunc func(watch Watch) (*Outcome, error)
+
+// execute executes a run with a trace and a progress bar. With --check it executes it twice.
+func (o *runOptions) execute(s *Session, run runFunc) (outcome *Outcome, err error) {
+	if o.Trace == "-" && o.JSON {
+		return nil, errors.New("--trace - and --json both need standard output: write the trace to a file")
+	}
+	trace, closeTrace, err := openTrace(o.Trace, s.Out)
+	if err != nil {
+		return nil, err
+	}
+	var bar Bar
+	if o.Trace != "-" { // on a terminal, the bar would overwrite lines of the trace
+		bar = s.NewBar("running", 0)
+	}
+	watch := o.watch(trace)
+	watch.Progress = func(virtual time.Duration) { bar.Describe(fmt.Sprintf("virtual time %v", virtual)) }
+	begun := time.Now()
+	divergence := o.repeat(watch, func(watch Watch) {
+		if err == nil {
+			outcome, err = run(watch)
+		}
+	})
+	bar.Finish()
+	if closed := closeTrace(); err == nil {
+		err = closed
+	}
+	if err != nil {
+		return nil, err
+	}
+	outcome.WallTime = time.Since(begun)
+	if divergence != nil {
+		outcome.Verdict, outcome.Check = sim.Nondeterministic, "determinism"
+		outcome.Detail = fmt.Sprintf("event %d differs: %s in one run, %s in the other", divergence.Event, divergence.First, divergence.Second)
+	}
+	return outcome, nil
+}
+
+// watch returns the Watch that writes the trace.
+func (o *runOptions) watch(trace io.Writer) Watch {
+	if !o.Hashes || trace == nil {
+		return Watch{Trace: trace}
+	}
+	hash := uint64(0)
+	return Watch{Observe: func(r *sim.Record) {
+		if r.Host != nil {
+			hash = r.Host.World().Hash()
+		}
+		_, _ = fmt.Fprintf(trace, "%016x %v\n", hash, r) // Flush reports errors
+	}}
+}
+
+// repeat calls run once, or with --check twice, and compares the runs. Only the first is traced.
+func (o *runOptions) repeat(watch Watch, run func(Watch)) *sim.Divergence {
+	if !o.Check {
+		run(watch)
+		return nil
+	}
+	return sim.Twice(func(journal *sim.Journal) {
+		watch.Journal = journal
+		run(watch)
+		watch.Trace, watch.Observe = nil, nil
+	})
+}
+
+// report prints the outcome of a run and sets the exit code.
+func (o *runOptions) report(s *Session, outcome *Outcome, summary, reproduce string) error {
+	s.exit = exitCodes[outcome.Verdict]
+	if o.JSON {
+		for _, line := range outcome.Absent {
+			fmt.Fprintf(s.Err, "%s: %s\n", s.simulator.Name, line)
+		}
+		return json.NewEncoder(s.Out).Encode(outcome.Object)
+	}
+	o.print(s.Out, outcome, summary, reproduce)
+	return nil
+}
+
+// openTrace creates the trace file and returns it with a function that closes it. The writer is nil
+// if path is empty, and writes to stdout if path is "-".
+func openTrace(path string, stdout io.Writer) (io.Writer, func() error, error) {
+	switch path {
+	case "":
+		return nil, func() error { return nil }, nil
+	case "-":
+		buffered := bufio.NewWriter(stdout)
+		return buffered, buffered.Flush, nil
+	}
+	file, err := os.Create(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	buffered := bufio.NewWriterSize(file, 1<<20)
+	return buffered, func() error {
+		err := buffered.Flush()
+		if closed := file.Close(); err == nil {
+			err = closed
+		}
+		return err
+	}, nil
+}
+
+// print prints an outcome as text. The verdict and its cause come first.
+func (o *runOptions) print(w io.Writer, outcome *Outcome, summary, reproduce string) {
+	rows := func(name string, lines ...string) {
+		for _, line := range lines {
+			fmt.Fprintf(w, "%-12s%s\n", name, line)
+			name = ""
+		}
+	}
+	counts := func(list func() []Count) {
+		if list == nil {
+			return
+		}
+		for _, count := range list() {
+			rows(count.Name, count.Text)
+		}
+	}
+	rows("verdict", string(outcome.Verdict))
+	if outcome.Verdict == sim.OK && outcome.Passed != "" {
+		rows("", outcome.Passed)
+	}
+	if outcome.Detail != "" {
+		fmt.Fprintf(w, "\n%s\n\n", indent(outcome.Detail))
+	}
+	rows("scenario", outcome.Scenario+": "+summary)
+	rows("seed", fmt.Sprint(outcome.Seed))
+	rows("setting", outcome.Setting...)
+	rows("faults", describeFaults(outcome.Faults))
+	rows("", outcome.Absent...)
+	counts(outcome.Counts)
+	if o.Verbose {
+		counts(outcome.Details)
+	}
+	rows("findings", outcome.Findings...)
+	rows("events", fmt.Sprintf("%d, hash %s", outcome.Events, outcome.Hash))
+	virtual, wall := outcome.VirtualTime, outcome.WallTime
+	speed := float64(virtual) / float64(max(wall, 1))
+	rows("time", fmt.Sprintf("%v virtual in %v, %.0f times real time", virtual.Round(time.Millisecond), wall.Round(time.Millisecond), speed))
+	rows("reproduce", reproduce)
+}
+
+func indent(text string) string {
+	return "  " + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n  ")
+}
