@@ -20,7 +20,8 @@ import (
 // report describes a failed run of the named test.
 func (r *run) report(test string) string {
 	seed, pattern := r.blueprint.options.Seed, runPattern(test)
-	page, err := r.writePage(test)
+	timeline := r.pump.world.timeline()
+	page, err := r.writePage(test, timeline)
 	if err != nil {
 		page = "cannot be written: " + err.Error()
 	}
@@ -29,7 +30,7 @@ func (r *run) report(test string) string {
 		command = fmt.Sprintf("%s=%d %s", seedsVariable, seed, command)
 	}
 	return fmt.Sprintf("embertest: seed %d failed\n%s\nrepeats: %s\nrerun:   %s\npage:    %s",
-		seed, r.pump.world.timeline(), repeat(test, pattern), command, page)
+		seed, timeline, repeat(test, pattern), command, page)
 }
 
 // runPattern returns the value of -run that selects only the named test.
@@ -63,7 +64,7 @@ func (nobody) closed(int, error)    {}
 
 // writePage writes the run's page to a temporary file and returns its path. It records a replay, so
 // that runs that pass do not pay for recording.
-func (r *run) writePage(test string) (string, error) {
+func (r *run) writePage(test, timeline string) (string, error) {
 	recorder := view.NewRecorder()
 	w, err := r.replay(recorder.Observe)
 	if err != nil {
@@ -75,6 +76,7 @@ func (r *run) writePage(test string) (string, error) {
 	}
 	seed := r.blueprint.options.Seed
 	meta.Title, meta.Space, meta.Lines = test, view.Space{Name: "slots", Size: slots.Count}, []string{fmt.Sprint("seed ", seed)}
+	meta.Story = timeline
 	if w.Failure() == nil {
 		meta.Verdict, meta.Detail = string(sim.Violation), "The application's test has failed. Its output has the reason."
 	}

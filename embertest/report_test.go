@@ -1,7 +1,10 @@
 package embertest_test
 
 import (
+	"compress/gzip"
+	"encoding/base64"
 	"flag"
+	"io"
 	"os"
 	"os/exec"
 	"regexp"
@@ -105,6 +108,32 @@ func TestFailures(t *testing.T) {
 					t.Fatalf("want a failure that matches %s, got %v:\n%s", pattern, err, output)
 				}
 			}
+			if name == "report" {
+				checkPageHasTimeline(t, output)
+			}
 		})
+	}
+}
+
+// checkPageHasTimeline checks that the page that a report names has the report's timeline too.
+func checkPageHasTimeline(t *testing.T, report []byte) {
+	t.Helper()
+	path := regexp.MustCompile(`page: +(\S+)`).FindSubmatch(report)[1]
+	page, err := os.ReadFile(string(path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, packed, _ := strings.Cut(string(page), `packedRun = "`)
+	packed, _, _ = strings.Cut(packed, `"`)
+	unpacked, err := gzip.NewReader(base64.NewDecoder(base64.URLEncoding, strings.NewReader(packed)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := io.ReadAll(unpacked)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !regexp.MustCompile(`"story":"[^"]*INCR n: executed, but the reply was lost`).Match(data) {
+		t.Errorf("the page's summary lacks the timeline: %.500s", data)
 	}
 }
