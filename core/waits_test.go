@@ -84,7 +84,8 @@ func TestWaitThatIsTestedAgainIsOneWait(t *testing.T) {
 		g.advance(10 * time.Millisecond)
 	}
 	h.step(&ClientClosed{Client: 2})
-	if reply, field := h.take(0), h.infoField("ember_wait_snapshot"); reply != replyOK || !strings.HasPrefix(field, "count=1,usec=300000,") {
+	reply, field := h.take(0), h.infoField("ember_wait_snapshot")
+	if reply != replyOK || !strings.HasPrefix(field, "count=1,usec=300000,") {
 		t.Errorf("the reply is %q, and the waits are %q", reply, field)
 	}
 }

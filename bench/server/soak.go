@@ -101,7 +101,8 @@ func (s *Server) readSnapshot(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	defer context.AfterFunc(ctx, func() { c.Close() })()
+	stop := context.AfterFunc(ctx, func() { c.Close() })
+	defer stop()
 	if _, err := c.call("REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
 		return err
 	}

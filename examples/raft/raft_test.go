@@ -8,7 +8,8 @@ import (
 )
 
 func TestCounterIsDeterministicAndLinearizable(t *testing.T) {
-	simtest.Run(t, scenario("counter", "", false).Simulation, simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 60}, Scenario: "counter"})
+	options := simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 60}, Scenario: "counter"}
+	simtest.Run(t, scenario("counter", "", false).Simulation, options)
 }
 
 func TestSendingBeforeSyncingIsCaught(t *testing.T) {

@@ -34,7 +34,8 @@ func TestTheSimulatorsStartPage(t *testing.T) {
 		return m.run("env", "SIM_SEEDS=1..8", "go", "test", "-vet=off")
 	}
 	output, err := follow(buggy)
-	for _, want := range []string{"seed 1 fails", "in main.save (save.go:6)", "the power loss has destroyed", "ticket 1 was given out twice"} {
+	phrases := []string{"seed 1 fails", "in main.save (save.go:6)", "the power loss has destroyed", "ticket 1 was given out twice"}
+	for _, want := range phrases {
 		if err == nil || !strings.Contains(output, want) || !strings.Contains(buggy, want) {
 			t.Fatalf("the test must fail with %q, as the page must show, but printed:\n%s", want, output)
 		}

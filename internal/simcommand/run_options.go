@@ -161,7 +161,8 @@ func (o *runOptions) print(w io.Writer, outcome *Outcome, summary, reproduce str
 	rows("events", fmt.Sprintf("%d, hash %s", outcome.Events, outcome.Hash))
 	virtual, wall := outcome.VirtualTime, outcome.WallTime
 	speed := float64(virtual) / float64(max(wall, 1))
-	rows("time", fmt.Sprintf("%v virtual in %v, %.0f times real time", virtual.Round(time.Millisecond), wall.Round(time.Millisecond), speed))
+	rows("time", fmt.Sprintf("%v virtual in %v, %.0f times real time",
+		virtual.Round(time.Millisecond), wall.Round(time.Millisecond), speed))
 	rows("reproduce", reproduce)
 }
 

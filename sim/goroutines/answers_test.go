@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"maps"
 	"net"
 	"net/http"
@@ -72,7 +71,8 @@ func sendOnly(network string) func(<-chan []string) {
 // failAfterPowerLoss never starts again once it has lost a write.
 func failAfterPowerLoss() {
 	if text, err := os.ReadFile("state"); err == nil && string(text) != "complete" {
-		log.Fatal("the state is damaged")
+		fmt.Fprintln(os.Stderr, "the state is damaged")
+		os.Exit(1)
 	}
 	check(os.WriteFile("state", []byte("complete"), 0o600))
 	check(must(os.Open(".")).Sync())

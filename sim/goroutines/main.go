@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
+	"os/signal" //nolint:depguard // Main is the main function of the tests
 	"path/filepath"
 	"runtime"
 	"strings"

@@ -6,9 +6,9 @@ package redishost
 import (
 	"context"
 	"fmt"
-	"log/slog"
+	"log/slog" //nolint:depguard // the host is a program with a process of its own
 	"os"
-	"os/signal"
+	"os/signal" //nolint:depguard // likewise
 	"strings"
 	"syscall"
 

@@ -223,7 +223,8 @@ func (d *drill) revokeUser() {
 	}
 	const user, password = "drilled", "secret"
 	d.require("drill", "a transaction cannot create a user", servesWithin, func() bool {
-		d.queue(primaryPort, []string{"SET", "{" + d.key + "}user", d.step}, []string{"ACL", "SETUSER", user, "on", ">" + password, "+@all"})
+		d.queue(primaryPort, []string{"SET", "{" + d.key + "}user", d.step},
+			[]string{"ACL", "SETUSER", user, "on", ">" + password, "+@all"})
 		return d.ask(d.session, sameNode, "EXEC").text == "OK OK"
 	})
 	logIn := func() {

@@ -146,14 +146,15 @@ func (e failure) String() string { return "error " + e.code + ": " + e.text }
 // locate adds the line of a script at which the error is, or else the number of its statement.
 func (e failure) locate(script string, completed int) string {
 	const inTransactionBlock = "25001"
+	reason := e.String()
 	if e.code == inTransactionBlock {
-		e.text += ". A script is one transaction, so pass this statement as a script of its own"
+		reason += ". A script is one transaction, so pass this statement as a script of its own"
 	}
 	characters := []rune(script)
 	if e.position < 1 || e.position > len(characters) {
-		return fmt.Sprintf("statement %d: %v", completed+1, e)
+		return fmt.Sprintf("statement %d: %v", completed+1, reason)
 	}
-	text := fmt.Sprintf("line %d: %v", 1+strings.Count(string(characters[:e.position-1]), "\n"), e)
+	text := fmt.Sprintf("line %d: %v", 1+strings.Count(string(characters[:e.position-1]), "\n"), reason)
 	if characters[e.position-1] == '\\' {
 		text += ". Only psql knows commands that begin with a backslash"
 	}
