@@ -48,7 +48,7 @@ func (n *Node) computeGates() gates {
 // holdsWrites reports whether a write may have to wait for something other than a migration.
 func (n *Node) holdsWrites() bool {
 	status := &n.store.Status
-	backpressure := n.memory.Behind || status.BacklogFull || status.WritesPaused
+	backpressure := n.memory.Behind || status.AwaitsDisk || status.WritesPaused
 	roleUnknown := status.LeaseLost || status.Role == store.Promoting || n.starting()
 	keysInUse := n.exports.Len() > 0 || n.scripts.Suspended()
 	return n.pause.mode != notPaused || backpressure || roleUnknown || keysInUse

@@ -124,7 +124,7 @@ func (i Inspector) ScriptRuns() bool {
 
 // HoldsWrites reports whether writes wait for the disk, a replica or a handover.
 func (i Inspector) HoldsWrites() bool {
-	return i.node.store.Status.BacklogFull || i.node.store.Status.WritesPaused
+	return i.node.store.Status.AwaitsDisk || i.node.store.Status.WritesPaused
 }
 
 // HoldsMessages reports whether any published message waits for a commit.

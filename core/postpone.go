@@ -45,7 +45,7 @@ func (h clientHost) pauseCause() waits.Cause {
 	switch status := &h.node.store.Status; {
 	case h.node.pause.mode != notPaused:
 		return waits.Pause
-	case status.BacklogFull:
+	case status.AwaitsDisk:
 		return waits.Disk
 	case status.LeaseLost:
 		return waits.Lease
@@ -88,7 +88,7 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	}
 	// A node that may not evict never catches up.
 	evicting := n.memory.Behind && !n.gates.noActiveExpiry
-	if n.store.Status.BacklogFull || n.store.Status.WritesPaused || evicting {
+	if n.store.Status.AwaitsDisk || n.store.Status.WritesPaused || evicting {
 		mode = max(mode, writesPaused)
 	}
 	if mode == notPaused || p.Err != nil {

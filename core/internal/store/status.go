@@ -42,9 +42,9 @@ type logStatus struct {
 	// ReserveReached is set while the disk is so full that only deletions are accepted
 	// (reserve.go).
 	ReserveReached bool
-	// BacklogFull is set while writes wait for the disk, because the unpersisted records are too
+	// AwaitsDisk is set while writes wait for the disk, because the unpersisted records are too
 	// many (backlog.go) or too old (sync_watch.go), or because a rewrite is behind (rewrite.go).
-	BacklogFull bool
+	AwaitsDisk bool
 	// RepliesWait is set if writes commit later than they are executed: when they are synced, or
 	// when the replicas have them.
 	RepliesWait bool
@@ -98,7 +98,7 @@ func (s *Store) currentStatus() Status {
 		Loading:        s.integrity.loading(),
 		LogFailed:      s.integrity.failed(),
 		ReserveReached: s.Rewriter.reserve.reached,
-		BacklogFull:    s.backlog.level == fullBacklog || s.watch.overdue || s.Rewriter.holdsWrites,
+		AwaitsDisk:     s.backlog.level == fullBacklog || s.watch.overdue || s.Rewriter.holdsWrites,
 		RepliesWait:    s.log.Waits(),
 		Stopping:       s.stopping,
 	}

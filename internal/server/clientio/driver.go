@@ -161,8 +161,8 @@ type Options struct {
 	KeepAlive time.Duration
 	// OutputLimits is client-output-buffer-limit.
 	OutputLimits settings.OutputLimits
-	// Throttle is the backlog, in bytes, above which the driver stops reading from a client that is
-	// not stuck. See backlog.
+	// Throttle is the output queue, in bytes, above which the driver stops reading from a client
+	// that is not stuck. See outputLimiter.
 	Throttle int
 	// Coalesce lets the epoll driver delay input briefly under a high load (coalesce-input).
 	Coalesce bool

@@ -129,8 +129,8 @@ func (d *epollDriver) unblock(c *epollConnection) {
 	}
 }
 
-// afterOutput updates a connection after its backlog has changed. It enforces the limits, applies
-// backpressure, reports a drain, and releases a finished connection.
+// afterOutput updates a connection after its output queue has changed. It enforces the limits,
+// applies backpressure, reports a drain, and releases a finished connection.
 func (d *epollDriver) afterOutput(c *epollConnection) {
 	if c.closed || c.lingering {
 		return

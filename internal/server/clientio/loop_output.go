@@ -19,7 +19,7 @@ type loopOutput struct {
 	broken bool
 	// reportDrained is set if the node waits for the output to drain.
 	reportDrained bool
-	backlog
+	outputLimiter
 }
 
 // add queues bytes. See Driver.Send for kept.

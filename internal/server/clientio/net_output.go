@@ -30,7 +30,7 @@ type output struct {
 	broken bool
 	// reportDrained is set if the node waits for the output to drain.
 	reportDrained bool
-	backlog
+	outputLimiter
 
 	// writeOnce is the callback for RawConn.Write. It writes attempt without blocking and stores
 	// the result in taken and failed. It is created once, so that a write does not allocate.
@@ -220,8 +220,8 @@ func (d *netDriver) written(c *netConnection) {
 	d.afterOutput(c)
 }
 
-// afterOutput updates a connection after its backlog has changed. It enforces the limits, applies
-// backpressure, reports a drain, and releases a finished connection.
+// afterOutput updates a connection after its output queue has changed. It enforces the limits,
+// applies backpressure, reports a drain, and releases a finished connection.
 func (d *netDriver) afterOutput(c *netConnection) {
 	queued := c.queued()
 	if c.released {

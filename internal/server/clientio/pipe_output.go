@@ -128,8 +128,8 @@ func (d *PipeDriver) write(c *pipeConnection) {
 	}
 }
 
-// afterOutput updates a connection after its backlog has changed. It enforces the limits, applies
-// backpressure, reports a drain, and releases a finished connection.
+// afterOutput updates a connection after its output queue has changed. It enforces the limits,
+// applies backpressure, reports a drain, and releases a finished connection.
 func (d *PipeDriver) afterOutput(c *pipeConnection) {
 	if c.closed {
 		return

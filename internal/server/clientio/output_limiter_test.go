@@ -12,7 +12,7 @@ import (
 func TestStuckClient(t *testing.T) {
 	now := time.Second
 	o := Options{Clock: func() time.Duration { return now }, Throttle: 100}
-	var b backlog
+	var b outputLimiter
 	must := func(want bool, queued int, blocked, burst bool) {
 		t.Helper()
 		if got, again := b.mustRead(&o, queued, blocked, burst); got != want || got != (again != core.Never) {
@@ -41,10 +41,10 @@ func TestStuckClient(t *testing.T) {
 	must(false, 180, true, true)
 	must(true, 181, true, true)
 	must(false, 0, false, true)
-	must(true, 1, true, true) // draining the backlog reset the credit
+	must(true, 1, true, true) // draining the output queue reset the credit
 }
 
-func TestBacklog(t *testing.T) {
+func TestOutputLimiter(t *testing.T) {
 	now := time.Second
 	o := Options{
 		Clock: func() time.Duration { return now },
@@ -52,7 +52,7 @@ func TestBacklog(t *testing.T) {
 	}
 	o.OutputLimits[settings.PubSubOutput] = settings.OutputLimit{Hard: 100, Soft: 50, SoftSeconds: 10}
 	const listener, normal = core.ClientID(settings.PubSubOutput), core.ClientID(settings.NormalOutput)
-	var b backlog
+	var b outputLimiter
 	checkLimits := func(client core.ClientID, queued int, want bool) {
 		t.Helper()
 		if overrun, again := b.checkLimits(&o, client, queued); overrun != want || overrun != b.overrun && !overrun ||
@@ -71,6 +71,6 @@ func TestBacklog(t *testing.T) {
 	checkLimits(listener, 99, false)
 	now++
 	checkLimits(listener, 50, true)
-	b = backlog{}
+	b = outputLimiter{}
 	checkLimits(listener, 100, true)
 }
