@@ -32,8 +32,22 @@ func (d *driver) reclaimBuffers(event core.Event, effects []core.Effect) {
 	if !d.unsent.step(effects) {
 		d.env.Facts.Failf("reply", "%s changed the memory of a reply that it had given to its driver", d.host.Name())
 	}
+	poisonEffects(effects)
+}
+
+// poisonEffects spares the bytes that any effect gives away. The subscribers of a channel share one
+// message, which the node may lend to the first and give to the next, if its arena grows meanwhile.
+func poisonEffects(effects []core.Effect) {
+	given := map[*byte]bool{}
 	for i := range effects {
-		if e := &effects[i]; !e.Kept && (e.Kind != core.Append || e.Log != core.DataLog) {
+		if e := &effects[i]; e.Kept && len(e.Bytes) > 0 {
+			given[&e.Bytes[0]] = true
+		}
+	}
+	for i := range effects {
+		e := &effects[i]
+		isRecord := e.Kind == core.Append && e.Log == core.DataLog
+		if len(e.Bytes) > 0 && !isRecord && !given[&e.Bytes[0]] {
 			poison(e.Bytes)
 		}
 	}
