@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/logdriver"
@@ -195,14 +196,13 @@ func (r *Runner) serviceOf(state *topology.State, shard *topology.Shard) *spec.S
 			}
 		}
 	}
-	voters := [][]topology.NodeID{state.Voters()}
-	for _, id := range state.Voters() { // raft's own sets lag behind the configuration's
-		if n := r.Facts.Running(id); n != nil {
-			status := n.Consensus().Status()
-			voters = append(voters, status.Voters, status.Outgoing)
+	var members []raftMember
+	for n := range r.Facts.Up {
+		if facts.SameGroup(n.State(), state) {
+			members = append(members, raftMember{n.ID(), n.Consensus().Status()})
 		}
 	}
-	for _, ids := range voters {
+	for _, ids := range voterSets(state.Voters(), members) {
 		names := make([]string, len(ids))
 		for i, id := range ids {
 			if n := r.working(id, state); n != nil {
@@ -221,6 +221,30 @@ func (r *Runner) serviceOf(state *topology.State, shard *topology.Shard) *spec.S
 	slices.Sort(s.Moved)
 	s.Moved = slices.Compact(s.Moved)
 	return s
+}
+
+// A raftMember is a running node with its view of raft.
+type raftMember struct {
+	id     topology.NodeID
+	status consensus.Status
+}
+
+// voterSets returns the sets of voters of which a change needs a majority: those that the
+// configuration lists, and raft's own, which lag behind. A listed voter may still be a learner that
+// knows no set, so the member that has applied most is asked too. Any other member may be a former
+// voter, whose sets are outdated.
+func voterSets(listed []topology.NodeID, members []raftMember) [][]topology.NodeID {
+	var applied uint64
+	for _, m := range members {
+		applied = max(applied, m.status.Applied)
+	}
+	sets := [][]topology.NodeID{listed}
+	for _, m := range members {
+		if m.status.Applied == applied || slices.Contains(listed, m.id) {
+			sets = append(sets, m.status.Voters, m.status.Outgoing)
+		}
+	}
+	return sets
 }
 
 // movedSince returns the running nodes that are not at their address in a configuration.
