@@ -75,6 +75,9 @@ type AnnounceSettings struct {
 
 // AnnouncedIP returns cluster-announce-ip, or "" if that is a host name, which only clients get.
 func (s *AnnounceSettings) AnnouncedIP() string {
+	if s.AnnounceIP == "" { // the node asks in every step, and an error of ParseAddr is allocated
+		return ""
+	}
 	if _, err := netip.ParseAddr(s.AnnounceIP); err != nil {
 		return ""
 	}
