@@ -46,14 +46,16 @@ type Attempt struct {
 
 // Worlds is a set of worlds, in which [Object.Do] collects its results.
 type Worlds[V any] struct {
-	search *search[V] // its budget is charged for comparisons
+	// A reference to the search would make each package that can reach this type compile all of it.
+	object Object[V]
+	budget *budget // is charged for comparisons
 	all    [][]V
 }
 
 // Add adds world to the set. The caller must not modify world afterwards, and may pass the world
 // that it received in Do. Once the step budget is spent, Add may drop the world.
 func (s *Worlds[V]) Add(world []V) {
-	if len(s.all) == 0 || s.search.budget.compare(len(s.all)) && !s.contains(world) {
+	if len(s.all) == 0 || s.budget.compare(len(s.all)) && !s.contains(world) {
 		s.all = append(s.all, world)
 	}
 }
@@ -62,10 +64,10 @@ func (s *Worlds[V]) Add(world []V) {
 func (s *Worlds[V]) All() [][]V { return s.all }
 
 // Empty returns a new, empty set, for the intermediate results of an operation with several steps.
-func (s *Worlds[V]) Empty() *Worlds[V] { return &Worlds[V]{search: s.search} }
+func (s *Worlds[V]) Empty() *Worlds[V] { return &Worlds[V]{object: s.object, budget: s.budget} }
 
 func (s *Worlds[V]) contains(world []V) bool {
-	return slices.ContainsFunc(s.all, func(other []V) bool { return slices.EqualFunc(world, other, s.search.object.Equal) })
+	return slices.ContainsFunc(s.all, func(other []V) bool { return slices.EqualFunc(world, other, s.object.Equal) })
 }
 
 // Interval is the closed time interval from Low to High.

@@ -31,6 +31,11 @@ type state[V any] struct {
 	hashed bool
 }
 
+// setOf returns the set of the given worlds, which must differ.
+func (x *search[V]) setOf(worlds [][]V) Worlds[V] {
+	return Worlds[V]{object: x.object, budget: x.budget, all: worlds}
+}
+
 // start resets s to the initial state of a partition with the given number of keys, and returns s.
 func (x *search[V]) start(s *state[V], keys int) *state[V] {
 	s.worlds, s.hashed = append(s.worlds[:0], slices.Repeat([]V{x.object.Start()}, keys)), false
@@ -64,7 +69,7 @@ func (x *search[V]) apply(before *state[V], c *call, next *state[V]) bool {
 			c.Clock = clock
 		}
 	}
-	x.found.search, x.found.all = x, next.worlds[:0]
+	x.found = x.setOf(next.worlds[:0])
 	for _, world := range before.worlds {
 		x.object.Do(&c.Attempt, world, &x.found)
 	}
@@ -113,7 +118,7 @@ func (x *search[V]) equal(s, other *state[V]) bool {
 		!x.budget.compare(len(s.worlds)*len(s.worlds)) {
 		return false
 	}
-	set := Worlds[V]{search: x, all: other.worlds}
+	set := x.setOf(other.worlds)
 	for _, world := range s.worlds {
 		if !set.contains(world) {
 			x.budget.collide()
@@ -125,7 +130,7 @@ func (x *search[V]) equal(s, other *state[V]) bool {
 
 // join returns the union of two states that result from the same set of operations.
 func (x *search[V]) join(s, other *state[V]) *state[V] {
-	worlds := Worlds[V]{search: x, all: slices.Clone(s.worlds)}
+	worlds := x.setOf(slices.Clone(s.worlds))
 	for _, world := range other.worlds {
 		worlds.Add(world)
 	}
@@ -136,7 +141,7 @@ func (x *search[V]) join(s, other *state[V]) *state[V] {
 // values.
 func (x *search[V]) project(s *state[V], positions []int) *state[V] {
 	none := x.start(&state[V]{}, len(s.now))
-	worlds := Worlds[V]{search: x}
+	worlds := x.setOf(nil)
 	for _, world := range s.worlds {
 		kept := slices.Clone(none.worlds[0])
 		for _, pos := range positions {
