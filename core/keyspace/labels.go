@@ -51,20 +51,20 @@ func (s *Space) Labels() Labels { return s.labels }
 func (l Labels) Cluster() wire.ClusterID { return l.cluster }
 
 // IsZero reports whether all labels are zero.
-func (l Labels) IsZero() bool { return l.table.IsZero() }
+func (l Labels) IsZero() bool { return slotmap.IsZero(l.table) }
 
 // Same reports, in constant time, whether no SetLabels mutation lies between the two tables.
-func (l Labels) Same(other Labels) bool { return l.table.Same(other.table) }
+func (l Labels) Same(other Labels) bool { return slotmap.Same(l.table, other.table) }
 
 // At returns a slot's label.
-func (l Labels) At(slot slots.Slot) Label { return l.table.At(slot) }
+func (l Labels) At(slot slots.Slot) Label { return slotmap.At(l.table, slot) }
 
 // In yields the labels of a range of slots, in ascending order.
-func (l Labels) In(r slots.Range) iter.Seq2[slots.Range, Label] { return l.table.In(r) }
+func (l Labels) In(r slots.Range) iter.Seq2[slots.Range, Label] { return slotmap.In(l.table, r) }
 
 // Restore returns the mutation that replaces all labels of a Space with these.
 func (l Labels) Restore() Mutation {
-	change := LabelChange{Cluster: l.cluster, Reset: true, patch: l.table.Diff(slotmap.Map[Label]{})}
+	change := LabelChange{Cluster: l.cluster, Reset: true, patch: slotmap.Diff(l.table, slotmap.Map[Label]{})}
 	return change.Mutation()
 }
 
@@ -77,7 +77,7 @@ type LabelChange struct {
 }
 
 // Set gives some slots a label. They must follow the slots of all earlier calls.
-func (c *LabelChange) Set(r slots.Range, label Label) { c.patch.Add(r, label) }
+func (c *LabelChange) Set(r slots.Range, label Label) { slotmap.Add(&c.patch, r, label) }
 
 // Empty reports whether the mutation would do nothing.
 func (c *LabelChange) Empty() bool { return !c.Reset && len(c.patch) == 0 }
@@ -85,7 +85,8 @@ func (c *LabelChange) Empty() bool { return !c.Reset && len(c.patch) == 0 }
 // Mutation returns the mutation. Its Value is the cluster (16 bytes), Reset (1) and a slotmap.Patch
 // in which a label is its epoch, its state (1) and Recoveries.
 func (c *LabelChange) Mutation() Mutation {
-	value := c.patch.Append(wire.AppendBool(append([]byte(nil), c.Cluster[:]...), c.Reset), func(dst []byte, l Label) []byte {
+	head := wire.AppendBool(append([]byte(nil), c.Cluster[:]...), c.Reset)
+	value := slotmap.AppendPatch(&c.patch, head, func(dst []byte, l Label) []byte {
 		return wire.AppendUvarint(append(slotmap.AppendEpoch(dst, l.Epoch), byte(l.State)), l.Recoveries)
 	})
 	return Mutation{Kind: SetLabels, Value: value}
@@ -114,7 +115,7 @@ func (s *Space) setLabels(e *Mutation) {
 	if c.Reset {
 		s.labels = Labels{}
 	}
-	if s.labels = (Labels{c.Cluster, s.labels.table.With(c.patch)}); s.labels.IsZero() {
+	if s.labels = (Labels{c.Cluster, slotmap.With(s.labels.table, c.patch)}); s.labels.IsZero() {
 		s.labels = Labels{}
 	}
 }

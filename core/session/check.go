@@ -1,6 +1,10 @@
 package session
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/ember-cluster/ember/core/internal/ordered"
+)
 
 // Check verifies that both directions of every table agree, and that no table refers to a closed
 // session.
@@ -19,7 +23,7 @@ func (r *Registry) Check() error {
 // checkSessions checks the direction from sessions to tables.
 func (r *Registry) checkSessions() error {
 	retained, last := 0, int64(0)
-	for id, s := range r.sessions.all() {
+	for id, s := range ordered.All(&r.sessions) {
 		if s.ID != id || id <= last {
 			return fmt.Errorf("session: session %d is stored under ID %d, after %d", s.ID, id, last)
 		}
@@ -40,27 +44,27 @@ func (r *Registry) checkSession(s *Session) error {
 	for kind := range kinds {
 		for _, name := range s.SubscribedNames(kind) {
 			retained += len(name) + entryOverhead
-			if ch, _ := r.channels[kind].get(name); ch.find(s) == nil {
+			if ch, _ := ordered.Get(&r.channels[kind], name); ch.find(s) == nil {
 				return fmt.Errorf("session: %q of kind %d does not list its subscriber %d", name, kind, s.ID)
 			}
 		}
 	}
 	for _, table := range s.watched {
 		retained += len(table.key) + entryOverhead
-		if known, _ := r.watches.get(table.key); known != table || !table.watches.has(s.ID) {
+		if known, _ := ordered.Get(&r.watches, table.key); known != table || !ordered.Has(&table.watches, s.ID) {
 			return fmt.Errorf("session: key %q does not list its watcher %d", table.key, s.ID)
 		}
 	}
-	for name, p := range s.Tracking.prefixes.all() {
+	for name, p := range ordered.All(&s.Tracking.prefixes) {
 		retained += len(name) + entryOverhead
-		if known, _ := r.tracking.prefixes.get(name); known != p || !p.sessions.has(s.ID) {
+		if known, _ := ordered.Get(&r.tracking.prefixes, name); known != p || !ordered.Has(&p.sessions, s.ID) {
 			return fmt.Errorf("session: prefix %q does not list session %d", name, s.ID)
 		}
 	}
 	if retained != s.retained {
 		return fmt.Errorf("session: session %d retains %d bytes, counted %d", s.ID, retained, s.retained)
 	}
-	if s.Monitor != r.monitors.has(s.ID) || s.Tracking.On != r.tracking.clients.has(s.ID) {
+	if s.Monitor != ordered.Has(&r.monitors, s.ID) || s.Tracking.On != ordered.Has(&r.tracking.clients, s.ID) {
 		return fmt.Errorf("session: session %d disagrees with the monitor or tracking table", s.ID)
 	}
 	return s.checkTracked()
@@ -79,7 +83,7 @@ func (s *Session) checkTracked() error {
 func (r *Registry) checkChannels() error {
 	for kind := range kinds {
 		surplus := 0
-		for name, ch := range r.channels[kind].all() {
+		for name, ch := range ordered.All(&r.channels[kind]) {
 			if ch.len() == 0 {
 				return fmt.Errorf("session: %q of kind %d has no subscribers", name, kind)
 			}
@@ -102,11 +106,11 @@ func (r *Registry) checkChannels() error {
 
 func (r *Registry) checkWatches() error {
 	surplus := 0
-	for key, table := range r.watches.all() {
-		if table.key != key || table.watches.len() == 0 {
+	for key, table := range ordered.All(&r.watches) {
+		if table.key != key || ordered.Len(&table.watches) == 0 {
 			return fmt.Errorf("session: key %q has no watchers", key)
 		}
-		for id, w := range table.watches.all() {
+		for id, w := range ordered.All(&table.watches) {
 			if r.Find(id) != w.session || w.session.Transaction.Changed {
 				return fmt.Errorf("session: session %d does not watch key %q", id, key)
 			}
@@ -125,7 +129,7 @@ func (r *Registry) checkWatches() error {
 func (r *Registry) checkTracked() error {
 	t := &r.tracking
 	items, known := 0, 0
-	for name, key := range t.keys.all() {
+	for name, key := range ordered.All(&t.keys) {
 		if key.name != name || len(key.readers) == 0 {
 			return fmt.Errorf("session: key %q has no tracking sessions", name)
 		}
@@ -136,22 +140,23 @@ func (r *Registry) checkTracked() error {
 			}
 		}
 	}
-	for _, s := range t.clients.all() {
+	for _, s := range ordered.All(&t.clients) {
 		known += len(s.Tracking.keys)
 	}
-	if items != t.items || items != known || t.MaxKeys > 0 && t.keys.len() > t.MaxKeys {
-		return fmt.Errorf("session: %d tracked items, counted %d, known to sessions %d, %d keys", items, t.items, known, t.keys.len())
+	keys := ordered.Len(&t.keys)
+	if items != t.items || items != known || t.MaxKeys > 0 && keys > t.MaxKeys {
+		return fmt.Errorf("session: %d tracked items, counted %d, known to sessions %d, %d keys", items, t.items, known, keys)
 	}
 	return nil
 }
 
 func (r *Registry) checkPrefixes() error {
-	for name, p := range r.tracking.prefixes.all() {
-		if p.sessions.len() == 0 || p.changed.len() != 0 {
-			return fmt.Errorf("session: prefix %q has %d sessions and %d changes", name, p.sessions.len(), p.changed.len())
+	for name, p := range ordered.All(&r.tracking.prefixes) {
+		if ordered.Len(&p.sessions) == 0 || ordered.Len(&p.changed) != 0 {
+			return fmt.Errorf("session: prefix %q has %d sessions and %d changes", name, ordered.Len(&p.sessions), ordered.Len(&p.changed))
 		}
-		for id, s := range p.sessions.all() {
-			if r.Find(id) != s || !s.Tracking.prefixes.has(name) {
+		for id, s := range ordered.All(&p.sessions) {
+			if r.Find(id) != s || !ordered.Has(&s.Tracking.prefixes, name) {
 				return fmt.Errorf("session: session %d does not track prefix %q", id, name)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/internal/ordered"
 )
 
 // Login is a client's authentication state.
@@ -54,7 +55,7 @@ func (l *Login) NeverAdmitted(users *acl.List) bool { return !l.loggedOut && !l.
 
 // RefreshPermissions recomputes Unrestricted for every session after ACL rules have changed.
 func (r *Registry) RefreshPermissions(users *acl.List) {
-	for _, s := range r.sessions.all() {
+	for _, s := range ordered.All(&r.sessions) {
 		s.Unrestricted = s.User == nil || s.User.Unrestricted() && s.Admitted(users)
 	}
 }

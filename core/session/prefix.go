@@ -5,54 +5,55 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/internal/ordered"
 	"github.com/ember-cluster/ember/core/resp"
 )
 
 // prefix is a key prefix that sessions track with CLIENT TRACKING … BCAST PREFIX.
 type prefix struct {
 	// sessions are keyed by ID. Invariant: not empty.
-	sessions ordered[int64, *Session]
+	sessions ordered.Map[int64, *Session]
 	// changed maps each key that the current command changed to the session that changed it first,
 	// or to nil if the node did. It is empty between commands.
-	changed ordered[string, *Session]
+	changed ordered.Map[string, *Session]
 }
 
 func (r *Registry) addPrefix(s *Session, name string) {
-	if s.Tracking.prefixes.has(name) {
+	if ordered.Has(&s.Tracking.prefixes, name) {
 		return
 	}
-	p, ok := r.tracking.prefixes.get(name)
+	p, ok := ordered.Get(&r.tracking.prefixes, name)
 	if !ok {
 		p = &prefix{}
-		r.tracking.prefixes.put(name, p)
+		ordered.Put(&r.tracking.prefixes, name, p)
 	}
-	p.sessions.put(s.ID, s)
-	s.Tracking.prefixes.put(name, p)
+	ordered.Put(&p.sessions, s.ID, s)
+	ordered.Put(&s.Tracking.prefixes, name, p)
 	r.retain(s, len(name)+entryOverhead)
 }
 
 func (r *Registry) dropPrefix(s *Session, name string) {
-	p, _ := s.Tracking.prefixes.get(name)
-	p.sessions.remove(s.ID)
-	s.Tracking.prefixes.remove(name)
-	if p.sessions.len() == 0 {
-		r.tracking.prefixes.remove(name)
+	p, _ := ordered.Get(&s.Tracking.prefixes, name)
+	ordered.Remove(&p.sessions, s.ID)
+	ordered.Remove(&s.Tracking.prefixes, name)
+	if ordered.Len(&p.sessions) == 0 {
+		ordered.Remove(&r.tracking.prefixes, name)
 	}
 	r.retain(s, -len(name)-entryOverhead)
 }
 
 // Prefixes returns the prefixes that the session tracks, sorted.
 func (t *Tracking) Prefixes() []string {
-	names := t.prefixes.keys()
+	names := ordered.Keys(&t.prefixes)
 	slices.Sort(names)
 	return names
 }
 
 // recordForPrefixes records a changed key under each prefix that it matches.
 func (r *Registry) recordForPrefixes(key []byte) {
-	for name, p := range r.tracking.prefixes.all() {
-		if bytes.HasPrefix(key, []byte(name)) && !p.changed.has(string(key)) {
-			p.changed.put(string(key), r.current)
+	for name, p := range ordered.All(&r.tracking.prefixes) {
+		if bytes.HasPrefix(key, []byte(name)) && !ordered.Has(&p.changed, string(key)) {
+			ordered.Put(&p.changed, string(key), r.current)
 			r.tracking.broadcast = true
 		}
 	}
@@ -61,26 +62,26 @@ func (r *Registry) recordForPrefixes(key []byte) {
 // flushPrefixes sends the recorded invalidations, sorted by prefix and then by key.
 func (r *Registry) flushPrefixes() {
 	r.tracking.broadcast = false
-	names := r.tracking.prefixes.keys()
+	names := ordered.Keys(&r.tracking.prefixes)
 	slices.Sort(names)
 	for _, name := range names {
-		p, _ := r.tracking.prefixes.get(name)
-		if p.changed.len() == 0 {
+		p, _ := ordered.Get(&r.tracking.prefixes, name)
+		if ordered.Len(&p.changed) == 0 {
 			continue
 		}
-		for _, s := range p.sessions.all() {
+		for _, s := range ordered.All(&p.sessions) {
 			if keys := p.keysFor(s); len(keys) > 0 {
 				r.sendKeys(s, keys)
 			}
 		}
-		p.changed.clear()
+		ordered.Clear(&p.changed)
 	}
 }
 
 // keysFor returns the changed keys to send to s, sorted. It omits those that its user may not read.
 func (p *prefix) keysFor(s *Session) []string {
 	var keys []string
-	for key, by := range p.changed.all() {
+	for key, by := range ordered.All(&p.changed) {
 		suppressed := s.Tracking.NoLoop && by == s
 		if !suppressed && (s.User == nil || s.User.MayRead(key)) {
 			keys = append(keys, key)
@@ -104,7 +105,7 @@ func (r *Registry) sendKeys(s *Session, keys []string) {
 // otherwise a later element of names.
 func (t *Tracking) Overlapping(names []string) (name, other string, own, found bool) {
 	for i, name := range names {
-		for existing := range t.prefixes.all() {
+		for existing := range ordered.All(&t.prefixes) {
 			if overlap(name, existing) {
 				return name, existing, true, true
 			}

@@ -3,6 +3,7 @@ package session
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/ordered"
 	"github.com/ember-cluster/ember/core/resp"
 )
 
@@ -22,13 +23,13 @@ const (
 
 // Subscribe adds a subscription and reports whether it is new.
 func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
-	ch, ok := r.channels[kind].get(name)
+	ch, ok := ordered.Get(&r.channels[kind], name)
 	if s.closed || ch.find(s) != nil {
 		return false
 	}
 	if !ok {
 		ch = &channel{name: name}
-		r.channels[kind].add(name, ch)
+		ordered.Add(&r.channels[kind], name, ch)
 	}
 	if !s.Subscribed() {
 		r.subscribed++
@@ -40,7 +41,7 @@ func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
 
 // Unsubscribe removes a subscription and reports whether it existed.
 func (r *Registry) Unsubscribe(s *Session, kind Kind, name string) bool {
-	ch, _ := r.channels[kind].get(name)
+	ch, _ := ordered.Get(&r.channels[kind], name)
 	sub := ch.find(s)
 	if sub != nil {
 		r.cancel(kind, sub)
@@ -57,7 +58,7 @@ func (r *Registry) cancel(kind Kind, sub *subscription) {
 	}
 	ch.remove(s)
 	if ch.len() == 0 {
-		r.channels[kind].remove(ch.name)
+		ordered.Remove(&r.channels[kind], ch.name)
 	}
 	r.retain(s, -len(ch.name)-entryOverhead)
 }
@@ -79,10 +80,10 @@ func (s *Session) SubscribedNames(kind Kind) []string {
 // each matching subscription.
 func (r *Registry) Publish(name, text []byte, match func(pattern string, name []byte) bool) int {
 	delivered := 0
-	if ch, ok := r.channels[Channel].get(string(name)); ok {
+	if ch, ok := ordered.Get(&r.channels[Channel], string(name)); ok {
 		delivered += r.deliver(ch, func(w *resp.Writer) { writePush(w, "message", name, text) })
 	}
-	for pattern, ch := range r.channels[Pattern].all() {
+	for pattern, ch := range ordered.All(&r.channels[Pattern]) {
 		if match(pattern, name) {
 			delivered += r.deliver(ch, func(w *resp.Writer) { writePush(w, "pmessage", []byte(pattern), name, text) })
 		}
@@ -92,7 +93,7 @@ func (r *Registry) Publish(name, text []byte, match func(pattern string, name []
 
 // PublishShard is Publish for a shard channel. Patterns do not apply.
 func (r *Registry) PublishShard(name, text []byte) int {
-	ch, ok := r.channels[ShardChannel].get(string(name))
+	ch, ok := ordered.Get(&r.channels[ShardChannel], string(name))
 	if !ok {
 		return 0
 	}
@@ -126,10 +127,10 @@ func (r *Registry) Announce(name string, match func(pattern string, name []byte)
 			}
 		}
 	}
-	if ch, ok := r.channels[Channel].get(name); ok {
+	if ch, ok := ordered.Get(&r.channels[Channel], name); ok {
 		announce(ch, "message", []byte(name))
 	}
-	for pattern, ch := range r.channels[Pattern].all() {
+	for pattern, ch := range ordered.All(&r.channels[Pattern]) {
 		if match(pattern, []byte(name)) {
 			announce(ch, "pmessage", []byte(pattern), []byte(name))
 		}
@@ -147,11 +148,11 @@ func writePush(w *resp.Writer, kind string, parts ...[]byte) {
 // DropShardChannels cancels the subscriptions to shard channels that this node no longer serves,
 // and notifies the subscribers.
 func (r *Registry) DropShardChannels(served func(name string) bool) {
-	for _, name := range r.channels[ShardChannel].keys() {
+	for _, name := range ordered.Keys(&r.channels[ShardChannel]) {
 		if served(name) {
 			continue
 		}
-		ch, _ := r.channels[ShardChannel].get(name)
+		ch, _ := ordered.Get(&r.channels[ShardChannel], name)
 		for _, s := range slices.Collect(ch.subscribers()) {
 			r.Unsubscribe(s, ShardChannel, name)
 			m := message{registry: r}
@@ -173,7 +174,7 @@ func (r *Registry) Names(kind Kind) []string {
 // MatchingNames is Names for those that match.
 func (r *Registry) MatchingNames(kind Kind, match func(name string) bool) []string {
 	names := []string{}
-	for name := range r.channels[kind].all() {
+	for name := range ordered.All(&r.channels[kind]) {
 		if match(name) {
 			names = append(names, name)
 		}
@@ -183,11 +184,11 @@ func (r *Registry) MatchingNames(kind Kind, match func(name string) bool) []stri
 }
 
 // NameCount returns the number of channels or patterns that have subscribers.
-func (r *Registry) NameCount(kind Kind) int { return r.channels[kind].len() }
+func (r *Registry) NameCount(kind Kind) int { return ordered.Len(&r.channels[kind]) }
 
 // Subscribers returns the number of subscribers of a channel or pattern.
 func (r *Registry) Subscribers(kind Kind, name string) int {
-	ch, ok := r.channels[kind].get(name)
+	ch, ok := ordered.Get(&r.channels[kind], name)
 	if !ok {
 		return 0
 	}

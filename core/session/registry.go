@@ -3,6 +3,7 @@ package session
 import (
 	"iter"
 
+	"github.com/ember-cluster/ember/core/internal/ordered"
 	"github.com/ember-cluster/ember/core/resp"
 )
 
@@ -18,11 +19,11 @@ type Outbox interface {
 // Registry holds the open sessions and the tables that refer to them.
 type Registry struct {
 	outbox   Outbox
-	sessions ordered[int64, *Session]
+	sessions ordered.Map[int64, *Session]
 	// channels holds the subscriptions by kind.
-	channels [kinds]ordered[string, *channel]
-	watches  ordered[string, *watchers]
-	monitors ordered[int64, *Session]
+	channels [kinds]ordered.Map[string, *channel]
+	watches  ordered.Map[string, *watchers]
+	monitors ordered.Map[int64, *Session]
 	tracking trackingTable
 	// spareWatchers are empty tables for reuse.
 	spareWatchers []*watchers
@@ -47,12 +48,12 @@ func NewRegistry(outbox Outbox) *Registry {
 }
 
 // Open adds a session. IDs must increase.
-func (r *Registry) Open(s *Session) { r.sessions.put(s.ID, s) }
+func (r *Registry) Open(s *Session) { ordered.Put(&r.sessions, s.ID, s) }
 
 // Close removes a session from the registry and all of its tables.
 func (r *Registry) Close(s *Session) {
 	r.forget(s)
-	r.sessions.remove(s.ID)
+	ordered.Remove(&r.sessions, s.ID)
 	s.closed = true
 }
 
@@ -79,18 +80,18 @@ func (r *Registry) forget(s *Session) {
 
 // Find returns the open session with an ID, or nil.
 func (r *Registry) Find(id int64) *Session {
-	s, _ := r.sessions.get(id)
+	s, _ := ordered.Get(&r.sessions, id)
 	return s
 }
 
 // Len returns the number of open sessions.
-func (r *Registry) Len() int { return r.sessions.len() }
+func (r *Registry) Len() int { return ordered.Len(&r.sessions) }
 
 // All iterates over the open sessions in ID order. Sessions must not be opened or closed during the
 // iteration.
 func (r *Registry) All() iter.Seq[*Session] {
 	return func(yield func(*Session) bool) {
-		for _, s := range r.sessions.all() {
+		for _, s := range ordered.All(&r.sessions) {
 			if !yield(s) {
 				return
 			}
@@ -125,27 +126,29 @@ func (r *Registry) Monitor(s *Session) {
 		return
 	}
 	s.Monitor = true
-	r.monitors.put(s.ID, s)
+	ordered.Put(&r.monitors, s.ID, s)
 }
 
 // StopMonitor undoes Monitor.
 func (r *Registry) StopMonitor(s *Session) {
 	s.Monitor = false
-	r.monitors.remove(s.ID)
+	ordered.Remove(&r.monitors, s.ID)
 }
 
 // Monitors returns the number of monitors.
-func (r *Registry) Monitors() int { return r.monitors.len() }
+func (r *Registry) Monitors() int { return ordered.Len(&r.monitors) }
 
 // AllowsFastPath reports whether no session is a monitor or tracks keys.
-func (r *Registry) AllowsFastPath() bool { return r.monitors.len() == 0 && !r.tracking.active() }
+func (r *Registry) AllowsFastPath() bool {
+	return ordered.Len(&r.monitors) == 0 && !r.tracking.active()
+}
 
 // Show sends a line, given without its line ending, to all monitors.
 func (r *Registry) Show(line string) {
 	r.writer2.Buf = r.writer2.Buf[:0]
 	r.writer2.Simple(line)
 	borrowed := r.outbox.Lend(r.writer2.Buf)
-	for _, s := range r.monitors.all() {
+	for _, s := range ordered.All(&r.monitors) {
 		r.outbox.Push(s, borrowed)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/core/internal/ordered"
 )
 
 // outbox records the pushes to each session.
@@ -179,16 +181,16 @@ func TestCheckFindsOneSidedEntries(t *testing.T) {
 	for name, corrupt := range map[string]func(*Registry, *Session){
 		"subscription missing in the session": func(r *Registry, s *Session) { s.subscriptions[Channel] = subscriptionList{} },
 		"subscriber missing in the channel": func(r *Registry, s *Session) {
-			ch, _ := r.channels[Channel].get("a")
+			ch, _ := ordered.Get(&r.channels[Channel], "a")
 			ch.first.session = nil
 		},
 		"watch missing in the session":    func(r *Registry, s *Session) { s.watched = nil },
-		"a watched key without a watcher": func(r *Registry, s *Session) { r.watches.remove("k") },
+		"a watched key without a watcher": func(r *Registry, s *Session) { ordered.Remove(&r.watches, "k") },
 		"a marked watcher":                func(r *Registry, s *Session) { s.Transaction.Changed = true },
 		"a tracked key at another index":  func(r *Registry, s *Session) { s.Tracking.keys[0].readers[0].at++ },
-		"a tracking that is not listed":   func(r *Registry, s *Session) { r.tracking.clients.remove(s.ID) },
-		"prefix missing in the registry":  func(r *Registry, s *Session) { r.tracking.prefixes.remove("p") },
-		"a session that is gone":          func(r *Registry, s *Session) { r.sessions.remove(s.ID) },
+		"a tracking that is not listed":   func(r *Registry, s *Session) { ordered.Remove(&r.tracking.clients, s.ID) },
+		"prefix missing in the registry":  func(r *Registry, s *Session) { ordered.Remove(&r.tracking.prefixes, "p") },
+		"a session that is gone":          func(r *Registry, s *Session) { ordered.Remove(&r.sessions, s.ID) },
 		"a count that is wrong":           func(r *Registry, s *Session) { r.retained++ },
 		"a monitor that is not listed":    func(r *Registry, s *Session) { s.Monitor = true },
 		"a command that has not ended":    func(r *Registry, s *Session) { r.Begin(s) },

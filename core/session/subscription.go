@@ -1,6 +1,10 @@
 package session
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/ember-cluster/ember/core/internal/ordered"
+)
 
 // channel is a channel or pattern with its subscriptions, of which it has at least one. A node may
 // have millions with a single subscriber, so such a channel is one small allocation.
@@ -8,8 +12,8 @@ type channel struct {
 	name string
 	// first is the subscription that created the channel. Its session is nil once it has ended.
 	first subscription
-	// others are the later subscriptions, oldest first, or nil if there are none.
-	others *ordered[*Session, *subscription]
+	// others has the later subscriptions by session ID, oldest first, or nil if there are none.
+	others *ordered.Map[int64, *subscription]
 }
 
 // subscription links a session and a channel.
@@ -27,7 +31,7 @@ func (ch *channel) find(s *Session) (sub *subscription) {
 	case ch.first.session == s:
 		sub = &ch.first
 	case ch.others != nil:
-		sub, _ = ch.others.get(s)
+		sub, _ = ordered.Get(ch.others, s.ID)
 	}
 	return sub
 }
@@ -39,10 +43,10 @@ func (ch *channel) add(s *Session) *subscription {
 		return &ch.first
 	}
 	if ch.others == nil {
-		ch.others = new(ordered[*Session, *subscription])
+		ch.others = new(ordered.Map[int64, *subscription])
 	}
 	sub := &subscription{session: s, channel: ch}
-	ch.others.add(s, sub)
+	ordered.Add(ch.others, s.ID, sub)
 	return sub
 }
 
@@ -51,10 +55,10 @@ func (ch *channel) remove(s *Session) {
 	switch {
 	case ch.first.session == s:
 		ch.first = subscription{}
-	case ch.others.len() == 1:
+	case ordered.Len(ch.others) == 1:
 		ch.others = nil
 	default:
-		ch.others.remove(s)
+		ordered.Remove(ch.others, s.ID)
 	}
 }
 
@@ -64,7 +68,7 @@ func (ch *channel) len() (count int) {
 		count++
 	}
 	if ch.others != nil {
-		count += ch.others.len()
+		count += ordered.Len(ch.others)
 	}
 	return count
 }
@@ -76,8 +80,8 @@ func (ch *channel) subscribers() iter.Seq[*Session] {
 		if ch.first.session != nil && !yield(ch.first.session) || ch.others == nil {
 			return
 		}
-		for s := range ch.others.all() {
-			if !yield(s) {
+		for _, sub := range ordered.All(ch.others) {
+			if !yield(sub.session) {
 				return
 			}
 		}

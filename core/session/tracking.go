@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/ordered"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -27,7 +28,7 @@ type Tracking struct {
 	Caching bool
 
 	// prefixes are the tracked prefixes in Broadcast mode.
-	prefixes ordered[string, *prefix]
+	prefixes ordered.Map[string, *prefix]
 	// keys are the keys of the table that the session has read, in no particular order.
 	keys []*trackedKey
 }
@@ -37,10 +38,10 @@ type trackingTable struct {
 	// MaxKeys limits the number of keys (tracking-table-max-keys); 0 means no limit. Above it, the
 	// oldest key is invalidated.
 	MaxKeys  int
-	clients  ordered[int64, *Session]
-	keys     ordered[string, *trackedKey]
+	clients  ordered.Map[int64, *Session]
+	keys     ordered.Map[string, *trackedKey]
 	items    int // the number of (key, session) pairs
-	prefixes ordered[string, *prefix]
+	prefixes ordered.Map[string, *prefix]
 	// bySlot has the first key of each hash slot. It is nil until ForgetSlot needs it, so that
 	// reads pay for it only where slots move.
 	bySlot *[slots.Count]*trackedKey
@@ -77,12 +78,12 @@ type invalidation struct {
 	all bool
 }
 
-func (t *trackingTable) active() bool { return t.clients.len() > 0 }
+func (t *trackingTable) active() bool { return ordered.Len(&t.clients) > 0 }
 
 func (t *trackingTable) pending() bool { return len(t.deferred) > 0 || t.broadcast }
 
 func (t *trackingTable) add(key *trackedKey) {
-	t.keys.add(key.name, key)
+	ordered.Add(&t.keys, key.name, key)
 	if t.bySlot != nil {
 		t.linkToSlot(key)
 	}
@@ -98,7 +99,7 @@ func (t *trackingTable) linkToSlot(key *trackedKey) {
 }
 
 func (t *trackingTable) remove(key *trackedKey) {
-	t.keys.remove(key.name)
+	ordered.Remove(&t.keys, key.name)
 	if t.bySlot == nil {
 		return
 	}
@@ -112,7 +113,7 @@ func (t *trackingTable) remove(key *trackedKey) {
 // tracked prefixes.
 func (r *Registry) TrackingCounts() (clients, keys, items, prefixes int) {
 	t := &r.tracking
-	return t.clients.len(), t.keys.len(), t.items, t.prefixes.len()
+	return ordered.Len(&t.clients), ordered.Len(&t.keys), t.items, ordered.Len(&t.prefixes)
 }
 
 // SetMaxTrackedKeys limits the number of keys in the tracking table.
@@ -128,7 +129,7 @@ func (r *Registry) StartTracking(s *Session, settings Tracking, prefixes []strin
 		return
 	}
 	t := &s.Tracking
-	r.tracking.clients.put(s.ID, s)
+	ordered.Put(&r.tracking.clients, s.ID, s)
 	t.On = true
 	t.Broadcast, t.OptIn, t.OptOut, t.NoLoop = settings.Broadcast, settings.OptIn, settings.OptOut, settings.NoLoop
 	t.Redirect, t.BrokenRedirect = settings.Redirect, false
@@ -145,16 +146,16 @@ func (r *Registry) StopTracking(s *Session) {
 	for _, key := range s.Tracking.keys {
 		r.dropTracked(key, s)
 	}
-	for _, name := range s.Tracking.prefixes.keys() {
+	for _, name := range ordered.Keys(&s.Tracking.prefixes) {
 		r.dropPrefix(s, name)
 	}
-	r.tracking.clients.remove(s.ID)
+	ordered.Remove(&r.tracking.clients, s.ID)
 	s.Tracking = Tracking{}
 }
 
 // Remember records that s has read a key and must be notified of its next change.
 func (r *Registry) Remember(s *Session, name []byte) {
-	key, ok := r.tracking.keys.get(string(name))
+	key, ok := ordered.Get(&r.tracking.keys, string(name))
 	if !ok {
 		key = &trackedKey{name: string(name)}
 		key.readers = key.room[:0]
@@ -217,8 +218,8 @@ func (s *Session) forgetKey(at int) {
 // trimTracked invalidates the oldest keys until the table is within its limit.
 func (r *Registry) trimTracked() {
 	t := &r.tracking
-	for t.MaxKeys > 0 && t.keys.len() > t.MaxKeys {
-		_, key, _ := t.keys.oldest()
+	for t.MaxKeys > 0 && ordered.Len(&t.keys) > t.MaxKeys {
+		_, key, _ := ordered.Oldest(&t.keys)
 		r.evict(key)
 	}
 }
@@ -231,7 +232,7 @@ func (r *Registry) evict(key *trackedKey) {
 // invalidate notifies the sessions that cache a key.
 func (r *Registry) invalidate(name []byte) {
 	r.recordForPrefixes(name)
-	if key, ok := r.tracking.keys.get(string(name)); ok {
+	if key, ok := ordered.Get(&r.tracking.keys, string(name)); ok {
 		r.notifyTracking(r.removeTracked(key), key.name, r.current)
 	}
 }
@@ -251,17 +252,17 @@ func (r *Registry) notifyTracking(readers []reader, name string, by *Session) {
 }
 
 // CachesKeys reports whether any key that a session has read is tracked.
-func (r *Registry) CachesKeys() bool { return r.tracking.keys.len() > 0 }
+func (r *Registry) CachesKeys() bool { return ordered.Len(&r.tracking.keys) > 0 }
 
 // ForgetSlot invalidates the keys of a hash slot that sessions have read.
 func (r *Registry) ForgetSlot(slot slots.Slot) {
 	t := &r.tracking
-	if t.keys.len() == 0 {
+	if ordered.Len(&t.keys) == 0 {
 		return
 	}
 	if t.bySlot == nil {
 		t.bySlot = new([slots.Count]*trackedKey)
-		for _, key := range t.keys.all() {
+		for _, key := range ordered.All(&t.keys) {
 			t.linkToSlot(key)
 		}
 	}
@@ -279,11 +280,11 @@ func (r *Registry) ForgetCaches() {
 
 // invalidateAll invalidates all keys for all tracking sessions.
 func (r *Registry) invalidateAll() {
-	for _, s := range r.tracking.clients.all() {
+	for _, s := range ordered.All(&r.tracking.clients) {
 		r.notifyOfFlush(s)
 		s.Tracking.keys = nil
 	}
-	r.tracking.keys.clear()
+	ordered.Clear(&r.tracking.keys)
 	r.tracking.bySlot = nil
 	r.tracking.items = 0
 }

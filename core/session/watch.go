@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/ordered"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -11,7 +12,7 @@ import (
 type watchers struct {
 	key string
 	// watches are keyed by session ID. Invariant: not empty.
-	watches ordered[int64, watch]
+	watches ordered.Map[int64, watch]
 }
 
 // watch records that a session watches a key.
@@ -27,15 +28,15 @@ func (r *Registry) Watch(s *Session, key string, present bool) {
 	if s.Transaction.Changed {
 		return // the transaction already fails
 	}
-	table, ok := r.watches.get(key)
+	table, ok := ordered.Get(&r.watches, key)
 	if !ok {
 		table = r.newWatchers()
 		table.key = key
-		r.watches.add(key, table)
-	} else if table.watches.has(s.ID) {
+		ordered.Add(&r.watches, key, table)
+	} else if ordered.Has(&table.watches, s.ID) {
 		return
 	}
-	table.watches.add(s.ID, watch{session: s, present: present})
+	ordered.Add(&table.watches, s.ID, watch{session: s, present: present})
 	s.watched = append(s.watched, table)
 	r.retain(s, len(key)+entryOverhead)
 }
@@ -44,7 +45,7 @@ func (r *Registry) Watch(s *Session, key string, present bool) {
 func (s *Session) allWatches() iter.Seq2[string, watch] {
 	return func(yield func(string, watch) bool) {
 		for _, table := range s.watched {
-			if w, _ := table.watches.get(s.ID); !yield(table.key, w) {
+			if w, _ := ordered.Get(&table.watches, s.ID); !yield(table.key, w) {
 				return
 			}
 		}
@@ -79,9 +80,9 @@ func (r *Registry) Unwatch(s *Session) {
 func (r *Registry) dropWatches(s *Session) {
 	for _, table := range s.watched {
 		r.retain(s, -len(table.key)-entryOverhead)
-		table.watches.remove(s.ID)
-		if table.watches.len() == 0 {
-			r.watches.remove(table.key)
+		ordered.Remove(&table.watches, s.ID)
+		if ordered.Len(&table.watches) == 0 {
+			ordered.Remove(&r.watches, table.key)
 			table.key = ""
 			if len(r.spareWatchers) < maxSpareWatchers {
 				r.spareWatchers = append(r.spareWatchers, table)
@@ -110,7 +111,7 @@ func (s *Session) WatchedKeysPresent(present func(key string) bool) bool {
 
 // KeysObserved reports whether any session watches or tracks keys, so that changes must be reported
 // to Changed.
-func (r *Registry) KeysObserved() bool { return r.watches.len() > 0 || r.tracking.active() }
+func (r *Registry) KeysObserved() bool { return ordered.Len(&r.watches) > 0 || r.tracking.active() }
 
 // Changed reports a change of a key to the registry. deleted is set if the key was deleted.
 func (r *Registry) Changed(key []byte, deleted bool) { r.ChangedAs(key, key, deleted) }
@@ -118,7 +119,7 @@ func (r *Registry) Changed(key []byte, deleted bool) { r.ChangedAs(key, key, del
 // ChangedAs is Changed for a key that is watched under a name that includes its database. Tracking
 // goes by the key alone, as in Redis, because an invalidation message has no database.
 func (r *Registry) ChangedAs(name, key []byte, deleted bool) {
-	if r.watches.len() > 0 {
+	if ordered.Len(&r.watches) > 0 {
 		r.markWatchers(name, deleted)
 	}
 	if r.tracking.active() {
@@ -129,12 +130,12 @@ func (r *Registry) ChangedAs(name, key []byte, deleted bool) {
 // markWatchers fails the transactions that watch a key. It also drops their watches, which are no
 // longer needed, so that further writes to a hot key cost nothing.
 func (r *Registry) markWatchers(key []byte, deleted bool) {
-	table, ok := r.watches.get(string(key))
+	table, ok := ordered.Get(&r.watches, string(key))
 	if !ok {
 		return
 	}
-	for _, id := range table.watches.keys() {
-		w, _ := table.watches.get(id)
+	for _, id := range ordered.Keys(&table.watches) {
+		w, _ := ordered.Get(&table.watches, id)
 		if deleted && !w.present {
 			continue // the key had already expired at WATCH, so nothing has changed
 		}
@@ -155,7 +156,7 @@ func (r *Registry) Flushed(gone func(key string) bool) {
 func (r *Registry) SlotFlushed(slot slots.Slot) {
 	r.markSessions(func(key string, present bool) bool { return present && slots.Of([]byte(key)) == slot })
 	r.ForgetSlot(slot)
-	for _, s := range r.tracking.clients.all() {
+	for _, s := range ordered.All(&r.tracking.clients) {
 		if s.Tracking.Broadcast {
 			r.notifyOfFlush(s)
 		}
@@ -176,10 +177,10 @@ func (r *Registry) Relinquished(elsewhere func(key string) bool) {
 
 // markSessions fails the transactions that watch a key for which among is true.
 func (r *Registry) markSessions(among func(key string, present bool) bool) {
-	if r.watches.len() == 0 {
+	if ordered.Len(&r.watches) == 0 {
 		return
 	}
-	for _, s := range r.sessions.all() {
+	for _, s := range ordered.All(&r.sessions) {
 		if s.Watches(among) {
 			s.Transaction.Changed = true
 			r.dropWatches(s)

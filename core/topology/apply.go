@@ -3,6 +3,7 @@ package topology
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/slotmap"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -91,7 +92,7 @@ func (c AddSlots) apply(s *State) (*State, *Refusal) {
 		if s.owners[slot] != 0 {
 			return nil, &Refusal{Reason: SlotBusy, Slot: slot}
 		}
-		p := s.placements.At(slot)
+		p := slotmap.At(s.placements, slot)
 		elsewhere := (!p.Home.Shard.IsZero() && p.Home.Shard != c.Shard) || !p.Incoming.Shard.IsZero()
 		if elsewhere && p.ReleasedAt > c.Version {
 			return nil, &Refusal{Reason: SlotReassigned, Slot: slot}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/slotmap"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -358,7 +359,7 @@ func without(ids []NodeID, id NodeID) []NodeID {
 func (s *State) Grant(claims, withKeys slots.Set) (slots.Set, *Refusal) {
 	granted, placements := claims, s.currentPlacements()
 	for slot, ok := claims.Next(0); ok; slot, ok = claims.Next(slot + 1) {
-		home, placed := s.Shard(placements.At(slot).Home.Shard)
+		home, placed := s.Shard(slotmap.At(placements, slot).Home.Shard)
 		switch {
 		case !placed:
 		case withKeys.Contains(slot):

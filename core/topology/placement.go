@@ -52,12 +52,12 @@ func (s *State) Labeled() bool { return s.format >= Format3 }
 func (s *State) WithLabels() *State { return s.WithFormat(Format3) }
 
 // Placement returns a slot's placement.
-func (s *State) Placement(slot slots.Slot) Placement { return s.currentPlacements().At(slot) }
+func (s *State) Placement(slot slots.Slot) Placement { return slotmap.At(s.currentPlacements(), slot) }
 
 // Placements yields the placements of all slots, in ascending order.
 func (s *State) Placements() iter.Seq2[slots.Range, Placement] {
 	// In this form it is inlined, so that the variables of the caller's loop stay on the stack.
-	return func(yield func(slots.Range, Placement) bool) { s.currentPlacements().All()(yield) }
+	return func(yield func(slots.Range, Placement) bool) { slotmap.All(s.currentPlacements())(yield) }
 }
 
 // HasCopies reports whether a shard is the home or the migration target of any slot.
@@ -84,16 +84,17 @@ func (s *State) impliedPlacements() slotmap.Map[Placement] {
 	var open slotmap.Patch[Placement]
 	for _, run := range runs {
 		if run.shard >= 0 {
-			homes.Add(run.Range, Placement{Home: SlotCopy{Shard: s.shards[run.shard].ID}})
+			slotmap.Add(&homes, run.Range, Placement{Home: SlotCopy{Shard: s.shards[run.shard].ID}})
 		}
 	}
 	for _, o := range s.openSlots {
-		open.Add(slots.Range{First: o.Slot, Last: o.Slot}, Placement{Home: SlotCopy{Shard: o.Source}, Incoming: SlotCopy{Shard: o.Target}})
+		moving := Placement{Home: SlotCopy{Shard: o.Source}, Incoming: SlotCopy{Shard: o.Target}}
+		slotmap.Add(&open, slots.Range{First: o.Slot, Last: o.Slot}, moving)
 	}
-	all := slotmap.Map[Placement]{}.With(homes).With(open)
+	all := slotmap.With(slotmap.With(slotmap.Map[Placement]{}, homes), open)
 	for i := range s.migrations {
 		if m := &s.migrations[i]; !m.Committed {
-			all = all.Update(m.Slots, func(p *Placement) {
+			all = slotmap.Update(all, m.Slots, func(p *Placement) {
 				p.Incoming.Shard = m.Target
 				p.Staged = true
 			})
@@ -105,7 +106,7 @@ func (s *State) impliedPlacements() slotmap.Map[Placement] {
 // place edits the placements of some slots, in a state that a command is building.
 func (s *State) place(set slots.Set, change func(*Placement)) {
 	if s.Labeled() {
-		s.placements = s.placements.Update(set, change)
+		s.placements = slotmap.Update(s.placements, set, change)
 	}
 }
 
@@ -158,8 +159,8 @@ func (s *State) checkPlacements() error {
 		return broken("a committed migration is listed although labels are enabled")
 	}
 	exists := func(id ShardID) bool { _, ok := s.shardIndex(id); return ok || id.IsZero() }
-	for r, implied := range s.impliedPlacements().All() {
-		for part, p := range s.placements.In(r) {
+	for r, implied := range slotmap.All(s.impliedPlacements()) {
+		for part, p := range slotmap.In(s.placements, r) {
 			assigned, incoming := !implied.Home.Shard.IsZero(), !p.Incoming.Shard.IsZero()
 			switch latest := (slots.Epoch{Generation: s.Generation, Number: p.Latest}); {
 			case !exists(p.Home.Shard) || !exists(p.Incoming.Shard):
@@ -193,8 +194,8 @@ func (s *State) appendPlacements(dst []byte, base slotmap.Map[Placement]) []byte
 		}
 		return slotmap.AppendEpoch(wire.AppendUvarint(dst, uint64(position)), c.Epoch)
 	}
-	patch := s.placements.Diff(base)
-	return patch.Append(dst, func(dst []byte, p Placement) []byte {
+	patch := slotmap.Diff(s.placements, base)
+	return slotmap.AppendPatch(&patch, dst, func(dst []byte, p Placement) []byte {
 		dst = wire.AppendBool(appendCopy(appendCopy(dst, p.Home), p.Incoming), p.Staged)
 		return wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(dst, p.Latest), p.AssignedIn), p.ReleasedAt)
 	})
@@ -213,8 +214,8 @@ func (d *decoder) placements(s *State, base slotmap.Map[Placement]) {
 		return Placement{Home: readCopy(), Incoming: readCopy(), Staged: d.Bool(), Latest: d.Uvarint(), AssignedIn: d.Uvarint(), ReleasedAt: d.Uvarint()}
 	})
 	s.format = max(s.format, Format3)
-	s.placements = base.With(patch)
-	if !slices.Equal(patch, s.placements.Diff(base)) { // the encoding is canonical
+	s.placements = slotmap.With(base, patch)
+	if !slices.Equal(patch, slotmap.Diff(s.placements, base)) { // the encoding is canonical
 		d.Fail(wire.Malformed)
 	}
 }

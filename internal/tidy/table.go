@@ -47,7 +47,8 @@ var dependencies = []row{
 		"core/internal/decimal", "core/internal/library", "core/internal/listpack", "core/keyspace", "core/slots",
 	}},
 	{packages: "core/acl"},
-	{packages: "core/session", ours: []string{"core/resp", "core/acl", "core/slots"}},
+	{packages: "core/internal/ordered"},
+	{packages: "core/session", ours: []string{"core/internal/ordered", "core/resp", "core/acl", "core/slots"}},
 	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},
 	{packages: "core/command", ours: []string{
 		"core/internal/errorreply", "core/internal/slotlock",

@@ -31,7 +31,7 @@ type Change[V comparable] struct {
 }
 
 // Add appends a change, or extends the last one. r must follow all ranges of the patch.
-func (p *Patch[V]) Add(r slots.Range, value V) {
+func Add[V comparable](p *Patch[V], r slots.Range, value V) {
 	if i := len(*p) - 1; i >= 0 && (*p)[i].Last+1 == r.First && (*p)[i].Value == value {
 		(*p)[i].Last = r.Last
 		return
@@ -40,39 +40,41 @@ func (p *Patch[V]) Add(r slots.Range, value V) {
 }
 
 // IsZero reports whether all values are zero.
-func (m Map[V]) IsZero() bool { return m.runs == nil }
+func IsZero[V comparable](m Map[V]) bool { return m.runs == nil }
 
 // Same reports, in constant time, whether m is a copy of other. Equal maps need not be the same.
-func (m Map[V]) Same(other Map[V]) bool {
+func Same[V comparable](m, other Map[V]) bool {
 	return len(m.runs) == len(other.runs) && (m.runs == nil || &m.runs[0] == &other.runs[0])
 }
 
 // At returns a slot's value.
-func (m Map[V]) At(slot slots.Slot) (value V) {
+func At[V comparable](m Map[V], slot slots.Slot) (value V) {
 	if m.runs == nil {
 		return value
 	}
-	return *m.runs[m.find(slot)].value
+	return *m.runs[find(m, slot)].value
 }
 
 // find returns the index of the run that contains a slot.
-func (m Map[V]) find(slot slots.Slot) int {
+func find[V comparable](m Map[V], slot slots.Slot) int {
 	i, _ := slices.BinarySearchFunc(m.runs, slot, func(r run[V], slot slots.Slot) int { return int(r.last) - int(slot) })
 	return i
 }
 
 // All yields the runs in ascending order.
-func (m Map[V]) All() iter.Seq2[slots.Range, V] { return m.In(slots.Range{Last: slots.Count - 1}) }
+func All[V comparable](m Map[V]) iter.Seq2[slots.Range, V] {
+	return In(m, slots.Range{Last: slots.Count - 1})
+}
 
 // In yields the parts of the runs that lie in r, in ascending order.
-func (m Map[V]) In(r slots.Range) iter.Seq2[slots.Range, V] {
+func In[V comparable](m Map[V], r slots.Range) iter.Seq2[slots.Range, V] {
 	return func(yield func(slots.Range, V) bool) {
 		if m.runs == nil {
 			var zero V
 			yield(r, zero)
 			return
 		}
-		for i, first := m.find(r.First), r.First; first <= r.Last; i++ {
+		for i, first := find(m, r.First), r.First; first <= r.Last; i++ {
 			last := min(m.runs[i].last, r.Last)
 			if !yield(slots.Range{First: first, Last: last}, *m.runs[i].value) {
 				return
@@ -83,22 +85,22 @@ func (m Map[V]) In(r slots.Range) iter.Seq2[slots.Range, V] {
 }
 
 // Update returns a map in which change has edited the values of the slots in set.
-func (m Map[V]) Update(set slots.Set, change func(*V)) Map[V] {
+func Update[V comparable](m Map[V], set slots.Set, change func(*V)) Map[V] {
 	var patch Patch[V]
 	for _, r := range set.Ranges() {
-		for part, before := range m.In(r) {
+		for part, before := range In(m, r) {
 			value := before
 			change(&value)
 			if value != before {
-				patch.Add(part, value)
+				Add(&patch, part, value)
 			}
 		}
 	}
-	return m.With(patch)
+	return With(m, patch)
 }
 
 // With returns a map with the patch applied.
-func (m Map[V]) With(patch Patch[V]) Map[V] {
+func With[V comparable](m Map[V], patch Patch[V]) Map[V] {
 	if len(patch) == 0 {
 		return m
 	}
@@ -135,26 +137,26 @@ func (m Map[V]) With(patch Patch[V]) Map[V] {
 }
 
 // Diff returns the shortest patch that turns base into m.
-func (m Map[V]) Diff(base Map[V]) (patch Patch[V]) {
-	if m.Same(base) {
+func Diff[V comparable](m, base Map[V]) (patch Patch[V]) {
+	if Same(m, base) {
 		return nil
 	}
-	if base.IsZero() {
+	if IsZero(base) {
 		patch = make(Patch[V], 0, len(m.runs))
 	}
-	for r, value := range m.All() {
-		for part, before := range base.In(r) {
+	for r, value := range All(m) {
+		for part, before := range In(base, r) {
 			if value != before {
-				patch.Add(part, value)
+				Add(&patch, part, value)
 			}
 		}
 	}
 	return patch
 }
 
-// Append appends the binary form: the number of changes, and for each the number of slots that it
-// skips, its length minus one, and the value. Numbers are uvarints.
-func (p *Patch[V]) Append(dst []byte, appendValue func([]byte, V) []byte) []byte {
+// AppendPatch appends the binary form: the number of changes, and for each the number of slots that
+// it skips, its length minus one, and the value. Numbers are uvarints.
+func AppendPatch[V comparable](p *Patch[V], dst []byte, appendValue func([]byte, V) []byte) []byte {
 	dst = wire.AppendUvarint(dst, uint64(len(*p)))
 	next := slots.Slot(0)
 	for _, c := range *p {
@@ -165,7 +167,7 @@ func (p *Patch[V]) Append(dst []byte, appendValue func([]byte, V) []byte) []byte
 	return dst
 }
 
-// ReadPatch is the inverse of Patch.Append. It returns nil if the reader fails.
+// ReadPatch is the inverse of AppendPatch. It returns nil if the reader fails.
 func ReadPatch[V comparable](r *wire.Reader, readValue func() V) (patch Patch[V]) {
 	next := uint64(0)
 	for range r.Count(slots.Count, 2) {

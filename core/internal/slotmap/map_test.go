@@ -22,29 +22,29 @@ func TestMapAgreesWithArray(t *testing.T) {
 		}
 		factor, term, before := uint8(source.IntN(2)), uint8(source.IntN(2)), m
 		change := func(v *uint8) { *v = (*v*factor + term) % 3 }
-		m = m.Update(set, change)
+		m = Update(m, set, change)
 		for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
 			change(&want[slot])
 		}
 		next := slots.Slot(0)
-		for r, v := range m.All() {
+		for r, v := range All(m) {
 			if r.First != next || r.First > 0 && want[r.First-1] == v {
 				t.Fatalf("run %v of value %d follows slot %d", r, v, next-1)
 			}
 			next = r.Last + 1
 		}
 		for _, slot := range ends {
-			if m.At(slot) != want[slot] {
-				t.Fatalf("slot %d has %d, want %d", slot, m.At(slot), want[slot])
+			if At(m, slot) != want[slot] {
+				t.Fatalf("slot %d has %d, want %d", slot, At(m, slot), want[slot])
 			}
 		}
-		patch := m.Diff(before)
-		reader := wire.NewReader(patch.Append(nil, func(dst []byte, v uint8) []byte { return append(dst, v) }))
-		if got := before.With(ReadPatch(&reader, reader.Uint8)); reader.Finish() != nil || !reflect.DeepEqual(got, m) {
+		patch := Diff(m, before)
+		reader := wire.NewReader(AppendPatch(&patch, nil, func(dst []byte, v uint8) []byte { return append(dst, v) }))
+		if got := With(before, ReadPatch(&reader, reader.Uint8)); reader.Finish() != nil || !reflect.DeepEqual(got, m) {
 			t.Fatalf("patch %v does not give the map: %v", patch, reader.Err())
 		}
-		if m.IsZero() != (want == [slots.Count]uint8{}) || m.Same(before) != (len(patch) == 0) {
-			t.Fatalf("IsZero is %t and Same is %t after patch %v", m.IsZero(), m.Same(before), patch)
+		if IsZero(m) != (want == [slots.Count]uint8{}) || Same(m, before) != (len(patch) == 0) {
+			t.Fatalf("IsZero is %t and Same is %t after patch %v", IsZero(m), Same(m, before), patch)
 		}
 	}
 }

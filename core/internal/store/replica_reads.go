@@ -59,7 +59,7 @@ func (r *ReplicaReads) onConfig() {
 		stable.Remove(open.Slot)
 	}
 	ended := endedMigrations(state)
-	for _, change := range ended.Diff(r.ended) {
+	for _, change := range slotmap.Diff(ended, r.ended) {
 		var migrated slots.Set
 		migrated.AddRange(change.Range)
 		r.stable = r.stable.Subtract(migrated)
@@ -80,9 +80,9 @@ func endedMigrations(state *topology.State) slotmap.Map[uint64] {
 		if p.Latest > 0 && !p.Incoming.Shard.IsZero() {
 			p.Latest--
 		}
-		counts.Add(r, p.Latest)
+		slotmap.Add(&counts, r, p.Latest)
 	}
-	return slotmap.Map[uint64]{}.With(counts)
+	return slotmap.With(slotmap.Map[uint64]{}, counts)
 }
 
 // onPrimaryMessage is called after the machine has handled a message that the primary sent under

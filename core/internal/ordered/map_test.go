@@ -1,4 +1,4 @@
-package session
+package ordered
 
 import (
 	"slices"
@@ -8,14 +8,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// An ordered map behaves like a plain list of pairs.
-func TestOrderedAgreesWithAList(t *testing.T) {
+// A Map behaves like a plain list of pairs.
+func TestMapAgreesWithAList(t *testing.T) {
 	type pair struct {
 		key   int64
 		value int
 	}
 	rapid.Check(t, func(rt *rapid.T) {
-		var o ordered[int64, int]
+		var m Map[int64, int]
 		var list []pair
 		for range rapid.IntRange(0, 300).Draw(rt, "steps") {
 			// Keys that differ only in the upper half have the same hash.
@@ -24,62 +24,62 @@ func TestOrderedAgreesWithAList(t *testing.T) {
 			switch rapid.IntRange(0, 2).Draw(rt, "action") {
 			case 0:
 				value := rapid.Int().Draw(rt, "value")
-				o.put(key, value)
+				Put(&m, key, value)
 				if at < 0 {
 					list = append(list, pair{key, value})
 				} else {
 					list[at].value = value
 				}
 			case 1:
-				if o.remove(key) != (at >= 0) {
+				if Remove(&m, key) != (at >= 0) {
 					rt.Fatalf("remove of %d", key)
 				}
 				if at >= 0 {
 					list = slices.Delete(list, at, at+1)
 				}
 			case 2:
-				if value, ok := o.get(key); ok != (at >= 0) || ok && value != list[at].value || ok != o.has(key) {
+				if value, ok := Get(&m, key); ok != (at >= 0) || ok && value != list[at].value || ok != Has(&m, key) {
 					rt.Fatalf("get of %d: %d, %t", key, value, ok)
 				}
 			}
 			var walked []pair
-			for key, value := range o.all() {
+			for key, value := range All(&m) {
 				walked = append(walked, pair{key, value})
 			}
-			oldest, _, any := o.oldest()
-			if !slices.Equal(walked, list) || o.len() != len(list) || any != (len(list) > 0) || any && oldest != list[0].key {
+			oldest, _, any := Oldest(&m)
+			if !slices.Equal(walked, list) || Len(&m) != len(list) || any != (len(list) > 0) || any && oldest != list[0].key {
 				rt.Fatalf("%v, want %v", walked, list)
 			}
-			if o.entries.len() > sparseness*(len(list)+1) {
-				rt.Fatalf("%d entries for %d keys", o.entries.len(), len(list))
+			if itemCount(&m.entries) > sparseness*(len(list)+1) {
+				rt.Fatalf("%d entries for %d keys", itemCount(&m.entries), len(list))
 			}
 		}
 	})
 }
 
 // A map of several pages keeps its keys and their order when it is rebuilt.
-func TestLargeOrdered(t *testing.T) {
-	var o ordered[string, int]
+func TestLargeMap(t *testing.T) {
+	var m Map[string, int]
 	const count = 8 * pageSize
 	for i := range count {
-		o.put(strconv.Itoa(i), i)
+		Put(&m, strconv.Itoa(i), i)
 	}
 	var kept []string
 	for i := range count {
 		if key := strconv.Itoa(i); i > pageSize && i%50 == 0 {
 			kept = append(kept, key)
-		} else if !o.remove(key) || o.has(key) {
+		} else if !Remove(&m, key) || Has(&m, key) {
 			t.Fatalf("%s was not removed", key)
 		}
 	}
-	if !slices.Equal(o.keys(), kept) {
-		t.Fatalf("the keys are %v, want %v", o.keys(), kept)
+	if !slices.Equal(Keys(&m), kept) {
+		t.Fatalf("the keys are %v, want %v", Keys(&m), kept)
 	}
-	if o.entries.len() == count {
+	if itemCount(&m.entries) == count {
 		t.Error("the map has not shrunk")
 	}
 	for _, key := range kept {
-		if value, _ := o.get(key); strconv.Itoa(value) != key {
+		if value, _ := Get(&m, key); strconv.Itoa(value) != key {
 			t.Fatalf("%s has the value %d", key, value)
 		}
 	}

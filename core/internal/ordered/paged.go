@@ -1,4 +1,4 @@
-package session
+package ordered
 
 // paged is a list that grows by pages. Doubling a slice of a million entries would stall the node,
 // because a goroutine that allocates much must help the garbage collector.
@@ -10,7 +10,7 @@ type paged[T any] struct {
 
 const pageSize = 1024
 
-func (p *paged[T]) len() int {
+func itemCount[T any](p *paged[T]) int {
 	if p.rest == nil {
 		return len(p.head)
 	}
@@ -18,15 +18,15 @@ func (p *paged[T]) len() int {
 	return len(rest)*pageSize + len(rest[len(rest)-1])
 }
 
-func (p *paged[T]) at(i int) *T {
+func itemAt[T any](p *paged[T], i int) *T {
 	if i < pageSize {
 		return &p.head[i]
 	}
 	return &(*p.rest)[i/pageSize-1][i%pageSize]
 }
 
-func (p *paged[T]) append(v T) {
-	length := p.len()
+func appendItem[T any](p *paged[T], v T) {
+	length := itemCount(p)
 	if length < pageSize {
 		p.head = append(p.head, v)
 		return
