@@ -27,13 +27,16 @@ func buildPatched(binary string, coverage []string) error {
 	if err != nil {
 		return err
 	}
-	return firstAlone(overlay.Stamp(build, buildFlags()), func() error { return runBuild(build, "the tests") })
+	return firstAlone(overlay.Stamp(build, buildFlags()), compiledRuntime, func() error { return runBuild(build, "the tests") })
 }
 
-// firstAlone calls build. Until a build has succeeded and created the stamp, it lets only one
-// process do so at a time, because go test starts several packages at once and each would compile
-// the same patched library.
-func firstAlone(stamp string, build func() error) error {
+// firstAlone calls build. While the stamp is missing, it lets only one process do so at a time,
+// because go test starts several packages at once and each would compile the same patched library.
+//
+// The stamp is a link to the file that compiled returns, so it dangles once Go has cleaned or
+// trimmed its build cache. The lock and the stamp only save time, so a build goes on without them,
+// as in a read-only directory.
+func firstAlone(stamp string, compiled func() (string, error), build func() error) error {
 	exists := func() bool {
 		_, err := os.Stat(stamp)
 		return err == nil
@@ -43,16 +46,31 @@ func firstAlone(stamp string, build func() error) error {
 	}
 	lock, err := os.Create(stamp + ".lock")
 	if err != nil {
-		return err
+		return build()
 	}
 	defer lock.Close()
 	if kernel.Lock(lock) != nil || exists() { // some file systems have no locks
 		_ = lock.Close()
+		return build()
 	}
 	if err := build(); err != nil {
 		return err
 	}
-	return os.WriteFile(stamp, nil, 0o644)
+	if file, err := compiled(); err == nil {
+		_ = os.Remove(stamp)
+		_ = os.Symlink(file, stamp)
+	}
+	return nil
+}
+
+// compiledRuntime returns the file in Go's build cache that holds the patched package runtime.
+func compiledRuntime() (string, error) {
+	list, err := overlay.Command("list", slices.Concat([]string{"-export", "-f={{.Export}}"}, buildFlags(), []string{"runtime"})...)
+	if err != nil {
+		return "", err
+	}
+	file, err := list.Output()
+	return strings.TrimSpace(string(file)), err
 }
 
 func runBuild(build *exec.Cmd, subject string) error {
