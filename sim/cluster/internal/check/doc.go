@@ -81,7 +81,8 @@
 //   - No command changes a key that the node is sending to another node or server.
 //   - On its own, a node deletes only expired keys, and evicts only while it exceeds maxmemory.
 //   - After a restart, a node has exactly the data of one record of its log, no earlier than the
-//     last synced one.
+//     last synced one. A replica that has an old copy does not answer a restarted primary that it
+//     has no data.
 //   - A reply that only hides an expired key waits for an expiry floor that covers the key, and no
 //     key under the floor goes to another shard.
 //   - The keys that a node copies in one step do not grow with its data (pinned).

@@ -1,6 +1,8 @@
 package durability
 
 import (
+	"slices"
+
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
@@ -8,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
 
 // Invariant: after every step, a restart would recover the node's present data and its position in
@@ -55,6 +58,7 @@ func watchDataLog(m *monitor.Monitor, lastToAcknowledge **dataLog) {
 	m.Updated.Call(b.forgetOtherShard)
 	m.Stores.Subscribe(b.checkStored)
 	m.Effect.Subscribe(b.checkRelease)
+	m.ToShard.Subscribe(b.checkOldCopyAnswer)
 	m.Stepped.Subscribe(b.checkStep)
 }
 
@@ -172,7 +176,8 @@ func (b *dataLog) checkSyncedRecords() {
 }
 
 // Invariant: a full sync leaves a replica's complete data in its log until the new ones are
-// complete, unless the disk cannot hold both.
+// complete, unless the disk cannot hold both. The replica does not deny that old copy to a
+// restarted primary, which would then choose a shorter log.
 
 // oldCopy is the state of that check at the end of the last step.
 type oldCopy struct {
@@ -194,5 +199,21 @@ func (b *dataLog) checkOldCopy() {
 	c.logged = !now.Incomplete && !a.Log.Written.Gap && b.Space().Len() > 0
 	if c.owed && !a.Log.InFullSync() {
 		b.Failf("recoverable", "has only a part of a full sync, and a restart would not recover its earlier keys")
+	}
+}
+
+// checkOldCopyAnswer checks a message that a replica sends to its primary.
+func (b *dataLog) checkOldCopyAnswer(answer *tap.Message) {
+	hasOldCopy := b.oldCopy.owed && b.Now.Incomplete && b.LogWorks() && b.Disk.Log.InFullSync()
+	if answer.Kind != tap.State || !hasOldCopy {
+		return
+	}
+	shard := &b.Now.Shard
+	asksForLog := func(message tap.Message) bool {
+		restarted := message.Sender == shard.Primary && message.Boot > facts.ListedBoot(shard, shard.Primary)
+		return message.Kind == tap.Yield && message.Epoch == shard.Epoch && restarted
+	}
+	if slices.ContainsFunc(b.Received, asksForLog) {
+		b.Failf("old copy", "answered its restarted primary that it has no data, but a restart would load its earlier keys")
 	}
 }

@@ -5,12 +5,15 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -144,4 +147,27 @@ func TestOnlyADamagedDiskExcusesRefusedData(t *testing.T) {
 	run.GrantFromNow(spec.DamagedDisk, 0, "a test")
 	run.Fakes[0].Tick(refusal)
 	run.ExpectOK()
+}
+
+func TestOldCopyIsNotDeniedToARestartedPrimary(t *testing.T) {
+	run, cluster := start(factstest.New(t, 2).Replicate())
+	n, m := run.Fakes[1], cluster.Monitors[1]
+	n.Load()
+	n.Write(factstest.Set("a", "1"))
+	const hasGap, fullSync = 1, 1
+	begin := shard.Record{Kind: shard.KindRewriteBegin, First: 2, Body: []byte{hasGap, fullSync}}
+	n.Log.Appended++
+	n.StepWith(&core.DeadlineReached{}, func() {
+		n.Repl.InFullSync = true
+		n.Data.Apply(*factstest.Delete("a"))
+		run.Marks.Hit(marks.FullSyncErased)
+	}, core.Effect{Kind: core.Append, Log: core.DataLog, Position: n.Log.Appended, Bytes: begin.Append(nil)})
+	answerYieldOf := func(boot uint64) {
+		m.Received = []tap.Message{{Kind: tap.Yield, Sender: run.IDs[0], Boot: boot, Epoch: m.Now.Shard.Epoch}}
+		m.ToShard.Emit(&tap.Message{Kind: tap.State})
+	}
+	answerYieldOf(1)
+	run.ExpectOK()
+	answerYieldOf(2)
+	run.Expect("old copy", "has no data")
 }

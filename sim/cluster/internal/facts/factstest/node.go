@@ -105,9 +105,10 @@ type Replication struct {
 	Term, InEpoch uint64
 	Commit        replication.Position
 	// Tail is the number of entries after Commit.
-	Tail    uint64
-	Serving bool
-	node    *Node
+	Tail       uint64
+	Serving    bool
+	InFullSync bool
+	node       *Node
 }
 
 // DataLog is a facts.DataLog that answers from its fields.

@@ -166,7 +166,7 @@ func (r *Replication) Committed() uint64 { return r.Commit.Number }
 func (r *Replication) Passed(at replication.Position) bool { return !facts.Precedes(r.End(), at) }
 
 // Incomplete implements facts.Replication.
-func (r *Replication) Incomplete() bool { return false }
+func (r *Replication) Incomplete() bool { return r.InFullSync }
 
 // IntactSince implements facts.Replication.
 func (r *Replication) IntactSince(listed topology.InSyncReplica) bool {
