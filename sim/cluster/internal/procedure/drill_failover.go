@@ -53,9 +53,37 @@ type followedScan struct {
 }
 
 // scanAcrossPrimaries tests that each kind of scan returns every lasting element, although its
-// collection grows and shrinks, and its cursor moves to another primary.
+// collection grows and its cursor moves to another primary, or its collection shrinks.
 func (d *drill) scanAcrossPrimaries() {
-	const lasting, passing = 150, 60
+	const passing = 60
+	d.followScans(150, func(call int) {
+		switch call {
+		case 1:
+			d.changeScanned("add", "passing", passing)
+		case 2:
+			d.replacePrimary()
+		case 4:
+			d.changeScanned("remove", "passing", passing)
+		}
+	})
+
+	// The first removal merges the leaves of each collection, and the second leaves only one.
+	const most, rest = 200, 120
+	d.changeScanned("add", "most", most)
+	d.changeScanned("add", "rest", rest)
+	d.followScans(20, func(call int) {
+		switch call {
+		case 1:
+			d.changeScanned("remove", "most", most)
+		case 2:
+			d.changeScanned("remove", "rest", rest)
+		}
+	})
+}
+
+// followScans adds some lasting elements, and expects each kind of scan to return them all. It
+// calls disturb after each call of the scans, at least twice.
+func (d *drill) followScans(lasting int, disturb func(call int)) {
 	tag := "{" + d.key + "}"
 	d.changeScanned("add", "kept", lasting)
 	scans := []*followedScan{
@@ -75,21 +103,18 @@ func (d *drill) scanAcrossPrimaries() {
 		for _, s := range scans {
 			d.continueScan(s, tag)
 		}
-		switch call {
-		case 1:
-			d.changeScanned("add", "passing", passing)
-		case 2:
-			d.expect(slices.ContainsFunc(scans, open), "all scans have ended before the primary has changed")
-			d.replacePrimary()
-		case 4:
-			d.changeScanned("remove", "passing", passing)
-		}
+		d.expect(call > 2 || slices.ContainsFunc(scans, open), "all scans have ended before they were disturbed")
+		d.expect(call < mostScanCalls, "a scan has not ended after %d calls", call)
+		disturb(call)
 	}
 	for _, s := range scans {
 		d.expect(len(s.missing) == 0, "%s has not returned %q, which existed throughout", s.command[0], s.missing)
 	}
 	d.changeScanned("remove", "kept", lasting)
 }
+
+// mostScanCalls is more than a scan of followScans needs if each call returns one element.
+const mostScanCalls = 2000
 
 // replacePrimary changes the primary by a handover or by one of outageKinds.
 func (d *drill) replacePrimary() {
@@ -198,6 +223,7 @@ func (d *drill) moveTransactions() {
 		}
 	}
 	d.moveBlockedClient()
+	d.moveTimeout()
 	d.session.hangUp()
 }
 
@@ -212,6 +238,19 @@ func (d *drill) moveBlockedClient() {
 	closed := d.session.conn == nil
 	d.expect(reply.text == list+" element" || closed, "a moved client gets the reply %q to BLPOP", reply.text)
 	d.must(d.primary, "DEL", list)
+}
+
+// moveTimeout tests that a blocked client takes its timeout and its database to the next primary.
+func (d *drill) moveTimeout() {
+	d.ask(d.session, primaryPort, "SELECT", "1")
+	d.session.send(sameNode, "BLPOP", "{"+d.key+"}awaited", "1")
+	d.wait(pollInterval)
+	d.handOver()
+	reply := d.session.awaitReply(time.Second + d.limit(callTimeout))
+	timedOut, closed := reply == callReply{ok: true}, d.session.conn == nil
+	d.expect(timedOut || closed, "a moved client gets the reply %q to BLPOP after its timeout", reply.text)
+	info := d.ask(d.session, sameNode, "CLIENT", "INFO")
+	d.expect(strings.Contains(info.text, " db=1 ") || info.lost(), "a moved client has left its database: %q", info.text)
 }
 
 // revokeUser tests that a user exists on every primary from its creation until ACL DELUSER, which
