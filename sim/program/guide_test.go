@@ -166,7 +166,8 @@ func (r *reader) run(text string) string {
 		}
 		shown.WriteString(line)
 		// At the small size, a sweep of all seeds runs only a few, and keeps its old output.
-		shortened = strings.HasSuffix(command, allSeeds) && !longtest.Enabled() && !*rewrite
+		isTest := command == "go test\n"
+		shortened = (isTest || strings.HasSuffix(command, allSeeds)) && !longtest.Enabled() && !*rewrite
 		if shortened {
 			command = strings.Replace(command, allSeeds, " --seeds 1..20", 1)
 		}
@@ -180,6 +181,9 @@ func (r *reader) run(text string) string {
 			r.start(words[:len(words)-1])
 		default:
 			program := r.command(words)
+			if shortened && isTest {
+				program.Env = append(os.Environ(), "SIM_SEEDS=1..100")
+			}
 			output, err := program.Output()
 			if exit, exited := err.(*exec.ExitError); err != nil && (!exited || words[0] != "./lease") {
 				r.t.Fatalf("%s%v\n%s%s", command, err, output, exit.Stderr)
