@@ -111,6 +111,10 @@ func (c *command) build(p *testPackage) (err error) {
 	if !c.debug && !strings.Contains(c.goFlags, "-ldflags") { // the linker is much faster without debug information
 		flags = append(flags, "-ldflags=-w")
 	}
+	// So is the compiler. Package goroutines uses the same flag, so both share the patched library.
+	if !c.debug && !strings.Contains(c.goFlags, "-gcflags") {
+		flags = append(flags, "-gcflags=all=-dwarf=false")
+	}
 	targets := []string{p.ImportPath}
 	if p.ImportPath == "command-line-arguments" { // the patterns are files
 		targets = c.patterns
