@@ -52,7 +52,8 @@ type moment struct {
 
 // Timeline formats a finished run of script as text, in time order: its faults, its inputs, its
 // requests with their replies, and its result. It omits an input that a request repeats, and folds
-// repeated lines. It is meant for short runs, such as shrunk ones.
+// repeated lines. It is meant for short runs, such as shrunk ones. If world is nil, the text has
+// only the faults and the inputs.
 func Timeline(world *sim.World, script *sim.Script) string { return new(Chunk).Timeline(world, script) }
 
 // Timeline is like the function [Timeline], but also lists the chunk's milestones.
@@ -62,7 +63,12 @@ func (c *Chunk) Timeline(world *sim.World, script *sim.Script) string {
 		text := withoutTime(f.String())
 		moments = append(moments, moment{f.At, text, text, true})
 	}
-	requests := Requests(world)
+	var requests []Request
+	var ending string
+	if world != nil {
+		report := world.Report(script.Scenario)
+		requests, ending = Requests(world), report.Ending()
+	}
 	for _, in := range script.Plan.Inputs {
 		if !slices.ContainsFunc(requests, func(r Request) bool { return r.repeats(in) }) {
 			text := withoutTime(in.String())
@@ -76,8 +82,7 @@ func (c *Chunk) Timeline(world *sim.World, script *sim.Script) string {
 		moments = append(moments, moment{m.Start, m.Text, m.Text, false})
 	}
 	slices.SortStableFunc(moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
-	report := world.Report(script.Scenario)
-	return formatMoments(moments) + report.Ending()
+	return formatMoments(moments) + ending
 }
 
 // repeats reports whether the request shows everything about an input.

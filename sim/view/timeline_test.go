@@ -41,6 +41,13 @@ func TestTimelineShowsOtherInputsAndFoldsRepetitions(t *testing.T) {
 	if got := view.Timeline(world, &sim.Script{Plan: plan}); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
+	const inputs = `          1s  input a transfer b
+          2s  input a get
+              and 2 more times, until 4s
+`
+	if got := view.Timeline(nil, &sim.Script{Plan: plan}); got != inputs {
+		t.Errorf("without a world, got\n%swant\n%s", got, inputs)
+	}
 }
 
 func TestTimelineFoldsLoopsButNoFaults(t *testing.T) {

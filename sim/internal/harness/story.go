@@ -1,11 +1,9 @@
 package harness
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
@@ -45,23 +43,7 @@ func Explain(script *sim.Script, title string, perform func(sim.Config) (*sim.Wo
 
 // Outline describes a run of which only the script and the report are left.
 func Outline(script *sim.Script, report *sim.Report) Story {
-	type item struct {
-		at   time.Duration
-		text string
-	}
-	var items []item
-	for _, f := range script.Plan.Faults {
-		items = append(items, item{f.At, withoutTime(f.String())})
-	}
-	for _, in := range script.Plan.Inputs {
-		items = append(items, item{in.At, withoutTime(in.String())})
-	}
-	slices.SortStableFunc(items, func(a, b item) int { return cmp.Compare(a.at, b.at) })
-	var timeline strings.Builder
-	for _, item := range items {
-		fmt.Fprintf(&timeline, "%12v  %s\n", item.at, item.text)
-	}
-	return Story{Timeline: timeline.String() + report.Ending(), Causes: causes(&script.Plan)}
+	return Story{Timeline: view.Timeline(nil, script) + report.Ending(), Causes: causes(&script.Plan)}
 }
 
 func causes(plan *sim.Plan) (texts []string) {
