@@ -91,6 +91,7 @@ func TestNodeWorksAtEveryUpperBound(t *testing.T) {
 	for name, value := range values {
 		c.Expect("OK", "CONFIG", "SET", name, value)
 	}
+	c.Expect("OK", "SLOWLOG", "RESET") // a command may have been slow under the default threshold
 
 	c = servertest.Dial(t, address)
 	for _, step := range [][2]string{
