@@ -37,7 +37,10 @@ func (n *Node) whyReplicaNotReady() string {
 		return "the replica does not hear its primary"
 	case !m.InSync():
 		return "the replica is not in sync"
-	case n.cluster.Outdated(): // it may have left the in-sync set, and hear only delayed messages
+	// In the last two cases it may have left the in-sync set, and not know yet.
+	case m.Resumes():
+		return "the replica has only just heard its primary again"
+	case n.cluster.Outdated():
 		return "the replica lacks the newest configuration"
 	}
 	return ""

@@ -417,6 +417,11 @@ func (m *Machine) Hears() bool {
 	return m.primary == nil && !m.shard.ID.IsZero() && heardRecently
 }
 
+// Resumes reports whether a replica has only just heard its primary again, after a silence for
+// which the primary may have removed it from the in-sync set. The messages that a partition has
+// delayed arrive together and before that news, so Resumes holds until one arrives a beat later.
+func (m *Machine) Resumes() bool { return m.announcedAt < m.replica.resumedUntil }
+
 // Redundant reports whether the node is a replica whose data are incomplete, or whose primary has
 // them all and was alive a moment ago.
 func (m *Machine) Redundant() bool {

@@ -36,6 +36,8 @@ type replica struct {
 	covered uint64
 	// quiet counts the beats since the last beacon.
 	quiet int
+	// resumedUntil is a beat after the message that last ended a silence of more than a lease.
+	resumedUntil time.Duration
 	// abandoned is set from a takeover of a silent primary until the next beacon, because a
 	// takeover changes quiet.
 	abandoned bool
@@ -98,6 +100,9 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r.quiet = 0
 	r.yielded = false
 	r.abandoned = false
+	if m.announcements > 0 && m.Silence() > m.options.Lease {
+		r.resumedUntil = m.now + m.options.beat()
+	}
 	m.promised = m.now
 	m.announced = message.committed
 	m.announcedAt = m.now
