@@ -78,8 +78,9 @@ sweep_and_save() {
   local seconds=$1 scenario=$2 first seed failed=0 sim=$scratch/bin/embersim log=$scratch/fresh.json
   shift 2
   first=$(fresh_seed)
-  timeout $((seconds + run_limit)) "$sim" sweep --scenario "$scenario" "$@" --seeds "$first..$((first + 9999999))" \
-    --for "${seconds}s" --json >"$log" || failed=1
+  # After SIGTERM a sweep waits for its runs, and one of them may hang.
+  timeout --kill-after 10 $((seconds + run_limit)) "$sim" sweep --scenario "$scenario" "$@" \
+    --seeds "$first..$((first + 9999999))" --for "${seconds}s" --json >"$log" || failed=1
   for seed in $(grep -v '"verdict":"ok"' "$log" | sed -n 's/^{"seed":\([0-9]*\),.*/\1/p'); do
     mkdir -p failing-runs
     timeout "$run_limit" "$sim" run --scenario "$scenario" "$@" --seed "$seed" --save "failing-runs/$scenario-$seed.sim" || true
@@ -88,13 +89,9 @@ sweep_and_save() {
   return $failed
 }
 
-# fresh_seed depends on the day and the commit, so that both nightly runs and new commits try new
-# seeds. The log shows the seeds, so a failure can be reproduced.
+# fresh_seed prints a random seed above the pinned ones. The log shows it, so a failure can be reproduced.
 fresh_seed() {
-  local day commit
-  day=$(($(date -u +%s) / 86400))
-  commit=$(git rev-parse --short=6 HEAD 2>/dev/null || echo 0)
-  echo $((day * 100000000 + 16#${commit:0:6}))
+  echo $((((RANDOM << 15 | RANDOM) + 1) * 1000000))
 }
 
 # check_mutants checks that the simulator catches a few planted bugs that almost any seed shows, so

@@ -52,7 +52,7 @@ jobs:
         with: {go-version: "1.26", check-latest: true}
       - run: .ci/run sweep 14400
       - uses: actions/upload-artifact@v4
-        if: ${{ failure() }}
+        if: ${{ !success() }} # also after the job's timeout
         with:
           name: failing-runs-${{ github.sha }}
           path: failing-runs
