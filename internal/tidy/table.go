@@ -127,7 +127,7 @@ var dependencies = []row{
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
 	{packages: "sim/simtest", ours: []string{"sim", "sim/internal/harness", "sim/shrink", "sim/sweep"}},
 	{packages: "sim/goroutines/internal/emberabi"},
-	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi"}},
+	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi", "sim/goroutines/internal/kernel"}},
 	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
 	{packages: "sim/goroutines/internal/stacks", ours: []string{"sim", "sim/goroutines/internal/emberabi"}},

@@ -23,54 +23,12 @@ func buildPatched(binary string, coverage []string) error {
 		return err
 	}
 	args := slices.Concat([]string{"-c", "-vet=off", "-o", binary}, coverage, buildFlags(), []string{testedPackage()})
-	build, err := overlay.Command("test", args...)
+	toolchain, err := overlay.Own()
 	if err != nil {
 		return err
 	}
-	return firstAlone(overlay.Stamp(build, buildFlags()), compiledRuntime, func() error { return runBuild(build, "the tests") })
-}
-
-// firstAlone calls build. While the stamp is missing, it lets only one process do so at a time,
-// because go test starts several packages at once and each would compile the same patched library.
-//
-// The stamp is a link to the file that compiled returns, so it dangles once Go has cleaned or
-// trimmed its build cache. The lock and the stamp only save time, so a build goes on without them,
-// as in a read-only directory.
-func firstAlone(stamp string, compiled func() (string, error), build func() error) error {
-	exists := func() bool {
-		_, err := os.Stat(stamp)
-		return err == nil
-	}
-	if exists() {
-		return build()
-	}
-	lock, err := os.Create(stamp + ".lock")
-	if err != nil {
-		return build()
-	}
-	defer lock.Close()
-	if kernel.Lock(lock) != nil || exists() { // some file systems have no locks
-		_ = lock.Close()
-		return build()
-	}
-	if err := build(); err != nil {
-		return err
-	}
-	if file, err := compiled(); err == nil {
-		_ = os.Remove(stamp)
-		_ = os.Symlink(file, stamp)
-	}
-	return nil
-}
-
-// compiledRuntime returns the file in Go's build cache that holds the patched package runtime.
-func compiledRuntime() (string, error) {
-	list, err := overlay.Command("list", slices.Concat([]string{"-export", "-f={{.Export}}"}, buildFlags(), []string{"runtime"})...)
-	if err != nil {
-		return "", err
-	}
-	file, err := list.Output()
-	return strings.TrimSpace(string(file)), err
+	build := toolchain.Command("test", args...)
+	return toolchain.FirstAlone(buildFlags(), func() error { return runBuild(build, "the tests") })
 }
 
 func runBuild(build *exec.Cmd, subject string) error {

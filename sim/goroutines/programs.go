@@ -121,11 +121,12 @@ func programCommand(pkg, output string) (*exec.Cmd, error) {
 		// Another version of the module must not count, because its lines are others.
 		flags = append(flags, strings.Fields(os.Getenv(coverVariable))...)
 	}
-	// A profile for the optimizer would make the go command compile every dependency again.
-	command, err := overlay.Command(verb, slices.Concat(flags, buildFlags(), []string{"-buildvcs=false", "-pgo=off", target})...)
+	toolchain, err := overlay.Own()
 	if err != nil {
 		return nil, err
 	}
+	// A profile for the optimizer would make the go command compile every dependency again.
+	command := toolchain.Command(verb, slices.Concat(flags, buildFlags(), []string{"-buildvcs=false", "-pgo=off", target})...)
 	command.Dir = directory
 	return command, nil
 }

@@ -111,9 +111,10 @@ func (c *command) build(p *testPackage) (err error) {
 	if !c.debug && !strings.Contains(c.goFlags, "-ldflags") { // the linker is much faster without debug information
 		flags = append(flags, "-ldflags=-w")
 	}
+	buildFlags := c.buildFlags
 	// So is the compiler. Package goroutines uses the same flag, so both share the patched library.
 	if !c.debug && !strings.Contains(c.goFlags, "-gcflags") {
-		flags = append(flags, "-gcflags=all=-dwarf=false")
+		buildFlags = slices.Concat([]string{"-gcflags=all=-dwarf=false"}, buildFlags)
 	}
 	targets := []string{p.ImportPath}
 	if p.ImportPath == "command-line-arguments" { // the patterns are files
@@ -123,11 +124,13 @@ func (c *command) build(p *testPackage) (err error) {
 	defer c.progress.setBuilding("")
 	notice := time.AfterFunc(slowBuild, c.progress.explainBuild)
 	defer notice.Stop()
-	output, err := c.toolchain.Command(verb, slices.Concat(flags, c.buildFlags, targets)...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%s", cmp.Or(string(output), err.Error()+"\n"))
-	}
-	return nil
+	return c.toolchain.FirstAlone(buildFlags, func() error {
+		output, err := c.toolchain.Command(verb, slices.Concat(flags, buildFlags, targets)...).CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("%s", cmp.Or(string(output), err.Error()+"\n"))
+		}
+		return nil
+	})
 }
 
 // hostName is that of the simulated machine, and of the test binary on it.

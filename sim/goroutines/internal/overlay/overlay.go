@@ -45,17 +45,13 @@ func Supported(goVersion, system, architecture string) error {
 // A Toolchain is the go command of the working directory, with its overlay.
 type Toolchain struct{ root, index string }
 
-// Command is [Toolchain.Command] for the toolchain that built the running program.
-func Command(verb string, args ...string) (*exec.Cmd, error) {
+// Own returns the toolchain that built the running program.
+func Own() (*Toolchain, error) {
 	env, err := ownEnvironment()
 	if err != nil {
 		return nil, err
 	}
-	toolchain, err := env.prepare()
-	if err != nil {
-		return nil, err
-	}
-	return toolchain.Command(verb, args...), nil
+	return env.prepare()
 }
 
 // Prepare returns the toolchain, whichever built the running program.
@@ -76,18 +72,6 @@ func (t *Toolchain) Command(verb string, args ...string) *exec.Cmd {
 	// With the default, the compiler would spend a quarter of its time collecting garbage.
 	command.Env = append(os.Environ(), "GOROOT="+t.root, "GOTOOLCHAIN=local", "GOGC="+cmp.Or(os.Getenv("GOGC"), "400"))
 	return command
-}
-
-// Stamp returns a path in the overlay's directory that is the same for all results of [Command]
-// which compile the same standard library into the same build cache. The flags are those of its
-// arguments that affect the library.
-func Stamp(command *exec.Cmd, flags []string) string {
-	index := command.Args[slices.Index(command.Args, "-overlay")+1]
-	settings := slices.Clone(flags)
-	for _, name := range []string{"GOCACHE", "GOFLAGS", "GOOS", "GOARCH", "CGO_ENABLED"} {
-		settings = append(settings, os.Getenv(name))
-	}
-	return index + "-built-" + digest(strings.Join(settings, "\n"))
 }
 
 // prepare writes the overlay to the user's cache directory.

@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package goroutines
+package overlay
 
 import (
 	"os"
@@ -29,7 +29,7 @@ func TestOnlyTheFirstBuildRunsAlone(t *testing.T) {
 		}
 		for range 3 {
 			builds.Go(func() {
-				if err := firstAlone(stamp, compiled, build); err != nil {
+				if err := firstAlone(stamp+".lock", stamp, compiled, build); err != nil {
 					t.Error(err)
 				}
 			})
@@ -44,7 +44,7 @@ func TestOnlyTheFirstBuildRunsAlone(t *testing.T) {
 func TestBuildNeedsNoLock(t *testing.T) {
 	stamp := filepath.Join(t.TempDir(), "missing", "stamp") // root could write to a read-only directory
 	built := false
-	err := firstAlone(stamp, compiledRuntime, func() error {
+	err := firstAlone(stamp+".lock", stamp, nil, func() error {
 		built = true
 		return nil
 	})
