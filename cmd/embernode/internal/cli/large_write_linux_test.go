@@ -48,7 +48,7 @@ func payloadOf(m keyspace.Mutation) string {
 // out.
 func TestLargeWrites(t *testing.T) {
 	const slot = "3300"
-	megabytes := longtest.Pick(4, 64)
+	megabytes := longtest.Pick(2, 64)
 	key := fmt.Sprint("{b}", megabytes-1)
 	megabyte := strings.Repeat("v", 1<<20)
 	random := make([]byte, megabytes<<20) // so that a payload is not compressed
