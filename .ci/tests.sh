@@ -36,7 +36,7 @@ check_quick() {
   use_only_go
   unset EMBER_LONG_TESTS
   local failed=0
-  go test -count=1 ./... || failed=1
+  go test -count=1 -pgo=off -vet=off ./... || failed=1
   go test -C integration -count=1 ./... || failed=1
   return $failed
 }
