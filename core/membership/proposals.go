@@ -33,6 +33,9 @@ type proposals struct {
 type proposal struct {
 	id     consensus.ProposalID
 	change topology.Command
+	// barrier is set if it only waits for the earlier proposals. No other may do that, because its
+	// deadline would pass without effect, and the node would step without end.
+	barrier bool
 	// committed is set once result and version are known.
 	committed bool
 	result    topology.Result
@@ -69,7 +72,8 @@ func (n *Node) Propose(change topology.Command, done func(topology.Result, error
 	case len(n.proposals.pending) == 0:
 		done(topology.Result{}, nil)
 	default: // a barrier has nothing to commit
-		n.proposals.pending = append(n.proposals.pending, &proposal{change: change, done: done, deadline: step.Never, committed: true})
+		barrier := &proposal{change: change, done: done, deadline: step.Never, barrier: true, committed: true}
+		n.proposals.pending = append(n.proposals.pending, barrier)
 	}
 	return nil
 }
@@ -150,9 +154,8 @@ func readOutcome(answer *consensus.Answer) (version uint64, result topology.Resu
 func (n *Node) completeProposals() {
 	for i := 0; i < len(n.proposals.pending); {
 		p := n.proposals.pending[i]
-		barrier := CommandCount(p.change) == 0
 		awaitsVersion := n.state.Version < p.version && n.at.Now < p.deadline
-		if !p.committed || (barrier && i > 0) || awaitsVersion {
+		if !p.committed || (p.barrier && i > 0) || awaitsVersion {
 			i++
 			continue
 		}
