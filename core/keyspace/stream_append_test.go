@@ -142,3 +142,22 @@ func TestConsumerIsCreatedAndRemovedInOneChange(t *testing.T) {
 		t.Errorf("%d consumers with %d entries, the other one is found %t", group.ConsumerCount(), group.PendingCount(), found)
 	}
 }
+
+// The fast path for a stream's first entries must not restore a last ID that the change has lowered.
+func TestLastIDIsLoweredBeforeEntriesInOneChange(t *testing.T) {
+	s := New(1)
+	fields := [][]byte{[]byte("field"), bytes.Repeat([]byte{'x'}, 100)}
+	var first, second StreamChange
+	first.State(StreamState{LastID: StreamID{9, 0}})
+	first.Entry(StreamID{1, 0}, fields)
+	second.Entry(StreamID{5, 0}, fields)
+	second.Remove(StreamID{5, 0})
+	second.State(StreamState{LastID: StreamID{1, 0}})
+	second.Entry(StreamID{2, 0}, fields)
+	second.Entry(StreamID{3, 0}, fields)
+	s.Apply(Mutation{Kind: ChangeStream, Value: first})
+	s.Apply(Mutation{Kind: ChangeStream, Value: second})
+	if value, _ := s.Peek(0, nil); value.Stream().LastID != (StreamID{3, 0}) {
+		t.Errorf("the last ID is %v, want 3-0", value.Stream().LastID)
+	}
+}

@@ -18,7 +18,7 @@ func (e *streamEditor) appendFirstEntries(change []byte) (rest []byte) {
 	a.close()
 	e.meta.root = entries.root
 	e.meta.count += int64(count)
-	if e.greatest.Compare(e.meta.LastID) > 0 {
+	if count > 0 && e.greatest.Compare(e.meta.LastID) > 0 { // before the first, greatest is only a bound
 		e.meta.LastID = e.greatest
 	}
 	return rest
