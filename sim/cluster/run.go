@@ -107,7 +107,8 @@ func (c *Cluster) settle() {
 	c.env.Load(c.clients.FinalReads())
 	if e := c.env.Goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
 		// a migration may last longer, or be open at only one end
-		c.facts.Stable = len(e.State.OpenSlots()) == 0 && len(e.State.Migrations()) == 0 && !c.Config.repairs()
+		migrates := len(e.State.OpenSlots()) > 0 || len(e.State.Migrations()) > 0
+		c.facts.Stable = !migrates && !c.Config.repairs() && c.env.Goals.AllMembersHave(e.State)
 	}
 	c.World.Run(c.World.Now() + client.FinalReadTime)
 	if !c.await(limit, c.idle) ||

@@ -210,6 +210,15 @@ func (t *Tracker) joinedFormerMember(index int, state *topology.State) bool {
 	})
 }
 
+// AllMembersHave reports whether each running member of a configuration has it. Convergence does not
+// imply that, because it ignores a node that was told to leave, which may have stayed.
+func (t *Tracker) AllMembersHave(state *topology.State) bool {
+	return !slices.ContainsFunc(state.Nodes(), func(member topology.Node) bool {
+		n := t.Running(member.ID)
+		return n != nil && n.State().Stamp() != state.Stamp()
+	})
+}
+
 // Healed reports whether the heal includes a node.
 func (t *Tracker) Healed(index int) bool { return !t.Members[index].Unhealed }
 

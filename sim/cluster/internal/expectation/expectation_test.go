@@ -22,3 +22,19 @@ func TestOnlyADamagedDiskExcusesARefusalToStart(t *testing.T) {
 		t.Errorf("with a damaged disk: nodes %v must serve %v", goal.Nodes, goal.Served)
 	}
 }
+
+func TestAMemberThatWasToldToLeaveMustHaveTheConfigurationToo(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start()
+	goals := &Tracker{Run: &run.Run}
+	run.Leaving[1] = true
+	run.Open(0)
+	newest := run.Fakes[0].Config
+	if !goals.AllMembersHave(newest) {
+		t.Error("a member seems to lack the configuration that all have")
+	}
+	run.Fakes[1].Config = run.Initial
+	run.Fakes[1].Tick()
+	if goals.AllMembersHave(newest) {
+		t.Error("the leaving member's older configuration is ignored")
+	}
+}
