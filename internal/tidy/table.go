@@ -127,7 +127,6 @@ var dependencies = []row{
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
 	{packages: "sim/simtest", ours: []string{"sim", "sim/internal/harness", "sim/shrink", "sim/sweep"}},
 	{packages: "sim/goroutines/internal/emberabi"},
-	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi", "sim/goroutines/internal/kernel"}},
 	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
 	{packages: "sim/goroutines/internal/stacks", ours: []string{"sim", "sim/goroutines/internal/emberabi"}},
@@ -147,6 +146,7 @@ var dependencies = []row{
 		"sim/goroutines/internal/sockets", "sim/goroutines/internal/stacks", "sim/goroutines/internal/emberabi",
 		"sim/goroutines/internal/schedule", "core/random", "sim", "transport"},
 		others: []string{"golang.org/x/sys"}},
+	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi", "sim/goroutines/internal/kernel"}},
 	{packages: "sim/goroutines/gotest", ours: []string{
 		"core/random", "sim", "sim/goroutines/internal/**", "sim/shrink", "sim/sweep", "transport/netsim"}},
 	{packages: "sim/goroutines", ours: []string{

@@ -16,12 +16,14 @@ func (t *Toolchain) FirstAlone(flags []string, build func() error) error {
 	for _, name := range []string{"GOCACHE", "GOFLAGS", "GOOS", "GOARCH", "CGO_ENABLED"} {
 		settings = append(settings, os.Getenv(name))
 	}
-	compiledRuntime := func() (string, error) {
-		file, err := t.Command("list", slices.Concat([]string{"-export", "-f={{.Export}}"}, flags, []string{"runtime"})...).Output()
+	// Package errors depends on the patched runtime, and is cheap to compile again for a flag that
+	// applies only to the named packages.
+	compiled := func() (string, error) {
+		file, err := t.Command("list", slices.Concat([]string{"-export", "-f={{.Export}}"}, flags, []string{"errors"})...).Output()
 		return strings.TrimSpace(string(file)), err
 	}
 	// All flags share the lock, because different ones can mean the same library.
-	return firstAlone(t.index+".lock", t.index+"-built-"+digest(strings.Join(settings, "\n")), compiledRuntime, build)
+	return firstAlone(t.index+".lock", t.index+"-built-"+digest(strings.Join(settings, "\n")), compiled, build)
 }
 
 // firstAlone calls build, and holds a lock meanwhile if the stamp is missing.
