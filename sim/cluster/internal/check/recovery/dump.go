@@ -67,6 +67,7 @@ func (b *boot) watchDumps() {
 		f.taken = f.slotsTaken(b.State())
 		*b.Dump = facts.Dump{Shard: f.shard, Position: f.position}
 	}
+	b.Recorded.Subscribe(b.recordChange)
 	b.DumpBegins.Call(b.recordDump)
 	b.DumpSaved.Subscribe(func(file []byte) {
 		b.nextDump.bytes = file
@@ -266,16 +267,27 @@ func (f *dumpFile) slotsTaken(state *topology.State) slots.Set {
 	return taken
 }
 
+// recordChange records a mutation that the last dump must have. It need not have the deletion of an
+// expired key, because a restart drops that key.
+func (b *boot) recordChange(m *facts.Mutation) {
+	if m.Kind == keyspace.Delete {
+		if value, found := b.Space().Peek(m.Slot, m.Key); found && model.Expired(value.ExpireAt(), b.Wall()) {
+			return
+		}
+	}
+	b.changed = b.Ledger.Len()
+}
+
 // checkLastDump checks a node that has just decided to shut down.
 func (b *boot) checkLastDump() {
 	f := b.directory.dump
-	if b.IsReplica() || b.Ledger.Len() == 0 {
+	if b.IsReplica() || b.changed == 0 {
 		return
 	}
 	if repl := b.Replication(); repl != nil && repl.Incomplete() {
 		return
 	}
-	if f == nil || f.ledger != b.Ledger || f.offset < b.Ledger.Len() {
+	if f == nil || f.ledger != b.Ledger || f.offset < b.changed {
 		b.Failf("dump", "shuts down with changes that are not in its dump")
 	}
 }

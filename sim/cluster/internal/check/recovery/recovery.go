@@ -42,12 +42,15 @@ type boot struct {
 	*monitor.Monitor
 	directory *directory
 	trail     trail
-	// logged is set while the data log has every mutation outside its open record. It is a replica's
-	// only at the end of a step, because a later record says which entries have been applied.
+	// logged is set while the data log has every mutation outside its open record. It is a
+	// replica's only at the end of a step, because a later record says which entries have been
+	// applied.
 	logged bool
 	// nextDump is the dump that is being saved, and loadedDump the one that this boot has started
 	// from.
 	nextDump, loadedDump *dumpFile
+	// changed is the ledger's length after the last mutation that a dump must have.
+	changed int
 }
 
 // Watch subscribes the package's checks to a run.
@@ -90,7 +93,8 @@ func (b *boot) recordCommand(m *facts.Mutation) {
 	b.trail.commands = append(b.trail.commands, commandPart{by, m.From})
 }
 
-// recordPersisted records a step's event if it reports records of the data log as written or synced.
+// recordPersisted records a step's event if it reports records of the data log as written or
+// synced.
 func (b *boot) recordPersisted(step *facts.Step) {
 	e, ok := step.Event.(*core.Persisted)
 	if !ok || e.Log != core.DataLog {

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"math"
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
@@ -52,6 +53,20 @@ func TestShutdownWithUnsavedKeysIsFound(t *testing.T) {
 	n.Apply(0, factstest.Set("a", "1"))
 	n.Tick(core.Effect{Kind: core.Stop})
 	run.Expect("dump", "not in its dump")
+}
+
+func TestLastDumpMayHaveAKeyThatHasExpired(t *testing.T) {
+	for expireAt, want := range map[int64]string{1: "", math.MaxInt64 >> 16: "dump"} {
+		run := factstest.New(t, 1)
+		run.Dumps = true
+		n := run.Start(watch).Fakes[0]
+		loaded := factstest.Set("a", "1")
+		loaded.ExpireAt = expireAt
+		n.Data.Apply(*loaded)
+		n.Apply(0, factstest.Delete("a"))
+		n.Tick(core.Effect{Kind: core.Stop})
+		run.Expect(want, "")
+	}
 }
 
 func TestBackupNamesOnlyServedSlots(t *testing.T) {
