@@ -2,7 +2,8 @@ package core
 
 import "testing"
 
-// The first messages after a partition may be older than the replica's removal from the in-sync set.
+// The first messages after a partition may be older than the replica's removal from the in-sync
+// set.
 func TestReplicaIsNotReadyOnTheFirstMessagesAfterASilence(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	replica := g.nodes[1].node

@@ -143,7 +143,8 @@ func TestConsumerIsCreatedAndRemovedInOneChange(t *testing.T) {
 	}
 }
 
-// The fast path for a stream's first entries must not restore a last ID that the change has lowered.
+// The fast path for a stream's first entries must not restore a last ID that the change has
+// lowered.
 func TestLastIDIsLoweredBeforeEntriesInOneChange(t *testing.T) {
 	s := New(1)
 	fields := [][]byte{[]byte("field"), bytes.Repeat([]byte{'x'}, 100)}

@@ -72,6 +72,9 @@ const (
 	// Migrating means that all slots of a shard are migrating, so that a write may wait for another
 	// shard.
 	Migrating
+	// AwaitsTarget means that a source has frozen a slot, and may not use its keys until it learns
+	// whether the target has taken over.
+	AwaitsTarget
 	// Uncovered means that cluster-require-full-coverage stops all shards, because one may be down.
 	Uncovered
 	// OutOfMemory means that a node has a maxmemory, for which it refuses writes or evicts keys.
@@ -119,6 +122,7 @@ var conditions = [conditionCount]struct{ name, line string }{
 	MayBeShort:     {"a restarted member may have lost its tail", "| A restarted member may have lost the end of its log |"},
 	MayBeACopy:     {"a restarted primary may be an older copy", "| A member has applied more than a restarted primary has |"},
 	Migrating:      {"all slots of the shard are migrating", "| A slot is migrating |"},
+	AwaitsTarget:   {"the node awaits the target of a migration", "| A slot is migrating |"},
 	Uncovered:      {"cluster-require-full-coverage", "| `cluster-require-full-coverage yes` |"},
 	OutOfMemory:    {"maxmemory", "| `maxmemory` is reached"},
 

@@ -114,7 +114,7 @@ var excusable = [checks]checkRow{
 	SlotWritten:       {name: "slot written", under: []Condition{ScriptRuns}},
 	Routing:           {name: "absent key", under: []Condition{OutOfMemory}},
 	Redirects:         {name: "redirects", faults: moves},
-	BlockedClient:     {name: "blocked client", under: []Condition{ScriptRuns, NoLease}},
+	BlockedClient:     {name: "blocked client", under: []Condition{ScriptRuns, NoLease, AwaitsTarget}},
 	Pause:             {name: "pause", under: []Condition{HandsOver}},
 	Invalidation:      {name: "tracking", under: []Condition{SmallTrackingTable}},
 	Proposals:         {name: "pending proposal", under: []Condition{FailedNodeLog}},

@@ -210,8 +210,8 @@ func (t *Tracker) joinedFormerMember(index int, state *topology.State) bool {
 	})
 }
 
-// AllMembersHave reports whether each running member of a configuration has it. Convergence does not
-// imply that, because it ignores a node that was told to leave, which may have stayed.
+// AllMembersHave reports whether each running member of a configuration has it. Convergence does
+// not imply that, because it ignores a node that was told to leave, which may have stayed.
 func (t *Tracker) AllMembersHave(state *topology.State) bool {
 	return !slices.ContainsFunc(state.Nodes(), func(member topology.Node) bool {
 		n := t.Running(member.ID)

@@ -41,7 +41,7 @@ type Command struct {
 	Executed time.Duration
 	Wall     int64
 	// BlockedAt and BlockedWall describe the previous execution of a blocking command, if the node
-	// held no lease at the last one, or was in the middle of a script.
+	// could not show it its keys at the last one; see whyKeysAreHidden.
 	BlockedAt   time.Duration
 	BlockedWall int64
 	// Effective is set if the command changed data. Effect is then the offset of its last mutation.
@@ -164,7 +164,8 @@ func (n *Node) recordCommand(e *Execution) {
 
 // whyKeysAreHidden returns why the node may not show its keys to a blocked client now, or 0.
 func (n *Node) whyKeysAreHidden() spec.Condition {
-	return cmp.Or(spec.ScriptRuns.If(n.ScriptSuspended()), spec.NoLease.If(!n.MayExecute()))
+	awaitsTarget := !n.Migration().Frozen.Empty()
+	return cmp.Or(spec.ScriptRuns.If(n.ScriptSuspended()), spec.NoLease.If(!n.MayExecute()), spec.AwaitsTarget.If(awaitsTarget))
 }
 
 func unlessEmpty(set slots.Set) *slots.Set {

@@ -125,8 +125,9 @@ func tookTime(op *facts.Operation) bool {
 
 // resolveTimeout returns how long after its call a blocking command that replied nil must have
 // found its keys empty. Normally that is its whole timeout. If it timed out on a node without a
-// lease, or during a script, the timeout says nothing about the keys: resolveTimeout then returns
-// 0, and moves the execution to the moment at which the command blocked.
+// lease, in a frozen slot or during a script, the timeout says nothing about the keys:
+// resolveTimeout then returns 0, and moves the execution to the moment at which the command
+// blocked.
 func resolveTimeout(op *facts.Operation) time.Duration {
 	last := &op.Attempts[len(op.Attempts)-1]
 	if last.BlockedAt == 0 || op.Return-op.Call < op.MinWait {

@@ -6,6 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
@@ -45,6 +46,8 @@ type Node struct {
 	OwesNothing bool
 	// InScript is the result of ScriptRuns.
 	InScript bool
+	// Migrating is the result of Migration.
+	Migrating migration.Machine
 	// InTransit has the keys that the node is sending to another.
 	InTransit map[string]bool
 }

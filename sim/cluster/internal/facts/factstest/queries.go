@@ -34,7 +34,6 @@ func (idle) DataLogSize() int64                      { return 0 }
 func (idle) Loads() bool                             { return false }
 func (idle) LogFailed(core.LogID) bool               { return false }
 func (idle) MayBeDeparting() bool                    { return false }
-func (idle) Migration() *migration.Machine           { return &migration.Machine{} }
 func (idle) MovesKeys() bool                         { return false }
 func (idle) Positions() migration.Positions          { return migration.Positions{} }
 func (idle) Releasing() *slots.Set                   { return &slots.Set{} }
@@ -46,6 +45,9 @@ func (idle) Stopping() bool                          { return false }
 func (idle) Undecided() slots.Set                    { return slots.Set{} }
 func (idle) WaitsForKeys(core.ClientID, uint64) bool { return true }
 func (idle) Withholds() bool                         { return false }
+
+// Migration implements facts.View.
+func (n *Node) Migration() *migration.Machine { return &n.Migrating }
 
 // ID implements facts.View.
 func (n *Node) ID() topology.NodeID { return n.Facts.Run.IDs[n.Facts.Index] }
