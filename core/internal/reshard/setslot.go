@@ -75,7 +75,7 @@ func (r *Resharder) Stabilize(ctx *command.Context, slot slots.Slot) {
 	case ctx.InTransaction:
 		ctx.Reply.Error(errSetSlotInTransaction.Error())
 	case target.Primary == r.cluster.ID():
-		r.stabilize(slot, r.proposer.PromiseReply())
+		r.stabilize(slot, target.ID, r.proposer.PromiseReply())
 	case r.view.HasFailed(target.Primary):
 		ctx.Reply.Error(errDeadImporter(target.Primary, slot).Error())
 	default:
@@ -157,17 +157,18 @@ func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, progress as
 	})
 }
 
-// stabilize aborts a migration, so that the source keeps the slot. It runs on the target.
-func (r *Resharder) stabilize(slot slots.Slot, done membership.Outcome) {
+// stabilize aborts a migration, so that the source keeps the slot. It runs on the node that the
+// caller takes for the target's primary, which may have lost that role or left the shard since.
+func (r *Resharder) stabilize(slot slots.Slot, target topology.ShardID, done membership.Outcome) {
 	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
 	self, _ := r.cluster.State().Node(r.cluster.ID())
 	open, opened := r.cluster.State().OpenSlotOf(slot)
 	switch {
-	case !opened || open.Target != own.ID:
+	case !opened || (open.Target != own.ID && open.Target != target):
 		done(r.cluster.State().Version, nil)
 		return
-	case own.Primary != r.cluster.ID():
-		done(0, &topology.Refusal{Reason: topology.NotMember, Node: r.cluster.ID(), Shard: own.ID})
+	case open.Target != own.ID || own.Primary != r.cluster.ID():
+		done(0, &topology.Refusal{Reason: topology.NotMember, Node: r.cluster.ID(), Shard: open.Target})
 		return
 	case r.store.Status.LacksKeys():
 		done(0, command.ErrLoading)
@@ -195,9 +196,9 @@ func (r *Resharder) HandleRequest(request membership.SlotRequest, done membershi
 		done(0, ownership.ErrUpgrading) // an earlier release asks this before it opens a slot
 	case r.scripts.Suspended(): // the script may have been admitted after ASKING
 		r.scripts.Admission.DeferredAborts = append(r.scripts.Admission.DeferredAborts, func() {
-			r.stabilize(request.Slot, done)
+			r.stabilize(request.Slot, request.Target, done)
 		})
 	default:
-		r.stabilize(request.Slot, done)
+		r.stabilize(request.Slot, request.Target, done)
 	}
 }
