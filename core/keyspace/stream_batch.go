@@ -18,7 +18,8 @@ func (e *streamEditor) appendFirstEntries(change []byte) (rest []byte) {
 	a.close()
 	e.meta.root = entries.root
 	e.meta.count += int64(count)
-	if count > 0 && e.greatest.Compare(e.meta.LastID) > 0 { // before the first, greatest is only a bound
+	// If no entry was added, greatest is only an upper bound, and may be the ID of a removed entry.
+	if count > 0 && e.greatest.Compare(e.meta.LastID) > 0 {
 		e.meta.LastID = e.greatest
 	}
 	return rest

@@ -419,7 +419,8 @@ func (m *Machine) Hears() bool {
 
 // Resumes reports whether a replica has only just heard its primary again, after a silence for
 // which the primary may have removed it from the in-sync set. The messages that a partition has
-// delayed arrive together and before that news, so Resumes holds until one arrives a beat later.
+// delayed arrive together and before that news, so Resumes holds until one arrives a beacon
+// interval later.
 func (m *Machine) Resumes() bool { return m.announcedAt < m.replica.resumedUntil }
 
 // Redundant reports whether the node is a replica whose data are incomplete, or whose primary has

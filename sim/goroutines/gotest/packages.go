@@ -112,7 +112,8 @@ func (c *command) build(p *testPackage) (err error) {
 		flags = append(flags, "-ldflags=-w")
 	}
 	buildFlags := c.buildFlags
-	// So is the compiler. Package goroutines uses the same flag, so both share the patched library.
+	// The compiler is faster without debug information too. Package goroutines uses the same flag,
+	// so both share the patched library.
 	if !c.debug && !strings.Contains(c.goFlags, "-gcflags") {
 		buildFlags = slices.Concat([]string{"-gcflags=all=-dwarf=false"}, buildFlags)
 	}
