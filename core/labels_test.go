@@ -278,7 +278,7 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 	g.pass(5)
 	for i, h := range g.nodes {
 		g.expectInfo(i, "cluster_slot_labels:1")
-		g.expectInfo(i, "cluster_format_level:7")
+		g.expectInfo(i, "cluster_format_level:8")
 		guarded := slices.ContainsFunc(h.records, func(data string) bool {
 			record, err := DecodeRecord([]byte(data))
 			return err == nil && record.State.Format() == topology.NewestFormat()
@@ -301,7 +301,7 @@ func TestLostProbeDelaysTheUpgradeOnlyBriefly(t *testing.T) {
 	g.advance(100 * time.Millisecond)
 	g.unmute(cutOff)
 	g.pass(5)
-	g.expectInfo(cutOff, "cluster_format_level:7")
+	g.expectInfo(cutOff, "cluster_format_level:8")
 }
 
 // A slot that an earlier release has left half migrated can be finished or aborted, with its keys.

@@ -34,10 +34,12 @@ const (
 	// Format7 is the level of release 0.4.0. It adds the message with a wall time, the one
 	// in which a primary offers its role, and Shard.Unsynced.
 	Format7
+	// Format8 is the level of release 0.5.0.
+	Format8
 )
 
 // NewestFormat returns the highest level that this release supports.
-func NewestFormat() Format { return Format7 }
+func NewestFormat() Format { return Format8 }
 
 // Format returns the cluster's format level.
 func (s *State) Format() Format { return s.format }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	lastRelease = "a69b798d"
+	lastRelease = "df218557"
 	command     = "../../cmd/embernode"
 )
 
