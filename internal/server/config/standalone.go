@@ -27,9 +27,10 @@ func (c *Config) Databases() int {
 func IsRedisName(name string) bool { return name == "redis-server" || name == "valkey-server" }
 
 // chooseMode derives standalone from cluster-enabled, unless it is given. Redis's default does not
-// apply to a node that is told to create or join a cluster.
+// apply to a node that is told to create or join a cluster. Several shards need cluster mode,
+// whatever cluster-enabled says.
 func (c *Config) chooseMode() {
-	if c.given["standalone"] {
+	if c.given["standalone"] || c.Placement().Shards > 1 {
 		return
 	}
 	hasRedisDefault := c.namedRedis && c.clusterEnabled == "" && !bool(c.ClusterInit) && len(c.SeedPeers) == 0

@@ -19,6 +19,9 @@ func TestModeOfANewDirectory(t *testing.T) {
 		"redis-server --cluster-init":                    false,
 		"redis-server --seed-peers a:6379":               false,
 		"redis-server --seed-peers a:6379 --standalone":  true,
+
+		"embernode --cluster-enabled no --cluster-shards 3 --cluster-replicas 0": false,
+		"embernode --cluster-enabled no --cluster-shards 1 --cluster-replicas 2": true,
 	} {
 		words := strings.Fields(line)
 		if c, err := ParseAs(words[0], words[1:], io.Discard); err != nil || bool(c.Standalone) != standalone {
