@@ -17,7 +17,7 @@ func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
 	// A failover may have lost the script, and then only a part of the transaction would take
 	// effect.
-	if len(n.State().Nodes()) > 1 && n.scripts.LacksQueuedScript(n.clients.Current) {
+	if len(n.State().Nodes()) > 1 && n.scripts.MustAbortTransaction(n.clients.Current) {
 		ctx.Reply.Error(command.ExecAbort(command.ErrNoScript).Error())
 		return
 	}

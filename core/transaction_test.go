@@ -301,3 +301,18 @@ func TestTransactionInClusterModeFindsItsScriptOrRunsNothing(t *testing.T) {
 	expect(2, "after a migration", "-EXECABORT Transaction discarded because of: NOSCRIPT")
 	g.expect(2, "GET a", "$1\r\n0\r\n")
 }
+
+func TestMissingScriptAbortsOnlyATransactionWithAnotherWrite(t *testing.T) {
+	g := newReplicatedGroup(t, slicedScripts)
+	for other, want := range map[string]string{
+		"EXISTS a": "*2\r\n-NOSCRIPT", runSeven: "*2\r\n-NOSCRIPT",
+		"INCR a": "-EXECABORT", "EVAL return(1) 0": "-EXECABORT", "PUBLISH news 1": "-EXECABORT", "ACL SETUSER app": "-EXECABORT",
+	} {
+		g.must(0, "MULTI", replyOK)
+		g.do(0, runSeven)
+		g.do(0, other)
+		if got := g.do(0, "EXEC"); !strings.HasPrefix(got, want) {
+			t.Errorf("with %s, EXEC returned %q", other, got)
+		}
+	}
+}

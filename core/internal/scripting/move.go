@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/script"
 	"github.com/ember-cluster/ember/core/topology"
@@ -17,7 +18,7 @@ import (
 //   - That message may be late or lost, so a client of the primary port also takes along the
 //     scripts that it has used, asked for or queued.
 //   - A primary that fails passes nothing on, and neither does a migration. EXEC therefore runs
-//     nothing if a script is missing.
+//     nothing if a script is missing and another command would change something.
 
 const (
 	// maxClientScripts limits the scripts that move with one client.
@@ -60,9 +61,26 @@ func (sr *Runner) ScriptsOf(c *clients.Client) (sources []string) {
 	return sources
 }
 
-// LacksQueuedScript reports whether a client's transaction runs a script by its digest that is
-// neither cached nor sent earlier in the transaction.
-func (sr *Runner) LacksQueuedScript(c *clients.Client) bool {
+// MustAbortTransaction reports whether a client's transaction would take effect in part, because it
+// runs a script by its digest that is neither cached nor sent earlier in the transaction. On the
+// primary port any missing script aborts it, because programs rely on that reply.
+func (sr *Runner) MustAbortTransaction(c *clients.Client) bool {
+	missing := sr.missingScripts(c)
+	if len(missing) == 0 {
+		return false
+	}
+	for i, q := range c.Queue {
+		_, fails := slices.BinarySearch(missing, i)
+		mayChange := c.MayWrite(q.Spec) || q.Spec.Flags.Has(command.Admin)
+		if mayChange && !fails {
+			return true
+		}
+	}
+	return c.Session.PrimaryPort
+}
+
+// missingScripts returns the ascending indexes of the queued commands that would get NOSCRIPT.
+func (sr *Runner) missingScripts(c *clients.Client) (missing []int) {
 	var sent map[string]bool
 	scanned := 0 // sent covers that many commands
 	for i := range c.Queue {
@@ -79,10 +97,10 @@ func (sr *Runner) LacksQueuedScript(c *clients.Client) bool {
 			}
 		}
 		if !sent[strings.ToLower(string(c.Queue[i].Args[1]))] {
-			return true
+			missing = append(missing, i)
 		}
 	}
-	return false
+	return missing
 }
 
 // sourceIn returns the script that a command adds to the cache.
