@@ -7,7 +7,8 @@ import (
 
 // Load replaces all users with those in an ACL file, in the format of Text, where a line that
 // begins with # is a comment. If the file has errors, nothing changes, and the returned error lists
-// them all with path. A user that remains keeps its identity, so its clients stay logged in.
+// them all with path. A user that remains keeps its identity, so its clients stay logged in,
+// unless the file disables it. The default user always keeps its identity.
 func (l *List) Load(path, text string) error {
 	loaded := &List{commands: l.commands, EveryChannel: l.EveryChannel}
 	var errors strings.Builder
@@ -23,7 +24,8 @@ func (l *List) Load(path, text string) error {
 		loaded.insert(&User{name: DefaultName, permissions: l.defaultPermissions()})
 	}
 	for i, user := range loaded.users {
-		if known := l.Find(user.name); known != nil {
+		keepsClients := user.enabled || user.name == DefaultName
+		if known := l.Find(user.name); known != nil && keepsClients {
 			known.permissions = user.permissions
 			loaded.users[i] = known
 		}

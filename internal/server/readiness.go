@@ -31,6 +31,7 @@ func (s *Server) announceListening() {
 	s.logIdentity("listening")
 	s.warnIfBusExposed()
 	s.warnIfClientPortExposed()
+	s.warnIfNoCipher(s.settings.Ciphers)
 	if hook := s.options.Hooks.Listening; hook != nil {
 		hook(s.status())
 	}

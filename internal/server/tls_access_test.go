@@ -45,6 +45,20 @@ func TestCiphersCanBeRestricted(t *testing.T) {
 	}
 }
 
+func TestUnsupportedCiphersLeaveTLS13(t *testing.T) {
+	flags := append(servertest.NewAuthority(t).Flags(7000), "--tls-ciphers", "DHE-RSA-AES256-GCM-SHA384")
+	s := parse(t, flags...).Settings.TLSSettings
+	for _, s.Protocols = range []string{"", "TLSv1.3"} {
+		if config, err := tlsConfig(&s); err != nil || config.MinVersion != tls.VersionTLS13 {
+			t.Errorf("tls-protocols %q does not give only TLS 1.3: %v", s.Protocols, err)
+		}
+	}
+	s.Protocols = "TLSv1.2"
+	if _, err := tlsConfig(&s); err == nil {
+		t.Error("a configuration that allows no handshake is accepted")
+	}
+}
+
 func TestCertificateNamesTheUser(t *testing.T) {
 	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
 	_, address := serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]), "--tls-auth-clients", "optional")...)

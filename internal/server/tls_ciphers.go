@@ -51,6 +51,13 @@ func tlsCiphers(list string) (allowed []uint16, err error) {
 	return allowed, nil
 }
 
+// warnIfNoCipher logs a warning if a tls-ciphers list leaves only TLS 1.3.
+func (s *Server) warnIfNoCipher(list string) {
+	if _, err := tlsCiphers(list); err != nil {
+		s.log.Warn("TLS connections need TLS 1.3", "reason", err)
+	}
+}
+
 // allowsCipher evaluates OpenSSL's rules for the suite with the given words. A rule is words joined
 // by +, all of which must match. It adds the suite, unless it begins with - (remove), ! (remove for
 // good) or + (reorder, which Go leaves to itself).

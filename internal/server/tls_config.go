@@ -24,7 +24,10 @@ func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 		return nil, err
 	}
 	if config.CipherSuites, err = tlsCiphers(s.Ciphers); err != nil {
-		return nil, err
+		if config.MaxVersion < tls.VersionTLS13 {
+			return nil, err
+		}
+		config.MinVersion = tls.VersionTLS13 // the list does not apply to its ciphers
 	}
 	if s.AuthClients == "no" {
 		return config, nil

@@ -37,6 +37,9 @@ func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 			proxy.userField.Store(new(changed.ClientUser))
 		}
 		s.watchCertificates(forNodes, forClients)
+		if changed.Ciphers != s.settings.Ciphers {
+			s.warnIfNoCipher(changed.Ciphers)
+		}
 	}
 	if proxy != nil {
 		proxy.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
