@@ -62,12 +62,12 @@ func TestTransactionSeesItsOwnChanges(t *testing.T) {
 func TestTransactionWithTooManyChangesIsRefused(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.send(0, request("MULTI"))
-	for slot := range topology.MaxBatch {
+	for slot := range topology.MaxBatch + 1 {
 		h.send(0, request("CLUSTER", "DELSLOTS", fmt.Sprint(slot)))
 	}
 	h.send(0, request("EXEC"))
 	h.persist()
-	if got := h.take(0); !strings.HasSuffix(got, strings.Repeat("+OK\r\n", topology.MaxBatch-1)+"-"+string(errTransactionTooLarge)+"\r\n") {
+	if got := h.take(0); !strings.HasSuffix(got, strings.Repeat("+OK\r\n", topology.MaxBatch)+"-"+string(errTransactionTooLarge)+"\r\n") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -87,7 +87,7 @@ func (n *Node) release(change topology.Command, done func(topology.Result, error
 		return n.proposeFrozen(change, named.Intersect(n.servedIn(n.state)), done)
 	}
 	switch {
-	case !fitsBatch(n.state.Guard(commandsOf(change)...)):
+	case !fitsBatch(n.state, n.state.Guard(commandsOf(change)...)):
 		return errChangeTooLarge
 	case len(n.releases.waiting) >= n.options.Consensus.MaxPending:
 		return errTooManyPending
@@ -106,8 +106,13 @@ func (n *Node) servedIn(state *topology.State) slots.Set {
 	return slots.Set{}
 }
 
-func fitsBatch(batch topology.Batch) bool {
-	return len(batch.Commands) <= topology.MaxBatch && len(topology.AppendCommand(nil, batch)) <= topology.MaxCommandBytes
+// fitsBatch reports whether all members can decode a guarded batch.
+func fitsBatch(state *topology.State, batch topology.Batch) bool {
+	commands := len(batch.Commands)
+	if state.Format() >= topology.Format8 {
+		commands-- // the guard does not count
+	}
+	return commands <= topology.MaxBatch && len(topology.AppendCommand(nil, batch)) <= topology.MaxCommandBytes
 }
 
 // attemptRelease proposes as many waiting requests as fit into one batch. The batch applies only to
@@ -122,7 +127,7 @@ func (n *Node) attemptRelease() {
 	for _, request := range rs.waiting {
 		after, result := n.predict(next, request.change)
 		larger := topology.Batch{Commands: append(batch.Commands, acceptedOf(request.change, result)...)}
-		if len(taken) > 0 && !fitsBatch(larger) {
+		if len(taken) > 0 && !fitsBatch(n.state, larger) {
 			break
 		}
 		batch = larger

@@ -41,7 +41,7 @@ func (d *decoder) memberCommand(kind CommandKind) Command {
 // batch decodes the length-prefixed commands of a batch. A nested batch is malformed.
 func (d *decoder) batch() Command {
 	var b Batch
-	for range d.Count(MaxBatch, 2) {
+	for range d.Count(maxGuardedBatch, 2) {
 		inner := decoder{wire.NewReader(d.Prefixed(MaxCommandBytes))}
 		kind := CommandKind(inner.Uint8())
 		if kind == KindBatch {
@@ -55,6 +55,9 @@ func (d *decoder) batch() Command {
 			return b
 		}
 		b.Commands = append(b.Commands, c)
+	}
+	if len(b.Commands) > MaxBatch && !b.Guarded() {
+		d.Fail(wire.TooLarge)
 	}
 	return b
 }

@@ -2,8 +2,11 @@ package topology
 
 import "github.com/ember-cluster/ember/core/slots"
 
-// MaxBatch is the maximum number of commands in a Batch.
+// MaxBatch is the maximum number of commands in a Batch. From Format8 on, its guard does not count.
 const MaxBatch = 32
+
+// maxGuardedBatch is MaxBatch with the guard.
+const maxGuardedBatch = MaxBatch + 1
 
 // Batch applies commands in order as one log entry, so that no other command comes between them.
 // Each has its own result, and a refusal does not stop the rest, unless the first is

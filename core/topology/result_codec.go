@@ -24,7 +24,8 @@ const (
 const (
 	maxDetail       = 48
 	maxRefusalBytes = 1 + 1 + 3 + 20 + 20 + 2*10 + 1 + maxDetail
-	// MaxResultBytes is the maximum size of an encoded result.
+	// MaxResultBytes is the maximum size of an encoded result. That of a guarded batch is smaller,
+	// because it has at most one refusal.
 	MaxResultBytes = (1 + MaxBatch) * (1 + 1 + 1 + maxRefusalBytes)
 )
 
@@ -92,7 +93,7 @@ func DecodeResult(data []byte) (Result, error) {
 	if len(data) > MaxResultBytes {
 		d.Fail(wire.TooLarge)
 	}
-	result := d.result(MaxBatch)
+	result := d.result(maxGuardedBatch)
 	if err := d.Finish(); err != nil {
 		return Result{}, err
 	}

@@ -56,8 +56,7 @@ type draft struct {
 	parts []proposalPart
 	// ahead is the configuration with all parts applied. The transaction's later commands see it.
 	ahead *topology.State
-	// commands and bytes are the size of the parts, which must fit into one topology.Batch with
-	// the guard that unassigning slots needs.
+	// commands and bytes are the size of the parts, which must fit into one topology.Batch.
 	commands, bytes int
 }
 
@@ -74,7 +73,7 @@ func (p *Proposer) Propose(ctx *command.Context, change topology.Command) {
 	}
 	next := p.draft
 	next.count(change)
-	if next.commands >= topology.MaxBatch || next.bytes > topology.MaxCommandBytes {
+	if next.commands > topology.MaxBatch || next.bytes > topology.MaxCommandBytes {
 		ctx.Reply.Error(errTransactionTooLarge.Error())
 		return
 	}
