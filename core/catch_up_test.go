@@ -219,8 +219,20 @@ func TestDivergedTailIsTruncatedWithoutAFullSync(t *testing.T) {
 	}
 }
 
-// The replica applies old writes one after another, and must not show them as if they were current.
-func TestReplicaServesNoReadsWhileItCatchesUp(t *testing.T) {
+func TestReplicaServesStaleReadsWhileItCatchesUp(t *testing.T) {
+	if stale, refused := readDuringCatchUp(t, "yes"); stale == 0 || refused > 0 {
+		t.Errorf("%d reads were stale and %d refused", stale, refused)
+	}
+}
+
+func TestReplicaCanRefuseReadsWhileItCatchesUp(t *testing.T) {
+	if stale, refused := readDuringCatchUp(t, "no"); stale > 0 || refused == 0 {
+		t.Errorf("%d reads were stale and %d refused", stale, refused)
+	}
+}
+
+// readDuringCatchUp reads from a replica until it has caught up. Its link must be down until then.
+func readDuringCatchUp(t *testing.T, serveStaleData string) (stale, refused int) {
 	const writes = 300
 	g := newReplicatedGroup(t, func() Options {
 		options := smallBacklog()
@@ -230,28 +242,30 @@ func TestReplicaServesNoReadsWhileItCatchesUp(t *testing.T) {
 	replica := g.nodes[1]
 	replica.open(9)
 	g.must(1, "READONLY", replyOK)
+	g.must(1, "CONFIG SET replica-serve-stale-data "+serveStaleData, replyOK)
 	g.cutOffReplica()
 	for range writes {
 		g.do(0, "APPEND n "+strings.Repeat("x", 1000))
 	}
-	before, refused := replica.node.Replication().Applied(), 0
+	before := replica.node.Replication().Applied()
 	g.unmute(1)
 	g.stepUntil("the replica serves the last write", func() bool {
 		if replica.node.Replication().Applied() == before {
 			return false
 		}
-		reply := replica.do(0, "STRLEN n")
-		if strings.HasPrefix(reply, "-MOVED") {
+		switch reply := replica.do(0, "STRLEN n"); {
+		case reply == fmt.Sprintf(":%d\r\n", writes*1000):
+			return true
+		case strings.HasPrefix(reply, "-MOVED"):
 			refused++
-			replica.expectInfo("master_link_status:down")
-			return false
-		}
-		if reply != fmt.Sprintf(":%d\r\n", writes*1000) {
+		case strings.HasPrefix(reply, ":"):
+			stale++
+		default:
 			t.Fatalf("the replica replies %q", reply)
 		}
-		return true
+		replica.expectInfo("master_link_status:down")
+		return false
 	})
-	if replica.expectInfo("master_link_status:up"); refused == 0 {
-		t.Error("the replica was never seen catching up")
-	}
+	replica.expectInfo("master_link_status:up")
+	return stale, refused
 }

@@ -397,11 +397,9 @@ func (m *Machine) Withhold(withholds bool) { m.withholds = withholds }
 // them or know that they may be lost.
 func (m *Machine) SetCanAck(canAck bool) { m.acksSuspended = !canAck }
 
-// Readable reports whether the data are a committed state of the shard that is not known to be
-// outdated, so that a replica may serve reads.
-func (m *Machine) Readable() bool {
-	return !m.incomplete && m.applied.Number <= m.committed && !m.Behind()
-}
+// Readable reports whether the data are a committed state of the shard, so that a replica may serve
+// reads. They may be outdated; see Behind.
+func (m *Machine) Readable() bool { return !m.incomplete && m.applied.Number <= m.committed }
 
 // Behind reports whether a replica lacks entries that its primary has announced as committed, as it
 // does while it catches up. An in-sync replica never does.

@@ -87,7 +87,6 @@ var foreignTable = []struct {
 		{"replica-ignore-maxmemory", "yes", yesOrNo},
 		{"replica-lazy-flush", "no", yesOrNo},
 		{"replica-read-only", "yes", yesOrNo},
-		{"replica-serve-stale-data", "yes", yesOrNo},
 		{"replicaof", "", anyText},
 		{"slaveof", "", anyText},
 	}},
@@ -287,7 +286,6 @@ var foreignAliases = []alias{
 	{"slave-ignore-maxmemory", "replica-ignore-maxmemory"},
 	{"slave-lazy-flush", "replica-lazy-flush"},
 	{"slave-read-only", "replica-read-only"},
-	{"slave-serve-stale-data", "replica-serve-stale-data"},
 }
 
 // foreignSecrets have values that must be redacted.

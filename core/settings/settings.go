@@ -104,6 +104,7 @@ type ReplicationSettings struct {
 	BacklogSize      int64  // repl-backlog-size
 	NoFailover       bool   // cluster-replica-no-failover
 	ReplicaPriority  int64  // replica-priority
+	ServeStaleData   bool   // replica-serve-stale-data
 	ReplicaMigration bool   // cluster-allow-replica-migration
 	MigrationBarrier int64  // cluster-migration-barrier
 	HoldUpgrade      bool   // cluster-hold-upgrade

@@ -229,6 +229,10 @@ var table = []struct {
 		Help: `Preference in a failover: the replica with the lowest number goes first. With 0, this replica never
 			fails over automatically.`,
 	}, {
+		Name: "replica-serve-stale-data", Default: "yes", Aliases: []string{"slave-serve-stale-data"},
+		kind: yesNo(func(s *Settings) *bool { return &s.ServeStaleData }),
+		Help: `Whether a replica answers reads while it catches up with its primary.`,
+	}, {
 		Name: "cluster-replica-no-failover", Default: "no", Aliases: []string{"cluster-slave-no-failover"},
 		kind: yesNo(func(s *Settings) *bool { return &s.NoFailover }),
 		Help: `Never fail over automatically. CLUSTER FAILOVER still works.`,

@@ -184,7 +184,8 @@ func changeSetting(e *episode) {
 	if e.replicated() {
 		choices = append(choices,
 			[]string{"min-replicas-to-write", "0", "0", "1"}, []string{"repl-backlog-size", "1", "1kb", "16mb"},
-			[]string{"replica-priority", "0", "1", "100", "200"}, []string{"cluster-migration-barrier", "0", "1"})
+			[]string{"replica-priority", "0", "1", "100", "200"}, []string{"cluster-migration-barrier", "0", "1"},
+			[]string{"replica-serve-stale-data", "yes", "no"})
 		if e.config.Async {
 			choices = append(choices, []string{"replication-ack", "in-sync", "async"})
 		}

@@ -4,6 +4,8 @@ import (
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/slotmap"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -114,8 +116,16 @@ func (r *ReplicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool) {
 
 // Serves reports whether the node is a replica that may answer READONLY clients for a slot.
 func (r *ReplicaReads) Serves(slot slots.Slot) bool {
-	readable := r.Status.Replica() && r.machine != nil && r.machine.Readable()
+	readable := r.Status.Replica() && readableAtReplica(r.machine, r.settings)
 	return readable && r.settled(slot) && ownership.HasHomeCopy(r.cluster.State(), slot, r.space.Labels().At(slot))
+}
+
+// readableAtReplica reports whether a replica may show its data. The machine may be nil.
+func readableAtReplica(machine *replication.Machine, s *settings.Settings) bool {
+	if machine == nil || !machine.Readable() {
+		return false
+	}
+	return s.ServeStaleData || !machine.Behind()
 }
 
 // settled reports whether no migration changes the keys of a slot, as far as the replica knows.
