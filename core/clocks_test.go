@@ -63,6 +63,37 @@ func TestNoKeyMigratesToAClockThatIsAhead(t *testing.T) {
 	g.expect(0, "GET a", "$1\r\n1\r\n")
 }
 
+func TestSlotWithoutTTLsMigratesToAClockThatIsAhead(t *testing.T) {
+	for _, commands := range [][]string{
+		{migrateA + nodeName(2)},
+		{"CLUSTER SETSLOT 15495 MIGRATING " + nodeName(2), toNode2 + "a 0 1000", "CLUSTER SETSLOT 15495 NODE " + nodeName(2)},
+	} {
+		g := newUnreplicatedGroup(t, sharedClocks)
+		g.must(0, "SET a 1", replyOK)
+		g.must(0, "SET foo 1 EX 1800", replyOK) // in another slot
+		g.nodes[2].clock.Wall += anHour
+		g.pass(3)
+		for _, command := range commands {
+			g.must(0, command, replyOK)
+		}
+		g.awaitReply(2, "GET a", "$1\r\n1\r\n")
+	}
+}
+
+func TestFieldTTLSetDuringAMigrationStopsIt(t *testing.T) {
+	g := newUnreplicatedGroup(t, sharedClocks)
+	g.must(0, "HSET a field 1", ":1\r\n")
+	g.nodes[2].clock.Wall += anHour
+	g.pass(3)
+	g.mute[2] = true
+	g.do(0, migrateA+nodeName(2))
+	g.pass(2)
+	g.awaitReply(0, "HEXPIRE a 1800 FIELDS 1 field", ":1")
+	g.unmute(2)
+	g.awaitReply(0, "CLUSTER GETSLOTMIGRATIONS", "ahead of the source's")
+	g.awaitReply(0, "HGET a field", "$1\r\n1\r\n")
+}
+
 func TestSlotsLeaveAClockThatIsAhead(t *testing.T) {
 	g := newUnreplicatedGroup(t, sharedClocks)
 	g.nodes[0].clock.Wall += anHour

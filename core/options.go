@@ -115,7 +115,7 @@ type Options struct {
 	// CLUSTER SHARDS.
 	ShareOffsets bool
 	// ShareClocks makes a node send its wall time to the other members. They then warn if it is
-	// ahead, and move no slot to it if it is far ahead.
+	// ahead, and move no slot with TTLs to it if it is far ahead.
 	ShareClocks bool
 	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
 	// It tells the user how to get a cluster, and must be one line.

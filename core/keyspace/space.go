@@ -157,6 +157,12 @@ func (s *Space) Expiring() int {
 	return expiring
 }
 
+// HasExpiring reports whether a slot has a key or a hash field with an expiry time.
+func (s *Space) HasExpiring(slot slots.Slot) bool {
+	t := s.tables[slot]
+	return t != nil && t.expiring > 0
+}
+
 // Count returns the number of keys of a slot, expired ones included.
 func (s *Space) Count(slot slots.Slot) int {
 	if t := s.tables[slot]; t != nil {

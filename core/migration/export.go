@@ -202,7 +202,16 @@ func (m *Machine) refusalOfTarget(e *export) string {
 	if m.TargetRefusal == nil || e.targetBoot == 0 || e.phase == committing {
 		return ""
 	}
-	return m.TargetRefusal(e.target)
+	refusal := m.TargetRefusal(e.target)
+	if refusal == "" {
+		return ""
+	}
+	for slot, ok := e.record.Slots.Next(0); ok; slot, ok = e.record.Slots.Next(slot + 1) {
+		if m.space.HasExpiring(slot) {
+			return refusal
+		}
+	}
+	return ""
 }
 
 // advanceExport is Advance for one export.

@@ -90,7 +90,8 @@ type Machine struct {
 	// Unusable are the slots whose keys here are not the copy that the configuration lists. The
 	// machine neither sends nor receives their keys. The node sets it.
 	Unusable slotset.Set
-	// TargetRefusal returns why no slot may migrate atomically to a node, or "". It may be nil.
+	// TargetRefusal returns why no slot with expiry times may migrate atomically to a node, or "".
+	// It may be nil.
 	TargetRefusal func(target wire.NodeID) string
 	// Bandwidth limits the copying of keys in bytes per second. Zero means no limit. Forwarded
 	// client writes do not count.

@@ -26,7 +26,7 @@ const (
 	// the same partner of a migration.
 	clockInterval = 500 * time.Millisecond
 	// warnedLead is the lead from which a node warns, and refusedLead that from which it gives the
-	// leading node no keys.
+	// leading node no slot with expiry times.
 	warnedLead, refusedLead = 2 * time.Second, 10 * time.Second
 	// maxLead keeps a lead within a Duration.
 	maxLead = 100 * 365 * 24 * time.Hour
@@ -127,7 +127,7 @@ func (c *Clocks) forgetOthers() {
 	})
 }
 
-// Refusal returns why this node gives another no keys, or "".
+// Refusal returns why this node gives another no slot with expiry times, or "".
 func (c *Clocks) Refusal(to wire.NodeID) string {
 	if lead := c.peers[to].lead; lead >= refusedLead {
 		return fmt.Sprintf("The target's clock is %v ahead of the source's, so keys would expire early there", lead.Round(time.Second))
@@ -148,7 +148,7 @@ func (c *Clocks) warnings(l *layout) (all []string) {
 		}
 	}
 	const format = "The clocks of these nodes are over %v %s that of %v, so keys expire early after a failover or " +
-		"a migration, and no slot moves to a node that is %v ahead: %s."
+		"a migration, and no slot with TTLs moves to a node that is %v ahead: %s."
 	if len(ahead) > 0 {
 		all = append(all, fmt.Sprintf(format, warnedLead, "ahead of", l.node(c.cluster.ID()), refusedLead, list(ahead)))
 	}

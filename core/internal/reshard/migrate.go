@@ -61,7 +61,7 @@ func (r *Resharder) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 		ctx.Reply.Error(targetReplied + moved.Error())
 	case m.Copy:
 		ctx.Reply.Error(errMigrateCopy.Error())
-	case r.clocks.Refusal(member.ID) != "":
+	case r.space.HasExpiring(ctx.Slot) && r.clocks.Refusal(member.ID) != "":
 		ctx.Reply.Error("ERR " + r.clocks.Refusal(member.ID))
 	default:
 		r.transferKeys(open, m)
