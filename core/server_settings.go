@@ -83,3 +83,8 @@ func (n *Node) SetActiveExpiry(on bool) {
 	n.expiry.off = !on
 	n.expiry.next = n.at.Now
 }
+
+// RestoreOwnSettings replaces the shared values in s and in Options.Users with this node's own. A
+// driver calls it after the last step if it passes both on to the next boot, which would otherwise
+// take the shared values for its own.
+func (n *Node) RestoreOwnSettings(s *settings.Settings) { n.shared.RestoreOwn(s, n.access.users) }

@@ -101,13 +101,16 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 }
 
-// nextBoot returns a server with the settings, the users and the ports that this one has now.
+// nextBoot returns a server with the ports that this one has now, and with its own settings and
+// users. The next boot finds the shared ones in its node log.
 func (s *Server) nextBoot() *Server {
 	c := *s.config
 	c.Port = cmp.Or(c.Port, config.PortNumber(s.clientPort))
 	c.ClusterPort = cmp.Or(c.ClusterPort, config.PortNumber(s.busPort))
 	next := newServer(&c, s.options)
-	next.settings, next.users, next.passwordless = s.settings, s.users, s.passwordless
+	next.settings, next.users = s.settings, s.users
+	s.loop.node.RestoreOwnSettings(&next.settings)
+	next.passwordless = next.users.Default().AnyPassword()
 	return next
 }
 

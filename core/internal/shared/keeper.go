@@ -129,6 +129,17 @@ func (k *Keeper) releaseOwn(shared []topology.Setting) (released []topology.Sett
 	return released
 }
 
+// RestoreOwn replaces the shared values in the given settings and users with the node's own.
+func (k *Keeper) RestoreOwn(s *settings.Settings, users *acl.List) {
+	for _, own := range k.own {
+		_ = values{s, users}.set(own.Name, own.Value) // this release has written the value
+	}
+	s.RequirePass = k.settings.RequirePass
+	if k.isShared(defaultUser) {
+		s.RequirePass = k.ownPassword
+	}
+}
+
 // saveOwn records the own values of the names that have become shared.
 func (k *Keeper) saveOwn(shared []topology.Setting) {
 	for _, set := range shared {
