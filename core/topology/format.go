@@ -35,6 +35,7 @@ const (
 	// in which a primary offers its role, and Shard.Unsynced.
 	Format7
 	// Format8 is the level of release 0.5.0.
+	// A guarded Batch may have MaxBatch commands besides its guard.
 	Format8
 )
 
