@@ -16,6 +16,10 @@ type Report struct {
 	Err error
 	// Partitions is the number of partitions, and Steps the number of search steps spent on them.
 	Partitions, Steps int
+	// ByPorcupine counts the operations that the search of Options.PorcupineFirst has decided, and
+	// ByWitness those that Options.Witness has explained. The others needed a full search, or none
+	// because they have failed or are reads without a reply.
+	ByPorcupine, ByWitness int
 	// Keys are the keys of the illegal partition or, if there is none, of the first undecided one.
 	Keys []string
 	// Operations are the operations of that partition, ordered by call time.
@@ -30,6 +34,7 @@ type Report struct {
 func reportOf(found checker.Report, operation func(checker.Operation) Operation) Report {
 	r := Report{
 		Verdict: found.Verdict, Err: found.Err, Partitions: found.Partitions, Steps: found.Steps, Keys: found.Keys, found: found,
+		ByPorcupine: found.ByPorcupine, ByWitness: found.ByWitness,
 	}
 	for _, o := range found.Operations {
 		r.Operations = append(r.Operations, operation(o))

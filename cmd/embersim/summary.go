@@ -23,7 +23,17 @@ func counts(r *cluster.Result) []simcommand.Count {
 		{Name: "writes", Text: fmt.Sprintf("%d acknowledged, %d lost%s", audit.Acknowledged, audit.Lost.Total(), reasons(audit.Lost))},
 		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},
 		{Name: "porcupine", Text: linearizabilityVerdict(r)},
+		{Name: "decided", Text: deciders(audit)},
 	}
+}
+
+// deciders says how the operations were put in order. Those without an effect or a result need none.
+func deciders(audit *cluster.Audit) string {
+	text := fmt.Sprintf("%s by porcupine alone, %d with hints from the nodes", plural(audit.ByPorcupine, "operation"), audit.ByHints)
+	if audit.Composed > 0 {
+		text += fmt.Sprintf(", %d composed ones by replay", audit.Composed)
+	}
+	return text
 }
 
 // linearizabilityVerdict says what the checker has found.
@@ -101,11 +111,15 @@ func explainLoss(reason string) string {
 }
 
 // cases returns what the checks have judged and excused. The run itself is the one case of
-// "lossless run", which is excused if it may lose writes.
+// "lossless run", which is excused if it may lose writes. The operations that needed hints count as
+// excused from "porcupine alone".
 func cases(audit *cluster.Audit) map[string]sweep.Cases {
 	checks := map[string]sweep.Cases{"lossless run": {Judged: 1}}
 	if audit.Outside != "" {
 		checks["lossless run"] = sweep.Cases{Excused: 1}
+	}
+	if audit.ByPorcupine+audit.ByHints > 0 {
+		checks["porcupine alone"] = sweep.Cases{Judged: audit.ByPorcupine, Excused: audit.ByHints}
 	}
 	for _, check := range audit.Checks {
 		checks[check.Check] = sweep.Cases{Judged: check.Judged, Excused: check.Excused.Total()}

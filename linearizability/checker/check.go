@@ -43,6 +43,9 @@ type Options struct {
 	// operation's call and return. If that order explains the replies, the partition is legal.
 	// Otherwise it is searched in full.
 	Witness Log
+	// PorcupineFirst lets porcupine search each partition briefly without the witness, even if only
+	// one order is possible. The witness is then used only for the partitions that remain.
+	PorcupineFirst bool
 }
 
 // DefaultStepBudget is the default for Options.StepBudget, about two seconds of CPU time.
@@ -61,8 +64,11 @@ func Check[V any](object Object[V], history []Operation, options Options) Report
 	if err := validate(history); err != nil {
 		return Report{Verdict: Undecided, Err: err}
 	}
-	partitions := split(history, options.Witness)
+	partitions := split(history)
 	c := check[V]{object: object, options: options, report: Report{Partitions: len(partitions)}}
+	if options.PorcupineFirst {
+		partitions = c.searchUnaided(partitions)
+	}
 	if options.Witness != nil {
 		partitions = c.unexplained(partitions)
 	}
@@ -82,10 +88,7 @@ func (c *check[V]) addHint(p *partition) {
 	if c.options.Witness == nil {
 		return
 	}
-	for _, call := range p.calls {
-		call.narrow(c.options.Witness)
-	}
-	p.sort()
+	p.narrow(c.options.Witness)
 	x := c.newSearch(c.options.StepBudget)
 	if _, found := x.explain(p); found != nil {
 		c.report.hint = found
@@ -107,12 +110,43 @@ func (c *check[V]) newSearch(steps int) *search[V] {
 	return &search[V]{object: c.object, maxClockError: c.options.MaxClockError, serverClock: c.options.ServerClock, budget: &budget{left: steps}}
 }
 
+// The budget of searchUnaided for one partition. Porcupine keeps a bit for each call in each step,
+// so unaidedBits limits its memory.
+const unaidedSteps, unaidedStepsPerCall, unaidedBits = 2000, 30, 1 << 30
+
+// searchUnaided lets porcupine search each partition without the witness, and returns the undecided
+// ones. If one is illegal, it records that verdict and returns none.
+func (c *check[V]) searchUnaided(partitions []*partition) (undecided []*partition) {
+	for _, p := range partitions {
+		calls := len(p.calls)
+		steps := min(unaidedSteps+unaidedStepsPerCall*calls, unaidedBits/calls, c.options.StepBudget)
+		if steps < calls { // too few even for the right order
+			undecided = append(undecided, p)
+			continue
+		}
+		x := c.newSearch(steps)
+		verdict := x.runPorcupine(p)
+		c.report.Steps += steps - x.budget.left
+		if verdict == Undecided {
+			undecided = append(undecided, p)
+			continue
+		}
+		c.report.ByPorcupine += calls
+		if verdict == Illegal {
+			return c.pass([]*partition{p}, c.options.StepBudget) // finds the window
+		}
+	}
+	return undecided
+}
+
 // unexplained returns the partitions that the witness does not explain. Before it gives up on one,
 // it retries without the hints about operations with unknown outcomes, because those may have been
 // executed and then rolled back.
 func (c *check[V]) unexplained(partitions []*partition) []*partition {
 	return slices.DeleteFunc(partitions, func(p *partition) bool {
+		p.narrow(c.options.Witness)
 		if c.explains(p, c.options.StepBudget) || p.widenUnknown() && c.explains(p, c.options.StepBudget/16) {
+			c.report.ByWitness += len(p.calls)
 			return true
 		}
 		p.widen()
@@ -192,20 +226,26 @@ func (c *check[V]) decide(p *partition, steps int) (Verdict, *window[V], int) {
 	return verdict, found, 2*steps - first.budget.left - second.budget.left
 }
 
-// order searches for a linearization of p, using porcupine unless only one order is possible. Each
-// call of CheckOperations gets a single partition and so runs one goroutine, which keeps the step
-// count deterministic.
+// order searches for a linearization of p, using porcupine unless only one order is possible.
 func (c *check[V]) order(p *partition, x *search[V]) Verdict {
-	var legal bool
 	if p.sequential() {
-		legal = c.replay(p, x)
-	} else {
-		legal = porcupine.CheckOperations(x.model(len(p.keys)), porcupineHistory(p.calls))
+		return x.budget.verdict(c.replay(p, x))
 	}
+	return x.runPorcupine(p)
+}
+
+// runPorcupine returns porcupine's verdict on p. Each call of CheckOperations gets a single
+// partition and so runs one goroutine, which keeps the step count deterministic.
+func (x *search[V]) runPorcupine(p *partition) Verdict {
+	return x.budget.verdict(porcupine.CheckOperations(x.model(len(p.keys)), porcupineHistory(p.calls)))
+}
+
+// verdict returns the verdict of the search that has used this budget.
+func (b *budget) verdict(legal bool) Verdict {
 	switch {
 	case legal:
 		return Legal
-	case x.budget.spent:
+	case b.spent:
 		return Undecided
 	}
 	return Illegal

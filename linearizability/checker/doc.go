@@ -37,7 +37,7 @@
 // state, as in a register: with a Model, the checker first removes those that no reply can have
 // seen. They cost most if their order shows, as in a list, so resolve them first if you can. If you
 // know when the operations probably took effect, set Options.Witness: a partition that the witness
-// explains needs no search.
+// explains needs no search. With Options.PorcupineFirst, only the hard partitions use the witness.
 //
 // The first search is porcupine's (github.com/anishathalye/porcupine), which follows Lowe, "Testing
 // for linearizability", 2017. If it finds no order, a second search, the sweep, tracks all orders

@@ -30,8 +30,8 @@ type partition struct {
 }
 
 // split returns the partitions of a history, ordered by their first key. It omits failed operations
-// and reads without a reply. If witness is not nil, it pins the calls to the witness's instants.
-func split(history []Operation, witness Log) []*partition {
+// and reads without a reply.
+func split(history []Operation) []*partition {
 	calls := make([]*call, 0, len(history))
 	memory := make([]call, len(history))
 	keys := newKeyNumbers()
@@ -42,9 +42,6 @@ func split(history []Operation, witness Log) []*partition {
 		}
 		*c = call{operation: o, Attempt: Attempt{Number: i, Places: keys.join(o.Keys), Answered: o.Outcome == OK}}
 		c.widen()
-		if witness != nil {
-			c.narrow(witness)
-		}
 		calls = append(calls, c)
 	}
 	return keys.assemble(calls)
@@ -161,6 +158,14 @@ func (p *partition) sort() {
 		}
 		return cmp.Compare(a.operation.ID, b.operation.ID)
 	})
+}
+
+// narrow pins the calls to the witness's instants.
+func (p *partition) narrow(witness Log) {
+	for _, c := range p.calls {
+		c.narrow(witness)
+	}
+	p.sort()
 }
 
 // widen restores the full interval of every call.

@@ -179,6 +179,9 @@ func TestAgreesWithBruteForce(t *testing.T) {
 			t.Fatalf("%v\nwant %v for\n%s", &report, want, List(history))
 		}
 		witness := drawWitness(t, history)
+		if report := Check(history, checker.Options{Witness: logged(witness), PorcupineFirst: true}); report.Verdict != want {
+			t.Fatalf("with porcupine first: %v, want %v", &report, want)
+		}
 		if report := Check(history, checker.Options{Witness: logged(witness)}); report.Verdict != want {
 			t.Fatalf("%v\nwant %v, with witness %v for\n%s", &report, want, witness, List(history))
 		}
@@ -333,6 +336,25 @@ func TestWitnessAvoidsSearch(t *testing.T) {
 	}
 	if _, window, ok := report.Window(); !ok || len(window) != 1 || window[0].Call != 93*time.Second || window[0].Return != 95*time.Second {
 		t.Errorf("the window is %v", window)
+	}
+}
+
+func TestWitnessGetsOnlyWhatPorcupineLeaves(t *testing.T) {
+	lines, hints := appendsInReverse()
+	lines = append(lines, `0 91-92 GET a → "6543210"`, `0 93-94 SET b x → OK`, `0 95-96 GET b → "x"`)
+	options := checker.Options{PorcupineFirst: true, Witness: func(id uint64) (time.Duration, bool) {
+		if id > 8 {
+			t.Errorf("the witness is asked about operation %d, which is on the easy key", id)
+		}
+		return logged(hints)(id)
+	}}
+	report := Check(parseHistory(t, strings.Join(lines, "\n")), options)
+	if report.Verdict != checker.Legal || report.ByPorcupine != 2 || report.ByWitness != 8 {
+		t.Errorf("%v with %d operations by porcupine and %d by the witness", &report, report.ByPorcupine, report.ByWitness)
+	}
+	report = Check(parseHistory(t, strings.Join(append(lines, `0 97-98 GET b → "y"`), "\n")), options)
+	if _, _, located := report.Window(); report.Verdict != checker.Illegal || report.ByPorcupine != 3 || !located {
+		t.Errorf("%v with %d operations by porcupine", &report, report.ByPorcupine)
 	}
 }
 

@@ -15,6 +15,12 @@ type Audit struct {
 	Judged int `json:"judged"`
 	// Excused counts the other operations, by reason.
 	Excused Tally `json:"excused,omitempty"`
+	// ByPorcupine counts the operations whose order porcupine has decided alone, and ByHints those
+	// for which the checker needed the times at which the nodes executed them. Composed counts the
+	// operations that the checker does not get, because a reference instance replays them.
+	ByPorcupine int `json:"by_porcupine"`
+	ByHints     int `json:"by_hints"`
+	Composed    int `json:"composed"`
 	// Acknowledged counts the operations that changed data and were answered.
 	Acknowledged int `json:"acknowledged"`
 	// Lost counts those of them that were rolled back, by reason. Writes that together left a key
@@ -66,6 +72,10 @@ func (t *Tally) add(reason string) {
 func (c *Cluster) audit(r *Result, operations []facts.Operation) {
 	a := &r.Audit
 	a.Outside = c.facts.Oracle.Outside()
+	if r.Judgement != nil {
+		a.ByPorcupine = r.Judgement.ByPorcupine
+		a.ByHints = r.Judgement.ByWitness
+	}
 	for _, count := range c.facts.Oracle.Counts() {
 		check := CheckCount{Check: count.Check, Judged: count.Judged}
 		for _, excused := range count.Excused {
@@ -77,6 +87,9 @@ func (c *Cluster) audit(r *Result, operations []facts.Operation) {
 		op := &operations[i]
 		if op.IsAcknowledgedWrite() {
 			a.Acknowledged++
+		}
+		if op.Composed != nil && r.Judgement != nil {
+			a.Composed++
 		}
 		switch {
 		case c.Config.Unchecked:

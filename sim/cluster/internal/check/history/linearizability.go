@@ -15,14 +15,15 @@ import (
 )
 
 // Judge gives the verdict on the operations, unless another check has failed. It resolves unknown
-// outcomes by the mutations that the nodes reported, and their times are the checker's witness.
+// outcomes by the mutations that the nodes reported. Porcupine then searches for an order. Only
+// where it runs out of steps does the checker get the times of execution, as a witness.
 func (j *Journal) Judge(end *facts.End) {
 	l := j.lineage
 	if j.run.World.Ended() {
 		return
 	}
 	report := linearizability.Check(linearizability.Resolve(l.checked(), l.appliedAt), linearizability.Options{
-		StepBudget: j.run.StepBudget,
+		StepBudget: j.run.StepBudget, PorcupineFirst: true,
 		Witness: func(id uint64) (time.Duration, bool) {
 			if id >= uint64(len(end.Operations)) {
 				return 0, false // a revert has no duration
