@@ -91,7 +91,7 @@ func (s multiKey) bruteForce(rest []Operation, held map[string]string) bool {
 // decide returns the verdict of each search on its own.
 func decide(s multiKey, history []Operation, steps int) (porcupine, sweep Verdict) {
 	c := check[string]{object: s}
-	for _, p := range split(history, nil) {
+	for _, p := range split(history) {
 		porcupine = max(porcupine, c.order(p, c.newSearch(steps)))
 		verdict, _ := c.newSearch(steps).explain(p)
 		sweep = max(sweep, verdict)
@@ -168,7 +168,7 @@ func TestPictureStopsWhenBudgetIsSpent(t *testing.T) {
 	var s multiKey
 	history := s.add(nil, Operation{Return: 1, Keys: []string{"a"}}, access{reads: "x"})
 	c := check[string]{object: s}
-	_, w := c.newSearch(DefaultStepBudget).explain(split(history, nil)[0])
+	_, w := c.newSearch(DefaultStepBudget).explain(split(history)[0])
 	if next := w.after(w.before, w.calls[0], c.newSearch(0)); next != nil {
 		t.Error("after made a step with an empty budget")
 	}

@@ -100,7 +100,7 @@ func TestPruningKeepsTheVerdict(t *testing.T) {
 			want = Legal
 		}
 		object := &modelled[int, cellRequest, int]{Model: cell, history: history, numbers: map[any]uint64{}}
-		p := split(cell.operations(history), nil)[0]
+		p := split(cell.operations(history))[0]
 		object.prune(p, DefaultStepBudget)
 		got, _ := (&check[int]{object: object}).newSearch(DefaultStepBudget).explain(p)
 		if whole := cell.Check(history, Options{}); got != want || whole.Verdict != want {

@@ -15,8 +15,7 @@
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
 //	liveness        convergence, rest
 //	monitor         log records, recoverable; it keeps the account that the packages above share
-//	process         node state, ledger, script isolation, understanding, storm, lent record, seal,
-//	                step work
+//	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change
@@ -30,8 +29,8 @@
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
-// core, or applies only if facts.Setup.Pinned holds. Those are replica lag, downtime and the rules
-// marked "pinned". The rules below include the time limits that package cluster enforces.
+// core. Every check applies on every seed, so a time limit must follow from the guarantees and the
+// run's settings. The rules below include the limits that package cluster enforces.
 //
 // # What clients see
 //
@@ -48,9 +47,8 @@
 //     has committed.
 //   - A blocking command returns nil only after its full timeout, and only if no element was
 //     available. It never blocks past the timeout, which begins when the node executes it. It is
-//     answered in the step in which its key gets an element. A blocked write is redirected by
-//     the step after the one in which its keys leave the node. A read is redirected, and a key of
-//     a migrating slot is served, within 200 ms (pinned).
+//     answered in the step in which its key gets an element. It is redirected, or served in a
+//     migrating slot, at most one step later.
 //   - SCAN returns every string that existed throughout the scan, and no key that did not exist.
 //   - HSCAN, SSCAN and ZSCAN return every element that existed throughout, also across a change of
 //     the primary, and rewrites keep a data log near the size of its data. Drills check both.
@@ -62,7 +60,7 @@
 //     it for as long as a reply that shows the change would wait for the disk or the replicas.
 //   - A published message arrives at most once. The subscribers of its own node get all, in order.
 //     A subscription to a shard channel ends when the slot leaves the shard.
-//   - Nodes with the same configuration redirect a command at most five times in a row (pinned).
+//   - Nodes with the same configuration redirect a command at most five times in a row.
 //
 // # What a node promises
 //
@@ -72,7 +70,7 @@
 //     synced the keys that migrated in earlier.
 //   - Under appendfsync everysec, a node whose oldest unsynced record is two seconds old executes
 //     no write and acknowledges no further entry. On a fast disk, a power loss takes only the
-//     writes of the last two seconds (pinned).
+//     writes of the last two seconds.
 //   - A lease ends, in true time, before any replica may take over. At most one node serves a slot
 //     at any instant, whichever configuration each node has.
 //   - A replica's data and slot labels equal the primary's at the same log position, and it hides
@@ -85,7 +83,6 @@
 //     has no data.
 //   - A reply that only hides an expired key waits for an expiry floor that covers the key, and no
 //     key under the floor goes to another shard.
-//   - The keys that a node copies in one step do not grow with its data (pinned).
 //   - While a proposal can still commit, the nodes act as if it might.
 //
 // # The cluster

@@ -96,9 +96,9 @@ type Run struct {
 	Ended Topic[*End]
 }
 
-// Setup has the settings of a run on which checks depend.
+// Setup has the settings of a run on which checks depend. It lacks the seed, because no verdict may
+// depend on that number.
 type Setup struct {
-	Seed uint64
 	// Unchecked turns off all checks that cost time.
 	Unchecked bool
 	// Chaos is the time at which the faults end.
@@ -129,13 +129,6 @@ type Setup struct {
 	// Members describes each node.
 	Members []Member
 }
-
-// LastPinnedSeed is the last of the seeds that CI sweeps.
-const LastPinnedSeed = 2000
-
-// Pinned reports whether the run may fail for a guess, such as how long something takes. A wrong
-// guess then fails the change that makes it wrong, and never a sweep of fresh seeds.
-func (s *Setup) Pinned() bool { return s.Seed <= LastPinnedSeed }
 
 // Member is the part of a Setup that concerns one node.
 type Member struct {

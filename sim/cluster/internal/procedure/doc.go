@@ -8,9 +8,7 @@
 //
 // # What a procedure may demand
 //
-// On any seed it may compare facts (expect, must), and require that something happens at all
-// (require). How soon that happens depends on timeouts, disks and the network, and a procedure can
-// only guess it. The limit given to require, and any condition that depends on such a guess
-// (predict), therefore apply only on the pinned seeds, from 1 to 2000. CI and the planted bugs use
-// those, so a wrong guess fails the change that makes it wrong, and not a sweep of fresh seeds.
+// It may compare facts (expect, must), and require that something happens within a limit (require).
+// Both apply on every seed. A limit must therefore follow from the cluster's timeouts, as deadline
+// and servesWithin do, and not from how long the step usually takes.
 package procedure

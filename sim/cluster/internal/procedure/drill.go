@@ -111,7 +111,7 @@ func (d *drill) configure(name, value string) {
 
 // awaitScript runs until a node has suspended the script that it was just sent.
 func (d *drill) awaitScript(n *facts.Node) {
-	suspended := d.World.RunUntil(d.Now()+d.limit(callTimeout), n.ScriptSuspended)
+	suspended := d.World.RunUntil(d.Now()+d.servesWithin(), n.ScriptSuspended)
 	d.expect(suspended, "%s does not run the script", n.Name)
 }
 
@@ -129,7 +129,7 @@ func (d *drill) hangDisk() {
 	if d.settings.AppendFsync == settings.FsyncNever {
 		d.call(d.node, "BGREWRITEAOF") // it ends with a sync
 	}
-	d.require("survival", "the member whose syncs hang is still in sync", servesWithin, func() bool {
+	d.require("survival", "the member whose syncs hang is still in sync", d.servesWithin(), func() bool {
 		d.expectService()
 		shard, _ := d.NewestState().ShardOf(d.IDs[d.node])
 		return !slices.Contains(shard.InSync, d.IDs[d.node])
@@ -174,7 +174,7 @@ func (d *drill) keepBusy() {
 	d.wait(d.nodes.Options(0).Replication.Grace + d.length)
 	end()
 	after, _ := d.NewestState().ShardOf(d.IDs[d.node])
-	d.predict(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
+	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
 }
 
 // readSlowly tests that a write does not wait for a long script at a replica.
@@ -183,8 +183,8 @@ func (d *drill) readSlowly() {
 	d.caller.send(replica.Index, "EVAL_RO", drillScript, "0")
 	d.awaitScript(replica)
 	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
-	d.predict(replica.ScriptSuspended(), "a write has waited for the replica's script")
-	d.require("drill", "the script does not end", servesWithin, func() bool { return !replica.ScriptSuspended() })
+	d.expect(replica.ScriptSuspended(), "a write has waited for the replica's script")
+	d.require("drill", "the script does not end", d.servesWithin(), func() bool { return !replica.ScriptSuspended() })
 }
 
 // stopAlone tests that a member leaves the in-sync set before it shuts down, so that no write has
@@ -195,9 +195,9 @@ func (d *drill) stopAlone() {
 	}
 	boot := d.Facts.Nodes[d.node]
 	d.caller.send(d.node, "SHUTDOWN")
-	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.Driver.Stopping() })
+	d.require("drill", "the node has not stopped", d.servesWithin(), func() bool { return boot.Driver.Stopping() })
 	shard, _ := d.NewestState().ShardOf(d.IDs[d.node])
-	d.predict(!slices.Contains(shard.InSync, d.IDs[d.node]), "the node has stopped while it was in sync")
+	d.expect(!slices.Contains(shard.InSync, d.IDs[d.node]), "the node has stopped while it was in sync")
 	d.wait(layout.RestartDelay)
 }
 
@@ -285,7 +285,7 @@ func (d *drill) stallReplica() {
 		began := d.Now()
 		d.expectService()
 		took := d.Now() - began
-		d.predict(stall < 3 || took < lease, "writes wait %v for a replica that is on probation", took)
+		d.expect(stall < 3 || took < lease, "writes wait %v for a replica that is on probation", took)
 		d.World.Run(max(d.Now(), began+2*lease))
 		resume()
 		d.wait(lease + min(d.length, 4*lease))
@@ -318,11 +318,9 @@ func (d *drill) loseThreeVoters() {
 	d.expectService()
 	shrunk := func() bool { return len(voters()) == 3 }
 	d.require("survival", "there are still five voters", d.Facts.VoterReplacement+2*d.detectedWithin(), shrunk)
-	d.wait(2 * time.Second) // raft follows the configuration
-	// Raft survives a third loss only once it has dropped both lost voters. That it has by now is
-	// a guess.
-	survives := d.Facts.Pinned() || d.survivor(d.countsOnLostVoter) < 0
-	if voter := d.survivor(func(n *facts.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 && survives {
+	// Raft follows the configuration, and survives a third loss once it has dropped both lost voters.
+	d.require("survival", "raft still counts on a lost voter", d.deadline(), func() bool { return d.survivor(d.countsOnLostVoter) < 0 })
+	if voter := d.survivor(func(n *facts.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
 		lose(voter)
 	}
 	d.expectService()
@@ -342,7 +340,7 @@ func (d *drill) countsOnLostVoter(n *facts.Node) bool {
 // returnZone tests that the voters spread again as soon as a failure domain is back, after it has
 // been cut off for at least the step's time and found to have failed.
 func (d *drill) returnZone() {
-	const spreadsWithin = 15 * time.Second
+	spreadsWithin := d.Facts.Gossip.ReconnectInterval + d.deadline()
 	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.Hosts[d.node].Name()})
 	if d.skips(len(d.lost) == 0) {
 		return
@@ -404,7 +402,7 @@ func (d *drill) save() {
 	d.wait(d.length)
 	d.expect(!changed(), "LASTSAVE changes without a save")
 	d.must(d.node, "BGSAVE")
-	d.require("drill", "LASTSAVE does not show the save", servesWithin, changed)
+	d.require("drill", "LASTSAVE does not show the save", d.servesWithin(), changed)
 }
 
 // overwrite tests that rewrites keep the files of each member's data log near the size of its data,
@@ -423,7 +421,7 @@ func (d *drill) overwrite() {
 		n := d.Facts.Nodes[member]
 		// A rewrite is due at twice the data. The oldest and the newest segment may have more.
 		small := func() bool { return n.Driver.DataLogSize() <= 3*n.Space().Bytes()+5*leastRewrite }
-		d.require("drill", "the data log of "+n.Name+" is far larger than its data", servesWithin, small)
+		d.require("drill", "the data log of "+n.Name+" is far larger than its data", d.servesWithin(), small)
 	}
 	if !d.World.Ended() {
 		d.configure(before[0], before[1])
@@ -445,7 +443,7 @@ func (d *drill) expireCollections() {
 	d.must(d.primary, "EVAL", script, "1", "{"+d.key+"}fleeting")
 	d.require("drill", "no hash has expired", time.Second+d.Facts.ExpiryInterval, func() bool { return expired() > before })
 	d.wait(pollInterval)
-	d.predict(expired() >= before+200, "only %d of 200 hashes have expired together", expired()-before)
+	d.expect(expired() >= before+200, "only %d of 200 hashes have expired together", expired()-before)
 }
 
 // shrinkWithoutMemory tests that no node reports "settled", after which an operator would remove
@@ -481,9 +479,9 @@ func (d *drill) stopTogether() {
 	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
 	d.caller.send(second, "SHUTDOWN")
 	stopped := func() bool { return boots[0].Driver.Stopping() && boots[1].Driver.Stopping() }
-	d.require("drill", "a node has not stopped", servesWithin, stopped)
+	d.require("drill", "a node has not stopped", d.servesWithin(), stopped)
 	shard, _ := d.NewestState().ShardOf(d.IDs[first])
-	d.predict(len(shard.InSync) == 2, "a member has left the in-sync set")
+	d.expect(len(shard.InSync) == 2, "a member has left the in-sync set")
 	d.wait(layout.RestartDelay)
 }
 

@@ -37,7 +37,7 @@ func (d *drill) workUnderLoad() {
 // effect.
 func (d *drill) finishUnderLoad(to *facts.Node, done func() bool, words ...string) {
 	const interval, warmUp = 2 * time.Millisecond, 20
-	limit := d.limit(3 * time.Second)
+	limit := d.deadline()
 	write := func(nth int) {
 		args := []string{"SET", fmt.Sprintf("s{%s}%d", d.key, nth%8), d.Now().String()}
 		d.Load(sim.Plan{Inputs: []sim.Input{{At: d.Now(), Host: d.settings.Clients[0], Args: args}}})
@@ -109,7 +109,7 @@ func (d *drill) abandonTransaction() {
 	d.session.send(sameNode, "EXEC")
 	d.awaitScript(primary)
 	d.session.hangUp()
-	d.require("drill", "the script does not end", servesWithin, func() bool { return !primary.ScriptSuspended() })
+	d.require("drill", "the script does not end", d.servesWithin(), func() bool { return !primary.ScriptSuspended() })
 	d.ask(d.session, d.primary, "SELECT", database)
 	found := d.ask(d.session, sameNode, "GET", key)
 	d.expect(found.text == d.step, "the transaction's last write is missing: its key is %q", found.text)

@@ -18,7 +18,7 @@ func (d *drill) variant(count int) int { return int(d.length/time.Millisecond) %
 // handOver makes the first replica the primary, without a fault.
 func (d *drill) handOver() {
 	successor := d.Facts.Nodes[d.replicas[0]]
-	d.require("drill", "the replica has not taken over", servesWithin, func() bool {
+	d.require("drill", "the replica has not taken over", d.servesWithin(), func() bool {
 		return successor.IsPrimary() || (d.call(successor.Index, "CLUSTER", "FAILOVER").ok && successor.IsPrimary())
 	})
 	d.awaitShard()
@@ -234,7 +234,7 @@ func (d *drill) moveBlockedClient() {
 	d.wait(pollInterval)
 	d.handOver()
 	d.must(d.primary, "RPUSH", list, "element")
-	reply := d.session.awaitReply(d.limit(callTimeout))
+	reply := d.session.awaitReply(d.servesWithin())
 	closed := d.session.conn == nil
 	d.expect(reply.text == list+" element" || closed, "a moved client gets the reply %q to BLPOP", reply.text)
 	d.must(d.primary, "DEL", list)
@@ -246,7 +246,7 @@ func (d *drill) moveTimeout() {
 	d.session.send(sameNode, "BLPOP", "{"+d.key+"}awaited", "1")
 	d.wait(pollInterval)
 	d.handOver()
-	reply := d.session.awaitReply(time.Second + d.limit(callTimeout))
+	reply := d.session.awaitReply(time.Second + d.servesWithin())
 	timedOut, closed := reply == callReply{ok: true}, d.session.conn == nil
 	d.expect(timedOut || closed, "a moved client gets the reply %q to BLPOP after its timeout", reply.text)
 	info := d.ask(d.session, sameNode, "CLIENT", "INFO")
@@ -261,7 +261,7 @@ func (d *drill) revokeUser() {
 		return
 	}
 	const user, password = "drilled", "secret"
-	d.require("drill", "a transaction cannot create a user", servesWithin, func() bool {
+	d.require("drill", "a transaction cannot create a user", d.servesWithin(), func() bool {
 		d.queue(primaryPort, []string{"SET", "{" + d.key + "}user", d.step},
 			[]string{"ACL", "SETUSER", user, "on", ">" + password, "+@all"})
 		return d.ask(d.session, sameNode, "EXEC").text == "OK OK"
@@ -279,7 +279,7 @@ func (d *drill) revokeUser() {
 	d.expect(!d.ask(d.caller, d.primary, "AUTH", user, "wrong").ok, "the user logs in with a wrong password")
 
 	logIn()
-	d.require("drill", "the user cannot be deleted", servesWithin, func() bool { return d.call(primaryPort, "ACL", "DELUSER", user).ok })
+	d.require("drill", "the user cannot be deleted", d.servesWithin(), func() bool { return d.call(primaryPort, "ACL", "DELUSER", user).ok })
 	d.expect(d.ask(d.session, sameNode, "PING").lost(), "the session of a deleted user goes on")
 	d.expect(!d.ask(d.caller, d.primary, "AUTH", user, password).ok, "a deleted user logs in")
 	d.replacePrimary()

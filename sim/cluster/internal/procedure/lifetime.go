@@ -24,8 +24,9 @@ import (
 // (lifetime_step.go). After a loss it requires a raft leader, and that every shard accepts a write
 // and has the previous one.
 
-// readyWithin and servesWithin limit the waits for readiness and for service after a loss.
-const readyWithin, servesWithin = 3 * time.Minute, 15 * time.Second
+// readyWithin limits the wait for readiness, which may need a replacement. It is three times the
+// default of cluster-replacement-delay.
+const readyWithin = 3 * time.Minute
 
 // lifetimeKeys are in different eighths of the slots.
 var lifetimeKeys = func() (keys [8]string) {
@@ -215,8 +216,7 @@ func (r *Runner) forgetDead() (none bool) {
 // awaitReady runs until every node is ready, and reports whether the run goes on.
 func (r *Runner) awaitReady() bool {
 	r.lost = nil
-	limit := r.limit(readyWithin)
-	end := r.Now() + limit
+	end := r.Now() + readyWithin
 	for index, reason := r.unready(0); reason != "" && !r.World.Ended(); index, reason = r.unready(index) {
 		if strings.Contains(reason, "CLUSTER REPLICATE") {
 			r.assignReplica(index)
@@ -225,7 +225,7 @@ func (r *Runner) awaitReady() bool {
 		asked := r.Now()
 		hasStepped := func() bool { return r.Facts.Nodes[index] != nil && r.Facts.Nodes[index].SteppedAt > asked }
 		if !r.World.RunUntil(end, hasStepped) && !r.World.Ended() {
-			detail := fmt.Sprintf("%v after %s %s is not ready: %s", limit, r.step, r.Hosts[index].Name(), reason)
+			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, r.step, r.Hosts[index].Name(), reason)
 			r.World.Fail(sim.Stalled, "readiness", detail)
 		}
 	}
@@ -281,7 +281,7 @@ func (r *Runner) expectService() {
 	r.written++
 	left := lifetimeKeys[:]
 	leads := func(n *facts.Node) bool { return n.Consensus().Role() == consensus.Leader }
-	r.require("survival", "a shard accepts no write, or raft has no leader", servesWithin, func() bool {
+	r.require("survival", "a shard accepts no write, or raft has no leader", r.servesWithin(), func() bool {
 		for len(left) > 0 && r.write(left[0]) {
 			left = left[1:]
 		}

@@ -1,7 +1,6 @@
 package procedure
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -109,12 +108,8 @@ func logFailed(n *facts.Node) bool {
 // awaitService probes a shard until it accepts a write, or until there is an excuse, which it
 // returns. The faults have been the same since the given time.
 func (r *Runner) awaitService(shard topology.ShardID, since time.Duration) spec.Condition {
-	options := r.nodes.Options(0)
-	slowest := slices.MaxFunc(r.Facts.Members, func(a, b facts.Member) int {
-		return cmp.Compare(a.DiskLatency, b.DiskLatency)
-	})
-	lease := options.Replication.Lease
-	limit := holdDeadlines * spec.Deadline(lease, options.Replication.Grace, options.Consensus.ElectionTimeout, slowest.DiskLatency)
+	lease := r.nodes.Options(0).Replication.Lease
+	limit := holdDeadlines * r.deadline()
 	for !r.World.Ended() {
 		served, excuse, reply := r.probe(shard)
 		if served || excuse != 0 {

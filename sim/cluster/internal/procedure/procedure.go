@@ -55,12 +55,8 @@ type Runner struct {
 	written int
 }
 
-const (
-	// eventually is how much longer than its guess a procedure waits on a seed that is not pinned.
-	eventually = 5 * time.Minute
-	// pollInterval is the time between two checks of a condition.
-	pollInterval = 50 * time.Millisecond
-)
+// pollInterval is the time between two checks of a condition.
+const pollInterval = 50 * time.Millisecond
 
 // NewRunner adds the hosts of a lifetime to the world if the plan has its steps, and otherwise that
 // of the prober. No fault affects them.
@@ -78,13 +74,20 @@ func NewRunner(e *env.Env, nodes Nodes, settings Settings) *Runner {
 // HostName returns the name of the host that sends the procedures' commands.
 func (r *Runner) HostName() string { return r.caller.host.Name() }
 
-// limit returns how long to wait for something that should take at most the given time.
-func (r *Runner) limit(guess time.Duration) time.Duration {
-	if r.Facts.Pinned() {
-		return guess
+// deadline returns spec.Deadline for the cluster's timeouts and its slowest disk.
+func (r *Runner) deadline() time.Duration {
+	options := r.nodes.Options(0)
+	var slowest time.Duration
+	for _, member := range r.Facts.Members {
+		slowest = max(slowest, member.DiskLatency)
 	}
-	return guess + eventually
+	return spec.Deadline(options.Replication.Lease, options.Replication.Grace, options.Consensus.ElectionTimeout, slowest)
 }
+
+// servesWithin returns how long a procedure may have to wait for a shard. Before the deadline
+// begins, a disk may hang unnoticed for the two seconds of appendfsync everysec. A call that gets no
+// reply can add its timeout at either end.
+func (r *Runner) servesWithin() time.Duration { return 2*time.Second + r.deadline() + 2*callTimeout }
 
 func (r *Runner) wait(length time.Duration) { r.World.Run(r.Now() + length) }
 
@@ -101,15 +104,8 @@ func (r *Runner) expect(holds bool, format string, args ...any) {
 	}
 }
 
-// predict is expect for a condition that a correct cluster misses if something takes unusually
-// long.
-func (r *Runner) predict(holds bool, format string, args ...any) {
-	r.expect(holds || !r.Facts.Pinned(), format, args...)
-}
-
-// require runs until a condition holds, and fails the run if it does not within r.limit(guess).
-func (r *Runner) require(check, problem string, guess time.Duration, holds func() bool) {
-	limit := r.limit(guess)
+// require runs until a condition holds, and fails the run if it does not within the limit.
+func (r *Runner) require(check, problem string, limit time.Duration, holds func() bool) {
 	for end := r.Now() + limit; !r.World.Ended() && !holds(); r.wait(pollInterval) {
 		if r.Now() >= end && !r.World.Ended() {
 			r.World.Fail(sim.Violation, check, fmt.Sprintf("%v after %s %s", limit, r.step, problem))
@@ -126,7 +122,7 @@ func (r *Runner) call(node int, words ...string) callReply {
 // ask makes a client send a command whose reply the procedure needs. The node may be sameNode.
 func (r *Runner) ask(client *caller, node int, words ...string) callReply {
 	client.send(node, words...)
-	return client.awaitReply(r.limit(callTimeout))
+	return client.awaitReply(r.servesWithin())
 }
 
 // must sends a command that has to succeed, and returns its reply.

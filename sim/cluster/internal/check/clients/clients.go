@@ -23,11 +23,9 @@ import (
 func Watch(run *facts.Run, journal *history.Journal) {
 	watchReplicaReads(run, journal)
 	watchFunctions(run)
-	if run.Pinned() { // these guess what a node knew, or how long a handover takes
-		watchRedirects(run)
-		run.Ended.Subscribe(func(end *facts.End) { checkDowntime(run, end) })
-	}
+	watchRedirects(run)
 	run.Ended.Subscribe(func(end *facts.End) {
+		checkDowntime(run, end)
 		checkMessages(run, end)
 		checkScans(end.Scans)
 		checkGrants(run, end.Grants)

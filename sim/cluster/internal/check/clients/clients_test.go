@@ -193,18 +193,6 @@ func TestWrongReadsAtAReplicaAreFound(t *testing.T) {
 	}
 }
 
-func TestGuessesFailNoFreshSeed(t *testing.T) {
-	run := factstest.New(t, 1, 1)
-	run.Seed = facts.LastPinnedSeed + 1
-	n := run.Start(func(run *facts.Run) { Watch(run, history.Record(run)) }).Fakes[0]
-	run.LongestWrite = time.Millisecond
-	run.End.Shutdowns = []time.Duration{0}
-	n.Answer("SET k v", "OK", factstest.Set("k", "v"))
-	run.RedirectLoop.Emit(&facts.RedirectLoop{Nodes: run.Nodes, Since: run.Clock})
-	run.Finish()
-	run.ExpectOK()
-}
-
 func TestObserverLearnsOfEachChange(t *testing.T) {
 	copyTo := factstest.Set("{a}b", "a")
 	copyTo.Kind = keyspace.Copy

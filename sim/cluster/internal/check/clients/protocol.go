@@ -48,7 +48,7 @@ func knowsAddresses(run *facts.Run) bool {
 }
 
 // tooManyRedirects judges a redirect. If the configuration never changes or has become stable, the
-// first must reach the owner. watchRedirects judges the other cases on pinned seeds.
+// first must reach the owner. watchRedirects judges the other cases.
 func tooManyRedirects(run *facts.Run, r *facts.Redirect) bool {
 	ownerIsKnown := run.Stable || (!run.Reconfigures && knowsAddresses(run))
 	return ownerIsKnown && r.InARow > 1

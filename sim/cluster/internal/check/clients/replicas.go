@@ -13,9 +13,8 @@ import (
 
 // replicaReads checks reads at replicas. A replica never shows an older write than it has shown
 // before. It must show a write once WAIT has counted it. If it is connected and in sync, it must
-// also show a write one round trip after the commit. The length of that round trip is a guess, so
-// only a pinned seed fails for it. Package replies checks that a replica shows only committed
-// writes.
+// also show a write 1.5 round trips after the commit, which the client derives from the network's
+// latency and jitter. Package replies checks that a replica shows only committed writes.
 //
 // Only the rounds (facts.ReplicaRound) write the keys that they read. Each value is unique, so it
 // identifies a write, and the writes of a key are ordered by the time of their execution.
@@ -121,7 +120,7 @@ func (c *replicaReads) checkRound(round *facts.ReplicaRound) {
 			if c.isStale(read, written, spec.ReplicaRead) {
 				have--
 			}
-		case mustFollow && c.run.Pinned() && c.isStale(read, written, spec.ReplicaLag):
+		case mustFollow && c.isStale(read, written, spec.ReplicaLag):
 			fail("replica lag", read, fmt.Sprintf("%q was acknowledged at %v", write.Args, write.Return))
 		}
 	}

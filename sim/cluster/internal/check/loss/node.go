@@ -150,12 +150,12 @@ func (b *boot) isInSync() bool {
 
 // keptSyncInterval reports whether a boot that has ended may have lost only about its last second:
 // it ran under appendfsync everysec on a fast disk, and no fault delayed its last syncs.
-// That predicts how long a sync takes, so only pinned seeds rely on it. On all seeds, the check
-// "unsynced writes" bounds the age of what is unsynced, and trackSyncs protects what is synced.
+// On any other disk, the check "unsynced writes" bounds the age of what is unsynced, and trackSyncs
+// protects what is synced.
 func (b *boot) keptSyncInterval() bool {
 	const lastSyncs, fastDisk = 3 * time.Second, 50 * time.Millisecond
 	since := b.everySecondSince
-	if !b.Run.Pinned() || since == 0 || b.SteppedAt-since < time.Second {
+	if since == 0 || b.SteppedAt-since < time.Second {
 		return false
 	}
 	return !b.Run.Oracle.Excuses(spec.FsyncInterval, spec.Case{

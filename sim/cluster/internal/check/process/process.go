@@ -27,7 +27,6 @@ func Watch(run *facts.Run) {
 			joining = n.Joining()
 		})
 		watchScripts(n)
-		watchWork(n)
 		watchBorrowedRecords(n)
 		n.BusEvent.Subscribe((&storm{node: n}).count)
 	})

@@ -95,23 +95,6 @@ func TestChangeInTheMiddleOfAScriptIsFound(t *testing.T) {
 	run.ExpectOK()
 }
 
-func TestLongStepIsFound(t *testing.T) {
-	run := factstest.New(t, 1)
-	run.Scale = 1
-	n := run.Start(Watch).Fakes[0]
-	n.Load()
-	for i := range maxStepPages + 1 {
-		n.Data.Apply(keyspace.Mutation{Kind: keyspace.Set, Key: fmt.Append(nil, "{06S}", i)})
-	}
-	n.Tick()
-	run.ExpectOK()
-	n.Facts.StepBegins.Subscribe(func(*facts.Step) {
-		n.Data.Walk(slots.All()).Visit(func() bool { return true }, func([]byte, keyspace.Value) bool { return true })
-	})
-	n.Tick()
-	run.Expect("step work", "visited 13 keys")
-}
-
 // In an open slot, the node deletes an expired key in its own name when a script names it.
 func TestScriptMayNameAnExpiredKeyOfAnOpenSlot(t *testing.T) {
 	for open, check := range map[bool]string{true: "", false: "script isolation"} {

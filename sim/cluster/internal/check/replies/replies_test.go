@@ -79,29 +79,24 @@ func TestNodeWakesForATimeout(t *testing.T) {
 	run.Expect("waiting", "after its timeout")
 }
 
-// A write must be redirected in the next step. How soon a read is depends on a guess.
+// A blocked command must be redirected in the next step.
 func TestClientBlockedOnAForeignSlotIsFound(t *testing.T) {
-	const write, read, fresh = "BLPOP a 0", "XREAD BLOCK 0 STREAMS a $", facts.LastPinnedSeed + 1
+	const write, read = "BLPOP a 0", "XREAD BLOCK 0 STREAMS a $"
 	for _, test := range []struct {
 		words string
 		node  int
-		seed  uint64
-		after time.Duration
 		check string
 	}{
-		{write, 0, 1, time.Second, ""},
-		{write, 1, fresh, 0, "blocked client"},
-		{read, 1, 1, settleTime, ""},
-		{read, 1, 1, settleTime + 1, "blocked client"},
-		{read, 1, fresh, time.Second, ""},
+		{write, 0, ""},
+		{write, 1, "blocked client"},
+		{read, 0, ""},
+		{read, 1, "blocked client"},
 	} {
 		run := factstest.New(t, 1, 1).Start(watch)
-		run.Seed = test.seed
 		n := run.Fakes[test.node]
 		n.Deadline = time.Hour
 		execute(n, test.words, nil)
 		run.ExpectOK()
-		run.Clock += test.after
 		n.Tick()
 		run.Expect(test.check, "")
 	}

@@ -75,10 +75,9 @@ type request struct {
 	stamp      time.Duration
 	// changes is the count of changes of the settings.
 	changes int
-	// suspected is a reason to answer the blocked command, or "". The node has had it since its
-	// time suspectedAt.
-	suspected   string
-	suspectedAt time.Duration
+	// suspected is a reason to answer the blocked command, or "". The node has had it since an
+	// earlier step.
+	suspected string
 	// delayed is set if a transfer has kept the blocked command from a ready key. It then also
 	// waits for whatever holds new writes, such as a pause.
 	delayed bool

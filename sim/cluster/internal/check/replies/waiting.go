@@ -67,9 +67,6 @@ func (b *boot) checkBlocked() {
 	}
 }
 
-// settleTime is a guess at how long a replica or a migration may keep a client blocked.
-const settleTime = 200 * time.Millisecond
-
 // whyOverdue returns why the node should have answered a blocked command by now, or "".
 func (b *boot) whyOverdue(r *request) string {
 	misrouted, ready := b.whyMisrouted(r), b.whyReady(r)
@@ -85,10 +82,7 @@ func (b *boot) whyOverdue(r *request) string {
 		return ready
 	case reason != r.suspected: // the cause may have arisen after the step has redirected its clients
 		r.suspected = reason
-		r.suspectedAt = b.Clock
-	case misrouted != "" && r.spec.Flags.Has(command.Write):
-		return misrouted
-	case b.Run.Pinned() && b.Clock-r.suspectedAt > settleTime:
+	default:
 		return reason
 	}
 	return ""
