@@ -131,7 +131,7 @@ func (c *check[V]) searchUnaided(partitions []*partition) (undecided []*partitio
 			undecided = append(undecided, p)
 			continue
 		}
-		c.report.ByPorcupine += calls
+		c.report.ByPorcupine = p.appendIDs(c.report.ByPorcupine)
 		if verdict == Illegal {
 			return c.pass([]*partition{p}, c.options.StepBudget) // finds the window
 		}
@@ -146,7 +146,7 @@ func (c *check[V]) unexplained(partitions []*partition) []*partition {
 	return slices.DeleteFunc(partitions, func(p *partition) bool {
 		p.narrow(c.options.Witness)
 		if c.explains(p, c.options.StepBudget) || p.widenUnknown() && c.explains(p, c.options.StepBudget/16) {
-			c.report.ByWitness += len(p.calls)
+			c.report.ByWitness = p.appendIDs(c.report.ByWitness)
 			return true
 		}
 		p.widen()

@@ -151,6 +151,14 @@ func (p *partition) sequential() bool {
 	return true
 }
 
+// appendIDs appends the IDs of the partition's operations to ids.
+func (p *partition) appendIDs(ids []uint64) []uint64 {
+	for _, c := range p.calls {
+		ids = append(ids, c.operation.ID)
+	}
+	return ids
+}
+
 func (p *partition) sort() {
 	slices.SortFunc(p.calls, func(a, b *call) int {
 		if a.begins != b.begins {

@@ -14,10 +14,10 @@ type Report struct {
 	Err error
 	// Partitions is the number of partitions, and Steps the number of search steps spent on them.
 	Partitions, Steps int
-	// ByPorcupine counts the operations that the search of Options.PorcupineFirst has decided, and
-	// ByWitness those that Options.Witness has explained. The others needed a full search, or none
-	// because they have failed or are reads without a reply.
-	ByPorcupine, ByWitness int
+	// ByPorcupine has the IDs of the operations that the search of Options.PorcupineFirst has
+	// decided, and ByWitness of those that Options.Witness has explained. The others needed a full
+	// search, or none because they have failed or are reads without a reply.
+	ByPorcupine, ByWitness []uint64
 	// Keys are the keys of the illegal partition or, if there is none, of the first undecided one.
 	Keys []string
 	// Operations are the operations of that partition, ordered by call time. Those that cannot

@@ -349,12 +349,12 @@ func TestWitnessGetsOnlyWhatPorcupineLeaves(t *testing.T) {
 		return logged(hints)(id)
 	}}
 	report := Check(parseHistory(t, strings.Join(lines, "\n")), options)
-	if report.Verdict != checker.Legal || report.ByPorcupine != 2 || report.ByWitness != 8 {
-		t.Errorf("%v with %d operations by porcupine and %d by the witness", &report, report.ByPorcupine, report.ByWitness)
+	if report.Verdict != checker.Legal || len(report.ByPorcupine) != 2 || len(report.ByWitness) != 8 {
+		t.Errorf("%v with %d operations by porcupine and %d by the witness", &report, len(report.ByPorcupine), len(report.ByWitness))
 	}
 	report = Check(parseHistory(t, strings.Join(append(lines, `0 97-98 GET b → "y"`), "\n")), options)
-	if _, _, located := report.Window(); report.Verdict != checker.Illegal || report.ByPorcupine != 3 || !located {
-		t.Errorf("%v with %d operations by porcupine", &report, report.ByPorcupine)
+	if _, _, located := report.Window(); report.Verdict != checker.Illegal || len(report.ByPorcupine) != 3 || !located {
+		t.Errorf("%v with %d operations by porcupine", &report, len(report.ByPorcupine))
 	}
 }
 

@@ -73,8 +73,8 @@ func (c *Cluster) audit(r *Result, operations []facts.Operation) {
 	a := &r.Audit
 	a.Outside = c.facts.Oracle.Outside()
 	if r.Judgement != nil {
-		a.ByPorcupine = r.Judgement.ByPorcupine
-		a.ByHints = r.Judgement.ByWitness
+		a.ByPorcupine = countSent(r.Judgement.ByPorcupine, operations)
+		a.ByHints = countSent(r.Judgement.ByWitness, operations)
 	}
 	for _, count := range c.facts.Oracle.Counts() {
 		check := CheckCount{Check: count.Check, Judged: count.Judged}
@@ -104,4 +104,15 @@ func (c *Cluster) audit(r *Result, operations []facts.Operation) {
 			a.Judged++
 		}
 	}
+}
+
+// countSent counts the IDs that belong to the clients' operations. The checker also gets operations
+// that stand for what a flush or an allowed loss has done to a key.
+func countSent(ids []uint64, operations []facts.Operation) (count int) {
+	for _, id := range ids {
+		if id < uint64(len(operations)) {
+			count++
+		}
+	}
+	return count
 }
