@@ -56,6 +56,22 @@ func (o *Oracle) Active(now time.Duration) (active []sim.Fault) {
 	return active
 }
 
+// Stalls reports whether a fault holds a host's process up at any time from one instant to another.
+func (o *Oracle) Stalls(host string, from, to time.Duration) bool {
+	return o.disturbance(&Case{Node: host, From: from, To: to}, stalls, false) != ""
+}
+
+// Separates reports whether one partition keeps the two hosts of a case from making a round trip
+// throughout that case, even by way of the given relays.
+func (o *Oracle) Separates(c Case, relays []string) bool {
+	return slices.ContainsFunc(o.faults, func(f sim.Fault) bool {
+		partitions := f.Kind == sim.FaultPartition || f.Kind == sim.FaultPartitionOneWay
+		lasts := f.At <= c.From && c.To < end(&f)
+		bridges := func(relay string) bool { return !disturbs(&f, c.Node, relay) && !disturbs(&f, relay, c.Peer) }
+		return partitions && lasts && disturbs(&f, c.Node, c.Peer) && !slices.ContainsFunc(relays, bridges)
+	})
+}
+
 // end returns when a fault ends.
 func end(f *sim.Fault) time.Duration {
 	if f.For == 0 && !f.Kind.Instant() {

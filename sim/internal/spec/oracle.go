@@ -55,6 +55,7 @@ const (
 	UnsyncedWrites
 	Decoding
 	Liveness
+	Detection
 	Convergence
 	Rest
 	InSync
@@ -106,6 +107,7 @@ var excusable = [checks]checkRow{
 	FsyncInterval:     {name: "fsync interval", under: []Condition{SlowDisk}, faults: delaysSyncs, untilRecovered: true},
 	UnsyncedWrites:    {name: "unsynced writes"}, // no fault excuses it
 	Decoding:          {name: "decoding", grounds: []Ground{LostRecords}, faults: corrupts},
+	Detection:         {name: "failure detection"},
 	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog, NoMajority}},
 	Rest:              {name: "rest", under: []Condition{PartlyHealed, NoMember, NoMajority, Throttled}},
 	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost, Recovered}},

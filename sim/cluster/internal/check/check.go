@@ -43,6 +43,7 @@ func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	journal := history.Record(run)
 	ownership.Watch(run)
 	process.Watch(run)
+	liveness.WatchDetection(run)
 	clients.Watch(run, journal)
 	configuration.Watch(run)
 	run.Ended.Subscribe(journal.Judge)

@@ -13,7 +13,7 @@
 //	                adopted key, labels, expiry floor, replica read, fresh reply
 //	proposals       pending proposal
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
-//	liveness        convergence, rest
+//	liveness        failure detection, convergence, rest
 //	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
@@ -91,6 +91,8 @@
 //     against any later configuration, a recent change applies as intended or changes nothing.
 //   - No node sends under an earlier boot number.
 //   - With a secret, a node accepts a datagram once, and only if it was sent to its current boot.
+//   - Every node declares a member failed that has been down, paused or partitioned from it for
+//     the longest time that SWIM's parameters allow.
 //   - Messages do not multiply: no node receives 150,000 in a second.
 //   - Each change by self-repair keeps the shards as safe as the counts ask, and the healed cluster
 //     meets the counts.

@@ -42,6 +42,7 @@ type View interface {
 	Primary() (bus netip.AddrPort, self bool)
 	Info(section string) []command.Field
 	Health(topology.NodeID) topology.Health
+	Incarnation(topology.NodeID) uint64
 
 	// The data and their log.
 	Space() *keyspace.Space

@@ -1,5 +1,6 @@
 // Package liveness checks that the healed cluster converges, and then runs out of work. The run
 // polls these checks, and has stalled if one still describes a problem when its time is up.
+// While the faults last, it checks that each node detects failures.
 package liveness
 
 import (

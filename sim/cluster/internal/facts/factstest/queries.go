@@ -27,6 +27,7 @@ func (idle) Closes(core.StreamID) bool               { return false }
 func (idle) Health(topology.NodeID) topology.Health  { return topology.Alive }
 func (idle) HoldsMessages() bool                     { return false }
 func (idle) Idle() bool                              { return true }
+func (idle) Incarnation(topology.NodeID) uint64      { return 0 }
 func (idle) KnowsAddress(int) bool                   { return true }
 func (idle) LacksKeys() bool                         { return false }
 func (idle) Loading() bool                           { return false }
