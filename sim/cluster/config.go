@@ -422,8 +422,8 @@ func (c *Config) validate() error {
 	case c.HeldFormat < 0 || c.HeldFormat > int(topology.NewestFormat()):
 		return fmt.Errorf("cluster: there is no format level %d", c.HeldFormat)
 	case c.Databases < 0 || c.Databases > keyspace.MaxDatabases,
-		c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || c.HoldUpgrade > 0):
-		return errors.New("cluster: databases must be from 0 to 1024, and needs a single shard with slot labels")
+		c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || (c.HoldUpgrade > 0 && c.heldFormat() < topology.Format6)):
+		return errors.New("cluster: databases must be from 0 to 1024, and needs a single shard at format level 6 or later")
 	case c.Scale < 0 || c.Scale > 100:
 		return errors.New("cluster: scale must be from 0 to 100")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):

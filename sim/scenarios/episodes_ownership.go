@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -199,19 +200,39 @@ func losePurgeAlone(e *episode) {
 	losePurge(e)
 }
 
-// beginAtOldFormat makes a run begin as a cluster of an earlier release, often in the middle of
-// migrations. An operator lets the format level rise in the first half of the run.
+// lastReleaseFormat returns the format level from which most clusters upgrade to this release.
+func lastReleaseFormat() int { return int(topology.NewestFormat()) - 1 }
+
+// beginAtLastRelease makes a run begin as a cluster of the last release.
+func beginAtLastRelease(e *episode) {
+	holdUpgrade(e, lastReleaseFormat(), e.options.Duration)
+	inheritMigrations(e)
+}
+
+// beginAtOldFormat makes a run begin as a cluster of a release before the last. Half of these runs
+// begin at level 2, which differs most because it has no labels.
 func beginAtOldFormat(e *episode) {
-	e.config.HeldFormat = oneOf(e.source, 0, 0, 0, 3, 4, 5)
-	e.config.HoldUpgrade = e.between(time.Millisecond, max(e.options.Duration/2, time.Millisecond))
+	labeled := int(topology.Format3) + e.source.IntN(lastReleaseFormat()-int(topology.Format3))
+	holdUpgrade(e, oneOf(e.source, 0, labeled), e.options.Duration/2)
+	inheritMigrations(e)
+}
+
+// holdUpgrade makes a run begin at a format level, which an operator lets rise by the given time.
+func holdUpgrade(e *episode, level int, latest time.Duration) {
+	e.config.HeldFormat = level
+	e.config.HoldUpgrade = e.between(time.Millisecond, max(latest, time.Millisecond))
+	for _, node := range e.config.NodeNames() {
+		e.when(e.config.HoldUpgrade).configure(node, "cluster-hold-upgrade", "no")
+	}
+}
+
+// inheritMigrations makes most upgrades begin in the middle of a migration.
+func inheritMigrations(e *episode) {
 	if e.source.Chance(500_000) {
 		e.config.InheritedMigration = int(oneOf(e.source, e.usedSlots()...))
 	}
 	if slot := oneOf(e.source, e.usedSlots()...); e.source.Chance(500_000) {
 		e.config.InheritedOpenSlot = int(slot)
 		e.when(e.between(0, e.config.HoldUpgrade)).setSlot(fmt.Sprint("owner-", slot), fmt.Sprint(slot), "STABLE")
-	}
-	for _, node := range e.config.NodeNames() {
-		e.when(e.config.HoldUpgrade).configure(node, "cluster-hold-upgrade", "no")
 	}
 }

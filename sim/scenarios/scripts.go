@@ -88,8 +88,7 @@ func failOnlyMember(e *episode) {
 		primary, replicas = "primary-2", []string{"node-4"}
 	}
 	if upgrade := e.newEpisode("old format"); upgrade.source.Chance(300_000) {
-		beginAtOldFormat(upgrade)
-		e.config.HeldFormat = oneOf(upgrade.source, e.config.HeldFormat, 6, 6)
+		oneOf(upgrade.source, beginAtOldFormat, beginAtLastRelease, beginAtLastRelease)(upgrade)
 	}
 	back := e.schedule(oneOf(e.source, sim.FaultPause, sim.FaultKill), replicas, 4*lease)
 	e.at = back - lease

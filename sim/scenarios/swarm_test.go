@@ -37,3 +37,19 @@ func TestTheSwarmDrawsNamedScenarios(t *testing.T) {
 		}
 	}
 }
+
+func TestMostUpgradesBeginAtTheLastRelease(t *testing.T) {
+	upgrades, fromLast := 0, 0
+	for seed := uint64(1); seed <= 600; seed++ {
+		s := newBuilder("swarm", Options{Seed: seed}, shape{})
+		drawSwarm(s.firstEpisode())
+		if s.config.HoldUpgrade > 0 {
+			upgrades++
+			fromLast += onlyIf(s.config.HeldFormat == lastReleaseFormat(), 1)
+		}
+	}
+	t.Logf("%d of %d upgrades begin at the last release", fromLast, upgrades)
+	if 2*fromLast <= upgrades || fromLast == upgrades {
+		t.Error("want most of them, but not all")
+	}
+}

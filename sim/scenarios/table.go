@@ -214,6 +214,12 @@ var table = []recipe{
 		shape{clients: 2}, ownSize(drawDrill)),
 	clusterScenario("trials", "a few faults are aimed at one operation of a healthy cluster, which must then finish its work",
 		shape{clients: 3}, ownSize(drawTrial)),
+	clusterScenario("long-faults", "an outage lasts for minutes or hours, beyond every timer of gossip, raft and self-repair",
+		shape{clients: 2}, ownSize(drawLongFault),
+	).requiring(marks.SuspicionExpired, marks.Reconnect, marks.RefutedDeath, marks.VotersReplaced),
+	clusterScenario("unusual-states", "all commands, with several keys and long values, meet an open slot, staged values or a failed log",
+		shape{clients: 3}, ownSize(drawUnusualState),
+	).requiring(marks.SplitCommand, marks.ServedAsking, marks.CopiedInParts, marks.DataLogFailed),
 
 	// Scripts of hard cases.
 	clusterScenario("sessions", "the primary changes in the middle of scans, transactions and the sessions of users",

@@ -134,6 +134,9 @@ func drawTrial(e *episode) {
 		narrowWorkload(narrow)
 		e.workload.Pause /= 4
 	}
+	if upgrade := e.newEpisode("last release"); upgrade.source.Chance(150_000) {
+		holdUpgrade(upgrade, lastReleaseFormat(), e.options.Duration)
+	}
 	faults := oneOf(source, 1, 2, 2, 3, 4)
 	if second := e.newEpisode("second events").when(trialStart); second.source.Chance(500_000) {
 		interfere(second, operation.marks, trialStart, 1+second.source.IntN(2), e.config.AppendFsync != cluster.FsyncAlways)

@@ -100,6 +100,8 @@ type Grammar struct {
 	longest int
 	// favoured has the few commands that Narrow has chosen for each group.
 	favoured map[string][]*command.Spec
+	// wide is set by Widen.
+	wide bool
 }
 
 // New returns the grammar of a run.
@@ -136,6 +138,21 @@ func (g *Grammar) Narrow() {
 	if g.padding == "" && g.oneIn(3) {
 		g.bulk = largestBulk
 	}
+}
+
+// Widen makes operations use the commands of all types, and favours those with several keys and
+// long values. Most operations are then a single command, which a node routes and admits by itself.
+func (g *Grammar) Widen() {
+	g.wide = true
+	g.types = slices.Sorted(maps.Keys(fillers))
+	g.padding = strings.Repeat("-", 60)
+	g.preparations = 2
+	g.longest = 1
+}
+
+// takesSeveralKeys reports whether a command may name more than one key.
+func takesSeveralKeys(spec *command.Spec) bool {
+	return spec.FindKeys != nil || spec.Keys.Last != spec.Keys.First
 }
 
 // largestBulk makes a range of one or two elements a small part of its collection, which a node
@@ -229,7 +246,7 @@ func (g *Grammar) operation(m Moment, atReplica bool) *Operation {
 	if g.Standalone && g.oneIn(2) {
 		o.Database = choose(source, databases...)
 	}
-	if o.firstValue() != nil && g.oneIn(5) {
+	if o.firstValue() != nil && (g.wide || g.oneIn(5)) {
 		o.Large = g.size()
 	}
 	if o.needsNesting() || g.oneIn(4) {
@@ -265,6 +282,9 @@ func (g *Grammar) spec(group string, reads bool) *command.Spec {
 			spec = choose(g.source, g.favoured[group]...)
 		case kind < 5:
 			spec = choose(g.source, groups[generic]...)
+		}
+		if g.wide && !isFiller(spec) && !takesSeveralKeys(spec) && g.oneIn(2) {
+			continue
 		}
 		if !reads || onlyReads(spec) {
 			return spec

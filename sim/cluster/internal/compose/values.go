@@ -69,7 +69,7 @@ func (c *call) key() string {
 // element draws a field or a member.
 func (c *call) element() string {
 	switch {
-	case c.oneIn(10):
+	case c.oneIn(10), c.wide && !c.plain && c.oneIn(4): // only such a value can become large
 		return c.Value()
 	case c.repeats > 3 || c.oneIn(5):
 		return c.anyElement()

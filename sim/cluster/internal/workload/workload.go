@@ -39,6 +39,8 @@ type Workload struct {
 	// Narrow favours a few commands of each family, which the seed chooses. If Largest is set, it
 	// also lets clients use large values as often as their weight says.
 	Narrow bool
+	// Wide makes composed operations use all types, and favours several keys and long values.
+	Wide bool
 }
 
 // Family is a group of commands with a common weight.
@@ -147,6 +149,9 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 	grammar.Largest = w.Largest
 	if w.Narrow {
 		grammar.Narrow()
+	}
+	if w.Wide {
+		grammar.Widen()
 	}
 	favoured := map[string]bool{}
 	for client := range clients {

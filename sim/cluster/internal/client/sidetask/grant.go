@@ -30,8 +30,8 @@ func parseGrant(args []string) (client.SideTask, error) {
 }
 
 func (g *grant) Start() {
-	// Only standalone mode has a primary port, and nothing is shared during an upgrade.
-	if !g.Env.Standalone() || g.Env.Facts.HeldFormat != 0 {
+	// Only standalone mode has a primary port.
+	if !g.Env.Standalone() {
 		g.Finish()
 		return
 	}
