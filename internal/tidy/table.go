@@ -207,7 +207,7 @@ var dependencies = []row{
 		"sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",
-		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/wire", "transport"}},
+		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
 
 	// Shared by all programs.
 	{packages: "internal/version"},
