@@ -76,6 +76,12 @@ func (u *User) ReadsEveryKey(r *Request) bool {
 	})
 }
 
+// MayRun reports whether the user may run a command without keys, such as "cluster|meet".
+func (u *User) MayRun(name string) bool {
+	number, found := u.root.commands.find(name)
+	return found && u.Check(&Request{Command: number}).Reason == Allowed
+}
+
 // MayRead reports whether any selector of the user allows reading a key.
 func (u *User) MayRead(key string) bool {
 	allows := func(s *Selector) bool { return s.everyKey || s.allowsKey([]byte(key), Read) }

@@ -56,6 +56,18 @@ func (u *User) Selectors() []*Selector { return u.others }
 // Passwords returns the hashes of the passwords.
 func (u *User) Passwords() []string { return u.passwords }
 
+// Credentials returns one text for each way to log in as the user: the hash of each password, or
+// the user's name if it needs none. A disabled user has none.
+func (u *User) Credentials() []string {
+	switch {
+	case !u.enabled:
+		return nil
+	case u.anyPassword:
+		return []string{"nopass " + u.name}
+	}
+	return u.passwords
+}
+
 // Flags returns the user's flags, as ACL GETUSER shows them.
 func (u *User) Flags() []string {
 	flags := []string{"off"}

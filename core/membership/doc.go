@@ -17,7 +17,7 @@
 //     (applying), propagation.go (waiting for all members before a client gets OK).
 //   - Joining: meet.go, seed_check.go (seed peers in different clusters), join.go, join_host.go
 //     (the member that admits the node), join_search.go (a host that has moved), join_cycle.go
-//     (nodes that join each other), dissolve.go.
+//     (nodes that join each other), dissolve.go, admission.go (proving a password).
 //   - Leaving: forget.go, retired.go (raft IDs that must not be reused).
 //   - Starting a cluster: bootstrap.go (cluster-init), conflict.go (another cluster at this
 //     address).

@@ -64,6 +64,8 @@ type meeting struct {
 	answer func(err error)
 	// seeded is set for a meeting with a seed peer, whose failure is logged only once.
 	seeded bool
+	// challenged is set once the target has asked for a password.
+	challenged bool
 	// checksSeeds is set once it has waited for the other seed peers; see seedCheck.
 	checksSeeds bool
 	// member is the member that this node looks for on its own, in case it has left for another
@@ -198,10 +200,13 @@ func (n *Node) advanceMeetings() {
 
 // timeoutError returns the result of a meeting that has timed out: nil if the peer has answered.
 func (m *meeting) timeoutError() error {
-	if m.peer.IsZero() {
-		return errMeetUnanswered
+	switch {
+	case !m.peer.IsZero():
+		return nil
+	case m.challenged:
+		return errNotAdmitted
 	}
-	return nil
+	return errMeetUnanswered
 }
 
 // reply answers the client, at most once.

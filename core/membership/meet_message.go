@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"crypto/sha256"
 	"net/netip"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -21,6 +22,8 @@ import (
 //	others    count and addresses of members of the sender's cluster
 //	outcome   token (16), outcome (1), a node (20) and its address (if busy: the sender's own
 //	          host; if redirect: another member), a text (the rest)
+//	challenge a nonce as the token (16); see admission
+//	proof     that token, and HMACs of 32 bytes each (the rest)
 //
 //	party     number of nodes in the cluster, flags (1), if joining: host (20), its address,
 //	          and in standalone mode the number of databases (2)
@@ -37,6 +40,7 @@ type meetMessage struct {
 	outcome outcome
 	text    string
 	others  []netip.AddrPort
+	proofs  []byte
 }
 
 type meetKind uint8
@@ -49,6 +53,8 @@ const (
 	meetAbort
 	meetOutcome
 	meetOthers
+	meetChallenge
+	meetProof
 )
 
 // outcome is a host's reply to a join or abort request.
@@ -99,6 +105,8 @@ func (m *meetMessage) append(dst []byte) []byte {
 		dst = m.party.append(dst)
 	case meetJoin:
 		dst = append(dst, m.join...)
+	case meetProof:
+		dst = append(dst, m.proofs...)
 	case meetOutcome:
 		dst = append(dst, byte(m.outcome))
 		if m.outcome >= outcomeBusy {
@@ -136,7 +144,7 @@ func (p *party) append(dst []byte) []byte {
 func decodeMeet(payload []byte) (*meetMessage, error) {
 	r := wire.NewReader(payload)
 	m := &meetMessage{kind: meetKind(r.Uint8()), port: r.Uint16()}
-	if m.port == 0 || m.kind == 0 || m.kind > meetOthers {
+	if m.port == 0 || m.kind == 0 || m.kind > meetProof {
 		r.Fail(wire.Malformed)
 	}
 	switch m.kind {
@@ -161,6 +169,8 @@ func decodeMeet(payload []byte) (*meetMessage, error) {
 		m.party = readParty(&r)
 	case meetJoin:
 		m.join = r.Bytes(r.Len())
+	case meetProof:
+		m.proofs = r.Bytes(min(r.Len()/sha256.Size, maxProofs) * sha256.Size)
 	case meetOutcome:
 		m.readOutcome(&r)
 	}
@@ -226,6 +236,14 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 	}
 	if reliable { // a stream's source port is not the peer's bus port
 		from = netip.AddrPortFrom(from.Addr(), m.port)
+	}
+	switch m.kind { // their senders are not admitted, so nothing else may see them
+	case meetChallenge:
+		n.handleChallenge(envelope.Cluster, m.token, from)
+		return nil
+	case meetProof:
+		n.handleProof(m)
+		return nil
 	}
 	m.party.Node = envelope.Sender
 	m.party.Cluster = envelope.Cluster

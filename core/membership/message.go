@@ -39,6 +39,11 @@ func (c *Counters) countDamage(err error) {
 // from other clusters and from non-members are counted and dropped.
 func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
 	counters := n.counters
+	mayBeUnknown := envelope.Cluster != n.state.Cluster || envelope.Kind == wire.KindMeet
+	// Until the node can send, it reads no datagram but the answer to its own identity claim.
+	if mayBeUnknown && (n.canSend || reliable) && !n.admit(envelope, from, reliable) {
+		return false
+	}
 	if envelope.Kind == wire.KindDiscovery && envelope.Sender == n.self && !reliable &&
 		n.log.persisted >= n.log.bootPosition {
 		return n.counters.countUnreadable(n.receiveOwn(envelope.Payload, from))

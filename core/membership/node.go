@@ -73,6 +73,8 @@ type Options struct {
 	Recruits bool
 	// Ignores reports whether to drop a hello, an answer to one or an invitation. Optional.
 	Ignores func(other topology.Party, from netip.AddrPort) bool
+	// Passwords keeps unknown nodes out. Optional.
+	Passwords Passwords
 	// ReleasingChanged is called when Node.Releasing may have changed, except with a new
 	// configuration, for which Host.Installed is called. Optional.
 	ReleasingChanged func()
@@ -142,6 +144,7 @@ type Node struct {
 	// Starting, joining and leaving a cluster.
 	bootstrap bootstrap
 	conflict  conflict
+	admission admission
 	meetings  meetings
 	seedCheck seedCheck
 	join      joining

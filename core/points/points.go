@@ -27,6 +27,7 @@ const (
 	HastyProposal                 // a proposal times out before it can commit
 	LostProposal                  // a proposal reaches no voter, and times out
 	SlowFullSync                  // a full sync has a tiny first page, and waits before the second
+	PasswordRequired              // an unknown node must prove a password although clients need none
 
 	// Count is the number of points.
 	Count
@@ -35,7 +36,7 @@ const (
 var names = [Count]string{
 	ShortWindow: "short-window", ShortScriptSlice: "short-script-slice", EarlyRewrite: "early-rewrite", SmallPage: "small-page", ImpatientPull: "impatient-pull",
 	MessageInParts: "message-in-parts", SlowRewrite: "slow-rewrite", HastyProposal: "hasty-proposal", LostProposal: "lost-proposal",
-	SlowFullSync: "slow-full-sync",
+	SlowFullSync: "slow-full-sync", PasswordRequired: "password-required",
 }
 
 // String returns the name.

@@ -258,3 +258,10 @@ func (s *ReplicationSettings) Takeover() (delay int, automatic bool) {
 func (s *ReplicationSettings) ReplicasToKeep() int {
 	return int(max(s.MigrationBarrier, s.MinInSync-1, s.MinReplicas))
 }
+
+// AuthenticatesBus reports whether a peer needs the cluster secret or a certificate to use the bus.
+func (s *Settings) AuthenticatesBus() bool {
+	hasSecret := s.ClusterSecret != "" || s.ClusterSecretFile != ""
+	hasTLS := s.BusTLS || s.ReplicationTLS
+	return (hasSecret && s.ClusterSecretMode == "require") || (hasTLS && s.BusTLSMode == "require")
+}

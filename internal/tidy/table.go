@@ -366,7 +366,8 @@ var tools = []string{
 // goroutine, socket or file, and their results depend on neither addresses nor map order. The clock
 // rule covers the functions of time that read the clock.
 var harmless = []string{
-	"bufio", "bytes", "cmp", "compress/gzip", "container/**", "crypto/md5", "crypto/sha1", "crypto/sha256", "crypto/subtle", "embed", "encoding/**", "errors",
+	"bufio", "bytes", "cmp", "compress/gzip", "container/**", "crypto/hmac", "crypto/md5", "crypto/sha1", "crypto/sha256",
+	"crypto/subtle", "embed", "encoding/**", "errors",
 	"fmt", "hash", "hash/adler32", "hash/crc32", "hash/crc64", "hash/fnv", "html/**", "io", "io/fs", "iter", "maps", "math",
 	"math/big", "math/bits", "net/netip", "path", "regexp/**", "runtime/debug", "slices", "sort", "strconv", "strings",
 	"text/**", "time", "unicode/**",

@@ -1,0 +1,161 @@
+package core
+
+import (
+	"bytes"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+const (
+	withPassword = "CONFIG SET requirepass pw"
+	notAdmitted  = "-ERR That node requires a password"
+)
+
+// networkWith returns single nodes, each of which has run its comma-separated commands.
+func networkWith(t *testing.T, commands ...string) *network {
+	n := newNetwork(t, len(commands))
+	for i, list := range commands {
+		for command := range strings.SplitSeq(list, ", ") {
+			if reply := n.do(i, command); !strings.HasPrefix(reply, "+") {
+				t.Fatalf("%s: %q", command, reply)
+			}
+		}
+	}
+	return n
+}
+
+func TestWhichNodesAreAdmitted(t *testing.T) {
+	const admin, app = "ACL SETUSER admin on >a +@all", "ACL SETUSER app on >b ~* +@all -@admin"
+	const onlyUsers = admin + ", " + app + ", AUTH admin a, ACL SETUSER default off"
+	for name, test := range map[string]struct {
+		host, joiner string
+		admitted     bool
+	}{
+		"no password":           {withPassword, "PING", false},
+		"wrong password":        {withPassword, "CONFIG SET requirepass other", false},
+		"same password":         {withPassword, withPassword, true},
+		"one of two passwords":  {withPassword, "ACL SETUSER default >new >pw", true},
+		"host named by joiner":  {"PING", withPassword, true},
+		"same ACL user":         {onlyUsers, onlyUsers, true},
+		"application's user":    {onlyUsers, "CONFIG SET requirepass b", false},
+		"disabled default user": {onlyUsers, "PING", false},
+		"disabled user":         {withPassword + ", " + admin + " off", admin, false},
+		"powerless default":     {admin + ", ACL SETUSER default -@all +ping", "PING", false},
+		"no user may meet":      {"ACL SETUSER default >pw -@admin", withPassword, true},
+		"authenticated bus":     {withPassword + ", CONFIG SET tls-cluster yes", "PING", true},
+		"bus accepts plain":     {withPassword + ", CONFIG SET tls-cluster yes tls-cluster-mode prefer", "PING", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := networkWith(t, test.host, test.joiner)
+			before, began := n.nodes[0].node.State(), n.nodes[1].clock.Now
+			reply := n.do(1, meetWords(0))
+			if !test.admitted {
+				if !strings.HasPrefix(reply, notAdmitted) || n.nodes[0].node.State() != before {
+					t.Errorf("MEET returned %q, and the host has %v", reply, n.nodes[0].node.State())
+				}
+				return
+			}
+			if took := n.nodes[1].clock.Now - began; reply != replyOK || took > 400*time.Millisecond {
+				t.Errorf("MEET returned %q after %v", reply, took)
+			}
+			n.mustAgree(0, 1)
+		})
+	}
+}
+
+func TestClusterAdmitsOnlyNodesThatProveAPasswordOrAreNamed(t *testing.T) {
+	n := networkWith(t, withPassword+", CLUSTER ADDSLOTS 1", withPassword, "PING", withPassword, "CONFIG SET requirepass other")
+	n.expect(1, meetWords(0), replyOK)
+	n.expect(0, meetWords(3), replyOK)
+	for _, meeting := range [][2]int{{2, 1}, {0, 4}} { // a join, and an invitation
+		if reply := n.do(meeting[0], meetWords(meeting[1])); !strings.HasPrefix(reply, notAdmitted) {
+			t.Errorf("meeting %v: %q", meeting, reply)
+		}
+	}
+	n.mustAgree(0, 1, 3)
+	n.expect(4, meetWords(0), replyOK) // node 0 is still trying to meet it
+	n.expect(1, meetWords(2), replyOK)
+	n.mustAgree(0, 1, 2, 3, 4)
+
+	n.run(time.Minute) // members need no admission
+	n.restart(2)
+	n.expect(4, "CLUSTER ADDSLOTS 2", replyOK)
+	n.mustAgree(0, 1, 2, 3, 4)
+}
+
+func TestSeedPeerNeedsNoPassword(t *testing.T) {
+	n := newNetwork(t, 3)
+	options := networkOptions(0)
+	options.SeedPeers = []netip.AddrPort{busOf(2)}
+	n.cut[2] = true
+	n.restartWith(0, options)
+	n.expect(0, "CLUSTER ADDSLOTS 1", replyOK)
+	n.expect(1, meetWords(0), replyOK)
+	n.expect(0, withPassword, replyOK)
+	n.run(5 * time.Second)
+	n.cut[2] = false
+	n.expect(2, meetWords(0), replyOK)
+}
+
+// A node of an earlier release can prove nothing.
+func TestPasswordIsRequiredOnceTheUpgradeIsComplete(t *testing.T) {
+	g := newUnreplicatedGroup(t, heldOptions)
+	g.must(0, withPassword, replyOK)
+	for i := range g.nodes {
+		if g.nodes[0].node.BusRequiresPassword() {
+			t.Fatalf("the password is required while node %d holds the upgrade", i)
+		}
+		g.must(i, "CONFIG SET cluster-hold-upgrade no", replyOK)
+	}
+	g.pass(30)
+	if !g.nodes[0].node.BusRequiresPassword() {
+		t.Error("the password is not required after the upgrade")
+	}
+}
+
+// answersTo delivers a datagram from the address of a node, and returns the datagrams of that step.
+func (h *harness) answersTo(from int, datagram []byte) []Effect {
+	h.datagrams = nil
+	h.step(&Datagram{From: busOf(from), Bytes: datagram})
+	return h.datagrams
+}
+
+func TestChallengeRevealsNothingAndProofWorksOnce(t *testing.T) {
+	n := networkWith(t, withPassword, withPassword, withPassword)
+	host, joiner, other := n.nodes[0], n.nodes[1], n.nodes[2]
+	joiner.do(0, meetWords(0))
+	other.do(0, meetWords(0))
+	hello := joiner.datagrams[0].Bytes
+	id, cluster := host.node.ID(), host.node.State().Cluster
+	revealsHost := func(answers []Effect) bool {
+		for _, answer := range answers {
+			if bytes.Contains(answer.Bytes, id[:]) || bytes.Contains(answer.Bytes, cluster[:]) {
+				return true
+			}
+		}
+		return false
+	}
+
+	identityClaim := wire.Envelope{Kind: wire.KindDiscovery, Sender: id, Payload: wire.AppendUint64([]byte{3}, 1<<40)}
+	if revealsHost(host.answersTo(2, identityClaim.Append(nil))) {
+		t.Error("the node ID is enough to learn the cluster ID")
+	}
+	challenge := host.answersTo(1, hello)
+	if len(challenge) != 1 || revealsHost(challenge) {
+		t.Fatalf("the host answers with %v", challenge)
+	}
+	if len(other.answersTo(0, challenge[0].Bytes)) > 0 {
+		t.Error("a node answers another's challenge")
+	}
+	proof := joiner.answersTo(0, challenge[0].Bytes)[0].Bytes
+	if !revealsHost(host.answersTo(1, proof)) {
+		t.Error("the host does not answer the hello after the proof")
+	}
+	if revealsHost(host.answersTo(2, hello)) || revealsHost(host.answersTo(2, proof)) {
+		t.Error("the host admits a replay")
+	}
+}

@@ -1,0 +1,247 @@
+package membership
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/internal/errorreply"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Passwords gives a Node the credentials with which nodes admit each other.
+type Passwords interface {
+	// Required reports whether an unknown node must prove one of the keys.
+	Required() bool
+	// Keys returns the keys that this node proves and accepts.
+	Keys() []string
+	// Nonce fills b with bytes that nobody can predict, and that reveal nothing of Options.Random.
+	Nonce(b []byte)
+}
+
+// admission keeps unknown nodes away from a node that requires a login, if the bus itself does not
+// authenticate them. The exchange is the challenge and response of CRAM (RFC 2195), with
+// HMAC-SHA-256:
+//
+//	unknown node                              this node
+//	   ├─── any message ─────────────────────────► holds it
+//	   ◄─── challenge: a nonce ──────────────────┤
+//	   ├─── proof: its HMAC under each key ──────► admits the sender, and handles the message
+//
+// Members need no proof. They recognize each other by the random cluster ID and node ID in each
+// envelope, so a challenge reveals neither. It repeats the receiver's cluster ID instead. Only a
+// node to which the receiver has sent something can therefore obtain a proof, and guess passwords
+// offline.
+//
+// Like AUTH, this does not resist an adversary that reads or forges the traffic. Package
+// transport/seal does.
+type admission struct {
+	// challenges are unanswered, oldest first.
+	challenges []challenge
+	// admitted are the nodes of other clusters that this node talks to, oldest first.
+	admitted []admittedNode
+}
+
+// challenge is a message whose sender has yet to prove a key.
+type challenge struct {
+	nonce topology.JoinToken
+	from  netip.AddrPort
+	// held is the message. It has no payload if it came on a stream, and its sender must repeat it.
+	held wire.Envelope
+}
+
+// admittedNode has proved a key, or has answered where the operator said that it is.
+type admittedNode struct {
+	id    wire.NodeID
+	host  netip.Addr
+	until time.Duration
+}
+
+const (
+	// maxAdmissions bounds both lists of admission. A node that drops out is challenged again.
+	maxAdmissions = 256
+	// admissionTime is how long a node stays admitted. It outlasts a meeting and an ordinary join.
+	admissionTime = time.Minute
+	// maxProofs is the most keys that a node proves, and so the most guesses for one challenge.
+	maxProofs = 32
+	// proofLabel keeps a proof from being valid in any other protocol.
+	proofLabel = "ember admission 1"
+
+	errNotAdmitted errorreply.Error = "ERR That node requires a password and has not admitted this one yet, so the outcome is unknown. " +
+		"Give both the same password or cluster secret, or also send CLUSTER MEET to that node"
+)
+
+// RequiresPassword reports whether an unknown node must prove a password to this one.
+func (n *Node) RequiresPassword() bool { return n.mayChallenge() && n.options.Passwords.Required() }
+
+// mayChallenge is false while a node of an earlier release, which has no proof, may still join.
+func (n *Node) mayChallenge() bool {
+	keepsLevel := len(n.state.Nodes()) > 1 || n.settings.HoldUpgrade
+	upgrading := n.state.Format() < topology.Format8 && keepsLevel
+	return n.options.Passwords != nil && !upgrading
+}
+
+// admit reports whether the node may handle a message that need not be from a member. Otherwise it
+// challenges the sender.
+func (n *Node) admit(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
+	required := n.RequiresPassword() || (n.mayChallenge() && n.options.Points.Take(points.PasswordRequired))
+	if !required || n.knowsSender(envelope) || n.admission.has(n.at.Now, envelope.Sender, from.Addr()) {
+		return true
+	}
+	m := &meetMessage{}
+	if envelope.Kind == wire.KindMeet {
+		var err error
+		m, err = decodeMeet(envelope.Payload)
+		if err != nil {
+			n.counters.Unreadable++
+			return false
+		}
+		// They are datagrams, because a stream that stays open would count as the named sender's.
+		if m.kind == meetChallenge || m.kind == meetProof {
+			return !reliable
+		}
+	}
+	if n.meetings.awaits(m.number) || (!reliable && n.isNamed(from)) {
+		n.admission.add(n.at.Now, envelope.Sender, from.Addr())
+		return true
+	}
+	n.counters.Strangers++
+	c := challenge{from: from, held: *envelope}
+	if reliable { // only a meet message says where its sender listens
+		c.from = netip.AddrPortFrom(from.Addr(), m.port)
+		c.held.Payload = nil
+	}
+	if n.canSend && c.from.Port() != 0 {
+		n.sendChallenge(c)
+	}
+	return false
+}
+
+// knowsSender reports whether a message is from another member, or from the cluster that this node
+// is joining.
+func (n *Node) knowsSender(envelope *wire.Envelope) bool {
+	if envelope.Cluster == n.state.Cluster {
+		_, member := n.state.Node(envelope.Sender)
+		return member && envelope.Sender != n.self
+	}
+	a := n.join.attempt
+	if a == nil || envelope.Cluster == (wire.ClusterID{}) {
+		return false
+	}
+	return envelope.Sender == a.host || envelope.Cluster == a.search.cluster || envelope.Cluster == a.cluster
+}
+
+// isNamed reports whether an address is that of a seed peer, of a meeting's target or of another
+// member. This node sends its IDs to all of them anyway.
+func (n *Node) isNamed(at netip.AddrPort) bool {
+	isTarget := func(m *meeting) bool { return m.to == at }
+	isMember := func(member topology.Node) bool {
+		configured, _ := listensAt(&member)
+		return configured == at && member.ID != n.self
+	}
+	return slices.Contains(n.discovery.seedPeers(n.options.SeedPeers), at) ||
+		slices.ContainsFunc(n.meetings.active, isTarget) || slices.ContainsFunc(n.state.Nodes(), isMember)
+}
+
+// awaits reports whether a meeting has this number. Its target may answer from another address.
+func (ms *meetings) awaits(number uint64) bool {
+	return slices.ContainsFunc(ms.active, func(m *meeting) bool { return m.number == number })
+}
+
+func (a *admission) has(now time.Duration, id wire.NodeID, host netip.Addr) bool {
+	return slices.ContainsFunc(a.admitted, func(node admittedNode) bool {
+		return node.id == id && node.host == host && now < node.until
+	})
+}
+
+func (a *admission) add(now time.Duration, id wire.NodeID, host netip.Addr) {
+	if len(a.admitted) == maxAdmissions {
+		a.admitted = a.admitted[1:]
+	}
+	a.admitted = append(a.admitted, admittedNode{id: id, host: host, until: now + admissionTime})
+}
+
+// sendChallenge keeps a copy of the held message, and asks its sender for a proof.
+func (n *Node) sendChallenge(c challenge) {
+	a := &n.admission
+	if len(a.challenges) == maxAdmissions {
+		a.challenges = a.challenges[1:]
+	}
+	n.options.Passwords.Nonce(c.nonce[:])
+	c.held.Payload = bytes.Clone(c.held.Payload)
+	a.challenges = append(a.challenges, c)
+
+	m := meetMessage{kind: meetChallenge, port: n.announced().BusPort, token: c.nonce}
+	anonymous := wire.Envelope{Kind: wire.KindMeet, Cluster: c.held.Cluster, Payload: m.append(nil)}
+	n.counters.DatagramsSent++
+	n.at.Emit(step.Effect{Kind: step.SendDatagram, To: c.from, Bytes: n.at.AppendToArena(anonymous.Append)})
+}
+
+// handleChallenge proves this node's keys, if the challenge answers one of its messages.
+func (n *Node) handleChallenge(cluster wire.ClusterID, nonce topology.JoinToken, from netip.AddrPort) {
+	hasPeers := len(n.state.Nodes()) > 1 || n.join.attempt != nil || len(n.meetings.active) > 0
+	if cluster != n.state.Cluster || !hasPeers || n.options.Passwords == nil {
+		n.counters.Strangers++
+		return
+	}
+	for _, m := range n.meetings.active {
+		if m.to == from {
+			m.challenged = true
+		}
+	}
+	answer := &meetMessage{kind: meetProof, token: nonce}
+	keys := n.options.Passwords.Keys()
+	room := (n.options.datagramRoom() - len(answer.append(nil))) / sha256.Size
+	for _, key := range keys[:min(len(keys), maxProofs, room)] {
+		answer.proofs = append(answer.proofs, proofOf(key, nonce, n.self)...)
+	}
+	n.sendMeet(from, answer)
+}
+
+// handleProof admits the sender of a challenged message if it has proved a key. A challenge gets
+// only one try.
+func (n *Node) handleProof(m *meetMessage) {
+	a := &n.admission
+	i := slices.IndexFunc(a.challenges, func(c challenge) bool { return c.nonce == m.token })
+	if i < 0 {
+		n.counters.Strangers++
+		return
+	}
+	c := a.challenges[i]
+	a.challenges = slices.Delete(a.challenges, i, i+1)
+	if !c.isProved(n.options.Passwords.Keys(), m.proofs) {
+		n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{
+			{Name: "address", Value: c.from.String()}, {Name: "reason", Value: "that node has none of this node's passwords"},
+		}})
+		return
+	}
+	a.add(n.at.Now, c.held.Sender, c.from.Addr())
+	if c.held.Payload != nil {
+		n.dispatch(&c.held, c.from, false)
+	}
+}
+
+// isProved reports whether any of the proofs was made with one of the keys.
+func (c *challenge) isProved(keys []string, proofs []byte) bool {
+	for _, key := range keys {
+		want := proofOf(key, c.nonce, c.held.Sender)
+		for proof := range slices.Chunk(proofs, sha256.Size) {
+			if hmac.Equal(proof, want) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func proofOf(key string, nonce topology.JoinToken, prover wire.NodeID) []byte {
+	mac := hmac.New(sha256.New, []byte(key))
+	mac.Write(slices.Concat([]byte(proofLabel), nonce[:], prover[:]))
+	return mac.Sum(nil)
+}
