@@ -117,6 +117,9 @@ type Options struct {
 	// ShareClocks makes a node send its wall time to the other members. They then warn if it is
 	// ahead, and move no slot with TTLs to it if it is far ahead.
 	ShareClocks bool
+	// NoClientPort and NoBus say that the driver does not listen on that port of Announce. INFO then
+	// shows the client port as 0, and CLUSTER MEET is refused, respectively.
+	NoClientPort, NoBus bool
 	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
 	// It tells the user how to get a cluster, and must be one line.
 	NoClusterHint string

@@ -67,10 +67,14 @@ func (n *Node) connectParts() {
 	n.scripts = scripting.New(e, scriptHost{n}, &n.store, &n.clients, scripting.Options{
 		Slice: o.ScriptSlice, Pause: o.ScriptPause, Resolve: n.batch.Resolve,
 	})
+	clientPort := o.Announce.ClientPort
+	if o.NoClientPort {
+		clientPort = 0
+	}
 	n.info = info.New(e, info.Parts{
 		Clients: &n.clients, Batch: &n.batch, Blocking: &n.blocking, Scripts: &n.scripts,
 		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement, Exports: &n.exports, Waits: &n.waits,
-	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued, Unread: o.Unread})
+	}, info.Options{Process: o.Process, Port: clientPort, Queued: o.Queued, Unread: o.Unread})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
 	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, ShareClocks: o.ShareClocks, Memory: &n.memory})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}

@@ -13,8 +13,14 @@ func (n *Node) Propose(ctx *command.Context, change topology.Command) {
 	n.proposer.Propose(ctx, change)
 }
 
+const errNoBus command.Error = "ERR This node has no cluster bus: restart it with port or cluster-port"
+
 // Meet implements command.Server.
 func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
+	if n.options.NoBus {
+		ctx.Reply.Error(errNoBus.Error())
+		return
+	}
 	n.proposer.Meet(ctx, host, busPort)
 }
 

@@ -28,7 +28,7 @@ var table = []struct {
 	{"Network", []Definition{{
 		Name: "port", Default: "6379", Common: true, kind: startOnly("PORT"),
 		Help: `TCP port for clients. 0 picks a free port and logs it or, if tls-port is set, disables the plain
-			port.`,
+			port. With unixsocket, 0 means no TCP in a configuration file and under the name redis-server.`,
 	}, {
 		Name: "bind", Default: "* -::*", Common: true, List: true,
 		kind: text("ADDRESS ...", func(s *Settings) *string { return &s.Bind }),

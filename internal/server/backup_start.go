@@ -14,7 +14,6 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/transport"
@@ -73,14 +72,10 @@ func unusedBackup(recovered core.Recovered) (_ membership.Locator, isBackup bool
 			break
 		}
 		// The raft records may have a newer configuration.
-		options := core.DefaultOptions()
-		options.Announce, options.Random = core.Announce{ClientPort: 1, BusPort: 1}, random.New(entropy())
-		options.Databases = record.State.Databases()
-		node, err := core.New(options, recovered)
+		node, err := previewNode(recovered, record.State.Databases(), nil)
 		if err != nil {
 			break // the real start reports it
 		}
-		node.Step(core.Clock{}, &core.Start{})
 		locator := membership.Locator{State: node.State(), Member: node.ID()}
 		return locator, skipped(locator, record.Boot)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// bus is the event loop's side of the cluster bus. It has one port for each bind address. Only the
-// loop may call its methods, unless a method says otherwise.
+// bus is the event loop's side of the cluster bus. It has one port for each bind address, or none
+// (see needsBus). Only the loop may call its methods, unless a method says otherwise.
 type bus struct {
 	ports []transport.Bus
 	// sockets are the raw ports, and sealed are their wrappers if a cluster secret is set.
@@ -87,7 +87,9 @@ func (b *bus) maxDatagram() int {
 // sendDatagram may be called from any goroutine, because the ports do not change once they are
 // open.
 func (b *bus) sendDatagram(to netip.AddrPort, data []byte) {
-	b.ports[b.portTo(to.Addr())].SendDatagram(to, data)
+	if len(b.ports) > 0 {
+		b.ports[b.portTo(to.Addr())].SendDatagram(to, data)
+	}
 }
 
 func (b *bus) openStream(node core.StreamID, to netip.AddrPort) {

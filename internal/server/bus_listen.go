@@ -7,11 +7,22 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/seal"
 	"github.com/ember-cluster/ember/transport/udp"
 )
+
+// needsBus reports whether to open the cluster port. A node that serves only its Unix socket stays
+// off the network, unless it has peers or is configured to get some.
+func needsBus(c *config.Config, recovered core.Recovered) bool {
+	if !c.OnlyUnixSocket() || c.ClusterPort != 0 || len(c.SeedPeers) > 0 {
+		return true
+	}
+	_, hasPeers := newestConfiguration(recovered)
+	return hasPeers
+}
 
 // openBus opens the cluster port on every bind address and returns its number. With port 0, the
 // system chooses it for the first address and the others use the same. The ports are sealed if

@@ -69,23 +69,46 @@ func (b *bus) setSecrets(secrets *seal.Ring, mode seal.Mode) {
 	}
 }
 
-// warnIfBusExposed logs a warning if anyone outside the cluster could use the cluster port.
-func (s *Server) warnIfBusExposed() {
-	var open []string
-	for _, port := range s.loop.bus.ports {
+// exposedAddresses returns the addresses at which other hosts can reach the bus.
+func (b *bus) exposedAddresses() (open []string) {
+	for _, port := range b.ports {
 		if address := port.LocalAddress().Addr(); !address.IsLoopback() {
 			open = append(open, address.String())
 		}
 	}
+	return open
+}
+
+// busProtection returns the field of INFO that says what keeps other hosts off the bus.
+func (s *Server) busProtection() command.Field {
+	protection := "none"
+	switch {
+	case s.settings.AuthenticatesBus():
+		protection = "encrypted"
+	case len(s.loop.bus.exposedAddresses()) == 0:
+		protection = "local"
+	case s.loop.node.BusRequiresPassword():
+		protection = "password"
+	}
+	return command.Field{Name: "cluster_bus_protection", Value: protection}
+}
+
+// warnIfBusExposed logs a warning if anyone outside the cluster could use the cluster port.
+func (s *Server) warnIfBusExposed() {
+	open := s.loop.bus.exposedAddresses()
 	file, mode := s.settings.ClusterSecretFile, s.settings.ClusterSecretMode
 	sealed, encrypted := len(s.loop.bus.sealed) > 0, usesBusTLS(&s.settings.TLSSettings)
-	protected := (sealed && sealModes[mode] == seal.Require) || (encrypted && s.settings.BusTLSMode == "require")
+	protected := s.settings.AuthenticatesBus()
 	switch {
 	case !protected && encrypted:
 		s.log.Warn("the cluster port is not protected yet, because tls-cluster-mode is not require",
 			"tls_cluster_mode", s.settings.BusTLSMode)
 	case !protected && sealed:
 		s.log.Warn("the cluster port is not protected yet, because cluster-secret-mode is not require", "cluster_secret_mode", mode)
+	case !protected && len(open) > 0 && s.loop.node.BusRequiresPassword():
+		s.log.Warn("the cluster port asks unknown nodes for the password, but does not protect the traffic between members. "+
+			"For that, give all nodes the same --cluster-secret-file or --tls-cluster yes",
+			"addresses", strings.Join(open, " "), "cluster_port", s.busPort)
 	case !protected && len(open) > 0:
 		s.log.Warn("THE CLUSTER PORT IS UNPROTECTED: anyone who can reach it can read and change the cluster's data. Give all nodes the same "+
 			"--cluster-secret-file or --tls-cluster yes, bind them to the loopback interface, or block the port with a firewall",

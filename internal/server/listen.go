@@ -15,10 +15,11 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// listenForClients opens the plain TCP port, unless only TLS is configured, the Sentinel port and
-// the Unix socket.
-func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, err error) {
-	if s.Port != 0 || s.TLSPort == 0 {
+// listenForClients opens the plain TCP port, unless clients use only TLS or only the Unix socket.
+// It also opens the Sentinel port and that socket.
+func listenForClients(s *config.Flags, onlyUnix bool) (listeners []net.Listener, port uint16, err error) {
+	onlyTLS := s.Port == 0 && s.TLSPort != 0
+	if !onlyTLS && !onlyUnix {
 		if listeners, err = listenOn(uint16(s.Port), s); err != nil {
 			return nil, 0, fmt.Errorf("client port %d: %w", s.Port, err)
 		}

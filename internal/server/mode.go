@@ -2,10 +2,8 @@ package server
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -28,7 +26,7 @@ func (s *Server) openNodeLog(logs storage.Directory, usedBefore bool) (*wal.Log,
 	if state == nil || state.Databases() > 0 {
 		return nodeWAL, recovered, nil
 	}
-	if s.isUnused(state, logs) {
+	if s.isUnused(recovered, logs) {
 		if err := cmp.Or(nodeWAL.Close(), wal.SetAside(logs)); err != nil {
 			return nil, core.Recovered{}, wal.DescribeError(s.config.Dir, err)
 		}
@@ -46,20 +44,10 @@ func (s *Server) openNodeLog(logs storage.Directory, usedBefore bool) (*wal.Log,
 	return nodeWAL, recovered, nil
 }
 
-// lastConfiguration returns the configuration in the last node record, or nil if there is none.
-func lastConfiguration(recovered core.Recovered) *topology.State {
-	for _, data := range slices.Backward(recovered.Records) {
-		if record, err := core.DecodeRecord(data); err == nil {
-			return record.State
-		}
-	}
-	return nil
-}
-
 // isUnused reports whether a node is alone, has never had a slot, and can load any keys again.
-func (s *Server) isUnused(state *topology.State, logs storage.Directory) bool {
-	nodes := state.Nodes()
-	if len(nodes) > 1 || state.HasCopies(nodes[0].Shard) {
+func (s *Server) isUnused(recovered core.Recovered, logs storage.Directory) bool {
+	state, hasPeers := newestConfiguration(recovered)
+	if state == nil || hasPeers || state.HasCopies(state.Nodes()[0].Shard) {
 		return false
 	}
 	sources := s.findDumpSources()

@@ -15,11 +15,16 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
+// noPort stands for a port that is not open, because a node's entry in the configuration needs
+// both.
+const noPort = 1
+
 // nodeOptions returns the node's options, given the ports that it listens on.
 func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	c, host := s.config, &s.options.Host
 	options := core.DefaultOptions()
-	options.Announce = c.Announce(clientPort, busPort)
+	options.Announce = c.Announce(cmp.Or(clientPort, noPort), cmp.Or(busPort, noPort))
+	options.NoClientPort, options.NoBus = clientPort == 0, busPort == 0
 	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), clusterInit(c)
 	if options.ClusterInit != nil {
 		options.ClusterInit.LoadedDump = func() bool { return s.loop.loader.dump != "" || s.loop.loader.onlyDump.Load() }

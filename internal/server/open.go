@@ -80,7 +80,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		}
 	}()
 	flags := s.clientFlags(&s.settings)
-	listeners, clientPort, err := listenForClients(flags)
+	listeners, clientPort, err := listenForClients(flags, c.OnlyUnixSocket())
 	if err != nil {
 		return err
 	}
@@ -120,9 +120,11 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	if err != nil {
 		return err
 	}
-	busPort, err := l.openBus(&c.Flags, secrets, sealModes[s.settings.ClusterSecretMode])
-	if err != nil {
-		return err
+	var busPort uint16
+	if needsBus(c, recovered) {
+		if busPort, err = l.openBus(&c.Flags, secrets, sealModes[s.settings.ClusterSecretMode]); err != nil {
+			return err
+		}
 	}
 	undo = append(undo, func() {
 		l.mail.close()
@@ -164,7 +166,9 @@ func (s *Server) connect(options *core.Options) {
 	options.Unread = func() int { return s.loop.clients.TotalQueued() }
 	options.Process.Refused = func() uint64 { return s.loop.clients.Rejected() }
 	options.Process.Info = s.processInfo
-	options.Process.Stats = func() []command.Field { return append(s.loop.bus.stats(), s.loop.primary.stats()...) }
+	options.Process.Stats = func() []command.Field {
+		return slices.Concat(s.loop.bus.stats(), []command.Field{s.busProtection()}, s.loop.primary.stats())
+	}
 	if s.config.ConfigFile != "" {
 		options.Rewrite = s.rewriteConfig
 	}

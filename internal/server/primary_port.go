@@ -13,7 +13,6 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/relay"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/seal"
 )
 
 // primaryPort connects package relay to the loop, which owns it. A node without a primary port has
@@ -60,9 +59,7 @@ var errOpenBus = errors.New("primary-port relays clients over the cluster bus, w
 // busAuthenticated reports whether only members of the cluster can use or read a bus that listens
 // on the given addresses.
 func busAuthenticated(addresses config.BindList, current *settings.Settings) bool {
-	hasSecret := current.ClusterSecret != "" || current.ClusterSecretFile != ""
-	sealed := hasSecret && sealModes[current.ClusterSecretMode] == seal.Require
-	return !exposed(addresses) || sealed || usesBusTLS(&current.TLSSettings) && current.BusTLSMode == "require"
+	return !exposed(addresses) || current.AuthenticatesBus()
 }
 
 // openPrimaryPort opens the primary port, if there is one. No client is accepted before Start. In

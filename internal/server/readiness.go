@@ -47,7 +47,10 @@ func (s *Server) announceServing() {
 }
 
 func (s *Server) status() Status {
-	host := s.loop.bus.ports[0].LocalAddress().Addr().Unmap()
+	var host netip.Addr
+	if ports := s.loop.bus.ports; len(ports) > 0 {
+		host = ports[0].LocalAddress().Addr().Unmap()
+	}
 	return Status{
 		ClientAddr: netip.AddrPortFrom(host, cmp.Or(s.clientPort, uint16(s.config.TLSPort))),
 		BusAddr:    netip.AddrPortFrom(host, s.busPort),

@@ -51,6 +51,7 @@ func diagnose(c *surveyedCluster) (f findings) {
 		}
 	}
 	f.checkCluster(c)
+	f.checkBus(c)
 	slices.SortStableFunc(f, func(a, b finding) int { return cmp.Compare(b.severity, a.severity) })
 	return f
 }
@@ -242,5 +243,32 @@ func (f *findings) checkCluster(c *surveyedCluster) {
 	}
 	if slices.Sort(versions); len(versions) > 1 {
 		f.add(atRisk, nil, "The nodes run different versions: %s.", strings.Join(versions, ", "))
+	}
+}
+
+// checkBus notes an unprotected bus. That leaves the verdict as it is, because a firewall may
+// protect the port.
+func (f *findings) checkBus(c *surveyedCluster) {
+	const remedy = "Set cluster-secret-file or tls-cluster on all nodes, unless a firewall protects that port."
+	var open []string
+	onlyPassword := false
+	for _, n := range c.nodes {
+		switch n.field("cluster_bus_protection") {
+		case "none":
+			open = append(open, n.address)
+		case "password":
+			onlyPassword = true
+		}
+	}
+	const named = 3
+	if len(open) > named {
+		open = append(open[:named], fmt.Sprintf("and %d more", len(open)-named))
+	}
+	switch {
+	case len(open) > 0:
+		f.add(healthy, nil, "The cluster bus of %s is unprotected: any host that reaches it can read and change the data. %s",
+			strings.Join(open, ", "), remedy)
+	case onlyPassword && len(c.nodes) > 1:
+		f.add(healthy, nil, "A new node needs the password, but the members' traffic on the cluster bus is unprotected. %s", remedy)
 	}
 }

@@ -34,16 +34,20 @@ func printStatus(out io.Writer, c *surveyedCluster, found findings, all bool) er
 		verdictWords[found.verdict()], shards, ready, len(c.nodes), c.source.field("cluster_voters"))
 	printNodes(&text, c, found, all || len(c.nodes) <= screenNodes)
 	printList(&text, "Migrations", migrationsOf(c))
-	var problems, warnings []string
+	var problems, warnings, notes []string
 	for _, f := range found {
-		if f.severity > atRisk {
-			problems = append(problems, f.text)
-		} else {
+		switch f.severity {
+		case healthy:
+			notes = append(notes, f.text)
+		case atRisk:
 			warnings = append(warnings, f.text)
+		default:
+			problems = append(problems, f.text)
 		}
 	}
 	printList(&text, "Problems", problems)
 	printList(&text, "Warnings", warnings)
+	printList(&text, "Notes", notes)
 	_, err := io.WriteString(out, strings.Map(printableRune, text.String()))
 	return err
 }

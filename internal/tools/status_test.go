@@ -80,6 +80,20 @@ Migrations:
 	}
 }
 
+func TestStatusNotesAnUnprotectedBus(t *testing.T) {
+	for protection, want := range map[string]string{
+		"none": "bus of b:1 is unprotected", "password": "needs the password", "encrypted": "", "local": "",
+	} {
+		c := newFakeCluster()
+		c.set("b", "cluster_bus_protection:"+protection)
+		verdict, got := c.status(t, "a:1")
+		_, notes, noted := strings.Cut(got, "Notes:")
+		if verdict != healthy || noted != (want != "") || !strings.Contains(notes, want) {
+			t.Errorf("%s: verdict %d:\n%s", protection, verdict, got)
+		}
+	}
+}
+
 func TestStatusFindsProblems(t *testing.T) {
 	for _, test := range []struct {
 		change  func(fakeCluster)

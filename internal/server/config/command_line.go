@@ -87,6 +87,9 @@ func (c *Config) applyFlag(flag string, args []string) (rest []string, err error
 	if isSetting && len(values) == 0 {
 		return nil, fmt.Errorf("--%s: missing value, expected %s", name, d.Syntax())
 	}
+	if name == "port" {
+		c.portInFile = false
+	}
 	if name == "client-output-buffer-limit" {
 		c.reset(&d) // the flag replaces the file's limits for all classes
 	}

@@ -41,6 +41,8 @@ type Config struct {
 	clusterEnabled string
 	// namedRedis is set if the program runs under one of Redis's names.
 	namedRedis bool
+	// portInFile is set if the value of port comes from a configuration file.
+	portInFile bool
 	// users are the "user" directives, in order.
 	users []userDirective
 	// aclText is the content of the ACL file at startup.
@@ -163,6 +165,13 @@ func (c *Config) complete() error {
 	}
 	c.chooseMode()
 	return c.completeStandalone()
+}
+
+// OnlyUnixSocket reports whether port 0 has Redis's meaning, that clients use the Unix socket and
+// no TCP. It does under Redis's name and in a configuration file. Otherwise it picks a free port.
+func (c *Config) OnlyUnixSocket() bool {
+	likeRedis := c.namedRedis || c.portInFile
+	return likeRedis && c.Port == 0 && c.TLSPort == 0 && c.UnixSocket != ""
 }
 
 // defaultClusterPort returns 0, which picks a free port, if the client port is also picked freely.

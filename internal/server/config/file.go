@@ -70,7 +70,11 @@ func (c *Config) applyLine(line string, depth int) error {
 		}
 	}
 	args := words[1:]
-	err = c.applyDirective(settings.CanonicalName(words[0]), args, depth)
+	name := settings.CanonicalName(words[0])
+	if name == "port" {
+		c.portInFile = true
+	}
+	err = c.applyDirective(name, args, depth)
 	if err != nil && len(args) > 1 && slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "#") }) {
 		return fmt.Errorf("%w (a comment needs a line of its own)", err)
 	}

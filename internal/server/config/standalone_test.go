@@ -42,3 +42,22 @@ func TestFlagsInTheFormsOfRedis(t *testing.T) {
 		}
 	}
 }
+
+func TestMeaningOfPortZero(t *testing.T) {
+	file := servertest.WriteConfig(t, "port 0")
+	for line, onlyUnix := range map[string]bool{
+		"redis-server --port 0 --unixsocket s":                 true,
+		"embernode FILE --unixsocket s":                        true,
+		"embernode --include FILE --unixsocket s":              true,
+		"embernode --port 0 --unixsocket s":                    false,
+		"embernode FILE --port 0 --unixsocket s":               false,
+		"redis-server --port 0":                                false,
+		"redis-server --unixsocket s":                          false,
+		"redis-server --port 0 --unixsocket s --tls-port 7000": false,
+	} {
+		words := strings.Fields(strings.Replace(line, "FILE", file, 1))
+		if c, err := ParseAs(words[0], words[1:], io.Discard); err != nil || c.OnlyUnixSocket() != onlyUnix {
+			t.Errorf("%s: OnlyUnixSocket is not %t: %v", line, onlyUnix, err)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -71,4 +72,49 @@ func TestUsedDirectoryStaysInClusterMode(t *testing.T) {
 	c.Expect("OK", "CLUSTER", "DELSLOTSRANGE", "0", "16383")
 	p.Stop(syscall.SIGTERM)
 	expectError(t, nodetest.StartFails(t, p.Dir, "--standalone"), "created in cluster mode")
+}
+
+// startOnUnixSocket starts redis-server with port 0, and connects to its Unix socket.
+func startOnUnixSocket(t *testing.T, dir string) (*nodetest.Process, *servertest.Client) {
+	t.Helper()
+	socket := filepath.Join(dir, "s")
+	command := exec.Command(os.Args[0])
+	command.Args = []string{"redis-server", "--port", "0", "--unixsocket", socket, "--bind", "127.0.0.1", "--dir", dir}
+	command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
+	p := nodetest.Launch(t, command)
+	p.AwaitLog("msg=serving")
+	return p, servertest.DialNetwork(t, "unix", socket)
+}
+
+func TestPortZeroOpensNoPort(t *testing.T) {
+	t.Parallel()
+	p, c := startAndDial(t, t.TempDir(), "--standalone")
+	c.Expect("OK", "SET", "a", "1")
+	p.Stop(syscall.SIGTERM)
+
+	port, busPort := portOf(p), strconv.Itoa(p.BusPort)
+	p, c = startOnUnixSocket(t, p.Dir)
+	c.Expect("2", "INCR", "a")
+	if !strings.Contains(p.Log.String(), "client_port=0 tls_port=0 cluster_port=0") || !strings.Contains(c.Call("INFO"), "tcp_port:0") {
+		t.Errorf("the node has a port:\n%s", p.Log)
+	}
+	if reply := c.Call("CLUSTER", "MEET", "127.0.0.1", port, busPort); !strings.Contains(reply, "no cluster bus") {
+		t.Errorf("CLUSTER MEET: %s", reply)
+	}
+}
+
+// After the crash, only the raft records show that the node has slots and another member.
+func TestPortZeroKeepsAMembersBus(t *testing.T) {
+	t.Parallel()
+	first := nodetest.StartWithAllSlots(t)
+	second := servertest.Dial(t, nodetest.Start(t, t.TempDir()).Address())
+	second.Expect("OK", "CLUSTER", "MEET", "127.0.0.1", portOf(first), strconv.Itoa(first.BusPort))
+	first.Kill()
+
+	_, c := startOnUnixSocket(t, first.Dir)
+	c.Expect("port 0", "CONFIG", "GET", "port")
+	c.Expect("OK", "SET", "a", "1")
+	if c.Call("CONFIG", "GET", "cluster-port") == "cluster-port 0" {
+		t.Error("the member has no bus")
+	}
 }

@@ -78,6 +78,17 @@ func (m *managed) slotsOf(node int) int {
 
 func (m *managed) id(node int) string { return m.nodes[node].Call("CLUSTER", "MYID") }
 
+func TestRedisCLICreatesAClusterAsAnACLUser(t *testing.T) {
+	longtest.External(t, "redis-cli")
+	create := []string{"create"}
+	for _, port := range servertest.FreePorts(t, 3) {
+		file := servertest.WriteConfig(t, "user default off", "user admin on >secret ~* +@all")
+		create = append(create, nodetest.Start(t, t.TempDir(), file, "--port", fmt.Sprint(port)).Address())
+	}
+	m := &managed{t: t}
+	m.run("[OK] All 16384 slots covered.", append(create, "--cluster-yes", "--user", "admin", "--pass", "secret")...)
+}
+
 func TestRedisCLIReshards(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
