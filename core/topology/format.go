@@ -36,6 +36,7 @@ const (
 	Format7
 	// Format8 is the level of release 0.5.0.
 	// A guarded Batch may have MaxBatch commands besides its guard.
+	// An unknown node must prove a password.
 	Format8
 )
 
