@@ -101,7 +101,7 @@ func TestSilentPeerGetsTheSmallMessages(t *testing.T) {
 			last = effect.Bytes[wire.Overhead:]
 		}
 	}
-	if dropped := h.node.Counters().Bus.PublishesTooLarge; string(last) != "\x00\x04newssmall" || dropped != 1 {
+	if dropped := h.node.Counters().Bus.PublishesTooLarge; !strings.HasSuffix(string(last), "\x04newssmall") || dropped != 1 {
 		t.Errorf("%d messages were dropped, and the last one sent is %.20q", dropped, last)
 	}
 }

@@ -121,6 +121,25 @@ func TestMessageDoesNotOvertakeAHeldOne(t *testing.T) {
 	expectPushed(t, g, request("message", "news", "first")+request("message", "news", "second"))
 }
 
+func TestMessageOnASupersededStreamIsDropped(t *testing.T) {
+	g := subscribedReplica(t, "SUBSCRIBE news")
+	sender, receiver := g.nodes[0], g.nodes[1]
+	sender.do(0, "PUBLISH news first")
+	delayed := sender.streams
+	sender.streams = nil
+	sender.node.cluster.Redial(receiver.node.ID())
+	g.do(0, "PUBLISH news second")
+	sender.streams = delayed
+	g.do(0, "PUBLISH news third")
+	g.reload(0)
+	g.pass(1)
+	g.do(0, "PUBLISH news restarted")
+	expectPushed(t, g, request("message", "news", "second")+request("message", "news", "third")+request("message", "news", "restarted"))
+	if dropped := receiver.node.Counters().Bus.PublishesOvertaken; dropped != 1 {
+		t.Errorf("%d messages count as overtaken", dropped)
+	}
+}
+
 func TestShardMessageReachesAReplicaThatIsOutOfSync(t *testing.T) {
 	g := subscribedReplica(t, "SSUBSCRIBE news")
 	g.unreplicated = true

@@ -29,6 +29,9 @@ type Counters struct {
 	// PublishesHeldUp counts published messages that were dropped because too many were waiting,
 	// for the disk or for a peer.
 	PublishesHeldUp uint64
+	// PublishesOvertaken counts published messages that were dropped because they arrived on a
+	// superseded stream, after a later one.
+	PublishesOvertaken uint64
 	// StreamsRefused counts streams that would have exceeded Options.Streams.
 	StreamsRefused uint64
 }

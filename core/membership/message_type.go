@@ -51,7 +51,7 @@ func messageTypeOf(kind wire.Kind, payload []byte) MessageType {
 	case wire.KindMeet:
 		return MeetMessage
 	case wire.KindPublish:
-		if len(payload) > 0 && payload[0] != 0 {
+		if len(payload) > 0 && payload[0]&1 != 0 {
 			return PublishShardMessage
 		}
 		return PublishMessage

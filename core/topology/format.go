@@ -37,6 +37,7 @@ const (
 	// Format8 is the level of release 0.5.0.
 	// A guarded Batch may have MaxBatch commands besides its guard.
 	// An unknown node must prove a password.
+	// Published messages have sequence numbers.
 	Format8
 )
 

@@ -39,6 +39,8 @@ type publishPeer struct {
 	// the node stops waiting for it.
 	probeAt, timeoutAt time.Duration
 
+	// delivered is the last numbered message from the peer.
+	delivered messageID
 	// partial is the beginning of a message from the peer.
 	partial []byte
 	// partialBoot and partialEnd are the peer's boot and position at the end of partial.

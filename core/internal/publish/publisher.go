@@ -20,6 +20,8 @@ type Publisher struct {
 	// held are the messages that wait for a commit, and heldBytes is the size of their payloads.
 	held               []heldMessage
 	heldBytes, maxHeld int
+	// sequence is that of this node's last message.
+	sequence uint64
 	// peers is sorted by node.
 	peers []*publishPeer
 	// deadline is no later than the deadline of any peer.
@@ -48,10 +50,26 @@ const MaxWhole = wire.MaxFrame - wire.Overhead
 type published struct {
 	shard            bool
 	channel, message []byte
+	// sequence rises with each message of a boot. It is 0 below format level 8.
+	sequence uint64
 }
 
+// The bits of a message's first byte.
+const (
+	shardFlag = 1 << iota
+	sequenceFlag
+)
+
 func (p *published) append(dst []byte) []byte {
-	dst = wire.AppendBool(dst, p.shard)
+	flags := byte(0)
+	if p.shard {
+		flags = shardFlag
+	}
+	if p.sequence == 0 {
+		dst = append(dst, flags)
+	} else {
+		dst = wire.AppendUint64(append(dst, flags|sequenceFlag), p.sequence)
+	}
 	dst = wire.AppendPrefixed(dst, p.channel)
 	return append(dst, p.message...)
 }
@@ -62,7 +80,15 @@ func (p *published) isControl() bool { return p.shard && string(p.channel) == Co
 // decodePublished reads a payload, which the result aliases. The error is a *wire.Error.
 func decodePublished(payload []byte) (p published, err error) {
 	reader := wire.NewReader(payload)
-	p.shard = reader.Bool()
+	flags := reader.Uint8()
+	p.shard = flags&shardFlag != 0
+	numbered := flags&sequenceFlag != 0
+	if numbered {
+		p.sequence = reader.Uint64()
+	}
+	if flags > shardFlag|sequenceFlag || (numbered && p.sequence == 0) {
+		reader.Fail(wire.Malformed)
+	}
 	p.channel = reader.Prefixed(len(payload))
 	p.message = reader.Bytes(reader.Len())
 	return p, reader.Finish()
@@ -74,7 +100,7 @@ func (p *Publisher) Broadcast(shard bool, channel, message []byte, until uint64)
 	if len(p.cluster.State().Nodes()) == 1 || !p.cluster.BootDurable() {
 		return
 	}
-	m := published{shard: shard, channel: channel, message: message}
+	m := published{shard: shard, channel: channel, message: message, sequence: p.nextSequence()}
 	payload := m.append(nil)
 	if len(p.held) > 0 || p.log.Awaits(until) {
 		p.hold(heldMessage{until: until, shard: shard, channel: string(channel), payload: payload})
@@ -162,6 +188,14 @@ func (p *Publisher) Receive(envelope *wire.Envelope) error {
 	}
 	if err != nil {
 		return err
+	}
+	if m.sequence > 0 {
+		peer, arrived := p.peer(envelope.Sender), messageID{envelope.Boot, m.sequence}
+		if !arrived.follows(peer.delivered) {
+			p.counters.PublishesOvertaken++
+			return nil
+		}
+		peer.delivered = arrived
 	}
 	command.Deliver(p.sessions, m.shard, m.channel, m.message)
 	return nil
