@@ -83,6 +83,8 @@
 // voter; if there is none, it makes the change itself and steps down when the change is applied. A
 // removed member keeps voting until all voters know of its removal (see leaving.go).
 //
+// A node that is restored from a backup abstains until the others have readmitted it (restored.go).
+//
 // If a quorum is lost permanently, an operator rebuilds the group from one node (Bootstrap) with a
 // higher Config.Generation. Messages and log records of other generations are ignored.
 //

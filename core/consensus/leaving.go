@@ -58,8 +58,8 @@ type leave struct {
 // maxVotersToAsk is the most voters in a packetGone: both sets of a joint configuration.
 const maxVotersToAsk = 2 * MaxVoters
 
-// observing reports whether this node is not a member, and so learns results only from other nodes.
-func (m *Machine) observing() bool { return m.raft == nil || m.leave.leaving }
+// observing reports whether this node gets no entries, and so learns results only from other nodes.
+func (m *Machine) observing() bool { return m.raft == nil || m.leave.leaving || m.abstains() }
 
 // durablyRemoved reports whether this node has durably recorded that id was a member and no longer
 // is.

@@ -53,6 +53,8 @@ type Machine struct {
 	parked []parkedStep
 	// diskFailed is set while no record can become durable.
 	diskFailed bool
+	// readmission is nil unless the node is restored from a backup.
+	readmission *readmission
 	// durableTo is the last log index known to be on this node's disk.
 	durableTo uint64
 	applied   uint64

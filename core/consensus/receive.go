@@ -29,7 +29,12 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte) e
 		m.sendGone(from, p.from)
 		return nil
 	}
-	m.dispatch(from, p)
+	if m.abstains() && p.raft.GetType() == pb.MsgPreVote {
+		m.recordCandidate(p.raft)
+	}
+	if !m.mustIgnore(p) {
+		m.dispatch(from, p)
+	}
 	return nil
 }
 

@@ -29,3 +29,47 @@ func TestAVoterOnAnOlderCopyOfItsLogCatchesUp(t *testing.T) {
 		t.Errorf("the voter has committed up to %d, want %d: %v", got, committed, g.failure)
 	}
 }
+
+// Some voters are restored without an entry, and one has missed it. The voters that have it return
+// last. The group's check of safety fails if a node leads without the entry.
+func TestRestoredVotersElectOnlyTheBestLog(t *testing.T) {
+	for _, test := range []struct{ voters, restored, outdated int }{{3, 1, 1}, {3, 2, 0}, {5, 1, 2}, {5, 3, 1}, {5, 4, 0}} {
+		for seed := range uint64(20) {
+			g := newTestGroup(test.voters, seed, DefaultConfig(), nil)
+			g.run(3*time.Second, nil)
+			first := test.voters - test.restored - test.outdated
+			intact, restored, outdated := g.hosts[:first], g.hosts[first:first+test.restored], g.hosts[first+test.restored:]
+			var backups [][][]byte
+			for _, h := range restored {
+				backups = append(backups, slices.Clone(h.synced))
+			}
+			for _, h := range outdated {
+				g.crash(h)
+			}
+			if err := g.propose(intact[0], proposalID(1), "p"); err != nil {
+				t.Fatal(err)
+			}
+			g.run(g.now+time.Second, nil)
+			for _, h := range g.hosts {
+				g.crash(h)
+			}
+			g.loss, g.duplicate, g.reorder = 100_000, 100_000, 100_000
+			for i, h := range restored {
+				h.synced = backups[i]
+				g.restart(h)
+				h.machine.SetRestored(true)
+			}
+			for _, h := range outdated {
+				g.restart(h)
+			}
+			g.run(g.now+10*time.Second, nil)
+			for _, h := range intact {
+				g.restart(h)
+			}
+			g.run(g.now+time.Minute, func() bool { return g.leader() != nil })
+			if g.failure != nil || !slices.Contains(intact, g.leader()) {
+				t.Fatalf("%+v, seed %d: %v leads: %v", test, seed, g.leader(), g.failure)
+			}
+		}
+	}
+}

@@ -83,14 +83,16 @@ func (n *Node) Ready() bool {
 	return n.canSend && n.BootRegistered() && n.Fenced() == nil && !n.bootstrap.pending
 }
 
-// FailReason returns why the node serves no keys if it cannot join a cluster or ClusterInit is the
-// cause, and otherwise "".
+// FailReason returns why the node serves no keys if it cannot join a cluster, or if a restore or
+// ClusterInit is the cause, and otherwise "".
 func (n *Node) FailReason() string {
 	switch obstacle := n.joinObstacle(); {
 	case obstacle != "":
 		return obstacle
 	case n.conflict.fence != nil:
 		return n.conflict.fence.reason()
+	case n.raft.restored:
+		return restoredReason
 	case n.bootstrap.pending:
 		return "cluster-init is waiting: " + n.bootstrap.obstacle
 	}

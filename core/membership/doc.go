@@ -24,7 +24,7 @@
 //   - Addresses: registration.go (this node's entry), observed_addr.go and discovery.go (members
 //     that have moved), identity_check.go (copied node IDs), raft_addressing.go.
 //   - The cluster bus: message.go, stream.go.
-//   - The node log: log.go, record.go.
+//   - The node log: log.go, record.go, restored.go (a log from a backup).
 //   - Log messages for operators: monitor.go.
 //
 // A Node is deterministic and does no I/O. It reads the time from a step.Current, emits its effects

@@ -73,6 +73,7 @@ func (n *Node) install(state *topology.State) {
 	if sharedChanged && n.log.err == nil {
 		n.WriteRecord()
 	}
+	n.checkReadmitted()
 	n.host.Installed(before)
 	if n.gossip != nil {
 		n.gossip.SetVersion(state.Version)

@@ -29,6 +29,8 @@ type raftGroup struct {
 	committed *stateMachine
 	// dirty is set when the machine may have work to do or output to collect.
 	dirty bool
+	// restored is set from the start of a backup until the cluster has readmitted the node.
+	restored bool
 }
 
 // stateMachine is the raft state machine: the configuration after the committed entries that this
@@ -213,6 +215,7 @@ func (n *Node) resumeRaft() {
 	n.raft.machine.Resume(n.at.Now)
 	n.raft.syncVoters(n.state)
 	n.drainRaft()
+	n.detectRestore()
 }
 
 // syncVoters passes the configured voters to the raft machine.

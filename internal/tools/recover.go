@@ -225,8 +225,16 @@ func (p *recoveryPlan) raftHasQuorum() bool {
 	return p.majoritySurvives(latest.Voters) && (len(latest.Outgoing) == 0 || p.majoritySurvives(latest.Outgoing))
 }
 
+// majoritySurvives counts a voter that is restored from a backup only if all voters survive,
+// because it does not vote otherwise.
 func (p *recoveryPlan) majoritySurvives(voters []wire.NodeID) bool {
-	return 2*p.surviving(voters) > len(voters)
+	voting := voters
+	if p.surviving(voters) < len(voters) {
+		voting = slices.DeleteFunc(slices.Clone(voters), func(voter wire.NodeID) bool {
+			return slices.ContainsFunc(p.survivors, func(r *survivor) bool { return r.Node == voter && r.isBackup() })
+		})
+	}
+	return 2*p.surviving(voting) > len(voters)
 }
 
 // surviving counts the voters that have an intact node log.

@@ -33,6 +33,13 @@ type survivor struct {
 	Raft      raftLog
 }
 
+// isBackup reports whether the log is that of a backup which its cluster has not readmitted. The
+// gap in its boot numbers may have narrowed, if it has learned of later boots of its original.
+func (r *survivor) isBackup() bool {
+	known, _ := r.Committed.State.Node(r.Node)
+	return r.Boot >= known.Boot+wal.BootSkip/2
+}
+
 // raftLog is a node's raft log. It is zero for a node outside the raft group.
 //
 // A voter logs the commit index only with its next entry, so the last change that it has applied

@@ -274,3 +274,22 @@ func TestOldExportsAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryCountsABackupOnlyAmongAllVoters(t *testing.T) {
+	state := fiveVoters(t)
+	for _, test := range []struct {
+		survivors, backups int
+		majority           bool
+	}{{3, 0, true}, {3, 1, false}, {4, 1, true}, {4, 4, false}, {5, 5, true}} {
+		var plan recoveryPlan
+		for i := range test.survivors {
+			plan.survivors = append(plan.survivors, voterWith(byte(i+1), state, 1))
+		}
+		for _, backup := range plan.survivors[:test.backups] {
+			backup.Boot += wal.BootSkip
+		}
+		if got := plan.majoritySurvives(state.Voters()); got != test.majority {
+			t.Errorf("%+v: got %t", test, got)
+		}
+	}
+}
