@@ -29,19 +29,34 @@ func (c coverage) covers(p Position) bool {
 }
 
 // updateCoverage is called after each new configuration. A member's coverage begins when it is
-// complete, stays the same while it is, and ends when it is not.
+// complete, and ends when it is not.
 func (m *Machine) updateCoverage() {
-	switch last := m.log.last(); {
+	switch {
 	case !m.complete():
 		m.coverage = coverage{}
-	case m.coverage.sinceEpoch > 0: // it has been complete ever since
-	case len(m.shard.InSync) == 1 && last.Epoch > 0:
-		// An earlier boot may have been chosen with a short log, and have ended before it began the
-		// new history. Other members may then have more of the log's last epoch.
-		m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: last}
-	default:
-		m.coverage.sinceEpoch = last.Epoch
+	case m.coverage.sinceEpoch == 0 && m.log.last().Epoch > 0:
+		m.coverOwnLog()
 	}
+}
+
+// limitCoverage is called when an epoch begins. A member that has not followed the last one to its
+// end has only the configuration's word that it missed nothing. That word is wrong if the voters
+// have lost the member's removal from the in-sync set, as after `embernode recover`, or if an
+// earlier boot was chosen with a short log.
+func (m *Machine) limitCoverage() {
+	led := m.primary != nil && m.primary.owned
+	followed := m.announcements > 0 && m.Silence() <= 2*m.options.Grace+witnessLeases*m.options.Lease
+	if m.coverage.sinceEpoch > 0 && !led && !followed {
+		m.coverOwnLog()
+	}
+}
+
+// witnessLeases is what an ordinary failover may take beyond two grace periods, for raft's election.
+const witnessLeases = 5
+
+// coverOwnLog claims, of the earlier epochs, only what this node's log has.
+func (m *Machine) coverOwnLog() {
+	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last()}
 }
 
 // sendCovered precedes the first page of a full sync if the primary covers the replica's data.

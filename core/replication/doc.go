@@ -73,7 +73,8 @@
 //     accept the loss ([Machine.TakeOver]). If they are all back but each may have lost its tail,
 //     the member with the longest log becomes the primary, so nothing is lost if any log is in fact
 //     intact. It must have synced that log first. Members outside the set compete too, and a
-//     restarted primary always asks the others first (restart.go).
+//     restarted primary always asks the others first (restart.go). An operator can bound the wait
+//     for a member that does not return (give_up.go).
 //
 // # Clocks
 //
@@ -127,6 +128,7 @@
 //	discard.go            when a full sync may erase a replica's data
 //	old_copy.go           going back to the data from before an unfinished full sync
 //	restart.go            choosing a primary after a restart
+//	give_up.go            the same without a member that does not return
 //	parts.go, busy.go     large messages; members that are in a long step
 //	history.go            the in-memory log; backlog.go says how much it keeps
 //	acks.go               WAIT and WAITAOF; announcing the commit point

@@ -85,6 +85,8 @@ type Machine struct {
 	reasons reasons
 	// takeoverDelay is the number of extra beats that the node waits before an automatic takeover.
 	takeoverDelay int
+	// longestLogTimeout is the argument of SetLongestLogTimeout.
+	longestLogTimeout time.Duration
 	// passive disables automatic takeover.
 	passive bool
 	fitness Fitness
@@ -167,6 +169,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	}
 	m.proposal++
 	m.recordLoss()
+	m.limitCoverage()
 	if shard.ID == before.ID {
 		m.revert("the shard has a new primary, or its primary has restarted")
 	}
@@ -502,6 +505,9 @@ func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSy
 	change := topology.Reconfigure{
 		Shard: m.shard.ID, Epoch: m.shard.Epoch, Revision: m.shard.Revision, Primary: primary.Node,
 		Since: m.start.Since, InSync: inSync, Unclean: unclean, Unsynced: unclean && m.isUnsyncedChoice(primary.Node),
+	}
+	if primary.Node == m.start.Self && primary.Boot < m.start.Boot {
+		change.Since = primary.Boot // it claims nothing for this boot; see replaceLostPrimary
 	}
 	return m.node.Propose(change, func(result topology.Result, err error) {
 		if number == m.proposal {

@@ -293,6 +293,8 @@ func (m *Machine) advanceReplica() {
 	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
 	if !r.proposing && m.complete() && (r.yielded || !waiting) {
 		m.takeOver()
+	} else if !r.proposing && !waiting {
+		m.replaceLostPrimary()
 	}
 }
 

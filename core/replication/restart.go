@@ -104,6 +104,7 @@ func (m *Machine) choosePrimary() {
 	}
 	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.incomplete && longest.Node == m.start.Self) {
 		m.Marks.Hit(marks.LongestLogChosen)
+		m.reportGivenUp()
 		p.proposing = m.propose(longest, []topology.InSyncReplica{longest}, true, func(bool) { p.proposing = false })
 	}
 }
@@ -130,7 +131,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 		_, inSync := m.shard.InSyncReplica(f.id)
 		live := !m.hasFailed(f.id)
 		switch {
-		case f.boot > 0:
+		case f.boot > 0, m.givesUp(f.id):
 		case m.complete():
 			if live && m.now < m.start.Now+intactWait*m.options.Lease {
 				return f.id, true

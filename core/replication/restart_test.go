@@ -160,3 +160,23 @@ func TestARestartedPrimaryWaivesTheGraceOnlyIfItHasCommitted(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAWitnessOfAnEpochsEndVouchesForAllOfIt(t *testing.T) {
+	end, beyond := Position{Epoch: 3, Number: 7}, Position{Epoch: 3, Number: 9}
+	for name, test := range map[string]struct {
+		beacons uint64
+		silence time.Duration
+		vouches bool
+	}{
+		"an ordinary failover": {1, 3 * time.Second, true},
+		"after a restart":      {0, 3 * time.Second, false},
+		"after a partition":    {1, time.Minute, false},
+	} {
+		m := &Machine{options: DefaultOptions(), now: test.silence, shard: topology.Shard{Epoch: 4}, coverage: coverage{sinceEpoch: 3}}
+		m.announcements = test.beacons
+		m.log.reset(end)
+		if m.limitCoverage(); !m.coverage.covers(end) || m.coverage.covers(beyond) != test.vouches {
+			t.Errorf("%s: %+v", name, m.coverage)
+		}
+	}
+}

@@ -111,7 +111,8 @@ type ReplicationSettings struct {
 	Voter            bool   // cluster-voter
 	ShutdownTimeout  int64  // shutdown-timeout, in seconds
 
-	ReplacementDelay time.Duration // cluster-replacement-delay
+	ReplacementDelay  time.Duration // cluster-replacement-delay
+	LongestLogTimeout time.Duration // longest-log-timeout
 }
 
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and

@@ -54,7 +54,8 @@ var table = []struct {
 	{"Cluster", []Definition{{
 		Name: "cluster-init", Default: "no", Common: true, kind: startOnly("yes|no"),
 		Help: `Create a cluster: take all slots if none are assigned. With seed-peers, the node takes them only
-			after every peer has reported that its cluster has none. The flag without a value means yes.`,
+			after every peer has reported that its cluster has none. Without them, use embernode init instead, which a
+			node that has lost its disk does not repeat. The flag without a value means yes.`,
 	}, {
 		Name: "seed-peers", Common: true, List: true, kind: startOnly("HOST:PORT,..."),
 		Help: `Nodes of the cluster to join, by client port. Write HOST:PORT@BUSPORT if the cluster port is not the
@@ -232,6 +233,11 @@ var table = []struct {
 		Name: "replica-serve-stale-data", Default: "yes", Aliases: []string{"slave-serve-stale-data"},
 		kind: yesNo(func(s *Settings) *bool { return &s.ServeStaleData }),
 		Help: `Whether a replica answers reads while it catches up with its primary.`,
+	}, {
+		Name: "longest-log-timeout", Default: "0",
+		kind: milliseconds(0, 7*24*time.Hour, func(s *Settings) *time.Duration { return &s.LongestLogTimeout }),
+		Help: `How long a shard whose members have all lost power waits for one that does not return. It then takes
+			the longest log of the others, and loses the writes that only that member had. 0 waits for an operator.`,
 	}, {
 		Name: "cluster-replica-no-failover", Default: "no", Aliases: []string{"cluster-slave-no-failover"},
 		kind: yesNo(func(s *Settings) *bool { return &s.NoFailover }),

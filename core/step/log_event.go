@@ -149,6 +149,8 @@ const (
 
 	// SnapshotAborted is logged when a backup or a save takes too much memory.
 	SnapshotAborted
+	// MemberGivenUp is logged when longest-log-timeout ends the wait for a member.
+	MemberGivenUp
 	logEventKinds
 )
 
@@ -240,6 +242,8 @@ var logMessages = [logEventKinds]struct {
 	QueryBufferExceeded: {LogWarning, "closing a client whose input has reached client-query-buffer-limit, or the limit for all clients"},
 	DataExceedMemory:    {LogWarning, "the data of this node exceed maxmemory: as a primary, it evicts keys or refuses writes"},
 
+	MemberGivenUp: {LogWarning, "a member has not returned within longest-log-timeout, and the shard takes the longest log " +
+		"of the others: acknowledged writes may be lost"},
 	SnapshotAborted: {LogWarning, "a backup or a save is aborted, because it is read so slowly that its old values would exceed " +
 		"the container's memory"},
 

@@ -108,6 +108,10 @@ func (c SetEpoch) apply(s *State) (*State, *Refusal) {
 	return next, nil
 }
 
+// lostEpochs is more epochs than the changes that a recovery loses can have used. If one were used
+// again, a node that returns would take the new primary's entries for its own.
+const lostEpochs = 100_000
+
 // NextGeneration returns the configuration from which an operator rebuilds a cluster that has
 // permanently lost its quorum. It has a new generation and a single voter, and every shard gets a
 // new, highest epoch, which fences all earlier commands and messages. Running migrations are
@@ -120,6 +124,7 @@ func (s *State) NextGeneration(voter NodeID) *State {
 	next.Version++
 	next.voters = []NodeID{voter}
 	next.votersEpoch = s.votersEpoch + 1
+	next.epoch += lostEpochs
 	next.shards = slices.Clone(s.shards)
 	for i := range next.shards {
 		next.epoch++

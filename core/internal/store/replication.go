@@ -106,6 +106,7 @@ func (s *Store) applySettings() {
 		s.machine.SetRequired(int(s.settings.MinReplicas) + 1)
 		s.machine.SetAsync(s.settings.ReplicationAck != settings.AckInSync)
 		s.machine.SetBacklog(s.BacklogSize())
+		s.machine.SetLongestLogTimeout(s.settings.LongestLogTimeout)
 		s.machine.SetTakeover(s.settings.Takeover())
 	}
 }
