@@ -51,7 +51,8 @@ func (n *notifier) listening(status server.Status) {
 }
 
 // noSlotsAdvice says how a node that is alone gets slots.
-const noSlotsAdvice = "restart this node with --standalone or --cluster-init, or add it to a cluster, as with redis-cli --cluster create"
+const noSlotsAdvice = "restart this node with --standalone, add it to a cluster with CLUSTER MEET, " +
+	"or found a new one with CLUSTER ADDSLOTSRANGE 0 16383 or redis-cli --cluster create"
 
 func (n *notifier) serving(status server.Status) {
 	if !status.HasPeers && !status.HasSlots {

@@ -28,7 +28,7 @@ func (s *Server) saveDiscarded() {
 			s.log.Error("cannot save this node's keys, so it keeps them for now", "file", path, "error", err)
 		} else {
 			s.log.Warn("this node has saved the keys that it must delete: "+
-				"to read them, copy the file to dump.rdb in an empty directory and start embernode --cluster-init there",
+				"to read them, copy the file to dump.rdb in an empty directory and start embernode --standalone there",
 				"file", path, "bytes", size)
 			s.pruneDiscarded(name)
 		}

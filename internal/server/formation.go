@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/netip"
@@ -9,17 +10,34 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
 // clusterInitDelay is how long a node with cluster-init listens for an existing cluster before it
 // takes the slots. A cluster sends to a member that it cannot reach twice a second.
 const clusterInitDelay = 1500 * time.Millisecond
 
-// clusterInit returns the node's option for cluster-init, or nil if that is off.
-func clusterInit(c *config.Config) *core.ClusterInit {
-	if !c.ClusterInit && !c.Standalone {
+// mayFound reports whether the node takes all slots if it finds no cluster that has any.
+func (s *Server) mayFound() bool {
+	return s.hasFounderFile || bool(s.config.ClusterInit || s.config.Standalone)
+}
+
+// removeFounderFile is called once the node has founded a cluster, or has joined one instead.
+func (s *Server) removeFounderFile() {
+	if !s.hasFounderFile {
+		return
+	}
+	if err := cmp.Or(s.directory.Remove(wal.FounderFile), s.directory.Sync()); err != nil {
+		s.log.Warn("cannot remove the file of embernode init", "file", wal.FounderFile, "error", err)
+	}
+}
+
+// clusterInit returns the node's option for founding a cluster, or nil if it may not.
+func (s *Server) clusterInit() *core.ClusterInit {
+	if !s.mayFound() {
 		return nil
 	}
+	c := s.config
 	option := &core.ClusterInit{Delay: clusterInitDelay}
 	if c.ClusterPort == 0 {
 		option.Delay = 0 // the system chooses the port, so no cluster expects a member there

@@ -25,13 +25,16 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options := core.DefaultOptions()
 	options.Announce = c.Announce(cmp.Or(clientPort, noPort), cmp.Or(busPort, noPort))
 	options.NoClientPort, options.NoBus = clientPort == 0, busPort == 0
-	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), clusterInit(c)
+	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), s.clusterInit()
 	if options.ClusterInit != nil {
 		options.ClusterInit.LoadedDump = func() bool { return s.loop.loader.dump != "" || s.loop.loader.onlyDump.Load() }
 	}
 	options.Databases = c.Databases()
 	options.SentinelPort, options.TLSSentinelPort = uint16(c.SentinelPort), uint16(c.TLSSentinelPort)
 	options.Placement, options.NoClusterHint = c.Placement(), s.options.NoClusterHint
+	if s.hasFounderFile {
+		options.NoClusterHint = "" // the node is about to take the slots
+	}
 	options.Settings = &s.settings
 	if c.Names.Any() {
 		options.Names = &c.Names

@@ -43,7 +43,12 @@ func (s *Server) openNode(directory nodeDirectory) error {
 		logs = wal.Unsynced(directory)
 	}
 	s.dropBallastIfFull()
-	nodeWAL, recovered, err := s.openNodeLog(logs, directory.UsedBefore())
+	names, err := directory.List()
+	if err != nil {
+		return wal.DescribeError(s.config.Dir, err)
+	}
+	s.hasFounderFile = slices.Contains(names, wal.FounderFile)
+	nodeWAL, recovered, err := s.openNodeLog(logs, directory.UsedBefore() && !s.hasFounderFile)
 	if err != nil {
 		return err
 	}
@@ -106,7 +111,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
-	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && bool(!c.ClusterInit && !c.Standalone)
+	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && !s.mayFound()
 	var clientTLS *tls.Config
 	if c.UsesTLSForClients() {
 		if l.proxy, err = openTLSProxy(flags, &s.settings, log); err != nil {

@@ -39,6 +39,7 @@ func (s *Server) announceListening() {
 
 // announceServing reports the second stage.
 func (s *Server) announceServing() {
+	s.removeFounderFile()
 	s.warnIfDumpUnused()
 	s.logIdentity("serving")
 	if hook := s.options.Hooks.Serving; hook != nil {

@@ -31,6 +31,8 @@ type Server struct {
 
 	// firstBoot is set unless the node has restarted within the process.
 	firstBoot bool
+	// hasFounderFile is set if the directory had wal.FounderFile at the start.
+	hasFounderFile bool
 	// bootIDFile identifies the boot of the operating system. Tests replace it.
 	bootIDFile string
 	// measureDisk is the function of that name. Tests replace it.

@@ -28,6 +28,10 @@ const (
 	BootSkip = 1000
 )
 
+// FounderFile is an empty file that `embernode init` creates. It has the effect of cluster-init, but
+// is lost with the disk, and the node removes it once its cluster has slots.
+const FounderFile = "found-cluster"
+
 // NodeLogOptions returns the options of the node log.
 func NodeLogOptions() storage.LogOptions {
 	return storage.LogOptions{Name: NodeLogName, Salt: NewSalt(), Reserve: nodeReserve}

@@ -17,6 +17,7 @@ func Main() {
 // subcommands maps each subcommand to its function, which returns the exit status.
 var subcommands = map[string]func(args []string, stdout, stderr io.Writer) int{
 	"dev":        tools.Dev,
+	"init":       tools.Init,
 	"recover":    tools.Recover,
 	"backup":     tools.Backup,
 	"export-rdb": tools.ExportRDB,

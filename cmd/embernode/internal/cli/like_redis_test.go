@@ -43,7 +43,7 @@ func TestLoneNodeSaysWhatToDoAndCanStartOver(t *testing.T) {
 	rename(moved, dump)
 
 	p := nodetest.Start(t, dir)
-	p.AwaitLog("--standalone or --cluster-init")
+	p.AwaitLog("restart this node with --standalone")
 	c = servertest.Dial(t, p.Address())
 	if reply := c.Call("GET", "a"); !strings.HasPrefix(reply, "CLUSTERDOWN Hash slot not served: restart this node with --standalone") {
 		t.Errorf("GET: %s", reply)
