@@ -17,6 +17,7 @@ func TestScriptsReachTheirCases(t *testing.T) {
 	const mostSeeds = 30
 	for name, cases := range map[string][]string{
 		"sessions":    {"ZSCAN", "discarded because of previous", "discarded because of: NOSCRIPT", "DELUSER"},
+		"lost-member": {"has not returned within longest-log-timeout"},
 		"old-copy":    {"the primary has restarted, and may have lost writes"},
 		"failed-disk": {"the primary's disk has failed, and it handed over"},
 	} {

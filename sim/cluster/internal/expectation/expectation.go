@@ -289,7 +289,7 @@ func (t *Tracker) AnyStuckOpen() bool {
 func (t *Tracker) HasQuorum(e *Goal) bool {
 	well := func(voter topology.NodeID) bool {
 		j := slices.Index(t.IDs, voter)
-		return j >= 0 && e.Nodes[j] && !t.LogFailed(j)
+		return j >= 0 && e.Nodes[j] && !t.LogFailed(j) && !t.mayAbstain(e, j)
 	}
 	// A voter that has learned of its removal no longer votes, even if the others still count it.
 	removed := func(voter topology.NodeID) bool {
@@ -307,6 +307,20 @@ func (t *Tracker) HasQuorum(e *Goal) bool {
 		}
 	}
 	return members > 0
+}
+
+// mayAbstain reports whether a restored voter awaits its readmission while some node cannot vote.
+func (t *Tracker) mayAbstain(e *Goal, index int) bool {
+	n := t.Nodes[index]
+	if !t.RestoredVoters[index] || n == nil || n.BootRegistered() {
+		return false
+	}
+	for i, expected := range e.Nodes {
+		if !expected || t.LogFailed(i) {
+			return true
+		}
+	}
+	return false
 }
 
 // RestTime is the virtual time within which converged nodes must run out of work.

@@ -36,7 +36,10 @@ type backup struct {
 // backup does. Unless anyNode is set, it does nothing for a raft member.
 func (g *Group) BackUp(index int, plain, anyNode bool) {
 	d := g.restorable(index, anyNode)
-	if d == nil || d.node.Outdated() || d.nodeLog.failure != nil || d.data.failure != nil {
+	if d == nil || (d.inRaft() && !g.raftAtRest(d)) {
+		return
+	}
+	if d.node.Outdated() || d.nodeLog.failure != nil || d.data.failure != nil {
 		return
 	}
 	saved := &backup{disk: d.host.SimulatedDisk().Clone(), anyNode: anyNode, raftID: d.node.Consensus().ID()}
@@ -61,6 +64,11 @@ func (g *Group) Restore(index int, down time.Duration) {
 	if d == nil || (saved.anyNode && saved.raftID != d.node.Consensus().ID()) {
 		return
 	}
+	// A backup abstains until the others readmit it, which protects raft if they have lost nothing.
+	abstains := saved.boot == 0 && len(d.node.Consensus().Status().Voters) >= 3 && !slices.Contains(g.env.Facts.RestoredVoters, true)
+	if d.inRaft() && !abstains && !g.raftAtRest(d) {
+		return
+	}
 	own, _ := d.node.State().ShardOf(d.node.ID())
 	detectable := saved.boot+1 < d.node.Boot() || (saved.anyNode && saved.boot == d.node.Boot())
 	if saved.boot == 0 || (len(own.Members) > 1 && detectable) {
@@ -78,7 +86,7 @@ func (g *Group) restorable(index int, anyNode bool) *driver {
 	if d.data.loading || g.env.Facts.Leaving[index] || !d.node.BootRegistered() {
 		return nil
 	}
-	if d.inRaft() && !(anyNode && g.raftAtRest(d)) {
+	if d.inRaft() && !anyNode {
 		return nil
 	}
 	return d

@@ -17,8 +17,9 @@ import (
 // forget its votes, and for a plain copy unless the node has replicas or is one, and has restarted
 // twice since. Otherwise the node may not detect the copy.
 //
-// BACKUP ANY and COPY ANY allow more. They restore a raft member at a moment when raft can spare
-// what it forgets, and a plain copy from the node's current boot, which only a peer can detect.
+// BACKUP ANY and COPY ANY allow more. They restore a raft member: the run's first backup at any
+// moment, and otherwise when raft can spare what the member forgets. They also restore a plain copy
+// from the node's current boot, which only a peer can detect.
 const backupCommand, copyCommand, restoreCommand = "BACKUP", "COPY", "RESTORE"
 
 // recoverCommand is an operator's input that kills a node and runs `embernode recover` on its

@@ -21,12 +21,12 @@ import (
 
 // Watch subscribes the package's checks to a run, whose journal must have subscribed before.
 func Watch(run *facts.Run, journal *history.Journal) {
+	watchMessages(run)
 	watchReplicaReads(run, journal)
 	watchFunctions(run)
 	watchRedirects(run)
 	run.Ended.Subscribe(func(end *facts.End) {
 		checkDowntime(run, end)
-		checkMessages(run, end)
 		checkScans(end.Scans)
 		checkGrants(run, end.Grants)
 		for _, cache := range end.Caches {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -14,13 +15,21 @@ import (
 // once. It receives all that its own node publishes, in order. A node holds a message for other
 // nodes only while a write is uncommitted.
 //
-// A message from another node is lost or overtaken if a stream breaks or is replaced, which no fact
-// rules out. The tests of core cover that path.
+// A message from another node is lost if a stream breaks or is replaced, which no fact rules out.
+// From format level 8 on, those that arrive are in order.
 
 // messages has the PUBLISH and SPUBLISH commands that nodes have executed, in that order.
 type messages []*facts.SingleCommand
 
-func checkMessages(run *facts.Run, end *facts.End) {
+func watchMessages(run *facts.Run) {
+	ordered := true
+	run.Booted.Subscribe(func(n *facts.Node) {
+		n.Reconfigured.Subscribe(func(*topology.State) { ordered = ordered && n.State().Format() >= topology.Format8 })
+	})
+	run.Ended.Subscribe(func(end *facts.End) { checkMessages(run, end, ordered) })
+}
+
+func checkMessages(run *facts.Run, end *facts.End, ordered bool) {
 	for n := range run.Up {
 		if n.HoldsMessages() && n.DataLog().Written() == 0 && !n.ScriptSuspended() {
 			n.Failf("messages", "still holds a message, although all its writes are committed")
@@ -35,15 +44,16 @@ func checkMessages(run *facts.Run, end *facts.End) {
 	}
 	slices.SortFunc(published, func(a, b *facts.SingleCommand) int { return cmp.Compare(a.Executed(), b.Executed()) })
 	for _, s := range end.Subscriptions {
-		if err := published.check(s); err != nil {
+		if err := published.check(s, ordered); err != nil {
 			run.Failf("messages", "%s, a subscriber of %s at %v: %v", s.Log.Name, s.Channel, s.Log.To, err)
 		}
 	}
 }
 
 // check checks what one subscriber has received. The text of each message is unique.
-func (published messages) check(s *facts.Subscription) error {
-	var local messages
+// ordered is set if the messages of other nodes must be in order too.
+func (published messages) check(s *facts.Subscription, ordered bool) error {
+	byNode := map[*facts.Node]messages{}
 	for i, text := range s.Received {
 		at := slices.IndexFunc(published, func(m *facts.SingleCommand) bool { return m.Args[1] == s.Channel && m.Args[2] == text })
 		switch {
@@ -51,17 +61,19 @@ func (published messages) check(s *facts.Subscription) error {
 			return fmt.Errorf("%q was never published on that channel", text)
 		case slices.Contains(s.Received[:i], text):
 			return fmt.Errorf("%q arrived twice", text)
-		case published[at].Log.By != s.Log.By:
-		case len(local) > 0 && local[len(local)-1].Executed() > published[at].Executed():
-			return fmt.Errorf("%q arrived after %q, which its node published later", text, local[len(local)-1].Args[2])
-		default:
-			local = append(local, published[at])
 		}
+		node := published[at].Log.By
+		earlier := byNode[node]
+		overtaken := len(earlier) > 0 && earlier[len(earlier)-1].Executed() > published[at].Executed()
+		if overtaken && (ordered || node == s.Log.By) {
+			return fmt.Errorf("%q arrived after %q, which its node published later", text, earlier[len(earlier)-1].Args[2])
+		}
+		byNode[node] = append(earlier, published[at])
 	}
 	if s.Redirected && !s.SlotMoved {
 		return errors.New("the slot has left the shard, but the node did not end the subscription")
 	}
-	return published.checkDelivered(s, local)
+	return published.checkDelivered(s, byNode[s.Log.By])
 }
 
 // checkDelivered checks that local, which a subscriber has received from its own node, lacks no

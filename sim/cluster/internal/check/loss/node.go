@@ -23,6 +23,9 @@ type nodeLosses struct {
 	// unaware is the last boot that started without some records and could not know it. The data
 	// log of the boot before had failed, and that boot ended before its node log recorded that.
 	unaware uint64
+	// givenUp has the members that the node considered failed while it chose a primary under
+	// longest-log-timeout. Its choice may commit after it has restarted.
+	givenUp []topology.NodeID
 	// restored is set if the directory was replaced since the last boot.
 	restored bool
 	// undetected is set while the node runs on an older copy of its directory, if its boot number
@@ -91,6 +94,9 @@ func (b *boot) trackLosses() {
 			if b.Health(id) == topology.Failed && !slices.Contains(b.sawFailed, id) {
 				b.sawFailed = append(b.sawFailed, id)
 			}
+		}
+		if b.Settings.LongestLogTimeout > 0 {
+			b.cluster.nodes[b.Index].givenUp = b.sawFailed
 		}
 	case repl.Serves():
 		b.servedEpoch = repl.Epoch()

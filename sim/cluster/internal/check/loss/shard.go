@@ -90,6 +90,7 @@ func (c *cluster) describeRecovery(change *topology.Reconfigure, shard *topology
 		i := slices.Index(c.IDs, id)
 		switch listed, inSync := shard.InSyncReplica(id); {
 		case !inSync:
+		case change.Unclean && id != change.Primary && c.latest(shard.Primary).mayGiveUp(id):
 		case i < 0: // its directory was wiped
 			r.Members = append(r.Members, spec.Member{Damage: spec.LostDisk})
 		case listed.Boot >= c.nodes[i].intactSince:
@@ -160,12 +161,18 @@ func (c *cluster) longerLog(shard *topology.Shard, chosen topology.NodeID) strin
 		}
 		_, inSync := shard.InSyncReplica(id)
 		competes := inSync || awaitsAll || !slices.Contains(chooser.sawFailed, id)
-		if end.Epoch > 0 && facts.Precedes(best, end) && competes {
+		if end.Epoch > 0 && facts.Precedes(best, end) && competes && !chooser.mayGiveUp(id) {
 			return fmt.Sprintf("at %v %s became the primary with a log up to %v, but %s had one up to %v",
 				c.Now(), winner.Name, best, member.Name, end)
 		}
 	}
 	return ""
+}
+
+// mayGiveUp reports whether longest-log-timeout lets a primary choose the longest log without a
+// member. The shard may then lose what it could if that member had never been in sync.
+func (b *boot) mayGiveUp(id topology.NodeID) bool {
+	return b != nil && slices.Contains(b.cluster.nodes[b.Index].givenUp, id)
 }
 
 // hasOnlyDumps reports whether no running member of a shard has a log, in memory or on disk.

@@ -91,7 +91,9 @@ func (b *restart) checkRestartedPrimary() {
 	restored := b.Boot() >= facts.ListedBoot(&now.Shard, b.ID())+restoredGap
 	for _, id := range now.Shard.Members {
 		mustHear := slices.Contains(now.Shard.InSync, id) || !sawLog || restored
-		if !b.Takeover && (awaited(id) || (unheard(id) && mustHear)) {
+		timeout := b.Settings.LongestLogTimeout
+		givenUp := timeout > 0 && b.Clock >= b.began+timeout && b.Health(id) == topology.Failed
+		if !b.Takeover && !givenUp && (awaited(id) || (unheard(id) && mustHear)) {
 			b.Failf("promotion", "chose the longest log without having heard %s, which may have a longer one",
 				b.Run.NameOf(id))
 		}
