@@ -52,7 +52,7 @@ var table = []struct {
 		Help: `Group that owns the Unix socket. If empty, it is the group of the process.`,
 	}}},
 	{"Cluster", []Definition{{
-		Name: "cluster-init", Default: "no", Common: true, kind: startOnly("yes|no"),
+		Name: "cluster-init", Default: "no", kind: startOnly("yes|no"),
 		Help: `Create a cluster: take all slots if none are assigned. With seed-peers, the node takes them only
 			after every peer has reported that its cluster has none. Without them, use embernode init instead, which a
 			node that has lost its disk does not repeat. The flag without a value means yes.`,

@@ -34,6 +34,8 @@ type Recovery struct {
 	Shard ShardID
 	// Members is the in-sync set until then.
 	Members []Member
+	// GaveUp is set if longest-log-timeout has ended the wait for some members. Members lacks them.
+	GaveUp bool
 	// Async is set if a member has used replication-ack async, and the primary has since changed,
 	// restarted, or been deposed and promoted again.
 	Async bool
@@ -128,11 +130,14 @@ var rules = []Rule{
 		covers:  (*Recovery).unsynced, total: true,
 	},
 	{
+		Name: "longest-log-timeout gave up a member", Line: "| setting [`longest-log-timeout`]",
+		applies: func(r *Recovery) bool { return r.GaveUp && r.worstOfAll() == LostUnsynced },
+		covers:  (*Recovery).inLastSecond,
+	},
+	{
 		Name: "every in-sync member lost its last second", Line: "| all in-sync members lose power | about the last second |",
 		applies: func(r *Recovery) bool { return r.worstOfAll() == LostUnsynced && r.lastStop() > 0 },
-		covers: func(r *Recovery, w *Write) bool {
-			return w.Shard == r.Shard && r.unsynced(w) && w.ShownAt >= r.lastStop()-MaxUnsyncedAge
-		},
+		covers:  (*Recovery).inLastSecond,
 	},
 	{
 		// It also covers everysec on a disk that was held up. The check "unsynced writes" bounds
@@ -194,6 +199,12 @@ func (r *Recovery) unsynced(w *Write) bool {
 	return !slices.ContainsFunc(r.Members, func(m Member) bool {
 		return m.Damage == LostUnsynced && w.ShownAt < m.SyncedUntil
 	})
+}
+
+// inLastSecond reports whether a write of the shard was unsynced, and recent enough for any member
+// with appendfsync everysec to lose it.
+func (r *Recovery) inLastSecond(w *Write) bool {
+	return w.Shard == r.Shard && r.unsynced(w) && w.ShownAt >= r.lastStop()-MaxUnsyncedAge
 }
 
 // lastStop returns when the last member with appendfsync everysec stopped, or 0.

@@ -91,6 +91,7 @@ func (c *cluster) describeRecovery(change *topology.Reconfigure, shard *topology
 		switch listed, inSync := shard.InSyncReplica(id); {
 		case !inSync:
 		case change.Unclean && id != change.Primary && c.latest(shard.Primary).mayGiveUp(id):
+			r.GaveUp = true
 		case i < 0: // its directory was wiped
 			r.Members = append(r.Members, spec.Member{Damage: spec.LostDisk})
 		case listed.Boot >= c.nodes[i].intactSince:

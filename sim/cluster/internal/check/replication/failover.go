@@ -93,7 +93,8 @@ func (b *restart) checkRestartedPrimary() {
 		mustHear := slices.Contains(now.Shard.InSync, id) || !sawLog || restored
 		timeout := b.Settings.LongestLogTimeout
 		givenUp := timeout > 0 && b.Clock >= b.began+timeout && b.Health(id) == topology.Failed
-		if !b.Takeover && !givenUp && (awaited(id) || (unheard(id) && mustHear)) {
+		mayGoOn := b.Takeover || givenUp
+		if !mayGoOn && (awaited(id) || (unheard(id) && mustHear)) {
 			b.Failf("promotion", "chose the longest log without having heard %s, which may have a longer one",
 				b.Run.NameOf(id))
 		}
