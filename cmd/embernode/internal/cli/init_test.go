@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
@@ -30,7 +32,8 @@ func TestInitFoundsAClusterOnlyOnce(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	p, c := startAndDial(t, dir)
+	p := nodetest.Start(t, dir)
+	c := servertest.Dial(t, p.Address())
 	p.AwaitLog("this node has no slots")
 	if reply := c.Call("GET", "a"); !strings.HasPrefix(reply, "CLUSTERDOWN") || strings.Contains(reply, "cluster-init") {
 		t.Errorf("GET after the loss of the disk: %s", reply)
