@@ -21,11 +21,18 @@ type Tally struct {
 	// Unfinished lists the truncated files.
 	Unfinished []string
 
-	seen     map[uint64]int // number of runs by seed
+	seen     seedSet
+	doubled  map[uint64]bool // the seeds that were run more than once
 	marks    map[string]MarkCount
 	features featureRuns
 	shares   map[string]shareSum
 }
+
+// A seedSet has a bit for each seed, because a small protocol runs millions of them in a minute.
+type seedSet map[uint64]uint64
+
+func (s seedSet) add(seed uint64)      { s[seed/64] |= 1 << (seed % 64) }
+func (s seedSet) has(seed uint64) bool { return s[seed/64]&(1<<(seed%64)) != 0 }
 
 // MarkCount counts the hits of a mark.
 type MarkCount struct {
@@ -47,8 +54,8 @@ func NewTally(p Plan) *Tally {
 func (t *Tally) begin(p *Plan) error {
 	if t.seen == nil {
 		t.Plan = *p
-		t.Verdicts, t.seen, t.marks = map[string]int{}, map[uint64]int{}, map[string]MarkCount{}
-		t.shares = map[string]shareSum{}
+		t.Verdicts, t.seen, t.marks = map[string]int{}, seedSet{}, map[string]MarkCount{}
+		t.doubled, t.shares = map[uint64]bool{}, map[string]shareSum{}
 		return nil
 	}
 	ours, theirs := t.Plan.Seeds, p.Seeds
@@ -70,7 +77,10 @@ func (t *Tally) Add(r Run) {
 	t.Verdicts[r.Verdict]++
 	t.Events += r.Events
 	t.Virtual += r.Virtual
-	t.seen[r.Seed]++
+	if t.seen.has(r.Seed) {
+		t.doubled[r.Seed] = true
+	}
+	t.seen.add(r.Seed)
 	t.features.add(r.Features)
 	t.addCases(r.Checks)
 	//unordered: sums do not depend on the order
@@ -106,7 +116,7 @@ func (t *Tally) Missing() (count, first uint64) {
 		return 0, 0
 	}
 	for seed := t.Plan.Seeds.First; seed <= t.Plan.Seeds.Last && seed >= t.Plan.Seeds.First; seed++ {
-		if t.seen[seed] == 0 {
+		if !t.seen.has(seed) {
 			if count == 0 {
 				first = seed
 			}
@@ -118,16 +128,7 @@ func (t *Tally) Missing() (count, first uint64) {
 
 // Doubled returns the number of seeds that were run more than once, which indicates overlapping
 // shards.
-func (t *Tally) Doubled() int {
-	doubled := 0
-	//unordered: a sum does not depend on the order
-	for _, runs := range t.seen {
-		if runs > 1 {
-			doubled++
-		}
-	}
-	return doubled
-}
+func (t *Tally) Doubled() int { return len(t.doubled) }
 
 // Marks returns the counts of all marks in the plan, rarest first, including those never hit.
 func (t *Tally) Marks() []MarkCount {
