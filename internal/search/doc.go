@@ -1,0 +1,31 @@
+// Package search looks for seeds that fail. It is behind every front end of the simulator: the
+// commands sweep and test, and the Go tests of simtest, goroutines and embertest.
+//
+//	flags, variables, fields
+//	           │ Resolve
+//	           ▼                 Trial
+//	       Controls ─► Strategy ───────► Pool ◄──► Subject
+//	                       ▲   Outcome    │
+//	                       └──────────────┼─► Recorder ─► a file for each shard ─► Merge
+//	                                      ▼
+//	                                   Result ─► Groups ─► Investigate ─► Failure
+//
+// A [Strategy] chooses the seeds, a [Subject] runs them, and the [Pool] decides when and for how
+// long. The search returns values, and each front end prints them in its own format. Package
+// searchtest does that for a testing.T.
+//
+//	controls.go   what the user can set: one table of flags and variables
+//	subject.go    what a front end provides
+//	search.go     one search, its limits and its result
+//	pool.go       the loop that shares the cores among searches
+//	strategy.go   consecutive seeds, which may be fresh or a shard's
+//	explore.go    a strategy that varies the mix of faults
+//	failure.go    groups, confirms, shrinks and saves failures
+//	story.go      the timeline and the page of a run
+//	report.go     the texts that front ends share
+//	recorder.go   writes the results of one machine
+//	build.go      names the code that produced them
+//	merge.go      reads the results of all machines
+//
+// The manual's page is docs/simulator/seeds.md.
+package search

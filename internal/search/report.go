@@ -1,0 +1,77 @@
+package search
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/sim/sweep"
+)
+
+// StoppedShrinking follows the timeline of a run that may not be minimal.
+const StoppedShrinking = "Shrinking has stopped at its limit, so a smaller run may fail too. SIM_SHRINK_FOR=10m lets it take that long."
+
+// DescribePass says in one line what a search without failures has covered. successes, which may be
+// empty, says what its clients have achieved.
+func (r *Result) DescribePass(successes string) string {
+	line := fmt.Sprintf("%d runs passed in %v: seeds %v", r.Runs(), r.Wall.Round(100*time.Millisecond), r.Seeds)
+	if r.Plan.Shard.Count > 1 {
+		line += fmt.Sprint(" of shard ", r.Plan.Shard)
+	}
+	line += fmt.Sprintf(", %v of virtual time", r.Virtual.Round(time.Second))
+	if successes != "" {
+		line += ", " + successes
+	}
+	var faults []string
+	for _, kind := range slices.Sorted(maps.Keys(r.Faults)) {
+		faults = append(faults, fmt.Sprint(r.Faults[kind], " ", kind))
+	}
+	return line + ". Faults: " + cmp.Or(strings.Join(faults, ", "), "none")
+}
+
+// DescribeGroups returns a table with a line for each group of failures.
+func DescribeGroups(t *sweep.Tally) string {
+	const shownSeeds = 10
+	table := fmt.Sprintf("%d of %d runs fail:\n", len(t.Failures), t.Runs())
+	for _, group := range Groups(t.Failures) {
+		var seeds []uint64
+		for _, run := range group.Runs[:min(len(group.Runs), shownSeeds)] {
+			seeds = append(seeds, run.Seed)
+		}
+		table += fmt.Sprintf("%6d  %s, first in the seeds %v\n", len(group.Runs), group.Signature, seeds)
+	}
+	return table
+}
+
+// String returns the verdict and the timeline, which it shortens if that is long.
+func (f *Failure) String() string {
+	return fmt.Sprintf("seed %d fails: %s\n\n%s", f.Script.Seed, f.Report.Signature(), abridge(f.Timeline, f.Causes, &f.Report))
+}
+
+// AnySeed is the word that stands for the seed in the command of a plan.
+const AnySeed = "SEED"
+
+// Reproduce returns the command line that repeats one run of a plan.
+func Reproduce(plan *sweep.Plan, seed uint64, mix sweep.Mix) string {
+	line := regexp.MustCompile(`\b`+AnySeed+`\b`).ReplaceAllString(plan.Reproduce, fmt.Sprint(seed))
+	if len(mix) > 0 {
+		line += " --faults " + strings.Join(mix, ",")
+	}
+	return line
+}
+
+// Plural returns a count with its noun, such as "1 run" or "2 switches".
+func Plural(count int, noun string) string {
+	switch {
+	case count == 1:
+	case strings.HasSuffix(noun, "ch"):
+		noun += "es"
+	default:
+		noun += "s"
+	}
+	return fmt.Sprint(count, " ", noun)
+}

@@ -1,0 +1,202 @@
+package searchtest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/parallel"
+)
+
+// A Simulation performs runs from scripts. Its methods are called concurrently.
+type Simulation interface {
+	search.Replayer
+	// Draw generates the script for a seed.
+	Draw(seed uint64) sim.Script
+	// Attempt is [sim.Simulation.Attempt].
+	Attempt(script sim.Script, most uint64) (sim.Report, error)
+}
+
+// Traits has what only some simulations offer.
+type Traits struct {
+	// FirstSeeds is the number of seeds that a sweep runs even if its time is up.
+	FirstSeeds int
+	// Successes says what the clients of a sweep have achieved, given the sums of its marks.
+	Successes func(marks map[string]uint64) string
+	// Vacuity returns an error if the runs so far could not have failed.
+	Vacuity func() error
+	// Nearby returns variations of a saved script, which may still reach its bug after an edit of
+	// the program has moved the switches between goroutines.
+	Nearby func(saved sim.Script) []sim.Script
+}
+
+// simulated is the subject of a test that has a Simulation.
+type simulated struct {
+	*Test
+	simulation Simulation
+	traits     Traits
+}
+
+// Simulate replays saved scripts, checks determinism and sweeps seeds, as the documentation of
+// package simtest describes.
+func (test *Test) Simulate(simulation Simulation, traits Traits) {
+	test.t.Helper()
+	s := &simulated{test, simulation, traits}
+	test.beginResults()
+	s.replaySavedRuns()
+
+	var wall time.Duration
+	var earlier, err error
+	if test.t.Failed() {
+		earlier = errors.New("the test has failed before its sweep, as it does if a saved run fails")
+	}
+	if earlier == nil || test.Controls.KeepGoing { // a sweep would find the same bug again
+		wall, err = s.sweep()
+	}
+	test.endResults(wall, cmp.Or(err, earlier))
+	if err != nil {
+		test.t.Fatal(err)
+	}
+}
+
+// ReplayedScript returns the script that the control Replay names. It ends the test if there is
+// none.
+func (test *Test) ReplayedScript(draw func(seed uint64) sim.Script) sim.Script {
+	test.t.Helper()
+	if seed, ok := test.Controls.ReplayedSeed(); ok {
+		return test.complete(draw(seed), seed)
+	}
+	script, err := search.ReadScript(test.Controls.Replay)
+	if err != nil {
+		test.t.Fatalf("%s: %v", search.Replay.Variable, err)
+	}
+	return script
+}
+
+// complete adds the seed and the scenario, which Draw may omit.
+func (test *Test) complete(script sim.Script, seed uint64) sim.Script {
+	script.Seed, script.Scenario = seed, cmp.Or(script.Scenario, test.options.Scenario)
+	return script
+}
+
+func (s *simulated) draw(seed uint64) sim.Script { return s.complete(s.simulation.Draw(seed), seed) }
+
+func (s *simulated) Run(trial search.Trial) (search.Outcome, error) {
+	report, err := s.simulation.Attempt(s.draw(trial.Seed), 0)
+	return search.OutcomeOf(&report), err
+}
+
+// sweep runs the seeds, and reports the lowest that fails. If it keeps going, it reports the lowest
+// of each group.
+func (s *simulated) sweep() (wall time.Duration, err error) {
+	s.t.Helper()
+	if err := s.simulation.CheckDeterminism(s.draw(s.Controls.Seeds.First)); err != nil {
+		return 0, err
+	}
+	result := s.search(s, s.traits)
+	if result.Err != nil {
+		return result.Wall, result.Err
+	}
+	for _, group := range search.Groups(result.Failures) {
+		if err = s.reportGroup(group); err != nil || !s.Controls.KeepGoing {
+			break
+		}
+	}
+	return result.Wall, err
+}
+
+func (s *simulated) reportGroup(group search.Group) error {
+	s.t.Helper()
+	run := group.Runs[0]
+	if run.Check != search.CheckBudget {
+		return s.reportFailure(s.t, s.draw(run.Seed))
+	}
+	report := sim.Report{Verdict: sim.Verdict(run.Verdict), Check: run.Check, Detail: run.Detail, VirtualTime: run.Virtual}
+	s.t.Errorf("seed %d fails: %s\n\n%s\nSIM_SEEDS=%[1]d repeats the run.", run.Seed, group.Signature, report.Ending())
+	return nil
+}
+
+// reportFailure shrinks and saves a failing script, and fails t, which is the test or a subtest.
+func (s *simulated) reportFailure(t *testing.T, script sim.Script) error {
+	t.Helper()
+	limits := search.Limits{Jobs: s.Controls.Jobs, For: s.Controls.ShrinkFor}
+	limits.Deadline, _ = t.Deadline()
+	failure, err := search.Investigate(s.simulation, script, limits)
+	if err != nil {
+		return err
+	}
+	base, err := failure.Save(cmp.Or(s.SaveDirectory(), s.options.Directory))
+	if err != nil {
+		t.Errorf("%v\nThe run cannot be saved: %v", failure, err)
+		return nil
+	}
+	s.recorder.AddSaved(script.Seed, base+".sim")
+	command := fmt.Sprintf("go test -run '^%s$'", s.t.Name())
+	if s.Controls.Save != "" {
+		command = fmt.Sprintf("%s=%s.sim %s", search.Replay.Variable, base, command)
+	}
+	advice := fmt.Sprintf("The run is saved in %s.sim; %s replays it.", base, command)
+	if failure.Page != "" {
+		advice += fmt.Sprintf("\nOpen %s.html to step through it.", base)
+	}
+	t.Errorf("%v\n%s", failure, advice)
+	return nil
+}
+
+// replaySavedRuns runs each script of the test's directory in a subtest.
+func (s *simulated) replaySavedRuns() {
+	s.t.Helper()
+	paths, err := filepath.Glob(filepath.Join(s.options.Directory, "*.sim"))
+	if err != nil {
+		s.t.Error(err)
+	}
+	for _, path := range paths {
+		s.t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) {
+			if err := s.replay(t, path); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func (s *simulated) replay(t *testing.T, path string) error {
+	script, err := search.ReadScript(path)
+	if err != nil {
+		return err
+	}
+	report, err := s.simulation.Attempt(script, 0)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: %w", path, err)
+	case report.Verdict != sim.OK:
+		return fmt.Errorf("%s: %s\n%s", path, report.Signature(), report.Detail)
+	case s.traits.Nearby != nil:
+		return s.tryNearby(t, s.traits.Nearby(script))
+	}
+	return nil
+}
+
+// tryNearby fails the test of a saved run that has passed, if one of its variations fails.
+func (s *simulated) tryNearby(t *testing.T, scripts []sim.Script) error {
+	errs := make([]error, len(scripts))
+	first := parallel.First(len(scripts), s.Controls.Jobs, func(i int) bool {
+		report, err := s.simulation.Attempt(scripts[i], 0)
+		errs[i] = err
+		fails := report.Verdict != sim.OK && report.Verdict != sim.Unknown
+		return err != nil || fails
+	})
+	if first < 0 {
+		return nil
+	}
+	if errs[first] != nil {
+		return errs[first]
+	}
+	t.Log("The saved run passes, but its faults and inputs fail with another schedule.")
+	return s.reportFailure(t, scripts[first])
+}
