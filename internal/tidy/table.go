@@ -122,10 +122,11 @@ var dependencies = []row{
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
-	{packages: "sim/internal/harness", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	{packages: "internal/search", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	{packages: "internal/search/searchtest", ours: []string{"internal/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
 	// The specification imports no protocol, so that the product cannot excuse itself.
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
-	{packages: "sim/simtest", ours: []string{"sim", "sim/internal/harness", "sim/shrink", "sim/sweep"}},
+	{packages: "sim/simtest", ours: []string{"sim", "internal/search/**", "sim/shrink", "sim/sweep"}},
 	{packages: "sim/goroutines/internal/emberabi"},
 	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
@@ -139,7 +140,7 @@ var dependencies = []row{
 		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/postgres", ours: []string{
-		"core/random", "sim", "sim/internal/harness", "sim/view", "transport", "transport/netsim"},
+		"core/random", "sim", "internal/search", "sim/view", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
 		"sim/goroutines/internal/caller", "sim/goroutines/internal/files", "sim/goroutines/internal/poll",
@@ -148,9 +149,9 @@ var dependencies = []row{
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi", "sim/goroutines/internal/kernel"}},
 	{packages: "sim/goroutines/gotest", ours: []string{
-		"core/random", "sim", "sim/goroutines/internal/**", "sim/shrink", "sim/sweep", "transport/netsim"}},
+		"core/random", "sim", "sim/goroutines/internal/**", "internal/search", "sim/shrink", "sim/sweep", "transport/netsim"}},
 	{packages: "sim/goroutines", ours: []string{
-		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/internal/harness",
+		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "internal/search/**",
 		"sim/shrink", "sim/simtest", "sim/view", "transport"}},
 	{packages: "internal/dumplog", ours: []string{"core/**"}},
 	{packages: "internal/logdriver", ours: []string{"core/settings", "core/step", "storage"}},
@@ -215,9 +216,9 @@ var dependencies = []row{
 
 	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "internal/simcommand", ours: []string{
-		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view", "internal/textfile", "internal/version"},
+		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view", "internal/search", "internal/textfile", "internal/version"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
-	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/simcommand", "internal/spelling"}},
+	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/search", "internal/simcommand", "internal/spelling"}},
 
 	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},
@@ -260,7 +261,7 @@ var dependencies = []row{
 	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
 	{packages: "embertest", ours: []string{
 		"core/**", "sim", "sim/cluster/bare", "sim/goroutines", "sim/shrink", "sim/sweep", "sim/view", "transport", "transport/netsim",
-		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/server/config"}},
+		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/search/**", "internal/server/config"}},
 	{packages: "internal/daemon", ours: []string{
 		"core", "core/command", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
 		others: []string{"github.com/prometheus/client_golang", "golang.org/x/sys"}},
@@ -271,7 +272,7 @@ var dependencies = []row{
 	// Commands and tools.
 	{packages: "cmd/embersim", ours: []string{
 		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",
-		"internal/simcommand", "linearizability"}},
+		"internal/search", "internal/simcommand", "linearizability"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
@@ -325,7 +326,7 @@ var testLibraries = []string{
 // so a user of the framework would download the store's libraries.
 var framework = []string{
 	"core/random", "linearizability/checker", "process", "storage/**", "transport/**",
-	"sim", "sim/goroutines/**", "sim/history", "sim/internal/harness", "sim/live", "sim/message", "sim/parallel", "sim/program",
+	"sim", "sim/goroutines/**", "sim/history", "internal/search/**", "sim/live", "sim/message", "sim/parallel", "sim/program",
 	"sim/shrink", "sim/simtest", "sim/sweep", "sim/view",
 	"internal/freeport", "internal/longtest", "internal/simcommand", "internal/spelling", "internal/testcert", "internal/textfile",
 	"internal/version",
@@ -359,7 +360,7 @@ var deterministic = []scope{
 
 // tools are inside a deterministic tree but exempt, because they drive runs from outside.
 var tools = []string{
-	"sim/cluster/internal/facts/factstest", "sim/goroutines/**", "sim/internal/harness", "sim/mutants", "sim/parallel", "sim/simtest",
+	"sim/cluster/internal/facts/factstest", "sim/goroutines/**", "sim/mutants", "sim/parallel", "sim/simtest",
 }
 
 // harmless lists the standard packages that deterministic packages may import. They use no entropy,

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
@@ -76,6 +77,13 @@ func runInContainer(engine, binary string, environment []string) error {
 	if err := copyZones(root); err != nil {
 		return err
 	}
+	shared := sharedDirectories(binary)
+	if saved := search.Save.FromEnvironment(); filepath.IsAbs(saved) && !slices.Contains(shared, saved) {
+		if err := os.MkdirAll(saved, 0o755); err != nil {
+			return err
+		}
+		shared = append(shared, saved)
+	}
 	args := []string{
 		"run", "--rm", "--init", "--pull=never", "--network=none", "--tmpfs=/tmp:exec,mode=1777", "--workdir=" + packageDirectory,
 	}
@@ -83,7 +91,7 @@ func runInContainer(engine, binary string, environment []string) error {
 		args = append(args, "--userns=keep-id")
 	}
 	args = append(args, fmt.Sprintf("--user=%d:%d", os.Getuid(), os.Getgid()))
-	for _, directory := range sharedDirectories(binary) {
+	for _, directory := range shared {
 		args = append(args, "--volume="+directory+":"+directory)
 	}
 	for _, variable := range append(portableEnvironment(), append(environment, "GOROOT="+root, containedVariable+"=1")...) {

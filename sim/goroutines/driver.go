@@ -8,24 +8,25 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
-	"github.com/ember-cluster/ember/sim/internal/harness"
 )
 
-// A driver is a harness.Runner that starts a worker for each run.
+// A driver is a searchtest.Simulation that starts a worker for each run.
 type driver struct {
 	name string // of the test
 	test *Test
 	// temporary is the TMPDIR of the workers, so that one that dies leaves no files.
 	temporary string
+	budget    time.Duration // the CPU time that a run may use
 	evidence  evidence
 }
 
@@ -37,21 +38,12 @@ func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 	return answer.Report, err
 }
 
-func (d *driver) Traits() harness.Traits {
-	traits := harness.Traits{Cost: estimateCost, Successes: d.test.describeSuccesses, Vacuity: d.vacuity}
+func (d *driver) traits() searchtest.Traits {
+	traits := searchtest.Traits{Successes: d.test.describeSuccesses, Vacuity: d.vacuity, Nearby: nearby}
 	if d.test.simulation == nil {
 		traits.FirstSeeds = firstSeeds
 	}
 	return traits
-}
-
-// estimateCost returns the CPU time that a run with this report takes for a typical program.
-func estimateCost(report *sim.Report) time.Duration {
-	const perRun, perEvent = 20 * time.Millisecond, 50 * time.Microsecond
-	if report.Check == kernel.CheckSpinning {
-		return spinLimit
-	}
-	return perRun + time.Duration(report.Events)*perEvent
 }
 
 func (d *driver) vacuity() error {
@@ -63,15 +55,15 @@ func (d *driver) vacuity() error {
 		}
 	}
 	if gap := d.evidence.vacuity(d.test); gap != "" {
-		return fmt.Errorf("goroutines: %s\nTo see a run:\n\t%s=1 go test -run '^%s$'", gap, replayVariable, d.name)
+		return fmt.Errorf("goroutines: %s\nTo see a run:\n\t%s=1 go test -run '^%s$'", gap, search.Replay.Variable, d.name)
 	}
 	return nil
 }
 
-func (d *driver) Explain(script sim.Script, title string) (harness.Story, error) {
-	answer, err := d.ask(request{Script: script, Title: title})
+func (d *driver) Explain(script sim.Script) (search.Story, error) {
+	answer, err := d.ask(request{Script: script, Title: d.name})
 	if !answer.Noted.fitsStory() {
-		answer, err = d.ask(request{Script: script, Title: title, Foreseen: answer.Noted})
+		answer, err = d.ask(request{Script: script, Title: d.name, Foreseen: answer.Noted})
 	}
 	for _, in := range script.Plan.Inputs {
 		if isTermination(in) {
@@ -95,7 +87,7 @@ func (d *driver) Explain(script sim.Script, title string) (harness.Story, error)
 // The first is not traced, because the trace of a run that exhausts its budget takes gigabytes.
 func (d *driver) CheckDeterminism(script sim.Script) error {
 	usesRealTime := func(r *response) bool {
-		return r.Report.Check == kernel.CheckSpinning || r.Report.Check == harness.CheckBudget
+		return r.Report.Check == kernel.CheckSpinning || r.Report.Check == search.CheckBudget
 	}
 	plain, err := d.ask(request{Script: script})
 	if err != nil || usesRealTime(&plain) {
@@ -147,6 +139,7 @@ func diverge(first, second []record) *sim.Divergence {
 
 // ask performs a run in a new worker.
 func (d *driver) ask(asked request) (answer response, err error) {
+	asked.Budget = d.budget
 	output, decoding, exit := d.runWorker(&asked, &answer)
 	_, exited := errors.AsType[*exec.ExitError](exit)
 	verdict, check, report := stacks.Diagnose(output)
@@ -178,7 +171,7 @@ func (r *response) fail(script *sim.Script, verdict sim.Verdict, check, detail s
 	if r.Report.Hash == "" { // the worker died at an unknown time
 		r.Report.VirtualTime, _ = healTime(script)
 	}
-	r.Story = harness.Outline(script, &r.Report)
+	r.Story = search.Outline(script, &r.Report)
 }
 
 // runWorker returns the worker's output, the error from decoding its answer, and that from running
@@ -209,7 +202,7 @@ func (d *driver) runWorker(asked *request, answer *response) (output string, dec
 	defer reader.Close()
 
 	worker := exec.Command(binary, args...)
-	worker.Env = append(os.Environ(), replayVariable+"="+workerSubject, testVariable+"="+d.name, "TMPDIR="+d.temporary)
+	worker.Env = append(os.Environ(), search.Replay.Variable+"="+search.InWorker, testVariable+"="+d.name, "TMPDIR="+d.temporary)
 	// One thread is fastest, because only one goroutine runs at a time.
 	worker.Env = append(worker.Env, "GOMAXPROCS=1")
 	// A run is short, so it can trade memory for time.
@@ -243,12 +236,8 @@ var packageDirectory, _ = os.Getwd()
 // workerArguments returns the arguments that select only the named test, followed by the user's own
 // flags. It also returns the directory for coverage counters, if there is one.
 func workerArguments(name string, own []string) (args []string, coverage string) {
-	levels := strings.Split(name, "/")
-	for i, level := range levels {
-		levels[i] = "^" + regexp.QuoteMeta(level) + "$"
-	}
 	// Under -test.v, t.Error prints at once, which is how the worker learns its message.
-	args = []string{"-test.run=" + strings.Join(levels, "/"), "-test.v"}
+	args = []string{"-test.run=" + searchtest.RunPattern(name), "-test.v"}
 	for _, arg := range own {
 		if directory, found := strings.CutPrefix(arg, coverageFlag); found {
 			coverage = directory

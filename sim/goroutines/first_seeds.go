@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/internal/harness"
 )
 
-// firstSeeds is the number of seeds, at the start of each harness.SeedBlock, that together have
+// firstSeeds is the number of seeds, at the start of each search.SeedBlock, that together have
 // every kind of fault of a test. By chance alone, a short sweep would miss several.
 const firstSeeds = 8
 
@@ -40,7 +40,7 @@ func (s faultSort) isIn(mix sim.FaultMix) bool {
 // dueClasses returns the classes of which a seed must have a fault, each with at most one point.
 // The first seeds take turns, as far as their focus allows.
 func (test *Test) dueClasses(seed uint64) (due []sim.FaultClass) {
-	position := (seed - 1) % harness.SeedBlock
+	position := (seed - 1) % search.SeedBlock
 	if position >= firstSeeds {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (test *Test) isCalm(seed uint64) bool {
 	isAimed := func(c sim.FaultClass) bool { return c.Stream == aimedStream }
 	isPowerLoss := func(c sim.FaultClass) bool { return c.Kind == sim.FaultCrash && c.Stream == "" && c.On > 0 }
 	mix := test.wholeMix()
-	return seed%harness.SeedBlock == 1 && slices.ContainsFunc(mix, isAimed) && slices.ContainsFunc(mix, isPowerLoss)
+	return seed%search.SeedBlock == 1 && slices.ContainsFunc(mix, isAimed) && slices.ContainsFunc(mix, isPowerLoss)
 }
 
 // drawPowerLosses returns the faults of a calm seed. It has several, because a power loss may happen

@@ -13,16 +13,16 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
-// Environment variables. The overlay also reads replayVariable.
+// Environment variables, besides the controls of package search. Of those, the patched runtime reads
+// search.Replay, to learn that its process performs a run.
 const (
-	replayVariable    = "SIM_REPLAY"    // a seed or the path of a script, or "-" in a worker
 	breakVariable     = "SIM_BREAK"     // the event before which a replay stops in the debugger
 	binaryVariable    = "SIM_BINARY"    // where Main keeps the patched test binary
-	budgetVariable    = "SIM_BUDGET"    // the CPU time that a run may use
 	engineVariable    = "SIM_CONTAINER" // the command that runs containers, or "off"
 	containedVariable = "SIM_CONTAINED" // set in the container
 	rebuiltVariable   = "SIM_REBUILT"   // set for the patched test binary
@@ -61,7 +61,7 @@ func runTests(m *testing.M) (status int, err error) {
 		}
 		return 0, err
 	}
-	if kernel.Available() && os.Getenv(replayVariable) != "" {
+	if kernel.Available() && search.Replay.FromEnvironment() != "" {
 		directory, err := kernel.IsolateTemporaryFiles()
 		if err != nil {
 			return 0, fmt.Errorf("creating a temporary directory: %w", err)

@@ -3,13 +3,12 @@ package goroutines
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/internal/harness"
 )
 
 // checkDeadlock fails if a host has a cycle of locks, or nothing can wake it.
@@ -116,30 +115,22 @@ func commonest(descriptors []string) string {
 	return fmt.Sprintf("%d of them refer to %s", counts[name], name)
 }
 
-// budget returns the real CPU time that a run may use.
-func (test *Test) budget() (time.Duration, error) {
-	text, isSet := os.LookupEnv(budgetVariable)
-	switch {
-	case isSet:
-		budget, err := time.ParseDuration(text)
-		if err != nil || budget <= 0 {
-			return 0, fmt.Errorf("%s: %q is not a duration such as 10m", budgetVariable, text)
-		}
-		return budget, nil
-	case test.simulation != nil: // it may cover hours of virtual time
-		return 10 * time.Minute, nil
+// defaultBudget returns the real CPU time that a run may use, unless the user sets another.
+func (test *Test) defaultBudget() time.Duration {
+	if test.simulation != nil { // it may cover hours of virtual time
+		return 10 * time.Minute
 	}
-	return max(time.Minute, 3*test.Duration), nil
+	return max(time.Minute, 3*test.Duration)
 }
 
 // limitCPU makes the run fail once it has used its budget.
 func (r *run) limitCPU(budget time.Duration) {
 	const interval = 32 // events
 	limit := r.kernel.CPUTime() + budget
-	r.world.OnEvent(harness.CheckBudget, func() error {
+	r.world.OnEvent(search.CheckBudget, func() error {
 		if r.world.Events()%interval == 0 && !r.world.Ended() && r.kernel.CPUTime() > limit {
-			r.world.Fail(sim.Unknown, harness.CheckBudget, fmt.Sprintf("the run has used %v of CPU time. Hosts may be exchanging "+
-				"messages in an endless loop. If the run only needs longer, set %s.", budget, budgetVariable))
+			r.world.Fail(sim.Unknown, search.CheckBudget, fmt.Sprintf("the run has used %v of CPU time. Hosts may be exchanging "+
+				"messages in an endless loop. If the run only needs longer, set %s.", budget, search.Budget.Variable))
 			r.world.Failure().Stack += r.describeHosts()
 		}
 		return nil

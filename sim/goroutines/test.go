@@ -11,11 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
-	"github.com/ember-cluster/ember/sim/internal/harness"
-	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/simtest"
 )
 
@@ -91,9 +90,8 @@ var started sync.Map
 
 // Run replays the test's saved runs, checks that a seed repeats, and sweeps seeds on all cores. It
 // shrinks a failing run, prints it, and saves it with its page in testdata. Package simtest
-// describes this, and the environment variables SIM_FOR, SIM_SEEDS, SIM_SHRINK_FOR and
-// SIM_KEEP_GOING. SIM_BUDGET replaces the CPU time that a run may use, which is a minute or three
-// times Test.Duration.
+// describes this, and the environment variables such as SIM_SEEDS and SIM_FOR. SIM_BUDGET replaces
+// the CPU time that a run may use, which is a minute or three times Test.Duration.
 //
 // The first eight seeds together have every kind of fault that the test allows, and no limit on the
 // time of the sweep cuts them off. The test fails if its clients dial, but never get an answer in
@@ -112,8 +110,8 @@ func Run(t *testing.T, test Test) {
 		}
 		t.Fatal("goroutines: the package needs this line:\n\tfunc TestMain(m *testing.M) { goroutines.Main(m) }")
 	}
-	subject := os.Getenv(replayVariable)
-	if subject == workerSubject && os.Getenv(testVariable) != t.Name() {
+	isWorker := search.Replay.FromEnvironment() == search.InWorker
+	if isWorker && os.Getenv(testVariable) != t.Name() {
 		return // a worker also executes the parents and the subtests of its test
 	}
 	kernel.EndSetup()
@@ -124,17 +122,24 @@ func Run(t *testing.T, test Test) {
 	if err := test.check(); err != nil {
 		t.Fatal("goroutines: ", err)
 	}
-	switch subject {
-	case "":
-		options := harness.Options(test.Options)
-		own := []shrink.Reduction{shorterRuns, plainCrashes}
-		options.Shrink.Reductions = slices.Concat(schedule.Reductions, own, options.Shrink.Reductions)
-		harness.Run(t, &driver{name: t.Name(), test: &test, temporary: scratchDirectory(t)}, options)
-	case workerSubject:
+	if isWorker {
 		work(t, &test)
-	default:
-		replay(t, &test, subject)
+	} else {
+		drive(t, &test)
 	}
+}
+
+// drive is Run in the process that the user has started.
+func drive(t *testing.T, test *Test) {
+	t.Helper()
+	seeds := searchtest.New(t, searchtest.Options(test.Options))
+	d := &driver{name: t.Name(), test: test, budget: cmp.Or(seeds.Controls.Budget, test.defaultBudget())}
+	if seeds.Controls.Replay != "" {
+		replay(t, test, seeds.ReplayedScript(d.Draw))
+		return
+	}
+	d.temporary = scratchDirectory(t)
+	seeds.Simulate(d, d.traits())
 }
 
 // sharingHint tells the reader of a failure that shared variables may have caused it, unless only

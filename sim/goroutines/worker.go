@@ -11,24 +11,23 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
-	"github.com/ember-cluster/ember/sim/internal/harness"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
 // A worker is a process that performs one run for the driver. It reads a request from standard
 // input and writes a response to responseDescriptor.
-const (
-	workerSubject      = "-"
-	responseDescriptor = 3
-)
+const responseDescriptor = 3
 
 type request struct {
 	Script sim.Script
-	Until  uint64 // see sim.Config
+	Until  uint64        // see sim.Config
+	Budget time.Duration // of CPU time
 	// Title, if not empty, asks for the story.
 	Title string
 	// Foreseen is Noted of an earlier request for the story, so that this one can leave notes out.
@@ -44,7 +43,7 @@ type request struct {
 type response struct {
 	Error    string // why the script could not be run
 	Report   sim.Report
-	Story    harness.Story
+	Story    search.Story
 	Records  []record
 	Switches []emberabi.Switch
 	Noted    noteCount
@@ -83,9 +82,7 @@ func work(t *testing.T, test *Test) {
 }
 
 func (r *run) answer(asked *request) (answer response, err error) {
-	if r.budget, err = r.test.budget(); err != nil {
-		return answer, err
-	}
+	r.budget = asked.Budget
 	for i := range r.test.Hosts {
 		r.test.Hosts[i].OrderedDirectories = r.test.Hosts[i].OrderedDirectories || asked.Ordered
 	}
@@ -102,7 +99,7 @@ func (r *run) answer(asked *request) (answer response, err error) {
 		if asked.Foreseen.Accesses <= shownAccesses {
 			r.accesses = shownAccesses + 1 // one more reveals that they are too many
 		}
-		answer.Story, err = harness.Explain(&asked.Script, asked.Title, func(config sim.Config) (*sim.World, error) {
+		answer.Story, err = search.Explain(&asked.Script, asked.Title, func(config sim.Config) (*sim.World, error) {
 			world, err := r.perform(config, &asked.Script)
 			if err == nil {
 				omitPerformedInputs(&asked.Script, world)
@@ -168,14 +165,11 @@ func (r *run) stack() string {
 }
 
 // replay is Run under SIM_REPLAY. It performs the run in this process, where a debugger can see it.
-func replay(t *testing.T, test *Test, subject string) {
+func replay(t *testing.T, test *Test, script sim.Script) {
 	t.Helper()
-	script, err := test.findScript(t.Name(), subject)
-	if err != nil {
-		t.Fatalf("goroutines: %s: %v", replayVariable, err)
-	}
 	var stopAt uint64
 	if text := os.Getenv(breakVariable); text != "" {
+		var err error
 		if stopAt, err = strconv.ParseUint(text, 10, 64); err != nil {
 			t.Fatalf("goroutines: %s: %q is not the number of an event", breakVariable, text)
 		}
@@ -201,16 +195,4 @@ func replay(t *testing.T, test *Test, subject string) {
 		t.Errorf("%s\n%s\n%s", report.Signature(), report.Detail, r.stack())
 	}
 	t.Logf("%d events, hash %s", report.Events, report.Hash)
-}
-
-// findScript returns the script for a seed, or the one in a file.
-func (test *Test) findScript(name, subject string) (sim.Script, error) {
-	if seed, err := strconv.ParseUint(subject, 10, 64); err == nil {
-		return test.draw(name, seed), nil
-	}
-	text, err := os.ReadFile(subject)
-	if err != nil {
-		return sim.Script{}, err
-	}
-	return sim.ParseScript(string(text))
 }

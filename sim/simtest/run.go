@@ -2,11 +2,13 @@ package simtest
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/internal/harness"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
@@ -41,11 +43,37 @@ type Options struct {
 // describes.
 func Run(t *testing.T, s sim.Simulation, options Options) {
 	t.Helper()
-	harness.Run(t, runner{s}, harness.Options(options))
+	test := searchtest.New(t, searchtest.Options(options))
+	test.Refuse(search.Budget, "the runs of step functions share one process")
+	switch test.Controls.Replay {
+	case "":
+		test.Simulate(runner{name: t.Name(), simulation: s, shrinking: options.Shrink}, searchtest.Traits{})
+	case search.InWorker: // this process only performs a run of goroutines.Run
+	default:
+		replay(t, s, test.ReplayedScript(s.Draw))
+	}
 }
 
-// runner is a harness.Runner that performs runs in this process.
-type runner struct{ simulation sim.Simulation }
+// replay performs one run, and prints its events.
+func replay(t *testing.T, s sim.Simulation, script sim.Script) {
+	t.Helper()
+	world, err := s.Perform(sim.Config{Trace: os.Stdout}, script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	report := world.Report(script.Scenario)
+	if report.Verdict != sim.OK {
+		t.Errorf("%s\n%s", report.Signature(), report.Detail)
+	}
+	t.Logf("%d events, hash %s", report.Events, report.Hash)
+}
+
+// runner is a searchtest.Simulation that performs runs in this process.
+type runner struct {
+	name       string // of the test
+	simulation sim.Simulation
+	shrinking  shrink.Options
+}
 
 func (r runner) Draw(seed uint64) sim.Script { return r.simulation.Draw(seed) }
 
@@ -53,13 +81,23 @@ func (r runner) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 	return r.simulation.Attempt(script, most)
 }
 
-func (runner) Traits() harness.Traits {
-	const perRun, perEvent = 500 * time.Microsecond, 5 * time.Microsecond
-	return harness.Traits{Cost: func(report *sim.Report) time.Duration { return perRun + time.Duration(report.Events)*perEvent }}
+func (r runner) Shrink(script sim.Script, limits search.Limits) (shrink.Result, error) {
+	options := r.shrinking
+	options.Run = r.Attempt
+	if options.Cost == nil {
+		options.Cost = estimateCost
+	}
+	return shrink.Shrink(script, limits.Apply(options))
 }
 
-func (r runner) Explain(script sim.Script, title string) (harness.Story, error) {
-	return harness.Explain(&script, title, func(config sim.Config) (*sim.World, error) { return r.simulation.Perform(config, script) })
+// estimateCost returns the CPU time that a run with this report takes for a typical protocol.
+func estimateCost(report *sim.Report) time.Duration {
+	const perRun, perEvent = 500 * time.Microsecond, 5 * time.Microsecond
+	return perRun + time.Duration(report.Events)*perEvent
+}
+
+func (r runner) Explain(script sim.Script) (search.Story, error) {
+	return search.Explain(&script, r.name, func(config sim.Config) (*sim.World, error) { return r.simulation.Perform(config, script) })
 }
 
 func (r runner) CheckDeterminism(script sim.Script) error {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/internal/harness"
 	"github.com/ember-cluster/ember/sim/view"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
@@ -234,7 +234,7 @@ func (r *relay) crash(s *session, err error) {
 	switch {
 	case world.Failure() != nil:
 	case strings.Contains(err.Error(), "CPU time limit exceeded"): // the library sets it
-		world.Fail(sim.Unknown, harness.CheckBudget, "the server has used a minute of CPU time for "+s.name)
+		world.Fail(sim.Unknown, search.CheckBudget, "the server has used a minute of CPU time for "+s.name)
 	default:
 		world.Fail(sim.Crashed, "postgres", "the real server has failed while it served "+s.name)
 		world.Failure().Stack = err.Error()
