@@ -18,6 +18,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/bootstrap"
 	"github.com/ember-cluster/ember/internal/embedded"
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
@@ -51,7 +52,7 @@ type Shared struct {
 // StartShared is like [Start] for a cluster that several tests use, and needs no test. Call it in
 // TestMain, and call Close when the tests have run.
 func StartShared(options Options) (*Shared, error) {
-	if goroutines.Enabled() && os.Getenv("SIM_REPLAY") != "" {
+	if goroutines.Enabled() && search.Replay.FromEnvironment() != "" {
 		return nil, errors.New("embertest: StartShared: real nodes cannot run in the process of a simulation; use another package")
 	}
 	dir, err := os.MkdirTemp("", "embertest")

@@ -8,34 +8,33 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
 // report describes a failed run of the named test.
 func (r *run) report(test string) string {
-	seed, pattern := r.blueprint.options.Seed, runPattern(test)
+	seed, pattern := r.blueprint.options.Seed, searchtest.RunPattern(test)
 	timeline := r.pump.world.timeline()
 	page, err := r.writePage(test, timeline)
 	if err != nil {
 		page = "cannot be written: " + err.Error()
 	}
 	command := fmt.Sprintf("go test -run '%s'", pattern)
-	if os.Getenv(seedsVariable) != "" {
-		command = fmt.Sprintf("%s=%d %s", seedsVariable, seed, command)
+	// The repeats must leave the results of the sweep alone.
+	variables := []string{reportVariable + "=off", search.Save.Variable + "="}
+	if r.needsSeed {
+		command = fmt.Sprintf("%s=%d %s", search.Seeds.Variable, seed, command)
+		variables = append(variables, fmt.Sprint(search.Replay.Variable, "=", seed))
 	}
 	return fmt.Sprintf("embertest: seed %d failed\n%s\nrepeats: %s\nrerun:   %s\npage:    %s",
-		seed, timeline, repeat(test, pattern), command, page)
-}
-
-// runPattern returns the value of -run that selects only the named test.
-func runPattern(test string) string {
-	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
+		seed, timeline, repeat(test, pattern, variables), command, page)
 }
 
 // replay runs the world's side of the run again, from the log of actions.
@@ -80,7 +79,7 @@ func (r *run) writePage(test, timeline string) (string, error) {
 	if w.Failure() == nil {
 		meta.Verdict, meta.Detail = string(sim.Violation), "The application's test has failed. Its output has the reason."
 	}
-	file, err := os.CreateTemp("", fmt.Sprintf("embertest-seed-%d-*.html", seed))
+	file, err := os.CreateTemp(r.pageDirectory, fmt.Sprintf("embertest-seed-%d-*.html", seed))
 	if err != nil {
 		return "", err
 	}
@@ -113,7 +112,7 @@ func inheritedArgs(args []string) (kept []string) {
 
 // repeat runs a test again and describes how often it fails. It uses a child process, because a
 // test cannot fail silently in this one, and because that measures what the user will see.
-func repeat(test, pattern string) string {
+func repeat(test, pattern string, variables []string) string {
 	executable, err := os.Executable()
 	if err != nil {
 		return "unknown: " + err.Error()
@@ -122,7 +121,7 @@ func repeat(test, pattern string) string {
 	ctx, cancel := context.WithTimeout(context.Background(), repeatTimeout)
 	defer cancel()
 	child := exec.CommandContext(ctx, executable, args...)
-	child.Dir, child.Env, child.WaitDelay = initialDir, append(os.Environ(), reportVariable+"=off"), time.Second
+	child.Dir, child.Env, child.WaitDelay = initialDir, append(os.Environ(), variables...), time.Second
 	output, err := child.Output()
 	count := func(result string) int { return bytes.Count(output, []byte("--- "+result+": "+test+" (")) }
 	failed, passed := count("FAIL"), count("PASS")

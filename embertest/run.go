@@ -2,7 +2,6 @@ package embertest
 
 import (
 	"cmp"
-	"fmt"
 	"math/rand" //nolint:depguard // to seed the generator that client libraries use
 	"os"
 	"runtime"
@@ -46,11 +45,17 @@ func Run(t *testing.T, options Options, f func(t *testing.T, c *Sim)) {
 		runHosted(t, sweep.Range{First: options.Seed, Last: options.Seed}, options, f)
 		return
 	}
+	new(run).perform(t, options, f)
+}
+
+// perform is Run in a bubble.
+func (r *run) perform(t *testing.T, options Options, f func(*testing.T, *Sim)) {
+	t.Helper()
 	node, err := options.parse(simulatedDefaults)
 	if err != nil {
 		t.Fatalf("embertest: %v", err)
 	}
-	r := &run{blueprint: blueprint{options: options, node: node}}
+	r.blueprint = blueprint{options: options, node: node}
 	if hang := r.execute(t, f); hang != "" {
 		t.Fatalf("embertest: seed %d: %s", options.Seed, hang)
 	}
@@ -63,39 +68,7 @@ func Run(t *testing.T, options Options, f func(t *testing.T, c *Sim)) {
 	t.FailNow()
 }
 
-// Sweep calls [Run] with the given number of consecutive seeds, each in a subtest such as "seed=7",
-// and ends the test at the first that fails. The environment variable SIM_SEEDS overrides the
-// seeds, with one seed or a range such as 1000..2000.
-//
-// With goroutines.Main, the seeds run on all cores and have no subtests.
-func Sweep(t *testing.T, seeds int, options Options, f func(t *testing.T, c *Sim)) {
-	t.Helper()
-	if seeds < 1 {
-		t.Fatalf("embertest: Sweep needs at least one seed, not %d", seeds)
-	}
-	first := cmp.Or(options.Seed, 1)
-	all := sweep.Range{First: first, Last: first + uint64(seeds) - 1}
-	if goroutines.Enabled() {
-		runHosted(t, all, options, f)
-		return
-	}
-	if text := os.Getenv(seedsVariable); text != "" {
-		if err := all.UnmarshalText([]byte(text)); err != nil {
-			t.Fatalf("embertest: %s: %v", seedsVariable, err)
-		}
-	}
-	for i := range all.Count() {
-		options.Seed = all.First + i
-		if !t.Run(fmt.Sprint("seed=", options.Seed), func(t *testing.T) { t.Helper(); Run(t, options, f) }) {
-			t.FailNow()
-		}
-	}
-}
-
-const (
-	seedsVariable  = "SIM_SEEDS"
-	reportVariable = "EMBERTEST_REPORT"
-)
+const reportVariable = "EMBERTEST_REPORT"
 
 // run is one simulation of one seed.
 type run struct {
@@ -105,6 +78,11 @@ type run struct {
 	passed    bool
 	// returned is set when the function and its cleanups have ended.
 	returned atomic.Bool
+
+	// needsSeed is set if the test reaches this seed only through a variable.
+	needsSeed bool
+	// pageDirectory is where a failure leaves its page, or "" for the temporary directory.
+	pageDirectory string
 }
 
 // oneAtATime is held during a simulation, because it uses process-wide state.
