@@ -36,14 +36,3 @@ func explainAbsentFaults(settings Settings, seed uint64, report *sim.Report) ([]
 	}
 	return lines, nil
 }
-
-// sumFaults adds the fault counts of a run to sum and returns it.
-func sumFaults(sum, more map[string]int64) map[string]int64 {
-	if sum == nil {
-		sum = map[string]int64{}
-	}
-	for kind, count := range more {
-		sum[kind] += count
-	}
-	return sum
-}

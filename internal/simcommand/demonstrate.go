@@ -1,33 +1,31 @@
 package simcommand
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 
-	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // Demonstrate runs the seeds of a scenario that has a known bug until one fails, and shrinks that
 // run into a file.
 func (s *Session) Demonstrate(settings Settings, output string) error {
-	scenario, err := settings.Resolve()
+	subject, err := newSubject(s, settings)
 	if err != nil {
 		return err
 	}
-	const seeds = 100
-	for seed := uint64(1); seed <= seeds; seed++ {
-		outcome, err := scenario.Run(seed, Watch{})
-		if err != nil {
-			return err
-		}
-		if outcome.Verdict == sim.OK {
-			continue
-		}
-		fmt.Fprintf(s.Out, "Seed %d fails after %d events. This is all that the failure needs:\n\n", seed, outcome.Events)
-		if err := (&shrinkCommand{Seed: &seed, Settings: settings, Output: output}).Run(s); err != nil {
-			return err
-		}
-		fmt.Fprintf(s.Out, "%s view %s\n", s.invocation(), output)
-		return nil
+	controls := &search.Controls{Seeds: sweep.Range{First: 1, Last: 100}, Jobs: 1}
+	result := search.Search{Subject: subject, Strategy: search.Consecutive(controls), Controls: controls}.Run(context.Background())
+	if len(result.Failures) == 0 {
+		return cmp.Or(result.Err, fmt.Errorf("none of %d seeds of %s fails", result.Runs(), subject.scenario.Name))
 	}
-	return fmt.Errorf("none of %d seeds of %s fails", seeds, scenario.Name)
+	run := result.Failures[0]
+	fmt.Fprintf(s.Out, "Seed %d fails after %d events. This is all that the failure needs:\n\n", run.Seed, run.Events)
+	if err := (&shrinkCommand{Seed: &run.Seed, Settings: settings, Output: output}).Run(s); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.Out, "%s view %s\n", s.invocation(), output)
+	return nil
 }

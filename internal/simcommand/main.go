@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/version"
 )
 
@@ -20,7 +21,7 @@ type commands struct {
 	Replay replayCommand `cmd:"" help:"Replay a run that was saved by run --save or shrink."`
 	Shrink shrinkCommand `cmd:"" help:"Minimize a failing run and save it to a file."`
 	Sweep  sweepCommand  `cmd:"" help:"Run a scenario with many seeds."`
-	Report reportCommand `cmd:"" help:"Combine the output of sweep --json from several machines."`
+	Report reportCommand `cmd:"" help:"Combine the results of sweeps or tests from several machines."`
 	List   listCommand   `cmd:"" help:"List the scenarios."`
 	Marks  marksCommand  `cmd:"" help:"Describe the marks: the rare code paths that a sweep counts."`
 	View   viewCommand   `cmd:"" help:"Write a run as an HTML page that you can search and step through."`
@@ -55,6 +56,7 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		kong.Writers(out, errors),
 		kong.Exit(func(code int) { exited = code }),
 		kong.Bind(session),
+		controlHelp(),
 		kong.Vars{
 			"version": s.describeVersion(), "program": s.Name, "scenario": s.Protocol.Scenarios()[0].Name,
 			"marked": s.Marked, "host": s.Host, "placeholder": strings.ToUpper(s.Host),
@@ -80,6 +82,15 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		return ExitUsage
 	}
 	return session.exit
+}
+
+// controlHelp returns the help of each control as a variable, such as ${keep_going}.
+func controlHelp() kong.Vars {
+	help := kong.Vars{}
+	for _, control := range search.AllControls {
+		help[strings.ReplaceAll(control.Flag, "-", "_")] = control.Help
+	}
+	return help
 }
 
 // listCommands answers a command line without a command. Kong would name only the first five.

@@ -1,36 +1,48 @@
 package simcommand
 
 import (
-	"os"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/internal/search"
 )
 
-// reportCommand combines the results of a sweep that ran on several machines.
+// reportCommand combines the results of searches that ran on several machines.
 type reportCommand struct {
-	Files []string `arg:"" help:"Files with the output of sweep --json." type:"existingfile" placeholder:"FILE"`
-	Marks bool     `help:"List the marks, with the number of runs that hit each."`
-	Gaps  bool     `help:"List the features that no run produced, and the pairs that never met."`
+	Paths []string `arg:"" help:"Directories of --save or SIM_SAVE, or files with the output of sweep --json."`
+	summaryOptions
 }
 
 // Run executes the command.
 func (c *reportCommand) Run(s *Session) error {
-	var t sweep.Tally
-	for _, name := range c.Files {
-		if err := read(&t, name); err != nil {
-			return err
+	summaries, unreadable := search.Merge(c.Paths)
+	if len(summaries) == 0 {
+		return errors.Join(unreadable...)
+	}
+	var builds []string
+	for _, summary := range summaries {
+		if summary.Build != "" && !slices.Contains(builds, summary.Build) {
+			builds = append(builds, summary.Build)
+		}
+		passed := exitOf(summary) == ExitOK
+		if !passed || summary.Runs() > 0 {
+			c.print(s, summary)
+		}
+		if !passed && summary.Build != "" {
+			fmt.Fprintf(s.Out, "build: %s\n\n", summary.Build)
 		}
 	}
-	printTally(s, &t, c.Marks, c.Gaps)
-	s.exit = exitOf(&t)
-	return nil
-}
-
-func read(t *sweep.Tally, name string) error {
-	file, err := os.Open(name)
-	if err != nil {
-		return err
+	for _, err := range unreadable {
+		fmt.Fprintln(s.Out, "FAILED,", err)
 	}
-	defer file.Close()
-	return t.Read(name, file)
+	s.exit = exitOf(summaries...)
+	if s.exit == ExitOK && len(unreadable) > 0 {
+		s.exit = ExitUnknown
+	}
+	if s.exit == ExitOK && len(builds) > 0 {
+		fmt.Fprintln(s.Out, "build:", strings.Join(builds, "; "))
+	}
+	return nil
 }

@@ -1,14 +1,13 @@
 package simcommand
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -22,12 +21,9 @@ func (s *Session) reproduce(settings Settings, seed uint64) string {
 	return s.invocation() + " " + strings.Join(arguments(settings, seed), " ")
 }
 
-// seedPlaceholder stands for the seed in the result of reproduceAny.
-const seedPlaceholder = "SEED"
-
 // reproduceAny is like reproduce, with a placeholder for the seed.
 func (s *Session) reproduceAny(settings Settings) string {
-	return strings.Replace(s.reproduce(settings, 0), "--seed 0", "--seed "+seedPlaceholder, 1)
+	return strings.Replace(s.reproduce(settings, 0), "--seed 0", "--seed "+search.AnySeed, 1)
 }
 
 // runCommand runs one seed.
@@ -46,7 +42,7 @@ func (c *runCommand) Run(s *Session) error {
 		return err
 	}
 	if c.Seed == nil {
-		seed := pickSeed()
+		seed := search.RandomSeed()
 		c.Seed = &seed
 	}
 	if c.Save != "" {
@@ -92,13 +88,4 @@ func (c *runCommand) save(scenario *Scenario) error {
 		return err
 	}
 	return os.WriteFile(c.Save, []byte(script.String()), 0o644)
-}
-
-// pickSeed returns a random seed of at most nine digits, so that it is easy to copy.
-func pickSeed() uint64 {
-	var bytes [8]byte
-	if _, err := rand.Read(bytes[:]); err != nil {
-		panic(err) // documented never to happen
-	}
-	return binary.LittleEndian.Uint64(bytes[:]) % 1_000_000_000
 }

@@ -1,7 +1,9 @@
 package simcommand
 
 import (
+	"fmt"
 	"io"
+	"sync"
 
 	"github.com/ember-cluster/ember/sim"
 )
@@ -33,6 +35,17 @@ type Session struct {
 	scenario string
 	// exit is the exit code if the command returns no error.
 	exit int
+	// noting guards Err, to which the runs of a sweep may write.
+	noting sync.Mutex
+}
+
+// note prints a line to standard error, unless it is empty.
+func (s *Session) note(line string) {
+	s.noting.Lock()
+	defer s.noting.Unlock()
+	if line != "" {
+		fmt.Fprintf(s.Err, "%s: %s\n", s.simulator.Name, line)
+	}
 }
 
 // SetExit sets the exit code of a command that returns no error.

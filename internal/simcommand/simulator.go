@@ -4,6 +4,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
@@ -33,6 +34,9 @@ type Simulator struct {
 	// Sized is set if the settings include the number of nodes.
 	Sized bool
 }
+
+// build names the code that runs the seeds.
+func (s *Simulator) build() string { return s.Name + " " + s.Version + ", " + search.ProgramBuild() }
 
 // A Suggestion is a command of the simulator and its purpose.
 type Suggestion struct{ Command, Purpose string }

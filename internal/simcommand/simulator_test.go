@@ -81,9 +81,9 @@ var failing = fake{func(seed uint64) sim.Report {
 	r := sim.Report{Seed: seed, Verdict: sim.OK, Events: 10}
 	switch {
 	case seed%2 == 1:
-		r.Verdict, r.Detail = sim.Violation, "lost a write"
+		r.Verdict, r.Check, r.Detail = sim.Violation, "writes", "lost a write"
 	case seed == 4:
-		r.Verdict, r.Detail = sim.Stalled, "nobody answers"
+		r.Verdict, r.Check, r.Detail = sim.Stalled, "progress", "nobody answers"
 	}
 	return r
 }}
@@ -134,7 +134,7 @@ func TestLongErrorsAreShortened(t *testing.T) {
 	}
 }
 
-func TestSweepListsFailures(t *testing.T) {
+func TestSweepGroupsFailuresByCheck(t *testing.T) {
 	code, out, _ := execute(failing, "sweep", "--seeds", "2..5", "--jobs", "2", "--nodes", "4")
 	want := `seed 3: violation
   lost a write
@@ -142,12 +142,15 @@ func TestSweepListsFailures(t *testing.T) {
 seed 4: stalled
   nobody answers
   go run example.com/fake/cmd/fake run --seed 4 --nodes 4
-seed 5: violation
-  lost a write
-  go run example.com/fake/cmd/fake run --seed 5 --nodes 4
+3 of 4 runs fail:
+     2  violation: writes, first in the seeds [3 5]
+     1  stalled: progress, first in the seeds [4]
 odd: 4 runs: 2 violation, 1 stalled, 1 ok; 40 events,`
 	if !strings.HasPrefix(out, want) || code != ExitViolation {
 		t.Errorf("exit %d, got\n%s", code, out)
+	}
+	if _, out, _ := execute(failing, "sweep", "--seeds", "2..5", "--failures"); !strings.Contains(out, "run --seed 5\n") {
+		t.Errorf("--failures omits a run:\n%s", out)
 	}
 }
 

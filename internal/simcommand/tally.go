@@ -1,11 +1,14 @@
 package simcommand
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
@@ -13,36 +16,53 @@ import (
 // severity lists the verdicts, the worst first. A sweep exits with the code of its worst verdict.
 var severity = []sim.Verdict{sim.Violation, sim.Crashed, sim.Nondeterministic, sim.Stalled, sim.Unknown, sim.OK}
 
-// printTally prints the failures and the totals of a sweep. On request it lists the marks, and the
-// features that no run produced.
-func printTally(s *Session, t *sweep.Tally, marks, gaps bool) {
-	t.Sort()
-	for i := range t.Failures {
-		f := &t.Failures[i]
-		fmt.Fprintf(s.Out, "seed %d: %s\n%s\n  %s\n", f.Seed, f.Verdict, indent(f.Detail), reproduceRun(t, f.Seed, f.Mix))
-	}
+// summaryOptions are the flags that choose what sweep and report print.
+type summaryOptions struct {
+	Failures bool `help:"Print every run that fails, not only the first for each check."`
+	Marks    bool `help:"List the marks, with the number of runs that hit each."`
+	Gaps     bool `help:"List the commands, settings, faults and other features that no run produced, and the pairs that never met."`
+}
+
+// print prints the failures and the totals of a search.
+func (o *summaryOptions) print(s *Session, summary *search.Summary) {
+	t := summary.Tally
+	o.printFailures(s, summary)
 	var counts []string
-	for _, verdict := range severity {
-		if count := t.Verdicts[string(verdict)]; count > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", count, verdict))
-		}
+	for _, verdict := range verdictsOf(summary) {
+		counts = append(counts, fmt.Sprintf("%d %s", t.Verdicts[verdict], verdict))
 	}
 	fmt.Fprintf(s.Out, "%s: %d runs: %s; %d events, %v virtual in %v (%.0f times real time)\n",
 		t.Plan.Scenario, t.Runs(), strings.Join(counts, ", "), t.Events, t.Virtual.Round(time.Second), t.Wall.Round(time.Millisecond),
 		float64(t.Virtual)/float64(max(t.Wall, 1)))
 	printShares(s, t)
-	printMarks(s, t, marks)
-	printFeatures(s, t, gaps)
-	printMissingSeeds(s, t)
+	printMarks(s, t, o.Marks)
+	printFeatures(s, t, o.Gaps)
+	for _, problem := range summary.Problems {
+		fmt.Fprintln(s.Out, "FAILED,", problem)
+	}
 }
 
-// reproduceRun returns the command line that reproduces one run of a sweep.
-func reproduceRun(t *sweep.Tally, seed uint64, mix sweep.Mix) string {
-	line := strings.Replace(t.Plan.Reproduce, seedPlaceholder, fmt.Sprint(seed), 1)
-	if len(mix) > 0 {
-		line += " --faults " + strings.Join(mix, ",")
+// printFailures prints the first run of each group, and then counts the others.
+func (o *summaryOptions) printFailures(s *Session, summary *search.Summary) {
+	groups := search.Groups(summary.Failures)
+	for _, group := range groups {
+		shown := group.Runs
+		if !o.Failures {
+			// The machine with the lowest seed may have died before it could shrink.
+			shrunk := slices.IndexFunc(shown, func(run sweep.Run) bool { return summary.Saved[run.Seed] != "" })
+			shown = []sweep.Run{shown[max(shrunk, 0)]}
+		}
+		for _, run := range shown {
+			command := search.Reproduce(&summary.Plan, run.Seed, run.Mix)
+			fmt.Fprintf(s.Out, "seed %d: %s\n%s\n  %s\n", run.Seed, run.Verdict, indent(run.Detail), command)
+			if path := summary.Saved[run.Seed]; path != "" {
+				fmt.Fprintf(s.Out, "  shrunk: %s\n", path)
+			}
+		}
 	}
-	return line
+	if len(summary.Failures) > len(groups) {
+		fmt.Fprint(s.Out, search.DescribeGroups(summary.Tally))
+	}
 }
 
 // printShares prints how much of what each check could judge was excused.
@@ -82,29 +102,32 @@ func printMarks(s *Session, t *sweep.Tally, all bool) {
 	}
 }
 
-// printMissingSeeds reports missing seeds, duplicate seeds and truncated files.
-func printMissingSeeds(s *Session, t *sweep.Tally) {
-	if count, first := t.Missing(); count > 0 {
-		fmt.Fprintf(s.Out, "FAILED, %d seeds were not run, starting with %d\n", count, first)
+// verdictsOf returns the verdicts of some searches, the worst first. One that severity does not
+// list, such as "unsupported" in a test of ordinary Go, ranks as unknown.
+func verdictsOf(summaries ...*search.Summary) (verdicts []string) {
+	for _, summary := range summaries {
+		verdicts = slices.AppendSeq(verdicts, maps.Keys(summary.Verdicts))
 	}
-	if doubled := t.Doubled(); doubled > 0 {
-		fmt.Fprintf(s.Out, "FAILED, %d seeds were run more than once: the shards overlap\n", doubled)
-	}
-	for _, name := range t.Unfinished {
-		fmt.Fprintf(s.Out, "FAILED, %s is truncated: its sweep did not finish\n", name)
-	}
+	slices.SortFunc(verdicts, func(a, b string) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a, b)) })
+	return slices.Compact(verdicts)
 }
 
-// exitOf returns the exit code of the worst verdict, or ExitUnknown if all runs passed but the
-// sweep is incomplete.
-func exitOf(t *sweep.Tally) int {
-	missing, _ := t.Missing()
-	incomplete := missing > 0 || t.Doubled() > 0 || len(t.Unfinished) > 0 || len(t.Unhit(t.Plan.Demands)) > 0
-	at := slices.IndexFunc(severity, func(v sim.Verdict) bool { return t.Verdicts[string(v)] > 0 })
-	switch {
-	case at >= 0 && severity[at] != sim.OK:
-		return exitCodes[severity[at]]
-	case incomplete:
+// rank returns the index of a verdict in severity.
+func rank(verdict string) int {
+	if at := slices.Index(severity, sim.Verdict(verdict)); at >= 0 {
+		return at
+	}
+	return slices.Index(severity, sim.Unknown)
+}
+
+// exitOf returns the exit code of the worst verdict, or ExitUnknown if all runs passed but a search
+// is incomplete.
+func exitOf(summaries ...*search.Summary) int {
+	if verdicts := verdictsOf(summaries...); len(verdicts) > 0 && verdicts[0] != string(sim.OK) {
+		return exitCodes[severity[rank(verdicts[0])]]
+	}
+	isIncomplete := func(s *search.Summary) bool { return len(s.Problems) > 0 || len(s.Unhit(s.Plan.Demands)) > 0 }
+	if slices.ContainsFunc(summaries, isIncomplete) {
 		return ExitUnknown
 	}
 	return ExitOK

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -70,7 +71,7 @@ func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
 		return describedRun{}, fmt.Errorf("scenario %s consists of many runs and cannot be shown as one", scenario.Name)
 	}
 	if c.Seed == nil {
-		seed := pickSeed()
+		seed := search.RandomSeed()
 		c.Seed = &seed
 	}
 	outcome, err := scenario.Run(*c.Seed, watch)

@@ -3,6 +3,7 @@ package program
 import (
 	"fmt"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
@@ -40,7 +41,7 @@ func count(requests []view.Request) []simcommand.Count {
 
 // describe summarizes the configuration of a run.
 func describe(world *sim.World, script *sim.Script) []string {
-	lines := []string{plural(len(world.Hosts()), "host") + ", " + plural(len(script.Plan.Inputs), "operation")}
+	lines := []string{search.Plural(len(world.Hosts()), "host") + ", " + search.Plural(len(script.Plan.Inputs), "operation")}
 	for i := range script.Settings {
 		lines = append(lines, script.Settings[i].String())
 	}
@@ -60,18 +61,11 @@ func (protocol) Size(script *sim.Script) any {
 }
 
 func (s size) String() string {
-	text := plural(s.Faults, "fault") + ", " + plural(s.Operations, "operation")
+	text := search.Plural(s.Faults, "fault") + ", " + search.Plural(s.Operations, "operation")
 	if s.Hosts > 0 {
-		text += ", " + plural(s.Hosts, "host")
+		text += ", " + search.Plural(s.Hosts, "host")
 	}
 	return text
-}
-
-func plural(count int, noun string) string {
-	if count != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(count, " ", noun)
 }
 
 // dump formats the facts that a host's process reports.

@@ -1,0 +1,126 @@
+package simcommand
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/shrink"
+	"github.com/ember-cluster/ember/sim/sweep"
+)
+
+// A subject is a scenario as a search.Subject and a search.Replayer.
+type subject struct {
+	session  *Session
+	settings Settings
+	scenario Scenario
+}
+
+func newSubject(s *Session, settings Settings) (*subject, error) {
+	scenario, err := settings.Resolve()
+	return &subject{session: s, settings: settings, scenario: scenario}, err
+}
+
+// longRun is how long a run may take before the sweep warns about it. A test shortens it.
+var longRun = 2 * time.Minute
+
+func (s *subject) Run(trial search.Trial) (search.Outcome, error) {
+	scenario, err := s.withMix(trial.Mix)
+	if err != nil {
+		return search.Outcome{}, err
+	}
+	// The simulator cannot detect an endless loop itself, because it has no control while a process
+	// handles an event.
+	watchdog := time.AfterFunc(longRun, func() {
+		s.session.note(fmt.Sprintf("seed %d has been running for %v: a process may be in an endless loop. SIGQUIT (Ctrl-\\) shows where",
+			trial.Seed, longRun))
+	})
+	defer watchdog.Stop()
+	run, err := scenario.Run(trial.Seed, Watch{})
+	if err != nil {
+		return search.Outcome{}, err
+	}
+	outcome := search.OutcomeOf(run.Report)
+	outcome.Marks, outcome.Features, outcome.Checks = run.Marks, run.Features, run.Checks
+	if trial.Mix == nil { // the protocol's line has no field for a mix
+		outcome.Line = run.Line
+	}
+	return outcome, nil
+}
+
+// withMix returns the scenario with the fault switches that an exploration has chosen.
+func (s *subject) withMix(mix sweep.Mix) (Scenario, error) {
+	if len(mix) == 0 {
+		return s.scenario, nil
+	}
+	switches := make([]sim.FaultSwitch, len(mix))
+	for i, choice := range mix {
+		if err := switches[i].UnmarshalText([]byte(choice)); err != nil {
+			panic("simulator: cannot parse a fault mix: " + err.Error())
+		}
+	}
+	return s.settings.(Switchable).Switched(switches).Resolve()
+}
+
+// saveFailures shrinks and saves the first failure of each group, if the controls ask for that. It
+// returns the paths by seed.
+func (s *subject) saveFailures(ctx context.Context, controls *search.Controls, failures []sweep.Run) map[uint64]string {
+	if controls.Save == "" {
+		return nil
+	}
+	paths := map[uint64]string{}
+	limits := search.Limits{Jobs: controls.Jobs, For: controls.ShrinkFor, Cancel: ctx.Done()}
+	for _, group := range search.Groups(failures) {
+		run := &group.Runs[0]
+		s.session.note(fmt.Sprintf("shrinking seed %d (%s)", run.Seed, group.Signature))
+		base, err := s.save(run, limits, controls.Directory(s.scenario.Name))
+		if err != nil { // the sweep still reports the failure
+			s.session.note(fmt.Sprintf("seed %d is not saved: %v", run.Seed, err))
+			continue
+		}
+		paths[run.Seed] = base + ".sim"
+	}
+	return paths
+}
+
+func (s *subject) save(run *sweep.Run, limits search.Limits, directory string) (base string, err error) {
+	scenario, err := s.withMix(run.Mix)
+	if err != nil {
+		return "", err
+	}
+	script, err := scenario.script(run.Seed)
+	if err != nil {
+		return "", err
+	}
+	failure, err := search.Investigate(s, script, limits)
+	if err != nil {
+		return "", err
+	}
+	return failure.Save(directory)
+}
+
+func (s *subject) CheckDeterminism(script sim.Script) (err error) {
+	difference := sim.Twice(func(journal *sim.Journal) {
+		_, err = s.session.simulator.Protocol.Replay(script, Watch{Journal: journal})
+	})
+	if err == nil && difference != nil {
+		return fmt.Errorf("its run is not deterministic: %v", difference)
+	}
+	return err
+}
+
+func (s *subject) Shrink(script sim.Script, limits search.Limits) (shrink.Result, error) {
+	const perRun, perEvent = 2 * time.Millisecond, 10 * time.Microsecond
+	cost := func(report *sim.Report) time.Duration { return perRun + time.Duration(report.Events)*perEvent }
+	return s.session.simulator.Protocol.Shrink(script, limits.Apply(shrink.Options{Cost: cost}))
+}
+
+func (s *subject) Explain(script sim.Script) (search.Story, error) {
+	outcome, err := s.session.simulator.Protocol.Replay(script, Watch{})
+	if err != nil {
+		return search.Story{}, err
+	}
+	return search.Story{Timeline: outcome.Timeline()}, nil
+}
