@@ -8,14 +8,19 @@
 // package testing are all simulated, so the tests need no line that names Ember.
 //
 //	flags.go      the command line
+//	controls.go   the flags that all searches have
 //	packages.go   lists and builds the packages, and lists their tests
 //	run.go        one run of one test, and its verdict
-//	seeds.go      shares the runs among the cores
-//	failure.go    shrinks and explains a failure
+//	subject.go    a test as the subject of a search
+//	strategy.go   the seeds of a test
+//	failure.go    judges a test, and explains its failures
+//	shrink.go     removes the switches that a failure does not need
+//	save.go       writes the files of -save
 //	output.go     prints what go test would
 package gotest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -27,7 +32,9 @@ import (
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
@@ -38,7 +45,8 @@ const exitPassed, exitFailed, exitUsage = 0, 1, 2
 // shows its progress if stderr is a terminal.
 func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
 	goFlags, _ := exec.Command("go", "env", "GOFLAGS").Output() // the toolchain's errors are reported later
-	o, err := parseFlags(slices.Concat(testFlagsOf(string(goFlags)), args))
+	args = slices.Concat(testFlagsOf(string(goFlags)), args)
+	o, err := parseFlags(args, flagsOfTests(args)...)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(stdout, usage)
 		return exitPassed
@@ -96,15 +104,28 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	}
 	defer os.RemoveAll(c.scratch)
 
+	recorder, err := c.recordCommand()
+	if err != nil {
+		return false, err
+	}
+	began := time.Now()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	pool := c.startPool(ctx)
-	go func() {
-		for _, p := range packages {
-			c.prepare(ctx, p)
-			pool.add(p.tests)
-			close(p.prepared)
+	go c.startAll(ctx, packages)
+	passed, err = c.printAll(ctx, packages)
+	return passed, cmp.Or(err, recorder.Close(time.Since(began), cmp.Or(err, untested(packages))))
+}
+
+// startAll builds one package after another, while the tests of the earlier ones run.
+func (c *command) startAll(ctx context.Context, packages []*testPackage) {
+	pool := search.StartPool(ctx, c.controls.Jobs)
+	defer pool.Close()
+	for _, p := range packages {
+		c.prepare(ctx, p)
+		c.progress.addTests(len(p.tests))
+		for _, t := range p.tests {
+			c.start(ctx, pool, t)
 		}
-	}()
-	return c.printAll(ctx, packages)
+		close(p.prepared)
+	}
 }

@@ -4,6 +4,7 @@ package gotest
 
 import (
 	"encoding/json"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/search"
 )
 
 // sample is a module that knows nothing of Ember.
@@ -97,6 +99,30 @@ func TestFailuresAreExplained(t *testing.T) {
 	}
 }
 
+func TestSaveWritesAShrunkRunForEachWayToFail(t *testing.T) {
+	output := execute(t, sample, exitFailed, "./flaky", "-run=TestTwoWays", "-seeds=100", "-jobs=2", "-save", t.TempDir())
+	saved := regexp.MustCompile(`Saved for -replay: (.*)`).FindAllStringSubmatch(output, -1)
+	if len(saved) != 2 {
+		t.Fatalf("want two saved runs\n%s", output)
+	}
+	expect(t, execute(t, ".", exitFailed, "./flaky", "-replay", saved[0][1]), `status 3\n.*0 switches`)
+	expect(t, execute(t, ".", exitFailed, "./flaky", "-replay", saved[1][1]), `overtaken\n.*1 switch\.`)
+}
+
+func TestATestKeepsItsOwnFlag(t *testing.T) {
+	expect(t, execute(t, sample, exitPassed, "./golden", "-v", "-save", "-shard=1/2", "-seeds=4"), `save: true`, `2 runs, shard 1/2`)
+}
+
+func TestSavedResultsShowWhatWasNotTested(t *testing.T) {
+	directory := t.TempDir()
+	execute(t, sample, exitFailed, "./broken", "./outside", "-run=TestStatistics", "-seeds=2", "-save", directory)
+	summaries, errs := search.Merge([]string{directory})
+	if len(summaries) != 2 || errs != nil || summaries[1].Runs() != 0 {
+		t.Fatalf("want the command's results, and no runs of a test that is not simulated: %+v, %v", summaries, errs)
+	}
+	expect(t, fmt.Sprint(summaries[0].Problems), `sample/broken has failed before any test`)
+}
+
 func TestStricterFlags(t *testing.T) {
 	output := execute(t, sample, exitFailed, "-run", "VeryLate|Leftover", "-delay=1s", "-leaks=all", "./flaky")
 	expect(t, reportOf(output, "TestVeryLate"), `late, here by 100ms`)
@@ -132,7 +158,7 @@ func TestMistakes(t *testing.T) {
 	expect(t, execute(t, sample, exitFailed, "./broken", "./missing", "./untested"),
 		`undefined: undefined\n(.*\n)*FAIL\t\S+/broken \[build failed\]`, `FAIL\t./missing`, `FAIL\t\S+/untested`)
 	for args, want := range map[string]string{
-		"-seeds 9..1": "want a number of seeds", "-for 5": "want a duration", "-leaks some": "want stuck, all or none",
+		"-seeds 9..1": "not a range of seeds", "-for 5": "not a duration", "-leaks some": "want stuck, all or none",
 		"-run": "needs a value", "-debug": "needs -replay", "-replay TestOrder:1:zz=yield": "not the name of a switch",
 		"-bench .": "use go test",
 	} {

@@ -5,26 +5,24 @@ import (
 	"flag"
 	"fmt"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/internal/search"
 )
 
-const usage = `Usage: embersim test [flags] [packages] [-args test flags]
+var usage = `Usage: embersim test [flags] [packages] [-args test flags]
 
 Runs each Go test with many seeds on virtual time. A seed decides the order of the
 goroutines, and a failure repeats exactly. The module needs no change.
 
-  -seeds N, -seeds A..B
-        Run each test with so many seeds, or with these. Seed 0 always runs first.
-        The default is 1000, or as many as take two seconds of CPU time, or 50 if
-        the test has no goroutines or timers.
-  -for DURATION
-        Run each test for this much CPU time instead.
+` + controlUsage() + `
+Here -seeds also takes a count, -for counts CPU time, -p is -jobs, and the default
+budget is 1m. Seed 0 always runs first. By default a test gets 1000 seeds, or as many
+as take two seconds of CPU time, or 50 if it has no goroutines or timers.
+
   -delay DURATION
         The most by which the goroutines of a run are late, in all (default 10ms).
         With 0, only their order varies.
@@ -33,17 +31,11 @@ goroutines, and a failure repeats exactly. The module needs no change.
         can ever wake (the default), all as with goleak, or none.
   -timeout DURATION
         The virtual time after which a test counts as hung (default 10m).
-  -budget DURATION
-        The CPU time after which a run counts as hung (default 1m).
   -now TIME
         The date, or the time as in RFC 3339, at which each run begins (default
         2026-12-16T10:34:56Z).
-  -replay RUN
-        Repeat the run that a failure has printed.
   -debug
         With -replay, build without optimizations and stop in Delve.
-  -p N
-        Perform N runs at once (default: the number of CPUs).
 
 These work as in go test:
 
@@ -53,15 +45,6 @@ These work as in go test:
 
 Other flags go to the test binary.
 `
-
-// By default a test gets no more seeds once it has reached one of these.
-const (
-	defaultSeeds    = 1000
-	defaultTime     = 2 * time.Second
-	defaultFailures = 20 // which tell the rate well enough
-	// sequentialSeeds is for a test in which no goroutine competes with another or with a timer.
-	sequentialSeeds = 50
-)
 
 // defaultNow is fixed, so that a seed gives the same run on every day. It is no round date, because
 // tests use those for what must not happen now.
@@ -76,9 +59,9 @@ type options struct {
 	patterns  []string
 	directory string
 
-	seeds *sweep.Range
-	time  time.Duration // the CPU time of a test, or 0 for no limit
-	// isDefault is set unless a flag has chosen the seeds or the time.
+	controlFlags search.Texts
+	controls     *search.Controls
+	// isDefault is set unless the user has given a range or a time.
 	isDefault bool
 
 	now     time.Time
@@ -88,7 +71,6 @@ type options struct {
 	budget  time.Duration
 	replay  *replay
 	debug   bool
-	jobs    int
 
 	verbose, json, failFast bool
 	list                    *regexp.Regexp
@@ -155,24 +137,11 @@ func refuse(reason string) flagRule {
 
 var flagRules = func() map[string]flagRule {
 	rules := map[string]flagRule{
-		"seeds":   {set: setSeeds},
-		"for":     {set: duration(func(o *options) *time.Duration { return &o.time })},
 		"delay":   {set: duration(func(o *options) *time.Duration { return &o.delay })},
 		"timeout": {repeats: true, set: duration(func(o *options) *time.Duration { return &o.timeout })},
-		"budget":  {repeats: true, set: duration(func(o *options) *time.Duration { return &o.budget })},
 		"leaks":   {repeats: true, set: text(func(o *options) *string { return &o.leaks })},
 		"now":     {repeats: true, set: setNow},
 		"debug":   {isBool: true, set: boolean(func(o *options) *bool { return &o.debug })},
-		"replay": {set: func(o *options, _, value string) (err error) {
-			o.replay, err = parseReplay(value)
-			return err
-		}},
-		"p": {set: func(o *options, _, value string) (err error) {
-			if o.jobs, err = strconv.Atoi(value); err != nil || o.jobs < 1 {
-				return errors.New("want a positive number")
-			}
-			return nil
-		}},
 		"list": {set: func(o *options, _, value string) (err error) {
 			o.list, err = regexp.Compile(value)
 			return err
@@ -188,6 +157,11 @@ var flagRules = func() map[string]flagRule {
 		"vet":          {set: func(*options, string, string) error { return nil }}, // the command never vets
 		"overlay":      refuse("pass it in GOFLAGS, with an absolute path"),
 	}
+	for _, control := range search.AllControls {
+		rules[control.Flag] = controlRule(control)
+	}
+	rules["p"] = controlRule(search.Jobs)
+	rules["seeds"] = flagRule{set: setSeeds}
 	for name := range strings.FieldsSeq("race trimpath buildvcs modcacherw") {
 		rules[name] = flagRule{isBool: true, repeats: true, set: forBuild}
 	}
@@ -219,18 +193,6 @@ func setNow(o *options, _, value string) (err error) {
 	return nil
 }
 
-// setSeeds takes a number of seeds, or a range.
-func setSeeds(o *options, _, value string) error {
-	if count, err := strconv.ParseUint(value, 10, 64); err == nil && count > 0 {
-		value = fmt.Sprint("0..", count-1)
-	}
-	o.seeds = &sweep.Range{}
-	if !strings.Contains(value, "..") || o.seeds.UnmarshalText([]byte(value)) != nil {
-		return errors.New("want a number of seeds, or a range such as 500..1000")
-	}
-	return nil
-}
-
 // testFlagsOf returns the flags in GOFLAGS that go test applies when it runs a test binary. The go
 // command applies the others to the build.
 func testFlagsOf(goFlags string) []string {
@@ -242,11 +204,12 @@ func testFlagsOf(goFlags string) []string {
 	})
 }
 
-// parseFlags accepts flags before and after the packages, as go test does.
-func parseFlags(args []string) (*options, error) {
+// parseFlags accepts flags before and after the packages, as go test does. It passes unknown flags
+// to the test binary, and those named in foreign.
+func parseFlags(args []string, foreign ...string) (*options, error) {
 	o := &options{
 		now: defaultNow, delay: defaultDelay, leaks: leaksStuck,
-		timeout: 10 * time.Minute, budget: time.Minute, jobs: runtime.GOMAXPROCS(0),
+		timeout: 10 * time.Minute, controlFlags: search.Texts{},
 	}
 	// After a flag of the test binary, a word may be its value, and so names no package.
 	afterUnknown := false
@@ -264,7 +227,7 @@ func parseFlags(args []string) (*options, error) {
 		case isFlag && (name == "args" || word == "--"):
 			o.binaryArgs, args = append(o.binaryArgs, args...), nil
 			continue
-		case !isFlag || !known:
+		case !isFlag || !known || slices.Contains(foreign, name):
 			o.binaryArgs, afterUnknown = append(o.binaryArgs, word), isFlag && !hasValue
 			continue
 		case !hasValue && rule.isBool:
@@ -297,7 +260,9 @@ func (o *options) set(name, value string, rule flagRule) error {
 
 // complete checks the flags together, and applies the defaults that depend on others.
 func (o *options) complete() error {
-	const endless = 1 << 40
+	if err := o.resolveControls(); err != nil {
+		return err
+	}
 	switch {
 	case !slices.Contains([]string{leaksStuck, leaksAll, leaksNone}, o.leaks):
 		return fmt.Errorf("-leaks: want %s, %s or %s", leaksStuck, leaksAll, leaksNone)
@@ -307,14 +272,6 @@ func (o *options) complete() error {
 		return errors.New("-delay: want at most 1h")
 	case slices.Contains(o.testFlags, "-test.count=0"):
 		return errors.New("-count: want at least 1")
-	case o.budget == 0:
-		return errors.New("-budget: want more than 0")
-	case o.seeds != nil:
-	case o.time > 0:
-		o.seeds = &sweep.Range{Last: endless}
-	default:
-		o.seeds, o.time = &sweep.Range{Last: defaultSeeds - 1}, defaultTime
-		o.isDefault = true
 	}
 	if o.timeout == 0 { // as in go test
 		o.timeout = 100 * 365 * 24 * time.Hour

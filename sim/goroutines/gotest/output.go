@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 )
@@ -78,6 +79,7 @@ func (c *command) openOutput(p *testPackage) (*output, error) {
 func (c *command) printPackage(ctx context.Context, out *output, p *testPackage, profile *coverProfile) (passed bool, err error) {
 	switch {
 	case p.buildError != "":
+		p.isBroken = true
 		fmt.Fprint(out, p.buildError)
 		c.printSummary(out, p, false, " [build failed]")
 		return false, nil
@@ -94,6 +96,7 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 		c.printSummary(out, p, true, "\t"+seconds(p.listing.cpu)+" [no test was simulated]")
 		return true, nil
 	case p.listing.verdict != sim.OK:
+		p.isBroken = true
 		fmt.Fprintf(out, "%sembersim: before any test has run: %s\n", p.listing.output, p.listing.detail)
 		c.printSummary(out, p, false, "\t"+seconds(p.listing.cpu))
 		return false, nil
@@ -110,7 +113,7 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 		}
 	}
 
-	var runs uint64
+	var runs int
 	var done []*test
 	counts := map[string]int{}
 	for _, t := range p.tests {
@@ -118,7 +121,10 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 			return false, err
 		}
 		c.printTest(out, t)
-		runs, done = runs+t.started, append(done, t)
+		if t.err != nil {
+			return false, t.err
+		}
+		runs, done = runs+t.found.Trials, append(done, t)
 		if counts[t.report.status]++; counts[statusFail] > 0 && c.failFast {
 			break
 		}
@@ -137,26 +143,24 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.3fs", d.Seconds()) }
 
-func (c *command) describeCounts(p *testPackage, runs uint64, notSimulated int) string {
+func (c *command) describeCounts(p *testPackage, runs, notSimulated int) string {
 	switch {
 	case c.list != nil:
 		return ""
 	case len(p.tests) == 0:
 		return " [no tests to run]"
-	case notSimulated > 0:
-		return fmt.Sprintf(" [%s, %s, %d not simulated]", plural(uint64(len(p.tests)), "test"), plural(runs, "run"), notSimulated)
 	}
-	return fmt.Sprintf(" [%s, %s]", plural(uint64(len(p.tests)), "test"), plural(runs, "run"))
-}
-
-func plural(n uint64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
+	counts := search.Plural(len(p.tests), "test") + ", " + search.Plural(runs, "run")
+	if notSimulated > 0 {
+		counts += fmt.Sprintf(", %d not simulated", notSimulated)
 	}
-	if strings.HasSuffix(noun, "ch") {
-		noun += "e"
+	if c.controls.Fresh {
+		counts += fmt.Sprint(", fresh seeds from ", c.controls.Seeds.First)
 	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	if c.controls.Shard.Count > 1 {
+		counts += fmt.Sprint(", shard ", c.controls.Shard)
+	}
+	return " [" + counts + "]"
 }
 
 func (c *command) printSummary(out *output, p *testPackage, passed bool, rest string) {

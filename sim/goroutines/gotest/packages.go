@@ -12,8 +12,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -34,6 +36,11 @@ type testPackage struct {
 	// TestMain.
 	listing *result
 	tests   []*test
+	// buildName names the code of the tests in saved results.
+	buildName func() string
+
+	// isBroken is set once the command has printed that the package fails before its tests.
+	isBroken bool
 }
 
 func (p *testPackage) hasTests() bool { return len(p.TestGoFiles)+len(p.XTestGoFiles) > 0 }
@@ -41,7 +48,7 @@ func (p *testPackage) hasTests() bool { return len(p.TestGoFiles)+len(p.XTestGoF
 // elapsed returns the time from the first run of some tests that are done to the end of the last.
 func elapsed(tests []*test) (d time.Duration) {
 	for _, t := range tests {
-		d = max(d, t.began.Add(t.elapsed).Sub(tests[0].began))
+		d = max(d, t.found.Began.Add(t.elapsed).Sub(tests[0].found.Began))
 	}
 	return d
 }
@@ -83,6 +90,7 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 	if !p.hasTests() {
 		return
 	}
+	p.buildName = sync.OnceValue(func() string { return search.SourceBuild(p.Dir, p.binary) })
 	p.listing = c.perform(p, attempt{})
 	if p.listing.verdict != sim.OK {
 		return
@@ -90,7 +98,7 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 	for _, name := range p.listing.listed {
 		isNew := !slices.ContainsFunc(p.tests, func(t *test) bool { return t.name == name }) // TestMain may run them twice
 		if isNew && c.list == nil && (c.replay == nil || c.replay.test == name) {
-			p.tests = append(p.tests, &test{pkg: p, name: name, done: make(chan struct{})})
+			p.tests = append(p.tests, &test{command: c, pkg: p, name: name, examples: map[string]*result{}, done: make(chan struct{})})
 		}
 	}
 }

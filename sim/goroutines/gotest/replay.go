@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 )
 
@@ -39,7 +41,33 @@ func (r *replay) word() string {
 	return path
 }
 
+// scriptProgram is the program that the command's saved runs name.
+const scriptProgram = "embersim-test"
+
+// script returns the run in the form that can be shrunk and saved.
+func (r *replay) script() sim.Script {
+	script := sim.Script{Program: scriptProgram, Version: "1", Scenario: r.test, Seed: r.seed}
+	r.schedule.Write(&script)
+	return script
+}
+
+// readReplay reads a file that -save has written.
+func readReplay(path string) (*replay, error) {
+	script, err := search.ReadScript(path)
+	if err != nil {
+		return nil, err
+	}
+	if script.Program != scriptProgram {
+		return nil, fmt.Errorf("%s is a run of %q, not of embersim test", path, script.Program)
+	}
+	order, err := schedule.Of(&script)
+	return &replay{test: script.Scenario, seed: script.Seed, schedule: order}, err
+}
+
 func parseReplay(word string) (*replay, error) {
+	if strings.HasSuffix(word, ".sim") {
+		return readReplay(word)
+	}
 	if strings.Contains(word, "/") {
 		text, err := os.ReadFile(word)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
@@ -48,7 +49,7 @@ type result struct {
 	listed   []string
 	switches []emberabi.Switch
 	story    []string
-	delayed  bool // its schedule could delay goroutines
+	virtual  time.Duration
 	events   uint64
 	// places and competed are as in kernel.Tests.
 	places   uint64
@@ -58,11 +59,21 @@ type result struct {
 
 func (r *result) failed() bool { return r.verdict != sim.OK && r.verdict != kernel.Unsupported }
 
+// summary returns the result without most of its output, because a search may keep thousands.
+func (r *result) summary() *sim.Report {
+	const longest = 2000
+	summary := &sim.Report{Verdict: r.verdict, Check: r.check, Events: r.events, VirtualTime: r.virtual}
+	if r.failed() {
+		summary.Detail = fmt.Sprintf("%.*s", longest, cmp.Or(r.detail, r.output))
+	}
+	return summary
+}
+
 // The checks, besides those of the kernel and the names of failed tests.
 const (
 	checkHang    = "hang"
 	checkTimeout = "timeout"
-	checkBudget  = "budget"
+	checkBudget  = search.CheckBudget
 	checkLeak    = "goroutine leak"
 	checkExit    = "exit"
 	checkSetup   = "setup"
@@ -86,7 +97,7 @@ func (c *command) perform(p *testPackage, a attempt) (outcome *result) {
 		}
 	})
 	outcome.cpu += kernelCPU
-	outcome.seed, outcome.delayed = a.seed, a.schedule.DelayBudget > 0
+	outcome.seed = a.seed
 	return outcome
 }
 
@@ -259,6 +270,7 @@ func (r *run) describe(outcome *result) {
 	outcome.verdict, outcome.output, outcome.listed = sim.OK, r.tests.Output.String(), r.tests.Listed
 	outcome.switches, outcome.events, outcome.cpu = r.kernel.Switches(), r.world.Events(), r.kernel.ChildrenCPUTime()
 	outcome.places, outcome.competed, outcome.began = r.tests.Places, r.tests.Competed, r.tests.Began != 0
+	outcome.virtual = r.world.Now()
 	failure := r.world.Failure()
 	if failure == nil {
 		return

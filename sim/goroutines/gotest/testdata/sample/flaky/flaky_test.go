@@ -133,3 +133,13 @@ func TestRace(t *testing.T) {
 	time.Sleep(time.Second)
 	*value = 2
 }
+
+func TestTwoWays(t *testing.T) {
+	order := make(chan string, 2)
+	go func() { order <- "other" }()
+	order <- "test"
+	if <-order == "test" {
+		os.Exit(3)
+	}
+	t.Error("overtaken")
+}
