@@ -36,6 +36,7 @@ const (
 	RuleName           Rule = "name"
 	RuleUnfinished     Rule = "unfinished"
 	RuleMachinePath    Rule = "machine-path"
+	RuleControl        Rule = "control"
 
 	RuleTier      Rule = "tier"
 	RuleEmbedding Rule = "embedding"
@@ -47,7 +48,7 @@ func Rules() []Rule {
 	return []Rule{
 		RuleDependency, RuleImport, RuleConcurrency, RuleClock, RuleMapOrder, RuleFloat, RulePointerFormat, RuleMark,
 		RulePlatform, RulePackageDoc, RuleExportedDoc, RuleFileLength, RuleFunctionLength, RuleName, RuleUnfinished,
-		RuleMachinePath,
+		RuleMachinePath, RuleControl,
 	}
 }
 
@@ -67,6 +68,7 @@ func Check(root string, crossCompile bool) ([]Finding, error) {
 	c := &checker{module: m, seen: map[finding]bool{}}
 	c.checkDependencies()
 	c.checkStyle()
+	c.checkControls()
 	if err := c.checkDeterminism(crossCompile); err != nil {
 		return nil, err
 	}

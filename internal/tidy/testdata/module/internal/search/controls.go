@@ -1,0 +1,4 @@
+// Package search has the controls.
+package search
+
+var seeds = struct{ Variable string }{"SIM_SEEDS"}
