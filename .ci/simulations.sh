@@ -64,34 +64,23 @@ check_sweep() {
 }
 
 # sweep_fresh SECONDS sweeps fresh seeds of the default scenario, and of long lifetimes for a tenth of the
-# time. It goes on after a failure, and saves each failing run in the directory failing-runs.
+# time. It goes on after a failure, and saves a shrunk run for each failing check in the directory failing-runs.
 sweep_fresh() {
   local failed=0
   go build -o "$scratch/bin/" ./cmd/embersim
-  sweep_and_save $(($1 - $1 / 10)) swarm || failed=1
-  sweep_and_save $(($1 / 10 + 1)) lifetime --duration 4m || failed=1
+  sweep_and_save $(($1 - $1 / 10)) --scenario swarm || failed=1
+  sweep_and_save $(($1 / 10 + 1)) --scenario lifetime --duration 4m || failed=1
+  # A sweep that was killed has printed nothing, but its results have the failures.
+  ((failed == 0)) || "$scratch/bin/embersim" report --failures failing-runs || true
   return $failed
 }
 
-# sweep_and_save SECONDS SCENARIO FLAG... is one sweep of sweep_fresh.
+# sweep_and_save SECONDS FLAG... is one sweep of sweep_fresh.
 sweep_and_save() {
-  local seconds=$1 scenario=$2 first seed failed=0 sim=$scratch/bin/embersim log=$scratch/fresh.json
-  shift 2
-  first=$(fresh_seed)
+  local seconds=$1
+  shift
   # After SIGTERM a sweep waits for its runs, and one of them may hang.
-  timeout --kill-after 10 $((seconds + run_limit)) "$sim" sweep --scenario "$scenario" "$@" \
-    --seeds "$first..$((first + 9999999))" --for "${seconds}s" --json >"$log" || failed=1
-  for seed in $(grep -v '"verdict":"ok"' "$log" | sed -n 's/^{"seed":\([0-9]*\),.*/\1/p'); do
-    mkdir -p failing-runs
-    timeout "$run_limit" "$sim" run --scenario "$scenario" "$@" --seed "$seed" --save "failing-runs/$scenario-$seed.sim" || true
-  done
-  grep '^{"seed":' "$log" | grep -o '"verdict":"[a-z]*"' | sort | uniq -c | sed "s/^/$scenario, from seed $first: /"
-  return $failed
-}
-
-# fresh_seed prints a random seed above the pinned ones. The log shows it, so a failure can be reproduced.
-fresh_seed() {
-  echo $((((RANDOM << 15 | RANDOM) + 1) * 1000000))
+  timeout --kill-after 10 $((seconds + run_limit)) "$scratch/bin/embersim" sweep "$@" --seeds fresh --for "${seconds}s" --save failing-runs
 }
 
 # check_mutants checks that the simulator catches a few planted bugs that almost any seed shows, so

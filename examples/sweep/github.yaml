@@ -1,7 +1,4 @@
-# A nightly sweep of 10,000 seeds on a matrix of four jobs. Put this file in .github/workflows.
-#
-# GitHub sets no shard variables for a matrix, so the job sets CI_NODE_INDEX, which counts from 1,
-# and CI_NODE_TOTAL.
+# A nightly sweep of fresh seeds on a matrix of four jobs. Put this file in .github/workflows.
 name: sweep
 on:
   schedule:
@@ -14,20 +11,22 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4]
     env:
-      CI_NODE_INDEX: ${{ matrix.shard }}
-      CI_NODE_TOTAL: 4
+      SIM_SEEDS: fresh
+      SIM_FOR: 30m
+      SIM_SHARD: ${{ matrix.shard }}/4
+      SIM_SAVE: ${{ github.workspace }}/results
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
       - run: go install ./cmd/embersim
-      - run: embersim sweep --seeds 1..10000 --json > sweep-${{ matrix.shard }}.jsonl
+      - run: embersim sweep # or go test -timeout=0 ./..., or embersim test ./...
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: sweep-${{ matrix.shard }}
-          path: sweep-${{ matrix.shard }}.jsonl
+          path: results
   report:
     needs: sweep
     if: always()
@@ -39,5 +38,6 @@ jobs:
           go-version-file: go.mod
       - uses: actions/download-artifact@v4
         with:
+          path: results
           merge-multiple: true
-      - run: go run ./cmd/embersim report sweep-*.jsonl
+      - run: go run ./cmd/embersim report results

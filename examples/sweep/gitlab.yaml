@@ -1,18 +1,25 @@
-# A sweep of 10,000 seeds on four jobs. Add this to .gitlab-ci.yml.
-#
-# GitLab sets CI_NODE_INDEX, which counts from 1, and CI_NODE_TOTAL for each parallel job.
+# A sweep of fresh seeds on four jobs, for a scheduled pipeline. Add this to .gitlab-ci.yml.
 sweep:
   image: golang:1.26
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule"
   parallel: 4
+  variables:
+    SIM_SEEDS: fresh
+    SIM_FOR: 30m
+    SIM_SHARD: auto # from CI_NODE_INDEX and CI_NODE_TOTAL
+    SIM_SAVE: $CI_PROJECT_DIR/results
   script:
-    - go run ./cmd/embersim sweep --seeds 1..10000 --json > sweep-$CI_NODE_INDEX.jsonl
+    - go run ./cmd/embersim sweep
   artifacts:
     when: always
-    paths: [sweep-*.jsonl]
+    paths: [results]
 
 report:
   image: golang:1.26
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule"
+      when: always
   needs: [sweep]
-  when: always
   script:
-    - go run ./cmd/embersim report sweep-*.jsonl
+    - go run ./cmd/embersim report results

@@ -2,6 +2,7 @@ package embersim
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,6 +47,7 @@ func kubernetesStarts(t *testing.T) (starts []process) {
 			Template       struct {
 				Spec struct {
 					Containers []struct {
+						Image   string   `yaml:"image"`
 						Command []string `yaml:"command"`
 						Env     []struct{ Name, Value string }
 					} `yaml:"containers"`
@@ -58,17 +60,15 @@ func kubernetesStarts(t *testing.T) (starts []process) {
 		t.Fatalf("completion mode %q gives pods no index", job.Spec.CompletionMode)
 	}
 	container := job.Spec.Template.Spec.Containers[0]
-	_, line, found := strings.Cut(strings.Join(container.Command, " "), "sh -c exec ")
-	command, _, redirected := strings.Cut(line, " > ")
-	if !found || !redirected {
-		t.Fatalf("the pods run %q", container.Command)
+	if !strings.Contains(readExample(t, "Dockerfile", nil), " -t "+container.Image+" ") {
+		t.Fatalf("nothing builds the image %s", container.Image)
 	}
 	for index := range job.Spec.Completions {
 		environment := map[string]string{"JOB_COMPLETION_INDEX": strconv.Itoa(index)}
 		for _, variable := range container.Env {
 			environment[variable.Name] = variable.Value
 		}
-		starts = append(starts, process{environment, strings.Fields(command)})
+		starts = append(starts, process{environment, container.Command})
 	}
 	return starts
 }
@@ -85,13 +85,18 @@ func slurmStarts(t *testing.T) (starts []process) {
 	first, _ := strconv.Atoi(array[1])
 	last, _ := strconv.Atoi(array[2])
 	_, command, _ := strings.Cut(script, "\nexec ")
-	_, shards, _ := strings.Cut(script, "\nexport EMBERSIM_SHARDS=")
-	shards, _, _ = strings.Cut(shards, "\n")
+	_, exports, _ := strings.Cut(script, "\nexport ")
+	exports, _, _ = strings.Cut(exports, "\n")
 	for id := first; id <= last; id++ {
-		starts = append(starts, process{map[string]string{
+		environment := map[string]string{
 			"SLURM_ARRAY_TASK_ID": strconv.Itoa(id), "SLURM_ARRAY_TASK_MIN": array[1], "SLURM_ARRAY_TASK_MAX": array[2],
-			"SLURM_ARRAY_TASK_COUNT": strconv.Itoa(last - first + 1), "SLURM_ARRAY_TASK_STEP": "1", "EMBERSIM_SHARDS": shards,
-		}, strings.Fields(command)})
+			"SLURM_ARRAY_TASK_COUNT": strconv.Itoa(last - first + 1), "SLURM_ARRAY_TASK_STEP": "1",
+		}
+		for variable := range strings.FieldsSeq(exports) {
+			name, value, _ := strings.Cut(variable, "=")
+			environment[name] = value
+		}
+		starts = append(starts, process{environment, strings.Fields(command)})
 	}
 	return starts
 }
@@ -124,34 +129,41 @@ func githubStarts(t *testing.T) (starts []process) {
 // gitlabStarts returns the jobs that GitLab creates from the example.
 func gitlabStarts(t *testing.T) (starts []process) {
 	var pipeline map[string]struct {
-		Parallel int
-		Script   []string
+		Parallel  int
+		Variables map[string]string
+		Script    []string
 	}
 	readExample(t, "gitlab.yaml", &pipeline)
 	job := pipeline["sweep"]
 	for index := 1; index <= job.Parallel; index++ {
-		starts = append(starts, process{map[string]string{
-			"CI_NODE_INDEX": strconv.Itoa(index), "CI_NODE_TOTAL": strconv.Itoa(job.Parallel),
-		}, strings.Fields(job.Script[0])})
+		environment := map[string]string{"CI_NODE_INDEX": strconv.Itoa(index), "CI_NODE_TOTAL": strconv.Itoa(job.Parallel)}
+		maps.Copy(environment, job.Variables)
+		starts = append(starts, process{environment, strings.Fields(job.Script[0])})
 	}
 	return starts
 }
 
-// arguments returns the process's arguments for embersim, reduced to a few short runs.
-func (p process) arguments(t *testing.T, seeds string) []string {
-	t.Helper()
-	line := strings.Join(p.command, " ")
-	line, _, _ = strings.Cut(line, " > ") // drop the redirection
-	_, arguments, found := strings.Cut(line, "embersim ")
-	ranged := regexp.MustCompile(`--seeds \S+`)
-	if !found || !ranged.MatchString(arguments) {
-		t.Fatalf("%q does not sweep a range of seeds", line)
+// prepare sets the variables of one of n processes, and returns its arguments for embersim. It reduces
+// the process to one short run, whose results go to a directory.
+func (p process) prepare(t *testing.T, n int, directory string) []string {
+	for name, value := range p.environment {
+		switch {
+		case name == "SIM_SAVE":
+			value = directory
+		case name == "SIM_FOR":
+			value = "1ns"
+		case name == "SIM_SEEDS" && value != "fresh":
+			value = fmt.Sprint("1..", n)
+		}
+		t.Setenv(name, value)
 	}
-	return strings.Fields(ranged.ReplaceAllString(arguments, "--seeds "+seeds) + " --duration 500ms")
+	_, arguments, _ := strings.Cut(strings.Join(p.command, " "), "embersim ")
+	// A fresh seed must not fail this test, so the scenario has no faults.
+	return strings.Fields(arguments + " --scenario steady --duration 500ms")
 }
 
-// The test starts every process of each example as its scheduler would. Together they must run each
-// seed once.
+// The test starts every process of each example as its scheduler would. The report must pass when
+// all have run, and no earlier.
 func TestSweepExamplesCoverAllSeeds(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "embersim")
 	if output, err := exec.Command("go", "build", "-C", "../../cmd/embersim", "-o", program).CombinedOutput(); err != nil {
@@ -171,28 +183,18 @@ func TestSweepExamplesCoverAllSeeds(t *testing.T) {
 			if len(starts) < 2 {
 				t.Fatalf("the example has %d processes, want at least 2", len(starts))
 			}
-			directory, report := t.TempDir(), []string{"report"}
-			seeds := len(starts) + 3
+			directory := t.TempDir()
 			for i, s := range starts {
-				for variable, value := range s.environment {
-					t.Setenv(variable, value)
+				if code, out, _ := execute("report", directory); code == simcommand.ExitOK {
+					t.Fatalf("the report of %d processes passes: %s", i, out)
 				}
-				code, out, errors := execute(s.arguments(t, fmt.Sprintf("1..%d", seeds))...)
-				if code != simcommand.ExitOK || !strings.Contains(errors, fmt.Sprintf("this is shard %d/%d of a ", i+1, len(starts))) {
-					t.Fatalf("process %d: exit %d, %s", i, code, errors)
+				if code, out, errors := execute(s.prepare(t, len(starts), directory)...); code != simcommand.ExitOK {
+					t.Fatalf("process %d: exit %d, %s%s", i, code, out, errors)
 				}
-				file := filepath.Join(directory, strconv.Itoa(i))
-				if err := os.WriteFile(file, []byte(out), 0o600); err != nil {
-					t.Fatal(err)
-				}
-				report = append(report, file)
 			}
-			code, out, errors := execute(report...)
-			if code != simcommand.ExitOK || !strings.HasPrefix(out, fmt.Sprintf("swarm: %d runs: %d ok; ", seeds, seeds)) {
+			code, out, errors := execute("report", directory)
+			if code != simcommand.ExitOK || !strings.HasPrefix(out, fmt.Sprintf("steady: %d runs: %[1]d ok; ", len(starts))) {
 				t.Errorf("report: exit %d, %s%s", code, out, errors)
-			}
-			if code, out, _ := execute(report[:len(report)-1]...); code != simcommand.ExitUnknown || !strings.Contains(out, "FAILED, ") {
-				t.Errorf("report of all but one: exit %d, %s", code, out)
 			}
 		})
 	}
