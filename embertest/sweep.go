@@ -65,7 +65,7 @@ func (b *bubbles) Run(trial search.Trial) (search.Outcome, error) {
 	})
 	switch {
 	case !passed:
-		return search.OutcomeOf(&sim.Report{Verdict: sim.Violation, Check: "test", Detail: "the test has failed, and its log says why"}), nil
+		return search.OutcomeOf(&sim.Report{Verdict: sim.Violation, Check: "test", Detail: "the test's log has the cause"}), nil
 	case !selected: // by -run, which may reject all further seeds too
 		return search.Outcome{Skipped: true, Final: b.endless && !isOwn}, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -130,5 +131,8 @@ func (protocol) Size(script *sim.Script) any {
 }
 
 func (s size) String() string {
-	return strings.Join([]string{plural(s.Faults, "fault"), plural(s.Operations, "operation"), plural(s.Nodes, "node"), plural(s.Clients, "client")}, ", ")
+	return strings.Join([]string{
+		search.Plural(s.Faults, "fault"), search.Plural(s.Operations, "operation"),
+		search.Plural(s.Nodes, "node"), search.Plural(s.Clients, "client"),
+	}, ", ")
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -16,7 +17,8 @@ func counts(r *cluster.Result) []simcommand.Count {
 	ops, audit := r.Operations, &r.Audit
 	return []simcommand.Count{
 		{Name: "cluster", Text: fmt.Sprintf("%s, %s moved in %s",
-			plural(r.Changes.Failovers, "failover"), plural(r.Changes.SlotsMoved, "slot"), plural(r.Changes.Migrations, "migration"))},
+			search.Plural(r.Changes.Failovers, "failover"), search.Plural(r.Changes.SlotsMoved, "slot"),
+			search.Plural(r.Changes.Migrations, "migration"))},
 		{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d without a reply", ops.OK, ops.Failed, ops.Unknown)},
 		{Name: "redirects", Text: fmt.Sprintf("%d MOVED, %d ASK", r.Redirects.Moved, r.Redirects.Ask)},
 		{Name: "promise", Text: promise(r)},
@@ -29,7 +31,8 @@ func counts(r *cluster.Result) []simcommand.Count {
 
 // deciders says how the operations were put in order. Those without an effect or a result need none.
 func deciders(audit *cluster.Audit) string {
-	text := fmt.Sprintf("%s by porcupine alone, %d with hints from the nodes", plural(audit.ByPorcupine, "operation"), audit.ByHints)
+	text := fmt.Sprintf("%s by porcupine alone, %d with hints from the nodes",
+		search.Plural(audit.ByPorcupine, "operation"), audit.ByHints)
 	if audit.Composed > 0 {
 		text += fmt.Sprintf(", %d composed ones by replay", audit.Composed)
 	}
@@ -147,11 +150,4 @@ func reasons(tally cluster.Tally) string {
 		rows[i] = fmt.Sprintf("%d: %s", row.Count, row.Reason)
 	}
 	return " (" + strings.Join(rows, "; ") + ")"
-}
-
-func plural(count int, noun string) string {
-	if count != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(count, " ", noun)
 }

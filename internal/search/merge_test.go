@@ -26,7 +26,8 @@ type machine struct {
 func (m machine) String() string {
 	var text strings.Builder
 	plan := sweep.Plan{
-		Scenario: cmp.Or(m.name, "a"), Seeds: m.seeds, Shard: sweep.Shard{Index: m.index, Count: 2}, Reproduce: cmp.Or(m.command, "sim SEED"),
+		Scenario: cmp.Or(m.name, "a"), Seeds: m.seeds, Shard: sweep.Shard{Index: m.index, Count: 2},
+		Reproduce: cmp.Or(m.command, "sim SEED"),
 	}
 	r, _ := new(Controls).Record(plan, func() string { return m.build }, &text)
 	r.Add(&Outcome{Run: sweep.Run{Seed: m.index, Verdict: cmp.Or(m.verdict, "ok")}})

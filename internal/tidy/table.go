@@ -216,9 +216,11 @@ var dependencies = []row{
 
 	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "internal/simcommand", ours: []string{
-		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view", "internal/search", "internal/textfile", "internal/version"},
+		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view",
+		"internal/search", "internal/textfile", "internal/version"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
-	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/search", "internal/simcommand", "internal/spelling"}},
+	{packages: "sim/program", ours: []string{
+		"sim", "sim/shrink", "sim/view", "internal/search", "internal/simcommand", "internal/spelling"}},
 
 	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},

@@ -14,7 +14,8 @@ func main() { program.Main("steps", "1", program.Scenario{Name: "canary", Simula
 var canary = sim.Simulation{
 	Draw: func(uint64) (script sim.Script) {
 		for i, word := range []string{"air", "gas", "air"} {
-			script.Plan.Inputs = append(script.Plan.Inputs, sim.Input{At: time.Duration(i+1) * time.Second, Host: "bird", Args: []string{word}})
+			at := time.Duration(i+1) * time.Second
+			script.Plan.Inputs = append(script.Plan.Inputs, sim.Input{At: at, Host: "bird", Args: []string{word}})
 		}
 		return script
 	},
