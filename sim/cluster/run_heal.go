@@ -43,6 +43,10 @@ const voterBackoffFactor = 21
 // voterChangeTime bounds how long a change of voters takes to reach all nodes.
 const voterChangeTime = 10 * time.Second
 
+// rejoinLeases bounds how long a replica stays out of the in-sync set: 20 leases of probation, and a
+// few to join. That exceeds expectation.RestTime only if the lease is long.
+const rejoinLeases = 25
+
 // quiesce runs until the converged nodes have no work left, and fails the run if they do not. Keys
 // that expire by then must have been deleted.
 func (c *Cluster) quiesce() {
@@ -58,6 +62,10 @@ func (c *Cluster) quiesce() {
 	quiet := c.World.RunUntil(limit, atRest)
 	if !quiet && synced > from {
 		limit = synced + expectation.RestTime
+		quiet = c.World.RunUntil(limit, atRest)
+	}
+	if rejoined := max(from, synced) + rejoinLeases*c.Config.Lease; !quiet && rejoined > limit {
+		limit = rejoined
 		quiet = c.World.RunUntil(limit, atRest)
 	}
 	replacement := cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
