@@ -122,3 +122,25 @@ func TestPrimarySavesTheWritesThatAnOutdatedSuccessorLacks(t *testing.T) {
 		}
 	}
 }
+
+// A voter on a plain copy cannot know that it has forgotten the replica's removal from the in-sync
+// set, so that replica takes over as if it had every write.
+func TestPrimarySavesItsWritesAfterACopiedVoterHasDeposedIt(t *testing.T) {
+	g, saves := newSavingLoggedGroup(t, alwaysSync)
+	copied := slices.Clone(g.nodes[2].records)
+	g.dropReplica()
+	g.writeKeys("v")
+	g.mute[0] = true
+	g.pass(10)
+	g.nodes[2].records = copied
+	g.reload(2)
+	g.unmute(1)
+	g.pass(15)
+	g.awaitReply(1, "INCR before", ":2")
+	g.reload(0)
+	g.unmute(0)
+	g.pass(20)
+	if keys := g.nodes[0].node.Space().Len(); *saves != 1 || keys != 101 {
+		t.Errorf("the former primary has %d keys and has begun %d saves", keys, *saves)
+	}
+}
