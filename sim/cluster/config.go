@@ -192,6 +192,9 @@ type Config struct {
 	// LongestWrite, if not 0, makes it a violation if, after the first SHUTDOWN, a write takes
 	// longer or fails, or any command gets CLUSTERDOWN.
 	LongestWrite time.Duration
+	// LongestOutage, if not 0, makes it a violation if the SETs of a key keep failing for longer,
+	// provided that all faults strike one node, which had a replica and a minority of the votes.
+	LongestOutage time.Duration
 }
 
 // Values of Config.AppendFsync. FsyncOff means appendonly no: the node could keep a data log, but

@@ -25,7 +25,7 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 		Drift: driftBound(plan), Scale: points.Scale(c.Scale),
 		Lossless: c.Lossless, Databases: c.Databases, StepBudget: c.StepBudget, LongestWrite: c.LongestWrite,
 		FullCoverage: c.FullCoverage, DropBacklog: c.DropBacklog, Zones: c.Zones, MaxMemory: c.MaxMemory,
-		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval,
+		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval, LongestOutage: c.LongestOutage,
 	}
 	for _, node := range c.Nodes {
 		setup.Members = append(setup.Members, facts.Member{

@@ -94,7 +94,7 @@ func (c *Config) groups() []group {
 		{runGroup, []field{
 			duration("chaos", &c.Chaos), duration("settle", &c.Settle), integer("step-budget", &c.StepBudget),
 			flag("drop-backlog", &c.DropBacklog), flag("hold-faults", &c.HoldFaults), flag("exercises", &c.Exercises),
-			flag("lossless", &c.Lossless), duration("longest-write", &c.LongestWrite),
+			flag("lossless", &c.Lossless), duration("longest-write", &c.LongestWrite), duration("longest-outage", &c.LongestOutage),
 		}},
 		{"cluster", []field{
 			flag("full-coverage", &c.FullCoverage), flag("reads-when-down", &c.AllowReadsWhenDown), integer("reply-burst", &c.ReplyBurst),

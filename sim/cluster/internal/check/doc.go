@@ -25,7 +25,7 @@
 //	                library code, watch, refused deletion
 //	clients         scan, tracking, watch, notification, messages, pause,
 //	                functions, databases, replica read, replica lag, wait, redirect,
-//	                redirects, downtime, reply, primary port, shared users
+//	                redirects, downtime, reply, primary port, shared users, one machine
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
@@ -100,6 +100,7 @@
 //     to every shard. If an in-sync member and a majority of the voters can reach each other, the
 //     shard accepts the write within three deadlines. Otherwise the oldest fault ends, and the
 //     client tries again.
+//   - If all faults strike one machine, the clients' writes do not fail for long (LongestOutage).
 //   - After the faults end, every command is answered, every node is considered alive, every slot
 //     is served, voters that cannot vote are replaced, and expired and stale keys are gone. An
 //     operator sends CLUSTER MEET only if members have moved and know no address of each other.

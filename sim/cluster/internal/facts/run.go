@@ -125,6 +125,7 @@ type Setup struct {
 	StepBudget                                     int
 	Scale                                          points.Scale
 	LongestWrite, VoterReplacement, ExpiryInterval time.Duration
+	LongestOutage                                  time.Duration
 	MaxMemory                                      int64
 	// Members describes each node.
 	Members []Member

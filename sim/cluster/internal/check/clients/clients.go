@@ -24,6 +24,7 @@ func Watch(run *facts.Run, journal *history.Journal) {
 	watchMessages(run)
 	watchReplicaReads(run, journal)
 	watchFunctions(run)
+	watchOutages(run)
 	watchRedirects(run)
 	run.Ended.Subscribe(func(end *facts.End) {
 		checkDowntime(run, end)
