@@ -51,7 +51,7 @@
 // position, and the messages are parked until the caller passes that position to Persisted. A
 // leader replicates entries while its own disk is still writing them. A node whose disk has stalled
 // for two election timeouts transfers its leadership, does not campaign, and counts as a silent
-// voter.
+// voter. A leader whose network loses many heartbeats gives up its role too (abdicate.go).
 //
 // Messages are encoded as soon as raft produces them, because they point into the log. Every prefix
 // of the records describes a state that the machine has been in (see record.go).

@@ -61,7 +61,7 @@ func (m *Machine) resetElectionTimer() {
 		return
 	}
 	m.election.forgetAt = m.now + m.config.ElectionTimeout
-	m.election.campaignAt = m.election.forgetAt + m.source.Duration(0, m.config.ElectionTimeout-1)
+	m.election.campaignAt = m.election.forgetAt + m.campaignDelay()
 	m.adjustTimers()
 }
 
@@ -76,7 +76,7 @@ func (m *Machine) adjustTimers() {
 		m.election.campaignAt = never
 	default:
 		if m.election.campaignAt == never { // just promoted from learner
-			m.election.campaignAt = m.now + m.config.ElectionTimeout + m.source.Duration(0, m.config.ElectionTimeout-1)
+			m.election.campaignAt = m.now + m.config.ElectionTimeout + m.campaignDelay()
 		}
 	}
 	m.election.tickAt = never
@@ -102,6 +102,7 @@ func (m *Machine) advanceElection() {
 		if m.election.tickAt <= m.now {
 			m.election.tickAt = m.now + m.config.HeartbeatInterval
 		}
+		m.watchReach()
 		m.raft.Tick()
 		m.syncRaftState()
 		m.transferIfStalled()
@@ -112,7 +113,7 @@ func (m *Machine) advanceElection() {
 		m.syncRaftState()
 	}
 	if m.now >= m.election.campaignAt {
-		m.election.campaignAt = m.now + m.config.ElectionTimeout + m.source.Duration(0, m.config.ElectionTimeout-1)
+		m.election.campaignAt = m.now + m.config.ElectionTimeout + m.campaignDelay()
 		// With a stalled disk this node could win and then keep the others waiting.
 		if m.term < MaxIndex-1 && (!m.diskStalled() || m.soleVoter()) {
 			m.must(m.raft.Campaign())
@@ -130,9 +131,9 @@ func (m *Machine) diskStalled() bool {
 
 // transferIfStalled transfers leadership if this leader's disk has stalled. The group could commit
 // without that disk, but this node would apply nothing and its memory would fill with unwritten
-// entries.
+// entries. So does a leader that abdicates.
 func (m *Machine) transferIfStalled() {
-	if m.role == Leader && m.diskStalled() {
+	if m.role == Leader && (m.diskStalled() || m.abdicates()) {
 		m.transferLeadership(m.otherVoters())
 	}
 }

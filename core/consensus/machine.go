@@ -70,6 +70,7 @@ type Machine struct {
 	// until it is applied.
 	leaderFrom     uint64
 	election       election
+	reach          reach
 	wanted         []wire.NodeID // the voters requested by SetVoters
 	transferTarget uint64        // raft ID of the last leadership transfer's target
 	// answeredAt holds, by raft ID, when each member last responded to this leader or was added. A
@@ -191,7 +192,7 @@ func newMachine(config Config, now time.Duration, self wire.NodeID, state StateM
 	return &Machine{
 		config: config, self: self, source: source, state: state, now: now, durable: d, group: newGroup(),
 		inflight: inflightProposals{byID: map[ProposalID]*inflightProposal{}}, election: election{campaignAt: never, forgetAt: never, tickAt: never},
-		leave: leave{askAt: never},
+		leave: leave{askAt: never}, reach: reach{missed: map[wire.NodeID]int{}},
 	}
 }
 

@@ -189,6 +189,12 @@ func (m *Machine) appendRaftSend(sends []Send, message *pb.Message) []Send {
 		return sends
 	}
 	kind := message.GetType()
+	if kind == pb.MsgHeartbeat {
+		if m.abdicates() {
+			return sends
+		}
+		m.reach.missed[to]++
+	}
 	payload := m.marshal(&packet{kind: packetRaft, from: m.durable.id, to: message.GetTo(), raft: message})
 	return append(sends, Send{To: to, Payload: payload, Reliable: kind == pb.MsgApp || kind == pb.MsgAppResp})
 }

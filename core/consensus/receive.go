@@ -200,6 +200,9 @@ func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
 	if isResponse(message.GetType()) && (message.GetType() != pb.MsgHeartbeatResp || m.matchesLog(message.GetFrom())) {
 		m.markActive(message.GetFrom())
 	}
+	if message.GetType() == pb.MsgHeartbeatResp {
+		m.reach.missed[from]--
+	}
 	after := m.raft.BasicStatus()
 	granted := after.GetVote() != vote && after.GetVote() == message.GetFrom()
 	heard := isLeaderMessage(message.GetType()) && after.Lead == message.GetFrom() &&

@@ -1,0 +1,63 @@
+package consensus
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// One heartbeat in each election timeout keeps a leader in office, but a stream hardly moves at such
+// a rate of loss. A leader with a bad network card would thus hold up every change, including the
+// failover that replaces its own node. So a leader abdicates if all other voters miss many of its
+// heartbeats. It transfers its leadership, and in case that gets lost too, it sends no more heartbeats.
+
+const (
+	// A leader judges countedHeartbeats at a time, of which a voter may miss toleratedMisses.
+	countedHeartbeats, toleratedMisses = 20, 5
+	// abdicationTimeouts is the least time between two abdications of a node, in election timeouts,
+	// because on a bad network each leader would abdicate.
+	abdicationTimeouts = 60
+)
+
+// reach is a leader's record of the responses to its latest heartbeats.
+type reach struct {
+	term       uint64
+	heartbeats int
+	// missed is the number of heartbeats less that of responses, for each voter.
+	missed map[wire.NodeID]int
+	// abdicatedTerm is the last term that the node gave up. Until suspectUntil it gives up no other,
+	// and lets the other voters campaign first.
+	abdicatedTerm uint64
+	suspectUntil  time.Duration
+}
+
+// watchReach runs before each heartbeat of a leader.
+func (m *Machine) watchReach() {
+	r := &m.reach
+	r.heartbeats++
+	if r.term == m.term && r.heartbeats < countedHeartbeats {
+		return
+	}
+	others := m.otherVoters()
+	isReached := func(node wire.NodeID) bool { return r.missed[node] <= toleratedMisses }
+	isReplaceable := len(others) > 1 && m.now >= r.suspectUntil
+	if r.term == m.term && isReplaceable && !slices.ContainsFunc(others, isReached) {
+		r.abdicatedTerm = m.term
+		r.suspectUntil = m.now + abdicationTimeouts*m.config.ElectionTimeout
+	}
+	r.term = m.term
+	r.heartbeats = 0
+	clear(r.missed)
+}
+
+func (m *Machine) abdicates() bool { return m.role == Leader && m.reach.abdicatedTerm == m.term }
+
+// campaignDelay draws how long after the election timeout the node campaigns.
+func (m *Machine) campaignDelay() time.Duration {
+	jitter := m.source.Duration(0, m.config.ElectionTimeout-1)
+	if m.now < m.reach.suspectUntil {
+		return m.config.ElectionTimeout + jitter
+	}
+	return jitter
+}

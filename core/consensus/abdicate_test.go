@@ -1,0 +1,22 @@
+package consensus
+
+import (
+	"testing"
+	"time"
+)
+
+func TestOnlyALeaderWhoseOwnLinksAreBadAbdicates(t *testing.T) {
+	for offset, abdicates := range []bool{true, false} {
+		g := newTestGroup(3, 1, DefaultConfig(), nil)
+		g.run(3*time.Second, nil)
+		leader := g.leader()
+		sick := (leader.index + offset) % 3
+		g.cut = func(from, to int) bool {
+			return (from == sick || to == sick) && g.now%time.Second < 500*time.Millisecond
+		}
+		g.run(g.now+10*time.Second, nil)
+		if next := g.leader(); next == nil || (next != leader) != abdicates || g.failure != nil {
+			t.Errorf("host %d is sick, and the leader was %v: %v", sick, leader.machine, g.failure)
+		}
+	}
+}
