@@ -119,3 +119,45 @@ func TestClocksAreNotSentToEarlierReleases(t *testing.T) {
 		}
 	}
 }
+
+// newShardWithAClockAhead returns a shard with a key that has expired by the clock of node 1, a replica.
+func newShardWithAClockAhead(t *testing.T, members int) *testGroup {
+	g := newReplicatedGroup(t, sharedClocks)
+	g.prompt = true
+	if members == 3 {
+		g.must(2, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+		g.awaitInSync(3)
+	}
+	g.must(0, "SET a 1 EX 1800", replyOK)
+	g.nodes[1].clock.Wall += anHour
+	g.pass(10)
+	return g
+}
+
+func TestReplicaWhoseClockIsAheadIsTheLastChoice(t *testing.T) {
+	for name, stop := range map[string]func(*testGroup){
+		"shutdown": func(g *testGroup) { g.expect(0, "SHUTDOWN", "") },
+		"crash":    func(g *testGroup) { g.mute[0] = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newShardWithAClockAhead(t, 3)
+			g.watchStops()
+			g.must(2, "CONFIG SET replica-priority 300", replyOK)
+			stop(g)
+			g.within(5*time.Second, "the other replica takes over", func() bool { return g.isPrimary(2) })
+			g.awaitReply(2, "INCR a", ":2")
+		})
+	}
+}
+
+func TestOnlyReplicaWhoseClockIsAheadWaitsForARestart(t *testing.T) {
+	g := newShardWithAClockAhead(t, 2)
+	stopped, stopNodes := g.watchStops()
+	g.expect(0, "SHUTDOWN", "")
+	g.within(5*time.Second, "the primary stops", func() bool { return stopped[0] })
+	stopNodes()
+	if g.pass(25); g.isPrimary(1) {
+		t.Fatal("the replica has taken over")
+	}
+	g.within(10*time.Second, "the replica takes over", func() bool { return g.isPrimary(1) })
+}

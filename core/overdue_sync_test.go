@@ -72,7 +72,8 @@ func TestReplicaWhoseSyncIsOverdueLeavesAndQueuesNoMore(t *testing.T) {
 		g.expect(0, "SET a 1", replyOK)
 		pass(limit)
 		g.expect(0, "SET a 2", "")
-		if pass(1500 * time.Millisecond); g.nodes[0].take(0) != replyOK || len(g.ownShard(0).InSync) != 1 {
+		// The last replica gets three leases.
+		if pass(3500 * time.Millisecond); g.nodes[0].take(0) != replyOK || len(g.ownShard(0).InSync) != 1 {
 			t.Fatalf("%s: the shard is %+v", policy, g.ownShard(0))
 		}
 		for range 30 {

@@ -33,7 +33,7 @@ func (n *Node) whyReplicaNotReady() string {
 	switch m := n.Replication(); {
 	case m == nil || m.Incomplete():
 		return "the replica has not finished its full sync"
-	case !m.Hears():
+	case !m.HearsAt(n.at.Now):
 		return "the replica does not hear its primary"
 	case !m.InSync():
 		return "the replica is not in sync"

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// slowShard is a shard of two nodes, some of whose disks are slow, with one client that writes.
+// slowShard is a shard of two or three nodes, some of whose disks are slow, with one client that writes.
 type slowShard struct {
 	*testGroup
 	// waited is how long the client has waited in all.
@@ -18,11 +18,15 @@ type slowShard struct {
 	changes int
 }
 
-func newSlowShard(t *testing.T, policy string) *slowShard {
+func newSlowShard(t *testing.T, policy string, members int) *slowShard {
 	s := &slowShard{testGroup: newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })}
 	s.prompt = true
+	if members == 3 {
+		s.must(2, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+		s.awaitInSync(3)
+	}
 	s.pass(12) // forgets the syncs that were overdue while the shard formed
-	for i, h := range s.nodes[:2] {
+	for i, h := range s.nodes[:members] {
 		s.must(i, "CONFIG SET appendfsync "+policy, replyOK)
 		h.logLines = nil
 	}
@@ -71,20 +75,24 @@ func TestShardGoesOnWithoutASlowMember(t *testing.T) {
 	for policy, syncTime := range syncTimes {
 		for _, test := range []struct {
 			name, setting string
+			members       int
 			slow          []int
 			// The shard ends with this primary and this many in-sync members, after so many
 			// changes.
 			primary, inSync, changes int
 		}{
-			{"replica", "", []int{1}, 0, 1, 1},
-			{"primary", "", []int{0}, 1, 1, 2},
-			{"both", "", []int{0, 1}, 0, 2, 0},
-			{"needed replica", "min-replicas-to-write 1", []int{1}, 0, 2, 0},
-			{"needed primary", "min-in-sync 2", []int{0}, 0, 2, 0},
-			{"replica that no write waits for", "replication-ack async", []int{1}, 0, 2, 0},
+			{"replica", "", 3, []int{1}, 0, 2, 1},
+			{"primary", "", 3, []int{0}, 1, 2, 2},
+			{"all", "", 3, []int{0, 1, 2}, 0, 3, 0},
+			{"both replicas", "", 3, []int{1, 2}, 0, 3, 0},
+			{"only replica", "", 2, []int{1}, 0, 2, 0},
+			{"primary with one replica", "", 2, []int{0}, 0, 2, 0},
+			{"needed replica", "min-replicas-to-write 2", 3, []int{1}, 0, 3, 0},
+			{"needed primary", "min-in-sync 3", 3, []int{0}, 0, 3, 0},
+			{"replica that no write waits for", "replication-ack async", 3, []int{1}, 0, 3, 0},
 		} {
 			t.Run(policy+"/"+test.name, func(t *testing.T) {
-				s := newSlowShard(t, policy)
+				s := newSlowShard(t, policy, test.members)
 				if test.setting != "" {
 					s.must(0, "CONFIG SET "+test.setting, replyOK)
 				}
@@ -98,7 +106,7 @@ func TestShardGoesOnWithoutASlowMember(t *testing.T) {
 				if s.waited > length/8 {
 					t.Errorf("writes have waited for %v", s.waited)
 				}
-				if s.run(length, syncTime); len(s.ownShard(0).InSync) != 2 {
+				if s.run(length, syncTime); len(s.ownShard(0).InSync) != test.members {
 					t.Error("the member has not rejoined, although its disk has recovered")
 				}
 			})
@@ -112,7 +120,7 @@ func TestShardStaysAsItIsIfAllDisksAreSlow(t *testing.T) {
 	for _, policy := range []string{settings.FsyncEverySecond, settings.FsyncAlways} {
 		for _, syncTime := range []time.Duration{1400 * time.Millisecond, 1900 * time.Millisecond, 3 * time.Second} {
 			t.Run(policy+"/"+syncTime.String(), func(t *testing.T) {
-				s := newSlowShard(t, policy)
+				s := newSlowShard(t, policy, 2)
 				if s.run(time.Minute, syncTime, 0, 1); s.changes != 0 {
 					t.Errorf("the shard has changed %d times\n%s", s.changes, strings.Join(s.nodes[0].logLines, "\n"))
 				}

@@ -295,6 +295,7 @@ func TestHandoverEndsWhenItsSuccessorIsOutOfSync(t *testing.T) {
 		options.Replication.Lag = 10_000
 		return options
 	})
+	g.must(0, "CONFIG SET replication-ack async", replyOK) // otherwise the last replica stays
 	g.pass(2)
 	g.nodes[0].send(0, request("SET", "a", strings.Repeat("x", 20_000)))
 	if err := g.nodes[0].node.Replication().HandOver(g.nodes[1].node.ID()); err != nil {

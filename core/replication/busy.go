@@ -17,7 +17,7 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 		if from != m.shard.Primary || boot != primary.Boot {
 			return false
 		}
-		m.replica.quiet = 0
+		m.hearPrimary()
 		return true
 	}
 	f := m.primary.follower(from)

@@ -48,10 +48,11 @@
 //     them, the former one needs a full sync.
 //   - R5. A primary removes a replica that has been silent for a lease. A replica proposes itself
 //     only after the grace period, which is longer, so the primary stays if only the link between
-//     the two fails. If all replicas are silent, the primary first checks that it still receives
-//     raft's commits. If not, it is the one that is cut off: it leaves the set unchanged and stops
-//     sending beacons, so that a replica can take over. So does any primary that cannot commit a
-//     change for which its writes wait.
+//     the two fails. Neither goes on without the other before a roll call has shown that the fault
+//     is not its own (roll_call.go). If all replicas are silent, the primary also checks that it
+//     still receives raft's commits. Until then it leaves the set unchanged, and soon stops sending
+//     beacons, so that a replica can take over. So does any primary that cannot commit a change for
+//     which its writes wait.
 //   - R6. A replica that proposes itself ignores the old primary until it knows the outcome. It
 //     serves once two conditions hold. First, the in-sync members have exactly its log, which it
 //     ensures by committing an empty entry of its own epoch. Second, a grace period has passed
@@ -98,7 +99,7 @@
 //
 // The primary streams entries up to Options.Window bytes ahead of a replica's acknowledgements. A
 // replica that lags by more than Options.Lag leaves the set, and rejoins when it has kept up for a
-// while. If it cannot leave, the primary pauses writes until it catches up
+// while. If it is the last or cannot leave, the primary pauses writes until it catches up
 // ([Machine.WritesPaused]). Memory is bounded by that limit and by Options.Backlog, the committed
 // entries kept for replicas that reconnect. A replica that needs older entries catches up from the
 // primary's data log, and gets a full sync only if that lacks them too.
@@ -117,12 +118,14 @@
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
 //	in_sync.go            changes to the in-sync set
-//	health.go             the measure of each member; one that hangs or is slow
+//	health.go             the measure of each member; one that stalls or is slow
+//	roll_call.go          whose fault a silence is
 //	overdue.go            what a member acknowledges while its sync is overdue
 //	stand_aside.go        a primary whose disk hangs, or that cannot change the in-sync set
 //	handover.go           manual failover; a primary that stops or cannot write
 //	offer.go              a primary that cannot write, and has no in-sync replica
 //	standing.go           a replica that stops or cannot write
+//	wrong_clock.go        a replica that would expire keys early
 //	catch_up.go           sending entries from the data log
 //	full_sync.go          sending the whole dataset
 //	discard.go            when a full sync may erase a replica's data

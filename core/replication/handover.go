@@ -72,13 +72,16 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 	var best *follower
 	err := ErrNoSuccessor
 	for _, f := range p.others {
-		if !m.isWilling(f) {
+		if !m.isWilling(f) || (f.heard.rank == lastResort && m.fitness != Stalled) {
 			continue
 		}
 		err = ErrNotInSync
 		if m.isIntact(f) && (best == nil || f.succeedsBefore(best)) {
 			best = f
 		}
+	}
+	if best == nil && m.fitness == Stopping {
+		m.announceStop()
 	}
 	// R6: the successor waits for no grace period, so this node's must have passed.
 	if best == nil || now < p.from {
@@ -113,6 +116,16 @@ func (f *follower) succeedsBefore(other *follower) bool {
 // hasFailed reports whether the failure detector considers a member dead.
 func (m *Machine) hasFailed(id wire.NodeID) bool {
 	return m.start.Healths != nil && m.start.Healths.Health(id) == topology.Failed
+}
+
+// othersHaveQuorum reports whether a replica could take over without this node's vote.
+func (m *Machine) othersHaveQuorum() bool {
+	return m.config.HasQuorum(func(id wire.NodeID) bool { return id != m.start.Self && !m.hasFailed(id) })
+}
+
+// hasQuorum reports whether a majority of the voters is alive.
+func (m *Machine) hasQuorum() bool {
+	return m.config.HasQuorum(func(id wire.NodeID) bool { return !m.hasFailed(id) })
 }
 
 // advanceHandOver drives a coordinated failover.

@@ -10,19 +10,21 @@ import (
 )
 
 // The primary has one measure of each member, itself included: the beats of the last ten leases in
-// which writes waited for that member. The measure gives two verdicts:
+// which writes waited for that member. A member stalls if one wait lasts for more than a lease,
+// because it is silent or its disk hangs. It is slow if shorter waits take a large share of the time.
 //
-//   - A member hangs if its current wait has lasted for more than a lease.
-//   - A member is slow if shorter waits have taken a large share of the time.
+//	                   stalls                                 is slow
+//	a replica          leaves the in-sync set                 leaves if a prompt one remains
+//	the last replica   leaves once the fault is known to      stays
+//	                   be its own (roll_call.go)
+//	the primary        stands aside (stand_aside.go)          hands over
 //
-// The primary removes such a replica from the in-sync set. If it hangs itself it stands aside
-// (stand_aside.go), and if it is slow it hands over. Each verdict compares the member with the one
-// that would remain, so a shard whose members are all slow stays as it is. Safety does not depend
-// on any of this.
+// Each verdict compares the member with those that would remain, so a shard whose members are all
+// slow stays as it is. The judge may be the sick one: if all of several replicas look slow, and do not
+// say that their disks are, the primary counts as slow instead. Safety does not depend on any of this.
 //
-// A replica stalls if it hangs or is silent. Each stall makes writes wait until the replica has
-// left the set, so one that is slow or stalls repeatedly is put on probation: it rejoins only after
-// probationLeases without either.
+// Each stall makes writes wait until the replica has left the set, so one that is slow or stalls
+// repeatedly is put on probation: it rejoins only after some time without either.
 
 const (
 	// windowBeats is the time over which a member is measured.
@@ -42,6 +44,12 @@ const (
 	maxExcusedBeats = 4 * beats
 	// probationLeases is how long a primary remembers a stall.
 	probationLeases = 20
+	// The shard needs its last replica more than prompt writes. Its probation is shorter, and its disk
+	// may take lastExtraBeats longer.
+	lastProbationLeases, lastExtraBeats = 6, 2 * beats
+	// suspicionLeases is the least time between two handovers of a node that suspects itself, because
+	// on a bad network each primary would.
+	suspicionLeases = 120
 	// slowestSync is the rate in bytes per second that a working disk is assumed to reach.
 	slowestSync = 16 << 20
 	// maxPromptBytes is the most that a replica is expected to receive and store within a beat.
@@ -51,12 +59,14 @@ const (
 // health records when writes have waited for one boot of a member.
 type health struct {
 	// waited has a bit for each beat of the window, the latest in the lowest. It is set during a
-	// wait that counts, and that of missed for any whole beat without progress.
-	waited, missed uint64
+	// wait that counts, and that of missed for any whole beat without progress. That of disk is
+	// set if the member has said that its disk is the cause.
+	waited, missed, disk uint64
 	// These count the beats since the member last stored an entry: idle those in which it has had
-	// entries to store, behind those in which another member was ahead, and hung those in which it
-	// has hung.
-	idle, behind, hung int
+	// entries to store, and behind those in which another member was ahead.
+	idle, behind int
+	// hangs is set once it has been behind for too long.
+	hangs bool
 	// stalls is the number of stalls that the primary remembers, and quiet the beats since the
 	// last.
 	stalls, quiet int
@@ -68,6 +78,9 @@ type sample struct {
 	owes bool
 	// behind is set if writes wait for its disk, and would not without the member.
 	behind bool
+	// outdated is set if the member has not confirmed that since it last counted. The wait may then
+	// be for the network.
+	outdated bool
 	// limit is how many beats it may be behind before it hangs.
 	limit int
 }
@@ -84,8 +97,12 @@ func (h *health) onBeat(s sample) {
 	if h.idle >= waitBeats {
 		h.waited |= 1<<(waitBeats-1) - 1 // the beats since the first that saw the wait
 	}
+	h.disk = h.disk << 1 & window
+	if s.behind && s.outdated {
+		return
+	}
 	h.behind = countWhile(s.behind, h.behind)
-	h.hung = countWhile(s.behind && (h.hangs() || h.behind > s.limit), h.hung)
+	h.hangs = s.behind && (h.hangs || h.behind > s.limit)
 }
 
 func countWhile(holds bool, count int) int {
@@ -99,14 +116,15 @@ func countWhile(holds bool, count int) int {
 func (h *health) onProgress() {
 	h.idle = 0
 	h.behind = 0
-	h.hung = 0
+	h.hangs = false
 }
 
 // onOverdue records that the member's sync is overdue, and so has taken at least a lease. The beats
 // alone would miss that, because a member has nothing to store while writes wait for another.
-func (h *health) onOverdue() { h.missed |= 1<<beats - 1 }
-
-func (h *health) hangs() bool { return h.hung > 0 }
+func (h *health) onOverdue() {
+	h.missed |= 1<<beats - 1
+	h.disk |= 1<<beats - 1
+}
 
 func (h *health) slow() bool {
 	waits := bits.OnesCount64(h.waited &^ (h.waited >> 1))
@@ -114,6 +132,9 @@ func (h *health) slow() bool {
 }
 
 func (h *health) prompt() bool { return bits.OnesCount64(h.missed) <= promptBeats }
+
+// isHardToReach reports whether the member is not prompt, for other reasons than its disk.
+func (h *health) isHardToReach() bool { return bits.OnesCount64(h.missed&^h.disk) > promptBeats }
 
 // excuse returns how many beats longer another member may take, because this one is slow too.
 // Writes would wait without the other as well, so its removal would mostly cost a copy.
@@ -141,11 +162,20 @@ func (m *Machine) measureReplica(f *follower) {
 	h, follows := &f.health, f.matched && f.fullSync == nil
 	isReached := follows && f.catchUp == nil && !f.silent() && !m.primary.aside.active()
 	isLarge := m.log.since(f.match) > maxPromptBytes || m.syncBeats(m.log.since(f.durable)) > beats
-	h.onBeat(sample{
-		owes:   isReached && !isLarge && f.durable < m.log.last().Number,
-		behind: follows && f.durable < m.acknowledged(f.match),
-		limit:  m.syncBeats(m.log.since(f.durable)-m.log.since(f.match)) + m.primary.health.excuse(),
-	})
+	s := sample{
+		outdated: f.confirmed < f.measuredAt,
+		owes:     isReached && !isLarge && f.durable < m.log.last().Number,
+		behind:   follows && f.durable < m.acknowledged(f.match),
+		limit:    m.syncBeats(m.log.since(f.durable)-m.log.since(f.match)) + m.primary.health.excuse(),
+	}
+	if s.behind && !m.hasSubstitute(f) {
+		s.limit += lastExtraBeats
+	}
+	h.onBeat(s)
+	if f.durable < f.match && !s.outdated {
+		h.disk |= 1
+		f.measuredAt = m.primary.stamp
+	}
 	switch {
 	case m.slowsShard(f):
 		h.stalls = max(h.stalls, 2) // its many short waits count as repeated stalls
@@ -176,7 +206,7 @@ func (m *Machine) syncingBytes() uint64 {
 	return m.overdue.bytes
 }
 
-func (f *follower) stalled() bool { return f.silent() || f.health.hangs() }
+func (f *follower) stalled() bool { return f.silent() || f.health.hangs }
 
 // awaitsOwnDisk reports whether a replica's sync seems to be overdue, before that counts as a
 // stall.
@@ -186,7 +216,16 @@ func (f *follower) awaitsOwnDisk() bool { return f.heard.fitness == Impaired && 
 // need not if the shard refuses writes without it, or if the primary wants a successor.
 func (m *Machine) onProbation(f *follower) bool {
 	needed := len(m.shard.InSync) < m.fewestMembers() || m.fitness >= Stopping
-	return f.health.stalls > 1 && !needed
+	return f.health.stalls > 1 && !needed && f.health.quiet < m.probationBeats(f)
+}
+
+// probationBeats returns for how long a replica on probation must not stall.
+func (m *Machine) probationBeats(f *follower) int {
+	isAnother := func(other *follower) bool { return other != f && m.isIntact(other) }
+	if slices.ContainsFunc(m.primary.others, isAnother) {
+		return probationLeases * beats
+	}
+	return lastProbationLeases * beats
 }
 
 // SetRequired sets how many in-sync members the node requires to accept a write
@@ -199,20 +238,49 @@ func (m *Machine) SetAsync(async bool) { m.async = async }
 // fewestMembers returns the size of the smallest in-sync set with which the shard accepts writes.
 func (m *Machine) fewestMembers() int { return max(m.options.Minimum, m.required) }
 
-// slowsShard reports whether writes would wait much less without a replica.
+// slowsShard reports whether writes would wait much less without a replica, and the shard can spare it.
 func (m *Machine) slowsShard(f *follower) bool {
 	needsSuccessor := m.fitness >= Stopping
-	return f.health.slow() && m.primary.health.prompt() && !m.async && !needsSuccessor
+	if !f.health.slow() || !m.primary.health.prompt() || m.async || needsSuccessor {
+		return false
+	}
+	return slices.ContainsFunc(m.primary.others, func(other *follower) bool { return other.health.prompt() && m.substitutes(other, f) })
 }
 
 // SlowsShard reports whether this node is a primary for whose disk writes wait, and would not if it
-// handed over to a replica and left the in-sync set.
+// handed over to a replica and left the in-sync set. As the last replica it could not leave.
 func (m *Machine) SlowsShard() bool {
 	p := m.primary
-	if p == nil || !p.health.slow() || len(m.shard.InSync) <= m.fewestMembers() {
+	if p == nil || !p.health.slow() || len(m.shard.InSync) <= max(m.fewestMembers(), 2) {
 		return false
 	}
 	return slices.ContainsFunc(p.others, func(f *follower) bool { return f.health.prompt() && m.isWilling(f) && m.isIntact(f) })
+}
+
+// suspectsItself reports whether all of several replicas are hard to reach, and writes suffer from it.
+func (m *Machine) suspectsItself() bool {
+	count, anySlow := 0, false
+	for _, f := range m.primary.others {
+		if !f.matched || m.hasFailed(f.id) {
+			continue
+		}
+		if !f.health.isHardToReach() {
+			return false
+		}
+		count++
+		anySlow = anySlow || f.health.slow()
+	}
+	return count > 1 && anySlow && !m.async
+}
+
+// resignIfSlow runs at each beat. Without a majority, the primary would give up its lease in vain.
+func (m *Machine) resignIfSlow() {
+	switch {
+	case m.SlowsShard() && m.hasQuorum():
+		_ = m.Resign(m.now, "its disk is slow, and a replica's is not") // the next beat tries again
+	case m.now >= m.trustedUntil && m.suspectsItself() && m.hasQuorum():
+		_ = m.Resign(m.now, "all replicas look slow to it, so its own network or CPU may be the cause")
+	}
 }
 
 // EachHealth calls do for each member of a primary's shard, with the percentage of the last ten

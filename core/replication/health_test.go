@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -37,43 +38,105 @@ func TestWhichWaitsMakeAMemberSlow(t *testing.T) {
 	}
 }
 
-// A primary that can send but not receive could commit the removal, and no member could take over.
-func TestSlowReplicaStaysWhileThePrimaryDoesNotHearIt(t *testing.T) {
-	m, f := primaryWithOneReplica(true)
-	f.health.waited = 0b111_0_111_0_111
-	for missed, stays := range []bool{false, false, true} {
-		f.missed = missed
-		if next, _ := m.wanted(); slices.Equal(next, m.inSyncSet()) != stays {
-			t.Errorf("after %d beats without an answer, the set is to be %v", missed, next)
+// primaryWithReplicas returns a primary with in-sync replicas. The cluster has three voters, each on a
+// machine of its own.
+func primaryWithReplicas(t *testing.T, count int) (*Machine, []*follower) {
+	spec := topology.ShardSpec{ID: topology.ShardID{1}, Epoch: 1}
+	ids := []wire.NodeID{{1}, {2}, {3}}
+	for _, id := range ids {
+		spec.Nodes = append(spec.Nodes, topology.Node{ID: id, Host: fmt.Sprint("10.0.0.", id[0]), ClientPort: 7000, BusPort: 17000})
+	}
+	state, err := topology.Build(wire.ClusterID{9}, spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, _ = state.Apply(topology.SetVoters{Voters: ids})
+	m := &Machine{
+		start: Start{Self: ids[0], Boot: 1}, options: DefaultOptions(), config: state.WithFormat(topology.Format8), labeled: true,
+		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: ids[:count+1], Starts: slices.Repeat([]uint64{1}, count+1)},
+		primary: &primaryState{owned: true},
+	}
+	for _, id := range ids[1 : count+1] {
+		m.primary.others = append(m.primary.others, &follower{id: id, boot: 1, probed: true, matched: true, confirmed: 1})
+	}
+	return m, m.primary.others
+}
+
+func TestWhatAPrimaryDoesAboutSlowReplicas(t *testing.T) {
+	const waits = 0b111_0_111_0_111
+	prompt := func(*follower) {}
+	slow := func(f *follower) { f.health = health{waited: waits, missed: waits} }
+	slowDisk := func(f *follower) { f.health = health{waited: waits, missed: waits, disk: waits} }
+	unheard := func(f *follower) { f.missed = 1 }
+	passive := func(f *follower) { f.heard.rank = unranked }
+	for name, test := range map[string]struct {
+		replicas  []func(*follower)
+		removed   int
+		handsOver bool
+	}{
+		"one of two":                 {[]func(*follower){slow, prompt}, 1, false},
+		"the only one":               {[]func(*follower){slow}, 0, false},
+		"the only one that answers":  {[]func(*follower){slow, unheard}, 0, false},
+		"the only one to take over":  {[]func(*follower){slow, passive}, 0, false},
+		"both":                       {[]func(*follower){slow, slow}, 0, true},
+		"both, which name the cause": {[]func(*follower){slowDisk, slowDisk}, 0, false},
+	} {
+		m, replicas := primaryWithReplicas(t, len(test.replicas))
+		for i, prepare := range test.replicas {
+			prepare(replicas[i])
+		}
+		m.beat()
+		next, _ := m.wanted()
+		removed, handsOver := len(m.shard.InSync)-len(next), !m.primary.successor.IsZero()
+		if removed != test.removed || handsOver != test.handsOver {
+			t.Errorf("%s: it removes %d, and hands over: %t", name, removed, handsOver)
 		}
 	}
 }
 
-func primaryWithOneReplica(inSync bool) (*Machine, *follower) {
-	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, probed: true, matched: true, confirmed: 1}
-	m := &Machine{
-		start: Start{Self: self}, options: DefaultOptions(),
-		shard:   topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
-		primary: &primaryState{owned: true, others: []*follower{f}},
+func TestLagRemovesAnyReplicaButTheLast(t *testing.T) {
+	for count := 1; count <= 2; count++ {
+		m, replicas := primaryWithReplicas(t, count)
+		m.options.Lag = 10
+		end := m.Append(0, make([]byte, 100), 1)
+		for _, f := range replicas[1:] {
+			f.match = end.Number
+		}
+		if next, _ := m.wanted(); len(next) != 2 {
+			t.Errorf("one of %d replicas lags, and the set is to be %v", count, next)
+		}
 	}
-	if inSync {
-		m.shard.InSync, m.shard.Starts = append(m.shard.InSync, f.id), append(m.shard.Starts, 1)
+}
+
+// The acknowledgement of the sync may be stuck in the primary's own network.
+func TestOnlyNewAnswersShowThatADiskHangs(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 1)
+	f := replicas[0]
+	f.match = m.Append(0, []byte("x"), 1).Number
+	for range 5 * beats {
+		m.primary.stamp += m.options.beat()
+		f.missed = 0
+		m.beat()
 	}
-	return m, f
+	if f.stalled() {
+		t.Error("the replica stalls")
+	}
 }
 
 func TestReplicaThatSyncsNothingLeavesTheSet(t *testing.T) {
 	for name, c := range map[string]struct {
-		size          int
-		primarySynced bool
+		replicas, size int
+		primarySynced  bool
 		// leavesAt is the beat at which the replica leaves, or 0.
 		leavesAt int
 	}{
-		"small entry":              {1, true, beats + 1},
-		"large entry":              {slowestSync, true, 2*beats + 1},
-		"the primary is no faster": {1, false, 0},
+		"small entry":              {2, 1, true, beats + 1},
+		"last replica":             {1, 1, true, 3*beats + 1},
+		"large entry":              {2, slowestSync, true, 2*beats + 1},
+		"the primary is no faster": {1, 1, false, 0},
 	} {
-		m, f := primaryWithOneReplica(true)
+		m, replicas := primaryWithReplicas(t, c.replicas)
+		f := replicas[0]
 		m.SetAlways(true)
 		end := m.Append(0, make([]byte, c.size), 1)
 		if f.match = end.Number; c.primarySynced {
@@ -82,6 +145,9 @@ func TestReplicaThatSyncsNothingLeavesTheSet(t *testing.T) {
 		leftAt := 0
 		for beat := 1; beat < 5*beats && leftAt == 0; beat++ {
 			f.missed = 0
+			for _, other := range replicas[1:] {
+				other.missed, other.match, other.durable = 0, end.Number, end.Number
+			}
 			m.beat()
 			if next, _ := m.wanted(); !slices.ContainsFunc(next, func(r topology.InSyncReplica) bool { return r.Node == f.id }) {
 				leftAt = beat
@@ -97,10 +163,13 @@ func TestProbationEndsWhenTheReplicaIsNeeded(t *testing.T) {
 	for name, need := range map[string]func(*Machine){
 		"min-in-sync":           func(m *Machine) { m.SetMinimum(2) },
 		"min-replicas-to-write": func(m *Machine) { m.SetRequired(2) },
+		"it is the only one":    func(m *Machine) { m.primary.others[0].health.quiet = lastProbationLeases * beats },
 		"shutdown":              func(m *Machine) { m.SetFitness(Stopping) },
 		"failed disk":           func(m *Machine) { m.SetFitness(Stalled) },
 	} {
-		m, f := primaryWithOneReplica(false)
+		m, replicas := primaryWithReplicas(t, 1)
+		f := replicas[0]
+		m.shard.InSync = m.shard.InSync[:1]
 		f.health.stalls, f.steady = 2, steadyBeats
 		if m.beat(); m.canJoin(f) {
 			t.Fatal("a replica on probation can join")
@@ -110,4 +179,17 @@ func TestProbationEndsWhenTheReplicaIsNeeded(t *testing.T) {
 			t.Errorf("%s: the replica cannot join", name)
 		}
 	}
+}
+
+func primaryWithOneReplica(inSync bool) (*Machine, *follower) {
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, probed: true, matched: true, confirmed: 1}
+	m := &Machine{
+		start: Start{Self: self}, options: DefaultOptions(),
+		shard:   topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+		primary: &primaryState{owned: true, others: []*follower{f}},
+	}
+	if inSync {
+		m.shard.InSync, m.shard.Starts = append(m.shard.InSync, f.id), append(m.shard.Starts, 1)
+	}
+	return m, f
 }

@@ -20,6 +20,7 @@ func (m *Machine) reviewInSync() {
 	}
 	next, joining := m.wanted()
 	switch {
+	case m.doubtsRemoval():
 	case m.allSilent() && !p.quorumSeen:
 		m.checkQuorum()
 	// Proposing the same set fences off earlier proposals whose outcome is unknown.
@@ -65,10 +66,9 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 			}
 		// R8: it lacks entries that it should have, so it leaves the set however few remain.
 		case f.needsFullSync || (f.boot > 0 && listed.Boot < f.since):
-		case m.releases(f), f.stalled() || (m.log.lag(f.match) > m.options.Lag && f.matched):
+		case m.releases(f), f.stalled(), m.lags(f) && (m.async || m.hasSubstitute(f)):
 			lagging = append(lagging, f.renew(listed))
-		// R5: only while it answers, because this node may be the one that no longer hears.
-		case m.slowsShard(f) && f.missed <= 1:
+		case m.slowsShard(f):
 			slow = append(slow, f.renew(listed))
 		default:
 			next = append(next, f.renew(listed))
@@ -83,6 +83,42 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 	}
 	slices.SortFunc(next, func(a, b topology.InSyncReplica) int { return a.Node.Compare(b.Node) })
 	return next, joining
+}
+
+func (m *Machine) lags(f *follower) bool { return f.matched && m.log.lag(f.match) > m.options.Lag }
+
+// hasSubstitute reports whether the shard would survive its primary as well without a replica.
+func (m *Machine) hasSubstitute(f *follower) bool {
+	return slices.ContainsFunc(m.primary.others, func(other *follower) bool { return m.substitutes(other, f) })
+}
+
+// substitutes reports whether another replica stays in sync, and could take over wherever f could.
+func (m *Machine) substitutes(other, f *follower) bool {
+	if other == f || !m.isIntact(other) {
+		return false
+	}
+	stays := other.missed <= 1 && !other.stalled() && !other.heard.leaves() && !other.needsFullSync && !m.lags(other)
+	takesOver := other.heard.rank != unranked || f.heard.rank == unranked
+	return stays && takesOver && (!m.sharesMachine(other) || m.sharesMachine(f))
+}
+
+// sharesMachine reports whether a replica has the address of this node.
+func (m *Machine) sharesMachine(f *follower) bool {
+	own, _ := m.config.Node(m.start.Self)
+	other, _ := m.config.Node(f.id)
+	return own.Host == other.Host
+}
+
+// doubtsRemoval reports whether the primary would remove its last replica for a silence that may be
+// its own fault. (R5)
+func (m *Machine) doubtsRemoval() bool {
+	return m.primary.owned && slices.ContainsFunc(m.primary.others, func(f *follower) bool {
+		if _, inSync := m.shard.InSyncReplica(f.id); !inSync || !f.silent() || m.hasSubstitute(f) || m.blames(f.id, f.missed) {
+			return false
+		}
+		next, _ := m.wanted()
+		return !slices.ContainsFunc(next, func(listed topology.InSyncReplica) bool { return listed.Node == f.id })
+	})
 }
 
 // renew returns the entry of a member that has lost nothing, for the boot that answers now. (R8)

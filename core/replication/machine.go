@@ -90,6 +90,11 @@ type Machine struct {
 	// passive disables automatic takeover.
 	passive bool
 	fitness Fitness
+	// expiresEarly is the argument of SetExpiresEarly.
+	expiresEarly bool
+	roll         rollCall
+	// trustedUntil is when the node may next hand over because all its replicas look slow.
+	trustedUntil time.Duration
 	// required is the argument of SetRequired.
 	required int
 	// async is the argument of SetAsync.
@@ -284,6 +289,8 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 	case message.kind == messageStanding:
 		if m.primary != nil {
 			m.handleStanding(m.primary.follower(from), boot, message.standing)
+		} else if from == m.shard.Primary && message.standing.fitness == Stopping {
+			m.replica.restartDue = now + restartLeases*m.options.Lease
 		}
 	case m.primary == nil && from == m.shard.Primary:
 		m.handlePrimary(boot, &message)
@@ -416,6 +423,11 @@ func (m *Machine) Hears() bool {
 	r := &m.replica
 	heardRecently := r.stamp > 0 && r.quiet <= beats && !r.abandoned
 	return m.primary == nil && !m.shard.ID.IsZero() && heardRecently
+}
+
+// HearsAt is Hears by the clock. Hears counts beats, and a node that was frozen has run none.
+func (m *Machine) HearsAt(now time.Duration) bool {
+	return m.Hears() && now <= m.replica.heardAt+m.options.Lease
 }
 
 // Resumes reports whether a replica has only just heard its primary again, after a silence for

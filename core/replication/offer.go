@@ -5,7 +5,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // A primary whose disk has failed hands over to an in-sync replica. If it has none, it first adds
@@ -44,8 +43,7 @@ func (m *Machine) heir() (best *follower) {
 		return nil
 	}
 	// Reads stop while the replica proposes itself, so a majority must be in sight.
-	votes := func(id wire.NodeID) bool { return id != m.start.Self && !m.hasFailed(id) }
-	if !m.config.HasQuorum(votes) {
+	if !m.othersHaveQuorum() {
 		return nil
 	}
 	for _, f := range m.primary.others {

@@ -42,9 +42,6 @@ type primaryState struct {
 	beatAt time.Duration
 	// beaconWanted requests a beacon at the end of this step.
 	beaconWanted bool
-	// unheard counts the beats in which the primary has heard neither an in-sync replica nor the
-	// raft commit that would let it continue without them.
-	unheard int
 	// quorumSeen is set if a change of the set has committed since all in-sync replicas fell
 	// silent. It also makes Advance review the set without waiting for the next beat.
 	quorumSeen bool
@@ -89,10 +86,6 @@ const (
 	steadyBeats = 2
 	// handoverBeats is the timeout of a handover.
 	handoverBeats = 5 * beats
-	// A primary that hears no other node sends beacons only in the first speakingBeats of every
-	// callingBeats.
-	speakingBeats = beats
-	callingBeats  = 10 * beats
 )
 
 // becomePrimary makes this node the primary of a new epoch. The argument is its shard in the
@@ -221,6 +214,9 @@ func (m *Machine) stepDown() {
 	}
 	for _, f := range m.primary.others {
 		f.stopFullSync()
+	}
+	if m.suspectsItself() {
+		m.trustedUntil = m.now + suspicionLeases*m.options.Lease
 	}
 	m.primary = nil
 }
@@ -489,11 +485,13 @@ func (m *Machine) beat() {
 		m.primary.soleUntil = m.log.last().Number
 	}
 	for _, f := range m.primary.others {
-		if !m.primary.aside.active() { // otherwise the member had nothing to answer
+		if !m.primary.aside.active() || f.silent() { // otherwise the member had nothing to answer
 			f.missed++
 		}
 		f.heard.expire()
 		f.batching.onBeat()
+	}
+	for _, f := range m.primary.others {
 		m.measureReplica(f)
 		if m.keepsUp(f) {
 			f.steady++
@@ -503,11 +501,10 @@ func (m *Machine) beat() {
 		m.await(f)
 	}
 	m.measureSelf()
+	m.callReplicas()
 	m.watchObstacles()
-	if m.allSilent() {
-		m.primary.unheard++
-	} else {
-		m.primary.unheard = 0
+	m.resignIfSlow()
+	if !m.allSilent() {
 		m.primary.quorumSeen = false
 	}
 }
@@ -526,11 +523,6 @@ func (m *Machine) allSilent() bool {
 	return !slices.Equal(next, m.inSyncSet())
 }
 
-// muted reports whether the primary withholds beacons because it hears no other node. It cannot
-// serve then, and its beacons, which may still arrive, would block a takeover. It resumes them
-// periodically, because the replicas may be unable to take over.
-func (p *primaryState) muted() bool { return p.unheard%callingBeats >= speakingBeats }
-
 // sendBeacons sends each member a beacon, or a query if the primary has restarted. A primary that
 // wants a replica to take over sends nothing, because a beacon restarts the grace period.
 func (m *Machine) sendBeacons() {
@@ -541,7 +533,7 @@ func (m *Machine) sendBeacons() {
 	p.beaconWanted = false
 	for _, f := range p.others {
 		switch {
-		case p.yielded, p.muted(), p.aside.active():
+		case p.yielded, p.aside.active():
 		case p.owned:
 			f.announced = m.commitNotice()
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})

@@ -34,8 +34,12 @@ type replica struct {
 	syncUrgent bool
 	// covered names the full sync for which the primary has said that it has the replica's data.
 	covered uint64
-	// quiet counts the beats since the last beacon.
-	quiet int
+	// heardAt is the time of the primary's last beacon or busy signal, and unheard counts the beats
+	// since. So does quiet, but each attempt to take over sets it back.
+	heardAt        time.Duration
+	unheard, quiet int
+	// restartDue is when a primary that has announced its shutdown should be back.
+	restartDue time.Duration
 	// resumedUntil is a beat after the message that last ended a silence of more than a lease.
 	resumedUntil time.Duration
 	// abandoned is set from a takeover of a silent primary until the next beacon, because a
@@ -97,7 +101,7 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	}
 	r.stamp = max(r.stamp, message.stamp)
 	r.ackDue = true
-	r.quiet = 0
+	m.hearPrimary()
 	r.yielded = false
 	r.abandoned = false
 	if m.announcements > 0 && m.Silence() > m.options.Lease {
@@ -116,6 +120,14 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	if r.matched {
 		m.commitTo(min(message.committed, r.match))
 	}
+}
+
+// hearPrimary records that the primary is alive.
+func (m *Machine) hearPrimary() {
+	r := &m.replica
+	r.heardAt = m.now
+	r.unheard = 0
+	r.quiet = 0
 }
 
 // appendEntries adds a message's entries to the log. It does not apply them (commitTo does), so a
@@ -285,13 +297,16 @@ func (m *Machine) advanceReplica() {
 	}
 	r.beatAt = m.now + m.options.beat()
 	r.quiet++
+	r.unheard++
+	m.callPrimary()
 	if r.quiet >= silentGraces*m.options.quietBeats() {
 		m.revert("the primary is silent")
 	}
 	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has
 	// removed it from the set by now.
 	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
-	if !r.proposing && m.complete() && (r.yielded || !waiting) {
+	isDue := !waiting && !m.awaitsRestart() && m.blamesPrimary()
+	if !r.proposing && m.complete() && (r.yielded || isDue) {
 		m.takeOver()
 	} else if !r.proposing && !waiting {
 		m.replaceLostPrimary()

@@ -104,10 +104,10 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 func (m *Machine) describeStall(f *follower) string {
 	why := "it did not answer for " + m.options.Lease.String()
 	if !f.silent() {
-		why = "its disk synced nothing for " + m.options.Lease.String()
+		why = "its disk synced nothing for " + (time.Duration(f.health.behind-1) * m.options.beat()).String()
 	}
 	if f.health.stalls > 1 {
-		why += "; it has stalled before, and rejoins after " + (probationLeases * m.options.Lease).String() +
+		why += "; it has stalled before, and rejoins after " + (time.Duration(m.probationBeats(f)) * m.options.beat()).String() +
 			" without a stall"
 	}
 	return why
@@ -147,9 +147,9 @@ func (m *Machine) whyDemoted() string {
 	switch p := m.primary; {
 	case p != nil && (p.yielded || p.offers()):
 		return "this node handed over"
-	case p != nil && p.aside.forDisk:
+	case p != nil && p.aside.reason == hungDisk:
 		return "this node's disk hangs"
-	case p != nil && p.aside.forVoters:
+	case p != nil && p.aside.reason == uncommittedChange:
 		return "this node could not commit a change of the in-sync set"
 	case p != nil && !p.owned:
 		return "this node restarted, and a replica took over"

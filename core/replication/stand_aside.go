@@ -8,44 +8,71 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A primary accepts no write if its sync hangs, or if writes wait for a change of the in-sync set
-// that it cannot commit. Its beacons would keep the replicas from taking over, so it stands aside:
-// it sends them nothing, like a primary whose write to the disk blocks, and one of them takes over
-// after the grace period.
+// A primary accepts no write if its sync hangs, if it hears no replica, or if writes wait for a
+// change of the in-sync set that it cannot commit. Its beacons, which may still arrive, would keep the
+// replicas from taking over, so it stands aside: it sends them nothing, like a primary whose write to
+// the disk blocks, and one of them takes over after the grace period.
 //
 // It does not hand over, because a handover waits for the log to commit unless the log has failed,
 // and the obstacle may still go away. If it does so before the takeover, the primary goes on, and
 // no client loses its connection. To the replicas all this is a loss of messages, so safety does
 // not depend on it.
 
-// standAside is the primary's record of what keeps it from accepting writes.
+// An obstacle keeps a primary from accepting writes, and might not keep a successor.
+type obstacle uint8
+
+const (
+	noObstacle obstacle = iota
+	hungDisk
+	unheardReplicas
+	uncommittedChange
+)
+
+// standAside is the primary's record of its obstacles.
 type standAside struct {
-	// uncommitted counts the consecutive beats in which writes have waited for a change of the
-	// in-sync set, and would not have at a successor.
-	uncommitted int
-	// forDisk and forVoters are set while the node stands aside because its disk hangs, or for that
-	// change.
-	forDisk, forVoters bool
+	// obstacle is the one at the last beat, and beats counts the consecutive beats that had any.
+	obstacle obstacle
+	beats    int
+	// reason is the obstacle for which the node stands aside now.
+	reason obstacle
 }
 
-func (s *standAside) active() bool { return s.forDisk || s.forVoters }
+func (s *standAside) active() bool { return s.reason != noObstacle }
+
+// admitsFault reports whether the node stands aside, and knows that no replica is the cause.
+func (s *standAside) admitsFault() bool { return s.active() && s.reason != unheardReplicas }
 
 // changeBeats is how long a change of the in-sync set may take. It allows for the election of a
 // raft leader, because the member that must leave the set may have been the last one.
 const changeBeats = 3 * beats
 
+// findObstacle returns the primary's obstacle, and for how many beats it puts up with it.
+func (m *Machine) findObstacle() (found obstacle, patience int) {
+	switch {
+	case m.primary.health.hangs:
+		return hungDisk, 0
+	case m.allSilent(), m.doubtsRemoval():
+		return unheardReplicas, beats - 1
+	case m.changeHoldsUpSuccessor():
+		return uncommittedChange, changeBeats
+	}
+	return noObstacle, 0
+}
+
 // watchObstacles decides at each beat whether the primary stands aside.
 func (m *Machine) watchObstacles() {
 	s := &m.primary.aside
-	before := *s
-	s.uncommitted = countWhile(m.changeHoldsUpSuccessor(), s.uncommitted)
-	s.forDisk = isSilentAfter(m.primary.health.hung)
-	s.forVoters = isSilentAfter(s.uncommitted - changeBeats)
-	if s.forDisk && !before.forDisk {
+	before := s.reason
+	found, patience := m.findObstacle()
+	*s = standAside{obstacle: found, beats: countWhile(found != noObstacle, s.beats)}
+	if isSilentAfter(s.beats - patience) {
+		s.reason = found
+	}
+	if s.reason == hungDisk && before != hungDisk {
 		m.Marks.Hit(marks.PrimaryStandsAside)
 		m.report(step.SyncHangs, wire.NodeID{})
 	}
-	if s.forVoters && !before.forVoters {
+	if s.reason == uncommittedChange && before != uncommittedChange {
 		m.Marks.Hit(marks.PrimaryLacksVoters)
 		m.report(step.ChangeUncommitted, wire.NodeID{})
 	}
@@ -75,8 +102,7 @@ func (m *Machine) excuseOfPrimary() (excuse int, behind bool) {
 		}
 	}
 	// This node's vote would wait for the same disk.
-	votes := func(id wire.NodeID) bool { return id != m.start.Self && !m.hasFailed(id) }
-	return excuse, behind && m.config.HasQuorum(votes)
+	return excuse, behind && m.othersHaveQuorum()
 }
 
 // changeHoldsUpSuccessor reports whether writes wait for a change of the in-sync set while a
@@ -90,8 +116,7 @@ func (m *Machine) changeHoldsUpSuccessor() bool {
 	next, _ := m.wanted()
 	pending := !slices.Equal(next, m.inSyncSet()) || len(p.adding) > 0
 	// A primary that serves reads does not stop for a takeover that is known to lack a majority.
-	votes := func(id wire.NodeID) bool { return !m.hasFailed(id) }
-	return pending && (!m.Leased(m.now) || m.config.HasQuorum(votes))
+	return pending && (!m.Leased(m.now) || m.hasQuorum())
 }
 
 // blocksCommits reports whether nothing commits until the in-sync set has changed for a member.
@@ -103,14 +128,20 @@ func (m *Machine) blocksCommits(f *follower) bool {
 
 // onOwnSync records that the primary's disk has made progress.
 func (p *primaryState) onOwnSync() {
-	p.beaconWanted = p.beaconWanted || p.aside.forDisk
 	p.health.onProgress()
-	p.aside.forDisk = false
+	p.overcome(hungDisk)
 }
 
 // onChangeCommitted records that the in-sync set has a new revision.
 func (p *primaryState) onChangeCommitted() {
-	p.beaconWanted = p.beaconWanted || p.aside.forVoters
-	p.aside.uncommitted = 0
-	p.aside.forVoters = false
+	p.overcome(unheardReplicas)
+	p.overcome(uncommittedChange)
+}
+
+// overcome lets the primary go on at once if that was its obstacle.
+func (p *primaryState) overcome(gone obstacle) {
+	if p.aside.obstacle == gone {
+		p.beaconWanted = p.beaconWanted || p.aside.active()
+		p.aside = standAside{}
+	}
 }

@@ -34,7 +34,7 @@ const (
 // standing is what a replica says about itself. The zero value is an ordinary replica.
 type standing struct {
 	fitness Fitness
-	// rank is the replica's takeover delay in beats, or unranked.
+	// rank is the replica's takeover delay in beats, lastResort or unranked.
 	rank uint8
 }
 
@@ -60,7 +60,10 @@ func (m *Machine) SetFitness(fitness Fitness) { m.fitness = fitness }
 
 // delayBeats returns the number of extra beats that the node waits before an automatic takeover.
 func (m *Machine) delayBeats() int {
-	if m.fitness != Fit {
+	switch {
+	case m.expiresEarly:
+		return max(m.takeoverDelay, lastResortDelay)
+	case m.fitness != Fit:
 		return m.takeoverDelay + impairedDelay
 	}
 	return m.takeoverDelay
@@ -68,9 +71,11 @@ func (m *Machine) delayBeats() int {
 
 // sendStanding sends the replica's standing if it has changed or must be repeated.
 func (m *Machine) sendStanding() {
-	r, own := &m.replica, standing{m.fitness, uint8(min(m.takeoverDelay, unranked-1))}
+	r, own := &m.replica, standing{m.fitness, uint8(min(m.takeoverDelay, lastResort-1))}
 	if m.passive {
 		own.rank = unranked
+	} else if m.expiresEarly {
+		own.rank = lastResort
 	}
 	if m.labeled && (own != r.told || (own != standing{} && m.now >= r.beatAt)) {
 		r.told = own

@@ -40,6 +40,8 @@ type Clocks struct {
 	next   int
 	// changes counts the changes of the warnings.
 	changes uint64
+	// isAhead is set while this node leads most of the others by refusedLead.
+	isAhead bool
 	// shares is Options.ShareClocks.
 	shares bool
 
@@ -109,7 +111,18 @@ func (c *Clocks) Receive(envelope *wire.Envelope) error {
 	if peer.warnings() != before.warnings() {
 		c.changes++
 	}
+	c.isAhead = c.leadsMost()
 	return nil
+}
+
+func (c *Clocks) leadsMost() bool {
+	led := 0
+	for _, peer := range c.peers { //unordered: they are only counted
+		if peer.lag >= refusedLead {
+			led++
+		}
+	}
+	return 2*led > len(c.peers)
 }
 
 func milliseconds(count uint64) time.Duration {

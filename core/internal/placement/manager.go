@@ -102,6 +102,7 @@ func (m *Manager) Advance() {
 		m.onChanged()
 	}
 	m.Clocks.share()
+	m.store.Failovers.SetClockAhead(m.Clocks.isAhead)
 	if m.clocksSeen != m.Clocks.changes {
 		m.clocksSeen = m.Clocks.changes
 		m.logAt = min(m.logAt, m.at.Now+logDelay)

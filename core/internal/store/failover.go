@@ -24,6 +24,8 @@ type Failovers struct {
 	requests []failoverRequest
 	// leaving is set while the node prepares to shut down.
 	leaving bool
+	// clockAhead is set while the wall clock is far ahead of those of most other nodes.
+	clockAhead bool
 
 	*member
 	data  *dataLog

@@ -125,6 +125,7 @@ func (s *Store) startReplication() {
 		Healths: s.cluster, MayDiscard: s.Discards.allowsFullSync, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
 	}
 	start.HasOldCopy = s.oldCopy.loadable
+	start.Call = s.Links.call
 	start.SyncLog = s.Acks.syncLog
 	start.AwaitsBootRecord = s.awaitsBootRecord
 	if s.options.ReadLog != nil {
@@ -159,6 +160,9 @@ func (s *Store) replicate() {
 // Receive handles a message of another member of the shard. reliable is set if it came on a stream.
 // The error is a *wire.Error.
 func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
+	if !reliable && isRollCall(envelope.Payload) {
+		return s.Links.receiveRollCall(envelope)
+	}
 	if !reliable {
 		busy, err := s.Links.receiveBusy(envelope)
 		if busy {
@@ -218,6 +222,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	s.machine.SetCanAck(s.canAck())
 	s.machine.SetSyncOverdue(s.watch.overdue, uint64(s.watch.syncing), s.backlog.level == fullBacklog)
 	s.Failovers.reportFitness(s.Rewriter.machine.Running())
+	s.machine.SetExpiresEarly(s.Failovers.clockAhead && s.hasExpiries())
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
 	s.machine.Withhold(s.Log().HasUnsent())
@@ -247,6 +252,12 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	}
 	regainsLease := s.Status.LeaseLost && s.observe() == hasLease
 	s.dirty.WakeNow = s.dirty.WakeNow || s.log.AckAdvances(s.machine.Committed()) || regainsLease
+}
+
+// hasExpiries reports whether a key or a hash field may have a TTL.
+func (s *Store) hasExpiries() bool {
+	_, expires := s.space.NextExpiry()
+	return expires
 }
 
 // bootRecordOutdated reports whether a full sync has begun or ended since the last boot record.

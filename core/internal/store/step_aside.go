@@ -37,10 +37,11 @@ func (f *Failovers) reportFitness(rewriting bool) {
 		f.marks.HitIf(f.Resign("its disk has failed") == nil, marks.FailedDiskResigned)
 	} else if f.Status.Primary && f.Status.ReserveReached && !rewriting {
 		_ = f.Resign("its disk is nearly full") // it stays the primary if no replica has more room
-	} else if f.Status.Primary && f.machine.SlowsShard() {
-		_ = f.Resign("its disk is slow, and a replica's is not") // the next step tries again
 	}
 }
+
+// SetClockAhead sets whether the node's wall clock is far ahead of those of most other nodes.
+func (f *Failovers) SetClockAhead(ahead bool) { f.clockAhead = ahead }
 
 // Resign makes a primary hand over to its best replica; see replication.Machine.Resign. It does not
 // begin without a majority of the voters, because the primary would give up its lease in vain.
