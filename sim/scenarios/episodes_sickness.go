@@ -14,7 +14,7 @@ import (
 
 const (
 	// sicknessBegins is when the replicas are in sync.
-	sicknessBegins = 3 * sec
+	sicknessBegins = 4 * sec
 	// longestOutage is the bound that the guarantees state for the default timeouts.
 	longestOutage = 15 * sec
 )

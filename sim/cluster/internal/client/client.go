@@ -351,9 +351,10 @@ func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
 	case c.env.Standalone():
 		c.findPrimary(conn.address)
 		c.retry(t)
-	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")):
+	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")),
+		bytes.HasPrefix(refusal, []byte("CLUSTERDOWN")) && len(t.op.Attempts) > maxRetries/2:
 		// The node may have left the cluster, or have the address of one that left, so ask another
-		// node. For any other CLUSTERDOWN the cached owner is still right.
+		// node. For any other CLUSTERDOWN the cached owner is usually right, unless it is cut off.
 		c.cache.set(t.slot, transport.Address{})
 		c.leaveHome(conn.address)
 		c.retry(t)
