@@ -89,6 +89,9 @@ func (f *findings) checkShard(shard []*surveyedNode) {
 // checkSlowMembers names the members for which a primary's writes keep waiting.
 func (f *findings) checkSlowMembers(shard []*surveyedNode) {
 	primary := shard[0]
+	if allReplicasLookSlow(shard) {
+		f.add(atRisk, primary, "All replicas of %s look slow to it. Check its own network and CPU, and then their disks.", primary)
+	}
 	for i := range shard {
 		field := primary.field("ember_member" + strconv.Itoa(i))
 		at := slices.IndexFunc(shard, func(n *surveyedNode) bool { return strings.HasPrefix(field, "id="+n.id+",") })
@@ -98,15 +101,26 @@ func (f *findings) checkSlowMembers(shard []*surveyedNode) {
 		switch member, percent := shard[at], part(field, "recent_wait_percent"); {
 		case member == primary:
 			f.add(atRisk, member, "The disk of %s is slow: its writes wait for it %d%% of the time.", member, percent)
+		case allReplicasLookSlow(shard):
 		case member.field("ember_in_sync") == "0":
-			f.add(atRisk, member, "%s is slow, so %s keeps it out of the in-sync set. Check its disk and its CPU.", member, primary)
+			f.add(atRisk, member, "%s is slow, so %s keeps it out of the in-sync set. Check its disk, CPU and network.", member, primary)
 		case primary.field("ember_replication_ack") == "async":
 			f.add(atRisk, member, "%s is slow: it lags behind %s %d%% of the time. Check its disk and its CPU.", member, primary, percent)
 		default:
-			f.add(atRisk, member, "%s is slow: the writes of %s wait for it %d%% of the time. Check its disk and its CPU.",
+			f.add(atRisk, member, "%s is slow: the writes of %s wait for it %d%% of the time. Check its disk, and the network and CPU of both.",
 				member, primary, percent)
 		}
 	}
+}
+
+// allReplicasLookSlow reports whether a primary has several replicas, and finds each of them slow.
+func allReplicasLookSlow(shard []*surveyedNode) bool {
+	for i := 1; i < len(shard); i++ {
+		if part(shard[0].field("ember_member"+strconv.Itoa(i)), "slow") == 0 {
+			return false
+		}
+	}
+	return len(shard) > 2
 }
 
 // adviseOnFailedPrimaries says how to bring back the slots whose primary has failed. Each

@@ -174,3 +174,14 @@ func TestStatusAdvisesRecoverWithoutAMajority(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestStatusSuspectsAPrimaryToWhichAllReplicasLookSlow(t *testing.T) {
+	c := newFakeCluster()
+	for _, a := range c {
+		a.nodes = "aa a:1@2 master - 0 0 1 connected 0-16383\nbb b:1@2 slave aa 0 0 1 connected\ncc c:1@2 slave aa 0 0 1 connected\n"
+	}
+	c.set("a", "ember_member1:id=bb,recent_wait_percent=40,slow=1", "ember_member2:id=cc,recent_wait_percent=40,slow=1")
+	if _, out := c.status(t, "a:1"); !strings.Contains(out, "All replicas of a:1 look slow") || strings.Contains(out, "c:1 is slow") {
+		t.Error(out)
+	}
+}
