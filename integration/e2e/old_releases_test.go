@@ -43,6 +43,7 @@ var releases = []release{
 	{commit: "12dbab18", firstHost: 1040, hasData: true, hasBackups: true},
 	{commit: "d5a7040d", firstHost: 1050, hasData: true, hasBackups: true},
 	{commit: "a69b798d", firstHost: 1060, hasData: true, hasBackups: true},
+	{commit: "df218557", firstHost: 1070, hasData: true, hasBackups: true},
 }
 
 // nodes returns the size of the release's cluster.
