@@ -97,7 +97,8 @@ func (m *Machine) substitutes(other, f *follower) bool {
 	if other == f || !m.isIntact(other) {
 		return false
 	}
-	stays := other.missed <= 1 && !other.stalled() && !other.heard.leaves() && !other.needsFullSync && !m.lags(other)
+	keepsUp := other.missed <= 1 && !other.stalled() && !m.lags(other)
+	stays := keepsUp && !other.heard.leaves() && !other.needsFullSync
 	takesOver := other.heard.rank != unranked || f.heard.rank == unranked
 	return stays && takesOver && (!m.sharesMachine(other) || m.sharesMachine(f))
 }
