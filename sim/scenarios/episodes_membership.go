@@ -16,10 +16,16 @@ import (
 
 // This file has the episodes in which nodes join or leave the cluster, or the voters change.
 
-// emptyNodes replaces the nodes with count new ones that are not in any cluster.
+// emptyNodes replaces the nodes with count new ones that are not in any cluster. In some runs they
+// require a password of each other.
 func emptyNodes(e *episode, count int) {
 	e.config.Nodes = slices.Repeat([]cluster.NodeConfig{{Empty: true}}, count)
 	diskLatencies(50*time.Microsecond, 5*time.Millisecond)(e)
+	if e.source.Chance(500_000) {
+		password := pointFor(points.PasswordRequired, e.options.Duration)
+		password.Hosts = e.config.NodeNames()
+		e.fault(password)
+	}
 }
 
 // addNode appends a node to the configuration, and returns its name.
