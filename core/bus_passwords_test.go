@@ -159,3 +159,17 @@ func TestChallengeRevealsNothingAndProofWorksOnce(t *testing.T) {
 		t.Error("the host admits a replay")
 	}
 }
+
+// The node ID is in the metrics, and reveals the state of Options.Random.
+func TestValuesThatGiveAccessAreUnpredictable(t *testing.T) {
+	secret := bytes.Repeat([]byte{0xa5}, 16)
+	options := networkOptions(0)
+	options.Secret = func(b []byte) { copy(b, secret) }
+	h := newHarness(t, options)
+	h.persist()
+	h.step(&Meet{At: busOf(1)})
+	hello, err := wire.OpenDatagram(h.datagrams[0].Bytes)
+	if err != nil || !bytes.Equal(hello.Cluster[:], secret) || !bytes.Contains(hello.Payload, secret[:8]) {
+		t.Errorf("the cluster ID or the meeting's number is not from Options.Secret: %+v, %v", hello, err)
+	}
+}

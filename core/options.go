@@ -92,8 +92,8 @@ type Options struct {
 	// UsersChanged is called when users change. open says that the default user accepts any
 	// password. Optional.
 	UsersChanged func(open bool)
-	// Secret fills a slice with unpredictable bytes, for ACL GENPASS. Optional: Random, which is
-	// predictable.
+	// Secret fills a slice with unpredictable bytes, for ACL GENPASS, the cluster's ID and the
+	// admission of nodes. Optional: Random, which is predictable.
 	Secret func([]byte)
 	// Names holds renamed commands (rename-command). Optional.
 	Names *command.Names

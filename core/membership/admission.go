@@ -77,6 +77,16 @@ const (
 		"Give both the same password or cluster secret, or also send CLUSTER MEET to that node"
 )
 
+// fillSecret draws a value that gives access to those who know it. Options.Random does not do for
+// that, because the node ID reveals its state.
+func (o *Options) fillSecret(b []byte) {
+	if o.Passwords == nil {
+		o.Random.Fill(b)
+		return
+	}
+	o.Passwords.Nonce(b)
+}
+
 // RequiresPassword reports whether an unknown node must prove a password to this one.
 func (n *Node) RequiresPassword() bool { return n.mayChallenge() && n.options.Passwords.Required() }
 
@@ -173,7 +183,7 @@ func (n *Node) sendChallenge(c challenge) {
 	if len(a.challenges) == maxAdmissions {
 		a.challenges = a.challenges[1:]
 	}
-	n.options.Passwords.Nonce(c.nonce[:])
+	n.options.fillSecret(c.nonce[:])
 	c.held.Payload = bytes.Clone(c.held.Payload)
 	a.challenges = append(a.challenges, c)
 

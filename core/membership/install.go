@@ -23,7 +23,7 @@ func (n *Node) soloState(self wire.NodeID, boot uint64) *topology.State {
 	o, announce := &n.options, n.announced()
 	var cluster wire.ClusterID
 	var shard topology.ShardID
-	o.Random.Fill(cluster[:])
+	o.fillSecret(cluster[:])
 	o.Random.Fill(shard[:])
 	state := topology.Solo(cluster, topology.Node{
 		ID: self, Host: announce.Host, Hostname: announce.Hostname, Zone: announce.Zone,

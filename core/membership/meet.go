@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"encoding/binary"
 	"net/netip"
 	"slices"
 	"strings"
@@ -105,8 +106,10 @@ func (n *Node) Meet(at netip.AddrPort, answer func(error)) {
 
 // begin adds a meeting whose first hello is due at once.
 func (ms *meetings) begin(at netip.AddrPort) *meeting {
+	var number [8]byte
+	ms.options.fillSecret(number[:])
 	m := &meeting{
-		number: ms.options.Random.Uint64(), at: at, to: at,
+		number: binary.LittleEndian.Uint64(number[:]), at: at, to: at,
 		helloAt: ms.at.Now, replyAt: ms.at.Now + replyTime, end: ms.at.Now + meetingTime,
 	}
 	ms.active = append(ms.active, m)
