@@ -69,7 +69,8 @@ func TestNodeRestartsOnItsPorts(t *testing.T) {
 func TestSharedValuesCanBeDroppedAfterARestart(t *testing.T) {
 	serving := make(chan Status, 2)
 	hooks := Hooks{Serving: func(status Status) { serving <- status }}
-	c := parse(t, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir(), "--standalone", "--requirepass", "own", "--maxmemory-samples", "7")
+	c := parse(t, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir(), "--standalone",
+		"--requirepass", "own", "--maxmemory-samples", "7")
 	s, err := Open(c, Options{Log: slog.New(slog.DiscardHandler), Hooks: hooks})
 	if err != nil {
 		t.Fatal(err)
