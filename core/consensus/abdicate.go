@@ -10,13 +10,17 @@ import (
 // One heartbeat in each election timeout keeps a leader in office, but a stream hardly moves at such
 // a rate of loss. A leader with a bad network card would thus hold up every change, including the
 // failover that replaces its own node. So a leader abdicates if all other voters miss many of its
-// heartbeats. It transfers its leadership, and in case that gets lost too, it sends no more heartbeats.
+// heartbeats, or if they all answer those and yet acknowledge no entry. It transfers its leadership,
+// and in case that gets lost too, it sends no more heartbeats.
 
+// These times are in election timeouts.
 const (
-	// A leader judges countedHeartbeats at a time, of which a voter may miss toleratedMisses.
-	countedHeartbeats, toleratedMisses = 20, 5
-	// abdicationTimeouts is the least time between two abdications of a node, in election timeouts,
-	// because on a bad network each leader would abdicate.
+	// A leader judges the heartbeats of judgedTimeouts together. A voter may miss a quarter of them.
+	judgedTimeouts = 2
+	// stuckTimeouts is how long the other voters may take to store an entry.
+	stuckTimeouts = 4
+	// abdicationTimeouts is the least time between two abdications of a node, because on a bad
+	// network each leader would abdicate.
 	abdicationTimeouts = 60
 )
 
@@ -26,6 +30,9 @@ type reach struct {
 	heartbeats int
 	// missed is the number of heartbeats less that of responses, for each voter.
 	missed map[wire.NodeID]int
+	// stuck counts the heartbeats for which the leader has had a synced entry after applied.
+	stuck   int
+	applied uint64
 	// abdicatedTerm is the last term that the node gave up. Until suspectUntil it gives up no other,
 	// and lets the other voters campaign first.
 	abdicatedTerm uint64
@@ -35,14 +42,23 @@ type reach struct {
 // watchReach runs before each heartbeat of a leader.
 func (m *Machine) watchReach() {
 	r := &m.reach
+	perTimeout := int(m.config.ElectionTimeout / m.config.HeartbeatInterval)
 	r.heartbeats++
-	if r.term == m.term && r.heartbeats < countedHeartbeats {
+	r.stuck++
+	if r.term != m.term || r.applied != m.applied || m.durableTo <= m.applied {
+		r.stuck = 0
+		r.applied = m.applied
+	}
+	if r.term == m.term && r.heartbeats < judgedTimeouts*perTimeout {
 		return
 	}
 	others := m.otherVoters()
-	isReached := func(node wire.NodeID) bool { return r.missed[node] <= toleratedMisses }
+	isReached := func(node wire.NodeID) bool { return r.missed[node] <= r.heartbeats/4 }
+	isMissed := func(node wire.NodeID) bool { return !isReached(node) }
+	losesDatagrams := !slices.ContainsFunc(others, isReached)
+	losesStreams := r.stuck >= stuckTimeouts*perTimeout && !slices.ContainsFunc(others, isMissed)
 	isReplaceable := len(others) > 1 && m.now >= r.suspectUntil
-	if r.term == m.term && isReplaceable && !slices.ContainsFunc(others, isReached) {
+	if r.term == m.term && isReplaceable && (losesDatagrams || losesStreams) {
 		r.abdicatedTerm = m.term
 		r.suspectUntil = m.now + abdicationTimeouts*m.config.ElectionTimeout
 	}

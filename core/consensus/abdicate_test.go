@@ -20,3 +20,18 @@ func TestOnlyALeaderWhoseOwnLinksAreBadAbdicates(t *testing.T) {
 		}
 	}
 }
+
+// To the leader, voters whose disks hang look like voters that its streams do not reach.
+func TestLeaderThatCommitsNothingAbdicates(t *testing.T) {
+	g := newTestGroup(3, 1, DefaultConfig(), nil)
+	g.run(3*time.Second, nil)
+	leader := g.leader()
+	g.hosts[(leader.index+1)%3].held = true
+	g.hang(t, g.hosts[(leader.index+2)%3])
+	if g.run(g.now+3*time.Second, nil); leader.machine.abdicates() {
+		t.Fatal("it does not wait for a slow disk")
+	}
+	if g.run(g.now+6*time.Second, nil); leader.machine.role == Leader {
+		t.Error("it is still the leader")
+	}
+}
