@@ -19,8 +19,8 @@ import (
 //	part    1 (1), 2 (1) if it is the last one, else 1, number of the message, index from 0, bytes
 //	request 2 (1): the sender asks the primary to hand over to it
 //	busy    3 (1), in a datagram: see BusySignal
-//	call    4 (1), number, in a datagram: see roll_call.go (format level 8)
-//	answer  5 (1), the number of the call, likewise
+//	call    4 (1), number, padding, in a datagram: see roll_call.go (format level 8)
+//	answer  5 (1), the number of the call, padding, likewise
 //
 // Numbers are uvarints unless a width is given. The size precedes the parts, so that the receiver
 // allocates once. Earlier releases send no size, and ignore it as a part that is out of sequence.
@@ -51,6 +51,8 @@ type Links struct {
 	// joined is the buffer of such a message while the replication machine handles it.
 	joined []byte
 	busy   busyCache
+	// maxDatagram is Options.MaxDatagram.
+	maxDatagram int
 
 	*member
 	counters *env.Counters

@@ -42,6 +42,7 @@ type Host interface {
 type Options struct {
 	DataLog       bool
 	RecordBytes   int
+	MaxDatagram   int
 	Unpersisted   int
 	System        uint64
 	Replication   replication.Options
@@ -128,7 +129,7 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 	}
 	s.Lease = Lease{member: &s.member}
 	s.Failovers = Failovers{member: &s.member, data: &s.dataLog, dirty: e.Dirty, marks: e.Marks}
-	s.Links = Links{member: &s.member, counters: e.Counters}
+	s.Links = Links{member: &s.member, counters: e.Counters, maxDatagram: options.MaxDatagram}
 	s.Offsets = Offsets{member: &s.member, counters: e.Counters, shares: options.ShareOffsets}
 	s.Reads = ReplicaReads{member: &s.member, space: e.Space}
 	s.Commits = newCommits(e, host, &s.log, &s.Status, &s.held)
