@@ -23,7 +23,8 @@ const (
 type sickness func(e *episode, sick []string, death time.Duration)
 
 var sicknesses = []sickness{
-	flappingCard, flappingCard, flappingCard, lossyCard, lossyCard, slowCard, slowDisk, failingDisk, starvedCPU, wrongClock,
+	flappingCard, flappingCard, flappingCard, lossyCard, lossyCard, slowCard, blockedStreams,
+	slowDisk, failingDisk, starvedCPU, wrongClock,
 }
 
 // sickenOneMachine gives one machine one or two sicknesses, and then lets it die until the run ends.
@@ -47,7 +48,7 @@ func sickenOneMachine(e *episode) {
 	}
 }
 
-// redundantCluster prepares one or two shards of two or three members, and a client that keeps writing to each.
+// redundantCluster prepares one or two shards of two or three members, and clients that keep writing to each.
 func redundantCluster(e *episode) {
 	if len(e.config.Nodes) == 0 {
 		e.config.Nodes = cluster.DefaultConfig(0, oneOf(e.source, 3, 3, 4, 4, 4, 5), 0).Nodes
@@ -63,10 +64,12 @@ func redundantCluster(e *episode) {
 	diskLatencies(5*time.Millisecond, 10*time.Millisecond)(e)
 	e.idleClients = len(e.config.Clients)
 	keys := []string{"a", "b"} // their slots are in different halves
+	// An impatient client soon leaves a node that hangs, and a patient one sees a slow write succeed.
+	timeouts := []time.Duration{sec, sec, 8 * sec, 8 * sec}
 	for i, client := range e.config.ClientNames() {
 		e.config.Clients[i].Depth = 2
-		e.config.Clients[i].Timeout = 2 * sec
-		for at := sicknessBegins - sec; at < e.options.Duration; at += e.between(50*time.Millisecond, 400*time.Millisecond) {
+		e.config.Clients[i].Timeout = timeouts[i%len(timeouts)]
+		for at := sicknessBegins - sec; at < e.options.Duration; at += e.between(50*time.Millisecond, 800*time.Millisecond) {
 			key := keys[i%len(keys)]
 			set := []string{"SET", key, fmt.Sprint(at.Milliseconds())}
 			e.when(at).ask(client, oneOf(e.source, set, set, set, []string{"GET", key})...)
@@ -114,6 +117,16 @@ func lossyCard(e *episode, sick []string, death time.Duration) {
 
 func slowCard(e *episode, sick []string, death time.Duration) {
 	e.onBus(sick, sim.Fault{Kind: sim.FaultDelay, For: death - e.at, Amount: int64(e.between(50*time.Millisecond, 2*sec))})
+}
+
+// blockedStreams is like a firewall that passes UDP but not TCP.
+func blockedStreams(e *episode, sick []string, death time.Duration) {
+	for _, protocol := range []string{"replication", "raft-stream"} {
+		f := lostMessages(protocol, death-e.at)
+		f.At = e.at
+		f.Hosts = sick
+		e.fault(f)
+	}
 }
 
 // slowDisk makes a sync take from half a second to a minute. Overlapping faults add up.

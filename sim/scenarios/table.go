@@ -134,7 +134,7 @@ var table = []recipe{
 	clusterScenario("quorum-reads", "clocks drift far beyond the lease's bound, and replicas confirm reads (read-consistency quorum)",
 		shape{nodes: 6, clients: 6, members: 2, duration: time.Minute}, readHeavy, driftBeyondBound),
 	clusterScenario("sick-machine", "one machine has a bad network card, disk, CPU or clock, and then dies; no shard stops for long",
-		shape{clients: 2}, sickenOneMachine),
+		shape{clients: 4}, sickenOneMachine),
 	clusterScenario("rolling-restart", "every node is shut down and restarted in turn; no write fails or takes more than 100 ms",
 		shape{nodes: 6, clients: 4, operators: 1, duration: 30 * time.Second}, restartInTurn,
 	).requiring(marks.StopHandedOver, marks.ReplicaLeaves, marks.LeadershipPassed, marks.VotePassed),
