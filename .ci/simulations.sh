@@ -68,10 +68,15 @@ check_sweep() {
 sweep_fresh() {
   local failed=0
   go build -o "$scratch/bin/" ./cmd/embersim
+  rm -f failing-runs/failures.txt
   sweep_and_save $(($1 - $1 / 10)) --scenario swarm || failed=1
   sweep_and_save $(($1 / 10 + 1)) --scenario lifetime --duration 4m || failed=1
-  # A sweep that was killed has printed nothing, but its results have the failures.
-  ((failed == 0)) || "$scratch/bin/embersim" report --failures failing-runs || true
+  if ((failed)); then
+    # A sweep that was killed has printed nothing, but its results have the failures.
+    "$scratch/bin/embersim" report failing-runs || true
+    "$scratch/bin/embersim" report --failures failing-runs | head -c 10000000 >failing-runs/failures.txt || true
+  fi
+  rm -f failing-runs/*/*.jsonl # they have kilobytes for each seed that has passed
   return $failed
 }
 

@@ -55,7 +55,10 @@ jobs:
         if: ${{ !success() }} # also after the job's timeout
         with:
           name: failing-runs-${{ github.sha }}
-          path: failing-runs
+          # A job that has timed out leaves the results of all seeds, which take gigabytes.
+          path: |
+            failing-runs
+            !failing-runs/**/*.jsonl
 
   # Each release of Go can break the patched standard library, and with it all its users.
   next-go:

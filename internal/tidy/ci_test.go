@@ -80,3 +80,21 @@ func TestCIFailsIfASectionLeavesNoResult(t *testing.T) {
 	fakePrograms(t, bin, "go", "")
 	expectCIFailure(t, bin, "sweep examples", "FAILED without a result")
 }
+
+// The nightly job uploads failing-runs, and the results of all its seeds take gigabytes.
+func TestCIKeepsOnlyTheFailuresOfASweep(t *testing.T) {
+	longtest.External(t, "bash", "timeout")
+	scratch := t.TempDir()
+	bin := filepath.Join(scratch, "bin")
+	if err := os.Mkdir(bin, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	fakePrograms(t, bin, "embersim", `mkdir -p failing-runs/a; touch failing-runs/a/{seed-7.sim,shard.jsonl}; exit 2`)
+	const script = `. .ci/simulations.sh; go() { :; }; scratch=$0 run_limit=60; cd "$scratch"
+		sweep_fresh 10 || find failing-runs -type f | sort`
+	run := exec.CommandContext(t.Context(), "bash", "-euc", script, scratch)
+	run.Dir = repository
+	if output, err := run.CombinedOutput(); string(output) != "failing-runs/a/seed-7.sim\nfailing-runs/failures.txt\n" {
+		t.Errorf("got %v and the files\n%s", err, output)
+	}
+}
