@@ -140,6 +140,10 @@ func (c *Controls) override(texts Texts, source func(*Control) string) error {
 	if hasRange || texts[For] != "" {
 		c.Endless, c.For = true, 0
 	}
+	// Seeds or a time ask for a search, so they replace an earlier replay too.
+	if texts[Seeds] != "" || texts[For] != "" {
+		c.Replay = ""
+	}
 	for _, control := range AllControls {
 		if texts[control] == "" {
 			continue
@@ -177,6 +181,15 @@ func (c *Controls) Refusal(control *Control, reason string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s has no effect, because %s", c.sources[control], reason)
+}
+
+// RefusalOfReplay returns the [Controls.Refusal] of Save during a replay, whose one run must not
+// replace the results of a sweep.
+func (c *Controls) RefusalOfReplay() string {
+	if c.Replay == "" || c.Replay == InWorker {
+		return ""
+	}
+	return c.Refusal(Save, "a replay saves nothing")
 }
 
 // ReplayedSeed returns the value of Replay, if that is a seed.

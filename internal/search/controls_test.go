@@ -43,6 +43,13 @@ func TestFlagsOverrideVariablesAndThoseTheDefaults(t *testing.T) {
 	}
 }
 
+func TestAFlagForSeedsOverridesTheVariableForAReplay(t *testing.T) {
+	t.Setenv(Replay.Variable, "7")
+	if c, err := Resolve(Controls{}, Texts{Seeds: "1..100"}); err != nil || c.Replay != "" {
+		t.Errorf("got %+v and %v, want no replay", c, err)
+	}
+}
+
 // A CI matrix often divides the packages among its jobs, and each test must then run all its seeds.
 func TestTheSchedulerChoosesAShardOnlyOnRequest(t *testing.T) {
 	t.Setenv("JOB_COMPLETION_INDEX", "2")

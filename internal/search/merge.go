@@ -116,6 +116,7 @@ func (m *merger) readFile(name string) error {
 		case line.Plan != nil:
 			current = m.beginShard(line.Plan)
 			unfinished++
+		case line.Verdict == "" && line.Wall == 0: // a line of a structured log
 		case current == nil:
 			return fmt.Errorf("%s:%d: the file does not start with the header of a sweep", name, number)
 		case line.Wall > 0:
@@ -138,8 +139,11 @@ func (m *merger) readFile(name string) error {
 
 // beginShard returns the summary to which a shard belongs.
 func (m *merger) beginShard(plan *builtPlan) *Summary {
-	// The program's path, which precedes the seed, may differ between machines.
-	_, settings, _ := strings.Cut(plan.Reproduce, AnySeed)
+	settings := plan.Reproduce
+	// The command of a sweep begins with the program's path, which may differ between machines.
+	if _, flags, isSweep := strings.Cut(settings, " --seed "+AnySeed); isSweep {
+		settings = flags
+	}
 	id := identity{plan.Scenario, plan.Build, fmt.Sprint(plan.Seeds), settings}
 	s := m.byIdentity[id]
 	if s == nil {

@@ -27,7 +27,7 @@ func (m machine) String() string {
 	var text strings.Builder
 	plan := sweep.Plan{
 		Scenario: cmp.Or(m.name, "a"), Seeds: m.seeds, Shard: sweep.Shard{Index: m.index, Count: 2},
-		Reproduce: cmp.Or(m.command, "sim SEED"),
+		Reproduce: cmp.Or(m.command, "sim --seed SEED"),
 	}
 	r, _ := new(Controls).Record(plan, func() string { return m.build }, &text)
 	r.Add(&Outcome{Run: sweep.Run{Seed: m.index, Verdict: cmp.Or(m.verdict, "ok")}})
@@ -38,7 +38,7 @@ func (m machine) String() string {
 func TestMerge(t *testing.T) {
 	one, two := machine{index: 1}.String(), machine{index: 2}.String()
 	const complete, apart = `^a map\[ok:2\] \[\]\n\[\]$`, `starting with 2/2 .*not merged.*\n.*starting with 1/2`
-	const ofRelease040 = `{"sweep":{"scenario":"a","shard":"2/2","reproduce":"sim SEED"}}
+	const ofRelease040 = `{"sweep":{"scenario":"a","shard":"2/2","reproduce":"sim --seed SEED"}}
 {"seed":2,"verdict":"ok"}
 {"sweep_wall_ns":5}`
 	for name, c := range map[string]struct {
@@ -47,18 +47,22 @@ func TestMerge(t *testing.T) {
 	}{
 		"all shards":      {[]string{two, one}, complete},
 		"one log":         {[]string{one + "a warning\n" + two}, complete},
+		"a log in JSON":   {[]string{one + `{"level":"INFO"}`, two}, complete},
 		"an old file":     {[]string{one, ofRelease040}, complete},
-		"another path":    {[]string{one, machine{index: 2, command: "./sim SEED"}.String()}, complete},
+		"another path":    {[]string{one, machine{index: 2, command: "./sim --seed SEED"}.String()}, complete},
 		"a missing shard": {[]string{one}, `no results from 1 of 2 shards, starting with 2/2`},
 		"a missing seed":  {[]string{machine{index: 1, seeds: new(seedsTo(3))}.String()}, `2 seeds were not run, starting with 2`},
 		"a shard twice":   {[]string{one, two, two}, `the shards overlap`},
 		"another build":   {[]string{one, machine{index: 2, build: "later"}.String()}, apart},
-		"other settings":  {[]string{one, machine{index: 2, command: "sim SEED --nodes 3"}.String()}, apart},
-		"another test":    {[]string{one, two, machine{index: 1, name: "b"}.String()}, `^a map\[ok:2\] \[\]\nb map\[ok:1\] \[no results`},
-		"an empty file":   {[]string{"", machine{index: 2, verdict: "crashed"}.String()}, `crashed:1.*\n.*0.jsonl: the file contains no`},
-		"a torn file":     {[]string{one, two[:len(two)-3]}, `ok:2.*1.jsonl is truncated`},
-		"a failed shard":  {[]string{one, machine{index: 2, failure: errors.New("no answer")}.String()}, `1.jsonl: no answer`},
-		"no files":        {nil, `the directory contains no results`},
+		"other settings":  {[]string{one, machine{index: 2, command: "sim --seed SEED --nodes 3"}.String()}, apart},
+		"other flags of a test": {[]string{
+			machine{index: 1, command: "test -seeds=SEED"}.String(), machine{index: 2, command: "test -short -seeds=SEED"}.String(),
+		}, apart},
+		"another test":   {[]string{one, two, machine{index: 1, name: "b"}.String()}, `^a map\[ok:2\] \[\]\nb map\[ok:1\] \[no results`},
+		"an empty file":  {[]string{"", machine{index: 2, verdict: "crashed"}.String()}, `crashed:1.*\n.*0.jsonl: the file contains no`},
+		"a torn file":    {[]string{one, two[:len(two)-3]}, `ok:2.*1.jsonl is truncated`},
+		"a failed shard": {[]string{one, machine{index: 2, failure: errors.New("no answer")}.String()}, `1.jsonl: no answer`},
+		"no files":       {nil, `the directory contains no results`},
 	} {
 		directory := t.TempDir()
 		for i, text := range c.files {

@@ -17,9 +17,9 @@ type reportCommand struct {
 
 // Run executes the command.
 func (c *reportCommand) Run(s *Session) error {
-	summaries, unreadable := search.Merge(c.Paths)
+	summaries, problems := search.Merge(c.Paths)
 	if len(summaries) == 0 {
-		return errors.Join(unreadable...)
+		return errors.Join(problems...)
 	}
 	var builds []string
 	for _, summary := range summaries {
@@ -27,18 +27,24 @@ func (c *reportCommand) Run(s *Session) error {
 			builds = append(builds, summary.Build)
 		}
 		passed := exitOf(summary) == ExitOK
-		if !passed || summary.Runs() > 0 {
+		switch {
+		case !passed || summary.Runs() > 0:
 			c.print(s, summary)
+		case summary.Plan.Reproduce != "": // a test, and not the command that has run it
+			fmt.Fprintf(s.Out, "%s: no seed has been simulated\n", summary.Plan.Scenario)
 		}
 		if !passed && summary.Build != "" {
 			fmt.Fprintf(s.Out, "build: %s\n\n", summary.Build)
 		}
 	}
-	for _, err := range unreadable {
+	if !slices.ContainsFunc(summaries, func(summary *search.Summary) bool { return summary.Runs() > 0 }) {
+		problems = append(problems, errors.New("the results contain no run"))
+	}
+	for _, err := range problems {
 		fmt.Fprintln(s.Out, "FAILED,", err)
 	}
 	s.exit = exitOf(summaries...)
-	if s.exit == ExitOK && len(unreadable) > 0 {
+	if s.exit == ExitOK && len(problems) > 0 {
 		s.exit = ExitUnknown
 	}
 	if s.exit == ExitOK && len(builds) > 0 {

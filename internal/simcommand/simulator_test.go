@@ -154,6 +154,23 @@ odd: 4 runs: 2 violation, 1 stalled, 1 ok; 40 events,`
 	}
 }
 
+func TestSweepRejectsAnEmptyControl(t *testing.T) {
+	if code, _, errors := execute(failing, "sweep", "--seeds", "2..2", "--shard", ""); code != ExitUsage {
+		t.Errorf("exit %d: %s", code, errors)
+	}
+}
+
+func TestReportFailsWithoutAnyRun(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "results")
+	const results = `{"sweep":{"scenario":"TestA","reproduce":"test SEED"}}` + "\n" + `{"sweep_wall_ns":1}`
+	if err := os.WriteFile(path, []byte(results), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, out, _ := execute(failing, "report", path); code != ExitUnknown || !strings.Contains(out, "TestA: no seed") {
+		t.Errorf("exit %d, got\n%s", code, out)
+	}
+}
+
 // A sweep fails if it misses a demanded mark, even if all its runs pass.
 func TestSweepFailsOnMissedMark(t *testing.T) {
 	fine := fake{func(seed uint64) sim.Report { return sim.Report{Seed: seed, Verdict: sim.OK} }}

@@ -20,19 +20,31 @@ import (
 // sweepCommand runs many seeds. The help of a control comes from package search.
 type sweepCommand struct {
 	Simulating
-	Seeds         string        `help:"${seeds}" placeholder:"A..B"`
+	Seeds         controlText   `help:"${seeds}" placeholder:"A..B"`
 	For           time.Duration `help:"${for} Without --seeds, they are fresh." placeholder:"10m"`
 	Settings      Settings      `embed:""`
-	Jobs          string        `help:"${jobs}" placeholder:"N"`
-	Shard         string        `help:"${shard} That is the default." placeholder:"I/N"`
+	Jobs          controlText   `help:"${jobs}" placeholder:"N"`
+	Shard         controlText   `help:"${shard} That is the default." placeholder:"I/N"`
 	KeepGoing     *bool         `help:"${keep_going} That is the default." xor:"failure"`
 	StopOnFailure bool          `help:"Start no more runs after the first failure." xor:"failure"`
-	Save          string        `help:"${save}" placeholder:"DIR"`
-	ShrinkFor     string        `help:"${shrink_for}" placeholder:"5m"`
+	Save          controlText   `help:"${save}" placeholder:"DIR"`
+	ShrinkFor     controlText   `help:"${shrink_for}" placeholder:"5m"`
 	RequireMarks  bool          `help:"Fail unless the sweep hits every mark (rare path) in the ${marked} that the scenario is known to reach."`
 	Explore       bool          `help:"Vary the fault mix between runs, favouring mixes that reached rare paths. To reproduce a run, use the printed command: the seed alone is not enough."`
 	JSON          bool          `help:"Print a line of JSON per run, for report." name:"json"`
 	summaryOptions
+}
+
+// A controlText is the value of a flag that package search parses.
+type controlText string
+
+// UnmarshalText rejects an empty value, which a script passes if it has not set a variable.
+func (c *controlText) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		return errors.New("want a value")
+	}
+	*c = controlText(text)
+	return nil
 }
 
 // Run executes the command.
@@ -94,7 +106,8 @@ func (c *sweepCommand) Run(s *Session) error {
 
 func (c *sweepCommand) controls() (*search.Controls, error) {
 	flags := search.Texts{
-		search.Seeds: c.Seeds, search.Jobs: c.Jobs, search.Shard: c.Shard, search.Save: c.Save, search.ShrinkFor: c.ShrinkFor,
+		search.Seeds: string(c.Seeds), search.Jobs: string(c.Jobs), search.Shard: string(c.Shard),
+		search.Save: string(c.Save), search.ShrinkFor: string(c.ShrinkFor),
 	}
 	if c.For > 0 {
 		flags[search.For] = c.For.String()
@@ -118,7 +131,7 @@ func (c *sweepCommand) explainControls(s *Session, controls *search.Controls) {
 	if controls.Save == "" {
 		s.note(controls.Refusal(search.ShrinkFor, "a sweep shrinks only with --save"))
 	}
-	if seed, err := strconv.ParseUint(c.Seeds, 10, 64); err == nil && seed > 1 {
+	if seed, err := strconv.ParseUint(string(c.Seeds), 10, 64); err == nil && seed > 1 {
 		s.note(fmt.Sprintf("--seeds %d is one seed; for %[1]d seeds, write --seeds 1..%[1]d", seed))
 	}
 	switch {

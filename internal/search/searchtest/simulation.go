@@ -2,7 +2,6 @@ package searchtest
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -52,14 +51,11 @@ func (test *Test) Simulate(simulation Simulation, traits Traits) {
 	s.replaySavedRuns()
 
 	var wall time.Duration
-	var earlier, err error
-	if test.t.Failed() {
-		earlier = errors.New("the test has failed before its sweep, as it does if a saved run fails")
-	}
-	if earlier == nil || test.Controls.KeepGoing { // a sweep would find the same bug again
+	var err error
+	if !test.t.Failed() || test.Controls.KeepGoing { // a sweep would find the same bug again
 		wall, err = s.sweep()
 	}
-	test.endResults(wall, cmp.Or(err, earlier))
+	test.endResults(wall, err)
 	if err != nil {
 		test.t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ package searchtest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -41,8 +42,11 @@ type Test struct {
 	Controls *search.Controls
 
 	t        *testing.T
+	name     string // in saved results
 	options  Options
 	recorder *search.Recorder
+	// hasFailingRun is set if a recorded run shows that the test fails.
+	hasFailingRun bool
 }
 
 // New reads the controls, whose defaults are the options. It ends the test if one is invalid.
@@ -61,7 +65,25 @@ func New(t *testing.T, options Options) *Test {
 		preventCaching()
 	}
 	options.Directory = cmp.Or(options.Directory, filepath.Join("testdata", filepath.FromSlash(t.Name())))
-	return &Test{Controls: controls, t: t, options: options}
+	test := &Test{Controls: controls, t: t, name: uniqueName(t), options: options}
+	if line := controls.RefusalOfReplay(); line != "" {
+		test.print(line)
+	}
+	return test
+}
+
+var usedNames sync.Map
+
+// uniqueName numbers the further searches of one test, as with -count, so that the results of one
+// that passes cannot replace those of one that has failed.
+func uniqueName(t *testing.T) string {
+	name := t.Name()
+	for number := 2; ; number++ {
+		if _, isUsed := usedNames.LoadOrStore(name, true); !isUsed {
+			return name
+		}
+		name = fmt.Sprint(t.Name(), "#", number)
+	}
 }
 
 // preventCaching makes go test run the test again next time. It caches no result without the log of
@@ -112,6 +134,7 @@ func (test *Test) search(subject search.Subject, traits Traits) *search.Result {
 		Subject: subject, Strategy: search.Consecutive(test.Controls), Controls: test.Controls,
 		Plan: test.plan(), AtLeast: traits.FirstSeeds, Observe: test.recorder.Add,
 	}.Run(context.Background())
+	test.hasFailingRun = len(result.Failures) > 0
 	switch {
 	case result.Err != nil:
 	case result.Runs() == 0:
@@ -151,7 +174,7 @@ func (test *Test) plan() sweep.Plan {
 		pkg = strings.TrimSuffix(info.Path, ".test")
 	}
 	reproduce := fmt.Sprintf("%s=%s go test -run '%s' %s", search.Seeds.Variable, search.AnySeed, RunPattern(test.t.Name()), pkg)
-	plan := test.Controls.Plan(path.Join(pkg, test.t.Name()), reproduce)
+	plan := test.Controls.Plan(path.Join(pkg, test.name), reproduce)
 	plan.Marks, plan.Demands = test.options.Marks, test.options.Marks
 	return plan
 }
@@ -177,9 +200,14 @@ func (test *Test) beginResults() {
 	}
 }
 
+// endResults ends the results when the test ends, because its own assertions can still fail it.
 func (test *Test) endResults(wall time.Duration, failure error) {
-	test.t.Helper()
-	if err := test.recorder.Close(wall, failure); err != nil {
-		test.t.Error(err)
-	}
+	test.t.Cleanup(func() {
+		if failure == nil && test.t.Failed() && !test.hasFailingRun {
+			failure = errors.New("the test has failed although no seed has, as it does if a saved run fails; see its log")
+		}
+		if err := test.recorder.Close(wall, failure); err != nil {
+			test.t.Error(err)
+		}
+	})
 }
