@@ -113,6 +113,7 @@ var controlCases = []struct {
 	{"SIM_REPLAY=7", passes(`bird .*gas`), byFrontEnd{
 		"sweep": passes(`SIM_REPLAY has no effect`), "embertest": passes(`seeds 7\.\.7`), "test": passes(`\b2 runs`),
 	}},
+	{"SIM_REPLAY=7 SIM_SAVE=unused", passes(`SIM_SAVE has no effect`), byFrontEnd{"sweep": passes(`SIM_REPLAY has no effect`)}},
 	{"SIM_REPLAY=missing.sim", fails(`SIM_REPLAY: `), byFrontEnd{"sweep": passes(`SIM_REPLAY has no effect`)}},
 }
 

@@ -9,6 +9,7 @@
 //
 //	flags.go      the command line
 //	controls.go   the flags that all searches have
+//	yield.go      leaves such a flag to tests that define it
 //	packages.go   lists and builds the packages, and lists their tests
 //	run.go        one run of one test, and its verdict
 //	subject.go    a test as the subject of a search
@@ -46,22 +47,23 @@ const exitPassed, exitFailed, exitUsage = 0, 1, 2
 func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
 	goFlags, _ := exec.Command("go", "env", "GOFLAGS").Output() // the toolchain's errors are reported later
 	args = slices.Concat(testFlagsOf(string(goFlags)), args)
-	o, err := parseFlags(args, flagsOfTests(args)...)
+	o, err := parseFlags(args, yieldingFlags...)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(stdout, usage)
 		return exitPassed
 	}
 	if err != nil {
-		fmt.Fprintf(stderr, "embersim test: %v; see embersim test -help\n", err)
-		return exitUsage
+		return rejectUsage(stderr, err)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
 	defer stop()
-	c := &command{options: o, goFlags: string(goFlags), stdout: stdout, stderr: stderr, progress: newProgress(stderr, terminal)}
+	c := &command{options: o, args: args, goFlags: string(goFlags), stdout: stdout, stderr: stderr, progress: newProgress(stderr, terminal)}
 	passed, err := c.run(ctx)
 	c.debugger.Wait()
 	c.progress.close()
 	switch {
+	case errors.As(err, new(usageError)):
+		return rejectUsage(stderr, err)
 	case err != nil:
 		fmt.Fprintln(stderr, "embersim test:", err)
 		return exitFailed
@@ -71,9 +73,15 @@ func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
 	return exitPassed
 }
 
+func rejectUsage(stderr io.Writer, err error) int {
+	fmt.Fprintf(stderr, "embersim test: %v; see embersim test -help\n", err)
+	return exitUsage
+}
+
 // A command is one execution of embersim test.
 type command struct {
 	*options
+	args           []string
 	goFlags        string // the value of GOFLAGS
 	stdout, stderr io.Writer
 	progress       *progress
@@ -92,6 +100,14 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	if c.toolchain, err = overlay.Prepare(); err != nil {
 		return false, err
 	}
+	if c.scratch, err = os.MkdirTemp("", "embersim-test"); err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(c.scratch)
+	if err := c.claimFlags(ctx); err != nil {
+		return false, err
+	}
+	c.note(c.controls.RefusalOfReplay())
 	packages, err := c.listPackages()
 	if err != nil {
 		return false, err
@@ -99,10 +115,6 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	if c.replay != nil && len(packages) != 1 {
 		return false, fmt.Errorf("-replay needs one package, but %d match", len(packages))
 	}
-	if c.scratch, err = os.MkdirTemp("", "embersim-test"); err != nil {
-		return false, err
-	}
-	defer os.RemoveAll(c.scratch)
 
 	recorder, err := c.recordCommand()
 	if err != nil {
@@ -114,6 +126,13 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	go c.startAll(ctx, packages)
 	passed, err = c.printAll(ctx, packages)
 	return passed, cmp.Or(err, recorder.Close(time.Since(began), cmp.Or(err, untested(packages))))
+}
+
+// note prints a line to standard error, unless it is empty.
+func (c *command) note(line string) {
+	if line != "" {
+		fmt.Fprintln(c.progress.before(c.stderr), "embersim test:", line)
+	}
 }
 
 // startAll builds one package after another, while the tests of the earlier ones run.

@@ -111,6 +111,9 @@ func TestSaveWritesAShrunkRunForEachWayToFail(t *testing.T) {
 
 func TestATestKeepsItsOwnFlag(t *testing.T) {
 	expect(t, execute(t, sample, exitPassed, "./golden", "-v", "-save", "-shard=1/2", "-seeds=4"), `save: true`, `2 runs, shard 1/2`)
+	expect(t, execute(t, ".", exitPassed, "-keep-going", "./golden", "-seeds=2"), `ok .*/golden`)
+	expect(t, execute(t, ".", exitPassed, "./setup", "-save"), `no test was simulated`)
+	expect(t, execute(t, ".", exitUsage, "./golden", "-shard=3/2"), `not a shard`)
 }
 
 func TestSavedResultsShowWhatWasNotTested(t *testing.T) {

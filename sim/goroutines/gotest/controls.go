@@ -3,10 +3,6 @@ package gotest
 import (
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -83,27 +79,4 @@ func (o *options) resolveReplay() (err error) {
 	}
 	o.replay, err = parseReplay(o.controls.Replay)
 	return err
-}
-
-// yieldingFlags are likely names for a test's own flags, which earlier releases passed on to it.
-var yieldingFlags = []string{search.Jobs.Flag, search.Shard.Flag, search.KeepGoing.Flag, search.ShrinkFor.Flag, search.Save.Flag}
-
-// flagsOfTests returns those of yieldingFlags that the test files of a command line define.
-func flagsOfTests(args []string) (names []string) {
-	o, err := parseFlags(args, yieldingFlags...)
-	if err != nil || len(o.binaryArgs) == 0 {
-		return nil
-	}
-	const format = `{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}`
-	list := exec.Command("go", slices.Concat([]string{"list", "-e", "-find", "-f", format}, o.buildFlags, o.patterns)...)
-	list.Dir = o.directory
-	paths, _ := list.Output() // listPackages reports its errors
-	definition := regexp.MustCompile(`\bflag\.\w+\((?:[^,"]+,)?\s*"(` + strings.Join(yieldingFlags, "|") + `)"`)
-	for path := range strings.Lines(string(paths)) {
-		source, _ := os.ReadFile(strings.TrimSpace(path)) // the build reports its errors
-		for _, match := range definition.FindAllSubmatch(source, -1) {
-			names = append(names, string(match[1]))
-		}
-	}
-	return names
 }

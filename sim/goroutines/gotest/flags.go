@@ -61,6 +61,8 @@ type options struct {
 
 	controlFlags search.Texts
 	controls     *search.Controls
+	// yielded has the controls whose flags are among binaryArgs.
+	yielded []*search.Control
 	// isDefault is set unless the user has given a range or a time.
 	isDefault bool
 
@@ -205,8 +207,8 @@ func testFlagsOf(goFlags string) []string {
 }
 
 // parseFlags accepts flags before and after the packages, as go test does. It passes unknown flags
-// to the test binary, and those named in foreign.
-func parseFlags(args []string, foreign ...string) (*options, error) {
+// to the test binary, and those of the controls in yielding.
+func parseFlags(args []string, yielding ...*search.Control) (*options, error) {
 	o := &options{
 		now: defaultNow, delay: defaultDelay, leaks: leaksStuck,
 		timeout: 10 * time.Minute, controlFlags: search.Texts{},
@@ -218,6 +220,7 @@ func parseFlags(args []string, foreign ...string) (*options, error) {
 		args = args[1:]
 		name, value, hasValue := strings.Cut(strings.TrimPrefix(strings.TrimLeft(word, "-"), "test."), "=")
 		rule, known := flagRules[name]
+		yields := slices.IndexFunc(yielding, func(control *search.Control) bool { return control.Flag == name })
 		switch isFlag := strings.HasPrefix(word, "-"); {
 		case !isFlag && !afterUnknown:
 			o.patterns = append(o.patterns, word)
@@ -227,7 +230,10 @@ func parseFlags(args []string, foreign ...string) (*options, error) {
 		case isFlag && (name == "args" || word == "--"):
 			o.binaryArgs, args = append(o.binaryArgs, args...), nil
 			continue
-		case !isFlag || !known || slices.Contains(foreign, name):
+		case isFlag && yields >= 0:
+			o.yielded = append(o.yielded, yielding[yields])
+			fallthrough
+		case !isFlag || !known:
 			o.binaryArgs, afterUnknown = append(o.binaryArgs, word), isFlag && !hasValue
 			continue
 		case !hasValue && rule.isBool:

@@ -1,10 +1,9 @@
 package golden
 
 import (
-	"flag"
 	"testing"
+
+	"example.com/sample/golden/files"
 )
 
-var save = flag.Bool("save", false, "a flag that embersim test has too")
-
-func TestFlag(t *testing.T) { t.Log("save:", *save) }
+func TestFlag(t *testing.T) { t.Log("save:", *files.Save) }
