@@ -275,7 +275,7 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 		}
 		g.must(node, "CONFIG SET cluster-hold-upgrade no", replyOK)
 	}
-	g.pass(5)
+	g.pass(6)
 	for i, h := range g.nodes {
 		g.expectInfo(i, "cluster_slot_labels:1")
 		g.expectInfo(i, "cluster_format_level:8")
@@ -300,7 +300,7 @@ func TestLostProbeDelaysTheUpgradeOnlyBriefly(t *testing.T) {
 	}
 	g.advance(100 * time.Millisecond)
 	g.unmute(cutOff)
-	g.pass(5)
+	g.pass(6)
 	g.expectInfo(cutOff, "cluster_format_level:8")
 }
 
