@@ -146,6 +146,18 @@ func TestWholeClusterStopsAtOnce(t *testing.T) {
 }
 
 // The primary waits for a replica that never gets its messages.
+// The other nodes have stopped unnoticed, so the replica's takeover cannot commit.
+func TestStoppingReplicaDoesNotWaitLongForTheVoters(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	stopped, _ := g.watchStops()
+	g.mute[1] = true
+	if err := g.nodes[1].node.Replication().Force(); err != nil {
+		t.Fatal(err)
+	}
+	g.nodes[1].step(&End{HandOver: true})
+	g.within(7*time.Second, "the replica stops", func() bool { return stopped[1] })
+}
+
 func TestShutdownIsBounded(t *testing.T) {
 	begin := func() (*testGroup, []bool) {
 		g := newReplicatedGroup(t, testOptions)

@@ -23,6 +23,8 @@ type departure struct {
 	end time.Duration
 	// checkAt is when the stages are checked again, unless an event comes first.
 	checkAt time.Duration
+	// replicaEnd bounds the first stage while the node is a replica.
+	replicaEnd time.Duration
 	// lingerEnd and voteEnd bound the second stage, and transferEnd the third. They are 0 until
 	// those begin.
 	lingerEnd, voteEnd, transferEnd time.Duration
@@ -41,6 +43,9 @@ const (
 	redirectsQuiet = 250 * time.Millisecond
 	// stageTimeout bounds the lingering and the transfer of the leadership.
 	stageTimeout = time.Second
+	// replicaTimeout allows for a raft election and a commit. If that takes longer, the voters have
+	// usually stopped too, which the failure detector needs much longer to find out.
+	replicaTimeout = 4 * time.Second
 	// voteTimeout allows for the four commits of a change of the voters.
 	voteTimeout = 2 * time.Second
 )
@@ -63,7 +68,10 @@ func (s *Saver) departs(d *departure) bool {
 		s.at.Log(step.LogEvent{Event: step.ShutdownTimedOut})
 		return false
 	}
-	if s.store.Failovers.StepAside() {
+	if s.store.Status.Primary || d.replicaEnd == 0 {
+		d.replicaEnd = s.at.Now + replicaTimeout
+	}
+	if s.at.Now < d.replicaEnd && s.store.Failovers.StepAside() {
 		return true
 	}
 	passesVote := s.passesVote(d)
