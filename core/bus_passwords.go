@@ -28,6 +28,15 @@ func (p busPasswords) Keys() []string {
 	return p.keysOf(func(*acl.User) bool { return true })
 }
 
+// OwnKeys implements membership.Passwords. masterauth is a password of other nodes, so it gives no
+// access to this one.
+func (p busPasswords) OwnKeys() []string {
+	if password := p.node.settings.PrimaryPassword(); password != "" {
+		return append([]string{acl.Credential(password)}, p.Keys()...)
+	}
+	return p.Keys()
+}
+
 // Nonce implements membership.Passwords.
 func (p busPasswords) Nonce(b []byte) { p.node.Secret(b) }
 

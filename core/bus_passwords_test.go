@@ -40,6 +40,8 @@ func TestWhichNodesAreAdmitted(t *testing.T) {
 		"same password":         {withPassword, withPassword, true},
 		"one of two passwords":  {withPassword, "ACL SETUSER default >new >pw", true},
 		"host named by joiner":  {"PING", withPassword, true},
+		"masterauth":            {withPassword, "CONFIG SET masterauth pw", true},
+		"host's masterauth":     {withPassword + " masterauth other", "CONFIG SET requirepass other", false},
 		"same ACL user":         {onlyUsers, onlyUsers, true},
 		"application's user":    {onlyUsers, "CONFIG SET requirepass b", false},
 		"disabled default user": {onlyUsers, "PING", false},
@@ -171,5 +173,57 @@ func TestValuesThatGiveAccessAreUnpredictable(t *testing.T) {
 	hello, err := wire.OpenDatagram(h.datagrams[0].Bytes)
 	if err != nil || !bytes.Equal(hello.Cluster[:], secret) || !bytes.Contains(hello.Payload, secret[:8]) {
 		t.Errorf("the cluster ID or the meeting's number is not from Options.Secret: %+v, %v", hello, err)
+	}
+}
+
+// The old cluster cannot prove the password of a member that has lost its disk.
+func TestUnprovedClusterFencesOnlyANewFounder(t *testing.T) {
+	for away, fenced := range map[time.Duration]bool{0: true, 10 * time.Second: true, 70 * time.Second: false} {
+		n := foundedNetwork(t, 2)
+		n.expect(1, "CONFIG SET requirepass changed", replyOK)
+		n.cut[0] = true
+		n.replace(0, initOptions(0))
+		n.expect(0, withPassword, replyOK)
+		n.run(away)
+		n.cut[0] = false
+		n.run(4 * time.Second)
+		if fenced {
+			n.expectFenced(0)
+		} else {
+			n.expect(0, "SET foo bar", replyOK)
+		}
+		if away == 0 && n.nodes[0].node.State().AssignedSlots() > 0 {
+			t.Error("the node has taken the slots")
+		}
+	}
+}
+
+func TestFounderHidesItsIDsFromAnUnprovedCluster(t *testing.T) {
+	n := newNetwork(t, 1)
+	n.replace(0, initOptions(0))
+	n.expect(0, withPassword, replyOK)
+	h := n.nodes[0]
+	id, cluster := h.node.ID(), h.node.State().Cluster
+	gossip := wire.Envelope{Kind: wire.KindGossip, Cluster: wire.ClusterID{9}, Sender: wire.NodeID{2}}
+	answers := h.answersTo(1, gossip.Append(nil))
+	if len(answers) != 2 {
+		t.Fatalf("got %v, want a hello and a challenge", answers)
+	}
+	for _, answer := range answers {
+		if bytes.Contains(answer.Bytes, id[:]) || bytes.Contains(answer.Bytes, cluster[:]) {
+			t.Errorf("%x reveals an ID", answer.Bytes)
+		}
+	}
+}
+
+// A node of an earlier release ignores the challenge, and repeats its hello.
+func TestHellosWithoutAProofAreLoggedOnce(t *testing.T) {
+	n := networkWith(t, withPassword, withPassword)
+	n.nodes[1].do(0, meetWords(0))
+	for range 10 {
+		n.nodes[0].answersTo(1, n.nodes[1].datagrams[0].Bytes)
+	}
+	if log := strings.Join(n.nodes[0].logLines, "\n"); strings.Count(log, "send this node CLUSTER MEET") != 1 {
+		t.Errorf("the log is:\n%s", log)
 	}
 }

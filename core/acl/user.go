@@ -56,6 +56,9 @@ func (u *User) Selectors() []*Selector { return u.others }
 // Passwords returns the hashes of the passwords.
 func (u *User) Passwords() []string { return u.passwords }
 
+// Credential returns the text that [User.Credentials] has for a password.
+func Credential(password string) string { return hashPassword(password) }
+
 // Credentials returns one text for each way to log in as the user: the hash of each password, or
 // the user's name if it needs none. A disabled user has none.
 func (u *User) Credentials() []string {

@@ -19,8 +19,10 @@ import (
 type Passwords interface {
 	// Required reports whether an unknown node must prove one of the keys.
 	Required() bool
-	// Keys returns the keys that this node proves and accepts.
+	// Keys returns the keys that this node accepts.
 	Keys() []string
+	// OwnKeys returns the keys that it proves.
+	OwnKeys() []string
 	// Nonce fills b with bytes that nobody can predict, and that reveal nothing of Options.Random.
 	Nonce(b []byte)
 }
@@ -54,6 +56,8 @@ type challenge struct {
 	from  netip.AddrPort
 	// held is the message. It has no payload if it came on a stream, and its sender must repeat it.
 	held wire.Envelope
+	// isHello is set if the message begins a meeting.
+	isHello bool
 }
 
 // admittedNode has proved a key, or has answered where the operator said that it is.
@@ -72,6 +76,11 @@ const (
 	maxProofs = 32
 	// proofLabel keeps a proof from being valid in any other protocol.
 	proofLabel = "ember admission 1"
+	// silentChallenges is how many hellos a node repeats without a proof before that is logged.
+	silentChallenges = 3
+
+	reasonNoProof = "that node does not prove a password, which releases before 0.5.0 cannot. " +
+		"If it is yours, send this node CLUSTER MEET with its address"
 
 	errNotAdmitted errorreply.Error = "ERR That node requires a password and has not admitted this one yet, so the outcome is unknown. " +
 		"Give both the same password or cluster secret, or also send CLUSTER MEET to that node"
@@ -122,7 +131,11 @@ func (n *Node) admit(envelope *wire.Envelope, from netip.AddrPort, reliable bool
 		return true
 	}
 	n.counters.Strangers++
-	c := challenge{from: from, held: *envelope}
+	n.checkUnprovedConflict(envelope, m, from, reliable)
+	if m.kind == meetHello && n.admission.unanswered(envelope.Sender) == silentChallenges {
+		n.logRefusal(from, reasonNoProof)
+	}
+	c := challenge{from: from, held: *envelope, isHello: m.kind == meetHello}
 	if reliable { // only a meet message says where its sender listens
 		c.from = netip.AddrPortFrom(from.Addr(), m.port)
 		c.held.Payload = nil
@@ -170,6 +183,16 @@ func (a *admission) has(now time.Duration, id wire.NodeID, host netip.Addr) bool
 	})
 }
 
+// unanswered counts a node's hellos for which it has sent no proof.
+func (a *admission) unanswered(id wire.NodeID) (count int) {
+	for i := range a.challenges {
+		if c := &a.challenges[i]; c.isHello && c.held.Sender == id {
+			count++
+		}
+	}
+	return count
+}
+
 func (a *admission) add(now time.Duration, id wire.NodeID, host netip.Addr) {
 	if len(a.admitted) == maxAdmissions {
 		a.admitted = a.admitted[1:]
@@ -187,10 +210,31 @@ func (n *Node) sendChallenge(c challenge) {
 	c.held.Payload = bytes.Clone(c.held.Payload)
 	a.challenges = append(a.challenges, c)
 
-	m := meetMessage{kind: meetChallenge, port: n.announced().BusPort, token: c.nonce}
-	anonymous := wire.Envelope{Kind: wire.KindMeet, Cluster: c.held.Cluster, Payload: m.append(nil)}
+	n.sendMeetIn(wire.Envelope{Cluster: c.held.Cluster}, c.from, &meetMessage{kind: meetChallenge, token: c.nonce})
+}
+
+// sendAnonymousHello uses random IDs, because the real ones would let the receiver pose as a member.
+func (n *Node) sendAnonymousHello(to netip.AddrPort, hello *meetMessage) {
+	var envelope wire.Envelope
+	n.options.fillSecret(envelope.Cluster[:])
+	n.options.fillSecret(envelope.Sender[:])
+	n.sendMeetIn(envelope, to, hello)
+}
+
+// sendMeetIn sends a datagram with the IDs of the given envelope instead of this node's.
+func (n *Node) sendMeetIn(envelope wire.Envelope, to netip.AddrPort, m *meetMessage) {
+	m.port = n.announced().BusPort
+	m.seen = to.Addr()
+	envelope.Kind = wire.KindMeet
+	envelope.Payload = m.append(nil)
 	n.counters.DatagramsSent++
-	n.at.Emit(step.Effect{Kind: step.SendDatagram, To: c.from, Bytes: n.at.AppendToArena(anonymous.Append)})
+	n.at.Emit(step.Effect{Kind: step.SendDatagram, To: to, Bytes: n.at.AppendToArena(envelope.Append)})
+}
+
+func (n *Node) logRefusal(from netip.AddrPort, reason string) {
+	n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{
+		{Name: "address", Value: from.String()}, {Name: "reason", Value: reason},
+	}})
 }
 
 // handleChallenge proves this node's keys, if the challenge answers one of its messages.
@@ -206,7 +250,7 @@ func (n *Node) handleChallenge(cluster wire.ClusterID, nonce topology.JoinToken,
 		}
 	}
 	answer := &meetMessage{kind: meetProof, token: nonce}
-	keys := n.options.Passwords.Keys()
+	keys := n.options.Passwords.OwnKeys()
 	room := (n.options.datagramRoom() - len(answer.append(nil))) / sha256.Size
 	for _, key := range keys[:min(len(keys), maxProofs, room)] {
 		answer.proofs = append(answer.proofs, proofOf(key, nonce, n.self)...)
@@ -226,9 +270,7 @@ func (n *Node) handleProof(m *meetMessage) {
 	c := a.challenges[i]
 	a.challenges = slices.Delete(a.challenges, i, i+1)
 	if !c.isProved(n.options.Passwords.Keys(), m.proofs) {
-		n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{
-			{Name: "address", Value: c.from.String()}, {Name: "reason", Value: "that node has none of this node's passwords"},
-		}})
+		n.logRefusal(c.from, "that node has none of this node's passwords")
 		return
 	}
 	a.add(n.at.Now, c.held.Sender, c.from.Addr())

@@ -127,6 +127,9 @@ func (n *Node) onBootstrapStateChanged() {
 		// is set, the slots were assigned during this boot.
 		b.pending = false
 		c.watching = b.stayed || n.canSend
+		if n.canSend {
+			c.foundingEnd = n.at.Now + foundingTime
+		}
 	}
 	if n.leaving.resetting != nil || (c.watching && n.discovery.inEstablishedCluster(n.state)) {
 		b.pending = false

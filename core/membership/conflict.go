@@ -26,11 +26,17 @@ import (
 //
 // The fence is in the node's log. It does not end when the other cluster falls silent, because that
 // cluster may be down, or may have forgotten the member while clients still use the address.
+//
+// The other cluster may be unable to prove this node's password (see admission), because it runs an
+// earlier release or has changed the password. Its evidence then counts only until foundingTime
+// after the node has taken the slots, so that no unknown node can stop an established one.
 type conflict struct {
 	// watching is set while the node can be fenced: from a start with ClusterInit until its cluster
 	// has both slots and other members, or until it is reset.
 	watching bool
-	suspect  suspect
+	// foundingEnd is foundingTime after the slots were assigned, if that was during this boot.
+	foundingEnd time.Duration
+	suspect     suspect
 	// fence is nil unless the node is fenced.
 	fence *fence
 	// noticeAt is when this node next sends to unreachable members, or 0 if it does not.
@@ -63,6 +69,8 @@ const (
 	noticeInterval = 500 * time.Millisecond
 	// noticeSenders is how many members send them.
 	noticeSenders = 3
+	// foundingTime outlasts several of gossip's attempts to reconnect.
+	foundingTime = time.Minute
 )
 
 func (f *fence) reason() string {
@@ -81,8 +89,22 @@ func (n *Node) Conflict() error {
 	return errorreply.Error("CLUSTERDOWN " + n.FailReason())
 }
 
-// checkConflict examines a message from another cluster.
-func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
+// checkUnprovedConflict examines a message whose sender is not admitted. m is its payload if it is
+// a meet message.
+func (n *Node) checkUnprovedConflict(envelope *wire.Envelope, m *meetMessage, from netip.AddrPort, reliable bool) {
+	founding := n.bootstrap.pending || n.at.Now < n.conflict.foundingEnd
+	switch {
+	case !founding || !n.canSend:
+	case envelope.Kind != wire.KindMeet:
+		n.checkConflict(envelope, from, reliable, n.sendAnonymousHello)
+	case m.kind == meetParty:
+		m.party.Cluster = envelope.Cluster
+		n.conflict.suspectAnswered(n.at.Now, &n.options, m)
+	}
+}
+
+// checkConflict examines a message from another cluster, and may send its sender a hello.
+func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, reliable bool, send func(netip.AddrPort, *meetMessage)) {
 	c, now := &n.conflict, n.at.Now
 	if !c.watching || c.fence != nil || n.join.attempt != nil {
 		return
@@ -107,7 +129,7 @@ func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, relia
 		}
 		s.askAt = now + helloInterval/2
 		s.until = now + 4*helloInterval
-		n.sendMeet(from, &meetMessage{kind: meetHello, number: s.number, party: n.join.party(n.view())})
+		send(from, &meetMessage{kind: meetHello, number: s.number, party: n.join.party(n.view())})
 	}
 }
 

@@ -61,7 +61,7 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	if envelope.Cluster != n.state.Cluster {
 		n.join.heardHost(n.at.Now, envelope, from, reliable)
-		n.checkConflict(envelope, from, reliable)
+		n.checkConflict(envelope, from, reliable, n.sendMeet)
 		counters.ForeignCluster++
 		return n.join.awaitsCluster(envelope.Cluster) && isRetried(envelope.Kind)
 	}

@@ -27,7 +27,8 @@ type foreignRule uint8
 const (
 	// ignored accepts any valid value, because it only tunes Redis and no client depends on it.
 	ignored foreignRule = iota
-	// consulted accepts any valid value, which affects only DEBUG, INFO or loading an AOF of Redis.
+	// consulted accepts any valid value, which affects only DEBUG, INFO, joining a cluster or
+	// loading an AOF of Redis.
 	consulted
 	// unlisted is like ignored, for a parameter that Redis 7 and Valkey 9 do not have. CONFIG GET *
 	// lists it only once it has been set.
@@ -168,7 +169,11 @@ const (
 	protectedConfigs   = "enable-protected-configs"
 	latencyTracking    = "latency-tracking"
 	latencyPercentiles = "latency-tracking-info-percentiles"
+	primaryPassword    = "masterauth"
 )
+
+// PrimaryPassword returns masterauth, which the node proves to nodes that ask for a password.
+func (s *Settings) PrimaryPassword() string { return s.foreignValue(primaryPassword) }
 
 // AllowsDebug reports whether a client may use the subcommands of DEBUG that exist for tests. local
 // is set if the client is on this host.

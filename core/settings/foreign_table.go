@@ -193,7 +193,6 @@ var foreignTable = []struct {
 		{"cluster-link-sendbuf-limit", "0b", size(0, unlimited)},
 		{"cluster-slot-migration-log-max-len", "1000", integer(0, unlimited)},
 		{"import-mode", "no", yesOrNo},
-		{"masterauth", "", anyText},
 		{"masteruser", "", anyText},
 		{"mptcp", "no", yesOrNo},
 		{"rdma-bind", "", anyText},
@@ -250,6 +249,7 @@ var foreignTable = []struct {
 		{debugCommand, "no", oneWord("no", "yes", "local")},
 		{latencyTracking, "yes", yesOrNo},
 		{latencyPercentiles, "50 99 99.9", percentiles},
+		{primaryPassword, "", anyText},
 	}},
 	{noTests, unlisted, []foreignRow{
 		{"client-default-resp", "2", integer(0, unlimited)},
