@@ -3,12 +3,17 @@ package replication
 import (
 	"math"
 	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // A full sync erases the replica's data. That is harmless if the primary has every committed entry
 // that the replica has, which may be untrue after an unclean takeover or the loss of a log. So the
 // replica first lets its node save the data (Start.MayDiscard), unless the primary says that it has
 // those entries.
+//
+// The primary says so in good faith, but wrongly, if a voter on a plain copy of its directory has
+// forked the configuration. The replica therefore also saves if it has evidence of its own.
 
 // coverage is what a member knows about the committed entries in its own history.
 type coverage struct {
@@ -68,11 +73,25 @@ func (m *Machine) sendCovered(f *follower) {
 	}
 }
 
-// mayDiscard reports whether the replica may erase its data for the full sync with this number.
-func (m *Machine) mayDiscard(syncID uint64) bool {
+// checkSuccessor is called when another member begins an epoch. A primary distrusts a successor
+// without which it was committing entries.
+func (m *Machine) checkSuccessor(before *topology.Shard) {
+	_, wasInSync := before.InSyncReplica(m.shard.Primary)
+	if m.primary == nil || !m.primary.owned || wasInSync {
+		return
+	}
+	if f := m.primary.follower(m.shard.Primary); f == nil || !f.matched || f.match < m.committed {
+		m.unshared = m.committed
+	}
+}
+
+// mayDiscard reports whether the replica may erase its data for the full sync with this first page.
+func (m *Machine) mayDiscard(first *message) bool {
 	// A replica asks only once its log has matched, and then has no room to save its data.
-	primaryHasData := m.applied.Epoch == m.shard.Epoch || m.replica.covered == syncID || m.replica.asksForFullSync
-	if m.incomplete || primaryHasData {
+	primaryHasData := m.applied.Epoch == m.shard.Epoch || m.replica.covered == first.syncID || m.replica.asksForFullSync
+	distrusts := m.unshared > 0 && m.unshared == m.committed
+	isAhead := first.after.before(m.applied) || first.after.Number < m.committed
+	if m.incomplete || (primaryHasData && !distrusts && !isAhead) {
 		return true
 	}
 	return m.start.MayDiscard == nil || m.start.MayDiscard()

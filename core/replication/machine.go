@@ -77,6 +77,9 @@ type Machine struct {
 	migration replicaMigration
 	// coverage says which committed entries the history is known to have.
 	coverage coverage
+	// unshared is the commit point of a former primary whose successor may lack it, or 0. It counts
+	// until the commit point moves on, which shows that the logs have matched.
+	unshared uint64
 	// spoke is set once this boot has proposed a change or answered a primary.
 	spoke bool
 	// bootReused is set once the configuration has shown an earlier run with this boot number.
@@ -183,6 +186,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 		return
 	}
 	m.Marks.HitIf(m.primary != nil, marks.Demoted)
+	m.checkSuccessor(&before)
 	m.stepDown()
 	// The epoch's first beacon may have arrived before this configuration, and been dropped. Until
 	// the primary has an answer it sends no entry and commits nothing, even if it was the primary
@@ -208,6 +212,7 @@ func (m *Machine) forget() {
 	m.incomplete = true
 	m.applied = Position{}
 	m.committed = 0
+	m.unshared = 0
 	m.durable = 0
 	m.overdue.after = 0
 	m.start.Dumped = Position{}

@@ -195,7 +195,7 @@ func (m *Machine) loadPage(message *message) {
 		// log, and may have added the node to the in-sync set.
 		return
 	case first && r.syncID < message.syncID && !m.inSync():
-		if !m.mayDiscard(message.syncID) {
+		if !m.mayDiscard(message) {
 			return // the primary resends the page
 		}
 		m.Marks.Hit(marks.FullSyncErased)
@@ -316,7 +316,13 @@ func (m *Machine) advanceReplica() {
 // mayAnswer reports whether the replica may send its state. One that cannot acknowledge entries
 // still tells a restarted primary where its log ends, because that primary counts no
 // acknowledgement, and would otherwise wait for this node's disk.
+//
+// A replica that may have lost entries never speaks first. Its answer depends on whether the primary
+// has restarted, and such a primary chooses the longest log by the first answer that it gets.
 func (m *Machine) mayAnswer() bool {
+	if m.replica.primaryBoot == 0 && !m.complete() {
+		return false
+	}
 	if !m.acksSuspended {
 		return true
 	}

@@ -180,3 +180,46 @@ func TestOnlyAWitnessOfAnEpochsEndVouchesForAllOfIt(t *testing.T) {
 		}
 	}
 }
+
+// stateRecorder is a Node that keeps a replica's answers.
+type stateRecorder struct {
+	Node
+	answers []message
+}
+
+func (n *stateRecorder) Send(_ wire.NodeID, payload []byte) {
+	if m, err := decodeMessage(payload); err == nil && m.kind == messageState {
+		n.answers = append(n.answers, m)
+	}
+}
+
+func TestTheFirstAnswerToARestartedPrimaryHasTheDump(t *testing.T) {
+	primary, self, dumped := wire.NodeID{1}, wire.NodeID{2}, Position{Epoch: 3, Number: 7}
+	node := &stateRecorder{}
+	m := &Machine{
+		node: node, start: Start{Self: self, Boot: 2, Since: 2, Dumped: dumped}, options: DefaultOptions(),
+		shard:   topology.Shard{Epoch: 4, Revision: 1, Primary: primary, InSync: []wire.NodeID{primary, self}, Starts: []uint64{1, 1}},
+		replica: replica{beatAt: Never, ackDue: true}, // as at the start of an epoch
+	}
+	m.advanceReplica()
+	m.handlePrimary(2, &message{kind: messageYield, since: 2})
+	m.advanceReplica()
+	if len(node.answers) == 0 || node.answers[0].end != dumped {
+		t.Errorf("the answers are %+v", node.answers)
+	}
+}
+
+// Only a fork of the configuration gives two primaries the same epoch.
+func TestAReplicaSavesDataThatAreAheadOfItsPrimary(t *testing.T) {
+	for applied, erases := range map[Position]bool{{Epoch: 3, Number: 7}: true, {Epoch: 3, Number: 8}: false, {Epoch: 4, Number: 2}: false} {
+		node := &loadCounter{}
+		m := &Machine{
+			node: node, start: Start{MayDiscard: func() bool { return false }}, applied: applied,
+			shard: topology.Shard{Epoch: 3}, replica: replica{covered: 1},
+		}
+		m.loadPage(&message{syncID: 1, after: Position{Epoch: 3, Number: 7}})
+		if erased := node.pages > 0; erased != erases {
+			t.Errorf("at %v, the replica erases its data unsaved: %t", applied, erased)
+		}
+	}
+}

@@ -45,6 +45,12 @@ func loseMemberWithPower(e *episode) {
 	nodes := beginOneShard(e, focusedLength)
 	lease := e.config.Lease
 	e.config.AppendFsync = oneOf(e.source, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncOff)
+	if e.config.AppendFsync == cluster.FsyncOff {
+		for _, node := range nodes[e.source.IntN(3):] { // dumps of different ages
+			e.send(node, "BGSAVE")
+			e.at += lease / 2
+		}
+	}
 	e.at += e.between(0, time.Second)
 	e.schedule(sim.FaultCrash, nodes[:1], e.between(1500*time.Millisecond, 4*time.Second))
 	for _, node := range nodes[1:] {

@@ -79,6 +79,12 @@ func (b *restart) checkRestartedPrimary() {
 		if synced := p.Last.Durable >= p.Last.Match; synced && facts.Precedes(longest, p.Last.End) {
 			longest = p.Last.End
 		}
+		// A member's dump counts even if its answer has left it out.
+		if m := b.Run.Running(id); m != nil && m.Boot() == p.Last.Boot && m.Replication() != nil && p.Last.End.Epoch == 0 {
+			if dumped := m.OrDump(p.Last.End); facts.Precedes(longest, dumped) {
+				longest = dumped
+			}
+		}
 		sawLog = sawLog || p.HasLog
 		if boot := facts.ListedBoot(&now.Shard, id); p.Last.Boot > 0 && boot > 0 && p.Last.Since <= boot {
 			b.Failf("promotion", "chose the longest log, although the in-sync replica %s has lost nothing", b.Run.NameOf(id))
