@@ -20,14 +20,24 @@ func (g *testGroup) backUp(node int) (restore func()) {
 	}
 	newest.Boot += 1000
 	return func() {
-		g.nodes[node].records, g.nodes[node].data = append(records, string(newest.Append(nil))), data
+		g.nodes[node].records, g.nodes[node].data = append(slices.Clone(records), string(newest.Append(nil))), slices.Clone(data)
 		g.reload(node)
 	}
 }
 
 func TestRestoredVoterDoesNotElectAnOutdatedReplica(t *testing.T) {
+	t.Run("first restore", func(t *testing.T) { restoreBesideOutdatedReplica(t, false) })
+	t.Run("second restore", func(t *testing.T) { restoreBesideOutdatedReplica(t, true) })
+}
+
+func restoreBesideOutdatedReplica(t *testing.T, restoredBefore bool) {
 	g := newReplicatedGroup(t, alwaysSync)
 	restore := g.backUp(2)
+	if restoredBefore {
+		restore()
+		g.waitFor("the node is readmitted", g.nodes[2].node.BootRegistered)
+		g.pass(5)
+	}
 	g.dropReplica()
 	g.writeKeys("v")
 	g.mute[0] = true
@@ -142,5 +152,25 @@ func TestPrimarySavesItsWritesAfterACopiedVoterHasDeposedIt(t *testing.T) {
 	g.pass(20)
 	if keys := g.nodes[0].node.Space().Len(); *saves != 1 || keys != 101 {
 		t.Errorf("the former primary has %d keys and has begun %d saves", keys, *saves)
+	}
+}
+
+// The successor has heard the primary too recently to doubt itself, and writes more than it lacks.
+func TestRunningPrimaryDistrustsASuccessorThatItHadRemoved(t *testing.T) {
+	g, saves := newSavingLoggedGroup(t, alwaysSync)
+	copied := slices.Clone(g.nodes[2].records)
+	g.dropReplica()
+	g.awaitReply(0, "INCR before", ":2")
+	g.mute[0] = true
+	g.nodes[2].records = copied
+	g.reload(2)
+	g.unmute(1)
+	g.pass(15)
+	g.awaitReply(1, "INCR before", ":2")
+	g.reload(2) // the primary adopts the fork only once that has a higher version
+	g.pass(10)
+	g.unmute(0)
+	if g.pass(20); *saves != 1 {
+		t.Errorf("the former primary has begun %d saves", *saves)
 	}
 }

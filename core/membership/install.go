@@ -73,7 +73,7 @@ func (n *Node) install(state *topology.State) {
 	if sharedChanged && n.log.err == nil {
 		n.WriteRecord()
 	}
-	n.checkReadmitted()
+	n.raft.machine.SetRestored(n.raft.restored) // the configuration may come with a new machine
 	n.host.Installed(before)
 	if n.gossip != nil {
 		n.gossip.SetVersion(state.Version)

@@ -106,6 +106,9 @@ func (n *Node) WriteRecord() uint64 {
 	if n.adoption.founding {
 		record.Node = n.adoption.foundingAs
 	}
+	if n.raft.restored {
+		record.keepGap()
+	}
 	n.log.nodeRecord = n.log.append(record.Append)
 	if n.log.restart > 0 {
 		n.log.sinceRestart++

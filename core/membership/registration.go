@@ -63,6 +63,9 @@ func (n *Node) register() {
 		if err != nil || !result.Changed {
 			n.registration.nextAt += registerInterval
 		}
+		if err == nil && n.raft.restored && n.BootRegistered() {
+			n.readmit()
+		}
 	}
 	if err := n.ProposeOwn(topology.Batch{Commands: changes}, done); err != nil {
 		done(topology.Result{}, err)
@@ -89,7 +92,7 @@ func (n *Node) registrationChanges() []topology.Command {
 	}) {
 		changes = append(changes, address)
 	}
-	if known.Boot < n.boot {
+	if known.Boot < n.boot || n.raft.restored {
 		changes = append(changes, topology.SetBoot{Node: n.self, Epoch: shard.Epoch, Boot: n.boot})
 	}
 	return changes

@@ -1,8 +1,10 @@
 package membership
 
 // A backup skips a thousand boot numbers. That gap shows that the node's raft log is old, through
-// any number of restarts, until the cluster has committed one of the new numbers. That commit is
-// also what readmits the node to raft; see consensus.Machine.SetRestored.
+// any number of restarts, until the cluster has committed a registration that this process has
+// proposed. That commit readmits the node to raft; see consensus.Machine.SetRestored.
+//
+// A configuration with this boot number does not, because the same backup may have run before.
 
 // restoredGap is less than a backup skips, because the node may have learned of later boots of its
 // original. It is more than the failed starts of a node that merely reaches no majority.
@@ -17,13 +19,18 @@ func (n *Node) detectRestore() {
 	n.raft.machine.SetRestored(n.raft.restored)
 }
 
-// checkReadmitted is called for each new configuration, which may come with a new raft machine.
-func (n *Node) checkReadmitted() {
-	if n.raft.restored && n.BootRegistered() {
-		n.raft.restored = false
-		if n.log.err == nil {
-			n.WriteRecord() // raft does not record the commit, so the next boot would find the gap again
-		}
+// keepGap raises the boot number in a restored node's record, if the configuration that the node
+// has learned would hide the gap from the next boot.
+func (r *Record) keepGap() {
+	known, _ := r.State.Node(r.Node)
+	r.Boot = max(r.Boot, known.Boot+restoredGap)
+}
+
+// readmit is called when a registration of a restored node is committed.
+func (n *Node) readmit() {
+	n.raft.restored = false
+	n.raft.machine.SetRestored(false)
+	if n.log.err == nil {
+		n.WriteRecord() // raft does not record the commit, so the next boot would find the gap again
 	}
-	n.raft.machine.SetRestored(n.raft.restored)
 }
