@@ -126,7 +126,7 @@ func allReplicasLookSlow(shard []*surveyedNode) bool {
 // adviseOnFailedPrimaries says how to bring back the slots whose primary has failed. Each
 // remedy needs a majority of the voters, so without one it says how to get that back.
 func (f *findings) adviseOnFailedPrimaries(c *surveyedCluster) {
-	if voters, answering := c.countVoters(); answering <= voters/2 && voters > 0 {
+	if voters, answering := c.countVoters(); answering-c.countAbstaining() <= voters/2 && voters > 0 {
 		f.add(degraded, nil, "Start the missing voters if you can. If their disks are gone for good, stop the surviving nodes "+
 			"and run embernode recover on one of them, as \"A majority of the voters is lost\" in docs/store/recovery.md describes.")
 		return
@@ -134,6 +134,10 @@ func (f *findings) adviseOnFailedPrimaries(c *surveyedCluster) {
 	hasKeys := func(n *surveyedNode) bool { return n.answers() && keysOf(n) != "0" }
 	for _, shard := range c.shards {
 		primary := shard[0]
+		if mayAwaitMember(shard) {
+			f.add(down, primary, "If the members for the slots %s have restarted and wait for one that will not return, "+
+				"set longest-log-timeout on each to go on without it. That can lose writes.", brief(primary.slots))
+		}
 		if !primary.failed || primary.answers() || primary.slots.Empty() {
 			continue
 		}
@@ -151,14 +155,25 @@ func (f *findings) adviseOnFailedPrimaries(c *surveyedCluster) {
 	}
 }
 
+// mayAwaitMember reports whether a shard does not serve, and has both failed and running members.
+func mayAwaitMember(shard []*surveyedNode) bool {
+	isMissing := func(n *surveyedNode) bool { return n.failed && !n.answers() }
+	isDown := !shard[0].slots.Empty() && !shard[0].ready()
+	return isDown && slices.ContainsFunc(shard, isMissing) && slices.ContainsFunc(shard, (*surveyedNode).answers)
+}
+
 func (f *findings) checkVoters(c *surveyedCluster) {
 	voters, answering := c.countVoters()
+	abstaining := c.countAbstaining()
 	switch majority := voters/2 + 1; {
 	case answering > voters:
 		f.add(degraded, nil, "The cluster is still adding voters: raft has %d of %d.", voters, answering)
 	case answering == voters:
 	case answering < majority:
 		f.add(degraded, nil, "Only %d of %d voters can be reached. Without a majority there is no failover, and no node can restart.", answering, voters)
+	case answering-abstaining < majority:
+		f.add(degraded, nil, "Only %d of %d voters can vote, because one that is restored from a backup must first be readmitted. "+
+			"Without a majority there is no failover, and no node can restart.", answering-abstaining, voters)
 	case answering == majority:
 		f.add(degraded, nil, "Only %d of %d voters can be reached. If one more fails, there is no failover.", answering, voters)
 	}

@@ -180,6 +180,20 @@ func (c *surveyedCluster) countVoters() (voters, answering int) {
 	return voters, answering
 }
 
+// countAbstaining returns how many voters answer but do not vote, because they are restored from a
+// backup and another voter is missing.
+func (c *surveyedCluster) countAbstaining() (count int) {
+	if voters, answering := c.countVoters(); answering >= voters {
+		return 0
+	}
+	for _, n := range c.nodes {
+		if n.number("cluster_voter") == 1 && strings.Contains(n.field("cluster_fail_reason"), "restored from a backup") {
+			count++
+		}
+	}
+	return count
+}
+
 // survey asks the given nodes, and then all members that it learns of. It goes by the newest
 // configuration, because the first node may be cut off from the others.
 func survey(addresses []string, ask func(address string) *answer) (*surveyedCluster, error) {

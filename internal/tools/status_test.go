@@ -185,3 +185,23 @@ func TestStatusSuspectsAPrimaryToWhichAllReplicasLookSlow(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+func TestStatusDoesNotCountARestoredVoter(t *testing.T) {
+	c := newFakeCluster()
+	c.fail("c")
+	c.set("b", "cluster_fail_reason:this node is restored from a backup, and waits")
+	if _, got := c.status(t, "a:1"); !strings.Contains(got, "Only 1 of 3 voters can vote") || !strings.Contains(got, "embernode recover") {
+		t.Error(got)
+	}
+}
+
+func TestStatusAdvisesTheTimeoutOnlyForAShardThatIsDown(t *testing.T) {
+	for ready, advised := range map[string]bool{"0": true, "1": false} {
+		c := newFakeCluster()
+		c.fail("c")
+		c.set("a", "ember_ready:"+ready)
+		if _, got := c.status(t, "a:1"); strings.Contains(got, "longest-log-timeout") != advised {
+			t.Error(got)
+		}
+	}
+}

@@ -50,7 +50,8 @@ func (l *Lease) WhyDown() string {
 		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the longest log that it has heard of"
 		if member, waiting := l.machine.AwaitedMember(); waiting {
 			return "this primary has restarted and waits for replica " + member.String() +
-				", which may have data that it has lost, to answer or to sync its data log" + remedy
+				", which may have data that it has lost, to answer or to sync its data log" + remedy +
+				", and longest-log-timeout does that by itself once the replica has failed"
 		}
 		if l.machine.Incomplete() {
 			return "this primary has only a part of a full sync" + remedy
