@@ -182,7 +182,7 @@ func TestDeposedPrimaryDoesNotShowItsUncommittedWrites(t *testing.T) {
 	h := g.nodes[0]
 	h.open(1)
 	for _, read := range uncommittedReads {
-		if got := h.do(1, read); !strings.HasPrefix(got, "-MASTERDOWN ") {
+		if got := h.do(1, read); !strings.HasPrefix(got, "-MASTERDOWN Link with MASTER is down") || strings.Contains(got, "'no'") {
 			t.Errorf("%s is answered %q", read, got)
 		}
 	}

@@ -65,7 +65,7 @@ func (n *Node) continueCommands() {
 func (n *Node) refuseContinued() {
 	for _, ended := range n.continued {
 		ended.client.Held &^= clients.HeldByCommand
-		ended.reply.Answer(command.OutcomeReply(errPrimaryDown), 0)
+		ended.reply.Answer(command.OutcomeReply(primaryDownError(n.settings.ServeStaleData)), 0)
 	}
 	n.continued = nil
 	n.clients.ReleaseReplies()

@@ -100,11 +100,11 @@ func (n *Node) uncommittedAtReplica(spec *command.Spec) error {
 	}
 	switch machine := n.store.Replication(); {
 	case machine != nil && !machine.Incomplete():
-		return errPrimaryDown
+		return primaryDownError(n.settings.ServeStaleData)
 	case n.space.Len() == 0 && len(n.space.Libraries()) == 0:
 		return nil // a new replica shows nothing
 	case machine == nil:
-		return errPrimaryDown
+		return primaryDownError(n.settings.ServeStaleData)
 	}
 	return command.ErrLoading
 }

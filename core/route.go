@@ -118,7 +118,7 @@ var watchSpec = command.Lookup([]byte("watch"))
 func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology.Node) error {
 	if n.space.Standalone() {
 		n.counters.Unserved++
-		return errPrimaryDown
+		return primaryDownError(n.settings.ServeStaleData)
 	}
 	if n.view.Replaces(owner) || (asks(c, p.Spec) && replacesTarget(&n.view, p.Slot)) {
 		n.counters.Unserved++

@@ -11,8 +11,14 @@ import (
 // with replicas and Sentinel. The cluster has one shard, and each database is one of its slots
 // (keyspace/databases.go), so commands take the same path as in cluster mode.
 
-// errPrimaryDown refuses a read on a replica that has no complete copy of the keys.
-const errPrimaryDown command.Error = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
+// primaryDownError refuses a read on a replica. Redis does that only with replica-serve-stale-data
+// no, so the other text keeps the beginning, by which clients recognize the error.
+func primaryDownError(serveStaleData bool) command.Error {
+	if serveStaleData {
+		return "MASTERDOWN Link with MASTER is down and this replica's data are incomplete or unconfirmed."
+	}
+	return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
+}
 
 // onPrimaryChanged tells the clients when the configuration names another primary. It runs before
 // the node changes its role, so that no client of a primary reads from it as a replica.
