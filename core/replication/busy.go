@@ -28,6 +28,7 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	// queue. If it is not in sync, commits stop waiting for it at the next beat.
 	f.resendAt = now + m.options.beat()
 	f.missed = 0
+	f.late = 0
 	f.steady = 0
 	f.health.onProgress()
 	return true

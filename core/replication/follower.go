@@ -22,6 +22,9 @@ type follower struct {
 	confirmed time.Duration
 	// missed counts the beats since its last answer.
 	missed int
+	// late counts the beats in which it has answered, since an answer last came in time to renew the
+	// lease. From lateBeats on such answers count as silence, because the shard cannot serve by them.
+	late int
 	// probed is set once the primary has chosen a position to send from; matched, once the member
 	// confirms that its log matches up to it.
 	probed, matched bool
@@ -123,8 +126,13 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 			heard: f.heard.since(boot),
 		}
 	}
-	f.missed = 0
 	f.confirmed = max(f.confirmed, answer.stamp)
+	if m.now < f.confirmed+m.options.Lease {
+		f.late = 0
+	}
+	if f.late < lateBeats {
+		f.missed = 0
+	}
 	if answer.syncID != f.syncID {
 		// The answer predates this full sync, or the member has part of a full sync that was meant
 		// for an earlier boot.

@@ -50,6 +50,8 @@ const (
 	// suspicionLeases is the least time between two handovers of a node that suspects itself, because
 	// on a bad network each primary would.
 	suspicionLeases = 120
+	// lateBeats is for how long the answers of a replica may take more than a lease.
+	lateBeats = 2 * beats
 	// slowestSync is the rate in bytes per second that a working disk is assumed to reach.
 	slowestSync = 16 << 20
 	// maxPromptBytes is the most that a replica is expected to receive and store within a beat.
@@ -162,6 +164,9 @@ func (m *Machine) measureReplica(f *follower) {
 	h, follows := &f.health, f.matched && f.fullSync == nil
 	isReached := follows && f.catchUp == nil && !f.silent() && !m.primary.aside.active()
 	isLarge := m.log.since(f.match) > maxPromptBytes || m.syncBeats(m.log.since(f.durable)) > beats
+	if isReached && !isLarge && f.missed <= 1 {
+		f.late++
+	}
 	s := sample{
 		outdated: f.confirmed < f.measuredAt,
 		owes:     isReached && !isLarge && f.durable < m.log.last().Number,

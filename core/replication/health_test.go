@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -192,4 +193,18 @@ func primaryWithOneReplica(inSync bool) (*Machine, *follower) {
 		m.shard.InSync, m.shard.Starts = append(m.shard.InSync, f.id), append(m.shard.Starts, 1)
 	}
 	return m, f
+}
+
+func TestAnswersThatNeverRenewTheLeaseCountAsSilence(t *testing.T) {
+	for roundTrip, stalls := range map[time.Duration]bool{900 * time.Millisecond: false, 1100 * time.Millisecond: true} {
+		m, replicas := primaryWithReplicas(t, 1)
+		f := replicas[0]
+		for m.now = time.Minute; m.now < time.Minute+4*m.options.Lease; m.now += m.options.beat() {
+			m.handleState(f.id, f.boot, &message{stamp: m.now - roundTrip, matched: true})
+			m.beat()
+		}
+		if f.stalled() != stalls {
+			t.Errorf("with a round trip of %v, the replica stalls: %t", roundTrip, f.stalled())
+		}
+	}
 }

@@ -115,8 +115,14 @@ func lossyCard(e *episode, sick []string, death time.Duration) {
 	e.onBus(sick, sim.Fault{Kind: sim.FaultLoss, For: death - e.at, Amount: rate})
 }
 
+// slowCard delays packets. A delay that grows in steps causes no silence.
 func slowCard(e *episode, sick []string, death time.Duration) {
-	e.onBus(sick, sim.Fault{Kind: sim.FaultDelay, For: death - e.at, Amount: int64(e.between(50*time.Millisecond, 2*sec))})
+	steps := oneOf[time.Duration](e.source, 1, 5)
+	delay := e.between(50*time.Millisecond, 2*sec) / steps
+	for ; steps > 0 && e.at < death; steps-- {
+		e.onBus(sick, sim.Fault{Kind: sim.FaultDelay, For: death - e.at, Amount: int64(delay)})
+		e.at += sec / 2
+	}
 }
 
 // blockedStreams is like a firewall that passes UDP but not TCP.
