@@ -48,6 +48,8 @@ func linearizabilityVerdict(r *cluster.Result) string {
 		return "not linearizable"
 	case r.Judgement.Verdict == linearizability.Undecided:
 		return "undecided"
+	case r.Judgement.Partitions == 0:
+		return "not run, because no operation needs an order"
 	case r.Audit.Lost.Total() > 0:
 		return "linearizable, apart from the lost writes"
 	case excusesHistory(&r.Audit):

@@ -46,6 +46,10 @@ type Options struct {
 	// PorcupineFirst lets porcupine search each partition briefly without the witness, even if only
 	// one order is possible. The witness is then used only for the partitions that remain.
 	PorcupineFirst bool
+	// Pipeline, if not nil, returns the connection on which a client has sent an operation, or "",
+	// and the operation's number there. If the search of PorcupineFirst runs out of steps, porcupine
+	// tries once more, with only the orders that keep each connection's operations in sequence.
+	Pipeline func(id uint64) (connection string, ordinal uint64)
 }
 
 // DefaultStepBudget is the default for Options.StepBudget, about two seconds of CPU time.
@@ -127,6 +131,13 @@ func (c *check[V]) searchUnaided(partitions []*partition) (undecided []*partitio
 		x := c.newSearch(steps)
 		verdict := x.runPorcupine(p)
 		c.report.Steps += steps - x.budget.left
+		if verdict == Undecided && c.options.Pipeline != nil {
+			x = c.newSearch(steps)
+			if x.findsPipelinedOrder(p, c.options.Pipeline) {
+				verdict = Legal
+			}
+			c.report.Steps += steps - x.budget.left
+		}
 		if verdict == Undecided {
 			undecided = append(undecided, p)
 			continue

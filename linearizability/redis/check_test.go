@@ -358,6 +358,26 @@ func TestWitnessGetsOnlyWhatPorcupineLeaves(t *testing.T) {
 	}
 }
 
+func TestPipelineShortensTheSearchButKeepsTheVerdict(t *testing.T) {
+	lines, _ := appendsInReverse()
+	options := checker.Options{PorcupineFirst: true, Pipeline: func(id uint64) (string, uint64) {
+		if id == 8 { // the read
+			return "", 0
+		}
+		return "appender", 8 - id
+	}}
+	for _, test := range []struct {
+		read        string
+		verdict     checker.Verdict
+		byPorcupine int
+	}{{"6543210", checker.Legal, 8}, {"6543201", checker.Legal, 0}, {"never", checker.Illegal, 0}} {
+		report := Check(parseHistory(t, strings.Join(lines, "\n")+"\n"+`0 91-92 GET a → "`+test.read+`"`), options)
+		if report.Verdict != test.verdict || len(report.ByPorcupine) != test.byPorcupine {
+			t.Errorf("%s: %v with %d operations by porcupine", test.read, &report, len(report.ByPorcupine))
+		}
+	}
+}
+
 // An undecided report still shows where the witness's order fails.
 func TestUndecidedReportShowsWhereWitnessFails(t *testing.T) {
 	lines, hints := appendsInReverse()

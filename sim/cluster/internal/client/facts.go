@@ -15,7 +15,7 @@ func (op *Operation) facts(drift time.Duration) facts.Operation {
 	for i := range op.Attempts {
 		a := &op.Attempts[i]
 		attempts = append(attempts, facts.Attempt{
-			Command: a.command(), At: a.At, Connection: a.log,
+			Command: a.command(), At: a.At, Connection: a.log, Ordinal: a.Ordinal,
 			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Refusal: a.Refusal,
 		})
 	}

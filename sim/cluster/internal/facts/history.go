@@ -57,8 +57,10 @@ type Operation struct {
 // Attempt is one transmission of an operation, as in package cluster, and what the node did.
 type Attempt struct {
 	Command
-	At                            time.Duration
-	Connection                    *Connection
+	At         time.Duration
+	Connection *Connection
+	// Ordinal is the command's number on that connection, from 1.
+	Ordinal                       uint64
 	Ahead, Harmless, Script, Idle bool
 	Refusal                       string
 }

@@ -38,11 +38,24 @@ func TestWrongReplyIsNotLinearizable(t *testing.T) {
 	}
 }
 
+func TestRedirectedReadBeginsWithItsLastAttempt(t *testing.T) {
+	run, n := start(t)
+	set(n, "1")
+	read := n.Answer("GET k", "")
+	read.Call = 0
+	redirected := facts.Attempt{Connection: read.Attempts[0].Connection, Harmless: true}
+	read.Attempts = append([]facts.Attempt{redirected}, read.Attempts...)
+	run.Finish()
+	run.Expect("linearizability", "")
+}
+
 func TestReadFollowsAWriteThatReturnsAtItsCall(t *testing.T) {
 	for early, check := range map[time.Duration]string{0: "linearizability", 1: ""} {
 		run, n := start(t)
 		returned := set(n, "1").Return
-		n.Answer("GET k", "").Call = returned - early
+		read := n.Answer("GET k", "")
+		read.Call = returned - early
+		read.Attempts[0].At = read.Call
 		run.Finish()
 		run.Expect(check, "")
 	}

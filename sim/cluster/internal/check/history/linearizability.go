@@ -24,6 +24,14 @@ func (j *Journal) Judge(end *facts.End) {
 	}
 	report := linearizability.Check(linearizability.Resolve(l.checked(), l.appliedAt), linearizability.Options{
 		StepBudget: j.run.StepBudget, PorcupineFirst: true,
+		Pipeline: func(id uint64) (connection string, ordinal uint64) {
+			if id >= uint64(len(end.Operations)) || len(end.Operations[id].Attempts) == 0 {
+				return "", 0
+			}
+			attempts := end.Operations[id].Attempts
+			last := &attempts[len(attempts)-1]
+			return last.Connection.Name, last.Ordinal
+		},
 		Witness: func(id uint64) (time.Duration, bool) {
 			if id >= uint64(len(end.Operations)) {
 				return 0, false // a revert has no duration
@@ -52,11 +60,24 @@ func (j *Journal) Judge(end *facts.End) {
 func (l *lineage) checked() []linearizability.Operation {
 	operations := make([]linearizability.Operation, 0, len(l.clocks))
 	for i := range l.operations {
-		if l.end.Operations[i].Composed == nil {
-			operations = append(operations, l.operations[i])
+		if op := &l.end.Operations[i]; op.Composed == nil {
+			o := l.operations[i]
+			o.Call = max(o.Call, acceptedCall(op))
+			operations = append(operations, o)
 		}
 	}
 	return append(operations, l.reverts...)
+}
+
+// acceptedCall returns when the client first sent an operation without getting a redirect or a
+// refusal. Those promise that it has had no effect, and leaving them out spares porcupine many orders.
+func acceptedCall(op *facts.Operation) time.Duration {
+	for _, a := range op.Attempts {
+		if !a.Harmless && !op.Blocking { // a blocking command may have waited before its redirect
+			return a.At
+		}
+	}
+	return op.Call
 }
 
 func (l *lineage) appliedAt(id uint64) (time.Duration, bool) {
