@@ -129,3 +129,14 @@ func TestAJoinWithAnUnknownOutcomeIsFenced(t *testing.T) {
 		}
 	}
 }
+
+// A lagging replica that had reached the inherited commit point would serve a slot whose migrated keys
+// lie beyond it.
+func TestNewPrimaryAnnouncesNoCommitPointBeforeItsTail(t *testing.T) {
+	for committed, want := range map[uint64]uint64{3: 0, 5: 5} {
+		m := &Machine{committed: committed, written: NoDisk, primary: &primaryState{tail: 5}}
+		if got := m.commitNotice(); got != want {
+			t.Errorf("with %d of 5 inherited entries committed, it announces %d", committed, got)
+		}
+	}
+}

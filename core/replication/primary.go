@@ -347,7 +347,15 @@ func (m *Machine) commit() {
 
 // commitNotice returns the commit point for a message. A sole member's may include entries that its
 // log is about to reject, and a replica must not apply those.
-func (m *Machine) commitNotice() uint64 { return min(m.committed, m.written) }
+//
+// It is 0 until the inherited tail is committed. The previous primary may have committed more than
+// this one knows, and a replica that has reached a notice takes itself to be up to date.
+func (m *Machine) commitNotice() uint64 {
+	if m.committed < m.primary.tail {
+		return 0
+	}
+	return min(m.committed, m.written)
+}
 
 // Serves reports whether the node may execute commands. Reads also need the lease: see Leased.
 func (m *Machine) Serves() bool {

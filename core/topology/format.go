@@ -34,10 +34,8 @@ const (
 	// Format7 is the level of release 0.4.0. It adds the message with a wall time, the one
 	// in which a primary offers its role, and Shard.Unsynced.
 	Format7
-	// Format8 is the level of release 0.5.0. It adds roll calls.
-	// A guarded Batch may have MaxBatch commands besides its guard.
-	// An unknown node must prove a password.
-	// Published messages have sequence numbers.
+	// Format8 is the level of release 0.5.0. It adds roll calls, the proof of a password, sequence
+	// numbers in published messages, and a Batch of MaxBatch commands besides its guard.
 	Format8
 )
 

@@ -101,7 +101,7 @@ func (r *ReplicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool) {
 	if inParts {
 		return // its commit point is as old as its first part
 	}
-	// A restarted primary announces no commit point until its replicas have answered.
+	// A new or restarted primary announces no commit point until its replicas have answered.
 	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() || repl.Announced() == 0 {
 		return
 	}
