@@ -37,6 +37,7 @@ def report(job):
 
 def celery_producer(url):
     """Enqueues jobs until it is killed, and prints the acknowledged ones."""
+    from kombu import pools
     from kombu.exceptions import OperationalError
 
     _, task = celery_jobs(url)
@@ -44,8 +45,11 @@ def celery_producer(url):
         try:
             task.delay(job)
             report(job)
-        except OperationalError:
-            pass
+        except (OperationalError, AttributeError):
+            # After a failed attempt to reconnect, kombu's pool may keep a closed channel, whose
+            # use raises AttributeError.
+            pools.reset()
+            _, task = celery_jobs(url)
         time.sleep(0.02)
 
 

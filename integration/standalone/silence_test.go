@@ -55,6 +55,7 @@ func (s *server) cutOffReplica(t *testing.T) (heal func()) {
 	t.Logf("cutting off a replica with %d clients", clients())
 	nft(t, fmt.Sprintf(`table ip partition { chain input { type filter hook input priority 0;
 		ip saddr %[1]s ip daddr 127.0.1.0/24 drop; ip saddr 127.0.1.0/24 ip daddr %[1]s drop; }; }`, hosts[replica]))
+	t.Cleanup(func() { nft(t, "table ip partition {}\ndelete table ip partition") }) // if the test fails before the heal
 	servertest.Await(t, "the replica to refuse clients", func() bool {
 		client, err := net.Dial("tcp", s.primaryPorts[replica])
 		if err != nil {
