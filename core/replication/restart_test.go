@@ -211,7 +211,9 @@ func TestTheFirstAnswerToARestartedPrimaryHasTheDump(t *testing.T) {
 
 // Only a fork of the configuration gives two primaries the same epoch.
 func TestAReplicaSavesDataThatAreAheadOfItsPrimary(t *testing.T) {
-	for applied, erases := range map[Position]bool{{Epoch: 3, Number: 7}: true, {Epoch: 3, Number: 8}: false, {Epoch: 4, Number: 2}: false} {
+	for applied, erases := range map[Position]bool{
+		{Epoch: 3, Number: 7}: true, {Epoch: 3, Number: 8}: false, {Epoch: 4, Number: 2}: false,
+	} {
 		node := &loadCounter{}
 		m := &Machine{
 			node: node, start: Start{MayDiscard: func() bool { return false }}, applied: applied,

@@ -107,7 +107,8 @@ func (f *findings) checkSlowMembers(shard []*surveyedNode) {
 		case primary.field("ember_replication_ack") == "async":
 			f.add(atRisk, member, "%s is slow: it lags behind %s %d%% of the time. Check its disk and its CPU.", member, primary, percent)
 		default:
-			f.add(atRisk, member, "%s is slow: the writes of %s wait for it %d%% of the time. Check its disk, and the network and CPU of both.",
+			f.add(atRisk, member,
+				"%s is slow: the writes of %s wait for it %d%% of the time. Check its disk, and the network and CPU of both.",
 				member, primary, percent)
 		}
 	}

@@ -279,7 +279,9 @@ func (d *drill) revokeUser() {
 	d.expect(!d.ask(d.caller, d.primary, "AUTH", user, "wrong").ok, "the user logs in with a wrong password")
 
 	logIn()
-	d.require("drill", "the user cannot be deleted", d.servesWithin(), func() bool { return d.call(primaryPort, "ACL", "DELUSER", user).ok })
+	d.require("drill", "the user cannot be deleted", d.servesWithin(), func() bool {
+		return d.call(primaryPort, "ACL", "DELUSER", user).ok
+	})
 	d.expect(d.ask(d.session, sameNode, "PING").lost(), "the session of a deleted user goes on")
 	d.expect(!d.ask(d.caller, d.primary, "AUTH", user, password).ok, "a deleted user logs in")
 	d.replacePrimary()

@@ -90,7 +90,8 @@ func (d *detector) sample() {
 		}
 		d.Run.Oracle.Record(spec.Detection, "")
 		if health := d.Health(member.ID); health != topology.Failed {
-			d.Failf("failure detection", "sees %s as %v, although it has been unreachable for over %v", d.Run.NameOf(member.ID), health, limit)
+			d.Failf("failure detection", "sees %s as %v, although it has been unreachable for over %v",
+				d.Run.NameOf(member.ID), health, limit)
 		}
 	}
 }
