@@ -127,7 +127,7 @@ func slowCard(e *episode, sick []string, death time.Duration) {
 
 // blockedStreams is like a firewall that passes UDP but not TCP.
 func blockedStreams(e *episode, sick []string, death time.Duration) {
-	for _, protocol := range []string{"replication", "raft-stream"} {
+	for _, protocol := range []string{"replication", "raft-stream", "request"} {
 		f := lostMessages(protocol, death-e.at)
 		f.At = e.at
 		f.Hosts = sick
