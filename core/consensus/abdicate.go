@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -30,7 +32,7 @@ type reach struct {
 	heartbeats int
 	// missed is the number of heartbeats less that of responses, for each voter.
 	missed map[wire.NodeID]int
-	// stuck counts the heartbeats for which the leader has had a synced entry after applied.
+	// stuck counts the heartbeats for which the leader has had an entry after applied.
 	stuck   int
 	applied uint64
 	// abdicatedTerm is the last term that the node gave up. Until suspectUntil it gives up no other,
@@ -45,7 +47,7 @@ func (m *Machine) watchReach() {
 	perTimeout := int(m.config.ElectionTimeout / m.config.HeartbeatInterval)
 	r.heartbeats++
 	r.stuck++
-	if r.term != m.term || r.applied != m.applied || m.durableTo <= m.applied {
+	if r.term != m.term || r.applied != m.applied || m.durable.log.last() <= m.applied {
 		r.stuck = 0
 		r.applied = m.applied
 	}
@@ -58,13 +60,25 @@ func (m *Machine) watchReach() {
 	losesDatagrams := !slices.ContainsFunc(others, isReached)
 	losesStreams := r.stuck >= stuckTimeouts*perTimeout && !slices.ContainsFunc(others, isMissed)
 	isReplaceable := len(others) > 1 && m.now >= r.suspectUntil
-	if r.term == m.term && isReplaceable && (losesDatagrams || losesStreams) {
+	switch {
+	case r.term != m.term || !isReplaceable:
+	case losesStreams && m.durableTo <= m.applied:
+		m.urgeCampaign(others[0])
+	case losesDatagrams || losesStreams:
 		r.abdicatedTerm = m.term
 		r.suspectUntil = m.now + abdicationTimeouts*m.config.ElectionTimeout
 	}
 	r.term = m.term
 	r.heartbeats = 0
 	clear(r.missed)
+}
+
+// urgeCampaign tells a voter to campaign although it may lack entries. A leader whose own disk is slow
+// does that instead of abdicating, because all disks may be slow. The voter then ignores it, and the
+// group keeps a leader.
+func (m *Machine) urgeCampaign(voter wire.NodeID) {
+	to := m.group.memberOf(voter)
+	m.sends = m.appendRaftSend(m.sends, &pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: &m.durable.id, To: &to, Term: &m.term})
 }
 
 func (m *Machine) abdicates() bool { return m.role == Leader && m.reach.abdicatedTerm == m.term }
