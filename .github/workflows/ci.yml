@@ -25,8 +25,9 @@ jobs:
         with: {go-version: "1.26", check-latest: true}
       - run: .ci/run quick
 
-  nightly:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+  # Every check at its large size: each night, and before a release.
+  full:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || startsWith(github.ref, 'refs/tags/')
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     # .ci/run installs Debian's packages, and its tests create network namespaces.
@@ -75,7 +76,7 @@ jobs:
 
   release:
     if: startsWith(github.ref, 'refs/tags/')
-    needs: quick
+    needs: [quick, full]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions: {contents: write, packages: write}
