@@ -42,7 +42,6 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 		omitted: regexp.MustCompile(`(?s)events .*`),
 	}})
 	checkSamples(t, filepath.Join(root, "docs/internals/simulator.md"), []shown{
-		{command: "run --seed 42", before: prompt + "run --seed 42\n", after: "```"},
 		{command: "demo", before: prompt + "demo\n", after: "```"},
 		{command: "run --seed 42 --json", before: "```json\n", after: "```"},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},

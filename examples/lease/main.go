@@ -46,7 +46,7 @@ func draw(seed uint64, mix sim.FaultMix) sim.Script {
 	return script
 }
 
-// run executes a script and checks that two clients never hold the lock at the same time.
+// run executes the plan and checks that two clients never hold the lock at the same time.
 func run(config sim.Config, script sim.Script) (*sim.World, error) {
 	world := sim.New(config)
 	address := netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), port)
