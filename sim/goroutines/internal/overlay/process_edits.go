@@ -50,6 +50,10 @@ func (s *source) editTesting() {
 	s.replace(testing, "\nfunc (t *T) Parallel(", "running.Delete(t.name)", "§; t.emberReport(emberabi.PauseTest)")
 	s.replace(testing, "\nfunc (t *T) Parallel(", "t.tstate.waitParallel()", "§; t.emberReport(emberabi.ResumeTest)")
 	s.prepend(testing, "(t *T) report(", "if !t.isSynctest { t.emberReport(emberabi.EndTest) }")
+	const fuzz = "testing/fuzz.go"
+	s.replace(fuzz, "\nfunc runFuzzTests(", "if !matched", "§ || emberOmits(testName)")
+	s.replace(fuzz, "\nfunc (f *F) Fuzz(", "fullName(nil, name); ok", "§ && !emberOmits(name)")
+	s.prepend(fuzz, "(f *F) report(", "f.emberReport(emberabi.EndTest)")
 	s.prepend(testing, "(c *common) Fail(", "c.emberReport(emberabi.FailTest)")
 	s.prepend(testing, "(o *outputWriter) writeLine(", "o.c.emberLog(b)")
 	s.replace(testing, "\nfunc (m *M) writeProfiles(", `if CoverMode() != ""`, "§ && !emberSelected")

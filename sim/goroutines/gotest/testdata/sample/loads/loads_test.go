@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -34,6 +35,19 @@ func TestLocks(t *testing.T) {
 				mu.Lock()
 				counts[i%1000]++
 				mu.Unlock()
+			}
+		})
+	}
+	all.Wait()
+}
+
+func TestAtomics(t *testing.T) {
+	var count int64
+	var all sync.WaitGroup
+	for range 4 {
+		all.Go(func() {
+			for range 500_000 {
+				atomic.AddInt64(&count, 1)
 			}
 		})
 	}

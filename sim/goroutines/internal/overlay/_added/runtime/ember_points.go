@@ -38,14 +38,31 @@ func emberAtomicPoint(address uintptr) {
 		return
 	}
 	site := emberFindSite(getfp(), emberSkipInnermost, emberSkipNothing)
-	if site.place != emberabi.InProgram {
+	if site.place != emberabi.InProgram || gp.ember.holds > 0 {
 		return
 	}
 	// Only a loop without other points needs these to count as work. Elsewhere they would move the
 	// pauses of saved runs.
 	isLoop := gp.ember.since[emberabi.AtAtomic] >= emberQuota
+	if isLoop && gp.ember.revisits(site.line) {
+		gp.ember.since[emberabi.AtAtomic]++
+		gp.ember.work++
+		return
+	}
 	site.place = emberabi.AtAtomic
 	gp.bubble.ember.point(gp, site, uint64(bool2int(isLoop)))
+}
+
+// revisits records a line of a long loop of atomic functions, and reports whether it has recently
+// been a scheduling point. A point costs several times as much as such a function.
+func (e *emberGoroutine) revisits(line uint32) bool {
+	const recentCalls = 256
+	if e.since[emberabi.AtAtomic]%recentCalls == 0 {
+		e.recentLines = 0
+	}
+	before := e.recentLines
+	e.recentLines |= 1 << (line % 64)
+	return e.recentLines == before
 }
 
 // emberSystemCallPoint is a scheduling point, if only packages for I/O lie between the program and

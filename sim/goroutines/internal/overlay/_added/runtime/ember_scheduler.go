@@ -50,6 +50,8 @@ type emberGoroutine struct {
 	since  [emberabi.AtSelect + 1]uint32
 	// line is that of its latest scheduling point, as in emberSite.
 	line uint32
+	// recentLines has a bit for each line that revisits has recorded.
+	recentLines uint64
 	// work is what it has done in the step with that number.
 	work, step uint64
 	// yielded is the latest step in which it has called Gosched.
