@@ -51,7 +51,15 @@ func (p *process) timeInTest(c *caller.Call, result int) time.Duration {
 	if d := p.descriptors.get(c.Int(0)); d == nil || d.socket == nil {
 		return copying
 	}
-	return copying + onSocket
+	return copying + p.kernel.options.Tests.slowDown(onSocket)
+}
+
+// slowDown counts a call on a socket, and returns its time. After thousands of calls that grows to
+// about the CPU time of simulating it, so that a loop which runs for a second costs about a second.
+func (t *Tests) slowDown(usual time.Duration) time.Duration {
+	const fastCalls, mostFactor = 5000, 3
+	t.socketCalls++
+	return usual * time.Duration(min(1+t.socketCalls/fastCalls, mostFactor))
 }
 
 // isFarAhead reports whether a test must wait for the world, by whose clock it times out.

@@ -46,18 +46,24 @@ type Tests struct {
 
 	byName   map[string]*TestState
 	running  []*TestState
-	loosened time.Duration // counts the deadlines that loosen has moved
+	loosened time.Duration // counts the very near deadlines
+
+	socketCalls int
 }
 
 // loosen makes a very near deadline late, as a real timer is. The more there have been, the later
-// it is, so that a test which hangs beside a fast ticker still reaches its timeout soon.
+// it is. That soon reaches the timer slack of Linux, so that a loop of short sleeps takes no more
+// turns than there. It then grows slowly, so that a test which hangs beside a fast ticker still
+// reaches its timeout soon.
 func (t *Tests) loosen(deadline, now time.Duration) time.Duration {
-	earliest := now + min(time.Microsecond+t.loosened, time.Millisecond)
-	if deadline == 0 || deadline >= earliest {
+	const timerSlack, punctual = 50 * time.Microsecond, 32
+	slack := min(max(t.loosened-punctual, 0)*time.Microsecond, timerSlack)
+	earliest := now + min(time.Microsecond+slack+t.loosened, time.Millisecond)
+	if deadline == 0 || deadline >= max(earliest, now+timerSlack) {
 		return deadline
 	}
 	t.loosened++
-	return earliest
+	return max(deadline, earliest)
 }
 
 // A Tail keeps the end of a long text.

@@ -104,12 +104,12 @@ func TestSoundStackDump(t *testing.T) {
 
 func TestSoundTimedLoop(t *testing.T) {
 	conn, data, trips := dialEcho(t), []byte{1}, 0
-	for end := time.Now().Add(20 * time.Millisecond); time.Now().Before(end); trips++ {
+	for end := time.Now().Add(150 * time.Millisecond); time.Now().Before(end); trips++ {
 		conn.Write(data)
 		conn.Read(data)
 	}
-	if trips < 200 || trips > 1000 {
-		t.Error(trips, "round trips in 20 ms")
+	if trips < 1500 || trips > 3500 {
+		t.Error(trips, "round trips in 150 ms")
 	}
 }
 
