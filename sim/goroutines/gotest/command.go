@@ -19,6 +19,7 @@
 //	parallel.go   runs the parallel tests together
 //	subject.go    a part as the subject of a search
 //	strategy.go   the seeds of a part; clock.go divides the time of -total
+//	stress.go     tries harsher flags on a test that passes
 //	scope.go      which tests take part in a run
 //	run.go        one run, and its verdict
 //	leaks.go      finds and judges leaks

@@ -204,6 +204,8 @@ func TestJSONAndCoverage(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, string(text), `^mode: set\n(example.com/sample/sound/sound.go:\S+ 1 [01]\n){3}$`)
+
+	expect(t, execute(t, ".", exitPassed, "-plain", "-cover", "./setup"), `coverage: 100.0% of statements \[no test was simulated`)
 }
 
 // It needs a third build of the standard library, and a C compiler.

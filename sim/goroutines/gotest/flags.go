@@ -26,11 +26,12 @@ with goroutines or timers gets seeds of its own.
 
   -delay DURATION
         The most by which the goroutines of a run are late, in all (default 10ms).
-        With 0, only their order varies.
+        With 0, only their order varies. Tests that -run selects are also tried
+        with -delay=1s and -count=2, and a failure there is a note.
   -leaks auto|stuck|all|none
         Which goroutines fail a test that leaves them behind: those that nothing
         can ever wake (stuck), all as with goleak, or none. The default, auto, is stuck,
-        but only notes those that every seed leaves in a receive or a select.
+        but only notes those that every seed leaves in a receive, a select or a Wait.
   -timeout DURATION
         The virtual time after which a test counts as hung (default 10m).
   -now TIME
@@ -60,6 +61,7 @@ const leaksAuto, leaksStuck, leaksAll, leaksNone = "auto", "stuck", "all", "none
 type options struct {
 	patterns  []string
 	directory string
+	given     map[string]bool // the names of the flags
 
 	controlFlags search.Texts
 	controls     *search.Controls
@@ -219,7 +221,7 @@ func testFlagsOf(goFlags string) []string {
 func parseFlags(args []string, yielding ...*search.Control) (*options, error) {
 	o := &options{
 		now: defaultNow, delay: defaultDelay, leaks: leaksAuto,
-		timeout: 10 * time.Minute, controlFlags: search.Texts{},
+		timeout: 10 * time.Minute, controlFlags: search.Texts{}, given: map[string]bool{},
 	}
 	// After a flag of the test binary, a word may be its value, and so names no package.
 	afterUnknown := false
@@ -260,6 +262,7 @@ func parseFlags(args []string, yielding ...*search.Control) (*options, error) {
 }
 
 func (o *options) set(name, value string, rule flagRule) error {
+	o.given[name] = true
 	// The run names its test, so a pattern matters only if it selects subtests.
 	selectsTests := (name == "run" || name == "skip") && !strings.Contains(value, "/")
 	switch {

@@ -85,7 +85,7 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 		return true, nil
 	case p.listing.verdict == kernel.Unsupported, p.listing.lacked != "":
 		if c.plain && c.list == nil && c.replay == nil {
-			return c.printPlain(ctx, out, p), nil
+			return c.printPlain(ctx, out, p, profile)
 		}
 		r := notSimulated("before the tests, " + p.listing.detail)
 		if p.listing.lacked != "" {
@@ -148,7 +148,7 @@ type totals struct {
 	failed       bool
 	known        []finding
 
-	runs, subtests, notSimulated, plain, unexplored, overdue int
+	runs, subtests, notSimulated, plain, unexplored int
 }
 
 func (s *totals) add(t *test) {
@@ -170,9 +170,6 @@ func (s *totals) add(t *test) {
 	}
 	for _, p := range t.parts() {
 		s.runs += p.runs
-		if p.overdue.Load() != nil {
-			s.overdue++
-		}
 		if !p.isWhole() && p.runs > 1 {
 			s.subtests++
 		}
@@ -200,7 +197,6 @@ func (c *command) describeCounts(p *testPackage, sum *totals) string {
 	add(sum.subtests, search.Plural(sum.subtests, "subtest")+" explored")
 	add(len(sum.known), search.Plural(len(sum.known), "known failure"))
 	add(sum.unexplored, fmt.Sprint(sum.unexplored, " not explored"))
-	add(sum.overdue, fmt.Sprint(sum.overdue, " may hang"))
 	add(sum.plain, fmt.Sprint(sum.plain, " run plain"))
 	add(sum.notSimulated, fmt.Sprint(sum.notSimulated, " not simulated"))
 	if c.controls.Fresh {

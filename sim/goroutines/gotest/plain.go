@@ -119,7 +119,7 @@ func (t *test) selectionFlag() string {
 }
 
 // printPlain runs a package whose TestMain cannot be simulated, and reports whether it has passed.
-func (c *command) printPlain(ctx context.Context, out *output, p *testPackage) bool {
+func (c *command) printPlain(ctx context.Context, out *output, p *testPackage, profile *coverProfile) (passed bool, err error) {
 	began := time.Now()
 	text, err := c.performPlain(ctx, p)
 	counts := "no test was simulated, all run plain"
@@ -136,6 +136,14 @@ func (c *command) printPlain(ctx context.Context, out *output, p *testPackage) b
 	if p.isBroken = err != nil; p.isBroken {
 		fmt.Fprintln(out, err)
 	}
-	c.printSummary(out, p, err == nil, "\t"+seconds(time.Since(began))+" ["+counts+"]")
-	return err == nil
+	summary := "\t" + seconds(time.Since(began))
+	if c.cover && !p.isBroken {
+		covered, err := profile.add(p)
+		if err != nil {
+			return false, err
+		}
+		summary += "\t" + covered
+	}
+	c.printSummary(out, p, !p.isBroken, summary+" ["+counts+"]")
+	return !p.isBroken, nil
 }

@@ -35,6 +35,9 @@ type attempt struct {
 	until, hangsAfter uint64
 	// abandonAt, if not zero, is the real time at which -total ends a slow run.
 	abandonAt time.Time
+	// suspectAfter, if not 0, is the CPU time after which the run may be hanging. -total then lets it
+	// reach its verdict.
+	suspectAfter time.Duration
 	// countsLeak, if not nil, selects the leaks that fail the run.
 	countsLeak func(stacks.Leak) bool
 	args       []string // further flags for the test binary
@@ -44,6 +47,13 @@ type attempt struct {
 	later          time.Duration // moves the clock
 	realStatistics bool
 	tolerates      []string
+}
+
+// isAbandoned reports whether -total ends the run, which has used some CPU time.
+func (a *attempt) isAbandoned(cpu time.Duration) bool {
+	isLate := !a.abandonAt.IsZero() && time.Now().After(a.abandonAt)
+	mayHang := a.suspectAfter > 0 && cpu > a.suspectAfter
+	return isLate && cpu > leastRun && !mayHang
 }
 
 // A result is the outcome of a run.
@@ -165,7 +175,7 @@ func (c *command) simulate(p *testPackage, a attempt) (_ *result, err error) {
 		database := c.addPostgres(r.world, a.seed)
 		defer func() { err = cmp.Or(err, database.Close()) }()
 	}
-	r.awaitExit(a.hangsAfter, a.abandonAt)
+	r.awaitExit(&a)
 	switch {
 	case r.tests.Passed && r.tests.Failed:
 		r.exited(r.host, 0, "status 0", "") // TestMain has ignored the result
@@ -239,7 +249,7 @@ func (r *run) exited(_ *sim.Host, _ int, reason, _ string) {
 }
 
 // awaitExit runs the world until the test binary exits, and fails the run if it hangs.
-func (r *run) awaitExit(mostEvents uint64, abandonAt time.Time) {
+func (r *run) awaitExit(a *attempt) {
 	// A ticker keeps a hung test's world busy until the timeout. The collector often sees the hang
 	// much earlier, but it takes as long as a hundred events.
 	const firstLook, cpuInterval = 2000, 64
@@ -247,16 +257,16 @@ func (r *run) awaitExit(mostEvents uint64, abandonAt time.Time) {
 	for !r.tests.Passed && !r.world.Ended() {
 		next := r.world.Events() + cpuInterval
 		inTime := r.world.RunUntil(r.timeout, func() bool { return r.tests.Passed || r.world.Events() >= next })
-		switch {
+		switch cpu := r.kernel.ChildrenCPUTime(); {
 		case r.tests.Passed || r.world.Ended():
-		case !inTime && r.kernel.Inspect(r.host).CanBeWoken, mostEvents > 0 && r.world.Events() >= mostEvents:
+		case !inTime && r.kernel.Inspect(r.host).CanBeWoken, a.hangsAfter > 0 && r.world.Events() >= a.hangsAfter:
 			r.hang(checkTimeout, fmt.Sprintf("the test has not ended after %v of virtual time (-timeout)", r.timeout))
 		case !inTime:
 			r.hang(checkHang, "the test hangs: all goroutines are blocked")
-		case r.kernel.ChildrenCPUTime() > r.budget && !r.debug:
+		case cpu > r.budget && !r.debug:
 			r.hang(checkBudget, fmt.Sprintf("the test has not ended after %v of CPU time (-budget), and %v of virtual time",
 				r.budget, r.world.Now().Round(time.Millisecond)))
-		case !abandonAt.IsZero() && time.Now().After(abandonAt) && r.kernel.ChildrenCPUTime() > leastRun:
+		case a.isAbandoned(cpu):
 			r.world.Fail(kernel.Unsupported, checkTotal, "one run takes more than its share of -total")
 		case r.world.Events() >= nextLook:
 			nextLook *= 4

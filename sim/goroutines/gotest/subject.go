@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
@@ -39,11 +38,10 @@ type part struct {
 	runs, completed, alarms int
 	// firstAlarm and lastNovel are values of runs. A novel run has shown a new order.
 	firstAlarm, lastNovel int
-	cpu                   time.Duration
+	cpu, stressCPU        time.Duration
 	leakCounts            map[string]int // the runs that have leaked at each site
-
-	// overdue is a run that -total has ended, although the first was much shorter.
-	overdue atomic.Pointer[result]
+	// stressed has a seed that fails with each flag of a stress.
+	stressed map[string]uint64
 
 	// outcomes is kept for -save.
 	outcomes []*search.Outcome
@@ -60,7 +58,7 @@ type class struct {
 func (t *test) newPart(name string, s scope) *part {
 	return &part{
 		command: t.command, test: t, name: name, scope: s, orders: &t.subtestOrders,
-		classes: map[string]*class{}, leakCounts: map[string]int{},
+		classes: map[string]*class{}, leakCounts: map[string]int{}, stressed: map[string]uint64{},
 	}
 }
 
@@ -86,14 +84,14 @@ func (p *part) Run(trial search.Trial) (search.Outcome, error) {
 		r = p.runFirst()
 	} else {
 		r = p.try(p.drawn(trial.Seed))
-		if r.check == checkTotal && !r.failed() && r.cpu > 10*p.first.cpu {
-			p.overdue.Store(r)
-		}
 	}
 	if r == nil || p.isVoid(r) {
 		return search.Outcome{Skipped: true, Final: true}, nil
 	}
 	p.record(r)
+	if r.completed() {
+		p.stress(trial.Seed)
+	}
 	outcome := search.OutcomeOf(r.summary())
 	outcome.Skipped = r.verdict == kernel.Unsupported
 	outcome.Final = outcome.Skipped || r.isSlow() || p.replay != nil
@@ -134,10 +132,22 @@ func (p *part) try(a attempt) *result { return p.perform(p.test.pkg, a) }
 // drawn returns the run of a seed.
 func (p *part) drawn(seed uint64) attempt {
 	a := attempt{scope: p.scope, seed: seed, covers: p.cover, abandonAt: p.clock.abandonAt()}
-	if seed > 0 {
-		a.schedule = schedule.Draw(seed, p.delay, p.first.places)
+	if seed == 0 {
+		return a
+	}
+	a.schedule = p.drawSchedule(seed, p.delay)
+	if p.scope.mode != modeParallel { // see isVoid
+		a.suspectAfter = 10 * p.first.cpu
 	}
 	return a
+}
+
+// drawSchedule keeps the sum of the delays a little below the limit. Many seeds use up their budget,
+// and would otherwise tie with every sleep of that round length.
+func (p *part) drawSchedule(seed uint64, limit time.Duration) schedule.Schedule {
+	s := schedule.Draw(seed, limit, p.first.places)
+	s.DelayBudget -= s.DelayBudget / 20
+	return s
 }
 
 // record keeps what the strategy and the report need of a result.

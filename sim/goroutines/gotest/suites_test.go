@@ -78,7 +78,7 @@ func TestKnownFailureHidesNoOther(t *testing.T) {
 	t.Setenv(baselineControl.Variable, path)
 	t.Setenv("SAMPLE", "regression")
 	expect(t, execute(t, ".", exitFailed, "./suites", "-run=Known", "-seeds=1"),
-		`FAIL: TestKnownBesideProcess/process`, `FAIL: TestKnownAmongMany/1`, `-replay=TestKnownInParent,`)
+		`FAIL: TestKnownBesideProcess/process`, `FAIL: TestKnownAmongMany/1`, `-replay=TestKnownInParent,`, `FAIL: FuzzKnown/seed#1`)
 }
 
 func TestBaselineAsEditorsSaveIt(t *testing.T) {
@@ -157,9 +157,30 @@ func TestLackOfTimeHidesNothing(t *testing.T) {
 	}
 
 	c.clock.end, p.first.cpu = time.Now(), time.Millisecond
-	for seed := uint64(1); seed < 20 && p.overdue.Load() == nil; seed++ {
+	c.budget = leastRun + 200*time.Millisecond
+	for seed := uint64(1); seed < 20 && p.alarms == 0; seed++ {
 		p.Run(search.Trial{Seed: seed})
 	}
-	p.test.noteOverdue()
-	expect(t, strings.Join(p.test.notes, "\n"), `TestLivelock may hang: .* -seeds=`)
+	expect(t, strings.Join(p.judge(t.Context()).lines, "\n"), `has not ended after 1.2s of CPU time`)
+}
+
+func TestStressGivesANote(t *testing.T) {
+	output := execute(t, sample, exitPassed, "./suites", "-run=Fragile", "-seeds=60", "-for=1m")
+	for flag, want := range map[string]string{"-delay=1s": "not done", "-count=2": "not the first"} {
+		note := regexp.MustCompile(`note: TestFragile fails with ` + flag + `: embersim test (.*)`).FindStringSubmatch(output)
+		if note == nil {
+			t.Fatalf("no note for %s\n%s", flag, output)
+		}
+		expect(t, execute(t, ".", exitFailed, strings.Fields(strings.ReplaceAll(note[1], "'", ""))...), want)
+	}
+}
+
+func TestEachRepetitionHasAVerdict(t *testing.T) {
+	const run, pass, fail = "=== RUN   T\n", "--- PASS: T (0.00s)\n", "--- FAIL: T (0.00s)\n"
+	c := &command{options: &options{verbose: true}}
+	for _, output := range []string{run + pass + run + fail, run + pass + run} {
+		if got := c.format("", block{name: "T", report: report{status: statusFail, output: output}}); got != run+pass+run+fail {
+			t.Errorf("%q becomes %q", output, got)
+		}
+	}
 }

@@ -2,7 +2,6 @@ package gotest
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -76,7 +75,7 @@ func (t *test) release(ctx context.Context) {
 		p.report = p.judge(ctx)
 	}
 	t.noteLeaks()
-	t.noteOverdue()
+	t.noteStresses()
 	if c.plain && t.has(statusNotSimulated) {
 		t.runPlain(ctx)
 	}
@@ -84,16 +83,6 @@ func (t *test) release(ctx context.Context) {
 	t.elapsed = time.Since(t.began)
 	c.progress.endTest(t.has(statusFail))
 	close(t.done)
-}
-
-// noteOverdue names the seeds that may hang.
-func (t *test) noteOverdue() {
-	for _, p := range t.parts() {
-		if r := p.overdue.Load(); r != nil {
-			again := p.commandLine(p.seedFlags(fmt.Sprint(r.seed))...)
-			t.notes = append(t.notes, p.name+" may hang: -total has ended a run that took far longer than seed 0: "+again)
-		}
-	}
 }
 
 // unexplored returns the parts that have run only in the default order. A subtest that has no seeds

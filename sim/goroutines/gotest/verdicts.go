@@ -123,7 +123,7 @@ func isBinaryVerdict(line string) bool {
 // format returns a block with the command's verdict and time. mark is as in output.
 func (c *command) format(mark string, b block) string {
 	var text strings.Builder
-	before, verdict, after, unfinished := splitOutput(b.output, b.name)
+	before, verdict, after, unfinished := splitOutput(b.output, b.name, b.status)
 	if !c.verbose && verdict == "" && b.name != topLevel(b.name) { // or it would seem to be the previous subtest's
 		before, after = nil, before
 	}
@@ -159,10 +159,12 @@ func (c *command) format(mark string, b block) string {
 }
 
 // splitOutput divides a test binary's output at the last verdict of a test, and drops that of the
-// whole binary. It also returns the subtests that have begun but not ended.
-func splitOutput(text, test string) (before []string, verdict string, after, unfinished []string) {
+// whole binary. It also returns the subtests that have begun but not ended. status replaces
+// an earlier failure under -count, because the command may have excused it.
+func splitOutput(text, test, status string) (before []string, verdict string, after, unfinished []string) {
 	// The test's own output may lack its last newline.
 	text = regexp.MustCompile(`([^\n\x16])(--- (PASS|FAIL|SKIP): `+regexp.QuoteMeta(test)+` \()`).ReplaceAllString(text, "$1\n$2")
+	verdictLine := ""
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n") + "\n"
 		switch match := framing.FindStringSubmatch(line); {
@@ -173,12 +175,15 @@ func splitOutput(text, test string) (before []string, verdict string, after, unf
 			if verdict != "" { // under -count
 				before, after = slices.Concat(before, after), nil
 			}
-			verdict = match[1]
+			verdict, verdictLine = match[1], strings.Replace(line, "--- FAIL:", "--- "+status+":", 1)
 			continue
 		case match[1] != "=== RUN  ":
 			unfinished = slices.DeleteFunc(unfinished, func(name string) bool { return name == match[2] })
 		case match[2] != test:
 			unfinished = append(unfinished, match[2])
+		case verdict != "": // -count runs the test again
+			before = slices.Concat(before, []string{verdictLine}, after)
+			verdict, after = "", nil
 		}
 		if verdict == "" {
 			before = append(before, line)

@@ -9,16 +9,19 @@ import (
 type Leak struct {
 	// Function is the program's innermost, and Site also has the operation and the line.
 	Function, Site string
-	// Idle is set if they wait to receive or in a select, as a worker without work does.
+	// Idle is set if they wait for an event, as a worker without work does: to receive, in a select,
+	// or for a Cond or a WaitGroup.
 	Idle bool
 }
+
+var idleReasons = []string{"chan receive", "select", "sync.Cond.Wait", "sync.WaitGroup.Wait"}
 
 func leakOf(g *goroutine) Leak {
 	function, frames := splitStack(g.stack)
 	if len(frames) > 0 {
 		function = shortName(frames[0].Function)
 	}
-	isIdle := strings.HasPrefix(g.reason, "chan receive") || strings.HasPrefix(g.reason, "select")
+	isIdle := slices.ContainsFunc(idleReasons, func(reason string) bool { return strings.HasPrefix(g.reason, reason) })
 	return Leak{Function: function, Site: CallSite(g.stack), Idle: isIdle}
 }
 

@@ -1,14 +1,13 @@
 package setup
 
 import (
-	"os"
 	"os/exec"
 	"testing"
 )
 
 func TestMain(m *testing.M) {
-	exec.Command(os.Args[0]).Run()
+	exec.Command("true").Run()
 	m.Run()
 }
 
-func TestNever(t *testing.T) {}
+func TestNever(t *testing.T) { covered() }

@@ -72,7 +72,11 @@ func TestBugLeft(t *testing.T)      { useShared(t) }
 func TestBugBystander(t *testing.T) { t.Parallel() }
 func TestBugRight(t *testing.T)     { useShared(t) }
 
-func TestSoundWorker(t *testing.T) { go idle() }
+func TestSoundWorker(t *testing.T) {
+	var worker sync.WaitGroup
+	worker.Go(idle)
+	go worker.Wait()
+}
 
 func TestSoundSteps(t *testing.T) {
 	results := make(chan bool)
@@ -172,5 +176,44 @@ func TestLivelock(t *testing.T) {
 	go ran.Store(true)
 	if ran.Load() {
 		TestEndless(t)
+	}
+}
+
+func FuzzKnown(f *testing.F) {
+	f.Add(true)
+	f.Add(false)
+	f.Fuzz(func(t *testing.T, isKnown bool) {
+		if isKnown {
+			t.Fatal("known")
+		}
+		regress(t)
+	})
+}
+
+var fragileRuns int
+
+// It sleeps exactly as long as the default of -delay.
+func TestFragile(t *testing.T) {
+	if fragileRuns++; fragileRuns > 1 {
+		t.Fatal("not the first")
+	}
+	var steps atomic.Int32
+	go func() {
+		steps.Add(1)
+		steps.Add(1)
+	}()
+	if time.Sleep(10 * time.Millisecond); steps.Load() < 2 {
+		t.Error("not done")
+	}
+}
+
+// Each turn costs the simulator a step.
+func TestSoundShortSleeps(t *testing.T) {
+	turns := 0
+	for start := time.Now(); time.Since(start) < 5*time.Millisecond; turns++ {
+		time.Sleep(time.Microsecond)
+	}
+	if turns > 200 {
+		t.Error(turns, "turns")
 	}
 }
