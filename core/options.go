@@ -164,6 +164,9 @@ type Options struct {
 	// effects. ReadLog must not block. If it is nil, a replica that needs older writes than the
 	// backlog has gets a full sync.
 	ReadLog func(request, first uint64, bytes int)
+	// MeasureLog returns the size of the data log's files, and whether the driver has yet to carry
+	// out a Release. It must not wait for the disk. If it is nil, writes never wait for that.
+	MeasureLog func() (size int64, removing bool)
 	// Restart makes the driver shut the node down, as after a Stop effect, and start it again. A
 	// replica calls it to load the keys that it had before a full sync that cannot finish. It must
 	// not block. If it is nil, only an operator's restart loads them.

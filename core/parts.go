@@ -58,6 +58,7 @@ func (n *Node) connectParts() {
 	n.store.Init(e, storeHost{n}, store.Options{
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
 		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ReadLog: o.ReadLog, Restart: o.Restart,
+		MeasureLog:   o.MeasureLog,
 		ShareOffsets: o.ShareOffsets, MaxDatagram: o.MaxDatagram,
 	})
 	n.reclaim = eviction.NewReclaimer(e, n.store.Log())

@@ -21,11 +21,23 @@ const (
 	// rewritePause is the minimum pause between pages that are not owed. It can be long, because no
 	// client waits for them.
 	rewritePause = 3 * time.Millisecond
+	// If someone waits for the rewrite, the pause grows with the rate of commands, from
+	// awaitedPause to awaitedBusyPause.
+	awaitedPause, awaitedBusyPause = 200 * time.Microsecond, time.Millisecond
 	// minRatio is the least number of bytes of pages that one byte of other records costs.
 	minRatio = 2
 	// maxStepPages bounds the owed pages that one step writes, in bytes. It is about 10 ms of work.
 	maxStepPages = 4 << 20
 )
+
+// setPauses chooses the pauses between pages that are not owed.
+func (p *pace) setPauses(awaited bool) {
+	p.Pause = rewritePause
+	if awaited {
+		p.Pause = awaitedPause
+		p.BusyPause = awaitedBusyPause
+	}
+}
 
 // charge makes the rewrite owe ratio bytes for each byte that the log has grown since the last call
 // of charge or pay.

@@ -93,6 +93,8 @@ type RewriteLimits struct {
 	Ratio int64
 	// Urgent makes the rewrite owe all its pages, because writes wait for its end.
 	Urgent bool
+	// Awaited lets the rewrite use the time that commands leave, because someone waits for its end.
+	Awaited bool
 	// Ahead, if not 0, lowers the bytes of unpersisted pages at which those that are not owed wait.
 	Ahead int
 	// QueueFull makes even owed pages wait, because too much is waiting for the disk.
@@ -133,10 +135,7 @@ const (
 
 // NewRewrite returns an idle Rewrite that copies the keys of space into log.
 func NewRewrite(log *Log, space *keyspace.Space) *Rewrite {
-	return &Rewrite{
-		log: log, space: space, pageBytes: space.Scale().Of(pageBytes),
-		pace: pace{Pace: step.Pace{Pause: rewritePause}},
-	}
+	return &Rewrite{log: log, space: space, pageBytes: space.Scale().Of(pageBytes)}
 }
 
 // SetPageBytes sets the approximate size of a page.
@@ -237,6 +236,7 @@ func (r *Rewrite) Step(now time.Duration, commands uint64) {
 	for work := r.pageBytes; work < r.space.Scale().Of(maxStepPages) && r.owesPage(); work += r.pageBytes {
 		r.writePage()
 	}
+	r.pace.setPauses(r.Limits.Awaited)
 	r.pace.Made(now, due, commands)
 }
 

@@ -200,6 +200,7 @@ func (s *Server) connect(options *core.Options) {
 	options.SaveDump, options.SaveDiscarded = s.saveDump, s.saveDiscarded
 	options.SaveAtStop = s.savesForRedis
 	options.ReadLog, options.Restart = s.readDataLog, s.loop.restart
+	options.MeasureLog = s.loop.logs[core.DataLog].Measure
 	options.Queued = func(client core.ClientID) int { return s.loop.clients.Queued(client) }
 	options.Unread = func() int { return s.loop.clients.TotalQueued() }
 	options.Process.Refused = func() uint64 { return s.loop.clients.Rejected() }

@@ -28,6 +28,7 @@ func (s *Store) initLog() {
 	s.Rewriter = Rewriter{
 		machine: shard.NewRewrite(&s.log, s.space), data: &s.dataLog, preamble: s.writePreamble, points: s.points,
 		marks: s.marks, reserve: reserve{data: &s.dataLog, space: s.space},
+		removal: removal{measure: s.options.MeasureLog, at: s.at},
 	}
 	if s.options.RecordBytes > 0 {
 		s.Rewriter.machine.SetPageBytes(s.options.RecordBytes)

@@ -220,7 +220,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		return
 	}
 	s.machine.SetCanAck(s.canAck())
-	s.machine.SetSyncOverdue(s.watch.overdue, uint64(s.watch.syncing), s.backlog.level == fullBacklog)
+	s.reportDiskLag()
 	s.Failovers.reportFitness(s.Rewriter.machine.Running())
 	s.machine.SetExpiresEarly(s.Failovers.clockAhead && s.hasExpiries())
 	s.machine.Executed(s.counters.Commands)
@@ -309,4 +309,15 @@ func (s *Store) Replicas() command.ReplicationStatus {
 		}
 	}
 	return status
+}
+
+// reportDiskLag tells the replication machine whether the disk keeps up. To a replica's primary, a
+// rewrite that is behind looks like a sync that is overdue.
+func (s *Store) reportDiskLag() {
+	overdue, full := s.watch.overdue, s.backlog.level == fullBacklog
+	if withholdsAcks, refusesEntries := s.Rewriter.backpressure(); withholdsAcks && s.Status.Replica() {
+		overdue = true
+		full = full || refusesEntries
+	}
+	s.machine.SetSyncOverdue(overdue, uint64(s.watch.syncing), full)
 }

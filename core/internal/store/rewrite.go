@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -29,13 +30,16 @@ import (
 // maxRewrittenTail bytes of unapplied entries, and while the disk has no room for them.
 //
 // Writes pay for the pages of a running rewrite in their own step, which slows clients down. Where
-// that is not enough, holdsWrites makes them wait. The log therefore stays within three times the
-// data (see shard.Rewrite), plus at most
+// that is not enough, holdsWrites makes them wait: for the start of a rewrite, for its pages, or for
+// the removal of what it has released. The log's files therefore stay within three times the data
+// (see shard.Rewrite), plus at most
 //
-//	 64 MiB   auto-aof-rewrite-min-size
-//	 32 MiB   writes that are not paid for (maxOwed)
+//	 64 MiB   auto-aof-rewrite-min-size, or the writes that the last rewrite has left unpaid
+//	128 MiB   writes while a rewrite is due (maxDelayBytes)
 //	 96 MiB   released records in the segment in which the last rewrite began (maxQueuedAtBegin)
-//	256 MiB   what queues for the disk until it removes the first released segment (backlog.go)
+//	 64 MiB   writes that are not paid for (maxOwed)
+//	 64 MiB   writes before the first released segments are removed (removal.go)
+//	 80 MiB   on a replica, maxOverrun at each of those four waits, and maxRewrittenTail
 type Rewriter struct {
 	// machine writes the pages and paces them.
 	machine *shard.Rewrite
@@ -58,9 +62,15 @@ type Rewriter struct {
 	awaitsQueue bool
 	// holdsWrites is set while writes must wait for the rewrite.
 	holdsWrites bool
+	// dueSize is the size of the log when the next rewrite became due, or 0 if it is not.
+	dueSize int64
+	// overrun is how much the log has grown, without pages, since the rewriter fell behind. written
+	// is the measure of that at the end of the last step.
+	overrun, written int64
 	// syncRequested is the log's last position when the rewriter last asked for an fsync.
 	syncRequested uint64
 	reserve       reserve
+	removal       removal
 
 	data *dataLog
 	// preamble logs the records that are not keys.
@@ -77,6 +87,7 @@ func (r *Rewriter) begin(held bool) {
 	r.requested = false
 	r.provisional = held
 	r.began = now
+	r.dueSize = 0
 	r.reserve.onRewrite()
 	if held {
 		r.machine.Begin(gap)
@@ -105,10 +116,18 @@ const maxRewrittenTail = 16 << 20
 
 const (
 	// maxOwed is how many bytes of pages a rewrite may owe before writes wait for it.
-	maxOwed = 32 << 20
+	maxOwed = 64 << 20
 	// maxQueuedAtBegin is how many unpersisted bytes postpone an automatic rewrite. A new segment
 	// begins only after a sync, so they would share one with the rewrite, and could not be freed.
 	maxQueuedAtBegin = 64 << 20
+	// maxDelayBytes is how much the log may grow while a rewrite is due but delayed.
+	maxDelayBytes = 128 << 20
+	// rewriteInterval is the usual least time between the starts of two automatic rewrites. Fast
+	// clients would otherwise make the node copy a small dataset several times a second.
+	rewriteInterval = 3 * time.Second
+	// maxOverrun is the Rewriter.overrun at which a replica refuses entries. At half of it, the
+	// replica stops acknowledging them, which usually makes the primary's clients wait in time.
+	maxOverrun = 16 << 20
 )
 
 // advance runs after the step's record is sealed. It starts a rewrite if one is due, and writes the
@@ -130,6 +149,7 @@ func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
 		r.machine.Postpone(at.Now + lingerPause)
 	}
 	r.machine.Limits.Ratio = r.reserve.ratio(r.sizes())
+	r.machine.Limits.Awaited = r.awaited || r.machine.Gap()
 	before := r.data.log.Last()
 	r.machine.Step(at.Now, commands)
 	if r.data.log.Last() > before && r.awaitsFsync(commands) {
@@ -157,43 +177,92 @@ func (r *Rewriter) lingers(repl *replication.Machine) bool {
 	return !needed && repl != nil && repl.ExpectsCatchUp()
 }
 
-// mustBegin reports whether a rewrite begins in this step. A replica does not wait for its queue to
-// drain, because it cannot hold the writes that fill it.
+// mustBegin reports whether a rewrite begins in this step.
 func (r *Rewriter) mustBegin(isReplica bool) bool {
 	settings := r.data.settings
 	forced := r.requested || (r.points.Take(points.EarlyRewrite) && r.machine.Due(1, 0))
-	due := r.machine.Due(settings.RewritePercentage, settings.RewriteMinSize)
+	tight := false
 	if r.reserve.active() {
 		log := r.sizes()
 		if r.reserve.forbidsRewrite(log) {
 			return false
 		}
-		due = due || (settings.RewritePercentage > 0 && r.reserve.wantsRewrite(log))
-		due = due && r.reserve.released == 0 // the disk still has what the last one has released
+		tight = settings.RewritePercentage > 0 && r.reserve.wantsRewrite(log)
 	}
-	if forced || !due {
-		return forced
+	// A replica cannot stop the writes at once, and they would use up the space while it waits.
+	if forced || (tight && isReplica) {
+		return true
+	}
+	if !tight && !r.dueBySize() {
+		return false
 	}
 	limit := int64(r.data.at.Scale.Of(maxQueuedAtBegin))
-	if r.reserve.active() {
+	if r.reserve.active() && !isReplica {
 		limit = min(limit, r.reserve.margin/2)
 	}
-	r.awaitsQueue = !isReplica && int64(r.data.log.Kept()) > limit
+	r.awaitsQueue = int64(r.data.log.Kept()) > limit
 	return !r.awaitsQueue
+}
+
+// dueBySize reports whether the log is so large that a rewrite must not be delayed any longer.
+func (r *Rewriter) dueBySize() bool {
+	settings, at := r.data.settings, r.data.at
+	if !r.machine.Due(settings.RewritePercentage, settings.RewriteMinSize) {
+		r.dueSize = 0
+		return false
+	}
+	size, _ := r.machine.Size()
+	r.dueSize = cmp.Or(r.dueSize, size)
+	grown := size - r.dueSize
+	if grown >= int64(at.Scale.Of(maxDelayBytes)) {
+		return true
+	}
+	tooSoon := r.count > 0 && at.Now < r.began+rewriteInterval && grown/2 < settings.RewriteMinSize
+	// Until then the disk may still have what the last rewrite has released.
+	awaitsMeasurement := r.reserve.active() && r.reserve.released > 0
+	return !tooSoon && !awaitsMeasurement
+}
+
+// updateLag reports whether writes must wait to keep the log within its limit, and updates overrun.
+// works says whether the log can be written.
+func (r *Rewriter) updateLag(works bool) (behind bool) {
+	if !works {
+		r.removal.end()
+	}
+	size, _ := r.machine.Size()
+	r.removal.endStep(size)
+	behind = r.awaitsQueue || r.removal.behind || r.machine.Owed() > int64(r.data.at.Scale.Of(maxOwed))
+	if !behind || !works {
+		r.overrun = 0
+		r.written = 0
+		return false
+	}
+	written := size - r.sizes().paged
+	if r.written > 0 {
+		r.overrun += max(written-r.written, 0)
+	}
+	r.written = written
+	return true
+}
+
+// backpressure returns how a replica must slow its primary down for the rewriter to catch up.
+func (r *Rewriter) backpressure() (withholdsAcks, refusesEntries bool) {
+	limit := int64(r.data.at.Scale.Of(maxOverrun))
+	return r.overrun > limit/2, r.overrun > limit
 }
 
 // endStep recomputes whether writes wait or are refused, and reports whether either has changed.
 func (r *Rewriter) endStep() (changed bool) {
 	held := r.holdsWrites
-	behind := r.awaitsQueue || r.machine.Owed() > int64(r.data.at.Scale.Of(maxOwed))
+	works := r.data.log.IsOpen() && r.data.log.Failure() == "" // or else no rewrite ends
+	behind := r.updateLag(works)
 	if r.reserve.margin > 0 {
 		changed = r.reserve.update(r.sizes())
 	}
 	r.awaitsQueue = false
 	r.skipStep = false
 	r.machine.Limits.Urgent = r.reserve.awaitsRewrite
-	works := r.data.log.IsOpen() && r.data.log.Failure() == "" // or else no rewrite ends
-	r.holdsWrites = works && (behind || r.reserve.awaitsRewrite)
+	r.holdsWrites = behind || (works && r.reserve.awaitsRewrite)
 	if _, keys := r.machine.Keys(); r.holdsWrites && keys == 0 && r.syncRequested != r.data.log.Last() {
 		r.syncRequested = r.data.log.Last()
 		r.data.SyncNow() // the writers wait for nothing else
@@ -257,6 +326,7 @@ func (r *Rewriter) finish() {
 	}
 	size, _ := r.machine.Size()
 	r.reserve.onReleased(oldSize - size)
+	r.removal.begin()
 	d := r.data
 	if d.integrity.rewritten(d.log.LastPersisted()) {
 		d.SyncSoon()

@@ -48,6 +48,7 @@ type Options struct {
 	Replication   replication.Options
 	SaveDiscarded func()
 	ReadLog       func(request, first uint64, bytes int)
+	MeasureLog    func() (size int64, removing bool)
 	Restart       func()
 	ShareOffsets  bool
 }
@@ -195,7 +196,7 @@ func (s *Store) AdvanceDeadline() time.Duration {
 
 // NextDeadline returns when the store needs a step, or Never. See also AckWaits.Deadline.
 func (s *Store) NextDeadline() time.Duration {
-	deadline := min(s.Lease.timeoutAt(), s.syncDeadline())
+	deadline := min(s.Lease.timeoutAt(), s.syncDeadline(), s.Rewriter.removal.deadline())
 	if !s.held && !s.rewriteWaits() {
 		deadline = min(deadline, s.Rewriter.machine.Deadline(s.clientWork()))
 	}

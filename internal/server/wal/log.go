@@ -177,6 +177,12 @@ func (l *Log) Usage() (appended int64, release uint64, removed bool) {
 	return l.appended, release, removed
 }
 
+// Measure implements core.Options.MeasureLog. The log must be open.
+func (l *Log) Measure() (size int64, removing bool) {
+	_, _, removed := l.Usage()
+	return l.Storage.Size(), !removed
+}
+
 // RequestSync requests a sync of all written records, regardless of the policy.
 func (l *Log) RequestSync() {
 	l.mutex.Lock()

@@ -43,3 +43,9 @@ func (d *driver) checkReleased() {
 		d.host.After(0, tokenReleased)
 	}
 }
+
+// measureLog implements core.Options.MeasureLog.
+func (d *driver) measureLog() (size int64, removing bool) {
+	_, removed := d.data.machine.Released()
+	return d.data.log.Size(), !removed
+}

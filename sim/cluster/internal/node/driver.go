@@ -206,6 +206,7 @@ func (d *driver) open() error {
 	options.Reconfigure = d.configureData
 	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
 	options.ReadLog = d.readLog
+	options.MeasureLog = d.measureLog
 	options.Restart = func() { d.stop(nil) }
 	if d.storage.SavesDumps {
 		options.SaveDump = func() { d.host.After(0, tokenDump) }
