@@ -20,7 +20,7 @@ func drawDrill(e *episode) {
 		drillShard, drillShard, drillAttrition, drillSuccession, drillZones, drillReshaping, drillRecovery,
 		drillRejectedWrites, drillHandovers, drillLateCommits, drillLostPurge, drillDepartures, drillSpare, drillStaleSeed,
 		drillDepartures, drillSpare, drillSpare, drillClients, drillClients, drillClients,
-		drillHangingDisks, drillHangingDisks, drillDistantVoters,
+		drillHangingDisks, drillHangingDisks, drillDistantVoters, drillFlood,
 	)(e)
 }
 
@@ -67,6 +67,17 @@ func drillHangingDisks(e *episode) {
 	e.config.VoterReplacement = time.Minute // longer than a sync hangs
 	diskLatencies(20*time.Millisecond, 25*time.Millisecond)(e)
 	lifetimeStep(e, "DRILL", e.any("node"), "hanging-disk", "1ms")
+}
+
+// drillFlood has a network that is much faster than the disks, and small limits on the data log.
+func drillFlood(e *episode) {
+	beginDrills(e, 15*time.Second, oneOf(e.source, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
+	e.config.AppendFsync = oneOf(e.source, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever)
+	e.config.Scale = 50
+	e.config.LogSegment = e.source.Between(1_000, 4_000)
+	e.config.Network.Latency = e.between(20*time.Microsecond, 100*time.Microsecond)
+	diskLatencies(time.Millisecond, 5*time.Millisecond)(e)
+	lifetimeStep(e, "DRILL", e.any("node"), "flood", "1ms")
 }
 
 // drillDistantVoters has a shard with more members than there are voters.

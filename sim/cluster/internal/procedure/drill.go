@@ -58,6 +58,7 @@ var drills = map[string]func(*drill){
 	"libraries":        (*drill).changeLibraries,
 	"hang-up":          (*drill).abandonTransaction,
 	"overwrites":       (*drill).overwrite,
+	"flood":            (*drill).flood,
 
 	"scan-across":             (*drill).scanAcrossPrimaries,
 	"interrupted-transaction": (*drill).interruptTransaction,
@@ -403,29 +404,6 @@ func (d *drill) save() {
 	d.expect(!changed(), "LASTSAVE changes without a save")
 	d.must(d.node, "BGSAVE")
 	d.require("drill", "LASTSAVE does not show the save", d.servesWithin(), changed)
-}
-
-// overwrite tests that rewrites keep the files of each member's data log near the size of its data,
-// however much clients write.
-func (d *drill) overwrite() {
-	const valueSize, writes, leastRewrite = 1_000, 100, 4_000
-	if d.skips(d.settings.LogSegment == 0 || d.settings.LogSegment > leastRewrite) {
-		return
-	}
-	before := strings.Fields(d.must(d.primary, "CONFIG", "GET", "auto-aof-rewrite-min-size"))
-	d.configure("auto-aof-rewrite-min-size", strconv.Itoa(leastRewrite))
-	for range writes {
-		d.must(d.primary, "SET", "{"+d.key+"}overwritten", strings.Repeat("x", valueSize))
-	}
-	for _, member := range append([]int{d.primary}, d.replicas...) {
-		n := d.Facts.Nodes[member]
-		// A rewrite is due at twice the data. The oldest and the newest segment may have more.
-		small := func() bool { return n.Driver.DataLogSize() <= 3*n.Space().Bytes()+5*leastRewrite }
-		d.require("drill", "the data log of "+n.Name+" is far larger than its data", d.servesWithin(), small)
-	}
-	if !d.World.Ended() {
-		d.configure(before[0], before[1])
-	}
 }
 
 // expireCollections tests that expiry keeps up when many collections expire at once.
