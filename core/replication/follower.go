@@ -296,8 +296,11 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 	}
 	frame := message{
 		kind: messageEntries, stamp: m.primary.stamp, committed: m.commitNotice(),
-		syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0],
+		syncID: f.syncID, pages: f.pages, after: after, epoch: m.shard.Epoch,
 	}
+	// The entries are encoded at their place in the message, so send does not move them.
+	m.out = frame.append(m.out[:0])
+	frame.data = m.out[len(m.out):]
 	for i := log.indexAfter(f.sent); i < len(log.entries) && log.entries[i].Number <= end; i++ {
 		e := &log.entries[i].Entry
 		if large := log.largeAt(e.Number); large != nil {
@@ -319,7 +322,6 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 		f.sent = e.Number
 	}
 	f.announced = m.commitNotice()
-	m.entries = frame.data
 	f.fullSync.onEntriesSent(len(frame.data), m.options.Window)
 	m.sendData(f, &frame, nil)
 }

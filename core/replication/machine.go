@@ -116,8 +116,8 @@ type Machine struct {
 	// commands counts the commands that the node has executed. A full sync slows down while it
 	// rises.
 	commands uint64
-	// entries and out are reusable message buffers.
-	entries, out []byte
+	// out is the reusable message buffer.
+	out []byte
 }
 
 // New returns the machine for one boot of a node. It fails if the options are invalid.
@@ -503,13 +503,12 @@ func (m *Machine) send(to wire.NodeID, message *message) {
 	message.epoch = m.shard.Epoch
 	m.out = message.append(m.out[:0])
 	m.node.Send(to, m.out)
-	if max(cap(m.out), cap(m.entries)) > maxKept {
+	if cap(m.out) > maxKept {
 		m.out = nil
-		m.entries = nil
 	}
 }
 
-// maxKept bounds the message buffers that are reused, so that one large value does not pin memory.
+// maxKept bounds the message buffer that is reused, so that one large value does not pin memory.
 const maxKept = 1 << 20
 
 // propose proposes a primary and an in-sync set, and reports whether it could. It calls done with

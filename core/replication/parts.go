@@ -58,7 +58,6 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 	}
 	frame.epoch = m.shard.Epoch
 	pieces := append([][]byte{frame.append(nil)}, more...)
-	m.entries = nil
 	if _, ok := m.node.(PartSender); !ok {
 		m.node.Send(f.id, bytes.Join(pieces, nil))
 		return

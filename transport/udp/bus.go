@@ -139,7 +139,7 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 	}
 	b.security.Store(security)
 	if options.Poller != nil {
-		b.polled = make([]byte, readSize)
+		b.polled = make([]byte, polledReadSize)
 	}
 	b.stopping, b.stop = context.WithCancel(context.Background())
 	b.running.Go(b.readDatagrams)

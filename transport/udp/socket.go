@@ -21,8 +21,9 @@ type socket interface {
 	Close() error
 }
 
-// readSize is the most that one read of a stream returns.
-const readSize = 64 << 10
+// readSize is the most that one read of a stream returns. Polled streams share one buffer, which can
+// be larger, so that the receiver seldom has to join the pieces of a frame.
+const readSize, polledReadSize = 64 << 10, 256 << 10
 
 // netSocket is a socket that the stream's own goroutine reads.
 type netSocket struct {
