@@ -26,6 +26,10 @@ type externalTable struct {
 	// sharers has the buffers that a string must not change, each identified by its first byte.
 	// bytes counts a buffer for each string that uses it, because any change of one copies it.
 	sharers map[*byte]sharing
+	// allocated is the function of Space.OnAllocation, and peak the most that bytes has been
+	// at a call of it.
+	allocated func(buffer []byte)
+	peak      int64
 }
 
 // sharing says who uses a string's buffer besides that string.
@@ -123,7 +127,7 @@ func (o *externalTable) setValue(index uint32, value []byte) {
 	case o.keepFrom > 0 && n >= o.keepFrom:
 		p.value, o.keepFrom = value[:n:n], 0
 	case cap(p.value) < n || cap(p.value) > 2*n:
-		p.value = exactCopy(value)
+		p.value = o.newCopy(value)
 	default:
 		p.value = preempt.Append(p.value[:0], value)
 	}
@@ -179,6 +183,21 @@ func (o *externalTable) own(index uint32) {
 		p.value = exactCopy(p.value)
 		o.bytes += p.memory()
 	}
+}
+
+// reportedFrom is the size of the table from which it reports the memory that it takes.
+const reportedFrom = 16 << 20
+
+// newCopy is exactCopy for a value that the table is about to count. If the table has never been so
+// large, the memory is probably new to the process, so it is reported before its first use.
+func (o *externalTable) newCopy(value []byte) []byte {
+	if o.allocated == nil || o.bytes <= max(o.peak, reportedFrom) {
+		return exactCopy(value)
+	}
+	o.peak = o.bytes
+	buffer := make([]byte, len(value))
+	o.allocated(buffer)
+	return preempt.Append(buffer[:0], value)
 }
 
 // exactCopy returns a copy without spare capacity.

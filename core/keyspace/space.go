@@ -108,9 +108,13 @@ const (
 	MaxChunkUnits = chunkUnits
 )
 
-// OnAllocation registers a function that is called with each new full-size arena chunk before the
-// chunk is used. The function may use the chunk's address, but must not access its content.
-func (s *Space) OnAllocation(allocated func(chunk []byte)) { s.store.arena.allocated = allocated }
+// OnAllocation registers a function that is called with new memory for keys before it is used: each
+// full-size arena chunk, and long values while a large dataset grows. The function may use the
+// address, but must not access the content.
+func (s *Space) OnAllocation(allocated func(chunk []byte)) {
+	s.store.arena.allocated = allocated
+	s.store.outside.allocated = allocated
+}
 
 // largePage is the smallest element for which the function given to BeforeLargePage is called.
 const largePage = 16 << 20

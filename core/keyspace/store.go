@@ -45,7 +45,7 @@ func (s *store) reset() {
 	fresh := arena{limit: s.arena.limit, allocated: s.arena.allocated}
 	*s = store{
 		secret: s.secret, hashBits: s.hashBits, maxHomes: s.maxHomes, arena: fresh, marks: s.marks, scale: s.scale,
-		collections: collections{collectionSizes: s.collectionSizes},
+		collections: collections{collectionSizes: s.collectionSizes}, outside: externalTable{allocated: s.outside.allocated},
 	}
 }
 

@@ -48,7 +48,9 @@ const (
 	minGarbage, maxGarbage = 2 << 20, 8 << 20
 	slackDivisor           = 8
 	garbageDivisor         = 16
-	// It also tolerates 1/scannedDivisor of the memory that has pointers.
+	// A node is taken to load keys while it discards less than 1/loadDivisor of what it gains.
+	loadDivisor = 4
+	// The scavenger also tolerates 1/scannedDivisor of the memory that has pointers.
 	scannedDivisor = 2
 	// When the node's own memory shrinks by minShrink, or by 1/shrinkDivisor if that is more, the
 	// scavenger releases it without waiting for that much garbage.
@@ -163,8 +165,13 @@ func (s *scavenger) tune(l heapSample) {
 		return
 	}
 	allocated, grown := l.allocated-s.last.allocated, max(l.held, s.last.held)-s.last.held
-	s.garbage = min(max(allocated-min(grown, allocated), s.garbage-s.garbage/8, minGarbage), maxGarbage)
+	discarded := allocated - min(grown, allocated)
+	s.garbage = min(max(discarded, s.garbage-s.garbage/8, minGarbage), maxGarbage)
 	percent := l.percentFor(s.garbage)
+	// A node that loads its keys keeps nearly all that it allocates, so a collection would free nothing.
+	if loads := grown > minSlack && discarded < grown/loadDivisor; loads {
+		percent = max(percent, defaultPercent)
+	}
 	if difference := percent - s.percent; difference > s.percent/4 || -difference > s.percent/4 {
 		s.percent = percent
 		debug.SetGCPercent(percent)

@@ -1,6 +1,9 @@
 package daemon
 
-import "testing"
+import (
+	"runtime/debug"
+	"testing"
+)
 
 // The end of a shrink gets one more release, however little the node has freed since the last.
 func TestScavengerReleasesTheEndOfAShrink(t *testing.T) {
@@ -83,5 +86,18 @@ func TestSharedStringsDoNotHastenCollections(t *testing.T) {
 	copies := heapSample{held: 300 * mega, objects: 4 * mega, live: 4 * mega}
 	if got, want := copies.percentFor(maxGarbage), original.percentFor(maxGarbage); got != want {
 		t.Errorf("%d%% with copies that share their memory, want %d%%", got, want)
+	}
+}
+
+func TestLoadingNodeCollectsRarely(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(defaultPercent))
+	s := scavenger{percent: minPercent, last: heapSample{held: 1 << 30, allocated: 1 << 30}}
+	sample := heapSample{held: 2 << 30, objects: 2 << 30, live: 1 << 30, allocated: 2 << 30}
+	s.wasteful(sample)
+	loading := s.percent
+	sample.allocated += 1 << 30
+	s.wasteful(sample)
+	if loading != defaultPercent || s.percent != minPercent {
+		t.Errorf("the GC percent is %d while the node loads, and %d while it overwrites", loading, s.percent)
 	}
 }

@@ -79,8 +79,9 @@ const (
 	// batchSize is the minimum size of any batch but the last. Applying it takes up to 4 ms.
 	// With large values it takes a tenth of that, and smaller batches would mostly cost wake-ups.
 	batchSize = 512 << 10
-	// batchesAhead is the number of batches in circulation.
-	batchesAhead = 4
+	// batchesAhead is the number of batches in circulation. Both the disk and the loop's page faults
+	// cause pauses of some milliseconds, during which the other side should go on.
+	batchesAhead = 16
 	// ProgressInterval is how often the progress of loading is reported.
 	ProgressInterval = 3 * time.Second
 )
@@ -270,6 +271,9 @@ func (ld *loader) apply(b *recordBatch) {
 	b.counters = nil
 	if b.event.End && !ld.loop.stopping {
 		ld.log.Info("keys loaded", "keys", ld.loop.node.Space().Len(), "bytes", ld.size, "seconds", roundSeconds(time.Since(ld.began)))
+		for range len(ld.free) {
+			<-ld.free // so that its memory can be collected
+		}
 		return
 	}
 	if b.event.Kept {
