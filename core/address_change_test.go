@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -27,19 +26,22 @@ func (n *network) move(i, place int, told bool) {
 	n.restartWith(i, options)
 }
 
+// knowsAddresses reports whether a node's configuration has the address and the boot of every node.
+func (n *network) knowsAddresses(h *harness) bool {
+	for i, other := range n.nodes {
+		member, _ := h.node.State().Node(other.node.ID())
+		if at := fmt.Sprintf("%s:%d", member.Host, member.BusPort); at != n.placeOf(i).String() || member.Boot != other.node.Boot() {
+			return false
+		}
+	}
+	return true
+}
+
 // mustKnow checks that all nodes learn each other's addresses within a time limit.
 func (n *network) mustKnow(within time.Duration) {
 	n.t.Helper()
 	knows := func() bool {
-		for _, h := range n.nodes {
-			for i := range n.nodes {
-				member, _ := h.node.State().Node(n.nodes[i].node.ID())
-				if at := fmt.Sprintf("%s:%d", member.Host, member.BusPort); at != n.placeOf(i).String() || member.Boot != n.nodes[i].node.Boot() {
-					return false
-				}
-			}
-		}
-		return true
+		return !slices.ContainsFunc(n.nodes, func(h *harness) bool { return !n.knowsAddresses(h) })
 	}
 	for end := n.nodes[0].clock.Now + within; !knows(); n.run(10 * time.Millisecond) {
 		if n.nodes[0].clock.Now >= end {
@@ -61,73 +63,6 @@ func clusterOf(t testing.TB, count int) *network {
 	}
 	n.run(10 * time.Second)
 	return n
-}
-
-// Whichever node moves, to a new address or to one that another has left, all nodes soon know.
-func TestMovedNodeIsKnownAtOnce(t *testing.T) {
-	for _, told := range []bool{true, false} {
-		for moving := range 3 {
-			n := clusterOf(t, 3)
-			limit := 2 * time.Second
-			if n.nodes[moving].node.Consensus().Leader() == n.nodes[moving].node.ID() {
-				limit = 6 * time.Second // another node must become the leader first
-			}
-			n.move(moving, 10, told)
-			n.mustKnow(limit)
-		}
-	}
-}
-
-// All nodes move. They find each other if a remembered address leads to one of them, and otherwise
-// after a MEET.
-func TestAllNodesMove(t *testing.T) {
-	n := clusterOf(t, 3)
-	for i, place := range []int{1, 11, 12} {
-		n.move(i, place, true)
-	}
-	n.mustKnow(10 * time.Second)
-	for i := range n.nodes {
-		n.move(i, 20+i, i != 1)
-	}
-	n.run(10 * time.Second)
-	if n.agree(0, 1, 2) && n.nodes[0].node.Consensus().Leader() != (wire.NodeID{}) {
-		t.Fatal("they found each other without any valid address")
-	}
-	n.expect(0, meetWords(21), "+OK\r\n")
-	n.expect(0, meetWords(22), "+OK\r\n")
-	n.mustKnow(10 * time.Second)
-	n.expect(0, "CLUSTER BUMPEPOCH", fmt.Sprintf("+BUMPED %d\r\n", n.nodes[0].node.State().Epoch()+1))
-}
-
-// Seed peers let moved nodes find each other. An unknown node at a remembered address is not
-// mistaken for the member that was there.
-func TestSeedPeersAfterAMove(t *testing.T) {
-	n := clusterOf(t, 3)
-	id := n.nodes[2].node.ID()
-	options := networkOptions(1)
-	options.Random = random.New(5)
-	unknown := newHarness(t, options)
-	unknown.persist()
-	for i := range 3 {
-		if n.moved == nil {
-			n.moved = map[int]int{}
-		}
-		n.moved[i] = 30 + i
-		options := networkOptions(30 + i)
-		options.SeedPeers = []netip.AddrPort{busOf(31)}
-		n.restartWith(i, options)
-	}
-	unknown.clock.Now = n.nodes[0].clock.Now
-	n.nodes = append(n.nodes, unknown)
-	n.moved[3] = 1 // the second node's old address
-	n.run(10 * time.Second)
-	n.mustAgree(0, 1, 2)
-	if len(unknown.node.State().Nodes()) != 1 {
-		t.Error("the unknown node is in the cluster")
-	}
-	if member, _ := n.nodes[0].node.State().Node(id); member.Host != "10.0.0.33" {
-		t.Errorf("the last node is at %s", member.Host)
-	}
 }
 
 // A node started from a copied log is refused, wherever the original is by now. A node whose
@@ -213,17 +148,4 @@ func FuzzDiscovery(f *testing.F) {
 			h.step(&Datagram{From: busOf(int(sender)), Bytes: envelope.Append(nil)})
 		}
 	})
-}
-
-// Any number of nodes that restart with each other's addresses find each other.
-func TestNodesSwapAddresses(t *testing.T) {
-	for _, places := range [][]int{{1, 0, 2}, {1, 2, 0}, {0, 2, 1}, {10, 0, 1}} {
-		n := clusterOf(t, 3)
-		for i, place := range places {
-			if place != i {
-				n.move(i, place, true)
-			}
-		}
-		n.mustKnow(20 * time.Second)
-	}
 }

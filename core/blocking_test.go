@@ -5,9 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 )
 
 // blockingHarness returns a node that owns all slots and has some clients.
@@ -43,48 +40,6 @@ func (h *harness) block(client ClientID, words string) {
 	h.expect(client, words, "")
 }
 
-func TestBlockedClientsAreServedInOrder(t *testing.T) {
-	h := blockingHarness(t, 3)
-	h.block(1, "BLPOP {m}x m 0")
-	h.block(2, "BRPOP {m}x 0")
-	h.block(2, "PING") // waits for the blocked command
-	h.block(3, "BLPOP m 0")
-	h.expect(0, "RPUSH m a", ":1\r\n")
-	h.told("one element", bulks("m", "a"), "", "")
-	h.block(1, "BLPOP m 0")
-	h.expect(0, "RPUSH m a b c", ":3\r\n")
-	h.told("three elements", bulks("m", "b"), "", bulks("m", "a"))
-	h.expect(0, "RPUSH {m}x d e", ":2\r\n")
-	h.told("the other list", "", bulks("{m}x", "e")+"+PONG\r\n", "")
-	h.expect(0, "LRANGE m 0 -1", bulks("c"))
-	h.expect(0, "LRANGE {m}x 0 -1", bulks("d"))
-}
-
-// Blocked clients are served after the transaction, so they never see an element that it pushed and
-// popped.
-func TestBlockedClientsSeeWholeTransactions(t *testing.T) {
-	h := blockingHarness(t, 2)
-	h.block(1, "BLPOP l 0")
-	h.block(2, "BLPOP l 0")
-	h.send(0, "MULTI\r\nRPUSH l a\r\nLPOP l\r\nBLPOP l 0\r\nEXEC\r\n")
-	h.told("an element that has gone", "", "")
-	if got := h.take(0); !strings.HasSuffix(got, "*3\r\n:1\r\n$1\r\na\r\n*-1\r\n") {
-		t.Errorf("%q", got)
-	}
-	h.send(0, "MULTI\r\nRPUSH l a\r\nRPUSH l b\r\nLPUSH l c\r\nEXEC\r\n")
-	h.told("three elements", bulks("l", "c"), bulks("l", "a"))
-}
-
-func TestMovedElementsServeFurtherClients(t *testing.T) {
-	h := blockingHarness(t, 3)
-	h.block(1, "BLMOVE a{t} b{t} LEFT RIGHT 0")
-	h.block(2, "BLMOVE b{t} c{t} LEFT RIGHT 0")
-	h.block(3, "BLPOP c{t} 0")
-	h.expect(0, "RPUSH a{t} x", ":1\r\n")
-	h.told("from list to list", "$1\r\nx\r\n", "$1\r\nx\r\n", bulks("c{t}", "x"))
-	h.expect(0, "DBSIZE", ":0\r\n")
-}
-
 func TestBlockingEnds(t *testing.T) {
 	h := blockingHarness(t, 4)
 	h.do(2, "HELLO 3")
@@ -118,26 +73,6 @@ func TestBlockingEnds(t *testing.T) {
 	h.expect(0, "LLEN l", ":1\r\n")
 }
 
-// A blocked XREADGROUP gets an error when the group or the key is deleted, or the key changes type.
-func TestGroupReadersLearnOfDeletion(t *testing.T) {
-	noGroup := "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option\r\n"
-	for _, test := range []struct{ command, want string }{
-		{"XGROUP DESTROY s g", noGroup}, {"DEL s", noGroup}, {"FLUSHALL", noGroup}, {"RENAME s {s}2", noGroup},
-		{"SET s text", "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"},
-		{"XADD s 5-5 f v", "*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n5-5\r\n" + bulks("f", "v")},
-		{"XTRIM s MAXLEN 0", ""}, {"XGROUP CREATE s h 0", ""}, {"XGROUP CREATECONSUMER s g d", ""},
-	} {
-		h := blockingHarness(t, 3)
-		h.do(0, "XADD s 1-1 f v")
-		h.do(0, "XGROUP CREATE s g $")
-		h.block(1, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >")
-		h.block(2, "XREAD BLOCK 0 STREAMS {s}9 s 0 7")
-		h.block(3, "BLPOP {s}9 0")
-		h.do(0, test.command)
-		h.told(test.command, test.want, "", "")
-	}
-}
-
 // A new entry retries the readers of each group only until one has received it. The others keep
 // their order, and write nothing to the log.
 func TestGroupReadersAreNotRetriedInVain(t *testing.T) {
@@ -167,60 +102,4 @@ func TestGroupReadersAreNotRetriedInVain(t *testing.T) {
 	h.do(0, "XGROUP DESTROY s g")
 	noGroup := "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option\r\n"
 	h.told("the group destroyed", "", "", "", noGroup, noGroup)
-}
-
-// A blocked client is redirected to the node on which its key will be created: with ASK while the
-// slot is open.
-func TestBlockedClientsAreRedirected(t *testing.T) {
-	for _, ending := range []string{"DEL {bar}s", "FLUSHALL", "RENAME {bar}s {bar}t"} {
-		t.Run(ending, func(t *testing.T) { testBlockedClientsAreRedirected(t, ending) })
-	}
-}
-
-func testBlockedClientsAreRedirected(t *testing.T, ending string) {
-	options := testOptions()
-	options.RequireFullCoverage = false
-	h := bootTwoNodes(t, options)
-	h.open(1)
-	h.open(2)
-	h.open(3)
-	h.do(0, "XADD {bar}s 1-1 f v")
-	h.do(0, "SET {bar}t x")
-	h.block(1, "BLPOP bar 0")
-	h.block(2, "BLPOP baz 0")
-	h.block(3, "XREAD BLOCK 0 STREAMS {bar}s 1-1")
-	var set slots.Set
-	set.Add(slots.Of([]byte("bar")))
-	one, two := topology.ShardID{1}, topology.ShardID{2}
-	h.told("the slot is served", "", "", "")
-	state, result := h.node.State().Apply(topology.MarkMigrating{Source: one, Target: two, Epoch: 1, Slots: set})
-	if result.Err != nil {
-		t.Fatal(result.Err)
-	}
-	h.learn(state)
-	h.step(&DeadlineReached{})
-	h.told("the slot is leaving", "-ASK 5061 127.0.0.1:7002\r\n", "", "")
-	h.do(0, ending)
-	h.told("the key is gone", "", "", "-ASK 5061 127.0.0.1:7002\r\n")
-}
-
-// A slot migrates with a stream on which XREADGROUP is blocked. The purge of the keys wakes that
-// client too, but it must get only one reply.
-func TestBlockedClientsOfMigratedSlotAreRedirectedOnce(t *testing.T) {
-	g := newTestGroup(t, 2)
-	h, key := g.nodes[0], slotKey(5)
-	g.expect(0, "XGROUP CREATE "+key+" g $ MKSTREAM", replyOK)
-	h.open(1)
-	h.open(2)
-	h.send(1, request("BLPOP", key+"list", "0"))
-	h.send(2, request("XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", key, ">"))
-	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
-	for range 20 {
-		g.advance(100 * time.Millisecond)
-	}
-	for client := range ClientID(2) {
-		if got := h.take(client + 1); got != "-MOVED 5 127.0.0.1:7002\r\n" {
-			t.Errorf("client %d got %q", client+1, got)
-		}
-	}
 }

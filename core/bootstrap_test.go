@@ -2,7 +2,6 @@ package core
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,10 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-const (
-	testInitDelay = 1500 * time.Millisecond
-	fencedReply   = "-CLUSTERDOWN This node was started with cluster-init at the address of a member"
-)
+const testInitDelay = 1500 * time.Millisecond
 
 // initOptions returns the options of node i with ClusterInit and the given seed peers.
 func initOptions(i int, seeds ...int) Options {
@@ -48,123 +44,6 @@ func foundedNetwork(t *testing.T, count int) *network {
 	return n
 }
 
-func (n *network) expectFenced(i int) {
-	n.t.Helper()
-	for _, words := range []string{"GET foo", "SET foo new"} {
-		if got := n.do(i, words); !strings.HasPrefix(got, fencedReply) {
-			n.t.Errorf("%s: %q", words, got)
-		}
-	}
-	info := n.do(i, "CLUSTER INFO")
-	if !strings.Contains(info, "cluster_state:fail") || !strings.Contains(info, "cluster_fail_reason:This node") {
-		n.t.Errorf("CLUSTER INFO: %s", info)
-	}
-	if !slices.ContainsFunc(n.nodes[i].logLines, func(line string) bool { return strings.Contains(line, "CLUSTER MEET") }) {
-		n.t.Errorf("the log does not name the remedy: %q", n.nodes[i].logLines)
-	}
-	if n.nodes[i].node.Ready() {
-		n.t.Error("the fenced node is ready")
-	}
-	if n.nodes[i].node.gates.mayBlock {
-		n.t.Error("the fenced node still expects to hold commands for its start")
-	}
-}
-
-func TestClusterInitHoldsCommandsUntilItHasTheSlots(t *testing.T) {
-	n := newNetwork(t, 1)
-	n.replace(0, initOptions(0))
-	n.run(time.Second)
-	if n.nodes[0].node.Ready() {
-		t.Error("the node is ready without slots")
-	}
-	n.expect(0, "SET foo bar", replyOK)
-	if !n.nodes[0].node.Ready() {
-		t.Error("the node serves and is not ready")
-	}
-}
-
-// However long the lost member has been away, the new node hears of its cluster before it takes the
-// slots.
-func TestFounderAtAMembersAddressNeverServes(t *testing.T) {
-	for away := time.Duration(0); away < 90*time.Second; away += 21700 * time.Millisecond {
-		n := foundedNetwork(t, 2)
-		n.cut[0] = true
-		n.run(away)
-		n.cut[0] = false
-		n.replace(0, initOptions(0))
-		n.run(4 * time.Second)
-		n.expectFenced(0)
-		if got := n.nodes[0].node.State().AssignedSlots(); got != 0 {
-			t.Errorf("after %v the node has taken %d slots", away, got)
-		}
-	}
-}
-
-func TestFenceOutlastsRestartAndSilence(t *testing.T) {
-	n := foundedNetwork(t, 3)
-	n.replace(0, initOptions(0))
-	n.run(4 * time.Second)
-	n.cut[0] = true
-	for _, options := range []Options{initOptions(0), networkOptions(0)} {
-		n.restartWith(0, options)
-		n.run(15 * time.Second)
-		n.expectFenced(0)
-	}
-	if got := n.do(0, "CLUSTER ADDSLOTS 1"); !strings.HasPrefix(got, fencedReply) {
-		t.Errorf("ADDSLOTS: %q", got)
-	}
-}
-
-// A founder that was cut off while it listened is fenced when the other cluster reaches it, also
-// after a restart. It keeps its keys, accepts no members, and can join once it has no keys.
-func TestFounderIsFencedLate(t *testing.T) {
-	for _, restart := range []bool{false, true} {
-		n := foundedNetwork(t, 4)
-		n.expect(3, "CLUSTER RESET", replyOK)
-		n.run(5 * time.Second) // three nodes vote again
-		n.cut[0] = true
-		n.replace(0, initOptions(0))
-		n.run(2 * time.Second)
-		n.expect(0, "SET foo bar", replyOK)
-		if restart {
-			n.restartWith(0, initOptions(0))
-		}
-		n.run(20 * time.Second)
-		n.cut[0] = false
-		n.run(2 * time.Second)
-		n.expectFenced(0)
-		if !restart { // these nodes have no data log
-			n.expect(0, "DBSIZE", ":1\r\n")
-		}
-		if got := n.do(3, meetWords(0)); !strings.Contains(got, "accepts no members") {
-			t.Errorf("meeting the fenced node: %q", got)
-		}
-		n.expect(0, "FLUSHALL", replyOK)
-		n.expect(0, meetWords(1), replyOK)
-		n.restartWith(0, initOptions(0))
-		n.run(5 * time.Second)
-		if node := n.nodes[0].node; !node.Ready() || node.State().Cluster != n.nodes[1].node.State().Cluster {
-			t.Errorf("the node has not joined: %v", node)
-		}
-	}
-}
-
-func TestResetEndsTheFence(t *testing.T) {
-	n := foundedNetwork(t, 3)
-	n.replace(0, initOptions(0))
-	n.run(4 * time.Second)
-	n.expectFenced(0)
-	n.expect(0, "CLUSTER RESET", replyOK)
-	n.run(5 * time.Second) // the other cluster goes on sending
-	n.expect(0, "GET foo", "-CLUSTERDOWN Hash slot not served\r\n")
-	n.expect(0, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
-	n.run(5 * time.Second)
-	n.expect(0, "SET foo bar", replyOK)
-	n.restart(0)
-	n.run(5 * time.Second)
-	n.expect(0, "SET foo bar", replyOK)
-}
-
 func TestStrayDatagramsFenceNobody(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.expect(1, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
@@ -189,20 +68,6 @@ func TestStrayDatagramsFenceNobody(t *testing.T) {
 	n.expect(0, "SET foo bar", replyOK)
 }
 
-// An established cluster is not fenced when it comes to the address of another cluster's member.
-func TestEstablishedClusterIsNotFenced(t *testing.T) {
-	n := foundedNetwork(t, 4)
-	n.expect(3, "CLUSTER RESET HARD", replyOK)
-	n.run(5 * time.Second)
-	n.replace(3, initOptions(3))
-	n.run(2 * time.Second)
-	n.expect(3, "SET foo bar", replyOK)
-	n.cut[0], n.moved = true, map[int]int{0: 9, 3: 0}
-	n.restartWith(3, initOptions(0))
-	n.run(20 * time.Second)
-	n.expect(3, "SET foo bar", replyOK)
-}
-
 // All nodes have ClusterInit and the same seed peers, and start within three seconds.
 func TestOneOfManyFoundersTakesTheSlots(t *testing.T) {
 	for seed := range uint64(6) {
@@ -224,24 +89,6 @@ func TestOneOfManyFoundersTakesTheSlots(t *testing.T) {
 			}
 		}
 	}
-}
-
-// Two of three nodes lose their disks while the third is down. They must wait for it.
-func TestFoundersWaitForEverySeedPeer(t *testing.T) {
-	n := newNetwork(t, 3)
-	n.expect(2, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
-	n.expect(2, "SET foo bar", replyOK)
-	n.cut[2] = true
-	for i := range 2 {
-		n.replace(i, initOptions(i, 0, 1, 2))
-	}
-	n.run(20 * time.Second)
-	if info := n.do(0, "CLUSTER INFO"); !strings.Contains(info, "cluster_slots_assigned:0") || !strings.Contains(info, "otherwise: 10.0.0.3:17000\r\n") {
-		t.Errorf("CLUSTER INFO: %s", info)
-	}
-	n.cut[2] = false
-	n.mustAgree(0, 1, 2)
-	n.expect(0, "GET foo", "-MOVED 12182 10.0.0.3:7000\r\n")
 }
 
 func TestFounderWaitsForSeedNames(t *testing.T) {

@@ -2,18 +2,13 @@ package core
 
 import (
 	"bytes"
-	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-const (
-	withPassword = "CONFIG SET requirepass pw"
-	notAdmitted  = "-ERR That node requires a password"
-)
+const withPassword = "CONFIG SET requirepass pw"
 
 // networkWith returns single nodes, each of which has run its comma-separated commands.
 func networkWith(t *testing.T, commands ...string) *network {
@@ -26,81 +21,6 @@ func networkWith(t *testing.T, commands ...string) *network {
 		}
 	}
 	return n
-}
-
-func TestWhichNodesAreAdmitted(t *testing.T) {
-	const admin, app = "ACL SETUSER admin on >a +@all", "ACL SETUSER app on >b ~* +@all -@admin"
-	const onlyUsers = admin + ", " + app + ", AUTH admin a, ACL SETUSER default off"
-	for name, test := range map[string]struct {
-		host, joiner string
-		admitted     bool
-	}{
-		"no password":           {withPassword, "PING", false},
-		"wrong password":        {withPassword, "CONFIG SET requirepass other", false},
-		"same password":         {withPassword, withPassword, true},
-		"one of two passwords":  {withPassword, "ACL SETUSER default >new >pw", true},
-		"host named by joiner":  {"PING", withPassword, true},
-		"masterauth":            {withPassword, "CONFIG SET masterauth pw", true},
-		"host's masterauth":     {withPassword + " masterauth other", "CONFIG SET requirepass other", false},
-		"same ACL user":         {onlyUsers, onlyUsers, true},
-		"application's user":    {onlyUsers, "CONFIG SET requirepass b", false},
-		"disabled default user": {onlyUsers, "PING", false},
-		"disabled user":         {withPassword + ", " + admin + " off", admin, false},
-		"powerless default":     {admin + ", ACL SETUSER default -@all +ping", "PING", false},
-		"no user may meet":      {"ACL SETUSER default >pw -@admin", withPassword, true},
-		"authenticated bus":     {withPassword + ", CONFIG SET tls-cluster yes", "PING", true},
-		"bus accepts plain":     {withPassword + ", CONFIG SET tls-cluster yes tls-cluster-mode prefer", "PING", false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			n := networkWith(t, test.host, test.joiner)
-			before, began := n.nodes[0].node.State(), n.nodes[1].clock.Now
-			reply := n.do(1, meetWords(0))
-			if !test.admitted {
-				if !strings.HasPrefix(reply, notAdmitted) || n.nodes[0].node.State() != before {
-					t.Errorf("MEET returned %q, and the host has %v", reply, n.nodes[0].node.State())
-				}
-				return
-			}
-			if took := n.nodes[1].clock.Now - began; reply != replyOK || took > 400*time.Millisecond {
-				t.Errorf("MEET returned %q after %v", reply, took)
-			}
-			n.mustAgree(0, 1)
-		})
-	}
-}
-
-func TestClusterAdmitsOnlyNodesThatProveAPasswordOrAreNamed(t *testing.T) {
-	n := networkWith(t, withPassword+", CLUSTER ADDSLOTS 1", withPassword, "PING", withPassword, "CONFIG SET requirepass other")
-	n.expect(1, meetWords(0), replyOK)
-	n.expect(0, meetWords(3), replyOK)
-	for _, meeting := range [][2]int{{2, 1}, {0, 4}} { // a join, and an invitation
-		if reply := n.do(meeting[0], meetWords(meeting[1])); !strings.HasPrefix(reply, notAdmitted) {
-			t.Errorf("meeting %v: %q", meeting, reply)
-		}
-	}
-	n.mustAgree(0, 1, 3)
-	n.expect(4, meetWords(0), replyOK) // node 0 is still trying to meet it
-	n.expect(1, meetWords(2), replyOK)
-	n.mustAgree(0, 1, 2, 3, 4)
-
-	n.run(time.Minute) // members need no admission
-	n.restart(2)
-	n.expect(4, "CLUSTER ADDSLOTS 2", replyOK)
-	n.mustAgree(0, 1, 2, 3, 4)
-}
-
-func TestSeedPeerNeedsNoPassword(t *testing.T) {
-	n := newNetwork(t, 3)
-	options := networkOptions(0)
-	options.SeedPeers = []netip.AddrPort{busOf(2)}
-	n.cut[2] = true
-	n.restartWith(0, options)
-	n.expect(0, "CLUSTER ADDSLOTS 1", replyOK)
-	n.expect(1, meetWords(0), replyOK)
-	n.expect(0, withPassword, replyOK)
-	n.run(5 * time.Second)
-	n.cut[2] = false
-	n.expect(2, meetWords(0), replyOK)
 }
 
 // A node of an earlier release can prove nothing.
@@ -173,28 +93,6 @@ func TestValuesThatGiveAccessAreUnpredictable(t *testing.T) {
 	hello, err := wire.OpenDatagram(h.datagrams[0].Bytes)
 	if err != nil || !bytes.Equal(hello.Cluster[:], secret) || !bytes.Contains(hello.Payload, secret[:8]) {
 		t.Errorf("the cluster ID or the meeting's number is not from Options.Secret: %+v, %v", hello, err)
-	}
-}
-
-// The old cluster cannot prove the password of a member that has lost its disk.
-func TestUnprovedClusterFencesOnlyANewFounder(t *testing.T) {
-	for away, fenced := range map[time.Duration]bool{0: true, 10 * time.Second: true, 70 * time.Second: false} {
-		n := foundedNetwork(t, 2)
-		n.expect(1, "CONFIG SET requirepass changed", replyOK)
-		n.cut[0] = true
-		n.replace(0, initOptions(0))
-		n.expect(0, withPassword, replyOK)
-		n.run(away)
-		n.cut[0] = false
-		n.run(4 * time.Second)
-		if fenced {
-			n.expectFenced(0)
-		} else {
-			n.expect(0, "SET foo bar", replyOK)
-		}
-		if away == 0 && n.nodes[0].node.State().AssignedSlots() > 0 {
-			t.Error("the node has taken the slots")
-		}
 	}
 }
 

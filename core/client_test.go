@@ -38,54 +38,6 @@ func TestQuitWaitsForParkedReplies(t *testing.T) {
 	}
 }
 
-func TestProposalHoldsOnlyItsClient(t *testing.T) {
-	h := newHarness(t, testOptions())
-	h.persist()
-	h.open(0)
-	h.open(1)
-	h.step(&ClientBatch{Inputs: []ClientInput{
-		{Client: 0, Bytes: []byte(request("CLUSTER", "ADDSLOTSRANGE", "0", "16383") + request("SET", "k", "v"))},
-		{Client: 1, Bytes: []byte(request("GET", "k") + request("PING"))},
-	}})
-	if got := h.take(0); got != "" {
-		t.Fatalf("client 0 got %q before the change was durable", got)
-	}
-	if got, want := h.take(1), "-CLUSTERDOWN Hash slot not served\r\n+PONG\r\n"; got != want {
-		t.Fatalf("client 1: got %q, want %q", got, want)
-	}
-	h.persist()
-	if got, want := h.take(0), "+OK\r\n+OK\r\n"; got != want {
-		t.Fatalf("client 0: got %q, want %q", got, want)
-	}
-	h.expect(1, "GET k", "$1\r\nv\r\n")
-}
-
-func TestCompetingProposalsAreDecidedInOrder(t *testing.T) {
-	h := newHarness(t, testOptions())
-	h.persist()
-	for client := range ClientID(3) {
-		h.open(client)
-	}
-	h.send(0, request("CLUSTER", "ADDSLOTS", "1", "2"))
-	h.send(1, request("CLUSTER", "ADDSLOTS", "2", "3"))
-	h.send(2, request("CLUSTER", "ADDSLOTS", "3"))
-	if h.take(1) != "" {
-		t.Fatal("a refusal was sent although it depends on an uncommitted change")
-	}
-	h.step(&ClientClosed{Client: 0}) // its proposal continues
-	h.persist()
-	if got := h.take(1); got != "-ERR Slot 2 is already busy\r\n" {
-		t.Errorf("client 1: %q", got)
-	}
-	if got := h.take(2); got != "+OK\r\n" {
-		t.Errorf("client 2: %q", got)
-	}
-	owned := h.node.Owned()
-	if got := owned.String(); got != "1-3" {
-		t.Errorf("owned slots %q", got)
-	}
-}
-
 func TestProtocolErrorIsAnsweredAndCloses(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.send(0, request("PING")+"*1\r\n+bad\r\n"+request("PING"))

@@ -32,17 +32,3 @@ func TestExpiredKeysDoNotPileUp(t *testing.T) {
 		}
 	}
 }
-
-// Keys that expire because the wall clock jumps are deleted without waiting out their old TTL.
-func TestExpiryFollowsTheWallClock(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.expect(0, "SET key v EX 3600", "+OK\r\n")
-	h.clock.Wall += 2 * time.Hour.Milliseconds()
-	h.expect(0, "PING", "+PONG\r\n")
-	h.clock.Now += time.Second
-	h.clock.Wall += time.Second.Milliseconds()
-	h.step(&DeadlineReached{})
-	if h.node.Space().Len() > 0 {
-		t.Error("the key is still there a second after the jump")
-	}
-}

@@ -58,33 +58,6 @@ func TestExtendedTTLsDoNotDelayExpiry(t *testing.T) {
 	}
 }
 
-// A key that expires before all existing ones does not wait for them.
-func TestShortTTLReschedulesExpiry(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.expect(0, "SET long v EX 3000", "+OK\r\n")
-	h.expect(0, "SET short v PX 1000", "+OK\r\n")
-	h.expect(0, "SET endless v PXAT 9223372036854775807", "+OK\r\n")
-	for end := h.clock.Now + 2*time.Second; h.clock.Now < end; {
-		elapsed := min(max(h.node.NextDeadline()-h.clock.Now, 0), time.Second)
-		h.clock.Now += elapsed
-		h.clock.Wall += int64((elapsed + time.Millisecond - 1) / time.Millisecond)
-		h.step(&DeadlineReached{})
-	}
-	if got := h.node.Space().Len(); got != 2 {
-		t.Errorf("%d keys are left", got)
-	}
-}
-
-func TestExpiredKeyIsInvisibleAtOnce(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.expect(0, "SET k v PX 1000", "+OK\r\n")
-	h.clock.Wall += 1001
-	h.expect(0, "GET k", "$-1\r\n")
-	if got := h.node.Space().Len(); got != 0 {
-		t.Errorf("%d keys", got)
-	}
-}
-
 // A key that expired during a pause stays expired until it is deleted, even if the wall clock goes
 // back.
 func TestClockGoingBackRevivesNoKey(t *testing.T) {

@@ -54,20 +54,3 @@ func TestActiveExpiryOfFields(t *testing.T) {
 		t.Error("replaying the log gives other data")
 	}
 }
-
-func TestExpiringFieldMakesNoExpiringKey(t *testing.T) {
-	for _, h := range []*harness{openHarness(t, testOptions()), standaloneHarness(t, standaloneOptions())} {
-		h.open(9)
-		h.do(0, "HSET {a}1 f v")
-		for _, step := range [][2]string{
-			{"HEXPIRE {a}1 10 FIELDS 1 f", "keys=1,expires=0,avg_ttl=0"},
-			{"COPY {a}1 {a}2", "keys=2,expires=0,avg_ttl=0"},
-			{"EXPIRE {a}1 50", "keys=2,expires=1,avg_ttl=50000"},
-			{"RENAME {a}2 {a}1", "keys=1,expires=0,avg_ttl=0"},
-			{"SET {a}1 v EX 7", "keys=1,expires=1,avg_ttl=7000"},
-		} {
-			h.do(0, step[0])
-			h.expectInfo("db0:" + step[1])
-		}
-	}
-}

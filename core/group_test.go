@@ -32,6 +32,8 @@ type testGroup struct {
 	slow bool
 	// prompt makes data logs durable at once.
 	prompt bool
+	// stalled are the nodes whose data logs become durable only in persistData, even with prompt.
+	stalled map[int]bool
 	// heard, if set, is called with everything that arrives on a stream.
 	heard func(from, to int, bytes []byte)
 }
@@ -150,7 +152,9 @@ func (g *testGroup) round() (happened bool) {
 			happened = true
 			h.persist()
 		}
-		if h.syncRequested && !g.slow || g.prompt && !h.node.store.Status.LogFailed && h.node.store.Log().LastPersisted() < uint64(len(h.data)) {
+		requested := h.syncRequested && !g.slow
+		unasked := g.prompt && !h.node.store.Status.LogFailed && h.node.store.Log().LastPersisted() < uint64(len(h.data))
+		if (requested || unasked) && !g.stalled[i] {
 			h.syncRequested, happened = false, true
 			h.persistData()
 		}

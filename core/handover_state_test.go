@@ -5,73 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/ember-cluster/ember/core/script"
 )
-
-// These tests cover the state that a client of the primary port relies on across a handover.
-
-var runSeven = "EVALSHA " + script.Digest("return(7)") + " 0"
-
-func TestScriptsFollowThePrimary(t *testing.T) {
-	s := newSentinelShard(t)
-	s.connect(s.primary, ClientOpened{}).ask("SCRIPT LOAD return(7)")
-	s.handOverTo(s.replica)
-	s.connect(s.replica, ClientOpened{PrimaryPort: true}).expect(runSeven, ":7")
-}
-
-// The successor lacks the old primary's message here, and runs a script when the client arrives.
-func TestClientBringsTheScriptsOfItsTransaction(t *testing.T) {
-	for _, test := range []struct{ before, after, want string }{
-		{"MULTI, PING, " + runSeven, "EXEC", "+PONG :7"},
-		{"SCRIPT EXISTS " + script.Digest("return(7)"), "MULTI, " + runSeven + ", EXEC", "+OK +QUEUED :7"},
-	} {
-		s := newSentinelShard(t)
-		s.connect(s.primary, ClientOpened{}).ask("SCRIPT LOAD return(7)")
-		c := s.address()
-		c.ask(test.before)
-		s.handOverTo(s.replica)
-		busy := s.connect(s.replica, ClientOpened{})
-		busy.expect("SCRIPT FLUSH", "+OK")
-		busy.h.send(busy.id, eval(counting))
-		c = s.connect(s.replica, ClientOpened{PrimaryPort: true, Session: c.giveBack()})
-		early := c.ask(test.after)
-		s.runUntil("the script has ended", func() bool { return !busy.h.node.ScriptSuspended() })
-		s.run(50 * time.Millisecond)
-		if got := strings.TrimSpace(early + " " + c.ask("")); got != test.want {
-			t.Errorf("%s, and after the handover %s: got %q", test.before, test.after, got)
-		}
-	}
-}
-
-func TestTransactionWithAMissingScriptRunsNothing(t *testing.T) {
-	s := newSentinelShard(t)
-	c := s.address()
-	c.expectAmong("MULTI, INCR n, "+runSeven+", EVAL return(7) 0, EXEC, EXISTS n", "-EXECABORT", "NOSCRIPT", " :0")
-	c.expectAmong("MULTI, SCRIPT LOAD return(7), "+strings.ToUpper(runSeven)+", EXEC", ":7")
-	c.expectAmong("SCRIPT FLUSH, MULTI, EVAL return(7) 0, "+runSeven+", EXEC", ":7 :7")
-}
-
-func TestTransactionThatTheSuccessorForbidsIsClosed(t *testing.T) {
-	s := newSentinelShard(t)
-	s.connect(s.replica, ClientOpened{}).expect("ACL SETUSER default -incr", "+OK")
-	c := s.address()
-	c.ask("MULTI, DECR a, INCR b")
-	s.handOverTo(s.replica)
-	if !s.connect(s.replica, ClientOpened{PrimaryPort: true, Session: c.giveBack()}).closed() {
-		t.Error("EXEC would run half of the transaction")
-	}
-}
-
-func TestClientIDOfAnEarlierPrimaryNamesNoClient(t *testing.T) {
-	s := newSentinelShard(t)
-	id := strings.TrimPrefix(s.address().ask("CLIENT ID"), ":")
-	s.handOverTo(s.replica)
-	for range 5 {
-		s.connect(s.replica, ClientOpened{PrimaryPort: true}).expect("CLIENT KILL ID "+id+" SKIPME no", ":0")
-	}
-}
 
 func TestScanInClusterModeSpansAFailoverAndAMigration(t *testing.T) {
 	const count = 1500

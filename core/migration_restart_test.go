@@ -3,7 +3,6 @@ package core
 import (
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -62,27 +61,4 @@ func TestRestartedTargetKeepsStagedKeys(t *testing.T) {
 			g.expect(2, "CLUSTER COUNTKEYSINSLOT 5", ":300\r\n")
 		})
 	}
-}
-
-// A copy that began while the source loads would pass over the keys that it has not loaded yet.
-func TestLoadingSourceBeginsNoCopy(t *testing.T) {
-	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	key := slotKey(5)
-	g.must(0, "SET "+key+" 1", replyOK)
-	data := g.nodes[0].data
-	h := g.restart(0)
-	g.waitFor("the boot is registered", h.node.BootRegistered)
-	if got := g.ask(0, 1, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2)); got != replyOK {
-		t.Fatalf("CLUSTER MIGRATESLOTS returned %q", got)
-	}
-	g.pass(10)
-	if jobs := g.do(0, "CLUSTER GETSLOTMIGRATIONS"); strings.Contains(jobs, "snapshotting") {
-		t.Errorf("the source copies while it loads: %q", jobs)
-	}
-	h.load(data)
-	g.waitFor("the slot has migrated", func() bool {
-		g.persistData()
-		return g.owners(5) == "222"
-	})
-	g.expect(2, "GET "+key, "$1\r\n1\r\n")
 }

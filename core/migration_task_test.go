@@ -101,28 +101,6 @@ func TestImportsAreThrottledAndCancelled(t *testing.T) {
 	}
 }
 
-func TestImportsThatAreRefused(t *testing.T) {
-	g := newTestGroup(t, 3)
-	for command, want := range map[string]string{
-		"IMPORT 0":                "wrong number of arguments for 'cluster|migration' command",
-		"IMPORT 0 1 2":            "wrong number of arguments for 'cluster|migration' command",
-		"IMPORT 0 x":              "Invalid or out of range slot",
-		"IMPORT 5 4":              "start slot number 5 is greater than end slot number 4",
-		"IMPORT 5 7 7 8":          "Slot 7 specified multiple times",
-		"IMPORT 0 16383":          "slots belong to different source nodes",
-		"IMPORT 16000 16000":      "this node is already the owner of the slot range",
-		"STATUS x":                "unknown argument",
-		"STATUS ID":               "wrong number of arguments for 'cluster|migration' command",
-		"CANCEL ALL x":            "wrong number of arguments for 'cluster|migration' command",
-		"EXPORT 5":                "unknown argument",
-		"IMPORT 100 100 100 1000": "Slot 100 specified multiple times",
-	} {
-		g.expect(2, "CLUSTER MIGRATION "+command, "-ERR "+want+"\r\n")
-	}
-	g.expect(2, "CLUSTER SETSLOT 5 IMPORTING "+nodeName(0), replyOK)
-	g.expect(2, "CLUSTER MIGRATION IMPORT 0 1", "-ERR all slot states must be STABLE to start a slot migration task.\r\n")
-}
-
 // A node whose deadlines are late by more than timer jitter copies less often, because clients need
 // its CPU.
 func TestMigrationYieldsToCommands(t *testing.T) {

@@ -122,33 +122,3 @@ func TestOpenSlotMissingFromTheLog(t *testing.T) {
 		t.Errorf("it says %q", got)
 	}
 }
-
-// A node whose node log has failed applies configurations that it cannot store. After a restart it
-// must neither serve a slot by the older one, nor delete the keys of a slot that it does not list.
-func TestRestartActsOnNoConfigurationThatItMayHaveOutgrown(t *testing.T) {
-	g := newUnreplicatedGroup(t, everySecondSync)
-	g.must(0, "MSET a moves {a}too moves", replyOK)
-	g.must(0, "SET b old", replyOK)
-	migrateB := "CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE "
-	g.must(0, migrateB+nodeName(2), replyOK)
-	g.awaitReply(2, "GET b", "old")
-	g.pass(1)
-
-	g.nodes[2].step(&LogFailed{Log: NodeLog, Reason: diskFull})
-	g.must(0, migrateA+nodeName(2), replyOK)
-	g.awaitReply(2, "GET a", "moves")
-	applied := g.nodes[2].node.State().Version
-	g.fail(2)
-	g.awaitReply(1, "CLUSTER DELSLOTS 3300", "OK")
-	g.awaitReply(1, "CLUSTER ADDSLOTS 3300", "OK")
-	g.reload(2)
-	g.pass(30)
-	if got := g.nodes[2].node.State().Version; got >= applied {
-		t.Fatalf("the node has restarted with version %d, so it has forgotten nothing", got)
-	}
-	g.expect(2, "GET b", "-CLUSTERDOWN The cluster is down\r\n")
-	g.expect(2, "GET a", "-CLUSTERDOWN The cluster is down\r\n")
-	g.unmute(2)
-	g.awaitReply(2, "GET a", "moves")
-	g.awaitReply(2, "GET b", "MOVED")
-}

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -24,105 +23,6 @@ func importedKey(t *testing.T) (g *testGroup, key string) {
 		t.Fatalf("%v leads", got)
 	}
 	return g, key
-}
-
-// The source gets SETSLOT NODE while the target gets SETSLOT STABLE, and one of them wins. The
-// target fails before it learns which, and the slot is unassigned. The keys must be there when its
-// last owner gets it again.
-func TestKeysSurviveAssignRacingWithAbort(t *testing.T) {
-	for _, stableFirst := range []bool{false, true} {
-		g, key := importedKey(t)
-		g.mute[0] = true // so that nothing is committed yet
-		assign := func() {
-			g.nodes[1].send(0, request("CLUSTER", "SETSLOT", "6000", "NODE", nodeName(2)))
-			g.settle()
-		}
-		stabilize := func() {
-			g.nodes[2].send(0, request("CLUSTER", "SETSLOT", "6000", "STABLE"))
-			g.settle()
-		}
-		last, replies := 2, replyOK
-		if stableFirst {
-			last, replies = 1, "-"+errHoldsKeys(6000).Error()+"\r\n"
-			stabilize()
-			assign()
-		} else {
-			assign()
-			stabilize()
-		}
-		g.unmute(0)
-		if !stableFirst {
-			g.mute[2] = true
-		}
-		for range 100 {
-			g.advance(100 * time.Millisecond)
-		}
-		if got := g.nodes[1].take(0); got != replies {
-			t.Errorf("STABLE first %t: the source replied %q", stableFirst, got)
-		}
-		g.expect(last%2, "CLUSTER DELSLOTS 6000", replyOK)
-		g.unmute(2)
-		for range 100 {
-			g.advance(100 * time.Millisecond)
-		}
-		if got := g.nodes[2].take(0); got != replyOK {
-			t.Errorf("STABLE first %t: the target replied %q", stableFirst, got)
-		}
-		g.expect(last, "CLUSTER ADDSLOTS 6000", replyOK)
-		g.expect(last, "GET "+key, "$1\r\n1\r\n")
-	}
-}
-
-// A source that does not learn the outcome of an assignment proposes it again, so that a return of
-// the keys does not wait forever.
-func TestAssignWithUnknownOutcomeIsRetried(t *testing.T) {
-	g, key := importedKey(t)
-	g.mute[1] = true
-	g.nodes[1].send(0, request("CLUSTER", "SETSLOT", "6000", "NODE", nodeName(2)))
-	for range 10 * int(testOptions().Consensus.ProposalTimeout/time.Second) {
-		g.advance(100 * time.Millisecond)
-	}
-	if got := g.nodes[1].take(0); !strings.HasSuffix(got, "its outcome is unknown\r\n") || !g.nodes[1].node.Assigns(6000) {
-		t.Fatalf("the source replied %q", got)
-	}
-	g.unmute(1)
-	g.nodes[2].send(0, request("CLUSTER", "SETSLOT", "6000", "STABLE"))
-	for range 100 {
-		g.advance(100 * time.Millisecond)
-	}
-	if got := g.nodes[2].take(0) + g.owners(6000); got != replyOK+"222" {
-		t.Errorf("the target's reply and the owners are %q", got)
-	}
-	g.expect(2, "GET "+key, "$1\r\n1\r\n")
-}
-
-// A slot is assigned only once no crash can restore its migrated keys. A source that had them again
-// would make the target delete its copies just as it became the owner.
-func TestAssignWaitsUntilDeletionsAreDurable(t *testing.T) {
-	key := slotKey(5)
-	g := openGroup(t, "SET "+key+" 1")
-	g.slow = true
-	h := g.nodes[0]
-	h.send(0, request(strings.Fields(toNode2+key+" 0 60000")...))
-	for range 10 {
-		g.advance(100 * time.Millisecond)
-		g.nodes[2].persistData()
-	}
-	if got := h.take(0); got != replyOK {
-		t.Fatalf("MIGRATE says %q", got)
-	}
-	h.send(0, request("CLUSTER", "SETSLOT", "5", "NODE", nodeName(2)))
-	for range 10 {
-		g.advance(100 * time.Millisecond)
-	}
-	if got := h.take(0) + g.owners(5); got != "000" {
-		t.Errorf("before the deletion was durable: %q", got)
-	}
-	h.persistData()
-	g.settle()
-	if got := h.take(0) + g.owners(5); got != replyOK+"222" {
-		t.Errorf("then: %q", got)
-	}
 }
 
 // An assignment proposed before a crash could be committed much later. By then the target may have

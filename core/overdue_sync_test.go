@@ -28,38 +28,6 @@ func (g *testGroup) hangDisks(hung ...int) (pass func(time.Duration)) {
 // overdueAfter is when a sync is overdue under each policy that acknowledges unsynced writes.
 var overdueAfter = map[string]time.Duration{settings.FsyncEverySecond: 2 * time.Second, settings.FsyncNever: 6 * time.Second}
 
-func TestOverdueSyncPausesWrites(t *testing.T) {
-	g := newUnreplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	h, pass := g.nodes[0], g.hangDisks(0)
-	g.expect(0, "SET a 1", replyOK)
-	pass(1900 * time.Millisecond)
-	g.expect(0, "SET a 2", replyOK)
-	pass(100 * time.Millisecond)
-	h.open(1)
-	h.send(1, request("SET", "a", "3"))
-	pass(time.Second)
-	g.expect(0, "GET a", "$1\r\n2\r\n")
-	if got, why := h.take(1), h.node.WhyNotReady(); got != "" || !strings.Contains(why, "the disk hangs") {
-		t.Fatalf("the write got %q, and the node is not ready because %q", got, why)
-	}
-	h.persistData()
-	if g.settle(); h.take(1) != replyOK || h.node.WhyNotReady() != "" {
-		t.Error("the node does not go on after the sync")
-	}
-}
-
-func TestReplicaReplacesAPrimaryWhoseSyncIsOverdue(t *testing.T) {
-	for policy, limit := range overdueAfter {
-		g := newReplicatedGroup(t, func() Options { return dataOptions(policy) })
-		pass := g.hangDisks(0)
-		g.expect(0, "SET a 1", replyOK)
-		if pass(limit + 3200*time.Millisecond); !g.isPrimary(1) {
-			t.Fatalf("%s: the shard is %+v", policy, g.ownShard(1))
-		}
-		g.expect(1, "INCR a", ":2\r\n")
-	}
-}
-
 func TestReplicaWhoseSyncIsOverdueLeavesAndQueuesNoMore(t *testing.T) {
 	const unpersisted, size = 100_000, 10_000
 	for policy, limit := range overdueAfter {
@@ -85,19 +53,6 @@ func TestReplicaWhoseSyncIsOverdueLeavesAndQueuesNoMore(t *testing.T) {
 		}
 		g.prompt = true
 		g.awaitInSync(2)
-	}
-}
-
-// A failover would gain nothing, and a replica that left the set could not take over later.
-func TestShardStaysAsItIsWhileAllSyncsAreOverdue(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	pass := g.hangDisks(0, 1)
-	g.expect(0, "SET a 1", replyOK)
-	pass(8 * time.Second)
-	g.expect(0, "GET a", "$1\r\n1\r\n")
-	g.expect(0, "SET a 2", "")
-	if shard := g.ownShard(0); !g.isPrimary(0) || len(shard.InSync) != 2 {
-		t.Errorf("the shard is %+v", shard)
 	}
 }
 

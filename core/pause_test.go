@@ -4,36 +4,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/ember-cluster/ember/core/settings"
 )
-
-// A command that would be refused is refused at once during a pause.
-func TestPauseHoldsOnlyWhatWouldBeExecuted(t *testing.T) {
-	options := testOptions()
-	options.RequireFullCoverage = false
-	for _, test := range []struct{ mode, commands, want string }{
-		{"WRITE", "GET bar", "$-1\r\n"},
-		{"WRITE", "SET bar 1", ""},
-		{"WRITE", "SET bar", "-ERR wrong number of arguments for 'set' command\r\n"},
-		{"WRITE", "SET foo 1", "-MOVED 12182 127.0.0.1:7002\r\n"},
-		{"WRITE", "MSET foo 1 bar 1", "-CROSSSLOT Keys in request don't hash to the same slot\r\n"},
-		{"WRITE", "MULTI\r\nSET foo 1\r\nSET bar 1", "+OK\r\n-MOVED 12182 127.0.0.1:7002\r\n"},
-		{"WRITE", "SUBSCRIBE c\r\nSET bar 1", "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n-ERR Can't execute 'set': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context\r\n"},
-		{"ALL", "GET bar", ""},
-		{"ALL", "GET bar 1", "-ERR wrong number of arguments for 'get' command\r\n"},
-		{"ALL", "NOTHING", "-ERR unknown command 'NOTHING', with args beginning with: \r\n"},
-		{"ALL", "SET foo 1", "-MOVED 12182 127.0.0.1:7002\r\n"},
-	} {
-		h := bootTwoNodes(t, options)
-		h.do(0, "CLIENT PAUSE 1000 "+test.mode)
-		h.open(1)
-		h.send(1, test.commands+"\r\n")
-		if got := h.take(1); got != test.want {
-			t.Errorf("%s, %q: %q, want %q", test.mode, test.commands, got, test.want)
-		}
-	}
-}
 
 // A client that resumes after a pause may start and end another before all clients have resumed.
 // Clients held by that second pause must resume too.
@@ -57,22 +28,6 @@ func TestNestedPauseHoldsNobody(t *testing.T) {
 	h.step(&DeadlineReached{})
 	h.persist()
 	if got := h.take(2); !strings.HasSuffix(got, "+OK\r\n") {
-		t.Errorf("got %q", got)
-	}
-}
-
-func TestUnauthenticatedClientIsRefusedInAPause(t *testing.T) {
-	options := testOptions()
-	settings := settings.Default()
-	settings.RequirePass = "secret"
-	options.Settings = &settings
-	h := newHarness(t, options)
-	h.persist()
-	h.open(0)
-	h.send(0, "AUTH secret\r\nCLIENT PAUSE 1000\r\n")
-	h.open(1)
-	h.send(1, "SET k 1\r\n")
-	if got := h.take(1); !strings.HasPrefix(got, "-NOAUTH ") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -108,23 +63,6 @@ func TestHTTPIsNotExecuted(t *testing.T) {
 	h.send(0, "host:x\r\nPING\r\n")
 	if got := h.take(0); !strings.HasSuffix(got, "+PONG\r\n") {
 		t.Errorf("a word that only begins like a header: %q", got)
-	}
-}
-
-// A client that resumes after a pause changes appendfsync. A client that resumed just before it
-// gets its reply in the same step.
-func TestSettingChangedAfterAPauseReleasesReplies(t *testing.T) {
-	g := newTestGroupOf(t, 1, func() Options { return dataOptions(settings.FsyncAlways) })
-	h := g.nodes[0]
-	g.expect(0, "CLIENT PAUSE 100 WRITE", replyOK)
-	h.open(1)
-	h.open(2)
-	h.send(1, "SET a 1\r\n")
-	h.send(2, "SET b 1\r\nCONFIG SET appendfsync everysec\r\n")
-	h.clock.Now += 100 * time.Millisecond
-	h.step(&DeadlineReached{})
-	if got := h.take(1); got != replyOK {
-		t.Errorf("got %q", got)
 	}
 }
 

@@ -184,35 +184,6 @@ func TestWarningsNameTheDomain(t *testing.T) {
 	n.awaitInfo(2, "cluster_placement_voter_ids:"+n.nodes[2].node.ID().String()+"\r\n")
 }
 
-// INFO keeps its fields, and without a majority the configuration stays the same.
-func TestWarningsFollowHealthAlone(t *testing.T) {
-	t.Parallel()
-	g := newTestGroupOf(t, 3, testOptions)
-	const warning = "Only 1 of the 3 voters are up"
-	for _, down := range []bool{false, true, false} {
-		g.mute[1], g.mute[2] = down, down
-		g.pass(30)
-		if info := g.do(0, "INFO cluster"); strings.Contains(info, warning) != down {
-			t.Errorf("with the others down %t: %s", down, info)
-		}
-	}
-}
-
-func TestClusterPlacementCommand(t *testing.T) {
-	t.Parallel()
-	n := newNetwork(t, 1)
-	for _, c := range [][2]string{
-		{"SHARDS 3", "-ERR a shard count needs a replica count, which may be 0\r\n"},
-		{"VOTERS 4", "-ERR VOTERS: argument must be 'auto', 1, 3, 5 or 7\r\n"},
-		{"REPLICAS -1", "-ERR REPLICAS: argument must be 'manual' or between 0 and 15\r\n"},
-		{"REPLICAS 1 SHARDS", "-ERR syntax error\r\n"},
-		{"shards AUTO replicas 0", replyOK},
-		{"", "*6\r\n$6\r\nshards\r\n$4\r\nauto\r\n$8\r\nreplicas\r\n$1\r\n0\r\n$6\r\nvoters\r\n$4\r\nauto\r\n"},
-	} {
-		n.expect(0, "CLUSTER PLACEMENT "+c[0], c[1])
-	}
-}
-
 // A primary takes a new epoch with its first replica. A second REPLICATE that was proposed for the
 // old epoch still succeeds.
 func TestConcurrentReplicates(t *testing.T) {
@@ -226,20 +197,6 @@ func TestConcurrentReplicates(t *testing.T) {
 	n.await("in sync", func() bool { now, _ := n.nodes[0].node.State().Shard(before.ID); return now.Epoch > before.Epoch })
 	n.cut[late] = false
 	n.expect(late, words, replyOK)
-}
-
-// redis-cli --cluster del-node may send FORGET before it moves the node's replicas.
-func TestForgetDrainedPrimaryWithReplicas(t *testing.T) {
-	t.Parallel()
-	n := foundedNetwork(t, 4)
-	drained := n.nodes[1].node.ID().String()
-	n.expect(2, "CLUSTER REPLICATE "+drained, replyOK)
-	n.expect(3, "CLUSTER REPLICATE "+drained, replyOK)
-	n.expect(0, "CLUSTER FORGET "+drained, replyOK)
-	for _, i := range []int{2, 3} {
-		n.expect(i, "CLUSTER REPLICATE "+n.nodes[0].node.ID().String(), replyOK)
-		n.expect(i, "CLUSTER FORGET "+drained, replyOK)
-	}
 }
 
 // Both shards are full. A cache evicts keys to become one shard, and a store stays as it is.

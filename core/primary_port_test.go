@@ -4,8 +4,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/ember-cluster/ember/core/script"
 )
 
 // giveBack ends the input of a recalled client, and returns its session.
@@ -16,77 +14,6 @@ func (c shardClient) giveBack() string {
 	}
 	c.h.step(&ClientClosed{Client: c.id})
 	return c.h.returned
-}
-
-func TestSessionMovesToNextPrimary(t *testing.T) {
-	s := newSentinelShard(t)
-	for _, i := range []int{s.primary, s.replica} {
-		s.connect(i, ClientOpened{}).expect("ACL SETUSER app on >secret ~* +@all", "+OK")
-	}
-	tests := []struct{ before, after, want string }{
-		{"AUTH app secret, CLIENT SETNAME worker", "ACL WHOAMI, CLIENT GETNAME", "app worker"},
-		{"HELLO 3, SELECT 2, SET a 2", "GET a, GET b", "2 _"},
-		{"MULTI, INCR n, INCR n", "INCR n, EXEC", "+QUEUED :1 :2 :3"},
-		{"MULTI, INCR", "EXEC", "-EXECABORT Transaction discarded because of previous errors."},
-		{"WATCH a", "MULTI, PING, EXEC, MULTI, PING, EXEC", "+OK +QUEUED *-1 +OK +QUEUED +PONG"},
-		{"EVAL return(7) 0", "EVALSHA " + script.Digest("return(7)") + " 0", ":7"},
-		{"CLIENT REPLY OFF", "PING, CLIENT REPLY ON", "+OK"},
-	}
-	var all []shardClient
-	for _, test := range tests {
-		all = append(all, s.connect(s.primary, ClientOpened{PrimaryPort: true}))
-		all[len(all)-1].ask(test.before)
-	}
-	s.run(100 * time.Millisecond)
-	s.handOverTo(s.replica)
-	for i, test := range tests {
-		all[i].ask("")
-		all[i].expect(test.after, "") // the former primary only keeps it
-		moved := s.connect(s.replica, ClientOpened{PrimaryPort: true, Session: all[i].giveBack()})
-		s.run(50 * time.Millisecond)
-		if got := moved.ask(""); got != test.want {
-			t.Errorf("%s, and after the handover %s: got %q, want %q", test.before, test.after, got, test.want)
-		}
-	}
-}
-
-func TestBlockedClientKeepsItsTimeout(t *testing.T) {
-	s := newSentinelShard(t)
-	c := s.connect(s.primary, ClientOpened{PrimaryPort: true})
-	c.expect("BLPOP jobs 3, PING", "")
-	s.run(2 * time.Second)
-	s.handOverTo(s.replica)
-	// The first node passes it on.
-	c = s.connect(s.other, ClientOpened{PrimaryPort: true, Session: c.giveBack()})
-	c = s.connect(s.replica, ClientOpened{PrimaryPort: true, Session: c.giveBack()})
-	s.run(500 * time.Millisecond)
-	c.expect("", "")
-	s.run(600 * time.Millisecond)
-	c.expect("", "*-1 +PONG")
-}
-
-func TestClientsThatCannotMoveAreClosed(t *testing.T) {
-	s := newSentinelShard(t)
-	s.connect(s.primary, ClientOpened{}).expect("ACL SETUSER app on >old +@all, ACL SETUSER gone on nopass", "+OK +OK")
-	open := func(commands string) shardClient {
-		c := s.connect(s.primary, ClientOpened{PrimaryPort: true})
-		c.ask(commands)
-		return c
-	}
-	listeners := []shardClient{open("SUBSCRIBE +switch-master"), open("CLIENT TRACKING ON"), open("MONITOR")}
-	loggedOut := []shardClient{open("AUTH app old"), open("AUTH gone any"), open("PING")}
-	s.handOverTo(s.replica)
-	for i, c := range listeners {
-		if !c.closed() {
-			t.Errorf("client %d, which gets pushes, stays open", i)
-		}
-	}
-	s.connect(s.replica, ClientOpened{}).expect("ACL SETUSER app on >new +@all, CONFIG SET requirepass new", "+OK +OK")
-	for i, c := range loggedOut {
-		if !s.connect(s.replica, ClientOpened{PrimaryPort: true, Session: c.giveBack()}).closed() {
-			t.Errorf("client %d is logged in with a password that the new primary does not accept", i)
-		}
-	}
 }
 
 func TestMalformedSessionIsClosed(t *testing.T) {
@@ -132,41 +59,6 @@ func TestStoppingRelayClosesClientsWithTheirNextReply(t *testing.T) {
 	if c.expect("", ":1"); !c.closed() || other.closed() {
 		t.Errorf("closed: %v, and the client of another node: %v", c.closed(), other.closed())
 	}
-}
-
-// A client must not continue on a primary that may lack a write of its own. It would take later
-// replies, such as that to WAIT, for proof that the write has happened.
-func TestClientWithUnreplicatedWriteIsClosed(t *testing.T) {
-	for _, test := range []struct{ ack, write, reply string }{
-		{"async", "SET a 1", "+OK"},
-		{"in-sync", "CLIENT REPLY SKIP, SET a 1", ""},
-	} {
-		s := newSentinelShard(t)
-		for i := range s.nodes {
-			s.connect(i, ClientOpened{}).expect("CONFIG SET replication-ack "+test.ack, "+OK")
-		}
-		c := s.connect(s.primary, ClientOpened{PrimaryPort: true})
-		c.expect(test.write, test.reply)
-		s.handOverTo(s.replica)
-		c = s.connect(s.replica, ClientOpened{PrimaryPort: true, Session: c.giveBack()})
-		s.run(2 * time.Second)
-		s.cut[s.replica] = true
-		c.expect(test.write, test.reply)
-		s.run(8 * time.Second)
-		if !c.closed() {
-			t.Errorf("replication-ack %s: the client continues after %s, which is lost", test.ack, test.write)
-		}
-	}
-}
-
-// In a pool, one connection loads a script and all others run it.
-func TestClientTakesAlongScriptsOfOthers(t *testing.T) {
-	s := newSentinelShard(t)
-	s.connect(s.primary, ClientOpened{}).ask("SCRIPT LOAD return(7)")
-	c, run := s.connect(s.primary, ClientOpened{PrimaryPort: true}), "EVALSHA "+script.Digest("return(7)")+" 0"
-	c.expect(run, ":7")
-	s.handOverTo(s.replica)
-	s.connect(s.replica, ClientOpened{PrimaryPort: true, Session: c.giveBack()}).expect(run, ":7")
 }
 
 func TestStoppingRelayClosesTheRestOnceAnswered(t *testing.T) {

@@ -45,20 +45,6 @@ func TestTransactionIsOneChange(t *testing.T) {
 	}
 }
 
-// A transaction's later commands see its earlier changes. Other clients do not.
-func TestTransactionSeesItsOwnChanges(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.open(1)
-	for _, words := range []string{"MULTI", "CLUSTER DELSLOTS 5", "CLUSTER DELSLOTS 5", "CLUSTER COUNTKEYSINSLOT 5", "EXEC"} {
-		h.send(0, request(strings.Fields(words)...))
-	}
-	h.expect(1, "CLUSTER ADDSLOTS 5", "-ERR Slot 5 is already busy\r\n")
-	h.persist()
-	if got := h.take(0); !strings.HasSuffix(got, "*3\r\n+OK\r\n-ERR Slot 5 is already unassigned\r\n:0\r\n") {
-		t.Errorf("got %q", got)
-	}
-}
-
 func TestTransactionWithTooManyChangesIsRefused(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.send(0, request("MULTI"))
@@ -108,19 +94,6 @@ func TestPipelinedChangesAreBounded(t *testing.T) {
 	}
 	if got := strings.Count(h.take(0), "\r\n"); got != 2*(clients.MaxProposals+10) {
 		t.Errorf("%d replies", got)
-	}
-}
-
-// A change without effect is answered as soon as the earlier ones are durable.
-func TestEmptyChangeIsABarrier(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.open(1)
-	h.expect(1, "CLUSTER SAVECONFIG", "+OK\r\n")
-	h.send(0, request("CLUSTER", "DELSLOTS", "5"))
-	h.expect(1, "CLUSTER SAVECONFIG", "")
-	h.persist()
-	if got := h.take(1); got != "+OK\r\n" {
-		t.Errorf("got %q", got)
 	}
 }
 
@@ -184,18 +157,5 @@ func TestOKImpliesApplied(t *testing.T) {
 	g.advance(testOptions().Consensus.ProposalTimeout)
 	if got := h.take(0); got != "-"+"ERR The configuration change is committed, but this node has not applied it yet"+"\r\n" {
 		t.Errorf("got %q", got)
-	}
-}
-
-// Both changes are valid when they are proposed, so only raft's state machine refuses the second.
-func TestRefusedChangeIsAnswered(t *testing.T) {
-	g := newTestGroup(t, 3)
-	h := g.nodes[0]
-	h.open(1)
-	h.send(0, request("CLUSTER", "DELSLOTS", "5"))
-	h.send(1, request("CLUSTER", "DELSLOTS", "5"))
-	g.settle()
-	if got, want := h.take(0)+h.take(1), "+OK\r\n-ERR Slot 5 is already unassigned\r\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

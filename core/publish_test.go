@@ -3,9 +3,7 @@ package core
 import (
 	"net/netip"
 	"testing"
-	"time"
 
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -72,20 +70,6 @@ func TestShardMessagesStayInTheShard(t *testing.T) {
 	}
 }
 
-// Subscribers of a shard channel are unsubscribed when its slot moves to another shard.
-func TestShardChannelsEndWithTheirSlot(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.open(1)
-	h.do(1, "HELLO 3")
-	h.do(1, "SSUBSCRIBE bar")
-	h.do(1, "SSUBSCRIBE foo")
-	h.send(0, request("CLUSTER", "DELSLOTS", "5061"))
-	h.persist()
-	if got, want := h.take(1), ">3\r\n$12\r\nsunsubscribe\r\n$3\r\nbar\r\n:1\r\n"; got != want {
-		t.Fatalf("got %q, want %q", got, want)
-	}
-}
-
 // Until its identity is durable, a node does not even forward published messages.
 func TestNothingIsPublishedBeforeTheBootRecord(t *testing.T) {
 	record := twoNodes(t)
@@ -110,17 +94,6 @@ func subscribedReplica(t *testing.T, subscription string) *testGroup {
 	return g
 }
 
-// The first message may reveal a write, and waits for its commit. The second reveals none.
-func TestMessageDoesNotOvertakeAHeldOne(t *testing.T) {
-	g := subscribedReplica(t, "SUBSCRIBE news")
-	primary := g.nodes[0]
-	primary.open(1)
-	primary.send(0, request("SET", "a", "1")+request("PUBLISH", "news", "first"))
-	primary.send(1, request("PUBLISH", "news", "second"))
-	g.settle()
-	expectPushed(t, g, request("message", "news", "first")+request("message", "news", "second"))
-}
-
 func TestMessageOnASupersededStreamIsDropped(t *testing.T) {
 	g := subscribedReplica(t, "SUBSCRIBE news")
 	sender, receiver := g.nodes[0], g.nodes[1]
@@ -138,57 +111,4 @@ func TestMessageOnASupersededStreamIsDropped(t *testing.T) {
 	if dropped := receiver.node.Counters().Bus.PublishesOvertaken; dropped != 1 {
 		t.Errorf("%d messages count as overtaken", dropped)
 	}
-}
-
-func TestShardMessageReachesAReplicaThatIsOutOfSync(t *testing.T) {
-	g := subscribedReplica(t, "SSUBSCRIBE news")
-	g.unreplicated = true
-	g.do(0, "SET a 1")
-	g.awaitInSync(1)
-	g.do(0, "SPUBLISH news hello")
-	expectPushed(t, g, request("smessage", "news", "hello"))
-}
-
-func TestMessageIsForwardedToASuspectedNode(t *testing.T) {
-	g := newTestGroup(t, 3)
-	g.nodes[1].open(1)
-	g.nodes[1].do(1, "SUBSCRIBE news")
-	g.mute[1] = true
-	for began := g.nodes[0].clock.Now; g.nodes[0].node.Health(g.nodes[1].node.ID()) != topology.Suspected; {
-		if g.nodes[0].clock.Now > began+time.Minute {
-			t.Fatal("the silent node is not suspected")
-		}
-		g.advance(100 * time.Millisecond)
-	}
-	g.unmute(1)
-	g.do(0, "PUBLISH news hello")
-	expectPushed(t, g, request("message", "news", "hello"))
-}
-
-func TestShardChannelsAreUnsubscribedAtAnyNode(t *testing.T) {
-	g := newTestGroup(t, 2)
-	c, elsewhere := shardClient{g.nodes[1], 0}, slotKey(5)
-	confirmed := "sunsubscribe " + elsewhere + " :0"
-	for range 3 { // the node parses a request that it has seen before in another way
-		c.expect("SUNSUBSCRIBE "+elsewhere, confirmed)
-	}
-	c.expect("SUNSUBSCRIBE "+elsewhere+" other", confirmed+" sunsubscribe other :0")
-	c.expect("MULTI, SUNSUBSCRIBE "+elsewhere+", EXEC", "+OK +QUEUED "+confirmed)
-}
-
-func TestReplicaPublishesToShardChannelsInATransaction(t *testing.T) {
-	g := newUnreplicatedGroupOf(t, 2, testOptions)
-	g.expect(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)
-	g.awaitInSync(2)
-	c := shardClient{g.nodes[1], 0}
-	c.expect("MULTI, SPUBLISH news hello, EXEC", "+OK +QUEUED :0")
-}
-
-func TestInfoCountsSubscribers(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.open(1)
-	h.do(1, "SUBSCRIBE a b")
-	shardClient{h, 0}.expectAmong("INFO clients", "pubsub_clients:1")
-	h.step(&ClientClosed{Client: 1})
-	shardClient{h, 0}.expectAmong("INFO clients", "pubsub_clients:0")
 }

@@ -98,23 +98,6 @@ func TestClosedClientLeavesNoState(t *testing.T) {
 	h.expect(0, "PUBSUB SHARDCHANNELS", "*0\r\n")
 }
 
-// When the tracking table is full, the oldest key is invalidated.
-func TestTrackingTableIsBounded(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.open(1)
-	h.do(1, "HELLO 3")
-	h.do(1, "CLIENT TRACKING ON")
-	h.do(0, "CONFIG SET tracking-table-max-keys 2")
-	h.expect(1, "GET a", "_\r\n")
-	h.expect(1, "GET b", "_\r\n")
-	h.expect(1, "GET a", "_\r\n")
-	h.expect(1, "GET c", "_\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\na\r\n")
-	h.do(0, "CONFIG SET tracking-table-max-keys 1")
-	if got := h.take(1); got != ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nb\r\n" {
-		t.Errorf("got %q", got)
-	}
-}
-
 func TestKilledClientExecutesNothingMore(t *testing.T) {
 	h := openHarness(t, testOptions())
 	h.open(1)
@@ -149,26 +132,6 @@ func TestPauseStopsExpiry(t *testing.T) {
 		t.Fatalf("after the pause: %q", got)
 	}
 	h.expect(0, "DBSIZE", ":1\r\n")
-}
-
-// The limits for unauthenticated clients end with AUTH, wherever the batch is split.
-func TestAuthenticationLiftsLimitsAtOnce(t *testing.T) {
-	options := testOptions()
-	settings := settings.Default()
-	settings.RequirePass = "secret"
-	options.Settings = &settings
-	h := newHarness(t, options)
-	h.persist()
-	long := strings.Repeat("x", 20000)
-	h.open(1)
-	h.send(1, request("AUTH", "secret")+request("ECHO", long))
-	if got, want := h.take(1), "+OK\r\n$20000\r\n"+long+"\r\n"; got != want {
-		t.Fatalf("got %.100q", got)
-	}
-	h.send(1, request("RESET")+request("ECHO", long))
-	if got, want := h.take(1), "+RESET\r\n-ERR Protocol error: unauthenticated bulk length\r\n"; got != want || !h.closed[1] {
-		t.Fatalf("got %.100q", got)
-	}
 }
 
 func TestShutdownIsLeftToTheDriver(t *testing.T) {

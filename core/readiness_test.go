@@ -1,9 +1,6 @@
 package core
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 // The first messages after a partition may be older than the replica's removal from the in-sync
 // set.
@@ -23,15 +20,4 @@ func TestReplicaIsNotReadyOnTheFirstMessagesAfterASilence(t *testing.T) {
 	}
 	g.stuck, g.uninformed = nil, false
 	g.waitFor("the replica is ready again", isReady)
-}
-
-func TestReplicaIsNotReadyAfterItWasFrozen(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	replica := g.nodes[1]
-	g.waitFor("the replica is ready", func() bool { return replica.node.WhyNotReady() == "" })
-	replica.clock.Now += 3 * time.Second
-	replica.step(&DeadlineReached{})
-	if replica.node.WhyNotReady() == "" {
-		t.Error("the replica is ready, although its primary may have removed it")
-	}
 }

@@ -63,16 +63,3 @@ func TestFailoverAfterBusySignal(t *testing.T) {
 		g.advance(10 * time.Millisecond)
 	}
 }
-
-func TestReplicaStaysInSyncThroughAShortSilence(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	unchanged := g.expectSameShard()
-	g.pass(1)
-	g.mute[1] = true
-	for range 7 {
-		g.advance(testOptions().Replication.Lease / 10)
-	}
-	g.unmute(1)
-	g.pass(2)
-	unchanged()
-}

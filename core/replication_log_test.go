@@ -11,37 +11,6 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A restarted replica needs no full sync. It gets the missing entries from the primary's log.
-func TestReplicaResumesFromItsLog(t *testing.T) {
-	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncAlways} {
-		t.Run(fsync, func(t *testing.T) {
-			g := newReplicatedGroup(t, func() Options { return dataOptions(fsync) })
-			g.expect(0, "SET a 1", "+OK\r\n")
-			data := g.nodes[1].data
-			g.mute[1] = true
-			g.awaitInSync(1)
-			g.awaitReply(0, "INCR a", ":2")
-			g.unmute(1)
-			g.restart(1).load(data)
-			g.awaitInSync(2)
-			g.expectSameData()
-			if got := g.nodes[1].node.Replication().String(); !strings.Contains(got, "full sync 0 page 0") {
-				t.Errorf("it needed a full sync:\n%s", got)
-			}
-		})
-	}
-}
-
-// Both members are killed, and the primary stays down. A replica that synced each entry before it
-// acknowledged it has everything.
-func TestReplicaTakesOverAfterRestart(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
-	g.expect(0, "SET a 1", "+OK\r\n")
-	g.mute[0] = true
-	g.reload(1)
-	g.awaitReply(1, "INCR a", ":2")
-}
-
 // A cut-off replica rewrites its log and restarts again. It must still have its unapplied entries.
 func TestReplicaRewritesItsLogWhileCutOff(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
@@ -68,22 +37,6 @@ func TestReplicaRewritesItsLogWhileCutOff(t *testing.T) {
 	}
 	g.restart(1).loadFrom(h.data, h.dataReleased)
 	g.awaitReply(1, "GET a", "$1\r\n1\r\n")
-}
-
-// All members restart after their systems may have lost unsynced writes. None has more than the
-// primary, and one of them continues with everything that is left.
-func TestAllMembersLoseTheirLogTail(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	g.expect(0, "SET a 1", "+OK\r\n")
-	for node := range g.nodes {
-		g.reload(node)
-	}
-	for range 50 {
-		g.advance(100 * time.Millisecond)
-	}
-	g.awaitReply(g.primary(), "INCR a", ":2")
-	g.awaitInSync(2)
-	g.expectSameData()
 }
 
 // A member's disk fails a write, and its process is then killed while the system keeps running. The
@@ -207,39 +160,4 @@ func TestFullSyncWaitsForTheReplicasDisk(t *testing.T) {
 	}
 	g.prompt, g.slow = true, false
 	g.awaitInSync(2)
-}
-
-// A primary gets its first replica while a write waits for the disk. No other node can have served,
-// so the outcome is certain and the connection stays open.
-func TestFirstReplicaClosesNoConnection(t *testing.T) {
-	g := newUnreplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
-	g.prompt, g.slow = false, true
-	primary := g.nodes[0]
-	primary.open(1)
-	primary.send(1, request("SET", "a", "1"))
-	g.expect(1, "CLUSTER REPLICATE "+primary.node.ID().String(), "+OK\r\n")
-	if got := primary.take(1); got != "" || primary.closed[1] {
-		t.Fatalf("before the disk has the write: %q, closed %t", got, primary.closed[1])
-	}
-	g.prompt, g.slow = true, false
-	g.settle()
-	if got := primary.take(1); got != "+OK\r\n" {
-		t.Errorf("once the disk has the write: %q", got)
-	}
-	g.awaitInSync(2)
-}
-
-// A write that neither the data log nor a replica has taken is not acknowledged when the replica
-// leaves the in-sync set.
-func TestUnloggedWriteIsNotAcknowledgedAlone(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
-	h := g.nodes[0]
-	g.mute[1] = true
-	h.send(0, "INCR a\r\n")
-	h.step(&LogFailed{Log: DataLog, Reason: diskFull})
-	g.awaitInSync(1)
-	g.pass(20) // longer than the node timeout
-	if got := h.take(0); got != "" || !h.closed[0] {
-		t.Errorf("the client got %q, closed: %v", got, h.closed[0])
-	}
 }

@@ -48,16 +48,3 @@ func TestFastPathMatchesSlowPath(t *testing.T) {
 		}
 	})
 }
-
-func TestFastPathResetsIdleTime(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.open(1)
-	h.clock.Wall += 10_000
-	for _, command := range []string{"GET a", "PING"} {
-		h.do(0, command)
-		if got := h.do(1, "CLIENT LIST"); strings.Count(got, " idle=0 ") != 2 {
-			t.Errorf("behind %s: %q", command, got)
-		}
-		h.clock.Wall += 10_000
-	}
-}

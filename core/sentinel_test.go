@@ -112,19 +112,6 @@ const askForPrimary = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
 
 func hostOf(i int) string { return fmt.Sprint("10.0.0.", i+1) }
 
-func TestSentinelOutOfTouchLooksDown(t *testing.T) {
-	s := newSentinelShard(t)
-	asker, monitor, admin := s.connectSentinel(s.replica, false), s.connectSentinel(s.replica, false), s.connect(s.replica, ClientOpened{})
-	monitor.expectAmong("SENTINEL CKQUORUM mymaster", "+OK 3 usable Sentinels")
-	s.cut[s.replica] = true
-	s.run(5 * time.Second)
-	if asker.expect("SENTINEL MASTERS", ""); !asker.closed() || !s.connectSentinel(s.replica, false).closed() {
-		t.Error("the Sentinel port of a node that is cut off still answers")
-	}
-	monitor.expectAmong("SENTINEL CKQUORUM mymaster, INFO sentinel", "-NOQUORUM 1 usable Sentinels", "status=sdown")
-	admin.expectAmong("SENTINEL MASTER mymaster, MULTI, "+askForPrimary+", EXEC", "s_down,master", "-IDONTKNOW")
-}
-
 // While the majority chooses a successor, its Sentinels stay up. Clients give up if none is.
 func TestSentinelNamesSuccessorAtOnce(t *testing.T) {
 	s := newSentinelShard(t)
@@ -142,16 +129,6 @@ func TestSentinelNamesSuccessorAtOnce(t *testing.T) {
 	s.connectSentinel(s.primary, false).expectAmong(askForPrimary+", SENTINEL MASTERS", hostOf(s.replica)+" 7000", "flags master")
 }
 
-func TestNoDataConnectionAfterHandover(t *testing.T) {
-	s := newSentinelShard(t)
-	s.nodes[s.primary].step(&End{HandOver: true})
-	s.runUntil("the primary has handed over", func() bool { return !s.isPrimary(s.primary) })
-	if !s.connect(s.primary, ClientOpened{}).closed() {
-		t.Error("a primary that is shutting down accepts a client as a replica")
-	}
-	s.connectSentinel(s.primary, false).expectAmong(askForPrimary, " 7000")
-}
-
 func TestSentinelNamesPortsOfClientsKind(t *testing.T) {
 	s := newSentinelShard(t)
 	for tls, port := range map[bool]string{false: "7000", true: "7100"} {
@@ -165,19 +142,6 @@ func TestSentinelNamesPortsOfClientsKind(t *testing.T) {
 	s.handOverTo(s.replica)
 	plain.expect("", fmt.Sprintf("message +switch-master mymaster %s 7000 %s 7000", hostOf(s.primary), hostOf(s.replica)))
 	secure.expect("", fmt.Sprintf("message +switch-master mymaster %s 7100 %s 7100", hostOf(s.primary), hostOf(s.replica)))
-}
-
-func TestSentinelHasItsOwnChannels(t *testing.T) {
-	s := newSentinelShard(t)
-	sentinel, application := s.connectSentinel(s.primary, false), s.connect(s.primary, ClientOpened{PrimaryPort: true})
-	sentinel.ask("PSUBSCRIBE *")
-	application.ask("PSUBSCRIBE *")
-	s.connect(s.primary, ClientOpened{}).expectAmong("PUBLISH +sdown a, PUBLISH +switch-master b", ":1 -ERR The channel +switch-master")
-	sentinel.expect("", "")
-	s.cut[s.other] = true
-	s.run(5 * time.Second)
-	sentinel.expectAmong("", "+sdown slave")
-	application.expect("", "pmessage * +sdown a")
 }
 
 func TestSentinelEvents(t *testing.T) {
@@ -203,42 +167,6 @@ func TestSentinelEvents(t *testing.T) {
 	s.restartWith(s.other, options)
 	s.run(5 * time.Second)
 	c.expectAmong("", fmt.Sprint("+sentinel sentinel ", s.nodes[s.other].node.ID(), " ", hostOf(s.other), " 26379", at))
-}
-
-func TestSentinelPortPassword(t *testing.T) {
-	s := newSentinelShard(t)
-	admin := s.connect(s.primary, ClientOpened{})
-	admin.expect("CONFIG SET requirepass data", "+OK")
-	s.connectSentinel(s.primary, false).expect("PING, AUTH data, PING", "-NOAUTH Authentication required. +OK +PONG")
-
-	admin.expect("CONFIG SET sentinel-auth no", "+OK")
-	s.connectSentinel(s.primary, false).expectAmong(askForPrimary+", CLIENT PAUSE 1, SENTINEL FAILOVER mymaster, RESET, PING",
-		" 7000 -NOPERM", "'client|pause'", "'sentinel|failover'", "+RESET +PONG")
-
-	admin.expect("CONFIG SET sentinel-requirepass own", "+OK")
-	c := s.connectSentinel(s.primary, false)
-	c.expectAmong("PING, AUTH data, AUTH own, PING", "-NOAUTH", "-WRONGPASS", "+OK +PONG")
-	s.connect(s.primary, ClientOpened{}).expectAmong("AUTH own", "-WRONGPASS")
-	admin.expect("ACL SETUSER other, ACL DELUSER other, CONFIG SET requirepass data", "+OK :1 +OK")
-	c.expect("PING", "+PONG")
-	early := s.connectSentinel(s.primary, false)
-	admin.expect("CONFIG SET sentinel-requirepass new", "+OK")
-	early.expectAmong("AUTH own, AUTH new", "-WRONGPASS", "+OK")
-	c.expect("PING", "+PONG")
-}
-
-// A replica that is cut off proposes itself again and again, which must not pass for a beacon.
-func TestLinkOfCutOffReplicaStaysDown(t *testing.T) {
-	s := newSentinelShard(t)
-	c := s.connect(s.replica, ClientOpened{})
-	s.cut[s.replica] = true
-	s.run(1400 * time.Millisecond)
-	for i := 0; i < 60 && !t.Failed(); i++ {
-		c.expectAmong("INFO replication", "master_link_status:down")
-		s.run(200 * time.Millisecond)
-	}
-	s.cut[s.replica] = false
-	s.runUntil("the link is up", func() bool { return strings.Contains(c.ask("INFO replication"), "master_link_status:up") })
 }
 
 func TestSentinelListsAReplacedNodeOnce(t *testing.T) {

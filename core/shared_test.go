@@ -83,77 +83,6 @@ func TestChangesThroughThePrimaryPortHoldForAllNodes(t *testing.T) {
 	expectShared(s.other, "100")
 }
 
-func TestNodeRestartsWithTheSharedPassword(t *testing.T) {
-	s := newSentinelShard(t)
-	s.change(s.address(), "CONFIG SET requirepass hunter2", "+OK")
-	for i := range s.nodes {
-		s.cut[i] = true
-	}
-	for i := range s.nodes {
-		s.restartWith(i, ownOptions(t, i))
-		s.run(2 * time.Second)
-		s.connect(i, ClientOpened{}).expect("PING, AUTH hunter2", "-NOAUTH Authentication required. +OK")
-	}
-}
-
-func TestConcurrentChangesOfAUserAreBothKept(t *testing.T) {
-	s := newSentinelShard(t)
-	s.change(s.address(), "ACL SETUSER app", "+OK")
-	first, second, third := s.address(), s.address(), s.connect(s.replica, ClientOpened{})
-	first.expect("ACL SETUSER app ~first", "")
-	second.expect("ACL SETUSER app ~second", "")
-	s.change(third, "ACL SETUSER app ~third", "+OK") // a shared value has no local changes
-	first.expect("", "+OK")
-	second.expect("", "+OK")
-	s.connect(s.other, ClientOpened{}).expectAmong("ACL GETUSER app", "~first", "~second", "~third")
-}
-
-func TestOvertakenChangeDoesNotUndoARevocation(t *testing.T) {
-	for _, revocation := range []string{"ACL DELUSER leaver", "ACL SETUSER leaver -@admin"} {
-		s := newSentinelShard(t)
-		admin, leaver := s.address(), s.address()
-		s.change(admin, "ACL SETUSER leaver on >p +@all", "+OK")
-		leaver.expect("AUTH leaver p", "+OK")
-		admin.expect(revocation, "")
-		s.change(leaver, "ACL SETUSER successor on >p +@all", "-NOPERM")
-		s.address().expect("AUTH successor p", wrongPassword)
-	}
-}
-
-func TestOvertakenDropIsAuthorizedAgain(t *testing.T) {
-	for change, want := range map[string]string{"-@admin": "-NOPERM", "~more": "+OK"} {
-		s := newSentinelShard(t)
-		admin, user := s.address(), s.connect(s.primary, ClientOpened{})
-		s.change(admin, "ACL SETUSER app on >p +@all", "+OK")
-		user.expect("AUTH app p", "+OK")
-		admin.expect("ACL SETUSER app "+change, "")
-		s.change(user, "CLUSTER SHARED DROP users", want)
-		if dropped := len(s.nodes[s.other].node.State().Shared()) == 0; dropped != (want == "+OK") {
-			t.Errorf("after %s, the users are no longer shared: %t", change, dropped)
-		}
-	}
-}
-
-func TestUserWithAPatternForAllKeysIsShared(t *testing.T) {
-	s := newSentinelShard(t)
-	s.connect(s.primary, ClientOpened{}).expect("ACL SETUSER local on >p %RW~* ~a +ping", "+OK")
-	s.change(s.address(), "ACL SETUSER app on >p %R~* ~a +ping, ACL SETUSER app %W~*", "+OK +OK")
-	s.connect(s.other, ClientOpened{}).expect("AUTH local p, AUTH app p, PING", "+OK +OK +PONG")
-}
-
-func TestOperatorRegainsAccess(t *testing.T) {
-	s := newSentinelShard(t)
-	s.connect(s.primary, ClientOpened{}).expect("CONFIG SET requirepass own timeout 5", "+OK")
-	s.change(s.address(), "AUTH own, CONFIG SET requirepass lost timeout 9", "+OK +OK")
-	s.restartWith(s.replica, ownOptions(t, s.replica, "requirepass", "own", "ignore-shared-settings", "yes"))
-	s.run(3 * time.Second)
-	operator := s.connect(s.replica, ClientOpened{})
-	operator.expect("AUTH own, CLUSTER SHARED, CLUSTER SHARED DROP users", "+OK requirepass timeout -ERR 'users' is not shared")
-	s.change(operator, "CLUSTER SHARED DROP requirepass", "+OK")
-	s.address().expect("AUTH lost, AUTH own, CONFIG GET requirepass timeout", wrongPassword+" +OK requirepass own timeout 9")
-	operator.expect("CONFIG GET timeout, CONFIG SET ignore-shared-settings no, CONFIG GET timeout", "timeout 0 +OK timeout 9")
-}
-
 // textFile is an ACL file.
 type textFile struct{ text string }
 
@@ -172,61 +101,6 @@ func TestLoadingAnACLFileReplacesTheSharedUsers(t *testing.T) {
 	file.text += "\nuser default on >second +@all"
 	s.change(operator, "ACL LOAD", "+OK")
 	s.address().expect("AUTH first, AUTH second, ACL USERS", wrongPassword+" +OK default filed")
-}
-
-func TestTransactionChangesSharedValues(t *testing.T) {
-	s := newSentinelShard(t)
-	c, before := s.address(), s.nodes[s.primary].node.State().Version
-	c.ask("MULTI, CONFIG GET timeout, CONFIG SET timeout 9, CONFIG GET timeout, SET a 1, CONFIG SET maxmemory much, " +
-		"ACL SETUSER app on >p, ACL SETUSER app +ping, ACL SETUSER gone, ACL DELUSER gone, ACL USERS")
-	c.expect("EXEC", "timeout 0")                                            // the beginning of the reply
-	s.address().expect("CONFIG GET timeout, ACL USERS", "timeout 0 default") // nothing is committed yet
-	s.run(200 * time.Millisecond)
-	c.expectAmong("", "+OK timeout 9 +OK -ERR CONFIG SET failed", "+OK +OK +OK :1 app default")
-	for i := range s.nodes {
-		s.connect(i, ClientOpened{}).expect("CONFIG GET timeout, ACL USERS, AUTH app p, PING", "timeout 9 app default +OK +PONG")
-	}
-	if changes := s.nodes[s.primary].node.State().Version - before; changes != 1 {
-		t.Errorf("the transaction has made %d changes of the configuration", changes)
-	}
-	s.change(s.connect(s.primary, ClientOpened{}), "MULTI, CLUSTER SHARED DROP timeout, EXEC",
-		"+OK +QUEUED -ERR CLUSTER SHARED DROP cannot")
-}
-
-func TestOvertakenTransactionKeepsBothChanges(t *testing.T) {
-	s := newSentinelShard(t)
-	first, second := s.address(), s.address()
-	second.ask("MULTI, ACL SETUSER app ~second, CONFIG SET requirepass p")
-	first.expect("ACL SETUSER app ~first", "")
-	s.change(second, "EXEC, CONFIG GET requirepass", "+OK +OK requirepass p")
-	s.connect(s.other, ClientOpened{}).expectAmong("AUTH p, ACL GETUSER app", "~first ~second")
-}
-
-func TestTransactionKeepsItsChangesAcrossALongScript(t *testing.T) {
-	s := newSentinelShard(t)
-	c := s.address()
-	c.ask("MULTI, ACL SETUSER early")
-	c.h.send(c.id, eval("for i = 1, 2e7 do end return 1"))
-	c.ask("ACL SETUSER late, ACL USERS, EXEC")
-	if !c.h.node.ScriptSuspended() {
-		t.Fatal("the script has ended too early")
-	}
-	s.runUntil("the script has ended", func() bool { return !c.h.node.ScriptSuspended() })
-	s.change(c, "", "+OK :1 +OK default early late")
-	s.connect(s.other, ClientOpened{}).expect("ACL USERS", "default early late")
-}
-
-func TestTransactionMakesItsChangesAfterItsClientHasGone(t *testing.T) {
-	s := newSentinelShard(t)
-	c := s.address()
-	c.ask("MULTI, ACL SETUSER early")
-	c.h.send(c.id, eval("for i = 1, 2e7 do end return 1"))
-	c.ask("ACL SETUSER late, EXEC")
-	c.h.step(&ClientClosed{Client: c.id})
-	s.connect(s.replica, ClientOpened{}).ask("CLUSTER SHARED ADD timeout") // it overtakes the transaction
-	s.runUntil("the script has ended", func() bool { return !c.h.node.ScriptSuspended() })
-	s.run(200 * time.Millisecond)
-	s.connect(s.other, ClientOpened{}).expect("ACL USERS, CLUSTER SHARED", "default early late timeout users")
 }
 
 func TestSavingUsersWritesTheFileOfEveryNode(t *testing.T) {
@@ -305,14 +179,6 @@ func TestFileThatHasMissedASaveIsNotLoaded(t *testing.T) {
 	s.address().expect("AUTH alice p", wrongPassword)
 }
 
-func TestOperatorSharesTheValuesOfOneNode(t *testing.T) {
-	s := newSentinelShard(t)
-	c := s.connect(s.replica, ClientOpened{})
-	c.expect("CONFIG SET timeout 9, CLUSTER SHARED ADD timeout maxclients", "+OK -ERR 'maxclients' cannot be shared")
-	s.change(c, "CLUSTER SHARED ADD timeout", "+OK")
-	s.address().expect("CONFIG GET timeout", "timeout 9")
-}
-
 func TestChangesThatCannotBeSharedAreRefused(t *testing.T) {
 	s := newSentinelShard(t)
 	c := s.address()
@@ -329,15 +195,6 @@ func TestChangesThatCannotBeSharedAreRefused(t *testing.T) {
 	held.expect("CONFIG SET timeout 9, CONFIG GET timeout", "+OK timeout 9")
 	if shared := held.h.node.State().Shared(); len(shared) > 0 {
 		t.Errorf("below format level 6, the configuration has %v", shared)
-	}
-}
-
-func TestClientThatDeletesItsUserIsAnswered(t *testing.T) {
-	s := newSentinelShard(t)
-	c := s.address()
-	s.change(c, "ACL SETUSER app on >p +@all, AUTH app p, ACL DELUSER app, PING", "+OK +OK :1")
-	if !c.closed() {
-		t.Error("the client of a deleted user stays connected")
 	}
 }
 

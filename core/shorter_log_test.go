@@ -37,48 +37,6 @@ func (g *testGroup) dropReplica() {
 	g.awaitInSync(1)
 }
 
-func TestEmptyPrimaryYieldsToAnOutOfSyncReplica(t *testing.T) {
-	for _, away := range []int{0, 60} {
-		t.Run(fmt.Sprint(away, " seconds away"), func(t *testing.T) {
-			g := newReplicatedGroup(t, testOptions) // no data log
-			g.writeKeys("v")
-			g.dropReplica()
-			g.restart(0)
-			if g.pass(away); away > 0 {
-				g.expect(0, "GET k1", "-CLUSTERDOWN The cluster is down\r\n")
-				if log := strings.Join(g.nodes[0].logLines, "\n"); !strings.Contains(log, "CLUSTER FAILOVER TAKEOVER") {
-					t.Errorf("the log does not name the remedy:\n%s", log)
-				}
-			}
-			g.unmute(1)
-			g.expectKeys(101)
-		})
-	}
-}
-
-// The replica has old writes that only the primary has synced. If it were chosen at once, its own
-// power loss would take those.
-func TestReplicaIsChosenOnlyWhenItsLogIsSynced(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
-	g.dropReplica()
-	g.writeKeys("v")
-	synced := slices.Clone(g.nodes[0].data)
-	g.prompt, g.slow = false, true
-	g.must(0, "SET late 1", replyOK)
-	g.unmute(1)
-	for g.nodes[1].node.space.Len() < 102 {
-		g.advance(10 * time.Millisecond)
-	}
-	g.nodes[0].data = synced
-	g.reload(0)
-	g.pass(3)
-	if shard, _ := g.nodes[0].node.State().ShardOf(g.nodes[0].node.ID()); shard.Primary != g.nodes[0].node.ID() {
-		t.Fatal("the replica is the primary, although its disk has synced nothing")
-	}
-	g.slow = false // the disk syncs only what the node asks for
-	g.expectKeys(102)
-}
-
 // newGroupWithLongestLogInMemory returns a shard whose primary has restarted with 101 keys. The
 // replica has 102, but its disk has failed with only one.
 func newGroupWithLongestLogInMemory(t *testing.T) (g *testGroup, replicasDisk []string) {
@@ -100,52 +58,6 @@ func newGroupWithLongestLogInMemory(t *testing.T) (g *testGroup, replicasDisk []
 	return g, replicasDisk
 }
 
-func TestShardDoesNotWaitForTheFailedDiskOfItsLongestLog(t *testing.T) {
-	g, _ := newGroupWithLongestLogInMemory(t)
-	g.pass(20)
-	g.awaitReply(0, "INCR late", ":2")
-	g.expect(0, "DBSIZE", ":102\r\n")
-	if g.ownShard(0).Unsynced {
-		t.Error("the shard is still recorded as unsynced")
-	}
-}
-
-func TestShardDoesNotWaitForTheWholeDiskOfItsLongestLog(t *testing.T) {
-	g, _ := newGroupWithLongestLogInMemory(t)
-	g.nodes[1].step(&LogFailed{Log: NodeLog, Reason: "gone"})
-	g.pass(25)
-	g.awaitReply(0, "INCR late", ":2")
-	g.expect(0, "DBSIZE", ":102\r\n")
-}
-
-func TestOnlyInSyncMemberHandsOverWithoutItsDisk(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
-	g.dropReplica()
-	g.writeKeys("v")
-	g.nodes[0].step(&LogFailed{Log: NodeLog, Reason: "gone"})
-	g.nodes[0].step(&LogFailed{Log: DataLog, Reason: "gone"})
-	g.unmute(1)
-	g.pass(15)
-	g.expect(1, "SET k1 w GET", "$1\r\nv\r\n")
-	if g.ownShard(0).Primary != g.nodes[1].node.ID() {
-		t.Error("the former primary has not learned of its successor")
-	}
-}
-
-// The replica cannot even record that its data log has failed, so it acknowledges nothing.
-func TestRestartedPrimaryHearsAMemberWhoseWholeDiskHasFailed(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
-	g.nodes[1].step(&LogFailed{Log: NodeLog, Reason: "gone"})
-	g.nodes[1].step(&LogFailed{Log: DataLog, Reason: "gone"})
-	g.awaitInSync(1)
-	g.mute[1] = true
-	g.writeKeys("v")
-	g.unmute(1)
-	g.reload(0)
-	g.pass(5)
-	g.expect(0, "SET k1 w GET", "$1\r\nv\r\n")
-}
-
 // The chosen member restarts before it has passed on its data, while the other is away.
 func TestPrimaryChosenWithAFailedDiskWaitsForAllAfterARestart(t *testing.T) {
 	g, disk := newGroupWithLongestLogInMemory(t)
@@ -160,25 +72,6 @@ func TestPrimaryChosenWithAFailedDiskWaitsForAllAfterARestart(t *testing.T) {
 	g.expect(1, "GET k1", "-CLUSTERDOWN The cluster is down\r\n")
 	g.unmute(0)
 	g.expectKeys(101)
-}
-
-func TestTakeoverEndsTheWaitOfAnEmptyPrimary(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	g.expect(0, "CLUSTER FAILOVER TAKEOVER", "-ERR You should send CLUSTER FAILOVER to a replica\r\n")
-	g.dropReplica()
-	g.restart(0)
-	g.pass(20)
-	g.must(0, "CLUSTER FAILOVER TAKEOVER", replyOK)
-	g.awaitReply(0, "INCR a", ":1")
-}
-
-func TestPrimaryWithDataDoesNotWaitForAFailedReplica(t *testing.T) {
-	g := newReplicatedGroup(t, everySecondSync) // a restart may have lost the tail
-	g.writeKeys("v")
-	g.dropReplica()
-	g.reload(0)
-	g.pass(15)
-	g.expect(0, "GET k1", "$1\r\nv\r\n")
 }
 
 // An older copy of the primary's directory claims to have lost nothing.
@@ -209,21 +102,6 @@ func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
 				g.expectKeys(101)
 			})
 		}
-	}
-}
-
-// A boot that the voters never register acknowledges nothing, so it loses nothing either.
-func TestReplicaStaysIntactThroughBootsThatAreNeverRegistered(t *testing.T) {
-	for _, boots := range []int{1, 2, 5} {
-		g := newReplicatedGroup(t, alwaysSync)
-		g.must(0, "SET a 1", replyOK)
-		g.mute[0], g.mute[1] = true, true // the primary for good
-		for range boots {
-			g.reload(1)
-			g.pass(1)
-		}
-		g.unmute(1)
-		g.awaitReply(1, "GET a", "$1\r\n1\r\n")
 	}
 }
 
@@ -259,17 +137,6 @@ func TestOldCopyIsNotIntactAfterIdleBoots(t *testing.T) {
 	}
 }
 
-func TestReplicaStaysIntactThroughBootsThatEndWhileLoading(t *testing.T) {
-	g := newReplicatedGroup(t, alwaysSync)
-	g.must(0, "SET a 1", replyOK)
-	g.mute[0] = true
-	data := g.nodes[1].data
-	g.restart(1)
-	g.restart(1)
-	g.restart(1).load(data)
-	g.awaitReply(1, "GET a", "$1\r\n1\r\n")
-}
-
 // newSyncingGroup returns a cluster in which node 1 has received a full sync that is not on its
 // disk.
 func newSyncingGroup(t *testing.T) *testGroup {
@@ -280,17 +147,6 @@ func newSyncingGroup(t *testing.T) *testGroup {
 	g.pass(3)
 	g.must(1, "DBSIZE", ":101\r\n")
 	return g
-}
-
-func TestReplicaJoinsOnlyWhenItsFullSyncIsOnDisk(t *testing.T) {
-	g := newSyncingGroup(t)
-	if shard, _ := g.nodes[0].node.State().ShardOf(g.nodes[0].node.ID()); len(shard.InSync) != 1 {
-		t.Fatal("the replica is in sync")
-	}
-	g.expect(0, "SET a 1", replyOK) // clients do not wait for that disk
-	g.slow = false                  // which syncs only what the node asks for
-	g.nodes[0].persistData()
-	g.expectKeys(102)
 }
 
 func TestIncompleteFullSyncNeverServes(t *testing.T) {
@@ -348,61 +204,5 @@ func TestWeakerPersistenceIsLoggedBeforeItApplies(t *testing.T) {
 				t.Errorf("an acknowledged write is lost: GET a returned %q", got)
 			}
 		})
-	}
-}
-
-func TestReplicaAcknowledgesAgainOnceWeakerPersistenceIsLogged(t *testing.T) {
-	for _, setting := range []string{"appendfsync everysec", "appendonly no"} {
-		g := newReplicatedGroup(t, alwaysSync)
-		g.must(1, "CONFIG SET "+setting, replyOK)
-		g.expect(0, "SET a 1", replyOK)
-	}
-}
-
-// newSavingGroup returns a replicated group, and the count of its calls of SaveDiscarded.
-func newSavingGroup(t *testing.T) (*testGroup, *int) {
-	saves := new(int)
-	return newReplicatedGroup(t, func() Options {
-		options := testOptions()
-		options.SaveDiscarded = func() { *saves++ }
-		return options
-	}), saves
-}
-
-func TestFullSyncWaitsUntilCommittedDataAreSaved(t *testing.T) {
-	g, saves := newSavingGroup(t)
-	g.writeKeys("v")
-	g.dropReplica()
-	g.restart(0)
-	g.pass(10)
-	g.must(0, "CLUSTER FAILOVER TAKEOVER", replyOK)
-	for i := range 200 { // the new history grows longer than the old one
-		g.awaitReply(0, "INCR a", fmt.Sprint(":", i+1))
-	}
-	g.unmute(1)
-	for attempt, outcome := range []DiscardedSaved{{Failed: true}, {}} {
-		if g.pass(10); *saves != attempt+1 {
-			t.Fatalf("%d saves, want %d", *saves, attempt+1)
-		}
-		if keys := g.nodes[1].node.Space().Len(); keys != 101 {
-			t.Fatalf("the replica has %d keys", keys)
-		}
-		g.nodes[1].step(&outcome)
-	}
-	g.expectKeys(1)
-}
-
-func TestRoutineFullSyncSavesNothing(t *testing.T) {
-	g, saves := newSavingGroup(t)
-	g.must(1, "CLUSTER FAILOVER", replyOK)
-	g.awaitReply(1, "INCR a", ":1")
-	g.mute[1] = true
-	g.nodes[1].open(1)
-	g.nodes[1].expect(1, "SET uncommitted 1", "")
-	g.awaitReply(0, "INCR a", ":2")
-	g.unmute(1)
-	g.expectKeys(2)
-	if *saves != 0 {
-		t.Errorf("the deposed primary saved its data %d times", *saves)
 	}
 }

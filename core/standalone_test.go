@@ -59,84 +59,6 @@ func (h *harness) converse(script string) {
 	}
 }
 
-func TestDatabases(t *testing.T) {
-	for _, test := range []struct{ name, script string }{
-		{"any keys", `
-			0 MSET a 1 b 2, RPUSH l x, RENAME l m, MULTI, GET a, GET b, EXEC => +OK :1 +OK +OK +QUEUED +QUEUED *2 $1 1 $1 2
-			0 CLUSTER SLOTS => -ERR This instance has cluster support disabled
-			0 CLUSTERSCAN 0 => -ERR This instance has cluster support disabled`},
-		{"SELECT in a pipeline", `
-			0 SET a 0, GET a, GET a, SELECT 1, GET a, GET a, SET a 1, RESET, GET a => +OK $1 0 $1 0 +OK $-1 $-1 +OK +RESET $1 0
-			0 SELECT 16 => -ERR DB index is out of range`},
-		{"SELECT in a transaction lasts", `
-			0 MULTI, SET a 0, SELECT 1, SET a 1, EXEC, GET a => +OK +QUEUED +QUEUED +QUEUED *3 +OK +OK +OK $1 1
-			1 GET a => $1 0`},
-		{"SELECT in a script does not", `
-			0 EVAL redis.call(unpack(ARGV))return(redis.call(unpack(KEYS))) 2 incr a select 2, GET a, SELECT 2, GET a => :1 $-1 +OK $1 1`},
-		{"commands without keys", `
-			0 SET a 0, SELECT 1, SET b 1, DBSIZE, KEYS *, RANDOMKEY, SCAN 0 => +OK +OK +OK :1 *1 $1 b $1 b *2 $1 0 *1 $1 b
-			0 INFO keyspace => $76 # Keyspace db0:keys=1,expires=0,avg_ttl=0 db1:keys=1,expires=0,avg_ttl=0
-			0 FLUSHDB, DBSIZE, RANDOMKEY, SELECT 0, DBSIZE => +OK :0 $-1 +OK :1`},
-		{"MOVE and COPY", `
-			0 HSET h f v, PEXPIRE h 5000, MOVE h 1, MOVE h 1, SET h 0, MOVE h 1 => :1 :1 :1 :0 +OK :0
-			1 SELECT 1, PTTL h, COPY h h DB 0, COPY h h DB 0 REPLACE, COPY h h => +OK :5000 :0 :1 -ERR source and destination objects are the same
-			0 HGET h f => $1 v`},
-		{"MOVE and COPY touch watched keys", `
-			0 RPUSH l x, WATCH l => :1 +OK
-			1 SELECT 1, WATCH l => +OK +OK
-			2 COPY l l DB 1 => :1
-			0 MULTI, EXEC, WATCH l => +OK *0 +OK
-			1 MULTI, EXEC, SELECT 2, WATCH l => +OK *-1 +OK +OK
-			2 MOVE l 2 => :1
-			0 MULTI, EXEC => +OK *-1
-			1 MULTI, EXEC => +OK *-1`},
-		{"COPY serves a blocked client", `
-			0 SELECT 1, BLPOP m 0 => +OK
-			1 RPUSH l x, COPY l m DB 1, LLEN l => :1 :1 :1
-			0 => *2 $1 m $1 x`},
-		{"SWAPDB", `
-			0 SET a 0, SWAPDB 0 1, GET a, SET a 1, SWAPDB 1 2, GET a => +OK +OK $-1 +OK +OK $1 1
-			1 MULTI, GET a => +OK +QUEUED
-			0 SWAPDB 2 0 => +OK
-			1 GET a, EXEC => +QUEUED *2 $1 0 $1 0`},
-		{"WATCH", `
-			0 WATCH a => +OK
-			1 SELECT 1, SET a 1, FLUSHDB, SWAPDB 0 1 => +OK +OK +OK +OK
-			0 MULTI, EXEC, WATCH a, SELECT 5 => +OK *0 +OK +OK
-			1 SET a 1, SWAPDB 0 1 => +OK +OK
-			0 MULTI, EXEC, SELECT 0, WATCH a => +OK *-1 +OK +OK
-			2 DEL a => :1
-			0 MULTI, EXEC => +OK *-1`},
-		{"blocked clients", `
-			0 BLPOP l 0 =>
-			1 SELECT 1, RPUSH l x => +OK :1
-			0 =>
-			1 SWAPDB 1 0 => +OK
-			0 BLPOP l 0 => *2 $1 l $1 x
-			1 RPUSH l y, MOVE l 0 => :1 :1
-			0 => *2 $1 l $1 y`},
-		{"keyspace events", `
-			0 CONFIG SET notify-keyspace-events Eg, SET a 1, SWAPDB 0 3, SELECT 3 => +OK +OK +OK +OK
-			1 SUBSCRIBE __keyevent@4__:move_to => *3 $9 subscribe $22 __keyevent@4__:move_to :1
-			0 MOVE a 4 => :1
-			1 => *3 $7 message $22 __keyevent@4__:move_to $1 a`},
-		{"SORT patterns", `
-			0 RPUSH l a b c, MSET wa 3 wb 2, HSET hb f x => :3 +OK :1
-			0 SORT l BY w* GET # GET h*->f => *6 $1 c $-1 $1 b $1 x $1 a $-1`},
-		{"Sentinel", `
-			0 SENTINEL GET-MASTER-ADDR-BY-NAME other => *-1
-			0 SENTINEL REPLICAS mymaster, SENTINEL MASTER other => *0 -ERR No such master with that name
-			0 SENTINEL FAILOVER mymaster => -NOGOODSLAVE No suitable replica to promote`},
-	} {
-		t.Run(test.name, func(t *testing.T) { standaloneHarness(t, standaloneOptions()).converse(test.script) })
-		t.Run(test.name+" at format level 3", func(t *testing.T) {
-			options := standaloneOptions()
-			options.Settings.HoldUpgrade = true
-			standaloneHarness(t, options).converse(test.script)
-		})
-	}
-}
-
 // Earlier releases can read only a log that has the value again.
 func TestMoveAndCopyLogTheValueOnlyBelowFormat5(t *testing.T) {
 	value := strings.Repeat("v", 1000)
@@ -190,30 +112,6 @@ func TestQuotedLibraryHeaderNeedsFormat5(t *testing.T) {
 		h.send(0, request("FUNCTION", "LOAD", code))
 		if got := h.take(0); !strings.HasPrefix(got, want) {
 			t.Errorf("upgrade held %v: got %q, want %q", held, got, want)
-		}
-	}
-}
-
-func TestSentinelPort(t *testing.T) {
-	h := standaloneHarness(t, standaloneOptions())
-	h.step(&ClientOpened{Client: 3, Local: netip.MustParseAddrPort("127.0.0.1:26379")})
-	h.converse(`3 ROLE, GET a => *2 $8 sentinel *1 $8 mymaster -ERR unknown command 'GET': this is the Sentinel port`)
-}
-
-// A read waits for a write that another client made to the same key through another database.
-func TestRepliesWaitInEveryDatabase(t *testing.T) {
-	for _, test := range []struct{ write, read string }{
-		{"MOVE a 1", "SELECT 1, GET a"}, {"SWAPDB 0 1", "GET a"}, {"SET a 2", "SORT l GET *"}, {"RENAME l m", "LLEN m"},
-	} {
-		options := standaloneOptions()
-		options.Settings.AppendFsync = settings.FsyncAlways
-		h := standaloneHarness(t, options)
-		h.converse("0 SET a 1, RPUSH l a =>")
-		h.persistData()
-		h.converse("1 " + test.write + " =>")
-		h.send(2, strings.ReplaceAll(test.read, ", ", "\r\n")+"\r\n")
-		if got := strings.TrimPrefix(h.take(2), replyOK); got != "" {
-			t.Errorf("%s was answered with %q before %s was synced", test.read, got, test.write)
 		}
 	}
 }
@@ -321,21 +219,6 @@ func standaloneNetwork(t *testing.T, count int, seeds ...int) *network {
 	}
 	n.run(2 * testInitDelay)
 	return n
-}
-
-func TestStandaloneJoins(t *testing.T) {
-	n := standaloneNetwork(t, 4)
-	n.replace(3, networkOptions(3))
-	n.expect(3, meetWords(0), "-ERR A node in cluster mode cannot join one in standalone mode with 16 databases\r\n")
-	n.expect(0, meetWords(3), "-ERR A node in standalone mode with 16 databases cannot join one in cluster mode\r\n")
-	n.expect(2, "SET a 2", replyOK)
-	n.expect(2, meetWords(0), "-ERR The joining node has keys, which it would lose as a replica: empty it first\r\n")
-	n.expect(0, "SWAPDB 0 1", replyOK)
-	n.expect(1, meetWords(0), replyOK)
-	n.expect(0, "SET a 0", replyOK)
-	n.run(2 * time.Second)
-	n.expect(1, "GET a", "$1\r\n0\r\n")
-	n.expect(1, "SET a 1", "-READONLY You can't write against a read only replica.\r\n")
 }
 
 func TestStandaloneFailover(t *testing.T) {

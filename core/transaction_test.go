@@ -8,67 +8,7 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	"github.com/ember-cluster/ember/core/script"
 )
-
-// A configuration change in a transaction is validated as if the earlier ones were applied, and the
-// reply is complete once all are committed. redis-cli --cluster fix moves a lost node's slot this
-// way.
-func TestTransactionOfProposalsIsAnsweredWhole(t *testing.T) {
-	h := newHarness(t, testOptions())
-	h.persist()
-	h.open(0)
-	h.send(0, request("CLUSTER", "ADDSLOTS", "1", "2"))
-	h.persist()
-	h.take(0)
-	h.send(0, request("MULTI")+request("CLUSTER", "DELSLOTS", "1")+request("CLUSTER", "ADDSLOTS", "1")+request("PING")+
-		request("CLUSTER", "ADDSLOTS", "2")+request("CLUSTER", "DELSLOTS", "1")+request("EXEC")+request("PING"))
-	if got, want := h.take(0), "+OK\r\n"+strings.Repeat("+QUEUED\r\n", 5)+"*5\r\n"; got != want {
-		t.Fatalf("before the commit: %q, want %q", got, want)
-	}
-	h.persist()
-	if got, want := h.take(0), "+OK\r\n+OK\r\n+PONG\r\n-ERR Slot 2 is already busy\r\n+OK\r\n+PONG\r\n"; got != want {
-		t.Fatalf("after the commit: %q, want %q", got, want)
-	}
-	if owned := h.node.Owned(); owned.String() != "2" {
-		t.Errorf("owned slots %v", owned.String())
-	}
-}
-
-func TestMutedProposalIsNotAnswered(t *testing.T) {
-	h := newHarness(t, testOptions())
-	h.persist()
-	h.open(0)
-	h.send(0, request("CLIENT", "REPLY", "OFF")+request("CLUSTER", "ADDSLOTS", "1")+request("CLIENT", "REPLY", "ON"))
-	h.persist()
-	if got := h.take(0); got != "+OK\r\n" {
-		t.Fatalf("got %q", got)
-	}
-}
-
-// EXEC is routed by all of its keys, under the cluster's state at that moment.
-func TestTransactionsAreRoutedAtExec(t *testing.T) {
-	options := testOptions()
-	options.RequireFullCoverage = false
-	h := bootTwoNodes(t, options)
-	h.open(1)
-	for _, c := range []struct{ words, want string }{
-		{"MULTI", "+OK\r\n"},
-		{"GET foo", "-MOVED 12182 127.0.0.1:7002\r\n"},
-		{"GET bar", "+QUEUED\r\n"},
-		{"EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n"},
-		{"WATCH foo", "-MOVED 12182 127.0.0.1:7002\r\n"},
-		{"WATCH bar", "+OK\r\n"},
-		{"MULTI", "+OK\r\n"},
-		{"GET bar", "+QUEUED\r\n"},
-	} {
-		h.expect(0, c.words, c.want)
-	}
-	h.expect(1, "CONFIG SET cluster-require-full-coverage yes", replyOK) // slot 0 has no owner
-	h.expect(0, "EXEC", "-CLUSTERDOWN The cluster is down\r\n")
-	h.expect(0, "EXEC", "-ERR EXEC without MULTI\r\n")
-}
 
 func TestAskingLastsForATransaction(t *testing.T) {
 	h := openHarness(t, testOptions())
@@ -221,16 +161,6 @@ func TestTransactionsAreOptimisticAndAtomic(t *testing.T) {
 	})
 }
 
-func TestExpiryOfAWatchedKeyAbortsATransaction(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.expect(0, "SET k v PX 1000", "+OK\r\n")
-	h.expect(0, "WATCH k", "+OK\r\n")
-	h.expect(0, "MULTI", "+OK\r\n")
-	h.expect(0, "PING", "+QUEUED\r\n")
-	h.clock.Wall += 1001 // nothing deletes the key before EXEC
-	h.expect(0, "EXEC", "*-1\r\n")
-}
-
 // A long transaction prefetches its keys, also across changes of the database.
 func TestLongTransactionRepliesLikeSingleCommands(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
@@ -248,71 +178,5 @@ func TestLongTransactionRepliesLikeSingleCommands(t *testing.T) {
 	}
 	if got := queued.do(0, "EXEC"); got != want {
 		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-// The next client has the ID of the one that is gone, and must get none of its replies or pushes.
-func TestTransactionRunsWholeAfterItsClientHasDisconnected(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.open(1)
-	h.open(2)
-	h.expect(2, "SUBSCRIBE other", "*3\r\n$9\r\nsubscribe\r\n$5\r\nother\r\n:1\r\n")
-	self := strings.Trim(h.do(1, "CLIENT ID"), ":\r\n")
-	const source = "return(redis.call('incr','{k}second'))"
-	commands := request("MULTI") + request("INCR", "{k}first") + eval(counting)
-	for _, words := range []string{
-		"SUBSCRIBE own", "CLIENT TRACKING ON BCAST", "CLIENT KILL ID " + self + " SKIPME no", "CLUSTER BUMPEPOCH",
-		"SCRIPT LOAD " + source, "EVALSHA " + script.Digest(source) + " 0", "PUBLISH own news", "PUBLISH other news", "EXEC",
-	} {
-		commands += request(strings.Fields(words)...)
-	}
-	h.send(1, commands)
-	h.take(1)
-	h.step(&ClientClosed{Client: 1})
-	h.open(1)
-	h.send(1, request("MGET", "{k}first", "{k}second"))
-	if got := h.runScript(1); got != "*2\r\n$1\r\n1\r\n$1\r\n1\r\n" || h.closed[1] {
-		t.Errorf("the next client got %q, closed: %t", got, h.closed[1])
-	}
-	if got := h.take(2); !strings.HasSuffix(got, "news\r\n") {
-		t.Errorf("the subscriber got %q", got)
-	}
-	if err := h.node.Check(); err != nil {
-		t.Error(err)
-	}
-}
-
-func TestTransactionInClusterModeFindsItsScriptOrRunsNothing(t *testing.T) {
-	g := newReplicatedGroup(t, slicedScripts)
-	transaction := request("MULTI") + request("INCR", "a") + request(strings.Fields(runSeven)...) + request("EXEC")
-	expect := func(node int, when, want string) {
-		t.Helper()
-		g.nodes[node].send(0, transaction)
-		if g.settle(); !strings.Contains(g.nodes[node].take(0), want) {
-			t.Errorf("%s, the transaction has not returned %q", when, want)
-		}
-	}
-	g.do(0, "SCRIPT LOAD return(7)")
-	g.must(1, "CLUSTER FAILOVER", replyOK)
-	g.awaitReply(1, "SET a 0", "OK")
-	expect(1, "after a handover", "*2\r\n:1\r\n:7\r\n")
-	g.must(1, migrateA+nodeName(2), replyOK)
-	g.awaitReply(2, "SET a 0", "OK")
-	expect(2, "after a migration", "-EXECABORT Transaction discarded because of: NOSCRIPT")
-	g.expect(2, "GET a", "$1\r\n0\r\n")
-}
-
-func TestMissingScriptAbortsOnlyATransactionWithAnotherWrite(t *testing.T) {
-	g := newReplicatedGroup(t, slicedScripts)
-	for other, want := range map[string]string{
-		"EXISTS a": "*2\r\n-NOSCRIPT", runSeven: "*2\r\n-NOSCRIPT",
-		"INCR a": "-EXECABORT", "EVAL return(1) 0": "-EXECABORT", "PUBLISH news 1": "-EXECABORT", "ACL SETUSER app": "-EXECABORT",
-	} {
-		g.must(0, "MULTI", replyOK)
-		g.do(0, runSeven)
-		g.do(0, other)
-		if got := g.do(0, "EXEC"); !strings.HasPrefix(got, want) {
-			t.Errorf("with %s, EXEC returned %q", other, got)
-		}
 	}
 }

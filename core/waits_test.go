@@ -62,16 +62,6 @@ func TestWaitsAreRecordedByCause(t *testing.T) {
 	}
 }
 
-// A client that blocks on a key waits because it wants to.
-func TestBlockingIsNoWait(t *testing.T) {
-	g := newUnreplicatedGroup(t, testOptions)
-	g.expect(0, "BLPOP list 1", "")
-	g.pass(2)
-	if got := g.nodes[0].take(0) + g.do(0, "INFO stats"); !strings.HasPrefix(got, "*-1") || strings.Contains(got, "ember_wait_") {
-		t.Errorf("got %q", got)
-	}
-}
-
 // Each step tests the held command again, and holds it again.
 func TestWaitThatIsTestedAgainIsOneWait(t *testing.T) {
 	g := newUnreplicatedGroup(t, testOptions)

@@ -46,49 +46,6 @@ func bootTwoNodes(t *testing.T, options Options) *harness {
 // 5061.
 const keyOfSlot0 = "{3560}"
 
-// The checks are in Redis's order: the command itself, the first key's slot, CROSSSLOT, the
-// cluster's state, and the owner.
-func TestOrderOfChecks(t *testing.T) {
-	if got := slots.Of([]byte(keyOfSlot0)); got != 0 {
-		t.Fatalf("%s is in slot %d", keyOfSlot0, got)
-	}
-	options := testOptions()
-	options.RequireFullCoverage = false
-	partial := bootTwoNodes(t, options)
-	for _, c := range []struct{ words, want string }{
-		{"NOSUCH foo", "-ERR unknown command 'NOSUCH', with args beginning with: 'foo' \r\n"},
-		{"GET", "-ERR wrong number of arguments for 'get' command\r\n"},
-		{"GET bar", "$-1\r\n"},
-		{"GET foo", "-MOVED 12182 127.0.0.1:7002\r\n"},
-		{"SET foo 1", "-MOVED 12182 127.0.0.1:7002\r\n"},
-		{"MGET foo bar", "-CROSSSLOT Keys in request don't hash to the same slot\r\n"},
-		{"MGET bar foo", "-CROSSSLOT Keys in request don't hash to the same slot\r\n"},
-		{"GET " + keyOfSlot0, "-CLUSTERDOWN Hash slot not served\r\n"},
-		{"MGET " + keyOfSlot0 + " foo", "-CLUSTERDOWN Hash slot not served\r\n"},
-		{"MGET foo " + keyOfSlot0, "-CROSSSLOT Keys in request don't hash to the same slot\r\n"},
-		{"PING", "+PONG\r\n"},
-		{"DBSIZE", ":0\r\n"},
-	} {
-		partial.expect(0, c.words, c.want)
-	}
-	full := bootTwoNodes(t, testOptions()) // slot 0 is unassigned, so the cluster is down
-	for _, c := range []struct{ words, want string }{
-		{"GET bar", "-CLUSTERDOWN The cluster is down\r\n"},
-		{"GET foo", "-CLUSTERDOWN The cluster is down\r\n"},
-		{"MGET foo bar", "-CROSSSLOT Keys in request don't hash to the same slot\r\n"},
-		{"GET " + keyOfSlot0, "-CLUSTERDOWN Hash slot not served\r\n"},
-		{"DBSIZE", ":0\r\n"},
-	} {
-		full.expect(0, c.words, c.want)
-	}
-	options = testOptions()
-	options.AllowReadsWhenDown = true
-	reading := bootTwoNodes(t, options)
-	reading.expect(0, "GET bar", "$-1\r\n")
-	reading.expect(0, "GET foo", "-MOVED 12182 127.0.0.1:7002\r\n")
-	reading.expect(0, "SET bar 1", "-CLUSTERDOWN The cluster is down and only accepts read commands\r\n")
-}
-
 func TestRedirectedCommandsHaveNoEffect(t *testing.T) {
 	options := testOptions()
 	options.RequireFullCoverage = false

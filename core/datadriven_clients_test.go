@@ -1,0 +1,228 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// noReply is the result for a connection on which nothing has arrived.
+const noReply = "(nothing)"
+
+// converse runs a line such as "n1:reader GET a". With several nodes, it stops at the first result
+// that does not match.
+func (r *testRunner) converse(verb, line, want string) (got string) {
+	target, commands, _ := strings.Cut(line, " ")
+	nodes, name, _ := strings.Cut(target, ":")
+	for _, i := range r.indexes(nodes) {
+		if got = r.exchange(verb, r.client(i, name), commands, want); !matchesResult(got, want) {
+			break
+		}
+	}
+	return got
+}
+
+func (r *testRunner) exchange(verb string, c shardClient, commands, want string) string {
+	requests := r.requests(commands)
+	if verb == "reject" {
+		c.h.reject(c.id, strings.Join(requests, ""))
+		return "OK"
+	}
+	if len(requests) > 0 {
+		c.h.send(c.id, strings.Join(requests, ""))
+	}
+	switch verb {
+	case "send":
+		return "OK"
+	case "read":
+		if err := c.h.node.Check(); err != nil {
+			r.t.Error(err)
+		}
+		return r.read(c)
+	case "at-once":
+		return r.read(c)
+	}
+	r.settle()
+	if verb == "await" || r.network != nil {
+		r.tickUntil(12*time.Second, func() bool {
+			replies := formatReplies(c.h.replies[c.id])
+			complete := len(replies) >= max(len(requests), 1) && !strings.HasSuffix(replies[len(replies)-1], " more)]")
+			return complete || c.closed()
+		})
+	}
+	got := r.read(c)
+	for try := 0; verb == "retry" && try < 200 && !matchesResult(got, want); try++ {
+		if _, err := strconv.Atoi(got); err == nil && strings.HasPrefix(commands, "INCR ") {
+			break // or it would reach any number
+		}
+		r.pass(50*time.Millisecond, 50*time.Millisecond)
+		if got == noReply {
+			got = r.read(c)
+		} else {
+			got = r.exchange("", c, commands, want)
+		}
+	}
+	return got
+}
+
+// namedClient returns a connection, which need not be open. The one without a name has the ID 0.
+func (r *testRunner) namedClient(i int, name string) shardClient {
+	h := r.nodes()[i]
+	if name != "" && !slices.Contains(r.clients[h], name) {
+		r.clients[h] = append(r.clients[h], name)
+	}
+	return shardClient{h, ClientID(slices.Index(r.clients[h], name) + 1)}
+}
+
+// client opens a connection at its first use, and again after the test has closed it.
+func (r *testRunner) client(i int, name string) shardClient {
+	c := r.namedClient(i, name)
+	if c.h.node.clients.Get(c.id) == nil && !c.closed() {
+		c.h.open(c.id)
+	}
+	return c
+}
+
+func (r *testRunner) changeConnection(verb string, words []string) {
+	node, name, _ := strings.Cut(words[0], ":")
+	switch c := r.namedClient(r.index(node), name); verb {
+	case "close":
+		c.h.step(&ClientClosed{Client: c.id})
+	case "half-close":
+		c.h.step(&ClientInputEnded{Client: c.id})
+	case "relay":
+		next := r.namedClient(r.index(words[2]), name)
+		next.h.step(&ClientOpened{Client: next.id, PrimaryPort: true, Session: c.giveBack()})
+	case "connect":
+		sentinelPort := netip.AddrPortFrom(busOf(r.index(node)).Addr(), c.h.node.options.SentinelPort)
+		event := named(r, "kind of connection", map[string]ClientOpened{
+			"": {}, "primary-port": {PrimaryPort: true}, "sentinel-port": {Local: sentinelPort}, "tls": {TLS: true},
+			"trusted": {Trusted: true}, "ipv6": {Remote: netip.MustParseAddrPort("[2001:db8::9]:5000")},
+		}, strings.Join(words[1:], " "))
+		event.Client = c.id
+		c.h.step(&event)
+	}
+}
+
+var (
+	commandWord = regexp.MustCompile(`"(\\.|[^"\\])*"|,|[^ ,]+`)
+	nodeWord    = regexp.MustCompile(`^n\d+$`)
+	slotWord    = regexp.MustCompile(`^\{\d+\}`)
+	longWord    = regexp.MustCompile(`^\w\*\d+$`)
+)
+
+// requests encodes commands that are separated by commas.
+func (r *testRunner) requests(commands string) (requests []string) {
+	if commands == "" {
+		return nil
+	}
+	var words []string
+	previous := ""
+	for _, word := range commandWord.FindAllString(commands+",", -1) {
+		switch {
+		case word == ",":
+			requests = append(requests, request(words...))
+			words = nil
+		case word[0] == '"':
+			words = append(words, splitWords(r.t, word)...)
+		case nodeWord.MatchString(word) && (previous == "MIGRATE" || previous == "MEET"):
+			words = append(words, strings.Split(r.address(word), ":")...)
+		case nodeWord.MatchString(word):
+			words = append(words, r.id(word).String())
+		case slotWord.MatchString(word):
+			name := slotWord.FindString(word)
+			tag := slotKey(r.number(strings.Trim(name, "{}")))
+			r.slotKeys[tag] = name
+			words = append(words, tag+word[len(name):])
+		case longWord.MatchString(word):
+			words = append(words, strings.Repeat(word[:1], r.number(word[2:])))
+		default:
+			words = append(words, word)
+		}
+		previous = word
+	}
+	return requests
+}
+
+// address returns where a node has first listened for clients.
+func (r *testRunner) address(name string) string {
+	if r.network != nil {
+		return hostOf(r.index(name)) + ":7000"
+	}
+	return fmt.Sprint("127.0.0.1:", 7001+r.index(name))
+}
+
+// read returns what has arrived on a connection since the last read.
+func (r *testRunner) read(c shardClient) string {
+	replies := formatReplies(c.h.take(c.id))
+	if c.closed() {
+		replies = append(replies, "(closed)")
+	}
+	return r.abbreviate(cmp.Or(strings.Join(replies, ", "), noReply))
+}
+
+// abbreviate replaces addresses, node IDs and hash tags by the names that the test uses.
+func (r *testRunner) abbreviate(text string) string {
+	if text == "OK" {
+		return text
+	}
+	for i := range max(len(r.nodes()), 2) { // the layout "half" has an absent n2
+		name := fmt.Sprint("n", i+1)
+		text = strings.ReplaceAll(text, r.address(name), name)
+		if i < len(r.nodes()) {
+			text = strings.ReplaceAll(text, r.id(name).String(), "<"+name+">")
+		}
+	}
+	for tag, name := range r.slotKeys {
+		text = strings.ReplaceAll(text, tag, name)
+	}
+	return text
+}
+
+// formatReplies writes RESP for a reader. Unlike resp.ReadValue, it tells the three nulls apart and
+// accepts the beginning of an array.
+func formatReplies(data string) (replies []string) {
+	for data != "" {
+		var reply string
+		reply, data = formatReply(data)
+		replies = append(replies, reply)
+	}
+	return replies
+}
+
+func formatReply(data string) (reply, rest string) {
+	line, rest, _ := strings.Cut(data, "\r\n")
+	if null, ok := map[string]string{"$-1": "nil", "*-1": "nil-array", "_": "null"}[line]; ok {
+		return null, rest
+	}
+	size, _ := strconv.Atoi(line[1:])
+	switch line[0] {
+	case '+', ':':
+		return line[1:], rest
+	case '$', '=':
+		text, rest := rest[:size], rest[size+2:]
+		if size >= 100 && strings.Count(text, text[:1]) == size {
+			return fmt.Sprint(text[:1], "*", size), rest
+		}
+		return strconv.Quote(text), rest
+	case '*', '>', '~', '%':
+		if line[0] == '%' {
+			size *= 2
+		}
+		var elements []string
+		for ; size > 0 && rest != ""; size-- {
+			reply, rest = formatReply(rest)
+			elements = append(elements, reply)
+		}
+		if size > 0 {
+			elements = append(elements, fmt.Sprintf("(%d more)", size))
+		}
+		return strings.TrimPrefix(line[:1], "*") + "[" + strings.Join(elements, ", ") + "]", rest
+	}
+	return line, rest
+}
