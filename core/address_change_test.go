@@ -1,7 +1,7 @@
 package core
 
 import (
-	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -24,17 +24,6 @@ func (n *network) move(i, place int, told bool) {
 		options.Announce.Host = ""
 	}
 	n.restartWith(i, options)
-}
-
-// knowsAddresses reports whether a node's configuration has the address and the boot of every node.
-func (n *network) knowsAddresses(h *harness) bool {
-	for i, other := range n.nodes {
-		member, _ := h.node.State().Node(other.node.ID())
-		if at := fmt.Sprintf("%s:%d", member.Host, member.BusPort); at != n.placeOf(i).String() || member.Boot != other.node.Boot() {
-			return false
-		}
-	}
-	return true
 }
 
 // mustKnow checks that all nodes learn each other's addresses within a time limit.
@@ -114,16 +103,19 @@ func TestDuplicateNodeIsRefused(t *testing.T) {
 func TestReportedAddressIsProbed(t *testing.T) {
 	n := clusterOf(t, 3)
 	h, liar := n.nodes[0], n.nodes[1].node
-	h.datagrams = nil
-	const answer = 2 // to a discovery request
-	payload := append([]byte{answer, 4}, 10, 0, 0, 1)
-	payload = append(payload, 1)
 	victim := n.nodes[2].node.ID()
-	payload = wire.AppendPrefixed(wire.AppendUvarint(append(payload, victim[:]...), 9), busOf(50).Addr().AsSlice())
-	payload = wire.AppendUint16(payload, busOf(50).Port())
-	envelope := wire.Envelope{Kind: wire.KindDiscovery, Cluster: h.node.State().Cluster, Sender: liar.ID(), Boot: 1, Payload: payload}
-	h.step(&Datagram{From: busOf(1), Bytes: envelope.Append(nil)})
-	if !slices.ContainsFunc(h.datagrams, func(e Effect) bool { return e.To == busOf(50) }) {
+	probes := func(at netip.AddrPort) bool {
+		const answer = 2 // to a discovery request
+		payload := append([]byte{answer, 4, 10, 0, 0, 1, 1}, victim[:]...)
+		payload = wire.AppendPrefixed(wire.AppendUvarint(payload, 9), at.Addr().AsSlice())
+		payload = wire.AppendUint16(payload, at.Port())
+		envelope := wire.Envelope{Kind: wire.KindDiscovery, Cluster: h.node.State().Cluster, Sender: liar.ID(), Boot: 1, Payload: payload}
+		return slices.ContainsFunc(h.answersTo(1, envelope.Append(nil)), func(e Effect) bool { return e.To == at })
+	}
+	if probes(busOf(2)) {
+		t.Error("the address that the configuration already has was probed")
+	}
+	if !probes(busOf(50)) {
 		t.Error("the reported address was not probed")
 	}
 	if at, _, elsewhere := h.node.ObservedAddr(victim); elsewhere {

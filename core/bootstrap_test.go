@@ -23,27 +23,6 @@ func initOptions(i int, seeds ...int) Options {
 	return options
 }
 
-// replace starts a node with an empty disk at the address of node i.
-func (n *network) replace(i int, options Options) {
-	n.t.Helper()
-	n.nodes[i].records, n.nodes[i].base = nil, 0
-	n.restartWith(i, options)
-}
-
-// foundedNetwork returns a cluster whose node 0 has all slots.
-func foundedNetwork(t *testing.T, count int) *network {
-	n := newNetwork(t, count)
-	n.expect(0, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
-	all := []int{0}
-	for i := 1; i < count; i++ {
-		n.expect(i, meetWords(0), replyOK)
-		all = append(all, i)
-	}
-	n.mustAgree(all...)
-	n.run(3 * time.Second)
-	return n
-}
-
 func TestStrayDatagramsFenceNobody(t *testing.T) {
 	n := newNetwork(t, 3)
 	n.expect(1, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)

@@ -23,22 +23,6 @@ func networkWith(t *testing.T, commands ...string) *network {
 	return n
 }
 
-// A node of an earlier release can prove nothing.
-func TestPasswordIsRequiredOnceTheUpgradeIsComplete(t *testing.T) {
-	g := newUnreplicatedGroup(t, heldOptions)
-	g.must(0, withPassword, replyOK)
-	for i := range g.nodes {
-		if g.nodes[0].node.BusRequiresPassword() {
-			t.Fatalf("the password is required while node %d holds the upgrade", i)
-		}
-		g.must(i, "CONFIG SET cluster-hold-upgrade no", replyOK)
-	}
-	g.pass(30)
-	if !g.nodes[0].node.BusRequiresPassword() {
-		t.Error("the password is not required after the upgrade")
-	}
-}
-
 // answersTo delivers a datagram from the address of a node, and returns the datagrams of that step.
 func (h *harness) answersTo(from int, datagram []byte) []Effect {
 	h.datagrams = nil

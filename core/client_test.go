@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
@@ -231,4 +232,109 @@ func BenchmarkLargeValueInPieces(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestInternalClientIsNeitherKilledNorEvicted(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.step(&ClientOpened{Client: 1, Trusted: true})
+	h.expect(0, "CLIENT KILL TYPE normal", ":0\r\n")
+	h.send(1, "*2\r\n$4\r\nECHO\r\n$100\r\nunfinished")
+	h.expect(0, "CONFIG SET maxmemory-clients 1", replyOK)
+	h.expect(0, "PING", "+PONG\r\n")
+	if h.closed[1] {
+		t.Error("the internal client was closed")
+	}
+}
+
+func TestKilledClientExecutesNothingMore(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.open(1)
+	h.step(&ClientBatch{Inputs: []ClientInput{
+		{Client: 0, Bytes: []byte(request("CLIENT", "KILL", "TYPE", "normal") + request("GET", "k"))},
+		{Client: 1, Bytes: []byte(request("SET", "k", "v"))},
+	}})
+	if got := h.take(0); got != ":1\r\n$-1\r\n" || !h.closed[1] {
+		t.Fatalf("got %q, closed %v", got, h.closed)
+	}
+}
+
+func TestClosedClientLeavesNoState(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.open(1)
+	for _, words := range []string{
+		"HELLO 3", "SUBSCRIBE a b", "PSUBSCRIBE a*", "SSUBSCRIBE {s}1 {s}2", "WATCH k", "CLIENT TRACKING ON", "GET k", "MONITOR",
+		"CLIENT TRACKING OFF", "CLIENT TRACKING ON BCAST PREFIX a", "MULTI", "PING", "CLIENT TRACKING ON",
+	} {
+		h.do(1, words)
+	}
+	h.step(&ClientClosed{Client: 1})
+	clients, keys, items, prefixes := h.node.sessions.TrackingCounts()
+	if h.node.sessions.Retained()+h.node.clients.Memory()+clients+keys+items+prefixes+h.node.sessions.Monitors() != 0 {
+		t.Error("state is left over")
+	}
+	h.expect(0, "PUBSUB CHANNELS", "*0\r\n")
+	h.expect(0, "PUBSUB NUMPAT", ":0\r\n")
+	h.expect(0, "PUBSUB SHARDCHANNELS", "*0\r\n")
+}
+
+// A web page can make a browser send commands in a request body. None may run, however the request
+// is split.
+func TestHTTPIsNotExecuted(t *testing.T) {
+	for _, request := range []string{
+		"POST / HTTP/1.1\r\nContent-Type: text/plain\r\n\r\nSET k 1\r\n",
+		"post / HTTP/1.1\r\n\r\nSET k 1\r\n",
+		"PUT / HTTP/1.1\r\nHost: localhost:6379\r\n\r\nSET k 1\r\n",
+		"GET /k HTTP/1.1\r\nHOST: localhost\r\n\r\nSET k 1\r\n",
+		"PING\r\nPOST / HTTP/1.1\r\nSET k 1\r\n",
+		"MULTI\r\nSET k 1\r\nPOST / HTTP/1.1\r\nEXEC\r\n",
+		"SUBSCRIBE c\r\nPOST / HTTP/1.1\r\nUNSUBSCRIBE\r\nSET k 1\r\n",
+		"CLIENT PAUSE 100\r\nPOST / HTTP/1.1\r\nSET k 1\r\n",
+		"*2\r\n$4\r\nPOST\r\n$1\r\n/\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n1\r\n",
+	} {
+		for _, piece := range []int{1, 7, len(request)} {
+			h := openHarness(t, testOptions())
+			h.open(1)
+			for rest := request; rest != "" && !h.closed[1]; {
+				n := min(piece, len(rest))
+				h.send(1, rest[:n])
+				rest = rest[n:]
+			}
+			if !h.closed[1] || h.node.space.Len() != 0 {
+				t.Errorf("%q in pieces of %d: closed %t, %d keys", request, piece, h.closed[1], h.node.space.Len())
+			}
+		}
+	}
+	h := openHarness(t, testOptions())
+	h.send(0, "host:x\r\nPING\r\n")
+	if got := h.take(0); !strings.HasSuffix(got, "+PONG\r\n") {
+		t.Errorf("a word that only begins like a header: %q", got)
+	}
+}
+
+func TestClientFilters(t *testing.T) {
+	h := blockingHarness(t, 2)
+	h.inline(1, "CLIENT SETNAME old\r\nCLIENT SETINFO lib-name go\r\nCLIENT CAPA redirect")
+	h.inline(2, "CLIENT SETNAME busy\r\nCLIENT NO-TOUCH on")
+	h.advance(3 * time.Second)
+	h.inline(2, "PING")
+	for filter, want := range map[string]string{
+		"IDLE 2": "old", "MAXAGE 4": "", "NAME busy": "busy", "NOT-NAME busy": "old", "LIB-NAME go": "old", "CAPA r": "old", "FLAGS T": "busy",
+		"NOT-FLAGS T IP 127.0.0.1": "old", "ID 3 2 DB 0": "busy old", "NOT-ID 2 9": "busy", "NOT-TYPE normal": "",
+		"ID 3 ID 2": "busy old", "NOT-ID 2 NOT-ID 3": "",
+	} {
+		var names []string
+		for _, field := range strings.Fields(h.inline(0, "CLIENT LIST "+filter+" SKIPME yes")) {
+			if name, ok := strings.CutPrefix(field, "name="); ok {
+				names = append(names, name)
+			}
+		}
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("%s: %q, want %q", filter, got, want)
+		}
+	}
+	h.expectPart(0, "CLIENT KILL ID 2 2 3 NOT-NAME busy", ":1\r\n")
+}
+
+func TestInlineCommandHasEscapes(t *testing.T) {
+	openHarness(t, testOptions()).expectPart(0, `ECHO "two\nlines"`, bulkOf("two\nlines"))
 }

@@ -1,7 +1,10 @@
 package core
 
 import (
+	"fmt"
 	"net/netip"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -245,5 +248,289 @@ func (g *testGroup) expect(node int, words, want string) {
 	g.t.Helper()
 	if got := g.do(node, words); got != want {
 		g.t.Errorf("node %d: %s: got %q, want %q", node, words, got, want)
+	}
+}
+
+// newReplicatedGroup returns three nodes. Node 0 has all slots, node 1 is its in-sync replica, and
+// node 2 is empty.
+func newReplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup {
+	t.Helper()
+	g := newUnreplicatedGroup(t, optionsOfEach)
+	g.expect(1, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String(), "+OK\r\n")
+	g.awaitInSync(2)
+	return g
+}
+
+// newUnreplicatedGroup returns three nodes. Node 0 has all slots and one key, and the others are
+// empty.
+func newUnreplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup {
+	t.Helper()
+	return newUnreplicatedGroupOf(t, 3, optionsOfEach)
+}
+
+func newUnreplicatedGroupOf(t testing.TB, size int, optionsOfEach func() Options) *testGroup {
+	t.Helper()
+	specs := make([]topology.ShardSpec, size)
+	for i := range specs {
+		specs[i] = topology.ShardSpec{ID: topology.ShardID{byte(i + 1)}, Epoch: uint64(i + 1), Nodes: []topology.Node{{
+			ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: uint16(7001 + i), BusPort: uint16(17001 + i),
+		}}}
+	}
+	specs[0].Slots = slots.All()
+	g := newTestGroupFrom(t, specs, optionsOfEach)
+	g.prompt = true
+	g.expect(0, "SET before 1", "+OK\r\n")
+	return g
+}
+
+// newGroupWithA returns four nodes. The first has all slots except slotOfA, and the last does not
+// vote.
+func newGroupWithA(t *testing.T, fsync string, owner int) *testGroup {
+	g := newUnreplicatedGroupOf(t, 4, func() Options { return dataOptions(fsync) })
+	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(owner), replyOK)
+	g.awaitReply(owner, "INCR a", ":1")
+	g.pass(1)
+	return g
+}
+
+// nodeName returns the ID of a node of a group.
+func nodeName(i int) string { return wire.NodeID{byte(i + 1)}.String() }
+
+// migrateA begins the command that migrates the slot of the key a.
+const migrateA = "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "
+
+// must is expect for a step without which the rest of the test means nothing.
+func (g *testGroup) must(node int, words, want string) {
+	g.t.Helper()
+	if got := g.do(node, words); got != want {
+		g.t.Fatalf("node %d: %s: got %q, want %q", node, words, got, want)
+	}
+}
+
+// ask sends a command on a new connection and waits for the reply.
+func (g *testGroup) ask(node int, client ClientID, words string) (reply string) {
+	g.t.Helper()
+	g.nodes[node].open(client)
+	g.nodes[node].send(client, request(strings.Fields(words)...))
+	g.waitFor(words+" is answered", func() bool {
+		reply += g.nodes[node].take(client)
+		return reply != ""
+	})
+	return reply
+}
+
+func (g *testGroup) expectAsking(node int, words, want string) {
+	g.t.Helper()
+	g.must(node, "ASKING", replyOK)
+	g.expect(node, words, want)
+}
+
+// awaitReply repeats a command until its reply contains a text. An executed INCR must match at
+// once, because repeating it would reach any number.
+func (g *testGroup) awaitReply(node int, words, part string) {
+	g.t.Helper()
+	var got string
+	for try := range 200 {
+		if try > 0 && got == "" { // the command waits
+			got = g.nodes[node].take(0)
+		} else {
+			got = g.do(node, words)
+		}
+		if strings.HasPrefix(words, "INCR ") && strings.HasPrefix(got, ":") && strings.TrimSpace(got) != strings.TrimSpace(part) {
+			break
+		}
+		if strings.Contains(got, part) {
+			return
+		}
+		g.advance(50 * time.Millisecond)
+	}
+	g.t.Fatalf("node %d: %s: got %q, want %q in it\n%v", node, words, got, part, g.nodes[node].node.store.Replication())
+}
+
+// pass advances time by some seconds.
+func (g *testGroup) pass(seconds int) {
+	for range seconds * 10 {
+		g.advance(100 * time.Millisecond)
+	}
+}
+
+// waitFor advances time in steps of 10 ms until cond holds.
+func (g *testGroup) waitFor(what string, cond func() bool) {
+	g.t.Helper()
+	for range 4000 {
+		if cond() {
+			return
+		}
+		g.advance(10 * time.Millisecond)
+	}
+	g.t.Fatalf("timed out waiting until %s", what)
+}
+
+// within advances time until a condition holds, which must take no longer than limit.
+func (g *testGroup) within(limit time.Duration, what string, holds func() bool) {
+	g.t.Helper()
+	const tick = 50 * time.Millisecond
+	g.settle()
+	for took := time.Duration(0); !holds(); took += tick {
+		if took >= limit {
+			g.t.Fatalf("not within %v: %s\n%v", limit, what, g.nodes[0].logLines)
+		}
+		g.advance(tick)
+	}
+}
+
+// stepUntil delivers one round of messages, or advances one millisecond, until cond holds.
+func (g *testGroup) stepUntil(what string, cond func() bool) {
+	g.t.Helper()
+	for range 100_000 {
+		if cond() {
+			return
+		}
+		if !g.round() {
+			for _, h := range g.nodes {
+				h.clock.Now += time.Millisecond
+				h.clock.Wall++
+			}
+		}
+	}
+	g.t.Fatalf("timed out waiting until %s", what)
+}
+
+// until runs the group until a condition holds.
+func (g *testGroup) until(what string, so func() bool) {
+	g.t.Helper()
+	for range 1000 {
+		if so() {
+			return
+		}
+		g.round()
+	}
+	g.t.Fatalf("never: %s", what)
+}
+
+// awaitInSync advances time until node 0's shard has that many in-sync members.
+func (g *testGroup) awaitInSync(members int) {
+	g.t.Helper()
+	for range 400 {
+		shard, _ := g.nodes[0].node.State().ShardOf(g.nodes[0].node.ID())
+		if len(shard.InSync) == members {
+			return
+		}
+		g.advance(50 * time.Millisecond)
+	}
+	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.store.Replication(), g.nodes[1].node.store.Replication())
+}
+
+// deliver delivers one node's messages and no others.
+func (g *testGroup) deliver(node int) {
+	g.t.Helper()
+	h := g.nodes[node]
+	streams := h.streams
+	h.streams = nil
+	for i := range streams {
+		g.stream(node, &streams[i])
+	}
+}
+
+// persistData makes all data logs durable, including the records that this causes.
+func (g *testGroup) persistData() {
+	g.t.Helper()
+	for range 3 {
+		for _, h := range g.nodes {
+			h.persistData()
+		}
+		g.settle()
+	}
+}
+
+// fail mutes a node until the others see it as failed.
+func (g *testGroup) fail(node int) {
+	g.t.Helper()
+	g.mute[node] = true
+	for range 300 {
+		g.advance(100 * time.Millisecond)
+	}
+	for i, h := range g.nodes {
+		if i != node && h.node.Health(g.nodes[node].node.ID()) != topology.Failed {
+			g.t.Fatalf("node %d has not failed for node %d", node, i)
+		}
+	}
+}
+
+// restart crashes a node and starts it again.
+func (g *testGroup) restart(node int) *harness {
+	g.t.Helper()
+	h := g.nodes[node]
+	options := h.node.options
+	options.Random = random.New(h.node.Boot() + 100)
+	again := h.restart(options)
+	again.clock.Wall = h.clock.Wall
+	g.nodes[node] = again
+	for end, other := range g.links {
+		if end.node == node {
+			delete(g.links, end)
+			delete(g.links, other)
+			g.nodes[other.node].step(&StreamClosed{Stream: other.stream})
+		}
+	}
+	again.persist()
+	again.open(0)
+	return again
+}
+
+// reload kills a node and restarts it from its data log.
+func (g *testGroup) reload(node int) {
+	g.t.Helper()
+	data := g.nodes[node].data
+	g.restart(node).load(data)
+	g.settle()
+}
+
+// crash restarts a node, optionally without the newest records of its data log.
+func (g *testGroup) crash(node, lost int) {
+	g.t.Helper()
+	data := g.nodes[node].data
+	g.restart(node).load(data[:len(data)-lost])
+	g.settle()
+}
+
+// ownShard returns a node's shard in its own configuration.
+func (g *testGroup) ownShard(node int) topology.Shard {
+	shard, _ := g.nodes[node].node.State().ShardOf(g.nodes[node].node.ID())
+	return shard
+}
+
+func (g *testGroup) isPrimary(node int) bool {
+	return g.ownShard(node).Primary == g.nodes[node].node.ID()
+}
+
+// owners returns a slot's owner according to each node.
+func (g *testGroup) owners(slot int) string {
+	text := ""
+	for _, h := range g.nodes {
+		owner, _ := h.node.State().Owner(slots.Slot(slot))
+		text += fmt.Sprint(owner.ID[0] - 1)
+	}
+	return text
+}
+
+// nonVoter returns the last node that does not vote.
+func (g *testGroup) nonVoter() int {
+	last := -1
+	for i, h := range g.nodes {
+		if !slices.Contains(h.node.State().Voters(), h.node.ID()) {
+			last = i
+		}
+	}
+	return last
+}
+
+func (g *testGroup) expectInfo(node int, lines ...string) {
+	g.t.Helper()
+	got := g.do(node, "INFO cluster")
+	for _, line := range lines {
+		if !strings.Contains(got, line+"\r\n") {
+			g.t.Errorf("node %d: INFO lacks %q: %s", node, line, got)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"net/netip"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,9 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -39,8 +43,6 @@ type harness struct {
 	streams   []Effect
 	// durable is the last node log position reported as persisted.
 	durable uint64
-	// learnt counts the configurations delivered by learn.
-	learnt int
 	// logLines are the node's log events.
 	logLines []string
 	// released is the position before which the node log was released.
@@ -276,4 +278,109 @@ func (h *harness) restart(options Options) *harness {
 		records = append(records, []byte(record))
 	}
 	return bootHarness(h.t, options, Recovered{Position: h.base + uint64(len(records)), Records: records})
+}
+
+const replyOK = "+OK\r\n"
+
+const clusterDown = "-CLUSTERDOWN The cluster is down\r\n"
+
+const diskFull = "No space left on device"
+
+func alwaysSync() Options      { return dataOptions(settings.FsyncAlways) }
+func everySecondSync() Options { return dataOptions(settings.FsyncEverySecond) }
+
+func heldOptions() Options {
+	options := dataOptions(settings.FsyncAlways)
+	options.Settings.HoldUpgrade = true
+	return options
+}
+
+// advance moves the clocks forward, and lets the node do what is due.
+func (h *harness) advance(d time.Duration) {
+	h.clock.Now, h.clock.Wall = h.clock.Now+d, h.clock.Wall+d.Milliseconds()
+	h.step(&DeadlineReached{})
+}
+
+// inline sends commands in the inline format, which allows quotes, and returns their replies.
+func (h *harness) inline(client ClientID, lines string) string {
+	h.send(client, lines+"\r\n")
+	return h.take(client)
+}
+
+// expectPart runs inline commands and checks that their replies contain a text.
+func (h *harness) expectPart(client ClientID, words, part string) {
+	h.t.Helper()
+	if reply := h.inline(client, words); !strings.Contains(reply, part) {
+		h.t.Errorf("%s: %.300q lacks %q", words, reply, part)
+	}
+}
+
+// reject executes a command whose records the data log rejects. Like a driver, it drops the replies
+// of that step and reports their client.
+func (h *harness) reject(client ClientID, input string) {
+	onDisk := len(h.data)
+	h.send(client, input)
+	h.data = h.data[:onDisk]
+	var dropped []ClientID
+	if h.take(client) != "" {
+		dropped = append(dropped, client)
+	}
+	h.step(&LogFailed{Log: DataLog, Reason: diskFull, Unanswered: &dropped})
+}
+
+// twoNodes returns node 1's record of a cluster in which it owns the lower half of the slots and
+// node 2 the upper half. Slot 0 is unassigned.
+func twoNodes(t testing.TB) Record {
+	t.Helper()
+	return twoNodesAt(t, 1)
+}
+
+// twoNodesAt is twoNodes with the given boot of node 1 in the configuration. Its next boot is 1.
+func twoNodesAt(t testing.TB, boot uint64) Record {
+	t.Helper()
+	spec := func(n byte, ranges slots.Range) topology.ShardSpec {
+		spec := topology.ShardSpec{ID: topology.ShardID{n}, Epoch: 1, Nodes: []topology.Node{{
+			ID: wire.NodeID{n}, Host: "127.0.0.1", ClientPort: 7000 + uint16(n), BusPort: 17000 + uint16(n),
+		}}}
+		spec.Slots.AddRange(ranges)
+		return spec
+	}
+	state, err := topology.Build(wire.ClusterID{9}, spec(1, slots.Range{First: 1, Last: 8191}), spec(2, slots.Range{First: 8192, Last: 16383}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, _ = state.Apply(topology.SetBoot{Node: wire.NodeID{1}, Epoch: 1, Boot: boot})
+	return Record{Node: wire.NodeID{1}, State: state.WithFormat(topology.NewestFormat())}
+}
+
+func bootTwoNodes(t *testing.T, options Options) *harness {
+	t.Helper()
+	record := twoNodes(t)
+	h := bootHarness(t, options, Recovered{Position: 7, Records: [][]byte{record.Append(nil)}})
+	h.persist()
+	h.open(0)
+	return h
+}
+
+// slotOfA is the slot of the key a.
+const slotOfA = 15495
+
+// slotTags has the smallest number whose decimal form hashes to each slot.
+var slotTags = func() (tags [slots.Count]string) {
+	for i, missing := 0, slots.Count; missing > 0; i++ {
+		tag := strconv.Itoa(i)
+		if slot := slots.Of([]byte(tag)); tags[slot] == "" {
+			tags[slot] = tag
+			missing--
+		}
+	}
+	return tags
+}()
+
+// slotKey returns a key in a slot. Longer keys that begin with it are in the same slot.
+func slotKey(slot int) string { return "{" + slotTags[slot] + "}" }
+
+func onlySlot(slot slots.Slot) (set slots.Set) {
+	set.Add(slot)
+	return set
 }

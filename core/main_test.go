@@ -4,6 +4,8 @@ import (
 	"os"
 	"runtime/debug"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // TestMain collects garbage less often, because each test builds whole nodes and drops them.
@@ -13,3 +15,9 @@ func TestMain(m *testing.M) {
 	}
 	os.Exit(m.Run())
 }
+
+func init() { longtest.QuickRapidChecks(8) }
+
+// checkInterval is how many steps pass between two calls of Node.Check in a harness. Check visits
+// every key, so at 1 it takes half of the tests' time.
+var checkInterval = longtest.Pick(16, 1)

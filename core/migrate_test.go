@@ -1,11 +1,14 @@
 package core
 
 import (
+	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
 )
 
@@ -23,37 +26,9 @@ func openGroup(t *testing.T, keys ...string) *testGroup {
 	return g
 }
 
-// persistData makes all data logs durable, including the records that this causes.
-func (g *testGroup) persistData() {
-	g.t.Helper()
-	for range 3 {
-		for _, h := range g.nodes {
-			h.persistData()
-		}
-		g.settle()
-	}
-}
-
-// crash restarts a node, optionally without the newest records of its data log.
-func (g *testGroup) crash(node, lost int) {
-	g.t.Helper()
-	data := g.nodes[node].data
-	g.restart(node).load(data[:len(data)-lost])
-	g.settle()
-}
-
-// deliver delivers one node's messages and no others.
-func (g *testGroup) deliver(node int) {
-	g.t.Helper()
-	h := g.nodes[node]
-	streams := h.streams
-	h.streams = nil
-	for i := range streams {
-		g.stream(node, &streams[i])
-	}
-}
-
 const toNode2 = "MIGRATE 127.0.0.1 7003 "
+
+const errMigrateReading command.Error = "IOERR error or timeout reading to target instance"
 
 // Nor is it sent the expiry of a key. It would wait forever for the rest of that key, and never
 // return the slot.
@@ -102,23 +77,61 @@ func TestLateTransferIsIgnored(t *testing.T) {
 	}
 }
 
-// The transaction is answered even if its node applies the migration's beginning and end at once.
-func TestTransactionLearnsOfAMigrationThatItsNodeMissed(t *testing.T) {
-	g := newTestGroup(t, 3)
-	h := g.nodes[2]
-	g.expect(2, "MULTI", replyOK)
-	g.expect(2, "CLUSTER DELSLOTS 5", "+QUEUED\r\n")
-	g.expect(2, "CLUSTER ADDSLOTS 5", "+QUEUED\r\n")
-	// The node is cut off once it has sent its proposal.
-	g.heard = func(from, _ int, _ []byte) { g.mute[2] = g.mute[2] || from == 2 }
-	got := g.do(2, "EXEC")
-	g.heard = nil
-	g.do(0, "CLUSTER CANCELSLOTMIGRATIONS")
-	g.unmute(2)
-	for range 100 {
-		g.advance(100 * time.Millisecond)
+// A restarted node sends a request that is lost. A late answer to its previous boot must not count
+// as the answer.
+func TestAnswerToAnEarlierBootIsIgnored(t *testing.T) {
+	key := slotKey(5)
+	for name, words := range map[string][2]string{
+		"request":  {"CLUSTER SETSLOT 6 STABLE", "CLUSTER SETSLOT 7 STABLE"},
+		"transfer": {toNode2 + key + "1 0 60000", toNode2 + key + "2 0 60000"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := openGroup(t, "SET "+key+"1 1", "SET "+key+"2 2")
+			g.must(0, "CLUSTER SETSLOT 6 MIGRATING "+nodeName(2), replyOK)
+			g.must(0, "CLUSTER SETSLOT 7 MIGRATING "+nodeName(2), replyOK)
+			g.prompt = true
+			startAgain := func() {
+				g.crash(0, 0)
+				g.pass(3)
+			}
+			startAgain()
+			var answers []byte
+			g.heard = func(from, to int, bytes []byte) {
+				if from == 2 && to == 0 {
+					answers = append(answers, bytes...)
+				}
+			}
+			g.nodes[0].send(0, request(strings.Fields(words[0])...))
+			g.pass(1)
+			if got := g.nodes[0].take(0); got != replyOK {
+				t.Fatalf("in the earlier boot: %q", got)
+			}
+			late := slices.Clone(answers)
+			startAgain()
+			g.mute[2] = true
+			g.expect(0, words[1], "")
+			const stream = InboundStream | 1<<40
+			g.nodes[0].step(&StreamOpened{Stream: stream, Peer: netip.MustParseAddrPort("127.0.0.1:17003")})
+			g.nodes[0].step(&StreamData{Stream: stream, Bytes: late})
+			g.pass(2)
+			if got := g.nodes[0].take(0); got != "" {
+				t.Errorf("it says %q", got)
+			}
+		})
 	}
-	if got += h.take(0); got != "*2\r\n+OK\r\n-ERR The owner of the slots has kept them\r\n" {
-		t.Errorf("it says %q", got)
+}
+
+// Each step of the migration machine reconciles the lists. Allocations stand in for its time.
+func TestReconcilingListsIsLinearInTheOpenSlots(t *testing.T) {
+	const openSlots = 40
+	g := newUnreplicatedGroup(t, withoutLog)
+	for slot := range openSlots {
+		g.must(0, fmt.Sprintf("CLUSTER SETSLOT %d MIGRATING %s", slot, nodeName(2)), replyOK)
+		g.expectAsking(2, "SET "+slotKey(slot)+" new", replyOK)
+	}
+	target := g.nodes[2].node
+	allocations := testing.AllocsPerRun(1, target.migration.ReconcileStaged)
+	if lists := len(target.space.StagedNames()); lists != openSlots || allocations > 10*openSlots {
+		t.Errorf("%v allocations for %d lists", allocations, lists)
 	}
 }

@@ -148,24 +148,6 @@ func TestOpenSlotLooksWhole(test *testing.T) {
 	})
 }
 
-// Members are probed under any node timeout, even one that changes at run time.
-func TestNodeTimeoutChanges(t *testing.T) {
-	h := bootTwoNodes(t, testOptions())
-	for _, timeout := range []time.Duration{60, 300, 6000, 15000, 3_600_000} {
-		h.expect(0, fmt.Sprintf("CONFIG SET cluster-node-timeout %d", timeout), "+OK\r\n")
-		before := len(h.datagrams)
-		for range 10 {
-			h.clock.Now = max(h.clock.Now, h.node.NextDeadline())
-			h.step(&DeadlineReached{})
-		}
-		if len(h.datagrams) == before {
-			t.Errorf("%d ms: no probe", timeout)
-		}
-	}
-	h.expect(0, "CONFIG SET cluster-node-timeout 59",
-		"-ERR CONFIG SET failed (possibly related to argument 'cluster-node-timeout') - argument must be between 60 and 3600000 inclusive\r\n")
-}
-
 // A source that is deposed never sends the reply to a lookup that waited for its disk, because the
 // next primary may lack the deletion.
 func TestDeposedSourceDropsOwedLookupReplies(t *testing.T) {
@@ -186,4 +168,55 @@ func TestDeposedSourceDropsOwedLookupReplies(t *testing.T) {
 	}
 	g.prompt, g.slow = true, false
 	g.pass(2)
+}
+
+func (g *testGroup) marked(node int) bool {
+	_, marked := g.nodes[node].node.State().OpenSlotOf(5)
+	return marked
+}
+
+func (g *testGroup) owns(node int, shard byte) bool {
+	owner, _ := g.nodes[node].node.State().Owner(5)
+	return owner.ID == topology.ShardID{shard}
+}
+
+// However late the target learns of a change, it serves a client that the source redirected to it.
+func TestHandoverDoesNotBounceClients(t *testing.T) {
+	g := newTestGroup(t, 3)
+	key, source, target := slotKey(5), g.nodes[0], g.nodes[2]
+	target.open(1)
+	g.expect(2, "CLUSTER SETSLOT 5 IMPORTING "+nodeName(0), replyOK)
+
+	source.send(0, request("CLUSTER", "SETSLOT", "5", "MIGRATING", nodeName(2)))
+	g.until("the source knows the mark", func() bool { return g.marked(0) })
+	if g.marked(2) {
+		t.Fatal("the target is not late")
+	}
+	source.open(1)
+	source.expect(1, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
+	target.send(1, request("ASKING")+request("SET", key, "1")+request("GET", key))
+	if got := target.take(1); got != replyOK {
+		t.Errorf("the target replied %q", got)
+	}
+	g.settle()
+	if got := target.take(1); got != replyOK+"-MOVED 5 127.0.0.1:7001\r\n" {
+		t.Errorf("the target replied %q once it knew of the open slot", got)
+	}
+	g.nodes[0].take(0)
+
+	target.send(0, request("CLUSTER", "SETSLOT", "5", "NODE", nodeName(2)))
+	g.until("the source has given the slot away", func() bool { return g.owns(0, 3) })
+	if g.owns(2, 3) {
+		t.Fatal("the target is not late")
+	}
+	// A message that the target sends before it knows of the change does not end the handover.
+	clusterHost{source.node}.Heard(target.node.cluster.ID(), target.node.State().Stamp())
+	source.expect(1, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
+	source.expect(1, "SSUBSCRIBE "+key, "-MOVED 5 127.0.0.1:7003\r\n")
+	target.expect(1, "ASKING", replyOK)
+	target.expect(1, "GET "+key, "$1\r\n1\r\n")
+	g.settle()
+	target.expect(1, "GET "+key, "$1\r\n1\r\n")
+	g.advance(2 * time.Second) // the target has announced its version by now
+	source.expect(1, "GET "+key, "-MOVED 5 127.0.0.1:7003\r\n")
 }

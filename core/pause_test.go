@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 // A client that resumes after a pause may start and end another before all clients have resumed.
@@ -32,40 +34,6 @@ func TestNestedPauseHoldsNobody(t *testing.T) {
 	}
 }
 
-// A web page can make a browser send commands in a request body. None may run, however the request
-// is split.
-func TestHTTPIsNotExecuted(t *testing.T) {
-	for _, request := range []string{
-		"POST / HTTP/1.1\r\nContent-Type: text/plain\r\n\r\nSET k 1\r\n",
-		"post / HTTP/1.1\r\n\r\nSET k 1\r\n",
-		"PUT / HTTP/1.1\r\nHost: localhost:6379\r\n\r\nSET k 1\r\n",
-		"GET /k HTTP/1.1\r\nHOST: localhost\r\n\r\nSET k 1\r\n",
-		"PING\r\nPOST / HTTP/1.1\r\nSET k 1\r\n",
-		"MULTI\r\nSET k 1\r\nPOST / HTTP/1.1\r\nEXEC\r\n",
-		"SUBSCRIBE c\r\nPOST / HTTP/1.1\r\nUNSUBSCRIBE\r\nSET k 1\r\n",
-		"CLIENT PAUSE 100\r\nPOST / HTTP/1.1\r\nSET k 1\r\n",
-		"*2\r\n$4\r\nPOST\r\n$1\r\n/\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n1\r\n",
-	} {
-		for _, piece := range []int{1, 7, len(request)} {
-			h := openHarness(t, testOptions())
-			h.open(1)
-			for rest := request; rest != "" && !h.closed[1]; {
-				n := min(piece, len(rest))
-				h.send(1, rest[:n])
-				rest = rest[n:]
-			}
-			if !h.closed[1] || h.node.space.Len() != 0 {
-				t.Errorf("%q in pieces of %d: closed %t, %d keys", request, piece, h.closed[1], h.node.space.Len())
-			}
-		}
-	}
-	h := openHarness(t, testOptions())
-	h.send(0, "host:x\r\nPING\r\n")
-	if got := h.take(0); !strings.HasSuffix(got, "+PONG\r\n") {
-		t.Errorf("a word that only begins like a header: %q", got)
-	}
-}
-
 // A pause that has run out does not make the next one stricter, even if both fall into one step.
 func TestAnEndedPauseIsNotExtended(t *testing.T) {
 	h := openHarness(t, testOptions())
@@ -77,4 +45,40 @@ func TestAnEndedPauseIsNotExtended(t *testing.T) {
 	if got := h.take(1); got != "$-1\r\n" {
 		t.Errorf("a read got %q during a pause of writes", got)
 	}
+}
+
+func TestPauseStopsExpiry(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.do(0, "SET k v PX 100")
+	h.do(0, "CLIENT PAUSE 1000 WRITE")
+	h.clock.Now += 500 * time.Millisecond
+	h.clock.Wall += 500
+	h.step(&DeadlineReached{})
+	h.expect(0, "GET k", "$-1\r\n")
+	h.expect(0, "DBSIZE", ":1\r\n")
+	h.send(0, request("SET", "other", "v"))
+	if got := h.take(0); got != "" {
+		t.Fatalf("a write in a pause of writes: %q", got)
+	}
+	h.clock.Now += 500 * time.Millisecond
+	if h.node.NextDeadline() > h.clock.Now {
+		t.Fatal("the end of the pause is not a deadline")
+	}
+	h.step(&DeadlineReached{})
+	if got := h.take(0); got != "+OK\r\n" {
+		t.Fatalf("after the pause: %q", got)
+	}
+	h.expect(0, "DBSIZE", ":1\r\n")
+}
+
+// A pause that has run out admits writes before the step ends it.
+func TestWriteToAnExpiredKeyAsAPauseRunsOut(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.send(0, request("SET", "k", "old", "PX", "50")+request("CLIENT", "PAUSE", "100", "WRITE"))
+	h.persistData()
+	h.take(0)
+	h.clock.Now += 100 * time.Millisecond
+	h.clock.Wall += 100
+	h.expect(0, "APPEND k new", ":3\r\n")
+	h.expect(0, "GET k", "$3\r\nnew\r\n")
 }

@@ -5,9 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
@@ -44,6 +47,8 @@ func TestTransactionIsOneChange(t *testing.T) {
 		t.Errorf("%d versions, want 2: the slot and the epoch", got)
 	}
 }
+
+const errTransactionTooLarge command.Error = "ERR The transaction makes too many configuration changes"
 
 func TestTransactionWithTooManyChangesIsRefused(t *testing.T) {
 	h := openHarness(t, testOptions())
@@ -158,4 +163,93 @@ func TestOKImpliesApplied(t *testing.T) {
 	if got := h.take(0); got != "-"+"ERR The configuration change is committed, but this node has not applied it yet"+"\r\n" {
 		t.Errorf("got %q", got)
 	}
+}
+
+const errHoldersSilent command.Error = "ERR Not every node reported whether it holds keys of the slots: nothing was changed"
+
+// A node that cannot reach the voters reports that the outcome of its change is unknown.
+func TestChangeNeedsAMajority(t *testing.T) {
+	options := testOptions()
+	options.RequireFullCoverage = false
+	h := bootTwoNodes(t, options)
+	h.expect(0, "CLUSTER ADDSLOTS 0", "-"+errHoldersSilent.Error()+"\r\n")
+	if got := h.do(0, "CLUSTER BUMPEPOCH"); got != "" {
+		t.Errorf("got %q at once", got)
+	}
+	h.clock.Now += options.Consensus.ProposalTimeout
+	h.step(&DeadlineReached{})
+	if got := h.take(0); got != "-ERR The configuration change was not committed in time but still may be: its outcome is unknown\r\n" {
+		t.Errorf("got %q", got)
+	}
+	if len(h.records) != 1 || h.node.State().AssignedSlots() != 16383 {
+		t.Errorf("%d records", len(h.records))
+	}
+}
+
+func TestReplyWaitsForItsOwnRecordOnly(t *testing.T) {
+	h := newHarness(t, testOptions())
+	h.persist()
+	h.open(0)
+	h.open(1)
+	h.send(0, request("CLUSTER", "ADDSLOTS", "5"))
+	h.send(1, request("CLUSTER", "ADDSLOTS", "6"))
+	h.step(&Persisted{Position: uint64(len(h.records) - 1)})
+	if first, second := h.take(0), h.take(1); first != "+OK\r\n" || second != "" {
+		t.Errorf("with the first record durable, the clients got %q and %q", first, second)
+	}
+	if owned := h.node.Owned(); owned.Len() != 1 {
+		t.Errorf("owns %v", owned)
+	}
+}
+
+// After an OK, every node has applied the change, although most of them do not vote.
+func TestChangeIsAnsweredAfterPropagation(t *testing.T) {
+	t.Parallel()
+	g := newTestGroup(t, 12)
+	for node, h := range g.nodes {
+		for _, words := range []string{
+			"CLUSTER BUMPEPOCH", fmt.Sprintf("CLUSTER DELSLOTS %d", node*1366+5), fmt.Sprintf("CLUSTER ADDSLOTS %d", node*1366+5),
+			fmt.Sprintf("CLUSTER SETSLOT %d NODE %s", node*1366+5, nodeName((node+1)%12)),
+		} {
+			version := h.node.State().Version
+			reply := h.do(0, words)
+			for rounds := 0; reply == "" && rounds < 1000; rounds++ {
+				g.round()
+				reply = h.take(0)
+			}
+			if reply == "" || reply[0] != '+' || h.node.State().Version == version {
+				t.Fatalf("node %d: %s: got %q at version %d, was %d", node, words, reply, h.node.State().Version, version)
+			}
+			for i, other := range g.nodes {
+				if got := other.node.State().Version; got <= version {
+					t.Errorf("node %d replied %s, but node %d is at version %d, not after %d", node, words, i, got, version)
+				}
+			}
+			g.settle()
+		}
+	}
+}
+
+// A committed configuration is durable on the voters, so a node that receives it does not wait for
+// its own disk. If it crashes, it serves nothing until it has learned the configuration again.
+func TestReceivedConfigurationAppliesAtOnce(t *testing.T) {
+	n := newNetwork(t, 4)
+	for i := 1; i < 4; i++ {
+		n.expect(i, meetWords(0), "+OK\r\n")
+	}
+	n.run(10 * time.Second)
+	observer := slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Role() == consensus.Observer })
+	n.slow = map[int]bool{observer: true}
+	n.expect((observer+1)%4, "CLUSTER BUMPEPOCH", fmt.Sprintf("+BUMPED %d\r\n", n.nodes[0].node.State().Epoch()+1))
+	n.run(100 * time.Millisecond)
+	decided := n.nodes[(observer+1)%4].node.State().Version
+	if version := n.nodes[observer].node.State().Version; version != decided {
+		t.Errorf("version %d is applied, %d is committed", version, decided)
+	}
+	n.slow = nil
+	n.restart(observer)
+	if n.nodes[observer].node.BootRegistered() {
+		t.Error("a restarted node trusts its stored configuration")
+	}
+	n.mustAgree(0, 1, 2, 3)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -55,63 +54,6 @@ func (h *harness) converse(script string) {
 		}
 		if got := strings.Join(strings.Fields(h.take(client)), " "); got != strings.TrimSpace(want) {
 			h.t.Errorf("%s=> %s, want%s", line, got, want)
-		}
-	}
-}
-
-// Earlier releases can read only a log that has the value again.
-func TestMoveAndCopyLogTheValueOnlyBelowFormat5(t *testing.T) {
-	value := strings.Repeat("v", 1000)
-	for held, want := range map[bool]int{false: 1, true: 4} {
-		options := standaloneOptions()
-		options.Settings.HoldUpgrade = held
-		h := standaloneHarness(t, options)
-		h.converse("0 SET a " + value + ", COPY a b, COPY a c DB 1, MOVE a 1 => +OK :1 :1 :1")
-		h.persistData()
-		if got := strings.Count(fmt.Sprintf("%s", h.data), value); got != want {
-			t.Errorf("upgrade held %v: the log has the value %d times, want %d", held, got, want)
-		}
-		again := h.restart(options)
-		again.persist()
-		again.open(0)
-		again.loadFrom(h.data, h.dataReleased)
-		again.converse("0 STRLEN a, STRLEN b, SELECT 1, STRLEN a, STRLEN c => :0 :1000 +OK :1000 :1000")
-	}
-}
-
-func TestChangeOfLibraryLogsTheOthersOnlyBelowFormat5(t *testing.T) {
-	for held, want := range map[bool]int{false: 1, true: 4} {
-		options := standaloneOptions()
-		options.Settings.HoldUpgrade = held
-		h := standaloneHarness(t, options)
-		for _, name := range []string{"one", "two", "three"} {
-			h.send(0, request("FUNCTION", "LOAD", libraryNamed(name)))
-		}
-		h.do(0, "FUNCTION DELETE two")
-		h.persistData()
-		if got := strings.Count(fmt.Sprintf("%s", h.data), libraryNamed("one")); got != want {
-			t.Errorf("upgrade held %v: the log has the library %d times, want %d", held, got, want)
-		}
-		again := h.restart(options)
-		again.persist()
-		again.loadFrom(h.data, h.dataReleased)
-		got, _ := rdb.Libraries(again.node.Space().Libraries())
-		if !slices.Equal(got, []string{libraryNamed("one"), libraryNamed("three")}) {
-			t.Errorf("upgrade held %v: a restart finds %q", held, got)
-		}
-	}
-}
-
-// A replica of an earlier release could not run such a library after its promotion.
-func TestQuotedLibraryHeaderNeedsFormat5(t *testing.T) {
-	code := strings.Replace(libraryNamed("one"), "name=one", "name='one'", 1)
-	for held, want := range map[bool]string{false: "$3\r\none", true: "-ERR Until the cluster is upgraded"} {
-		options := standaloneOptions()
-		options.Settings.HoldUpgrade = held
-		h := standaloneHarness(t, options)
-		h.send(0, request("FUNCTION", "LOAD", code))
-		if got := h.take(0); !strings.HasPrefix(got, want) {
-			t.Errorf("upgrade held %v: got %q, want %q", held, got, want)
 		}
 	}
 }
@@ -176,22 +118,6 @@ func TestExportOfDatabases(t *testing.T) {
 	})
 	if err != nil || r.Survey.Keys != 1200 {
 		t.Errorf("%d keys, %v", r.Survey.Keys, err)
-	}
-}
-
-func TestScanContinuesAfterSwap(t *testing.T) {
-	h := standaloneHarness(t, standaloneOptions())
-	h.fillDatabases()
-	seen := 0
-	for cursor := "0"; ; h.do(0, "SWAPDB 0 1") {
-		reply, _, _ := new(resp.ValueParser).Next([]byte(h.do(0, "SCAN "+cursor+" COUNT 50")))
-		seen += len(reply.Array[1].Array)
-		if cursor = string(reply.Array[0].Str); cursor == "0" {
-			break
-		}
-	}
-	if seen != 400 {
-		t.Errorf("the scan returned %d keys, but both databases have the same 400", seen)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -145,4 +146,76 @@ func TestBlockedCommandsAreTimedWhenTheyEnd(t *testing.T) {
 			t.Errorf("after %s, the slow log has %q", end, got)
 		}
 	}
+}
+
+// Durations come from the driver's stopwatch, and show in the slow log, LATENCY and INFO only.
+func TestDurationsComeFromTheDriver(t *testing.T) {
+	options := testOptions()
+	var stopwatch time.Duration
+	options.Elapsed = func() time.Duration { stopwatch += 15 * time.Millisecond; return stopwatch }
+	h := openHarness(t, options)
+	h.do(0, "SLOWLOG RESET")
+	h.do(0, "CONFIG SET latency-monitor-threshold 10")
+	h.do(0, "LATENCY RESET")
+	h.do(0, "CONFIG RESETSTAT")
+	h.do(0, "GET k")
+	if got := h.do(0, "SLOWLOG GET 1"); !strings.Contains(got, ":15000\r\n*2\r\n$3\r\nGET\r\n$1\r\nk\r\n") {
+		t.Errorf("SLOWLOG: %q", got)
+	}
+	if got := h.do(0, "LATENCY LATEST"); !strings.Contains(got, "$12\r\nfast-command\r\n:1767225600\r\n:15\r\n:15\r\n") {
+		t.Errorf("LATENCY: %q", got)
+	}
+	if got := h.do(0, "INFO commandstats"); !strings.Contains(got, "cmdstat_get:calls=1,usec=15000,usec_per_call=15000.00,rejected_calls=0,failed_calls=0") {
+		t.Errorf("INFO: %q", got)
+	}
+}
+
+// Consecutive brief commands are timed as a group. Others are timed alone, and so is every command
+// if the slow log threshold is low.
+func TestSmallCommandsAreTimedTogether(t *testing.T) {
+	options := testOptions()
+	var elapsed time.Duration
+	readings := 0
+	options.Elapsed = func() time.Duration {
+		readings++
+		elapsed += 12 * time.Microsecond
+		return elapsed
+	}
+	h := openHarness(t, options)
+	read := func(pipeline string) int {
+		before := readings
+		h.step(&ClientBatch{Inputs: []ClientInput{{Bytes: []byte(pipeline + "\r\n")}}})
+		h.take(0)
+		return readings - before
+	}
+	h.do(0, "CONFIG RESETSTAT")
+	if got := read("SET k v\r\nGET k\r\nGET k\r\nINCR n"); got != 2 {
+		t.Errorf("four small commands: %d readings", got)
+	}
+	for _, want := range []string{"cmdstat_get:calls=2,usec=6,usec_per_call=3.00", "cmdstat_set:calls=1,usec=3,", "cmdstat_incr:calls=1,usec=3,"} {
+		if got := h.do(0, "INFO commandstats"); !strings.Contains(got, want) {
+			t.Errorf("%s is not in %q", want, got)
+		}
+	}
+	if got := read("RPUSH l a b c\r\nZADD z 1 m\r\nLPOP l\r\nHSET h f v"); got != 2 {
+		t.Errorf("four small commands on collections: %d readings", got)
+	}
+	if got := read("LPOP l 1000000\r\nSADD s" + strings.Repeat(" m", 10)); got != 4 {
+		t.Errorf("two commands that may be slow: %d readings", got)
+	}
+	if got := read("GET k\r\nKEYS *\r\nGET k"); got != 4 {
+		t.Errorf("KEYS between two small commands: %d readings", got)
+	}
+	if got := read("SET k " + strings.Repeat("v", stopwatch.MaxGroupedBytes+1) + "\r\nGET n"); got != 3 {
+		t.Errorf("a large value and a small command: %d readings", got)
+	}
+	if got := read("MULTI\r\nGET n\r\nKEYS *\r\nEXEC"); got != 6 {
+		t.Errorf("a transaction: %d readings", got)
+	}
+	h.do(0, "CONFIG SET slowlog-log-slower-than 5")
+	h.do(0, "SLOWLOG RESET")
+	if got := read("GET n\r\nGET n"); got != 4 {
+		t.Errorf("with a low threshold: %d readings", got)
+	}
+	h.expect(0, "SLOWLOG LEN", ":3\r\n")
 }

@@ -5,8 +5,63 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
 )
+
+// recoverFrom does what `embernode recover` does to a node whose log ends with state.
+func (g *testGroup) recoverFrom(node int, state *topology.State) {
+	old := g.nodes[node]
+	records := FoundingLog(old.node.ID(), old.node.Boot(), state.NextGeneration(old.node.ID()))
+	options := old.node.options
+	options.Random = random.New(99)
+	g.restart(node)
+	h := bootHarness(g.t, options, Recovered{Position: uint64(len(records)), Records: records})
+	h.clock, g.nodes[node] = old.clock, h
+	h.persist()
+	h.open(0)
+	h.load(old.data)
+	g.pass(10)
+}
+
+// A primary whose log may be short waits for every in-sync replica, even a failed one.
+func TestRecoveryTakesLostReplicasOutOfTheInSyncSet(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	before := g.ownShard(0)
+	own, _ := before.InSyncReplica(before.Primary)
+	survivors := []topology.InSyncReplica{{Node: own.Node, Boot: own.Boot + 1}}
+	next := g.nodes[0].node.State().NextGeneration(own.Node).PromoteSurvivors(survivors)
+	if err := next.Check(); err != nil {
+		t.Fatal(err)
+	}
+	after, _ := next.ShardOf(own.Node)
+	if len(before.InSync) != 2 || !slices.Equal(after.InSync, []topology.NodeID{own.Node}) || after.Starts[0] != own.Boot {
+		t.Errorf("before: %+v, after: %+v", before, after)
+	}
+}
+
+// The running nodes send the recovered one raft messages of the old generation. The new generation
+// gives them the same raft IDs again, which they learn only from a message that names them.
+func TestRecoveryBesideRunningNodesRegainsItsVoters(t *testing.T) {
+	n := foundedNetwork(t, 5)
+	voters := func() int { return len(n.nodes[0].node.Consensus().Status().Voters) }
+	if n.run(3 * time.Second); voters() != 5 {
+		t.Fatalf("%d voters before the recovery", voters())
+	}
+	n.cut[0] = true
+	n.run(4 * time.Second)
+	h := n.nodes[0]
+	for _, record := range FoundingLog(h.node.ID(), h.node.Boot(), h.node.State().NextGeneration(h.node.ID())) {
+		h.records = append(h.records, string(record))
+	}
+	n.restart(0)
+	n.cut[0], n.slow = false, map[int]bool{1: true, 2: true, 3: true, 4: true}
+	n.run(time.Second)
+	n.slow = nil
+	if n.run(10 * time.Second); voters() != 5 {
+		t.Errorf("%d voters after the recovery", voters())
+	}
+}
 
 // backUp copies a node's logs as embernode backup does, and returns a function that restarts the
 // node from the copy.
@@ -23,47 +78,6 @@ func (g *testGroup) backUp(node int) (restore func()) {
 		g.nodes[node].records, g.nodes[node].data = append(slices.Clone(records), string(newest.Append(nil))), slices.Clone(data)
 		g.reload(node)
 	}
-}
-
-func TestRestoredVoterDoesNotElectAnOutdatedReplica(t *testing.T) {
-	t.Run("first restore", func(t *testing.T) { restoreBesideOutdatedReplica(t, false) })
-	t.Run("second restore", func(t *testing.T) { restoreBesideOutdatedReplica(t, true) })
-}
-
-func restoreBesideOutdatedReplica(t *testing.T, restoredBefore bool) {
-	g := newReplicatedGroup(t, alwaysSync)
-	restore := g.backUp(2)
-	if restoredBefore {
-		restore()
-		g.waitFor("the node is readmitted", g.nodes[2].node.BootRegistered)
-		g.pass(5)
-	}
-	g.dropReplica()
-	g.writeKeys("v")
-	g.mute[0] = true
-	restore()
-	g.unmute(1)
-	for range 2 { // a restart does not make the node forget that it is restored
-		if g.pass(10); g.nodes[1].node.store.Status.Primary {
-			t.Fatal("the outdated replica has taken over")
-		}
-		g.reload(2)
-	}
-	g.awaitReply(2, "CLUSTER INFO", "restored from a backup")
-	g.unmute(0)
-	g.expectKeys(101)
-}
-
-func TestRestoredVoterVotesOnceItIsReadmitted(t *testing.T) {
-	g := newReplicatedGroup(t, alwaysSync)
-	restore := g.backUp(2)
-	g.dropReplica()
-	g.unmute(1)
-	g.awaitInSync(2)
-	restore()
-	g.waitFor("the node is readmitted", g.nodes[2].node.BootRegistered)
-	g.mute[0] = true
-	g.awaitReply(1, "INCR before", ":2")
 }
 
 func TestAllNodesAreRestored(t *testing.T) {

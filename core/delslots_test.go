@@ -9,22 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 )
-
-// fail mutes a node until the others see it as failed.
-func (g *testGroup) fail(node int) {
-	g.t.Helper()
-	g.mute[node] = true
-	for range 300 {
-		g.advance(100 * time.Millisecond)
-	}
-	for i, h := range g.nodes {
-		if i != node && h.node.Health(g.nodes[node].node.ID()) != topology.Failed {
-			g.t.Fatalf("node %d has not failed for node %d", node, i)
-		}
-	}
-}
 
 // proposalOf sends a node a command while it is cut off, until the outcome is unknown. It returns a
 // function that lets the proposal arrive at last.

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -9,10 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // network is a set of nodes whose messages arrive, and whose records become durable, after a
@@ -50,8 +46,40 @@ func newNetwork(t testing.TB, count int) *network {
 	return n
 }
 
+// foundedNetwork returns a cluster whose node 0 has all slots.
+func foundedNetwork(t *testing.T, count int) *network {
+	n := newNetwork(t, count)
+	n.expect(0, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
+	all := []int{0}
+	for i := 1; i < count; i++ {
+		n.expect(i, meetWords(0), replyOK)
+		all = append(all, i)
+	}
+	n.mustAgree(all...)
+	n.run(3 * time.Second)
+	return n
+}
+
 func busOf(i int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 17000)
+}
+
+// knowsAddresses reports whether a node's configuration has the address and the boot of every node.
+func (n *network) knowsAddresses(h *harness) bool {
+	for i, other := range n.nodes {
+		member, _ := h.node.State().Node(other.node.ID())
+		if at := fmt.Sprintf("%s:%d", member.Host, member.BusPort); at != n.placeOf(i).String() || member.Boot != other.node.Boot() {
+			return false
+		}
+	}
+	return true
+}
+
+// replace starts a node with an empty disk at the address of node i.
+func (n *network) replace(i int, options Options) {
+	n.t.Helper()
+	n.nodes[i].records, n.nodes[i].base = nil, 0
+	n.restartWith(i, options)
 }
 
 // placeOf returns the index of a node's current address.
@@ -159,8 +187,6 @@ func (n *network) expect(i int, words, want string) {
 	}
 }
 
-func meetWords(i int) string { return fmt.Sprintf("CLUSTER MEET 10.0.0.%d 7000", i+1) }
-
 // agree reports whether the nodes form one cluster with the same configuration.
 func (n *network) agree(nodes ...int) bool {
 	for _, i := range nodes {
@@ -184,112 +210,4 @@ func (n *network) mustAgree(nodes ...int) {
 	}
 }
 
-// One change cannot both replace a voter and forget it, because raft may need its vote to commit
-// that change.
-func TestRaftMemberIsNotForgottenAtOnce(t *testing.T) {
-	n := newNetwork(t, 3)
-	n.expect(1, meetWords(0), "+OK\r\n")
-	n.expect(2, meetWords(0), "+OK\r\n")
-	n.run(10 * time.Second)
-	node, state := n.nodes[0].node, n.nodes[0].node.State()
-	gone := n.nodes[2].node.ID()
-	change := topology.Batch{Commands: []topology.Command{
-		topology.SetVoters{Epoch: state.VotersEpoch(), Voters: slices.DeleteFunc(slices.Clone(state.Voters()), func(id wire.NodeID) bool { return id == gone })}, topology.Forget{Node: gone},
-	}}
-	var got topology.Result
-	if err := node.cluster.Propose(change, func(result topology.Result, _ error) { got = result }); err != nil {
-		t.Fatal(err)
-	}
-	n.run(time.Second)
-	var refusal *topology.Refusal
-	if !errors.As(got.Err, &refusal) || refusal.Reason != topology.NodeVotes || len(node.State().Nodes()) != 3 {
-		t.Errorf("%+v", got)
-	}
-}
-
-// A Forget reaches a sole voter while it leads its own removal, and its successor misses the commit
-// of that removal. The successor still needs the old voter, which must therefore keep its log.
-func TestForgottenVoterOutlastsItsRemoval(t *testing.T) {
-	n := newNetwork(t, 2)
-	n.expect(1, meetWords(0), "+OK\r\n")
-	n.run(10 * time.Second)
-	old, successor := n.nodes[0].node, n.nodes[1].node
-	propose := func(change topology.Command) {
-		if err := old.cluster.Propose(change, func(topology.Result, error) {}); err != nil {
-			t.Fatal(err)
-		}
-		n.nodes[0].step(&DeadlineReached{})
-	}
-	awaitJoint := func(joint bool) {
-		n.slow = map[int]bool{1: true} // or the whole change could pass within a millisecond
-		defer clear(n.slow)
-		for range 5000 {
-			n.run(time.Millisecond)
-			if isJoint := len(old.Consensus().Status().Outgoing) > 0; isJoint == joint {
-				return
-			}
-			if h := n.nodes[1]; h.base+uint64(len(h.records)) > h.durable {
-				h.persist()
-			}
-		}
-		t.Fatalf("raft: %+v", old.Consensus().Status())
-	}
-	propose(topology.SetVoters{Epoch: old.State().VotersEpoch(), Voters: []wire.NodeID{old.ID()}})
-	n.run(10 * time.Second)
-	if status := old.Consensus().Status(); status.Role != consensus.Leader || len(status.Voters) != 1 {
-		t.Fatalf("node 0 is not the sole voter: %+v", status)
-	}
-	propose(topology.SetVoters{Epoch: old.State().VotersEpoch(), Voters: []wire.NodeID{successor.ID()}})
-	awaitJoint(true)
-	shard, _ := old.State().ShardOf(old.ID())
-	propose(topology.Forget{Node: old.ID(), Shard: shard.ID, Epoch: shard.Epoch})
-	awaitJoint(false)
-	n.cut[0] = true
-	n.run(100 * time.Millisecond)
-	n.cut[0] = false
-	n.run(10 * time.Second)
-	if status := successor.Consensus().Status(); status.Role != consensus.Leader {
-		t.Errorf("the successor does not lead: %+v", status)
-	}
-}
-
-// A committed configuration is durable on the voters, so a node that receives it does not wait for
-// its own disk. If it crashes, it serves nothing until it has learned the configuration again.
-func TestReceivedConfigurationAppliesAtOnce(t *testing.T) {
-	n := newNetwork(t, 4)
-	for i := 1; i < 4; i++ {
-		n.expect(i, meetWords(0), "+OK\r\n")
-	}
-	n.run(10 * time.Second)
-	observer := slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Role() == consensus.Observer })
-	n.slow = map[int]bool{observer: true}
-	n.expect((observer+1)%4, "CLUSTER BUMPEPOCH", fmt.Sprintf("+BUMPED %d\r\n", n.nodes[0].node.State().Epoch()+1))
-	n.run(100 * time.Millisecond)
-	decided := n.nodes[(observer+1)%4].node.State().Version
-	if version := n.nodes[observer].node.State().Version; version != decided {
-		t.Errorf("version %d is applied, %d is committed", version, decided)
-	}
-	n.slow = nil
-	n.restart(observer)
-	if n.nodes[observer].node.BootRegistered() {
-		t.Error("a restarted node trusts its stored configuration")
-	}
-	n.mustAgree(0, 1, 2, 3)
-}
-
-// A reset whose new configuration is not durable at its timeout goes on waiting, without spinning.
-func TestResetWaitsForASlowDisk(t *testing.T) {
-	n := newNetwork(t, 1)
-	n.run(time.Second)
-	h := n.nodes[0]
-	h.send(0, "CLUSTER RESET\r\n")
-	h.clock.Now += time.Minute
-	h.step(&DeadlineReached{})
-	if h.step(&DeadlineReached{}); h.node.NextDeadline() <= h.clock.Now {
-		t.Error("the node's deadline stays in the past")
-	}
-	n.run(time.Second)
-	if got := h.take(0); got != replyOK {
-		t.Errorf("got %q", got)
-	}
-}
+func meetWords(i int) string { return fmt.Sprintf("CLUSTER MEET 10.0.0.%d 7000", i+1) }

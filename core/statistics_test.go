@@ -2,9 +2,12 @@ package core
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 // rate returns instantaneous_ops_per_sec.
@@ -134,5 +137,127 @@ func TestLinksAndMessagesOfAQuietCluster(t *testing.T) {
 	bus := &g.nodes[0].node.counters.Bus
 	if most := int(bus.DatagramsSent + bus.FramesSent); sums[0] == 0 || sums[0] != most {
 		t.Errorf("%d messages sent by type, %d by transport", sums[0], most)
+	}
+}
+
+func TestWaitsAreRecordedByCause(t *testing.T) {
+	const wait = 300 * time.Millisecond
+	write := func(g *testGroup) { g.expect(0, "SET a 1", "") }
+	for cause, waitFor := range map[string]func(*testGroup){
+		"replica": func(g *testGroup) {
+			pass := g.hangDisks(1)
+			write(g)
+			pass(wait)
+			g.nodes[1].persistData()
+		},
+		"disk": func(g *testGroup) {
+			pass := g.hangDisks(0)
+			write(g)
+			pass(wait)
+			g.nodes[0].persistData()
+		},
+		"pause": func(g *testGroup) {
+			g.must(0, "CLIENT PAUSE 300 WRITE", replyOK)
+			write(g)
+			g.advance(wait)
+		},
+	} {
+		t.Run(cause, func(t *testing.T) {
+			g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+			g.prompt = true
+			g.must(0, "CONFIG SET appendfsync always", replyOK)
+			g.must(1, "CONFIG SET appendfsync always", replyOK)
+			primary := g.nodes[0]
+			primary.open(9)
+			g.must(0, "CONFIG SET latency-monitor-threshold 100", replyOK)
+			g.must(0, "CONFIG RESETSTAT", replyOK)
+			waitFor(g)
+			if g.settle(); primary.take(0) != replyOK {
+				t.Fatal("the write still waits")
+			}
+			field := primary.infoField("ember_wait_" + cause)
+			if !strings.HasPrefix(field, "count=1,usec=300000,") || !strings.Contains(field, "le_250000=0,le_1000000=1") {
+				t.Errorf("the waits are %q", field)
+			}
+			if got := g.do(0, "LATENCY LATEST"); !strings.HasPrefix(got, "*1\r\n") || !strings.Contains(got, "wait-"+cause) {
+				t.Errorf("LATENCY LATEST is %q", got)
+			}
+			for i, own := range []string{"disk", "replica"} {
+				field := primary.infoField(fmt.Sprint("ember_member", i))
+				charged := strings.Contains(field, "wait_usec=300000,")
+				if !strings.Contains(field, g.nodes[i].node.ID().String()) || charged != (cause == own) {
+					t.Errorf("member %d is %q", i, field)
+				}
+			}
+		})
+	}
+}
+
+// Each step tests the held command again, and holds it again.
+func TestWaitThatIsTestedAgainIsOneWait(t *testing.T) {
+	g := newUnreplicatedGroup(t, testOptions)
+	h := g.nodes[0]
+	h.open(9)
+	h.fillRandomly(slotKey(5), 1500)
+	h.askForFile(2)
+	g.expect(0, "CLUSTER FLUSHSLOT 5", "")
+	for range 30 {
+		g.advance(10 * time.Millisecond)
+	}
+	h.step(&ClientClosed{Client: 2})
+	reply, field := h.take(0), h.infoField("ember_wait_snapshot")
+	if reply != replyOK || !strings.HasPrefix(field, "count=1,usec=300000,") {
+		t.Errorf("the reply is %q, and the waits are %q", reply, field)
+	}
+}
+
+func TestOwnDelayIsNotChargedToAReplica(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options {
+		options := dataOptions(settings.FsyncEverySecond)
+		options.DelaySince = func(time.Duration) time.Duration { return 200 * time.Millisecond }
+		return options
+	})
+	g.prompt = true
+	g.must(1, "CONFIG SET appendfsync always", replyOK)
+	primary := g.nodes[0]
+	primary.open(9)
+	g.must(0, "CONFIG RESETSTAT", replyOK)
+	pass := g.hangDisks(1)
+	g.expect(0, "SET a 1", "")
+	pass(300 * time.Millisecond)
+	g.nodes[1].persistData()
+	g.settle()
+	own, replica := primary.infoField("ember_wait_loop"), primary.infoField("ember_wait_replica")
+	if !strings.Contains(own, "usec=200000,") || !strings.Contains(replica, "usec=100000,") {
+		t.Errorf("the loop has %q, and the replica %q", own, replica)
+	}
+}
+
+func TestHotKeysSurviveManyColdKeys(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.expectPart(0, "HOTKEYS START METRICS 1 NET COUNT 1 DURATION 5", replyOK)
+	for i := range 3000 {
+		if h.inline(0, "GET "+strconv.Itoa(i)); i%100 == 0 {
+			h.inline(0, "GET hot")
+		}
+	}
+	h.advance(6 * time.Second)
+	h.inline(0, "GET hot")
+	h.expectPart(0, "HOTKEYS GET", "by-net-bytes\r\n*2\r\n$3\r\nhot\r\n:810\r\n")
+	h.expectPart(0, "HOTKEYS RESET", replyOK)
+}
+
+func TestOffsetsReachOtherShards(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options {
+		options := testOptions()
+		options.ShareOffsets = true
+		return options
+	})
+	g.expect(0, "SET a 1", "+OK\r\n")
+	g.advance(time.Second)
+	g.advance(time.Second)
+	offset := fmt.Sprintf("replication-offset\r\n:%d\r", g.nodes[0].node.Replication().Committed())
+	if reply := g.do(2, "CLUSTER SHARDS"); strings.Count(reply, offset) != 2 {
+		t.Errorf("want %q twice:\n%s", offset, reply)
 	}
 }
