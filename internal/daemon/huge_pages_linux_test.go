@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // Every region that holds data is advised, including those added as the heap grows.
@@ -20,7 +22,7 @@ func TestHugePagesAreAdvised(t *testing.T) {
 		chunks = append(chunks, chunk)
 	}
 	if !hugePagesAllowed() {
-		return // without huge pages, it is enough that advise did no harm
+		longtest.Skip(t, "transparent huge pages are off")
 	}
 	maps, err := os.ReadFile("/proc/self/smaps")
 	if err != nil {
