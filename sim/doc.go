@@ -31,7 +31,7 @@
 // not shift those in another. The network's draws also depend on the virtual time, so removing one
 // packet does not change the fate of later ones.
 //
-// # Plans and scripts
+// # Plans and Scripts
 //
 // Faults and inputs are chosen before the run, by hand or from a [FaultMix], and collected in a
 // [Plan], which can be printed, saved, edited, parsed, shrunk and replayed. Applying a plan does

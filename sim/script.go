@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// ScriptFormat is the version of the text format of scripts. [ParseScript] rejects other versions.
+// ScriptFormat is the version of the text format of Scripts. [ParseScript] rejects other versions.
 const ScriptFormat = 1
 
 // A Script is everything that determines a run: the program, its configuration, the faults and the
-// inputs. All remaining randomness derives from the seed, so a script produces the same run, bit
-// for bit, on any machine. Its text form is meant to be read and edited:
+// inputs. All remaining randomness derives from the seed, so a Script produces the same run, bit
+// for bit, on any machine. Its text form, a saved run, is meant to be read and edited:
 //
 //	# Notes, if any.
 //	format 1
@@ -40,7 +40,7 @@ type Script struct {
 	Plan     Plan
 }
 
-// A Setting is a named group of values, written as one line of a script.
+// A Setting is a named group of values, written as one line of a Script.
 type Setting struct {
 	Name   string
 	Values []Value
@@ -51,7 +51,7 @@ type Value struct {
 	Key, Text string
 }
 
-// Clone returns a copy of the script whose settings, faults and inputs can be changed
+// Clone returns a copy of the Script whose settings, faults and inputs can be changed
 // independently. The slices inside each Fault and Input are still shared.
 func (s *Script) Clone() Script {
 	c := *s
@@ -68,7 +68,7 @@ func cloneSettings(settings []Setting) []Setting {
 	return clone
 }
 
-// String returns the script in the format that [ParseScript] reads.
+// String returns the Script in the format that [ParseScript] reads.
 func (s *Script) String() string {
 	var text strings.Builder
 	for line := range strings.Lines(s.Note) {
@@ -86,7 +86,7 @@ func (s *Script) String() string {
 	return text.String()
 }
 
-// String returns the setting as it is written in a script.
+// String returns the setting as it is written in a Script.
 func (s *Setting) String() string {
 	line := s.Name
 	for _, value := range s.Values {
@@ -122,7 +122,7 @@ func ParseScript(text string) (Script, error) {
 	return p.script, nil
 }
 
-// scriptParser holds a partly parsed script.
+// scriptParser holds a partly parsed Script.
 type scriptParser struct {
 	script  Script
 	missing []string // header lines still expected, in order

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
-// A scriptedLog is the state of a golden script.
+// A scriptedLog is the state of a data-driven test.
 type scriptedLog struct {
 	t    *testing.T
 	disk *disksim.Disk

@@ -14,7 +14,7 @@
 // holds the result that the primary computed, so INCR becomes a Set, and EXPIRE an absolute time.
 // When a command finds an expired key, it first deletes the key with a separate mutation.
 //
-// Replies, error messages, flags and key specifications match Redis 7.2. The golden scripts in
+// Replies, error messages, flags and key specifications match Redis 7.2. The data-driven tests in
 // testdata/redis were recorded from a Redis server, and go test replays them. Prose for humans
 // (HELP, summaries) is Ember's own.
 //

@@ -63,7 +63,7 @@ func TestReplies(t *testing.T) {
 	})
 }
 
-// runScript runs a golden script. "exec" runs each line on one new connection, with an optional
+// runScript runs a data-driven test. "exec" runs each line on one new connection, with an optional
 // RESP version, and shows each reply as a Go string. "wait ms=…" advances the time. "text" shows
 // one reply verbatim.
 func runScript(t *testing.T, path string, to target) {

@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The golden scripts drive a group of nodes a, b, c, … in virtual time. Raft IDs are assigned in
+// The data-driven tests drive a group of nodes a, b, c, … in virtual time. Raft IDs are assigned in
 // join order.
 //
 //	group n=3 [voters=(a,b,c)] [seed=1] [checkpoint=8] [chunk=64]

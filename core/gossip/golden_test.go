@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The golden scripts drive either one machine with scripted peers or a whole group. Nodes are named
+// The data-driven tests drive either one machine with scripted peers or a whole group. Nodes are named
 // a, b, c, …
 //
 //	machine members=(b,c) [variant=SWIM] [incarnation=1] [k=3] [lambda=4]

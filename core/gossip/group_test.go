@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// nodeID returns the ID of the i-th test node. Its first byte is a letter, so that golden scripts
+// nodeID returns the ID of the i-th test node. Its first byte is a letter, so that data-driven tests
 // can name it.
 func nodeID(i int) wire.NodeID {
 	if i < 26 {

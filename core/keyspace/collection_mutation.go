@@ -47,7 +47,7 @@ func decodeUint32(reader *wire.Reader) uint32 {
 	return uint32(number)
 }
 
-// describeChange formats a collection mutation, Rename or Copy for traces and golden scripts.
+// describeChange formats a collection mutation, Rename or Copy for traces and tests.
 func (e *Mutation) describeChange() string {
 	switch e.Kind {
 	case Cut:

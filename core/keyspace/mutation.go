@@ -340,7 +340,7 @@ func decodeDatabaseSlot(reader *wire.Reader) slots.Slot {
 	return slots.Slot(slot)
 }
 
-// String formats the mutation for traces and golden scripts.
+// String formats the mutation for traces and tests.
 func (e Mutation) String() string {
 	text := fmt.Sprintf("slot %d", e.Slot)
 	switch e.Kind {

@@ -298,7 +298,7 @@ func checkStream(mutation *Mutation, reader *wire.Reader) {
 	}
 }
 
-// String formats the record for traces and golden scripts.
+// String formats the record for traces and tests.
 func (r *streamRecord) String() string {
 	switch r.kind {
 	case stateRecord:
@@ -327,7 +327,7 @@ func (r *streamRecord) String() string {
 	return fmt.Sprintf("%v acknowledged by %q", r.id, r.group)
 }
 
-// describeStream formats a ChangeStream for traces and golden scripts.
+// describeStream formats a ChangeStream for traces and tests.
 func (e *Mutation) describeStream() string {
 	text, separator := fmt.Sprintf("change stream %q", e.Key), ": "
 	records := streamRecords{reader: wire.NewReader(e.Value)}

@@ -50,7 +50,7 @@ const maxSinceRestart = 64
 // a crash could take back.
 func (n *Node) Resume() {
 	n.started = true
-	n.streams.nextSweep = step.Never
+	n.streams.nextIdleCheck = step.Never
 	n.WriteRecord()
 	n.resumeRaft()
 	n.log.bootPosition = n.log.appended

@@ -222,14 +222,14 @@ func (n *Node) Advance() {
 		n.drainGossip()
 	}
 	n.advanceConfiguration()
-	if n.streams.nextSweep <= n.at.Now {
-		n.streams.sweep()
+	if n.streams.nextIdleCheck <= n.at.Now {
+		n.streams.closeIdle()
 	}
 }
 
 // NextDeadline returns when Advance or Watch must be called next.
 func (n *Node) NextDeadline() time.Duration {
-	deadline := min(n.streams.nextSweep, n.configurationDeadline(), n.monitor.deadline())
+	deadline := min(n.streams.nextIdleCheck, n.configurationDeadline(), n.monitor.deadline())
 	if n.gossip != nil {
 		deadline = min(deadline, n.gossip.NextDeadline())
 	}

@@ -16,9 +16,9 @@ func TestCheckFindsStaleCachedValues(t *testing.T) {
 		{"canSend", func(m *member) { m.canSend = false }},
 		{"established", func(m *member) { m.discovery.establishedIn, m.discovery.established = m.state, true }},
 		{"cached as accurate", func(m *member) { m.registration.accurateIn = m.state }},
-		{"next sweep", func(m *member) {
+		{"next idle check", func(m *member) {
 			m.StreamOpened(step.InboundStream|1, peerAddress)
-			m.streams.nextSweep = step.Never
+			m.streams.nextIdleCheck = step.Never
 		}},
 	} {
 		m := newMember(t, testOptions())

@@ -22,8 +22,8 @@ type streamTable struct {
 	open []*busStream
 	// lastOpened is the ID of the newest outbound stream.
 	lastOpened step.StreamID
-	// nextSweep is the earliest time at which a stream can reach its idle timeout.
-	nextSweep time.Duration
+	// nextIdleCheck is the earliest time at which a stream can reach its idle timeout.
+	nextIdleCheck time.Duration
 }
 
 // busStream is one stream between this node and a peer.
@@ -102,7 +102,7 @@ func (n *Node) StreamOpened(id step.StreamID, peer netip.AddrPort) {
 		return
 	}
 	n.streams.add(&busStream{id: id, remote: peer, active: n.at.Now, createdWall: n.at.Wall})
-	n.streams.scheduleSweep()
+	n.streams.scheduleIdleCheck()
 }
 
 // StreamClosed handles a stream that the peer or the network has closed.
@@ -325,34 +325,34 @@ func (t *streamTable) dial(to wire.NodeID, address netip.AddrPort) *busStream {
 	s := &busStream{id: t.lastOpened, peer: to, remote: address, active: t.at.Now, createdWall: t.at.Wall}
 	t.add(s)
 	t.at.Emit(step.Effect{Kind: step.OpenStream, Stream: s.id, To: address})
-	t.scheduleSweep()
+	t.scheduleIdleCheck()
 	return s
 }
 
-func (t *streamTable) scheduleSweep() {
-	t.nextSweep = min(t.nextSweep, t.at.Now+t.options.StreamIdle)
+func (t *streamTable) scheduleIdleCheck() {
+	t.nextIdleCheck = min(t.nextIdleCheck, t.at.Now+t.options.StreamIdle)
 }
 
-// sweep closes the streams that have been idle for too long, including those that never
+// closeIdle closes the streams that have been idle for too long, including those that never
 // connected or whose peer never identified itself.
-func (t *streamTable) sweep() {
+func (t *streamTable) closeIdle() {
 	idle := t.options.StreamIdle
-	t.nextSweep = step.Never
+	t.nextIdleCheck = step.Never
 	for _, s := range slices.Clone(t.open) {
 		if end := s.active + idle; end <= t.at.Now {
 			t.options.Marks.Hit(marks.StreamIdle)
 			t.close(s)
 		} else {
-			t.nextSweep = min(t.nextSweep, end)
+			t.nextIdleCheck = min(t.nextIdleCheck, end)
 		}
 	}
 }
 
 func (t *streamTable) check() error {
 	for _, s := range t.open {
-		if end := s.active + t.options.StreamIdle; end < t.nextSweep {
-			return fmt.Errorf("membership: stream %d times out at %v, before the next sweep at %v",
-				s.id, end, t.nextSweep)
+		if end := s.active + t.options.StreamIdle; end < t.nextIdleCheck {
+			return fmt.Errorf("membership: stream %d times out at %v, before the next idle check at %v",
+				s.id, end, t.nextIdleCheck)
 		}
 	}
 	return nil

@@ -58,7 +58,7 @@ func TestStreamLimitAndIdleTimeout(t *testing.T) {
 		}
 	}
 	m.clock.Now += options.StreamIdle
-	m.doOnly(m.streams.sweep)
+	m.doOnly(m.streams.closeIdle)
 	if len(m.streams.open) != 0 {
 		t.Errorf("%d idle streams are still open", len(m.streams.open))
 	}

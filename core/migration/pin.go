@@ -29,7 +29,7 @@ func (m *Machine) Pins(slot slotset.Slot, key []byte) bool {
 	return false
 }
 
-// pinSent pins the keys of a transfer that has just been swept. It does not below format level 4,
+// pinSent pins the keys of a transfer once hiddenExpired is set. It does not below format level 4,
 // because an earlier release would let a key expire as it arrives, and ask for it again for ever.
 func (m *Machine) pinSent(t *transfer) {
 	t.pins = m.stagesKeys()

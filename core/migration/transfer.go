@@ -39,8 +39,8 @@ type transfer struct {
 	cursor *keyspace.CopyCursor
 	// stages is set if the receiver stages large keys. Otherwise an item holds only whole keys.
 	stages bool
-	// swept is set once the keys hold nothing that was shown as expired.
-	swept bool
+	// hiddenExpired is set once the keys hold nothing that was shown as expired.
+	hiddenExpired bool
 	// pins is set if the keys are pinned from then on.
 	pins bool
 	// ended is set once all keys are in the stream.
@@ -291,9 +291,9 @@ func (m *Machine) fill(t *transfer) {
 		return
 	}
 	// A receiver whose wall clock lags would revive what was shown as expired.
-	if t.kind != purging && !t.swept {
-		t.swept = m.node.ExpireHidden()
-		if !t.swept {
+	if t.kind != purging && !t.hiddenExpired {
+		t.hiddenExpired = m.node.ExpireHidden()
+		if !t.hiddenExpired {
 			t.pageAt = m.at.Now + pagePause
 			return
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// The golden scripts drive one log and its disk:
+// The data-driven tests drive one log and its disk:
 //
 //	log [always] [part=n]   creates an empty log
 //	step                    writes one mutation per line ("set key value", "delete key",

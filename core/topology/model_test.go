@@ -459,7 +459,7 @@ func TestEveryCommandAgreesWithModel(t *testing.T) {
 			state = next
 		}
 	})
-	if len(accepted) < 14 || len(refused) < 14 { // the golden scripts cover every case
+	if len(accepted) < 14 || len(refused) < 14 { // the data-driven tests cover every case
 		t.Errorf("accepted %v\nrefused %v", accepted, refused)
 	}
 }

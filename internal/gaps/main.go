@@ -13,7 +13,7 @@
 //	go run ./internal/gaps --rare --seeds 1..400
 //
 // With --rare it compares nothing. It lists the branches that protect data, and that neither four
-// runs nor a unit test take. Each of them needs a script (see CONTRIBUTING.md) or a test, or is dead.
+// runs nor a unit test take. Each of them needs a scenario or a test, or is dead code.
 //
 // Almost any change gives every seed a different run, so each comparison has a margin that chance
 // does not cross; see ratchet.go.

@@ -89,7 +89,7 @@ type Failure struct {
 	Origin string
 }
 
-// Investigate confirms that the run of a failing script repeats, and then shrinks and explains it.
+// Investigate confirms that the run of a failing Script repeats, and then shrinks and explains it.
 func Investigate(r Replayer, script sim.Script, limits Limits) (*Failure, error) {
 	if err := r.CheckDeterminism(script); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func Investigate(r Replayer, script sim.Script, limits Limits) (*Failure, error)
 	return &Failure{Result: small, Story: story, Origin: origin}, nil
 }
 
-// Save writes the script to base+".sim" in a directory, and the page, if there is one, to
+// Save writes the Script to base+".sim" in a directory, and the page, if there is one, to
 // base+".html".
 func (f *Failure) Save(directory string) (base string, err error) {
 	script := f.Script

@@ -20,8 +20,8 @@ type Story struct {
 // A Narrator returns the timeline of a run that has ended, and may add to its page.
 type Narrator func(script *sim.Script, meta *view.Meta) string
 
-// Explain calls perform, which must run the script with the given configuration, and describes
-// that run. If perform moves the script's faults and inputs in time, it must change the script.
+// Explain calls perform, which must run the Script with the given configuration, and describes
+// that run. If perform moves the Script's faults and inputs in time, it must change the Script.
 // narrate may be nil.
 func Explain(script *sim.Script, title string, narrate Narrator, perform func(sim.Config) (*sim.World, error)) (Story, error) {
 	recorder := view.NewRecorder()
@@ -50,7 +50,7 @@ func Explain(script *sim.Script, title string, narrate Narrator, perform func(si
 	return story, nil
 }
 
-// Outline describes a run of which only the script and the report are left.
+// Outline describes a run of which only the Script and the report are left.
 func Outline(script *sim.Script, report *sim.Report) Story {
 	return Story{Timeline: view.Timeline(nil, script) + report.Ending(), Causes: causes(&script.Plan)}
 }

@@ -13,14 +13,14 @@ type Subject interface {
 	Run(trial Trial) (Outcome, error)
 }
 
-// A Replayer runs a subject from scripts instead of seeds, which lets [Investigate] shrink a
+// A Replayer runs a subject from Scripts instead of seeds, which lets [Investigate] shrink a
 // failure.
 type Replayer interface {
-	// CheckDeterminism runs a script twice, and returns an error if the runs differ.
+	// CheckDeterminism runs a Script twice, and returns an error if the runs differ.
 	CheckDeterminism(script sim.Script) error
-	// Shrink returns a smaller script that fails in the same way.
+	// Shrink returns a smaller Script that fails in the same way.
 	Shrink(script sim.Script, limits Limits) (shrink.Result, error)
-	// Explain runs a script and describes the run.
+	// Explain runs a Script and describes the run.
 	Explain(script sim.Script) (Story, error)
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// script returns the script that the scenario draws for a seed.
+// Script returns the Script that the scenario draws for a seed.
 func (s *Scenario) script(seed uint64) (sim.Script, error) {
 	if s.Draw == nil {
 		return sim.Script{}, fmt.Errorf("scenario %s consists of many runs and cannot be saved as one", s.Name)

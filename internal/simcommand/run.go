@@ -81,7 +81,7 @@ func (c *runCommand) suggest(s *Session, verdict sim.Verdict) {
 	_ = table.Flush() // like the other output
 }
 
-// save writes the script of the run.
+// save writes the Script of the run.
 func (c *runCommand) save(scenario *Scenario) error {
 	script, err := scenario.script(*c.Seed)
 	if err != nil {

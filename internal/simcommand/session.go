@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// Exit codes. Each verdict has its own, so that scripts can tell them apart.
+// Exit codes. Each verdict has its own, so that Scripts can tell them apart.
 const (
 	ExitOK               = 0
 	ExitUsage            = 1 // bad arguments, or a file that cannot be written

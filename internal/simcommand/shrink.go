@@ -40,7 +40,7 @@ func (c *shrinkCommand) Run(s *Session) error {
 	return c.shrink(s, script, interrupts)
 }
 
-// script returns the run to shrink.
+// Script returns the run to shrink.
 func (c *shrinkCommand) script(s *Session) (sim.Script, error) {
 	switch {
 	case c.File != "" && c.Seed == nil:

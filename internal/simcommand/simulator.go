@@ -48,11 +48,11 @@ type Protocol interface {
 	// Settings returns a pointer to a Kong struct of flags with their default values. The live page
 	// fills it from a JSON object.
 	Settings() Settings
-	// Replay runs a script. It returns an error if the script is not valid for the protocol.
+	// Replay runs a Script. It returns an error if the Script is not valid for the protocol.
 	Replay(script sim.Script, watch Watch) (*Outcome, error)
 	// Shrink minimizes a failing run. It fills in the protocol-specific options.
 	Shrink(script sim.Script, options shrink.Options) (shrink.Result, error)
-	// Size returns the size of a script as a value that can be printed and encoded as JSON.
+	// Size returns the size of a Script as a value that can be printed and encoded as JSON.
 	Size(script *sim.Script) any
 }
 
@@ -78,7 +78,7 @@ type Scenario struct {
 	Summary string // one line on what happens and what is checked
 	// Run runs the scenario with a seed.
 	Run func(seed uint64, watch Watch) (*Outcome, error)
-	// Draw returns the script for a seed, so that Run is Draw followed by Replay. It is nil for a
+	// Draw returns the Script for a seed, so that Run is Draw followed by Replay. It is nil for a
 	// scenario that consists of many runs.
 	Draw func(seed uint64) (sim.Script, error)
 	// Marks lists all marks.

@@ -38,7 +38,7 @@ type sweepCommand struct {
 // A controlText is the value of a flag that package search parses.
 type controlText string
 
-// UnmarshalText rejects an empty value, which a script passes if it has not set a variable.
+// UnmarshalText rejects an empty value, which a Script passes if it has not set a variable.
 func (c *controlText) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		return errors.New("want a value")

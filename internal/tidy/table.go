@@ -193,7 +193,7 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/client/sidetask", ours: actor(
 		"sim/cluster/internal/client", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload")},
 	{packages: "sim/cluster/internal/operator", ours: actor("sim/cluster/internal/aim", "sim/cluster/internal/report")},
-	{packages: "sim/cluster/internal/procedure", ours: actor("internal/logdriver", "sim/cluster/internal/report")},
+	{packages: "sim/cluster/internal/drill", ours: actor("internal/logdriver", "sim/cluster/internal/report")},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
@@ -208,7 +208,7 @@ var dependencies = []row{
 		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
 		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
 		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client/**",
-		"sim/cluster/internal/operator", "sim/cluster/internal/procedure",
+		"sim/cluster/internal/operator", "sim/cluster/internal/drill",
 		"sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",

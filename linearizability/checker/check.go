@@ -218,7 +218,7 @@ func (c *check[V]) setVerdict(p *partition, verdict Verdict, found *window[V]) {
 // decide checks one partition and reduces an illegal one to a window, with the given budget for
 // each of the two searches. It also returns the steps used.
 //
-// Porcupine tries one order at a time, which is fastest if a linearization exists. The sweep tracks
+// Porcupine tries one order at a time, which is fastest if a linearization exists. The walk tracks
 // all orders at once, which finishes sooner if none exists and the partition has many keys, so it
 // can decide what porcupine could not.
 func (c *check[V]) decide(p *partition, steps int) (Verdict, *window[V], int) {
@@ -227,12 +227,12 @@ func (c *check[V]) decide(p *partition, steps int) (Verdict, *window[V], int) {
 	if verdict == Legal {
 		return Legal, nil, steps - first.budget.left
 	}
-	sweepVerdict, found := second.explain(p)
-	if verdict == Illegal && sweepVerdict == Legal {
-		panic(fmt.Sprintf("linearizability: porcupine finds keys %q illegal, but the sweep explains all %d replies", p.keys, len(p.calls)))
+	walkVerdict, found := second.explain(p)
+	if verdict == Illegal && walkVerdict == Legal {
+		panic(fmt.Sprintf("linearizability: porcupine finds keys %q illegal, but the walk explains all %d replies", p.keys, len(p.calls)))
 	}
 	if verdict == Undecided {
-		verdict = sweepVerdict
+		verdict = walkVerdict
 	}
 	return verdict, found, 2*steps - first.budget.left - second.budget.left
 }

@@ -89,14 +89,14 @@ func (s multiKey) bruteForce(rest []Operation, held map[string]string) bool {
 }
 
 // decide returns the verdict of each search on its own.
-func decide(s multiKey, history []Operation, steps int) (porcupine, sweep Verdict) {
+func decide(s multiKey, history []Operation, steps int) (porcupine, walk Verdict) {
 	c := check[string]{object: s}
 	for _, p := range split(history) {
 		porcupine = max(porcupine, c.order(p, c.newSearch(steps)))
 		verdict, _ := c.newSearch(steps).explain(p)
-		sweep = max(sweep, verdict)
+		walk = max(walk, verdict)
 	}
-	return porcupine, sweep
+	return porcupine, walk
 }
 
 // On small histories with arbitrary replies, both searches agree with trying every order.
@@ -120,8 +120,8 @@ func TestBothSearchesAgreeWithBruteForce(t *testing.T) {
 		if s.bruteForce(history, map[string]string{}) {
 			want = Legal
 		}
-		if porcupine, sweep := decide(s, history, DefaultStepBudget); porcupine != want || sweep != want {
-			t.Fatalf("porcupine says %v, the sweep %v, want %v for %v of\n%s", porcupine, sweep, want, s, List(history))
+		if porcupine, walk := decide(s, history, DefaultStepBudget); porcupine != want || walk != want {
+			t.Fatalf("porcupine says %v, the walk %v, want %v for %v of\n%s", porcupine, walk, want, s, List(history))
 		}
 		report := Check(s, history, Options{})
 		if _, window, ok := report.Window(); report.Verdict != want || ok != (want == Illegal) || ok && len(window) == 0 {
@@ -134,9 +134,9 @@ func TestBothSearchesAgreeWithBruteForce(t *testing.T) {
 	}
 }
 
-// When one operation joins many keys, the orders that porcupine must try multiply. The sweep does
+// When one operation joins many keys, the orders that porcupine must try multiply. The walk does
 // not interleave calls that share no key, and its window contains only the key with the violation.
-func TestSweepDecidesWhatPorcupineCannot(t *testing.T) {
+func TestWalkDecidesWhatPorcupineCannot(t *testing.T) {
 	var s multiKey
 	var history []Operation
 	all := []string{"0", "1", "2", "3", "4"}
@@ -148,8 +148,8 @@ func TestSweepDecidesWhatPorcupineCannot(t *testing.T) {
 	history = s.add(history, Operation{Call: 10, Return: 11, Keys: []string{"4"}}, access{reads: "by3"})
 	history = s.add(history, Operation{Call: 12, Return: 13, Keys: all}, access{writes: "-"})
 	const steps = 20_000
-	if porcupine, sweep := decide(s, history, steps); porcupine != Undecided || sweep != Illegal {
-		t.Errorf("porcupine says %v, the sweep %v", porcupine, sweep)
+	if porcupine, walk := decide(s, history, steps); porcupine != Undecided || walk != Illegal {
+		t.Errorf("porcupine says %v, the walk %v", porcupine, walk)
 	}
 	report := Check(s, history, Options{StepBudget: steps})
 	before, window, ok := report.Window()

@@ -7,7 +7,7 @@
 //	operations   independent     one order      Illegal, Undecided
 //	and replies  sets of keys    at a time         │
 //	                                               ▼
-//	                                             sweep ───► Legal, Undecided
+//	                                             walk ────► Legal, Undecided
 //	                                           all orders   Illegal, with the window
 //	                                           at once      that shows the violation
 //
@@ -40,9 +40,9 @@
 // explains needs no search. With Options.PorcupineFirst, only the hard partitions use the witness.
 //
 // The first search is porcupine's (github.com/anishathalye/porcupine), which follows Lowe, "Testing
-// for linearizability", 2017. If it finds no order, a second search, the sweep, tracks all orders
+// for linearizability", 2017. If it finds no order, a second search, the walk, tracks all orders
 // through time up to the first reply that none of them explains ("just-in-time linearization",
-// section 4 of that paper). The sweep locates the violation, and it decides some histories that are
+// section 4 of that paper). The walk locates the violation, and it decides some histories that are
 // too hard for porcupine. Both searches are bounded by steps rather than time, so the verdict
 // depends only on the history and the options.
 package checker

@@ -37,7 +37,7 @@ const contextOperations = 4
 func (x *search[V]) explain(p *partition) (Verdict, *window[V]) {
 	front := newFrontier(x)
 	front.add(nil, x.start(&state[V]{}, len(p.keys)))
-	s := x.sweep(p.calls, front)
+	s := x.walk(p.calls, front)
 	offender, found := s.run(0)
 	switch {
 	case x.budget.spent:
@@ -131,7 +131,7 @@ func until(c *call, end time.Duration) *call {
 // illegal reports whether no order explains calls, the first w.inFlight of which are in flight at
 // the start.
 func (w *window[V]) illegal(calls []*call, x *search[V]) bool {
-	_, found := x.sweep(calls, w.before).run(w.inFlight)
+	_, found := x.walk(calls, w.before).run(w.inFlight)
 	return found
 }
 

@@ -13,7 +13,7 @@ type call struct {
 	// begins and returns bound the instant at which the call takes effect. They are the operation's
 	// Call and its Return (or Never), unless narrow has set both to the witness's instant.
 	begins, returns time.Duration
-	// class is the same for optional calls that do the same, or 0. A sweep applies those in the
+	// class is the same for optional calls that do the same, or 0. A walk applies those in the
 	// order in which they began, because any other order has the same results.
 	class int
 }

@@ -80,7 +80,7 @@ func explainable(value int, rest []Invocation[cellRequest, int]) bool {
 	return false
 }
 
-// The sweep runs alone here, because Check would let porcupine decide the legal histories.
+// The walk runs alone here, because Check would let porcupine decide the legal histories.
 func TestPruningKeepsTheVerdict(t *testing.T) {
 	mixes := [][]string{{"read", "write", "write"}, {"read", "write", "write", "swap"}, {"read", "add", "add", "write"}}
 	verdicts, removed := map[Verdict]int{}, 0
@@ -104,7 +104,7 @@ func TestPruningKeepsTheVerdict(t *testing.T) {
 		object.prune(p, DefaultStepBudget)
 		got, _ := (&check[int]{object: object}).newSearch(DefaultStepBudget).explain(p)
 		if whole := cell.Check(history, Options{}); got != want || whole.Verdict != want {
-			t.Fatalf("seed %d: the sweep says %v and Check %v, want %v:\n%+v", seed, got, whole.Verdict, want, history)
+			t.Fatalf("seed %d: the walk says %v and Check %v, want %v:\n%+v", seed, got, whole.Verdict, want, history)
 		}
 		verdicts[got]++
 		removed += len(history) - len(p.calls)

@@ -11,12 +11,12 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
+	"github.com/ember-cluster/ember/sim/cluster/internal/drill"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
-	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
 )
 
 // Ports of every simulated node.
@@ -35,8 +35,8 @@ type Cluster struct {
 	aims      *aim.List
 	clients   *client.Group
 	operators *operator.Group
-	// procedures is nil unless the run is a lifetime, or Config.HoldFaults is set.
-	procedures *procedure.Runner
+	// drills is nil unless the run is a lifetime, or Config.HoldFaults is set.
+	drills     *drill.Runner
 	isLifetime bool
 	// heldFor is how long the prober has delayed the heal.
 	heldFor  time.Duration
@@ -104,7 +104,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	c.nodes = c.newNodes()
 	c.clients = c.newClients()
 	c.operators = operator.NewGroup(c.env, c.aims, c.nodes, config.Operators, cmp.Or(config.ElectionTimeout, time.Second)/2)
-	c.addProcedures()
+	c.addDrills()
 	if err := c.layOut(); err != nil {
 		return nil, err
 	}
@@ -126,16 +126,16 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 // Plan returns the run's faults and inputs.
 func (c *Cluster) Plan() sim.Plan { return *c.facts.Plan }
 
-// addProcedures adds the hosts of the procedures that the run needs to the world.
-func (c *Cluster) addProcedures() {
+// addDrills adds the hosts of the drills that the run needs to the world.
+func (c *Cluster) addDrills() {
 	config := &c.Config
-	settings := procedure.Settings{
+	settings := drill.Settings{
 		Progress: config.Progress, AppendFsync: config.AppendFsync, ShutdownTimeout: config.ShutdownTimeout,
 		LogSegment: config.LogSegment, Placement: config.Placement, Clients: config.ClientNames(),
 	}
-	c.isLifetime = slices.ContainsFunc(c.facts.Plan.Inputs, procedure.IsStep)
+	c.isLifetime = slices.ContainsFunc(c.facts.Plan.Inputs, drill.IsStep)
 	if c.isLifetime || config.HoldFaults {
-		c.procedures = procedure.NewRunner(c.env, c.nodes, settings)
+		c.drills = drill.NewRunner(c.env, c.nodes, settings)
 	}
 }
 

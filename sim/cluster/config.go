@@ -19,11 +19,11 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client/sidetask"
+	"github.com/ember-cluster/ember/sim/cluster/internal/drill"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
-	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
@@ -461,8 +461,8 @@ func validatePlan(plan sim.Plan) error {
 	for _, in := range plan.Inputs {
 		var validate func(args []string) error
 		switch {
-		case procedure.IsStep(in):
-			validate = procedure.ValidateStep
+		case drill.IsStep(in):
+			validate = drill.ValidateStep
 		case strings.HasPrefix(in.Host, "operator-"):
 			validate = operator.ValidateInput
 		case strings.HasPrefix(in.Host, "client-"):

@@ -31,7 +31,7 @@
 //	node         the simulated node: its driver, logs and disk
 //	client       the simulated client, and the history of its operations
 //	operator     the simulated operator, which sends the plan's CLUSTER commands
-//	procedure    operators that wait for the cluster between their steps
+//	drill        operators that wait for the cluster between their steps
 //
 // They share these:
 //
@@ -58,6 +58,6 @@
 // A failing run reports the name of its check in Result.Check. Package internal/check lists them,
 // except for the goals that the run itself awaits:
 //
-//	internal/procedure  survival, readiness, policy, cleanup, drill, liveness
+//	internal/drill      survival, readiness, policy, cleanup, drill, liveness
 //	run.go              unanswered operations, final reads
 package cluster

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/drill"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
-	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
 )
 
 // Tolerates reports whether a fault is within the fault model for this configuration. Clients must
@@ -88,7 +88,7 @@ func (c *Config) lowersMinimum(plan sim.Plan) bool {
 // validateLifetime returns an error if the plan has steps of a lifetime, but the cluster is not one
 // that must survive them. That also keeps shrinking from drifting to such a cluster.
 func (c *Config) validateLifetime(plan sim.Plan) error {
-	if !slices.ContainsFunc(plan.Inputs, procedure.IsStep) {
+	if !slices.ContainsFunc(plan.Inputs, drill.IsStep) {
 		return nil
 	}
 	if len(c.Nodes) < 3 || !node.KeepsData(c.AppendFsync) || len(plan.Faults) > 0 || c.Operators > 0 {
@@ -100,7 +100,7 @@ func (c *Config) validateLifetime(plan sim.Plan) error {
 			return errors.New("cluster: in a lifetime each shard needs a replica, and each node the names of all nodes as seeds")
 		}
 	}
-	policies := append(procedure.Policies(plan), c.Placement)
+	policies := append(drill.Policies(plan), c.Placement)
 	for _, p := range policies {
 		repairs := p.Members > 0
 		survivable := p.Members >= 2 && p.Shards >= 1 && p.Shards*p.Members <= len(c.Nodes)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
+	"github.com/ember-cluster/ember/sim/cluster/internal/drill"
 )
 
 // Shrinking relies on these errors, or it would end at a cluster that need not survive the steps.
@@ -33,7 +33,7 @@ func TestLifetimeRefuses(t *testing.T) {
 			}
 		}
 		c.edit(&config)
-		_, err := New(config, sim.Plan{Inputs: []sim.Input{{Host: procedure.LifetimeHost, Args: strings.Fields(c.step)}}})
+		_, err := New(config, sim.Plan{Inputs: []sim.Input{{Host: drill.LifetimeHost, Args: strings.Fields(c.step)}}})
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.step, err, c.want)
 		}

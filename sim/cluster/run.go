@@ -64,7 +64,7 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 	c.chaos()
 	probes := c.Config.HoldFaults && !c.isLifetime
 	if probes && c.env.Initial != nil && !c.World.Ended() {
-		c.procedures.CheckLiveness()
+		c.drills.CheckLiveness()
 		c.heldFor = c.World.Now() - c.env.Chaos
 	}
 	if !c.World.Ended() {
@@ -82,7 +82,7 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 // chaos runs the first phase.
 func (c *Cluster) chaos() {
 	if c.isLifetime {
-		c.procedures.Live()
+		c.drills.Live()
 		c.Config.Chaos = c.env.Chaos
 	}
 	for c.World.Now() < c.env.Chaos && !c.World.Ended() {

@@ -18,8 +18,8 @@ import (
 // heal ends the chaos phase for all clients and operators, and for all nodes but the unhealed ones.
 func (c *Cluster) heal() {
 	core := append(c.Config.ClientNames(), c.Config.OperatorNames()...)
-	if c.procedures != nil {
-		core = append(core, c.procedures.HostName())
+	if c.drills != nil {
+		core = append(core, c.drills.HostName())
 	}
 	for i, h := range c.env.Hosts {
 		if c.env.Goals.Healed(i) {

@@ -17,10 +17,10 @@ import (
 // runGroup is the name of the setting that has the lengths of the phases.
 const runGroup = "run"
 
-// programName identifies this package's scripts.
+// programName identifies this package's Scripts.
 const programName = "ember"
 
-// NewScript returns the script of a run. It returns an error if the configuration or the plan is
+// NewScript returns the Script of a run. It returns an error if the configuration or the plan is
 // invalid.
 func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error) {
 	plan.Faults = env.BetweenSteps(plan.Faults)
@@ -43,7 +43,7 @@ func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error
 	return script, nil
 }
 
-// FromScript is the inverse of NewScript. Values that the script omits get this version's defaults.
+// FromScript is the inverse of NewScript. Values that the Script omits get this version's defaults.
 // It returns an error for an unknown setting, a value out of range, or a host that is neither a
 // node nor a client.
 func FromScript(script sim.Script) (Config, sim.Plan, error) {

@@ -10,14 +10,14 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// field converts one value of a Config to and from its text in a script.
+// field converts one value of a Config to and from its text in a Script.
 type field struct {
 	key  string
 	text func() string
 	set  func(text string) error
 }
 
-// group is a named set of fields, which a script has as one setting.
+// group is a named set of fields, which a Script has as one setting.
 type group struct {
 	name   string
 	fields []field

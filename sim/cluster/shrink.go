@@ -11,11 +11,11 @@ import (
 // errOutsideModel rejects a smaller run.
 var errOutsideModel = errors.New("cluster: the smaller plan is outside the fault model, but the original is not")
 
-// A limit is a property of a script that shrinking must preserve.
+// A limit is a property of a Script that shrinking must preserve.
 type limit = func(*Config, sim.Plan) bool
 
 // Shrink reduces a failing run. It overrides the options Run, Same, Reductions and Defaults. If the
-// script is within the fault model, so is the result.
+// Script is within the fault model, so is the result.
 func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	config, plan, err := FromScript(script)
 	if err != nil {
@@ -30,8 +30,8 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	return shrink.Shrink(script, options)
 }
 
-// runUntil runs a script, and stops without the final checks after most events, unless most is 0.
-// It returns an error if the script exceeds one of the limits.
+// runUntil runs a Script, and stops without the final checks after most events, unless most is 0.
+// It returns an error if the Script exceeds one of the limits.
 func runUntil(script sim.Script, most uint64, limits []limit) (sim.Report, error) {
 	config, plan, err := FromScript(script)
 	if err == nil && slices.ContainsFunc(limits, func(holds limit) bool { return !holds(&config, plan) }) {

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// run runs a script.
+// run runs a Script.
 func run(scenario *Scenario, script sim.Script, watch simcommand.Watch) (*simcommand.Outcome, error) {
 	world, err := scenario.Perform(sim.Config{Trace: watch.Trace, Observe: watch.Observe, Journal: watch.Journal, Until: watch.Until}, script)
 	if err != nil {
@@ -48,7 +48,7 @@ func describe(world *sim.World, script *sim.Script) []string {
 	return lines
 }
 
-// size is the size of a script.
+// size is the size of a Script.
 type size struct {
 	Faults     int `json:"faults"`
 	Operations int `json:"operations"`

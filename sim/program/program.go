@@ -11,7 +11,7 @@ import (
 type Scenario struct {
 	Name    string // must not contain white space
 	Summary string // one line on what happens and what is checked
-	// Simulation generates and runs the scripts. Draw need not set Program, Version, Scenario or
+	// Simulation generates and runs the Scripts. Draw need not set Program, Version, Scenario or
 	// Seed, which are filled in.
 	sim.Simulation
 	// Switched is like Draw but applies the user's fault switches, as in --faults

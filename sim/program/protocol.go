@@ -44,7 +44,7 @@ func (p protocol) Shrink(script sim.Script, options shrink.Options) (shrink.Resu
 	return shrink.Shrink(script, options)
 }
 
-// scenarioOf returns the scenario that can run a script.
+// scenarioOf returns the scenario that can run a Script.
 func (p *Program) scenarioOf(script *sim.Script) (*Scenario, error) {
 	if script.Program != "" && script.Program != p.Name {
 		return nil, fmt.Errorf("the script is for %q, but this program simulates %s", script.Program, p.Name)
@@ -126,7 +126,7 @@ func (s *settings) applyTo(scenario *Scenario) simcommand.Scenario {
 	}
 }
 
-// draw generates the script for a seed, with fault switches applied.
+// draw generates the Script for a seed, with fault switches applied.
 func (s *Scenario) draw(seed uint64, switches []sim.FaultSwitch) (sim.Script, error) {
 	if len(switches) > 0 && s.Switched != nil {
 		return s.Switched(seed, switches)

@@ -12,8 +12,8 @@ import (
 )
 
 // A drill is a situation that takes several faults in the right order, and that any other fault
-// would spoil. Most drills must wait for the cluster between their steps, so they are procedures of
-// package cluster, for which this file draws only the cluster and the order.
+// would spoil. Most drills must wait for the cluster between their steps, so package cluster runs
+// them, and this file draws only the cluster and the order.
 
 func drawDrill(e *episode) {
 	evenly(e.options.Seed, variantStep,

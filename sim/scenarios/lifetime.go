@@ -9,7 +9,7 @@ import (
 
 // A lifetime compresses the years of a cluster: as soon as every node is ready, the next node is
 // destroyed, a zone or a machine is lost, or the policy changes. Its steps wait for the cluster, so
-// it is a procedure of package cluster, for which this file draws the cluster and the steps.
+// it is a drill of package cluster, for which this file draws the cluster and the steps.
 
 // shortLifetime is the duration of a lifetime in the swarm. It is enough for a few steps.
 const shortLifetime = 45 * time.Second

@@ -3,7 +3,7 @@
 //
 // A [Scenario] is a function of its [Options]: it draws the cluster, the faults and the client
 // operations from the seed, runs them, and checks the result. The same options always give the same
-// run, bit for bit. [All] lists the scenarios, and [Replay] runs a saved script.
+// run, bit for bit. [All] lists the scenarios, and [Replay] runs a saved run.
 //
 // Whatever is drawn before a run is an episode: some commands and faults, which may be aimed at
 // marks. The rest of the package chooses episodes:
@@ -16,7 +16,8 @@
 //	swarm.go        the default scenario, which draws a named scenario or one of these kinds of run
 //	mix_*.go        many episodes at once, by the weights of a focus
 //	trials.go       one episode in a quiet cluster
-//	drills.go       the steps of procedures, which wait for the cluster; also lifetime.go
+//	drills.go       drills, which wait for the cluster between their steps; also lifetime.go
+//	hard_cases*.go  episodes and drills that lead to one rare situation
 package scenarios
 
 import (
@@ -55,8 +56,8 @@ type Scenario struct {
 	Demands []marks.Mark
 	// Run draws, runs and checks one run. It returns an error if the options are invalid.
 	Run func(Options) (*Outcome, error)
-	// Draw returns the script of the run, which [Replay] can execute. It is nil if the scenario
-	// cannot be written as one script.
+	// Draw returns the Script of the run, which [Replay] can execute. It is nil if the scenario
+	// cannot be written as one Script.
 	Draw func(Options) (sim.Script, error)
 }
 
@@ -78,7 +79,7 @@ type Outcome struct {
 	Result *cluster.Result `json:"-"`
 }
 
-// Replay runs a script. It returns an error if the script is invalid.
+// Replay runs a Script. It returns an error if the Script is invalid.
 func Replay(script sim.Script, watch cluster.Watch) (*Outcome, error) {
 	config, plan, err := cluster.FromScript(script)
 	if err != nil {

@@ -223,7 +223,7 @@ var table = []recipe{
 		shape{clients: 3}, ownSize(drawUnusualState),
 	).requiring(marks.SplitCommand, marks.ServedAsking, marks.CopiedInParts, marks.DataLogFailed),
 
-	// Scripts of hard cases.
+	// Hard cases.
 	clusterScenario("sessions", "the primary changes in the middle of scans, transactions and the sessions of users",
 		shape{clients: 2}, ownSize(changePrimaryUnderClients),
 	).requiring(marks.HandoverYielded, marks.DataRewritten),

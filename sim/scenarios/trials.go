@@ -10,9 +10,9 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// A trial is one episode in a quiet cluster. In a run with many faults, the next restart or
-// failover usually clears whatever a bug has left stuck. A trial disturbs one operation, and then
-// leaves the nodes alone until the checks of liveness have seen them.
+// A run of the scenario trials has one episode in a quiet cluster. In a run with many faults, the
+// next restart or failover usually clears whatever a bug has left stuck. These runs disturb one
+// operation, and then leave the nodes alone until the checks of liveness have seen them.
 
 const (
 	// trialStart is when the replicas are in sync, and the operation begins.

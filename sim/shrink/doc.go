@@ -1,7 +1,7 @@
-// Package shrink minimizes a failing run. It removes or simplifies everything in the run's script
+// Package shrink minimizes a failing run. It removes or simplifies everything in the run's Script
 // that the failure does not need. It is part of Ember's supported API.
 //
-// A seed cannot be shrunk, because a different seed is an unrelated run. A script can be, because
+// A seed cannot be shrunk, because a different seed is an unrelated run. A Script can be, because
 // its items are independent and random streams are named after their purpose, so removing one item
 // disturbs little else.
 //
@@ -21,6 +21,6 @@
 // By default, a smaller run must fail with the same verdict and check ([sim.Report.Signature]).
 //
 // The search knows nothing about the protocol. Options.Defaults and Options.Reductions supply
-// protocol-specific knowledge. Unless it is stopped, the search is deterministic: the same script
+// protocol-specific knowledge. Unless it is stopped, the search is deterministic: the same Script
 // and Run function give the same result with any degree of parallelism.
 package shrink

@@ -8,17 +8,17 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// An Edit makes a script smaller or simpler, in place. It may change items, or mark them as removed
+// An Edit makes a Script smaller or simpler, in place. It may change items, or mark them as removed
 // with [RemoveFault], [RemoveInput] or [RemoveHost]. It must not change their indexes, because
-// other edits are applied to the same script.
+// other edits are applied to the same Script.
 type Edit func(script *sim.Script)
 
 // A Reduction is a pass: a set of edits, any subset of which can be applied. So that the search
-// terminates, no sequence of edits may lead back to an earlier script.
+// terminates, no sequence of edits may lead back to an earlier Script.
 type Reduction struct {
 	// Name is reported in Progress.Pass.
 	Name string
-	// Edits returns the possible edits of script, given the report of its run. It must not retain
+	// Edits returns the possible edits of Script, given the report of its run. It must not retain
 	// or modify its arguments.
 	Edits func(script *sim.Script, report *sim.Report) []Edit
 }
@@ -161,7 +161,7 @@ const (
 	minEvents = 10_000
 )
 
-// try runs a candidate, unless it equals the best script or has already been rejected.
+// try runs a candidate, unless it equals the best Script or has already been rejected.
 func (s *search) try(script sim.Script) *trial {
 	t := &trial{script: script, digest: sha256.Sum256([]byte(script.String()))}
 	if t.digest == s.digest || s.rejected[t.digest] || s.stopped() {

@@ -11,13 +11,13 @@ import (
 
 // Options configures [Shrink]. Only Run is required.
 type Options struct {
-	// Run runs a script. It returns an error if the script cannot be run. If most is not 0, Run may
+	// Run runs a Script. It returns an error if the Script cannot be run. If most is not 0, Run may
 	// stop after that many events and report no failure. It is called concurrently if First is
 	// concurrent. [sim.Simulation.Attempt] has this signature.
 	Run func(script sim.Script, most uint64) (sim.Report, error)
 	// Same reports whether a smaller run fails in the same way as the original. The default
 	// compares signatures. That can be too loose if one check detects several bugs, because the
-	// search then drifts to the bug with the smallest script.
+	// search then drifts to the bug with the smallest Script.
 	Same func(original, smaller *sim.Report) bool
 	// Reductions are additional, protocol-specific passes.
 	Reductions []Reduction
@@ -27,7 +27,7 @@ type Options struct {
 	// First returns the lowest i below n for which holds(i) is true, or -1. It may call holds
 	// concurrently, which runs candidates in parallel. The default is a sequential loop.
 	First func(n int, holds func(i int) bool) int
-	// Stop ends the search by returning true. The result is then the best script so far. Like Run,
+	// Stop ends the search by returning true. The result is then the best Script so far. Like Run,
 	// it may be called concurrently.
 	Stop func() bool
 	// Budget, if positive, ends the search once the costs of its runs add up to that much. Cost
@@ -48,7 +48,7 @@ type Progress struct {
 
 // Result is the result of [Shrink].
 type Result struct {
-	// Script is the smallest failing script found.
+	// Script is the smallest failing Script found.
 	Script sim.Script
 	Report sim.Report // the report of Script's run
 	// Runs is the number of runs that the search needed. It is the same for any Options.First.
@@ -61,8 +61,8 @@ type Result struct {
 // maxRounds limits the repetitions of all passes, because later rounds gain little.
 const maxRounds = 12
 
-// Shrink returns a smaller script whose run fails in the same way. It returns an error if the
-// script cannot be run or its run does not fail.
+// Shrink returns a smaller Script whose run fails in the same way. It returns an error if the
+// Script cannot be run or its run does not fail.
 func Shrink(script sim.Script, options Options) (Result, error) {
 	if options.Budget > 0 && options.Cost == nil {
 		return Result{}, errors.New("shrink: Options.Budget needs Options.Cost")
@@ -102,14 +102,14 @@ func firstSequential(n int, holds func(i int) bool) int {
 type search struct {
 	options  Options
 	original sim.Report
-	// best is the smallest failing script so far, and report is the report of its run.
+	// best is the smallest failing Script so far, and report is the report of its run.
 	best   sim.Script
 	report sim.Report
 	digest [sha256.Size]byte // of best
 	runs   int
 	spent  time.Duration // of Options.Budget
 	pass   string
-	// rejected holds the digests of scripts that did not fail in the same way.
+	// rejected holds the digests of Scripts that did not fail in the same way.
 	rejected map[[sha256.Size]byte]bool
 }
 

@@ -5,12 +5,12 @@
 //	}
 //
 // [Run] does three things:
-//  1. It replays the scripts saved in testdata/TestRegister, each of which must pass.
+//  1. It replays the Scripts saved in testdata/TestRegister, each of which must pass.
 //  2. It runs one seed twice and checks that the runs are identical.
 //  3. It sweeps seeds on all cores for a few seconds, and prints a line about what they covered.
 //
-// If a seed fails, Run shrinks it and saves the script in testdata/TestRegister, with an HTML page
-// for stepping through the run. It prints both paths. The saved script makes the test fail until
+// If a seed fails, Run shrinks it and saves the Script in testdata/TestRegister, with an HTML page
+// for stepping through the run. It prints both paths. The saved run makes the test fail until
 // the bug is fixed, and remains as a regression test.
 //
 // These environment variables override the options of all such tests:

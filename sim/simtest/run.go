@@ -32,14 +32,14 @@ type Options struct {
 	// Marks lists marks ([sim.Host.Mark]) that the sweep must hit at least once. The test fails if
 	// it misses one, because it has then not exercised what it is meant to.
 	Marks []string
-	// Directory holds the saved scripts. The default is testdata/<test name>.
+	// Directory holds the saved runs. The default is testdata/<test name>.
 	Directory string
-	// Scenario is written to the saved scripts. Set it to the name of the program.Scenario under
-	// test, so that the program's commands can run those scripts without the flag --scenario.
+	// Scenario is written to the saved runs. Set it to the name of the program.Scenario under
+	// test, so that the program's commands can run those Scripts without the flag --scenario.
 	Scenario string
 }
 
-// Run replays saved scripts, checks determinism and sweeps seeds, as the package documentation
+// Run replays saved runs, checks determinism and sweeps seeds, as the package documentation
 // describes.
 func Run(t *testing.T, s sim.Simulation, options Options) {
 	t.Helper()

@@ -82,7 +82,7 @@ const (
 
 	// These keep a drill from being tried. They excuse no outcome.
 
-	// Unsuitable means that the cluster lacks what the procedure needs, such as a replica.
+	// Unsuitable means that the cluster lacks what the drill needs, such as a replica.
 	Unsuitable
 	// Unsettled means that the cluster is not at rest.
 	Unsettled

@@ -1,3 +1,3 @@
-// Package respconn is the connection on which the clients, operators and procedures of a simulated
+// Package respconn is the connection on which the clients, operators and drills of a simulated
 // cluster speak RESP to a node.
 package respconn

@@ -14,8 +14,8 @@ import (
 // Invariant: no key under the expiry floor goes to another shard, and no key expires while it is
 // handed over.
 
-// sweep checks that one boot deletes the keys that it has reported as expired.
-type sweep struct {
+// expiredKeys checks that one boot deletes the keys that it has reported as expired.
+type expiredKeys struct {
 	*monitor.Monitor
 	// floor is the node's expiry floor after its last step.
 	floor int64
@@ -23,8 +23,8 @@ type sweep struct {
 	idle map[slots.Slot]int64
 }
 
-// checkSwept checks the keys that a node hands over to another shard in this step.
-func (b *sweep) checkSwept() {
+// checkDeleted checks the keys that a node hands over to another shard in this step.
+func (b *expiredKeys) checkDeleted() {
 	earlier := b.floor
 	b.floor = b.Space().Floor()
 	if b.floor != 0 && b.Loading() {
@@ -42,18 +42,18 @@ func (b *sweep) checkSwept() {
 	}
 	for i := range b.Sent {
 		if keys := &b.Sent[i]; keys.Kind == tap.Keys && keys.Code != tap.Purging && keys.Offset > 0 {
-			b.checkSlotSwept(keys.Slot, min(b.idle[keys.Slot], b.floor))
+			b.checkSlotDeleted(keys.Slot, min(b.idle[keys.Slot], b.floor))
 		}
 	}
 	if b.Hit(marks.MigrationFrozen) && len(b.State().Migrations()) == 1 {
 		frozen := machine.Frozen.Intersect(b.Space().Occupied())
 		for slot, ok := frozen.Next(0); ok; slot, ok = frozen.Next(slot + 1) {
-			b.checkSlotSwept(slot, min(earlier, b.floor))
+			b.checkSlotDeleted(slot, min(earlier, b.floor))
 		}
 	}
 }
 
-func (b *sweep) checkSlotSwept(slot slots.Slot, floor int64) {
+func (b *expiredKeys) checkSlotDeleted(slot slots.Slot, floor int64) {
 	space := b.Space()
 	for key := range space.Keys(slot, math.MaxInt) {
 		if value, _ := space.Peek(slot, key); value.AnyExpired(floor) && !b.Writes.Of(slot, string(key)).Arrived {

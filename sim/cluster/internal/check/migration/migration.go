@@ -52,7 +52,7 @@ func (c *cluster) watch(m *monitor.Monitor) {
 		moved: slotWrites{}, movedEarlier: slotWrites{}, removed: slotWrites{}, adopted: map[string]adoptedKey{},
 	}
 	c.boots[m.Index] = b
-	swept := &sweep{Monitor: m, idle: map[slots.Slot]int64{}}
+	expired := &expiredKeys{Monitor: m, idle: map[slots.Slot]int64{}}
 	ready := &readiness{Monitor: m, cluster: c, vanished: map[slots.Slot][]byte{}}
 	m.FromPrimary.Subscribe(func(*tap.Message) { ready.heardPrimary = true })
 	m.FromMigration.Subscribe(b.receiveMigration)
@@ -64,7 +64,7 @@ func (c *cluster) watch(m *monitor.Monitor) {
 	})
 	m.Stepped.Subscribe(func(*facts.Step) {
 		b.endMigrationStep()
-		swept.checkSwept()
+		expired.checkDeleted()
 		ready.checkReadiness()
 	})
 }

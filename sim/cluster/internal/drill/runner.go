@@ -1,4 +1,4 @@
-package procedure
+package drill
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
-// Nodes is what a procedure needs of the nodes besides their facts; see node.Group.
+// Nodes is what a drill needs of the nodes besides their facts; see node.Group.
 type Nodes interface {
 	Options(index int) core.Options
 	TornBoot(index int) uint64
@@ -21,7 +21,7 @@ type Nodes interface {
 	RecoverableVersion(index int) (uint64, error)
 }
 
-// Settings are the parts of cluster.Config that procedures need, and the facts lack.
+// Settings are the parts of cluster.Config that drills need, and the facts lack.
 type Settings struct {
 	Progress        func(virtual time.Duration)
 	AppendFsync     string
@@ -32,7 +32,7 @@ type Settings struct {
 	Clients []string
 }
 
-// Runner runs the procedures of one run.
+// Runner runs the drills of one run.
 type Runner struct {
 	*env.Env
 	nodes    Nodes
@@ -71,7 +71,7 @@ func NewRunner(e *env.Env, nodes Nodes, settings Settings) *Runner {
 	return r
 }
 
-// HostName returns the name of the host that sends the procedures' commands.
+// HostName returns the name of the host that sends the drills' commands.
 func (r *Runner) HostName() string { return r.caller.host.Name() }
 
 // deadline returns spec.Deadline for the cluster's timeouts and its slowest disk.
@@ -84,7 +84,7 @@ func (r *Runner) deadline() time.Duration {
 	return spec.Deadline(options.Replication.Lease, options.Replication.Grace, options.Consensus.ElectionTimeout, slowest)
 }
 
-// servesWithin returns how long a procedure may have to wait for a shard. Before the deadline
+// servesWithin returns how long a drill may have to wait for a shard. Before the deadline
 // begins, a disk may hang unnoticed for the two seconds of appendfsync everysec. A call that gets no
 // reply can add its timeout at either end.
 func (r *Runner) servesWithin() time.Duration { return 2*time.Second + r.deadline() + 2*callTimeout }
@@ -119,7 +119,7 @@ func (r *Runner) call(node int, words ...string) callReply {
 	return r.caller.awaitReply(callTimeout)
 }
 
-// ask makes a client send a command whose reply the procedure needs. The node may be sameNode.
+// ask makes a client send a command whose reply the drill needs. The node may be sameNode.
 func (r *Runner) ask(client *caller, node int, words ...string) callReply {
 	client.send(node, words...)
 	return client.awaitReply(r.servesWithin())

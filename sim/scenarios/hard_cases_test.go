@@ -10,10 +10,10 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-var scriptSeeds = flag.Int("script-seeds", 0, "try at least this many seeds of each script, and log how many reach its cases")
+var caseSeeds = flag.Int("case-seeds", 0, "try at least this many seeds of each scenario, and log how many reach its cases")
 
-// Each script reaches its hard cases, which are lines of its trace.
-func TestScriptsReachTheirCases(t *testing.T) {
+// Each of these scenarios reaches its hard cases, which are lines of its trace.
+func TestHardCasesAreReached(t *testing.T) {
 	const mostSeeds = 30
 	for name, cases := range map[string][]string{
 		"sessions":    {"ZSCAN", "discarded because of previous", "discarded because of: NOSCRIPT", "DELUSER"},
@@ -23,7 +23,7 @@ func TestScriptsReachTheirCases(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			least := max(*scriptSeeds, longtest.Pick(1, 5))
+			least := max(*caseSeeds, longtest.Pick(1, 5))
 			reached, seeds := map[string]int{}, 0
 			for seeds < least || (len(reached) < len(cases) && seeds < mostSeeds) {
 				seeds++

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// These scripts keep a member of a shard away for long; see scripts.go.
+// These hard cases keep a member of a shard away for long; see hard_cases.go.
 
 // beginOneShard is beginScript for one shard of three voters. It returns them in a random order.
 func beginOneShard(e *episode, length time.Duration) (nodes []string) {

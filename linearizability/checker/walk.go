@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// sweep walks through a history in time order and tracks every possible configuration
+// walk goes through a history in time order and tracks every possible configuration
 // ("just-in-time linearization": Lowe, "Testing for linearizability", 2017, section 4). Porcupine
-// looks for one valid order, whereas the sweep finds the point at which none is left.
-type sweep[V any] struct {
+// looks for one valid order, whereas the walk finds the point at which none is left.
+type walk[V any] struct {
 	calls  []*call
 	search *search[V]
 
@@ -22,15 +22,15 @@ type sweep[V any] struct {
 	starts map[int]start[V]
 }
 
-// start is a snapshot of the sweep at the start of a call. Its slices are immutable.
+// start is a snapshot of the walk at the start of a call. Its slices are immutable.
 type start[V any] struct {
 	front    *frontier[V]
 	open     []int
 	returned []int
 }
 
-func (x *search[V]) sweep(calls []*call, front *frontier[V]) *sweep[V] {
-	return &sweep[V]{calls: calls, search: x, front: front, starts: map[int]start[V]{}}
+func (x *search[V]) walk(calls []*call, front *frontier[V]) *walk[V] {
+	return &walk[V]{calls: calls, search: x, front: front, starts: map[int]start[V]{}}
 }
 
 // event is the start or the return of a call.
@@ -70,7 +70,7 @@ func compareBool(a, b bool) int {
 
 // run returns the index of the first call whose reply no configuration explains. It returns false
 // if there is none or the budget is spent. The first inFlight calls have already started.
-func (s *sweep[V]) run(inFlight int) (int, bool) {
+func (s *walk[V]) run(inFlight int) (int, bool) {
 	for i := range inFlight {
 		s.open = append(s.open, i)
 	}
@@ -98,7 +98,7 @@ func (s *sweep[V]) run(inFlight int) (int, bool) {
 // finish returns the configurations in which the given call has taken effect, possibly after other
 // open calls. It visits sets of done calls in order of size, so that every path to a set has been
 // merged before the set is extended.
-func (s *sweep[V]) finish(number int) *frontier[V] {
+func (s *walk[V]) finish(number int) *frontier[V] {
 	finished := newFrontier(s.search)
 	reached := newFrontier(s.search)
 	related := s.related(number)
@@ -106,7 +106,7 @@ func (s *sweep[V]) finish(number int) *frontier[V] {
 		reached.add(c.done, c.state)
 	}
 	hasOptional := slices.ContainsFunc(s.open, func(i int) bool { return s.calls[i].optional() })
-	undominated := minimal[V]{sweep: s, kept: map[uint64][]keptWorld[V]{}}
+	undominated := minimal[V]{walk: s, kept: map[uint64][]keptWorld[V]{}}
 	for size := 0; size <= len(s.open); size++ {
 		for i := 0; i < len(reached.configs); i++ {
 			c := reached.configs[i]
@@ -131,7 +131,7 @@ func (s *sweep[V]) finish(number int) *frontier[V] {
 
 // related returns the open calls that share keys with the given one, directly or transitively. The
 // remaining calls commute with it, so they can take effect later.
-func (s *sweep[V]) related(number int) []int {
+func (s *walk[V]) related(number int) []int {
 	related := []int{number}
 	unrelated := withoutIndex(s.open, number)
 	for i := 0; i < len(related) && len(unrelated) > 0; i++ {
@@ -153,7 +153,7 @@ func shareKey(a, b *call) bool {
 }
 
 // extend adds to reached each configuration that follows from c by applying one more of calls.
-func (s *sweep[V]) extend(reached *frontier[V], c config[V], calls []int) {
+func (s *walk[V]) extend(reached *frontier[V], c config[V], calls []int) {
 	var classes []int
 	for _, next := range calls {
 		class := s.calls[next].class

@@ -10,9 +10,9 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// A script leads a cluster into one hard case that independent draws hardly ever reach. It names
-// nodes by their roles and waits for marks or states, so a change of timing does not spoil it. The
-// seed draws the latencies, the settings, and a fault near the decisive moment.
+// Each of these episodes leads a cluster into one hard case that independent draws hardly ever
+// reach. It names nodes by their roles and waits for marks or states, so a change of timing does
+// not spoil it. The seed draws the latencies, the settings, and a fault near the decisive moment.
 
 // changePrimaryUnderClients has the drills that change the primary in the middle of a client's
 // work.

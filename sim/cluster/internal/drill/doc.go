@@ -1,0 +1,14 @@
+// Package drill has the situations that wait for the cluster between their steps, and so cannot
+// be drawn as a plan. A drill runs outside the world: it sends a command or begins a fault, and
+// runs the world until a condition holds. All drills are methods of a [Runner]:
+//
+//	drill*.go      short drills that each test one statement of the manual
+//	lifetime*.go   a long drill, which takes its next step as soon as all nodes are ready
+//	prober.go      writes to every shard while the last faults are held
+//
+// # What a drill may demand
+//
+// It may compare facts (expect, must), and require that something happens within a limit (require).
+// Both apply on every seed. A limit must therefore follow from the cluster's timeouts, as deadline
+// and servesWithin do, and not from how long the step usually takes.
+package drill
