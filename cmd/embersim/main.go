@@ -6,6 +6,8 @@
 package main
 
 import (
+	"time"
+
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -17,14 +19,25 @@ func main() { embersim().Main() }
 type ownCommands struct {
 	hostCommands
 	Demo  demoCommand  `cmd:"" help:"Catch a lost write under asynchronous replication, and shrink the run."`
-	Bench benchCommand `cmd:"" help:"Measure the simulator's own speed."`
+	Bench benchCommand `cmd:"" group:"other" help:"Measure the simulator's own speed."`
 }
+
+const description = `Deterministic simulation of Ember clusters and of your own Go tests. The same seed always gives the same run. Try:
+
+  embersim run --scenario failover --seed 2   # a cluster under faults
+  embersim serve                              # kill a primary in your browser
+  embersim test ./...                         # make your flaky tests fail`
 
 func embersim() *simcommand.Simulator {
 	return &simcommand.Simulator{
-		Name: "embersim", Description: "Deterministic simulation of Ember clusters. The same seed always gives the same run.",
+		Name: "embersim", Description: description,
 		Subject: "Ember", Version: core.Version, Package: "github.com/ember-cluster/ember/cmd/embersim",
 		Marked: "core", Host: "node", Commands: &ownCommands{}, Protocol: protocol{}, Space: cluster.Space(), Sized: true,
 		Next: []simcommand.Suggestion{{Command: "demo", Purpose: "see a lost write caught and shrunk"}},
+		Opening: &simcommand.Opening{
+			Scenario: "failover", Seed: 2,
+			From: 3 * time.Second, // the replicas are in sync
+			Hint: "Click a primary, such as node 1, and press Kill. Its replica takes over.",
+		},
 	}
 }

@@ -150,14 +150,35 @@ func TestMistakesGetAdvice(t *testing.T) {
 	}
 }
 
-func TestHelpAndList(t *testing.T) {
-	if code, out, _ := execute("--help"); code != simcommand.ExitOK || !strings.Contains(out, "sweep") {
-		t.Errorf("help: exit %d, %q", code, out)
+func TestHelpBeginsWithANewcomersCommands(t *testing.T) {
+	code, out, _ := execute("--help")
+	first, others, _ := strings.Cut(out, "\nSearch for failures:\n")
+	if code != simcommand.ExitOK || !strings.Contains(first, "\n  demo ") || !strings.Contains(others, "  sweep ") {
+		t.Errorf("exit %d:\n%s", code, out)
 	}
+}
+
+func TestListGivesAPipeOneLineForEachScenario(t *testing.T) {
 	code, out, _ := execute("list")
+	lines, all := strings.Split(strings.TrimSuffix(out, "\n"), "\n"), scenarios.All()
+	if code != simcommand.ExitOK || len(lines) != len(all) {
+		t.Fatalf("exit %d, want %d lines:\n%s", code, len(all), out)
+	}
+	for i, scenario := range all {
+		if !strings.HasPrefix(lines[i], scenario.Name+" ") {
+			t.Errorf("line %d is %q, want %s", i+1, lines[i], scenario.Name)
+		}
+	}
+}
+
+func TestListGroupsEveryScenario(t *testing.T) {
+	_, out, _ := execute("list", "--groups")
+	if !strings.HasPrefix(out, "Start with these:\n") || strings.Count(out, ":\n") != 1+len(groupFrom) {
+		t.Errorf("wrong headings:\n%s", out)
+	}
 	for _, scenario := range scenarios.All() {
-		if !strings.Contains(out, scenario.Name+" ") || code != simcommand.ExitOK {
-			t.Errorf("exit %d, the list lacks %s", code, scenario.Name)
+		if n := strings.Count(out, "\n  "+scenario.Name+" "); n != 1 {
+			t.Errorf("the list has %s %d times", scenario.Name, n)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -17,11 +19,33 @@ import (
 // protocol implements simcommand.Protocol for Ember.
 type protocol struct{}
 
+// firstScenarios are those that the list recommends to a newcomer.
+var firstScenarios = []string{"swarm", "steady", "power-loss", "failover", "reshard-failover"}
+
+// groupFrom has the headings of the others, by the scenario of scenarios.All with which each begins.
+var groupFrom = map[string]string{
+	"lossy":            "Networks and machines",
+	"crash-everywhere": "Crashes and the data log",
+	"bootstrap":        "Membership",
+	"failover":         "Failover",
+	"reshard":          "Slot migration",
+	"leader-crash":     "Raft's voters and self-repair",
+	"lifetime":         "Rare situations",
+	"scale":            "Measurements",
+}
+
 // Scenarios implements simcommand.Protocol.
 func (protocol) Scenarios() []simcommand.Scenario {
 	var all []simcommand.Scenario
+	group := ""
 	for _, scenario := range scenarios.All() {
-		all = append(all, (&settings{}).applyTo(scenario))
+		group = cmp.Or(groupFrom[scenario.Name], group)
+		applied := (&settings{}).applyTo(scenario)
+		applied.Group = group
+		if slices.Contains(firstScenarios, scenario.Name) {
+			applied.Group = "Start with these"
+		}
+		all = append(all, applied)
 	}
 	return all
 }

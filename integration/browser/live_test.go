@@ -55,6 +55,7 @@ func start(seed, scenario string) string {
 	return `(async () => {
 		live.controls.seed.value = ` + seed + `;
 		live.controls.scenario.value = "` + scenario + `";
+		live.controls.scenario.dispatchEvent(new Event("change"));
 		await live.start();
 		return live.controls.error.textContent;
 	})()`
@@ -62,12 +63,28 @@ func start(seed, scenario string) string {
 
 func TestLivePage(t *testing.T) {
 	page, _ := serveLive(t, "../../cmd/embersim")
+	t.Run("opening", func(t *testing.T) { openingShowsAFailover(t, page.In(t)) })
 	t.Run("same hash as native", func(t *testing.T) { matchesNativeRun(t, page.In(t)) })
 	t.Run("map", func(t *testing.T) { mapIsReadable(t, page.In(t)) })
 	t.Run("fault at a busy instant", func(t *testing.T) { faultAtBusyInstant(t, page.In(t)) })
 	t.Run("manual faults", func(t *testing.T) { manualFaults(t, page.In(t)) })
 	t.Run("every fault button", func(t *testing.T) { everyFaultButton(t, page.In(t)) })
 	t.Run("invalid settings", func(t *testing.T) { invalidSettingsAreReported(t, page.In(t)) })
+}
+
+// openingShowsAFailover follows the hint of the run with which the page opens.
+func openingShowsAFailover(t *testing.T, page *Page) {
+	page.Await("live.playing")
+	page.Screenshot("live-opening")
+	const hosts = `[...document.querySelectorAll("#map .host")]`
+	const primaries = hosts + `.filter((host) => host.classList.contains("leading")).map((host) => host.ariaLabel).join()`
+	if got := Evaluate[string](page, primaries); got != "node-1,node-2,node-3" {
+		t.Fatalf("the primaries are %s", got)
+	}
+	Evaluate[bool](page, hosts+`[0].dispatchEvent(new MouseEvent("click"))`)
+	Evaluate[bool](page, `[...document.querySelectorAll("#map button")].find((b) => b.textContent === "Kill").click(), true`)
+	page.Await(primaries + ` === "node-2,node-3,node-4"`)
+	page.Screenshot("live-failover")
 }
 
 func matchesNativeRun(t *testing.T, page *Page) {

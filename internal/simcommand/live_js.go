@@ -103,10 +103,11 @@ func (l *livePage) changeFault(args []js.Value, act func(*live.Session, sim.Faul
 type choices struct {
 	Scenarios []string `json:"scenarios"` // those that the page can show
 	Sized     bool     `json:"sized"`     // whether the number of nodes can be set
+	Opening   *Opening `json:"opening"`
 }
 
 func (l *livePage) choices() choices {
-	c := choices{Sized: l.simulator.Sized}
+	c := choices{Sized: l.simulator.Sized, Opening: l.simulator.Opening}
 	for _, scenario := range l.simulator.Protocol.Scenarios() {
 		if scenario.Draw != nil {
 			c.Scenarios = append(c.Scenarios, scenario.Name)

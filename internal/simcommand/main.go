@@ -15,19 +15,20 @@ import (
 	"github.com/ember-cluster/ember/internal/version"
 )
 
-// commands is the command line.
+// commands is the command line. The help begins with the commands that have no group, which are
+// those that a newcomer needs.
 type commands struct {
 	Run    runCommand    `cmd:"" help:"Run a scenario with one seed and print the result."`
-	Replay replayCommand `cmd:"" help:"Replay a run that was saved by run --save or shrink."`
-	Shrink shrinkCommand `cmd:"" help:"Minimize a failing run and save it to a file."`
-	Sweep  sweepCommand  `cmd:"" help:"Run a scenario with many seeds."`
-	Report reportCommand `cmd:"" help:"Combine the results of sweeps or tests from several machines."`
-	List   listCommand   `cmd:"" help:"List the scenarios."`
-	Marks  marksCommand  `cmd:"" help:"Describe the marks: the rare code paths that a sweep counts."`
 	View   viewCommand   `cmd:"" help:"Write a run as an HTML page that you can search and step through."`
+	List   listCommand   `cmd:"" help:"List the scenarios."`
+	Sweep  sweepCommand  `cmd:"" group:"search" help:"Run a scenario with many seeds."`
+	Report reportCommand `cmd:"" group:"search" help:"Combine the results of sweeps or tests from several machines."`
+	Marks  marksCommand  `cmd:"" group:"search" help:"Describe the marks: the rare code paths that a sweep counts."`
+	Shrink shrinkCommand `cmd:"" group:"debug" help:"Minimize a failing run and save it to a file."`
+	Replay replayCommand `cmd:"" group:"debug" help:"Replay a run that was saved by run --save or shrink."`
 	Own    any           `embed:""`
 	hostCommands
-	Version versionCommand `cmd:"" help:"Print the version."`
+	Version versionCommand `cmd:"" group:"other" help:"Print the version."`
 
 	ShowVersion kong.VersionFlag `name:"version" short:"v" help:"Print the version."`
 }
@@ -56,6 +57,7 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		kong.Writers(out, errors),
 		kong.Exit(func(code int) { exited = code }),
 		kong.Bind(session),
+		kong.Groups{"search": "Search for failures:", "debug": "Debug a failure:", "other": "Other commands:"},
 		controlHelp(),
 		kong.Vars{
 			"version": s.describeVersion(), "program": s.Name, "scenario": s.Protocol.Scenarios()[0].Name,
@@ -96,7 +98,15 @@ func controlHelp() kong.Vars {
 // listCommands answers a command line without a command. Kong would name only the first five.
 func listCommands(w io.Writer, program *kong.Application) {
 	fmt.Fprintf(w, "%s: give one of these commands, or see %[1]s --help\n\n", program.Name)
+	var first, others []*kong.Node
 	for _, command := range program.Children {
+		if command.Group == nil {
+			first = append(first, command)
+		} else {
+			others = append(others, command)
+		}
+	}
+	for _, command := range append(first, others...) {
 		fmt.Fprintf(w, "  %-9s %s\n", command.Name, command.Help)
 	}
 }

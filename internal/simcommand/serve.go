@@ -30,7 +30,7 @@ var worker []byte
 // hostCommands are the commands that need sockets, processes or the go command.
 type hostCommands struct {
 	Serve   serveCommand   `cmd:"" help:"Serve a page that runs the simulator live in the browser."`
-	Diverge divergeCommand `cmd:"" help:"Find the first event at which two runs of a seed differ, in one program or in two."`
+	Diverge divergeCommand `cmd:"" group:"debug" help:"Find the first event at which two runs of a seed differ, in one program or in two."`
 }
 
 // settings returns the Settings fields of these commands.

@@ -14,7 +14,7 @@ import (
 // A Simulator is a program that simulates a protocol.
 type Simulator struct {
 	Name        string // the program's name
-	Description string // one line, for --help
+	Description string // the introduction of --help
 	Subject     string // the name of what is simulated
 	Version     string // the version of Subject
 	// Package is the import path of the main package. If empty, it is taken from the build
@@ -33,6 +33,18 @@ type Simulator struct {
 	Next []Suggestion
 	// Sized is set if the settings include the number of nodes.
 	Sized bool
+	// Opening is the run with which the live page opens. If nil, that is the default scenario.
+	Opening *Opening
+}
+
+// An Opening is a run without planned faults, into which the user can inject some.
+type Opening struct {
+	Scenario string `json:"scenario"`
+	Seed     uint64 `json:"seed"`
+	// From is the virtual time from which the page plays the run, when the system is ready for faults.
+	From time.Duration `json:"from"`
+	// Hint tells the user what to try.
+	Hint string `json:"hint"`
 }
 
 // build names the code that runs the seeds.
@@ -76,6 +88,8 @@ type Switchable interface {
 type Scenario struct {
 	Name    string
 	Summary string // one line on what happens and what is checked
+	// Group is the scenario's heading in the list. Either all scenarios have one, or none.
+	Group string
 	// Run runs the scenario with a seed.
 	Run func(seed uint64, watch Watch) (*Outcome, error)
 	// Draw returns the Script for a seed, so that Run is Draw followed by Replay. It is nil for a

@@ -68,19 +68,31 @@ class Live {
     return {seed, nodes, scenario, faults, follow, speed, start, play, step, end, status, error};
   }
 
-  // begin loads the list of scenarios from the simulator.
+  // begin loads the list of scenarios from the simulator, and plays the first run.
   async begin() {
     this.controls.status.textContent = "loading the simulator…";
-    const {scenarios, sized} = await this.simulator.call("choices");
+    const {scenarios, sized, opening} = await this.simulator.call("choices");
     this.controls.scenario.append(...scenarios.map((name) => element("option", {}, name)));
     if (!sized) this.controls.nodes.parentElement.remove();
-    this.controls.status.textContent = "choose a seed and press Start";
-    this.controls.start.focus();
+    this.controls.status.textContent = "";
+    if (opening) this.choose(opening);
+    await this.start(opening ?? {});
     this.ready = true;
   }
 
-  // start starts a run and advances it to its first event.
-  async start() {
+  // choose selects the simulator's opening run, which leaves the faults to the user.
+  choose(opening) {
+    const {seed, scenario, faults} = this.controls;
+    seed.value = opening.seed;
+    scenario.value = opening.scenario;
+    faults.checked = false;
+    // A user who picks a scenario expects its faults.
+    scenario.addEventListener("change", () => { faults.checked = true; }, {once: true});
+  }
+
+  // start starts a run and advances it to its first event, or to the time from. The optional hint
+  // says what to try.
+  async start({from, hint} = {}) {
     const {seed, nodes, scenario, faults, error, play, step, end} = this.controls;
     this.setPlaying(false);
     error.textContent = "";
@@ -99,7 +111,8 @@ class Live {
     this.page.extend(5 * second);
     this.page.fit();
     await this.advance(0, 1);
-    this.map.begin();
+    if (from) await this.advance(from, 10 * maxEventsAtOnce);
+    this.map.begin(hint);
     byID("timeline").focus();
     this.setPlaying(true);
   }
@@ -181,6 +194,7 @@ class Live {
   end(progress) {
     const {page, controls} = this;
     this.ended = true;
+    this.map.end();
     this.setPlaying(false);
     for (const button of [controls.play, controls.step, controls.end]) button.disabled = true;
     if (progress.error) controls.error.textContent = progress.error;

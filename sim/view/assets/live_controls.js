@@ -28,7 +28,8 @@ class HostControls {
   }
 
   // begin is called for each run. clients[host] is true if the host is a client.
-  begin(clients) {
+  begin(clients, hint = "Click a link to cut or heal it, or a host to inject a fault.") {
+    this.hint = hint;
     this.clients = clients;
     this.shown = "";
   }
@@ -44,7 +45,7 @@ class HostControls {
     const rows = [];
     if (pair) rows.push(this.linkRow(pair));
     else if (host >= 0) rows.push(...this.hostRows(host, condition));
-    else rows.push(this.row("", element("span", {className: "quiet"}, "Click a link to cut or heal it, or a host to inject a fault.")));
+    else rows.push(this.row("", element("strong", {}, this.hint)));
     if (any.length) rows.push(this.row("", this.button("End all faults", "end every active fault", () => this.lift(any))));
     this.element.replaceChildren(...rows);
   }

@@ -27,7 +27,7 @@ class HostMap {
   }
 
   // begin draws the hosts of a run: servers in a ring, and each kind of client in a row below it.
-  begin() {
+  begin(hint) {
     const {run} = this.page, svg = shape("svg", {role: "group", "aria-label": "Hosts and links"});
     this.clients = run.hosts.map((name) => clientKinds.test(name));
     this.chosen = -1;
@@ -48,9 +48,16 @@ class HostMap {
       }
     }
     this.nodes = run.hosts.map((name, host) => this.addHost(svg, name, host));
-    this.controls.begin(this.clients);
+    this.controls.begin(this.clients, hint);
     this.element.replaceChildren(svg, this.controls.element);
     this.draw();
+  }
+
+  // end replaces the buttons, because a run that has ended takes no more faults.
+  end() {
+    if (!this.nodes) return;
+    this.controls.begin(this.clients, "The run has ended. Press Start to run it again.");
+    this.choose(-1, null);
   }
 
   // placeRing spreads hosts over an ellipse, and makes them small enough not to touch.
