@@ -51,7 +51,7 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 			ctx.Args = p.Args
 			ctx.Row = p.Spec
 			ctx.Slot = p.Slot
-			start := len(ctx.Reply.Buf)
+			start := ctx.Reply.Len()
 			n.runTimed(p.Spec, p.Args)
 			if ctx.Events != nil {
 				ctx.Events.Publish()
@@ -99,7 +99,7 @@ func (h blockingHost) Finish(w *blocking.Waiter, err error) {
 		n.waitForKeys(w.Client, &w.Request)
 	}
 	n.answerWaiter(w, func() {
-		start := len(n.context.Reply.Buf)
+		start := n.context.Reply.Len()
 		if err != nil {
 			n.context.Reply.Error(err.Error())
 		} else {

@@ -2,8 +2,11 @@ package core
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 func bulkOf(text string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(text), text) }
@@ -51,5 +54,35 @@ func TestLongStringsCountAsOutput(t *testing.T) {
 	h.open(1)
 	if log := h.do(1, "COMMANDLOG GET 1 large-reply"); !strings.Contains(log, fmt.Sprintf(":%d\r\n", sent)) {
 		t.Errorf("the log of large replies is %q, want a size of %d", log, sent)
+	}
+}
+
+// A large reply takes its own size in memory, also if it must wait for the disk or learns its
+// length last. The driver need not copy it either.
+func TestLargeRepliesAreNotCopied(t *testing.T) {
+	const count, size = 2000, 10_000
+	h := dataHarness(t, settings.FsyncAlways)
+	for i := range count {
+		h.send(0, request("SADD", "set", fmt.Sprintf("%0*d", size, i)))
+	}
+	h.step(&Persisted{Log: DataLog, Position: uint64(len(h.data))})
+	for _, input := range []string{"SMEMBERS set\r\n", "SINTER set set\r\n", "SET k v\r\nSMEMBERS set\r\n"} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		kept := 0
+		events := []Event{&ClientBatch{Inputs: []ClientInput{{Client: 0, Bytes: []byte(input)}}}, &ClientDrained{Client: 0}}
+		for ; len(events) > 0; events = events[1:] {
+			for _, effect := range h.node.Step(h.clock, events[0]) {
+				if effect.Kind == Append {
+					events = append(events, &Persisted{Log: effect.Log, Position: effect.Position})
+				} else if effect.Kept {
+					kept += len(effect.Bytes)
+				}
+			}
+		}
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; kept < count*size || allocated > count*size*3/2 {
+			t.Errorf("%q allocates %d bytes, and gives %d to the driver", input, allocated, kept)
+		}
 	}
 }

@@ -147,6 +147,7 @@ func New(options Options, log Recovered) (*Node, error) {
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
 	}, &n.counters.Counters, options.Marks)
 	n.out.Answered = &n.dirty.Replies
+	n.out.Writer.PieceSize = n.at.Scale.Of(step.MaxArena)
 	if err := n.initCluster(log); err != nil {
 		return nil, err
 	}

@@ -130,7 +130,7 @@ func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 	if ctx.Databases > 0 { // a SELECT or SWAPDB may have run since the command was queued
 		ctx.Slot = n.space.DatabaseSlot(ctx.Session.Database)
 	}
-	start := len(ctx.Reply.Buf)
+	start := ctx.Reply.Len()
 	if err := n.uncommittedAtReplica(spec); err != nil {
 		ctx.Reply.Error(err.Error())
 	} else if n.gates.noActiveExpiry && n.showsUndecidedExpiry(spec) {
@@ -197,7 +197,7 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 }
 
 // replyEnd returns a number that grows by the size of each reply that is written.
-func (n *Node) replyEnd(reply *resp.Writer) int { return len(reply.Buf) + n.out.Attached() }
+func (n *Node) replyEnd(reply *resp.Writer) int { return reply.Len() + n.out.Attached() }
 
 const errOversized command.Error = "ERR string exceeds maximum allowed size (512 MiB)"
 
@@ -235,10 +235,10 @@ func (n *Node) trackKeys(spec *command.Spec, args [][]byte) {
 // countCall updates the command statistics. start is the offset of the reply in the buffer, unless
 // the buffer was flushed meanwhile.
 func (n *Node) countCall(spec *command.Spec, start int) {
-	reply, statistics := n.context.Reply.Buf, n.context.Statistics
-	failed := len(reply) > start && reply[start] == '-'
+	reply, statistics := n.context.Reply, n.context.Statistics
+	failed := reply.EndsInError(start)
 	statistics.Executed(spec, failed)
 	if failed {
-		statistics.Failed(reply[start+1:])
+		statistics.Failed(reply.From(start + 1))
 	}
 }

@@ -91,7 +91,7 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 		if n.store.Status.RepliesWait && n.store.Log().Written() > 0 {
 			n.waitForKeys(r.Client, p)
 		}
-		start, attached := len(n.out.Writer.Buf), n.out.Attached()
+		start, attached := n.out.Writer.Len(), n.out.Attached()
 		n.context.Args = p.Args
 		n.context.Slot = p.Slot
 		if brief {
@@ -99,10 +99,10 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 		} else {
 			n.runTimed(p.Spec, p.Args)
 		}
-		if reply := n.out.Writer.Buf; start < len(reply) && reply[start] == '-' {
+		if n.out.Writer.EndsInError(start) {
 			n.countCall(p.Spec, start)
 			n.context.Statistics.Postponed(p.Spec) // undo the call count, which is added below
-		} else if size := len(reply) - start + n.out.Attached() - attached; size > command.SmallCommand && brief {
+		} else if size := n.out.Writer.Len() - start + n.out.Attached() - attached; size > command.SmallCommand && brief {
 			n.stopwatch.MeasureReply(p.Spec, p.Args, size)
 		}
 		executed++

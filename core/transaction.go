@@ -110,9 +110,9 @@ func (n *Node) refuse(c *clients.Client, p *clients.Request, err error) {
 		err = command.ExecAbort(err)
 		n.sessions.EndTransaction(&c.Session)
 	}
-	start := len(n.context.Reply.Buf)
+	start := n.context.Reply.Len()
 	n.context.Reply.Error(err.Error())
-	n.context.Statistics.Failed(n.context.Reply.Buf[start+1:])
+	n.context.Statistics.Failed(n.context.Reply.From(start + 1))
 }
 
 const errKeyBeingMigrated command.Error = "ERR A MIGRATE of this transaction is moving the key: send the command after EXEC"

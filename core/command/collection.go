@@ -212,7 +212,7 @@ func scanElements(c *Context) {
 	if cursor, ok = c.positionOf(cursor, elementOrder); !ok {
 		return
 	}
-	expired, start, count := value.ExpiredFields(c.Wall), len(c.Reply.Buf), 0
+	expired, start, count := value.ExpiredFields(c.Wall), c.Reply.Len(), 0
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
 		c.Work += scanWork
 		element := row.Text(&c.scratch)
@@ -231,7 +231,7 @@ func scanElements(c *Context) {
 			count++
 		}
 	})
-	c.insertHeader(start, func() {
+	c.Reply.Insert(start, func() {
 		c.Reply.Array(2)
 		c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], c.cursorOf(next, elementOrder), 10))
 		c.Reply.Array(count)

@@ -349,18 +349,6 @@ func (c *Context) keepEncoded(buffer []byte) {
 	}
 }
 
-// insertHeader moves what write writes to offset start of the reply. It lets a command write
-// elements before it knows their number.
-func (c *Context) insertHeader(start int, write func()) {
-	end := len(c.Reply.Buf)
-	write()
-	var room [64]byte
-	reply := c.Reply.Buf
-	header := append(room[:0], reply[end:]...)
-	copy(reply[start+len(header):], reply[start:end])
-	copy(reply[start:], header)
-}
-
 // ok writes the reply OK.
 func (c *Context) ok() { c.Reply.OK() }
 

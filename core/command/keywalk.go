@@ -39,10 +39,10 @@ func matchingKeys(c *Context) {
 		return
 	}
 	c.Work += c.keyCount() * scanWork
-	start := len(c.Reply.Buf)
+	start := c.Reply.Len()
 	for !w.step(c.Wall, math.MaxInt32, c.Reply.Bulk) {
 	}
-	c.insertHeader(start, func() { c.Reply.Array(w.found) })
+	c.Reply.Insert(start, func() { c.Reply.Array(w.found) })
 }
 
 // keyWalk collects the keys that match a pattern.

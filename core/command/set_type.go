@@ -425,7 +425,7 @@ func (c *Context) combineSets(operation setOperation) {
 	if store {
 		members = c.newAdditions(keyspace.PlainSet)
 	}
-	start, count := len(c.Reply.Buf), 0
+	start, count := c.Reply.Len(), 0
 	visit := func(row keyspace.Row) {
 		count++
 		if member := row.Text(&c.scratch); store {
@@ -446,7 +446,7 @@ func (c *Context) combineSets(operation setOperation) {
 		c.storeAdditions(&members)
 		return
 	}
-	c.insertHeader(start, func() { c.Reply.Set(count) })
+	c.Reply.Insert(start, func() { c.Reply.Set(count) })
 }
 
 func setCountIntersection(c *Context) {

@@ -312,7 +312,7 @@ func (c *Context) summarizePending(group keyspace.StreamGroup) {
 		break
 	}
 	c.writeID(group.LastPending())
-	start, busy := len(c.Reply.Buf), 0
+	start, busy := c.Reply.Len(), 0
 	for consumer := range consumersOf(group) {
 		c.Work += scanWork
 		if pending := consumer.PendingCount(); pending > 0 {
@@ -322,11 +322,11 @@ func (c *Context) summarizePending(group keyspace.StreamGroup) {
 			busy++
 		}
 	}
-	c.insertHeader(start, func() { c.Reply.Array(busy) })
+	c.Reply.Insert(start, func() { c.Reply.Array(busy) })
 }
 
 func (c *Context) writePending(group keyspace.StreamGroup, r *pendingRange) {
-	start, count := len(c.Reply.Buf), 0
+	start, count := c.Reply.Len(), 0
 	write := func(e keyspace.PendingEntry) (more bool) {
 		c.Work += scanWork
 		if e.ID.Compare(r.to) > 0 {
@@ -355,5 +355,5 @@ func (c *Context) writePending(group keyspace.StreamGroup, r *pendingRange) {
 			consumer.Pending(r.from)(write)
 		}
 	}
-	c.insertHeader(start, func() { c.Reply.Array(count) })
+	c.Reply.Insert(start, func() { c.Reply.Array(count) })
 }

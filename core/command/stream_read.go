@@ -199,7 +199,7 @@ func readStreams(c *Context) {
 	if !r.parse(c) || !r.resolve(c) {
 		return
 	}
-	start, count := len(c.Reply.Buf), 0
+	start, count := c.Reply.Len(), 0
 	for i := range r.keys {
 		if r.read(c, i) {
 			count++
@@ -210,7 +210,7 @@ func readStreams(c *Context) {
 		return
 	}
 	// Reading one stream can consume the entries of the next, so the count is known only now.
-	c.insertHeader(start, func() {
+	c.Reply.Insert(start, func() {
 		if c.Reply.Protocol == 3 {
 			c.Reply.Map(count)
 		} else {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/internal/tally"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/resp"
@@ -72,7 +71,7 @@ type Out struct {
 
 // attachment is a part of a reply that is sent from where it is, instead of from the Writer.
 type attachment struct {
-	// at is the offset in the Writer's buffer before which the bytes belong.
+	// at is the offset in the Writer before which the bytes belong.
 	at    int
 	bytes []byte
 }
@@ -82,16 +81,21 @@ func New(at *step.Current, gate Gate, limits Limits, counters *Counters, marks *
 	return Out{Writer: resp.Writer{Protocol: 2}, at: at, gate: gate, limits: limits, counters: counters, marks: marks}
 }
 
-// Begin starts a step and reuses the buffer of the previous one. A buffer larger than step.MaxArena
-// is not reused, which is why its effects have Effect.Kept set.
+// Begin starts a step, and reuses the buffer of the previous one unless that is large.
 func (o *Out) Begin() {
-	o.Writer.Buf = o.Writer.Buf[:0]
+	if o.isLarge() {
+		o.Writer.Buf = nil
+	}
+	o.Writer.Reset()
 	o.written = 0
 	o.to = nil
 	o.dropAttachments()
-	if cap(o.Writer.Buf) > o.at.Scale.Of(step.MaxArena) {
-		o.Writer.Buf = nil
-	}
+}
+
+// isLarge reports whether the step's output has outgrown step.MaxArena. Its memory is then never
+// reused, so neither a parked reply nor the driver needs a copy.
+func (o *Out) isLarge() bool {
+	return max(cap(o.Writer.Buf), o.Writer.Len()) > o.at.Scale.Of(step.MaxArena)
 }
 
 // To directs the writer's next bytes to a client, in that client's protocol version.
@@ -107,11 +111,11 @@ func (o *Out) To(q *Queue) {
 func (o *Out) AttachBulk(text []byte) {
 	o.marks.Hit(marks.StringAttached)
 	header := strconv.AppendInt(append(o.Writer.Buf, '$'), int64(len(text)), 10)
-	header = append(header, "\r\n"...)
-	o.attachments = append(o.attachments, attachment{at: len(header), bytes: text})
+	o.Writer.Buf = append(header, "\r\n"...)
+	o.attachments = append(o.attachments, attachment{at: o.Writer.Len(), bytes: text})
 	o.attached += len(text)
 	o.everAttached += len(text)
-	o.Writer.Buf = append(header, "\r\n"...)
+	o.Writer.Buf = append(o.Writer.Buf, "\r\n"...)
 }
 
 // Attached returns the size of all texts that AttachBulk has been given. Only differences are
@@ -127,14 +131,14 @@ func (o *Out) dropAttachments() {
 }
 
 // Unsent returns the number of bytes written but not yet sent.
-func (o *Out) Unsent() int { return len(o.Writer.Buf) - o.written + o.attached }
+func (o *Out) Unsent() int { return o.Writer.Len() - o.written + o.attached }
 
 // Full reports whether enough has been written that it should be flushed.
 func (o *Out) Full() bool { return o.Unsent() >= o.limits.Burst }
 
 // Flush sends the written replies, or parks them if they must wait.
 func (o *Out) Flush() {
-	if len(o.Writer.Buf) == o.written {
+	if o.Writer.Len() == o.written {
 		return
 	}
 	if q := o.to; o.Waits(q, q.Until) || (q.Read > 0 && o.gate.Doubts(q.Read)) {
@@ -152,30 +156,62 @@ func (o *Out) parkWritten(q *Queue) {
 		r.timed = true
 		r.parkedAt = o.at.Now
 	}
-	from := o.written
-	if o.attached > 0 {
-		r.bytes = make([]byte, 0, o.Unsent())
+	if unsent, whole := o.contiguous(); whole && !o.isLarge() {
+		r.bytes = append(r.bytes, unsent...)
+		o.enqueue(q, r)
+		o.Writer.Truncate(o.written)
+		return
 	}
-	for _, a := range o.attachments {
-		r.bytes = append(r.bytes, o.Writer.Buf[from:a.at]...)
-		r.bytes = preempt.Append(r.bytes, a.bytes)
-		from = a.at
-	}
-	r.bytes = append(r.bytes, o.Writer.Buf[from:]...)
-	o.enqueue(q, r)
-	o.Writer.Buf = o.Writer.Buf[:o.written]
+	o.takeParts(func(part []byte, kept, last bool) {
+		r.bytes = part
+		if !kept {
+			r.bytes = slices.Clone(part)
+		}
+		r.kept = true
+		o.enqueue(q, r)
+		if !last {
+			r = &Reply{ready: true}
+		}
+	})
 }
 
 func (o *Out) sendWritten(q *Queue) {
-	buffer, drain := o.Writer.Buf, o.Full()
-	kept := cap(buffer) > o.at.Scale.Of(step.MaxArena)
-	for _, a := range o.attachments {
-		o.Send(q, buffer[o.written:a.at:a.at], false, kept)
-		o.Send(q, a.bytes, false, true)
-		o.written = a.at
+	drain := o.Full()
+	if unsent, whole := o.contiguous(); whole {
+		o.written += len(unsent)
+		o.Send(q, unsent, drain, o.isLarge())
+		return
 	}
-	o.Send(q, slices.Clip(buffer[o.written:]), drain, kept)
-	o.written = len(buffer)
+	o.takeParts(func(part []byte, kept, last bool) { o.Send(q, part, drain && last, kept) })
+}
+
+// contiguous returns the unsent bytes if they lie in one buffer, as they usually do.
+func (o *Out) contiguous() (unsent []byte, whole bool) {
+	buffer := o.Writer.Buf
+	start := len(buffer) - o.Unsent()
+	if start < 0 || len(o.attachments) > 0 {
+		return nil, false
+	}
+	return slices.Clip(buffer[start:]), true
+}
+
+// takeParts passes on the unsent pieces and attachments in order. kept says that the memory of a
+// part is never reused.
+func (o *Out) takeParts(take func(part []byte, kept, last bool)) {
+	attachments, kept := o.attachments, o.isLarge()
+	for o.written < o.Writer.Len() {
+		part := o.Writer.From(o.written)
+		attaches := len(attachments) > 0 && attachments[0].at < o.written+len(part)
+		if attaches {
+			part = part[:attachments[0].at-o.written]
+		}
+		o.written += len(part)
+		take(slices.Clip(part), kept, o.written == o.Writer.Len())
+		if attaches {
+			take(attachments[0].bytes, true, false)
+			attachments = attachments[1:]
+		}
+	}
 }
 
 // Waits reports whether new output to q that depends on the log up to until must be parked.
@@ -283,14 +319,14 @@ func (o *Out) Release(q *Queue) (empty bool) {
 		if r := q.waiting[0]; r.timed && o.Waited != nil {
 			o.Waited(o.at.Now - r.parkedAt)
 		}
-		bytes := q.waiting[0].bytes
+		bytes, kept := q.waiting[0].bytes, q.waiting[0].kept
 		q.waiting[0] = nil
 		if len(q.waiting) == 1 {
 			q.waiting = q.waiting[:0] // the next reply reuses the memory
 		} else {
 			q.waiting = q.waiting[1:]
 		}
-		o.emit(q, step.Effect{Kind: step.Reply, Client: q.client, Bytes: bytes})
+		o.emit(q, step.Effect{Kind: step.Reply, Client: q.client, Bytes: bytes, Kept: kept})
 	}
 	if len(q.waiting) > 0 {
 		return false

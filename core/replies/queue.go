@@ -101,9 +101,10 @@ func (q *Queue) AnswerInParts(r *Reply, until uint64, parts [][]byte) {
 		return
 	}
 	r.bytes = parts[0]
+	r.kept = true
 	at := slices.Index(q.waiting, r) + 1
 	for i, part := range parts[1:] {
-		q.waiting = slices.Insert(q.waiting, at+i, &Reply{ready: true, bytes: part})
+		q.waiting = slices.Insert(q.waiting, at+i, &Reply{ready: true, kept: true, bytes: part})
 	}
 }
 
@@ -115,6 +116,8 @@ type Reply struct {
 	reads bool
 	// timed is set if the reply waits only for the Gate.
 	timed bool
+	// kept is set for the parts of a large reply, which the driver need not copy.
+	kept bool
 	// waitPosition is the log position that must be committed first.
 	waitPosition uint64
 	// read is the time of the read that the reply reveals, like Queue.Read.

@@ -23,6 +23,19 @@ import (
 type Writer struct {
 	Buf      []byte
 	Protocol int // 3, or anything else for RESP2
+	// PieceSize, unless 0, is the size beyond which the output continues in a new Buf. Buf is then
+	// only its end, so the caller must use Len and From.
+	PieceSize int
+	// Limit, unless 0, is the size beyond which Buf does not grow for a string. The writer omits
+	// that string and sets Overflowed, so the caller must discard the output.
+	Limit      int
+	Overflowed bool
+
+	// pieces are the output that precedes Buf, and before is their size.
+	pieces [][]byte
+	before int
+	// inserting is set while Insert writes a header, whose elements need no more room.
+	inserting bool
 }
 
 // Simple appends a status, as in "+OK". It is one line: a CR or LF in it becomes a space.
@@ -62,23 +75,45 @@ func (w *Writer) Int(value int64) { w.number(':', value) }
 
 // Bulk appends a bulk string.
 func (w *Writer) Bulk(value []byte) {
-	var buf []byte
-	if length := uint(len(value)); length-10 < 90 { // as appendNumber, without the call
-		buf = append(w.Buf, '$', byte('0'+length/10), byte('0'+length%10), '\r', '\n')
-	} else if length < 10 {
-		buf = append(w.Buf, '$', byte('0'+length), '\r', '\n')
-	} else {
-		buf = appendLongNumber(w.Buf, '$', int64(length))
-		if length > preempt.Piece {
-			buf, value = preempt.Append(buf, value), nil
-		}
+	start, length := len(w.Buf), uint(len(value))
+	if length >= 100 || cap(w.Buf)-start < 2*margin {
+		w.anyBulk(value)
+		return
 	}
-	buf = append(buf, value...)
+	// A short string needs only the one check for room above.
+	room, at := (*[margin]byte)(w.Buf[start:start+margin]), uint(4)
+	if length < 10 {
+		*(*[4]byte)(room[:]) = [4]byte{'$', byte('0' + length), '\r', '\n'}
+	} else {
+		*(*[5]byte)(room[:]) = [5]byte{'$', byte('0' + length/10), byte('0' + length%10), '\r', '\n'}
+		at = 5
+	}
+	end := at + length
+	room[end], room[end+1] = '\r', '\n'
+	w.Buf = w.Buf[:start+int(end)+lineEnd]
+	copy(room[at:], value)
+}
+
+func (w *Writer) anyBulk(value []byte) {
+	if w.lacks(len(value)) && !w.grow(len(value)) {
+		w.Overflowed = true
+		return
+	}
+	buf := appendLongNumber(w.Buf, '$', int64(len(value)))
+	if len(value) > preempt.Piece {
+		buf = preempt.Append(buf, value)
+	} else {
+		buf = append(buf, value...)
+	}
 	w.Buf = append(buf, '\r', '\n')
 }
 
 // BulkString is like Bulk, for a string.
 func (w *Writer) BulkString(value string) {
+	if w.lacks(len(value)) && !w.grow(len(value)) {
+		w.Overflowed = true
+		return
+	}
 	buf := appendNumber(w.Buf, '$', int64(len(value)))
 	buf = append(buf, value...)
 	w.Buf = append(buf, '\r', '\n')
@@ -220,30 +255,10 @@ func (w *Writer) aggregate(kind byte, n, width int) {
 		panic(fmt.Sprintf("resp: aggregate %q of %d elements", kind, n))
 	}
 	elements := int64(n) * int64(width)
-	if elements >= manyElements || len(w.Buf) >= preempt.Piece {
-		w.reserve(elements)
+	if size := int(min(elements, maxReserved/usualElement)) * usualElement; w.lacks(size) {
+		w.grow(size)
 	}
 	w.number(kind, elements)
-}
-
-const (
-	// usualElement is a guess at the size of an element, and manyElements of them fill a piece.
-	usualElement = 16
-	manyElements = preempt.Piece / usualElement
-	// maxReserved limits the bytes that reserve adds beyond what append would.
-	maxReserved = 64 << 20
-)
-
-// reserve makes room for the elements of a large reply. append grows a large buffer by only a
-// quarter, so it would copy the reply about five times.
-func (w *Writer) reserve(elements int64) {
-	const margin = 4 << 10
-	wanted := int(min(elements, maxReserved/usualElement))*usualElement + margin
-	if cap(w.Buf)-len(w.Buf) >= wanted {
-		return
-	}
-	added := max(wanted, min(len(w.Buf), maxReserved), len(w.Buf)/4)
-	w.Buf = preempt.Append(make([]byte, 0, len(w.Buf)+added), w.Buf)
 }
 
 // AppendCommand appends a request, as clients send it.

@@ -58,6 +58,7 @@ func New(host Host, version string, seed uint32) *Engine {
 func (e *Engine) SetMemoryLimit(bytes int) {
 	e.limit = cmp.Or(bytes, lua.DefaultMemoryLimit)
 	e.machine.SetMemoryLimit(e.limit)
+	e.reply.Limit = e.limit
 }
 
 // Digest returns the SHA-1 of a script in hexadecimal.
@@ -156,14 +157,14 @@ func (e *Engine) Reply(w *resp.Writer) {
 		if len(results) > 0 {
 			value = results[0]
 		}
-		start := len(w.Buf)
+		start := w.Len()
 		e.replyEnd = start + min(e.limit, math.MaxInt-start)
 		if !e.write(w, value, 0) {
 			problem := errStackLimit
-			if len(w.Buf) > e.replyEnd {
+			if w.Len() > e.replyEnd {
 				problem = errLargeReply
 			}
-			w.Buf = w.Buf[:start]
+			w.Truncate(start)
 			w.Error(problem)
 		}
 	}

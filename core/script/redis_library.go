@@ -71,17 +71,18 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	if !ok {
 		return refuse("ERR Lua redis lib command arguments must be strings or integers")
 	}
-	e.reply.Buf, e.reply.Protocol = e.reply.Buf[:0], e.protocol
+	e.reply.Reset()
+	e.reply.Protocol = e.protocol
 	e.host.Call(args, &e.reply)
 	if cap(e.reply.Buf) > maxKeptReply {
 		defer func() { e.reply.Buf = nil }()
 	}
 	e.machine.Charge(len(e.reply.Buf) / bytesPerWork)
+	if e.reply.Overflowed || len(e.reply.Buf) > e.limit { // fail before the values take several times as much
+		return e.machine.Reserve(e.limit + 1)
+	}
 	if raise && e.reply.Buf[0] == '-' {
 		return e.raised(strings.TrimSuffix(string(e.reply.Buf[1:]), "\r\n"))
-	}
-	if len(e.reply.Buf) > e.limit { // fail before the values take several times as much
-		return e.machine.Reserve(len(e.reply.Buf))
 	}
 	if c.Discarded() {
 		return nil

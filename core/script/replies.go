@@ -46,7 +46,7 @@ func position(digest string, failure *lua.Failure) string {
 //
 // float: formatted for the client only
 func (e *Engine) write(w *resp.Writer, v lua.Value, depth int) bool {
-	if depth > maxReplyDepth || len(w.Buf) > e.replyEnd {
+	if depth > maxReplyDepth || w.Len() > e.replyEnd {
 		return false
 	}
 	if text, ok := v.AsText(); ok {

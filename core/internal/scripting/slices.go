@@ -126,7 +126,7 @@ func (sr *Runner) Restore(run *Run) {
 // continueScript runs another slice, and returns the reply if it was the last one.
 func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	run, ctx, c := sr.Running, sr.context, sr.Running.Client
-	reply := resp.Writer{Protocol: c.Session.Protocol}
+	reply := resp.Writer{Protocol: c.Session.Protocol, PieceSize: sr.at.Scale.Of(step.MaxArena)}
 	if run.aborted != nil {
 		reply.Error(run.aborted.Error())
 		run.engine.Stop()
@@ -145,7 +145,12 @@ func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	c.Session.Asking = false
 	sr.clients.EndCommand(c)
 	run.next = sr.at.Now + sr.options.Pause
-	return [][]byte{reply.Buf}, done
+	for at := 0; at < reply.Len(); {
+		piece := reply.From(at)
+		parts = append(parts, piece)
+		at += len(piece)
+	}
+	return parts, done
 }
 
 // Abort makes the suspended script fail at its next slice, which is due at once. Neither it nor its
