@@ -78,7 +78,7 @@ func checkReleases(n *Node) error {
 	}
 	status := &n.store.Status
 	awaitsLease := status.LeaseLost && !status.LeaseTimedOut
-	backpressure := status.AwaitsDisk || status.WritesPaused || n.memory.Behind
+	backpressure := status.AwaitsDisk || status.WritesPaused || n.memory.Behind || n.exports.Behind
 	paused := n.pause.mode != notPaused || awaitsLease || backpressure
 	var problem string
 	switch {

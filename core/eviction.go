@@ -26,6 +26,9 @@ func (h evictionHost) Evict(mutation *keyspace.Mutation) {
 	h.node.applyAs(command.EventEvicted, mutation)
 }
 
+// SnapshotBehind implements eviction.Host.
+func (h evictionHost) SnapshotBehind() bool { return h.node.exports.Behind }
+
 // HeldMemory returns the bytes that count toward maxmemory, plus the free space between keys and
 // the buffers of snapshots.
 func (n *Node) HeldMemory() int64 {

@@ -278,18 +278,78 @@ func TestActiveExpiryLetsAnExportWriteALargeValueInSteps(t *testing.T) {
 	}
 }
 
-func TestStalledExportEndsBeforeTheContainerIsFull(t *testing.T) {
+// In a full container, writes wait for the reader of a snapshot, also if that reads from a replica.
+// They do not wait long for one that has stopped.
+func TestWritesWaitForASnapshot(t *testing.T) {
+	const limit, writer, reader = 2 << 20, 1, 2
+	for _, test := range []struct {
+		node  int
+		stops bool
+	}{{0, false}, {0, true}, {1, false}, {1, true}} {
+		g := newReplicatedGroup(t, func() Options {
+			options := dataOptions(settings.FsyncEverySecond)
+			options.MemoryLimit = limit
+			return options
+		})
+		g.expect(0, "CONFIG SET maxmemory-policy allkeys-random", replyOK)
+		primary, h, source, value := g.nodes[0], g.nodes[test.node], random.New(1), make([]byte, 10_000)
+		primary.open(writer)
+		answered := func() bool {
+			g.advance(time.Millisecond)
+			return primary.take(writer) == replyOK
+		}
+		write := func() bool {
+			source.Fill(value)
+			primary.send(writer, request("SET", fmt.Sprint(source.Uint64()), string(value)))
+			return answered()
+		}
+		for range 250 {
+			write()
+		}
+		want := h.node.Space().Digest()
+		h.askForFile(reader)
+		waits := 0
+		for !h.closed[reader] {
+			for ok := write(); !ok; ok = answered() {
+				if waits++; waits > 60 || h.node.exports.Memory() > limit/6 {
+					t.Fatalf("%+v: after %d waits, the snapshot holds %d bytes", test, waits, h.node.exports.Memory())
+				}
+				if test.stops {
+					g.advance(100 * time.Millisecond)
+				} else {
+					h.step(&ClientDrained{Client: reader})
+				}
+			}
+			if waits >= 2 {
+				h.step(&ClientDrained{Client: reader})
+			}
+		}
+		if shard, _ := primary.node.State().ShardOf(primary.node.ID()); waits == 0 || len(shard.InSync) != 2 {
+			t.Errorf("%+v: writes have waited %d times, and %d members are in sync", test, waits, len(shard.InSync))
+		}
+		if !test.stops && h.takeFile(reader).Digest() != want {
+			t.Errorf("%+v: the file differs from the snapshot", test)
+		}
+	}
+}
+
+// A transaction cannot wait halfway.
+func TestExportEndsBeforeTheContainerIsFull(t *testing.T) {
 	options := testOptions()
 	options.MemoryLimit = 3 << 20
 	h := openHarness(t, options)
 	h.open(9)
-	h.fillRandomly("key", 2500)
+	h.fillRandomly("{key}", 2500)
 	h.askForFile(2)
-	h.fillRandomly("key", 500)
+	h.fillRandomly("{key}", 500)
 	if held, _ := strconv.Atoi(h.infoField("current_cow_size")); h.closed[2] || held < 400_000 {
 		t.Fatalf("the export holds %d bytes, and has ended: %t", held, h.closed[2])
 	}
-	h.fillRandomly("key", 2500)
+	h.do(0, "MULTI")
+	for i := range 2500 {
+		h.do(0, fmt.Sprintf("SETRANGE {key}%d 0 x", i))
+	}
+	h.do(0, "EXEC")
 	if h.expectInfo("current_cow_size:0"); !h.closed[2] {
 		t.Error("the export goes on")
 	}

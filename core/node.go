@@ -431,7 +431,7 @@ func (n *Node) doBackgroundWork() {
 	if n.memory.Limit > 0 {
 		n.reclaim.LimitUnsynced(n.memory.Limit)
 	}
-	if n.memory.EvictionPending && !n.gates.noActiveExpiry {
+	if n.memory.EvictionPending && !n.gates.noActiveExpiry && !n.exports.Behind {
 		n.continueEviction()
 	}
 	n.continueCommands()
@@ -439,6 +439,6 @@ func (n *Node) doBackgroundWork() {
 
 // hasBackgroundWork reports whether eviction or a long-running command must continue.
 func (n *Node) hasBackgroundWork() bool {
-	evicts := n.memory.EvictionPending && !n.gates.noActiveExpiry
+	evicts := n.memory.EvictionPending && !n.gates.noActiveExpiry && !n.exports.Behind
 	return evicts || (len(n.continued) > 0 && !n.scripts.Suspended())
 }

@@ -63,7 +63,7 @@ func (n *Node) connectParts() {
 	})
 	n.reclaim = eviction.NewReclaimer(e, n.store.Log())
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump, o.SaveAtStop)
-	n.exports = export.NewList(e, &n.clients, n.store.Log())
+	n.exports = export.NewList(e, &n.clients, n.store.Log(), n.memory.ForSnapshots)
 	n.publisher = publish.New(e, n.store.Log(), o.Limits.ParkedPushes)
 	n.scripts = scripting.New(e, scriptHost{n}, &n.store, &n.clients, scripting.Options{
 		Slice: o.ScriptSlice, Pause: o.ScriptPause, Resolve: n.batch.Resolve,

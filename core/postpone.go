@@ -24,7 +24,7 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 	n := h.node
 	switch reason {
 	case clients.HeldByPause: // a change of the configuration may redirect the command
-		changes := n.slots.Updates + n.memory.CatchUps
+		changes := n.slots.Updates + n.memory.CatchUps + n.exports.CatchUps
 		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.StatusChanges, Changes: changes, Cause: h.pauseCause()}
 	case clients.HeldByConfig:
 		return clients.Condition{Changes: n.slots.Updates, Cause: waits.Configuration}
@@ -51,6 +51,8 @@ func (h clientHost) pauseCause() waits.Cause {
 		return waits.Lease
 	case status.WritesPaused:
 		return waits.Replica
+	case h.node.exports.Behind:
+		return waits.Snapshot
 	}
 	return waits.Eviction
 }
@@ -88,7 +90,7 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	}
 	// A node that may not evict never catches up.
 	evicting := n.memory.Behind && !n.gates.noActiveExpiry
-	if n.store.Status.AwaitsDisk || n.store.Status.WritesPaused || evicting {
+	if n.store.Status.AwaitsDisk || n.store.Status.WritesPaused || evicting || n.exports.Behind {
 		mode = max(mode, writesPaused)
 	}
 	if mode == notPaused || p.Err != nil {

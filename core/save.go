@@ -52,10 +52,8 @@ func (n *Node) Export(ctx *command.Context) {
 
 // continueExports advances all exports.
 func (n *Node) continueExports() {
-	if n.memory.Endangered(n.exports.Memory()) {
-		n.exports.AbortLargest()
-	}
 	n.exports.Continue()
+	n.store.SetSnapshotBehind(n.exports.Behind)
 	if n.exports.Len() == 0 {
 		n.updateObserved()
 	}

@@ -28,6 +28,7 @@ const (
 	LostProposal                  // a proposal reaches no voter, and times out
 	SlowFullSync                  // a full sync has a tiny first page, and waits before the second
 	PasswordRequired              // an unknown node must prove a password although clients need none
+	SlowSnapshot                  // a save or a backup falls behind at once, so that writes wait
 
 	// Count is the number of points.
 	Count
@@ -36,7 +37,7 @@ const (
 var names = [Count]string{
 	ShortWindow: "short-window", ShortScriptSlice: "short-script-slice", EarlyRewrite: "early-rewrite", SmallPage: "small-page", ImpatientPull: "impatient-pull",
 	MessageInParts: "message-in-parts", SlowRewrite: "slow-rewrite", HastyProposal: "hasty-proposal", LostProposal: "lost-proposal",
-	SlowFullSync: "slow-full-sync", PasswordRequired: "password-required",
+	SlowFullSync: "slow-full-sync", PasswordRequired: "password-required", SlowSnapshot: "slow-snapshot",
 }
 
 // String returns the name.

@@ -22,7 +22,7 @@ import (
 //
 // This replaces the copy-on-write that Redis gets from fork. It costs memory for output that was
 // written early and not yet consumed, and for the names of those keys until the cursor has passed
-// them or, if they were deleted, their slot.
+// them or a Delete has removed them.
 //
 // A large value is written over several calls, and keys written early meanwhile are buffered until
 // it is complete. A mutation of a large value forces the rest to be written at once, which can be
@@ -192,9 +192,7 @@ func (s *Snapshot) write(limit int) {
 func (s *Snapshot) walk() {
 	slot := s.cursor.Slot()
 	s.cursor.Visit(func() bool { return s.left > 0 }, func(key []byte, value keyspace.Value) bool {
-		if early := s.early[slot]; early.has(key) {
-			delete(early.names, string(key))
-			s.countEarly(early, -len(key)-nameOverhead)
+		if s.forget(slot, key) {
 			s.left -= keyCost
 		} else {
 			s.out.tail = s.appendKey(s.out.tail, slot, key, value, false)
@@ -211,6 +209,17 @@ func (s *Snapshot) walk() {
 	if s.reorder || s.cursor.Done() {
 		s.chooseSlots()
 	}
+}
+
+// forget removes a key from those that the cursor must skip, and reports whether it was one.
+func (s *Snapshot) forget(slot slots.Slot, key []byte) bool {
+	early := s.early[slot]
+	if !early.has(key) {
+		return false
+	}
+	delete(early.names, string(key))
+	s.countEarly(early, -len(key)-nameOverhead)
+	return true
 }
 
 func (s *Snapshot) countEarly(early *earlyKeys, bytes int) {
@@ -314,6 +323,10 @@ func (s *Snapshot) Before(e *keyspace.Mutation) {
 		*s = Snapshot{aborted: true}
 	case e.Kind == keyspace.FlushSlot:
 		s.saveSlot(e.Slot)
+	case e.Kind == keyspace.Delete:
+		// The cursor will not meet the key. A mutation that creates it again also lists it again.
+		s.save(e.Slot, e.Key)
+		s.forget(e.Slot, e.Key)
 	default:
 		s.save(e.Slot, e.Key)
 		if e.Kind == keyspace.Rename || e.Kind == keyspace.Copy {

@@ -179,3 +179,19 @@ func TestFlushAllAbortsSnapshot(t *testing.T) {
 		t.Error("the snapshot was not aborted")
 	}
 }
+
+// The cursor never passes a deleted key, so its name would stay until the end of a database.
+func TestSnapshotKeepsNoNameOfADeletedKey(t *testing.T) {
+	space := keyspace.New(1)
+	space.Apply(keyspace.Mutation{Kind: keyspace.Set, Key: []byte("old")})
+	s := NewSnapshot(space, slots.All(), testWall, "7.0.0")
+	before := s.Memory()
+	for _, kind := range []keyspace.MutationKind{keyspace.Set, keyspace.Delete} {
+		mutation := keyspace.Mutation{Kind: kind, Key: []byte("new")}
+		s.Before(&mutation)
+		space.Apply(mutation)
+	}
+	if s.Memory() != before {
+		t.Errorf("the snapshot holds %d bytes, and held %d", s.Memory(), before)
+	}
+}

@@ -20,6 +20,10 @@ type replica struct {
 	matched bool
 	// match is the last entry known to match.
 	match uint64
+	// durable is the last entry that the replica has acknowledged as stored. It does not advance
+	// while delaysCommits is set.
+	durable       uint64
+	delaysCommits bool
 	// matchStamp is the latest stamp of a message whose entries have matched.
 	matchStamp time.Duration
 	// syncID identifies this epoch's latest full sync, or is 0. pages counts the pages received,
@@ -258,6 +262,17 @@ func (m *Machine) DeferApply(deferring bool) {
 	}
 }
 
+// DelayCommits sets whether a replica has no memory to apply further entries. It then acknowledges
+// none as stored, so the primary treats it like one with a slow disk. It still applies those that
+// commit without it. The node must repeat the call in each epoch.
+func (m *Machine) DelayCommits(delays bool) {
+	r := &m.replica
+	if r.delaysCommits && !delays && m.primary == nil && r.durable < r.match {
+		r.ackDue = true
+	}
+	r.delaysCommits = delays
+}
+
 // visible returns the position of the data that a replica's next read will see.
 func (m *Machine) visible() Position {
 	if m.deferring && m.committed > m.applied.Number {
@@ -340,9 +355,12 @@ func (m *Machine) answer() {
 		r.ackedPages = r.pages
 		m.lastPageHeld = false
 	}
+	if stored := min(m.acknowledged(r.match), m.written); stored < r.durable || !r.delaysCommits {
+		r.durable = stored
+	}
 	answer := message{
 		kind: messageState, stamp: r.stamp, since: m.start.Since, moves: m.moves, matched: r.matched, syncID: r.syncID,
-		pages: r.ackedPages, match: r.match, durable: min(m.acknowledged(r.match), m.written),
+		pages: r.ackedPages, match: r.match, durable: r.durable,
 	}
 	// R7: the primary of a later epoch knows nothing of the full sync, and would add this node to
 	// the set as soon as its log matched.

@@ -1,6 +1,7 @@
 package eviction
 
 import (
+	"math"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/internal/clients"
@@ -18,6 +19,9 @@ type Host interface {
 	ExpireOne() bool
 	// Evict applies the deletion of an evicted key.
 	Evict(*keyspace.Mutation)
+	// SnapshotBehind reports whether eviction must wait, because a snapshot has no room to keep the
+	// evicted keys.
+	SnapshotBehind() bool
 }
 
 // Limiter owns the memory limit and the accounting against it.
@@ -122,12 +126,14 @@ func (m *Limiter) Full() bool {
 	return !evictable
 }
 
-// Endangered reports whether bytes that do not count toward the limit could take the process over
-// that of its container. They may use what the data leave of the ceiling, and an eighth more, so
-// that a full cache can be backed up. Evicting keys for them would not help a snapshot, which would
-// then have to keep those keys.
-func (m *Limiter) Endangered(uncounted int64) bool {
-	return m.ceiling > 0 && uncounted > m.ceiling/8+max(m.ceiling-m.Used(), 0)
+// ForSnapshots implements export.Budget. Snapshots may use what the data leave of the ceiling, and
+// an eighth more, so that a full cache can be backed up.
+func (m *Limiter) ForSnapshots() (allowance, limit int64) {
+	if m.ceiling == 0 {
+		return math.MaxInt64, math.MaxInt64
+	}
+	free := max(min(m.ceiling, math.MaxInt64/2)-m.Used(), 0)
+	return free + m.ceiling/8, free + m.ceiling/4
 }
 
 // WarnIfDataExceed logs that the data exceed the limit. It is for data that no command has checked
@@ -170,6 +176,9 @@ func (m *Limiter) EvictDown() bool {
 		if m.space.Working() { // free the memory of deleted keys before evicting live ones
 			m.space.Work()
 			continue
+		}
+		if m.host.SnapshotBehind() {
+			break
 		}
 		if m.host.ExpireOne() { // then expired keys
 			continue

@@ -78,6 +78,8 @@ func (l *List) hastenDeparting(e *export) {
 	case e.onReplica:
 		e.snapshot.Work(l.at.Scale.Of(exportPiece))
 		e.workAt = l.at.Now + replicaPause
+	case l.Behind:
+		e.workAt = l.at.Now + stalledAfter
 	case stalledAt > l.at.Now:
 		e.workAt = stalledAt
 	default:
@@ -94,6 +96,12 @@ func (l *List) NextDeadline() time.Duration {
 	deadline := step.Never
 	for _, e := range l.list {
 		deadline = min(deadline, e.workAt)
+		if e.notBefore > l.at.Now {
+			deadline = min(deadline, e.notBefore)
+		}
+	}
+	if l.Behind {
+		deadline = min(deadline, l.largest().timeout())
 	}
 	return deadline
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/replies"
@@ -26,6 +27,10 @@ type List struct {
 	// Rounds counts the calls of Continue that have left no value awaited. After each, the commands
 	// that Hold has held may be able to run.
 	Rounds uint64
+	// Behind is set while writes must wait for the readers, and CatchUps counts how often that has
+	// ended.
+	Behind   bool
+	CatchUps uint64
 
 	list []*export
 
@@ -36,11 +41,16 @@ type List struct {
 	space   *keyspace.Space
 	out     *replies.Out
 	random  *random.Stream
+	points  points.Buggify
+	budget  Budget
 }
 
 // NewList returns an empty list. An export waits until log has committed the writes that it shows.
-func NewList(e *env.Env, table *clients.Table, log *shard.Log) List {
-	return List{clients: table, cluster: e.Cluster, log: log, at: e.At, space: e.Space, out: e.Replies, random: e.Random}
+func NewList(e *env.Env, table *clients.Table, log *shard.Log, budget Budget) List {
+	return List{
+		clients: table, cluster: e.Cluster, log: log, at: e.At, space: e.Space, out: e.Replies, random: e.Random,
+		points: e.Points, budget: budget,
+	}
 }
 
 // Len returns the number of running exports.
@@ -50,6 +60,7 @@ func (l *List) Len() int { return len(l.list) }
 func (l *List) Before(mutation *keyspace.Mutation) {
 	for _, e := range l.list {
 		e.snapshot.Before(mutation)
+		l.Behind = l.Behind || l.exceedsAllowance()
 	}
 }
 
@@ -75,6 +86,11 @@ type export struct {
 	piece []byte
 	// readAt is when the reader last took a piece.
 	readAt time.Duration
+	// progress is the work that the reader has taken since progressAt; see progressBytes.
+	progress   int
+	progressAt time.Duration
+	// notBefore, unless 0, delays the first piece for points.SlowSnapshot. Writes wait meanwhile.
+	notBefore time.Duration
 	// workAt is when to write the next piece of departing without the reader, or Never.
 	workAt time.Duration
 }
@@ -97,6 +113,10 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin)
 	}
 	snapshot := format.NewSnapshotFrom(origin, l.space, wanted, l.at.Wall, command.Version)
 	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: snapshot, readAt: l.at.Now, workAt: step.Never}
+	e.progressAt = l.at.Now
+	if l.points.Take(points.SlowSnapshot) {
+		e.notBefore = l.at.Now + slowStart
+	}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
 	// A plain dump does not wait for a failed log, so that it can rescue what is in memory.
 	if l.log.Failure() == "" || c.Session.Sync.Slots != "" {
@@ -108,15 +128,17 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin)
 
 // Continue advances all exports.
 func (l *List) Continue() {
-	l.list = slices.DeleteFunc(l.list, l.continueExport)
-	if !l.Urgent() {
+	size := l.pieceSize()
+	l.list = slices.DeleteFunc(l.list, func(e *export) bool { return l.continueExport(e, size) })
+	l.limitMemory()
+	if !l.awaited() {
 		l.Rounds++
 	}
 }
 
 // continueExport sends the next piece once the previous one has drained. It reports whether the
 // export has ended.
-func (l *List) continueExport(e *export) (ended bool) {
+func (l *List) continueExport(e *export, size int) (ended bool) {
 	c := e.client
 	if c.Closed {
 		return true
@@ -125,16 +147,16 @@ func (l *List) continueExport(e *export) (ended bool) {
 		l.clients.Abort(c)
 		return true
 	}
-	if e.snapshot.Awaited() {
+	if e.snapshot.Awaited() && !l.Behind {
 		e.snapshot.Work(l.at.Scale.Of(exportPiece))
 	}
 	l.hastenDeparting(e)
 	l.out.Flush()
-	if c.Out.Draining() || l.out.Waits(&c.Out, c.Out.Until) {
+	if e.notBefore > l.at.Now || c.Out.Draining() || l.out.Waits(&c.Out, c.Out.Until) {
 		return false
 	}
-	e.readAt = l.at.Now
-	e.piece = e.snapshot.Next(e.piece[:0], l.at.Scale.Of(exportPiece))
+	e.onRead(l.at.Now, size)
+	e.piece = e.snapshot.Next(e.piece[:0], size)
 	if !e.snapshot.Done() {
 		l.out.Send(&c.Out, e.piece, true, false)
 		return false
@@ -144,28 +166,11 @@ func (l *List) continueExport(e *export) (ended bool) {
 	return true
 }
 
-// Memory returns the bytes that the exports hold for readers that are slower than the writes.
-func (l *List) Memory() (bytes int64) {
-	for _, e := range l.list {
-		bytes += int64(e.snapshot.Memory())
-	}
-	return bytes
-}
+// Urgent reports whether a client waits for an export to write a large value, and there is memory
+// to do that without the reader.
+func (l *List) Urgent() bool { return !l.Behind && l.awaited() }
 
-// AbortLargest ends the export that holds the most memory. There must be one.
-func (l *List) AbortLargest() {
-	largest := slices.MaxFunc(l.list, func(a, b *export) int { return a.snapshot.Memory() - b.snapshot.Memory() })
-	l.at.Log(step.LogEvent{Event: step.SnapshotAborted, Details: []step.LogField{
-		{Name: "bytes", Value: strconv.Itoa(largest.snapshot.Memory())},
-	}})
-	if !largest.client.Closed {
-		l.clients.Abort(largest.client)
-	}
-	l.list = slices.DeleteFunc(l.list, func(e *export) bool { return e == largest })
-}
-
-// Urgent reports whether a client waits for an export to write a large value.
-func (l *List) Urgent() bool {
+func (l *List) awaited() bool {
 	return slices.ContainsFunc(l.list, func(e *export) bool { return e.snapshot.Awaited() })
 }
 

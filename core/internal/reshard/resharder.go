@@ -125,7 +125,7 @@ func (r *Resharder) Follow() {
 // Advance runs the migration machine. It waits for loading, because the loaded keys may
 // have come from a migration.
 func (r *Resharder) Advance() {
-	r.machine.Congested = r.store.Congested()
+	r.machine.Congested = r.store.Congested() || r.store.SnapshotBehind()
 	r.machine.Bandwidth = r.settings.MoveBandwidth
 	if r.cluster.BootDurable() && !r.store.Status.LacksKeys() && !r.scripts.Suspended() {
 		if r.store.Status.Primary && r.cluster.BootRegistered() {

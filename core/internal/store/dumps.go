@@ -94,3 +94,15 @@ func (d *Dumps) position(own *topology.Shard) replication.Position {
 	}
 	return d.loadedIn(own.ID)
 }
+
+// SetSnapshotBehind sets whether a snapshot has no memory for further changes. The node's primary
+// and the sources of migrations then wait for it, as they do for a slow disk.
+func (s *Store) SetSnapshotBehind(behind bool) {
+	if behind != s.snapshotBehind {
+		s.snapshotBehind = behind
+		s.dirty.Cluster = true
+	}
+}
+
+// SnapshotBehind returns the argument of SetSnapshotBehind.
+func (s *Store) SnapshotBehind() bool { return s.snapshotBehind }

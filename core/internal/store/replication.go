@@ -225,6 +225,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	s.machine.SetExpiresEarly(s.Failovers.clockAhead && s.hasExpiries())
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
+	s.machine.DelayCommits(s.snapshotBehind)
 	s.machine.Withhold(s.Log().HasUnsent())
 	s.Acks.request()
 	s.oldCopy.replaceIfStuck()

@@ -64,7 +64,9 @@ type Store struct {
 	progress  progress
 	// stopping is set by RecordShutdown.
 	stopping bool
-	script   suspension
+	// snapshotBehind is the argument of SetSnapshotBehind.
+	snapshotBehind bool
+	script         suspension
 
 	dataLog
 	backlog backlog
