@@ -306,8 +306,8 @@ func TestWritesWaitForASnapshot(t *testing.T) {
 		for range 250 {
 			write()
 		}
-		want := h.node.Space().Digest()
 		h.askForFile(reader)
+		want := h.node.Space().Digest()
 		waits := 0
 		for !h.closed[reader] {
 			for ok := write(); !ok; ok = answered() {
@@ -333,10 +333,10 @@ func TestWritesWaitForASnapshot(t *testing.T) {
 	}
 }
 
-// A transaction cannot wait halfway.
+// A script cannot wait halfway.
 func TestExportEndsBeforeTheContainerIsFull(t *testing.T) {
 	options := testOptions()
-	options.MemoryLimit = 3 << 20
+	options.MemoryLimit, options.ScriptSlice = 3<<20, 1<<30
 	h := openHarness(t, options)
 	h.open(9)
 	h.fillRandomly("{key}", 2500)
@@ -345,11 +345,7 @@ func TestExportEndsBeforeTheContainerIsFull(t *testing.T) {
 	if held, _ := strconv.Atoi(h.infoField("current_cow_size")); h.closed[2] || held < 400_000 {
 		t.Fatalf("the export holds %d bytes, and has ended: %t", held, h.closed[2])
 	}
-	h.do(0, "MULTI")
-	for i := range 2500 {
-		h.do(0, fmt.Sprintf("SETRANGE {key}%d 0 x", i))
-	}
-	h.do(0, "EXEC")
+	h.send(0, request("EVAL", "for i = 0, 2499 do redis.call('SETRANGE', '{key}' .. i, 0, 'x') end", "0"))
 	if h.expectInfo("current_cow_size:0"); !h.closed[2] {
 		t.Error("the export goes on")
 	}

@@ -76,7 +76,7 @@ func (w *Writer) Int(value int64) { w.number(':', value) }
 // Bulk appends a bulk string.
 func (w *Writer) Bulk(value []byte) {
 	start, length := len(w.Buf), uint(len(value))
-	if length >= 100 || cap(w.Buf)-start < 2*margin {
+	if length >= 100 || w.lacks(len(value)) {
 		w.anyBulk(value)
 		return
 	}

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
@@ -20,7 +21,7 @@ const (
 	margin = 128
 	// usualElement is a guess at the size of an element, and maxReserved limits the bytes that an
 	// aggregate reserves by it.
-	usualElement, maxReserved = 8, 16 << 20
+	usualElement, maxReserved = 16, 16 << 20
 )
 
 // Len returns the number of bytes written, which is the offset of the next one.
@@ -108,7 +109,7 @@ func (w *Writer) grow(size int) bool {
 	switch {
 	case w.PieceSize == 0:
 	case w.Len()+size <= w.PieceSize:
-		capacity = min(capacity, w.PieceSize)
+		capacity = min(1<<bits.Len(uint(len(w.Buf)+size)), w.PieceSize)
 	default:
 		if len(w.Buf) > 0 {
 			w.pieces = append(w.pieces, w.Buf)
