@@ -37,7 +37,7 @@ func (n *Node) HeldMemory() int64 {
 
 // memoryMeasured handles the MemoryMeasured event.
 func (n *Node) memoryMeasured(e *MemoryMeasured) {
-	n.memory.SetCeiling(max(e.Limit, 0))
+	n.memory.SetCeiling(max(e.Limit, 0), e.System)
 	n.info.SetSystemMemory(e.System)
 	n.updateGates()
 }
@@ -83,6 +83,9 @@ func (n *Node) makeRoomForImport() bool {
 // admitMemory makes room, and if there is none refuses a command that needs memory. Other
 // commands may be queued, as in Redis 8, because client-query-buffer-limit bounds the queue.
 func (n *Node) admitMemory(c *clients.Client, spec *command.Spec) error {
+	if len(c.Queue) > 0 && !spec.Immediate && !n.clients.QueueFits(c) {
+		return command.OutOfMemory()
+	}
 	if n.makeRoom() {
 		return nil
 	}

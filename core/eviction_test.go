@@ -320,3 +320,31 @@ func TestMemoryLimitIsReportedAndCanChange(t *testing.T) {
 		h.expectInfo("ember_evictable_keys:" + keys)
 	}
 }
+
+func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
+	element := strings.Repeat("x", 10_000)
+	for name, test := range map[string]struct{ input, want string }{
+		"a value":           {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$7000000\r\n", "-OOM"},
+		"a value that fits": {request("SET", "k", strings.Repeat(element, 500)), replyOK},
+		"many elements":     {"*1000\r\n$5\r\nRPUSH\r\n" + strings.Repeat(bulkOf(element), 400), "-OOM"},
+		"a transaction":     {"MULTI\r\n" + strings.Repeat(request("RPUSH", "k", element), 400) + "EXEC\r\n", "-EXECABORT"},
+		"SETRANGE":          {"SETRANGE k 7000000 x\r\n", "-OOM"},
+		"SETBIT":            {"SETBIT k 56000000 1\r\n", "-OOM"},
+		"BITFIELD":          {"BITFIELD k SET u8 #7000000 1\r\n", "-OOM"},
+		"a script's values": {request("EVAL", "return #string.rep('x', 7e6)", "0"), "not enough memory"},
+		"a script's writes": {request("EVAL", "for i = 1, 700 do redis.call('RPUSH', 'k', ARGV[1]) end", "0", element), "-OOM"},
+	} {
+		options := testOptions()
+		options.MemoryLimit, options.Process.SystemMemory = 8<<20, 32<<20 // which leaves 6 MB
+		options.ScriptSlice = 1 << 30
+		h := openHarness(t, options)
+		for rest := test.input; rest != "" && !h.closed[0]; {
+			size := min(len(rest), 64<<10)
+			h.send(0, rest[:size])
+			rest = rest[size:]
+		}
+		if got := h.take(0); !strings.Contains(got, test.want) || h.node.HeldMemory() > 6<<20 {
+			t.Errorf("%s: got %.100q, want %q; the node holds %d bytes", name, got, test.want, h.node.HeldMemory())
+		}
+	}
+}

@@ -154,3 +154,11 @@ func (i Inspector) LogBuffers() int64 {
 	log := i.node.store.Log()
 	return int64(log.Kept() + log.Spare())
 }
+
+// InputWaits reports whether much of a client's input waits because of backpressure, so that a
+// driver should stop reading from it. CLIENT PAUSE does not count, because the program that would
+// end it may be the one that is sending.
+func (i Inspector) InputWaits(id ClientID) bool {
+	c := i.node.clients.Get(id)
+	return c != nil && c.InputWaits() && i.node.pause.mode == notPaused
+}

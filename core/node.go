@@ -160,8 +160,8 @@ func New(options Options, log Recovered) (*Node, error) {
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
 		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
-		AttachBulk: n.out.AttachBulk,
-		AbortStop:  n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
+		AttachBulk: n.out.AttachBulk, HasRoom: n.hasRoom,
+		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
 	}
 	n.context.SetNode(commandHost{n})
 	n.sentinel.node = n

@@ -54,7 +54,7 @@ func (n *Node) connectParts() {
 	n.stopwatch = stopwatch.New(e, o.Elapsed)
 	n.blocking = blocking.NewTable(e, blockingHost{n}, &n.clients, &n.stopwatch, n.migration, &n.slots.Migrating)
 	n.expiry = activeExpiry{pinned: n.migration.Pins, at: &n.at, options: &n.options, space: n.space}
-	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit)
+	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit, o.Process.SystemMemory)
 	n.store.Init(e, storeHost{n}, store.Options{
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
 		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ReadLog: o.ReadLog, Restart: o.Restart,

@@ -157,6 +157,10 @@ func (c *Context) bitfield(readOnly bool) {
 	}
 	fields := fieldBytes{text: value.Bytes(&c.scratch)}
 	if writes {
+		window, growth := (written.last-written.first)>>3, max(written.last>>3-int64(len(fields.text)), 0)
+		if !c.mayAllocate(window + growth) {
+			return
+		}
 		fields.open(written)
 		c.chargeBytes(len(fields.window) + max(0, int(fields.windowAt)-len(fields.text)))
 	}

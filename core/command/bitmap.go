@@ -61,6 +61,8 @@ func setBit(c *Context) {
 	var before byte
 	if index < int64(len(text)) {
 		before = text[index]
+	} else if !c.mayAllocate(index - int64(len(text))) {
+		return
 	}
 	after := before &^ mask
 	if bit == 1 {

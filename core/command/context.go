@@ -67,6 +67,8 @@ type Context struct {
 	// MaxStringLength limits the strings that commands create, in bytes (proto-max-bulk-len). 0
 	// means Redis's default of 512 MiB, which is also the maximum.
 	MaxStringLength int
+	// HasRoom reports whether the process has memory for that many more bytes. It may be nil.
+	HasRoom func(bytes int) bool
 	// LastSave is the time of the last complete save, or else of the node's start, in Unix
 	// milliseconds.
 	LastSave int64
@@ -339,6 +341,16 @@ func (c *Context) maxStringLength() int {
 		return keyspace.MaxStringLength
 	}
 	return min(c.MaxStringLength, keyspace.MaxStringLength)
+}
+
+// mayAllocate reports whether there is memory for bytes that the size of the request does not show,
+// or writes an error reply.
+func (c *Context) mayAllocate(bytes int64) bool {
+	if bytes > 0 && c.HasRoom != nil && !c.HasRoom(int(bytes)) {
+		c.fail(OutOfMemory())
+		return false
+	}
+	return true
 }
 
 // keepEncoded keeps a buffer for the next command, unless it is large.

@@ -93,6 +93,8 @@ func setRange(c *Context) {
 	case offset > int64(c.maxStringLength()-len(part)):
 		c.fail(errStringTooLong)
 		return
+	case offset > size && !c.mayAllocate(offset-size):
+		return
 	default:
 		c.chargeBytes(int(max(0, offset-size)))
 		c.overwrite(key, uint32(offset), part)

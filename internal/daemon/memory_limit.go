@@ -109,8 +109,9 @@ func (b *memoryBudget) forData() int64 {
 // apply sets the runtime's soft memory limit just below the container's, unless GOMEMLIMIT is set.
 func (b *memoryBudget) apply() {
 	soft := int64(math.MaxInt64)
-	if container := b.last.container; container > 0 {
-		soft = int64(container / 100 * 95)
+	if container := int64(b.last.container); container > 0 {
+		const executable = 16 << 20 // the runtime does not count it
+		soft = container - max(container/20, min(executable, container/8))
 		b.log.Info("container memory limit detected: the node evicts keys or rejects writes before reaching it",
 			"limit", container, "for_data", b.forData())
 	}
@@ -135,6 +136,8 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 		case len(parts) < 3:
 		case parts[1] == "": // cgroup v2, possibly alongside v1
 			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.max"))
+			// Above memory.high the kernel stalls the process, which its shard takes for a failure.
+			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.high"))
 		case strings.Contains(","+parts[1]+",", ",memory,"):
 			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
 		}

@@ -28,6 +28,9 @@ func TestContainerLimitIsFound(t *testing.T) {
 			"sys/fs/cgroup/system.slice/memory.max":               "268435456\n",
 			"sys/fs/cgroup/system.slice/ember.service/memory.max": "536870912\n",
 		}, 256 << 20},
+		"version 2, throttled below its limit": {map[string]string{
+			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "536870912\n", "sys/fs/cgroup/memory.high": "268435456\n",
+		}, 256 << 20},
 		"version 1 in a container": {map[string]string{
 			"proc/self/cgroup":                           "5:cpu,cpuacct:/docker/ab12\n4:memory:/docker/ab12\n0::/\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "536870912\n",

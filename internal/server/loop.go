@@ -25,6 +25,8 @@ type loop struct {
 	clients clientio.Driver
 	// splitter divides a batch whose replies are large.
 	splitter batchSplitter
+	// paused are the clients whose input is left unread.
+	paused []core.ClientID
 	// proxy serves TLS clients. It is nil without a TLS port.
 	proxy *tlsProxy
 	// primary leads the clients of the primary port to the primary.
@@ -105,6 +107,9 @@ func (l *loop) run() error {
 		deadline := min(l.node.NextDeadline(), l.primary.deadline)
 		if left {
 			deadline = 0
+		}
+		if len(l.paused) > 0 {
+			l.resumeInputs()
 		}
 		events := l.clients.Wait(l.delay.sleepUntil(deadline, core.Inspect(l.node).RepliesWait()))
 		polled := l.clock.now()
@@ -200,6 +205,7 @@ func (l *loop) handleClients(r *clientio.Events) {
 	}
 	if len(r.Batch.Inputs) > 0 {
 		l.splitter.step(l, &r.Batch)
+		l.pauseInputs(&r.Batch)
 	}
 	for _, client := range r.Ended {
 		l.step(&core.ClientInputEnded{Client: client})

@@ -3,7 +3,10 @@ package server
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -115,4 +118,41 @@ func TestBusySignalCoversALargeWrite(t *testing.T) {
 	if !b.due(2*time.Minute, signal) {
 		t.Error("the signal does not resume after the write")
 	}
+}
+
+// A client that does not wait for its replies must not fill the memory while its writes wait.
+func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		const count = 200
+		dir, port := t.TempDir(), fmt.Sprint(servertest.FreePorts(t, 1)[0])
+		c := parse(t, "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--standalone", "--loop", loop)
+		s := newServer(c, Options{Log: slog.New(slog.DiscardHandler), Host: Host{QueueLimit: 1 << 20}})
+		disk := servertest.OpenFaultyDisk(t, dir)
+		if err := s.openNode(disk); err != nil {
+			t.Fatal(err)
+		}
+		var running sync.WaitGroup
+		running.Go(func() { _ = s.Run(context.Background()) })
+		t.Cleanup(running.Wait)
+		t.Cleanup(s.loop.stop)
+		writer, observer := servertest.Dial(t, "127.0.0.1:"+port), servertest.Dial(t, "127.0.0.1:"+port)
+		servertest.Await(t, "the node serves", func() bool { return writer.Call("SET", "key", "before") == "OK" })
+
+		disk.Syncs.Lock()
+		input := strings.Repeat(servertest.Encode("SET", "key", strings.Repeat("x", 100_000)), count)
+		writer.Conn.SetWriteDeadline(time.Now().Add(300 * time.Millisecond))
+		sent, _ := io.WriteString(writer.Conn, input)
+		read, _ := strconv.Atoi(observer.InfoField("stats", "total_net_input_bytes"))
+		disk.Syncs.Unlock()
+		if read > len(input)/4 {
+			t.Errorf("the node has read %d of %d bytes", read, len(input))
+		}
+		writer.Conn.SetWriteDeadline(time.Now().Add(time.Minute))
+		writer.Send(input[sent:])
+		for range count {
+			if reply := writer.Text(); reply != "OK" {
+				t.Fatal(reply)
+			}
+		}
+	})
 }

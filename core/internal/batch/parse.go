@@ -5,6 +5,9 @@ import (
 	"github.com/ember-cluster/ember/core/internal/clients"
 )
 
+// errNoRoom ends the connection like a protocol error, because the rest of the request is not read.
+const errNoRoom command.Error = "OOM the request does not fit in the memory of the container"
+
 // ParseNext adds the next request, or its protocol error, to the window. It returns false if there
 // is no complete request.
 func (b *Batch) ParseNext(index int) (taken bool, err error) {
@@ -13,7 +16,10 @@ func (b *Batch) ParseNext(index int) (taken bool, err error) {
 		start := len(b.arguments)
 		arguments, size, err := r.Client.Parser.AppendNext(b.arguments, r.Buf[r.parsed:])
 		if err == nil && size == 0 {
-			return false, nil
+			if r.parsed == len(r.Buf) || b.clients.RequestFits(r.Client, r.Buf[r.parsed:]) {
+				return false, nil
+			}
+			err = errNoRoom
 		}
 		request := r.Buf[r.parsed : r.parsed+size]
 		r.parsed += size

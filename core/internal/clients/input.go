@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
@@ -13,7 +14,7 @@ import (
 // BufferInput stores input that cannot be executed yet. If that exceeds a limit, it closes the
 // client without a reply, as Redis does. It reports whether the client is still open.
 func (t *Table) BufferInput(c *Client, input []byte) bool {
-	if t.ExceedsQueryBuffer(c, len(c.Pending)+len(input)) {
+	if t.ExceedsQueryBuffer(c, len(c.Pending)+len(input)) || (c.Waits() && !t.fits(c, len(c.Pending)+len(input), false)) {
 		t.CloseOverrun(c)
 		return false
 	}
@@ -28,6 +29,44 @@ func (t *Table) BufferInput(c *Client, input []byte) bool {
 // for that client or the limit for all clients.
 func (t *Table) ExceedsQueryBuffer(c *Client, pending int) bool {
 	return pending > t.queryBufferLimit() || t.unexecuted-len(c.Pending)+pending > t.options.QueryBuffers
+}
+
+// alwaysFits is the size up to which input is not checked against the memory of the process.
+const alwaysFits = 1 << 20
+
+// fits reports whether the process has memory for a client's transaction and pending bytes of input.
+func (t *Table) fits(c *Client, pending int, storedInPlace bool) bool {
+	size := pending + min(c.queueBytes, math.MaxInt-pending)
+	return size <= alwaysFits || t.host.Fits(size, len(c.Pending)+c.reserved+c.queueBytes, storedInPlace)
+}
+
+// RequestFits reports whether the process has memory for an incomplete request, up to the end of
+// the argument that is arriving.
+func (t *Table) RequestFits(c *Client, request []byte) bool {
+	needs := c.Parser.Needs()
+	size := len(request) + min(needs, math.MaxInt-len(request))
+	if hasItsRoom := needs > 0 && needs <= c.reserved; size <= alwaysFits || hasItsRoom {
+		return true
+	}
+	const nameEnd = len("*3\r\n$6\r\nPSETEX\r")
+	head := bytes.ToUpper(request[:min(len(request), nameEnd)])
+	setsString := bytes.Contains(head, []byte("\nSET")) || bytes.Contains(head, []byte("\nPSETEX"))
+	return t.fits(c, size, setsString)
+}
+
+// QueueFits reports whether the process has memory to execute a client's transaction.
+func (t *Table) QueueFits(c *Client) bool { return t.fits(c, 0, false) }
+
+// maxWaitingInput is the input from which a driver should stop reading while a client's writes wait.
+const maxWaitingInput = 32 << 10
+
+// InputWaits reports whether a client has much input that waits for the node.
+func (c *Client) InputWaits() bool {
+	if len(c.Pending) < maxWaitingInput {
+		return false
+	}
+	awaitsCommit := c.Out.Holds() && !c.Out.Draining()
+	return awaitsCommit || c.Held&(HeldByPause|HeldByValue|HeldByMigration) != 0
 }
 
 // CloseOverrun closes a client that exceeded a query buffer limit.

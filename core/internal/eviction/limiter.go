@@ -46,6 +46,7 @@ type Limiter struct {
 
 	host      Host
 	ceiling   int64
+	system    uint64
 	clients   *clients.Table
 	migration *migration.Machine
 	at        *step.Current
@@ -54,9 +55,12 @@ type Limiter struct {
 	counters  *env.Counters
 }
 
-// New returns a limiter. ceiling is core.Options.MemoryLimit.
-func New(e *env.Env, host Host, table *clients.Table, m *migration.Machine, ceiling int64) Limiter {
-	return Limiter{host: host, ceiling: ceiling, clients: table, migration: m, at: e.At, settings: e.Settings, space: e.Space, counters: e.Counters}
+// New returns a limiter. ceiling and system are as in SetCeiling.
+func New(e *env.Env, host Host, table *clients.Table, m *migration.Machine, ceiling int64, system uint64) Limiter {
+	return Limiter{
+		host: host, ceiling: ceiling, system: system, clients: table, migration: m,
+		at: e.At, settings: e.Settings, space: e.Space, counters: e.Counters,
+	}
 }
 
 // SettingsChanged applies a change of maxmemory.
@@ -68,10 +72,20 @@ func (m *Limiter) SettingsChanged() {
 	m.EvictionPending = m.Limit > 0 || m.Behind
 }
 
-// SetCeiling replaces the limit that the driver has derived from its container.
-func (m *Limiter) SetCeiling(ceiling int64) {
+// SetCeiling replaces the limit that the driver has derived from its container, and the memory of
+// that container or else of the machine.
+func (m *Limiter) SetCeiling(ceiling int64, system uint64) {
+	m.system = system
 	m.ceiling = ceiling
 	m.SettingsChanged()
+}
+
+// Container returns the memory of the container, or 0 if there is none or its size is unknown.
+func (m *Limiter) Container() int64 {
+	if m.ceiling == 0 {
+		return 0
+	}
+	return int64(min(m.system, math.MaxInt64))
 }
 
 // Evictable returns the number of keys that maxmemory-policy allows the node to evict.

@@ -34,6 +34,8 @@ type Host interface {
 	Suspend(next command.Continuation)
 	// Apply applies a change of the libraries.
 	Apply(*keyspace.Mutation)
+	// Room returns how many bytes a script may take before the process runs out of memory.
+	Room() int
 }
 
 // Options configure a runner. Slice and Pause are ScriptSlice and ScriptPause of core.Options.
@@ -106,6 +108,8 @@ type Run struct {
 	Wrote bool
 	// outOfMemory is set if the node had no room when the script or its transaction began.
 	outOfMemory bool
+	// maxData is the size of the keyspace beyond which the container has no room for its writes.
+	maxData int64
 	// slot is the slot of the keys used so far. It is valid if keyed is set.
 	slot  slots.Slot
 	keyed bool
@@ -210,7 +214,10 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 			err = sr.writesRefused()
 		}
 		if err == nil {
-			run.engine.SetMemoryLimit(int(min(ctx.Settings.ScriptMemory, math.MaxInt/4)))
+			// The other half is for garbage, and for the copies that tables, replies and the log make.
+			room := int64(sr.host.Room() / 2)
+			run.maxData = sr.space.Bytes() + room
+			run.engine.SetMemoryLimit(int(min(ctx.Settings.ScriptMemory, room, math.MaxInt/4)))
 			if function != nil {
 				sr.functions.StartFunction(function, call.Keys, call.Args)
 			} else {

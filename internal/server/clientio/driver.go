@@ -27,6 +27,8 @@ type Driver interface {
 	Send(client core.ClientID, bytes []byte, kept bool)
 	// ReportDrained lists the client in Events.Drained once its output has drained.
 	ReportDrained(client core.ClientID)
+	// PauseInput sets whether the driver leaves a client's input unread, from the next Flush on.
+	PauseInput(client core.ClientID, paused bool)
 	// Finish closes a client after its queued output is written. The client is not listed in
 	// Events.Closed, and its ID is not reused before the next Wait.
 	Finish(client core.ClientID)

@@ -43,6 +43,14 @@ func (d *epollDriver) ReportDrained(client core.ClientID) {
 	}
 }
 
+// PauseInput implements Driver.
+func (d *epollDriver) PauseInput(client core.ClientID, paused bool) {
+	if c := d.connection(client); c != nil {
+		c.paused = paused
+		d.touch(c)
+	}
+}
+
 // Finish implements Driver.
 func (d *epollDriver) Finish(client core.ClientID) {
 	if c := d.connection(client); c != nil {
@@ -147,10 +155,10 @@ func (d *epollDriver) afterOutput(c *epollConnection) {
 	}
 	slow, again := c.mustRead(&d.options, queued, c.blocked, c.reportDrained)
 	d.checkAt(again)
-	if c.slowed && !slow && c.readable {
+	if c.slowed && !slow && !c.paused && c.readable {
 		d.enqueue(c)
 	}
-	c.slowed = slow
+	c.slowed = slow || c.paused
 	if c.reportDrained && !slow {
 		c.reportDrained = false
 		d.drained = append(d.drained, c)

@@ -102,6 +102,14 @@ func (d *netDriver) ReportDrained(client core.ClientID) {
 	}
 }
 
+// PauseInput implements Driver.
+func (d *netDriver) PauseInput(client core.ClientID, paused bool) {
+	if c := d.connections[client]; c != nil {
+		c.paused = paused
+		d.touch(c)
+	}
+}
+
 // Finish implements Driver.
 func (d *netDriver) Finish(client core.ClientID) {
 	c := d.connections[client]
@@ -239,7 +247,7 @@ func (d *netDriver) afterOutput(c *netConnection) {
 	}
 	slow, again := c.mustRead(&d.options, queued, c.writing, c.reportDrained)
 	d.checkAt(again)
-	d.throttle(c, slow)
+	d.throttle(c, slow || c.paused)
 	if c.reportDrained && !slow {
 		c.reportDrained = false
 		d.drained = append(d.drained, c)

@@ -37,6 +37,16 @@ func (d *PipeDriver) ReportDrained(client core.ClientID) {
 	}
 }
 
+// PauseInput implements Driver.
+func (d *PipeDriver) PauseInput(client core.ClientID, paused bool) {
+	if c := d.connection(client); c == nil {
+		d.Driver.PauseInput(client, paused)
+	} else {
+		c.paused = paused
+		d.touch(c)
+	}
+}
+
 // Finish implements Driver.
 func (d *PipeDriver) Finish(client core.ClientID) {
 	if c := d.connection(client); c == nil {
@@ -146,10 +156,10 @@ func (d *PipeDriver) afterOutput(c *pipeConnection) {
 	}
 	slow, again := c.mustRead(&d.options, queued, c.blocked, c.reportDrained)
 	d.checkAt(again)
-	if c.slowed && !slow {
+	if c.slowed && !slow && !c.paused {
 		d.enqueue(c)
 	}
-	c.slowed = slow
+	c.slowed = slow || c.paused
 	if c.reportDrained && !slow {
 		c.reportDrained = false
 		d.drained = append(d.drained, c)

@@ -1,0 +1,46 @@
+package core
+
+import "math"
+
+// This file keeps a single request or script from taking the process over its container's limit.
+// maxmemory cannot do that, because it is checked only between commands.
+
+const (
+	// processBytes is the memory of the executable, the runtime and the buffers of an empty node.
+	processBytes = 24 << 20
+	// A request or a script may always take 1/roomDivisor of the container, and at least leastRoom,
+	// so that ordinary ones never fail because of what other clients do.
+	roomDivisor, leastRoom = 16, 2 << 20
+)
+
+// room returns how many bytes a request or a script may take, including the own bytes that the node
+// already holds for it.
+func (n *Node) room(own int) int {
+	container := n.memory.Container()
+	if container == 0 {
+		return math.MaxInt
+	}
+	held := n.HeldMemory() + int64(n.clients.Reserved()) - int64(own)
+	if machine := n.store.Replication(); machine != nil {
+		backlog, _ := machine.Backlog()
+		held += int64(backlog)
+	}
+	share := container / roomDivisor
+	free := container - share - processBytes - held
+	return int(min(max(free, share, leastRoom), math.MaxInt))
+}
+
+// hasRoom reports whether a command may allocate that many bytes.
+func (n *Node) hasRoom(bytes int) bool { return bytes <= leastRoom || bytes <= n.room(0) }
+
+// Fits implements clients.Host.
+func (h clientHost) Fits(bytes, own int, storedInPlace bool) bool {
+	room := h.node.room(own)
+	if !storedInPlace || h.node.store.Logs() {
+		room /= 2
+	}
+	return bytes <= room || h.node.memory.Container() == 0
+}
+
+// Room implements scripting.Host.
+func (h scriptHost) Room() int { return h.node.room(0) }
