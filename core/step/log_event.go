@@ -242,8 +242,9 @@ var logMessages = [logEventKinds]struct {
 
 	DiskReserveReached: {LogWarning,
 		"the disk is nearly full: only deletions are accepted, until keys are deleted or the disk is enlarged"},
-	QueryBufferExceeded: {LogWarning, "closing a client whose input has reached client-query-buffer-limit, or the limit for all clients"},
-	DataExceedMemory:    {LogWarning, "the data of this node exceed maxmemory: as a primary, it evicts keys or refuses writes"},
+	QueryBufferExceeded: {LogWarning, "closing a client whose input has reached client-query-buffer-limit, or the limit for all clients, " +
+		"or does not fit in the container"},
+	DataExceedMemory: {LogWarning, "the data of this node exceed maxmemory: as a primary, it evicts keys or refuses writes"},
 
 	MemberGivenUp: {LogWarning, "a member has not returned within longest-log-timeout, and the shard takes the longest log " +
 		"of the others: acknowledged writes may be lost"},

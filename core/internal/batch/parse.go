@@ -19,6 +19,7 @@ func (b *Batch) ParseNext(index int) (taken bool, err error) {
 			if r.parsed == len(r.Buf) || b.clients.RequestFits(r.Client, r.Buf[r.parsed:]) {
 				return false, nil
 			}
+			b.clients.LogOverrun(r.Client) // a client that is still sending may miss the error
 			err = errNoRoom
 		}
 		request := r.Buf[r.parsed : r.parsed+size]

@@ -73,8 +73,13 @@ func (c *Client) InputWaits() bool {
 func (t *Table) CloseOverrun(c *Client) {
 	t.marks.Hit(marks.QueryBufferOverrun)
 	t.counters.QueryBufferOverruns++
-	t.at.Log(step.LogEvent{Event: step.QueryBufferExceeded, Details: []step.LogField{{Name: "client", Value: c.Session.Address}}})
+	t.LogOverrun(c)
 	t.Close(c)
+}
+
+// LogOverrun logs that a client is closed for the size of its input.
+func (t *Table) LogOverrun(c *Client) {
+	t.at.Log(step.LogEvent{Event: step.QueryBufferExceeded, Details: []step.LogField{{Name: "client", Value: c.Session.Address}}})
 }
 
 // reserve grows a client's buffer for more input. A large argument gets its full size at once, as

@@ -34,7 +34,8 @@ type Host interface {
 	Suspend(next command.Continuation)
 	// Apply applies a change of the libraries.
 	Apply(*keyspace.Mutation)
-	// Room returns how many bytes a script may take before the process runs out of memory.
+	// Room returns how many bytes a script may take before the process runs out of memory, or
+	// math.MaxInt outside a container.
 	Room() int
 }
 
@@ -214,10 +215,7 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 			err = sr.writesRefused()
 		}
 		if err == nil {
-			// The other half is for garbage, and for the copies that tables, replies and the log make.
-			room := int64(sr.host.Room() / 2)
-			run.maxData = sr.space.Bytes() + room
-			run.engine.SetMemoryLimit(int(min(ctx.Settings.ScriptMemory, room, math.MaxInt/4)))
+			sr.limitMemory(run, ctx.Settings.ScriptMemory)
 			if function != nil {
 				sr.functions.StartFunction(function, call.Keys, call.Args)
 			} else {
@@ -230,6 +228,20 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 		return
 	}
 	sr.beginScript(ctx, run)
+}
+
+// defaultMemory is the default of lua-memory-limit.
+var defaultMemory = settings.Default().ScriptMemory
+
+// limitMemory fits a script into the container, unless the operator has chosen its limit.
+func (sr *Runner) limitMemory(run *Run, limit int64) {
+	run.maxData = math.MaxInt64
+	if room := int64(sr.host.Room()); room < math.MaxInt && limit == defaultMemory {
+		// A table takes three times its size while it doubles, and the log has a copy of each write.
+		limit = min(limit, room/3)
+		run.maxData = sr.space.Bytes() + room/2
+	}
+	run.engine.SetMemoryLimit(int(min(limit, math.MaxInt/4)))
 }
 
 // show runs SCRIPT SHOW.
