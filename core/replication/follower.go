@@ -63,6 +63,7 @@ type follower struct {
 	unreadable string
 	// fullSync is the full sync in progress, if any.
 	fullSync *fullSync
+	throttle throttle
 	// syncID identifies the latest full sync, and pages counts the pages sent in it.
 	syncID, pages uint64
 	// steady counts the consecutive beats in which it has kept up.
@@ -167,6 +168,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 		f.resendAt = m.now + m.options.beat()
 	}
 	if answer.match > f.match {
+		m.tightenThrottle(f, answer.match)
 		f.batching.onAck(max(m.now-answer.stamp, 0))
 	}
 	if listed, ok := m.shard.InSyncReplica(f.id); ok && !f.matched && listed.Boot < f.boot {
@@ -256,6 +258,9 @@ func (m *Machine) replicateTo(f *follower) {
 		m.sendEntries(f, m.entriesUntil(f))
 	}
 	for m.sendNext(f) {
+	}
+	if f.fullSync != nil {
+		m.throttleIfBehind(f)
 	}
 }
 

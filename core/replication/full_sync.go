@@ -66,6 +66,7 @@ func (m *Machine) beginFullSync(f *follower) {
 		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed,
 		reported: f.reported, probed: true, match: last, sent: last, resendAt: m.now + m.options.beat(),
 		syncID: m.primary.fullSyncs, fullSync: &fullSync{pace: step.Pace{Pause: pagePause}, began: m.now},
+		throttle: throttle{notBefore: f.throttle.notBefore},
 	}
 }
 

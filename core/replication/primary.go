@@ -434,6 +434,11 @@ func (m *Machine) WritesPaused() bool {
 	case uncommitted <= m.options.Lag:
 		p.paused = false
 	}
+	for _, f := range p.others {
+		if f.throttle.maxLag > 0 && m.throttles(f) {
+			return true
+		}
+	}
 	return p.paused || !p.successor.IsZero() || p.aside.active()
 }
 
@@ -501,6 +506,7 @@ func (m *Machine) beat() {
 	}
 	for _, f := range m.primary.others {
 		m.measureReplica(f)
+		m.reviewThrottle(f)
 		if m.keepsUp(f) {
 			f.steady++
 		} else {

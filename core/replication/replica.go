@@ -168,6 +168,7 @@ func (m *Machine) appendEntries(message *message) {
 	r.matchStamp = max(r.matchStamp, message.stamp)
 	if m.incomplete && !m.deferring { // a full sync shows no data, so apply at once
 		m.apply(at.Number)
+		m.log.trim(min(m.applied.Number, message.committed), m.options.Backlog)
 	}
 }
 
