@@ -110,8 +110,8 @@ func (b *memoryBudget) forData() int64 {
 func (b *memoryBudget) apply() {
 	soft := int64(math.MaxInt64)
 	if container := int64(b.last.container); container > 0 {
-		const executable = 16 << 20 // the runtime does not count it
-		soft = container - max(container/20, min(executable, container/8))
+		const executable = 24 << 20 // the runtime does not count it
+		soft = container - max(container/20, min(executable, container/5))
 		b.log.Info("container memory limit detected: the node evicts keys or rejects writes before reaching it",
 			"limit", container, "for_data", b.forData())
 	}
