@@ -107,6 +107,7 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	// The command has revealed nothing yet, and may still be refused after the pause.
 	c.Out.Until = until
 	c.Out.Read = read
+	n.options.Marks.HitIf(n.exports.Behind, marks.WritesAwaitSnapshot)
 	n.clients.Hold(clients.HeldByPause, c, Never)
 	return true
 }

@@ -162,6 +162,8 @@ const (
 	OldCopyDropped
 	OldCopyNeeded
 	OldCopyLoaded
+	WritesAwaitSnapshot
+	WritesAwaitFullSync
 
 	// Count is the number of marks.
 	Count
@@ -319,6 +321,8 @@ var rows = [Count]struct{ name, meaning string }{
 	PrimaryLacksVoters:    {"primary-lacks-voters", "a primary that cannot commit a change of the in-sync set falls silent"},
 	VotePassed:            {"vote-passed", "a node that shuts down proposes voters without itself"},
 	PrimaryStandsAside:    {"primary-stands-aside", "a primary whose sync hangs falls silent, so that a replica takes over"},
+	WritesAwaitSnapshot:   {"writes-await-snapshot", "a write waits for a save or a backup that has fallen behind"},
+	WritesAwaitFullSync:   {"writes-await-full-sync", "a primary slows its writes for a full sync that has fallen behind"},
 	StringAttached:        {"string-attached", "a reply has a long string that is not copied"},
 }
 

@@ -1,6 +1,10 @@
 package replication
 
-import "time"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+)
 
 // A replica that is slower than the writes would never finish a full sync, because the backlog drops
 // the entries that it needs. Once it lags by half of Options.Lag, writes therefore wait for it
@@ -46,6 +50,7 @@ func (m *Machine) mayThrottle(f *follower) bool {
 func (m *Machine) throttleIfBehind(f *follower) {
 	t, limit := &f.throttle, m.options.Lag/2
 	if t.maxLag == 0 && m.now >= t.notBefore && m.mayThrottle(f) && m.log.lag(f.match) > limit {
+		m.Marks.Hit(marks.WritesAwaitFullSync)
 		t.maxLag = limit
 	}
 }
