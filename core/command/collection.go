@@ -212,11 +212,11 @@ func scanElements(c *Context) {
 	if cursor, ok = c.positionOf(cursor, elementOrder); !ok {
 		return
 	}
-	expired, start, count := value.ExpiredFields(c.Wall), c.Reply.Len(), 0
+	start, count := c.Reply.Len(), 0
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
 		c.Work += scanWork
 		element := row.Text(&c.scratch)
-		if expired.Has(row) || options.pattern != nil && !globMatch(options.pattern, element, false) {
+		if row.Expired(c.Wall) || options.pattern != nil && !globMatch(options.pattern, element, false) {
 			return
 		}
 		c.Reply.Bulk(element)

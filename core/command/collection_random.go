@@ -37,10 +37,10 @@ func (c *Context) drawable(collection keyspace.Value, draws int) drawable {
 	// A command that has to skip many expired fields deletes some in proportion. All commands
 	// together then skip only a constant times the number that have expired.
 	batch := c.Space.Scale().Of(maxLazyFields)
-	for range d.skips(draws) / skipsPerDeletion / batch {
-		d.collection = c.removeExpiredFields(c.Args[1], d.collection)
+	for left := d.skips(draws) / skipsPerDeletion; left > 0; left -= batch {
+		d.collection = c.removeExpiredFields(c.Args[1], d.collection, min(left, batch))
+		d.expired = d.collection.ExpiredFields(c.Wall)
 	}
-	d.expired = d.collection.ExpiredFields(c.Wall)
 	if d.expired != nil && draws*sparse >= d.count() {
 		c.Work += d.collection.Count() * scanWork
 		for row := range d.collection.Rows(0) {
@@ -54,7 +54,7 @@ func (c *Context) drawable(collection keyspace.Value, draws int) drawable {
 
 // skipsPerDeletion is about how many expired fields can be drawn in the time that deleting one
 // takes.
-const skipsPerDeletion = 4
+const skipsPerDeletion = 2
 
 // skips returns how many expired fields a number of draws are expected to meet. Listing the rows
 // instead counts as one draw for every sparse rows.

@@ -281,7 +281,7 @@ func (c *Context) find(key []byte) (keyspace.Value, bool) {
 // hash that remains.
 func (c *Context) handleExpired(key []byte, value keyspace.Value) (keyspace.Value, bool) {
 	if !value.Expired(c.Wall) {
-		return c.removeExpiredFields(key, value), true
+		return c.handleExpiredFields(key, value), true
 	}
 	c.expire(c.Slot, key)
 	return keyspace.Value{}, false

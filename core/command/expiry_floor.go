@@ -1,6 +1,9 @@
 package command
 
-import "github.com/ember-cluster/ember/core/slots"
+import (
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
+)
 
 // ExpiryHider is a Server that keeps expired keys and fields from coming back when a command hides
 // them instead of deleting them.
@@ -14,13 +17,26 @@ type ExpiryHider interface {
 // fields, as expired. It does nothing for any other key.
 func (c *Context) hide(slot slots.Slot, key []byte) {
 	value, _ := c.Space.Peek(slot, key)
-	if !value.AnyExpired(c.Wall) {
-		return
+	switch {
+	case value.Expired(c.Wall):
+		c.awaitFloor(value.Expired(c.Space.Floor()))
+	case value.AnyExpired(c.Wall):
+		c.hideFields(value)
 	}
-	floor := c.Space.Floor()
-	if value.Expired(floor) || !value.Expired(c.Wall) && value.ExpiredFields(floor).Count() == value.ExpiredFields(c.Wall).Count() {
-		c.node().HideExpired(floor) // it covers the key already, but may not be committed
-		return
+}
+
+// hideFields is hide for a hash of which only some fields have expired.
+func (c *Context) hideFields(hash keyspace.Value) {
+	next := hash.NextFieldExpiry(c.Space.Floor())
+	c.awaitFloor(next == 0 || next >= c.Wall)
+}
+
+// awaitFloor makes the reply wait for the expiry floor. It raises the floor unless that already
+// covers what the command hides, in which case it may still be uncommitted.
+func (c *Context) awaitFloor(covers bool) {
+	if covers {
+		c.node().HideExpired(c.Space.Floor())
+	} else {
+		c.node().HideExpired(c.Wall)
 	}
-	c.node().HideExpired(c.Wall)
 }

@@ -207,7 +207,7 @@ func hashGet(c *Context) {
 		return
 	}
 	// findField, without copying the row
-	if row, found := hash.Find(c.Args[2]); found && !hash.ExpiredFields(c.Wall).Has(row) {
+	if row, found := hash.Find(c.Args[2]); found && !row.Expired(c.Wall) {
 		c.writeValue(row)
 		return
 	}
@@ -302,7 +302,8 @@ func hashIncrement(c *Context) {
 		return
 	}
 	number := int64(0)
-	if row, found := c.findField(hash, field); found {
+	row, found := c.findField(hash, field)
+	if found {
 		if number, ok = row.Value().Integer(); !ok {
 			c.fail(errHashNotInteger)
 			return
@@ -313,7 +314,7 @@ func hashIncrement(c *Context) {
 		return
 	}
 	number += by
-	c.setField(key, hash, field, strconv.AppendInt(c.scratch[:0], number, 10))
+	c.setField(key, field, strconv.AppendInt(c.scratch[:0], number, 10), row.ExpireAt())
 	c.Reply.Int(number)
 }
 
@@ -336,11 +337,12 @@ func hashIncrementByFloat(c *Context) {
 		return
 	}
 	old := zeroText
-	if row, found := c.findField(hash, field); found {
+	row, found := c.findField(hash, field)
+	if found {
 		old = row.ValueText(&c.scratch)
 	}
 	if text, ok := c.addFloats(old, c.Args[3], errHashNotFloat); ok {
-		c.setField(key, hash, field, text)
+		c.setField(key, field, text, row.ExpireAt())
 		c.Reply.Bulk(text)
 	}
 }

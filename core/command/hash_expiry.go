@@ -20,26 +20,36 @@ const (
 	fieldDeleted   = 2 // the time is in the past
 )
 
-// maxLazyFields limits the expired fields that one command deletes, to about a millisecond of work.
+// maxLazyFields limits the expired fields that one command deletes, to about 100 µs of work.
 const maxLazyFields = 256
 
-// removeExpiredFields deletes expired fields, and hides those that are too many or that the node
-// must not delete. It returns the resulting value.
-func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace.Value {
-	if c.node().MustHideExpired() {
-		c.hide(c.Slot, key)
-		return value
+// handleExpiredFields deletes a hash's expired fields, and returns the resulting value. If they are
+// too many, it hides them and leaves them to active expiry. Deleting only some would delay every
+// command on the hash, and the reply would still have to wait for the expiry floor.
+func (c *Context) handleExpiredFields(key []byte, hash keyspace.Value) keyspace.Value {
+	if expired := hash.ExpiredFields(c.Wall).Count(); expired <= c.Space.Scale().Of(maxLazyFields) {
+		hash = c.removeExpiredFields(key, hash, expired)
 	}
-	if mutation, any := c.Space.RemoveExpiredFields(c.Slot, key, c.Wall, c.Space.Scale().Of(maxLazyFields)); any {
+	if hash.AnyExpired(c.Wall) {
+		c.hideFields(hash)
+	}
+	return hash
+}
+
+// removeExpiredFields deletes up to limit expired fields, unless the node must not delete any. It
+// returns the resulting value.
+func (c *Context) removeExpiredFields(key []byte, hash keyspace.Value, limit int) keyspace.Value {
+	if c.node().MustHideExpired() {
+		return hash
+	}
+	if mutation, any := c.Space.RemoveExpiredFields(c.Slot, key, c.Wall, limit); any {
 		c.Counts.ExpiredFields += uint64(mutation.Elements())
 		before := c.SetEvent(EventExpired)
 		c.Apply(mutation)
 		c.SetEvent(before)
-		if value, _ = c.Space.Peek(c.Slot, key); value.AnyExpired(c.Wall) {
-			c.hide(c.Slot, key)
-		}
+		hash, _ = c.Space.Peek(c.Slot, key)
 	}
-	return value
+	return hash
 }
 
 // countOf returns the number of unexpired elements in a collection.
@@ -54,7 +64,7 @@ func (c *Context) findField(hash keyspace.Value, field []byte) (row keyspace.Row
 	} else {
 		row, found = hash.Find(field)
 	}
-	if found && hash.ExpiredFields(c.Wall).Has(row) {
+	if found && row.Expired(c.Wall) {
 		return keyspace.Row{}, false
 	}
 	return row, found
@@ -164,9 +174,9 @@ func (c *Context) expireFields(unit expiryUnit) {
 	changes := c.newFieldChanges(key, fields)
 	for _, field := range fields {
 		result := int64(fieldChanged)
-		if _, found := c.findField(hash, field); !found {
+		if row, found := c.findField(hash, field); !found {
 			result = fieldAbsent
-		} else if condition != (expiryOptions{}) && !condition.met(hash.FieldExpireAt(field), at) {
+		} else if condition != (expiryOptions{}) && !condition.met(row.ExpireAt(), at) {
 			result = fieldUnchanged
 		} else if changes.expire(c, field, at) {
 			result = fieldDeleted
@@ -192,9 +202,9 @@ func persistFields(c *Context) {
 	changes := c.newFieldChanges(key, fields)
 	for _, field := range fields {
 		result := int64(fieldChanged)
-		if _, found := c.findField(hash, field); !found {
+		if row, found := c.findField(hash, field); !found {
 			result = fieldAbsent
-		} else if hash.FieldExpireAt(field) == 0 {
+		} else if row.ExpireAt() == 0 {
 			result = fieldNoExpiry
 		} else {
 			changes.expire(c, field, 0)
@@ -217,8 +227,9 @@ func (c *Context) fieldTimes(unit expiryUnit) {
 	}
 	c.Reply.Array(len(fields))
 	for _, field := range fields {
-		at := hash.FieldExpireAt(field)
-		if _, found := c.findField(hash, field); !found {
+		row, found := c.findField(hash, field)
+		at := row.ExpireAt()
+		if !found {
 			c.Reply.Int(fieldAbsent)
 			continue
 		} else if at == 0 {
@@ -281,7 +292,7 @@ func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, a
 			continue
 		}
 		c.writeValue(row)
-		if at != 0 || persist && hash.FieldExpireAt(field) != 0 {
+		if at != 0 || persist && row.ExpireAt() != 0 {
 			changes.expire(c, field, at)
 		}
 		hash = changes.current(c, hash)
@@ -312,10 +323,10 @@ func hashSetExpire(c *Context) {
 		if !o.mustExist && !o.mustNotExist && !o.ttl.word {
 			continue
 		}
-		if _, found := c.findField(hash, field); o.mustExist && !found || o.mustNotExist && found {
+		if row, found := c.findField(hash, field); o.mustExist && !found || o.mustNotExist && found {
 			c.Reply.Int(0)
 			return
-		} else if at := hash.FieldExpireAt(field); o.ttl.word && found && at != 0 {
+		} else if at := row.ExpireAt(); o.ttl.word && found && at != 0 {
 			changes.times.AddFieldTime(at, field)
 		}
 	}
@@ -353,12 +364,8 @@ func (c *Context) setExpiredFields(key []byte, fields [][]byte, exists bool) {
 	}
 }
 
-// setField sets a field's value and keeps its expiry.
-func (c *Context) setField(key []byte, hash keyspace.Value, field, value []byte) {
-	at := int64(0)
-	if expireAt := hash.FieldExpireAt(field); expireAt >= c.Wall { // an expired field is absent
-		at = expireAt
-	}
+// setField sets the value of a field that keeps the expiry time at, which may be 0.
+func (c *Context) setField(key, field, value []byte, at int64) {
 	c.Space.KeepFieldTimes(at != 0)
 	c.addElements(key, keyspace.Hash, [][]byte{field, value})
 	c.Space.KeepFieldTimes(false)

@@ -221,7 +221,7 @@ func (s *Space) rebuild(slot slots.Slot, at *reference, from, to header, expireA
 	b := s.store.arena.at(ref)
 	before := b.expireAt(from)
 	s.account(slot, -s.store.footprint(ref))
-	if from.hasFieldTimes() {
+	if from.hasFieldTimes() && !to.hasFieldTimes() {
 		s.countFieldsOnly(slot, ref, -1)
 	}
 	if from.kind() != to.kind() {

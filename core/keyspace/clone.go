@@ -139,10 +139,8 @@ func (s *Space) copy(e *Mutation) {
 	value := append(s.store.runScratch[:0], b.inlineText(from)...)
 	s.store.runScratch = value
 	c := cloner{store: &s.store, texts: map[uint32]uint32{}}
-	c.value(value, from)
-	shape := func(h header) header {
-		return h.withCollection(from.kind(), from.encoding(), len(value)).withExpiry(from.hasExpiry()).withHint(from.hint())
-	}
+	c.value(withoutKeyExpiry(value, from), from)
+	shape := func(h header) header { return h.withValueOf(from) }
 	ref, _ := s.write(slot, e.Value, shape, expireAt, false)
 	b = s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)
@@ -188,11 +186,8 @@ func (c *cloner) value(value []byte, h header) {
 		return
 	}
 	roots := []int{0, 4}
-	switch {
-	case h.kind() == Stream:
+	if h.kind() == Stream {
 		roots = append(roots, namesAt)
-	case h.hasFieldTimes():
-		roots = []int{0, timesOffset, 4} // the member index shares the expiry tree's strings
 	}
 	for _, at := range roots {
 		clone := c.tree(binary.LittleEndian.Uint32(value[at:]))

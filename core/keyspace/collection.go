@@ -10,14 +10,15 @@ import (
 // small one is stored as a run in its key's entry, and a large one in trees:
 //
 //	entry   header │ key │ run [│ size of external strings 8 B]            up to 2 KiB
-//	entry   header │ key │ root 4 B │ members 4 B │ count 8 B │ bytes 8 B   larger
-//	                         │          └──► member index of a sorted set: hash ──► score
+//	entry   header │ key │ root 4 B │ index 4 B │ count 8 B │ bytes 8 B     larger
+//	                         │          └──► member index of a sorted set, or time index of a hash
 //	                         └──► main tree
 //
 // Only streams may be empty. A mutation that removes any other collection's last element deletes
 // the key.
 type meta struct {
-	root, members uint32
+	// index is the root of the second tree, or 0. In a stream that has the consumer groups.
+	root, index uint32
 	// count is the number of rows. bytes is the size of the nodes and external strings.
 	count, bytes int64
 }
@@ -57,8 +58,6 @@ type collections struct {
 	entryKey      idKey
 	groupValue    [groupRecordBytes]byte
 	consumerValue [consumerRecordBytes]byte
-	// timesScratch holds a leaf of expiring fields that is being edited.
-	timesScratch []byte
 	// keepsFieldTimes is the value given to Space.KeepFieldTimes.
 	keepsFieldTimes bool
 	// groupPos is the position of a streamEditor's open group, and consumerPos its open consumer.
@@ -99,17 +98,17 @@ var (
 func readMeta(value []byte) meta {
 	value = value[:metaBytes]
 	return meta{
-		root:    binary.LittleEndian.Uint32(value),
-		members: binary.LittleEndian.Uint32(value[4:]),
-		count:   int64(binary.LittleEndian.Uint64(value[8:])),
-		bytes:   int64(binary.LittleEndian.Uint64(value[16:])),
+		root:  binary.LittleEndian.Uint32(value),
+		index: binary.LittleEndian.Uint32(value[4:]),
+		count: int64(binary.LittleEndian.Uint64(value[8:])),
+		bytes: int64(binary.LittleEndian.Uint64(value[16:])),
 	}
 }
 
 func (r *meta) write(value []byte) {
 	value = value[:metaBytes]
 	binary.LittleEndian.PutUint32(value, r.root)
-	binary.LittleEndian.PutUint32(value[4:], r.members)
+	binary.LittleEndian.PutUint32(value[4:], r.index)
 	binary.LittleEndian.PutUint64(value[8:], uint64(r.count))
 	binary.LittleEndian.PutUint64(value[16:], uint64(r.bytes))
 }
@@ -127,10 +126,17 @@ func (h header) withHint(record uint8) header {
 	return h&^(hintMask<<hintShift) | header(record)<<hintShift
 }
 
-// withCollection returns h with a different type, encoding and value length.
+// withCollection returns h with a different type, encoding and value length, and without
+// headerFieldTimes.
 func (h header) withCollection(kind Type, enc encoding, length int) header {
-	return h&^(typeMask<<typeShift|encodingMask<<encodingShift|lengthMask<<valueShift) |
+	return h&^(typeMask<<typeShift|encodingMask<<encodingShift|lengthMask<<valueShift|headerFieldTimes) |
 		header(kind)<<typeShift | header(enc)<<encodingShift | header(length)<<valueShift
+}
+
+// withValueOf returns h for a copy of the value and the expiry time of another entry.
+func (h header) withValueOf(from header) header {
+	h = h.withCollection(from.kind(), from.encoding(), from.valueLength())
+	return h.withExpiry(from.hasExpiry()).withHint(from.hint()) | from&headerFieldTimes
 }
 
 // runIn returns the run of a small collection. It aliases the entry.
@@ -140,7 +146,7 @@ func (s *store) runIn(b block, h header) run {
 
 // runData returns the bytes of a small collection's run.
 func (b block) runData(h header) []byte {
-	data := b.inlineText(h)
+	data := withoutKeyExpiry(b.inlineText(h), h)
 	if binary.LittleEndian.Uint16(data)&flagExternal != 0 {
 		return data[:len(data)-textsBytes]
 	}
@@ -149,7 +155,7 @@ func (b block) runData(h header) []byte {
 
 // collectionBytes returns the size of a collection's nodes and external strings.
 func (s *store) collectionBytes(b block, h header) int64 {
-	value := b.inlineText(h)
+	value := withoutKeyExpiry(b.inlineText(h), h)
 	if h.encoding() == treeEncoding {
 		meta := readMeta(value)
 		return meta.bytes
@@ -165,13 +171,9 @@ func (s *store) releaseCollection(b block, h header) {
 	if h.encoding() == treeEncoding {
 		meta := readMeta(b.inlineText(h))
 		s.freeLater(meta.root)
-		s.freeLater(meta.members)
+		s.freeLater(meta.index)
 		if h.kind() == Stream {
 			s.freeLater(readNames(b.inlineText(h)))
-		}
-		if h.hasFieldTimes() {
-			times, _ := readTimes(b.inlineText(h))
-			s.freeLater(times)
 		}
 		return
 	}
@@ -189,12 +191,14 @@ type editor struct {
 	found bool
 	// large is set if the collection is in the trees of meta rather than in run.
 	large bool
-	// times is the root of a hash's field expiry tree, or 0 if no field expires.
-	times uint32
-	// timesChanged is set once that tree may have changed.
-	timesChanged bool
-	run          run
-	meta         meta
+	// timed is set if fields of a hash may have expiry times.
+	timed bool
+	// batchesTimes makes indexTime collect the fields in the store's batch.
+	batchesTimes bool
+	// nextExpiry is the earliest expiry time of a large hash or its fields, or 0 if it may have changed.
+	nextExpiry int64
+	run        run
+	meta       meta
 	// leafIsOpen is set while run holds a leaf of a large sorted set; see openLeaf.
 	leafIsOpen bool
 	// held is the value of store.held when the editor was opened.
@@ -224,15 +228,14 @@ func (e *editor) openAt(s *Space, slot slots.Slot, key []byte, kind Type, at pla
 	if h.kind() != kind {
 		return false
 	}
+	e.timed = h.hasFieldTimes()
 	if h.encoding() == treeEncoding {
 		e.large, e.meta = true, readMeta(b.inlineText(h))
-		if h.hasFieldTimes() {
-			e.times, _ = readTimes(b.inlineText(h))
-		}
+		e.nextExpiry = b.expireAt(h)
 		return true
 	}
 	current := s.store.runIn(b, h)
-	if current.hasExternal() {
+	if current.hasExternal() || e.timed { // the run cannot grow in place, because other data follow it
 		e.run.data = append(e.run.data, current.data...)
 		return true
 	}
@@ -253,7 +256,7 @@ func (e *editor) tree() tree { return tree{store: &e.space.store, kind: e.kind, 
 
 // memberTree returns the member index of a large sorted set.
 func (e *editor) memberTree() tree {
-	return tree{store: &e.space.store, kind: Hash, root: e.meta.members}
+	return tree{store: &e.space.store, kind: Hash, root: e.meta.index}
 }
 
 // grow converts the collection to a tree if its run no longer fits in an entry.
@@ -273,7 +276,10 @@ func (e *editor) enlarge() {
 	if e.kind == SortedSet {
 		members := run{store: s, kind: Hash, data: append([]byte(nil), e.run.data...)}
 		members.setHead(members.head() &^ flagExternal) // the main tree owns the external strings
-		e.meta.members = newTree(s, &members).root
+		e.meta.index = newTree(s, &members).root
+	}
+	if e.timed {
+		e.indexTimes()
 	}
 	e.meta.root = newTree(s, &e.run).root
 }
@@ -282,22 +288,23 @@ func (e *editor) enlarge() {
 func (e *editor) close() {
 	e.closeLeaf()
 	s := e.space
-	if e.large && e.count() > 0 && e.meta.root != 0 && e.times == 0 {
+	if e.large && e.count() > 0 && e.meta.root != 0 {
 		e.shrink()
 	}
-	if e.found && !e.large && e.count() > 0 && e.writeInPlace() {
+	if e.found && !e.large && !e.timed && e.count() > 0 && e.writeInPlace() {
 		return
 	}
 	e.run.copyOut(0)
 	s.store.runScratch = e.run.data[:0]
 	if e.found && e.large {
 		b := s.store.arena.at(*e.at.reference())
-		if h := b.header(); h.encoding() == treeEncoding && e.count() > 0 && h.hasFieldTimes() == (e.times != 0) {
+		timed := e.timed && e.meta.index != 0
+		if h := b.header(); h.encoding() == treeEncoding && e.count() > 0 && h.hasFieldTimes() == timed {
 			bytes := e.meta.bytes
 			e.meta.bytes += s.store.held() - e.held
 			e.meta.write(b.inlineText(h))
-			if e.times != 0 && e.timesChanged {
-				s.expiry.reschedule(*e.at.reference(), b.expireAt(h), e.writeTimes(b.inlineText(h)))
+			if timed && e.nextExpiry == 0 {
+				s.expiry.reschedule(*e.at.reference(), b.expireAt(h), earlier(e.firstTime(), keyExpiry(b.inlineText(h))))
 			}
 			s.account(e.slot, e.meta.bytes-bytes)
 			s.recordUse(*e.at.reference())
@@ -340,11 +347,8 @@ func (e *editor) writeInPlace() bool {
 func (s *Space) disown(slot slots.Slot, b block, h header) int64 {
 	bytes := s.store.collectionBytes(b, h)
 	s.account(slot, -bytes)
-	value := b.inlineText(h)
+	value := withoutKeyExpiry(b.inlineText(h), h)
 	if h.encoding() == treeEncoding {
-		if h.hasFieldTimes() {
-			value = value[:keyExpiryOffset]
-		}
 		clear(value)
 		return bytes
 	}
@@ -357,17 +361,15 @@ func (s *Space) disown(slot slots.Slot, b block, h header) int64 {
 func (e *editor) write(own int64) {
 	s := e.space
 	enc, value := text, e.run.data
-	expireAt := int64(0)
+	var old Value
 	if e.found {
-		expireAt = s.store.value(*e.at.reference()).ExpireAt()
+		old = s.store.value(*e.at.reference())
+	}
+	expireAt, firstTime := old.ExpireAt(), int64(0)
+	if e.timed {
+		firstTime = e.firstTime()
 	}
 	switch {
-	case e.times != 0:
-		e.meta.bytes = own
-		enc, value = treeEncoding, append(value[:0], make([]byte, timedMetaBytes)...)
-		e.meta.write(value)
-		binary.LittleEndian.PutUint64(value[keyExpiryOffset:], uint64(expireAt))
-		expireAt = e.writeTimes(value)
 	case e.large:
 		e.meta.bytes = own
 		enc, value = treeEncoding, append(value[:0], make([]byte, metaBytes)...)
@@ -375,20 +377,26 @@ func (e *editor) write(own int64) {
 	case e.run.hasExternal():
 		value = binary.LittleEndian.AppendUint64(value, uint64(own))
 	}
+	var fieldTimes header
+	if firstTime != 0 {
+		fieldTimes = headerFieldTimes
+		value = binary.LittleEndian.AppendUint64(value, uint64(expireAt))
+		expireAt = earlier(expireAt, firstTime)
+	}
+	s.store.runScratch = value[:0]
 	shape := func(h header) header {
-		return h.withCollection(e.kind, enc, len(value)).withExpiry(expireAt != 0)
+		return h.withCollection(e.kind, enc, len(value)).withExpiry(expireAt != 0) | fieldTimes
 	}
 	var ref reference
 	var accounted bool
 	if e.found {
-		from := s.store.arena.header(*e.at.reference())
-		ref, accounted = s.reshape(e.slot, e.at.reference(), from, shape(from), expireAt, false)
+		ref, accounted = s.reshape(e.slot, e.at.reference(), old.header, shape(old.header), expireAt, false)
 	} else {
 		ref, accounted = s.write(e.slot, e.key, shape, 0, false)
 	}
 	b := s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)
-	if e.times != 0 {
+	if firstTime != 0 && !old.HasFieldTimes() {
 		s.countFieldsOnly(e.slot, ref, 1)
 	}
 	if accounted {
@@ -408,7 +416,10 @@ func (e *editor) shrink() {
 	e.run.data = append(e.run.data[:0], leaf...)
 	s.freeNode(e.meta.root)
 	if e.kind == SortedSet {
-		s.freeTree(e.meta.members)
+		s.freeTree(e.meta.index)
+	} else if e.meta.index != 0 { // a time index may own external strings
+		e.held += s.sizeOf(e.meta.index)
+		s.freeLater(e.meta.index)
 	}
 	e.large = false
 	e.run.regroup()

@@ -59,7 +59,7 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 		e.close()
 		return
 	}
-	many := len(mutation.Value) >= s.store.leafBytes && e.times == 0
+	many := len(mutation.Value) >= s.store.leafBytes && !e.timed
 	var added addedRows
 	for elements.Len() > 0 {
 		var first, second cell
@@ -74,7 +74,7 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 			first.set(elements.Prefixed(maxText))
 		}
 		switch {
-		case e.times != 0 && !s.store.keepsFieldTimes:
+		case e.timed && !s.store.keepsFieldTimes:
 			e.setAndClearTime(&first, &second)
 		case many && e.large:
 			e.setLater(&first, &second)
@@ -148,10 +148,11 @@ func (s *Space) removeElements(mutation *Mutation) {
 	}
 	var e editor
 	e.openAt(s, mutation.Slot, mutation.Key, kind, at, found)
-	elements := wire.NewReader(mutation.Value)
-	if e.times != 0 && e.meta.members != 0 && elements.Len() >= s.Scale().Of(manyTimesFrom) {
-		e.removeTimedFields(&elements)
+	rest := mutation.Value
+	if e.timed && e.large && len(rest) >= s.Scale().Of(manyFieldsBytes) {
+		rest = e.removeEarliestFields(rest)
 	}
+	elements := wire.NewReader(rest)
 	for elements.Len() > 0 && e.count() > 0 {
 		var element cell
 		element.set(elements.Prefixed(maxText))

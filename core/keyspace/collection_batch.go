@@ -24,6 +24,17 @@ type batch struct {
 	repeated []keyedRow
 }
 
+// add adds a row, and reports whether the batch must now be flushed.
+func (b *batch) add(kind Type, first, second *cell, hash uint64) (full bool) {
+	from := len(b.data)
+	b.data = appendRow(b.data, kind, first, second)
+	b.rows = append(b.rows, keyedRow{key: hash, from: uint32(from), to: uint32(len(b.data))})
+	return len(b.rows) == batchRows || len(b.data) >= batchBytes
+}
+
+// reset empties the batch and keeps its memory.
+func (b *batch) reset() { *b = batch{data: b.data[:0], rows: b.rows[:0], repeated: b.repeated[:0]} }
+
 // setLater is like set for a large collection, but the row may wait until the next flush.
 func (e *editor) setLater(first, second *cell) {
 	s := &e.space.store
@@ -32,11 +43,7 @@ func (e *editor) setLater(first, second *cell) {
 		e.set(first, second)
 		return
 	}
-	b := &s.batch
-	from := len(b.data)
-	b.data = appendRow(b.data, e.kind, first, second)
-	b.rows = append(b.rows, keyedRow{key: s.hashCell(first), from: uint32(from), to: uint32(len(b.data))})
-	if len(b.rows) == batchRows || len(b.data) >= batchBytes {
+	if full := s.batch.add(e.kind, first, second, s.hashCell(first)); full {
 		e.flush()
 	}
 }
@@ -55,7 +62,7 @@ func (e *editor) flush() {
 	s.sorter.sort(b.rows)
 	t, root := e.tree(), &e.meta.root
 	if e.kind == SortedSet {
-		t, root = e.memberTree(), &e.meta.members
+		t, root = e.memberTree(), &e.meta.index
 	}
 	added := t.addBatch(b)
 	*root, e.meta.count = t.root, e.meta.count+int64(len(added))
@@ -73,7 +80,7 @@ func (e *editor) flush() {
 		}
 		e.set(&first, &second)
 	}
-	*b = batch{data: b.data[:0], rows: b.rows[:0], repeated: b.repeated[:0]}
+	b.reset()
 }
 
 // mergedFrom is the number of new rows from which it is faster to rebuild a leaf than to insert

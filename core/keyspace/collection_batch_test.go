@@ -100,7 +100,7 @@ func TestNewCollectionsAgreeWithSingleRows(t *testing.T) {
 	}
 }
 
-// leafNear finds the leaf that leafOfHash does, also after the tree has changed its shape.
+// leafNear finds the leaf that leafOfHash does, also at the ends of the previous leaf.
 func TestLeafNearAgreesWithLeafOfHash(t *testing.T) {
 	s, key, source := New(1), []byte("key"), random.New(1)
 	s.SetSmallCollections()
@@ -110,10 +110,9 @@ func TestLeafNearAgreesWithLeafOfHash(t *testing.T) {
 		add(s, "key", PlainSet, 100+i, 101+i)
 		value, _ := s.Peek(slots.Of(key), key)
 		root := value.meta().root
-		r := s.store.pathCache.recentFor(root, hash)
+		r := new(leafRange)
 		s.store.leafNear(r, root, hash)
 		hash = []uint64{r.low, r.high, r.low - 1, r.high + 1, source.Uint64()}[source.IntN(5)]
-		r = s.store.pathCache.recentFor(root, hash)
 		if got, want := s.store.leafNear(r, root, hash), s.store.leafOfHash(root, hash); &got[0] != &want[0] {
 			t.Fatalf("step %d: the hash %#x leads to another leaf", i, hash)
 		}

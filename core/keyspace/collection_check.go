@@ -19,9 +19,7 @@ func (v Value) digest(key hashKey) uint64 {
 		element := hashKey{first: key.sum(text), second: key.second}
 		switch v.Type() {
 		case Hash:
-			if v.HasFieldTimes() {
-				element.second ^= uint64(v.FieldExpireAt(text))
-			}
+			element.second ^= uint64(row.ExpireAt())
 			text = row.Value().Append(text[:0])
 			sum += element.sum(text)
 		case SortedSet:
@@ -63,14 +61,8 @@ func (s *Space) checkCollection(ref reference, seen *inventory) error {
 			return err
 		}
 		bytes = c.bytes
-		if h.hasFieldTimes() {
-			times, err := s.checkTimes(ref, seen)
-			if err != nil {
-				return fmt.Errorf("field expiry times: %w", err)
-			}
-			bytes += times
-		} else if h.kind() == SortedSet {
-			members := treeCheck{tree: tree{store: &s.store, kind: Hash, root: meta.members}, seen: seen}
+		if h.kind() == SortedSet {
+			members := treeCheck{tree: tree{store: &s.store, kind: Hash, root: meta.index}, seen: seen}
 			if err := members.check(meta.count); err != nil {
 				return fmt.Errorf("members: %w", err)
 			}
@@ -79,6 +71,13 @@ func (s *Space) checkCollection(ref reference, seen *inventory) error {
 				return err
 			}
 		}
+	}
+	if h.kind() == Hash {
+		index, err := s.store.value(ref).checkTimes(seen)
+		if err != nil {
+			return fmt.Errorf("field expiry times: %w", err)
+		}
+		bytes += index
 	}
 	if counted := s.store.collectionBytes(b, h); counted != bytes {
 		return fmt.Errorf("%d bytes of nodes and external strings, counted as %d", bytes, counted)

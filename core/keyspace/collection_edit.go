@@ -18,8 +18,8 @@ func (e *editor) set(first, second *cell) {
 	}
 }
 
-// locate searches a large collection or a sorted set for a field or member, unless the command has
-// just done so. The result is valid until the next search.
+// locate searches for a field or member, unless the command has just done so. The result
+// is valid until the next search.
 func (e *editor) locate(element *cell) *elementPos {
 	s := &e.space.store
 	l := &s.lastLookup
@@ -29,9 +29,12 @@ func (e *editor) locate(element *cell) *elementPos {
 	l.ref = noReference
 	switch {
 	case !e.large:
+		if e.run.grouped() {
+			l.at.hash = s.hashCell(element)
+		}
 		l.at.find(&e.run, element)
 	case e.kind == SortedSet:
-		l.at.search(s, e.kind, e.meta.members, element, s.hashCell(element))
+		l.at.search(s, e.kind, e.meta.index, element, s.hashCell(element))
 	default:
 		l.at.search(s, e.kind, e.meta.root, element, s.hashCell(element))
 	}
@@ -56,7 +59,7 @@ func (r *run) set(first, second *cell, hash uint64) {
 }
 
 // setAt replaces the row w of a hash if found is set, and otherwise adds a row to a hash or set. It
-// returns the change in the number of rows.
+// returns the change in the number of rows. A field keeps its expiry time.
 func (r *run) setAt(w *row, found bool, first, second *cell, hash uint64) (change int) {
 	s := r.store
 	from, to := w.at, w.next
@@ -73,7 +76,11 @@ func (r *run) setAt(w *row, found bool, first, second *cell, hash uint64) (chang
 	if r.kind.isPair() {
 		s.storeExternal(second)
 	}
-	s.rowScratch = appendRow(s.rowScratch[:0], r.kind, first, second)
+	if found {
+		s.rowScratch = appendField(s.rowScratch[:0], first, second, r.timeOf(w))
+	} else {
+		s.rowScratch = appendRow(s.rowScratch[:0], r.kind, first, second)
+	}
 	r.splice(from, to, s.rowScratch, change, hash)
 	r.markIfExternal(first, second)
 	return change
@@ -185,7 +192,7 @@ func (e *editor) setMember(member, score *cell, place *elementPos) {
 	s.rowScratch = appendRow(s.rowScratch[:0], Hash, member, score)
 	leaf.splice(from, to, s.rowScratch, change, place.hash)
 	t.put(&place.path, &leaf, inMiddle)
-	e.meta.members = t.root
+	e.meta.index = t.root
 }
 
 // takeRow removes the row of a member that was found from a sorted set, but not from the member
@@ -196,12 +203,17 @@ func (e *editor) takeRow(at *elementPos, member *cell) {
 		return
 	}
 	t := e.tree()
-	var scratch [MaxIntegerLength]byte
-	p := t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: at.score, member: member.bytes(&scratch)})
-	leaf := t.edit(&p)
-	leaf.takeRow(leaf.findScored(member, at.score), member)
-	t.putSorted(&p, &leaf, inMiddle)
+	t.takeMember(member, at.score)
 	e.meta.root = t.root
+}
+
+// takeMember is takeRow for a tree that has member with the given score.
+func (t *tree) takeMember(member *cell, score Score) {
+	var scratch [MaxIntegerLength]byte
+	p := t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: score, member: member.bytes(&scratch)})
+	leaf := t.edit(&p)
+	leaf.takeRow(leaf.findScored(member, score), member)
+	t.putSorted(&p, &leaf, inMiddle)
 }
 
 func (r *run) takeRow(w row, member *cell) {
@@ -232,11 +244,13 @@ func (e *editor) remove(element *cell, more bool) {
 func (e *editor) removeFromTree(at *elementPos, element *cell) {
 	if at.found {
 		e.removeRow(at)
-		e.setTime(element, at.hash, 0)
+	}
+	if at.time != 0 {
+		e.unindexTime(element, at.time)
 	}
 }
 
-// removeRow removes a row that was found from a large hash or set, but leaves its expiry time.
+// removeRow removes a row that was found from a large hash or set, but not from the time index.
 func (e *editor) removeRow(at *elementPos) {
 	t := e.tree()
 	leaf := t.edit(&at.path)
@@ -289,7 +303,7 @@ func (e *editor) removeMember(at *elementPos, member *cell, more bool) {
 	leaf := t.edit(&at.path)
 	leaf.splice(at.row.at, at.row.next, nil, -1, at.hash)
 	t.put(&at.path, &leaf, inMiddle)
-	e.meta.members = t.root
+	e.meta.index = t.root
 	e.meta.count--
 }
 

@@ -123,10 +123,7 @@ func (s *Space) moveValue(slot slots.Slot, key []byte, toSlot slots.Slot, to []b
 	} else if from.kind() != String {
 		s.disown(slot, b, from)
 	}
-	shape := func(h header) header {
-		h = h.withCollection(from.kind(), from.encoding(), len(value)).withExpiry(from.hasExpiry())
-		return h.withAccess(from.access()).withHint(from.hint())
-	}
+	shape := func(h header) header { return h.withValueOf(from).withAccess(from.access()) }
 	ref, _ := s.write(toSlot, to, shape, expireAt, false)
 	b = s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)

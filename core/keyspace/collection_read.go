@@ -31,7 +31,11 @@ func (r Row) second() (code uint8, data []byte) {
 		return 0, nil
 	}
 	data = r.codes[2:cap(r.codes)]
-	return r.codes[1], data[dataSize(r.codes[0], data, 0):]
+	data = data[dataSize(r.codes[0], data, 0):]
+	if r.codes[1] == codeTimed {
+		return data[timedPrefixBytes-1], data[timedPrefixBytes:]
+	}
+	return r.codes[1], data
 }
 
 // Element returns the field, member or list element.
@@ -118,7 +122,7 @@ func (v Value) hashTreeRoot() uint32 {
 	case v.isLarge() && kind.isHashed():
 		return v.meta().root
 	case v.isLarge() && kind == SortedSet:
-		return v.meta().members
+		return v.meta().index
 	}
 	return 0
 }
@@ -154,7 +158,7 @@ func (v Value) Find(element []byte) (Row, bool) {
 		trees := v.meta()
 		root := trees.root
 		if r.kind == SortedSet {
-			root = trees.members
+			root = trees.index
 		}
 		hash = v.store.hashCell(&c)
 		r.data = v.store.leafOfHash(root, hash)
@@ -382,7 +386,7 @@ func (v Value) ScanElements(cursor uint64, limit int, visit func(Row)) (next uin
 	}
 	t := v.tree()
 	if t.kind == SortedSet {
-		t = tree{store: v.store, kind: Hash, root: v.meta().members}
+		t = tree{store: v.store, kind: Hash, root: v.meta().index}
 	}
 	from := cursor << cursorShift
 	p := t.toHash(from)

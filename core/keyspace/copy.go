@@ -271,7 +271,7 @@ func (c *CopyCursor) copyValue(p *page, key []byte, value Value) {
 	}
 	c.beginRows(value.Type())
 	for row := range value.Rows(0) {
-		c.addRow(p, value, row)
+		c.addRow(p, row)
 	}
 	c.endRows(p, key, 0)
 	c.copyExpiry(p, key, value)

@@ -126,7 +126,7 @@ func (c *CopyCursor) nextRows(p *page, value Value) (finished bool) {
 		if copied > 0 && p.left <= len(c.value) || c.tail != nil {
 			break
 		}
-		c.addRow(p, value, row)
+		c.addRow(p, row)
 		hash, last = h, row
 		copied++
 	}
@@ -241,7 +241,7 @@ func (c *CopyCursor) beginRows(kind Type) {
 	}
 }
 
-func (c *CopyCursor) addRow(p *page, value Value, row Row) {
+func (c *CopyCursor) addRow(p *page, row Row) {
 	var scratch [MaxIntegerLength]byte
 	p.left -= rowCost
 	if c.kind == SortedSet {
@@ -251,12 +251,9 @@ func (c *CopyCursor) addRow(p *page, value Value, row Row) {
 	if c.kind == Hash {
 		c.value = AppendElement(c.value, last)
 		last = row.ValueText(&c.scratch)
-		if value.HasFieldTimes() {
-			field := row.Element()
-			if at := value.timeOf(&field.cell); at != 0 {
-				p.left -= rowCost
-				c.times.AddFieldTime(at, row.Text(&scratch))
-			}
+		if at := row.ExpireAt(); at != 0 {
+			p.left -= rowCost
+			c.times.AddFieldTime(at, row.Text(&scratch))
 		}
 	}
 	if len(last) > preempt.Piece { // only in a value that is copied in parts

@@ -60,7 +60,7 @@
 // large sorted set writes the member index once, after all its mutations (new_members.go). A
 // [Finder] looks up the rows of one set in another.
 //
-// A hash with expiring fields also has a sorted set of those fields, ordered by expiry time
+// A field's expiry time is in its row, and a large hash also indexes its fields by that time
 // (field_expiry.go). COPY shares leaves, or a long string, between the keys until one of them
 // changes (clone.go). A stream consists of several trees: its entries, its consumer groups, and
 // their consumers and pending entries (stream.go).

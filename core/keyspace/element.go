@@ -18,6 +18,7 @@ import (
 //	248       a score that is not an integer, 8 B
 //	253       a string of up to 1 KiB, preceded by its length (2 B)
 //	254       the index (4 B) of a longer, external string
+//	255       the value of a hash field with its expiry time; see field_time.go
 //
 // The encoding is canonical: a string that is the decimal form of an int64 is stored as that
 // integer. Two elements that are not external are therefore equal if and only if their codes and
@@ -30,6 +31,7 @@ const (
 	codeScore        = 248
 	codeLongText     = 253
 	codeExternal     = 254
+	codeTimed        = 255
 	// maxElementText is the longest string stored inside a run.
 	maxElementText = 1 << 10
 )
@@ -37,7 +39,8 @@ const (
 // integerSizes holds the data sizes of the codes from codeInteger on.
 var integerSizes = [...]uint8{1, 2, 3, 4, 6, 8}
 
-// dataSizes maps a code to the size of its data. For codeLongText the size is in the data instead.
+// dataSizes maps a code to the size of its data. For codeLongText and codeTimed the size is in the
+// data instead.
 var dataSizes = func() (sizes [256]uint8) {
 	for length := range maxShortText + 1 {
 		sizes[length] = uint8(length)
@@ -52,7 +55,7 @@ var dataSizes = func() (sizes [256]uint8) {
 
 // dataSize returns the size of the element data at offset at.
 func dataSize(code uint8, data []byte, at int) int {
-	if code == codeLongText {
+	if code|(codeLongText^codeTimed) == codeTimed { // the two codes differ in one bit
 		return 2 + int(binary.LittleEndian.Uint16(data[at:]))
 	}
 	return int(dataSizes[code])

@@ -21,7 +21,8 @@ import "encoding/binary"
 //	4–5     encoding of the value
 //	6–9     type
 //	10–11   encoding hint of a collection; in a string, bit 10 is headerGrown
-//	12–25   length of the key within the block
+//	12–24   length of the key within the block
+//	25      the value is a hash with expiring fields
 //	26–39   length of the value within the block
 //	40–63   access record; see access
 type header uint64
@@ -32,6 +33,7 @@ const (
 	headerExpires     header = 1 << 2
 	headerKeyExternal header = 1 << 3
 	headerGrown       header = 1 << 10 // the string was last modified in place, not replaced
+	headerFieldTimes  header = 1 << 25
 
 	// headerExtended masks the bits that imply extra fields between the header and the key.
 	headerExtended = headerExpires | headerKeyExternal | header(external)<<encodingShift
@@ -43,6 +45,7 @@ const (
 	keyShift      = 12
 	valueShift    = 26
 	accessShift   = 40
+	keyMask       = 1<<13 - 1
 	lengthMask    = 1<<14 - 1
 )
 
@@ -68,7 +71,7 @@ const (
 	expiryBytes  = 12
 	indexBytes   = 4
 	numberBytes  = 8
-	maxBlockSize = headerBytes + expiryBytes + indexBytes + maxInlineKey + maxInlineValue
+	maxBlockSize = headerBytes + expiryBytes + indexBytes + maxInlineKey + maxInlineValue + keyExpiryBytes
 )
 
 // This fails to compile unless every block size has its own free list.
@@ -89,7 +92,7 @@ func (h header) hasExpiry() bool    { return h&headerExpires != 0 }
 func (h header) keyExternal() bool  { return h&headerKeyExternal != 0 }
 func (h header) encoding() encoding { return encoding(h >> encodingShift & encodingMask) }
 func (h header) kind() Type         { return Type(h >> typeShift & typeMask) }
-func (h header) keyLength() int     { return int(h >> keyShift & lengthMask) }
+func (h header) keyLength() int     { return int(h >> keyShift & keyMask) }
 func (h header) valueLength() int   { return int(h >> valueShift & lengthMask) }
 
 // hasExternal reports whether the key or the value is external.

@@ -1,35 +1,31 @@
 package keyspace
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Hash fields can expire individually (HEXPIRE). A hash with expiring fields is always stored as a
-// large collection, with an extra sorted set of those fields scored by expiry time. That set yields
-// the next field to expire, the number of expired fields, and each field's expiry time.
+// Hash fields can expire individually (HEXPIRE). A field's expiry time is in its row
+// (field_time.go). A small hash is scanned for the next field to expire and for the number of
+// expired ones. A large hash has a time index for that, which is ordered like a sorted set:
 //
-//	entry   header │ expiry │ key │ root │ members │ count │ bytes │ times │ key expiry 8 B
-//	                 │               │       └───────────┬────────────┘
-//	                 │               └──► fields         └──► sorted set of expiring fields
+//	entry   header │ expiry │ key │ run                          │ key expiry 8 B
+//	entry   header │ expiry │ key │ root │ index │ count │ bytes │ key expiry 8 B
+//	                 │               │      └──► time index: (time, field)
+//	                 │               └──► fields, values and times
 //	                 └ the earliest expiry time of the key or any field; in the expiry index
 //
-// While the set has always had at most fewTimes fields, it is one leaf without a member index.
-//
-// Such an entry always has headerExpires set, so the usual check for an expired key also detects
-// expired fields. Other hashes pay nothing for the feature.
+// Such an entry has headerFieldTimes and headerExpires set, so the usual check for an expired key
+// also detects expired fields. Other hashes pay nothing for the feature.
 const (
-	timesOffset           = metaBytes
-	keyExpiryOffset       = timesOffset + 4
-	timedMetaBytes        = keyExpiryOffset + 8
-	timedHashMask         = header(typeMask)<<typeShift | header(encodingMask)<<encodingShift | header(lengthMask)<<valueShift
-	timedHash             = header(Hash)<<typeShift | header(treeEncoding)<<encodingShift | header(timedMetaBytes)<<valueShift
-	fewTimes              = 16
+	keyExpiryBytes        = 8
 	fieldTimeBits         = 46
 	maxExpiredFieldsBytes = 64 << 10
 )
@@ -39,7 +35,7 @@ const (
 const MaxFieldTime = 1<<fieldTimeBits - 1
 
 // hasFieldTimes reports whether an entry is a hash with expiring fields.
-func (h header) hasFieldTimes() bool { return h&timedHashMask == timedHash }
+func (h header) hasFieldTimes() bool { return h&headerFieldTimes != 0 }
 
 // timeScore converts a field's expiry time to a score.
 //
@@ -51,29 +47,18 @@ func timeScore(at int64) Score { return ScoreOf(float64(at)) }
 // float: integers of this size convert exactly
 func (s Score) time() int64 { return int64(s.Float()) }
 
-// readTimes returns the root of the field expiry tree and the key's own expiry time, given the
-// entry value of a hash with expiring fields.
-func readTimes(value []byte) (times uint32, expireAt int64) {
-	return binary.LittleEndian.Uint32(value[timesOffset:]), int64(binary.LittleEndian.Uint64(value[keyExpiryOffset:]))
+// keyExpiry returns the expiry time of the key itself, given the entry value of a hash with
+// expiring fields.
+func keyExpiry(value []byte) int64 {
+	return int64(binary.LittleEndian.Uint64(value[len(value)-keyExpiryBytes:]))
 }
 
-// writeTimes stores the root of the field expiry tree and returns the entry's earliest expiry time.
-// value must already hold the key's own expiry time.
-func (e *editor) writeTimes(value []byte) (earliest int64) {
-	binary.LittleEndian.PutUint32(value[timesOffset:], e.times)
-	return e.space.store.earliestExpiry(value)
-}
-
-// earliestExpiry returns the earliest expiry time of a hash or any of its fields.
-func (s *store) earliestExpiry(value []byte) int64 {
-	root, expireAt := readTimes(value)
-	times := tree{store: s, kind: SortedSet, root: root}
-	r, w := times.first(root)
-	earliest := r.score(&w).time()
-	if expireAt != 0 {
-		earliest = min(earliest, expireAt)
+// withoutKeyExpiry returns the part of an entry value that holds a collection's run or meta.
+func withoutKeyExpiry(value []byte, h header) []byte {
+	if h.hasFieldTimes() {
+		return value[:len(value)-keyExpiryBytes]
 	}
-	return earliest
+	return value
 }
 
 // changeHashExpiry implements changeExpiry for a hash with expiring fields.
@@ -82,9 +67,9 @@ func (s *Space) changeHashExpiry(slot slots.Slot, ref reference, expireAt int64)
 	h := b.header()
 	value := b.inlineText(h)
 	s.countFieldsOnly(slot, ref, -1)
-	binary.LittleEndian.PutUint64(value[keyExpiryOffset:], uint64(expireAt))
+	binary.LittleEndian.PutUint64(value[len(value)-keyExpiryBytes:], uint64(expireAt))
 	s.countFieldsOnly(slot, ref, 1)
-	s.expiry.reschedule(ref, b.expireAt(h), s.store.earliestExpiry(value))
+	s.expiry.reschedule(ref, b.expireAt(h), earlier(expireAt, s.store.value(ref).NextFieldExpiry(0)))
 	s.recordUse(ref)
 }
 
@@ -99,27 +84,6 @@ func (s *Space) countFieldsOnly(slot slots.Slot, ref reference, change int) {
 	}
 	s.expiry.fieldsOnly[slot] += change
 	s.expiry.allFieldsOnly += change
-}
-
-// expireFields applies an ExpireFields.
-func (s *Space) expireFields(mutation *Mutation) {
-	var e editor
-	if !e.open(s, mutation.Slot, mutation.Key, Hash) || !e.found {
-		return
-	}
-	fields := wire.NewReader(mutation.Value)
-	if fields.Len() >= manyTimesFrom {
-		e.setTimes(&fields)
-	}
-	for fields.Len() > 0 {
-		at := int64(fields.Uint64())
-		var field cell
-		field.set(fields.Prefixed(maxText))
-		if hash, found := e.findField(&field); found {
-			e.setTime(&field, hash, at)
-		}
-	}
-	e.close()
 }
 
 // AddFieldTime adds a field to an ExpireFields, with an expiry time in Unix milliseconds, or 0 to
@@ -160,120 +124,6 @@ func (e *Mutation) readFieldTimes(reader *wire.Reader) {
 // the same as on a node that clears the times in between, but takes fewer changes of the trees.
 func (s *Space) KeepFieldTimes(keep bool) { s.store.keepsFieldTimes = keep }
 
-// has reports whether the hash has a field.
-func (e *editor) has(field *cell) bool {
-	if !e.large && !e.run.grouped() { // the search needs no hash
-		_, found := e.run.find(field, 0)
-		return found
-	}
-	_, found := e.findField(field)
-	return found
-}
-
-// findField is like has, and also returns the field's hash.
-func (e *editor) findField(field *cell) (hash uint64, found bool) {
-	if e.large {
-		at := e.locate(field)
-		return at.hash, at.found
-	}
-	hash = e.space.store.hashCell(field)
-	_, found = e.run.find(field, hash)
-	return hash, found
-}
-
-// setAndClearTime sets a field of a hash with expiring fields, and removes its expiry time.
-func (e *editor) setAndClearTime(field, value *cell) {
-	stored, at := *field, e.locate(field) // setInTree may point its argument into the leaf
-	e.setInTree(at, &stored, value)
-	if at.found { // a new field has no time
-		e.setTime(field, at.hash, 0)
-	}
-}
-
-// setTime sets a field's expiry time, or removes it if at is 0. hash is the field's hash.
-func (e *editor) setTime(field *cell, hash uint64, at int64) {
-	if at == 0 && e.times == 0 {
-		return
-	}
-	old := e.locateTime(field, hash)
-	if !old.found && at == 0 || old.found && old.score == timeScore(at) {
-		return
-	}
-	var expiring editor
-	e.openTimes(&expiring)
-	if at == 0 {
-		expiring.removeMember(old, field, false)
-	} else {
-		var score cell
-		score.code, score.number = integerCode(at), uint64(at)
-		expiring.setScoreAt(old, field, &score)
-	}
-	e.closeTimes(&expiring)
-}
-
-// locateTime is locate for the sorted set of a hash's expiring fields.
-func (e *editor) locateTime(field *cell, hash uint64) *elementPos {
-	s := &e.space.store
-	s.lastLookup.ref = noReference
-	at := &s.lastLookup.at
-	switch {
-	case e.times == 0:
-		at.found = false
-	case e.meta.members == 0:
-		few := run{store: s, kind: SortedSet}
-		few.data, _ = s.node(e.times)
-		at.find(&few, field)
-	default:
-		s.fetchTimes()
-		at.search(s, SortedSet, e.meta.members, field, hash)
-	}
-	return at
-}
-
-// openTimes initializes a zero editor for the sorted set of a hash's expiring fields.
-func (e *editor) openTimes(expiring *editor) {
-	s := &e.space.store
-	e.timesChanged = true
-	expiring.space, expiring.kind = e.space, SortedSet
-	expiring.run.store, expiring.run.kind, expiring.run.data = s, SortedSet, s.timesScratch[:0]
-	switch {
-	case e.times == 0:
-		expiring.run.clear()
-	case e.meta.members == 0:
-		leaf, _ := s.node(e.times)
-		expiring.run.data = append(expiring.run.data, leaf...)
-	default:
-		expiring.large = true
-		// The count is not stored. It matters only that the set is not empty.
-		expiring.meta = meta{root: e.times, members: e.meta.members, count: 1}
-	}
-	if !e.large {
-		e.enlarge()
-	}
-}
-
-// closeTimes stores the result of an editor from openTimes.
-func (e *editor) closeTimes(expiring *editor) {
-	s, few := &e.space.store, &expiring.run
-	expiring.closeLeaf()
-	s.timesScratch = few.data
-	if !expiring.large && (few.count() > fewTimes || len(few.data) > s.leafBytes) {
-		expiring.enlarge()
-	}
-	switch wasLeaf := e.times != 0 && e.meta.members == 0; {
-	case expiring.large || few.count() == 0:
-		if wasLeaf {
-			s.freeNode(e.times)
-		}
-		e.times, e.meta.members = expiring.meta.root, expiring.meta.members
-	case wasLeaf:
-		e.times = s.unshare(e.times)
-		s.writeNode(e.times, few.data)
-	default:
-		e.times = s.makeNode(text, few.data)
-	}
-}
-
 // HasFieldTimes reports whether the value is a hash with expiring fields.
 func (v Value) HasFieldTimes() bool { return v.header.hasFieldTimes() }
 
@@ -282,41 +132,40 @@ func (v Value) FieldExpireAt(field []byte) int64 {
 	if !v.header.hasFieldTimes() {
 		return 0
 	}
-	var c cell
-	c.set(field)
-	return v.timeOf(&c)
+	row, _ := v.Find(field)
+	return row.ExpireAt()
 }
 
-// timeOf implements FieldExpireAt for a hash with expiring fields.
-func (v Value) timeOf(field *cell) int64 {
-	leaf, hash := run{store: v.store, kind: Hash}, uint64(0)
-	if index := v.meta().members; index != 0 {
-		hash = v.store.hashCell(field)
-		leaf.data = v.store.leafOfTime(index, hash)
-	} else {
-		leaf.data, _ = v.store.node(v.times().root)
-	}
-	w, found := leaf.find(field, hash)
-	if !found {
+// NextFieldExpiry returns the earliest expiry time of the fields that have not expired at the given
+// wall time, or 0 if they have none.
+func (v Value) NextFieldExpiry(wall int64) int64 {
+	if !v.header.hasFieldTimes() {
 		return 0
 	}
-	return leaf.score(&w).time()
-}
-
-// leafOfTime is leafOfHash for the member index of a hash's expiring fields.
-func (s *store) leafOfTime(index uint32, hash uint64) []byte {
-	s.fetchTimes()
-	if s.pathCache.known(index, hash) != nil {
-		return s.leafOfHash(index, hash)
+	if !v.isLarge() {
+		r := v.run()
+		_, next := r.scanTimes(wall)
+		return next
 	}
-	return s.leafNear(s.pathCache.recentFor(index, hash), index, hash)
+	t, bound := v.timeIndex(), beforeTime(wall)
+	p := t.toBound(&bound)
+	leaf := t.leaf(&p)
+	at, _ := leaf.toBound(&bound)
+	if at == len(leaf.data) {
+		if !t.next(&p) {
+			return 0
+		}
+		leaf = t.leaf(&p)
+		at = leaf.start()
+	}
+	return leaf.rowAt(at).FieldTime()
 }
 
-// times returns the tree of expiring fields, ordered by expiry time.
-func (v Value) times() tree {
-	root, _ := readTimes(v.store.arena.at(v.ref).inlineText(v.header))
-	return tree{store: v.store, kind: SortedSet, root: root}
-}
+// beforeTime returns the position in a time index after the fields that have expired at a wall time.
+func beforeTime(wall int64) Bound { return BeforeScore(timeScore(min(wall, MaxFieldTime+1))) }
+
+// timeIndex returns the time index of a large hash.
+func (v Value) timeIndex() tree { return tree{store: v.store, kind: SortedSet, root: v.meta().index} }
 
 // nextExpiry returns the earliest expiry time of the key or any of its fields.
 func (v Value) nextExpiry() int64 { return v.store.arena.at(v.ref).expireAt(v.header) }
@@ -330,21 +179,32 @@ func (v Value) survives(wall int64) bool {
 	if !v.header.hasFieldTimes() {
 		return false
 	}
-	expireAt := v.ExpireAt()
-	return (expireAt == 0 || expireAt >= wall) && v.countExpiredFields(wall) < v.Count()
+	if expireAt := v.ExpireAt(); expireAt != 0 && expireAt < wall {
+		return false
+	}
+	if v.isLarge() {
+		if index := v.timeIndex(); index.count() < v.Count() {
+			return true // some field never expires
+		}
+	}
+	return v.countExpiredFields(wall) < v.Count()
 }
 
 // countExpiredFields returns the number of fields that have expired at the given wall time.
 func (v Value) countExpiredFields(wall int64) int {
-	times, bound := v.times(), BeforeScore(timeScore(min(wall, MaxFieldTime+1)))
-	return times.rank(&bound)
+	if !v.isLarge() {
+		r := v.run()
+		expired, _ := r.scanTimes(wall)
+		return expired
+	}
+	index, bound := v.timeIndex(), beforeTime(wall)
+	return index.rank(&bound)
 }
 
 // ExpiredFields is the set of a hash's fields that have expired but have not been removed yet.
 // Commands must hide them. A nil *ExpiredFields is empty.
 type ExpiredFields struct {
 	count int
-	hash  Value
 	wall  int64
 }
 
@@ -362,7 +222,7 @@ func (v Value) findExpiredFields(wall int64) *ExpiredFields {
 	if count == 0 {
 		return nil // only the key itself has expired
 	}
-	return &ExpiredFields{count: count, hash: v, wall: wall}
+	return &ExpiredFields{count: count, wall: wall}
 }
 
 // Count returns the number of expired fields.
@@ -374,13 +234,10 @@ func (f *ExpiredFields) Count() int {
 }
 
 // Has reports whether a row of the hash has expired.
-func (f *ExpiredFields) Has(row Row) bool { return f != nil && f.has(row) }
+func (f *ExpiredFields) Has(row Row) bool { return f != nil && row.Expired(f.wall) }
 
-func (f *ExpiredFields) has(row Row) bool {
-	field := row.Element().cell
-	at := f.hash.timeOf(&field)
-	return at != 0 && at < f.wall
-}
+// Expired reports whether a hash's row has expired at the given wall time in Unix milliseconds.
+func (r Row) Expired(wall int64) bool { return r.isTimed() && r.time() < wall }
 
 // RemoveExpiredFields returns a mutation that removes up to limit expired fields of a hash,
 // earliest first. It returns false if there are none.
@@ -393,61 +250,101 @@ func (s *Space) RemoveExpiredFields(slot slots.Slot, key []byte, wall int64, lim
 }
 
 func (v Value) removeExpiredFields(slot slots.Slot, key []byte, wall int64, limit int) (Mutation, bool) {
-	e := Mutation{Kind: Remove, Slot: slot, Key: key}
+	const likelyBytes = 64
+	fields, maxBytes := make([]byte, 0, likelyBytes), v.store.scale.Of(maxExpiredFieldsBytes)
 	var scratch [MaxIntegerLength]byte
-	for row := range v.ExpiringFields() {
-		if limit--; limit < 0 || len(e.Value) >= v.store.scale.Of(maxExpiredFieldsBytes) || row.FieldTime() >= wall {
-			break
+	v.eachExpired(wall, func(row Row) bool {
+		if limit <= 0 || len(fields) >= maxBytes {
+			return false
 		}
-		e.Value = AppendElement(e.Value, row.Text(&scratch))
-	}
-	return e, len(e.Value) > 0
+		fields = AppendElement(fields, row.Text(&scratch))
+		limit--
+		return true
+	})
+	return Mutation{Kind: Remove, Slot: slot, Key: key, Value: fields}, len(fields) > 0
 }
 
 // ExpiringFields iterates over the fields that have an expiry time, earliest first. Row.FieldTime
 // returns that time.
 func (v Value) ExpiringFields() iter.Seq[Row] {
 	return func(yield func(Row) bool) {
-		if !v.header.hasFieldTimes() {
-			return
+		if v.header.hasFieldTimes() {
+			v.eachExpired(math.MaxInt64, yield)
 		}
-		times := v.times()
-		p, _ := times.toRow(0, times.count())
-		leaf := times.leaf(&p)
-		for leaf.each(leaf.start(), yield) && times.next(&p) {
-			leaf = times.leaf(&p)
+	}
+}
+
+// eachExpired yields the fields that have expired at a wall time, ordered by time and then by name.
+func (v Value) eachExpired(wall int64, yield func(Row) bool) {
+	if !v.isLarge() {
+		r := v.run()
+		r.eachExpired(wall, yield)
+		return
+	}
+	index := v.timeIndex()
+	p, _ := index.toRow(0, index.count())
+	leaf := index.leaf(&p)
+	ifExpired := func(row Row) bool { return row.FieldTime() < wall && yield(row) }
+	for leaf.each(leaf.start(), ifExpired) && index.next(&p) {
+		leaf = index.leaf(&p)
+	}
+}
+
+// eachExpired implements Value.eachExpired for a small hash.
+func (r *run) eachExpired(wall int64, yield func(Row) bool) {
+	expired := make([]keyedRow, 0, groupedAbove)
+	for at := r.start(); at < len(r.data); at = r.row(at).next {
+		if row := r.rowAt(at); row.Expired(wall) {
+			expired = append(expired, keyedRow{key: uint64(row.time()), from: uint32(at)})
+		}
+	}
+	slices.SortFunc(expired, func(a, b keyedRow) int {
+		if a.key != b.key {
+			return cmp.Compare(a.key, b.key)
+		}
+		return r.compareMembers(a, b)
+	})
+	for _, w := range expired {
+		if !yield(r.rowAt(int(w.from))) {
+			return
 		}
 	}
 }
 
 // FieldTime returns the expiry time, in Unix milliseconds, of a row from ExpiringFields.
-func (r Row) FieldTime() int64 { return r.Score().time() }
+func (r Row) FieldTime() int64 {
+	if r.isTimed() {
+		return r.time()
+	}
+	at, _ := r.ValueInteger() // the row is in a time index
+	return at
+}
 
-// checkTimes verifies a hash's field expiry trees and returns their size in bytes.
-func (s *Space) checkTimes(ref reference, seen *inventory) (bytes int64, err error) {
-	v := s.store.value(ref)
-	times := treeCheck{tree: v.times(), seen: seen}
-	count := int64(times.count())
-	if err := times.check(count); err != nil {
+// checkTimes verifies that a hash's header and time index agree with its rows, and returns the size
+// of the index in bytes.
+func (v Value) checkTimes(seen *inventory) (bytes int64, err error) {
+	count, earliest := int64(0), v.ExpireAt()
+	for row := range v.Rows(0) {
+		if row.isTimed() {
+			count++
+			earliest = earlier(earliest, row.time())
+		}
+	}
+	if v.HasFieldTimes() != (count > 0) || earliest != v.nextExpiry() {
+		return 0, fmt.Errorf("%d fields expire, from %d on, but the entry has header %#x and time %d",
+			count, earliest, v.header, v.nextExpiry())
+	}
+	if !v.isLarge() || count == 0 && v.meta().index == 0 {
+		return 0, nil
+	}
+	index := treeCheck{tree: v.timeIndex(), seen: seen}
+	if err := index.check(count); err != nil {
 		return 0, err
 	}
-	members := treeCheck{tree: tree{store: &s.store, kind: Hash, root: v.meta().members}, seen: seen}
-	if members.root != 0 {
-		if err := members.check(count); err != nil {
-			return 0, fmt.Errorf("members: %w", err)
-		}
-	} else if _, isInner := s.store.node(times.root); isInner || count > fewTimes {
-		return 0, fmt.Errorf("%d fields have no member index", count)
-	}
 	for row := range v.ExpiringFields() {
-		field := row.Element().Append(nil)
-		if _, found := v.Find(field); !found || v.FieldExpireAt(field) != row.FieldTime() {
-			return 0, fmt.Errorf("field %q is missing or has the wrong expiry time (found: %t)", field, found)
+		if field := row.Element().Append(nil); v.FieldExpireAt(field) != row.FieldTime() {
+			return 0, fmt.Errorf("field %q is missing or has the wrong expiry time", field)
 		}
 	}
-	b := s.store.arena.at(ref)
-	if earliest := s.store.earliestExpiry(b.inlineText(b.header())); earliest != v.nextExpiry() {
-		return 0, fmt.Errorf("earliest expiry time is %d, recorded as %d", earliest, v.nextExpiry())
-	}
-	return times.bytes + members.bytes, nil
+	return index.bytes, nil
 }

@@ -18,8 +18,7 @@ func (s *Space) setOne(mutation *Mutation, at place) bool {
 	}
 	switch h.kind() {
 	case Hash:
-		clearsTime := h.hasFieldTimes() && !s.store.keepsFieldTimes
-		return !clearsTime && s.setField(mutation, at, h)
+		return s.setField(mutation, at, h)
 	case SortedSet:
 		if h.encoding() == treeEncoding {
 			return s.moveMember(mutation, *at.reference(), h)
@@ -52,6 +51,9 @@ func (s *Space) setField(mutation *Mutation, at place, h header) bool {
 	if found && r.overwrite(&w, &value) {
 		s.recordUse(ref)
 		return true
+	}
+	if h.hasFieldTimes() {
+		return false
 	}
 	added := 0
 	if !found {
@@ -139,7 +141,14 @@ func (r *run) overwrite(w *row, second *cell) bool {
 	if w.secondCode >= codeLongText || dataSizes[w.secondCode] != dataSizes[second.code] {
 		return false
 	}
-	r.data[w.at+1] = second.code
+	switch {
+	case !r.isTimed(w):
+		r.data[w.at+1] = second.code
+	case r.store.keepsFieldTimes:
+		r.data[w.secondData-1] = second.code
+	default: // the row loses its time
+		return false
+	}
 	second.appendData(r.data[:w.secondData])
 	return true
 }

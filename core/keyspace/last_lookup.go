@@ -19,7 +19,7 @@ type lastLookup struct {
 }
 
 // elementPos is the result of searching for a field or member: in a tree that is ordered by hash,
-// or in the run of a small sorted set, where path and hash are unused.
+// or in the run of a small collection, where path is unused.
 type elementPos struct {
 	path  path
 	hash  uint64
@@ -27,6 +27,8 @@ type elementPos struct {
 	found bool
 	// score is the score of a sorted set's member that was found.
 	score Score
+	// time is the expiry time of a hash's field that was found, or 0.
+	time int64
 }
 
 // search searches the tree at root, which is ordered by hash, and returns the leaf. kind is the
@@ -43,8 +45,12 @@ func (at *elementPos) search(s *store, kind Type, root uint32, element *cell, ha
 // find searches r, the run that at leads to.
 func (at *elementPos) find(r *run, element *cell) {
 	at.row, at.found = r.find(element, at.hash)
-	if at.found && r.kind == SortedSet {
+	at.time = 0
+	switch {
+	case at.found && r.kind == SortedSet:
 		at.score = r.score(&at.row)
+	case at.found && r.kind == Hash:
+		at.time = r.timeOf(&at.row)
 	}
 }
 

@@ -60,7 +60,7 @@ func (e *editor) index(b *batch) {
 	new(rowSorter).sort(b.rows)
 	t := e.memberTree()
 	t.addBatch(b)
-	e.meta.members = t.root
+	e.meta.index = t.root
 	s.mergedRows = nil // too large to keep as scratch space
 	all := run{store: s, kind: SortedSet, data: b.data}
 	for _, collided := range b.repeated {

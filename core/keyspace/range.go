@@ -92,16 +92,16 @@ func (e *editor) removeRange(members *memberRange) {
 	case count <= 0:
 		return
 	case count == e.count():
-		e.held += s.sizeOf(e.meta.root) + s.sizeOf(e.meta.members)
+		e.held += s.sizeOf(e.meta.root) + s.sizeOf(e.meta.index)
 		s.freeLater(e.meta.root)
-		s.freeLater(e.meta.members)
+		s.freeLater(e.meta.index)
 		e.meta = meta{}
 		return
 	case count < e.count()/fullScanFraction:
 		e.unindexMembers(first, count)
 	default:
 		filter := rangeFilter{tree: e.memberTree(), gone: members, children: s.children[:0]}
-		e.meta.members = filter.apply()
+		e.meta.index = filter.apply()
 	}
 	e.cut(first, count)
 }
@@ -127,7 +127,7 @@ func (e *editor) unindexMembers(first, count int) {
 		}
 		t.next(&p)
 	}
-	e.meta.members = members.root
+	e.meta.index = members.root
 }
 
 // rangeFilter removes a range of members from the member index in one pass. It rebuilds the tree

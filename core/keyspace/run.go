@@ -111,7 +111,8 @@ func (r *run) span(hash uint64) (from, to int) {
 // because the compiler keeps no larger struct in registers.
 type row struct {
 	at, next int
-	// secondData is the offset of the second element's data, if there is one.
+	// secondData is the offset of the second element's data, if there is one. For a field that
+	// expires, it and secondCode describe the value within the codeTimed.
 	secondData int
 	rowCodes
 }
@@ -130,7 +131,12 @@ func (r *run) row(at int) row {
 	}
 	second := r.data[at+1]
 	middle := at + 2 + dataSize(code, r.data, at+2)
-	return row{at: at, next: middle + dataSize(second, r.data, middle), secondData: middle, rowCodes: rowCodes{code, second, 2}}
+	next := middle + dataSize(second, r.data, middle)
+	if second == codeTimed {
+		middle += timedPrefixBytes
+		second = r.data[middle-1]
+	}
+	return row{at: at, next: next, secondData: middle, rowCodes: rowCodes{code, second, 2}}
 }
 
 // element returns a row's first element: a field, member or list element.

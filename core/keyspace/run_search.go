@@ -150,7 +150,7 @@ func advanceElements(data []byte, at, count int) int {
 }
 
 func advancePairs(data []byte, at, count int) int {
-	if first, second := data[at], data[at+1]; first != codeLongText && second != codeLongText {
+	if first, second := data[at], data[at+1]; first != codeLongText && second < codeLongText {
 		codes, stride := uint16At(data, at), 2+int(dataSizes[first])+int(dataSizes[second])
 		for ; count > 0 && uint16At(data, at) == codes; count-- {
 			at += stride

@@ -219,7 +219,7 @@ func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 		s.restorePostponed()
 		var last []byte
 		first, lastSlot := true, slots.Slot(0)
-		lastFields := 0 // the number of expiring fields in the previous key
+		lastFields := 0 // the number of fields in the previous key, if only some had expired
 		for ; limit > 0; limit-- {
 			item, ok := s.expiry.earliest()
 			if !ok || item.at >= wall {
@@ -238,8 +238,7 @@ func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 			}
 			value, fields := s.store.value(item.ref), 0
 			if value.HasFieldTimes() && !value.Expired(wall) {
-				times := value.times()
-				fields = times.count()
+				fields = value.Count()
 			}
 			key := s.store.key(item.ref)
 			if !first && item.slot == lastSlot && bytes.Equal(key, last) && fields == lastFields {

@@ -75,7 +75,7 @@ func (e *streamEditor) entries() dictionary {
 }
 
 func (e *streamEditor) groups() dictionary {
-	return e.space.store.dictionary(e.meta.members, true)
+	return e.space.store.dictionary(e.meta.index, true)
 }
 
 // addEntry adds or replaces the entry of a record.
@@ -163,7 +163,7 @@ func (e *streamEditor) closeGroup() {
 	g.bytes += e.space.store.held() - g.held
 	groups := e.groups()
 	groups.setAt(&g.store.groupPos, g.name, g.write(&g.store.groupValue))
-	e.meta.members = groups.root
+	e.meta.index = groups.root
 	*g = groupEditor{}
 }
 
@@ -180,7 +180,7 @@ func (e *streamEditor) removeGroup(name []byte) {
 	e.space.store.freeLater(g.pending)
 	e.disowned += g.bytes
 	groups.remove(name)
-	e.meta.members = groups.root
+	e.meta.index = groups.root
 }
 
 func (g *groupEditor) consumerTable() dictionary {

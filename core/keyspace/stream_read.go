@@ -131,7 +131,7 @@ type groupTrees struct {
 	consumerRoot, pendingRoot uint32
 }
 
-func (s StreamView) groups() dictionary { return s.store.dictionary(s.meta.members, true) }
+func (s StreamView) groups() dictionary { return s.store.dictionary(s.meta.index, true) }
 
 // read sets g to the group in a row. It fills g in place, because copying so large a struct would
 // take longer than finding the row.

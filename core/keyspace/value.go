@@ -59,8 +59,7 @@ func (v Value) ExpireAt() int64 {
 		return 0
 	}
 	if v.header.hasFieldTimes() {
-		_, expireAt := readTimes(v.store.arena.at(v.ref).inlineText(v.header))
-		return expireAt
+		return keyExpiry(v.store.arena.at(v.ref).inlineText(v.header))
 	}
 	return v.store.arena.at(v.ref).expireAt(v.header)
 }

@@ -14,25 +14,15 @@ const cachedNodeBytes = 256 << 10
 // a prefetch that is wasted half of the time pays.
 const uncachedNodeBytes = 4 << 20
 
-// pathCache holds the tree paths of a window's elements, and the leaf of the last field time.
+// pathCache holds the tree paths of a window's elements.
 type pathCache struct {
 	paths [windowKeys]cachedPath
-	// timePaths has, for each of paths, the path in the index of the hash's field times. Most reads
-	// need none, so these are valid only once timesFetched is set.
-	timePaths    [windowKeys]cachedPath
-	timesFetched bool
-	// timeRoots has the root of each of those indexes, or 0 if there is none.
-	timeRoots [windowKeys]uint32
 	// count is the number of valid paths. Creating or freeing a node resets it, because nothing
 	// else changes which leaf covers a hash.
 	count int
 	// byHash maps the low byte of a hash to an index in paths. After a collision, one of the paths
 	// is searched again.
 	byHash [256]uint8
-	// recent has the leaves of the last field times that were read, because the fields in one leaf
-	// of a hash alternate between a few leaves of the index. The root of an invalid one is 0.
-	recent [3]leafRange
-	oldest int
 }
 
 // cachedPath is the path from a tree's root to a hash. During the descent, path.leaf is the next
@@ -49,31 +39,19 @@ func (d *pathCache) known(root uint32, hash uint64) *path {
 		if cached := &d.paths[number]; cached.hash == hash && cached.root == root {
 			return &cached.path
 		}
-		if cached := &d.timePaths[number]; d.timesFetched && cached.hash == hash && cached.root == root {
-			return &cached.path
-		}
 	}
 	return nil
 }
 
 // forget invalidates all paths when a tree changes shape.
-func (d *pathCache) forget() {
-	d.count = 0
-	for i := range d.recent {
-		d.recent[i].root = 0
-	}
-}
+func (d *pathCache) forget() { d.count = 0 }
 
-// recentFor returns the one of recent that has a hash, or else the oldest.
-func (d *pathCache) recentFor(root uint32, hash uint64) *leafRange {
-	for i := range d.recent {
-		if r := &d.recent[i]; r.root == root && hash-r.low <= r.high-r.low {
-			return r
-		}
-	}
-	r := &d.recent[d.oldest]
-	d.oldest = (d.oldest + 1) % len(d.recent)
-	return r
+// add begins the path from a root to a hash, which fetchPaths completes.
+func (d *pathCache) add(root uint32, hash uint64) {
+	cached := &d.paths[d.count]
+	cached.hash, cached.root, cached.path.height, cached.path.leaf = hash, root, 0, root
+	d.byHash[uint8(hash)] = uint8(d.count)
+	d.count++
 }
 
 // expectedElement is a field or member of the key at the given index in the window.
@@ -101,7 +79,6 @@ func (s *Space) ExpectElement(slot slots.Slot, key, element []byte) {
 func (s *Space) fetchElements() {
 	w, d := &s.window, &s.store.pathCache
 	d.forget()
-	d.timesFetched = false
 	for _, e := range w.elements {
 		k := &w.keys[e.key]
 		if k.candidates == 0 {
@@ -114,57 +91,27 @@ func (s *Space) fetchElements() {
 		}
 		var element cell
 		element.set(e.text)
-		cached := &d.paths[d.count]
-		cached.hash, cached.root, cached.path.height, cached.path.leaf = s.store.hashCell(&element), root, 0, root
-		d.byHash[uint8(cached.hash)] = uint8(d.count)
-		d.timeRoots[d.count] = 0
-		if value.HasFieldTimes() {
-			d.timeRoots[d.count] = value.meta().members
-		}
-		d.count++
+		d.add(root, s.store.hashCell(&element))
 	}
-	for level := 0; s.store.descend(d.paths[:d.count], level); {
-		level++
-	}
+	s.store.fetchPaths()
 }
 
-// fetchFields prefetches at most windowKeys fields of one hash, and their times. It replaces the
-// paths of the window.
-func (s *store) fetchFields(hashes []uint64, root, timeRoot uint32) {
-	d := &s.pathCache
-	d.forget()
-	for i, hash := range hashes {
-		cached := &d.paths[i]
-		cached.hash, cached.root, cached.path.height, cached.path.leaf = hash, root, 0, root
-		d.byHash[uint8(hash)] = uint8(i)
-		d.timeRoots[i] = timeRoot
+// fetchFields prefetches at most windowKeys fields of one hash, and returns their hashes. It
+// replaces the paths of the window.
+func (s *store) fetchFields(root uint32, fields []cell) (hashes [windowKeys]uint64) {
+	s.pathCache.forget()
+	for i := range fields {
+		hashes[i] = s.hashCell(&fields[i])
+		s.pathCache.add(root, hashes[i])
 	}
-	d.count = len(hashes)
+	s.fetchPaths()
+	return hashes
+}
+
+// fetchPaths follows the paths of the cache to their leaves.
+func (s *store) fetchPaths() {
+	d := &s.pathCache
 	for level := 0; s.descend(d.paths[:d.count], level); {
-		level++
-	}
-	d.timesFetched = false
-	s.fetchTimes()
-}
-
-// fetchTimes prefetches the times of the expected fields, when the first command of a window needs
-// one.
-func (s *store) fetchTimes() {
-	d := &s.pathCache
-	if d.timesFetched {
-		return
-	}
-	d.timesFetched = true
-	paths := d.timePaths[:d.count]
-	for i := range paths {
-		cached := &paths[i]
-		cached.hash, cached.root = d.paths[i].hash, d.timeRoots[i]
-		cached.path.height, cached.path.leaf = 0, cached.root
-		if cached.root == 0 {
-			cached.path.height = -1 // descend skips it
-		}
-	}
-	for level := 0; s.descend(paths, level); {
 		level++
 	}
 }

@@ -109,18 +109,15 @@ func (v *Value) EachFieldTimes(base keyspace.Mutation, apply func(*keyspace.Muta
 
 // appendTimedHash appends the next part of a hash with expiring fields.
 func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Value, limit int) (_ []byte, done bool) {
-	expired := hash.ExpiredFields(e.Wall)
 	if !w.begun {
 		w.begun = true
-		for field := range hash.ExpiringFields() {
-			if w.minTime = field.FieldTime(); w.minTime >= e.Wall {
-				break
-			}
+		if w.minTime = hash.NextFieldExpiry(e.Wall); w.minTime == 0 { // only fields without a time remain
+			w.minTime = hash.NextFieldExpiry(0)
 		}
 		if e.Format != Valkey9 {
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(w.minTime))
 		}
-		dst = appendLength(dst, hash.Count()-expired.Count())
+		dst = appendLength(dst, hash.Count()-hash.ExpiredFields(e.Wall).Count())
 	}
 	start := e.work
 	for row := range hash.Rows(w.next) {
@@ -128,11 +125,11 @@ func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Valu
 			return dst, false
 		}
 		w.next++
-		if expired.Has(row) {
+		if row.Expired(e.Wall) {
 			continue
 		}
 		field := row.Text(&e.scratch)
-		at := hash.FieldExpireAt(field)
+		at := row.ExpireAt()
 		if e.Format != Valkey9 && at != 0 {
 			dst = appendNumber(dst, uint64(at+1-w.minTime))
 		} else if e.Format != Valkey9 {
