@@ -407,7 +407,7 @@ func listInsert(c *Context) {
 		return
 	}
 	length := list.Count()
-	pivots := c.matches(list, c.Args[3], false, 1, length)
+	pivots := c.matches(make([]int, 0, 1), list, c.Args[3], false, 1, length)
 	if len(pivots) == 0 {
 		c.Reply.Int(-1)
 		return

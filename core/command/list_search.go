@@ -33,7 +33,7 @@ func listRemove(c *Context) {
 	if count != 0 && count != math.MinInt64 {
 		most = int(min(max(count, -count), int64(length)))
 	}
-	numbers := c.matches(list, c.Args[3], count < 0, most, length)
+	numbers := c.matches(make([]int, 0, 1), list, c.Args[3], count < 0, most, length)
 	c.chargeElements(len(numbers))
 	if count >= 0 {
 		slices.Reverse(numbers)
@@ -52,9 +52,9 @@ func listRemove(c *Context) {
 	c.Reply.Int(int64(len(numbers)))
 }
 
-// matches returns the indexes of up to limit elements that equal element. It examines at most among
-// elements, from the front or from the back.
-func (c *Context) matches(list keyspace.Value, element []byte, backward bool, limit, among int) (numbers []int) {
+// matches returns the indexes of up to limit elements that equal element, in the empty slice numbers
+// if they fit. It examines at most among elements, from the front or from the back.
+func (c *Context) matches(numbers []int, list keyspace.Value, element []byte, backward bool, limit, among int) []int {
 	examined := among
 	for number := range list.Indexes(element, backward, among) {
 		if numbers = append(numbers, number); len(numbers) < limit {
@@ -139,7 +139,7 @@ func listPosition(c *Context) {
 	if o.count != 0 && skipped < length {
 		limit = min(skipped+max(o.count, 1), length)
 	}
-	numbers := c.matches(list, c.Args[2], o.rank < 0, int(limit), int(most))
+	numbers := c.matches(make([]int, 0, 1), list, c.Args[2], o.rank < 0, int(limit), int(most))
 	numbers = numbers[min(skipped, int64(len(numbers))):]
 	switch {
 	case o.count >= 0:

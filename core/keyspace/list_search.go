@@ -10,47 +10,70 @@ import (
 // than Rows.
 func (v Value) Indexes(element []byte, backward bool, among int) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		count, wanted := v.Count(), cellOf(element)
-		if count == 0 {
+		s := listSearch{backward: backward, length: v.Count()}
+		if s.among = min(among, s.length); s.among <= 0 {
 			return
 		}
-		// examined is the number of elements in the earlier runs.
-		examined, buffer := 0, make([]int, 0, 16)
-		search := func(r run) bool {
-			buffer = r.appendIndexes(buffer[:0], &wanted)
-			first := examined
-			if backward {
-				first = count - examined - r.count()
-				slices.Reverse(buffer)
-			}
-			for _, index := range buffer {
-				index += first
-				if beyond := !backward && index >= among || backward && count-index > among; beyond || !yield(index) {
-					return false
-				}
-			}
-			examined += r.count()
-			return examined < among
-		}
+		s.wanted.set(element)
 		if !v.isLarge() {
-			search(v.run())
+			s.inRun(v.run(), yield)
 			return
 		}
 		t := v.tree()
 		if backward {
-			for p, _ := t.toRow(count-1, count); search(t.leaf(&p)) && t.previous(&p); {
+			for p, _ := t.toRow(s.length-1, s.length); s.inRun(t.leaf(&p), yield) && t.previous(&p); {
 			}
 			return
 		}
-		for p, _ := t.toRow(0, count); search(t.leaf(&p)) && t.next(&p); {
+		for p, _ := t.toRow(0, s.length); s.inRun(t.leaf(&p), yield) && t.next(&p); {
 		}
 	}
 }
 
-// appendIndexes appends the indexes at which a list's run has an element.
-func (r *run) appendIndexes(indexes []int, c *cell) []int {
+// listSearch is the state of Indexes.
+type listSearch struct {
+	wanted   cell
+	backward bool
+	// length is that of the list. The search ends when examined reaches among.
+	length, among, examined int
+}
+
+// nearEnd is the number of elements that a search examines before the rest of their run. A job
+// queue usually removes one of them, and a run may have hundreds.
+const nearEnd = 16
+
+// inRun yields the matches in the next run, and reports whether the search continues.
+func (s *listSearch) inRun(r run, yield func(int) bool) bool {
+	indexes := make([]int, 0, nearEnd)
+	for done := 0; done < r.count() && s.examined < s.among; {
+		count := min(r.count()-done, s.among-s.examined)
+		if s.examined == 0 {
+			count = min(count, nearEnd)
+		}
+		inRun, inList := done, s.examined // the index of the first of those count elements
+		if s.backward {
+			inRun, inList = r.count()-done-count, s.length-s.examined-count
+		}
+		indexes = r.appendIndexes(indexes[:0], &s.wanted, r.offset(inRun), count)
+		if s.backward {
+			slices.Reverse(indexes)
+		}
+		for _, index := range indexes {
+			if !yield(inList + index) {
+				return false
+			}
+		}
+		done += count
+		s.examined += count
+	}
+	return s.examined < s.among
+}
+
+// appendIndexes searches count rows of a list's run, from an offset on. It appends the indexes,
+// among those rows, that have an element.
+func (r *run) appendIndexes(indexes []int, c *cell, from, count int) []int {
 	data, wanted := r.data, signatureOf(c)
-	for at, index := wanted.skipAlike(data); at < len(data); index++ {
+	for at, index := wanted.skipAlike(data, from, count); index < count; index++ {
 		code := data[at]
 		if wanted.matches(code, data, at+1) && r.store.is(c, data, at+1) {
 			indexes = append(indexes, index)
@@ -60,12 +83,11 @@ func (r *run) appendIndexes(indexes []int, c *cell) []int {
 	return indexes
 }
 
-// skipAlike skips the leading rows of a list's run that have the same code and lack the signature.
+// skipAlike skips up to limit rows of a list's run that have the same code and lack the signature.
 // It returns the offset reached and the number of rows skipped. See run_search.go.
-func (s signature) skipAlike(data []byte) (at, rows int) {
-	at = headBytes
+func (s signature) skipAlike(data []byte, at, limit int) (next, rows int) {
 	if code := data[at]; code != codeLongText {
-		for stride := 1 + int(dataSizes[code]); at < len(data) && data[at] == code && !s.matches(code, data, at+1); rows++ {
+		for stride := 1 + int(dataSizes[code]); rows < limit && data[at] == code && !s.matches(code, data, at+1); rows++ {
 			at += stride
 		}
 	}

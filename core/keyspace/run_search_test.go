@@ -63,8 +63,8 @@ func TestRunSearchesAgreeWithReadingEachRow(t *testing.T) {
 			if got, found := r.find(&c, 0); got != want || found != exists {
 				t.Fatalf("%q is at %v, want %v", text, got, want)
 			}
-			if r.kind == List && exists && !slices.Equal(r.appendIndexes(nil, &c), []int{slices.Index(rows, want)}) {
-				t.Fatalf("%q has the indexes %v", text, r.appendIndexes(nil, &c))
+			if r.kind == List && exists && !slices.Equal(r.appendIndexes(nil, &c, r.start(), r.count()), []int{slices.Index(rows, want)}) {
+				t.Fatalf("%q has the indexes %v", text, r.appendIndexes(nil, &c, r.start(), r.count()))
 			}
 		}
 	})
