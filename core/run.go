@@ -80,7 +80,7 @@ func (n *Node) endCommand(c *clients.Client, p *clients.Request) {
 		s.Asking = s.Asking && p.Spec == askingSpec
 		s.Tracking.Caching = s.Tracking.Caching && p.Spec != nil && strings.HasPrefix(p.Spec.Name, "client|")
 		if len(c.Queue) > 0 {
-			n.clients.DropQueue(c)
+			n.clients.RecycleQueue(c)
 		}
 	}
 	if s.Replies != session.ReplyOn {

@@ -72,8 +72,9 @@ func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 }
 
 // longQueue is the number of commands from which a transaction prefetches its keys, in place of
-// those that follow EXEC in its batch. A shorter one has usually just prefetched them.
-const longQueue = 64
+// those that follow EXEC in its batch. The window does not recognize the queue's copies of the keys,
+// so each lookup of a shorter one searches the window in vain.
+const longQueue = 8
 
 // prefetchQueued prefetches the first key of the first few commands, and returns their number. It
 // stops at a command that might change the slots of later keys, as SELECT does.

@@ -165,7 +165,7 @@ func TestTransactionsAreOptimisticAndAtomic(t *testing.T) {
 func TestLongTransactionRepliesLikeSingleCommands(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	single, queued := standaloneHarness(t, standaloneOptions()), standaloneHarness(t, standaloneOptions())
-	const commands = 20 * longQueue
+	const commands = 160 * longQueue
 	want := fmt.Sprintf("*%d\r\n", commands)
 	queued.do(0, "MULTI")
 	for range commands {

@@ -99,6 +99,9 @@ type Table struct {
 	counters *env.Counters
 	dirty    *env.Dirty
 	marks    *marks.Set
+
+	// spareQueue is empty. Its capacity holds the commands of an ended transaction, with cleared arguments.
+	spareQueue []Queued
 }
 
 // NewTable returns an empty table.

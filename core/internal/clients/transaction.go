@@ -1,6 +1,8 @@
 package clients
 
 import (
+	"slices"
+
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/slots"
@@ -54,8 +56,8 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 	for _, arg := range p.Args {
 		size += len(arg)
 	}
-	ahead := min(len(c.Queue), maxAhead)
-	args := carve(&c.spareLists, len(p.Args), ahead)
+	ahead := min(aheadPerCommand*(len(c.Queue)+1), maxAhead)
+	args := t.roomInQueue(c, len(p.Args), ahead)
 	if size >= t.LargeArgument && Fills(size, droppedInput) {
 		copy(args, p.Args) // the command keeps its input buffer
 	} else {
@@ -65,9 +67,6 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 			bytes = preempt.Append(bytes, arg)
 			args[i] = bytes[start:len(bytes):len(bytes)]
 		}
-	}
-	if len(c.Queue) == cap(c.Queue) { // append would copy a long queue many times
-		c.Queue = append(make([]Queued, 0, max(2*len(c.Queue), usualQueue)), c.Queue...)
 	}
 	c.Queue = append(c.Queue, Queued{Spec: p.Spec, Args: args, Slot: p.Slot})
 	switch {
@@ -85,9 +84,24 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 	t.queued += size
 }
 
-// A queue allocates ahead for as many arguments as it has commands, up to maxAhead, and for
-// usualArgument bytes each. That is less than QueuedOverhead charges for.
-const maxAhead, usualArgument = 1024, 8
+// roomInQueue makes room for one more command, and returns a list for its count arguments.
+func (t *Table) roomInQueue(c *Client, count, ahead int) [][]byte {
+	if c.Queue == nil {
+		c.Queue, t.spareQueue = t.spareQueue, nil
+	}
+	next := len(c.Queue)
+	if next == cap(c.Queue) { // append would copy a long queue many times
+		c.Queue = append(make([]Queued, 0, max(2*next, usualQueue)), c.Queue...)
+	}
+	if spare := c.Queue[:next+1][next].Args; cap(spare) >= count {
+		return spare[:count]
+	}
+	return carve(&c.spareLists, count, ahead)
+}
+
+// A queue allocates ahead for aheadPerCommand arguments for each of its commands, up to maxAhead, and
+// for usualArgument bytes each. QueuedOverhead charges at least that much.
+const aheadPerCommand, maxAhead, usualArgument = 4, 1024, 8
 
 // maxCarved limits what carve takes from a spare, and so what it wastes at the end of each.
 const maxCarved = 256
@@ -104,6 +118,21 @@ func carve[T any](spare *[]T, count, ahead int) []T {
 	taken := (*spare)[:count:count]
 	*spare = (*spare)[count:]
 	return taken
+}
+
+// maxSpareQueue is the queueBytes of the largest queue that is reused.
+const maxSpareQueue = 8 << 10
+
+// RecycleQueue is DropQueue after a command has ended the transaction. It keeps a short queue for
+// the next one, unless a script may have left some of its commands to a later step.
+func (t *Table) RecycleQueue(c *Client) {
+	if c.queueBytes <= maxSpareQueue && !slices.ContainsFunc(c.Queue, Queued.MayTakeLong) {
+		for _, q := range c.Queue {
+			clear(q.Args)
+		}
+		t.spareQueue = c.Queue[:0]
+	}
+	t.DropQueue(c)
 }
 
 // DropQueue frees a transaction that has ended.
