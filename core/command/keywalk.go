@@ -76,7 +76,7 @@ func (w *keyWalk) step(wall int64, keys int, take func(key []byte)) (done bool) 
 	}
 	w.cursor = w.space.ScanMatching(w.database, w.cursor, keys, wanted, func(key []byte, value keyspace.Value) {
 		// No key is pinned in standalone mode, where the slot is another.
-		present := !value.Expired(wall) || w.space.Pinned(slots.Of(key), key)
+		present := !value.Expired(wall) || !w.space.Standalone() && w.space.Pinned(slots.Of(key), key)
 		if present && (all || globMatch(w.pattern, key, false)) {
 			take(key)
 			w.found++

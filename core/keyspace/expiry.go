@@ -201,8 +201,12 @@ func (s *Space) meanExpiry(wanted func(slots.Slot) bool) (wall int64) {
 	size := s.expiry.size()
 	step := max((size+maxMeanSamples-1)/maxMeanSamples, 1)
 	for i := 0; i < size; i += step {
-		if item := s.expiry.items.at(i); wanted(item.slot) && s.keyExpires(item.ref) {
-			sum, carry := bits.Add64(low, uint64(s.store.value(item.ref).ExpireAt()), 0)
+		item := s.expiry.items.at(i)
+		if !wanted(item.slot) {
+			continue
+		}
+		if at := s.store.value(item.ref).ExpireAt(); at != 0 {
+			sum, carry := bits.Add64(low, uint64(at), 0)
 			high, low = high+carry, sum
 			seen++
 		}

@@ -118,6 +118,9 @@ func (s *Space) Arrange(kind Type, elements [][]byte) (arranged [][]byte, distin
 // If the rows are distinct and another order is faster, it calls visit with each in that order.
 func (s *Space) ArrangeAdds(adds []Mutation, count int, visit func(row []byte)) (distinct bool) {
 	kind := Type(adds[0].Value[0])
+	if count <= groupedAbove && len(adds) == 1 && isClearlyDistinct(kind, adds[0].Value) {
+		return true
+	}
 	rows := s.store.roomForRows(count) // to is the index of the mutation
 	for i := range adds {
 		for value, at := adds[i].Value, 1; at < len(value); {
@@ -138,6 +141,19 @@ func (s *Space) ArrangeAdds(adds []Mutation, count int, visit func(row []byte)) 
 		}
 	}
 	return distinct
+}
+
+// isClearlyDistinct reports whether a filter proves that the fields or members of an Add are
+// distinct. For a few rows it usually does, and is much faster than hashing and sorting them.
+func isClearlyDistinct(kind Type, value []byte) bool {
+	var seen elementFilter
+	var element cell
+	for at := 1; at < len(value); {
+		if element.text, at = addedRow(kind, value, at); !seen.add(&element) {
+			return false
+		}
+	}
+	return true
 }
 
 // isStoredByHash reports whether the rows of a new collection should be added in the order of

@@ -57,12 +57,11 @@ func (s *store) hashAt(ref reference) uint64 { return s.hash(s.key(ref)) }
 
 // key returns an entry's key.
 func (s *store) key(ref reference) []byte {
-	b := s.arena.at(ref)
-	h := b.header()
+	h := s.arena.header(ref)
 	if h.keyExternal() {
-		return s.outside.at(b.index(h)).key
+		return s.outside.at(s.arena.at(ref).index(h)).key
 	}
-	return b.inlineKey(h)
+	return s.arena.slice(ref, h.keyOffset(), h.keyLength())
 }
 
 // holds reports whether an entry has the given key.

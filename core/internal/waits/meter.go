@@ -145,14 +145,15 @@ func (m *Meter) Append(fields []command.Field, all bool) []command.Field {
 			continue
 		}
 		var count uint64
-		var buckets string
+		buckets := make([]byte, 0, 256)
 		for i, inBucket := range h.buckets {
 			count += inBucket
 			if i < len(bounds) {
-				buckets += ",le_" + strconv.FormatInt(bounds[i].Microseconds(), 10) + "=" + strconv.FormatUint(count, 10)
+				buckets = strconv.AppendInt(append(buckets, ",le_"...), bounds[i].Microseconds(), 10)
+				buckets = strconv.AppendUint(append(buckets, '='), count, 10)
 			}
 		}
-		value := "count=" + strconv.FormatUint(count, 10) + ",usec=" + strconv.FormatUint(h.total, 10) + buckets
+		value := "count=" + strconv.FormatUint(count, 10) + ",usec=" + strconv.FormatUint(h.total, 10) + string(buckets)
 		fields = append(fields, command.Field{Name: "ember_wait_" + names[cause], Value: value})
 	}
 	return fields

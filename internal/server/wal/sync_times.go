@@ -2,6 +2,7 @@ package wal
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 )
 
@@ -32,9 +33,10 @@ func (s *syncTimes) record(took time.Duration) {
 
 // String returns the histogram in the form that INFO has for the waits of clients.
 func (s *syncTimes) String() string {
-	text := fmt.Sprintf("count=%d,usec=%d", s.count, s.total.Microseconds())
+	text := fmt.Appendf(make([]byte, 0, 256), "count=%d,usec=%d", s.count, s.total.Microseconds())
 	for i, bound := range syncBounds {
-		text += fmt.Sprintf(",le_%d=%d", bound.Microseconds(), s.atMost[i])
+		text = strconv.AppendInt(append(text, ",le_"...), bound.Microseconds(), 10)
+		text = strconv.AppendUint(append(text, '='), s.atMost[i], 10)
 	}
-	return text
+	return string(text)
 }
