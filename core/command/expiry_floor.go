@@ -27,7 +27,10 @@ func (c *Context) hide(slot slots.Slot, key []byte) {
 
 // hideFields is hide for a hash of which only some fields have expired.
 func (c *Context) hideFields(hash keyspace.Value) {
-	next := hash.NextFieldExpiry(c.Space.Floor())
+	next := c.Space.Floor()
+	if next < c.Wall {
+		next = hash.NextFieldExpiry(next)
+	}
 	c.awaitFloor(next == 0 || next >= c.Wall)
 }
 

@@ -72,3 +72,15 @@ func TestRandomFieldDeletesAsMuchAsItSkips(t *testing.T) {
 		t.Errorf("only %d fields are deleted", deleted)
 	}
 }
+
+func TestCommandDeletesExpiredFieldsOnlyIfTheyAreFew(t *testing.T) {
+	for expired, want := range map[int]uint64{3: 3, maxLazyFields: maxLazyFields, 2 * maxLazyFields: 0} {
+		n := newExpiringHash(t, 2, expired)
+		n.expect(t, "HLEN h", ":2\r\n")
+		n.expect(t, "HINCRBY h gone0 5", ":5\r\n")
+		n.expect(t, "HTTL h FIELDS 2 gone0 gone1", "*2\r\n:-1\r\n:-2\r\n")
+		if deleted := n.context.Counts.ExpiredFields; deleted != want {
+			t.Errorf("%d of %d expired fields are deleted, want %d", deleted, expired, want)
+		}
+	}
+}

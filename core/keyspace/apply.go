@@ -75,6 +75,7 @@ func (s *Space) ApplyBorrowed(e *Mutation) {
 		s.upkeep()
 	}
 	s.store.lastLookup.ref = noReference
+	s.store.lastExpired.index = 0
 }
 
 // set applies a Set. A value in canonical decimal form is stored as an integer.

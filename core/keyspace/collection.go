@@ -81,9 +81,10 @@ type collections struct {
 	// nil.
 	unindexed *batch
 	// leafPath is the path to an editor's open leaf.
-	leafPath   path
-	lastLookup lastLookup
-	pathCache  pathCache
+	leafPath    path
+	lastLookup  lastLookup
+	lastExpired expiredCount
+	pathCache   pathCache
 }
 
 // collectionSizes limits the bytes of a run in an entry, the bytes of a leaf, and the children of

@@ -179,15 +179,8 @@ func (v Value) survives(wall int64) bool {
 	if !v.header.hasFieldTimes() {
 		return false
 	}
-	if expireAt := v.ExpireAt(); expireAt != 0 && expireAt < wall {
-		return false
-	}
-	if v.isLarge() {
-		if index := v.timeIndex(); index.count() < v.Count() {
-			return true // some field never expires
-		}
-	}
-	return v.countExpiredFields(wall) < v.Count()
+	expireAt := v.ExpireAt()
+	return (expireAt == 0 || expireAt >= wall) && v.countExpiredFields(wall) < v.Count()
 }
 
 // countExpiredFields returns the number of fields that have expired at the given wall time.
@@ -197,8 +190,20 @@ func (v Value) countExpiredFields(wall int64) int {
 		expired, _ := r.scanTimes(wall)
 		return expired
 	}
-	index, bound := v.timeIndex(), beforeTime(wall)
-	return index.rank(&bound)
+	index, last := v.timeIndex(), &v.store.lastExpired
+	if last.index != index.root || last.wall != wall {
+		bound := beforeTime(wall)
+		*last = expiredCount{index: index.root, wall: wall, count: index.rank(&bound)}
+	}
+	return last.count
+}
+
+// expiredCount caches a result of countExpiredFields, which a command needs several times.
+type expiredCount struct {
+	// index is the root of the time index, or 0 if nothing is cached. Apply clears it.
+	index uint32
+	wall  int64
+	count int
 }
 
 // ExpiredFields is the set of a hash's fields that have expired but have not been removed yet.
@@ -250,8 +255,9 @@ func (s *Space) RemoveExpiredFields(slot slots.Slot, key []byte, wall int64, lim
 }
 
 func (v Value) removeExpiredFields(slot slots.Slot, key []byte, wall int64, limit int) (Mutation, bool) {
-	const likelyBytes = 64
-	fields, maxBytes := make([]byte, 0, likelyBytes), v.store.scale.Of(maxExpiredFieldsBytes)
+	const likelyBytes = 12 // of a field
+	maxBytes := v.store.scale.Of(maxExpiredFieldsBytes)
+	fields := make([]byte, 0, likelyBytes*min(max(limit, 0), v.countExpiredFields(wall), maxBytes))
 	var scratch [MaxIntegerLength]byte
 	v.eachExpired(wall, func(row Row) bool {
 		if limit <= 0 || len(fields) >= maxBytes {

@@ -46,7 +46,7 @@ func (d *pathCache) known(root uint32, hash uint64) *path {
 // forget invalidates all paths when a tree changes shape.
 func (d *pathCache) forget() { d.count = 0 }
 
-// add begins the path from a root to a hash, which fetchPaths completes.
+// add begins the path from a root to a hash, which descend completes.
 func (d *pathCache) add(root uint32, hash uint64) {
 	cached := &d.paths[d.count]
 	cached.hash, cached.root, cached.path.height, cached.path.leaf = hash, root, 0, root
@@ -93,7 +93,9 @@ func (s *Space) fetchElements() {
 		element.set(e.text)
 		d.add(root, s.store.hashCell(&element))
 	}
-	s.store.fetchPaths()
+	for level := 0; s.store.descend(d.paths[:d.count], level); {
+		level++
+	}
 }
 
 // fetchFields prefetches at most windowKeys fields of one hash, and returns their hashes. It
@@ -104,16 +106,14 @@ func (s *store) fetchFields(root uint32, fields []cell) (hashes [windowKeys]uint
 		hashes[i] = s.hashCell(&fields[i])
 		s.pathCache.add(root, hashes[i])
 	}
-	s.fetchPaths()
-	return hashes
-}
-
-// fetchPaths follows the paths of the cache to their leaves.
-func (s *store) fetchPaths() {
-	d := &s.pathCache
-	for level := 0; s.descend(d.paths[:d.count], level); {
-		level++
+	paths := s.pathCache.paths[:len(fields)]
+	for level := 0; s.descend(paths, level); level++ {
+		// Between two expiry cycles even inner nodes leave the cache, and a removal moves half a leaf.
+		for i := range paths {
+			s.prefetchWhole(paths[i].path.leaf)
+		}
 	}
+	return hashes
 }
 
 // descend advances the paths at the given level by one level, and reports whether there were any.
@@ -127,12 +127,16 @@ func (s *store) descend(paths []cachedPath, level int) (further bool) {
 		content, isInner := s.node(p.leaf)
 		if isInner {
 			p.leaf, further = p.take(p.leaf, content, childOfKey(content, hash)), true
-			s.prefetchNode(p.leaf)
 			continue
 		}
 		leaf := run{data: content}
 		if from, to := leaf.span(hash); from < to {
 			prefetchEntry(&content[from])
+		}
+	}
+	if further { // in a pass of its own, so that the misses in the node table overlap
+		for i := range paths {
+			s.prefetchNode(paths[i].path.leaf)
 		}
 	}
 	return further
@@ -154,11 +158,16 @@ func (t *tree) putSorted(p *path, r *run, added edge) {
 // prefetchLeaf prefetches all of a child that is about to be searched, so that its cache misses
 // overlap. It skips a child with so many rows that it is probably an inner node, and in cache.
 func (s *store) prefetchLeaf(c child) {
-	const twoLines, leafRows = 128, 200
-	if c.count > leafRows || s.nodes.bytes <= cachedNodeBytes {
-		return
+	const leafRows = 200
+	if c.count <= leafRows && s.nodes.bytes > cachedNodeBytes {
+		s.prefetchWhole(c.node)
 	}
-	b := s.arena.at(*s.nodes.references.at(int(c.node)))
+}
+
+// prefetchWhole prefetches as much of a node as a full leaf has.
+func (s *store) prefetchWhole(node uint32) {
+	const twoLines = 128
+	b := s.nodeBlock(node)
 	b = b[:min(len(b), leafBytes)]
 	for at := 0; at < len(b); at += twoLines {
 		prefetchEntry(&b[at])
