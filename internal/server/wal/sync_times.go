@@ -36,7 +36,7 @@ func (s *syncTimes) String() string {
 	text := fmt.Appendf(make([]byte, 0, 256), "count=%d,usec=%d", s.count, s.total.Microseconds())
 	for i, bound := range syncBounds {
 		text = strconv.AppendInt(append(text, ",le_"...), bound.Microseconds(), 10)
-		text = strconv.AppendUint(append(text, '='), s.atMost[i], 10)
+		text = strconv.AppendInt(append(text, '='), s.atMost[i], 10)
 	}
 	return string(text)
 }
