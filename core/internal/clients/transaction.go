@@ -87,7 +87,8 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 // roomInQueue makes room for one more command, and returns a list for its count arguments.
 func (t *Table) roomInQueue(c *Client, count, ahead int) [][]byte {
 	if c.Queue == nil {
-		c.Queue, t.spareQueue = t.spareQueue, nil
+		c.Queue = t.spareQueue
+		t.spareQueue = nil
 	}
 	next := len(c.Queue)
 	if next == cap(c.Queue) { // append would copy a long queue many times
