@@ -300,7 +300,11 @@ func TestWritesWaitForASnapshot(t *testing.T) {
 		}
 		write := func() bool {
 			source.Fill(value)
+			behind, changes := primary.node.exports.Behind, primary.node.counters.Changes
 			primary.send(writer, request("SET", fmt.Sprint(source.Uint64()), string(value)))
+			if behind && primary.node.counters.Changes > changes {
+				t.Fatalf("%+v: keys change while the snapshot is behind", test)
+			}
 			return answered()
 		}
 		for range 250 {
