@@ -85,6 +85,12 @@ func openingShowsAFailover(t *testing.T, page *Page) {
 	Evaluate[bool](page, `[...document.querySelectorAll("#map button")].find((b) => b.textContent === "Kill").click(), true`)
 	page.Await(primaries + ` === "node-2,node-3,node-4"`)
 	page.Screenshot("live-failover")
+
+	Evaluate[bool](page, "live.controls.start.click(), true")
+	page.Await("live.playing")
+	if hint := Evaluate[string](page, "live.map.controls.element.textContent"); !strings.Contains(hint, "press Kill") {
+		t.Errorf("after Start, the hint is %q", hint)
+	}
 }
 
 func matchesNativeRun(t *testing.T, page *Page) {
@@ -104,6 +110,9 @@ func matchesNativeRun(t *testing.T, page *Page) {
 	begun := time.Now()
 	Evaluate[bool](page, "live.toEnd(), true")
 	page.Await("live.ended && !page.timeline.requested")
+	if n := Evaluate[int](page, `live.map.choose(0, null), document.querySelectorAll("#map button").length`); n != 0 {
+		t.Errorf("a run that has ended offers %d buttons", n)
+	}
 	t.Logf("%d events ran in the browser in %v", native.Events, time.Since(begun))
 	page.Screenshot("live-end")
 	status := Evaluate[string](page, `byID("live-status").textContent`)

@@ -37,6 +37,7 @@ class Live {
     this.ended = false;
     this.touched = false;
     this.busy = false;
+    this.opening = null;
     this.controls = this.build();
     page.play = () => this.play();
     this.unfollowOnInput();
@@ -57,7 +58,7 @@ class Live {
     const seed = element("input", {type: "number", min: 0, value: 42}), nodes = element("input", {type: "number", min: 1, max: 50, placeholder: "auto", className: "small"});
     const scenario = element("select", {}), faults = element("input", {type: "checkbox", checked: true}), follow = element("input", {type: "checkbox", checked: true});
     const speed = element("input", {type: "range", min: -3, max: 2, step: 0.25, value: 0, title: "Ratio of virtual time to real time"});
-    const start = element("button", {onclick: () => this.start()}, "Start"), play = element("button", {onclick: () => this.play(), disabled: true}, "▶ Play");
+    const start = element("button", {onclick: () => this.start(this.chosenOpening())}, "Start"), play = element("button", {onclick: () => this.play(), disabled: true}, "▶ Play");
     const step = element("button", {onclick: () => this.step(), disabled: true, title: "One event (.)"}, "Step");
     const end = element("button", {onclick: () => this.toEnd(), disabled: true, title: "Run to the end as fast as possible"}, "To the end");
     const rate = element("output", {}), status = element("output", {className: "hash", id: "live-status"}), error = element("output", {className: "error"});
@@ -76,18 +77,26 @@ class Live {
     if (!sized) this.controls.nodes.parentElement.remove();
     this.controls.status.textContent = "";
     if (opening) this.choose(opening);
-    await this.start(opening ?? {});
+    await this.start(this.chosenOpening());
     this.ready = true;
   }
 
   // choose selects the simulator's opening run, which leaves the faults to the user.
   choose(opening) {
     const {seed, scenario, faults} = this.controls;
+    this.opening = opening;
     seed.value = opening.seed;
     scenario.value = opening.scenario;
     faults.checked = false;
     // A user who picks a scenario expects its faults.
     scenario.addEventListener("change", () => { faults.checked = true; }, {once: true});
+  }
+
+  // chosenOpening returns the opening run if the controls still select it, so that Start repeats it.
+  chosenOpening() {
+    const {opening, controls: {seed, scenario, nodes, faults}} = this;
+    if (!opening || faults.checked || nodes.value) return {};
+    return scenario.value === opening.scenario && Number(seed.value) === opening.seed ? opening : {};
   }
 
   // start starts a run and advances it to its first event, or to the time from. The optional hint

@@ -32,11 +32,19 @@ class HostControls {
     this.hint = hint;
     this.clients = clients;
     this.shown = "";
+    this.ended = false;
+  }
+
+  // end replaces the buttons, because a run that has ended takes no more faults.
+  end() {
+    this.ended = true;
+    this.element.replaceChildren(this.row("", element("strong", {}, "The run has ended. Press Start to run it again.")));
   }
 
   active(fits) { return this.page.run.faults.filter((f) => f.end === Infinity && fits(f)); }
 
   draw(host, pair) {
+    if (this.ended) return;
     const {run} = this.page, any = this.active(() => true);
     const condition = host < 0 ? "" : run.fact(run.tracks[host][0], Infinity).value;
     const wanted = [host, pair, condition, any.map((f) => f.text)].join();

@@ -53,10 +53,10 @@ class HostMap {
     this.draw();
   }
 
-  // end replaces the buttons, because a run that has ended takes no more faults.
+  // end is called when the run has ended.
   end() {
     if (!this.nodes) return;
-    this.controls.begin(this.clients, "The run has ended. Press Start to run it again.");
+    this.controls.end();
     this.choose(-1, null);
   }
 
