@@ -252,5 +252,6 @@ func TestNodeTimeoutChanges(t *testing.T) {
 		}
 	}
 	h.expect(0, "CONFIG SET cluster-node-timeout 59",
-		"-ERR CONFIG SET failed (possibly related to argument 'cluster-node-timeout') - argument must be between 60 and 3600000 inclusive\r\n")
+		"-ERR CONFIG SET failed (possibly related to argument 'cluster-node-timeout') - "+
+			"argument must be between 60 and 3600000 inclusive\r\n")
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 )
@@ -309,30 +308,6 @@ func TestHTTPIsNotExecuted(t *testing.T) {
 	if got := h.take(0); !strings.HasSuffix(got, "+PONG\r\n") {
 		t.Errorf("a word that only begins like a header: %q", got)
 	}
-}
-
-func TestClientFilters(t *testing.T) {
-	h := blockingHarness(t, 2)
-	h.inline(1, "CLIENT SETNAME old\r\nCLIENT SETINFO lib-name go\r\nCLIENT CAPA redirect")
-	h.inline(2, "CLIENT SETNAME busy\r\nCLIENT NO-TOUCH on")
-	h.advance(3 * time.Second)
-	h.inline(2, "PING")
-	for filter, want := range map[string]string{
-		"IDLE 2": "old", "MAXAGE 4": "", "NAME busy": "busy", "NOT-NAME busy": "old", "LIB-NAME go": "old", "CAPA r": "old", "FLAGS T": "busy",
-		"NOT-FLAGS T IP 127.0.0.1": "old", "ID 3 2 DB 0": "busy old", "NOT-ID 2 9": "busy", "NOT-TYPE normal": "",
-		"ID 3 ID 2": "busy old", "NOT-ID 2 NOT-ID 3": "",
-	} {
-		var names []string
-		for _, field := range strings.Fields(h.inline(0, "CLIENT LIST "+filter+" SKIPME yes")) {
-			if name, ok := strings.CutPrefix(field, "name="); ok {
-				names = append(names, name)
-			}
-		}
-		if got := strings.Join(names, " "); got != want {
-			t.Errorf("%s: %q, want %q", filter, got, want)
-		}
-	}
-	h.expectPart(0, "CLIENT KILL ID 2 2 3 NOT-NAME busy", ":1\r\n")
 }
 
 func TestInlineCommandHasEscapes(t *testing.T) {

@@ -345,7 +345,8 @@ func twoNodesAt(t testing.TB, boot uint64) Record {
 		spec.Slots.AddRange(ranges)
 		return spec
 	}
-	state, err := topology.Build(wire.ClusterID{9}, spec(1, slots.Range{First: 1, Last: 8191}), spec(2, slots.Range{First: 8192, Last: 16383}))
+	state, err := topology.Build(wire.ClusterID{9}, spec(1, slots.Range{First: 1, Last: 8191}),
+		spec(2, slots.Range{First: 8192, Last: 16383}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,7 +73,10 @@ func TestMigratedKeysSurviveTheLossOfOneSlot(t *testing.T) {
 	for _, test := range []struct {
 		name         string
 		cutOff, down bool
-	}{{name: "the target gives it away and crashes"}, {name: "the target is cut off", cutOff: true}, {name: "the target is down", cutOff: true, down: true}} {
+	}{
+		{name: "the target gives it away and crashes"}, {name: "the target is cut off", cutOff: true},
+		{name: "the target is down", cutOff: true, down: true},
+	} {
 		t.Run(test.name, func(t *testing.T) {
 			g := newTestGroupOf(t, 3, func() Options {
 				options := dataOptions(settings.FsyncEverySecond)
@@ -138,7 +141,8 @@ func TestMigrationRestartsAfterADigestMismatch(t *testing.T) {
 	g.pass(1)
 	g.nodes[1].node.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: 5})
 	g.pass(14)
-	if job := g.nodes[0].node.SlotMigrations()[0]; job.Retries != 1 || job.State != "snapshotting" || strings.Contains(job.Message, "kept") {
+	if job := g.nodes[0].node.SlotMigrations()[0]; job.Retries != 1 || job.State != "snapshotting" ||
+		strings.Contains(job.Message, "kept") {
 		t.Errorf("after 15 s: %+v", job)
 	}
 	if got := g.migrate(0); got != "success" {
@@ -165,7 +169,9 @@ func TestRestartedPrimaryReplicatesItsPurge(t *testing.T) {
 	g.unmute(0)
 	g.pass(5)
 	g.nodes[0].do(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2))
-	g.until("the slot has gone, and its source does not know", func() bool { return g.owners(5)[0] == '0' && strings.Contains(g.owners(5), "2") })
+	g.until("the slot has gone, and its source does not know", func() bool {
+		return g.owners(5)[0] == '0' && strings.Contains(g.owners(5), "2")
+	})
 	g.mute[0] = true
 	g.reload(0)
 	g.unmute(0)

@@ -124,8 +124,6 @@ func TestMigratedKeysAreSyncedUnderEveryPolicy(t *testing.T) {
 	}
 }
 
-func invalidation(key string) string { return ">2\r\n$10\r\ninvalidate\r\n" + request(key) }
-
 func TestMigrationWaitsUntilItsTailIsSynced(t *testing.T) {
 	const target = 3
 	g := newUnreplicatedGroupOf(t, 4, everySecondSync)
@@ -223,8 +221,8 @@ func TestImportsAreThrottledAndCancelled(t *testing.T) {
 		var copied, arrived, left int
 		_, message, _ := strings.Cut(g.do(0, "CLUSTER GETSLOTMIGRATIONS"), "\r\nmessage\r\n")
 		_, message, _ = strings.Cut(message, "\r\n")
-		if _, err := fmt.Sscanf(message, "%d of 100 keys copied, %d bytes have arrived, about %d s left", &copied, &arrived, &left); err != nil ||
-			copied < 40 || copied > 60 || arrived < 400_000 || arrived > 600_000 || left < 4 || left > 7 {
+		_, err := fmt.Sscanf(message, "%d of 100 keys copied, %d bytes have arrived, about %d s left", &copied, &arrived, &left)
+		if err != nil || copied < 40 || copied > 60 || arrived < 400_000 || arrived > 600_000 || left < 4 || left > 7 {
 			t.Errorf("after 5 s of 10: %s (%v)", message, err)
 		}
 		g.expect(asked, "CLUSTER MIGRATION CANCEL ID "+id, ":1\r\n")

@@ -140,7 +140,8 @@ func TestIdentityAndSlotsSurviveARestart(t *testing.T) {
 	again.expect(0, "CLUSTER MYID", id)
 	again.expect(0, "CLUSTER MYSHARDID", shard)
 	again.expect(0, "SET k v", "+OK\r\n")
-	if got := again.do(0, "CLUSTER NODES"); !strings.Contains(got, " 127.0.0.2:7001@17000 myself,master ") || !strings.HasSuffix(got, " 0-16383\n\r\n") {
+	if got := again.do(0, "CLUSTER NODES"); !strings.Contains(got, " 127.0.0.2:7001@17000 myself,master ") ||
+		!strings.HasSuffix(got, " 0-16383\n\r\n") {
 		t.Errorf("CLUSTER NODES: %q", got)
 	}
 	if h.node.Boot() != 1 || again.node.Boot() != 2 {

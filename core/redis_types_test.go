@@ -15,7 +15,9 @@ import (
 // drawPlace draws a longitude and a latitude, often near others. Different numbers never give the
 // same place, because Redis returns equally distant members in no defined order.
 func drawPlace(t *rapid.T, number int) []string {
-	place := rapid.SampledFrom([][2]float64{{13.361389, 38.115556}, {0, 0}, {179.999, 10}, {-179.999, 10}, {20, 84}, {-70, -84}, {-45, 70}}).Draw(t, "near")
+	place := rapid.SampledFrom([][2]float64{
+		{13.361389, 38.115556}, {0, 0}, {179.999, 10}, {-179.999, 10}, {20, 84}, {-70, -84}, {-45, 70},
+	}).Draw(t, "near")
 	wide := rapid.SampledFrom([]float64{0.0001, 0.01, 1, 60}).Draw(t, "wide")
 	for i, most := range []float64{180, 85.05} {
 		place[i] = min(most, max(-most, place[i]+wide*float64(rapid.IntRange(-1000, 1000).Draw(t, "aside"))/1000))
@@ -44,7 +46,9 @@ func drawSearch(t *rapid.T) []string {
 	case 4:
 		words = append(append([]string{"GEOSEARCHSTORE", "{t}2", "{t}1", "FROMLONLAT"}, drawPlace(t, 30)...), "BYRADIUS", size(), unit)
 	}
-	for _, option := range []string{"WITHDIST", "WITHHASH", "WITHCOORD", "ASC", "DESC", "COUNT 3", "COUNT 2 ANY", "ANY", "STORE {t}2", "STOREDIST {t}2", "STOREDIST"} {
+	for _, option := range []string{
+		"WITHDIST", "WITHHASH", "WITHCOORD", "ASC", "DESC", "COUNT 3", "COUNT 2 ANY", "ANY", "STORE {t}2", "STOREDIST {t}2", "STOREDIST",
+	} {
 		if rapid.IntRange(0, 4).Draw(t, option) == 0 {
 			words = append(words, strings.Fields(option)...)
 		}
@@ -120,7 +124,9 @@ func TestHyperLogLogsMatchRedis(t *testing.T) {
 					words = append(words, fmt.Sprint("element ", first+i))
 				}
 			case "PFDEBUG":
-				words = append(words, rapid.SampledFrom([]string{"GETREG", "decode", "Encoding", "todense", "other"}).Draw(t, "word"), drawnKey.Draw(t, "key"))
+				words = append(words, rapid.SampledFrom([]string{
+					"GETREG", "decode", "Encoding", "todense", "other",
+				}).Draw(t, "word"), drawnKey.Draw(t, "key"))
 			default:
 				words = append(words, rapid.SliceOfN(drawnKey, 1, 3).Draw(t, "keys")...)
 			}
@@ -141,7 +147,8 @@ func TestCorruptHyperLogLogsMatchRedis(t *testing.T) {
 	r := newServerPair(t)
 	header := "HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80"
 	for _, value := range []string{
-		"", "HYLL", "12345", header, header + "\x7f\xff", header + "\x7f", header + "\x7f\xfe", header + "\x7f\xff\x00", header + "\x7f\xfe\x83",
+		"", "HYLL", "12345", header, header + "\x7f\xff", header + "\x7f", header + "\x7f\xfe", header + "\x7f\xff\x00",
+		header + "\x7f\xfe\x83",
 		"HYLL\x00" + header[5:], "HYLL\x02" + header[5:] + "\x7f\xff", "hyll" + header[4:] + "\x7f\xff",
 		"HYLL\x00" + header[5:] + strings.Repeat("\x41\x10\x04", 4096), "HYLL\x00" + header[5:] + strings.Repeat("\xff", 12288),
 		"HYLL\x00" + header[5:] + strings.Repeat("\xff", 12287), "HYLL\x00" + header[5:] + strings.Repeat("\xff", 12289),
@@ -165,11 +172,15 @@ var streamTemplates = []string{
 	"XADD K MINID [=] I I V V", "XLEN K", "XRANGE K R R [COUNT N]", "XREVRANGE K R R [COUNT N]", "XDEL K I [I] [I]",
 	"XTRIM K MAXLEN [~] N [LIMIT N]", "XTRIM K MINID [~] I [LIMIT N]", "XSETID K I [ENTRIESADDED N] [MAXDELETEDID I]",
 	"XREAD [COUNT N] STREAMS K I", "XREAD [COUNT N] STREAMS K K I I", "XREAD STREAMS K $",
-	"XGROUP CREATE K G I [MKSTREAM] [ENTRIESREAD N]", "XGROUP CREATE K G $ MKSTREAM", "XGROUP CREATE K G 0 MKSTREAM", "XGROUP SETID K G I [ENTRIESREAD N]",
+	"XGROUP CREATE K G I [MKSTREAM] [ENTRIESREAD N]", "XGROUP CREATE K G $ MKSTREAM", "XGROUP CREATE K G 0 MKSTREAM",
+	"XGROUP SETID K G I [ENTRIESREAD N]",
 	"XGROUP DESTROY K G", "XGROUP CREATECONSUMER K G C", "XGROUP DELCONSUMER K G C",
-	"XREADGROUP GROUP G C [COUNT N] [NOACK] STREAMS K >", "XREADGROUP GROUP G C [COUNT N] STREAMS K >", "XREADGROUP GROUP G C STREAMS K K > >",
-	"XREADGROUP GROUP G C [COUNT N] STREAMS K I", "XACK K G I [I] [I]", "XPENDING K G", "XPENDING K G R R N [C]", "XPENDING K G IDLE 0 R R N [C]",
-	"XCLAIM K G C 0 I [I] [FORCE] [JUSTID] [RETRYCOUNT N] [LASTID I]", "XCLAIM K G C 1000000 I [I]", "XCLAIM K G C 0 I IDLE N", "XCLAIM K G C 0 I TIME N",
+	"XREADGROUP GROUP G C [COUNT N] [NOACK] STREAMS K >", "XREADGROUP GROUP G C [COUNT N] STREAMS K >",
+	"XREADGROUP GROUP G C STREAMS K K > >",
+	"XREADGROUP GROUP G C [COUNT N] STREAMS K I", "XACK K G I [I] [I]", "XPENDING K G", "XPENDING K G R R N [C]",
+	"XPENDING K G IDLE 0 R R N [C]",
+	"XCLAIM K G C 0 I [I] [FORCE] [JUSTID] [RETRYCOUNT N] [LASTID I]", "XCLAIM K G C 1000000 I [I]", "XCLAIM K G C 0 I IDLE N",
+	"XCLAIM K G C 0 I TIME N",
 	"XAUTOCLAIM K G C 0 R [COUNT N] [JUSTID]", "XAUTOCLAIM K G C 1000000 R", "XINFO STREAM K", "XINFO GROUPS K", "XINFO GROUPS K",
 	"DEL K", "RENAME K K", "COPY K K [REPLACE]", "SET K V", "HSET K f V", "EXPIRE K 1000", "TYPE K", "OBJECT ENCODING K",
 }
@@ -178,10 +189,15 @@ var streamTemplates = []string{
 var drawnStreamWords = map[string]*rapid.Generator[string]{
 	"K": rapid.SampledFrom([]string{"{t}1", "{t}1", "{t}1", "{t}2", "{t}3"}),
 	"I": rapid.SampledFrom([]string{
-		"1", "1-1", "1-2", "2-0", "2-*", "3-1", "3-5", "3-*", "4", "5", "6-1", "7-7", "8", "9-9", "10-0", "20-1", "0-0", "0-1", "0", "9-*", "300-1",
-		"18446744073709551615-18446744073709551615", "18446744073709551615-*", "x", "-", "+", "", "1-", "-1", "1-x", "01-02", " 3", "18446744073709551616",
+		"1", "1-1", "1-2", "2-0", "2-*", "3-1", "3-5", "3-*", "4", "5", "6-1", "7-7", "8", "9-9", "10-0", "20-1", "0-0", "0-1",
+		"0", "9-*", "300-1",
+		"18446744073709551615-18446744073709551615", "18446744073709551615-*", "x", "-", "+", "", "1-", "-1", "1-x", "01-02",
+		" 3", "18446744073709551616",
 	}),
-	"R": rapid.SampledFrom([]string{"-", "-", "+", "+", "1", "2", "3-1", "(3-1", "(3", "9-9", "(0", "(-", "(+", "(0-0", "(18446744073709551615-18446744073709551615", "x", "("}),
+	"R": rapid.SampledFrom([]string{
+		"-", "-", "+", "+", "1", "2", "3-1", "(3-1", "(3", "9-9", "(0", "(-", "(+", "(0-0",
+		"(18446744073709551615-18446744073709551615", "x", "(",
+	}),
 	"G": rapid.SampledFrom([]string{"g", "g", "g", "h", ""}),
 	"C": rapid.SampledFrom([]string{"c", "c", "d", "e", ""}),
 	"N": rapid.SampledFrom([]string{"0", "1", "1", "2", "3", "5", "10", "100", "-1", "-5", "x", "9223372036854775807", "1.5"}),
@@ -235,7 +251,8 @@ func TestRandomStreamCommandsMatchRedis(t *testing.T) {
 			}
 			sent = append(sent, words)
 			compare := comparisons[""]
-			if name := strings.ToUpper(words[0]); name == "XPENDING" || name == "XINFO" && len(words) > 1 && strings.EqualFold(words[1], "STREAM") {
+			if name := strings.ToUpper(words[0]); name == "XPENDING" || name == "XINFO" && len(words) > 1 &&
+				strings.EqualFold(words[1], "STREAM") {
 				compare = comparisons["digits"] // times, and the nodes of a radix tree
 			}
 			// Since 7.2, a consumer is created even if it receives nothing.

@@ -72,7 +72,8 @@ func TestReplicaRewritesItsLogWhileCutOff(t *testing.T) {
 	g.nodes[0].send(0, "SET a 1\r\n")
 	g.stepUntil("the replica has the entry on disk", func() bool {
 		h := g.nodes[1]
-		return h.node.store.Replication().End() == g.nodes[0].node.store.Replication().End() && h.node.store.Replication().End() != h.node.store.Replication().Applied() && h.node.store.AllSynced()
+		return h.node.store.Replication().End() == g.nodes[0].node.store.Replication().End() &&
+			h.node.store.Replication().End() != h.node.store.Replication().Applied() && h.node.store.AllSynced()
 	})
 	if value, applied := g.nodes[1].node.Space().Peek(slots.Of([]byte("a")), []byte("a")); applied {
 		t.Fatalf("the replica applied %v before it could know that it was committed", value)
@@ -175,7 +176,8 @@ func TestReplicaGetsAWholeScript(t *testing.T) {
 			})
 			h := g.nodes[0]
 			h.open(1)
-			h.send(1, eval("redis.call('set', KEYS[1], 1) redis.call('set', KEYS[2], 1) "+counting+"redis.call('set', KEYS[3], 1)", "3", "{k}a", "{k}b", "{k}c"))
+			h.send(1,
+				eval("redis.call('set', KEYS[1], 1) redis.call('set', KEYS[2], 1) "+counting+"redis.call('set', KEYS[3], 1)", "3", "{k}a", "{k}b", "{k}c"))
 			if !h.node.scripts.Suspended() {
 				t.Fatal("the script is not suspended")
 			}

@@ -90,7 +90,8 @@ func TestPushesDuringKEYS(t *testing.T) {
 	h.finish()
 	got := h.take(1)
 	_, size, err := resp.ReadValue([]byte(got), resp.ReplyLimits{})
-	if err != nil || !strings.HasPrefix(got, fmt.Sprintf("*%d\r\n", keys)) || got[size:] != ">3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nx\r\n" {
+	if err != nil || !strings.HasPrefix(got, fmt.Sprintf("*%d\r\n", keys)) ||
+		got[size:] != ">3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nx\r\n" {
 		t.Errorf("%.50q … %.100q, %v", got, got[size:], err)
 	}
 }

@@ -237,7 +237,8 @@ func TestEarlierBootCannotAssignASlot(t *testing.T) {
 		now := g.nodes[1].node.State()
 		source, target := now.Shards()[1], now.Shards()[2]
 		late := topology.TransferSlots{
-			Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: now.Version, Slots: onlySlot(6000),
+			Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch,
+			Version: now.Version, Slots: onlySlot(6000),
 		}
 		g.restart(1)
 		for range 10 {
@@ -289,16 +290,17 @@ const slotTable = "testdata/slots.txt"
 // slotStates lists the commands that bring a slot of A into each state, each after the node that
 // gets it. KEY is a key of the slot.
 var slotStates = map[string][]string{
-	"unassigned":      {"A CLUSTER DELSLOTS SLOT"},
-	"owned":           {},
-	"keys":            {"A SET KEY 1"},
-	"migrating":       {"A CLUSTER SETSLOT SLOT MIGRATING T"},
-	"migrating+keys":  {"A SET KEY 1", "A CLUSTER SETSLOT SLOT MIGRATING T"},
-	"importing":       {"T CLUSTER SETSLOT SLOT IMPORTING A"},
-	"both":            {"T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T"},
-	"both+keys at A":  {"A SET KEY 1", "T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T"},
-	"both+keys at T":  {"T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T", "T ASKING", "T SET KEY 2"},
-	"both+keys at AT": {"A SET KEY 1", "T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T", "T ASKING", "T SET KEY2 2"},
+	"unassigned":     {"A CLUSTER DELSLOTS SLOT"},
+	"owned":          {},
+	"keys":           {"A SET KEY 1"},
+	"migrating":      {"A CLUSTER SETSLOT SLOT MIGRATING T"},
+	"migrating+keys": {"A SET KEY 1", "A CLUSTER SETSLOT SLOT MIGRATING T"},
+	"importing":      {"T CLUSTER SETSLOT SLOT IMPORTING A"},
+	"both":           {"T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T"},
+	"both+keys at A": {"A SET KEY 1", "T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T"},
+	"both+keys at T": {"T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T", "T ASKING", "T SET KEY 2"},
+	"both+keys at AT": {"A SET KEY 1", "T CLUSTER SETSLOT SLOT IMPORTING A", "A CLUSTER SETSLOT SLOT MIGRATING T",
+		"T ASKING", "T SET KEY2 2"},
 }
 
 func TestSlotCommandTable(t *testing.T) {

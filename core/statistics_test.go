@@ -73,7 +73,8 @@ func TestTrafficIsCounted(t *testing.T) {
 	if got := h.do(1, "INFO persistence"); !strings.Contains(got, "rdb_changes_since_last_save:2\r\n") {
 		t.Errorf("after a key was created and deleted: %q", got)
 	}
-	if got := h.do(1, "CLIENT LIST ID 1"); !strings.Contains(got, fmt.Sprintf(" rbp=%d ", 7+1002)) || !strings.Contains(got, " tot-cmds=6\n") {
+	if got := h.do(1, "CLIENT LIST ID 1"); !strings.Contains(got, fmt.Sprintf(" rbp=%d ", 7+1002)) ||
+		!strings.Contains(got, " tot-cmds=6\n") {
 		t.Errorf("CLIENT LIST: %q", got)
 	}
 }
@@ -84,7 +85,8 @@ func TestUnreadOutputCountsAsClientMemory(t *testing.T) {
 	options.Queued = func(client ClientID) int { return int(client) * 100 << 20 }
 	h := openHarness(t, options)
 	h.open(1)
-	if got := h.do(0, "CLIENT LIST ID 2"); !strings.Contains(got, " oll=1 omem=104857600 tot-mem=10485") || !strings.Contains(got, " events=rw ") {
+	if got := h.do(0, "CLIENT LIST ID 2"); !strings.Contains(got, " oll=1 omem=104857600 tot-mem=10485") ||
+		!strings.Contains(got, " events=rw ") {
 		t.Errorf("CLIENT LIST: %q", got)
 	}
 	memory := h.do(0, "INFO memory")
@@ -108,7 +110,8 @@ func TestLinksAndMessagesOfAQuietCluster(t *testing.T) {
 		g.advance(100 * time.Millisecond)
 	}
 	links := g.do(0, "CLUSTER LINKS")
-	if !strings.HasPrefix(links, "*4\r\n") || strings.Count(links, "$4\r\nfrom\r\n") != 2 || strings.Contains(links, "create-time\r\n:0\r\n") {
+	if !strings.HasPrefix(links, "*4\r\n") || strings.Count(links, "$4\r\nfrom\r\n") != 2 ||
+		strings.Contains(links, "create-time\r\n:0\r\n") {
 		t.Errorf("CLUSTER LINKS: %q", links)
 	}
 	if got := g.do(0, "INFO clients"); !strings.Contains(got, "cluster_connections:4\r\n") {

@@ -165,7 +165,8 @@ func TestDurationsComeFromTheDriver(t *testing.T) {
 	if got := h.do(0, "LATENCY LATEST"); !strings.Contains(got, "$12\r\nfast-command\r\n:1767225600\r\n:15\r\n:15\r\n") {
 		t.Errorf("LATENCY: %q", got)
 	}
-	if got := h.do(0, "INFO commandstats"); !strings.Contains(got, "cmdstat_get:calls=1,usec=15000,usec_per_call=15000.00,rejected_calls=0,failed_calls=0") {
+	if got := h.do(0, "INFO commandstats"); !strings.Contains(got,
+		"cmdstat_get:calls=1,usec=15000,usec_per_call=15000.00,rejected_calls=0,failed_calls=0") {
 		t.Errorf("INFO: %q", got)
 	}
 }
@@ -192,7 +193,9 @@ func TestSmallCommandsAreTimedTogether(t *testing.T) {
 	if got := read("SET k v\r\nGET k\r\nGET k\r\nINCR n"); got != 2 {
 		t.Errorf("four small commands: %d readings", got)
 	}
-	for _, want := range []string{"cmdstat_get:calls=2,usec=6,usec_per_call=3.00", "cmdstat_set:calls=1,usec=3,", "cmdstat_incr:calls=1,usec=3,"} {
+	for _, want := range []string{
+		"cmdstat_get:calls=2,usec=6,usec_per_call=3.00", "cmdstat_set:calls=1,usec=3,", "cmdstat_incr:calls=1,usec=3,",
+	} {
 		if got := h.do(0, "INFO commandstats"); !strings.Contains(got, want) {
 			t.Errorf("%s is not in %q", want, got)
 		}

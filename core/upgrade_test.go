@@ -21,7 +21,8 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 	g.must(0, "CLUSTER ADDSLOTS 15495", replyOK)
 	for node := range g.nodes {
 		g.pass(3)
-		if got := g.do(0, migrateA+nodeName(2)); !strings.Contains(got, "has cluster-hold-upgrade set") || g.nodes[0].node.State().Labeled() {
+		if got := g.do(0, migrateA+nodeName(2)); !strings.Contains(got, "has cluster-hold-upgrade set") ||
+			g.nodes[0].node.State().Labeled() {
 			t.Fatalf("while node %d holds the upgrade: %q", node, got)
 		}
 		if !g.nodes[node].node.space.Labels().IsZero() {

@@ -48,8 +48,9 @@ func TestRaftMemberIsNotForgottenAtOnce(t *testing.T) {
 	n.run(10 * time.Second)
 	node, state := n.nodes[0].node, n.nodes[0].node.State()
 	gone := n.nodes[2].node.ID()
+	others := slices.DeleteFunc(slices.Clone(state.Voters()), func(id wire.NodeID) bool { return id == gone })
 	change := topology.Batch{Commands: []topology.Command{
-		topology.SetVoters{Epoch: state.VotersEpoch(), Voters: slices.DeleteFunc(slices.Clone(state.Voters()), func(id wire.NodeID) bool { return id == gone })}, topology.Forget{Node: gone},
+		topology.SetVoters{Epoch: state.VotersEpoch(), Voters: others}, topology.Forget{Node: gone},
 	}}
 	var got topology.Result
 	if err := node.cluster.Propose(change, func(result topology.Result, _ error) { got = result }); err != nil {

@@ -154,12 +154,16 @@ func benchmarkNode(b *testing.B) *Node { return openHarness(b, testOptions()).no
 
 // fastPathMix holds fast path commands, and others that change how the following ones must run.
 var fastPathMix = []string{
-	"SET a 1", "SET b x", "GET a", "GET b", "INCR a", "INCR b", "DEL a", "HSET h f v", "HGET h f", "HGET a f", "ZADD z 1 m", "ZRANGE z 0 -1", "RPUSH l x y",
+	"SET a 1", "SET b x", "GET a", "GET b", "INCR a", "INCR b", "DEL a", "HSET h f v", "HGET h f", "HGET a f", "ZADD z 1 m",
+	"ZRANGE z 0 -1", "RPUSH l x y",
 	"LPOP l", "MGET a a", "MGET a b", "EXPIRE a 100", "PERSIST a", "SET a", "GET", "EXISTS a", "TYPE h", "LRANGE l 0 -1", "GETSET b y",
 	"MULTI", "EXEC", "DISCARD", "WATCH a", "UNWATCH", "CLIENT REPLY OFF", "CLIENT REPLY SKIP", "CLIENT REPLY ON", "CLIENT TRACKING ON",
-	"CLIENT TRACKING OFF", "HELLO 3", "HELLO 2", "SUBSCRIBE c", "UNSUBSCRIBE", "PUBLISH c x", "ASKING", "READONLY", "RESET", "MONITOR", "BLPOP l 0",
-	"CONFIG SET notify-keyspace-events KEA", "CONFIG SET maxmemory 1", "CONFIG SET maxmemory 0", "CLIENT NO-TOUCH ON", "CLUSTER DELSLOTS 15495", "CLUSTER ADDSLOTS 15495",
-	"CLIENT PAUSE 100 WRITE", "CLIENT UNPAUSE", "ACL SETUSER default -set", "ACL SETUSER default +@all", "CONFIG SET slowlog-log-slower-than 0",
+	"CLIENT TRACKING OFF", "HELLO 3", "HELLO 2", "SUBSCRIBE c", "UNSUBSCRIBE", "PUBLISH c x", "ASKING", "READONLY", "RESET",
+	"MONITOR", "BLPOP l 0",
+	"CONFIG SET notify-keyspace-events KEA", "CONFIG SET maxmemory 1", "CONFIG SET maxmemory 0", "CLIENT NO-TOUCH ON",
+	"CLUSTER DELSLOTS 15495", "CLUSTER ADDSLOTS 15495",
+	"CLIENT PAUSE 100 WRITE", "CLIENT UNPAUSE", "ACL SETUSER default -set", "ACL SETUSER default +@all",
+	"CONFIG SET slowlog-log-slower-than 0",
 }
 
 // allInvalid is the invalidation that a tracking client gets after a flush. It may follow the
