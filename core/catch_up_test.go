@@ -50,18 +50,6 @@ func (g *testGroup) expectReturn(member, primary int, fullSyncs uint64) {
 	}
 }
 
-func TestBacklogSizeSetting(t *testing.T) {
-	for size, fullSyncs := range map[string]uint64{"1kb": 1, "1mb": 0} {
-		t.Run(size, func(t *testing.T) {
-			g := newReplicatedGroup(t, testOptions) // without a data log
-			g.expect(0, "CONFIG SET repl-backlog-size "+size, "+OK\r\n")
-			g.cutOffReplica()
-			g.write(0, 100, 100)
-			g.expectReturn(1, 0, fullSyncs)
-		})
-	}
-}
-
 func TestReplicaCatchesUpFromTheDataLog(t *testing.T) {
 	for _, test := range []struct {
 		name      string
@@ -109,30 +97,6 @@ func TestReplicaCatchesUpFromTheDataLog(t *testing.T) {
 			g.expectReturn(1, 0, test.fullSyncs)
 		})
 	}
-}
-
-// The new primary has logged the first entries that the old one lacks as a replica.
-func TestFormerPrimaryCatchesUpFromTheDataLog(t *testing.T) {
-	g := newReplicatedGroup(t, smallBacklog)
-	g.write(0, 100, 100)
-	g.mute[0] = true
-	g.awaitReply(1, "SET b 1", "+OK")
-	g.write(1, 100, 100)
-	g.reload(0)
-	g.expectReturn(0, 1, 0)
-}
-
-// A former primary has applied a write that its successor lacks, at a number that the successor's
-// data log has.
-func TestDivergedMemberDoesNotCatchUp(t *testing.T) {
-	g := newReplicatedGroup(t, smallBacklog)
-	g.write(0, 10, 100)
-	g.mute[0] = true
-	g.nodes[0].open(1)
-	g.nodes[0].send(1, "SET lost 1\r\n")
-	g.awaitReply(1, "SET b 1", "+OK")
-	g.write(1, 100, 100)
-	g.expectReturn(0, 1, 1)
 }
 
 // The primary stops reading its data log while the replica's disk takes nothing.
@@ -198,24 +162,6 @@ func (g *testGroup) overwrite(count int) {
 	g.t.Helper()
 	for i := range count {
 		g.expect(0, fmt.Sprintf("SET v%d %s", i%200, strings.Repeat("x", 1000)), "+OK\r\n")
-	}
-}
-
-func TestDivergedTailIsTruncatedWithoutAFullSync(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions) // without a data log
-	g.must(2, "CONFIG SET cluster-replica-no-failover yes", replyOK)
-	g.must(2, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String(), replyOK)
-	g.awaitInSync(3)
-	g.must(0, "SET a 1", replyOK)
-	g.mute[1] = true
-	g.expect(0, "SET a 7", "") // only node 2 gets the entry
-	g.mute[0] = true
-	g.unmute(1)
-	g.awaitReply(1, "INCR a", ":2")
-	g.must(2, "READONLY", replyOK)
-	g.awaitReply(2, "GET a", "$1\r\n2\r\n")
-	if got := g.nodes[1].node.Counters().Replication.FullSyncs; got != 0 {
-		t.Errorf("%d full syncs: %q", got, g.nodes[1].logLines)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 func TestRepliesWaitForTheBootRecord(t *testing.T) {
@@ -312,4 +314,19 @@ func TestHTTPIsNotExecuted(t *testing.T) {
 
 func TestInlineCommandHasEscapes(t *testing.T) {
 	openHarness(t, testOptions()).expectPart(0, `ECHO "two\nlines"`, bulkOf("two\nlines"))
+}
+
+func TestOutputClasses(t *testing.T) {
+	h := openHarness(t, testOptions())
+	for i, words := range []string{"PING", "SUBSCRIBE a", "MONITOR", "CLIENT TRACKING ON", "CLIENT TRACKING ON BCAST"} {
+		client := ClientID(i + 1)
+		h.open(client)
+		h.do(client, "HELLO 3")
+		h.do(client, words)
+		want := [...]settings.OutputClass{settings.NormalOutput, settings.PubSubOutput, settings.PubSubOutput,
+			settings.NormalOutput, settings.PubSubOutput}[i]
+		if got := h.node.OutputClass(client); got != want {
+			t.Errorf("%s: class %d, want %d", words, got, want)
+		}
+	}
 }

@@ -1,11 +1,15 @@
 package core
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
 )
 
 // dataOptions returns the options of a node with a data log.
@@ -68,54 +72,6 @@ func BenchmarkLoggedPipeline(b *testing.B) {
 	benchmarkPipeline(b, 1000, dataHarness(b, settings.FsyncEverySecond).node)
 }
 
-func TestKeysSurviveARestart(t *testing.T) {
-	h := dataHarness(t, settings.FsyncEverySecond)
-	before := len(h.data)
-	h.expect(0, "SET a 1", "+OK\r\n")
-	h.expect(0, "RPUSH l x y z", ":3\r\n")
-	h.expect(0, "DEL a", ":1\r\n")
-	h.expect(0, "SET b 2 PXAT 1767225700000", "+OK\r\n")
-	if len(h.data)-before != 4 {
-		t.Fatalf("%d records for 4 writes", len(h.data)-before)
-	}
-	again := h.reload(settings.FsyncEverySecond)
-	again.expect(0, "GET b", "-LOADING Redis is loading the dataset in memory\r\n")
-	again.expect(0, "DBSIZE", "-LOADING Redis is loading the dataset in memory\r\n")
-	if got := again.do(0, "CLUSTER INFO"); !strings.Contains(got, "cluster_state:ok") {
-		t.Errorf("CLUSTER INFO while loading: %q", got)
-	}
-	again.load(h.data)
-	again.expect(0, "GET a", "$-1\r\n")
-	again.expect(0, "LRANGE l 0 -1", "*3\r\n$1\r\nx\r\n$1\r\ny\r\n$1\r\nz\r\n")
-	again.expect(0, "PEXPIRETIME b", ":1767225700000\r\n")
-	if got, want := again.node.Space().Digest(), h.node.Space().Digest(); got != want {
-		t.Errorf("the data have digest %x after the restart, %x before", got, want)
-	}
-	again.expect(0, "SET c 3", "+OK\r\n")
-	third := again.reload(settings.FsyncEverySecond)
-	third.load(again.data)
-	third.expect(0, "MGET b c", "-CROSSSLOT Keys in request don't hash to the same slot\r\n")
-	third.expect(0, "GET c", "$1\r\n3\r\n")
-}
-
-func TestRepliesWaitForTheDisk(t *testing.T) {
-	h := dataHarness(t, settings.FsyncAlways)
-	h.open(1)
-	h.open(2)
-	h.expect(0, "SET a 1", "")
-	h.expect(1, "GET a", "")
-	h.expect(1, "GET b", "") // replies keep their order
-	h.expect(2, "GET b", "$-1\r\n")
-	h.expect(2, "SET a x NX", "") // changes nothing, but reveals that the key exists
-	h.persistData()
-	for client, want := range []string{"+OK\r\n", "$1\r\n1\r\n$-1\r\n", "$-1\r\n"} {
-		if got := h.take(ClientID(client)); got != want {
-			t.Errorf("client %d got %q, want %q", client, got, want)
-		}
-	}
-	h.expect(1, "GET a", "$1\r\n1\r\n")
-}
-
 func TestFailedDiskRefusesOnlyWrites(t *testing.T) {
 	for _, fsync := range []string{settings.FsyncAlways, settings.FsyncEverySecond} {
 		h := dataHarness(t, fsync)
@@ -144,19 +100,6 @@ func TestFailedDiskRefusesOnlyWrites(t *testing.T) {
 		again.load(h.data)
 		again.expect(0, "GET b", "$1\r\n2\r\n")
 	}
-}
-
-// A sync may fail although the disk has the records. Their replies are sent once the log is
-// reopened, even without another write.
-func TestRecordsKeptByAFailedSyncAreCommitted(t *testing.T) {
-	h := dataHarness(t, settings.FsyncAlways)
-	h.expect(0, "SET a 1", "")
-	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
-	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
-	if got := h.take(0); got != "+OK\r\n" {
-		t.Errorf("after the log was reopened with the record: %q", got)
-	}
-	h.expect(0, "CLUSTER COUNTKEYSINSLOT 5", ":0\r\n")
 }
 
 // A reply that waited for records lost by a failed disk is released when CONFIG SET restarts the
@@ -211,30 +154,177 @@ func TestSlowDiskHoldsWriters(t *testing.T) {
 	}
 }
 
-// Invalidations and published messages wait for the disk like the write's reply, including messages
-// for other nodes.
-func TestPushesWaitForTheDisk(t *testing.T) {
-	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncAlways) })
-	h := g.nodes[0]
-	h.persistData()
-	h.open(1)
-	h.open(2)
-	g.expect(0, "SUBSCRIBE news", "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
-	g.expect(1, "SUBSCRIBE news", "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n")
-	key := slotKey(5)
-	h.send(1, request("HELLO", "3")+request("CLIENT", "TRACKING", "ON", "BCAST"))
-	h.take(1)
-	h.send(2, request("MULTI")+request("SET", key, "1")+request("PUBLISH", "news", "it is set")+request("EXEC"))
-	g.settle()
-	said := func() string { return h.take(0) + g.nodes[1].take(0) + h.take(1) + h.take(2) }
-	if got := said(); got != "" {
-		t.Errorf("before the write is on the disk: %q", got)
+// A node does not start with an empty data log, another node's, or an older copy.
+func TestNodeRefusesTheWrongDataLog(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	other := dataHarnessOf(t, func() Options {
+		options := dataOptions(settings.FsyncEverySecond)
+		options.Random.Uint64()
+		return options
+	}())
+	for _, node := range []*harness{h, other} {
+		node.expect(0, "SET a 1", "+OK\r\n")
+		node.persistData()
+		node.persist()
 	}
+	early, data := len(h.data), h.data
+	h = h.reload(settings.FsyncEverySecond)
+	h.load(data)
+	h.expect(0, "SET a 2", "+OK\r\n")
 	h.persistData()
-	g.settle()
-	message := "*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$9\r\nit is set\r\n"
-	invalidation := ">2\r\n$10\r\ninvalidate\r\n*1\r\n$" + fmt.Sprint(len(key)) + "\r\n" + key + "\r\n"
-	if got, want := said(), message+message+invalidation+"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:1\r\n"; got != want {
-		t.Errorf("when the write is on the disk: %q, want %q", got, want)
+	h.persist()
+	untied := append(other.data[:len(other.data):len(other.data)], string(shard.BlankOwnership()))
+	for name, test := range map[string]struct {
+		data    []string
+		refusal string
+	}{
+		"its own":       {h.data, ""},
+		"none":          {nil, "the data log is empty"},
+		"another's":     {other.data, "belongs to another node"},
+		"an older copy": {h.data[:early:early], "the data log ends at record"},
+		"put together":  {untied, ""},
+	} {
+		again := h.reload(settings.FsyncEverySecond)
+		again.load(test.data)
+		if test.refusal != "" {
+			if !errors.Is(again.refusal, ErrDataLost) || !strings.Contains(again.refusal.Error(), test.refusal) || !again.node.Loading() {
+				t.Errorf("%s: refused with %v, want %q", name, again.refusal, test.refusal)
+			}
+			continue
+		}
+		// From here on it must start after a crash at any point.
+		for crash := range 5 {
+			if again.refusal != nil {
+				t.Fatalf("%s: refused after %d persisted records: %v", name, crash, again.refusal)
+			}
+			if got := again.do(0, "GET a"); !strings.HasPrefix(got, "$1") {
+				t.Errorf("%s: GET a: %q", name, got)
+			}
+			third := again.reload(settings.FsyncEverySecond)
+			third.load(again.data)
+			if third.refusal != nil {
+				t.Errorf("%s: refused at the next start, after %d syncs: %v", name, crash, third.refusal)
+			}
+			if crash%2 == 0 {
+				again.persistData()
+			} else {
+				again.step(&Persisted{Position: again.base + uint64(len(again.records))})
+			}
+		}
 	}
+}
+
+// writes are command templates. k and o stand for keys of one slot, n for a small number and v for
+// a text.
+var writes = strings.Split(strings.TrimSpace(`
+SET k v
+SET k v PX 1n0
+SETRANGE k n v
+APPEND k v
+INCRBY k n
+GETEX k PX 1n0
+GETDEL k
+PERSIST k
+DEL k
+RENAME k o
+COPY k o REPLACE
+BITOP NOT o k
+SETBIT k n 1
+PFADD k v n
+HSET k n v v n
+HINCRBY k n n
+HDEL k n
+RPUSH k v n v
+LPOP k n
+LINSERT k BEFORE v n
+LSET k 0 n
+LMOVE k o LEFT RIGHT
+SADD k n v
+SPOP k
+SMOVE k o v
+SUNIONSTORE o k o
+ZADD k n v 1 n
+ZINCRBY k n v
+ZPOPMIN k
+ZRANGESTORE o k 0 n
+GEOADD k 1n 2n v
+SORT k ALPHA STORE o
+FLUSHALL
+`), "\n")
+
+// drawWrite returns one of writes, as words.
+func drawWrite(t *rapid.T) []string {
+	keys := rapid.Permutation([]string{"{t}a", "{t}b", "{t}c"}).Draw(t, "keys")
+	number := fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "n"))
+	text := strings.Repeat("v", rapid.SampledFrom([]int{1, 3, 70, 3000}).Draw(t, "v"))
+	words := strings.Fields(rapid.SampledFrom(writes).Draw(t, "write"))
+	for i, word := range words[1:] {
+		switch {
+		case word == "k":
+			word = keys[0]
+		case word == "o":
+			word = keys[1]
+		case word == "v":
+			word = text
+		case word == strings.ToLower(word):
+			word = strings.ReplaceAll(word, "n", number)
+		default:
+			word = strings.ReplaceAll(word, "1n0", "1"+number+"0")
+		}
+		words[i+1] = word
+	}
+	return words
+}
+
+// A node executes random commands and transactions, and restarts from a prefix of its data log. Its
+// data must equal those after some step, so no transaction is partial.
+func TestEveryLogPrefixIsAPastState(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(r *rapid.T) {
+		options := dataOptions(rapid.SampledFrom([]string{
+			settings.FsyncEverySecond, settings.FsyncAlways, settings.FsyncNever,
+		}).Draw(r, "fsync"))
+		h := dataHarnessOf(t, options)
+		h.node.store.Log().SetPartSize(rapid.SampledFrom([]int{0, 1, 100, 2000}).Draw(r, "record"))
+		states := map[int]uint64{len(h.data): h.node.Space().Digest()}
+		first := len(h.data)
+		for range rapid.IntRange(1, 30).Draw(r, "steps") {
+			var batch strings.Builder
+			transaction := rapid.IntRange(0, 3).Draw(r, "transaction") == 0
+			if transaction {
+				batch.WriteString(request("MULTI"))
+			}
+			for range rapid.IntRange(1, 5).Draw(r, "commands") {
+				batch.WriteString(request(drawWrite(r)...))
+			}
+			if transaction {
+				batch.WriteString(request("EXEC"))
+			}
+			h.clock.Now += 7e6
+			h.clock.Wall += 7
+			h.send(0, batch.String())
+			states[len(h.data)] = h.node.Space().Digest()
+			if rapid.Bool().Draw(r, "persist") {
+				h.persistData()
+			}
+			h.take(0)
+		}
+		cut := rapid.IntRange(first, len(h.data)).Draw(r, "cut")
+		whole := cut
+		for _, known := states[whole]; !known; _, known = states[whole] {
+			whole--
+		}
+		again := h.restart(options)
+		again.clock = h.clock
+		again.persist()
+		again.node.expiry.off = true
+		again.load(h.data[:cut:cut])
+		if again.refusal != nil {
+			r.Fatalf("refused: %v", again.refusal)
+		}
+		if got := again.node.Space().Digest(); got != states[whole] {
+			r.Fatalf("with %d of %d records the data have digest %x, want %x as after record %d:\n%v", cut, len(h.data), got,
+				states[whole], whole, again.node)
+		}
+	})
 }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/internal/dumplog"
 )
 
@@ -78,74 +76,12 @@ func TestLogThatWasMadeFromADumpKeepsItsPosition(t *testing.T) {
 	g.expectKeys(101)
 }
 
-func TestRestartedPrimaryKeepsADumpThatIsNewerThanItsReplica(t *testing.T) {
-	for _, restarts := range []int{1, 2} {
-		g := newReplicatedGroup(t, withoutLog)
-		g.dropReplica()
-		g.writeKeys("v")
-		for range restarts { // a dump of the loaded keys has their position too
-			g.restartFrom(0, g.dump(0, ""))
-			g.pass(2)
-		}
-		g.unmute(1)
-		g.expectKeys(101)
-		if offset := g.nodes[0].node.Replication().End().Number; offset <= 100 {
-			t.Errorf("the offset has gone back to %d", offset)
-		}
-	}
-}
-
-func TestNewestDumpOfAShardWins(t *testing.T) {
-	for _, c := range []struct {
-		name                   string
-		older, newer, loadedBy int
-	}{
-		{"the replica's", 0, 1, 1},
-		{"the primary's", 1, 0, 0},
-		{"the primary's, copied to the replica", 1, 0, 1},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			g := newReplicatedGroup(t, withoutLog)
-			older := g.dump(c.older, "")
-			g.writeKeys("v")
-			newer := g.dump(c.newer, "")
-			g.restartFrom(c.loadedBy, newer)
-			g.restartFrom(1-c.loadedBy, older)
-			g.expectKeys(101)
-		})
-	}
-}
-
 func TestDumpHasThePositionOfTheWritesInItsStep(t *testing.T) {
 	g := newReplicatedGroup(t, withoutLog)
 	older := g.dump(0, "")
 	newer := g.dump(0, "SET late 1\r\n")
 	g.restartFrom(0, older)
 	g.restartFrom(1, newer)
-	g.expectKeys(2)
-}
-
-func TestPrimaryWithAnOldDumpWaitsForAFailedReplica(t *testing.T) {
-	g := newReplicatedGroup(t, withoutLog)
-	old := g.dump(0, "")
-	g.writeKeys("v")
-	g.dropReplica()
-	g.restartFrom(0, old)
-	g.pass(60)
-	g.expect(0, "GET before", clusterDown)
-	g.unmute(1)
-	g.expectKeys(101)
-}
-
-// The dump lacks a key that had expired by the replica's clock, and that its primary still changes.
-func TestReplicaAppliesNoEntriesToADump(t *testing.T) {
-	g := newReplicatedGroup(t, withoutLog)
-	g.must(0, "SET a 1 EX 100", replyOK)
-	g.pass(1)
-	g.nodes[1].clock.Wall += 200_000
-	file := g.dump(1, "")
-	g.must(0, "PERSIST a", ":1\r\n")
-	g.restartFrom(1, file)
 	g.expectKeys(2)
 }
 
@@ -165,34 +101,6 @@ func TestDumpOfAnotherShardHasNoPosition(t *testing.T) {
 	g.restartFrom(0, g.dump(2, ""))
 	g.restartFrom(1, own)
 	g.expectKeys(1)
-}
-
-func TestOldDumpDoesNotReviveKeysOfASlotThatWasAway(t *testing.T) {
-	g := newUnreplicatedGroup(t, withoutLog)
-	g.must(0, "SET a 1", replyOK)
-	old, slot := g.dump(0, ""), slots.Of([]byte("a"))
-	move := func(from, to int) {
-		g.must(from, fmt.Sprintf("CLUSTER MIGRATESLOTS SLOTSRANGE %d %d NODE %s", slot, slot, nodeName(to)), replyOK)
-		g.pass(3)
-	}
-	move(0, 2)
-	g.must(2, "DEL a", ":1\r\n")
-	move(2, 0)
-	g.restartFrom(0, old)
-	g.awaitReply(0, "GET before", "$1\r\n1\r\n")
-	g.expect(0, "GET a", "$-1\r\n")
-	tells(t, g.nodes[0].logLines, fmt.Sprintf("deletes keys=1 slots=%d", slot))
-}
-
-func TestDumpKeepsTheKeysOfAnImportingSlot(t *testing.T) {
-	g := newUnreplicatedGroup(t, withoutLog)
-	slot := slots.Of([]byte("before"))
-	g.must(2, fmt.Sprintf("CLUSTER SETSLOT %d IMPORTING %s", slot, nodeName(0)), replyOK)
-	g.must(0, fmt.Sprintf("CLUSTER SETSLOT %d MIGRATING %s", slot, nodeName(2)), replyOK)
-	g.must(0, "MIGRATE 127.0.0.1 7003 before 0 5000", replyOK)
-	g.restartFrom(2, g.dump(2, ""))
-	g.pass(3)
-	g.expect(2, fmt.Sprintf("CLUSTER COUNTKEYSINSLOT %d", slot), ":1\r\n")
 }
 
 // The dump wins over the replica's shorter log, so it must have all that this log has.

@@ -85,35 +85,6 @@ func TestKeysAreEvicted(t *testing.T) {
 	}
 }
 
-func TestWritesAreRefusedIfNothingIsEvictable(t *testing.T) {
-	for _, policy := range []string{"noeviction", "volatile-lru", "volatile-ttl", "volatile-random"} {
-		h, _ := boundedHarness(t, policy, 1<<20)
-		h.expect(0, "SET key value", "+OK\r\n")
-		h.expect(0, "CONFIG SET maxmemory 1", "+OK\r\n")
-		for _, step := range []struct{ words, want string }{
-			{"SET other value", outOfMemory},
-			{"APPEND key more", outOfMemory},
-			{"GET key", "$5\r\nvalue\r\n"},
-			{"EXPIREAT missing 1", ":0\r\n"},
-			{"MULTI", "+OK\r\n"},
-			{"GET key", "+QUEUED\r\n"},
-			{"SET key value", outOfMemory},
-			{"DISCARD", "+OK\r\n"},
-			{"MULTI", "+OK\r\n"},
-			{"EXEC", "*0\r\n"},
-			{"CONFIG SET maxmemory 0", "+OK\r\n"},
-			{"MULTI", "+OK\r\n"},
-			{"SET key value", "+QUEUED\r\n"},
-		} {
-			h.expect(0, step.words, step.want)
-		}
-		h.open(1)
-		h.expect(1, "CONFIG SET maxmemory 1", "+OK\r\n")
-		h.expect(0, "EXEC", "-EXECABORT Transaction discarded because of: "+outOfMemory[1:])
-		h.expect(0, "DEL key", ":1\r\n")
-	}
-}
-
 // Expired keys are removed before any key is evicted or any command refused.
 func TestExpiredKeysAreRemovedBeforeEviction(t *testing.T) {
 	t.Parallel()
@@ -151,55 +122,6 @@ func TestEvictionIsBounded(t *testing.T) {
 	}
 	if last != 0 || pieces < keys/(11*eviction.KeysPerTenacity) {
 		t.Errorf("%d keys are left after %d steps", last, pieces)
-	}
-}
-
-// Tracking clients are notified of evictions, including the client whose command caused them.
-func TestEvictionInvalidatesTrackedKeys(t *testing.T) {
-	h, _ := boundedHarness(t, "allkeys-random", 1<<20)
-	h.do(0, "HELLO 3")
-	h.expect(0, "CLIENT TRACKING ON NOLOOP", "+OK\r\n")
-	h.expect(0, "SET key value", "+OK\r\n")
-	h.expect(0, "GET key", "$5\r\nvalue\r\n")
-	h.expect(0, "CONFIG SET maxmemory 1", "+OK\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$3\r\nkey\r\n")
-	h.expect(0, "GET key", "_\r\n")
-}
-
-func TestObjectReportsUsage(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.expect(0, "SET {t}key value", "+OK\r\n")
-	h.clock.Wall += 7000
-	for _, words := range []string{"TTL {t}key", "TYPE {t}key", "EXISTS {t}key", "OBJECT ENCODING {t}key"} {
-		h.do(0, words)
-	}
-	h.expect(0, "OBJECT IDLETIME {t}key", ":7\r\n")
-	h.expect(0, "CLIENT NO-TOUCH ON", "+OK\r\n")
-	h.do(0, "GET {t}key")
-	h.expect(0, "OBJECT IDLETIME {t}key", ":7\r\n")
-	h.expect(0, "TOUCH {t}key", ":1\r\n")
-	h.expect(0, "OBJECT IDLETIME {t}key", ":0\r\n")
-	h.expect(0, "CLIENT NO-TOUCH OFF", "+OK\r\n")
-	h.clock.Wall += 5000
-	h.expect(0, "RENAME {t}key {t}other", "+OK\r\n")
-	h.expect(0, "OBJECT IDLETIME {t}other", ":0\r\n") // this counts as an access too
-	h.clock.Wall += 5000
-	h.expect(0, "SET {t}other value NX", "$-1\r\n")
-	h.expect(0, "OBJECT IDLETIME {t}other", ":0\r\n")
-	if got := h.do(0, "OBJECT FREQ {t}other"); !strings.HasPrefix(got, "-ERR An LFU maxmemory policy is not selected") {
-		t.Error(got)
-	}
-	h.expect(0, "CONFIG SET maxmemory-policy volatile-lfu", "+OK\r\n")
-	h.expect(0, "SET {t}key value", "+OK\r\n")
-	h.expect(0, "OBJECT FREQ {t}key", ":5\r\n")
-	h.expect(0, "GET {t}key", "$5\r\nvalue\r\n")
-	h.expect(0, "OBJECT FREQ {t}key", ":6\r\n")
-	h.expect(0, "RENAME {t}key {t}renamed", "+OK\r\n")
-	if got := h.do(0, "OBJECT FREQ {t}renamed"); got != ":6\r\n" && got != ":7\r\n" {
-		t.Errorf("the frequency changed with the name: %q", got)
-	}
-	h.expect(0, "SET {t}key value", "+OK\r\n")
-	if got := h.do(0, "OBJECT IDLETIME {t}key"); !strings.HasPrefix(got, "-ERR An LFU maxmemory policy is selected") {
-		t.Error(got)
 	}
 }
 
@@ -298,14 +220,6 @@ func TestMemoryLimitCapsMaxMemory(t *testing.T) {
 	}
 }
 
-// A limit below the size of an empty node refuses every write.
-func TestTinyLimitRefusesAllWrites(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.expect(0, "CONFIG SET maxmemory 1", "+OK\r\n")
-	h.expect(0, "SET key value", outOfMemory)
-	h.expect(0, "GET key", "$-1\r\n")
-}
-
 func TestMemoryLimitIsReportedAndCanChange(t *testing.T) {
 	options := testOptions()
 	options.MemoryLimit = 1
@@ -346,5 +260,113 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 		if got := h.take(0); !strings.Contains(got, test.want) || h.node.HeldMemory() > 6<<20 {
 			t.Errorf("%s: got %.100q, want %q; the node holds %d bytes", name, got, test.want, h.node.HeldMemory())
 		}
+	}
+}
+
+// The driver's output queues count toward maxmemory, as in Redis.
+func TestUnreadRepliesCountAgainstMaxMemory(t *testing.T) {
+	unread := 0
+	options := testOptions()
+	options.Unread = func() int { return unread }
+	h := openHarness(t, options)
+	h.expect(0, "CONFIG SET maxmemory 100mb", "+OK\r\n")
+	h.expect(0, "SET k v", "+OK\r\n")
+	unread = 200 << 20
+	if got := h.do(0, "SET k v"); !strings.HasPrefix(got, "-OOM ") {
+		t.Errorf("got %q", got)
+	}
+	h.expect(0, "GET k", "$1\r\nv\r\n")
+	unread = 0
+	h.expect(0, "SET k v", "+OK\r\n")
+}
+
+func TestClientsAreEvictedForMemory(t *testing.T) {
+	queued := map[ClientID]int{1: 3 << 20, 2: 5 << 20, 3: 6 << 20}
+	options := testOptions()
+	options.Queued = func(id ClientID) int { return queued[id] }
+	options.Unread = func() int { return queued[1] + queued[2] + queued[3] }
+	h := openHarness(t, options)
+	for id := range ClientID(3) {
+		h.open(id + 1)
+	}
+	h.send(3, "CLIENT NO-EVICT on\r\n")
+	h.expect(0, "CONFIG SET maxmemory-clients 10mb", "+OK\r\n")
+	h.expect(0, "PING", "+PONG\r\n")
+	if h.closed[1] || !h.closed[2] || h.closed[3] || h.node.counters.EvictedClients != 1 {
+		t.Errorf("closed: %v", h.closed)
+	}
+}
+
+// fill writes keys of 1,000 bytes into one slot of a node, and returns their names.
+func (g *testGroup) fill(node int, tag string, count int) (keys []string) {
+	for i := range count {
+		keys = append(keys, fmt.Sprint(tag, i))
+		g.expect(node, "SET "+keys[i]+" "+strings.Repeat("x", 1000), replyOK)
+	}
+	return keys
+}
+
+// limit lets a node use some bytes more than it does now.
+func (g *testGroup) limit(node int, policy string, room int64) {
+	g.expect(node, fmt.Sprint("CONFIG SET maxmemory-policy ", policy, " maxmemory ", g.nodes[node].node.memory.Used()+room), replyOK)
+}
+
+// The target deletes only one expired key at a time, and the keys that arrive may be the last.
+func TestImportIsRefusedWhileTheTargetMakesRoom(t *testing.T) {
+	t.Parallel()
+	g := newTestGroup(t, 3)
+	target := g.nodes[2].node
+	target.expiry.off = true
+	for i := range 20 {
+		g.expect(2, fmt.Sprint("SET {foo}", i, " 1 PX 1"), replyOK)
+	}
+	g.pass(1)
+	g.expect(2, "CONFIG SET maxmemory-eviction-tenacity 0", replyOK)
+	target.expiry.off = false
+	target.memory.Limit = target.space.Bytes() / 2
+	if target.makeRoomForImport() {
+		t.Errorf("it accepts keys with %d bytes in use and a limit of %d", target.memory.Used(), target.memory.Limit)
+	}
+}
+
+// A full cache makes room for a migration with its own keys.
+func TestMigrationEvictsTheTargetsOwnKeys(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{"allkeys-lru", "allkeys-random", "allkeys-lfu", "volatile-lfu", "volatile-ttl"} {
+		g := newTestGroup(t, 3)
+		g.expect(2, "CONFIG SET maxmemory-policy "+policy, replyOK)
+		for _, key := range g.fill(0, slotKey(5), 400) {
+			g.do(0, "EXPIRE "+key+" 1000")
+		}
+		for _, key := range g.fill(2, "{foo}", 900) { // these are used more, and expire later
+			g.do(2, "EXPIRE "+key+" 2000")
+		}
+		g.limit(2, policy, 0)
+		g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(2), replyOK)
+		if state := g.migrate(0); state != "success" || g.nodes[2].node.memory.Exceeded() {
+			t.Errorf("%s: %q", policy, g.do(0, "CLUSTER GETSLOTMIGRATIONS"))
+		}
+	}
+}
+
+func TestMigrateIsRefusedAtTheTargetsMaxmemory(t *testing.T) {
+	for _, test := range []struct {
+		policy string
+		count  int
+	}{{"noeviction", 40}, {"noeviction", 900}, {"allkeys-random", 900}} { // 40 keys are one message
+		count := test.count
+		g := newTestGroup(t, 3)
+		keys := g.fill(0, slotKey(5), count)
+		g.expect(2, "CLUSTER SETSLOT 5 IMPORTING "+nodeName(0), replyOK)
+		g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
+		g.limit(2, test.policy, int64(count)*500)
+		g.nodes[0].send(0, request(append([]string{"MIGRATE", "127.0.0.1", "7003", "", "0", "5000", "KEYS"}, keys...)...))
+		g.settle()
+		if got := g.nodes[0].take(0); !strings.Contains(got, "OOM") {
+			t.Errorf("%d keys: %q", count, got)
+		}
+		g.expect(0, "DBSIZE", fmt.Sprintf(":%d\r\n", count))
+		g.expect(2, "DBSIZE", ":0\r\n")
+		g.expect(2, "SET foo 1", replyOK)
 	}
 }

@@ -176,8 +176,8 @@ func TestReplicaGetsAWholeScript(t *testing.T) {
 			})
 			h := g.nodes[0]
 			h.open(1)
-			h.send(1,
-				eval("redis.call('set', KEYS[1], 1) redis.call('set', KEYS[2], 1) "+counting+"redis.call('set', KEYS[3], 1)", "3", "{k}a", "{k}b", "{k}c"))
+			script := "redis.call('set', KEYS[1], 1) redis.call('set', KEYS[2], 1) " + counting + "redis.call('set', KEYS[3], 1)"
+			h.send(1, eval(script, "3", "{k}a", "{k}b", "{k}c"))
 			if !h.node.scripts.Suspended() {
 				t.Fatal("the script is not suspended")
 			}

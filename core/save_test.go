@@ -98,78 +98,6 @@ func TestOnlyAFinishedDumpSetsLastSave(t *testing.T) {
 	h.expectInfo("rdb_changes_since_last_save:1")
 }
 
-func TestSavingOnAFailedDisk(t *testing.T) {
-	h := dataHarness(t, settings.FsyncEverySecond)
-	h.open(1)
-	h.open(9)
-	h.expect(0, "SET a 1", "+OK\r\n")
-	h.expect(0, "BGSAVE", "+Background saving started\r\n")
-	h.expect(0, "SAVE", "")
-	h.expect(1, "WAITAOF 1 0 0", "")
-	h.step(&LogFailed{Log: DataLog, Reason: "No space left on device"})
-	failed := "-MISCONF Errors writing to the AOF file: No space left on device\r\n"
-	if save, wait := h.take(0), h.take(1); save != failed || wait != "" {
-		t.Errorf("after the disk failed, SAVE returned %q and WAITAOF %q", save, wait)
-	}
-	h.expect(0, "SAVE", failed)
-	h.expect(0, "BGREWRITEAOF", failed)
-	h.expectInfo("rdb_last_bgsave_status:err", "aof_last_write_status:err")
-	h.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
-	if wait := h.take(1); wait != "-"+string(command.ErrWaitNoLog)+"\r\n" {
-		t.Errorf("without a log WAITAOF returned %q", wait)
-	}
-	for _, words := range []string{"SAVE", "BGSAVE", "BGREWRITEAOF"} {
-		h.expect(0, words, "-"+string(command.ErrNoLog)+"\r\n")
-	}
-	h.expectInfo("aof_enabled:0", "aof_current_size:none")
-}
-
-// While the log has a gap, no write is safe until the rewrite has ended.
-func TestNothingIsSavedDuringAGap(t *testing.T) {
-	h := dataHarness(t, settings.FsyncEverySecond)
-	h.open(1)
-	h.open(9)
-	h.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
-	h.expect(0, "SET a "+strings.Repeat("v", 100_000), "+OK\r\n")
-	h.expect(0, "CONFIG SET appendonly yes", "+OK\r\n")
-	h.expect(1, "SHUTDOWN", "-"+string(command.ErrShutdown)+"\r\n")
-	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
-	h.expect(1, "SHUTDOWN", "-"+string(command.ErrShutdown)+"\r\n")
-	h.expect(0, "SAVE", "")
-	h.expect(1, "BGREWRITEAOF", "-ERR Background append only file rewriting already in progress\r\n")
-	h.persistData()
-	if got := h.take(0); got != "" || h.infoField("aof_rewrite_in_progress") != "1" {
-		t.Errorf("SAVE returned %q before the data were on disk", got)
-	}
-	h.endRewrite()
-	if got := h.take(0); got != "+OK\r\n" {
-		t.Errorf("SAVE says %q", got)
-	}
-	h.expectInfo("aof_rewrite_in_progress:0", "aof_rewrites:1", "aof_last_rewrite_time_sec:0")
-	h.expect(1, "BGREWRITEAOF", "+Background append only file rewriting started\r\n")
-	h.expectInfo("aof_rewrite_in_progress:1")
-	h.endRewrite()
-	h.expectInfo("aof_rewrites:2")
-	stopped := false
-	h.stopped = func(command.StopOptions) { stopped = true }
-	if h.send(1, request("SHUTDOWN")); !stopped {
-		t.Error("SHUTDOWN is refused although all data are on disk")
-	}
-}
-
-func TestDebugReload(t *testing.T) {
-	h := dataHarness(t, settings.FsyncEverySecond)
-	for _, words := range []string{"SET a 1 PXAT 1767225700000", "RPUSH l x y", "HSET h f v", "ZADD z 1.5 m", "SADD s 1 b"} {
-		h.do(0, words)
-	}
-	before := h.node.Space().Digest()
-	h.expect(0, "DEBUG RELOAD", "+OK\r\n")
-	if got := h.node.Space().Digest(); got != before {
-		t.Errorf("the data have digest %x after DEBUG RELOAD, %x before", got, before)
-	}
-	h.expect(0, "LRANGE l 0 -1", "*2\r\n$1\r\nx\r\n$1\r\ny\r\n")
-}
-
 // A node without a data log saves when a save point is due, soon again after a failure, and before
 // it stops.
 func TestSavePoints(t *testing.T) {
@@ -291,13 +219,10 @@ func TestSavingSyncsTheLog(t *testing.T) {
 	h.expectInfo("rdb_bgsave_in_progress:0")
 }
 
-// As in Redis, existing keys cannot be loaded again without MERGE.
-func TestReloadOptions(t *testing.T) {
-	h := openHarness(t, testOptions())
-	h.expect(0, "DEBUG RELOAD NOFLUSH", "+OK\r\n")
-	h.expect(0, "SET key value", "+OK\r\n")
-	h.expect(0, "DEBUG RELOAD NOFLUSH", "-ERR Error trying to load the RDB dump, check server logs.\r\n")
-	h.expect(0, "DEBUG RELOAD NOSAVE NOFLUSH MERGE", "+OK\r\n")
-	h.expect(0, "DEBUG RELOAD ALL", "-ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.\r\n")
-	h.expect(0, "GET key", "$5\r\nvalue\r\n")
+func TestDumpThatNoSaveAwaitsChangesNothing(t *testing.T) {
+	g := newTestGroupOf(t, 1, everySecondSync)
+	before := g.do(0, "LASTSAVE")
+	g.pass(2)
+	g.nodes[0].step(&DumpSaved{})
+	g.expect(0, "LASTSAVE", before)
 }

@@ -165,8 +165,8 @@ func TestDurationsComeFromTheDriver(t *testing.T) {
 	if got := h.do(0, "LATENCY LATEST"); !strings.Contains(got, "$12\r\nfast-command\r\n:1767225600\r\n:15\r\n:15\r\n") {
 		t.Errorf("LATENCY: %q", got)
 	}
-	if got := h.do(0, "INFO commandstats"); !strings.Contains(got,
-		"cmdstat_get:calls=1,usec=15000,usec_per_call=15000.00,rejected_calls=0,failed_calls=0") {
+	const want = "cmdstat_get:calls=1,usec=15000,usec_per_call=15000.00,rejected_calls=0,failed_calls=0"
+	if got := h.do(0, "INFO commandstats"); !strings.Contains(got, want) {
 		t.Errorf("INFO: %q", got)
 	}
 }
