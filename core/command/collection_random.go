@@ -44,7 +44,7 @@ func (c *Context) drawable(collection keyspace.Value, draws int) drawable {
 	if d.expired != nil && draws*sparse >= d.count() {
 		c.Work += d.collection.Count() * scanWork
 		for row := range d.collection.Rows(0) {
-			if !d.expired.Has(row) {
+			if !row.Expired(c.Wall) {
 				d.left = append(d.left, row)
 			}
 		}
@@ -74,7 +74,7 @@ func (c *Context) draw(d *drawable) (row keyspace.Row, number int) {
 	}
 	for {
 		number = c.node().Random().IntN(d.collection.Count())
-		if row = d.collection.Row(number); !d.expired.Has(row) {
+		if row = d.collection.Row(number); !row.Expired(c.Wall) {
 			return row, number
 		}
 		c.chargeElements(1)

@@ -256,7 +256,7 @@ func hashGetAll(c *Context) {
 	expired := hash.ExpiredFields(c.Wall)
 	c.Reply.Map(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
-		if !expired.Has(row) {
+		if expired == nil || !row.Expired(c.Wall) {
 			c.writeElement(row)
 			c.writeValue(row)
 		}
@@ -271,7 +271,7 @@ func hashFields(c *Context) {
 	expired := hash.ExpiredFields(c.Wall)
 	c.Reply.Array(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
-		if !expired.Has(row) {
+		if expired == nil || !row.Expired(c.Wall) {
 			c.writeElement(row)
 		}
 	}
@@ -285,7 +285,7 @@ func hashValues(c *Context) {
 	expired := hash.ExpiredFields(c.Wall)
 	c.Reply.Array(hash.Count() - expired.Count())
 	for row := range hash.Rows(0) {
-		if !expired.Has(row) {
+		if expired == nil || !row.Expired(c.Wall) {
 			c.writeValue(row)
 		}
 	}

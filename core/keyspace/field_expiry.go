@@ -210,6 +210,7 @@ type expiredCount struct {
 // Commands must hide them. A nil *ExpiredFields is empty.
 type ExpiredFields struct {
 	count int
+	hash  Value
 	wall  int64
 }
 
@@ -227,7 +228,7 @@ func (v Value) findExpiredFields(wall int64) *ExpiredFields {
 	if count == 0 {
 		return nil // only the key itself has expired
 	}
-	return &ExpiredFields{count: count, wall: wall}
+	return &ExpiredFields{count: count, hash: v, wall: wall}
 }
 
 // Count returns the number of expired fields.
@@ -238,8 +239,16 @@ func (f *ExpiredFields) Count() int {
 	return f.count
 }
 
-// Has reports whether a row of the hash has expired.
-func (f *ExpiredFields) Has(row Row) bool { return f != nil && row.Expired(f.wall) }
+// Has reports whether the field that a row names has expired. It looks the field up, so the row may
+// be from ExpiringFields. For the hash's own rows, Row.Expired is faster.
+func (f *ExpiredFields) Has(row Row) bool {
+	if f == nil {
+		return false
+	}
+	var scratch [MaxIntegerLength]byte
+	at := f.hash.FieldExpireAt(row.Text(&scratch))
+	return at != 0 && at < f.wall
+}
 
 // Expired reports whether a hash's row has expired at the given wall time in Unix milliseconds.
 func (r Row) Expired(wall int64) bool { return r.isTimed() && r.time() < wall }
@@ -270,14 +279,24 @@ func (v Value) removeExpiredFields(slot slots.Slot, key []byte, wall int64, limi
 	return Mutation{Kind: Remove, Slot: slot, Key: key, Value: fields}, len(fields) > 0
 }
 
-// ExpiringFields iterates over the fields that have an expiry time, earliest first. Row.FieldTime
-// returns that time.
+// ExpiringFields iterates over the fields that have an expiry time, earliest first. Each row has
+// that time as its score, and Row.FieldTime returns it as an integer.
 func (v Value) ExpiringFields() iter.Seq[Row] {
 	return func(yield func(Row) bool) {
 		if v.header.hasFieldTimes() {
-			v.eachExpired(math.MaxInt64, yield)
+			v.eachExpired(math.MaxInt64, func(row Row) bool { return yield(row.scoredByTime()) })
 		}
 	}
+}
+
+// scoredByTime returns a row from eachExpired in the form that it has in a time index.
+func (r Row) scoredByTime() Row {
+	if !r.isTimed() {
+		return r
+	}
+	field := r.Element().cell
+	score := cell{code: integerCode(r.time()), number: uint64(r.time())}
+	return Row{store: r.store, codes: appendRow(nil, SortedSet, &field, &score)[:2]}
 }
 
 // eachExpired yields the fields that have expired at a wall time, ordered by time and then by name.

@@ -107,7 +107,26 @@ func (h *timedHash) check(wall, keyExpiry int64) error {
 	if want := fmt.Sprint(len(h.values), len(expired), next, keyExpiry, longest); got != want {
 		return fmt.Errorf("the fields, expired fields, next time, key's time and longest text are %s, want %s", got, want)
 	}
-	return h.space.Check()
+	return cmp.Or(h.checkExpiringFields(hash, wall), h.space.Check())
+}
+
+// checkExpiringFields requires the same rows from a small and a large hash: fields scored by time.
+func (h *timedHash) checkExpiringFields(hash Value, wall int64) error {
+	rows := slices.Collect(hash.ExpiringFields())
+	fields, _ := h.expired(MaxFieldTime + 1)
+	if len(rows) != len(fields) {
+		return fmt.Errorf("%d fields expire, want %d", len(rows), len(fields))
+	}
+	for i, row := range rows {
+		field, at := fields[i], h.times[fields[i]]
+		if string(row.Element().Append(nil)) != field || row.FieldTime() != at || row.Score() != timeScore(at) {
+			return fmt.Errorf("expiring field %d is not %.20q with the time and score %d", i, field, at)
+		}
+		if got := hash.ExpiredFields(wall).Has(row); got != (at < wall) {
+			return fmt.Errorf("a field with the time %d has expired at %d: %t", at, wall, got)
+		}
+	}
+	return nil
 }
 
 // The times survive every change of the hash's form, also while it shares leaves with a copy.
