@@ -41,6 +41,7 @@ type sharing struct {
 }
 
 // frozenFrom is the length from which a copy of a string costs more than sending it separately.
+// It must be at least the minKept of clientio, whose output queue would copy the string after all.
 const frozenFrom = 32 << 10
 
 // Frozen returns the text of a long string, or nil if the string is short. The Space never changes
