@@ -20,6 +20,9 @@ func (r *testRunner) converse(verb, line, want string) (got string) {
 	target, commands, _ := strings.Cut(line, " ")
 	nodes, name, _ := strings.Cut(target, ":")
 	for _, i := range r.indexes(nodes) {
+		if commands == "" && name != "" && !slices.Contains(r.clients[r.nodes()[i]], name) {
+			r.t.Fatalf("the connection %q has not been used since the node started, so nothing can arrive", name)
+		}
 		if got = r.exchange(verb, r.client(i, name), commands, want); !matchesResult(got, want) {
 			break
 		}
@@ -66,6 +69,16 @@ func (r *testRunner) exchange(verb string, c shardClient, commands, want string)
 		} else {
 			got = r.exchange("", c, commands, want)
 		}
+	}
+	return got
+}
+
+// mustReply returns the result of a command, which must succeed. Two failures would compare equal.
+func (r *testRunner) mustReply(line string) string {
+	const want = "not -... && not (..."
+	got := r.execute(line, want)
+	if !matchesResult(got, want) {
+		r.t.Fatalf("the command gives %s", got)
 	}
 	return got
 }

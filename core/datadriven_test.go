@@ -58,6 +58,9 @@ func runTestFile(t *testing.T, path string) {
 	}
 }
 
+// declaration matches the lines whose result is never compared.
+var declaration = regexp.MustCompile(`^(test|steps|each|define|let)? `)
+
 // readTestLines pairs the last lines of each block with its results. The lines run later, because
 // a test may have several variants. So -rewrite changes nothing.
 func readTestLines(t *testing.T, path string) (lines []testLine) {
@@ -74,7 +77,11 @@ func readTestLines(t *testing.T, path string) (lines []testLine) {
 			d.Fatalf(t, "%d results for %d lines", len(results), len(block))
 		}
 		for i, want := range results {
-			block[len(block)-len(results)+i].want = strings.TrimSpace(want)
+			line := &block[len(block)-len(results)+i]
+			line.want = strings.TrimSpace(want)
+			if line.want != "OK" && declaration.MatchString(line.text) {
+				t.Fatalf("%s: the line has no result to compare with %s", line.position, line.want)
+			}
 		}
 		lines = append(lines, block...)
 		return d.Expected
@@ -92,6 +99,9 @@ func parseSections(t *testing.T, lines []testLine) (tests []*testSection, shared
 			tests = append(tests, section)
 		case verb == "steps":
 			section = &testSection{name: rest}
+			if shared[rest] != nil {
+				t.Fatalf("%s: the file already has these steps", lines[i].position)
+			}
 			shared[rest] = section
 		case section == nil:
 			t.Fatalf("%s: the line is outside a test", lines[i].position)
@@ -227,7 +237,7 @@ func (r *testRunner) runLine(text, want string) {
 	case "let":
 		name, source, _ := strings.Cut(rest, " be ")
 		if source = r.expand(source); strings.Contains(source, " ") {
-			r.variables[name] = r.execute(source, want)
+			r.variables[name] = r.mustReply(source)
 		} else {
 			r.variables[name] = r.state(source)[0]
 		}
