@@ -253,3 +253,26 @@ func TestReceivedConfigurationAppliesAtOnce(t *testing.T) {
 	}
 	n.mustAgree(0, 1, 2, 3)
 }
+
+// Both clients are in one batch, which goes on after the first has been held.
+func TestProposalHoldsOnlyItsClient(t *testing.T) {
+	h := newHarness(t, testOptions())
+	h.persist()
+	h.open(0)
+	h.open(1)
+	h.step(&ClientBatch{Inputs: []ClientInput{
+		{Client: 0, Bytes: []byte(request("CLUSTER", "ADDSLOTSRANGE", "0", "16383") + request("SET", "k", "v"))},
+		{Client: 1, Bytes: []byte(request("GET", "k") + request("PING"))},
+	}})
+	if got := h.take(0); got != "" {
+		t.Fatalf("client 0 got %q before the change was durable", got)
+	}
+	if got, want := h.take(1), "-CLUSTERDOWN Hash slot not served\r\n+PONG\r\n"; got != want {
+		t.Fatalf("client 1: got %q, want %q", got, want)
+	}
+	h.persist()
+	if got, want := h.take(0), "+OK\r\n+OK\r\n"; got != want {
+		t.Fatalf("client 0: got %q, want %q", got, want)
+	}
+	h.expect(1, "GET k", "$1\r\nv\r\n")
+}
