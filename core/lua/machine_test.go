@@ -86,3 +86,15 @@ func TestArgumentErrorsNameTheCallee(t *testing.T) {
 		}
 	}
 }
+
+func TestTableDoesNotDoubleBeyondTheLimit(t *testing.T) {
+	const limit = 2 << 20
+	for _, add := range []string{"t[i] = i", "t[-i] = i", "table.insert(t, i)", "rawset(t, i, i)"} {
+		m := New()
+		m.SetMemoryLimit(limit)
+		got := run(t, m, "t = {} return select(2, pcall(function() for i = 1, 1e6 do "+add+" end end))", 1<<20)
+		if got != notEnoughMemory || m.Memory() > limit {
+			t.Errorf("%s: got %q with %d bytes", add, got, m.Memory())
+		}
+	}
+}

@@ -106,8 +106,11 @@ func (m *Machine) set(c *Coroutine, f *frame, object, key, value *Value) error {
 
 // failIf returns an error with the given message, or nil if the message is empty.
 func (m *Machine) failIf(text string) error {
-	if text == "" {
+	switch text {
+	case "":
 		return nil
+	case notEnoughMemory: // it has no position, as in Lua
+		return Plain(text)
 	}
 	return m.failed(text)
 }
@@ -127,7 +130,9 @@ func (t *Table) put(found, key, value *Value) string {
 	case math.IsNaN(key.num) && key.IsNumber():
 		return "table index is NaN"
 	case value.ref != nil:
-		t.insert(key, value)
+		if !t.addNode(key, value) && !t.growAndSet(key, value) {
+			return notEnoughMemory
+		}
 	}
 	return ""
 }

@@ -268,18 +268,39 @@ func (t *Table) SetElement(index int, value Value) {
 
 // insert adds a key that is not in the table.
 func (t *Table) insert(key, value *Value) {
-	if len(t.nodes) == 0 {
-		t.makeRoom(key)
+	if !t.addNode(key, value) {
+		t.resize(t.sizesWith(key))
 		t.Set(*key, *value)
-		return
+	}
+}
+
+// largeGrowth is the number of bytes from which growAndSet checks the memory limit in advance.
+const largeGrowth = 1 << 20
+
+// growAndSet adds a key for which no node is free. It reports false if the table would pass the
+// memory limit, which a table that doubles can do by far.
+func (t *Table) growAndSet(key, value *Value) bool {
+	elements, fields := t.sizesWith(key)
+	nodes := 1 << bits.Len(uint(max(fields, 1)-1))
+	growth := (elements-len(t.list))*valueBytes + (nodes-len(t.nodes))*nodeBytes
+	if growth >= largeGrowth && t.owner.Reserve(growth) != nil {
+		return false
+	}
+	t.resize(elements, fields)
+	t.Set(*key, *value)
+	return true
+}
+
+// addNode adds a new key to the hash part, and reports whether a node was free.
+func (t *Table) addNode(key, value *Value) bool {
+	if len(t.nodes) == 0 {
+		return false
 	}
 	main := t.mainNode(key)
 	if t.nodes[main].value.ref != nil {
 		free := t.freeNode()
 		if free < 0 {
-			t.makeRoom(key)
-			t.Set(*key, *value)
-			return
+			return false
 		}
 		if before := t.mainNode(&t.nodes[main].key); before != main {
 			// The occupant belongs to another chain. Move it to the free node and relink its
@@ -298,6 +319,7 @@ func (t *Table) insert(key, value *Value) {
 	}
 	text, _ := key.AsText()
 	t.nodes[main].key, t.nodes[main].value, t.nodes[main].packed = *key, *value, pack(text)
+	return true
 }
 
 // freeNode returns the last node that has never held a key, or -1.
@@ -325,8 +347,8 @@ func (p *powers) add(key *Value) bool {
 	return true
 }
 
-// makeRoom resizes both parts to fit the existing keys and extra.
-func (t *Table) makeRoom(extra *Value) {
+// sizesWith returns the sizes of both parts that fit the existing keys and extra.
+func (t *Table) sizesWith(extra *Value) (elements, fields int) {
 	var counts powers
 	integers, all := 0, 1
 	for i := range t.list {
@@ -354,7 +376,7 @@ func (t *Table) makeRoom(extra *Value) {
 			size, inList = 1<<power, below
 		}
 	}
-	t.resize(size, all-inList)
+	return size, all - inList
 }
 
 func (t *Table) resize(elements, fields int) {
