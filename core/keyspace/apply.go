@@ -71,7 +71,7 @@ func (s *Space) ApplyBorrowed(e *Mutation) {
 	default:
 		panic(fmt.Sprintf("keyspace: unknown mutation kind %d", e.Kind))
 	}
-	if e.Kind != FlushSlot { // a node that hands over slots flushes thousands in one Step
+	if s.needsUpkeep() && e.Kind != FlushSlot { // a node that hands over slots flushes thousands in one Step
 		s.upkeep()
 	}
 	s.store.lastLookup.ref = noReference
@@ -207,6 +207,9 @@ func (s *Space) reshape(slot slots.Slot, at *reference, from, to header, expireA
 	ref, to = *at, s.access.used(to)
 	if !to.sameShape(from) || to.hasExternal() {
 		return s.rebuild(slot, at, from, to, expireAt, keep), false
+	}
+	if to == from && !to.hasExpiry() { // usual for a key that is written often
+		return ref, true
 	}
 	b := s.store.arena.at(ref)
 	b.setHeader(to)

@@ -92,6 +92,9 @@ func (s *Space) upkeep() {
 	}
 }
 
+// needsUpkeep reports whether upkeep has work. It is inlined, which saves most mutations a call.
+func (s *Space) needsUpkeep() bool { return s.store.arena.freed != 0 || s.Working() }
+
 // freeDropped frees about limit entries or tree nodes, always finishing a bucket. An empty bucket
 // and a segment each count as one entry. It returns by how many entries it exceeded the limit.
 func (s *Space) freeDropped(limit int) (excess int) {
