@@ -22,6 +22,8 @@ type memoryLimits struct {
 	system uint64
 	// container is the cgroup limit set by a container runtime or service manager, or 0 if none.
 	container uint64
+	// high is the cgroup's memory.high if that is the lowest limit, or else 0.
+	high uint64
 }
 
 // memoryBudget divides the memory of the process, and follows changes of its limit.
@@ -42,7 +44,7 @@ func (b *memoryBudget) measure() core.MemoryMeasured {
 	root := &watchedFS{FS: b.root}
 	limits := readMemoryLimits(root)
 	if !root.failed {
-		resized := limits.container != b.last.container
+		resized := limits.container != b.last.container || limits.high != b.last.high
 		b.last = limits
 		if resized {
 			b.apply()
@@ -115,6 +117,12 @@ func (b *memoryBudget) apply() {
 		b.log.Info("container memory limit detected: the node evicts keys or rejects writes before reaching it",
 			"limit", container, "for_data", b.forData())
 	}
+	// A process may pass memory.high, for example with swap, so that is no reason to evict keys.
+	if high := b.last.high; high > 0 {
+		within := memoryBudget{last: memoryLimits{container: high}}
+		b.log.Warn("the kernel slows the node down above the cgroup's memory.high: make sure that maxmemory keeps it below",
+			"memory_high", high, "advised_maxmemory", within.forData())
+	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(soft)
 	}
@@ -129,15 +137,14 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 			r.system = kilobytes << 10
 		}
 	})
-	limit := uint64(math.MaxUint64)
+	limit, high := uint64(math.MaxUint64), uint64(math.MaxUint64)
 	eachLine(root, "proc/self/cgroup", func(line string) { // number:controllers:path
 		parts := strings.SplitN(line, ":", 3)
 		switch {
 		case len(parts) < 3:
 		case parts[1] == "": // cgroup v2, possibly alongside v1
 			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.max"))
-			// Above memory.high the kernel stalls the process, which its shard takes for a failure.
-			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.high"))
+			high = min(high, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.high"))
 		case strings.Contains(","+parts[1]+",", ",memory,"):
 			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
 		}
@@ -145,6 +152,9 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 	// Without a limit, v2 has "max" and v1 has a huge number.
 	if limit < math.MaxInt64/2 && (r.system == 0 || limit < r.system) {
 		r.container = limit
+	}
+	if high < r.total() {
+		r.high = high
 	}
 	return r
 }

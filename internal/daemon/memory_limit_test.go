@@ -3,6 +3,7 @@ package daemon
 import (
 	"io/fs"
 	"log/slog"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/fstest"
@@ -30,7 +31,7 @@ func TestContainerLimitIsFound(t *testing.T) {
 		}, 256 << 20},
 		"version 2, throttled below its limit": {map[string]string{
 			"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "536870912\n", "sys/fs/cgroup/memory.high": "268435456\n",
-		}, 256 << 20},
+		}, 512 << 20},
 		"version 1 in a container": {map[string]string{
 			"proc/self/cgroup":                           "5:cpu,cpuacct:/docker/ab12\n4:memory:/docker/ab12\n0::/\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "536870912\n",
@@ -94,5 +95,18 @@ func TestBudgetFollowsAResizedContainer(t *testing.T) {
 	limit.Data = []byte("max\n")
 	if got := budget.measure(); got.Limit != 0 {
 		t.Errorf("without a limit: %+v", got)
+	}
+}
+
+func TestMemoryHighGetsAdviceAndEvictsNothing(t *testing.T) {
+	var log strings.Builder
+	b := newMemoryBudget(fstest.MapFS{
+		"proc/meminfo":              {Data: []byte("MemTotal: 16384000 kB\n")},
+		"proc/self/cgroup":          {Data: []byte("0::/\n")},
+		"sys/fs/cgroup/memory.high": {Data: []byte("134217728\n")},
+	}, slog.New(slog.NewTextHandler(&log, nil)))
+	b.apply()
+	if b.forData() != 0 || !strings.Contains(log.String(), "advised_maxmemory=62914560") {
+		t.Errorf("the data may take %d bytes, and the log has %q", b.forData(), log.String())
 	}
 }
