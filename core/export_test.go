@@ -354,3 +354,31 @@ func TestExportEndsBeforeTheContainerIsFull(t *testing.T) {
 		t.Error("the export goes on")
 	}
 }
+
+// One transaction can leave a slow reader so far behind that it would stop all writes for long.
+func TestSlowReaderStopsWritesOnlyBriefly(t *testing.T) {
+	const reader, keys = 2, 300
+	options := testOptions()
+	options.MemoryLimit = 30 << 20
+	h := openHarness(t, options)
+	value := make([]byte, 100_000)
+	random.New(1).Fill(value)
+	for i := range keys {
+		h.send(0, request("SET", fmt.Sprint("{key}", i), string(value)))
+	}
+	h.askForFile(reader)
+	h.do(0, "MULTI")
+	for i := range keys / 4 {
+		h.do(0, fmt.Sprintf("SETRANGE {key}%d 0 x", i))
+	}
+	h.do(0, "EXEC")
+	h.send(0, request("SET", "key", "value"))
+	seconds := 0
+	for ; h.take(0) != replyOK && seconds < 20; seconds++ {
+		h.step(&ClientDrained{Client: reader})
+		h.advance(time.Second)
+	}
+	if seconds != 5 || !h.closed[reader] {
+		t.Errorf("the write has waited for %d seconds, and the export has ended: %t", seconds, h.closed[reader])
+	}
+}

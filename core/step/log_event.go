@@ -249,7 +249,7 @@ var logMessages = [logEventKinds]struct {
 	MemberGivenUp: {LogWarning, "a member has not returned within longest-log-timeout, and the shard takes the longest log " +
 		"of the others: acknowledged writes may be lost"},
 	SnapshotAborted: {LogWarning, "a backup or a save is aborted, because its old values would exceed the container's memory: " +
-		"its reader has stopped, or the writes could not wait"},
+		"its reader is too slow, or the writes could not wait"},
 
 	SyncHangs: {LogWarning, "the disk hangs: this primary pauses writes and falls silent, so that a replica takes over"},
 	ChangeUncommitted: {LogWarning,

@@ -15,7 +15,7 @@ import (
 //	          normal       larger pieces      writes wait (Behind)   abort
 //
 // Only changes that cannot wait reach the limit, such as one huge transaction. Writes do not wait
-// for a reader that has stopped: its export is aborted at the allowance.
+// for a reader that has stopped, nor for longer than readerTimeout at a time: the export is aborted.
 
 // Budget returns the bytes that exports may hold before writes wait, and the most that they may
 // hold at all.
@@ -65,12 +65,25 @@ func (e *export) onRead(now time.Duration, size int) {
 	}
 }
 
-// timeout returns when the reader counts as stopped.
-func (e *export) timeout() time.Duration {
-	if e.onReplica {
-		return e.progressAt + replicaReaderTimeout
+// timeout returns when writes stop waiting for the largest export. Behind must be set.
+func (l *List) timeout() time.Duration {
+	e := l.largest()
+	since := e.progressAt
+	if !e.client.Session.Internal() { // after a failed save, the node would refuse the writes
+		since = min(since, l.behindSince)
 	}
-	return e.progressAt + readerTimeout
+	if e.onReplica {
+		return since + replicaReaderTimeout
+	}
+	return since + readerTimeout
+}
+
+// checkBehind sets Behind if the exports have passed their allowance.
+func (l *List) checkBehind() {
+	if !l.Behind && l.exceedsAllowance() {
+		l.Behind = true
+		l.behindSince = l.at.Now
+	}
 }
 
 // largest returns the export that holds the most memory. There must be one.
@@ -80,13 +93,13 @@ func (l *List) largest() *export {
 
 // limitMemory aborts the exports for which waiting does not help, and updates Behind.
 func (l *List) limitMemory() {
+	l.checkBehind()
 	_, limit := l.budget()
-	for l.exceedsAllowance() && (l.Memory() > limit || l.largest().timeout() <= l.at.Now) {
+	for l.exceedsAllowance() && (l.Memory() > limit || l.timeout() <= l.at.Now) {
 		l.abort(l.largest())
 	}
-	wasBehind := l.Behind
-	l.Behind = l.exceedsAllowance()
-	if wasBehind && !l.Behind {
+	if l.Behind && !l.exceedsAllowance() {
+		l.Behind = false
 		l.CatchUps++
 	}
 }

@@ -101,7 +101,7 @@ func (l *List) NextDeadline() time.Duration {
 		}
 	}
 	if l.Behind {
-		deadline = min(deadline, l.largest().timeout())
+		deadline = min(deadline, l.timeout())
 	}
 	return deadline
 }

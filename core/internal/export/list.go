@@ -33,6 +33,8 @@ type List struct {
 	CatchUps uint64
 
 	list []*export
+	// behindSince is when Behind was last set.
+	behindSince time.Duration
 
 	clients *clients.Table
 	cluster *membership.Node
@@ -60,7 +62,7 @@ func (l *List) Len() int { return len(l.list) }
 func (l *List) Before(mutation *keyspace.Mutation) {
 	for _, e := range l.list {
 		e.snapshot.Before(mutation)
-		l.Behind = l.Behind || l.exceedsAllowance()
+		l.checkBehind()
 	}
 }
 
