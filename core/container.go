@@ -1,9 +1,14 @@
 package core
 
-import "math"
+import (
+	"math"
+
+	"github.com/ember-cluster/ember/core/internal/clients"
+)
 
 // This file keeps a single request or script from taking the process over its container's limit.
-// maxmemory cannot do that, because it is checked only between commands.
+// maxmemory cannot do that, because it is checked only between commands. The estimates are the least
+// that each takes, because nothing that fits may be refused.
 
 const (
 	// processBytes is the memory of the executable, the runtime and the buffers of an empty node.
@@ -20,7 +25,7 @@ func (n *Node) room(own int) int {
 	if container == 0 {
 		return math.MaxInt
 	}
-	held := n.HeldMemory() + int64(n.clients.Reserved()) - int64(own)
+	held := n.HeldMemory() + Inspect(n).LogBuffers() + int64(n.clients.Reserved()) - int64(own)
 	if machine := n.store.Replication(); machine != nil {
 		backlog, _ := machine.Backlog()
 		held += int64(backlog)
@@ -34,9 +39,9 @@ func (n *Node) room(own int) int {
 func (n *Node) hasRoom(bytes int) bool { return bytes <= leastRoom || bytes <= n.room(0) }
 
 // Fits implements clients.Host.
-func (h clientHost) Fits(bytes, own int, storedInPlace bool) bool {
+func (h clientHost) Fits(bytes, own int, copying clients.Copying) bool {
 	room := h.node.room(own)
-	if !storedInPlace || h.node.store.Logs() {
+	if copying == clients.Copied || (copying == clients.CopiedToLog && h.node.store.Logs()) {
 		room /= 2
 	}
 	return bytes <= room || h.node.memory.Container() == 0

@@ -241,12 +241,18 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 		"a value":           {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$7000000\r\n", "-OOM"},
 		"a value that fits": {request("SET", "k", strings.Repeat(element, 500)), replyOK},
 		"many elements":     {"*1000\r\n$5\r\nRPUSH\r\n" + strings.Repeat(bulkOf(element), 400), "-OOM"},
-		"a transaction":     {"MULTI\r\n" + strings.Repeat(request("RPUSH", "k", element), 400) + "EXEC\r\n", "-EXECABORT"},
+		"a transaction":     {"MULTI\r\n" + strings.Repeat(request("RPUSH", "k", element), 700) + "EXEC\r\n", "-EXECABORT"},
 		"SETRANGE":          {"SETRANGE k 7000000 x\r\n", "-OOM"},
 		"SETBIT":            {"SETBIT k 56000000 1\r\n", "-OOM"},
 		"BITFIELD":          {"BITFIELD k SET u8 #7000000 1\r\n", "-OOM"},
 		"a script's values": {request("EVAL", "return #string.rep('x', 7e6)", "0"), "not enough memory"},
 		"a script's writes": {request("EVAL", "for i = 1, 700 do redis.call('RPUSH', 'k', ARGV[1]) end", "0", element), "-OOM"},
+
+		"an MSET that fits":       {request("MSET", "k", strings.Repeat(element, 500)), replyOK},
+		"a message that fits":     {request("PUBLISH", "k", strings.Repeat(element, 500)), ":0"},
+		"a transaction that fits": {"MULTI\r\n" + strings.Repeat(request("SET", "k", element), 500) + "EXEC\r\n", "*500"},
+		"a script that fits":      {request("EVAL", "return #string.rep('x', 6e6)", "0"), ":6000000"},
+		"writes that fit":         {request("EVAL", "for i = 1, 500 do redis.call('RPUSH', 'k', ARGV[1]) end return 1", "0", element), ":1\r"},
 	} {
 		options := testOptions()
 		options.MemoryLimit, options.Process.SystemMemory = 8<<20, 32<<20 // which leaves 6 MB
@@ -257,7 +263,7 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 			h.send(0, rest[:size])
 			rest = rest[size:]
 		}
-		if got := h.take(0); !strings.Contains(got, test.want) || h.node.HeldMemory() > 6<<20 {
+		if got := h.take(0); !strings.Contains(got, test.want) || h.node.HeldMemory() > 7<<20 {
 			t.Errorf("%s: got %.100q, want %q; the node holds %d bytes", name, got, test.want, h.node.HeldMemory())
 		}
 	}

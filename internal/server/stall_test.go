@@ -120,7 +120,8 @@ func TestBusySignalCoversALargeWrite(t *testing.T) {
 	}
 }
 
-// A client that does not wait for its replies must not fill the memory while its writes wait.
+// A client that does not wait for its replies must not fill the memory while its writes wait. The
+// node still drops the writes of one that hangs up, because they could overwrite its later ones.
 func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		const count = 200
@@ -143,7 +144,14 @@ func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
 		writer.Conn.SetWriteDeadline(time.Now().Add(300 * time.Millisecond))
 		sent, _ := io.WriteString(writer.Conn, input)
 		read, _ := strconv.Atoi(observer.InfoField("stats", "total_net_input_bytes"))
-		disk.Syncs.Unlock()
+		func() {
+			defer disk.Syncs.Unlock()
+			servertest.Await(t, "writes wait", func() bool { return observer.InfoField("clients", "blocked_clients") == "1" })
+			abandonWrites(t, observer, 1)
+			if loop == "epoll" { // only it can see the end of input that it has not read
+				abandonWrites(t, observer, 2)
+			}
+		}()
 		if read > len(input)/4 {
 			t.Errorf("the node has read %d of %d bytes", read, len(input))
 		}
@@ -154,5 +162,22 @@ func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
 				t.Fatal(reply)
 			}
 		}
+		if got := observer.Call("TYPE", "abandoned"); got != "none" {
+			t.Errorf("an abandoned write has created a %s", got)
+		}
 	})
+}
+
+// abandonWrites sends large writes, hangs up, and waits until the node has closed the connection.
+func abandonWrites(t *testing.T, observer *servertest.Client, count int) {
+	t.Helper()
+	client := servertest.Dial(t, observer.Conn.RemoteAddr().String())
+	request := servertest.Encode("SET", "abandoned", strings.Repeat("x", 33_000))
+	for i := range count {
+		client.Send(request)
+		buffered := fmt.Sprintf(" qbuf=%d ", (i+1)*len(request))
+		servertest.Await(t, "the write waits", func() bool { return strings.Contains(observer.Call("CLIENT", "LIST"), buffered) })
+	}
+	client.Conn.Close()
+	servertest.Await(t, "the client is closed", func() bool { return observer.InfoField("clients", "connected_clients") == "2" })
 }

@@ -21,6 +21,8 @@ type Client struct {
 	Pending []byte
 	// reserved is how many bytes of Pending's capacity are set aside for a large argument.
 	reserved int
+	// lateInput counts the bytes that have arrived while the client waited, since Pending was empty.
+	lateInput int
 	// Ordinal counts the commands executed on this connection.
 	Ordinal uint64
 	Held    Hold

@@ -14,9 +14,12 @@ import (
 // BufferInput stores input that cannot be executed yet. If that exceeds a limit, it closes the
 // client without a reply, as Redis does. It reports whether the client is still open.
 func (t *Table) BufferInput(c *Client, input []byte) bool {
-	if t.ExceedsQueryBuffer(c, len(c.Pending)+len(input)) || (c.Waits() && !t.fits(c, len(c.Pending)+len(input), false)) {
+	if t.ExceedsQueryBuffer(c, len(c.Pending)+len(input)) || (c.Waits() && !t.fits(c, len(c.Pending)+len(input), Copied)) {
 		t.CloseOverrun(c)
 		return false
+	}
+	if c.Waits() {
+		c.lateInput = min(c.lateInput+len(input), maxWaitingInput)
 	}
 	t.reserve(c, len(input))
 	c.Pending = append(c.Pending, input...)
@@ -35,9 +38,9 @@ func (t *Table) ExceedsQueryBuffer(c *Client, pending int) bool {
 const alwaysFits = 1 << 20
 
 // fits reports whether the process has memory for a client's transaction and pending bytes of input.
-func (t *Table) fits(c *Client, pending int, storedInPlace bool) bool {
+func (t *Table) fits(c *Client, pending int, copying Copying) bool {
 	size := pending + min(c.queueBytes, math.MaxInt-pending)
-	return size <= alwaysFits || t.host.Fits(size, len(c.Pending)+c.reserved+c.queueBytes, storedInPlace)
+	return size <= alwaysFits || t.host.Fits(size, len(c.Pending)+c.reserved+c.queueBytes, copying)
 }
 
 // RequestFits reports whether the process has memory for an incomplete request, up to the end of
@@ -48,21 +51,48 @@ func (t *Table) RequestFits(c *Client, request []byte) bool {
 	if hasItsRoom := needs > 0 && needs <= c.reserved; size <= alwaysFits || hasItsRoom {
 		return true
 	}
-	const nameEnd = len("*3\r\n$6\r\nPSETEX\r")
-	head := bytes.ToUpper(request[:min(len(request), nameEnd)])
-	setsString := bytes.Contains(head, []byte("\nSET")) || bytes.Contains(head, []byte("\nPSETEX"))
-	return t.fits(c, size, setsString)
+	if len(c.Queue) > 0 {
+		return t.fits(c, size, CopiedToLog) // as in QueueFits
+	}
+	return t.fits(c, size, copyingOf(request))
+}
+
+// Copying says whether the node needs memory for a second copy of some input.
+type Copying uint8
+
+// The kinds of Copying.
+const (
+	NotCopied   Copying = iota
+	CopiedToLog         // only if the node has a data log or replicas
+	Copied
+)
+
+// copyingOf returns the Copying of an incomplete request.
+func copyingOf(request []byte) Copying {
+	const nameLine, longestHead = 2, 64
+	lines := bytes.Fields(request[:min(len(request), longestHead)])
+	if len(lines) <= nameLine {
+		return NotCopied
+	}
+	switch string(bytes.ToLower(lines[nameLine])) {
+	case "set", "setex", "psetex", "setnx", "setrange", "getset", "mset", "msetex", "msetnx", "append":
+		return CopiedToLog // a string keeps its input buffer
+	case "publish", "spublish", "del", "unlink", "exists", "touch", "mget":
+		return NotCopied
+	}
+	return Copied
 }
 
 // QueueFits reports whether the process has memory to execute a client's transaction.
-func (t *Table) QueueFits(c *Client) bool { return t.fits(c, 0, false) }
+func (t *Table) QueueFits(c *Client) bool { return t.fits(c, 0, CopiedToLog) }
 
 // maxWaitingInput is the input from which a driver should stop reading while a client's writes wait.
 const maxWaitingInput = 32 << 10
 
-// InputWaits reports whether a client has much input that waits for the node.
+// InputWaits reports whether a client goes on sending while its input waits for the node. One that
+// only awaits its reply must still be read, so that the node sees it give up (see input_end.go).
 func (c *Client) InputWaits() bool {
-	if len(c.Pending) < maxWaitingInput {
+	if min(len(c.Pending), c.lateInput) < maxWaitingInput {
 		return false
 	}
 	awaitsCommit := c.Out.Holds() && !c.Out.Draining()
@@ -116,6 +146,9 @@ const largeArgument = 64 << 10
 
 // SetPending replaces a client's unexecuted input by rest, which may be a suffix of it.
 func (t *Table) SetPending(c *Client, rest []byte) {
+	if len(rest) == 0 {
+		c.lateInput = 0
+	}
 	t.replacePending(c, rest)
 	t.InputRoom.Set(int(c.ID), cap(c.Pending))
 }

@@ -28,8 +28,8 @@ type Host interface {
 	// Unblock forgets a client that is removed while it is blocked on keys.
 	Unblock(*Client)
 	// Fits reports whether the process has memory to receive and execute that many bytes of input,
-	// of which it holds own already. storedInPlace says that the keyspace need not copy them.
-	Fits(bytes, own int, storedInPlace bool) bool
+	// of which it holds own already.
+	Fits(bytes, own int, copying Copying) bool
 }
 
 // Options configure a table. core.Options and core.Limits document them.

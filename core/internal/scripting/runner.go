@@ -237,9 +237,11 @@ var defaultMemory = settings.Default().ScriptMemory
 func (sr *Runner) limitMemory(run *Run, limit int64) {
 	run.maxData = math.MaxInt64
 	if room := int64(sr.host.Room()); room < math.MaxInt && limit == defaultMemory {
-		// A table takes three times its size while it doubles, and the log has a copy of each write.
-		limit = min(limit, room/3)
-		run.maxData = sr.space.Bytes() + room/2
+		limit = min(limit, room)
+		if sr.store.Logs() {
+			room /= 2 // the log has a copy of each write
+		}
+		run.maxData = sr.space.Bytes() + room
 	}
 	run.engine.SetMemoryLimit(int(min(limit, math.MaxInt/4)))
 }

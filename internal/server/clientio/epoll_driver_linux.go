@@ -199,6 +199,9 @@ func (d *epollDriver) ready(c *epollConnection, events uint32) {
 		c.readable = true
 		c.hungUp = c.hungUp || events&(unix.EPOLLRDHUP|failed) != 0
 		d.enqueue(c)
+		if c.paused && c.hungUp {
+			d.afterOutput(c)
+		}
 	}
 	if c.blocked && events&(unix.EPOLLOUT|failed) != 0 {
 		d.write(c)

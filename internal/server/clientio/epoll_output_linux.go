@@ -155,10 +155,11 @@ func (d *epollDriver) afterOutput(c *epollConnection) {
 	}
 	slow, again := c.mustRead(&d.options, queued, c.blocked, c.reportDrained)
 	d.checkAt(again)
-	if c.slowed && !slow && !c.paused && c.readable {
+	paused := c.paused && !c.hungUp // the node must learn that the client has given up
+	if c.slowed && !slow && !paused && c.readable {
 		d.enqueue(c)
 	}
-	c.slowed = slow || c.paused
+	c.slowed = slow || paused
 	if c.reportDrained && !slow {
 		c.reportDrained = false
 		d.drained = append(d.drained, c)
