@@ -81,7 +81,7 @@ var moveTable = []statePart{
 		what: "what only CLIENT LIST shows", fate: ofNode,
 		fields: "CreatedWall UsedWall Received Sent LargestSent LastCommand FollowsRedirects",
 	},
-	{what: "bookkeeping", fate: ofNode, fields: "Ordinal Input HasWaited loggedOut reserved retained spareLists spareBytes"},
+	{what: "bookkeeping", fate: ofNode, fields: "Ordinal Input HasWaited loggedOut lateInput reserved retained spareLists spareBytes"},
 	{what: "what only the clients of other ports have", fate: ofNode, fields: "Unix Sentinel Users Session.Asking"},
 }
 
