@@ -7,8 +7,8 @@ import (
 )
 
 // This file keeps a single request or script from taking the process over its container's limit.
-// maxmemory cannot do that, because it is checked only between commands. The estimates are the least
-// that each takes, because nothing that fits may be refused.
+// maxmemory cannot do that, because it is checked only between commands. The estimates are low, so that
+// the node does not refuse what fits.
 
 const (
 	// processBytes is the memory of the executable, the runtime and the buffers of an empty node.
@@ -18,14 +18,14 @@ const (
 	roomDivisor, leastRoom = 16, 2 << 20
 )
 
-// room returns how many bytes a request or a script may take, including the own bytes that the node
-// already holds for it.
-func (n *Node) room(own int) int {
+// room returns how many bytes a request or a script may take. extra is added to the free memory: for
+// a request, it is what the node already holds of it.
+func (n *Node) room(extra int) int {
 	container := n.memory.Container()
 	if container == 0 {
 		return math.MaxInt
 	}
-	held := n.HeldMemory() + Inspect(n).LogBuffers() + int64(n.clients.Reserved()) - int64(own)
+	held := n.HeldMemory() + Inspect(n).LogBuffers() + int64(n.clients.Reserved()) - int64(extra)
 	if machine := n.store.Replication(); machine != nil {
 		backlog, _ := machine.Backlog()
 		held += int64(backlog)
@@ -47,5 +47,15 @@ func (h clientHost) Fits(bytes, own int, copying clients.Copying) bool {
 	return bytes <= room || h.node.memory.Container() == 0
 }
 
-// Room implements scripting.Host.
-func (h scriptHost) Room() int { return h.node.room(0) }
+// Room implements scripting.Host. A script makes garbage as it runs, and cannot use the gaps that
+// earlier garbage has left between the keys.
+func (h scriptHost) Room() int {
+	const gapsDivisor, maxGaps, garbageDivisor, maxGarbage = 4, 16 << 20, 16, 8 << 20
+	n := h.node
+	if n.memory.Container() == 0 {
+		return math.MaxInt
+	}
+	gaps := int(min(n.space.Bytes()/gapsDivisor, maxGaps))
+	garbage := min(n.room(0)/garbageDivisor, maxGarbage)
+	return n.room(-gaps - garbage)
+}

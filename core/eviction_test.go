@@ -251,7 +251,7 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 		"an MSET that fits":       {request("MSET", "k", strings.Repeat(element, 500)), replyOK},
 		"a message that fits":     {request("PUBLISH", "k", strings.Repeat(element, 500)), ":0"},
 		"a transaction that fits": {"MULTI\r\n" + strings.Repeat(request("SET", "k", element), 500) + "EXEC\r\n", "*500"},
-		"a script that fits":      {request("EVAL", "return #string.rep('x', 6e6)", "0"), ":6000000"},
+		"a script that fits":      {request("EVAL", "return #string.rep('x', 55e5)", "0"), ":5500000"},
 		"writes that fit":         {request("EVAL", "for i = 1, 500 do redis.call('RPUSH', 'k', ARGV[1]) end return 1", "0", element), ":1\r"},
 	} {
 		options := testOptions()
@@ -263,7 +263,7 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 			h.send(0, rest[:size])
 			rest = rest[size:]
 		}
-		if got := h.take(0); !strings.Contains(got, test.want) || h.node.HeldMemory() > 7<<20 {
+		if got := h.take(0); !strings.Contains(got, test.want) || h.node.HeldMemory() > 6<<20 {
 			t.Errorf("%s: got %.100q, want %q; the node holds %d bytes", name, got, test.want, h.node.HeldMemory())
 		}
 	}

@@ -355,11 +355,12 @@ func TestExportEndsBeforeTheContainerIsFull(t *testing.T) {
 	}
 }
 
-// One transaction can leave a slow reader so far behind that it would stop all writes for long.
+// One script can leave a slow reader so far behind that it would stop all writes for long.
 func TestSlowReaderStopsWritesOnlyBriefly(t *testing.T) {
 	const reader, keys = 2, 300
 	options := testOptions()
 	options.MemoryLimit = 30 << 20
+	options.ScriptSlice = 1 << 30
 	h := openHarness(t, options)
 	value := make([]byte, 100_000)
 	random.New(1).Fill(value)
@@ -367,11 +368,7 @@ func TestSlowReaderStopsWritesOnlyBriefly(t *testing.T) {
 		h.send(0, request("SET", fmt.Sprint("{key}", i), string(value)))
 	}
 	h.askForFile(reader)
-	h.do(0, "MULTI")
-	for i := range keys / 4 {
-		h.do(0, fmt.Sprintf("SETRANGE {key}%d 0 x", i))
-	}
-	h.do(0, "EXEC")
+	h.inline(0, `EVAL "for i = 1, 85 do redis.call('SETRANGE', '{key}' .. i, 0, 'x') end" 0`)
 	h.send(0, request("SET", "key", "value"))
 	seconds := 0
 	for ; h.take(0) != replyOK && seconds < 20; seconds++ {
