@@ -15,9 +15,8 @@ import (
 type scavenger struct {
 	// requested is signalled by MEMORY PURGE.
 	requested chan struct{}
-	// held returns how many bytes the node holds. It waits for the event loop, and reports false if
-	// the context ends first.
-	held func(context.Context) (uint64, bool)
+	// held is the argument of server.Host.WatchMemory. It waits for the event loop.
+	held func(context.Context) (bytes uint64, loading, ok bool)
 	// overhead is the live heap other than the node's data, as measured without garbage.
 	overhead uint64
 	// idle holds the free heap of the last two samples. Memory that is free only briefly is about
@@ -48,7 +47,7 @@ const (
 	minGarbage, maxGarbage = 2 << 20, 8 << 20
 	slackDivisor           = 8
 	garbageDivisor         = 16
-	// A node is taken to load keys while it discards less than 1/loadDivisor of what it gains.
+	// A loading node collects rarely while it discards less than 1/loadDivisor of what it gains.
 	loadDivisor = 4
 	// The scavenger also tolerates 1/scannedDivisor of the memory that has pointers.
 	scannedDivisor = 2
@@ -82,7 +81,7 @@ func (s *scavenger) purge() {
 }
 
 // run samples the heap until ctx ends.
-func (s *scavenger) run(ctx context.Context, held func(context.Context) (uint64, bool)) {
+func (s *scavenger) run(ctx context.Context, held func(context.Context) (bytes uint64, loading, ok bool)) {
 	s.held = held
 	pause := time.NewTicker(sampleInterval)
 	defer pause.Stop()
@@ -111,17 +110,19 @@ type heapSample struct {
 	scanned uint64
 	// live is the heap that the last collection left.
 	live uint64
+	// loading is set while the node loads its keys.
+	loading bool
 }
 
 func (s *scavenger) sample(ctx context.Context) (heapSample, bool) {
-	held, ok := s.held(ctx)
+	held, loading, ok := s.held(ctx)
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/heap/live:bytes"},
 	}
 	metrics.Read(samples)
 	return heapSample{
-		held: held, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64(),
+		held: held, loading: loading, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64(),
 		allocated: samples[2].Value.Uint64(), scanned: samples[3].Value.Uint64(), live: samples[4].Value.Uint64(),
 	}, ok
 }
@@ -169,7 +170,7 @@ func (s *scavenger) tune(l heapSample) {
 	s.garbage = min(max(discarded, s.garbage-s.garbage/8, minGarbage), maxGarbage)
 	percent := l.percentFor(s.garbage)
 	// A node that loads its keys keeps nearly all that it allocates, so a collection would free nothing.
-	if loads := grown > minSlack && discarded < grown/loadDivisor; loads {
+	if grows := grown > minSlack && discarded < grown/loadDivisor; grows && l.loading {
 		percent = max(percent, defaultPercent)
 	}
 	if difference := percent - s.percent; difference > s.percent/4 || -difference > s.percent/4 {
@@ -180,7 +181,7 @@ func (s *scavenger) tune(l heapSample) {
 
 // release collects garbage and returns all free memory to the operating system.
 func (s *scavenger) release(ctx context.Context) {
-	before, _ := s.held(ctx)
+	before, _, _ := s.held(ctx)
 	debug.FreeOSMemory()
 	if s.released != nil {
 		s.released()

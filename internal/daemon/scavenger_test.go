@@ -92,12 +92,17 @@ func TestSharedStringsDoNotHastenCollections(t *testing.T) {
 func TestLoadingNodeCollectsRarely(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(defaultPercent))
 	s := scavenger{percent: minPercent, last: heapSample{held: 1 << 30, allocated: 1 << 30}}
-	sample := heapSample{held: 2 << 30, objects: 2 << 30, live: 1 << 30, allocated: 2 << 30}
+	sample := heapSample{held: 2 << 30, objects: 2 << 30, live: 1 << 30, allocated: 2 << 30, loading: true}
 	s.wasteful(sample)
 	loading := s.percent
 	sample.allocated += 1 << 30
 	s.wasteful(sample)
 	if loading != defaultPercent || s.percent != minPercent {
 		t.Errorf("the GC percent is %d while the node loads, and %d while it overwrites", loading, s.percent)
+	}
+	// Clients that fill a cache go on writing when it is full, and then all of that is garbage.
+	s.wasteful(heapSample{held: 3 << 30, objects: 3 << 30, live: 2 << 30, allocated: 4 << 30})
+	if s.percent != minPercent {
+		t.Errorf("the GC percent is %d while clients fill the node", s.percent)
 	}
 }

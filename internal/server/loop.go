@@ -370,14 +370,18 @@ func (l *loop) onLogReopened(id core.LogID, position uint64) {
 	l.step(&core.LogReopened{Log: id, Position: position})
 }
 
-// heldMemory returns how many bytes the node holds. It must not be called by the loop.
-func (l *loop) heldMemory(ctx context.Context) (uint64, bool) {
-	answer := make(chan uint64, 1)
-	l.mail.post(func() { answer <- uint64(l.node.HeldMemory() + core.Inspect(l.node).LogBuffers()) })
+// heldMemory is the argument of Host.WatchMemory. It must not be called by the loop.
+func (l *loop) heldMemory(ctx context.Context) (bytes uint64, loading, ok bool) {
+	type state struct {
+		bytes   int64
+		loading bool
+	}
+	answer := make(chan state, 1)
+	l.mail.post(func() { answer <- state{l.node.HeldMemory() + core.Inspect(l.node).LogBuffers(), l.node.Loading()} })
 	select {
 	case held := <-answer:
-		return held, true
+		return uint64(held.bytes), held.loading, true
 	case <-ctx.Done():
-		return 0, false
+		return 0, false, false
 	}
 }

@@ -55,8 +55,8 @@ type Host struct {
 	// CollectGarbage is core.Options.CollectGarbage.
 	CollectGarbage func()
 	// WatchMemory runs in its own goroutine until ctx ends. held returns how many bytes the node
-	// holds, or false if its context ends first.
-	WatchMemory func(ctx context.Context, held func(context.Context) (uint64, bool))
+	// holds, and whether it is loading its keys. ok is false if its context ends first.
+	WatchMemory func(ctx context.Context, held func(context.Context) (bytes uint64, loading, ok bool))
 }
 
 // Hooks report the stages of a server's life. Each may be nil. If Run restarts the node, all stages
