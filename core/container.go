@@ -50,12 +50,12 @@ func (h clientHost) Fits(bytes, own int, copying clients.Copying) bool {
 // Room implements scripting.Host. A script makes garbage as it runs, and cannot use the gaps that
 // earlier garbage has left between the keys.
 func (h scriptHost) Room() int {
-	const gapsDivisor, maxGaps, garbageDivisor, maxGarbage = 4, 16 << 20, 16, 8 << 20
+	const gapsDivisor, garbageDivisor, maxGarbage = 8, 16, 8 << 20
 	n := h.node
 	if n.memory.Container() == 0 {
 		return math.MaxInt
 	}
-	gaps := int(min(n.space.Bytes()/gapsDivisor, maxGaps))
+	gaps := int(min(n.space.Bytes()/gapsDivisor, maxGarbage))
 	garbage := min(n.room(0)/garbageDivisor, maxGarbage)
 	return n.room(-gaps - garbage)
 }

@@ -252,7 +252,7 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 		"a message that fits":     {request("PUBLISH", "k", strings.Repeat(element, 500)), ":0"},
 		"a transaction that fits": {"MULTI\r\n" + strings.Repeat(request("SET", "k", element), 500) + "EXEC\r\n", "*500"},
 		"a script that fits":      {request("EVAL", "return #string.rep('x', 55e5)", "0"), ":5500000"},
-		"writes that fit":         {request("EVAL", "for i = 1, 500 do redis.call('RPUSH', 'k', ARGV[1]) end return 1", "0", element), ":1\r"},
+		"writes that fit":         {request("EVAL", "for i = 1, 500 do redis.call('RPUSH', 'k', ARGV[1]) end", "0", element), "$-1"},
 	} {
 		options := testOptions()
 		options.MemoryLimit, options.Process.SystemMemory = 8<<20, 32<<20 // which leaves 6 MB
