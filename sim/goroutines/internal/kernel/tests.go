@@ -57,13 +57,13 @@ type Tests struct {
 // reaches its timeout soon.
 func (t *Tests) loosen(deadline, now time.Duration) time.Duration {
 	const timerSlack, punctual = 50 * time.Microsecond, 32
-	slack := min(max(t.loosened-punctual, 0)*time.Microsecond, timerSlack)
-	earliest := now + min(time.Microsecond+slack+t.loosened, time.Millisecond)
-	if deadline == 0 || deadline >= max(earliest, now+timerSlack) {
+	near := min(time.Microsecond+t.loosened, time.Millisecond)
+	if deadline == 0 || deadline > now+near {
 		return deadline
 	}
+	slack := min(max(t.loosened-punctual, 0)*time.Microsecond, timerSlack)
 	t.loosened++
-	return max(deadline, earliest)
+	return now + min(near+slack, time.Millisecond)
 }
 
 // A Tail keeps the end of a long text.

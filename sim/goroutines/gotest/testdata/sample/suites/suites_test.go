@@ -217,3 +217,13 @@ func TestSoundShortSleeps(t *testing.T) {
 		t.Error(turns, "turns")
 	}
 }
+
+func TestSoundPunctualSleeps(t *testing.T) {
+	start := time.Now()
+	for range 400 {
+		time.Sleep(5 * time.Microsecond)
+	}
+	if elapsed := time.Since(start); elapsed > 15*time.Millisecond { // with room for -delay
+		t.Error("sleeps of 2 ms in all take", elapsed)
+	}
+}
