@@ -12,8 +12,10 @@ type clock struct {
 	end time.Time // zero without -total
 	// searching is the time that was left after the builds.
 	searching time.Duration
-	// longestRun keeps a few slow tests from taking all of it.
-	longestRun time.Duration
+	// tests and jobs are the numbers of tests that share it, and of runs at a time.
+	tests, jobs int
+	// tooSlow counts the tests whose first run has been abandoned.
+	tooSlow atomic.Int32
 	// reserved is the estimated time that the failures so far will take to explain.
 	reserved atomic.Int64
 }
@@ -21,7 +23,16 @@ type clock struct {
 // startSearch is called when the packages have been built.
 func (c *clock) startSearch(tests, jobs int) {
 	c.searching = time.Until(c.end)
-	c.longestRun = c.searching / time.Duration(min(max(tests/jobs, 1), 4))
+	c.tests, c.jobs = tests, jobs
+}
+
+// longestRun keeps slow tests from taking all the time. It begins at a quarter, and halves whenever
+// each job has wasted that on a test, but it is never less than an equal share.
+func (c *clock) longestRun() time.Duration {
+	jobs := max(c.jobs, 1)
+	equalShare := c.searching / time.Duration(max(c.tests/jobs, 1))
+	halvings := int(c.tooSlow.Load()) / jobs
+	return max((c.searching/4)>>halvings, equalShare)
 }
 
 // leastRun is the CPU time that a run gets even if the time is up.
@@ -32,7 +43,7 @@ func (c *clock) abandonAt() time.Time {
 	if c.end.IsZero() {
 		return c.end
 	}
-	return time.Now().Add(min(c.longestRun, time.Until(c.end)))
+	return time.Now().Add(min(c.longestRun(), time.Until(c.end)))
 }
 
 // reserve ends the search earlier, for a failure of which one run takes some time.

@@ -97,6 +97,20 @@ func TestTotal(t *testing.T) {
 	expect(t, execute(t, ".", exitPassed, "./suites", "-run=Bystander"), `\[1 test, \d+ runs\]`)
 }
 
+func TestSlowTestsLeaveTimeForOthers(t *testing.T) {
+	for _, jobs := range []int{1, 4} {
+		c := &clock{searching: 100 * time.Second, tests: 100 * jobs, jobs: jobs}
+		var wasted time.Duration
+		for range 10 {
+			wasted += c.longestRun()
+			c.tooSlow.Add(int32(jobs))
+		}
+		if wasted > time.Minute || c.longestRun() != time.Second {
+			t.Errorf("with %d jobs, slow tests take %v, and the next gets %v", jobs, wasted, c.longestRun())
+		}
+	}
+}
+
 func TestTotalFavoursNewOrders(t *testing.T) {
 	c := &command{options: &options{total: 1}}
 	rankAfter := func(orders ...string) int64 {

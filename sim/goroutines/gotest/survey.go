@@ -34,6 +34,9 @@ func (t *test) survey() {
 			passed[state.Name] = !state.Running && !state.Failed && !state.Parallel
 		}
 	}
+	if whole.first.check == checkTotal {
+		whole.clock.tooSlow.Add(1)
+	}
 	if len(t.subtests) > 0 {
 		whole.missing = t.subtests[0].name
 	}
