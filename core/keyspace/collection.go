@@ -136,8 +136,8 @@ func (h header) withCollection(kind Type, enc encoding, length int) header {
 
 // withValueOf returns h for a copy of the value and the expiry time of another entry.
 func (h header) withValueOf(from header) header {
-	h = h.withCollection(from.kind(), from.encoding(), from.valueLength())
-	return h.withExpiry(from.hasExpiry()).withHint(from.hint()) | from&headerFieldTimes
+	typed := h.withCollection(from.kind(), from.encoding(), from.valueLength())
+	return typed.withExpiry(from.hasExpiry()).withHint(from.hint()) | from&headerFieldTimes
 }
 
 // runIn returns the run of a small collection. It aliases the entry.
