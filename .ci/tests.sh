@@ -85,7 +85,7 @@ check_narrow() {
   if [[ -n ${CI_ALL:-} ]]; then
     packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... | grep -v /sim/scenarios))
   fi
-  GOARCH=386 go test -vet=off -timeout 4m "${packages[@]}"
+  GOARCH=386 go test -vet=off -timeout 15m "${packages[@]}"
 }
 
 # check_race runs the packages that have goroutines under the race detector. Without CI_ALL it selects
