@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -14,7 +15,7 @@ import (
 
 // The margins. A feature that 10 runs produced is absent by chance from one sweep in 20,000, and a
 // pair that is expected 25 times practically never. The accepted file therefore also lists what is
-// near these limits.
+// near these limits. The numbers of runs apply to a sweep of the accepted size; see accepted.scaled.
 const (
 	// rareRuns is the number of runs below which a feature may disappear.
 	rareRuns = 10
@@ -33,6 +34,8 @@ const (
 
 // accepted is the content of the accepted file.
 type accepted struct {
+	// size is the number of runs in the accepted sweep.
+	size     int
 	coverage coverage
 	// absent has the features that were rare or never produced.
 	absent map[string]bool
@@ -43,9 +46,15 @@ type accepted struct {
 	excused map[string]int
 }
 
+// scaled converts a number of runs in the accepted sweep to the same share of a sweep of another size.
+// A larger sweep must hit a mark more often. It also shows pairs that are too rare for the accepted
+// sweep to list, which are not new gaps.
+func (a accepted) scaled(runs, size int) int { return runs * size / a.size }
+
 const header = `# What the simulator does not exercise. Rewrite with: go run ./internal/gaps --accept
 # Measured on seeds %s of the default scenario.
 #
+# size N                     the sweep had N runs
 # coverage PACKAGE RUN ALL   statements that some run executed, and all statements
 # excused SHARE CHECK        millionths of its cases that a check let pass, averaged over the runs
 # never FEATURE              no run produced it
@@ -59,6 +68,7 @@ const header = `# What the simulator does not exercise. Rewrite with: go run ./i
 func (m *measurement) accept(seeds string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, header, seeds, rareRuns)
+	fmt.Fprintf(&text, "size %d\n\n", m.tally.Runs())
 	for _, name := range m.coverage.packages() {
 		fmt.Fprintf(&text, "coverage %s %d %d\n", name, m.coverage[name].run, m.coverage[name].all)
 	}
@@ -109,6 +119,12 @@ func parse(text string) (accepted, error) {
 	for line := range strings.Lines(text) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || words[0] == "#":
+		case len(words) == 2 && words[0] == "size":
+			size, err := strconv.Atoi(words[1])
+			if err != nil {
+				return a, fmt.Errorf("invalid line %q", line)
+			}
+			a.size = size
 		case len(words) == 2 && (words[0] == "never" || words[0] == "rare"):
 			a.absent[words[1]] = true
 		case len(words) == 3 && words[0] == "runs":
@@ -136,19 +152,24 @@ func parse(text string) (accepted, error) {
 			a.coverage[name] = s
 		}
 	}
+	if a.size <= 0 {
+		return a, errors.New("the size of the sweep is missing")
+	}
 	return a, nil
 }
 
 // compare returns a line for each way in which the measurement is worse than what was accepted.
 func (m *measurement) compare(a accepted) (worse []string) {
+	size := m.tally.Runs()
 	for _, feature := range m.tally.Plan.Features {
+		expected := a.scaled(a.runs[feature], size)
 		if runs := m.tally.RunsWith(feature); runs == 0 && !a.absent[feature] {
 			worse = append(worse, "no run produced "+feature)
-		} else if runs < a.runs[feature]/thinning {
-			worse = append(worse, fmt.Sprintf("%d runs produced %s instead of %d", runs, feature, a.runs[feature]))
+		} else if runs < expected/thinning {
+			worse = append(worse, fmt.Sprintf("%d runs produced %s instead of %d", runs, feature, expected))
 		}
 	}
-	for _, pair := range m.tally.NeverMet(requiredMeetings) {
+	for _, pair := range m.tally.NeverMet(max(requiredMeetings, a.scaled(requiredMeetings, size))) {
 		if !a.apart[pair] {
 			worse = append(worse, fmt.Sprintf("no run had both %s and %s", pair[0], pair[1]))
 		}

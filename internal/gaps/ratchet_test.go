@@ -13,9 +13,15 @@ import (
 // measured returns a sweep of 600 runs, in which 1000 statements of one package ran or did not.
 func measured(t *testing.T, statementsRun int, features func(seed int) []string) *measurement {
 	t.Helper()
+	return repeated(t, 1, statementsRun, features)
+}
+
+// repeated returns a sweep that has each run of measured several times.
+func repeated(t *testing.T, times, statementsRun int, features func(seed int) []string) *measurement {
+	t.Helper()
 	m := &measurement{tally: *sweep.NewTally(sweep.Plan{Features: []string{"a", "b", "mark:m", "never", "rare"}})}
-	for seed := range 600 {
-		m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Features: features(seed)})
+	for seed := range 600 * times {
+		m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Features: features(seed % 600)})
 	}
 	m.blocks = blocks{}
 	err := m.blocks.add(fmt.Sprintf(
@@ -52,6 +58,7 @@ func TestTheReportNamesTheRarest(t *testing.T) {
 func TestRatchet(t *testing.T) {
 	both := func(int) []string { return []string{"a", "b"} }
 	either := func(seed int) []string { return both(0)[seed%2:][:1] }
+	seldomEither := func(seed int) []string { return either(seed)[:1-min(seed/120, 1)] }
 	withRare := func(seed int) []string { return []string{"a", "b", "rare"}[:3-min(seed/9, 1)] }
 	for _, c := range []struct {
 		name          string
@@ -66,6 +73,11 @@ func TestRatchet(t *testing.T) {
 			"24 runs produced mark:m instead of 100",
 		}},
 		{"rarer mark", measured(t, 800, markIn(100)), measured(t, 800, markIn(50)), nil},
+		{"same gaps in a larger sweep", measured(t, 800, seldomEither), repeated(t, 5, 800, seldomEither), nil},
+		{"lost pair in a larger sweep", measured(t, 800, both), repeated(t, 5, 800, either), []string{"no run had both a and b"}},
+		{"thinned mark in a larger sweep", measured(t, 800, markIn(100)), repeated(t, 5, 800, markIn(24)), []string{
+			"120 runs produced mark:m instead of 500",
+		}},
 		{"lost coverage", measured(t, 800, both), measured(t, 760, both), []string{
 			"the coverage of core/... fell from 80.0% to 76.0%", "the coverage of core/x fell from 80.0% to 76.0%",
 		}},
