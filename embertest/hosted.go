@@ -168,7 +168,7 @@ func (h *hosted) relayQueue(host string) chan func() {
 }
 
 // The faults of Chaos cannot be drawn before a run, because they depend on when the test calls it
-// and on the replies. So the script of a seed has only the setting drawnChaos, and a failed run
+// and on the replies. So the run of a seed has only the setting drawnChaos, and a failed run
 // reports what Chaos has done in the name of a mark. The first step of shrinking replaces the
 // setting with that plan.
 var drawnChaos = []sim.Setting{{Name: "chaos", Values: []sim.Value{{Key: "faults", Text: "drawn"}}}}

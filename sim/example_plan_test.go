@@ -54,7 +54,7 @@ func ExampleParseFault() {
 	// sim: fault "2s loss hosts=n1 amount=30%": amount: the unit must be ppm
 }
 
-// A script is a whole run as a file. It can be edited by hand and minimized with package shrink.
+// A saved run is a whole run as a file. It can be edited by hand and minimized with package shrink.
 func ExampleScript() {
 	script := sim.Script{
 		Program: "echo", Version: "1.0", Scenario: "by-hand", Seed: 7,

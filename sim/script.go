@@ -32,8 +32,8 @@ const ScriptFormat = 1
 type Script struct {
 	Note     string // comment at the top of the file
 	Program  string // name of the simulated program
-	Version  string // version of the program that wrote the script
-	Scenario string // name of the scenario that produced the script
+	Version  string // version of the program that saved the run
+	Scenario string // name of the scenario that drew the run
 	Seed     uint64
 	Settings []Setting // global settings, the "set" lines
 	Hosts    []Setting // per-host settings, the "host" lines

@@ -133,7 +133,7 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simcommand.Outcome, error
 	return outcome, nil
 }
 
-// size is the size of a script.
+// size is the size of a run.
 type size struct {
 	Faults     int `json:"faults"`
 	Operations int `json:"operations"`

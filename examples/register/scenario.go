@@ -38,7 +38,7 @@ func scenario(name, summary string, hasty bool) program.Scenario {
 // checksum.
 var mix = sim.DefaultFaultMix().Without(sim.FaultCorrupt)
 
-// draw generates the script for a seed.
+// draw generates the run of a seed.
 func draw(seed uint64, hasty bool, mix sim.FaultMix) sim.Script {
 	source := sim.NewRandom(seed, "story")
 	var script sim.Script
@@ -81,7 +81,7 @@ func addressOf(name string) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, 0, byte(len(kind)), byte(n)})
 }
 
-// run executes a script and checks the result.
+// run executes a sim.Script and checks the result.
 func run(config sim.Config, script sim.Script) (*sim.World, error) {
 	world := sim.New(config)
 	h := &registerHistory{}

@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// Reductions returns the shrinking steps that are specific to Ember's scripts.
+// Reductions returns the shrinking steps that are specific to Ember's runs.
 func Reductions() []shrink.Reduction {
 	return []shrink.Reduction{
 		{Name: "length of the run", Edits: shorterRun},
@@ -22,7 +22,7 @@ func Reductions() []shrink.Reduction {
 	}
 }
 
-// Defaults returns the default values of a script's setting or host. It omits the length of the
+// Defaults returns the default values of a run's setting or host. It omits the length of the
 // run, which shrinking reduces regardless of the default.
 func Defaults(name string) []sim.Value {
 	config := DefaultConfig(0, 1, 1)

@@ -24,7 +24,7 @@ const preparerName, checkerName = "preparer", "checker"
 // spinLimit is the real CPU time that one event may take.
 var spinLimit = 5 * time.Second
 
-// A run is the execution of a script. A process performs at most one.
+// A run is the execution of a sim.Script. A process performs at most one.
 type run struct {
 	t       *testing.T
 	test    *Test
@@ -68,7 +68,7 @@ type run struct {
 	pageDetail string
 	// causes has the texts of the milestones that a shortened story must keep.
 	causes []string
-	// noted counts the notes so far, and foreseen those of an earlier run of the same script.
+	// noted counts the notes so far, and foreseen those of an earlier execution of the same run.
 	noted, foreseen noteCount
 	// These are kernel.Options.Accesses, RecordsSwitches and HidesSwitches.
 	accesses        int
@@ -82,7 +82,7 @@ var current *run
 // inInvariant reports whether a caller that is not simulated is Test.Invariant.
 func inInvariant() bool { return current != nil && current.printer != nil }
 
-// perform runs a script to its end. It postpones the script by the time that Test.Prepare takes.
+// perform executes a run to its end. It postpones the plan by the time that Test.Prepare takes.
 func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err error) {
 	if current != nil {
 		return nil, fmt.Errorf("this process has already performed a run of %s; select one test with -run", current.t.Name())

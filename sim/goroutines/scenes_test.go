@@ -27,7 +27,7 @@ type scene struct {
 	plan   string
 	// want is the client's result on Linux, and the second at which it comes.
 	want string
-	// version is that of the script, unless it is the current one.
+	// version is that of the saved run, unless it is the current one.
 	version string
 }
 

@@ -13,11 +13,11 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// scriptVersion is the version of new scripts. An older one has no schedule, and runs in the
+// scriptVersion is the version of new saved runs. An older one has no schedule, and runs in the
 // default order.
 const scriptVersion = "4"
 
-// draw generates the script for a seed.
+// draw generates the run of a seed.
 func (test *Test) draw(name string, seed uint64) sim.Script {
 	script := test.drawPlan(name, seed)
 	order := schedule.Draw(seed, 0, 0) // delays are faults, which Test.Allow can forbid
@@ -67,7 +67,7 @@ func (test *Test) drawUpgrades(seed uint64, plan *sim.Plan) (stops []sim.Fault) 
 	return stops
 }
 
-// setDuration writes the script's own setting, so that a saved run is independent of later changes
+// setDuration writes the run's own setting, so that a saved run is independent of later changes
 // to Test.Duration.
 func setDuration(script *sim.Script, d time.Duration) {
 	setting := sim.Setting{Name: "run", Values: []sim.Value{{Key: "duration", Text: d.String()}}}
@@ -78,7 +78,7 @@ func setDuration(script *sim.Script, d time.Duration) {
 	}
 }
 
-// duration returns the script's setting.
+// duration returns the run's setting.
 func duration(script *sim.Script) (time.Duration, error) {
 	settings := withoutSchedule(*script).Settings
 	if len(settings) != 1 || settings[0].Name != "run" || len(settings[0].Values) != 1 || settings[0].Values[0].Key != "duration" {
@@ -103,7 +103,7 @@ func healTime(script *sim.Script) (time.Duration, error) {
 	return end, err
 }
 
-// postpone moves all faults and inputs of a script to later times.
+// postpone moves all faults and inputs of a run to later times.
 func postpone(script *sim.Script, by time.Duration) {
 	*script = script.Clone()
 	for i := range script.Plan.Faults {
@@ -116,7 +116,7 @@ func postpone(script *sim.Script, by time.Duration) {
 
 // shorterRuns halves the duration, which also makes the remaining attempts cheaper.
 var shorterRuns = shrink.Reduction{Name: "duration", Edits: func(script *sim.Script, _ *sim.Report) (edits []shrink.Edit) {
-	whole, _ := duration(script) // the script has been run, so it is valid
+	whole, _ := duration(script) // an earlier run has parsed it
 	for part := whole / 2; part >= 100*time.Millisecond; part /= 2 {
 		edits = append(edits, func(script *sim.Script) {
 			current, _ := duration(script)

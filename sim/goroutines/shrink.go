@@ -43,7 +43,7 @@ func (d *driver) shrinkOnce(script sim.Script, limits search.Limits) (shrink.Res
 		return small, err
 	}
 	// Writing the schedule again drops the switches that are marked as removed.
-	order, _ := schedule.Of(&small.Script) // the script has been run
+	order, _ := schedule.Of(&small.Script) // an earlier run has parsed it
 	order.Write(&small.Script)
 	return small, nil
 }
@@ -60,7 +60,7 @@ func estimateCost(report *sim.Report) time.Duration {
 // schedulingPoints are the buggify points under which a run draws more switches.
 var schedulingPoints = []string{kernel.PointPreempt, kernel.PointSlow, kernel.PointPause}
 
-// listSwitches replaces the chances of a script, and the faults that raise them, with the switches
+// listSwitches replaces the chances of a run, and the faults that raise them, with the switches
 // that its run makes.
 func (d *driver) listSwitches(script sim.Script) (sim.Script, error) {
 	answer, err := d.ask(request{Script: script, Switches: true})
@@ -76,11 +76,11 @@ func (d *driver) listSwitches(script sim.Script) (sim.Script, error) {
 // nearbyRuns is the number of other schedules that a saved run must pass with.
 const nearbyRuns = 16
 
-// nearby returns scripts with the faults, inputs and switches of a saved one, each with another
+// nearby returns runs with the faults, inputs and switches of a saved one, each with another
 // seed and further switches. Those delay no more than the saved ones, so the test has allowed such
 // delays.
 func nearby(saved sim.Script) (scripts []sim.Script) {
-	own, _ := schedule.Of(&saved) // the script has been run
+	own, _ := schedule.Of(&saved) // an earlier run has parsed it
 	r := random.Derive(saved.Seed, "nearby")
 	for range nearbyRuns {
 		script := saved.Clone()
@@ -93,7 +93,7 @@ func nearby(saved sim.Script) (scripts []sim.Script) {
 	return scripts
 }
 
-// withoutSchedule returns a script with only its other settings.
+// withoutSchedule returns a run with only its other settings.
 func withoutSchedule(script sim.Script) sim.Script {
 	script.Settings = slices.DeleteFunc(slices.Clone(script.Settings), schedule.IsSetting)
 	return script

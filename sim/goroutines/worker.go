@@ -41,7 +41,7 @@ type request struct {
 }
 
 type response struct {
-	Error    string // why the script could not be run
+	Error    string // why the run could not be performed
 	Report   sim.Report
 	Story    search.Story
 	Records  []record

@@ -14,13 +14,13 @@
 //	register sweep --seeds 1..5000     run many seeds on all cores
 //	register report *.jsonl            merge the results of a sweep on several machines
 //	register shrink --seed 7 -o x.sim  minimize a failing run and save it
-//	register replay x.sim              run a saved script
+//	register replay x.sim              replay a saved run
 //	register view x.sim                write a page for searching and stepping through a run
 //	register serve                     run the protocol live in a browser and inject faults
 //	register diverge --seed 7          find where two runs of one seed differ
 //	register list                      list the scenarios
 //
-// Scripts are interchangeable with those that package simtest saves.
+// Saved runs are interchangeable with those of package simtest.
 //
 // To show the state and the operations of your processes in the output, implement view.Subject and
 // view.Requester. The serve command builds the program for the browser (GOOS=js GOARCH=wasm), so

@@ -28,7 +28,7 @@ type Scenario struct {
 // A Program is a command-line simulator. Use it instead of [Main] to add a description or commands.
 type Program struct {
 	Name        string // name of the program
-	Version     string // version of the protocol; replay warns if a script's differs
+	Version     string // version of the protocol; replay warns if a saved run's differs
 	Description string // one line for --help
 	// Scenarios must not be empty. The first is the default.
 	Scenarios []Scenario

@@ -80,7 +80,7 @@ func readSavedRun(t *testing.T, path string) sim.Script {
 	return script
 }
 
-// replayVariant replays a script into a trace. If the run fails, it saves the script and ends the
+// replayVariant replays a variant into a trace. If it fails, it saves the run and ends the
 // test.
 func replayVariant(t *testing.T, script sim.Script, trace *progress) {
 	t.Helper()

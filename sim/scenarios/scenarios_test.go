@@ -58,7 +58,7 @@ func TestPinnedSeeds(t *testing.T) {
 	}
 }
 
-// Replaying a run's script gives the same hash.
+// Replaying a saved run gives the same hash.
 func TestReplayIsBitForBit(t *testing.T) {
 	for _, scenario := range tested() {
 		if scenario.Draw == nil {

@@ -10,7 +10,7 @@
 // such as removing each fault. The search applies them in ever smaller chunks and keeps each chunk
 // that preserves the failure. It repeats all passes until none makes progress.
 //
-//	script ──► hosts ──► faults ──► inputs ──► settings ──► simpler faults, times ──► smaller script
+//	Script ──► hosts ──► faults ──► inputs ──► settings ──► simpler faults, times ──► smaller Script
 //	             ▲                                                  │
 //	             └────────── while any pass makes progress ─────────┘
 //

@@ -43,7 +43,7 @@ type Options struct {
 type Progress struct {
 	Pass                  string // name of the current pass
 	Runs                  int    // number of runs so far
-	Faults, Inputs, Hosts int    // size of the best script so far
+	Faults, Inputs, Hosts int    // size of the best run so far
 }
 
 // Result is the result of [Shrink].

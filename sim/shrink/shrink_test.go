@@ -16,7 +16,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// large returns a script with many faults and inputs on four hosts.
+// large returns a run with many faults and inputs on four hosts.
 func large(faults, inputs int) sim.Script {
 	script := sim.Script{Program: "test", Seed: 1}
 	for i := range 4 {
@@ -94,7 +94,7 @@ func atOnce(n int, holds func(i int) bool) int {
 
 func TestResultDoesNotDependOnParallelism(t *testing.T) {
 	runs := []func(sim.Script, uint64) (sim.Report, error){needs("3", "77", "78")}
-	for salt := range 20 { // a pseudo-random half of the smaller scripts fail
+	for salt := range 20 { // a pseudo-random half of the smaller runs fail
 		runs = append(runs, func(script sim.Script, most uint64) (sim.Report, error) {
 			digest := sha256.Sum256(fmt.Append(nil, salt, script.String()))
 			if len(script.Plan.Inputs) < 3 || len(script.Plan.Faults) < 2 || digest[0]%2 == 0 && len(script.Plan.Inputs) < 100 {

@@ -20,7 +20,7 @@
 //	SIM_SEEDS=fresh go test ./...                    sweep other seeds each time
 //	SIM_SHRINK_FOR=5m go test ./...                  shrink a failure for longer
 //	SIM_KEEP_GOING=1 go test ./...                   sweep on after a failure, and report each kind
-//	SIM_REPLAY=7 go test -run TestRegister           print the events of one seed or saved script
+//	SIM_REPLAY=7 go test -run TestRegister           print the events of one seed or saved run
 //	SIM_JOBS=2 go test ./...                         perform two runs at once
 //	SIM_SHARD=1/4 SIM_SAVE=$PWD/out go test ./...    run a quarter of the seeds, for embersim report
 //

@@ -50,7 +50,7 @@ type moment struct {
 	isFault bool
 }
 
-// Timeline formats a finished run of script as text, in time order: its faults, its inputs, its
+// Timeline formats a finished run as text, in time order: its faults, its inputs, its
 // requests with their replies, and its result. It omits an input that a request repeats, and folds
 // repeated lines. It is meant for short runs, such as shrunk ones. If world is nil, the text has
 // only the faults and the inputs.

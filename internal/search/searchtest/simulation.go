@@ -13,10 +13,10 @@ import (
 	"github.com/ember-cluster/ember/sim/parallel"
 )
 
-// A Simulation performs runs from scripts. Its methods are called concurrently.
+// A Simulation performs the runs that it draws. Its methods are called concurrently.
 type Simulation interface {
 	search.Replayer
-	// Draw generates the script for a seed.
+	// Draw generates the run of a seed.
 	Draw(seed uint64) sim.Script
 	// Attempt is [sim.Simulation.Attempt].
 	Attempt(script sim.Script, most uint64) (sim.Report, error)
@@ -34,7 +34,7 @@ type Traits struct {
 	Trouble func(marks map[string]uint64) string
 	// Vacuity returns an error if the runs so far could not have failed.
 	Vacuity func() error
-	// Nearby returns variations of a saved script, which may still reach its bug after an edit of
+	// Nearby returns variations of a saved run, which may still reach its bug after an edit of
 	// the program has moved the switches between goroutines.
 	Nearby func(saved sim.Script) []sim.Script
 }
@@ -46,7 +46,7 @@ type simulated struct {
 	traits     Traits
 }
 
-// Simulate replays saved scripts, checks determinism and sweeps seeds, as the documentation of
+// Simulate replays saved runs, checks determinism and sweeps seeds, as the documentation of
 // package simtest describes.
 func (test *Test) Simulate(simulation Simulation, traits Traits) {
 	test.t.Helper()
@@ -65,7 +65,7 @@ func (test *Test) Simulate(simulation Simulation, traits Traits) {
 	}
 }
 
-// ReplayedScript returns the script that the control Replay names. It ends the test if there is
+// ReplayedScript returns the saved run that the control Replay names. It ends the test if there is
 // none.
 func (test *Test) ReplayedScript(draw func(seed uint64) sim.Script) sim.Script {
 	test.t.Helper()
@@ -125,7 +125,7 @@ func (s *simulated) reportGroup(group search.Group) error {
 	return nil
 }
 
-// reportFailure shrinks and saves a failing script, and fails t, which is the test or a subtest.
+// reportFailure shrinks and saves a failing run, and fails t, which is the test or a subtest.
 func (s *simulated) reportFailure(t *testing.T, script sim.Script) error {
 	t.Helper()
 	limits := search.Limits{Jobs: s.Controls.Jobs, For: s.Controls.ShrinkFor}
@@ -152,7 +152,7 @@ func (s *simulated) reportFailure(t *testing.T, script sim.Script) error {
 	return nil
 }
 
-// replaySavedRuns runs each script of the test's directory in a subtest.
+// replaySavedRuns replays each saved run of the test's directory in a subtest.
 func (s *simulated) replaySavedRuns() {
 	s.t.Helper()
 	paths, err := filepath.Glob(filepath.Join(s.options.Directory, "*.sim"))

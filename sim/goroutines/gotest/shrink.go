@@ -50,7 +50,7 @@ func (s *shrinker) shrink() *shrunkRun {
 	if err != nil {
 		return nil
 	}
-	run.schedule, _ = schedule.Of(&small.Script) // the script has been run
+	run.schedule, _ = schedule.Of(&small.Script) // an earlier run has parsed it
 	s.removeTests(run)
 	if !small.Complete {
 		s.removeKinds(run)

@@ -17,7 +17,7 @@ import (
 // one variant in ten does so misses the limit less than once in a billion changes.
 const Limit = 200
 
-// Of returns the variant of a script with a number. Variant 0 is the script itself, and all others
+// Of returns the variant of a run with a number. Variant 0 is the run itself, and all others
 // have another seed. In turn they also have one fault or input at another time, or other latencies.
 func Of(script sim.Script, number int) sim.Script {
 	v := script.Clone()

@@ -16,7 +16,7 @@ const (
 	StyleNaive                 // learns nothing: every command goes to the same node first
 )
 
-// StyleNames has the name of each style in a script.
+// StyleNames has the name of each style in a saved run.
 var StyleNames = []string{StyleGoRedis: "go-redis", StyleRedisCLI: "redis-cli", StyleNaive: "naive"}
 
 // keepsMap reports whether the client routes by a slot map.

@@ -1,9 +1,9 @@
 // Package schedule decides in which order the goroutines of a run take turns, and keeps that in its
-// script.
+// settings.
 //
 // By default a goroutine runs until it blocks, and then the one that has been runnable longest
 // takes over. A switch is a departure from that order: a goroutine yields, is held until no other
-// can run, or is delayed while virtual time passes. The script of a seed has chances, by which the
+// can run, or is delayed while virtual time passes. The run of a seed has chances, by which the
 // patched runtime draws switches from the first instruction on:
 //
 //	set schedule program=250000 wake=500000 hold=500000
@@ -13,7 +13,7 @@
 //
 //	set switches 3fa9c2d1e4=yield 07b1d2a9c3=1.5ms
 //
-// A script with both makes the listed switches, and draws more.
+// A run with both makes the listed switches, and draws more.
 package schedule
 
 import (
@@ -29,10 +29,10 @@ import (
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 )
 
-// The names of the settings in a script.
+// The names of the settings in a saved run.
 const chancesSetting, switchesSetting = "schedule", "switches"
 
-// A Schedule is the part of a script that orders goroutines. The zero value is the default order.
+// A Schedule is the part of a run that orders goroutines. The zero value is the default order.
 type Schedule struct {
 	Chances emberabi.Chances
 	// DelayBudget, if not 0, limits the sum of the delays that a process draws.
@@ -71,7 +71,7 @@ func IsSetting(setting sim.Setting) bool {
 	return setting.Name == chancesSetting || setting.Name == switchesSetting
 }
 
-// Write replaces the schedule of a script.
+// Write replaces the schedule of a run.
 func (s *Schedule) Write(script *sim.Script) {
 	chances, switches := sim.Setting{Name: chancesSetting}, sim.Setting{Name: switchesSetting}
 	for _, field := range s.chanceFields(new(uint64(s.DelayBudget))) {
@@ -90,7 +90,7 @@ func (s *Schedule) Write(script *sim.Script) {
 	}
 }
 
-// Of returns the schedule of a script.
+// Of returns the schedule of a run.
 func Of(script *sim.Script) (s Schedule, err error) {
 	for _, setting := range script.Settings {
 		switch setting.Name {

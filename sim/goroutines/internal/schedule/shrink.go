@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// Reductions remove the chances and the listed switches of a script, and weaken those that remain.
+// Reductions remove the chances and the listed switches of a run, and weaken those that remain.
 // Read the result with [Of] and write it back, to drop the marks of the removed ones.
 var Reductions = []shrink.Reduction{
 	{Name: "chances", Edits: removeChances},
