@@ -16,50 +16,63 @@ const noReply = "(nothing)"
 
 // converse runs a line such as "n1:reader GET a". With several nodes, it stops at the first result
 // that does not match.
-func (r *testRunner) converse(verb, line, want string) (got string) {
+func (r *testRunner) converse(line, want string, exchange func(c shardClient, commands string) string) (got string) {
 	target, commands, _ := strings.Cut(line, " ")
 	nodes, name, _ := strings.Cut(target, ":")
 	for _, i := range r.indexes(nodes) {
 		if commands == "" && name != "" && !slices.Contains(r.clients[r.nodes()[i]], name) {
 			r.t.Fatalf("the connection %q has not been used since the node started, so nothing can arrive", name)
 		}
-		if got = r.exchange(verb, r.client(i, name), commands, want); !matchesResult(got, want) {
+		if got = exchange(r.client(i, name), commands); !matchesResult(got, want) {
 			break
 		}
 	}
 	return got
 }
 
-func (r *testRunner) exchange(verb string, c shardClient, commands, want string) string {
-	requests := r.requests(commands)
-	if verb == "reject" {
-		c.h.reject(c.id, strings.Join(requests, ""))
-		return "OK"
+func (r *testRunner) send(c shardClient, commands string) string {
+	if commands != "" {
+		c.h.send(c.id, strings.Join(r.requests(commands), ""))
 	}
-	if len(requests) > 0 {
-		c.h.send(c.id, strings.Join(requests, ""))
-	}
-	switch verb {
-	case "send":
-		return "OK"
-	case "read":
-		if err := c.h.node.Check(); err != nil {
-			r.t.Error(err)
-		}
-		return r.read(c)
-	case "at-once":
-		return r.read(c)
-	}
+	return "OK"
+}
+
+func (r *testRunner) reject(c shardClient, commands string) string {
+	c.h.reject(c.id, strings.Join(r.requests(commands), ""))
+	return "OK"
+}
+
+// ask returns the replies that arrive while no time passes.
+func (r *testRunner) ask(c shardClient, commands string) string {
+	r.send(c, commands)
 	r.settle()
-	if verb == "await" || r.network != nil {
-		r.tickUntil(12*time.Second, func() bool {
-			replies := formatReplies(c.h.replies[c.id])
-			complete := len(replies) >= max(len(requests), 1) && !strings.HasSuffix(replies[len(replies)-1], " more)]")
-			return complete || c.closed()
-		})
+	return r.read(c)
+}
+
+// askAtOnce delivers no message. It also checks the node's invariants.
+func (r *testRunner) askAtOnce(c shardClient, commands string) string {
+	r.send(c, commands)
+	if err := c.h.node.Check(); err != nil {
+		r.t.Fatal(err)
 	}
-	got := r.read(c)
-	for try := 0; verb == "retry" && try < 200 && !matchesResult(got, want); try++ {
+	return r.read(c)
+}
+
+func (r *testRunner) await(c shardClient, commands string, limit time.Duration) string {
+	expected := max(len(r.requests(commands)), 1)
+	r.send(c, commands)
+	r.settle()
+	r.tickUntil(limit, func() bool {
+		replies := formatReplies(c.h.replies[c.id])
+		complete := len(replies) >= expected && !strings.HasSuffix(replies[len(replies)-1], " more)]")
+		return complete || c.closed()
+	})
+	return r.askAtOnce(c, "")
+}
+
+func (r *testRunner) retry(c shardClient, commands, want string) string {
+	got := r.ask(c, commands)
+	for try := 1; try < 200 && !matchesResult(got, want); try++ {
 		if _, err := strconv.Atoi(got); err == nil && strings.HasPrefix(commands, "INCR ") {
 			break // or it would reach any number
 		}
@@ -67,7 +80,7 @@ func (r *testRunner) exchange(verb string, c shardClient, commands, want string)
 		if got == noReply {
 			got = r.read(c)
 		} else {
-			got = r.exchange("", c, commands, want)
+			got = r.ask(c, commands)
 		}
 	}
 	return got

@@ -17,11 +17,20 @@ import (
 func (r *testRunner) execute(line, want string) string {
 	verb, rest, _ := strings.Cut(line, " ")
 	if nodeList.MatchString(verb) {
-		return r.converse("", line, want)
+		return r.converse(line, want, r.ask)
 	}
 	switch verb {
-	case "send", "read", "at-once", "await", "retry", "reject":
-		return r.converse(verb, rest, want)
+	case "send":
+		return r.converse(rest, want, r.send)
+	case "reject":
+		return r.converse(rest, want, r.reject)
+	case "read", "at-once":
+		return r.converse(rest, want, r.askAtOnce)
+	case "await":
+		limit, rest := cutLimit(rest, time.Second)
+		return r.converse(rest, want, func(c shardClient, commands string) string { return r.await(c, commands, limit) })
+	case "retry":
+		return r.converse(rest, want, func(c shardClient, commands string) string { return r.retry(c, commands, want) })
 	case "do":
 		r.runLines(named(r, "steps", r.shared, rest).lines)
 	case "start":
@@ -31,8 +40,9 @@ func (r *testRunner) execute(line, want string) string {
 			return fmt.Sprint("the state is ", values)
 		}
 	case "wait":
-		limit, condition, _ := strings.Cut(rest, "until ")
-		r.tickUntil(r.duration(cmp.Or(strings.TrimSpace(limit), "20s")), r.condition(condition))
+		limit, rest := cutLimit(rest, 20*time.Second)
+		condition := strings.TrimPrefix(rest, "until ")
+		r.tickUntil(limit, r.condition(condition))
 		return r.execute("check "+condition, want)
 	case "pass":
 		length, tick, _ := strings.Cut(rest, " by ")
@@ -55,6 +65,15 @@ func (r *testRunner) execute(line, want string) string {
 		}
 	}
 	return "OK"
+}
+
+// cutLimit removes the duration with which a text may begin.
+func cutLimit(text string, byDefault time.Duration) (limit time.Duration, rest string) {
+	word, rest, _ := strings.Cut(text, " ")
+	if limit, err := time.ParseDuration(word); err == nil {
+		return limit, rest
+	}
+	return byDefault, text
 }
 
 func (r *testRunner) affectNode(verb string, i int, argument string) {
@@ -294,17 +313,22 @@ func (r *testRunner) cut(i int, when string) {
 }
 
 func (r *testRunner) deliver(how string) {
+	limit, how := cutLimit(how, 0)
 	switch word, rest, _ := strings.Cut(how, " "); word {
 	case "":
 		r.group.settle()
 	case "from":
 		r.group.deliver(r.index(rest))
 	case "until":
+		began := r.nodes()[0].clock.Now
 		r.group.stepUntil(rest, r.condition(rest))
-	default:
-		for range r.number(strings.TrimSuffix(how, " rounds")) {
-			r.group.round()
+		if took := r.nodes()[0].clock.Now - began; took > limit {
+			r.t.Fatalf("%v have passed, and the limit is %v", took, limit)
 		}
+	case "once":
+		r.group.round()
+	default:
+		r.t.Fatalf("unknown kind of delivery %q", how)
 	}
 }
 
