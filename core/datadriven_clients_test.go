@@ -207,7 +207,7 @@ func (r *testRunner) abbreviate(text string) string {
 	for tag, name := range r.slotKeys {
 		text = strings.ReplaceAll(text, tag, name)
 	}
-	return text
+	return strings.ReplaceAll(text, "...", "…") // in a pattern, three dots match any text
 }
 
 // formatReplies writes RESP for a reader. Unlike resp.ReadValue, it tells the three nulls apart and
@@ -222,16 +222,27 @@ func formatReplies(data string) (replies []string) {
 }
 
 func formatReply(data string) (reply, rest string) {
-	line, rest, _ := strings.Cut(data, "\r\n")
+	line, rest, whole := strings.Cut(data, "\r\n")
+	if !whole {
+		return "(malformed)", ""
+	}
 	if null, ok := map[string]string{"$-1": "nil", "*-1": "nil-array", "_": "null"}[line]; ok {
 		return null, rest
 	}
 	size, _ := strconv.Atoi(line[1:])
 	switch line[0] {
-	case '+', ':':
+	case '+':
+		if _, err := strconv.Atoi(line[1:]); err == nil { // or it would pass for an integer
+			return line, rest
+		}
+		return line[1:], rest
+	case ':':
 		return line[1:], rest
 	case '$', '=':
-		text, rest := rest[:size], rest[size+2:]
+		text := rest[:size]
+		if rest, whole = strings.CutPrefix(rest[size:], "\r\n"); !whole {
+			return "(malformed)", ""
+		}
 		if size >= 100 && strings.Count(text, text[:1]) == size {
 			return fmt.Sprint(text[:1], "*", size), rest
 		}

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -33,9 +34,10 @@ func (r *testRunner) holds(condition string) (bool, []string) {
 	if stateName.MatchString(operand) {
 		operand = r.state(operand)[0]
 	}
+	hasOperand := func(line string) bool { return matchesResult(line, "..."+operand+"...") }
 	fails := named(r, "comparison", map[string]func(string) bool{
 		"is":      func(value string) bool { return !matchesResult(value, operand) },
-		"has":     func(value string) bool { return !matchesResult(value, "..."+operand+"...") },
+		"has":     func(value string) bool { return !slices.ContainsFunc(strings.Split(value, "\n"), hasOperand) },
 		"exceeds": func(value string) bool { return r.number(value) <= r.number(operand) },
 	}, operator)
 	values := r.state(state)
@@ -69,7 +71,7 @@ type stateQuery struct {
 
 // nodeStates are what a data-driven test can check or wait for, each as the node itself sees it.
 var nodeStates = map[string]func(stateQuery) any{
-	// The node. info takes a field of INFO.
+	// The node. info takes a field of INFO, or SECTION/FIELD.
 	"id":               func(q stateQuery) any { return q.ID() },
 	"ready":            func(q stateQuery) any { return q.Ready() },
 	"why-not-ready":    func(q stateQuery) any { return cmp.Or(q.WhyNotReady(), "none") },
@@ -121,6 +123,7 @@ var nodeStates = map[string]func(stateQuery) any{
 	"assigned-slots": func(q stateQuery) any { return q.State().AssignedSlots() },
 	"releasing":      func(q stateQuery) any { return cmp.Or(Inspect(q.Node).Releasing().String(), "none") },
 	"assigns":        func(q stateQuery) any { return q.Assigns(q.slot()) },
+	"stable":         func(q stateQuery) any { return q.slots.Stable.Contains(q.slot()) },
 	"frozen":         func(q stateQuery) any { return q.migration.Frozen.Contains(q.slot()) },
 	"awaits-commit":  func(q stateQuery) any { return q.migration.Awaited.Contains(q.slot()) },
 	"owner": func(q stateQuery) any {
@@ -189,7 +192,9 @@ func (q stateQuery) names(ids ...wire.NodeID) string {
 }
 
 func (q stateQuery) infoField() any {
-	_, rest, found := strings.Cut(q.h.do(q.r.client(q.index, "info").id, "INFO"), "\n"+q.argument+":")
+	section, field := path.Split(q.argument)
+	info := q.h.do(q.r.client(q.index, "info").id, "INFO "+strings.TrimSuffix(section, "/"))
+	_, rest, found := strings.Cut(info, "\n"+field+":")
 	if !found {
 		return "absent"
 	}

@@ -265,8 +265,8 @@ func (r *testRunner) crash(i int, words []string) {
 			data = data[:len(data)-r.number(value)]
 		case "power-loss":
 			data = data[:h.node.store.Log().LastPersisted()]
-		case "trimmed":
-			released = h.dataReleased
+		case "trim":
+			released = uint64(r.number(value)) + 1
 		case "loading":
 			loads = false
 		default:
