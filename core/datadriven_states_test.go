@@ -39,6 +39,7 @@ func (r *testRunner) holds(condition string) (bool, []string) {
 		"is":      func(value string) bool { return !matchesResult(value, operand) },
 		"has":     func(value string) bool { return !slices.ContainsFunc(strings.Split(value, "\n"), hasOperand) },
 		"exceeds": func(value string) bool { return r.number(value) <= r.number(operand) },
+		"below":   func(value string) bool { return r.number(value) >= r.number(operand) },
 	}, operator)
 	values := r.state(state)
 	return !slices.ContainsFunc(values, fails), values
@@ -88,18 +89,16 @@ var nodeStates = map[string]func(stateQuery) any{
 		return strings.Join(formatReplies(q.h.replies[q.r.namedClient(q.index, q.argument).id]), ", ")
 	},
 
-	// Membership. health and host take a node, and versions-since a version.
+	// Membership. health and host take a node.
 	"cluster":         func(q stateQuery) any { return q.State().Cluster },
 	"version":         func(q stateQuery) any { return q.State().Version },
 	"stamp":           func(q stateQuery) any { return q.State().Stamp() },
 	"nodes":           func(q stateQuery) any { return len(q.State().Nodes()) },
 	"joining":         func(q stateQuery) any { return q.Joining() },
 	"voters":          func(q stateQuery) any { return q.names(q.State().Voters()...) },
-	"votes":           func(q stateQuery) any { return slices.Contains(q.State().Voters(), q.ID()) },
 	"leader":          func(q stateQuery) any { return q.names(q.Consensus().Leader()) },
 	"health":          func(q stateQuery) any { return q.Health(q.r.id(q.argument)) },
-	"next-epoch":      func(q stateQuery) any { return q.State().Epoch() + 1 },
-	"versions-since":  func(q stateQuery) any { return int(q.State().Version) - q.r.number(q.argument) },
+	"epoch":           func(q stateQuery) any { return q.State().Epoch() },
 	"knows-addresses": func(q stateQuery) any { return q.r.network.knowsAddresses(q.h) },
 	"host": func(q stateQuery) any {
 		node, _ := q.State().Node(q.r.id(q.argument))
@@ -119,13 +118,12 @@ var nodeStates = map[string]func(stateQuery) any{
 	"replication": func(q stateQuery) any { return q.Replication() },
 
 	// Slots. Those that ask about one slot take its number.
-	"slots":          func(q stateQuery) any { return cmp.Or(q.slots.Owned.String(), "none") },
-	"assigned-slots": func(q stateQuery) any { return q.State().AssignedSlots() },
-	"releasing":      func(q stateQuery) any { return cmp.Or(Inspect(q.Node).Releasing().String(), "none") },
-	"assigns":        func(q stateQuery) any { return q.Assigns(q.slot()) },
-	"stable":         func(q stateQuery) any { return q.slots.Stable.Contains(q.slot()) },
-	"frozen":         func(q stateQuery) any { return q.migration.Frozen.Contains(q.slot()) },
-	"awaits-commit":  func(q stateQuery) any { return q.migration.Awaited.Contains(q.slot()) },
+	"slots":         func(q stateQuery) any { return cmp.Or(q.slots.Owned.String(), "none") },
+	"releasing":     func(q stateQuery) any { return cmp.Or(Inspect(q.Node).Releasing().String(), "none") },
+	"assigns":       func(q stateQuery) any { return q.Assigns(q.slot()) },
+	"stable":        func(q stateQuery) any { return q.slots.Stable.Contains(q.slot()) },
+	"frozen":        func(q stateQuery) any { return q.migration.Frozen.Contains(q.slot()) },
+	"awaits-commit": func(q stateQuery) any { return q.migration.Awaited.Contains(q.slot()) },
 	"owner": func(q stateQuery) any {
 		owner, _ := q.State().Owner(q.slot())
 		return q.names(owner.Primary)
@@ -147,11 +145,11 @@ var nodeStates = map[string]func(stateQuery) any{
 
 	// Data, including what clients cannot see. keys and digest may take a slot.
 	"bytes":          func(q stateQuery) any { return q.space.Bytes() },
+	"used-memory":    func(q stateQuery) any { return q.memory.Used() },
 	"staged-values":  func(q stateQuery) any { return len(q.space.StagedNames()) },
 	"records":        func(q stateQuery) any { return len(q.h.data) },
 	"sync-requests":  func(q stateQuery) any { return q.h.syncs },
 	"rewriting":      func(q stateQuery) any { return q.store.Rewriter.Progress().Running },
-	"records-since":  func(q stateQuery) any { return len(q.h.data) - q.r.number(q.argument) },
 	"expiry-floor":   func(q stateQuery) any { return q.space.Floor() },
 	"ahead-of-clock": func(q stateQuery) any { return q.Wall() > q.h.clock.Wall },
 	"keys": func(q stateQuery) any {

@@ -249,10 +249,17 @@ func (r *testRunner) runLine(text, want string) {
 	}
 }
 
-var variableName = regexp.MustCompile(`\$[a-z]+`)
+var variableName = regexp.MustCompile(`\$[a-z]+(\+\d+)?`)
 
 func (r *testRunner) expand(text string) string {
-	return variableName.ReplaceAllStringFunc(text, func(name string) string { return named(r, "variable", r.variables, name) })
+	return variableName.ReplaceAllStringFunc(text, func(word string) string {
+		name, addend, isSum := strings.Cut(word, "+")
+		value := named(r, "variable", r.variables, name)
+		if isSum {
+			return strconv.Itoa(r.number(value) + r.number(addend))
+		}
+		return value
+	})
 }
 
 // named looks up a word of the test, which must be known.

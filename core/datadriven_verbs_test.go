@@ -51,9 +51,8 @@ func (r *testRunner) execute(line, want string) string {
 		r.deliver(rest)
 	case "converge":
 		r.network.mustAgree(r.indexes(rest)...)
-	case "drop", "carry":
-		kinds := map[string]*bool{"configurations": &r.group.uninformed, "replication": &r.group.unreplicated}
-		*named(r, "kind of message", kinds, rest) = verb == "drop"
+	case "cut", "heal":
+		r.setCut(rest, verb == "cut")
 	case "disks":
 		r.group.prompt = named(r, "kind of disk", map[string]bool{"prompt": true, "lazy": false}, rest)
 	case "connect", "close", "half-close", "relay":
@@ -79,14 +78,6 @@ func cutLimit(text string, byDefault time.Duration) (limit time.Duration, rest s
 func (r *testRunner) affectNode(verb string, i int, argument string) {
 	h := r.nodes()[i]
 	switch verb {
-	case "cut":
-		r.cut(i, argument)
-	case "heal":
-		if r.network != nil {
-			delete(r.network.cut, i)
-		} else {
-			r.group.unmute(i)
-		}
 	case "crash":
 		r.crash(i, strings.Fields(argument))
 	case "load":
@@ -95,10 +86,6 @@ func (r *testRunner) affectNode(verb string, i int, argument string) {
 		r.copies[strings.TrimPrefix(argument, "as ")] = diskCopy{
 			records: slices.Clone(h.records), data: slices.Clone(h.data), state: h.node.State(), restore: r.group.backUp(i),
 		}
-	case "restore":
-		named(r, "copy", r.copies, strings.TrimPrefix(argument, "from ")).restore()
-	case "recover":
-		r.group.recoverFrom(i, named(r, "copy", r.copies, strings.TrimPrefix(argument, "from ")).state)
 	case "dump":
 		r.copies[strings.TrimPrefix(argument, "as ")] = diskCopy{dump: r.group.dump(i, "")}
 	case "terminate":
@@ -115,9 +102,6 @@ func (r *testRunner) affectNode(verb string, i int, argument string) {
 		r.affectLog(verb, i, named(r, "log", map[string]LogID{"data-log": DataLog, "node-log": NodeLog}, argument))
 	case "end-save":
 		h.step(&DiscardedSaved{Failed: named(r, "outcome", map[string]bool{"ok": false, "failed": true}, argument)})
-	case "limit-memory":
-		policy, room, _ := strings.Cut(argument, " ")
-		r.group.limit(i, policy, int64(r.number(room)))
 	case "answer":
 		call := h.takeCall()
 		replies := slices.Repeat([][]byte{[]byte("+OK")}, call.Replies-1)
@@ -204,10 +188,6 @@ func (r *testRunner) options(o Options, words []string) Options {
 			}
 		case "same-system":
 			o.System = 1
-		case "partial-coverage":
-			o.RequireFullCoverage = false
-		case "reads-when-down":
-			o.AllowReadsWhenDown = true
 		case "share-clocks":
 			o.ShareClocks = true
 		case "slow-scripts":
@@ -232,6 +212,7 @@ func (r *testRunner) options(o Options, words []string) Options {
 				r.t.Fatalf("%s: %v", word, err)
 			}
 			o.Settings = &own
+			o.RequireFullCoverage, o.AllowReadsWhenDown = own.FullCoverage, own.ReadsWhenDown // these override Settings
 		}
 	}
 	return o
@@ -256,6 +237,12 @@ func (r *testRunner) crash(i int, words []string) {
 		switch name, value, _ := strings.Cut(word, "="); name {
 		case "dump":
 			r.group.restartFrom(i, named(r, "copy", r.copies, value).dump)
+			return
+		case "restore":
+			named(r, "copy", r.copies, value).restore()
+			return
+		case "recover":
+			r.group.recoverFrom(i, named(r, "copy", r.copies, value).state)
 			return
 		case "data-log":
 			data = named(r, "copy", r.copies, value).data
@@ -296,19 +283,36 @@ func (r *testRunner) crashInNetwork(i int, words []string) {
 	restart(i, r.options(networkOptions(place), options))
 }
 
-func (r *testRunner) cut(i int, when string) {
+// setCut begins or ends the loss of a kind of message, or of all messages of some nodes.
+func (r *testRunner) setCut(what string, cut bool) {
+	switch what {
+	case "configurations":
+		r.group.uninformed = cut
+	case "replication":
+		r.group.unreplicated = cut
+	default:
+		nodes, when, _ := strings.Cut(what, " ")
+		for _, i := range r.indexes(nodes) {
+			r.setNodeCut(i, when, cut)
+		}
+	}
+}
+
+func (r *testRunner) setNodeCut(i int, when string, cut bool) {
 	switch g := r.group; {
+	case when == "" && r.network != nil:
+		r.network.cut[i] = cut
+	case !cut:
+		g.unmute(i)
+	case when == "":
+		g.mute[i] = true
 	case when == "until failed":
 		g.fail(i)
-	case when != "":
+	default:
 		holds := r.condition(strings.TrimPrefix(when, "once "))
 		g.heard = func(int, int, []byte) { g.mute[i] = holds() }
 		g.stepUntil(when, holds)
 		g.heard, g.mute[i] = nil, true
-	case r.network != nil:
-		r.network.cut[i] = true
-	default:
-		g.mute[i] = true
 	}
 }
 

@@ -61,14 +61,22 @@ func newTestGroup(t testing.TB, size int) *testGroup {
 // start empty.
 func newTestGroupOf(t testing.TB, size int, optionsOfEach func() Options) *testGroup {
 	t.Helper()
+	specs := emptyShards(size)
+	for i := range specs {
+		specs[i].Slots.AddRange(slots.Range{First: slots.Slot(i * slots.Count / size), Last: slots.Slot((i+1)*slots.Count/size - 1)})
+	}
+	return newTestGroupFrom(t, specs, optionsOfEach)
+}
+
+// emptyShards returns shards with one node each and no slots.
+func emptyShards(size int) []topology.ShardSpec {
 	specs := make([]topology.ShardSpec, size)
 	for i := range specs {
 		specs[i] = topology.ShardSpec{ID: topology.ShardID{byte(i + 1)}, Epoch: uint64(i + 1), Nodes: []topology.Node{{
 			ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: uint16(7001 + i), BusPort: uint16(17001 + i),
 		}}}
-		specs[i].Slots.AddRange(slots.Range{First: slots.Slot(i * slots.Count / size), Last: slots.Slot((i+1)*slots.Count/size - 1)})
 	}
-	return newTestGroupFrom(t, specs, optionsOfEach)
+	return specs
 }
 
 // newTestGroupFrom returns a cluster of shards with one node each, the i-th of which has the id
@@ -270,12 +278,7 @@ func newUnreplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup
 
 func newUnreplicatedGroupOf(t testing.TB, size int, optionsOfEach func() Options) *testGroup {
 	t.Helper()
-	specs := make([]topology.ShardSpec, size)
-	for i := range specs {
-		specs[i] = topology.ShardSpec{ID: topology.ShardID{byte(i + 1)}, Epoch: uint64(i + 1), Nodes: []topology.Node{{
-			ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: uint16(7001 + i), BusPort: uint16(17001 + i),
-		}}}
-	}
+	specs := emptyShards(size)
 	specs[0].Slots = slots.All()
 	g := newTestGroupFrom(t, specs, optionsOfEach)
 	g.prompt = true
