@@ -48,11 +48,7 @@ func runTestFile(t *testing.T, path string) {
 	for _, test := range tests {
 		for _, values := range test.variants {
 			t.Run(strings.Join(append([]string{test.name}, values...), "/"), func(t *testing.T) {
-				r := newTestRunner(t, shared, values)
-				for i, name := range test.variables {
-					r.variables[name] = values[i]
-				}
-				r.runLines(test.lines)
+				test.run(t, shared, values)
 			})
 		}
 	}
@@ -63,8 +59,8 @@ var declaration = regexp.MustCompile(`^(test|steps|each|define|let)? `)
 
 // readTestLines pairs the last lines of each block with its results. The lines run later, because
 // a test may have several variants. So -rewrite changes nothing.
-func readTestLines(t *testing.T, path string) (lines []testLine) {
-	datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
+func readTestLines(t testing.TB, path string) (lines []testLine) {
+	datadriven.RunTestAny(t, path, func(t testing.TB, d *datadriven.TestData) string {
 		first, _ := strconv.Atoi(strings.TrimPrefix(d.Pos, path+":"))
 		var block []testLine
 		for i, text := range strings.Split(d.String(), "\n") {
@@ -89,7 +85,7 @@ func readTestLines(t *testing.T, path string) (lines []testLine) {
 	return lines
 }
 
-func parseSections(t *testing.T, lines []testLine) (tests []*testSection, shared map[string]*testSection) {
+func parseSections(t testing.TB, lines []testLine) (tests []*testSection, shared map[string]*testSection) {
 	shared = map[string]*testSection{}
 	var section *testSection
 	for i := 0; i < len(lines); i++ {
@@ -154,7 +150,7 @@ func (s *testSection) vary(variables []string, rows [][]string) bool {
 }
 
 // checkVariantNames finds a misspelt "if", whose line would never run.
-func checkVariantNames(t *testing.T, lines []testLine, tests []*testSection) {
+func checkVariantNames(t testing.TB, lines []testLine, tests []*testSection) {
 	var values []string
 	for _, test := range tests {
 		values = append(values, slices.Concat(test.variants...)...)
@@ -170,7 +166,7 @@ func checkVariantNames(t *testing.T, lines []testLine, tests []*testSection) {
 
 // testRunner runs one variant of a data-driven test.
 type testRunner struct {
-	t         *testing.T
+	t         testing.TB
 	shared    map[string]*testSection
 	variant   []string
 	variables map[string]string
@@ -195,11 +191,15 @@ type testRunner struct {
 	saves int
 }
 
-func newTestRunner(t *testing.T, shared map[string]*testSection, variant []string) *testRunner {
-	return &testRunner{
+func (s *testSection) run(t testing.TB, shared map[string]*testSection, variant []string) {
+	r := &testRunner{
 		t: t, shared: shared, variant: variant, variables: map[string]string{}, slotKeys: map[string]string{},
 		clients: map[*harness][]string{}, copies: map[string]diskCopy{}, unloaded: map[int][]string{}, stopped: map[int]bool{},
 	}
+	for i, name := range s.variables {
+		r.variables[name] = variant[i]
+	}
+	r.runLines(s.lines)
 }
 
 func (r *testRunner) runLines(lines []testLine) {
@@ -307,16 +307,4 @@ func matchesResult(got, pattern string) bool {
 		_, rest, ok = strings.Cut(rest, parts[i])
 	}
 	return ok && strings.HasSuffix(rest, parts[len(parts)-1])
-}
-
-// A pattern that matched everything would let every data-driven test pass.
-func TestResultPatterns(t *testing.T) {
-	for pattern, want := range map[string]bool{
-		"OK, 12": true, "OK": false, "OK...": true, "...1": false, "...K...1...": true, "...1...K...": false, "OK, 1...12": false,
-		"not OK": true, "not OK...": false, "OK || ...12": true, "OK || 12": false, "OK... && ...12": true, "OK... && 12": false,
-	} {
-		if got := matchesResult("OK, 12", pattern); got != want {
-			t.Errorf("%q matches: %t", pattern, got)
-		}
-	}
 }

@@ -112,7 +112,7 @@ func insertIDs(words []string, to scripted, ids map[string]string) []string {
 }
 
 // splitWords splits a line at spaces.
-func splitWords(t *testing.T, line string) (words []string) {
+func splitWords(t testing.TB, line string) (words []string) {
 	for rest := line; rest != ""; rest = strings.TrimLeft(rest, " ") {
 		word, after, _ := strings.Cut(rest, " ")
 		if rest[0] == '"' {

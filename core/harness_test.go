@@ -354,7 +354,7 @@ func twoNodesAt(t testing.TB, boot uint64) Record {
 	return Record{Node: wire.NodeID{1}, State: state.WithFormat(topology.NewestFormat())}
 }
 
-func bootTwoNodes(t *testing.T, options Options) *harness {
+func bootTwoNodes(t testing.TB, options Options) *harness {
 	t.Helper()
 	record := twoNodes(t)
 	h := bootHarness(t, options, Recovered{Position: 7, Records: [][]byte{record.Append(nil)}})

@@ -47,7 +47,7 @@ func newNetwork(t testing.TB, count int) *network {
 }
 
 // foundedNetwork returns a cluster whose node 0 has all slots.
-func foundedNetwork(t *testing.T, count int) *network {
+func foundedNetwork(t testing.TB, count int) *network {
 	n := newNetwork(t, count)
 	n.expect(0, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
 	all := []int{0}

@@ -16,7 +16,7 @@ type sentinelShard struct {
 	lastClient              ClientID
 }
 
-func newSentinelShard(t *testing.T) *sentinelShard {
+func newSentinelShard(t testing.TB) *sentinelShard {
 	s := &sentinelShard{network: standaloneNetwork(t, 3, 0, 1, 2)}
 	s.run(3 * time.Second)
 	for !s.isPrimary(s.primary) {

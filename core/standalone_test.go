@@ -22,7 +22,7 @@ func standaloneOptions() Options {
 }
 
 // standaloneHarness returns a node in standalone mode with the clients 0 to 2.
-func standaloneHarness(t *testing.T, options Options) *harness {
+func standaloneHarness(t testing.TB, options Options) *harness {
 	t.Helper()
 	h := newHarness(t, options)
 	h.step(&DataRecords{End: true})
@@ -135,7 +135,7 @@ func TestModeOfDirectoryCannotChange(t *testing.T) {
 }
 
 // standaloneNetwork returns nodes in standalone mode with the given seed peers.
-func standaloneNetwork(t *testing.T, count int, seeds ...int) *network {
+func standaloneNetwork(t testing.TB, count int, seeds ...int) *network {
 	n := newNetwork(t, count)
 	for i := range count {
 		options := initOptions(i, seeds...)
