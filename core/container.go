@@ -13,6 +13,8 @@ import (
 const (
 	// processBytes is the memory of the executable, the runtime and the buffers of an empty node.
 	processBytes = 24 << 20
+	// A driver's measurement leaves out the executable, and the kernel's tables for the container's pages.
+	executableBytes, pageTablesDivisor = 18 << 20, 256
 	// A request or a script may always take 1/roomDivisor of the container, and at least leastRoom,
 	// so that ordinary ones never fail because of what other clients do.
 	roomDivisor, leastRoom = 16, 2 << 20
@@ -58,4 +60,27 @@ func (h scriptHost) Room() int {
 	gaps := int(min(n.space.Bytes()/gapsDivisor, maxGarbage))
 	garbage := min(n.room(0)/garbageDivisor, maxGarbage)
 	return n.room(-gaps - garbage)
+}
+
+// FreeMemory implements scripting.Host.
+func (h scriptHost) FreeMemory(wanted int) int {
+	n := h.node
+	if n.options.MeasureResident == nil {
+		return 0
+	}
+	if n.measureFree() < wanted && n.options.CollectGarbage != nil {
+		n.options.CollectGarbage()
+	}
+	return n.measureFree()
+}
+
+// measureFree returns the container's free memory, or 0 if the measurement fails.
+func (n *Node) measureFree() int {
+	resident, ok := n.options.MeasureResident()
+	if !ok {
+		return 0
+	}
+	container := n.memory.Container()
+	free := container - container/pageTablesDivisor - executableBytes - resident
+	return int(min(max(free, 0), math.MaxInt))
 }

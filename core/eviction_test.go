@@ -269,6 +269,39 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 	}
 }
 
+func TestMeasurementDecidesOnAScriptBeyondTheEstimate(t *testing.T) {
+	const large, growing = "return #string.rep('x', 1e7)", "local t = {} for i = 1, 100 do t[i] = string.rep('x', 1e5) end return #t"
+	for name, test := range map[string]struct {
+		script, limit         string
+		live, garbage, growth int64 // in MB; the process grows with each measurement
+		want                  string
+	}{
+		"a value fits":        {script: large, live: 1, want: ":10000000"},
+		"it does not":         {script: large, live: 5, want: "not enough memory"},
+		"garbage is freed":    {script: large, live: 1, garbage: 10, want: ":10000000"},
+		"many values fit":     {script: growing, live: 10, want: ":100"},
+		"the memory runs out": {script: growing, live: 8, growth: 1, want: "not enough memory"},
+		"the operator's rule": {script: large, live: 1, limit: "8mb", want: "not enough memory"},
+	} {
+		options := testOptions()
+		options.MemoryLimit, options.Process.SystemMemory = 8<<20, 32<<20 // the estimate is 6 MB, and the limit of the measurement 14
+		options.ScriptSlice = 1 << 30
+		options.CollectGarbage = func() { test.garbage = 0 }
+		options.MeasureResident = func() (int64, bool) {
+			test.live += test.growth
+			return (test.live + test.garbage) << 20, true
+		}
+		h := openHarness(t, options)
+		if test.limit != "" {
+			h.expect(0, "CONFIG SET lua-memory-limit "+test.limit, replyOK)
+		}
+		h.send(0, request("EVAL", test.script, "0"))
+		if got := h.take(0); !strings.Contains(got, test.want) {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
 // The driver's output queues count toward maxmemory, as in Redis.
 func TestUnreadRepliesCountAgainstMaxMemory(t *testing.T) {
 	unread := 0

@@ -146,6 +146,9 @@ type Options struct {
 	// before it copies an element that is a large part of its data, because the buffers in which
 	// the element arrived would otherwise add to the peak. Optional.
 	CollectGarbage func()
+	// MeasureResident returns the resident memory of the process, without mapped files. The node calls
+	// it, and CollectGarbage, before it stops a script that seems too large for the container. Optional.
+	MeasureResident func() (bytes int64, ok bool)
 	// Sleep blocks the driver, and with it the node (DEBUG SLEEP). Optional: the command is
 	// refused.
 	Sleep func(time.Duration)

@@ -114,7 +114,7 @@ func stringRep(c *Call) error {
 	if c.Bad() {
 		return nil
 	}
-	if len(text) > 0 && count > c.Machine.limit/len(text) {
+	if len(text) > 0 && count > math.MaxInt/4/len(text) { // the size would overflow
 		return Plain(notEnoughMemory)
 	}
 	if err := c.Machine.Reserve(len(text) * count); err != nil {

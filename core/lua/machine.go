@@ -37,7 +37,7 @@ type Machine struct {
 // New returns a machine with the standard library.
 func New() *Machine {
 	m := &Machine{}
-	m.limit = DefaultMemoryLimit
+	m.SetMemoryLimit(DefaultMemoryLimit)
 	m.Seed(0)
 	m.main = &Coroutine{}
 	m.running = m.main

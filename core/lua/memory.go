@@ -5,7 +5,11 @@ package lua
 // it reaches the limit does the machine walk the reachable values to discount garbage.
 type memory struct {
 	allocated, limit int
-	// overLimit is set when allocated has passed the limit. That interrupts the slice so that Run
+	// spare is the argument of AllowExcess, or nil.
+	spare func(allocated, wanted int) int
+	// checkAt is the limit, plus the excess that is allowed until the machine asks spare again.
+	checkAt int
+	// overLimit is set when allocated has passed checkAt. That interrupts the slice so that Run
 	// can recount. workLeft is the work that the slice had left at that point.
 	overLimit bool
 	workLeft  int
@@ -18,7 +22,11 @@ const DefaultMemoryLimit = 64 << 20
 const notEnoughMemory = "not enough memory"
 
 // SetMemoryLimit sets the number of bytes that the machine's values may use.
-func (m *Machine) SetMemoryLimit(bytes int) { m.limit = bytes }
+func (m *Machine) SetMemoryLimit(bytes int) { m.limit, m.checkAt, m.spare = bytes, bytes, nil }
+
+// AllowExcess lets the values pass the limit, until the next SetMemoryLimit, as long as spare reports
+// free memory. spare gets the bytes that are allocated and wanted, and returns how many more would fit.
+func (m *Machine) AllowExcess(spare func(allocated, wanted int) int) { m.spare = spare }
 
 // Memory returns the number of bytes that the machine's values use.
 func (m *Machine) Memory() int {
@@ -35,7 +43,7 @@ const bytesPerWork = 32
 func (m *Machine) charge(bytes int) {
 	m.work -= bytes / bytesPerWork
 	m.allocated += bytes
-	if m.allocated > m.limit && !m.overLimit {
+	if m.allocated > m.checkAt && !m.overLimit {
 		m.overLimit, m.workLeft, m.work = true, m.work, 0
 	}
 }
@@ -44,8 +52,7 @@ func (m *Machine) charge(bytes int) {
 // reachable values exceed the limit.
 func (m *Machine) enforceLimit() {
 	m.overLimit, m.work = false, m.work+m.workLeft
-	m.count()
-	if m.allocated > m.limit {
+	if !m.fits(0) {
 		m.raise(Plain(notEnoughMemory))
 		m.count()
 		m.overLimit = false
@@ -54,13 +61,35 @@ func (m *Machine) enforceLimit() {
 
 // Reserve returns an error if allocating bytes more would exceed the limit.
 func (m *Machine) Reserve(bytes int) error {
-	if m.allocated+bytes > m.limit {
-		m.count()
-		if m.allocated+bytes > m.limit {
-			return Plain(notEnoughMemory)
-		}
+	if m.allocated+bytes > m.checkAt && !m.fits(bytes) {
+		return Plain(notEnoughMemory)
 	}
 	return nil
+}
+
+// fits reports whether the reachable values and bytes more are within the limit or the spare memory.
+func (m *Machine) fits(bytes int) bool {
+	if inExcess := m.checkAt > m.limit; inExcess && m.extend(bytes) {
+		return true
+	}
+	m.count()
+	m.checkAt = m.limit
+	return m.allocated+bytes <= m.limit || m.extend(bytes)
+}
+
+// extend raises checkAt if there is spare memory for bytes more. It allows only a quarter of the rest,
+// because values can take more than their estimate.
+func (m *Machine) extend(bytes int) bool {
+	const leastRest = 1 << 20
+	if m.spare == nil {
+		return false
+	}
+	rest := m.spare(m.allocated, bytes+leastRest) - bytes
+	if rest < leastRest {
+		return false
+	}
+	m.checkAt = m.allocated + bytes + rest/4
+	return true
 }
 
 // count sets allocated to the size of the reachable values. It visits each value once.
@@ -86,7 +115,12 @@ type visitor struct {
 	bytes  int
 	work   *int
 	tables []*Table // marked, but not yet scanned
+	depth  int      // of the tables that are being scanned
 }
+
+// maxScanDepth is the nesting down to which a visitor scans a table at once. Queuing every element of a
+// long list would take memory just when little is left.
+const maxScanDepth = 16
 
 func (v *visitor) see(value Value) {
 	switch x := value.ref.(type) {
@@ -98,7 +132,7 @@ func (v *visitor) see(value Value) {
 	case *Table:
 		if x != nil && x.seen != v.visit {
 			x.seen = v.visit
-			v.tables = append(v.tables, x)
+			v.table(x)
 		}
 	case *Function:
 		if x.seen != v.visit {
@@ -171,6 +205,11 @@ func (m *Machine) capturing(f *capturingFunction, run Builtin, values ...Value) 
 }
 
 func (v *visitor) table(t *Table) {
+	if v.depth == maxScanDepth {
+		v.tables = append(v.tables, t)
+		return
+	}
+	v.depth++
 	v.bytes += tableBytes + len(t.list)*valueBytes + len(t.nodes)*nodeBytes
 	*v.work -= (len(t.list) + len(t.nodes)) / 8
 	if t.meta != nil {
@@ -185,4 +224,5 @@ func (v *visitor) table(t *Table) {
 			v.see(t.nodes[i].value)
 		}
 	}
+	v.depth--
 }

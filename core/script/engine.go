@@ -61,6 +61,9 @@ func (e *Engine) SetMemoryLimit(bytes int) {
 	e.reply.Limit = e.limit
 }
 
+// AllowExcess lets the values, but no reply, pass that limit; see [lua.Machine.AllowExcess].
+func (e *Engine) AllowExcess(spare func(allocated, wanted int) int) { e.machine.AllowExcess(spare) }
+
 // Digest returns the SHA-1 of a script in hexadecimal.
 func Digest(source string) string {
 	sum := sha1.Sum([]byte(source))

@@ -79,7 +79,7 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	}
 	e.machine.Charge(len(e.reply.Buf) / bytesPerWork)
 	if e.reply.Overflowed || len(e.reply.Buf) > e.limit { // fail before the values take several times as much
-		return e.machine.Reserve(e.limit + 1)
+		return noMemory()
 	}
 	if raise && e.reply.Buf[0] == '-' {
 		return e.raised(strings.TrimSuffix(string(e.reply.Buf[1:]), "\r\n"))
@@ -118,7 +118,7 @@ func (e *Engine) chargeArguments(c *lua.Call) (size int, err error) {
 		}
 		work += argumentWork + len(text)/bytesPerWork
 		if size += len(text); size > e.limit {
-			return size, e.machine.Reserve(size)
+			return size, noMemory()
 		}
 	}
 	e.machine.Charge(work)

@@ -19,6 +19,9 @@ const (
 	limitHint     = " (lua-memory-limit)"
 )
 
+// noMemory returns what the machine raises at its memory limit.
+func noMemory() error { return lua.Plain("not enough memory") }
+
 // toString returns what tostring gives for a value without a metatable.
 func toString(v lua.Value) string {
 	if text, ok := v.AsText(); ok {

@@ -128,7 +128,7 @@ func newHost(c *config.Config, memory *memoryBudget) server.Host {
 	host := server.Host{
 		SystemMemory: memory.first.total(), MeasureMemory: memory.measure, Supervisor: serviceManager(c.Supervised),
 		MemoryLimit: memory.forData(), QueueLimit: memory.first.forQueue(), LagLimit: memory.first.forLag(),
-		PurgeMemory: scavenger.purge, CollectGarbage: debug.FreeOSMemory, WatchMemory: scavenger.run,
+		PurgeMemory: scavenger.purge, CollectGarbage: debug.FreeOSMemory, WatchMemory: scavenger.run, MeasureResident: memory.resident,
 	}
 	if c.DisableTHP == "no" {
 		pages := newHugePages()

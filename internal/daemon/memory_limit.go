@@ -53,6 +53,17 @@ func (b *memoryBudget) measure() core.MemoryMeasured {
 	return core.MemoryMeasured{Limit: b.forData(), System: b.last.total()}
 }
 
+// resident implements server.Host.MeasureResident.
+func (b *memoryBudget) resident() (bytes int64, ok bool) {
+	eachLine(b.root, "proc/self/status", func(line string) {
+		var kilobytes int64
+		if n, _ := fmt.Sscanf(line, "RssAnon: %d kB", &kilobytes); n == 1 {
+			bytes, ok = kilobytes<<10, true
+		}
+	})
+	return bytes, ok
+}
+
 // watchedFS records whether a file could not be opened for a passing reason, such as a lack of file
 // descriptors. That must not look as if the limit had been lifted.
 type watchedFS struct {

@@ -76,6 +76,17 @@ type exhaustedFS struct{}
 
 func (exhaustedFS) Open(string) (fs.File, error) { return nil, syscall.EMFILE }
 
+func TestResidentMemoryLeavesOutFiles(t *testing.T) {
+	budget := memoryBudget{root: fstest.MapFS{"proc/self/status": {Data: []byte("VmRSS:\t    9000 kB\nRssAnon:\t    2048 kB\n")}}}
+	if bytes, ok := budget.resident(); bytes != 2<<20 || !ok {
+		t.Errorf("got %d, %v", bytes, ok)
+	}
+	budget.root = exhaustedFS{}
+	if _, ok := budget.resident(); ok {
+		t.Error("a file that cannot be read gives a measurement")
+	}
+}
+
 func TestBudgetFollowsAResizedContainer(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "off") // leaves the limit of the test's own runtime alone
 	limit := &fstest.MapFile{Data: []byte("134217728\n")}

@@ -55,7 +55,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.News, options.ShareOffsets, options.ShareClocks = true, true, true
 	options.System = systemBootID(s.bootIDFile)
 	options.Allocated, options.PurgeMemory = host.Allocated, host.PurgeMemory
-	options.CollectGarbage = host.CollectGarbage
+	options.CollectGarbage, options.MeasureResident = host.CollectGarbage, host.MeasureResident
 	began := time.Now()
 	options.Elapsed = func() time.Duration { return time.Since(began) }
 	options.DelaySince = func(from time.Duration) time.Duration { return s.loop.delay.since(from) }

@@ -54,6 +54,8 @@ type Host struct {
 	PurgeMemory func()
 	// CollectGarbage is core.Options.CollectGarbage.
 	CollectGarbage func()
+	// MeasureResident is core.Options.MeasureResident.
+	MeasureResident func() (bytes int64, ok bool)
 	// WatchMemory runs in its own goroutine until ctx ends. held returns how many bytes the node
 	// holds, and whether it is loading its keys. ok is false if its context ends first.
 	WatchMemory func(ctx context.Context, held func(context.Context) (bytes uint64, loading, ok bool))

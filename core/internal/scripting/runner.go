@@ -34,9 +34,12 @@ type Host interface {
 	Suspend(next command.Continuation)
 	// Apply applies a change of the libraries.
 	Apply(*keyspace.Mutation)
-	// Room returns how many bytes a script may take before the process runs out of memory, or
-	// math.MaxInt outside a container.
+	// Room estimates how many bytes a script may take before the process runs out of memory. It
+	// returns math.MaxInt outside a container.
 	Room() int
+	// FreeMemory measures how many more bytes fit in the container, or returns 0 if the driver
+	// cannot. It is slow, because it collects garbage if fewer than the wanted bytes fit.
+	FreeMemory(wanted int) int
 }
 
 // Options configure a runner. Slice and Pause are ScriptSlice and ScriptPause of core.Options.
@@ -59,6 +62,8 @@ type Runner struct {
 	Running *Run
 	// spare is a Run that nothing refers to, or nil.
 	spare *Run
+	// spareMemory is measureSpareMemory, bound once so that starting a script does not allocate.
+	spareMemory func(allocated, wanted int) int
 	// unit describes the latest script, or the transaction that contains it.
 	unit unit
 	// Admission is set from the first suspension of that unit until it ends.
@@ -233,17 +238,29 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 // defaultMemory is the default of lua-memory-limit.
 var defaultMemory = settings.Default().ScriptMemory
 
-// limitMemory fits a script into the container, unless the operator has chosen its limit.
+// limitMemory fits a script into the container, unless the operator has chosen its limit. The estimate
+// is cautious, so values that pass it are refused only if a measurement agrees.
 func (sr *Runner) limitMemory(run *Run, limit int64) {
-	run.maxData = math.MaxInt64
-	if room := int64(sr.host.Room()); room < math.MaxInt && limit == defaultMemory {
-		limit = min(limit, room)
-		if sr.store.Logs() {
-			room /= 2 // the log has a copy of each write
-		}
-		run.maxData = sr.space.Bytes() + room
+	room := int64(sr.host.Room())
+	if room == math.MaxInt || limit != defaultMemory {
+		run.maxData = math.MaxInt64
+		run.engine.SetMemoryLimit(int(min(limit, math.MaxInt/4)))
+		return
 	}
-	run.engine.SetMemoryLimit(int(min(limit, math.MaxInt/4)))
+	if sr.spareMemory == nil {
+		sr.spareMemory = sr.measureSpareMemory
+	}
+	run.engine.SetMemoryLimit(int(min(limit, room, math.MaxInt/4)))
+	run.engine.AllowExcess(sr.spareMemory)
+	if sr.store.Logs() {
+		room /= 2 // the log has a copy of each write
+	}
+	run.maxData = sr.space.Bytes() + room
+}
+
+// measureSpareMemory returns by how much the values of the running script may grow.
+func (sr *Runner) measureSpareMemory(allocated, wanted int) int {
+	return min(sr.host.FreeMemory(wanted), int(min(defaultMemory, math.MaxInt/4))-allocated)
 }
 
 // show runs SCRIPT SHOW.
