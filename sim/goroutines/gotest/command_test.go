@@ -214,6 +214,7 @@ func TestRace(t *testing.T) {
 	t.Setenv("CGO_ENABLED", "1")
 	output := execute(t, sample, exitFailed, "-race", "-run=Race", "./flaky")
 	expect(t, output, `(?s)DATA RACE.*TestRace.*embersim test -race -replay=TestRace:0 ./flaky`)
+	execute(t, ".", exitPassed, "-race", "-seeds=5", "./apart")
 }
 
 // Tests that were written without a thought of Ember must pass.

@@ -64,7 +64,10 @@ func emberForget(i int) {
 		held.holder.ember.locks--
 	}
 	last := len(emberHeld) - 1
-	copy(emberHeld[i:], emberHeld[i+1:])
+	// The race detector sees a copy of values with pointers even in the runtime, and would blame the program.
+	for ; i < last; i++ {
+		emberHeld[i] = emberHeld[i+1]
+	}
 	emberHeld[last].lock = nil // it would keep its object from being finalized
 	emberHeld = emberHeld[:last]
 }
