@@ -44,7 +44,7 @@ func TestReplayRejectsIncompatibleFiles(t *testing.T) {
 	}
 	for edit, words := range map[string]string{
 		"format 1→format 9":                  "unsupported format 9",
-		"program ember→program x":            `the script is for program "x"`,
+		"program ember→program x":            `the saved run is for program "x"`,
 		"set gossip →set gossip colour=red ": `gossip has no value "colour"`,
 	} {
 		old, changed, _ := strings.Cut(edit, "→")

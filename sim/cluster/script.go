@@ -48,7 +48,7 @@ func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error
 // node nor a client.
 func FromScript(script sim.Script) (Config, sim.Plan, error) {
 	if script.Program != programName {
-		return Config{}, sim.Plan{}, fmt.Errorf("cluster: the script is for program %q, not %s",
+		return Config{}, sim.Plan{}, fmt.Errorf("cluster: the saved run is for program %q, not %s",
 			script.Program, programName)
 	}
 	config := defaultConfig(script.Seed)

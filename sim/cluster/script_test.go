@@ -63,7 +63,7 @@ func TestInvalidScriptsAreExplained(t *testing.T) {
 		words string
 		edit  func(s *sim.Script)
 	}{
-		{`the script is for program "other"`, func(s *sim.Script) { s.Program = "other" }},
+		{`the saved run is for program "other"`, func(s *sim.Script) { s.Program = "other" }},
 		{`no setting "raft" (the script is from version 9)`, func(s *sim.Script) {
 			s.Version, s.Settings = "9", append(s.Settings, sim.Setting{Name: "raft"})
 		}},

@@ -86,7 +86,7 @@ func duration(script *sim.Script) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(settings[0].Values[0].Text)
 	if err != nil {
-		return 0, fmt.Errorf("the script's duration: %w", err)
+		return 0, fmt.Errorf("the saved run's duration: %w", err)
 	}
 	return d, nil
 }

@@ -130,13 +130,13 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		return path
 	}
 	for words, line := range map[string][]string{
-		`there is no scenario "wet"`:                  {"run", "--scenario", "wet"},
-		"crash can only be switched off":              {"run", "--faults", "crash=on"},
-		`the script is for "ember", but this program`: {"replay", edit("program lamps", "program ember")},
-		`there is no scenario "snowy"`:                {"replay", edit("scenario rainy", "scenario snowy")},
-		"choose one with --scenario":                  {"replay", edit("scenario rainy", "scenario")},
-		`there is no host "sun"`:                      {"replay", saved, "--dump", "sun"},
-		"the run does not fail":                       {"shrink", saved, "-o", saved},
+		`there is no scenario "wet"`:                     {"run", "--scenario", "wet"},
+		"crash can only be switched off":                 {"run", "--faults", "crash=on"},
+		`the saved run is for "ember", but this program`: {"replay", edit("program lamps", "program ember")},
+		`there is no scenario "snowy"`:                   {"replay", edit("scenario rainy", "scenario snowy")},
+		"choose one with --scenario":                     {"replay", edit("scenario rainy", "scenario")},
+		`there is no host "sun"`:                         {"replay", saved, "--dump", "sun"},
+		"the run does not fail":                          {"shrink", saved, "-o", saved},
 	} {
 		if code, _, errors := execute(line...); code != 1 || !strings.HasPrefix(errors, "lamps: ") || !strings.Contains(errors, words) {
 			t.Errorf("%q: exit %d, %s", line, code, errors)

@@ -47,7 +47,7 @@ func (p protocol) Shrink(script sim.Script, options shrink.Options) (shrink.Resu
 // scenarioOf returns the scenario that can run a Script.
 func (p *Program) scenarioOf(script *sim.Script) (*Scenario, error) {
 	if script.Program != "" && script.Program != p.Name {
-		return nil, fmt.Errorf("the script is for %q, but this program simulates %s", script.Program, p.Name)
+		return nil, fmt.Errorf("the saved run is for %q, but this program simulates %s", script.Program, p.Name)
 	}
 	if len(p.Scenarios) == 1 {
 		return &p.Scenarios[0], nil

@@ -100,7 +100,7 @@ func Of(script *sim.Script) (s Schedule, err error) {
 			s.Switches, err = parseSwitches(setting.Values)
 		}
 		if err != nil {
-			return s, fmt.Errorf("the script's %s: %w", setting.Name, err)
+			return s, fmt.Errorf("the saved run's %s: %w", setting.Name, err)
 		}
 	}
 	return s, nil
