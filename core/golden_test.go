@@ -18,9 +18,9 @@ import (
 //	redis-server --port 7777 --cluster-enabled yes --enable-debug-command yes --save ""
 //	redis-cli -p 7777 cluster addslotsrange 0 16383
 //	go test ./core -run TestScriptsAreRedis -rewrite -redis 127.0.0.1:7777
-var redisAddress = flag.String("redis", "", "run the scripts of testdata/redis against the server at this `address`")
+var redisAddress = flag.String("redis", "", "run the tests in testdata/redis against the server at this `address`")
 
-// scripted is the server that a test script talks to, with any number of clients.
+// scripted is the server that a data-driven test talks to, with any number of clients.
 type scripted interface {
 	// send delivers a client's bytes. received returns the client's new output, and whether it was
 	// closed.
