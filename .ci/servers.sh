@@ -130,12 +130,12 @@ check_peers() {
 # check_bench checks that the benchmark still works; its figures mean nothing here. Without CI_ALL it
 # leaves out the suites that exercise the same code again.
 check_bench() {
-  local suites=pipelines,migration sizes=()
-  [[ -z ${CI_ALL:-} ]] || suites=full sizes=(--scale 0.02)
+  local suites=pipelines,migration sizes=() limit=5m
+  [[ -z ${CI_ALL:-} ]] || suites=full sizes=(--scale 0.02) limit=20m
   need_peers
   need_redis
   go build -o "$scratch/bin/" ./cmd/embernode ./bench
-  local tiny=("$scratch/bin/bench" --ember "$scratch/bin/embernode" --keys 10000 --repeats 1 --limit 5m)
+  local tiny=("$scratch/bin/bench" --ember "$scratch/bin/embernode" --keys 10000 --repeats 1 --limit "$limit")
   "${tiny[@]}" --seconds 0.05
   [[ -n ${CI_ALL:-} ]] || "${tiny[@]}" --suite commands --servers redis,ember --scale 0.001 --batch 1ns >/dev/null
   "${tiny[@]}" --suite "$suites" --servers redis,ember --requests 5000 --seconds 0.3 --large-value 16 "${sizes[@]}"

@@ -41,6 +41,9 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 	defer fleet.Stop()
 	b := &bench{options: o, fleet: fleet, log: stderr, versions: map[string]string{}}
 	result, err := b.measure(ctx)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("gave up after %v (--limit): %w", o.limit, err)
+	}
 	if err != nil {
 		return err
 	}
