@@ -3,6 +3,7 @@ package lua
 import (
 	"math"
 	"slices"
+	"strings"
 )
 
 // maxChain limits the length of a chain of __index or __newindex tables.
@@ -203,15 +204,32 @@ func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) (stays boo
 		if err := m.Reserve(size); err != nil {
 			return false, err
 		}
-		text := slices.Grow(m.Buffer(), size)
-		for at := last - texts + 1; at <= last; at++ {
-			text = appendText(text, &r[at])
-		}
 		last -= texts - 1
+		parts := r[last : last+texts]
+		if size > maxKeptBuffer {
+			r[last] = m.NewString(joinLong(parts, size))
+			continue
+		}
+		text := slices.Grow(m.Buffer(), size)
+		for at := range parts {
+			text = appendText(text, &parts[at])
+		}
 		r[last] = m.Built(text)
 	}
 	r[i.a] = r[first]
 	return m.work > 0, nil
+}
+
+// joinLong concatenates strings and numbers. Copying the result out of a buffer would take twice the
+// memory that has been reserved.
+func joinLong(parts []Value, size int) string {
+	var joined strings.Builder
+	joined.Grow(size)
+	for at := range parts {
+		text, _ := toText(&parts[at])
+		joined.WriteString(text)
+	}
+	return joined.String()
 }
 
 // textLength returns an upper bound on the length of a string or of a formatted number.

@@ -42,6 +42,17 @@ for i = 1, 8 do cycle[i] = cycle end
 	}
 }
 
+func TestConcatenationAllocatesItsResultOnce(t *testing.T) {
+	e := newTestEngine()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	reply := evaluate(e, "local s = ('x'):rep(1e6) return (s .. s .. 1.5 .. 'y'):sub(2e6)", wholeRun)
+	runtime.ReadMemStats(&after)
+	if taken := after.TotalAlloc - before.TotalAlloc; reply != "$5\r\nx1.5y\r\n" || taken > 4e6 {
+		t.Errorf("allocated %d bytes for strings of 3 MB, and replied %.80q", taken, reply)
+	}
+}
+
 func TestSubstringsDoNotKeepTheirStrings(t *testing.T) {
 	for _, part := range []string{"s:sub(1, 2)", "s:match('..')", "s:match('(.).')", "struct.unpack('c2', s)", "cmsgpack.unpack_one('\\161' .. s)"} {
 		e := newTestEngine()
