@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -271,6 +272,7 @@ func TestWhatCannotFitInTheContainerIsRefused(t *testing.T) {
 
 func TestMeasurementDecidesOnAScriptBeyondTheEstimate(t *testing.T) {
 	const large, growing = "return #string.rep('x', 1e7)", "local t = {} for i = 1, 100 do t[i] = string.rep('x', 1e5) end return #t"
+	const writing = "local s = string.rep('x', 1e5) for i = 1, 100 do redis.call('RPUSH', 'k', s) end return 100"
 	for name, test := range map[string]struct {
 		script, limit         string
 		live, garbage, growth int64 // in MB; the process grows with each measurement
@@ -281,6 +283,8 @@ func TestMeasurementDecidesOnAScriptBeyondTheEstimate(t *testing.T) {
 		"garbage is freed":    {script: large, live: 1, garbage: 10, want: ":10000000"},
 		"many values fit":     {script: growing, live: 10, want: ":100"},
 		"the memory runs out": {script: growing, live: 8, growth: 1, want: "not enough memory"},
+		"writes fit":          {script: writing, live: 10, want: ":100"},
+		"writes do not":       {script: writing, live: 8, growth: 1, want: "-OOM"},
 		"the operator's rule": {script: large, live: 1, limit: "8mb", want: "not enough memory"},
 	} {
 		options := testOptions()
@@ -299,6 +303,19 @@ func TestMeasurementDecidesOnAScriptBeyondTheEstimate(t *testing.T) {
 		if got := h.take(0); !strings.Contains(got, test.want) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
+	}
+}
+
+func TestRefusedScriptCollectsGarbageOnceInASlice(t *testing.T) {
+	options, collections := testOptions(), 0
+	options.MemoryLimit, options.Process.SystemMemory = 8<<20, 32<<20
+	options.ScriptPause = time.Second
+	options.CollectGarbage = func() { collections++ }
+	options.MeasureResident = func() (int64, bool) { return 1 << 20, true }
+	h := openHarness(t, options)
+	h.send(0, request("EVAL", "while true do pcall(string.rep, 'x', 1e8) end", "0"))
+	if collections != 1 {
+		t.Errorf("%d collections", collections)
 	}
 }
 

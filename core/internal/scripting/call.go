@@ -114,7 +114,7 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 	if run.outOfMemory && !run.Wrote && !run.flags.Has(script.AllowOOM) && p.Spec.Flags.Has(command.DenyOOM) {
 		return command.OutOfMemory()
 	}
-	if p.Spec.Flags.Has(command.DenyOOM) && sr.space.Bytes() > run.maxData {
+	if p.Spec.Flags.Has(command.DenyOOM) && sr.space.Bytes() > run.maxData && !sr.extendMaxData(p.Args) {
 		return command.OutOfMemory()
 	}
 	if p.Keys == clients.Keyless {

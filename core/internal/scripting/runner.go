@@ -114,7 +114,7 @@ type Run struct {
 	Wrote bool
 	// outOfMemory is set if the node had no room when the script or its transaction began.
 	outOfMemory bool
-	// maxData is the size of the keyspace beyond which the container has no room for its writes.
+	// maxData is the size of the keyspace beyond which its writes need a measurement of the free memory.
 	maxData int64
 	// slot is the slot of the keys used so far. It is valid if keyed is set.
 	slot  slots.Slot
@@ -239,7 +239,7 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 var defaultMemory = settings.Default().ScriptMemory
 
 // limitMemory fits a script into the container, unless the operator has chosen its limit. The estimate
-// is cautious, so values that pass it are refused only if a measurement agrees.
+// is cautious, so values and writes that pass it are refused only if a measurement agrees.
 func (sr *Runner) limitMemory(run *Run, limit int64) {
 	room := int64(sr.host.Room())
 	if room == math.MaxInt || limit != defaultMemory {
@@ -260,7 +260,32 @@ func (sr *Runner) limitMemory(run *Run, limit int64) {
 
 // measureSpareMemory returns by how much the values of the running script may grow.
 func (sr *Runner) measureSpareMemory(allocated, wanted int) int {
-	return min(sr.host.FreeMemory(wanted), int(min(defaultMemory, math.MaxInt/4))-allocated)
+	return min(sr.measureFreeMemory(wanted), int(min(defaultMemory, math.MaxInt/4))-allocated)
+}
+
+// extendMaxData raises the running script's maxData if a command with these arguments still fits. It allows
+// only a quarter of the rest, because the log and the replicas get copies of each write.
+func (sr *Runner) extendMaxData(args [][]byte) (fits bool) {
+	const leastRest = 1 << 20
+	size := 0
+	for _, arg := range args {
+		size += len(arg)
+	}
+	rest := sr.measureFreeMemory(2*size+leastRest) - 2*size
+	if rest < leastRest {
+		return false
+	}
+	sr.Running.maxData = sr.space.Bytes() + int64(rest/4)
+	return true
+}
+
+// measureFreeMemory is Host.FreeMemory at the cost of a whole slice. A script that catches its refusal and
+// tries again would otherwise collect garbage thousands of times in one step.
+func (sr *Runner) measureFreeMemory(wanted int) int {
+	if sr.Running != nil {
+		sr.Running.engine.Charge(sliceWork)
+	}
+	return sr.host.FreeMemory(wanted)
 }
 
 // show runs SCRIPT SHOW.
