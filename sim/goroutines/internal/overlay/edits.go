@@ -98,7 +98,14 @@ var linknamedCall = regexp.MustCompile(`\b(nanotime|cheaprandn?)\(`)
 func (s *source) editLinknames() {
 	for _, name := range []string{"nanotime(", "cheaprand"} {
 		for _, file := range s.containing(name, "runtime/*.go") {
-			s.files[file] = linknamedCall.ReplaceAllString(s.read(file), renamedPrefix+"$1(")
+			var edited strings.Builder
+			for line := range strings.Lines(s.read(file)) {
+				if strings.Contains(line, name) { // the expression is too slow for whole files
+					line = linknamedCall.ReplaceAllString(line, renamedPrefix+"$1(")
+				}
+				edited.WriteString(line)
+			}
+			s.files[file] = edited.String()
 		}
 	}
 	s.prepend("runtime/vgetrandom_linux.go", "vgetrandom(", "if EmberSimulated() { return -1, false }")

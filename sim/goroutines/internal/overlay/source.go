@@ -92,9 +92,12 @@ var packageClause = regexp.MustCompile(`(?m)^package \w+`)
 // importFor adds the imports that the code of an edit needs.
 func (s *source) importFor(file, code string) {
 	for _, needed := range []struct{ use, path string }{{"runtime.Ember", "runtime"}, {"emberabi.", "internal/emberabi"}} {
+		if !strings.Contains(code, needed.use) {
+			continue
+		}
 		text, quoted := s.files[file], `"`+needed.path+`"`
 		isImported := strings.Contains(text, "import "+quoted) || strings.Contains(text, "\n\t"+quoted+"\n")
-		if clause := packageClause.FindStringIndex(text); clause != nil && strings.Contains(code, needed.use) && !isImported {
+		if clause := packageClause.FindStringIndex(text); clause != nil && !isImported {
 			s.files[file] = text[:clause[1]] + "; import " + quoted + text[clause[1]:]
 		}
 	}
