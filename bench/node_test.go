@@ -13,7 +13,8 @@ import (
 // TestEmbernode runs the suites that need no redis-benchmark on two real nodes.
 func TestEmbernode(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "embernode")
-	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../cmd/embernode").CombinedOutput(); err != nil {
+	build := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-ldflags=-w", "-o", binary, "../cmd/embernode")
+	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	t.Run("memory", func(t *testing.T) { checkMemory(t, runSuites(t, binary, "memory,collector", "1")) })

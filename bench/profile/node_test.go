@@ -11,7 +11,8 @@ import (
 // TestProfile profiles a real node with its replica, and a row of the commands suite.
 func TestProfile(t *testing.T) {
 	binary, out := filepath.Join(t.TempDir(), "embernode"), t.TempDir()
-	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../../cmd/embernode").CombinedOutput(); err != nil {
+	build := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-ldflags=-w", "-o", binary, "../../cmd/embernode")
+	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	var stdout, stderr bytes.Buffer

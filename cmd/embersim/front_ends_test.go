@@ -26,16 +26,18 @@ type frontEnd struct {
 
 func buildFrontEnds(t *testing.T) []frontEnd {
 	bin := t.TempDir()
-	build := func(args ...string) {
-		command := exec.Command("go", args...)
-		command.Env = append(os.Environ(), "SIM_BINARY="+filepath.Join(bin, "service.test"))
+	build := func(command *exec.Cmd) {
 		if output, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, output)
 		}
 	}
-	build("build", "-o", bin, canaries+"steps")
-	build("test", "-vet=off", "-c", "-o", bin, canaries+"steps", canaries+"bubble")
-	build("test", "-vet=off", "-count=1", "-run=^$", canaries+"service") // leaves the patched binary
+	build(exec.Command("go", "build", "-ldflags=-w", "-o", bin, canaries+"steps"))
+	build(exec.Command("go", "test", "-vet=off", "-ldflags=-w", "-c", "-o", bin, canaries+"steps", canaries+"bubble", canaries+"service"))
+	// By default SIM_BINARY keeps debug information, for which the patched library would be compiled once more.
+	patch := exec.Command(filepath.Join(bin, "service.test"), "-test.run=^$")
+	patch.Env = append(os.Environ(),
+		"SIM_BINARY="+filepath.Join(bin, "patched.test"), "GOFLAGS=-gcflags=all=-dwarf=false "+os.Getenv("GOFLAGS"))
+	build(patch)
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 
 	program := func(name string, args ...string) func(*testing.T) (bool, string) {
@@ -49,7 +51,7 @@ func buildFrontEnds(t *testing.T) []frontEnd {
 	return []frontEnd{
 		{"sweep", program("steps", "sweep")},
 		{"simtest", program("steps.test")},
-		{"goroutines", program("service.test")},
+		{"goroutines", program("patched.test")},
 		{"embertest", program("bubble.test")},
 		{"test", func(*testing.T) (bool, string) {
 			code, out, errors := execute("test", canaries+"plain")

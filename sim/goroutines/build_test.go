@@ -20,7 +20,7 @@ func TestRebuildHasTheSameSource(t *testing.T) {
 	check(os.WriteFile(overlay, []byte("{}"), 0o600))
 
 	// With -o, go test also keeps its binary.
-	output, err := exec.Command("go", "test", "-vet=off", "-o", binary, "-overlay", overlay, "-run=^$").CombinedOutput()
+	output, err := exec.Command("go", "test", "-vet=off", "-ldflags=-w", "-o", binary, "-overlay", overlay, "-run=^$").CombinedOutput()
 	if err == nil || !strings.Contains(string(output), "-overlay does not reach the patched build") {
 		t.Errorf("go test -overlay: %v\n%s", err, output)
 	}
