@@ -292,9 +292,13 @@ var (
 )
 
 func TestDeadProcessReleasesItsLocks(t *testing.T) {
+	guarded := 0 // the race detector must see that the release orders its writers
 	hold := func(lock sync.Locker) {
 		for {
 			lock.Lock()
+			if lock == &globalMutex {
+				guarded++
+			}
 			time.Sleep(10 * time.Millisecond)
 			lock.Unlock()
 		}

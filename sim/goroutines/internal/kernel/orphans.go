@@ -34,6 +34,7 @@ func (p *process) releaseLocks() {
 	run := func(prepare func()) { p.goroutines.Step(1, 1, 0, emberabi.Chances{}, prepare) }
 	run(func() {})
 	for lock, kind := p.goroutines.TakeLock(); lock != nil; lock, kind = p.goroutines.TakeLock() {
+		hooks.EmberCatchUp() // the process's goroutines have run again
 		run(func() { unlock(lock, kind) })
 	}
 }
@@ -46,7 +47,9 @@ func unlock(lock unsafe.Pointer, kind int) {
 		(*sync.RWMutex)(lock).Unlock()
 	default:
 		mutex := (*sync.Mutex)(lock)
-		mutex.TryLock() // the program may have overwritten it with a new one
-		mutex.Unlock()
+		releaseUnseen(lock, func() {
+			mutex.TryLock() // the program may have overwritten it with a new one
+			mutex.Unlock()
+		})
 	}
 }
