@@ -172,7 +172,9 @@ func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
 func abandonWrites(t *testing.T, observer *servertest.Client, count int) {
 	t.Helper()
 	client := servertest.Dial(t, observer.Conn.RemoteAddr().String())
-	request := servertest.Encode("SET", "abandoned", strings.Repeat("x", 33_000))
+	// The node stops reading after 32 KiB, so the end of a longer request could stay unread.
+	const framing = len("*3\r\n$3\r\nSET\r\n$9\r\nabandoned\r\n$32730\r\n\r\n")
+	request := servertest.Encode("SET", "abandoned", strings.Repeat("x", 32<<10-framing))
 	for i := range count {
 		client.Send(request)
 		buffered := fmt.Sprintf(" qbuf=%d ", (i+1)*len(request))
