@@ -1,5 +1,5 @@
 # These linters, which include go vet, report likely mistakes and not matters of taste. .ci/run pins
-# the version. internal/tidy checks determinism, dependencies and structure.
+# the version. internal/checks/tidy checks determinism, dependencies and structure.
 version: "2"
 
 run:
@@ -60,7 +60,7 @@ linters:
         - all
         - -QF1001 # De Morgan's laws are a matter of taste
         - -QF1008 # naming the embedded field can make code clearer
-        - -ST1000 # internal/tidy checks package comments
+        - -ST1000 # internal/checks/tidy checks package comments
         - -ST1005 # clients see Redis's error texts, which start with a capital
         - -ST1020 # form of comments
         - -ST1021

@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember"
-	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // start starts a node, in a new directory unless c has one, and connects to it.

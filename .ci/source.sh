@@ -32,7 +32,7 @@ check_workflow() {
 }
 
 check_api() {
-  go run ./internal/api
+  go run ./internal/checks/api
 }
 
 check_build() {

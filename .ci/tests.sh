@@ -17,12 +17,12 @@ use_only_go() {
 }
 
 # test_half runs the tests of the simulator, of the store, or without an argument of both, at their small
-# sizes. It does not vet, because the linter does. The simulator is the list framework of internal/tidy.
+# sizes. It does not vet, because the linter does. The simulator is the list framework of internal/checks/tidy.
 test_half() {
   local simulator packages=./...
   use_only_go
   unset EMBER_LONG_TESTS
-  simulator=$(go list $(sed -n '/^var framework /,/^}/p' internal/tidy/table.go | grep -o '"[^"]*"' | sed 's,",,g; s,^,./,; s,\*\*,...,'))
+  simulator=$(go list $(sed -n '/^var framework /,/^}/p' internal/checks/tidy/table.go | grep -o '"[^"]*"' | sed 's,",,g; s,^,./,; s,\*\*,...,'))
   case $1 in
     simulator) packages=$simulator ;;
     store) packages=$(go list ./... | grep -vxF "$simulator") ;;
@@ -61,7 +61,7 @@ check_test() {
 # sized_packages prints the packages whose tests have a large size, need other programs or can be skipped.
 # The section quick runs the others in exactly the same way.
 sized_packages() {
-  go list -test -f '{{.ImportPath}} {{.Deps}}' ./... | sed -n 's,^\([^ ]*\)\.test .*/internal/longtest.*,\1,p'
+  go list -test -f '{{.ImportPath}} {{.Deps}}' ./... | sed -n 's,^\([^ ]*\)\.test .*/internal/testing/longtest.*,\1,p'
   # These are the packages that have other test files without the tag external.
   local files='{{.ImportPath}} {{.TestGoFiles}} {{.XTestGoFiles}}'
   comm -23 <(go list -f "$files" ./... | sort) <(GOFLAGS=$plain_flags go list -f "$files" ./... | sort) | cut -d ' ' -f 1
@@ -170,7 +170,7 @@ check_services() {
 
 # check_served runs the real server and its tools under sim/goroutines.
 check_served() {
-  run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/servedtest
+  run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/checks/servedtest
   run_tests -C integration -count=1 -timeout 10m -run '^TestSimulated' ./simulated
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // drawnSpecs are the commands whose replies depend only on earlier commands, or on the time in a

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/freeport"
+	"github.com/ember-cluster/ember/internal/testing/freeport"
 	"github.com/ember-cluster/ember/process"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"

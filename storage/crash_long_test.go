@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disksim"
 )

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/freeport"
+	"github.com/ember-cluster/ember/internal/testing/freeport"
 )
 
 // Server is a running process under test.

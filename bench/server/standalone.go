@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/testcert"
+	"github.com/ember-cluster/ember/internal/testing/testcert"
 )
 
 // Standalone is three embernodes in standalone mode, without persistence.

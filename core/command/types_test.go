@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // fixture creates a key of one type. Each collection has a single element, so that replies depend

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // drawAdd returns the rows of an Add. Few are repeated, long, or out of order.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // No order costs much more than another, and the cost per key does not grow with ten times as many

@@ -1,5 +1,5 @@
 package keyspace
 
-import "github.com/ember-cluster/ember/internal/longtest"
+import "github.com/ember-cluster/ember/internal/testing/longtest"
 
 func init() { longtest.QuickRapidChecks(10) }

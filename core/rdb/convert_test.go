@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // A Decoder returns the rows that ParsePayload does, and rejects the same damaged payloads.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/daemon"
-	"github.com/ember-cluster/ember/internal/nodetest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 func TestMain(m *testing.M) {

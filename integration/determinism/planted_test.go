@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // TestMain lets the test binary act as the child process that runs a WebAssembly module.

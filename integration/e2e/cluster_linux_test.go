@@ -17,7 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/nodetest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // node is an embernode in its own network namespace.

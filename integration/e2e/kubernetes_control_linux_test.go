@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // controlPlane is a real etcd, API server, controller manager and scheduler. Their ports are fixed,

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/testcert"
+	"github.com/ember-cluster/ember/internal/testing/testcert"
 )
 
 // The Helm chart runs under a real control plane, through the procedures of

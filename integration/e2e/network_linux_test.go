@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // hosts counts the hosts created so far. A node is identified by its host's number.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // run runs a program and returns its output. It returns an error if the program fails or does not

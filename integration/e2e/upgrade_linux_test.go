@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // A cluster of an earlier release is upgraded one node at a time under load, by the steps of

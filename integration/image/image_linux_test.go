@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // variant is what the Dockerfile says about running one of its targets.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // Some clients write a whole pipeline before they read, so the node must accept all of it.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // standIn takes the place of Docker. Like a container, it gives the tests only the variables that

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	// These imports make the go command rerun the test when a package that the guide uses changes.
 	_ "github.com/ember-cluster/ember/process"
 	_ "github.com/ember-cluster/ember/sim/simtest"

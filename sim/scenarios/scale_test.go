@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"

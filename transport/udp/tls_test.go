@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/testcert"
+	"github.com/ember-cluster/ember/internal/testing/testcert"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/testcert"
+	"github.com/ember-cluster/ember/internal/testing/testcert"
 )
 
 // authority is a certificate authority with one server and one client certificate, stored in files.

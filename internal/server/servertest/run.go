@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/freeport"
+	"github.com/ember-cluster/ember/internal/testing/freeport"
 )
 
 // ForEachDriver runs a test with each client driver that this system supports.

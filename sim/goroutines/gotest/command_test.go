@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // sample is a module that knows nothing of Ember.

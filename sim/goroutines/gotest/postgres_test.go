@@ -5,7 +5,7 @@ package gotest
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 func TestEachRunHasItsOwnDatabase(t *testing.T) {

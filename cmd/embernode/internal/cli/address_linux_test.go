@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // inNamespace is set when the test runs in its own network namespace.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // clusterDigest returns the XOR of the nodes' key digests, and the number of their keys.

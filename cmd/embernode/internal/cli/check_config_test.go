@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/nodetest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 func TestCheckConfigRefusesWhatANodeRefuses(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // clientCommand returns a command that runs a program under the name redis-cli.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // A cluster without a secret adopts one through a rolling restart and two mode changes, without

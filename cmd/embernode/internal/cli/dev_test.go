@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // dev is a running `embernode dev`.

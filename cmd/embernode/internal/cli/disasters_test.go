@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // These tests follow the procedures of docs/store/recovery.md that need only new nodes and a

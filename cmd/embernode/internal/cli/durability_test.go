@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/logdriver"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // kills is the total number of kills: go test -run Killed -kills 200

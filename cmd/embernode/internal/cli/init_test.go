@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 func TestInitFoundsAClusterOnlyOnce(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // The process shrinks soon after large keys are deleted, as Redis does. The race detector never

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // TestPeersNamesAreAccepted takes the names of all settings, commands, subcommands and categories

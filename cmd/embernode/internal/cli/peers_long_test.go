@@ -13,9 +13,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // peersVariable names the directory in which .ci/run has installed the newest Redis and Valkey.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 var profilesLine = regexp.MustCompile(`msg="pprof server started" address=(\S+)`)

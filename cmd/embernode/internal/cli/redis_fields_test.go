@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // redisOnly lists the fields that may be missing or 0 in Ember. Each pattern matches whole names.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // tool runs a Redis program against a node and returns its output.

@@ -3,8 +3,8 @@ package cli
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // replicatedShard is the shard with the lower half of the slots, in a cluster of two shards with

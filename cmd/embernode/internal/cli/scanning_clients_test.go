@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/longtest"
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // Each program takes the nodes' ports as arguments and prints one key per line.

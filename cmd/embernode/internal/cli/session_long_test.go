@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // The values need many socket reads and writes.

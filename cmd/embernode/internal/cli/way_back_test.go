@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // Redis finds the writes since the switch in its own directory, with the configuration file that

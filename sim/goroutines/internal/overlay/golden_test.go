@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden diff of this release of Go")

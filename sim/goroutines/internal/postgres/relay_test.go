@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	stories "github.com/ember-cluster/ember/sim/goroutines/internal/story"
 	"github.com/ember-cluster/ember/transport"

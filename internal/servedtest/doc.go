@@ -1,9 +1,0 @@
-// Package servedtest has the tests that run the real server and its tools, with their goroutines,
-// sockets and files, in package sim/goroutines. They cover what the driver of sim/cluster replaces:
-// the network loop, the bus, the relay, the syncers of the logs, the directory and the boot ID.
-//
-// They compile Ember a second time. Only TestSimulatedSyncs runs at the small size, and this runs
-// all:
-//
-//	EMBER_LONG_TESTS=1 SIM_FOR=1m go test ./internal/servedtest
-package servedtest
