@@ -18,7 +18,7 @@ check_faults() {
 
 # check_connections opens as many connections as a node accepts by default.
 check_connections() {
-  EMBER_MANY_CONNECTIONS=10000 run_tests -count=1 -timeout 4m -run '^TestManyHalfSentCommands$' -v ./cmd/embernode/internal/cli
+  EMBER_MANY_CONNECTIONS=10000 run_tests -count=1 -timeout 4m -run '^TestManyHalfSentCommands$' -v ./cmd/embernode/internal/realnodetest
 }
 
 # check_upgrade builds earlier releases from the repository's history, and upgrades a cluster of each
@@ -86,7 +86,7 @@ check_scanners() {
   php --ri redis >/dev/null || apt_install php-redis || skip "it needs phpredis"
   [[ -d $tools/node_modules/redis ]] || npm install --silent --no-audit --no-fund --prefix "$tools" redis@4
   [[ -x $tools/bin/redis_exporter ]] || GOBIN=$tools/bin go install github.com/oliver006/redis_exporter@v1.62.0
-  PATH="$PATH:$tools/bin" NODE_PATH="$tools/node_modules" run_tests -count=1 -timeout 4m -v -run '^TestScanningClients$' ./cmd/embernode/internal/cli
+  PATH="$PATH:$tools/bin" NODE_PATH="$tools/node_modules" run_tests -count=1 -timeout 4m -v -run '^TestScanningClients$' ./cmd/embernode/internal/realnodetest
 }
 
 # check_libraries runs the main examples of popular Redis libraries for Node.js against a three-node
@@ -124,7 +124,7 @@ check_standalone() {
 check_peers() {
   need_peers
   need_redis
-  run_tests -count=1 -timeout 6m -v -run '^TestPeers' ./cmd/embernode/internal/cli
+  run_tests -count=1 -timeout 6m -v -run '^TestPeers' ./cmd/embernode/internal/realnodetest
 }
 
 # check_bench checks that the benchmark still works; its figures mean nothing here. Without CI_ALL it

@@ -104,7 +104,7 @@ check_race() {
     some=.
   fi
   CGO_ENABLED=1 go test -race -vet=off -timeout 8m ./transport/udp/... ./storage/disk ./internal/search
-  CGO_ENABLED=1 go test -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" . ./cmd/embernode/internal/cli ./internal/{server,daemon,tools}/...
+  CGO_ENABLED=1 go test -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" . ./cmd/embernode/internal/realnodetest ./internal/{server,daemon,tools}/...
   CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run Steering ./embertest
   CGO_ENABLED=1 run_tests -C integration -race -vet=off -timeout 8m -run Concurrently ./embertest
   [[ -z ${CI_ALL:-} ]] || CGO_ENABLED=1 go test -C integration -race -vet=off -timeout 8m ./clients

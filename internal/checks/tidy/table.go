@@ -286,6 +286,7 @@ var dependencies = []row{
 		"internal/search", "internal/simcommand", "linearizability"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
+	{packages: "cmd/embernode/internal/realnodetest"}, // tests
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
 	{packages: "bench/server", ours: []string{
 		"core/resp", "internal/respclient", "internal/testing/freeport", "internal/testing/testcert"},

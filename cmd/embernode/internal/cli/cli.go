@@ -22,7 +22,7 @@ func Main() {
 	default: // only the client ends with its terminal or its pipe
 		daemon.IgnoreSignals()
 	}
-	os.Exit(run(args, os.Stdout, os.Stderr))
+	os.Exit(Run(args, os.Stdout, os.Stderr))
 }
 
 func isClientName(name string) bool { return name == "redis-cli" || name == "valkey-cli" }
@@ -45,10 +45,13 @@ var subcommands = map[string]tools.Command{
 	"completion":      nil, // set by init, because it depends on this table
 }
 
-func init() { subcommands["completion"] = tools.Completion(run, slices.Sorted(maps.Keys(subcommands))) }
+func init() { subcommands["completion"] = tools.Completion(Run, Subcommands()) }
 
-// run runs a subcommand or a node, and returns the exit status.
-func run(args []string, stdout, stderr io.Writer) int {
+// Subcommands returns the names of the subcommands, sorted.
+func Subcommands() []string { return slices.Sorted(maps.Keys(subcommands)) }
+
+// Run runs a subcommand or a node, and returns the exit status.
+func Run(args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 {
 		if subcommand := subcommands[args[0]]; subcommand != nil {
 			return subcommand(args[1:], stdout, stderr)

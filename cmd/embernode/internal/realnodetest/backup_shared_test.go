@@ -1,0 +1,35 @@
+package realnodetest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+func TestBackupCarriesSharedUsersAndSettings(t *testing.T) {
+	t.Parallel()
+	source, c := startAndDial(t, t.TempDir(), "--standalone")
+	c.Expect("OK", "CLUSTER", "SHARED", "ADD", "users", "requirepass", "timeout")
+	c.Expect("OK", "ACL", "SETUSER", "app", "on", ">app", "+ping", "(~\xff*", "+get)")
+	c.Expect("OK", "CONFIG", "SET", "timeout", "900", "requirepass", "original")
+	users, backup := c.Call("ACL", "LIST"), t.TempDir()
+	subcommandOutput(t, "backup-cluster", "-p", portOf(source), "-a", "original", backup)
+	if out := subcommandOutput(t, "restore-cluster", "--check", backup); !strings.Contains(out, "--shared restores them") {
+		t.Errorf("the check does not mention the shared values:\n%s", out)
+	}
+
+	target, c := startAndDial(t, t.TempDir(), "--standalone")
+	c.Expect("OK", "ACL", "SETUSER", "admin", "on", ">admin", "~*", "+@all")
+	if out := subcommandOutput(t, "restore-cluster", "-p", portOf(target), backup); !strings.Contains(out, "--shared restores them") {
+		t.Errorf("the restore leaves out the shared values in silence:\n%s", out)
+	}
+	c.Expect("admin default", "ACL", "USERS")
+
+	subcommandOutput(t, "restore-cluster", "-p", portOf(target), "--user", "admin", "-a", "admin", "--shared", backup)
+	c = servertest.Dial(t, target.Address())
+	c.Expect("OK", "AUTH", "original")
+	c.Expect(users, "ACL", "LIST")
+	c.Expect("timeout 900", "CONFIG", "GET", "timeout")
+	c.Expect("requirepass timeout users", "CLUSTER", "SHARED")
+}

@@ -1,0 +1,71 @@
+package realnodetest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
+)
+
+func TestDrainAndRebalance(t *testing.T) {
+	nodes := nodetest.StartSteadyCluster(t, 3)
+	t.Setenv("REDISCLI_AUTH", "secret")
+	clients := make([]*servertest.Client, len(nodes))
+	for i, p := range nodes {
+		clients[i] = servertest.Dial(t, p.Address())
+		clients[i].Expect("OK", "CONFIG", "SET", "requirepass", "secret")
+		clients[i].Expect("OK", "SET", keyOf(t, i, 3), fmt.Sprint(i))
+	}
+	port := fmt.Sprint(nodes[0].Port)
+	plan := subcommandOutput(t, "drain", nodes[1].Address(), "--dry-run")
+	if !strings.HasPrefix(plan, "5461 slots to move.\n") || strings.Contains(plan, "no slots left") {
+		t.Errorf("a dry run: %s", plan)
+	}
+	clients[1].Expect("1", "GET", keyOf(t, 1, 3))
+
+	output := subcommandOutput(t, "drain", nodetest.NodeID(1).String()[:2], "--port", port, "--weight", nodes[2].Address()+"=0")
+	if !strings.Contains(output, "Moved 5461 slots") ||
+		!strings.Contains(output, "del-node "+nodes[0].Address()+" "+nodetest.NodeID(1).String()) {
+		t.Errorf("drain: %s", output)
+	}
+	clients[0].Expect("1", "GET", keyOf(t, 1, 3))
+	clients[0].Expect("OK", "CLUSTER", "FORGET", nodetest.NodeID(1).String())
+
+	if output = subcommandOutput(t, "rebalance", "-p", port); !strings.Contains(output, "Moved 2730 slots") {
+		t.Errorf("rebalance: %s", output)
+	}
+	if output = subcommandOutput(t, "rebalance", "-p", port); output != "No slots need to move.\n" {
+		t.Errorf("rebalance for the second time: %s", output)
+	}
+	subcommandFails(t, "no node is left to take the slots", "drain", "a0", "a2", "-p", port)
+	subcommandFails(t, `there is no primary "a1"`, "drain", "a1", "-p", port)
+	subcommandFails(t, "--weight: the weight of a0 must be 0 or a number", "rebalance", "--weight", "a0=-1", "-p", port)
+	subcommandFails(t, "rejected the password: WRONGPASS", "rebalance", "-a", "wrong", "-p", port)
+	subcommandFails(t, "cannot connect to ", "rebalance", "-p", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
+}
+
+// Under self-repair, drain and rebalance move no slot themselves, so their result lasts.
+func TestDrainAsksSelfRepair(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t, 2, "--cluster-shards", "2", "--cluster-replicas", "0")
+	drained := f.shard(slots.Of([]byte("key")))[0]
+	node, port := f.addresses[drained], fmt.Sprint(f.ports[drained])
+	f.owner("key").Expect("OK", "SET", "key", "kept")
+	subcommandFails(t, "add nodes first, or use --shards 1", "drain", node)
+	subcommandFails(t, "would undo --weight", "rebalance", "-p", port, "--weight", node+"=2")
+
+	subcommandOutput(t, "drain", "--shards", "auto", node)
+	subcommandOutput(t, "rebalance", "-p", port)
+	if got := f.call(1-drained, "GET", "key"); got != "kept" {
+		t.Errorf("the other node answers %q", got)
+	}
+
+	subcommandOutput(t, "drain", "--cancel", node)
+	subcommandOutput(t, "rebalance", "-p", port)
+	if got := f.slotsOf(drained); got != "8192-16383" {
+		t.Errorf("after --cancel the node has the slots %s", got)
+	}
+}

@@ -1,0 +1,109 @@
+//go:build unix
+
+package realnodetest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/nodetest"
+)
+
+// Redis finds the writes since the switch in its own directory, with the configuration file that
+// the node has rewritten. After that, the node does not serve its outdated log.
+func TestPeersTakeTheirDirectoryBack(t *testing.T) {
+	forEachPeer(t, func(t *testing.T, p peer) {
+		for _, appendOnly := range []string{"yes", "no"} {
+			dir, file := t.TempDir(), servertest.WriteConfig(t, "cluster-enabled no")
+			r, server := startServerIn(t, p.program, dir, "--appendonly", appendOnly)
+			callAll(t, r, "MSET n 1 gone 1", "SAVE")
+			server.Process.Signal(syscall.SIGTERM)
+			server.Wait()
+
+			node, _ := startAndDial(t, dir, file)
+			node.Kill() // the server's dump is still in place, and is not new
+			node, c := startAndDial(t, dir, file)
+			callAll(t, c, "DEL gone", "SAVE", "INCR n")
+			node.Kill()
+			if appendOnly == "yes" {
+				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				output, _ := exec.CommandContext(ctx, p.program, "--bind", "127.0.0.1", "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]),
+					"--dir", dir, "--appendonly", "yes").CombinedOutput()
+				if ctx.Err() != nil || !strings.Contains(string(output), "Ember has newer keys") {
+					t.Errorf("the server does not refuse the directory of a crashed node:\n%s", output)
+				}
+				cancel()
+			}
+			node, c = startAndDial(t, dir, file)
+			callAll(t, c, "INCR n", "CONFIG REWRITE")
+			node.Stop(syscall.SIGTERM)
+
+			r, server = startServerIn(t, p.program, dir, "--include", file, "--appendonly", appendOnly)
+			r.Expect("n", "KEYS", "*")
+			r.Expect("3", "GET", "n")
+			if kept, _ := filepath.Glob(filepath.Join(dir, "dump.rdb.redis-*")); len(kept) != 1 {
+				t.Errorf("the server's own dump is kept as %q", kept)
+			}
+
+			callAll(t, r, "INCR n")
+			if appendOnly == "no" {
+				callAll(t, r, "SAVE")
+			}
+			server.Process.Signal(syscall.SIGTERM)
+			server.Wait()
+			refusal := nodetest.StartFails(t, dir, file)
+			for _, pattern := range []string{"data-0*", "data.end", "ember-0*", "ember.end"} {
+				if !strings.Contains(refusal, pattern) {
+					t.Errorf("the node does not advise moving %s:\n%s", pattern, refusal)
+				}
+				logs, _ := filepath.Glob(filepath.Join(dir, pattern))
+				for _, path := range logs {
+					os.Remove(path)
+				}
+			}
+			for range 2 {
+				node, c = startAndDial(t, dir, file)
+				c.Expect("4", "GET", "n")
+				node.Kill()
+			}
+		}
+	})
+}
+
+func TestOutdatedAOFIsReplacedAndKept(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"--standalone", "--cluster-init"} {
+		dir := t.TempDir()
+		path := filepath.Join(dir, "appendonly.aof")
+		expectFile := func(pattern, want string) {
+			t.Helper()
+			files, _ := filepath.Glob(pattern)
+			if content, _ := os.ReadFile(strings.Join(files, " ")); !strings.Contains(string(content), want) {
+				t.Fatalf("%s: %q has %q, want %q", mode, files, content, want)
+			}
+		}
+		os.WriteFile(path, []byte(servertest.Encode("SET", "k", "original")), 0o666)
+		p, c := startAndDial(t, dir, mode)
+		callAll(t, c, "SAVE", "SET k second")
+		expectFile(path, "Ember has newer keys")
+		p.Stop(syscall.SIGTERM)
+		expectFile(path, "second")
+
+		p, c = startAndDial(t, dir, mode)
+		callAll(t, c, "SAVE", "SET k third")
+		os.Mkdir(filepath.Join(dir, "dump.rdb.saving"), 0o777) // the last save fails
+		if status := p.Stop(syscall.SIGTERM); status != 0 {
+			t.Errorf("exit status %d:\n%s", status, p.Log)
+		}
+		expectFile(path, "Ember has newer keys")
+		expectFile(path+".redis-*", "original")
+	}
+}
