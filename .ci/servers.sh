@@ -26,7 +26,7 @@ check_connections() {
 check_upgrade() {
   local release
   need_namespaces
-  for release in d261056 995fe231 d5a7040d a69b798d "$last_release"; do
+  for release in d261056 995fe231 d5a7040d a69b798d df218557 "$last_release"; do
     run_tests -C integration -count=1 -timeout 4m -v ./e2e -run '^TestRollingUpgrade$' -from "$release"
   done
 }

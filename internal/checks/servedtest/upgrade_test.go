@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	lastRelease = "df218557"
+	lastRelease = "029bd9a8"
 	command     = "../../../cmd/embernode"
 )
 
