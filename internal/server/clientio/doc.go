@@ -7,5 +7,5 @@
 // backpressure: they stop reading from a client that does not read its replies.
 //
 // PipeDriver wraps either, and does the same for the clients that other nodes relay. Those have no
-// socket in this process.
+// socket in this process. All three leave the decisions about a client to outputPolicy.
 package clientio

@@ -19,29 +19,17 @@ import (
 // is gone or lastReplyTimeout has passed.
 type epollConnection struct {
 	socket int
-	// id identifies the connection to the node and the poller. It is reused only after close.
-	id   core.ClientID
-	from Origin
+	clientState
 
-	// readable is set if there may be input. hungUp is set if no more will arrive, so the driver
-	// must read to EOF without waiting for another edge.
-	readable, hungUp bool
+	// readable is set if there may be input. Once hungUp is set too, the driver must read to EOF
+	// without waiting for another edge.
+	readable bool
 	// inReadQueue is set while the connection is in the driver's readQueue.
 	inReadQueue bool
-	// ended is set after EOF or a read error.
-	ended bool
-	// active is the time of the last read or write. It is accurate only with an idle timeout.
-	active time.Duration
-
-	loopOutput
-
-	// These flags encode the state. While leaving, the close is being reported to the node. While
-	// finishing, the node is done with the connection. While lingering, the driver waits for the
-	// client to close.
-	leaving, finishing, lingering, closed bool
-	// recalled is set by Recall, stopped once that has ended the reading, and session by Return.
-	recalled, stopped bool
-	session           []byte
+	// While lingering, the driver waits for the client to close.
+	lingering, closed bool
+	// stopped is set once a recall has ended the reading.
+	stopped bool
 	// until is the deadline for closing the connection, or 0 if there is none.
 	until time.Duration
 }
@@ -60,7 +48,7 @@ func (d *epollDriver) open(socket int, from Origin) (refusal string) {
 		d.unreserve(id, &from)
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
-	d.connections[id] = &epollConnection{socket: socket, id: id, from: from, active: d.now}
+	d.connections[id] = &epollConnection{socket: socket, clientState: clientState{id: id, from: from, active: d.now}}
 	d.events.Opened = append(d.events.Opened, d.connections[id].from.opened(id))
 	return ""
 }

@@ -28,8 +28,8 @@ import (
 // next iteration. So every ready client is read once before any is read twice, and the bytes, and
 // therefore the commands, of one iteration are bounded.
 type epollDriver struct {
-	options   Options
-	log       *slog.Logger
+	// The policy's now is updated only while a check is scheduled.
+	outputPolicy
 	poller    *poller
 	spinner   spinner
 	coalescer coalescer
@@ -62,12 +62,8 @@ type epollDriver struct {
 	leaving []*epollConnection
 	// closing lists the connections that have a deadline for closing.
 	closing []*epollConnection
-	// blocked counts the connections with unwritten output, and totalQueued the unwritten bytes.
-	blocked, totalQueued int
-	// nextCheck is when checkTimeouts must run next, or core.Never.
-	nextCheck time.Duration
-	// now is the time at the start of the iteration. It is updated only while a check is scheduled.
-	now time.Duration
+	// blocked counts the connections with unwritten output.
+	blocked int
 
 	// mutex guards adopted, the sockets passed to Adopt since the last iteration.
 	mutex   sync.Mutex
@@ -84,7 +80,7 @@ type adoptedSocket struct {
 
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
-	d := &epollDriver{options: options, log: log, space: make([]byte, iterationSpace+LongRead), nextCheck: core.Never}
+	d := &epollDriver{outputPolicy: newOutputPolicy(options, log), space: make([]byte, iterationSpace+LongRead)}
 	d.streams.read = map[int32]func(){}
 	var err error
 	if d.poller, err = newPoller(); err != nil {
@@ -95,9 +91,6 @@ func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger)
 		d.closeListeners()
 		d.poller.close()
 		return nil, err
-	}
-	if options.IdleTimeout > 0 {
-		d.nextCheck = 0
 	}
 	return d, nil
 }
@@ -289,7 +282,7 @@ func (d *epollDriver) checkTimeouts() {
 	if d.nextCheck > d.now {
 		return
 	}
-	d.nextCheck = core.Never
+	d.nextCheck = d.nextIdleCheck()
 	d.resumeAccepting()
 	d.closing = slices.DeleteFunc(d.closing, func(c *epollConnection) bool {
 		if !c.closed && c.until <= d.now {
@@ -305,9 +298,6 @@ func (d *epollDriver) checkTimeouts() {
 			d.checkClient(c)
 		}
 	}
-	if d.options.IdleTimeout > 0 {
-		d.checkAt(d.now + max(d.options.IdleTimeout/idleChecks, time.Millisecond))
-	}
 }
 
 // checkClient closes a client that has been idle or over the soft limit for too long.
@@ -316,17 +306,13 @@ func (d *epollDriver) checkClient(c *epollConnection) {
 		c.creditIfStuck(d.now, func() bool { return hasInput(uintptr(c.socket)) })
 		d.afterOutput(c)
 	}
-	if idle := d.options.IdleTimeout; idle > 0 && c.active+idle <= d.now && !c.from.Trusted && !d.options.mayIdle(c.id) {
-		d.log.Debug("client closed: idle timeout", "remote", c.from.String())
+	if d.timedOut(&c.clientState) {
 		d.leave(c)
 	}
 }
 
 // closingCheckInterval limits how often the closing list, which may be long, is scanned.
 const closingCheckInterval = 50 * time.Millisecond
-
-// checkAt schedules checkTimeouts no later than at.
-func (d *epollDriver) checkAt(at time.Duration) { d.nextCheck = min(d.nextCheck, at) }
 
 // OpenSockets implements Driver.
 func (d *epollDriver) OpenSockets() int { return d.connected }

@@ -62,7 +62,7 @@ func (d *epollDriver) Finish(client core.ClientID) {
 // Abort implements Driver.
 func (d *epollDriver) Abort(client core.ClientID) {
 	if c := d.connection(client); c != nil {
-		c.finishing, c.broken = true, true
+		c.finishing = true
 		d.unblock(c)
 		c.drop()
 		d.touch(c)
@@ -137,51 +137,37 @@ func (d *epollDriver) unblock(c *epollConnection) {
 	}
 }
 
-// afterOutput updates a connection after its output queue has changed. It enforces the limits,
-// applies backpressure, reports a drain, and releases a finished connection.
+// afterOutput carries out what the policy decides after a connection has changed.
 func (d *epollDriver) afterOutput(c *epollConnection) {
 	if c.closed || c.lingering {
 		return
 	}
-	queued := c.queued()
-	c.count(&d.totalQueued, queued)
-	if (queued > 0 || c.beyondSoft) && !c.from.Trusted && !c.broken {
-		overrun, again := c.checkLimits(&d.options, c.id, queued)
-		d.checkAt(again)
-		if overrun {
-			d.log.Warn("client closed: output buffer limit exceeded", "remote", c.from.String(), "queued_bytes", queued)
-			d.abandon(c)
-		}
-	}
-	slow, again := c.mustRead(&d.options, queued, c.blocked, c.reportDrained)
-	d.checkAt(again)
-	paused := c.paused && !c.hungUp // the node must learn that the client has given up
-	if c.slowed && !slow && !paused && c.readable {
-		d.enqueue(c)
-	}
-	c.slowed = slow || paused
-	if c.reportDrained && !slow {
-		c.reportDrained = false
-		d.drained = append(d.drained, c)
-	}
-	if c.recalled && !c.stopped && (!c.blocked || c.ended) {
-		c.stopped = true
-		d.lost = append(d.lost, c)
-	}
-	if c.blocked {
-		if c.finishing && c.until == 0 {
-			d.closeAfter(c, lastReplyTimeout)
-		}
+	do := d.decide(&c.clientState, c.queued())
+	if do == 0 {
 		return
 	}
-	if c.finishing {
+	if do&doAbandon != 0 {
+		d.abandon(c)
+	}
+	if do&doThrottle != 0 && !c.slowed && c.readable {
+		d.enqueue(c)
+	}
+	if do&doReportDrained != 0 {
+		d.drained = append(d.drained, c)
+	}
+	switch {
+	case do&doRecall != 0 && !c.stopped:
+		c.stopped = true
+		d.lost = append(d.lost, c)
+	case do&doLimitWait != 0 && c.until == 0:
+		d.closeAfter(c, lastReplyTimeout)
+	case do&doRelease != 0:
 		d.release(c)
 	}
 }
 
 // abandon discards the output of a connection and closes it in the next iteration.
 func (d *epollDriver) abandon(c *epollConnection) {
-	c.broken = true
 	d.unblock(c)
 	c.drop()
 	d.lost = append(d.lost, c)

@@ -20,27 +20,20 @@ type netConnection struct {
 	driver *netDriver
 	socket streamSocket
 	raw    syscall.RawConn
-	from   Origin
 
-	// The following fields belong to the loop.
+	// The following fields belong to the loop. The goroutines may read from, and session once done is
+	// closed. The connection is blocked while a writer goroutine runs.
 
-	output
-	// id identifies the connection to the node, from open until it is released.
-	id core.ClientID
-	// These flags encode the state. While leaving, the close is being reported to the node. While
-	// finishing, the node is done with the connection.
-	leaving, finishing, released bool
-	// recalled is set by Recall, and ended once the loop has seen the reader's end.
-	recalled, ended bool
-	// active is the time of the last read or write.
-	active time.Duration
+	clientState
+	netOutput
+	released bool
 
 	// The driver's mutex guards the following fields.
 
 	// chunks counts the chunks that the loop has not released yet. It is at most maxChunks, which
 	// limits the client's share of an iteration.
 	chunks int
-	// throttled is set while reading is paused for backpressure.
+	// throttled is the reader's copy of slowed.
 	throttled bool
 	// stopped is set when reading has ended for good.
 	stopped bool
@@ -53,8 +46,6 @@ type netConnection struct {
 	// done is closed when the loop has released the connection. linger is set before that.
 	done   chan struct{}
 	linger bool
-	// session is set by Return, before done is closed.
-	session []byte
 }
 
 // streamSocket is a TCP or Unix socket connection.
@@ -81,10 +72,10 @@ func newNetConnection(d *netDriver, socket streamSocket, from Origin) (*netConne
 		return nil, err
 	}
 	c := &netConnection{
-		driver: d, socket: socket, raw: raw, from: from,
+		driver: d, socket: socket, raw: raw, clientState: clientState{from: from},
 		resume: make(chan struct{}, 1), done: make(chan struct{}),
 	}
-	c.output.init(c)
+	c.writeOnce = c.writeAttempt
 	return c, nil
 }
 

@@ -22,8 +22,8 @@ import (
 // The loop writes replies itself, without blocking. A writer goroutine sends what the socket does
 // not accept immediately.
 type netDriver struct {
-	options   Options
-	log       *slog.Logger
+	// The policy belongs to the loop, which changes its options only under the mutex.
+	outputPolicy
 	listeners []net.Listener
 	// accepting waits for the listeners' goroutines, and ended for the connections'.
 	accepting, ended sync.WaitGroup
@@ -43,12 +43,8 @@ type netDriver struct {
 	lost []*netConnection
 	// leaving lists the connections in the current Events.Closed, to release after this iteration.
 	leaving []*netConnection
-	// writing counts the writer goroutines, and totalQueued the unwritten bytes.
-	writing, totalQueued int
-	// nextCheck is when checkTimeouts must run next, or core.Never.
-	nextCheck time.Duration
-	// now is the time at the start of the iteration.
-	now      time.Duration
+	// writing counts the writer goroutines.
+	writing  int
 	alarm    alarm
 	stopping bool
 	// taken holds the arrivals of the current iteration.
@@ -100,10 +96,7 @@ func (a *arrivals) reset() {
 
 // newNetDriver serves the clients that connect to the listeners.
 func newNetDriver(listeners []net.Listener, options Options, log *slog.Logger) *netDriver {
-	d := &netDriver{options: options, log: log, listeners: listeners, signal: make(chan struct{}, 1), nextCheck: core.Never}
-	if options.IdleTimeout > 0 {
-		d.nextCheck = 0
-	}
+	d := &netDriver{outputPolicy: newOutputPolicy(options, log), listeners: listeners, signal: make(chan struct{}, 1)}
 	d.alarm.init(d.Wake)
 	for _, listener := range listeners {
 		d.accepting.Go(func() { d.accept(listener) })
@@ -143,14 +136,11 @@ func (d *netDriver) checkTimeouts() {
 	if d.nextCheck > d.now {
 		return
 	}
-	d.nextCheck = core.Never
+	d.nextCheck = d.nextIdleCheck()
 	for _, c := range d.connections {
 		if c != nil && d.knows(c) {
 			d.checkClient(c)
 		}
-	}
-	if d.options.IdleTimeout > 0 {
-		d.checkAt(d.now + max(d.options.IdleTimeout/idleChecks, time.Millisecond))
 	}
 }
 
@@ -160,14 +150,10 @@ func (d *netDriver) checkClient(c *netConnection) {
 		c.creditIfStuck(d.now, c.hasInput)
 		d.afterOutput(c)
 	}
-	if idle := d.options.IdleTimeout; idle > 0 && c.active+idle <= d.now && !c.from.Trusted && !d.options.mayIdle(c.id) {
-		d.log.Debug("client closed: idle timeout", "remote", c.from.String())
+	if d.timedOut(&c.clientState) {
 		d.leave(c)
 	}
 }
-
-// checkAt schedules checkTimeouts no later than at.
-func (d *netDriver) checkAt(at time.Duration) { d.nextCheck = min(d.nextCheck, at) }
 
 // Configure implements Driver.
 func (d *netDriver) Configure(options Options) {

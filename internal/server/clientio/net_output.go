@@ -7,30 +7,12 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// output is the pending output of one client. It belongs to the loop.
-type output struct {
-	// dirty is set while the connection is in the driver's dirty list.
-	dirty bool
-	// borrowed is the output since the last Flush, if it came in one piece. It is the node's
-	// memory.
-	borrowed []byte
-	// kept is set if the node will not reuse borrowed.
-	kept bool
-	// queue holds all other output that no writer has taken. Either borrowed or queue is empty.
-	queue outputQueue
-	// writing is set while a writer goroutine runs.
-	writing bool
+// netOutput is the state of a connection's writes.
+type netOutput struct {
 	// unwritten is the number of bytes that the writer has left.
 	unwritten atomic.Int64
 	// writeError is the result of the last writer.
 	writeError error
-	// slowed is the loop's copy of netConnection.throttled.
-	slowed bool
-	// broken is set once nothing more can be sent.
-	broken bool
-	// reportDrained is set if the node waits for the output to drain.
-	reportDrained bool
-	outputLimiter
 
 	// writeOnce is the callback for RawConn.Write. It writes attempt without blocking and stores
 	// the result in taken and failed. It is created once, so that a write does not allocate.
@@ -40,34 +22,14 @@ type output struct {
 	failed    bool
 }
 
-func (o *output) init(c *netConnection) {
-	o.writeOnce = func(fd uintptr) bool {
-		n, state := writeSocket(fd, c.attempt)
-		c.taken, c.failed = n, state == socketEnded
-		return true
-	}
+func (o *netOutput) writeAttempt(fd uintptr) bool {
+	n, state := writeSocket(fd, o.attempt)
+	o.taken, o.failed = n, state == socketEnded
+	return true
 }
 
-// add queues bytes. See Driver.Send for kept.
-func (o *output) add(bytes []byte, kept bool) {
-	if !o.writing && o.borrowed == nil && o.queue.size == 0 {
-		o.borrowed, o.kept = bytes, kept
-		return
-	}
-	o.retain()
-	o.queue.add(bytes, kept)
-}
-
-// retain moves the borrowed bytes into the queue.
-func (o *output) retain() {
-	if o.borrowed != nil {
-		o.queue.add(o.borrowed, o.kept)
-		o.borrowed = nil
-	}
-}
-
-// queued returns the number of unwritten bytes.
-func (o *output) queued() int { return len(o.borrowed) + o.queue.size + int(o.unwritten.Load()) }
+// queued returns the number of unwritten bytes, including the writer's.
+func (c *netConnection) queued() int { return c.clientState.queued() + int(c.unwritten.Load()) }
 
 // Queued implements Driver.
 func (d *netDriver) Queued(client core.ClientID) int {
@@ -129,8 +91,7 @@ func (d *netDriver) Abort(client core.ClientID) {
 	if c == nil {
 		return
 	}
-	c.broken, c.borrowed = true, nil
-	c.queue.clear()
+	c.drop()
 	d.Finish(client)
 }
 
@@ -151,7 +112,8 @@ func (d *netDriver) Flush() {
 // write writes what the socket accepts and starts a writer for the rest. If a writer is already
 // running, the output waits for it.
 func (d *netDriver) write(c *netConnection) {
-	if c.writing {
+	if c.blocked {
+		c.retain()
 		return
 	}
 	for written, full := 0, false; !full && written < maxWrite && c.queued() > 0; written += c.taken {
@@ -184,7 +146,7 @@ const writeStep = 64 << 10
 
 // startWriter starts a goroutine that writes the queued output, blocking as necessary.
 func (d *netDriver) startWriter(c *netConnection) {
-	c.writing = true
+	c.blocked = true
 	c.unwritten.Store(int64(c.queue.size))
 	chunks := c.queue.take()
 	d.writing++
@@ -217,7 +179,7 @@ func (c *netConnection) writeChunks(chunks [][]byte) error {
 // written continues after a writer has finished.
 func (d *netDriver) written(c *netConnection) {
 	d.writing--
-	c.writing, c.active = false, d.now
+	c.blocked, c.active = false, d.now
 	c.unwritten.Store(0)
 	switch {
 	case c.writeError != nil:
@@ -228,40 +190,30 @@ func (d *netDriver) written(c *netConnection) {
 	d.afterOutput(c)
 }
 
-// afterOutput updates a connection after its output queue has changed. It enforces the limits,
-// applies backpressure, reports a drain, and releases a finished connection.
+// afterOutput carries out what the policy decides after a connection has changed.
 func (d *netDriver) afterOutput(c *netConnection) {
-	queued := c.queued()
 	if c.released {
-		c.count(&d.totalQueued, 0)
-	} else {
-		c.count(&d.totalQueued, queued)
-	}
-	if (queued > 0 || c.beyondSoft) && !c.from.Trusted && !c.broken && !c.released {
-		overrun, again := c.checkLimits(&d.options, c.id, queued)
-		d.checkAt(again)
-		if overrun {
-			d.log.Warn("client closed: output buffer limit exceeded", "remote", c.from.String(), "queued_bytes", queued)
-			d.abandon(c)
-		}
-	}
-	slow, again := c.mustRead(&d.options, queued, c.writing, c.reportDrained)
-	d.checkAt(again)
-	d.throttle(c, slow || c.paused)
-	if c.reportDrained && !slow {
-		c.reportDrained = false
-		d.drained = append(d.drained, c)
-	}
-	if c.recalled && !c.finishing && (!c.writing || c.ended) {
-		d.endRecalled(c)
-	}
-	if c.writing && !c.broken {
-		if c.finishing {
-			c.socket.SetWriteDeadline(time.Now().Add(lastReplyTimeout)) // the writer sees any error
-		}
 		return
 	}
-	if c.finishing && !c.released {
+	do := d.decide(&c.clientState, c.queued())
+	if do == 0 {
+		return
+	}
+	if do&doAbandon != 0 {
+		d.abandon(c)
+	}
+	if do&doThrottle != 0 {
+		d.throttle(c)
+	}
+	if do&doReportDrained != 0 {
+		d.drained = append(d.drained, c)
+	}
+	switch {
+	case do&doRecall != 0:
+		d.endRecalled(c)
+	case do&doLimitWait != 0:
+		c.socket.SetWriteDeadline(time.Now().Add(lastReplyTimeout)) // the writer sees any error
+	case do&doRelease != 0:
 		c.count(&d.totalQueued, 0)
 		d.forget(c)
 		c.release(!c.broken)
@@ -275,23 +227,17 @@ func (c *netConnection) hasInput() (has bool) {
 }
 
 // throttle pauses or resumes reading from a client.
-func (d *netDriver) throttle(c *netConnection, on bool) {
-	if c.slowed == on {
-		return
-	}
-	c.slowed = on
+func (d *netDriver) throttle(c *netConnection) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	c.throttled = on
-	if !on && c.chunks < maxChunks {
+	c.throttled = c.slowed
+	if !c.throttled && c.chunks < maxChunks {
 		c.wakeReader()
 	}
 }
 
 // abandon discards the output of a connection and closes it in the next iteration.
 func (d *netDriver) abandon(c *netConnection) {
-	c.broken = true
-	c.borrowed = nil
-	c.queue.clear()
+	c.drop()
 	d.lost = append(d.lost, c)
 }

@@ -20,8 +20,6 @@ type outputLimiter struct {
 	softSince  time.Duration
 	// overrun is set if the client was closed for exceeding a limit.
 	overrun bool
-	// paused is set by Driver.PauseInput.
-	paused bool
 	// counted is this client's share of the driver's total.
 	counted int
 	// credit is the output queue allowed without throttling after the client was stuck. It is reset

@@ -39,8 +39,7 @@ const (
 // system call of its own.
 type PipeDriver struct {
 	Driver
-	options Options
-	log     *slog.Logger
+	outputPolicy
 
 	// pipes holds the open connections by ID. The entries for sockets are nil.
 	pipes []*pipeConnection
@@ -53,32 +52,17 @@ type PipeDriver struct {
 	// drained and lost list the connections for the next Events.Drained and Events.Closed.
 	drained, lost []*pipeConnection
 	// leaving lists the connections in the current Events.Closed, to release after this iteration.
-	leaving     []*pipeConnection
-	totalQueued int
-	// nextCheck is when checkTimeouts must run next, or core.Never.
-	nextCheck time.Duration
-	// now is the time at the start of the iteration.
-	now time.Duration
+	leaving []*pipeConnection
 }
 
 // pipeConnection is the connection of one client. Its states are those of epollConnection, but it
 // does not linger.
 type pipeConnection struct {
 	pipe Pipe
-	id   core.ClientID
-	from Origin
-	loopOutput
+	clientState
 	// isReady is set while the connection is in the driver's ready list, or has yet to be opened.
 	isReady bool
-	// ended is set once all input has been read.
-	ended bool
-	// recalled is set by Recall, and session by Return.
-	recalled bool
-	session  []byte
-
-	leaving, finishing, closed bool
-	// active is the time of the last read or write.
-	active time.Duration
+	closed  bool
 	// until is the deadline for the output of a finishing connection, or 0 if there is none.
 	until time.Duration
 }
@@ -93,13 +77,13 @@ func (c *pipeConnection) hasInput() bool {
 
 // WithPipes wraps a driver that was made with the same options.
 func WithPipes(sockets Driver, options Options, log *slog.Logger) *PipeDriver {
-	return &PipeDriver{Driver: sockets, options: options, log: log}
+	return &PipeDriver{Driver: sockets, outputPolicy: newOutputPolicy(options, log)}
 }
 
 // Open serves a pipe as a client from the given origin. The loop must call wake whenever the pipe's
 // state has changed or it has room again. Neither Open nor wake calls the pipe.
 func (d *PipeDriver) Open(pipe Pipe, from Origin) (wake func()) {
-	c := &pipeConnection{pipe: pipe, from: from, isReady: true}
+	c := &pipeConnection{pipe: pipe, clientState: clientState{from: from}, isReady: true}
 	d.opening = append(d.opening, c)
 	return func() { d.enqueue(c) }
 }
@@ -249,21 +233,10 @@ func (d *PipeDriver) checkClient(c *pipeConnection) {
 		c.creditIfStuck(d.now, c.hasInput)
 		d.afterOutput(c)
 	}
-	if idle := d.options.IdleTimeout; idle > 0 && c.active+idle <= d.now && !d.options.mayIdle(c.id) {
-		d.log.Debug("client closed: idle timeout", "remote", c.from.String())
+	if d.timedOut(&c.clientState) {
 		d.lost = append(d.lost, c)
 	}
 }
-
-func (d *PipeDriver) nextIdleCheck() time.Duration {
-	if d.options.IdleTimeout == 0 {
-		return core.Never
-	}
-	return d.now + max(d.options.IdleTimeout/idleChecks, time.Millisecond)
-}
-
-// checkAt schedules checkTimeouts no later than at.
-func (d *PipeDriver) checkAt(at time.Duration) { d.nextCheck = min(d.nextCheck, at) }
 
 // Configure implements Driver.
 func (d *PipeDriver) Configure(options Options) {

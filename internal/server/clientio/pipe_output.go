@@ -138,46 +138,37 @@ func (d *PipeDriver) write(c *pipeConnection) {
 	}
 }
 
-// afterOutput updates a connection after its output queue has changed. It enforces the limits,
-// applies backpressure, reports a drain, and releases a finished connection.
+// afterOutput carries out what the policy decides after a connection has changed.
 func (d *PipeDriver) afterOutput(c *pipeConnection) {
 	if c.closed {
 		return
 	}
-	queued := c.queued()
-	c.count(&d.totalQueued, queued)
-	if (queued > 0 || c.beyondSoft) && !c.broken {
-		overrun, again := c.checkLimits(&d.options, c.id, queued)
-		d.checkAt(again)
-		if overrun {
-			d.log.Warn("client closed: output buffer limit exceeded", "remote", c.from.String(), "queued_bytes", queued)
-			d.abandon(c)
-		}
+	do := d.decide(&c.clientState, c.queued())
+	if do == 0 {
+		return
 	}
-	slow, again := c.mustRead(&d.options, queued, c.blocked, c.reportDrained)
-	d.checkAt(again)
-	if c.slowed && !slow && !c.paused {
+	if do&doAbandon != 0 {
+		d.abandon(c)
+	}
+	if do&doThrottle != 0 && !c.slowed {
 		d.enqueue(c)
 	}
-	c.slowed = slow || c.paused
-	if c.reportDrained && !slow {
-		c.reportDrained = false
+	if do&doReportDrained != 0 {
 		d.drained = append(d.drained, c)
 	}
 	switch {
-	case c.finishing && !c.blocked:
-		d.release(c)
-	case c.finishing && c.until == 0:
+	case do&doRecall != 0:
+		d.lost = append(d.lost, c)
+	case do&doLimitWait != 0 && c.until == 0:
 		c.until = d.options.Clock() + lastReplyTimeout
 		d.checkAt(c.until)
-	case c.recalled && (!c.blocked || c.ended):
-		d.lost = append(d.lost, c)
+	case do&doRelease != 0:
+		d.release(c)
 	}
 }
 
 // abandon discards the output of a connection, and closes it once the node knows.
 func (d *PipeDriver) abandon(c *pipeConnection) {
-	c.broken = true
 	c.blocked = false
 	c.drop()
 	if c.finishing {
