@@ -162,7 +162,7 @@ func (d *PipeDriver) afterOutput(c *pipeConnection) {
 	case do&doLimitWait != 0 && c.until == 0:
 		c.until = d.options.Clock() + lastReplyTimeout
 		d.checkAt(c.until)
-	case do&doRelease != 0:
+	case do&doRelease != 0 && !c.closed: // abandon may have released it
 		d.release(c)
 	}
 }

@@ -1,0 +1,32 @@
+package clientio
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// fullPipe has no input, and no room for output.
+type fullPipe struct{ closes int }
+
+func (*fullPipe) Read(int) ([]byte, PipeState) { return nil, PipeEmpty }
+func (*fullPipe) Write([]byte) int             { return 0 }
+func (*fullPipe) Flush()                       {}
+func (p *fullPipe) Close()                     { p.closes++ }
+func (*fullPipe) Return([]byte)                {}
+
+// Releasing it twice would give its ID to two clients.
+func TestPipeWhoseLastReplyOverrunsIsReleasedOnce(t *testing.T) {
+	h := newDriverHarness(t, "net")
+	h.options.OutputLimits[settings.NormalOutput].Hard = 1
+	d, pipe := WithPipes(h.Driver, h.options, slog.New(slog.DiscardHandler)), &fullPipe{}
+	d.Open(pipe, Origin{})
+	id := d.Wait(0).Opened[0].Client
+	d.Send(id, []byte("+OK\r\n"), false)
+	d.Finish(id)
+	d.Flush()
+	if pipe.closes != 1 || d.OpenSockets() != 0 {
+		t.Errorf("the pipe was closed %d times, and %d clients are counted", pipe.closes, d.OpenSockets())
+	}
+}
