@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -54,14 +55,19 @@ func (n *primaryPortNode) ask(args ...string) string {
 // startWithPrimaryPorts starts three nodes, and waits until they are ready. The primary is first.
 // The flags must name a certificate.
 func startWithPrimaryPorts(t *testing.T, flags ...string) []*primaryPortNode {
+	return startOpenedWithPrimaryPorts(t, func(args ...string) *Server { return openTestServer(t, nil, slices.Concat(flags, args)...) })
+}
+
+// startOpenedWithPrimaryPorts is startWithPrimaryPorts for servers that the test opens itself.
+func startOpenedWithPrimaryPorts(t *testing.T, open func(args ...string) *Server) []*primaryPortNode {
 	ports := servertest.FreePorts(t, 12)
 	seeds := fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", ports[0], ports[1], ports[2])
 	var nodes []*primaryPortNode
 	for i := range 3 {
 		n := &primaryPortNode{t: t, port: ports[i], primaryPort: ports[3+i], tlsPort: ports[6+i], tlsSentinelPort: ports[9+i]}
-		s := openTestServer(t, nil, append(flags[:len(flags):len(flags)], "--standalone", "--seed-peers", seeds,
+		s := open("--standalone", "--seed-peers", seeds,
 			"--port", fmt.Sprint(n.port), "--primary-port", fmt.Sprint(n.primaryPort), "--tls-primary-port", fmt.Sprint(n.tlsPort),
-			"--tls-sentinel-port", fmt.Sprint(n.tlsSentinelPort))...)
+			"--tls-sentinel-port", fmt.Sprint(n.tlsSentinelPort))
 		n.Server = s
 		ended := make(chan error)
 		go func() { ended <- s.Run(context.Background()) }()

@@ -130,7 +130,7 @@ func (p *tlsProxy) serve(socket *net.TCPConn) {
 	}
 	defer inner.Close()
 	p.clients.Adopt(outer, from)
-	p.copyBoth(connection, inner)
+	p.copyBoth(connection, socket, inner)
 }
 
 func handshake(connection *tls.Conn) error {
@@ -179,13 +179,14 @@ func certifiedNames(state tls.ConnectionState, field string) (lines string) {
 }
 
 // copyBoth copies in both directions until both have ended.
-func (p *tlsProxy) copyBoth(connection *tls.Conn, inner *net.UnixConn) {
+func (p *tlsProxy) copyBoth(connection *tls.Conn, socket *net.TCPConn, inner *net.UnixConn) {
+	proxied := clientio.NewProxied(connection, socket, inner)
 	var input sync.WaitGroup
 	input.Go(func() {
-		_ = clientio.Copy(inner, connection) // an error also ends the input
+		_ = proxied.CopyInput() // an error also ends the input
 		_ = inner.CloseWrite()
 	})
-	if clientio.Copy(connection, inner) == nil && connection.CloseWrite() == nil {
+	if proxied.CopyOutput() == nil && connection.CloseWrite() == nil {
 		// The client may still be sending, so give it time to see the close.
 		_ = connection.SetReadDeadline(time.Now().Add(clientio.LingerTime))
 	} else {

@@ -28,6 +28,7 @@ type Driver interface {
 	// ReportDrained lists the client in Events.Drained once its output has drained.
 	ReportDrained(client core.ClientID)
 	// PauseInput sets whether the driver leaves a client's input unread, from the next Flush on.
+	// After a long pause, the driver first checks that the client is still there. See inputPause.
 	PauseInput(client core.ClientID, paused bool)
 	// Finish closes a client after its queued output is written. The client is not listed in
 	// Events.Closed, and its ID is not reused before the next Wait.

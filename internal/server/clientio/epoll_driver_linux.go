@@ -300,8 +300,12 @@ func (d *epollDriver) checkTimeouts() {
 	}
 }
 
-// checkClient closes a client that has been idle or over the soft limit for too long.
+// checkClient closes a client that has given up, or has been idle or over the soft limit for too
+// long.
 func (d *epollDriver) checkClient(c *epollConnection) {
+	if c.hasGivenUp(d.now, func() bool { return isReset(uintptr(c.socket)) }) {
+		d.abandon(c)
+	}
 	if c.beyondSoft || c.slowed {
 		c.creditIfStuck(d.now, func() bool { return hasInput(uintptr(c.socket)) })
 		d.afterOutput(c)

@@ -46,7 +46,7 @@ func (d *epollDriver) ReportDrained(client core.ClientID) {
 // PauseInput implements Driver.
 func (d *epollDriver) PauseInput(client core.ClientID, paused bool) {
 	if c := d.connection(client); c != nil {
-		c.paused = paused
+		d.setPaused(&c.clientState, paused)
 		d.touch(c)
 	}
 }

@@ -144,8 +144,12 @@ func (d *netDriver) checkTimeouts() {
 	}
 }
 
-// checkClient closes a client that has been idle or over the soft limit for too long.
+// checkClient closes a client that has given up, or has been idle or over the soft limit for too
+// long.
 func (d *netDriver) checkClient(c *netConnection) {
+	if c.hasGivenUp(d.now, func() bool { return connectionIsReset(c.socket) }) {
+		d.abandon(c)
+	}
 	if c.beyondSoft || c.slowed {
 		c.creditIfStuck(d.now, c.hasInput)
 		d.afterOutput(c)

@@ -67,7 +67,7 @@ func (d *netDriver) ReportDrained(client core.ClientID) {
 // PauseInput implements Driver.
 func (d *netDriver) PauseInput(client core.ClientID, paused bool) {
 	if c := d.connections[client]; c != nil {
-		c.paused = paused
+		d.setPaused(&c.clientState, paused)
 		d.touch(c)
 	}
 }

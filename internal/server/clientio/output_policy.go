@@ -18,7 +18,8 @@ type clientState struct {
 	// borrowed is the output since the last Flush, if it came in one piece. It is the node's
 	// memory.
 	borrowed []byte
-	// queue holds all other output that waits for the connection. Either borrowed or queue is empty.
+	// queue holds all other output that waits for the connection. Either borrowed or queue is
+	// empty.
 	queue outputQueue
 	// kept is set if the node will not reuse borrowed.
 	kept bool
@@ -29,25 +30,26 @@ type clientState struct {
 	// reportDrained is set if the node waits for the output to drain.
 	reportDrained bool
 
-	// paused is set by Driver.PauseInput, and slowed while the driver must not read, for that reason
-	// or for backpressure.
-	paused, slowed bool
+	// slowed is set while the driver must not read, because of a pause or for backpressure.
+	slowed bool
 	// hungUp is set if the driver knows that no more input will arrive, and ended once it has read
 	// all input.
 	hungUp, ended bool
 
-	// While leaving, the close is being reported to the node. While finishing, the node is done with
-	// the connection.
+	// While leaving, the close is being reported to the node. While finishing, the node is done
+	// with the connection.
 	leaving, finishing bool
 	// recalled is set by Driver.Recall, and session by Driver.Return.
 	recalled bool
 	session  []byte
 
 	outputLimiter
+	inputPause
 }
 
 // add queues bytes. See Driver.Send for kept.
 func (c *clientState) add(bytes []byte, kept bool) {
+	c.hasReply = true
 	if c.borrowed == nil && c.queue.size == 0 {
 		c.borrowed, c.kept = bytes, kept
 		return
@@ -120,7 +122,7 @@ func (p *outputPolicy) decide(c *clientState, queued int) (do actions) {
 	blocked := c.blocked && !c.broken
 	slow, again := c.mustRead(&p.options, queued, blocked, c.reportDrained)
 	p.checkAt(again)
-	paused := c.paused && !c.hungUp // the node must learn that the client has given up
+	paused := (c.paused || c.resetWait > 0) && p.holdsInput(c)
 	if slowed := slow || paused; slowed != c.slowed {
 		c.slowed = slowed
 		do |= doThrottle

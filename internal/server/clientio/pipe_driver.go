@@ -75,6 +75,11 @@ func (c *pipeConnection) hasInput() bool {
 	return state == PipeReadable
 }
 
+func (c *pipeConnection) isBroken() bool {
+	_, state := c.pipe.Read(0)
+	return state == PipeBroken
+}
+
 // WithPipes wraps a driver that was made with the same options.
 func WithPipes(sockets Driver, options Options, log *slog.Logger) *PipeDriver {
 	return &PipeDriver{Driver: sockets, outputPolicy: newOutputPolicy(options, log)}
@@ -227,8 +232,12 @@ func (d *PipeDriver) checkTimeouts() {
 	}
 }
 
-// checkClient closes a client that has been idle or over the soft limit for too long.
+// checkClient closes a client that has given up, or has been idle or over the soft limit for too
+// long.
 func (d *PipeDriver) checkClient(c *pipeConnection) {
+	if c.hasGivenUp(d.now, c.isBroken) {
+		d.abandon(c)
+	}
 	if c.beyondSoft || c.slowed {
 		c.creditIfStuck(d.now, c.hasInput)
 		d.afterOutput(c)

@@ -42,7 +42,7 @@ func (d *PipeDriver) PauseInput(client core.ClientID, paused bool) {
 	if c := d.connection(client); c == nil {
 		d.Driver.PauseInput(client, paused)
 	} else {
-		c.paused = paused
+		d.setPaused(&c.clientState, paused)
 		d.touch(c)
 	}
 }

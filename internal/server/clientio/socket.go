@@ -8,3 +8,10 @@ const (
 	socketBusy                     // it would block
 	socketEnded                    // EOF or an error
 )
+
+// isReset reports whether the peer of a socket no longer reads. A write of no bytes shows that, and
+// unlike poll(2) on macOS does not mistake a closed sending side for it.
+func isReset(fd uintptr) bool {
+	_, state := writeSocket(fd, nil)
+	return state == socketEnded
+}

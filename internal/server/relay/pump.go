@@ -30,16 +30,17 @@ type upstream interface {
 // pump copies in both directions, and closes up at the end. It returns the client's session if the
 // primary has returned it, and otherwise nil.
 func pump(down Conn, up upstream) (session []byte) {
+	proxied := clientio.NewProxied(down, socketOf(down), up)
 	var input sync.WaitGroup
 	defer input.Wait()
 	defer up.Close()
 	input.Go(func() {
-		_ = clientio.Copy(up, down) // an error also ends the input
+		_ = proxied.CopyInput() // an error also ends the input
 		_ = up.CloseWrite()
 		// Closing a socket with unread input would reset it, and the client could lose a reply.
 		_ = clientio.Copy(io.Discard, down)
 	})
-	err := clientio.Copy(down, up)
+	err := proxied.CopyOutput()
 	if err == nil && up.returned() {
 		_ = down.SetReadDeadline(time.Unix(1, 0)) // ends the input without losing any
 		if session, err = up.readSession(); err == nil {
