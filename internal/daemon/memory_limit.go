@@ -24,6 +24,9 @@ type memoryLimits struct {
 	container uint64
 	// high is the cgroup's memory.high if that is the lowest limit, or else 0.
 	high uint64
+	// parent is the limit of an ancestor that cgroup v1 hides from a container, such as its pod, if
+	// that is the lowest limit, or else 0.
+	parent uint64
 }
 
 // memoryBudget divides the memory of the process, and follows changes of its limit.
@@ -44,7 +47,7 @@ func (b *memoryBudget) measure() core.MemoryMeasured {
 	root := &watchedFS{FS: b.root}
 	limits := readMemoryLimits(root)
 	if !root.failed {
-		resized := limits.container != b.last.container || limits.high != b.last.high
+		resized := limits.container != b.last.container || limits.high != b.last.high || limits.parent != b.last.parent
 		b.last = limits
 		if resized {
 			b.apply()
@@ -130,13 +133,23 @@ func (b *memoryBudget) apply() {
 	}
 	// A process may pass memory.high, for example with swap, so that is no reason to evict keys.
 	if high := b.last.high; high > 0 {
-		within := memoryBudget{last: memoryLimits{container: high}}
 		b.log.Warn("the kernel slows the node down above the cgroup's memory.high: make sure that maxmemory keeps it below",
-			"memory_high", high, "advised_maxmemory", within.forData())
+			"memory_high", high, "advised_maxmemory", advisedMaxMemory(high))
+	}
+	// Earlier releases did not see this limit, so enforcing it would evict keys that they kept.
+	if parent := b.last.parent; parent > 0 {
+		b.log.Warn("the kernel may kill the node above the memory limit of a parent cgroup: make sure that maxmemory keeps it below",
+			"parent_limit", parent, "advised_maxmemory", advisedMaxMemory(parent))
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(soft)
 	}
+}
+
+// advisedMaxMemory returns the maxmemory that keeps the process within a limit.
+func advisedMaxMemory(limit uint64) int64 {
+	within := memoryBudget{last: memoryLimits{container: limit}}
+	return within.forData()
 }
 
 // readMemoryLimits reads Linux's /proc and /sys. On other systems it returns zeros.
@@ -148,16 +161,17 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 			r.system = kilobytes << 10
 		}
 	})
-	limit, high := uint64(math.MaxUint64), uint64(math.MaxUint64)
+	limit, high, parent := uint64(math.MaxUint64), uint64(math.MaxUint64), uint64(math.MaxUint64)
 	eachLine(root, "proc/self/cgroup", func(line string) { // number:controllers:path
 		parts := strings.SplitN(line, ":", 3)
 		switch {
 		case len(parts) < 3:
 		case parts[1] == "": // cgroup v2, possibly alongside v1
-			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.max"))
-			high = min(high, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.high"))
+			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.max", ""))
+			high = min(high, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.high", ""))
 		case strings.Contains(","+parts[1]+",", ",memory,"):
-			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
+			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes", ""))
+			parent = min(parent, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.stat", "hierarchical_memory_limit "))
 		}
 	})
 	// Without a limit, v2 has "max" and v1 has a huge number.
@@ -167,16 +181,21 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 	if high < r.total() {
 		r.high = high
 	}
+	if parent < r.total() {
+		r.parent = parent
+	}
 	return r
 }
 
-// groupLimit returns the lowest limit of a cgroup and its ancestors. It ignores missing files,
-// because inside a container the path may be the host's while the mount is the group itself.
-func groupLimit(root fs.FS, mount, group, file string) uint64 {
+// groupLimit returns the lowest limit of a cgroup and its ancestors, from the lines of a file that
+// begin with label. It ignores missing files, because inside a container the path may be the host's
+// while the mount is the group itself.
+func groupLimit(root fs.FS, mount, group, file, label string) uint64 {
 	least := uint64(math.MaxUint64)
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
 		eachLine(root, path.Join(mount, group, file), func(line string) {
-			if limit, err := strconv.ParseUint(strings.TrimSpace(line), 10, 64); err == nil {
+			number, labelled := strings.CutPrefix(line, label)
+			if limit, err := strconv.ParseUint(strings.TrimSpace(number), 10, 64); labelled && err == nil {
 				least = min(least, limit)
 			}
 		})

@@ -121,3 +121,31 @@ func TestMemoryHighGetsAdviceAndEvictsNothing(t *testing.T) {
 		t.Errorf("the data may take %d bytes, and the log has %q", b.forData(), log.String())
 	}
 }
+
+func TestHiddenParentLimitGetsAdviceAndEvictsNothing(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "off") // leaves the limit of the test's own runtime alone
+	const unlimited = "9223372036854771712"
+	for _, test := range []struct {
+		own, hierarchical string
+		forData           int64
+		advised           bool
+	}{
+		{unlimited, "134217728", 0, true},
+		{"268435456", "134217728", 150 << 20, true},
+		{"134217728", "134217728", 60 << 20, false},
+		{unlimited, unlimited, 0, false},
+	} {
+		var log strings.Builder
+		b := newMemoryBudget(fstest.MapFS{
+			"proc/meminfo":     {Data: []byte("MemTotal: 16384000 kB\n")},
+			"proc/self/cgroup": {Data: []byte("4:memory:/task/container\n")},
+
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": {Data: []byte(test.own)},
+			"sys/fs/cgroup/memory/memory.stat":           {Data: []byte("rss 4096\nhierarchical_memory_limit " + test.hierarchical)},
+		}, slog.New(slog.NewTextHandler(&log, nil)))
+		b.apply()
+		if b.forData() != test.forData || strings.Contains(log.String(), "advised_maxmemory=62914560") != test.advised {
+			t.Errorf("%+v: the data may take %d bytes, and the log has %q", test, b.forData(), log.String())
+		}
+	}
+}
