@@ -40,11 +40,19 @@ type flagParser struct {
 	*kong.Kong
 	// helped is set once it has printed the help.
 	helped bool
+	// connection is nil unless the subcommand connects to a node.
+	connection connectionFlags
+}
+
+// connectionFlags are flags that embed connect.Flags.
+type connectionFlags interface {
+	CheckGiven(given []string) error
 }
 
 // newParser returns a parser that fills in the struct to which flags points.
 func newParser(name string, flags any, stdout io.Writer, description string) *flagParser {
 	p := &flagParser{}
+	p.connection, _ = flags.(connectionFlags)
 	var err error
 	p.Kong, err = kong.New(flags, kong.Name("embernode "+name), kong.Writers(stdout, stdout), kong.Exit(func(int) { p.helped = true }),
 		kong.Description(description), kong.ConfigureHelp(kong.HelpOptions{WrapUpperBound: 110}),
@@ -60,7 +68,8 @@ func newParser(name string, flags any, stdout io.Writer, description string) *fl
 	return p
 }
 
-// decodeString keeps all bytes of a password or a pattern. kong's own decoder replaces invalid UTF-8.
+// decodeString keeps all bytes of a password or a pattern. kong's own decoder replaces invalid
+// UTF-8.
 func decodeString(ctx *kong.DecodeContext, target reflect.Value) error {
 	token, err := ctx.Scan.PopValue("string")
 	if err == nil {
@@ -78,6 +87,15 @@ func (p *flagParser) parse(args []string) error {
 			args[i] = "--help"
 		}
 	}
-	_, err := p.Parse(args)
-	return err
+	parsed, err := p.Parse(args)
+	if err != nil || p.connection == nil {
+		return err
+	}
+	var given []string
+	for _, element := range parsed.Path {
+		if element.Flag != nil {
+			given = append(given, element.Flag.Name)
+		}
+	}
+	return p.connection.CheckGiven(given)
 }

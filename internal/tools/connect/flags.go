@@ -3,9 +3,11 @@ package connect
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,6 +30,26 @@ type Flags struct {
 	Insecure bool              `name:"insecure" help:"Do not verify the nodes' certificates."`
 
 	NoAuthWarning bool `name:"no-auth-warning" help:"Do not warn about a password on the command line."`
+
+	// given holds the names of the flags on the command line, in order.
+	given []string
+}
+
+// CheckGiven takes the names of the flags on the command line, in order. It refuses an empty
+// address, because that usually comes from an unset variable, and the default would be another
+// server.
+func (f *Flags) CheckGiven(given []string) error {
+	f.given = given
+	f.URL = strings.Trim(f.URL, " \t\r\n\ufeff") // as read from a file that was saved on Windows
+	for _, name := range given {
+		switch {
+		case name == "host" && f.Host == "", name == "socket" && f.Socket == "", name == "url" && f.URL == "":
+			return fmt.Errorf("--%s is empty", name)
+		case name == "port" && f.Port == 0 && f.Socket == "":
+			return errors.New("--port is 0")
+		}
+	}
+	return nil
 }
 
 // Address returns the address of the first node to contact, or the path of its socket.
@@ -51,6 +73,7 @@ func (f *Flags) ApplyURL() (database int, err error) {
 	default:
 		return 0, errors.New("the URL must begin with redis://, rediss://, valkey:// or valkeys://")
 	}
+	hadPassword := f.Password != nil
 	if at := strings.LastIndexByte(rest, '@'); at >= 0 {
 		if err := f.applyCredentials(rest[:at]); err != nil {
 			return 0, err
@@ -67,11 +90,46 @@ func (f *Flags) ApplyURL() (database int, err error) {
 	if portText != "" && port.UnmarshalText([]byte(portText)) != nil {
 		return 0, errors.New("the URL has an invalid port")
 	}
+	if address != "" && host == "" && f.Host == "" && f.Socket == "" {
+		return 0, errors.New("the URL's host is empty")
+	}
+	if usesPassword := !hadPassword && f.Password != nil && *f.Password != ""; usesPassword {
+		if flag := f.earlierConflict(host, port); flag != "" {
+			return 0, fmt.Errorf("--%s and the URL after it name different servers, and the URL has a password: give only one of them", flag)
+		}
+	}
 	f.Host, f.Port = cmp.Or(f.Host, host), cmp.Or(f.Port, port)
 	if database, err = strconv.Atoi(cmp.Or(path, "0")); err != nil {
 		return 0, errors.New("the URL's path is not the number of a database")
 	}
 	return database, nil
+}
+
+// earlierConflict returns the name of a flag before the URL that contradicts its host or port, or
+// "". redis-cli would use the URL's server then. Only a flag after the URL clearly means to change
+// it.
+func (f *Flags) earlierConflict(host string, port config.PortNumber) string {
+	switch {
+	case host != "" && f.precedesURL("socket"):
+		return "socket"
+	case host != "" && !strings.EqualFold(host, f.Host) && f.precedesURL("host"):
+		return "host"
+	case port != 0 && port != f.Port && f.precedesURL("port"):
+		return "port"
+	}
+	return ""
+}
+
+// precedesURL reports whether a flag is given, but not after the URL.
+func (f *Flags) precedesURL(flag string) bool {
+	afterURL := true
+	for _, name := range slices.Backward(f.given) {
+		if name == flag {
+			return !afterURL
+		}
+		afterURL = afterURL && name != "url"
+	}
+	return false
 }
 
 // applyCredentials applies USER:PASSWORD or, as redis-cli does, a password alone.

@@ -1,0 +1,69 @@
+package tools
+
+import (
+	"io"
+	"strings"
+	"testing"
+)
+
+// The arguments are only parsed, so that a failure sends nothing to the default address.
+func TestAddressFlagsOfEveryTool(t *testing.T) {
+	const url = "redis://app:hush@remote:7000"
+	for _, test := range []struct {
+		args []string
+		// want is the address, or a part of the error.
+		want string
+	}{
+		{[]string{"-u", ""}, "--url is empty"},
+		{[]string{"--url=\r"}, "--url is empty"},
+		{[]string{"-h", ""}, "--host is empty"},
+		{[]string{"-s", ""}, "--socket is empty"},
+		{[]string{"-p", "0"}, "--port is 0"},
+		{[]string{"-p", "0", "-s", "path"}, "path"},
+		{[]string{"-u", "redis://:hush@:7000"}, "host is empty"},
+		{[]string{"-u", url + "\r"}, "remote:7000"},
+		{[]string{"-u", "\ufeff" + url + "/0\r\n"}, "remote:7000"},
+		{[]string{"-h", "local", "-u", url}, "--host and the URL"},
+		{[]string{"-p", "7001", "-u", url}, "--port and the URL"},
+		{[]string{"-s", "path", "-u", url}, "--socket and the URL"},
+		{[]string{"-h", "remote", "-p", "7000", "-u", url}, "remote:7000"},
+		{[]string{"-p", "7001", "-u", "redis://:hush@remote"}, "remote:7001"},
+		{[]string{"-u", url, "-p", "7001"}, "remote:7001"},
+		{[]string{"-h", "local", "-a", "own", "-u", url}, "local:7000"},
+	} {
+		type connecting interface {
+			ApplyURL() (int, error)
+			Address() string
+		}
+		for name, tool := range map[string]connecting{
+			"cli": &clientCommand{}, "status": &statusCommand{}, "rebalance": &rebalanceCommand{}, "drain node": &drainCommand{},
+			"backup-cluster target": &backupClusterCommand{}, "restore-cluster backup": &restoreClusterCommand{},
+		} {
+			err := newParser(name, tool, io.Discard, "").parse(append(strings.Fields(name)[1:], test.args...))
+			if err == nil {
+				_, err = tool.ApplyURL()
+			}
+			got := tool.Address()
+			if err != nil {
+				got = err.Error()
+			}
+			if !strings.Contains(got, test.want) || strings.Contains(got, "hush") {
+				t.Errorf("%s %q: got %q, want %q", name, test.args, got, test.want)
+			}
+		}
+	}
+}
+
+func TestAddressArgumentNeedsHostAndPort(t *testing.T) {
+	for _, address := range []string{"", ":7000", "host:"} {
+		if _, err := (&contacts{Addresses: []string{address}}).addresses(); err == nil {
+			t.Errorf("%q is accepted", address)
+		}
+	}
+	for _, node := range []string{"", ":7000"} {
+		var message strings.Builder
+		if Drain([]string{"-s", t.TempDir(), node}, io.Discard, &message); !strings.Contains(message.String(), "empty") {
+			t.Errorf("drain %q: %s", node, message.String())
+		}
+	}
+}
