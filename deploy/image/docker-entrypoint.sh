@@ -1,9 +1,52 @@
 #!/bin/sh
-# Runs the arguments if they begin with a program of the image or with a script. Any others are for
-# the server: flags, a configuration file or a subcommand.
-case ${1:-} in
-  -*) ;;
-  /bin/* | /usr/bin/* | /usr/local/bin/* | *.sh) exec "$@" ;;
-  *) if [ -f "/usr/bin/$1" ] && [ ! -f "$1" ]; then exec "$@"; fi ;;
+# Runs the arguments if they begin with a program or a script. Any others are for the server: flags,
+# a configuration file or a subcommand. docs/store/deployment.md compares this with Redis's image.
+
+# is_program does not trust the mode alone, because some hosts mount every file as executable.
+is_program() {
+  [ -f "$1" ] && [ -x "$1" ] || return 1
+  case $(head -c 4 "$1" | tr -d '\0') in '#!'* | ?ELF) return 0 ;; esac
+  return 1
+}
+
+is_command() {
+  case $1 in
+    '' | -* | *.conf) return 1 ;;
+    /bin/* | /usr/bin/* | /usr/local/bin/* | *.sh) return 0 ;;
+    */*) is_program "$1" && return 0 ;;
+    *)
+      # Not `command -v`, which also finds what is built into BusyBox, such as init.
+      [ -f "$1" ] || for directory in $(echo "$PATH" | tr : ' ') /usr/bin; do
+        [ -f "$directory/$1" ] && return 0
+      done
+      ;;
+  esac
+  return 1
+}
+
+is_command "${1:-}" || set -- /usr/bin/redis-server "$@"
+
+is_drop_in() { [ "${EMBER_DROP_ROOT:-}" = yes ]; }
+if is_drop_in && [ "$(umask)" = 0022 ]; then umask 077; fi
+
+case ${1##*/} in
+  redis-cli | valkey-cli) exec "$@" ;;
+  embernode | redis-server | valkey-server)
+    case ${2:--} in
+      -* | */* | redis-server | valkey-server) ;;
+      *) [ -f "$2" ] || exec "$@" ;; # a subcommand takes no flags of the server
+    esac
+    if is_drop_in; then
+      export EMBER_DROP_ROOT=always
+      # The server warns that it cannot load them.
+      for module in /usr/local/lib/redis/modules/*.so; do
+        [ -f "$module" ] && set -- "$@" --loadmodule "$module"
+      done
+    fi
+    ;;
 esac
-exec /usr/bin/redis-server "$@"
+
+# The variable holds several words, but the * of an ACL rule is no pattern of file names.
+set -f
+# shellcheck disable=SC2086
+exec "$@" ${VALKEY_EXTRA_FLAGS:-}

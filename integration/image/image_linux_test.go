@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -56,10 +57,11 @@ const writeVolume = `cd "$0" && { timeout 60 redis-server --port 0 --unixsocket 
 for _ in $(seq 500); do redis-cli -e -s socket set from redis && break; sleep 0.1; done
 redis-cli -s socket shutdown save && wait`
 
-// enter is a script that runs its arguments as user $2, in the read-only root $0 with the volume $1.
+// enter is a script that runs its arguments as user $2, in the read-only root $0 with the volume
+// $1.
 const enter = `root=$0 volume=$1 user=$2 && shift 2 && ip link set lo up &&
 mount --bind -o ro "$root" "$root" && mount --bind "$volume" "$root/data" &&
-mount --rbind /proc "$root/proc" && mount --bind /dev/null "$root/dev/null" &&
+mount -t tmpfs -o mode=755 none "$root/run" && mount --rbind /proc "$root/proc" && mount --bind /dev/null "$root/dev/null" &&
 exec unshare --root "$root" --wd /data --setuid "$user" --setgid "$user" /bin/env -i "$@"`
 
 func TestDeployImage(t *testing.T) {
@@ -70,18 +72,36 @@ func TestDeployImage(t *testing.T) {
 	root, original := filepath.Join(t.TempDir(), "root"), t.TempDir()
 	run(t, "../../deploy/image/assemble.sh", root, os.Getenv("EMBERNODE"), os.Getenv("EMBER_BUSYBOX"))
 	run(t, "sh", "-c", `cd "$0" && mkdir data proc dev && touch dev/null && echo "requirepass hush" >etc/redis.conf &&
-		chmod 755 etc/redis.conf`, root)
+		chmod 755 etc/redis.conf && cp etc/redis.conf etc/settings &&
+		printf '#!/bin/sh\nexec redis-server "$@"\n' >start && chmod 755 start && cp start usr/local/bin/launch &&
+		mkdir -p usr/local/lib/redis/modules && touch usr/local/lib/redis/modules/json.so`, root)
 	run(t, "sh", "-c", writeVolume, original)
 
-	words := strings.Fields
+	words, variable := strings.Fields, regexp.MustCompile(`^[A-Z_]+=`)
 	for name, c := range map[string]struct {
 		// user replaces that of the target, owner has the volume, and the server must run as want.
 		target, user, owner, want string
-		command                   []string
-		// client is the command line of a client, and check a further script that must succeed.
+		// command may begin with variables, as NAME=VALUE.
+		command []string
+		// client is the command line of a client that finds the volume's key, if there is one, and
+		// check a further script that must succeed.
 		client, check string
 	}{
 		"no command": {"drop-in", "", "999", "999", nil, "redis-cli", `[ "$(redis-cli ping)" = PONG ]`},
+		"extra flags": {"drop-in", "", "0", "999",
+			[]string{"VALKEY_EXTRA_FLAGS=--requirepass hush --bind *", "valkey-server"}, "redis-cli -a hush",
+			`redis-cli ping | grep NOAUTH && VALKEY_EXTRA_FLAGS=--bad docker-entrypoint.sh status -a hush --ready`},
+		"script": {"drop-in", "", "0", "999", []string{"VALKEY_EXTRA_FLAGS=--requirepass hush", "/start"}, "redis-cli -a hush",
+			"redis-cli ping | grep NOAUTH && docker-entrypoint.sh launch --version"},
+		"private files": {"drop-in", "", "0", "999", words("--pidfile pid"), "redis-cli", `[ "$(stat -c %a pid)" = 600 ]`},
+		"other directory": {"drop-in", "", "0", "999", words("--dir /run --unixsocket /data/socket"), "",
+			"redis-cli -s socket ping"},
+		"socket of root": {"drop-in", "", "0", "0", []string{"sh", "-c", "exec redis-server --unixsocket /run/socket"},
+			"redis-cli -s /run/socket", "timeout 20 docker-entrypoint.sh --port 1 --unixsocket /run/other --dir other 2>&1 | grep denied"},
+		"SKIP_DROP_PRIVS": {"drop-in", "", "0", "0", words("SKIP_DROP_PRIVS=1"), "redis-cli", `[ "$(stat -c %u .)" = 0 ]`},
+		"SKIP_FIX_PERMS": {"drop-in", "", "0", "999", words(`SKIP_FIX_PERMS=1 --save "" --appendonly no`), "redis-cli",
+			`[ "$(stat -c %u .)" = 0 ]`},
+		"executable file": {"drop-in", "", "0", "999", words("/etc/settings"), "redis-cli -a hush", "redis-cli ping | grep NOAUTH"},
 		"flags": {"drop-in", "", "65532", "65532", words("--save 60 1 --requirepass=hush"), "REDISCLI_AUTH=hush valkey-cli",
 			"redis-cli -e -a hush save"},
 		"shell": {"drop-in", "", "0", "999", []string{"sh", "-c", "redis-server --requirepass hush"}, "redis-cli -a hush",
@@ -98,15 +118,23 @@ func TestDeployImage(t *testing.T) {
 			t.Parallel()
 			v, volume := readVariant(t, c.target), t.TempDir()
 			run(t, "sh", "-c", `cp -r "$0/." "$1" && chmod -R u=rwX,go=rX "$1" && chown -R "$2:$2" "$1"`, original, volume, c.owner)
-			user := cmp.Or(c.user, v.user)
+			user, env, command := cmp.Or(c.user, v.user), slices.Clone(v.env), c.command
+			for ; len(command) > 0 && variable.MatchString(command[0]); command = command[1:] {
+				env = append(env, command[0])
+			}
 			p := nodetest.Launch(t, exec.Command("unshare", slices.Concat(
-				[]string{"--mount", "--net", "sh", "-c", enter, root, volume, user}, v.env, []string{v.entryPoint}, c.command)...))
+				[]string{"--mount", "--net", "sh", "-c", enter, root, volume, user}, env, []string{v.entryPoint}, command)...))
 			p.AwaitLog("msg=serving")
+			if name == "no command" {
+				p.AwaitLog("directive=loadmodule")
+			}
 
 			pid := fmt.Sprint(p.Command.Process.Pid)
 			shell := slices.Concat(words("nsenter --net --root --wd --target "+pid+" --setuid "+user+" /bin/env -i"),
 				v.env, words("/bin/sh -c"))
-			run(t, append(shell, c.client+" getset from ember | grep -x redis")...)
+			if c.client != "" {
+				run(t, append(shell, c.client+" getset from ember | grep -x redis")...)
+			}
 			servertest.Await(t, c.check, func() bool { return exec.Command(shell[0], append(shell[1:], c.check)...).Run() == nil })
 			process := run(t, "cat", "/proc/"+pid+"/status", "/proc/"+pid+"/cmdline")
 			ids := strings.Repeat("\t"+c.want, 4)

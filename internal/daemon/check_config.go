@@ -48,6 +48,7 @@ func checkConfig(args []string, stdout, stderr io.Writer) error {
 		return err
 	}
 	c.LogWarnings(output.Logger())
+	warnOfIgnoredPasswords(c, output.Logger())
 	output.Close()
 	if err := server.CheckConfig(c); err != nil {
 		return err

@@ -45,7 +45,8 @@ func Run(args []string, stdout, stderr io.Writer) int {
 	case shouldDaemonize(c, report):
 		return startInBackground(c, program, args, stderr)
 	}
-	if err := dropRoot(c.Dir); err != nil {
+	needsRoot, err := dropRoot(c)
+	if err != nil {
 		return logging.PrintFatal(stderr, err)
 	}
 	standardLog := stderr
@@ -58,6 +59,9 @@ func Run(args []string, stdout, stderr io.Writer) int {
 	}
 	defer output.Close()
 	output.Configure(c.Settings.LogLevel, c.Settings.LogFormat)
+	if needsRoot != "" {
+		output.Logger().Warn("the server runs as root, because the owner of its directory may not use a path", "path", needsRoot)
+	}
 	if err := serve(c, output, report); err != nil {
 		return logging.PrintFatal(stderr, err)
 	}
@@ -68,6 +72,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	log := output.Logger()
 	c.LogWarnings(log)
+	warnOfIgnoredPasswords(c, log)
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(threads(c))
 	}
