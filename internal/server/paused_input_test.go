@@ -41,7 +41,8 @@ func TestLongPipelinesInAStall(t *testing.T) {
 		}
 		observer := nodes[0].admin()
 		awaitBlocked := func(count int) {
-			servertest.Await(t, "the writes wait", func() bool { return observer.InfoField("clients", "blocked_clients") == fmt.Sprint(count) })
+			want := fmt.Sprint(count)
+			servertest.Await(t, "the writes wait", func() bool { return observer.InfoField("clients", "blocked_clients") == want })
 		}
 		var sending sync.WaitGroup
 		t.Cleanup(sending.Wait)
@@ -79,7 +80,7 @@ func TestLongPipelinesInAStall(t *testing.T) {
 		}
 		awaitBlocked(2 * len(ways))
 		close(sendRest)
-		time.Sleep(time.Second) // the clients' timeout
+		time.Sleep(time.Second) //nolint:forbidigo // the node measures the stall on its real clock
 		newer := nodes[0].admin()
 		for way, c := range impatient {
 			if encrypted, ok := c.Conn.(*tls.Conn); ok {

@@ -62,8 +62,9 @@ func (p *proxiedClient) Write(output []byte) (int, error) {
 
 func (p *proxiedClient) watch() {
 	defer p.watching.Store(false)
-	for {
-		time.Sleep(resetCheckInterval)
+	checks := time.NewTicker(resetCheckInterval)
+	defer checks.Stop()
+	for range checks.C {
 		if p.checksLeft.Add(-1) < 0 || p.reading.Load() {
 			return
 		}

@@ -95,7 +95,7 @@ func (f *Flags) ApplyURL() (database int, err error) {
 	}
 	if usesPassword := !hadPassword && f.Password != nil && *f.Password != ""; usesPassword {
 		if flag := f.earlierConflict(host, port); flag != "" {
-			return 0, fmt.Errorf("--%s and the URL after it name different servers, and the URL has a password: give only one of them", flag)
+			return 0, fmt.Errorf("--%s and the URL after it name different servers, and the URL has a password: give only one", flag)
 		}
 	}
 	f.Host, f.Port = cmp.Or(f.Host, host), cmp.Or(f.Port, port)
