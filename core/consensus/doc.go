@@ -44,9 +44,23 @@
 // node that rejoins gets a new, higher ID and starts with an empty log; it never uses a former ID
 // again.
 //
+// # The Ready loop
+//
+// Raft hands out its work in a Ready: state to store, messages to send and committed entries to
+// apply. The calls that pass something in only change the machine. [Machine.Take] then handles each
+// Ready until raft has none left (see ready.go), and returns the output:
+//
+//	proposals, messages, time ──► raft ──► Ready ─┬─ messages ───────────► Output.Sends
+//	                               ▲              ├─ committed entries ──► Apply, Output.Answers
+//	                               │              └─ state to store ─────► Output.Records
+//	                               │                   │ its responses           │ synced
+//	                               │                   ▼                         ▼
+//	                               └── for itself ── parked ◄──────────────── Persisted
+//	                                                   └─ for others ────► Output.Sends
+//
 // # Persist before send
 //
-// Raft runs with asynchronous storage writes: it hands out each write together with the messages
+// Raft runs with asynchronous storage writes: a Ready has each write together with the messages
 // that depend on it, such as votes and acknowledgements. The write becomes a Record with a
 // position, and the messages are parked until the caller passes that position to Persisted. A
 // leader replicates entries while its own disk is still writing them. A node whose disk has stalled
