@@ -153,5 +153,8 @@ func (h *Host) program(machine *sim.Host) kernel.Program {
 		machine.World().Fail(kernel.Unsupported, "build", err.Error())
 		return kernel.Program{Main: func() {}}
 	}
+	if program.Executable != "" && usesAntithesis(&program) {
+		program.Env = withAntithesisOutput(program.Env)
+	}
 	return program
 }

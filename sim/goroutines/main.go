@@ -125,6 +125,9 @@ func runPatched() error {
 	environment := []string{
 		rebuiltVariable + "=" + binary, coverVariable + "=" + strings.Join(coverage, " "), sourceVariable + "=" + packageDirectory,
 	}
+	if os.Getenv(antithesisVariable) == "" { // for the clients and hosts that run in that process
+		environment = withAntithesisOutput(environment)
+	}
 	if engine != "" {
 		err = runInContainer(engine, binary, environment)
 	} else {

@@ -101,6 +101,9 @@ func (c noteCount) fitsStory() bool {
 // The kinds of note for a fault from Inject, and for the fault of a host from API.
 const noteInjected, noteLostReply = "injected", "lost reply"
 
+// noteAssertion is the kind of note for a false assertion of the Antithesis SDK.
+const noteAssertion = "assertion"
+
 // causeKinds are the kinds of note that tell of a fault or of what it has destroyed. A story that
 // is too long to print keeps them.
 var causeKinds = []string{noteInjected, noteLostReply, kernel.NoteDown, kernel.NoteLoss, kernel.NoteDiskError}

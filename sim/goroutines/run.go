@@ -104,6 +104,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 		Schedule: order, RecordsSwitches: r.recordsSwitches, HidesSwitches: r.hidesSwitches,
 		Tolerate: r.test.Tolerate, Aliases: r.test.aliases(), SpinLimit: spinLimit, Coverage: coverageDirectory(), Accesses: r.accesses,
 		Output: r.output, Line: r.recordLine, Note: r.note, Inject: r.inject, Exit: r.recordExit, Event: r.beginEvent, Calls: calls,
+		Assertion: r.recordAssertion,
 	})
 	if err != nil {
 		return nil, err

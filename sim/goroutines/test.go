@@ -78,6 +78,10 @@ type Test struct {
 	// accepts those names. Once a fault has begun, Strict allows the statuses 502 to 504, and the
 	// SQL errors for timeouts, restarts and lost connections.
 	Strict bool
+	// StrictAssertions fails a run in which an Always of the Antithesis SDK is false, or an
+	// Unreachable is reached. Otherwise that is counted as trouble, also under Strict. Tolerate
+	// accepts "assertion " followed by the message.
+	StrictAssertions bool
 	// Tolerate lists things that are not simulated but that the program can do without, by the
 	// names in the verdict "unsupported". Such a system call then returns ENOSYS instead of failing
 	// the run. "handler panic" allows a panic that net/http recovers from, "keeps exiting" a

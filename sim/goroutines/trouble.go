@@ -17,10 +17,11 @@ import (
 // Trouble is what a run survives, but the author of a service would want to know. Each kind has a
 // name, for the line of a pass, for the check that fails under Test.Strict and for Test.Tolerate.
 const (
-	troubleDeadlock = "SQL deadlock"
-	troubleOpen     = "open transaction"
-	troubleSQL      = "SQL error " // and its code
-	troubleHTTP     = "HTTP "      // and the status
+	troubleDeadlock  = "SQL deadlock"
+	troubleOpen      = "open transaction"
+	troubleSQL       = "SQL error " // and its code
+	troubleHTTP      = "HTTP "      // and the status
+	troubleAssertion = "assertion " // and its message
 )
 
 // markTrouble and a name count that trouble.
@@ -30,7 +31,7 @@ const markTrouble = "trouble: "
 // connections, too many of them, timeouts, restarts, and statements that follow such an error.
 var codesOfFaults = []string{"08", "53300", "55P03", "57", "25P02", "25P03", "25P04"}
 
-// recordTrouble counts trouble. Under Test.Strict it fails the run, unless it is excused.
+// recordTrouble counts trouble. In a strict test it fails the run, unless it is excused.
 func (r *run) recordTrouble(h *sim.Host, name, detail string, isExcused bool) {
 	h.Mark(markTrouble + name)
 	if r.isStrictAbout(name) && !isExcused && !r.world.Ended() {
@@ -39,7 +40,11 @@ func (r *run) recordTrouble(h *sim.Host, name, detail string, isExcused bool) {
 }
 
 func (r *run) isStrictAbout(name string) bool {
-	return r.test.Strict && !slices.Contains(r.test.Tolerate, name)
+	isStrict := r.test.Strict
+	if strings.HasPrefix(name, troubleAssertion) {
+		isStrict = r.test.StrictAssertions
+	}
+	return isStrict && !slices.Contains(r.test.Tolerate, name)
 }
 
 // mayBeUnavailable reports whether the hosts are still being prepared, or a fault has begun. Its

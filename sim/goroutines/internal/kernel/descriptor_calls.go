@@ -3,6 +3,8 @@
 package kernel
 
 import (
+	"slices"
+
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/files"
@@ -46,6 +48,8 @@ func (p *process) descriptorCall(c *caller.Call) (int, unix.Errno) {
 		return p.standardStreamCall(c)
 	case d == nil && (fd < 0 || p.descriptors.owns(fd)):
 		return 0, unix.EBADF
+	case d == nil && c.Number == unix.SYS_WRITE && slices.Contains(p.kernel.nulls, fd):
+		return c.Int(2), 0
 	case d == nil:
 		p.Unsupported("shared descriptor", "the file or connection was opened by another host, an earlier boot or the test's setup, "+
 			"and is probably in a global variable")

@@ -21,6 +21,9 @@ func (p *process) enter(c *caller.Call) (result, errno uintptr) {
 	p.kernel.mutex.Lock()
 	defer p.leave(isOutput)
 	p.lastCall = p.host.World().Now()
+	if c.Number == unix.SYS_WRITE && !p.dead {
+		p.observeAssertion(c)
+	}
 	if isOutput {
 		p.Output(c.Int(0), c.Bytes(1))
 		return c.Args[2], 0
@@ -38,6 +41,16 @@ func (p *process) enter(c *caller.Call) (result, errno uintptr) {
 	}
 	p.charge(c, n)
 	return uintptr(n), 0
+}
+
+// observeAssertion passes on a write that is an assertion of the Antithesis SDK. It ignores the
+// descriptor, because the process of the test has opened the SDK's file before the simulation.
+func (p *process) observeAssertion(write *caller.Call) {
+	const prefix = `{"antithesis_assert":`
+	observe := p.kernel.options.Assertion
+	if observe != nil && write.Int(2) > len(prefix) && string(write.Address(1).Read(len(prefix))) == prefix {
+		observe(p.host, write.Bytes(1))
+	}
 }
 
 // Output adds what the program prints to the trace, but not to the hash.

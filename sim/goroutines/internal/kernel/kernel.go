@@ -19,6 +19,9 @@ import (
 type Kernel struct {
 	options Options
 	initial []files.InitialFile
+	// nulls are the descriptors of /dev/null that the test's setup has opened, as the Antithesis SDK
+	// does. Every host in this address space may write to them.
+	nulls []int
 	// mutex is held while the kernel runs. Only one goroutine runs at a time anyway, but the race
 	// detector does not know that, and condition variables need a lock.
 	mutex    sync.Mutex
@@ -54,6 +57,7 @@ func New(options Options) (*Kernel, error) {
 		for range 3 {
 			runtime.Gosched()
 		}
+		k.nulls = NullDescriptors()
 		var err error
 		if k.initial, err = readTemporaryFiles(); err != nil {
 			return nil, fmt.Errorf("reading the setup's temporary files: %w", err)

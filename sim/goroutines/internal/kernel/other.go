@@ -21,6 +21,9 @@ type Kernel struct{}
 // New returns a Kernel.
 func New(Options) (*Kernel, error) { return &Kernel{}, nil }
 
+// NullDescriptors returns none.
+func NullDescriptors() []int { return nil }
+
 // IsolateTemporaryFiles fails.
 func IsolateTemporaryFiles(string) (string, error) { return "", errors.ErrUnsupported }
 

@@ -69,6 +69,8 @@ type Options struct {
 	Coverage string
 	// Line receives each line that a process prints, without the newline.
 	Line func(h *sim.Host, line string)
+	// Assertion, if not nil, receives each assertion that the Antithesis SDK writes, as JSON.
+	Assertion func(h *sim.Host, line []byte)
 	// Note receives a description of something that begins now on a host. It is called only if the
 	// run is traced.
 	Note func(h *sim.Host, kind string, lasts time.Duration, text string)

@@ -58,6 +58,21 @@ func currentCPU() (one unix.CPUSet) {
 	return one
 }
 
+// NullDescriptors returns the descriptors with which this program has opened the real /dev/null,
+// besides the standard streams.
+func NullDescriptors() (descriptors []int) {
+	const directory = "/proc/self/fd/"
+	entries, _ := os.ReadDir(directory) // without them, a write is refused as to any shared descriptor
+	for _, entry := range entries {
+		fd, err := strconv.Atoi(entry.Name())
+		target, _ := os.Readlink(directory + entry.Name())
+		if err == nil && !isStandardStream(fd) && target == os.DevNull {
+			descriptors = append(descriptors, fd)
+		}
+	}
+	return descriptors
+}
+
 // Lock waits until no other real process has locked a file. Closing the file unlocks it.
 func Lock(f *os.File) error {
 	for {

@@ -1,0 +1,7 @@
+module example.com/asserts
+
+go 1.26
+
+require github.com/antithesishq/antithesis-sdk-go v0.9.0
+
+replace github.com/antithesishq/antithesis-sdk-go => ./sdk
