@@ -24,11 +24,8 @@ check_connections() {
 # check_upgrade builds earlier releases from the repository's history, and upgrades a cluster of each
 # under load. It fails in a shallow clone that lacks the commits.
 check_upgrade() {
-  local release
   need_namespaces
-  for release in d261056 995fe231 d5a7040d a69b798d df218557 "$last_release"; do
-    run_tests -C integration -count=1 -timeout 4m -v ./e2e -run '^TestRollingUpgrade$' -from "$release"
-  done
+  run_tests -C integration -count=1 -timeout 20m -v ./e2e -run '^TestRollingUpgrade$' -from releases
 }
 
 # check_compatible runs the last release's own end-to-end tests against the new binary. The current

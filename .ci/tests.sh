@@ -17,12 +17,12 @@ use_only_go() {
 }
 
 # test_half runs the tests of the simulator, of the store, or without an argument of both, at their small
-# sizes. It does not vet, because the linter does. The simulator is the list framework of internal/checks/tidy.
+# sizes. It does not vet, because the linter does.
 test_half() {
   local simulator packages=./...
   use_only_go
   unset EMBER_LONG_TESTS
-  simulator=$(go list $(sed -n '/^var framework /,/^}/p' internal/checks/tidy/table.go | grep -o '"[^"]*"' | sed 's,",,g; s,^,./,; s,\*\*,...,'))
+  simulator=$(go list $(<internal/checks/tidy/framework.txt))
   case $1 in
     simulator) packages=$simulator ;;
     store) packages=$(go list ./... | grep -vxF "$simulator") ;;

@@ -24,6 +24,8 @@ jobs:
       - uses: actions/setup-go@v6
         with: {go-version: "1.26", check-latest: true}
       - run: .ci/run quick
+      - run: .ci/run # fixed seeds, so that chance cannot fail a change
+        env: {CI_ONLY: sweep}
 
   # Every check at its large size: each night, and before a release.
   full:

@@ -387,7 +387,7 @@ func (w *world) run() {
 // Five simulated nodes run under crashes, loss, partitions, pauses and disk faults. Raft's
 // guarantees hold at every step, no answered proposal is lost, and the group converges once the
 // faults end.
-func TestSimulatedGroup(t *testing.T) {
+func TestGroupUnderFaults(t *testing.T) {
 	answered, asked := 0, 0
 	for seed := range uint64(12) {
 		w := newWorld(seed, nil)

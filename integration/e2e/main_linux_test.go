@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -29,7 +30,7 @@ const (
 
 var (
 	rounds   = flag.Int("rounds", 1, "how often each fault happens")
-	from     = flag.String("from", "", "the earlier `commit` from which TestRollingUpgrade upgrades")
+	from     = flag.String("from", "", "the earlier `commit` from which TestRollingUpgrade upgrades, or \"releases\" for each")
 	rewrite  = flag.Bool("rewrite", false, "write the data directories of the commit given with -from")
 	logBytes = flag.Int("log-bytes", 3000, "how much of each node's log a failed test prints")
 )
@@ -76,13 +77,33 @@ func buildAndRun() (status int, err error) {
 			return 1, nil
 		}
 	}
-	if *from != "" && os.Getenv(earlierProgram) == "" {
-		if err := buildEarlier(dir, *from); err != nil {
-			fmt.Fprintf(os.Stderr, "build embernode of %s: %v\n", *from, err)
+	if *from == "" || os.Getenv(earlierProgram) != "" {
+		return runInNamespaces(dir, binary)
+	}
+	for _, commit := range earlierCommits() {
+		fmt.Println("from", commit)
+		if err := buildEarlier(dir, commit); err != nil {
+			fmt.Fprintf(os.Stderr, "build embernode of %s: %v\n", commit, err)
 			return 1, nil
 		}
+		if status, err = runInNamespaces(dir, binary, "-from", commit); status != 0 || err != nil {
+			break
+		}
 	}
-	return runInNamespaces(dir, binary)
+	return status, err
+}
+
+// earlierCommits returns the commits for which -from stands.
+func earlierCommits() (commits []string) {
+	if *from != "releases" {
+		return []string{*from}
+	}
+	for _, r := range releases {
+		if r.rolls {
+			commits = append(commits, r.commit)
+		}
+	}
+	return commits
 }
 
 // buildEarlier builds embernode from the repository's history, and sets earlierProgram.
@@ -92,10 +113,10 @@ func buildEarlier(dir, commit string) error {
 	}
 	archive, binary := filepath.Join(dir, "earlier.tar"), filepath.Join(dir, "embernode-earlier")
 	for _, args := range [][]string{
-		{"git", "-C", "../..", "archive", "--prefix=earlier/", "-o", archive, commit},
+		{"git", "-C", "../..", "archive", "--prefix=" + commit + "/", "-o", archive, commit},
 		{"tar", "-C", dir, "-xf", archive},
 		// With -trimpath the build cache applies although the directory is new.
-		{"go", "-C", filepath.Join(dir, "earlier"), "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/embernode"},
+		{"go", "-C", filepath.Join(dir, commit), "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/embernode"},
 	} {
 		if err := runWithInput("", args[0], args[1:]...); err != nil {
 			return err
@@ -105,10 +126,10 @@ func buildEarlier(dir, commit string) error {
 }
 
 // runInNamespaces runs the test binary again in new namespaces, and returns its exit status.
-func runInNamespaces(dir, binary string) (status int, err error) {
+func runInNamespaces(dir, binary string, flags ...string) (status int, err error) {
 	runtime.LockOSThread() // Pdeathsig fires when this thread exits
 	// Run more tests than there are cores, because they mostly wait for leases.
-	inside := exec.Command(os.Args[0], append([]string{"-test.parallel=6"}, os.Args[1:]...)...)
+	inside := exec.Command(os.Args[0], slices.Concat([]string{"-test.parallel=6"}, os.Args[1:], flags)...)
 	inside.Env = append(os.Environ(), nodeProgram+"="+binary, "TMPDIR="+dir)
 	inside.Stdout, inside.Stderr = os.Stdout, os.Stderr
 	inside.SysProcAttr = &syscall.SysProcAttr{

@@ -39,7 +39,7 @@ func (c *checker) checkFramework(p *goPackage) {
 		for _, spec := range file.syntax.Imports {
 			if local, ok := c.module.local(importPath(spec)); ok && !matchesAny(framework, local) {
 				c.reportAt(spec.Pos(), RuleDependency,
-					"%s is part of the framework, so neither it nor its tests may import %s (internal/checks/tidy/table.go)",
+					"%s is part of the framework, so neither it nor its tests may import %s (internal/checks/tidy/framework.txt)",
 					p.dir, local)
 			}
 		}

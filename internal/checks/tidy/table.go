@@ -1,6 +1,7 @@
 package tidy
 
 import (
+	_ "embed"
 	"path"
 	"slices"
 	"strings"
@@ -337,13 +338,12 @@ var testLibraries = []string{
 // framework lists the packages that simulate any program, and what they and their tests use. They
 // import no others, not even in tests: "go mod tidy" fetches what the tests of a dependency need,
 // so a user of the framework would download the store's libraries.
-var framework = []string{
-	"core/random", "linearizability/checker", "process", "storage/**", "transport/**",
-	"sim", "sim/goroutines/**", "sim/history", "internal/search/**", "sim/live", "sim/message", "sim/parallel", "sim/program",
-	"sim/shrink", "sim/simtest", "sim/sweep", "sim/view",
-	"internal/simcommand", "internal/spelling", "internal/textfile", "internal/version",
-	"internal/testing/freeport", "internal/testing/longtest", "internal/testing/testcert",
-}
+var framework = strings.Fields(strings.NewReplacer("/...", "/**", "./", "").Replace(frameworkPatterns))
+
+// frameworkPatterns is that list as patterns of the go command, for ".ci/run test simulator".
+//
+//go:embed framework.txt
+var frameworkPatterns string
 
 // raft may be imported only by core/consensus, even in tests, so that the other packages depend
 // only on the guarantees of consensus.
