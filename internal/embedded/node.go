@@ -23,6 +23,8 @@ type Options struct {
 	// ListenOnly makes Start return once the node answers commands, even if it does not serve keys
 	// yet because other nodes are down.
 	ListenOnly bool
+	// NoOtherNodes is server.Options.NoOtherNodes.
+	NoOtherNodes bool
 	// NoClusterHint is server.Options.NoClusterHint.
 	NoClusterHint string
 }
@@ -72,7 +74,7 @@ func Start(ctx context.Context, c Config, options Options) (*Node, error) {
 	inspector := &server.Inspector{}
 	s, err := server.Open(parsed, server.Options{
 		Log: log, Hooks: hooks, Inspector: inspector, StopIfSaveFails: true, WallOffset: options.WallOffset, Unsynced: options.Unsynced,
-		NoClusterHint: options.NoClusterHint,
+		NoClusterHint: options.NoClusterHint, NoOtherNodes: options.NoOtherNodes,
 	})
 	if err != nil {
 		return nil, err

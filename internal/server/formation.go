@@ -39,8 +39,9 @@ func (s *Server) clusterInit() *core.ClusterInit {
 	}
 	c := s.config
 	option := &core.ClusterInit{Delay: clusterInitDelay}
-	if c.ClusterPort == 0 {
-		option.Delay = 0 // the system chooses the port, so no cluster expects a member there
+	// If the system chooses the port, no cluster expects a member there.
+	if c.ClusterPort == 0 || s.options.NoOtherNodes {
+		option.Delay = 0
 	}
 	for _, peer := range c.SeedPeers.Hostnames() {
 		option.SeedNames = append(option.SeedNames, peer.String())

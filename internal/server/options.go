@@ -25,6 +25,9 @@ type Options struct {
 	WallOffset *atomic.Int64
 	// Unsynced turns off all syncs of the logs, for a node that lives only as long as a test.
 	Unsynced bool
+	// NoOtherNodes says that no other node exists, as in a simulation. A new node then takes its
+	// slots without first listening for a cluster.
+	NoOtherNodes bool
 	// NoClusterHint is core.Options.NoClusterHint.
 	NoClusterHint string
 	Host          Host

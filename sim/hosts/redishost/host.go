@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/ember-cluster/ember"
+	"github.com/ember-cluster/ember/internal/embedded"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
@@ -41,7 +41,8 @@ func serve(directives []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	node, err := ember.Start(ctx, ember.Config{Dir: "data", Addr: "0.0.0.0:6379", Init: true, Settings: settings, Logger: slog.Default()})
+	config := embedded.Config{Dir: "data", Addr: "0.0.0.0:6379", Init: true, Settings: settings, Logger: slog.Default()}
+	node, err := embedded.Start(ctx, config, embedded.Options{NoOtherNodes: true})
 	if err != nil {
 		return err
 	}

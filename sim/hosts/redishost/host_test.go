@@ -3,7 +3,9 @@ package redishost_test
 import (
 	"errors"
 	"testing"
+	"time"
 
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/hosts/redishost"
 	"github.com/ember-cluster/ember/sim/simtest"
@@ -37,4 +39,21 @@ func TestSyncedKeysAreLinearizable(t *testing.T) {
 	}
 	test.UseStore(get, put)
 	goroutines.Run(t, test)
+}
+
+// A silent start would put requests without a reply into reports, with no fault to explain them.
+func TestServerAnswersFromTheStart(t *testing.T) {
+	goroutines.Run(t, goroutines.Test{
+		Hosts: []goroutines.Host{redishost.New("redis")}, Faults: sim.FaultMix{}, Duration: time.Second, Clients: 1,
+		Client: func(<-chan []string) {
+			began := time.Now()
+			db := redis.NewClient(&redis.Options{Addr: "redis:6379", DialerRetryTimeout: 10 * time.Millisecond})
+			defer db.Close()
+			err := db.Set(t.Context(), "key", "value", 0).Err()
+			if took := time.Since(began); err != nil || took > 200*time.Millisecond {
+				t.Errorf("the first write returned %v after %v", err, took)
+			}
+		},
+		Options: simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 3}},
+	})
 }
