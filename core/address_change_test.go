@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"testing"
@@ -12,98 +13,81 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// move restarts a node at another address, which it either is given or must discover.
-func (n *network) move(i, place int, told bool) {
-	n.t.Helper()
-	if n.moved == nil {
-		n.moved = map[int]int{}
-	}
-	n.moved[i] = place
-	options := networkOptions(place)
-	if !told {
-		options.Announce.Host = ""
-	}
-	n.restartWith(i, options)
-}
-
-// mustKnow checks that all nodes learn each other's addresses within a time limit.
-func (n *network) mustKnow(within time.Duration) {
-	n.t.Helper()
-	knows := func() bool {
-		return !slices.ContainsFunc(n.nodes, func(h *harness) bool { return !n.knowsAddresses(h) })
-	}
-	for end := n.nodes[0].clock.Now + within; !knows(); n.run(10 * time.Millisecond) {
-		if n.nodes[0].clock.Now >= end {
-			for i, h := range n.nodes {
-				n.t.Errorf("node %d, at %v: %s", i, n.placeOf(i), h.node.State())
-			}
-			return
+// knowsAddresses reports whether a node's configuration has the address and the boot of every node.
+func (g *testGroup) knowsAddresses(h *harness) bool {
+	for _, other := range g.nodes {
+		member, _ := h.node.State().Node(other.node.ID())
+		if at := fmt.Sprintf("%s:%d", member.Host, member.BusPort); at != other.address.String() || member.Boot != other.node.Boot() {
+			return false
 		}
 	}
+	return true
+}
+
+// awaitAddresses advances time until all nodes know each other's addresses.
+func (g *testGroup) awaitAddresses() {
+	g.t.Helper()
+	g.poll(10*time.Millisecond, 8*time.Second, "all addresses are known", func() bool {
+		return !slices.ContainsFunc(g.nodes, func(h *harness) bool { return !g.knowsAddresses(h) })
+	})
 }
 
 // clusterOf returns an idle cluster.
-func clusterOf(t testing.TB, count int) *network {
+func clusterOf(t testing.TB, count int) *testGroup {
 	t.Helper()
-	n := newNetwork(t, count)
-	n.expect(0, "CLUSTER ADDSLOTSRANGE 0 16383", "+OK\r\n")
-	for i := 1; i < count; i++ {
-		n.expect(i, meetWords(0), "+OK\r\n")
-	}
-	n.run(10 * time.Second)
-	return n
+	g := newJoinedGroup(t, count, hostOptions)
+	g.advance(7 * time.Second)
+	return g
 }
 
 // A node started from a copied log is refused, wherever the original is by now. A node whose
 // previous boot has ended is not.
 func TestDuplicateNodeIsRefused(t *testing.T) {
 	for _, moved := range []bool{false, true} {
-		n := clusterOf(t, 3)
+		g := clusterOf(t, 3)
 		log := Recovered{}
-		for _, record := range n.nodes[1].records {
+		for _, record := range g.nodes[1].records {
 			log.Records = append(log.Records, []byte(record))
 		}
 		log.Position = uint64(len(log.Records))
 		if moved { // the duplicate has the original's old address
-			n.move(1, 10, true)
-			n.mustKnow(8 * time.Second)
+			g.nodes[1].address = busOf(10)
+			g.restartWith(1, hostOptions(10))
+			g.awaitAddresses()
 		}
-		options := networkOptions(12)
+		options := hostOptions(12)
 		options.Random = random.New(77)
 		var stopped bool
 		copied, err := New(options, log)
 		if err != nil {
 			t.Fatal(err)
 		}
-		h := &harness{t: t, node: copied, clock: n.nodes[0].clock, base: log.Position, apart: true,
+		h := &harness{t: t, node: copied, clock: g.nodes[0].clock, base: log.Position, apart: true,
 			replies: map[ClientID]string{}, closed: map[ClientID]bool{}, stopped: func(command.StopOptions) { stopped = true }}
 		h.step(&Start{})
-		if n.moved == nil {
-			n.moved = map[int]int{}
-		}
-		n.nodes, n.moved[3] = append(n.nodes, h), 12
+		g.add(h, busOf(12))
 		for range 5_000 {
-			if n.run(time.Millisecond); stopped {
+			if g.advance(time.Millisecond); stopped {
 				break
 			}
 		}
-		if at, copied := h.node.DuplicateOf(); !stopped || !copied || at != n.placeOf(1) {
+		if at, copied := h.node.DuplicateOf(); !stopped || !copied || at != g.nodes[1].address {
 			t.Errorf("moved %v: the duplicate keeps running; it knows of %v", moved, at)
 		}
 		if !moved && h.node.BootDurable() {
 			t.Error("the duplicate has begun to serve")
 		}
-		n.nodes = n.nodes[:3]
-		n.mustKnow(8 * time.Second)
-		n.expect(1, "PING", "+PONG\r\n")
+		g.nodes = g.nodes[:3]
+		g.awaitAddresses()
+		g.expect(1, "PING", "+PONG\r\n")
 	}
 }
 
 // An address that another node reports is probed, not trusted, and no message does harm.
 func TestReportedAddressIsProbed(t *testing.T) {
-	n := clusterOf(t, 3)
-	h, liar := n.nodes[0], n.nodes[1].node
-	victim := n.nodes[2].node.ID()
+	g := clusterOf(t, 3)
+	h, liar := g.nodes[0], g.nodes[1].node
+	victim := g.nodes[2].node.ID()
 	probes := func(at netip.AddrPort) bool {
 		const answer = 2 // to a discovery request
 		payload := append([]byte{answer, 4, 10, 0, 0, 1, 1}, victim[:]...)
@@ -133,7 +117,7 @@ func FuzzDiscovery(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		h := bootHarness(t, networkOptions(0), Recovered{Position: 1, Records: FoundingLog(wire.NodeID{1}, 0, state)})
+		h := bootHarness(t, hostOptions(0), Recovered{Position: 1, Records: FoundingLog(wire.NodeID{1}, 0, state)})
 		h.persist()
 		for sender := byte(1); sender <= 3; sender++ {
 			envelope := wire.Envelope{Kind: wire.KindDiscovery, Cluster: state.Cluster, Sender: wire.NodeID{sender}, Boot: 1, Payload: payload}

@@ -10,17 +10,17 @@ import (
 
 const withPassword = "CONFIG SET requirepass pw"
 
-// networkWith returns single nodes, each of which has run its comma-separated commands.
-func networkWith(t *testing.T, commands ...string) *network {
-	n := newNetwork(t, len(commands))
+// newGroupAfter returns single nodes, each of which has run its comma-separated commands.
+func newGroupAfter(t *testing.T, commands ...string) *testGroup {
+	g := newSeparateGroup(t, len(commands), hostOptions)
 	for i, list := range commands {
 		for command := range strings.SplitSeq(list, ", ") {
-			if reply := n.do(i, command); !strings.HasPrefix(reply, "+") {
+			if reply := g.await(i, command); !strings.HasPrefix(reply, "+") {
 				t.Fatalf("%s: %q", command, reply)
 			}
 		}
 	}
-	return n
+	return g
 }
 
 // answersTo delivers a datagram from the address of a node, and returns the datagrams of that step.
@@ -31,8 +31,8 @@ func (h *harness) answersTo(from int, datagram []byte) []Effect {
 }
 
 func TestChallengeRevealsNothingAndProofWorksOnce(t *testing.T) {
-	n := networkWith(t, withPassword, withPassword, withPassword)
-	host, joiner, other := n.nodes[0], n.nodes[1], n.nodes[2]
+	g := newGroupAfter(t, withPassword, withPassword, withPassword)
+	host, joiner, other := g.nodes[0], g.nodes[1], g.nodes[2]
 	joiner.do(0, meetWords(0))
 	other.do(0, meetWords(0))
 	hello := joiner.datagrams[0].Bytes
@@ -69,7 +69,7 @@ func TestChallengeRevealsNothingAndProofWorksOnce(t *testing.T) {
 // The node ID is in the metrics, and reveals the state of Options.Random.
 func TestValuesThatGiveAccessAreUnpredictable(t *testing.T) {
 	secret := bytes.Repeat([]byte{0xa5}, 16)
-	options := networkOptions(0)
+	options := hostOptions(0)
 	options.Secret = func(b []byte) { copy(b, secret) }
 	h := newHarness(t, options)
 	h.persist()
@@ -81,10 +81,8 @@ func TestValuesThatGiveAccessAreUnpredictable(t *testing.T) {
 }
 
 func TestFounderHidesItsIDsFromAnUnprovedCluster(t *testing.T) {
-	n := newNetwork(t, 1)
-	n.replace(0, initOptions(0))
-	n.expect(0, withPassword, replyOK)
-	h := n.nodes[0]
+	h := readyHarness(t, initOptions(0, 0), Recovered{})
+	h.expect(0, withPassword, replyOK)
 	id, cluster := h.node.ID(), h.node.State().Cluster
 	gossip := wire.Envelope{Kind: wire.KindGossip, Cluster: wire.ClusterID{9}, Sender: wire.NodeID{2}}
 	answers := h.answersTo(1, gossip.Append(nil))
@@ -100,12 +98,12 @@ func TestFounderHidesItsIDsFromAnUnprovedCluster(t *testing.T) {
 
 // A node of an earlier release ignores the challenge, and repeats its hello.
 func TestHellosWithoutAProofAreLoggedOnce(t *testing.T) {
-	n := networkWith(t, withPassword, withPassword)
-	n.nodes[1].do(0, meetWords(0))
+	g := newGroupAfter(t, withPassword, withPassword)
+	g.nodes[1].do(0, meetWords(0))
 	for range 10 {
-		n.nodes[0].answersTo(1, n.nodes[1].datagrams[0].Bytes)
+		g.nodes[0].answersTo(1, g.nodes[1].datagrams[0].Bytes)
 	}
-	if log := strings.Join(n.nodes[0].logLines, "\n"); strings.Count(log, "send this node CLUSTER MEET") != 1 {
+	if log := strings.Join(g.nodes[0].logLines, "\n"); strings.Count(log, "send this node CLUSTER MEET") != 1 {
 		t.Errorf("the log is:\n%s", log)
 	}
 }

@@ -57,10 +57,10 @@ func TestReplicaCatchesUpFromTheDataLog(t *testing.T) {
 		meanwhile func(*testGroup)
 	}{
 		{"partition", 0, func(*testGroup) {}},
-		{"replica restarts", 0, func(g *testGroup) { g.reload(1) }},
+		{"replica restarts", 0, func(g *testGroup) { g.kill(1) }},
 		{"primary restarts", 0, func(g *testGroup) {
 			g.write(0, 3, 600_000) // more than a restart recovers into the backlog
-			g.reload(0)
+			g.kill(0)
 			g.awaitReply(0, "SET b 1", "+OK")
 		}},
 		{"large write", 0, func(g *testGroup) { g.write(0, 1, 3<<20) }},

@@ -14,7 +14,7 @@ func TestWritesWaitForTheRemovalOfReleasedRecords(t *testing.T) {
 	options := dataOptions(settings.FsyncEverySecond)
 	options.Scale = 50 // the files may grow by 8 KiB
 	options.MeasureLog = func() (int64, bool) { return files, removing }
-	h := dataHarnessOf(t, options)
+	h := openHarness(t, options)
 	h.open(1)
 	h.do(0, "BGREWRITEAOF")
 	h.endRewrite()

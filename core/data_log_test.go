@@ -24,22 +24,7 @@ func dataOptions(fsync string) Options {
 // dataHarness returns a node with all slots, an empty data log and one client.
 func dataHarness(t testing.TB, fsync string) *harness {
 	t.Helper()
-	return dataHarnessOf(t, dataOptions(fsync))
-}
-
-func dataHarnessOf(t testing.TB, options Options) *harness {
-	t.Helper()
-	h := newHarness(t, options)
-	h.step(&DataRecords{End: true})
-	h.persist()
-	h.open(0)
-	h.send(0, "CLUSTER ADDSLOTSRANGE 0 16383\r\n")
-	h.persist()
-	h.persistData()
-	if got := h.take(0); got != "+OK\r\n" {
-		t.Fatalf("adding all slots: %q", got)
-	}
-	return h
+	return openHarness(t, dataOptions(fsync))
 }
 
 // reload restarts the node from both logs, and returns it while it is loading.
@@ -54,11 +39,7 @@ func (h *harness) reload(fsync string) *harness {
 // load delivers data log records to a node.
 func (h *harness) load(data []string) {
 	h.t.Helper()
-	for i, record := range data {
-		h.step(&DataRecords{First: uint64(i) + 1, Records: [][]byte{[]byte(record)}})
-	}
-	h.data = data
-	h.step(&DataRecords{End: true, Last: uint64(len(data))})
+	h.loadFrom(data, 0)
 }
 
 // persistData makes the data log durable.
@@ -126,7 +107,7 @@ func TestRepliesDoNotWaitForAClosedLog(t *testing.T) {
 func TestSlowDiskHoldsWriters(t *testing.T) {
 	options := dataOptions(settings.FsyncEverySecond)
 	options.Limits.Unpersisted = 4000
-	h := dataHarnessOf(t, options)
+	h := openHarness(t, options)
 	h.logLines = nil
 	h.open(1)
 	value := strings.Repeat("v", 1000)
@@ -157,7 +138,7 @@ func TestSlowDiskHoldsWriters(t *testing.T) {
 // A node does not start with an empty data log, another node's, or an older copy.
 func TestNodeRefusesTheWrongDataLog(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
-	other := dataHarnessOf(t, func() Options {
+	other := openHarness(t, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
 		options.Random.Uint64()
 		return options
@@ -284,7 +265,7 @@ func TestEveryLogPrefixIsAPastState(t *testing.T) {
 		options := dataOptions(rapid.SampledFrom([]string{
 			settings.FsyncEverySecond, settings.FsyncAlways, settings.FsyncNever,
 		}).Draw(r, "fsync"))
-		h := dataHarnessOf(t, options)
+		h := openHarness(t, options)
 		h.node.store.Log().SetPartSize(rapid.SampledFrom([]int{0, 1, 100, 2000}).Draw(r, "record"))
 		states := map[int]uint64{len(h.data): h.node.Space().Digest()}
 		first := len(h.data)

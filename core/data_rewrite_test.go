@@ -197,7 +197,7 @@ func TestRepliesDoNotWaitForLostRecords(t *testing.T) {
 func TestRewriteThatIsAheadOfTheDiskRequestsAnFsync(t *testing.T) {
 	options := dataOptions(settings.FsyncEverySecond)
 	options.Scale = 50
-	h := dataHarnessOf(t, options)
+	h := openHarness(t, options)
 	for i := range 500 {
 		h.expect(0, fmt.Sprintf("SET key%d %s", i, strings.Repeat("v", 100)), "+OK\r\n")
 	}

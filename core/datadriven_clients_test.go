@@ -20,7 +20,7 @@ func (r *testRunner) converse(line, want string, exchange func(c shardClient, co
 	target, commands, _ := strings.Cut(line, " ")
 	nodes, name, _ := strings.Cut(target, ":")
 	for _, i := range r.indexes(nodes) {
-		if commands == "" && name != "" && !slices.Contains(r.clients[r.nodes()[i]], name) {
+		if commands == "" && name != "" && !slices.Contains(r.clients[r.group.nodes[i]], name) {
 			r.t.Fatalf("the connection %q has not been used since the node started, so nothing can arrive", name)
 		}
 		if got = exchange(r.client(i, name), commands); !matchesResult(got, want) {
@@ -98,7 +98,7 @@ func (r *testRunner) mustReply(line string) string {
 
 // namedClient returns a connection, which need not be open. The one without a name has the ID 0.
 func (r *testRunner) namedClient(i int, name string) shardClient {
-	h := r.nodes()[i]
+	h := r.group.nodes[i]
 	if name != "" && !slices.Contains(r.clients[h], name) {
 		r.clients[h] = append(r.clients[h], name)
 	}
@@ -125,7 +125,7 @@ func (r *testRunner) changeConnection(verb string, words []string) {
 		next := r.namedClient(r.index(words[2]), name)
 		next.h.step(&ClientOpened{Client: next.id, PrimaryPort: true, Session: c.giveBack()})
 	case "connect":
-		sentinelPort := netip.AddrPortFrom(busOf(r.index(node)).Addr(), c.h.node.options.SentinelPort)
+		sentinelPort := netip.AddrPortFrom(c.h.address.Addr(), c.h.node.options.SentinelPort)
 		event := named(r, "kind of connection", map[string]ClientOpened{
 			"": {}, "primary-port": {PrimaryPort: true}, "sentinel-port": {Local: sentinelPort}, "tls": {TLS: true},
 			"trusted": {Trusted: true}, "ipv6": {Remote: netip.MustParseAddrPort("[2001:db8::9]:5000")},
@@ -177,10 +177,12 @@ func (r *testRunner) requests(commands string) (requests []string) {
 
 // address returns where a node has first listened for clients.
 func (r *testRunner) address(name string) string {
-	if r.network != nil {
-		return hostOf(r.index(name)) + ":7000"
-	}
-	return fmt.Sprint("127.0.0.1:", 7001+r.index(name))
+	return clientAddress(r.busOf(r.index(name))).String()
+}
+
+// clientAddress returns the address for clients that belongs to a bus address.
+func clientAddress(bus netip.AddrPort) netip.AddrPort {
+	return netip.AddrPortFrom(bus.Addr(), bus.Port()-10000)
 }
 
 // read returns what has arrived on a connection since the last read.
@@ -197,10 +199,10 @@ func (r *testRunner) abbreviate(text string) string {
 	if text == "OK" {
 		return text
 	}
-	for i := range max(len(r.nodes()), 2) { // the layout "half" has an absent n2
+	for i := range max(r.size, 2) { // the layout "half" has an absent n2
 		name := fmt.Sprint("n", i+1)
 		text = strings.ReplaceAll(text, r.address(name), name)
-		if i < len(r.nodes()) {
+		if i < r.size {
 			text = strings.ReplaceAll(text, r.id(name).String(), "<"+name+">")
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // Each of these files would check less than it seems to, if the runner accepted it.
 func TestRunnerRejectsBadFiles(t *testing.T) {
-	const node, pair = "test a\nstart node 1\n", "test a\nstart separate 2\n"
+	const node, pair = "test a\nstart node 1 delivery=manual\n", "test a\nstart separate 2 delivery=1ms\n"
 	for _, test := range []struct{ name, lines, results, failure string }{
 		{"too many results", "test a", "OK\nOK", "2 results for 1 lines"},
 		{"result of a declaration", node + "let $x be n1 DBSIZE", "7", "no result to compare"},
@@ -23,7 +23,9 @@ func TestRunnerRejectsBadFiles(t *testing.T) {
 		{"misspelt verb", node + "carsh n1", "", "unknown verb"},
 		{"misspelt state", node + "check not n1.raedy", "", "unknown state"},
 		{"misspelt connection", node + "read n1:other", noReply, "has not been used"},
-		{"ignored option", "test a\nstart separate 1 log=always", "", "does not take"},
+		{"ignored option", node + "kill n1 dump=old init", "", "does not take"},
+		{"misspelt option", node + "kill n1 lsoe=1", "", "lsoe=1: "},
+		{"misspelt delivery", "test a\nstart node 1 delivery=manaul", "", "unknown delivery"},
 		{"ignored size", "test a\nstart node 2", "", "does not take"},
 		{"error before the last line", node + "n1 GET\nn1 PING", "PONG", "got: -ERR"},
 		{"remembered error", node + "let $x be n1 GET", "", "gives -ERR"},

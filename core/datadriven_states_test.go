@@ -55,7 +55,7 @@ func (r *testRunner) state(text string) (values []string) {
 		r.t.Fatalf("%q names no state", text)
 	}
 	for _, i := range r.indexes(parts[1]) {
-		h := r.nodes()[i]
+		h := r.group.nodes[i]
 		values = append(values, fmt.Sprint(named(r, "state", nodeStates, parts[2])(stateQuery{h.node, r, h, i, parts[3]})))
 	}
 	return values
@@ -99,7 +99,7 @@ var nodeStates = map[string]func(stateQuery) any{
 	"leader":          func(q stateQuery) any { return q.names(q.Consensus().Leader()) },
 	"health":          func(q stateQuery) any { return q.Health(q.r.id(q.argument)) },
 	"epoch":           func(q stateQuery) any { return q.State().Epoch() },
-	"knows-addresses": func(q stateQuery) any { return q.r.network.knowsAddresses(q.h) },
+	"knows-addresses": func(q stateQuery) any { return q.r.group.knowsAddresses(q.h) },
 	"host": func(q stateQuery) any {
 		node, _ := q.State().Node(q.r.id(q.argument))
 		return node.Host

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -171,11 +172,14 @@ type testRunner struct {
 	variant   []string
 	variables map[string]string
 
-	// The nodes run in group or in network. If alone is set, the group is one node for which nothing
-	// happens by itself.
-	group   *testGroup
-	network *network
-	alone   bool
+	group *testGroup
+	// manual is set if no message is delivered and no log is synced until the test says so.
+	manual bool
+	// size is the number of nodes, and busOf returns the layout's i-th address.
+	size  int
+	busOf func(i int) netip.AddrPort
+	// started has the options from the start line, for the restarts of each node.
+	started []Options
 	// first is the index of n1.
 	first int
 

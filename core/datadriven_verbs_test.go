@@ -50,7 +50,7 @@ func (r *testRunner) execute(line, want string) string {
 	case "deliver":
 		r.deliver(rest)
 	case "converge":
-		r.network.mustAgree(r.indexes(rest)...)
+		r.group.converge(r.indexes(rest)...)
 	case "cut", "heal":
 		r.setCut(rest, verb == "cut")
 	case "disks":
@@ -76,10 +76,10 @@ func cutLimit(text string, byDefault time.Duration) (limit time.Duration, rest s
 }
 
 func (r *testRunner) affectNode(verb string, i int, argument string) {
-	h := r.nodes()[i]
+	h := r.group.nodes[i]
 	switch verb {
-	case "crash":
-		r.crash(i, strings.Fields(argument))
+	case "kill", "crash", "wipe":
+		r.restart(verb, i, strings.Fields(argument))
 	case "load":
 		h.load(r.unloaded[i])
 	case "copy":
@@ -112,7 +112,7 @@ func (r *testRunner) affectNode(verb string, i int, argument string) {
 }
 
 func (r *testRunner) affectLog(verb string, i int, log LogID) {
-	switch h := r.nodes()[i]; {
+	switch h := r.group.nodes[i]; {
 	case verb == "fail":
 		h.step(&LogFailed{Log: log, Reason: diskFull})
 	case verb == "reopen" && log == DataLog:
@@ -127,54 +127,57 @@ func (r *testRunner) affectLog(verb string, i int, log LogID) {
 		r.settle()
 	case log == DataLog:
 		r.group.stalled[i] = verb == "stall"
-	case r.network != nil:
-		r.network.slow[i] = verb == "stall"
-	case verb == "stall":
-		r.group.stuck = h
 	default:
-		r.group.stuck = nil
+		r.group.stuck[i] = verb == "stall"
 	}
 }
 
 func (r *testRunner) start(words []string) {
-	layout, size := words[0], r.number(words[1])
-	options := func() Options { return r.options(testOptions(), words[2:]) }
-	alone := func(h *harness) { r.group, r.alone = &testGroup{t: r.t, nodes: []*harness{h}}, true }
-	named(r, "layout", map[string]func(){
-		"shards":     func() { r.group = newTestGroupOf(r.t, size, options) },
-		"primary":    func() { r.group = newUnreplicatedGroupOf(r.t, size, options) },
-		"replicated": func() { r.group = newReplicatedGroup(r.t, options) },
-		"separate":   func() { r.network = newNetwork(r.t, size) },
-		"joined":     func() { r.network = foundedNetwork(r.t, size) },
-		"sentinels": func() {
-			s := newSentinelShard(r.t)
-			r.network, r.first = s.network, s.primary
-		},
-		"node": func() {
-			if options().DataLog {
-				alone(dataHarnessOf(r.t, options()))
-			} else {
-				alone(openHarness(r.t, options()))
-			}
-		},
-		"empty": func() {
-			alone(newHarness(r.t, options()))
-			r.nodes()[0].persist()
-		},
-		"half":       func() { alone(bootTwoNodes(r.t, options())) },
-		"standalone": func() { alone(standaloneHarness(r.t, r.options(standaloneOptions(), words[2:]))) },
-	}, layout)()
-	if ignored := r.network != nil && len(words) > 2; ignored || len(r.nodes()) != size {
-		r.t.Fatalf("the layout %s does not take this size or these options", layout)
+	layout, delivery := words[0], "instant"
+	r.size, words = r.number(words[1]), words[2:]
+	if i := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "delivery=") }); i >= 0 {
+		delivery = strings.TrimPrefix(words[i], "delivery=")
+		words = slices.Delete(words, i, i+1)
 	}
-	if r.network != nil {
-		r.network.slow, r.network.moved = map[int]bool{}, map[int]int{}
-	} else {
-		r.group.stalled = map[int]bool{}
+	r.startLayout(layout, func(o Options) Options { return r.options(o, words) })
+	if len(r.group.nodes) != r.size {
+		r.t.Fatalf("the layout %s does not take this size", layout)
 	}
-	for i, h := range r.nodes() {
+	r.group.latency = named(r, "delivery", map[string]time.Duration{"instant": 0, "1ms": time.Millisecond, "manual": 0}, delivery)
+	r.manual = delivery == "manual"
+	for i, h := range r.group.nodes {
+		r.started = append(r.started, h.node.options)
 		h.stopped = func(command.StopOptions) { r.stopped[i] = true }
 	}
+}
+
+// startLayout starts the nodes. with adds the test's options to those of the layout.
+func (r *testRunner) startLayout(layout string, with func(Options) Options) {
+	local := func() Options { return with(testOptions()) }
+	hosted := func(i int) Options { return with(hostOptions(i)) }
+	alone := func(h *harness) {
+		r.group = newEmptyGroup(r.t)
+		r.group.add(h, localBusOf(0))
+	}
+	r.busOf = localBusOf
+	if slices.Contains([]string{"separate", "joined", "sentinels"}, layout) {
+		r.busOf = busOf
+	}
+	named(r, "layout", map[string]func(){
+		"shards":     func() { r.group = newTestGroupOf(r.t, r.size, local) },
+		"primary":    func() { r.group = newUnreplicatedGroupOf(r.t, r.size, local) },
+		"replicated": func() { r.group = newReplicatedGroup(r.t, local) },
+		"separate":   func() { r.group = newSeparateGroup(r.t, r.size, hosted) },
+		"joined":     func() { r.group = newJoinedGroup(r.t, r.size, hosted) },
+		"sentinels": func() {
+			s := newSentinelShardOf(r.t, func(i int) Options { return with(memberOptions(i, 3)) })
+			r.group, r.first = s.testGroup, s.primary
+		},
+		"node":       func() { alone(openHarness(r.t, local())) },
+		"empty":      func() { alone(readyHarness(r.t, local(), Recovered{})) },
+		"half":       func() { alone(bootTwoNodes(r.t, local())) },
+		"standalone": func() { alone(standaloneHarness(r.t, with(standaloneOptions()))) },
+	}, layout)()
 }
 
 // options applies words such as "log=always". A name that it does not know is that of a setting.
@@ -201,8 +204,9 @@ func (r *testRunner) options(o Options, words []string) Options {
 		case "init":
 			o.ClusterInit = &ClusterInit{Delay: testInitDelay}
 		case "seeds":
+			o.SeedPeers = nil
 			for _, i := range r.indexes(value) {
-				o.SeedPeers = append(o.SeedPeers, busOf(i))
+				o.SeedPeers = append(o.SeedPeers, r.busOf(i))
 			}
 		case "unknown-address":
 			o.Announce.Host = ""
@@ -226,15 +230,26 @@ type diskCopy struct {
 	dump          string
 }
 
-func (r *testRunner) crash(i int, words []string) {
-	if r.network != nil {
-		r.crashInNetwork(i, words)
-		return
+// restart runs the verb kill, crash or wipe.
+func (r *testRunner) restart(verb string, i int, words []string) {
+	h := r.group.nodes[i]
+	data := h.data
+	switch verb {
+	case "crash":
+		h.records = h.records[:h.durable-h.base]
+		data = data[:min(uint64(len(data)), h.node.store.Log().LastPersisted())]
+		r.started[i].System = 0 // the page cache is gone
+	case "wipe":
+		h.records, h.base, data = nil, 0, nil
 	}
-	h := r.nodes()[i]
-	data, released, loads := h.data, uint64(0), h.node.options.DataLog
+	released, loads := uint64(0), true
+	var optionWords []string
 	for _, word := range words {
-		switch name, value, _ := strings.Cut(word, "="); name {
+		name, value, _ := strings.Cut(word, "=")
+		if len(words) > 1 && slices.Contains([]string{"dump", "restore", "recover"}, name) {
+			r.t.Fatalf("%s does not take other words", word)
+		}
+		switch name {
 		case "dump":
 			r.group.restartFrom(i, named(r, "copy", r.copies, value).dump)
 			return
@@ -249,38 +264,25 @@ func (r *testRunner) crash(i int, words []string) {
 		case "node-log":
 			h.records = named(r, "copy", r.copies, value).records
 		case "lose":
-			data = data[:len(data)-r.number(value)]
-		case "power-loss":
-			data = data[:h.node.store.Log().LastPersisted()]
+			data = h.data[:len(h.data)-r.number(value)]
 		case "trim":
 			released = uint64(r.number(value)) + 1
 		case "loading":
 			loads = false
+		case "at":
+			h.address = r.busOf(r.index(value))
+			own := &r.started[i].Announce
+			own.Host, own.ClientPort, own.BusPort = h.address.Addr().String(), clientAddress(h.address).Port(), h.address.Port()
 		default:
-			r.t.Fatalf("unknown kind of crash %q", word)
+			optionWords = append(optionWords, word)
 		}
 	}
+	options := r.options(r.started[i], optionWords)
 	r.unloaded[i] = slices.Clone(data)
-	if h = r.group.restart(i); loads {
+	if h = r.group.restartWith(i, options); loads && options.DataLog {
 		h.loadFrom(r.unloaded[i], released)
 		r.settle()
 	}
-}
-
-func (r *testRunner) crashInNetwork(i int, words []string) {
-	restart, place := r.network.restartWith, i
-	var options []string
-	for _, word := range words {
-		if address, moves := strings.CutPrefix(word, "at="); moves {
-			place = r.index(address)
-		} else if word == "wiped" {
-			restart = r.network.replace
-		} else {
-			options = append(options, word)
-		}
-	}
-	r.network.moved[i] = place
-	restart(i, r.options(networkOptions(place), options))
 }
 
 // setCut begins or ends the loss of a kind of message, or of all messages of some nodes.
@@ -300,8 +302,6 @@ func (r *testRunner) setCut(what string, cut bool) {
 
 func (r *testRunner) setNodeCut(i int, when string, cut bool) {
 	switch g := r.group; {
-	case when == "" && r.network != nil:
-		r.network.cut[i] = cut
 	case !cut:
 		g.unmute(i)
 	case when == "":
@@ -320,13 +320,13 @@ func (r *testRunner) deliver(how string) {
 	limit, how := cutLimit(how, 0)
 	switch word, rest, _ := strings.Cut(how, " "); word {
 	case "":
-		r.group.settle()
+		r.group.deliverAll()
 	case "from":
 		r.group.deliver(r.index(rest))
 	case "until":
-		began := r.nodes()[0].clock.Now
+		began := r.group.nodes[0].clock.Now
 		r.group.stepUntil(rest, r.condition(rest))
-		if took := r.nodes()[0].clock.Now - began; took > limit {
+		if took := r.group.nodes[0].clock.Now - began; took > limit {
 			r.t.Fatalf("%v have passed, and the limit is %v", took, limit)
 		}
 	case "once":
@@ -337,46 +337,44 @@ func (r *testRunner) deliver(how string) {
 }
 
 func (r *testRunner) settle() {
-	if r.group != nil && !r.alone {
+	if !r.manual {
 		r.group.settle()
 	}
 }
 
 func (r *testRunner) pass(length, tick time.Duration) {
-	switch {
-	case r.network != nil:
-		r.network.run(length)
-	case r.alone:
-		r.nodes()[0].advance(length)
-	default:
-		for ; length > 0; length -= tick {
-			r.group.advance(min(tick, length))
+	if r.manual {
+		for _, h := range r.group.nodes {
+			h.advance(length)
 		}
+		return
+	}
+	for ; length > 0; length -= tick {
+		r.group.advance(min(tick, length))
 	}
 }
 
 // tickUntil lets time pass until done returns true or the limit is reached.
 func (r *testRunner) tickUntil(limit time.Duration, done func() bool) {
-	tick := 10 * time.Millisecond
-	if r.network != nil || r.alone {
+	tick := cmp.Or(r.group.latency, 10*time.Millisecond)
+	if r.manual {
 		tick = time.Millisecond
 	}
 	for ; limit > 0 && !done(); limit -= tick {
 		r.pass(tick, tick)
-		if h := r.nodes()[0]; r.alone {
-			h.persist()
-			if h.node.DataLog().IsOpen() && !h.node.store.Status.LogFailed {
-				h.persistData()
-			}
+		if r.manual {
+			r.syncLogs()
 		}
 	}
 }
 
-func (r *testRunner) nodes() []*harness {
-	if r.network != nil {
-		return r.network.nodes
+func (r *testRunner) syncLogs() {
+	for _, h := range r.group.nodes {
+		h.persist()
+		if h.node.DataLog().IsOpen() && !h.node.store.Status.LogFailed {
+			h.persistData()
+		}
 	}
-	return r.group.nodes
 }
 
 // nodeList matches "n1", "n1,n3" and "all", with or without the name of a connection.
@@ -385,15 +383,15 @@ var nodeList = regexp.MustCompile(`^(all|n\d+(,n\d+)*)(:\S+)?$`)
 // index returns the index of a node. One beyond the last node stands for an unused address.
 func (r *testRunner) index(name string) int {
 	i := r.number(strings.TrimPrefix(name, "n")) - 1
-	if i < len(r.nodes()) {
-		return (i + r.first) % len(r.nodes())
+	if i < r.size {
+		return (i + r.first) % r.size
 	}
 	return i
 }
 
 func (r *testRunner) indexes(list string) (indexes []int) {
 	if list == "all" {
-		for i := range r.nodes() {
+		for i := range r.size {
 			indexes = append(indexes, i)
 		}
 		return indexes
@@ -404,4 +402,4 @@ func (r *testRunner) indexes(list string) (indexes []int) {
 	return indexes
 }
 
-func (r *testRunner) id(name string) wire.NodeID { return r.nodes()[r.index(name)].node.ID() }
+func (r *testRunner) id(name string) wire.NodeID { return r.group.nodes[r.index(name)].node.ID() }

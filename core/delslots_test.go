@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -28,7 +27,7 @@ func (g *testGroup) proposalOf(node int, words string) (deliver func()) {
 	g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
 	return func() {
 		const stream = InboundStream | 1<<40
-		g.nodes[0].step(&StreamOpened{Stream: stream, Peer: netip.MustParseAddrPort(fmt.Sprint("127.0.0.1:", 17001+node))})
+		g.nodes[0].step(&StreamOpened{Stream: stream, Peer: h.address})
 		g.nodes[0].step(&StreamData{Stream: stream, Bytes: late})
 		g.nodes[0].step(&StreamClosed{Stream: stream})
 		g.settle()

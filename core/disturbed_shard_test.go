@@ -97,7 +97,8 @@ func newStandaloneShard(t *testing.T, optionsOfEach func() Options) *testGroup {
 	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
 	state, _ = state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
 	state = state.WithDatabases(16).WithFormat(topology.NewestFormat())
-	g := &testGroup{t: t, links: map[streamEnd]streamEnd{}, mute: map[int]bool{}, prompt: true}
+	g := newEmptyGroup(t)
+	g.prompt = true
 	for i, node := range spec.Nodes {
 		options := optionsOfEach()
 		options.Random = random.New(uint64(groupSeed + i))
@@ -105,7 +106,7 @@ func newStandaloneShard(t *testing.T, optionsOfEach func() Options) *testGroup {
 		records := FoundingLog(node.ID, 0, state)
 		h := bootHarness(t, options, Recovered{Position: uint64(len(records)), Records: records})
 		h.step(&DataRecords{End: true})
-		g.nodes = append(g.nodes, h)
+		g.add(h, localBusOf(i))
 		g.advance(2 * options.Consensus.HeartbeatInterval)
 	}
 	g.pass(10)

@@ -70,7 +70,7 @@ func TestLogThatWasMadeFromADumpKeepsItsPosition(t *testing.T) {
 	g.nodes[0].node.options.Settings = dataOptions(settings.FsyncAlways).Settings
 	g.restartFrom(0, file)
 	g.pass(2)
-	g.reload(0)
+	g.kill(0)
 	g.pass(2)
 	g.unmute(1)
 	g.expectKeys(101)

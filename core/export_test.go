@@ -117,7 +117,7 @@ func TestSavingWritesADump(t *testing.T) {
 	for _, appendOnly := range []string{"yes", "no"} {
 		options, asked := dataOptions(settings.FsyncEverySecond), 0
 		options.SaveDump = func() { asked++ }
-		h := dataHarnessOf(t, options)
+		h := openHarness(t, options)
 		h.open(1)
 		h.open(9)
 		h.expect(1, "CONFIG SET appendonly "+appendOnly, "+OK\r\n")

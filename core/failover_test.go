@@ -1,7 +1,6 @@
 package core
 
 import (
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -46,13 +45,12 @@ func (g *testGroup) stall(node int, d time.Duration) {
 	g.t.Helper()
 	h := g.nodes[node]
 	signal, streams, clock := h.node.BusySignal(), h.streams, h.clock
-	from := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(17001+node))
 	h.streams, g.mute[node] = nil, true
 	for took := time.Duration(0); took < d; took += signal.Interval {
 		h.clock.Now, h.clock.Wall = clock.Now-signal.Interval, clock.Wall-signal.Interval.Milliseconds()
 		g.advance(signal.Interval)
 		for _, effect := range signal.Datagrams {
-			g.nodes[int(effect.To.Port())-17001].step(&Datagram{From: from, Bytes: effect.Bytes})
+			g.nodes[g.nodeAt(effect.To)].step(&Datagram{From: h.address, Bytes: effect.Bytes})
 		}
 	}
 	h.clock.Now, h.clock.Wall, h.streams = clock.Now+d, clock.Wall+d.Milliseconds(), streams

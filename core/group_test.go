@@ -14,11 +14,18 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// testGroup is a cluster whose nodes the test drives. The network loses nothing, and time passes
-// only in advance.
+// testGroup is a set of nodes that the test drives, and the network between them. The network loses
+// nothing by itself.
 type testGroup struct {
 	t     testing.TB
 	nodes []*harness
+	// latency is how long a round of messages and syncs takes. At 0, they need no time.
+	latency time.Duration
+	// restarts counts the restarts of all nodes, and seeds the random source of each new boot.
+	restarts int
+	// lockstep seeds it with the node's boot number instead, so that the nodes' timeouts collide. A
+	// wiped node is exempt, because it must draw an ID of its own.
+	lockstep bool
 	// links maps each end of a stream to the other.
 	links map[streamEnd]streamEnd
 	// lost are the streams that were opened while either node was mute.
@@ -29,8 +36,8 @@ type testGroup struct {
 	uninformed bool
 	// unreplicated drops all replication messages.
 	unreplicated bool
-	// stuck is a node whose node log does not become durable.
-	stuck *harness
+	// stuck are the nodes whose node logs do not become durable.
+	stuck map[int]bool
 	// slow makes data logs durable only in persistData, even if a node requests a sync.
 	slow bool
 	// prompt makes data logs durable at once.
@@ -47,103 +54,34 @@ type streamEnd struct {
 	stream StreamID
 }
 
-// groupSeed is the seed of the first node's random source.
-const groupSeed = 70
-
-// newTestGroup returns a cluster in which each node has an equal share of the slots, and the first
-// is the raft leader.
-func newTestGroup(t testing.TB, size int) *testGroup {
-	t.Helper()
-	return newTestGroupOf(t, size, testOptions)
+// newEmptyGroup returns a group without nodes.
+func newEmptyGroup(t testing.TB) *testGroup {
+	return &testGroup{
+		t: t, lockstep: true, links: map[streamEnd]streamEnd{}, mute: map[int]bool{}, stuck: map[int]bool{}, stalled: map[int]bool{},
+	}
 }
 
-// newTestGroupOf is newTestGroup with custom options, except for randomness and ports. Data logs
-// start empty.
-func newTestGroupOf(t testing.TB, size int, optionsOfEach func() Options) *testGroup {
-	t.Helper()
-	specs := emptyShards(size)
-	for i := range specs {
-		specs[i].Slots.AddRange(slots.Range{First: slots.Slot(i * slots.Count / size), Last: slots.Slot((i+1)*slots.Count/size - 1)})
-	}
-	return newTestGroupFrom(t, specs, optionsOfEach)
+// add connects a node to the network at a bus address.
+func (g *testGroup) add(h *harness, address netip.AddrPort) {
+	h.address = address
+	g.nodes = append(g.nodes, h)
 }
 
-// emptyShards returns shards with one node each and no slots.
-func emptyShards(size int) []topology.ShardSpec {
-	specs := make([]topology.ShardSpec, size)
-	for i := range specs {
-		specs[i] = topology.ShardSpec{ID: topology.ShardID{byte(i + 1)}, Epoch: uint64(i + 1), Nodes: []topology.Node{{
-			ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: uint16(7001 + i), BusPort: uint16(17001 + i),
-		}}}
-	}
-	return specs
+// nodeAt returns the node at a bus address, or -1.
+func (g *testGroup) nodeAt(address netip.AddrPort) int {
+	return slices.IndexFunc(g.nodes, func(h *harness) bool { return h.address == address })
 }
 
-// newTestGroupFrom returns a cluster of shards with one node each, the i-th of which has the id
-// i+1.
-func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach func() Options) *testGroup {
-	t.Helper()
-	state, err := topology.Build(wire.ClusterID{9}, specs...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
-	state, _ = state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
-	if s := optionsOfEach().Settings; s == nil || !s.HoldUpgrade {
-		state = state.WithFormat(topology.NewestFormat())
-	}
-	g := &testGroup{t: t, links: map[streamEnd]streamEnd{}, mute: map[int]bool{}}
-	for i := range specs {
-		options := optionsOfEach()
-		options.Random = random.New(uint64(groupSeed + i))
-		options.Announce.ClientPort, options.Announce.BusPort = uint16(7001+i), uint16(17001+i)
-		records := FoundingLog(wire.NodeID{byte(i + 1)}, 0, state)
-		h := bootHarness(t, options, Recovered{Position: uint64(len(records)), Records: records})
-		if options.DataLog {
-			h.step(&DataRecords{End: true})
-		}
-		g.nodes = append(g.nodes, h)
-		g.settle()
-		h.open(0)
-		g.advance(2 * testOptions().Consensus.HeartbeatInterval)
-	}
-	for range 100 {
-		g.advance(100 * time.Millisecond)
-	}
-	for i, h := range g.nodes {
-		if self, _ := h.node.State().Node(h.node.ID()); self.Boot != 1 {
-			t.Fatalf("node %d: boot %d", i, self.Boot)
-		}
-	}
-	g.electFirstNode()
-	for _, h := range g.nodes {
-		if h.node.DataLog().IsOpen() { // or its first records would be overdue
-			h.persistData()
-		}
-	}
-	return g
-}
-
-// electFirstNode makes the other nodes resign until the first is the raft leader, so that no test
-// depends on who wins an election.
-func (g *testGroup) electFirstNode() {
-	g.t.Helper()
-	first := g.nodes[0].node
-	for range 10 {
-		if first.Consensus().Leader() == first.ID() {
-			return
-		}
-		for _, h := range g.nodes[1:] {
-			h.node.Consensus().Resign(h.clock.Now, func(wire.NodeID) bool { return true })
-			h.step(&DeadlineReached{})
-		}
-		g.advance(100 * time.Millisecond)
-	}
-	g.t.Fatalf("%v leads", first.Consensus().Leader())
-}
-
-// settle delivers messages and persists records until nothing is left to do at the current time.
+// settle does all that needs no time. With a latency, that is nothing.
 func (g *testGroup) settle() {
+	g.t.Helper()
+	if g.latency == 0 {
+		g.deliverAll()
+	}
+}
+
+// deliverAll runs rounds until no message is in flight and no sync is due.
+func (g *testGroup) deliverAll() {
 	g.t.Helper()
 	for range 10_000 {
 		if !g.round() {
@@ -156,10 +94,11 @@ func (g *testGroup) settle() {
 // round runs each node once and delivers its messages. It reports whether anything happened.
 func (g *testGroup) round() (happened bool) {
 	for i, h := range g.nodes {
+		h.tick(g.latency)
 		if h.node.NextDeadline() <= h.clock.Now {
 			h.step(&DeadlineReached{})
 		}
-		if last := h.base + uint64(len(h.records)); h.durable < last && h != g.stuck {
+		if last := h.base + uint64(len(h.records)); h.durable < last && !g.stuck[i] {
 			happened = true
 			h.persist()
 		}
@@ -174,10 +113,8 @@ func (g *testGroup) round() (happened bool) {
 		h.datagrams, h.streams = nil, nil
 		for _, effect := range datagrams {
 			happened = true
-			to := int(effect.To.Port()) - 17001
-			if to < len(g.nodes) && !g.mute[i] && !g.mute[to] {
-				from := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(17001+i))
-				g.nodes[to].step(&Datagram{From: from, Bytes: effect.Bytes})
+			if to := g.nodeAt(effect.To); to >= 0 && !g.mute[i] && !g.mute[to] {
+				g.nodes[to].step(&Datagram{From: h.address, Bytes: effect.Bytes})
 			}
 		}
 		for _, effect := range streams {
@@ -192,8 +129,8 @@ func (g *testGroup) stream(from int, effect *Effect) {
 	end := streamEnd{from, effect.Stream}
 	switch effect.Kind {
 	case OpenStream:
-		to := int(effect.To.Port()) - 17001
-		if to >= len(g.nodes) { // that node does not exist yet
+		to := g.nodeAt(effect.To)
+		if to < 0 {
 			g.nodes[from].step(&StreamClosed{Stream: effect.Stream})
 			return
 		}
@@ -203,7 +140,8 @@ func (g *testGroup) stream(from int, effect *Effect) {
 		}
 		other := streamEnd{to, InboundStream | StreamID(from)<<32 | effect.Stream}
 		g.links[end], g.links[other] = other, end
-		g.nodes[to].step(&StreamOpened{Stream: other.stream, Peer: effect.To})
+		ephemeral := netip.AddrPortFrom(g.nodes[from].address.Addr(), 50000)
+		g.nodes[to].step(&StreamOpened{Stream: other.stream, Peer: ephemeral})
 	case SendStream:
 		if g.unreplicated && wire.KindOf(effect.Bytes) == wire.KindReplication {
 			return
@@ -234,17 +172,22 @@ func (g *testGroup) unmute(node int) {
 	}
 }
 
-// advance moves all clocks forward and settles.
+// advance moves all clocks forward and settles. With a latency, it runs rounds for that long.
 func (g *testGroup) advance(d time.Duration) {
 	g.t.Helper()
+	if g.latency > 0 {
+		for ; d > 0; d -= g.latency {
+			g.round()
+		}
+		return
+	}
 	for _, h := range g.nodes {
-		h.clock.Now += d
-		h.clock.Wall += d.Milliseconds()
+		h.tick(d)
 	}
 	g.settle()
 }
 
-// do sends a command to a node and returns the reply, once everything has settled.
+// do sends a command to a node and returns the reply that arrives while no time passes.
 func (g *testGroup) do(node int, words string) string {
 	g.t.Helper()
 	reply := g.nodes[node].do(0, words)
@@ -259,41 +202,22 @@ func (g *testGroup) expect(node int, words, want string) {
 	}
 }
 
-// newReplicatedGroup returns three nodes. Node 0 has all slots, node 1 is its in-sync replica, and
-// node 2 is empty.
-func newReplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup {
-	t.Helper()
-	g := newUnreplicatedGroup(t, optionsOfEach)
-	g.expect(1, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String(), "+OK\r\n")
-	g.awaitInSync(2)
-	return g
+// await sends a command to a node, and lets up to 12 s pass until the reply.
+func (g *testGroup) await(node int, words string) string {
+	g.t.Helper()
+	reply := g.do(node, words)
+	g.poll(time.Millisecond, 12*time.Second, words+" is answered", func() bool {
+		reply += g.nodes[node].take(0)
+		return reply != ""
+	})
+	return reply
 }
 
-// newUnreplicatedGroup returns three nodes. Node 0 has all slots and one key, and the others are
-// empty.
-func newUnreplicatedGroup(t testing.TB, optionsOfEach func() Options) *testGroup {
-	t.Helper()
-	return newUnreplicatedGroupOf(t, 3, optionsOfEach)
-}
-
-func newUnreplicatedGroupOf(t testing.TB, size int, optionsOfEach func() Options) *testGroup {
-	t.Helper()
-	specs := emptyShards(size)
-	specs[0].Slots = slots.All()
-	g := newTestGroupFrom(t, specs, optionsOfEach)
-	g.prompt = true
-	g.expect(0, "SET before 1", "+OK\r\n")
-	return g
-}
-
-// newGroupWithA returns four nodes. The first has all slots except slotOfA, and the last does not
-// vote.
-func newGroupWithA(t *testing.T, fsync string, owner int) *testGroup {
-	g := newUnreplicatedGroupOf(t, 4, func() Options { return dataOptions(fsync) })
-	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE "+nodeName(owner), replyOK)
-	g.awaitReply(owner, "INCR a", ":1")
-	g.pass(1)
-	return g
+func (g *testGroup) awaitOK(node int, words string) {
+	g.t.Helper()
+	if got := g.await(node, words); got != replyOK {
+		g.t.Errorf("node %d: %s: got %q", node, words, got)
+	}
 }
 
 // nodeName returns the ID of a node of a group.
@@ -357,29 +281,32 @@ func (g *testGroup) pass(seconds int) {
 	}
 }
 
-// waitFor advances time in steps of 10 ms until cond holds.
-func (g *testGroup) waitFor(what string, cond func() bool) {
+// poll advances time in steps of tick until cond holds, which must take less than limit.
+func (g *testGroup) poll(tick, limit time.Duration, what string, cond func() bool) {
 	g.t.Helper()
-	for range 4000 {
+	for ; limit > 0; limit -= tick {
 		if cond() {
 			return
 		}
-		g.advance(10 * time.Millisecond)
+		g.advance(tick)
+	}
+	for i, h := range g.nodes {
+		g.t.Logf("node %d: %v\n%v\n%s", i, h.node, h.node.store.Replication(), strings.Join(h.logLines, "\n"))
 	}
 	g.t.Fatalf("timed out waiting until %s", what)
 }
 
-// within advances time until a condition holds, which must take no longer than limit.
-func (g *testGroup) within(limit time.Duration, what string, holds func() bool) {
+// waitFor advances time in steps of 10 ms until cond holds.
+func (g *testGroup) waitFor(what string, cond func() bool) {
 	g.t.Helper()
-	const tick = 50 * time.Millisecond
+	g.poll(10*time.Millisecond, 40*time.Second, what, cond)
+}
+
+// within advances time until cond holds, which must take less than limit.
+func (g *testGroup) within(limit time.Duration, what string, cond func() bool) {
+	g.t.Helper()
 	g.settle()
-	for took := time.Duration(0); !holds(); took += tick {
-		if took >= limit {
-			g.t.Fatalf("not within %v: %s\n%v", limit, what, g.nodes[0].logLines)
-		}
-		g.advance(tick)
-	}
+	g.poll(50*time.Millisecond, limit, what, cond)
 }
 
 // stepUntil delivers one round of messages, or advances one millisecond, until cond holds.
@@ -391,8 +318,7 @@ func (g *testGroup) stepUntil(what string, cond func() bool) {
 		}
 		if !g.round() {
 			for _, h := range g.nodes {
-				h.clock.Now += time.Millisecond
-				h.clock.Wall++
+				h.tick(time.Millisecond)
 			}
 		}
 	}
@@ -414,14 +340,17 @@ func (g *testGroup) until(what string, so func() bool) {
 // awaitInSync advances time until node 0's shard has that many in-sync members.
 func (g *testGroup) awaitInSync(members int) {
 	g.t.Helper()
-	for range 400 {
-		shard, _ := g.nodes[0].node.State().ShardOf(g.nodes[0].node.ID())
-		if len(shard.InSync) == members {
-			return
-		}
-		g.advance(50 * time.Millisecond)
+	g.poll(50*time.Millisecond, 20*time.Second, "the members are in sync", func() bool { return len(g.ownShard(0).InSync) == members })
+}
+
+// converge advances time until these nodes alone are one cluster, with one configuration.
+func (g *testGroup) converge(nodes ...int) {
+	g.t.Helper()
+	differs := func(i int) bool {
+		state := g.nodes[i].node.State()
+		return state.Stamp() != g.nodes[nodes[0]].node.State().Stamp() || len(state.Nodes()) != len(nodes)
 	}
-	g.t.Fatalf("not in sync: %v\n%v", g.nodes[0].node.store.Replication(), g.nodes[1].node.store.Replication())
+	g.poll(500*time.Millisecond, 20*time.Second, "the nodes agree", func() bool { return !slices.ContainsFunc(nodes, differs) })
 }
 
 // deliver delivers one node's messages and no others.
@@ -460,15 +389,24 @@ func (g *testGroup) fail(node int) {
 	}
 }
 
-// restart crashes a node and starts it again.
+// restart starts a node again from all of its node log. The caller loads its data log.
 func (g *testGroup) restart(node int) *harness {
 	g.t.Helper()
-	h := g.nodes[node]
-	options := h.node.options
-	options.Random = random.New(h.node.Boot() + 100)
-	again := h.restart(options)
-	again.clock.Wall = h.clock.Wall
-	g.nodes[node] = again
+	return g.restartWith(node, g.nodes[node].node.options)
+}
+
+// restartWith is restart with other options.
+func (g *testGroup) restartWith(node int, options Options) *harness {
+	g.t.Helper()
+	old := g.nodes[node]
+	g.restarts++
+	options.Random = random.New(uint64(1000 + g.restarts))
+	if wiped := len(old.records) == 0; g.lockstep && !wiped {
+		options.Random = random.New(100 + old.node.Boot())
+	}
+	h := old.restart(options)
+	h.clock.Wall, h.address, h.apart = old.clock.Wall, old.address, true
+	g.nodes[node] = h
 	for end, other := range g.links {
 		if end.node == node {
 			delete(g.links, end)
@@ -476,25 +414,30 @@ func (g *testGroup) restart(node int) *harness {
 			g.nodes[other.node].step(&StreamClosed{Stream: other.stream})
 		}
 	}
-	again.persist()
-	again.open(0)
-	return again
+	h.persist()
+	h.open(0)
+	return h
 }
 
-// reload kills a node and restarts it from its data log.
-func (g *testGroup) reload(node int) {
+// kill restarts a node with all that it has written.
+func (g *testGroup) kill(node int) {
 	g.t.Helper()
-	data := g.nodes[node].data
-	g.restart(node).load(data)
-	g.settle()
+	g.crash(node, 0)
 }
 
-// crash restarts a node, optionally without the newest records of its data log.
+// crash restarts a node after a power loss, which has cost the newest records of its data log.
 func (g *testGroup) crash(node, lost int) {
 	g.t.Helper()
 	data := g.nodes[node].data
 	g.restart(node).load(data[:len(data)-lost])
 	g.settle()
+}
+
+// wipe starts a node with an empty disk in the place of another.
+func (g *testGroup) wipe(node int, options Options) {
+	g.t.Helper()
+	g.nodes[node].records, g.nodes[node].base = nil, 0
+	g.restartWith(node, options)
 }
 
 // ownShard returns a node's shard in its own configuration.

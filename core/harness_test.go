@@ -47,6 +47,8 @@ type harness struct {
 	logLines []string
 	// released is the position before which the node log was released.
 	released uint64
+	// address is where the node's group reaches its bus.
+	address netip.AddrPort
 	// apart is set if the node's address in the configuration does not lead to the node. By default
 	// it does, whatever address the node announces.
 	apart bool
@@ -101,14 +103,27 @@ func bootHarness(t testing.TB, options Options, log Recovered) *harness {
 	return h
 }
 
+// readyHarness returns a node whose boot is durable, with an empty data log and the client 0.
+func readyHarness(t testing.TB, options Options, log Recovered) *harness {
+	t.Helper()
+	h := bootHarness(t, options, log)
+	if options.DataLog {
+		h.load(nil)
+	}
+	h.persist()
+	h.open(0)
+	return h
+}
+
 // openHarness returns a node that is ready for clients and owns all slots.
 func openHarness(t testing.TB, options Options) *harness {
 	t.Helper()
-	h := newHarness(t, options)
-	h.persist()
-	h.open(0)
+	h := readyHarness(t, options, Recovered{})
 	h.send(0, "CLUSTER ADDSLOTSRANGE 0 16383\r\n")
 	h.persist()
+	if options.DataLog {
+		h.persistData()
+	}
 	if got := h.take(0); got != "+OK\r\n" {
 		t.Fatalf("adding all slots: %q", got)
 	}
@@ -295,9 +310,14 @@ func heldOptions() Options {
 	return options
 }
 
+// tick moves the clocks forward.
+func (h *harness) tick(d time.Duration) {
+	h.clock.Now, h.clock.Wall = h.clock.Now+d, h.clock.Wall+d.Milliseconds()
+}
+
 // advance moves the clocks forward, and lets the node do what is due.
 func (h *harness) advance(d time.Duration) {
-	h.clock.Now, h.clock.Wall = h.clock.Now+d, h.clock.Wall+d.Milliseconds()
+	h.tick(d)
 	h.step(&DeadlineReached{})
 }
 
@@ -357,10 +377,7 @@ func twoNodesAt(t testing.TB, boot uint64) Record {
 func bootTwoNodes(t testing.TB, options Options) *harness {
 	t.Helper()
 	record := twoNodes(t)
-	h := bootHarness(t, options, Recovered{Position: 7, Records: [][]byte{record.Append(nil)}})
-	h.persist()
-	h.open(0)
-	return h
+	return readyHarness(t, options, Recovered{Position: 7, Records: [][]byte{record.Append(nil)}})
 }
 
 // slotOfA is the slot of the key a.

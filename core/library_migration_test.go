@@ -16,7 +16,7 @@ func libraryNamed(name string) string {
 func TestARecoveringPrimaryDefersLibraries(t *testing.T) {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
 	g.mute[0] = true
-	g.reload(0)
+	g.kill(0)
 	n := g.nodes[0].node
 	if n.scripts.ReceiveLibrary([]byte(libraryNamed("one")), n.State().Stamp()); len(n.Space().Libraries()) > 0 {
 		t.Fatal("the library was stored under the old epoch")

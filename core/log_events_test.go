@@ -78,26 +78,26 @@ func TestLogAtTheStart(t *testing.T) {
 
 // Every member logs each join, address change and departure once.
 func TestLogOfMembership(t *testing.T) {
-	n := newNetwork(t, 3)
-	n.run(time.Second)
+	g := newSeparateGroup(t, 3, hostOptions)
+	g.advance(time.Second)
 	for i := 1; i < 3; i++ {
-		n.nodes[i].send(0, request("CLUSTER", "MEET", "10.0.0.1", "7000"))
-		n.run(3 * time.Second)
+		g.nodes[i].send(0, request("CLUSTER", "MEET", "10.0.0.1", "7000"))
+		g.advance(3 * time.Second)
 	}
-	newest := n.nodes[2].node.ID().String()
-	tells(t, n.nodes[0].logLines, "joined node="+newest+" address=10.0.0.3:7000@17000")
-	tells(t, n.nodes[1].logLines, "this joined cluster= nodes=2", "joined node="+newest)
-	tells(t, n.nodes[2].logLines, "this joined cluster= nodes=3")
+	newest := g.nodes[2].node.ID().String()
+	tells(t, g.nodes[0].logLines, "joined node="+newest+" address=10.0.0.3:7000@17000")
+	tells(t, g.nodes[1].logLines, "this joined cluster= nodes=2", "joined node="+newest)
+	tells(t, g.nodes[2].logLines, "this joined cluster= nodes=3")
 
-	n.nodes[2].send(0, request("CONFIG", "SET", "cluster-announce-hostname", "c.example"))
-	n.run(3 * time.Second)
-	tells(t, n.nodes[0].logLines, "moved node="+newest+" from=10.0.0.3:7000@17000 to=10.0.0.3:7000@17000,c.example")
+	g.nodes[2].send(0, request("CONFIG", "SET", "cluster-announce-hostname", "c.example"))
+	g.advance(3 * time.Second)
+	tells(t, g.nodes[0].logLines, "moved node="+newest+" from=10.0.0.3:7000@17000 to=10.0.0.3:7000@17000,c.example")
 
-	n.nodes[0].send(0, request("CLUSTER", "FORGET", newest))
-	n.run(5 * time.Second)
-	tells(t, n.nodes[1].logLines, "forgotten node="+newest)
-	tells(t, n.nodes[2].logLines, "this node no member cluster=")
-	for i, h := range n.nodes {
+	g.nodes[0].send(0, request("CLUSTER", "FORGET", newest))
+	g.advance(5 * time.Second)
+	tells(t, g.nodes[1].logLines, "forgotten node="+newest)
+	tells(t, g.nodes[2].logLines, "this node no member cluster=")
+	for i, h := range g.nodes {
 		lines := slices.Clone(h.logLines)
 		slices.Sort(lines)
 		if once := slices.Compact(slices.Clone(lines)); len(once) != len(lines) {

@@ -91,7 +91,7 @@ func TestAnswerToAnEarlierBootIsIgnored(t *testing.T) {
 			g.must(0, "CLUSTER SETSLOT 7 MIGRATING "+nodeName(2), replyOK)
 			g.prompt = true
 			startAgain := func() {
-				g.crash(0, 0)
+				g.kill(0)
 				g.pass(3)
 			}
 			startAgain()

@@ -173,7 +173,7 @@ func TestRestartedPrimaryReplicatesItsPurge(t *testing.T) {
 		return g.owners(5)[0] == '0' && strings.Contains(g.owners(5), "2")
 	})
 	g.mute[0] = true
-	g.reload(0)
+	g.kill(0)
 	g.unmute(0)
 	g.awaitReply(0, "GET "+slotKey(5), "-MOVED 5 127.0.0.1:7003")
 	g.unmute(1)

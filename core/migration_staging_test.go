@@ -100,7 +100,7 @@ func TestMigratedKeyIsWholeOrMissingWhereverTheLogEnds(t *testing.T) {
 
 func TestLargeKeyArrivesWholeWhateverItsTargetDoesMeanwhile(t *testing.T) {
 	for name, disturb := range map[string]func(g *testGroup){
-		"restart": func(g *testGroup) { g.reload(2) },
+		"restart": func(g *testGroup) { g.kill(2) },
 		"rewrite": func(g *testGroup) { g.do(2, "BGREWRITEAOF") },
 		"flush":   func(g *testGroup) { g.nodes[2].node.Apply(&keyspace.Mutation{Kind: keyspace.FlushAll}) },
 	} {
@@ -115,7 +115,7 @@ func TestLargeKeyArrivesWholeWhateverItsTargetDoesMeanwhile(t *testing.T) {
 				g.unmute(2)
 				g.awaitArrivalOfA()
 				g.pass(3)
-				g.reload(2)
+				g.kill(2)
 				g.pass(5)
 				if g.digestOfA(2) != whole || g.digestOfA(3) != whole {
 					t.Errorf("the target has the whole key: %t, and its replica: %t", g.digestOfA(2) == whole, g.digestOfA(3) == whole)

@@ -150,9 +150,7 @@ func TestIdentityAndSlotsSurviveARestart(t *testing.T) {
 }
 
 func TestUndurableChangeIsForgotten(t *testing.T) {
-	h := newHarness(t, testOptions())
-	h.persist()
-	h.open(0)
+	h := readyHarness(t, testOptions(), Recovered{})
 	h.send(0, request("CLUSTER", "ADDSLOTS", "5"))
 	h.records = h.records[:len(h.records)-1] // the crash
 	again := h.restart(testOptions())
@@ -307,16 +305,16 @@ func TestMemoryHasTheLastRecord(t *testing.T) {
 
 // A reset whose new configuration is not durable at its timeout goes on waiting, without spinning.
 func TestResetWaitsForASlowDisk(t *testing.T) {
-	n := newNetwork(t, 1)
-	n.run(time.Second)
-	h := n.nodes[0]
+	g := newSeparateGroup(t, 1, hostOptions)
+	g.advance(time.Second)
+	h := g.nodes[0]
 	h.send(0, "CLUSTER RESET\r\n")
 	h.clock.Now += time.Minute
 	h.step(&DeadlineReached{})
 	if h.step(&DeadlineReached{}); h.node.NextDeadline() <= h.clock.Now {
 		t.Error("the node's deadline stays in the past")
 	}
-	n.run(time.Second)
+	g.advance(time.Second)
 	if got := h.take(0); got != replyOK {
 		t.Errorf("got %q", got)
 	}

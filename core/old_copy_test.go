@@ -98,7 +98,7 @@ func TestEmptyPrimaryDoesNotReplaceTheOldCopy(t *testing.T) {
 func TestRestartDuringAFullSync(t *testing.T) {
 	s := newInterruptedFullSync(t)
 	s.mute[0] = true
-	s.reload(1)
+	s.kill(1)
 	s.expectOldCopy(1)
 	s.unmute(0)
 	s.awaitInSync(2)

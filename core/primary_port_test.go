@@ -35,9 +35,9 @@ func TestMalformedSessionIsClosed(t *testing.T) {
 func TestCutOffPrimaryMovesOnlyAnsweredClients(t *testing.T) {
 	s := newSentinelShard(t)
 	writer, idle := s.connect(s.primary, ClientOpened{PrimaryPort: true}), s.connect(s.primary, ClientOpened{PrimaryPort: true})
-	s.cut[s.primary] = true
+	s.mute[s.primary] = true
 	writer.expect("INCR n", "")
-	s.run(8 * time.Second)
+	s.advance(8 * time.Second)
 	if _, self := s.nodes[s.primary].node.Primary(); self || !writer.closed() || idle.giveBack() == "" {
 		t.Errorf("leads clients to itself: %v; has closed the writer: %v", self, writer.closed())
 	}
@@ -55,7 +55,7 @@ func TestStoppingRelayClosesClientsWithTheirNextReply(t *testing.T) {
 	s.nodes[s.primary].step(&RelayStopping{Relay: 1})
 	c.expect("MULTI, INCR n, EXEC", "+OK +QUEUED")
 	other.expect("PING", "+PONG")
-	s.run(50 * time.Millisecond)
+	s.advance(50 * time.Millisecond)
 	if c.expect("", ":1"); !c.closed() || other.closed() {
 		t.Errorf("closed: %v, and the client of another node: %v", c.closed(), other.closed())
 	}
@@ -73,7 +73,7 @@ func TestStoppingRelayClosesTheRestOnceAnswered(t *testing.T) {
 	writer := open("INCR n")
 	s.nodes[s.primary].step(&RelayStopping{Relay: 1, Now: true})
 	writer.expect("INCR n", "")
-	s.run(50 * time.Millisecond)
+	s.advance(50 * time.Millisecond)
 	writer.expect("", ":1")
 	for i, c := range append(waiting, writer) {
 		if !c.closed() {

@@ -187,9 +187,7 @@ func TestChangeNeedsAMajority(t *testing.T) {
 }
 
 func TestReplyWaitsForItsOwnRecordOnly(t *testing.T) {
-	h := newHarness(t, testOptions())
-	h.persist()
-	h.open(0)
+	h := readyHarness(t, testOptions(), Recovered{})
 	h.open(1)
 	h.send(0, request("CLUSTER", "ADDSLOTS", "5"))
 	h.send(1, request("CLUSTER", "ADDSLOTS", "6"))
@@ -233,32 +231,33 @@ func TestChangeIsAnsweredAfterPropagation(t *testing.T) {
 // A committed configuration is durable on the voters, so a node that receives it does not wait for
 // its own disk. If it crashes, it serves nothing until it has learned the configuration again.
 func TestReceivedConfigurationAppliesAtOnce(t *testing.T) {
-	n := newNetwork(t, 4)
+	g := newSeparateGroup(t, 4, hostOptions)
 	for i := 1; i < 4; i++ {
-		n.expect(i, meetWords(0), "+OK\r\n")
+		g.awaitOK(i, meetWords(0))
 	}
-	n.run(10 * time.Second)
-	observer := slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Role() == consensus.Observer })
-	n.slow = map[int]bool{observer: true}
-	n.expect((observer+1)%4, "CLUSTER BUMPEPOCH", fmt.Sprintf("+BUMPED %d\r\n", n.nodes[0].node.State().Epoch()+1))
-	n.run(100 * time.Millisecond)
-	decided := n.nodes[(observer+1)%4].node.State().Version
-	if version := n.nodes[observer].node.State().Version; version != decided {
+	g.advance(10 * time.Second)
+	observer := slices.IndexFunc(g.nodes, func(h *harness) bool { return h.node.Consensus().Role() == consensus.Observer })
+	g.stuck = map[int]bool{observer: true}
+	want := fmt.Sprintf("+BUMPED %d\r\n", g.nodes[0].node.State().Epoch()+1)
+	if got := g.await((observer+1)%4, "CLUSTER BUMPEPOCH"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	g.advance(100 * time.Millisecond)
+	decided := g.nodes[(observer+1)%4].node.State().Version
+	if version := g.nodes[observer].node.State().Version; version != decided {
 		t.Errorf("version %d is applied, %d is committed", version, decided)
 	}
-	n.slow = nil
-	n.restart(observer)
-	if n.nodes[observer].node.BootRegistered() {
+	clear(g.stuck)
+	g.restart(observer)
+	if g.nodes[observer].node.BootRegistered() {
 		t.Error("a restarted node trusts its stored configuration")
 	}
-	n.mustAgree(0, 1, 2, 3)
+	g.converge(0, 1, 2, 3)
 }
 
 // Both clients are in one batch, which goes on after the first has been held.
 func TestProposalHoldsOnlyItsClient(t *testing.T) {
-	h := newHarness(t, testOptions())
-	h.persist()
-	h.open(0)
+	h := readyHarness(t, testOptions(), Recovered{})
 	h.open(1)
 	h.step(&ClientBatch{Inputs: []ClientInput{
 		{Client: 0, Bytes: []byte(request("CLUSTER", "ADDSLOTSRANGE", "0", "16383") + request("SET", "k", "v"))},

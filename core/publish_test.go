@@ -110,7 +110,7 @@ func TestMessageOnASupersededStreamIsDropped(t *testing.T) {
 	g.do(0, "PUBLISH news second")
 	sender.streams = delayed
 	g.do(0, "PUBLISH news third")
-	g.reload(0)
+	g.kill(0)
 	g.pass(1)
 	g.do(0, "PUBLISH news restarted")
 	expectPushed(t, g, request("message", "news", "second")+request("message", "news", "third")+request("message", "news", "restarted"))

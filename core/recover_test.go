@@ -17,7 +17,7 @@ func (g *testGroup) recoverFrom(node int, state *topology.State) {
 	options.Random = random.New(99)
 	g.restart(node)
 	h := bootHarness(g.t, options, Recovered{Position: uint64(len(records)), Records: records})
-	h.clock, g.nodes[node] = old.clock, h
+	h.clock, h.address, g.nodes[node] = old.clock, old.address, h
 	h.persist()
 	h.open(0)
 	h.load(old.data)
@@ -43,22 +43,23 @@ func TestRecoveryTakesLostReplicasOutOfTheInSyncSet(t *testing.T) {
 // The running nodes send the recovered one raft messages of the old generation. The new generation
 // gives them the same raft IDs again, which they learn only from a message that names them.
 func TestRecoveryBesideRunningNodesRegainsItsVoters(t *testing.T) {
-	n := foundedNetwork(t, 5)
-	voters := func() int { return len(n.nodes[0].node.Consensus().Status().Voters) }
-	if n.run(3 * time.Second); voters() != 5 {
+	g := newJoinedGroup(t, 5, hostOptions)
+	voters := func() int { return len(g.nodes[0].node.Consensus().Status().Voters) }
+	if g.advance(3 * time.Second); voters() != 5 {
 		t.Fatalf("%d voters before the recovery", voters())
 	}
-	n.cut[0] = true
-	n.run(4 * time.Second)
-	h := n.nodes[0]
+	g.mute[0] = true
+	g.advance(4 * time.Second)
+	h := g.nodes[0]
 	for _, record := range FoundingLog(h.node.ID(), h.node.Boot(), h.node.State().NextGeneration(h.node.ID())) {
 		h.records = append(h.records, string(record))
 	}
-	n.restart(0)
-	n.cut[0], n.slow = false, map[int]bool{1: true, 2: true, 3: true, 4: true}
-	n.run(time.Second)
-	n.slow = nil
-	if n.run(10 * time.Second); voters() != 5 {
+	g.restart(0)
+	g.unmute(0)
+	g.stuck = map[int]bool{1: true, 2: true, 3: true, 4: true}
+	g.advance(time.Second)
+	clear(g.stuck)
+	if g.advance(10 * time.Second); voters() != 5 {
 		t.Errorf("%d voters after the recovery", voters())
 	}
 }
@@ -76,7 +77,7 @@ func (g *testGroup) backUp(node int) (restore func()) {
 	newest.Boot += 1000
 	return func() {
 		g.nodes[node].records, g.nodes[node].data = append(slices.Clone(records), string(newest.Append(nil))), slices.Clone(data)
-		g.reload(node)
+		g.kill(node)
 	}
 }
 
@@ -100,7 +101,7 @@ func TestAllNodesAreRestored(t *testing.T) {
 		g.pass(5)
 		g.mute[2] = true // a majority suffices again
 		for node := range size {
-			g.reload(node)
+			g.kill(node)
 			g.advance(300 * time.Millisecond) // they draw the same election timeouts
 		}
 		g.awaitReply(0, "INCR before", ":3")
@@ -123,7 +124,7 @@ func TestPrimarySavesTheWritesThatAnOutdatedSuccessorLacks(t *testing.T) {
 		g, saves := newSavingLoggedGroup(t, alwaysSync)
 		g.dropReplica()
 		for range restarts {
-			g.reload(0)
+			g.kill(0)
 			g.pass(12)
 		}
 		g.writeKeys("v")
@@ -134,11 +135,11 @@ func TestPrimarySavesTheWritesThatAnOutdatedSuccessorLacks(t *testing.T) {
 		for _, record := range FoundingLog(h.node.ID(), h.node.Boot(), recovered) {
 			h.records = append(h.records, string(record))
 		}
-		g.reload(1)
+		g.kill(1)
 		g.unmute(1)
 		g.pass(15)
 		g.awaitReply(1, "INCR before", ":2")
-		g.reload(0)
+		g.kill(0)
 		g.unmute(0)
 		g.pass(20)
 		if keys := g.nodes[0].node.Space().Len(); *saves != 1 || keys != 101 {

@@ -28,8 +28,7 @@ func (g *testGroup) crawl(done func() bool) {
 			if queued > sendQueue {
 				g.t.Fatalf("node %d sends %d bytes at once", i, queued)
 			}
-			h.clock.Now += 100 * time.Millisecond
-			h.clock.Wall += 100
+			h.tick(100 * time.Millisecond)
 		}
 		if done() {
 			return
@@ -89,7 +88,7 @@ func TestLargeWritesReplicate(t *testing.T) {
 			unchanged()
 			digest := g.nodes[0].node.Space().Digest()
 			g.mute[0] = true
-			g.reload(1)
+			g.kill(1)
 			g.awaitReply(1, "GET before", "1")
 			if g.nodes[1].node.Space().Digest() != digest {
 				t.Error("the replica has other data after a restart")

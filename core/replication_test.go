@@ -122,7 +122,7 @@ func TestKilledMemberWithFailedLogHasLostItsTail(t *testing.T) {
 			}
 			h.data, g.prompt = written, true
 			g.mute[other] = failing == 1 // so that the replica would take over
-			g.reload(failing)
+			g.kill(failing)
 			for range 50 {
 				g.advance(100 * time.Millisecond)
 			}
@@ -227,13 +227,13 @@ func TestReplicaIsNotReadyOnTheFirstMessagesAfterASilence(t *testing.T) {
 	g.waitFor("the replica is ready", isReady)
 
 	g.unreplicated, g.uninformed = true, true
-	g.stuck = g.nodes[0] // so that the removal does not commit
+	g.stuck[0] = true // so that the removal does not commit
 	g.waitFor("the replica misses its primary", func() bool { return !replica.Replication().Hears() })
 	g.unreplicated = false
 	g.stepUntil("it hears the primary", func() bool { return replica.Replication().Hears() })
 	if isReady() {
 		t.Error("the replica is ready after one beacon")
 	}
-	g.stuck, g.uninformed = nil, false
+	g.stuck[0], g.uninformed = false, false
 	g.waitFor("the replica is ready again", isReady)
 }

@@ -69,7 +69,7 @@ func TestSavingWaitsForTheDisk(t *testing.T) {
 func TestOnlyAFinishedDumpSetsLastSave(t *testing.T) {
 	options := dataOptions(settings.FsyncEverySecond)
 	options.SaveDump = func() {}
-	h := dataHarnessOf(t, options)
+	h := openHarness(t, options)
 	h.open(9)
 	saved := h.clock.Wall / 1000
 	expectLastSave := func() {
@@ -166,7 +166,7 @@ func TestSavePointsBesideTheDataLog(t *testing.T) {
 	options := dataOptions(settings.FsyncEverySecond)
 	saves, stopped := 0, false
 	options.SaveDump, options.Settings.Save = func() { saves++ }, "10 1"
-	h := dataHarnessOf(t, options)
+	h := openHarness(t, options)
 	h.stopped = func(command.StopOptions) { stopped = true }
 	h.open(9)
 	writeAndWait := func(wantSaves int) {

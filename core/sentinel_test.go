@@ -10,15 +10,19 @@ import (
 
 // sentinelShard is three nodes in standalone mode that are in sync.
 type sentinelShard struct {
-	*network
+	*testGroup
 	// primary, replica and other are the indexes of the nodes at the start.
 	primary, replica, other int
 	lastClient              ClientID
 }
 
 func newSentinelShard(t testing.TB) *sentinelShard {
-	s := &sentinelShard{network: standaloneNetwork(t, 3, 0, 1, 2)}
-	s.run(3 * time.Second)
+	return newSentinelShardOf(t, func(i int) Options { return memberOptions(i, 3) })
+}
+
+func newSentinelShardOf(t testing.TB, optionsOf func(i int) Options) *sentinelShard {
+	s := &sentinelShard{testGroup: newSeparateGroup(t, 3, optionsOf)}
+	s.advance(2*testInitDelay + 3*time.Second)
 	for !s.isPrimary(s.primary) {
 		s.primary++
 	}
@@ -33,19 +37,14 @@ func (s *sentinelShard) isPrimary(i int) bool {
 // runUntil advances in small steps, so that the test sees the first moment at which done is true.
 func (s *sentinelShard) runUntil(what string, done func() bool) {
 	s.t.Helper()
-	for steps := 0; !done(); steps++ {
-		if steps == 2000 {
-			s.t.Fatal("timed out waiting until", what)
-		}
-		s.run(10 * time.Millisecond)
-	}
+	s.poll(10*time.Millisecond, 20*time.Second, what, done)
 }
 
 // handOverTo makes a replica the primary.
 func (s *sentinelShard) handOverTo(i int) {
 	s.t.Helper()
 	s.connect(i, ClientOpened{}).expect("SENTINEL FAILOVER mymaster", "+OK")
-	s.run(time.Second)
+	s.advance(time.Second)
 	if !s.isPrimary(i) {
 		s.t.Fatal("the primary has not handed over")
 	}
@@ -110,12 +109,10 @@ func (c shardClient) closed() bool { return c.h.closed[c.id] }
 
 const askForPrimary = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
 
-func hostOf(i int) string { return fmt.Sprint("10.0.0.", i+1) }
-
 // While the majority chooses a successor, its Sentinels stay up. Clients give up if none is.
 func TestSentinelNamesSuccessorAtOnce(t *testing.T) {
 	s := newSentinelShard(t)
-	s.cut[s.primary] = true
+	s.mute[s.primary] = true
 	s.runUntil("there is a successor", func() bool {
 		if s.connectSentinel(s.other, false).ask(askForPrimary) == "" {
 			t.Fatal("a Sentinel of the majority looks down")
@@ -155,25 +152,25 @@ func TestSentinelEvents(t *testing.T) {
 	asReplica := fmt.Sprintf("slave %s:7000 %s 7000%s", old, old, at)
 	asSentinel := fmt.Sprint("sentinel ", s.nodes[s.primary].node.ID(), " ", old, " ", 26000+s.primary, at)
 	c.expectAmong("", "+slave "+asReplica)
-	s.cut[s.primary] = true
-	s.run(5 * time.Second)
+	s.mute[s.primary] = true
+	s.advance(5 * time.Second)
 	c.expectAmong("", "+sdown "+asReplica, "+sdown "+asSentinel)
-	s.cut[s.primary] = false
-	s.run(10 * time.Second)
+	s.unmute(s.primary)
+	s.advance(10 * time.Second)
 	c.expectAmong("", "-sdown "+asReplica, "-sdown "+asSentinel)
 
-	options := initOptions(s.other, 0, 1, 2)
+	options := initOptions(s.other, 3)
 	options.Databases, options.SentinelPort = 16, 26379
 	s.restartWith(s.other, options)
-	s.run(5 * time.Second)
+	s.advance(5 * time.Second)
 	c.expectAmong("", fmt.Sprint("+sentinel sentinel ", s.nodes[s.other].node.ID(), " ", hostOf(s.other), " 26379", at))
 }
 
 func TestSentinelListsAReplacedNodeOnce(t *testing.T) {
 	s := newSentinelShard(t)
-	options := initOptions(s.replica, 0, 1, 2)
+	options := initOptions(s.replica, 3)
 	options.Databases, options.Announce.TLSPort = 16, 7100
-	s.replace(s.replica, options)
+	s.wipe(s.replica, options)
 	s.runUntil("the new node is a member", func() bool {
 		shard, _ := s.nodes[s.primary].node.State().Owner(0)
 		return len(shard.Members) == 4

@@ -180,7 +180,7 @@ func TestRefusedAbortLeavesALaterOneReturningKeys(t *testing.T) {
 			g.mute[1] = true // after this first part of the purge
 		}
 	}
-	g.crash(1, 0)
+	g.kill(1)
 	for i := 0; first == nil; i++ {
 		if i == 1000 {
 			t.Fatal("the source sends no purge")

@@ -18,7 +18,7 @@ import (
 func (s *sentinelShard) change(c shardClient, commands, want string) {
 	s.t.Helper()
 	got := c.ask(commands)
-	s.run(200 * time.Millisecond)
+	s.advance(200 * time.Millisecond)
 	if got = strings.TrimSpace(got + " " + c.ask("")); !strings.HasPrefix(got, want) {
 		s.t.Errorf("%.100s: got %q, want %q", commands, got, want)
 	}
@@ -30,7 +30,7 @@ func (s *sentinelShard) address() shardClient {
 
 // ownOptions returns the options of node i with settings, given as names and values.
 func ownOptions(t *testing.T, i int, pairs ...string) Options {
-	options, own := initOptions(i, 0, 1, 2), settings.Default()
+	options, own := initOptions(i, 3), settings.Default()
 	options.Databases, options.Settings, options.News = 16, &own, true
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		if err := own.Set(pairs[0], pairs[1]); err != nil {
@@ -68,15 +68,15 @@ func TestChangesThroughThePrimaryPortHoldForAllNodes(t *testing.T) {
 	expectShared(s.replica, "100")
 
 	s.restartWith(s.replica, ownOptions(t, s.replica, "requirepass", "old"))
-	s.run(3 * time.Second)
+	s.advance(3 * time.Second)
 	expectShared(s.replica, "100")
 	if !s.logged(s.replica, "overrides this node's own") || !s.logged(s.replica, "requirepass") {
 		t.Errorf("the node overrides its own settings in silence: %q", s.nodes[s.replica].logLines)
 	}
-	s.replace(s.other, ownOptions(t, s.other))
+	s.wipe(s.other, ownOptions(t, s.other))
 	early := s.connect(s.other, ClientOpened{})
 	s.runUntil("the new node has joined", func() bool { return len(s.nodes[s.other].node.State().Nodes()) > 1 })
-	s.run(100 * time.Millisecond)
+	s.advance(100 * time.Millisecond)
 	if !early.closed() {
 		t.Error("a client stays logged in that came before the node knew the password")
 	}
@@ -94,7 +94,7 @@ func TestLoadingAnACLFileReplacesTheSharedUsers(t *testing.T) {
 	options := ownOptions(t, s.replica)
 	options.UserFile = file
 	s.restartWith(s.replica, options)
-	s.run(3 * time.Second)
+	s.advance(3 * time.Second)
 	operator := s.connect(s.replica, ClientOpened{})
 	s.change(s.address(), "ACL SETUSER app, CONFIG SET requirepass first", "+OK +OK")
 	s.change(operator, "ACL LOAD", "-ERR The ACL file would remove the default user's password")
@@ -116,21 +116,21 @@ func TestSavingUsersWritesTheFileOfEveryNode(t *testing.T) {
 	}
 	for i := range s.nodes {
 		s.restartWith(i, withFile(i))
-		s.run(5 * time.Second)
+		s.advance(5 * time.Second)
 	}
 	primary := slices.IndexFunc([]int{0, 1, 2}, s.isPrimary)
 	replica, away := (primary+1)%3, (primary+2)%3
-	s.cut[away] = true
-	s.run(5 * time.Second)
+	s.mute[away] = true
+	s.advance(5 * time.Second)
 	c := s.connect(primary, ClientOpened{PrimaryPort: true})
 	c.ask("ACL DELUSER alice, ACL SAVE")
-	s.run(3 * time.Second)
+	s.advance(3 * time.Second)
 	c.expect("", ":1 +OK")
 	s.change(s.connect(replica, ClientOpened{}), "ACL LOAD", "+OK")
 
 	s.restartWith(away, withFile(away))
-	s.cut[away] = false
-	s.run(5 * time.Second)
+	s.unmute(away)
+	s.advance(5 * time.Second)
 	for i, file := range files {
 		if strings.Contains(file.text, "alice") {
 			t.Errorf("node %d still has the deleted user in its file", i)
@@ -142,7 +142,7 @@ func TestSavingUsersWritesTheFileOfEveryNode(t *testing.T) {
 	s.change(s.connect(replica, ClientOpened{}), "CLUSTER SHARED ADD users", "+OK")
 	files[away].text += "# an edit\n"
 	s.restartWith(away, withFile(away))
-	s.run(5 * time.Second)
+	s.advance(5 * time.Second)
 	if !strings.Contains(files[away].text, "an edit") {
 		t.Error("a restart has overwritten the file")
 	}
@@ -168,7 +168,7 @@ func TestFileThatHasMissedASaveIsNotLoaded(t *testing.T) {
 		options := ownOptions(t, i)
 		options.UserFile = files[i]
 		s.restartWith(i, options)
-		s.run(5 * time.Second)
+		s.advance(5 * time.Second)
 	}
 	s.change(s.address(), "ACL SETUSER alice, ACL DELUSER alice", "+OK :1")
 	s.change(s.connect(s.other, ClientOpened{}), "ACL SAVE", "+OK")
@@ -211,7 +211,7 @@ func TestSharedUsersChangeBetweenScripts(t *testing.T) {
 		t.Fatal("the script has ended too early")
 	}
 	s.runUntil("the script has ended", func() bool { return !c.h.node.ScriptSuspended() })
-	s.run(50 * time.Millisecond)
+	s.advance(50 * time.Millisecond)
 	c.expectAmong("INCR a", ":2 -NOPERM")
 }
 

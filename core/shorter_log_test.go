@@ -54,7 +54,7 @@ func newGroupWithLongestLogInMemory(t *testing.T) (g *testGroup, replicasDisk []
 	g.nodes[1].step(&LogFailed{Log: DataLog, Reason: "gone"})
 	g.nodes[0].data = synced
 	g.prompt, g.slow = true, false
-	g.reload(0)
+	g.kill(0)
 	return g, replicasDisk
 }
 
@@ -67,7 +67,7 @@ func TestPrimaryChosenWithAFailedDiskWaitsForAllAfterARestart(t *testing.T) {
 	g.mute[0] = true
 	g.heard, g.unreplicated = nil, false
 	g.nodes[1].data = disk
-	g.reload(1)
+	g.kill(1)
 	g.pass(60)
 	g.expect(1, "GET k1", "-CLUSTERDOWN The cluster is down\r\n")
 	g.unmute(0)
@@ -83,7 +83,7 @@ func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
 				g := newReplicatedGroup(t, alwaysSync)
 				records, data := slices.Clone(g.nodes[0].records), slices.Clone(g.nodes[0].data)
 				for range restarts {
-					g.reload(0)
+					g.kill(0)
 					g.pass(5)
 				}
 				g.writeKeys("v")
@@ -91,12 +91,12 @@ func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
 					g.dropReplica()
 				}
 				g.nodes[0].records, g.nodes[0].data = records, data
-				g.reload(0)
+				g.kill(0)
 				g.pass(1)
 				g.unmute(1)
 				for range 150 {
 					if g.advance(100 * time.Millisecond); errors.Is(g.nodes[0].refusal, ErrBootReused) {
-						g.reload(0)
+						g.kill(0)
 					}
 				}
 				g.expectKeys(101)
@@ -113,19 +113,19 @@ func TestOldCopyIsNotIntactAfterIdleBoots(t *testing.T) {
 				g := newReplicatedGroup(t, alwaysSync)
 				records, data := slices.Clone(g.nodes[node].records), slices.Clone(g.nodes[node].data)
 				for range 2 {
-					g.reload(node)
+					g.kill(node)
 					g.pass(3)
 				}
 				g.must(0, "SET a 1", replyOK)
 				g.mute[0], g.mute[1] = true, true
 				g.nodes[node].records, g.nodes[node].data = records, data
 				for range boots {
-					g.reload(node)
+					g.kill(node)
 				}
 				g.unmute(node)
 				for range 150 {
 					if g.advance(100 * time.Millisecond); errors.Is(g.nodes[node].refusal, ErrBootReused) {
-						g.reload(node)
+						g.kill(node)
 					}
 				}
 				g.expect(node, "GET a", clusterDown)
@@ -192,13 +192,13 @@ func TestWeakerPersistenceIsLoggedBeforeItApplies(t *testing.T) {
 			g.pass(2)
 			h := g.nodes[1]
 			data, records := slices.Clone(h.data), slices.Clone(h.records)
-			g.prompt, g.slow, g.stuck = false, true, h
+			g.prompt, g.slow, g.stuck[1] = false, true, true
 			h.do(0, "CONFIG SET "+setting)
 			acknowledged := g.do(0, "SET a 1") == replyOK
 			g.mute[0] = true
 			h.data, h.records = data, records // the replica loses power
-			g.prompt, g.slow = true, false
-			g.reload(1)
+			g.prompt, g.slow, g.stuck[1] = true, false, false
+			g.kill(1)
 			g.awaitReply(1, "INCR {b}n", ":1")
 			if got := g.do(1, "GET a"); acknowledged && got != "$1\r\n1\r\n" {
 				t.Errorf("an acknowledged write is lost: GET a returned %q", got)

@@ -134,67 +134,71 @@ func TestModeOfDirectoryCannotChange(t *testing.T) {
 	}
 }
 
-// standaloneNetwork returns nodes in standalone mode with the given seed peers.
-func standaloneNetwork(t testing.TB, count int, seeds ...int) *network {
-	n := newNetwork(t, count)
-	for i := range count {
-		options := initOptions(i, seeds...)
-		options.Databases, options.SentinelPort = 16, uint16(26000+i)
-		options.Announce.TLSPort, options.TLSSentinelPort = 7100, uint16(27000+i)
-		n.replace(i, options)
-	}
-	n.run(2 * testInitDelay)
-	return n
+// memberOptions returns the options of node i of a shard in standalone mode, all of whose members
+// are its seed peers.
+func memberOptions(i, size int) Options {
+	options := initOptions(i, size)
+	options.Databases, options.SentinelPort = 16, uint16(26000+i)
+	options.Announce.TLSPort, options.TLSSentinelPort = 7100, uint16(27000+i)
+	return options
+}
+
+// newStandaloneGroup returns nodes with memberOptions that have had time to form their shard.
+func newStandaloneGroup(t testing.TB, size int) *testGroup {
+	g := newSeparateGroup(t, size, func(i int) Options { return memberOptions(i, size) })
+	g.advance(2 * testInitDelay)
+	return g
 }
 
 func TestStandaloneFailover(t *testing.T) {
-	n := standaloneNetwork(t, 3, 0, 1, 2)
-	n.mustAgree(0, 1, 2)
-	n.run(3 * time.Second)
-	shard, _ := n.nodes[0].node.State().Owner(0)
+	g := newStandaloneGroup(t, 3)
+	g.converge(0, 1, 2)
+	g.advance(3 * time.Second)
+	shard, _ := g.nodes[0].node.State().Owner(0)
 	if len(shard.InSync) != 3 {
-		t.Fatalf("the nodes are not one shard:\n%v", n.nodes[0].node.State())
+		t.Fatalf("the nodes are not one shard:\n%v", g.nodes[0].node.State())
 	}
 	old := 0
-	for n.nodes[old].node.ID() != shard.Primary {
+	for g.nodes[old].node.ID() != shard.Primary {
 		old++
 	}
-	next, h := (old+1)%3, n.nodes[old]
-	if !n.nodes[next].closed[0] {
+	next, h := (old+1)%3, g.nodes[old]
+	if !g.nodes[next].closed[0] {
 		t.Error("a node that has become a replica keeps its clients")
 	}
-	n.nodes[next].open(0)
-	n.nodes[next].closed[0] = false
+	g.nodes[next].open(0)
+	g.nodes[next].closed[0] = false
 	h.open(1)
 	h.converse("1 SUBSCRIBE +switch-master => *3 $9 subscribe $14 +switch-master :1")
-	n.expect(next, "SENTINEL FAILOVER mymaster", replyOK)
-	n.run(3 * time.Second)
+	g.awaitOK(next, "SENTINEL FAILOVER mymaster")
+	g.advance(3 * time.Second)
 	h.converse(fmt.Sprintf("1 => *3 $7 message $14 +switch-master $36 mymaster 10.0.0.%d 7000 10.0.0.%d 7000", old+1, next+1))
-	if !h.closed[0] || h.closed[1] || n.nodes[next].closed[0] {
-		t.Errorf("closed connections: %v at the old primary, %v at the new one", h.closed, n.nodes[next].closed)
+	if !h.closed[0] || h.closed[1] || g.nodes[next].closed[0] {
+		t.Errorf("closed connections: %v at the old primary, %v at the new one", h.closed, g.nodes[next].closed)
 	}
 
 	h.open(0)
-	n.expect(next, "SENTINEL FAILOVER mymaster", replyOK)
-	n.run(time.Second)
-	if n.nodes[next].node.State().IsPrimaryOf(0, n.nodes[next].node.ID()) {
+	g.nodes[(old+2)%3].open(0) // either replica may take over
+	g.awaitOK(next, "SENTINEL FAILOVER mymaster")
+	g.advance(time.Second)
+	if g.nodes[next].node.State().IsPrimaryOf(0, g.nodes[next].node.ID()) {
 		t.Fatal("the primary has not handed over")
 	}
-	for !n.nodes[next].node.State().IsPrimaryOf(0, n.nodes[next].node.ID()) {
+	for !g.nodes[next].node.State().IsPrimaryOf(0, g.nodes[next].node.ID()) {
 		next = (next + 1) % 3
 	}
-	n.nodes[next].closed[0] = false
+	g.nodes[next].closed[0] = false
 
 	// A primary that is cut off stops naming itself, so that its clients ask another node.
 	const ask = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
-	n.expect(next, ask, fmt.Sprintf("*2\r\n$8\r\n10.0.0.%d\r\n$4\r\n7000\r\n", next+1))
-	n.cut[next] = true
-	n.run(8 * time.Second)
-	if !n.nodes[next].closed[0] {
+	g.expect(next, ask, fmt.Sprintf("*2\r\n$8\r\n10.0.0.%d\r\n$4\r\n7000\r\n", next+1))
+	g.mute[next] = true
+	g.advance(8 * time.Second)
+	if !g.nodes[next].closed[0] {
 		t.Error("a primary without a lease keeps its clients")
 	}
-	n.nodes[next].open(2)
-	if n.nodes[next].converse("2 " + ask + " =>"); !n.nodes[next].closed[2] {
+	g.nodes[next].open(2)
+	if g.nodes[next].converse("2 " + ask + " =>"); !g.nodes[next].closed[2] {
 		t.Error("a node that is out of touch does not look like a Sentinel that is down")
 	}
 }
@@ -202,16 +206,16 @@ func TestStandaloneFailover(t *testing.T) {
 // A primary whose lease times out closes its clients, but not the one whose ClientClosed is the
 // event of that step, because the driver may have reused its ID.
 func TestClosedClientIsNotClosedAgain(t *testing.T) {
-	n := standaloneNetwork(t, 3, 0, 1, 2)
-	n.run(3 * time.Second)
+	g := newStandaloneGroup(t, 3)
+	g.advance(3 * time.Second)
 	primary := 0
-	for !n.nodes[primary].node.State().IsPrimaryOf(0, n.nodes[primary].node.ID()) {
+	for !g.nodes[primary].node.State().IsPrimaryOf(0, g.nodes[primary].node.ID()) {
 		primary++
 	}
-	h := n.nodes[primary]
+	h := g.nodes[primary]
 	h.open(1)
-	n.cut[primary] = true
-	n.run(2 * time.Second)
+	g.mute[primary] = true
+	g.advance(2 * time.Second)
 	h.clock.Now += time.Minute
 	if h.step(&ClientClosed{Client: 1}); !h.closed[0] || h.closed[1] {
 		t.Errorf("closed connections: %v", h.closed)
@@ -225,48 +229,45 @@ func TestForgottenStandaloneNodeFoundsNoSecondCluster(t *testing.T) {
 }
 
 func meetForgottenNode(t *testing.T, restart bool) {
-	n := standaloneNetwork(t, 5, 0, 1, 2, 3, 4)
-	n.mustAgree(0, 1, 2, 3, 4)
-	n.run(3 * time.Second)
-	shard, _ := n.nodes[0].node.State().Owner(0)
-	primary := slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.ID() == shard.Primary })
+	g := newStandaloneGroup(t, 5)
+	g.converge(0, 1, 2, 3, 4)
+	g.advance(3 * time.Second)
+	shard, _ := g.nodes[0].node.State().Owner(0)
+	primary := slices.IndexFunc(g.nodes, func(h *harness) bool { return h.node.ID() == shard.Primary })
 	forgotten, empty := (primary+1)%5, (primary+2)%5
-	n.expect(primary, "SET a 1", replyOK)
-	n.run(time.Second)
-	n.cut[forgotten] = true
-	n.run(15 * time.Second)
-	n.expect(primary, "CLUSTER FORGET "+n.nodes[forgotten].node.ID().String(), replyOK)
-	n.cut[forgotten] = false
-	n.run(10 * time.Second)
-	if h := n.nodes[forgotten]; len(h.node.State().Nodes()) != 1 || h.node.Space().Len() != 1 {
+	g.awaitOK(primary, "SET a 1")
+	g.advance(time.Second)
+	g.mute[forgotten] = true
+	g.advance(15 * time.Second)
+	g.awaitOK(primary, "CLUSTER FORGET "+g.nodes[forgotten].node.ID().String())
+	g.unmute(forgotten)
+	g.advance(10 * time.Second)
+	if h := g.nodes[forgotten]; len(h.node.State().Nodes()) != 1 || h.node.Space().Len() != 1 {
 		t.Fatalf("it must be alone with its key: %v", h.node)
 	}
 
-	for i := range n.nodes {
-		n.cut[i] = i != forgotten && i != empty
+	for i := range g.nodes {
+		g.mute[i] = i != forgotten && i != empty
 	}
-	options := n.nodes[empty].node.options
+	options := g.nodes[empty].node.options
 	options.SeedPeers = []netip.AddrPort{busOf(primary)}
-	n.replace(empty, options)
+	g.wipe(empty, options)
 	if restart {
-		for waited := 0; !n.nodes[forgotten].node.cluster.Joining(); waited++ {
-			if waited == 100_000 {
-				t.Fatal("the forgotten node does not join")
-			}
-			n.run(100 * time.Microsecond)
-		}
-		n.restartWith(forgotten, n.nodes[forgotten].node.options)
+		g.poll(time.Millisecond, 100*time.Second, "the forgotten node joins", g.nodes[forgotten].node.cluster.Joining)
+		g.restart(forgotten)
 	}
-	n.run(10 * time.Second)
-	if state := n.nodes[forgotten].node.State(); state.AssignedSlots() > 0 {
+	g.advance(10 * time.Second)
+	if state := g.nodes[forgotten].node.State(); state.AssignedSlots() > 0 {
 		t.Fatalf("it serves its old keys: %v", state)
 	}
-	clear(n.cut)
-	n.run(15 * time.Second)
-	if cluster := n.nodes[empty].node.State().Cluster; cluster != n.nodes[primary].node.State().Cluster {
-		t.Errorf("the empty node is in %v", n.nodes[empty].node.State())
+	for i := range g.nodes {
+		g.unmute(i)
 	}
-	if keys := n.nodes[forgotten].node.Space().Len(); keys != 1 {
+	g.advance(15 * time.Second)
+	if cluster := g.nodes[empty].node.State().Cluster; cluster != g.nodes[primary].node.State().Cluster {
+		t.Errorf("the empty node is in %v", g.nodes[empty].node.State())
+	}
+	if keys := g.nodes[forgotten].node.Space().Len(); keys != 1 {
 		t.Errorf("the forgotten node has %d keys", keys)
 	}
 }

@@ -56,7 +56,7 @@ func TestOpenSlotIsClosedBeforeLabelsAreEnabled(t *testing.T) {
 		g.nodes[0].node.proposer.ProposeUnless(nil, open, func(topology.Result, error) {})
 		g.pass(1)
 		g.must(0, "MIGRATE 127.0.0.1 7003 a 0 1000", replyOK)
-		g.reload(2)
+		g.kill(2)
 		for node := range g.nodes {
 			g.must(node, "CONFIG SET cluster-hold-upgrade no", replyOK)
 		}
@@ -106,7 +106,7 @@ func TestKeyPurgedBeforeTheUpgradeIsNotClaimed(t *testing.T) {
 			}
 			g.waitFor("the upgrade is complete", func() bool { return g.nodes[2].node.State().Format() >= topology.Format6 })
 			g.pass(1)
-			g.crash(0, 0)
+			g.kill(0)
 			g.pass(10)
 			g.expect(0, "GET a", "$3\r\nnew\r\n")
 		})

@@ -42,12 +42,12 @@ func TestStoppingVoterPassesItsVoteOn(t *testing.T) {
 // One change cannot both replace a voter and forget it, because raft may need its vote to commit
 // that change.
 func TestRaftMemberIsNotForgottenAtOnce(t *testing.T) {
-	n := newNetwork(t, 3)
-	n.expect(1, meetWords(0), "+OK\r\n")
-	n.expect(2, meetWords(0), "+OK\r\n")
-	n.run(10 * time.Second)
-	node, state := n.nodes[0].node, n.nodes[0].node.State()
-	gone := n.nodes[2].node.ID()
+	g := newSeparateGroup(t, 3, hostOptions)
+	g.awaitOK(1, meetWords(0))
+	g.awaitOK(2, meetWords(0))
+	g.advance(10 * time.Second)
+	node, state := g.nodes[0].node, g.nodes[0].node.State()
+	gone := g.nodes[2].node.ID()
 	others := slices.DeleteFunc(slices.Clone(state.Voters()), func(id wire.NodeID) bool { return id == gone })
 	change := topology.Batch{Commands: []topology.Command{
 		topology.SetVoters{Epoch: state.VotersEpoch(), Voters: others}, topology.Forget{Node: gone},
@@ -56,7 +56,7 @@ func TestRaftMemberIsNotForgottenAtOnce(t *testing.T) {
 	if err := node.cluster.Propose(change, func(result topology.Result, _ error) { got = result }); err != nil {
 		t.Fatal(err)
 	}
-	n.run(time.Second)
+	g.advance(time.Second)
 	var refusal *topology.Refusal
 	if !errors.As(got.Err, &refusal) || refusal.Reason != topology.NodeVotes || len(node.State().Nodes()) != 3 {
 		t.Errorf("%+v", got)
@@ -66,32 +66,32 @@ func TestRaftMemberIsNotForgottenAtOnce(t *testing.T) {
 // A Forget reaches a sole voter while it leads its own removal, and its successor misses the commit
 // of that removal. The successor still needs the old voter, which must therefore keep its log.
 func TestForgottenVoterOutlastsItsRemoval(t *testing.T) {
-	n := newNetwork(t, 2)
-	n.expect(1, meetWords(0), "+OK\r\n")
-	n.run(10 * time.Second)
-	old, successor := n.nodes[0].node, n.nodes[1].node
+	g := newSeparateGroup(t, 2, hostOptions)
+	g.awaitOK(1, meetWords(0))
+	g.advance(10 * time.Second)
+	old, successor := g.nodes[0].node, g.nodes[1].node
 	propose := func(change topology.Command) {
 		if err := old.cluster.Propose(change, func(topology.Result, error) {}); err != nil {
 			t.Fatal(err)
 		}
-		n.nodes[0].step(&DeadlineReached{})
+		g.nodes[0].step(&DeadlineReached{})
 	}
 	awaitJoint := func(joint bool) {
-		n.slow = map[int]bool{1: true} // or the whole change could pass within a millisecond
-		defer clear(n.slow)
+		g.stuck = map[int]bool{1: true} // or the whole change could pass within a millisecond
+		defer clear(g.stuck)
 		for range 5000 {
-			n.run(time.Millisecond)
+			g.advance(time.Millisecond)
 			if isJoint := len(old.Consensus().Status().Outgoing) > 0; isJoint == joint {
 				return
 			}
-			if h := n.nodes[1]; h.base+uint64(len(h.records)) > h.durable {
+			if h := g.nodes[1]; h.base+uint64(len(h.records)) > h.durable {
 				h.persist()
 			}
 		}
 		t.Fatalf("raft: %+v", old.Consensus().Status())
 	}
 	propose(topology.SetVoters{Epoch: old.State().VotersEpoch(), Voters: []wire.NodeID{old.ID()}})
-	n.run(10 * time.Second)
+	g.advance(10 * time.Second)
 	if status := old.Consensus().Status(); status.Role != consensus.Leader || len(status.Voters) != 1 {
 		t.Fatalf("node 0 is not the sole voter: %+v", status)
 	}
@@ -100,17 +100,17 @@ func TestForgottenVoterOutlastsItsRemoval(t *testing.T) {
 	shard, _ := old.State().ShardOf(old.ID())
 	propose(topology.Forget{Node: old.ID(), Shard: shard.ID, Epoch: shard.Epoch})
 	awaitJoint(false)
-	n.cut[0] = true
-	n.run(100 * time.Millisecond)
-	n.cut[0] = false
-	n.run(10 * time.Second)
+	g.mute[0] = true
+	g.advance(100 * time.Millisecond)
+	g.unmute(0)
+	g.advance(10 * time.Second)
 	if status := successor.Consensus().Status(); status.Role != consensus.Leader {
 		t.Errorf("the successor does not lead: %+v", status)
 	}
 }
 
-// manualNetwork returns a cluster without a policy in three zones, whose node 0 has all slots.
-func manualNetwork(t *testing.T, count int) (*network, func(i int) Options) {
+// newManualGroup returns a cluster without a policy in three zones, whose node 0 has all slots.
+func newManualGroup(t *testing.T, count int) (*testGroup, func(i int) Options) {
 	options := func(i int) Options {
 		options := placedOptions(i, count, Policy{})
 		if options.VoterReplacement = time.Minute; i > 0 {
@@ -118,33 +118,30 @@ func manualNetwork(t *testing.T, count int) (*network, func(i int) Options) {
 		}
 		return options
 	}
-	n := newNetwork(t, count)
-	for i := range count {
-		n.replace(i, options(i))
-	}
-	n.awaitInfo(0, fmt.Sprint("cluster_voters:", min(count, 5)))
-	n.await("has slots", func() bool { return n.nodes[0].node.State().AssignedSlots() > 0 })
-	return n, options
+	g := newSeparateGroup(t, count, options)
+	g.awaitInfo(0, fmt.Sprint("cluster_voters:", min(count, 5)))
+	g.eventually("has slots", func() bool { return g.nodes[0].node.State().AssignedSlots() > 0 })
+	return g, options
 }
 
 // awaitReady runs until a node has joined the cluster and is ready.
-func (n *network) awaitReady(i int) {
-	n.t.Helper()
-	node := n.nodes[i].node
+func (g *testGroup) awaitReady(i int) {
+	g.t.Helper()
+	node := g.nodes[i].node
 	defer func() {
-		if n.t.Failed() {
-			n.t.Logf("node %d is not ready: %s", i, node.WhyNotReady())
+		if g.t.Failed() {
+			g.t.Logf("node %d is not ready: %s", i, node.WhyNotReady())
 		}
 	}()
-	n.await("ready", func() bool {
+	g.eventually("ready", func() bool {
 		return node.State().AssignedSlots() > 0 && node.WhyNotReady() == ""
 	})
 }
 
 // raftVoters returns the nodes that vote in raft according to node i. A former node is -1.
-func (n *network) raftVoters(i int) (voters []int) {
-	for _, id := range n.nodes[i].node.Consensus().Status().Voters {
-		voters = append(voters, slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.ID() == id }))
+func (g *testGroup) raftVoters(i int) (voters []int) {
+	for _, id := range g.nodes[i].node.Consensus().Status().Voters {
+		voters = append(voters, slices.IndexFunc(g.nodes, func(h *harness) bool { return h.node.ID() == id }))
 	}
 	slices.Sort(voters)
 	return voters
@@ -152,15 +149,15 @@ func (n *network) raftVoters(i int) (voters []int) {
 
 func TestWipedNodeVotesBeforeItIsReady(t *testing.T) {
 	t.Parallel()
-	n, options := manualNetwork(t, 3)
+	g, options := newManualGroup(t, 3)
 	for _, i := range []int{1, 2, 1, 2} {
-		began := n.nodes[0].node.at.Now
-		n.replace(i, options(i))
-		n.awaitReady(i)
-		if voters := n.raftVoters(i); !slices.Equal(voters, []int{0, 1, 2}) {
+		began := g.nodes[0].node.at.Now
+		g.wipe(i, options(i))
+		g.awaitReady(i)
+		if voters := g.raftVoters(i); !slices.Equal(voters, []int{0, 1, 2}) {
 			t.Fatalf("node %d is ready, and the voters are %v", i, voters)
 		}
-		if took := n.nodes[0].node.at.Now - began; took > 5*time.Second {
+		if took := g.nodes[0].node.at.Now - began; took > 5*time.Second {
 			t.Errorf("node %d waited %v for its vote", i, took)
 		}
 	}
@@ -168,33 +165,33 @@ func TestWipedNodeVotesBeforeItIsReady(t *testing.T) {
 
 func TestNewNodeWithAnotherNameWaitsForTheDeadVoter(t *testing.T) {
 	t.Parallel()
-	n, options := manualNetwork(t, 3)
+	g, options := newManualGroup(t, 3)
 	for i := range 3 {
-		n.expect(i, "CONFIG SET cluster-replacement-delay 20000", replyOK)
+		g.expect(i, "CONFIG SET cluster-replacement-delay 20000", replyOK)
 	}
 	renamed := options(2)
 	renamed.Announce.Hostname = "other"
-	began := n.nodes[0].node.at.Now
-	n.replace(2, renamed)
-	n.awaitReady(2)
-	if voters := n.raftVoters(2); !slices.Equal(voters, []int{0, 1, 2}) {
+	began := g.nodes[0].node.at.Now
+	g.wipe(2, renamed)
+	g.awaitReady(2)
+	if voters := g.raftVoters(2); !slices.Equal(voters, []int{0, 1, 2}) {
 		t.Errorf("the node is ready, and the voters are %v", voters)
 	}
-	if took := n.nodes[0].node.at.Now - began; took < 20*time.Second || took > 50*time.Second {
+	if took := g.nodes[0].node.at.Now - began; took < 20*time.Second || took > 50*time.Second {
 		t.Errorf("the voter was replaced after %v", took)
 	}
 }
 
 func TestWipedReplicaIsNotReadyUntilTheOperatorDecides(t *testing.T) {
 	t.Parallel()
-	n, options := manualNetwork(t, 3)
-	replicate := "CLUSTER REPLICATE " + n.nodes[0].node.ID().String()
-	n.expect(1, replicate, replyOK)
-	n.awaitReady(1)
-	n.replace(1, options(1))
-	n.await("asked for the operator", func() bool { return strings.Contains(n.nodes[1].node.WhyNotReady(), "CLUSTER REPLICATE") })
-	n.expect(1, replicate, replyOK)
-	n.awaitReady(1)
+	g, options := newManualGroup(t, 3)
+	replicate := "CLUSTER REPLICATE " + g.nodes[0].node.ID().String()
+	g.awaitOK(1, replicate)
+	g.awaitReady(1)
+	g.wipe(1, options(1))
+	g.eventually("asked for the operator", func() bool { return strings.Contains(g.nodes[1].node.WhyNotReady(), "CLUSTER REPLICATE") })
+	g.awaitOK(1, replicate)
+	g.awaitReady(1)
 }
 
 // A voter that is silent because of an outage is not taken for one whose disk has failed: neither
@@ -204,20 +201,22 @@ func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
 	for _, c := range []struct{ delay, away time.Duration }{
 		{2 * time.Second, 20 * time.Second}, {20 * time.Second, 21 * time.Second}, {20 * time.Second, 40 * time.Second},
 	} {
-		n, _ := manualNetwork(t, 6)
+		g, _ := newManualGroup(t, 6)
 		for i := range 6 {
-			n.expect(i, fmt.Sprint("CONFIG SET cluster-replacement-delay ", c.delay.Milliseconds()), replyOK)
+			g.expect(i, fmt.Sprint("CONFIG SET cluster-replacement-delay ", c.delay.Milliseconds()), replyOK)
 		}
-		n.cut[1], n.cut[4] = true, true
-		n.expect(0, "CLUSTER PLACEMENT VOTERS 5", replyOK) // an entry for them to catch up on
-		n.run(c.away)
-		n.cut[1], n.cut[4], n.slow = false, false, map[int]bool{1: true, 4: true}
-		n.run(c.delay / 4)
-		n.slow = nil
-		n.run(10 * time.Second)
+		g.mute[1], g.mute[4] = true, true
+		g.awaitOK(0, "CLUSTER PLACEMENT VOTERS 5") // an entry for them to catch up on
+		g.advance(c.away)
+		g.unmute(1)
+		g.unmute(4)
+		g.stuck = map[int]bool{1: true, 4: true}
+		g.advance(c.delay / 4)
+		clear(g.stuck)
+		g.advance(10 * time.Second)
 		var inZone [3]int
-		leader := slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() })
-		for _, i := range n.raftVoters(leader) {
+		leader := slices.IndexFunc(g.nodes, func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() })
+		for _, i := range g.raftVoters(leader) {
 			inZone[i%3]++
 		}
 		if slices.Sort(inZone[:]); inZone != [3]int{1, 2, 2} {
@@ -228,18 +227,18 @@ func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
 
 func TestFailedShrinkIsNeverSettled(t *testing.T) {
 	t.Parallel()
-	n := placedNetwork(t, 3, Policy{Shards: 3, Members: 1})
+	g := newPlacedGroup(t, 3, Policy{Shards: 3, Members: 1})
 	for i := range 3 {
 		for key := range 30 {
-			n.do(i, fmt.Sprint("SET key", key, " value")) // the node that has the slot accepts it
+			g.await(i, fmt.Sprint("SET key", key, " value")) // the node that has the slot accepts it
 		}
-		n.expect(i, "CONFIG SET maxmemory 1", replyOK)
+		g.expect(i, "CONFIG SET maxmemory 1", replyOK)
 	}
-	n.expect(0, "CLUSTER PLACEMENT SHARDS 2", replyOK)
+	g.awaitOK(0, "CLUSTER PLACEMENT SHARDS 2")
 	for range 50 {
-		n.run(200 * time.Millisecond)
+		g.advance(200 * time.Millisecond)
 		for i := range 3 {
-			if info := n.do(i, "INFO cluster"); !strings.Contains(info, "state:repairing") || !strings.Contains(info, "remove no node") {
+			if info := g.do(i, "INFO cluster"); !strings.Contains(info, "state:repairing") || !strings.Contains(info, "remove no node") {
 				t.Fatalf("node %d: %s", i, info)
 			}
 		}
@@ -250,18 +249,18 @@ func TestFailedShrinkIsNeverSettled(t *testing.T) {
 // each. It must reach the live one meanwhile, and must not give the others a vote.
 func TestNewLeaderIgnoresDeadPredecessors(t *testing.T) {
 	t.Parallel()
-	n, options := manualNetwork(t, 3)
+	g, options := newManualGroup(t, 3)
 	for round := range 12 {
-		n.replace(1+round%2, options(1+round%2))
-		n.awaitReady(1 + round%2)
+		g.wipe(1+round%2, options(1+round%2))
+		g.awaitReady(1 + round%2)
 	}
-	n.cut[0] = true
-	n.run(4 * time.Second)
-	n.expect(2, "CLUSTER PLACEMENT VOTERS 5", replyOK)
+	g.mute[0] = true
+	g.advance(4 * time.Second)
+	g.awaitOK(2, "CLUSTER PLACEMENT VOTERS 5")
 	for range 50 {
-		n.run(200 * time.Millisecond)
+		g.advance(200 * time.Millisecond)
 		for _, i := range []int{1, 2} {
-			if voters := n.nodes[i].node.State().Voters(); len(voters) != 3 {
+			if voters := g.nodes[i].node.State().Voters(); len(voters) != 3 {
 				t.Fatalf("the voters are %v", voters)
 			}
 		}
@@ -271,42 +270,42 @@ func TestNewLeaderIgnoresDeadPredecessors(t *testing.T) {
 // A replica that is cut off proposes itself, and has by then left the in-sync set without knowing.
 func TestCutOffReplicaStaysUnready(t *testing.T) {
 	t.Parallel()
-	n, _ := manualNetwork(t, 3)
-	n.expect(1, "CLUSTER REPLICATE "+n.nodes[0].node.ID().String(), replyOK)
-	n.awaitReady(1)
-	n.cut[1] = true
-	n.run(1300 * time.Millisecond)
+	g, _ := newManualGroup(t, 3)
+	g.awaitOK(1, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String())
+	g.awaitReady(1)
+	g.mute[1] = true
+	g.advance(1300 * time.Millisecond)
 	for i := range 150 { // until the proposal has failed and been repeated
-		if n.nodes[1].node.WhyNotReady() == "" || strings.Contains(n.do(1, "INFO replication"), "master_link_status:up") {
+		if g.nodes[1].node.WhyNotReady() == "" || strings.Contains(g.do(1, "INFO replication"), "master_link_status:up") {
 			t.Fatalf("the replica is ready or reports a link at check %d", i)
 		}
-		n.run(100 * time.Millisecond)
+		g.advance(100 * time.Millisecond)
 	}
-	n.cut[1] = false
-	n.awaitReady(1)
+	g.unmute(1)
+	g.awaitReady(1)
 }
 
-// namedNetwork is manualNetwork with one client port for all nodes, and the given hostnames.
-func namedNetwork(t *testing.T, names ...string) (*network, func(i int) Options) {
-	n, distinct := manualNetwork(t, len(names))
+// newNamedGroup is newManualGroup with one client port for all nodes, and the given hostnames.
+func newNamedGroup(t *testing.T, names ...string) (*testGroup, func(i int) Options) {
+	g, distinct := newManualGroup(t, len(names))
 	options := func(i int) Options {
 		options := distinct(i)
 		options.Announce.Hostname, options.Announce.ClientPort = names[i], 6379
 		return options
 	}
 	for i := range names {
-		n.restartWith(i, options(i))
-		n.awaitReady(i)
+		g.restartWith(i, options(i))
+		g.awaitReady(i)
 	}
-	return n, options
+	return g, options
 }
 
 func TestNamesakeOfAFailedVoterLeavesThreeVoters(t *testing.T) {
 	t.Parallel()
-	n, _ := namedNetwork(t, "first", "shared", "shared")
-	n.cut[2] = true
-	n.run(20 * time.Second)
-	if voters, reason := n.raftVoters(0), n.nodes[1].node.WhyNotReady(); len(voters) != 3 || reason != "" {
+	g, _ := newNamedGroup(t, "first", "shared", "shared")
+	g.mute[2] = true
+	g.advance(20 * time.Second)
+	if voters, reason := g.raftVoters(0), g.nodes[1].node.WhyNotReady(); len(voters) != 3 || reason != "" {
 		t.Errorf("the voters are %v, and the namesake is not ready because %q", voters, reason)
 	}
 }
