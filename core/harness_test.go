@@ -231,7 +231,6 @@ type logRead struct {
 
 // answerReads answers the calls of Options.ReadLog so far, and reports whether there were any.
 func (h *harness) answerReads() bool {
-	h.t.Helper()
 	reads := h.reads
 	h.reads = nil
 	for _, read := range reads {
