@@ -3,6 +3,7 @@ package view
 import (
 	"hash/fnv"
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
@@ -11,7 +12,7 @@ import (
 
 // pairing matches each receiving record with the record that sent the data. Streams are matched
 // exactly, by byte offset. Datagrams can be lost, duplicated, reordered and corrupted, so they are
-// matched by content.
+// matched by their time of sending and their content.
 type pairing struct {
 	datagrams map[link][]datagram // recently sent, oldest first
 	flows     map[transport.StreamID]*flow
@@ -27,6 +28,7 @@ type link struct {
 
 type datagram struct {
 	record   int
+	at       time.Duration
 	hash     uint64
 	length   int
 	received bool
@@ -59,10 +61,10 @@ func newPairing() pairing {
 func (p *pairing) add(r *Recorder, number int, record *sim.Record) {
 	switch record.Action {
 	case sim.ActionSend:
-		p.sent(link{r.index(record.Host), r.peer(record), record.Peer.Port()}, number, record.Data)
+		p.sent(link{r.index(record.Host), r.peer(record), record.Peer.Port()}, number, record.Time, record.Data)
 	case sim.Action(sim.EventDatagram):
 		route := link{r.peer(record), r.index(record.Host), record.Port}
-		if from, ok := p.received(route, record.Data); ok {
+		if from, ok := p.received(route, r.world.Network().SentAt(), record.Data); ok {
 			r.addMessage(from, number)
 		}
 	case sim.ActionOpen:
@@ -127,18 +129,18 @@ func (f *flow) read(r *Recorder, number, length int) {
 	}
 }
 
-func (p *pairing) sent(route link, number int, data []byte) {
+func (p *pairing) sent(route link, number int, at time.Duration, data []byte) {
 	list := p.datagrams[route]
 	if len(list) == maxRemembered {
 		list = slices.Delete(list, 0, maxRemembered/4)
 	}
-	p.datagrams[route] = append(list, datagram{record: number, hash: hashOf(data), length: len(data)})
+	p.datagrams[route] = append(list, datagram{record: number, at: at, hash: hashOf(data), length: len(data)})
 }
 
-// received finds the record that sent a datagram. It prefers the oldest undelivered datagram with
-// the same bytes, then a delivered one (a duplicate), then the oldest undelivered one of the same
-// length (corruption).
-func (p *pairing) received(route link, data []byte) (record int, ok bool) {
+// received finds the record that sent a datagram at a time. It prefers the first undelivered datagram
+// with the same bytes, then a delivered one (a duplicate), then the first undelivered one of the
+// same length (corruption).
+func (p *pairing) received(route link, sentAt time.Duration, data []byte) (record int, ok bool) {
 	list, hash := p.datagrams[route], hashOf(data)
 	for _, fits := range []func(d *datagram) bool{
 		func(d *datagram) bool { return d.hash == hash && !d.received },
@@ -146,7 +148,7 @@ func (p *pairing) received(route link, data []byte) (record int, ok bool) {
 		func(d *datagram) bool { return d.length == len(data) && !d.received },
 	} {
 		for i := range list {
-			if d := &list[i]; fits(d) {
+			if d := &list[i]; d.at == sentAt && fits(d) {
 				d.received = true
 				return d.record, true
 			}

@@ -45,7 +45,7 @@ func TestReadsArePairedWithTheirWrites(t *testing.T) {
 func TestDatagramsArePairedByContent(t *testing.T) {
 	p, route := newPairing(), link{from: 0, to: 1, port: 7}
 	for record, text := range []string{"a", "b", "a", "longer"} {
-		p.sent(route, record, []byte(text))
+		p.sent(route, record, 0, []byte(text))
 	}
 	for _, step := range []struct {
 		bytes string
@@ -60,7 +60,7 @@ func TestDatagramsArePairedByContent(t *testing.T) {
 		{"lonGer", 3, true, "damaged, of the same length"},
 		{"unknown", 0, false, "never sent"},
 	} {
-		if got, ok := p.received(route, []byte(step.bytes)); got != step.want || ok != step.ok {
+		if got, ok := p.received(route, 0, []byte(step.bytes)); got != step.want || ok != step.ok {
 			t.Errorf("%q (%s) comes from %d, %v, want %d, %v", step.bytes, step.why, got, ok, step.want, step.ok)
 		}
 	}
@@ -69,13 +69,13 @@ func TestDatagramsArePairedByContent(t *testing.T) {
 func TestOldestDatagramsAreEvicted(t *testing.T) {
 	p, route := newPairing(), link{from: 0, to: 1, port: 7}
 	for record := range 10 * maxRemembered {
-		p.sent(route, record, []byte{byte(record), byte(record >> 8)})
+		p.sent(route, record, 0, []byte{byte(record), byte(record >> 8)})
 	}
 	if n := len(p.datagrams[route]); n > maxRemembered {
 		t.Errorf("%d datagrams are remembered", n)
 	}
 	last := 10*maxRemembered - 1
-	if got, ok := p.received(route, []byte{byte(last), byte(last >> 8)}); got != last || !ok {
+	if got, ok := p.received(route, 0, []byte{byte(last), byte(last >> 8)}); got != last || !ok {
 		t.Errorf("the last one comes from %d, %v", got, ok)
 	}
 }

@@ -46,7 +46,7 @@ func (n *Network) sendDatagram(from *Endpoint, to transport.Address, data []byte
 		n.scheduleDatagram(arrival, from, number, l, data)
 		return
 	}
-	o := event{kind: onDatagram, host: target, socket: number, from: from.address, link: l, data: data}
+	o := event{kind: onDatagram, host: target, socket: number, from: from.address, link: l, since: now, data: data}
 	n.scheduleFaulty(arrival, o, random.New(details), overtaken, corrupted, twice)
 }
 
@@ -56,6 +56,7 @@ func (n *Network) scheduleDatagram(at time.Duration, from *Endpoint, to int32, l
 	o.host, o.socket = l.to, to
 	o.from = from.address
 	o.link = l
+	o.since = n.scheduler.Now()
 	o.data = append(o.data, data...)
 	n.scheduler.Schedule(at, d)
 }
@@ -109,8 +110,12 @@ func (n *Network) datagramArrives(d Delivery, o *event) bool {
 	return true
 }
 
+// SentAt returns the time at which the latest datagram that a Receiver has got was sent.
+func (n *Network) SentAt() time.Duration { return n.sentAt }
+
 func (n *Network) receiveDatagram(d Delivery, o *event) {
 	if endpoint := n.sockets[o.socket].endpoint; endpoint != nil {
+		n.sentAt = o.since
 		// The receiver may send, which can move the events, but this buffer stays valid until
 		// Discard.
 		endpoint.receiver.Datagram(o.from, o.data)

@@ -41,7 +41,7 @@ type event struct {
 	next       uint32 // next in the free list
 
 	from   transport.Address // datagrams: the sender
-	since  time.Duration     // streams: time of the first attempt
+	since  time.Duration     // time of the send, or for streams of the first attempt
 	link   *link             // the link that it crosses, if any
 	reason error             // for the receiver's StreamClosed
 	data   []byte            // datagrams: the payload, in a buffer that is reused with the entry

@@ -40,6 +40,7 @@ type Network struct {
 	exempt        hostSet // links among these hosts ignore conditions
 
 	counters Counters
+	sentAt   time.Duration // see SentAt
 }
 
 // Counters holds a network's statistics. Lost, Duplicated, Reordered, Corrupted and Undelivered
