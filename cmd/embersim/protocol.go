@@ -128,7 +128,7 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simcommand.Outcome, error
 		outcome.Counts = func() []simcommand.Count { return counts(o.Result) }
 		outcome.Details = func() []simcommand.Count { return checkCounts(&o.Result.Audit) }
 		outcome.Passed = passed(o.Result)
-		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Timeline, o.Result.Cluster.Dump
+		outcome.Meta, outcome.Narration, outcome.Dump = o.Result.ViewMeta, o.Result.Narration, o.Result.Cluster.Dump
 	}
 	return outcome, nil
 }

@@ -103,9 +103,7 @@ func Investigate(r Replayer, script sim.Script, limits Limits) (*Failure, error)
 		return nil, err
 	}
 	before, after := &script.Plan, &small.Script.Plan
-	if legend := story.legend(after.Faults); legend != "" {
-		story.Timeline += "\n" + legend
-	}
+	story.Timeline = story.WithLegend(after.Faults)
 	if !small.Complete {
 		story.Timeline += "\n" + StoppedShrinking + "\n"
 	}

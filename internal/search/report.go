@@ -47,9 +47,9 @@ func DescribeGroups(t *sweep.Tally) string {
 	return table
 }
 
-// String returns the verdict and the timeline, which it shortens if that is long.
+// String returns the verdict and the timeline.
 func (f *Failure) String() string {
-	return fmt.Sprintf("seed %d fails: %s\n\n%s", f.Script.Seed, f.Report.Signature(), abridge(f.Timeline, f.Causes, &f.Report))
+	return fmt.Sprintf("seed %d fails: %s\n\n%s", f.Script.Seed, f.Report.Signature(), f.Timeline)
 }
 
 // AnySeed is the word that stands for the seed in the command of a plan.

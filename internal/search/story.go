@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -13,19 +14,21 @@ import (
 type Story struct {
 	Timeline string
 	Page     string // HTML; empty if the run could not be recorded
-	// Causes has the texts of the lines that tell of faults and of what they have destroyed.
-	Causes []string
 }
 
-// A Narrator returns the timeline of a run that has ended, and may add to its page.
-type Narrator func(script *sim.Script, meta *view.Meta) string
+// A Narrator adds a service's calls to a run that has ended, and may add to its page.
+type Narrator func(run *story.Run, meta *view.Meta)
 
 // Explain calls perform, which must run the Script with the given configuration, and describes
 // that run. If perform moves the Script's faults and inputs in time, it must change the Script.
-// narrate may be nil.
+// If narrate is nil, the story has the messages between the hosts.
 func Explain(script *sim.Script, title string, narrate Narrator, perform func(sim.Config) (*sim.World, error)) (Story, error) {
-	recorder := view.NewRecorder()
-	world, err := perform(sim.Config{Observe: recorder.Observe})
+	trace, recorder := story.NewTrace(), view.NewRecorder()
+	observe, take := trace.Observe, trace.Chunk
+	if narrate != nil {
+		observe, take = recorder.Observe, recorder.Take
+	}
+	world, err := perform(sim.Config{Observe: observe})
 	if err != nil {
 		return Story{}, err
 	}
@@ -34,62 +37,41 @@ func Explain(script *sim.Script, title string, narrate Narrator, perform func(si
 		return Story{}, err
 	}
 	meta.Title = title
-	chunk := recorder.Take()
-	story := Story{Causes: causes(&script.Plan)}
+	run := story.RunOf(world, script)
 	if narrate != nil {
-		story.Timeline = narrate(script, &meta)
+		narrate(&run, &meta)
 	} else {
-		story.Timeline = chunk.Timeline(world, script)
+		run.Trace = trace
 	}
-	meta.Story = story.Timeline + "\n" + story.legend(script.Plan.Faults)
+	told := Tell(run, &meta)
 	var page strings.Builder
-	if err := view.WritePage(&page, meta, chunk); err != nil {
+	if err := view.WritePage(&page, meta, take()); err != nil {
 		return Story{}, err
 	}
-	story.Page = page.String()
-	return story, nil
+	told.Page = page.String()
+	return told, nil
+}
+
+// Tell returns the timeline of a run, and makes the page that meta describes open on its diagram.
+func Tell(run story.Run, meta *view.Meta) Story {
+	run.Unexplained = meta.Unexplained
+	s := story.Tell(run)
+	told := Story{Timeline: s.Text()}
+	meta.Story, meta.Sequence = told.WithLegend(run.Plan.Faults), s.Steps()
+	return told
 }
 
 // Outline describes a run of which only the Script and the report are left.
 func Outline(script *sim.Script, report *sim.Report) Story {
-	return Story{Timeline: view.Timeline(nil, script) + report.Ending(), Causes: causes(&script.Plan)}
+	return Story{Timeline: story.Tell(story.Run{Report: *report, Plan: script.Plan}).Text()}
 }
 
-func causes(plan *sim.Plan) (texts []string) {
-	for _, f := range plan.Faults {
-		_, text, _ := strings.Cut(f.String(), " ") // after the time
-		texts = append(texts, text)
+// WithLegend returns the timeline, and then what its faults mean.
+func (s *Story) WithLegend(faults []sim.Fault) string {
+	if legend := s.legend(faults); legend != "" {
+		return s.Timeline + "\n" + legend
 	}
-	return texts
-}
-
-// abridge shortens a long timeline, which would bury the failure. It keeps the end, and the causes
-// before that.
-func abridge(timeline string, causes []string, report *sim.Report) string {
-	const most = 100
-	lines := strings.SplitAfter(timeline, "\n")
-	verdict := slices.IndexFunc(lines, func(line string) bool { return strings.HasSuffix(line, "  "+report.Signature()+"\n") })
-	if verdict <= most {
-		return timeline
-	}
-	var kept strings.Builder
-	omitted := 0
-	for _, line := range lines[:verdict-most] {
-		tells := func(cause string) bool {
-			return strings.HasSuffix(strings.TrimSpace(line), "  "+strings.TrimSpace(cause))
-		}
-		if slices.ContainsFunc(causes, tells) {
-			kept.WriteString(line)
-		} else {
-			omitted++
-		}
-	}
-	if kept.Len() > 0 {
-		fmt.Fprintf(&kept, "%12s  up to here, only faults and their effects are shown, and the saved run has %d more lines\n", "", omitted)
-	} else {
-		fmt.Fprintf(&kept, "%12s  the saved run has %d earlier lines\n", "", omitted)
-	}
-	return kept.String() + strings.Join(lines[verdict-most:], "")
+	return s.Timeline
 }
 
 // legend says what the faults of a story mean, where their names do not.

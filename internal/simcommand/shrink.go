@@ -91,11 +91,15 @@ func timeout(limit time.Duration) <-chan time.Time {
 // report saves the shrunk run and prints its timeline.
 func (c *shrinkCommand) report(s *Session, original sim.Script, result shrink.Result, wall time.Duration) error {
 	protocol := s.simulator.Protocol
-	outcome, err := protocol.Replay(result.Script, Watch{})
+	run, err := s.replayForPage(result.Script)
 	if err != nil {
 		return err
 	}
-	timeline, before, after := outcome.Timeline(), protocol.Size(&original), protocol.Size(&result.Script)
+	_, told, err := run.describe()
+	if err != nil {
+		return err
+	}
+	timeline, before, after := told.WithLegend(result.Script.Plan.Faults), protocol.Size(&original), protocol.Size(&result.Script)
 	summary := fmt.Sprintf("shrunk from %v to %v", before, after)
 	script := result.Script
 	script.Note = fmt.Sprintf("%s, seed %d, %s\nfails: %s\n\n%s", original.Scenario, original.Seed, summary, result.Report.Signature(), timeline)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
@@ -147,8 +148,8 @@ type Outcome struct {
 	Details func() []Count
 	// Meta returns the metadata for the run's page, without Title and Lines.
 	Meta func() (view.Meta, error)
-	// Timeline describes the run in chronological order. It is meant for short runs.
-	Timeline func() string
+	// Narration returns what the story of the run is told from, apart from its trace.
+	Narration func() story.Run
 	// Dump describes the final state of a host.
 	Dump func(host string) (string, error)
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/view"
@@ -36,7 +37,9 @@ func (f fake) Scenarios() []Scenario {
 }
 func (f fake) Size(script *sim.Script) any { return len(script.Plan.Faults) }
 func (f fake) outcome(r sim.Report) *Outcome {
-	return &Outcome{Report: &r, Object: &r, Line: &r, Timeline: func() string { return "once upon a time\n" }, Meta: func() (view.Meta, error) { return view.Meta{}, nil }}
+	narrate := func() story.Run { return story.Run{Report: r, Notes: []story.Note{{Text: "once upon a time"}}} }
+	return &Outcome{Report: &r, Object: &r, Line: &r, Narration: narrate, Counts: func() []Count { return nil },
+		Meta: func() (view.Meta, error) { return view.Meta{}, nil }}
 }
 
 func (f fake) Replay(script sim.Script, _ Watch) (*Outcome, error) {

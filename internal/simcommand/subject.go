@@ -3,12 +3,14 @@ package simcommand
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/view"
 )
 
 // A subject is a scenario as a search.Subject and a search.Replayer.
@@ -118,9 +120,17 @@ func (s *subject) Shrink(script sim.Script, limits search.Limits) (shrink.Result
 }
 
 func (s *subject) Explain(script sim.Script) (search.Story, error) {
-	outcome, err := s.session.simulator.Protocol.Replay(script, Watch{})
+	run, err := s.session.replayForPage(script)
 	if err != nil {
 		return search.Story{}, err
 	}
-	return search.Story{Timeline: outcome.Timeline()}, nil
+	run.summary, run.reproduce = s.scenario.Summary, s.session.replayLine(fmt.Sprintf("seed-%d.sim", script.Seed))
+	meta, told, err := run.describe()
+	if err != nil {
+		return search.Story{}, err
+	}
+	var page strings.Builder
+	err = view.WritePage(&page, meta, run.chunk)
+	told.Page = page.String()
+	return told, err
 }

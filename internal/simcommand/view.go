@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -23,16 +25,15 @@ type viewCommand struct {
 
 // Run executes the command.
 func (c *viewCommand) Run(s *Session) error {
-	recorder := view.NewRecorder()
-	run, err := c.execute(s, Watch{Observe: recorder.Observe})
+	run, err := c.execute(s)
 	if err != nil {
 		return err
 	}
-	meta, err := run.meta()
+	meta, _, err := run.describe()
 	if err != nil {
 		return err
 	}
-	if err := writePage(c.Output, meta, recorder.Take()); err != nil {
+	if err := writePage(c.Output, meta, run.chunk); err != nil {
 		return err
 	}
 	outcome := run.outcome
@@ -45,23 +46,28 @@ func (c *viewCommand) Run(s *Session) error {
 type describedRun struct {
 	outcome            *Outcome
 	summary, reproduce string
-	// short is set for a saved run that is small enough to read line by line.
-	short bool
+	chunk              view.Chunk
+	// trace is set for a saved run, whose failure has a story.
+	trace *story.Trace
 }
 
-// shortPlan is the most faults and inputs that a short run has.
-const shortPlan = 50
+// replayForPage runs a Script, and records what its page and its story need.
+func (s *Session) replayForPage(script sim.Script) (describedRun, error) {
+	trace := story.NewTrace()
+	outcome, err := s.simulator.Protocol.Replay(script, Watch{Observe: trace.Observe})
+	return describedRun{outcome: outcome, chunk: trace.Chunk(), trace: trace}, err
+}
 
 // execute runs the saved file or the seed.
-func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
+func (c *viewCommand) execute(s *Session) (describedRun, error) {
 	if c.File != "" {
 		script, err := s.readScript(c.File)
 		if err != nil {
 			return describedRun{}, err
 		}
-		outcome, err := s.simulator.Protocol.Replay(script, watch)
-		short := len(script.Plan.Faults)+len(script.Plan.Inputs) <= shortPlan
-		return describedRun{outcome: outcome, summary: "replay of " + c.File, reproduce: s.replayLine(c.File), short: short}, err
+		run, err := s.replayForPage(script)
+		run.summary, run.reproduce = "replay of "+c.File, s.replayLine(c.File)
+		return run, err
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {
@@ -74,21 +80,22 @@ func (c *viewCommand) execute(s *Session, watch Watch) (describedRun, error) {
 		seed := search.RandomSeed()
 		c.Seed = &seed
 	}
-	outcome, err := scenario.Run(*c.Seed, watch)
-	return describedRun{outcome: outcome, summary: scenario.Summary, reproduce: s.reproduce(c.Settings, *c.Seed)}, err
+	recorder := view.NewRecorder()
+	outcome, err := scenario.Run(*c.Seed, Watch{Observe: recorder.Observe})
+	return describedRun{outcome: outcome, chunk: recorder.Take(), summary: scenario.Summary, reproduce: s.reproduce(c.Settings, *c.Seed)}, err
 }
 
-// meta describes the run as `embersim run` does.
-func (r describedRun) meta() (view.Meta, error) {
-	meta, err := r.outcome.Meta()
-	if err != nil {
-		return meta, err
-	}
-	meta.Title = fmt.Sprintf("%s, seed %d", r.outcome.Scenario, r.outcome.Seed)
+// describe describes the run as `embersim run` does, and tells the story of its failure.
+func (r describedRun) describe() (meta view.Meta, told search.Story, err error) {
 	o := r.outcome
-	if r.short && meta.Failure != nil {
-		// The page then opens with the whole run, because a failure's cause may be long before it.
-		meta.Story = o.Timeline()
+	if meta, err = o.Meta(); err != nil {
+		return meta, told, err
+	}
+	meta.Title = fmt.Sprintf("%s, seed %d", o.Scenario, o.Seed)
+	if r.trace != nil && o.Verdict != sim.OK {
+		run := o.Narration()
+		run.Trace = r.trace
+		told = search.Tell(run, &meta)
 	}
 	meta.Lines = []string{
 		"verdict: " + o.describeVerdict(), "scenario: " + r.summary,
@@ -100,7 +107,7 @@ func (r describedRun) meta() (view.Meta, error) {
 	meta.Lines = append(meta.Lines,
 		fmt.Sprintf("events: %d in %v, hash %s", o.Events, o.VirtualTime.Round(time.Millisecond), o.Hash),
 		"reproduce: "+r.reproduce)
-	return meta, nil
+	return meta, told, nil
 }
 
 // writePage writes a page to a file.

@@ -55,7 +55,7 @@ func TestOperatorsMatchRepliesToCommands(t *testing.T) {
 	}
 	c.World.Run(10 * time.Second)
 	var replies []string
-	for _, line := range c.operators.Lines() {
+	for _, line := range c.operators.Notes() {
 		_, outcome, _ := strings.Cut(line.Text, " → ")
 		reply, _, _ := strings.Cut(outcome, ", at ")
 		replies = append(replies, reply)

@@ -2,20 +2,28 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
 // Timeline returns the run as text, in order of time: the nodes, the faults, each operation with
 // its reply, and the verdict. It has a line for each fault and operation, so it suits short runs.
-func (r *Result) Timeline() string {
+func (r *Result) Timeline() string { return story.Tell(r.Narration()).FullText() }
+
+// Narration returns what the simulator's commands tell the story of the run from.
+func (r *Result) Narration() story.Run {
 	c := r.Cluster
 	healed := min(c.env.Chaos+c.heldFor, c.World.Now())
-	actions := append(c.clients.Lines(), c.operators.Lines()...)
-	return report.Timeline(c.env, healed, actions, c.nodes.Milestones) + r.Ending()
+	return story.Run{
+		Report: r.Report, Failure: c.World.Failure(), Plan: sim.Plan{Faults: c.env.Facts.Plan.Faults}, Requests: c.clients.Requests(),
+		Notes: slices.Concat(report.Notes(c.env, healed, c.nodes.Milestones), c.clients.Notes(), c.operators.Notes()),
+	}
 }
 
 // Space describes the slot space for the view.

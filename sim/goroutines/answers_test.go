@@ -177,7 +177,7 @@ func TestSweepsAreReported(t *testing.T) {
 		"set-kept":    passed,
 		"set-lost":    `fails: violation: lost write.*add \d+ was acknowledged, but is not listed`,
 		"crash-loop":  `crash hosts=db.*` + loss + `.*is damaged.*lines that repeat[^\n]*(\n[^\n]*){1,5}stalled: recovery`,
-		"long":        `crash hosts=db.*` + loss + `.*up to here, only faults[^\n]*(\n[^\n]+){100}\n[^\n]*violation`,
+		"long":        `\d+ lines are left out.*crash hosts=db.*` + loss + `.*violation`,
 		"aimed":       `crash hosts=db for=1ms.*crash: the power fails at once`,
 		"fatal":       `input client[^\n]*\s+\S+  kill hosts=db.*All boots of db share their package variables.*\[running\]`,
 	} {

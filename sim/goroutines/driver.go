@@ -68,11 +68,6 @@ func (d *driver) Explain(script sim.Script) (search.Story, error) {
 	if !answer.Noted.fitsStory() {
 		answer, err = d.ask(request{Script: script, Title: d.name, Foreseen: answer.Noted})
 	}
-	for _, in := range script.Plan.Inputs {
-		if isTermination(in) {
-			answer.Story.Causes = append(answer.Story.Causes, "input "+in.Host+" "+kernel.InputTerminate)
-		}
-	}
 	if err != nil || !answer.LostNames || d.test.simulation != nil {
 		return answer.Story, err
 	}

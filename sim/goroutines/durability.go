@@ -2,12 +2,12 @@ package goroutines
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/models"
 )
 
 // UseWrites makes the test check that acknowledged writes survive. The clients put a new key with
@@ -21,7 +21,7 @@ func (test *Test) UseWrites(get func(key string) (string, error), put func(key, 
 	d.draw = func(_ *sim.Random, value string) []string { return []string{"put", "key-" + value, value} }
 	d.call = func(in []string) (string, error) {
 		if in[0] == "put" {
-			return done, d.record(in, put(in[1], in[2]))
+			return models.Done, d.record(in, put(in[1], in[2]))
 		}
 		return get(in[1])
 	}
@@ -47,7 +47,7 @@ func (test *Test) UseSet(add func(value string) error, list func() ([]string, er
 	d.draw = func(_ *sim.Random, value string) []string { return []string{"add", value} }
 	d.call = func(in []string) (string, error) {
 		if in[0] == "add" {
-			return done, d.record(in, add(in[1]))
+			return models.Done, d.record(in, add(in[1]))
 		}
 		values, err := list()
 		return strings.Join(values, " "), err
@@ -57,11 +57,8 @@ func (test *Test) UseSet(add func(value string) error, list func() ([]string, er
 		if err != nil {
 			return err
 		}
-		values := strings.Fields(reply)
-		lost := slices.DeleteFunc(slices.Clone(d.unseen), func(write []string) bool { return slices.Contains(values, write[1]) })
-		if len(lost) > 0 {
-			return lostWrite(fmt.Sprintf("add %s was acknowledged, but is not listed. %d of %d acknowledged values are missing",
-				lost[0][1], len(lost), len(d.unseen)))
+		if lost := models.DescribeLost(d.unseen, reply); lost != "" {
+			return lostWrite(lost)
 		}
 		return nil
 	})
@@ -76,7 +73,7 @@ type durability struct {
 }
 
 func (d *durability) install(test *Test, lastReads func() error) {
-	d.check = func([]invocation) checker.Report { return checker.Report{Verdict: checker.Legal} }
+	d.check = func([]models.Invocation) checker.Report { return checker.Report{Verdict: checker.Legal} }
 	d.workload.install(test, func() error {
 		d.mutex.Lock()
 		defer d.mutex.Unlock()

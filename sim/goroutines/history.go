@@ -2,7 +2,6 @@ package goroutines
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
@@ -48,7 +47,8 @@ func NewHistoryFunc[I, O any](check func([]checker.Invocation[I, O]) checker.Rep
 
 func (h *History[I, O]) check(world *sim.World) {
 	history.CheckFunc(world, &h.operations, func(seen []checker.Invocation[I, O]) checker.Report {
-		// The report calls the host client-N "client N", and gives other hosts the next numbers.
+		// The checker's text, which is part of the run's hash, calls the host client-N "client N". It
+		// gives other hosts the next numbers.
 		hosts := current.test.clientNames()
 		for i, host := range h.callers {
 			if !slices.Contains(hosts, host) {
@@ -69,11 +69,7 @@ func (h *History[I, O]) length() (n int) {
 func (h *History[I, O]) count(host *sim.Host) int { return h.operations.Client(host).Operations() }
 
 func (h *History[I, O]) operation(host *sim.Host, number int) view.Operation {
-	shown := h.operations.Client(host).Operation(number)
-	if _, isWords := any(h).(*History[[]string, O]); isWords { // show them as the plan does
-		shown.Request = strings.TrimSpace(shown.Request[1 : len(shown.Request)-1])
-	}
-	return shown
+	return h.operations.Client(host).Operation(number)
 }
 
 // An Operation is one request. Until Return or Refuse is called its outcome is unknown: it may take

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/view"
@@ -108,6 +110,8 @@ const noteAssertion = "assertion"
 // is too long to print keeps them.
 var causeKinds = []string{noteInjected, noteLostReply, kernel.NoteDown, kernel.NoteLoss, kernel.NoteDiskError}
 
+var disturbanceKinds = []string{kernel.NoteSwitch, kernel.NoteBusy, kernel.NoteDiskError, kernel.NoteDNS}
+
 // note adds something that begins now to the trace, the timeline and the page.
 func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	h.Tracef("%s", text)
@@ -119,10 +123,11 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	if isInternal && r.test.isStandIn(h.Name()) {
 		return
 	}
-	switch kind {
-	case kernel.NoteAccess:
+	isDisturbance := slices.Contains(disturbanceKinds, kind)
+	switch {
+	case kind == kernel.NoteAccess:
 		r.noted.Accesses++
-	case kernel.NoteSwitch, kernel.NoteBusy, kernel.NoteDiskError, kernel.NoteDNS:
+	case isDisturbance:
 		r.noted.Disturbances++
 		omitted := max(r.foreseen.Disturbances-shownDisturbances, 0)
 		number := r.noted.Disturbances - omitted
@@ -136,7 +141,9 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	now := r.world.Now()
 	milestone := view.Milestone{Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: h.Name() + ": " + text}
 	r.milestones = append(r.milestones, milestone)
-	if slices.Contains(causeKinds, kind) && !strings.HasPrefix(text, exitsAgain) {
-		r.causes = append(r.causes, milestone.Text)
+	note := story.Note{At: now, To: h.Name(), Text: milestone.Text, Link: timeline.Direct, IsFault: slices.Contains(causeKinds, kind)}
+	if isDisturbance || note.IsFault && !strings.HasPrefix(text, exitsAgain) {
+		note.Link = timeline.Essential
 	}
+	r.notes = append(r.notes, note)
 }

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/story"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -66,8 +66,8 @@ type run struct {
 	calls      story.Log
 	// pageDetail is what only the page says about the failure.
 	pageDetail string
-	// causes has the texts of the milestones that a shortened story must keep.
-	causes []string
+	// notes has the milestones for the story.
+	notes []story.Note
 	// noted counts the notes so far, and foreseen those of an earlier execution of the same run.
 	noted, foreseen noteCount
 	// These are kernel.Options.Accesses, RecordsSwitches and HidesSwitches.
@@ -98,7 +98,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	var calls kernel.CallObserver
 	if r.test.simulation == nil {
 		r.calls = story.Log{Resolve: r.test.resolve, Replied: r.recordReply}
-		calls = &r.calls
+		calls = callObserver{&r.calls}
 	}
 	r.kernel, err = kernel.New(kernel.Options{
 		Schedule: order, RecordsSwitches: r.recordsSwitches, HidesSwitches: r.hidesSwitches,

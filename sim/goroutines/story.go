@@ -1,16 +1,16 @@
 package goroutines
 
 import (
-	"cmp"
 	"net"
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/story"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -21,102 +21,47 @@ func RecordCall(client net.Addr, description string) {
 	kernel.Report(emberabi.CallServed, client.String(), description)
 }
 
-// storyLines is the number of lines into which a timeline should fit, so that its report has 20.
-const storyLines = 12
+// A callObserver is a kernel.CallObserver that adds the calls to a log.
+type callObserver struct{ *story.Log }
 
-// mostSteps limits the sequence diagram of a run that could not be shrunk.
-const mostSteps = 2000
-
-// narrate is the search.Narrator of a Test. It adds the calls between the hosts.
-func (r *run) narrate(script *sim.Script, meta *view.Meta) string {
-	shown := script.Clone()
-	shown.Plan.Faults = slices.DeleteFunc(shown.Plan.Faults, countsStrikes)
-	events := r.eventSteps(&shown.Plan)
-
-	setting := story.Setting{Clients: r.test.clientNames(), Preparer: preparerName, Checker: checkerName, HasHistory: r.history != nil}
-	if failure := r.world.Failure(); failure != nil {
-		setting.Failure = failure.Detail
+func (o callObserver) Report(h *sim.Host, cause int, report string) (number int) {
+	kind, rest, _ := strings.Cut(report, emberabi.FieldSeparator)
+	fields := func(n int) []string { return strings.SplitN(rest, emberabi.FieldSeparator, n) }
+	switch {
+	case kind == emberabi.HTTPHandled, kind == emberabi.HTTPReturned:
+		o.Ended(h, kind == emberabi.HTTPHandled, fields(3))
+	case !h.Tracing():
+		return 1 // the program must make the same reports as in a traced run
+	case kind == emberabi.HTTPSent:
+		return o.Requested(h, cause, fields(6))
+	case kind == emberabi.HTTPArrived:
+		return o.Arrived(h, fields(3))
+	case kind == emberabi.CallServed:
+		o.Served(h, fields(2))
 	}
-	for _, step := range events {
-		if step.Tone == view.Wrong {
-			setting.Faults = append(setting.Faults, step.Time)
+	return 0
+}
+
+// narrate is the search.Narrator of a Test. It adds the calls between the hosts, and what the kernel
+// has noted.
+func (r *run) narrate(told *story.Run, meta *view.Meta) {
+	told.Calls, told.Notes = &r.calls, slices.Clone(r.notes)
+	told.Clients, told.Preparer, told.Checker = r.test.clientNames(), preparerName, checkerName
+	for _, in := range told.Plan.Inputs {
+		if isTermination(in) {
+			text := "input " + in.Host + " " + kernel.InputTerminate
+			told.Notes = slices.Insert(told.Notes, 0, story.Note{At: in.At, To: in.Host, Text: text, Link: timeline.Essential, IsFault: true})
 		}
 	}
-	told := r.calls.Tell(setting)
-	if r.history == nil {
-		omitSentInputs(&shown.Plan, told)
-	}
-	if calls := told.Steps(); len(calls) > 0 {
-		meta.Sequence = r.sequence(append(events, calls...))
-	}
+	told.Plan.Inputs = slices.DeleteFunc(told.Plan.Inputs, isTermination)
+	told.Plan.Faults = slices.DeleteFunc(told.Plan.Faults, countsStrikes)
 	meta.Detail += r.pageDetail
-
-	timeline := view.Chunk{Milestones: slices.Clone(r.milestones)}
-	const linesOfFault = 3 // with its legend
-	for _, line := range told.Lines(storyLines - len(r.milestones) - len(shown.Plan.Inputs) - linesOfFault*len(shown.Plan.Faults)) {
-		timeline.Milestones = append(timeline.Milestones, view.Milestone{Start: line.At, Text: line.Text})
-		if line.IsFault {
-			r.causes = append(r.causes, line.Text)
-		}
-	}
-	return timeline.Timeline(r.world, &shown)
 }
 
 // countsStrikes reports whether reports tell of the calls that a fault has struck, instead of the
 // period in which it could.
 func countsStrikes(f sim.Fault) bool {
 	return f.Kind == sim.FaultPoint && (postgres.IsPoint(f.Point) || f.Point == pointLoseReply)
-}
-
-// omitSentInputs removes the inputs of each client that has sent a request for all of them.
-func omitSentInputs(plan *sim.Plan, told *story.Story) {
-	counts := map[string]int{}
-	for _, in := range plan.Inputs {
-		counts[in.Host]++
-	}
-	plan.Inputs = slices.DeleteFunc(plan.Inputs, func(in sim.Input) bool {
-		return !isTermination(in) && told.Requests(in.Host) >= counts[in.Host]
-	})
-}
-
-// eventSteps returns the faults of a plan, and what the kernel has noted.
-func (r *run) eventSteps(plan *sim.Plan) (steps []view.Step) {
-	for _, f := range plan.Faults {
-		step := view.Step{Time: f.At, Tone: view.Wrong}
-		_, step.Text, _ = strings.Cut(f.String(), " ")
-		if len(f.Hosts) > 0 {
-			step.To = f.Hosts[0]
-		}
-		steps = append(steps, step)
-	}
-	for _, in := range plan.Inputs {
-		if isTermination(in) {
-			steps = append(steps, view.Step{Time: in.At, To: in.Host, Text: in.Host + " gets SIGTERM", Tone: view.Wrong})
-		}
-	}
-	for _, m := range r.milestones {
-		step := view.Step{Time: m.Start, Text: m.Text}
-		step.To, _, _ = strings.Cut(m.Text, ":")
-		if slices.Contains(causeKinds, m.Kind) {
-			step.Tone = view.Wrong
-		}
-		steps = append(steps, step)
-	}
-	return steps
-}
-
-// sequence sorts the steps of a diagram, and ends them with the failure.
-func (r *run) sequence(steps []view.Step) []view.Step {
-	slices.SortStableFunc(steps, func(a, b view.Step) int { return cmp.Compare(a.Time, b.Time) })
-	steps = slices.DeleteFunc(steps, func(s view.Step) bool { return s.Time > r.world.Now() })
-	if len(steps) > mostSteps {
-		steps = steps[len(steps)-mostSteps:]
-		steps[0] = view.Step{Time: steps[0].Time, Text: "Only the timeline has the earlier calls."}
-	}
-	if f := r.world.Failure(); f != nil {
-		steps = append(steps, view.Step{Time: f.Time, To: f.Host, Text: string(f.Verdict) + ": " + f.Detail, Tone: view.Wrong})
-	}
-	return steps
 }
 
 // resolve returns the only host with an alias, or "".

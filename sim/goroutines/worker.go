@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,7 +16,6 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
-	"github.com/ember-cluster/ember/sim/view"
 )
 
 // A worker is a process that performs one run for the driver. It reads a request from standard
@@ -104,11 +102,7 @@ func (r *run) answer(asked *request) (answer response, err error) {
 			narrator = r.narrate
 		}
 		answer.Story, err = search.Explain(&asked.Script, asked.Title, narrator, func(config sim.Config) (*sim.World, error) {
-			world, err := r.perform(config, &asked.Script)
-			if err == nil {
-				omitPerformedInputs(&asked.Script, world)
-			}
-			return world, err
+			return r.perform(config, &asked.Script)
 		})
 	} else {
 		_, err = r.perform(config, &asked.Script)
@@ -118,7 +112,6 @@ func (r *run) answer(asked *request) (answer response, err error) {
 	}
 	answer.Report = r.world.Report(asked.Script.Scenario)
 	answer.Noted = r.noted
-	answer.Story.Causes = append(answer.Story.Causes, r.causes...)
 	if r.test.simulation == nil {
 		r.countFaults(&answer.Report, &asked.Script.Plan)
 		answer.Traffic, answer.Queried = r.traffic(), r.queriedDatabases()
@@ -140,18 +133,6 @@ func (r *run) answer(asked *request) (answer response, err error) {
 		answer.Story.Timeline += "\n" + stack
 	}
 	return answer, nil
-}
-
-// omitPerformedInputs removes the inputs that the timeline shows as operations anyway, even if a
-// busy client has performed them later.
-func omitPerformedInputs(script *sim.Script, world *sim.World) {
-	requests := view.Requests(world)
-	script.Plan.Inputs = slices.DeleteFunc(script.Plan.Inputs, func(in sim.Input) bool {
-		words := strings.TrimSpace(strings.Join(in.Args, " "))
-		return slices.ContainsFunc(requests, func(r view.Request) bool {
-			return r.Host == in.Host && r.Call >= in.At && r.Request == words
-		})
-	})
 }
 
 // restarted reports whether a host that shares its variables has booted more than once.

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/models"
 )
 
 // The marks with which a sweep notices that no write ever succeeded.
@@ -38,7 +39,7 @@ func (test *Test) UseRegister(get func() (string, error), put func(value string)
 
 func (test *Test) useKeys(keys []string, get func(key string) (string, error), put func(key, value string) error) {
 	w := workload{
-		check: checkStore,
+		check: models.CheckStore,
 		draw: func(r *random.Stream, value string) []string {
 			key := keys[r.IntN(len(keys))]
 			if r.IntN(2) == 0 {
@@ -48,7 +49,7 @@ func (test *Test) useKeys(keys []string, get func(key string) (string, error), p
 		},
 		call: func(in []string) (string, error) {
 			if in[0] == "put" {
-				return done, put(in[1], in[2])
+				return models.Done, put(in[1], in[2])
 			}
 			return get(in[1])
 		},
@@ -67,7 +68,7 @@ func (test *Test) useKeys(keys []string, get func(key string) (string, error), p
 // function pop returns "" if the queue is empty. After the faults, the queue is drained.
 func (test *Test) UseQueue(push func(value string) error, pop func() (string, error)) {
 	w := workload{
-		check: checkQueue, read: "pop",
+		check: models.CheckQueue, read: "pop",
 		draw: func(r *random.Stream, value string) []string {
 			if r.IntN(2) == 0 {
 				return []string{"push", value}
@@ -76,7 +77,7 @@ func (test *Test) UseQueue(push func(value string) error, pop func() (string, er
 		},
 		call: func(in []string) (string, error) {
 			if in[0] == "push" {
-				return done, push(in[1])
+				return models.Done, push(in[1])
 			}
 			return pop()
 		},
@@ -96,7 +97,7 @@ func (test *Test) UseQueue(push func(value string) error, pop func() (string, er
 // all values, in order.
 func (test *Test) UseLog(add func(value string) error, read func() ([]string, error)) {
 	w := workload{
-		check: checkLog, read: "read",
+		check: models.CheckLog, read: "read",
 		draw: func(r *random.Stream, value string) []string {
 			if r.IntN(2) == 0 {
 				return []string{"add", value}
@@ -105,7 +106,7 @@ func (test *Test) UseLog(add func(value string) error, read func() ([]string, er
 		},
 		call: func(in []string) (string, error) {
 			if in[0] == "add" {
-				return done, add(in[1])
+				return models.Done, add(in[1])
 			}
 			values, err := read()
 			return strings.Join(values, " "), err
@@ -119,7 +120,7 @@ func (test *Test) UseLog(add func(value string) error, read func() ([]string, er
 
 // A workload is a checker with the inputs and the calls that belong to it.
 type workload struct {
-	check func(seen []invocation) checker.Report
+	check func(seen []models.Invocation) checker.Report
 	draw  func(r *random.Stream, value string) []string
 	call  func(in []string) (reply string, err error)
 	// read is the verb that shows the order of writes, unless each write replaces the last.
@@ -179,7 +180,7 @@ func (w *workload) perform(in ...string) (string, error) {
 		return reply, err
 	}
 	switch {
-	case isWrite(in):
+	case models.IsWrite(in):
 		w.unread.Add(1)
 	case err == nil && in[0] == "pop" && reply != "":
 		w.unread.Add(-1)
@@ -196,12 +197,12 @@ func recordResult(in []string, err error) {
 		failure = err.Error() // it is the user's code, so it must not run in the kernel
 	}
 	enter(func(h *sim.Host) {
-		if isWrite(in) {
+		if models.IsWrite(in) {
 			h.Mark(markWriteCalled)
 		}
 		if err != nil {
 			h.Tracef("%s fails: %s", strings.Join(in, " "), failure)
-		} else if isWrite(in) {
+		} else if models.IsWrite(in) {
 			h.Mark(markWriteReturned)
 		}
 	})

@@ -65,7 +65,7 @@ func TestFlawedService(t *testing.T) {
 
 func TestFlawsAreReported(t *testing.T) {
 	for subject, want := range map[string]string{
-		"own-write":      `violation: linearizability.*cannot be linearized[^\n]*\s+client 3 [^\n]*get → false`,
+		"own-write":      `violation: linearizability.*cannot be linearized[^\n]*\s+client-3 [^\n]*get → false`,
 		"no-writes":      `no write succeeded in any run`,
 		"endless-queue":  `fails: violation: linearizability`,
 		"late-recovered": `fails: violation: linearizability.*checker get`,

@@ -2,6 +2,8 @@
 // linearizability check, the run's page and timeline, and the evidence for a failure. It is part of
 // Ember's supported API.
 //
+// [Check] takes your own model. [CheckSet], [CheckQueue] and [CheckLog] need none.
+//
 // Inputs and outputs are shown with fmt.Sprint, so a String method controls how they appear.
 package history
 
@@ -9,8 +11,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
@@ -115,7 +119,7 @@ func (c *Client[I, O]) Operations() int { return len(c.operations) }
 // Operation implements [view.Requester].
 func (c *Client[I, O]) Operation(number int) view.Operation {
 	o := c.operations[number]
-	shown := view.Operation{ID: o.id, Call: o.seen.Call, Return: o.seen.Return, Request: fmt.Sprint(o.seen.Input)}
+	shown := view.Operation{ID: o.id, Call: o.seen.Call, Return: o.seen.Return, Request: describe(o.seen.Input)}
 	switch o.seen.Outcome {
 	case checker.OK:
 		shown.Outcome, shown.Reply = view.Answered, checker.Word(fmt.Sprint(o.seen.Output))
@@ -123,6 +127,14 @@ func (c *Client[I, O]) Operation(number int) view.Operation {
 		shown.Outcome = view.Refused
 	}
 	return shown
+}
+
+// describe formats an input. It shows a list of words as a plan does.
+func describe[I any](input I) string {
+	if words, ok := any(input).([]string); ok {
+		return strings.TrimSpace(strings.Join(words, " "))
+	}
+	return fmt.Sprint(input)
 }
 
 // Check fails the world unless the history is linearizable under the model, and attaches the
@@ -146,6 +158,9 @@ func CheckFunc[I, O any](world *sim.World, h *History[I, O], check func([]checke
 	default:
 		world.Fail(sim.Violation, "linearizability", report.String())
 	}
+	// The hash of the run has the checker's text, in which clients are numbers.
+	failure := world.Failure()
+	failure.Detail = story.NameHosts(failure.Detail, h.hostOf)
 	if _, unexplained, found := report.Window(); found {
 		evidence := sim.Evidence{Page: func(out io.Writer) error { return report.WriteHTML(out) }}
 		for i := range unexplained {
@@ -153,4 +168,12 @@ func CheckFunc[I, O any](world *sim.World, h *History[I, O], check func([]checke
 		}
 		world.Show(evidence)
 	}
+}
+
+// hostOf returns the name of the host that has called an operation.
+func (h *History[I, O]) hostOf(id int) string {
+	if id >= len(h.operations) {
+		return ""
+	}
+	return h.operations[id].client.host.Name()
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -18,10 +19,10 @@ func run(scenario *Scenario, script sim.Script, watch simcommand.Watch) (*simcom
 	report := world.Report(script.Scenario)
 	return &simcommand.Outcome{
 		Report: &report, Object: &report, Line: &report, Marks: report.Marks, Setting: describe(world, &script),
-		Meta:     func() (view.Meta, error) { return view.NewMeta(world) },
-		Counts:   func() []simcommand.Count { return count(view.Requests(world)) },
-		Timeline: func() string { return view.Timeline(world, &script) },
-		Dump:     func(host string) (string, error) { return dump(world, host) },
+		Meta:      func() (view.Meta, error) { return view.NewMeta(world) },
+		Counts:    func() []simcommand.Count { return count(view.Requests(world)) },
+		Narration: func() story.Run { return story.RunOf(world, &script) },
+		Dump:      func(host string) (string, error) { return dump(world, host) },
 	}, nil
 }
 

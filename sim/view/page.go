@@ -21,7 +21,7 @@ type Meta struct {
 	Lines []string `json:"lines"` // for the summary; "name: text" makes a row of a table
 	// Story is the run as text, which the summary shows as it is.
 	Story string `json:"story,omitempty"`
-	// Sequence, if not empty, has the run's calls in order. The page opens on their diagram.
+	// Sequence, if not empty, has the run's calls and messages in order. The page opens on their diagram.
 	Sequence []Step `json:"sequence,omitempty"`
 	// Verdict is the run's verdict, and Detail is what a check found. Both are empty while the run
 	// is in progress.

@@ -12,9 +12,11 @@ type Step struct {
 	// Result is that of a call whose reply has no step of its own.
 	Result  string `json:"result,omitempty"`
 	IsReply bool   `json:"isReply,omitempty"`
+	// IsLost is set for a message that never arrives.
+	IsLost bool `json:"isLost,omitempty"`
 	// Request is a short name of the request that has caused the step, and determines its colour.
 	Request string `json:"request,omitempty"`
-	// Connection names the caller's connection.
+	// Connection names the caller's connection, or the two ends of a message.
 	Connection string `json:"connection,omitempty"`
 	// The steps with the same Transaction, unless that is 0, lie on one bar beside the line of To.
 	Transaction int  `json:"transaction,omitempty"`

@@ -1,12 +1,11 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -41,15 +40,6 @@ func (r *Request) String() string {
 	return text + " → unknown"
 }
 
-// moment is one line of a timeline.
-type moment struct {
-	at   time.Duration
-	text string
-	// gist is the text without its times. Lines with the same gist are repetitions.
-	gist    string
-	isFault bool
-}
-
 // Timeline formats a finished run as text, in time order: its faults, its inputs, its
 // requests with their replies, and its result. It omits an input that a request repeats, and folds
 // repeated lines. It is meant for short runs, such as shrunk ones. If world is nil, the text has
@@ -58,10 +48,10 @@ func Timeline(world *sim.World, script *sim.Script) string { return new(Chunk).T
 
 // Timeline is like the function [Timeline], but also lists the chunk's milestones.
 func (c *Chunk) Timeline(world *sim.World, script *sim.Script) string {
-	var moments []moment
+	var lines []timeline.Line
 	for _, f := range script.Plan.Faults {
 		text := withoutTime(f.String())
-		moments = append(moments, moment{f.At, text, text, true})
+		lines = append(lines, timeline.Line{At: f.At, Text: text, Gist: text, IsFault: true})
 	}
 	var requests []Request
 	var ending string
@@ -72,69 +62,22 @@ func (c *Chunk) Timeline(world *sim.World, script *sim.Script) string {
 	for _, in := range script.Plan.Inputs {
 		if !slices.ContainsFunc(requests, func(r Request) bool { return r.repeats(in) }) {
 			text := withoutTime(in.String())
-			moments = append(moments, moment{in.At, text, text, false})
+			lines = append(lines, timeline.Line{At: in.At, Text: text, Gist: text})
 		}
 	}
 	for _, r := range requests {
-		moments = append(moments, moment{r.Call, r.String(), fmt.Sprintln(r.Host, r.Request, r.Outcome, r.Reply), false})
+		lines = append(lines, timeline.Line{At: r.Call, Text: r.String(), Gist: fmt.Sprintln(r.Host, r.Request, r.Outcome, r.Reply)})
 	}
 	for _, m := range c.Milestones {
-		moments = append(moments, moment{m.Start, m.Text, m.Text, false})
+		lines = append(lines, timeline.Line{At: m.Start, Text: m.Text, Gist: m.Text})
 	}
-	slices.SortStableFunc(moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
-	return formatMoments(moments) + ending
+	return timeline.Format(timeline.Fold(lines)) + ending
 }
 
 // repeats reports whether the request shows everything about an input.
 func (r *Request) repeats(in sim.Input) bool {
 	missing := func(arg string) bool { return !strings.Contains(r.Request, arg) }
 	return r.Host == in.Host && r.Call == in.At && !slices.ContainsFunc(in.Args, missing)
-}
-
-// formatMoments returns a line for each moment, but folds a series of repetitions of one line, and
-// a loop of several.
-func formatMoments(moments []moment) string {
-	var text strings.Builder
-	shown := map[string]bool{} // the gists since the last fault
-	for len(moments) > 0 {
-		first := moments[0]
-		count := 1
-		for count < len(moments) && moments[count].gist == first.gist {
-			count++
-		}
-		if loop := loopLength(moments, shown); loop > count {
-			fmt.Fprintf(&text, "%12s  and %d lines that repeat earlier ones, until %v\n", "", loop, moments[loop-1].at)
-			moments = moments[loop:]
-			continue
-		}
-		fmt.Fprintf(&text, "%12v  %s\n", first.at, first.text)
-		if shown[first.gist] = true; first.isFault {
-			clear(shown)
-		}
-		if count > 2 {
-			fmt.Fprintf(&text, "%12s  and %d more times, until %v\n", "", count-1, moments[count-1].at)
-		} else {
-			count = 1
-		}
-		moments = moments[count:]
-	}
-	return text.String()
-}
-
-// loopLength returns the number of leading moments that can be left out, because they only repeat
-// shown ones, many times. It spares the last round, which leads to what happens next. A few
-// repetitions stay too, because their order may be the bug.
-func loopLength(moments []moment, shown map[string]bool) int {
-	const leastLines, leastRounds = 20, 5
-	distinct := map[string]bool{}
-	length := 0
-	for ; length < len(moments) && shown[moments[length].gist]; length++ {
-		distinct[moments[length].gist] = true
-	}
-	if length < max(leastLines, leastRounds*len(distinct)) {
-		return 0
-	}
-	return length - len(distinct)
 }
 
 // withoutTime removes the leading time from a line of a plan.

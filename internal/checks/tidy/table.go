@@ -117,13 +117,16 @@ var dependencies = []row{
 	{packages: "sim", ours: []string{
 		"internal/spelling", "core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
 	{packages: "sim/shrink", ours: []string{"sim"}},
-	{packages: "sim/view", ours: []string{"sim", "transport", "transport/netsim"}},
+	{packages: "internal/story/timeline"},
+	{packages: "sim/view", ours: []string{"internal/story/timeline", "sim", "transport", "transport/netsim"}},
 	{packages: "sim/message", ours: []string{"sim", "transport"}},
-	{packages: "sim/history", ours: []string{"sim", "sim/view", "linearizability/checker"}},
+	{packages: "internal/story", ours: []string{"internal/story/timeline", "sim", "sim/view", "transport", "transport/netsim"}},
+	{packages: "sim/internal/models", ours: []string{"linearizability/checker"}},
+	{packages: "sim/history", ours: []string{"internal/story", "sim", "sim/internal/models", "sim/view", "linearizability/checker"}},
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
-	{packages: "internal/search", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	{packages: "internal/search", ours: []string{"internal/story", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
 	{packages: "internal/search/searchtest", ours: []string{"internal/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
 	// The specification imports no protocol, so that the product cannot excuse itself.
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
@@ -141,10 +144,8 @@ var dependencies = []row{
 		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/tlsserver"},
-	{packages: "sim/goroutines/internal/story", ours: []string{
-		"sim", "sim/goroutines/internal/emberabi", "sim/view", "transport", "transport/netsim"}},
 	{packages: "sim/goroutines/internal/postgres", ours: []string{
-		"sim/goroutines/internal/story", "sim/goroutines/internal/tlsserver",
+		"internal/story", "sim/goroutines/internal/tlsserver",
 		"core/random", "sim", "internal/search", "sim/view", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
@@ -157,7 +158,7 @@ var dependencies = []row{
 		"core/random", "sim", "sim/goroutines/internal/**", "internal/search", "sim/shrink", "sim/sweep", "transport/netsim"}},
 	{packages: "sim/goroutines", ours: []string{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "internal/search/**",
-		"sim/shrink", "sim/simtest", "sim/view", "transport"}},
+		"internal/story/**", "sim/internal/models", "sim/shrink", "sim/simtest", "sim/view", "transport"}},
 	{packages: "internal/dumplog", ours: []string{"core/**"}},
 	{packages: "internal/logdriver", ours: []string{"core/settings", "core/step", "storage"}},
 	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
@@ -182,7 +183,7 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/env", ours: []string{
 		"core/**", "sim", "sim/internal/spec",
 		"sim/cluster/internal/expectation", "sim/cluster/internal/facts", "sim/cluster/internal/layout"}},
-	{packages: "sim/cluster/internal/report", ours: actor("sim/view")},
+	{packages: "sim/cluster/internal/report", ours: actor("internal/story/**", "sim/cluster/internal/tap", "sim/view")},
 	{packages: "sim/cluster/internal/aim", ours: actor()},
 	// The actors do not import each other.
 	{packages: "sim/cluster/internal/node", ours: actor(
@@ -190,10 +191,10 @@ var dependencies = []row{
 		"internal/logdriver", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/client", ours: actor(
 		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/model",
-		"sim/cluster/internal/report", "sim/cluster/internal/workload")},
+		"internal/story/**", "sim/cluster/internal/report", "sim/cluster/internal/workload")},
 	{packages: "sim/cluster/internal/client/sidetask", ours: actor(
 		"sim/cluster/internal/client", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload")},
-	{packages: "sim/cluster/internal/operator", ours: actor("sim/cluster/internal/aim", "sim/cluster/internal/report")},
+	{packages: "sim/cluster/internal/operator", ours: actor("internal/story/**", "sim/cluster/internal/aim", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/drill", ours: actor("internal/logdriver", "sim/cluster/internal/report")},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
@@ -210,7 +211,7 @@ var dependencies = []row{
 		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
 		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client/**",
 		"sim/cluster/internal/operator", "sim/cluster/internal/drill",
-		"sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
+		"internal/story", "sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",
 		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
@@ -222,10 +223,10 @@ var dependencies = []row{
 	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "internal/simcommand", ours: []string{
 		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view",
-		"internal/search", "internal/textfile", "internal/version"},
+		"internal/search", "internal/story", "internal/textfile", "internal/version"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "sim/program", ours: []string{
-		"sim", "sim/shrink", "sim/view", "internal/search", "internal/simcommand", "internal/spelling"}},
+		"sim", "sim/shrink", "sim/view", "internal/search", "internal/simcommand", "internal/spelling", "internal/story"}},
 
 	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},

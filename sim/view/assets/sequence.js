@@ -1,6 +1,6 @@
 "use strict";
 
-// The Sequence shows the calls of a run as a sequence diagram, in place of the timeline. Each row
+// The Sequence shows the calls and messages of a run as a sequence diagram, in place of the timeline. Each row
 // has its text beside the hosts' columns, because a statement is far longer than its arrow.
 class Sequence {
   static column = 92; // pixels for each host
@@ -15,6 +15,7 @@ class Sequence {
     this.bars = this.placeBars();
     const names = this.hosts.map((name) => element("b", {title: name}, name));
     const failure = element("span", {className: "text tone-3"}, page.run.meta.failure?.text.split("\n")[0] ?? "");
+    if (steps.some((s) => s.tone === 2)) failure.append(element("span", {className: "quiet"}, "\u2003Yellow rows conflict. Red rows are faults and errors."));
     const head = element("div", {className: "step head"}, element("span", {}), element("span", {className: "lanes"}, ...names), failure);
     const box = byID("sequence");
     box.style.setProperty("--column", Sequence.column + "px");
@@ -83,8 +84,9 @@ class Sequence {
     }
     const from = this.x(step.from), to = this.bars.get(step.transaction)?.x ?? this.x(step.to);
     if (step.from && step.from !== step.to) {
-      const className = `arrow ${to < from ? "left" : "right"}${step.isReply ? " reply" : ""}`;
-      add(className, Math.min(from, to) + 3, {width: Math.abs(to - from) - 6 + "px"});
+      const className = `arrow ${to < from ? "left" : "right"}${step.isReply ? " reply" : ""}${step.isLost ? " lost" : ""}`;
+      const end = step.isLost ? to + Math.sign(from - to) * Sequence.column / 3 : to;
+      add(className, Math.min(from, end) + 3, {width: Math.abs(end - from) - 6 + "px"});
     } else if (step.to) {
       add("spot", to);
     }

@@ -127,9 +127,6 @@ func (g *Group) Features() (names []string) {
 	return names
 }
 
-// Lines returns the clients' part of a timeline.
-func (g *Group) Lines() []report.Line { return append(g.halfCommandLines(), g.History.lines()...) }
-
 // Dump writes a client's outstanding tasks and its slot map. It returns false if no client has
 // started on the host.
 func (g *Group) Dump(b *strings.Builder, host string) bool {

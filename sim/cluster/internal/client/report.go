@@ -2,11 +2,11 @@ package client
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/internal/story/timeline"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/sim/view"
 )
@@ -16,7 +16,10 @@ func (c *client) Operations() int { return len(c.history.byClient[c.number]) }
 
 // Operation implements view.Requester.
 func (c *client) Operation(number int) view.Operation {
-	op := c.history.byClient[c.number][number]
+	return show(c.env, c.history.byClient[c.number][number])
+}
+
+func show(e *env.Env, op *Operation) view.Operation {
 	shown := view.Operation{
 		ID: op.ID, Call: op.Call, Return: op.Return, Outcome: shownOutcomes[op.Outcome], Request: strings.Join(op.Args, " "),
 	}
@@ -25,7 +28,7 @@ func (c *client) Operation(number int) view.Operation {
 	}
 	for i := range op.Attempts {
 		attempt := &op.Attempts[i]
-		to := c.env.Hosts[c.env.NodeAt(attempt.To())].Name()
+		to := e.Hosts[e.NodeAt(attempt.To())].Name()
 		shown.Attempts = append(shown.Attempts, view.Attempt{At: attempt.At, To: to, Answer: attempt.Refusal})
 	}
 	return shown
@@ -70,51 +73,26 @@ func (t *task) describe() string {
 	return fmt.Sprintf("%q since %v", t.op.Args, t.op.Call)
 }
 
-// halfCommandLines returns the lines for the incomplete commands that clients sent.
-func (g *Group) halfCommandLines() []report.Line {
-	var lines []report.Line
+// Requests returns the operations for a story.
+func (g *Group) Requests() (requests []view.Request) {
+	for _, op := range g.History.Operations {
+		requests = append(requests, view.Request{Host: workload.ClientName(op.Client), Operation: show(g.env, op)})
+	}
+	return requests
+}
+
+// Notes returns what the clients have done besides their operations: incomplete commands and side
+// tasks.
+func (g *Group) Notes() (notes []story.Note) {
 	for _, in := range g.env.Facts.Plan.Inputs {
 		if in.Args[0] == workload.InputHalfCommand && in.At <= g.env.Now() {
-			lines = append(lines, report.Line{At: in.At, Text: in.Host + " sends " + in.Args[1] + " bytes of an incomplete command"})
+			text := in.Host + " sends " + in.Args[1] + " bytes of an incomplete command"
+			notes = append(notes, story.Note{At: in.At, To: in.Host, Text: text, Link: timeline.Indirect})
 		}
 	}
-	return lines
-}
-
-// lines returns a line for each operation and side task.
-func (h *History) lines() []report.Line {
-	lines := make([]report.Line, len(h.Operations))
-	for _, side := range h.sideTasks {
-		lines = append(lines, report.Line{At: side.base().call, Text: describeSideTask(side)})
+	for _, side := range g.History.sideTasks {
+		host := workload.ClientName(side.base().client.number)
+		notes = append(notes, story.Note{At: side.base().call, To: host, Text: describeSideTask(side), Link: timeline.Indirect})
 	}
-	for i, op := range h.Operations {
-		line := sim.Input{Host: workload.ClientName(op.Client), Args: brief(op.Args)}.String()
-		_, line, _ = strings.Cut(line, " input ")
-		lines[i] = report.Line{At: op.Call, Text: line + " → " + op.describeOutcome()}
-	}
-	return lines
-}
-
-// brief returns args with long arguments abbreviated.
-func brief(args []string) []string {
-	const longest = 60
-	cut := slices.Clone(args)
-	for i, arg := range cut {
-		if len(arg) > longest {
-			cut[i] = fmt.Sprintf("%s… (%d bytes)", arg[:longest/2], len(arg))
-		}
-	}
-	return cut
-}
-
-func (op *Operation) describeOutcome() string {
-	switch op.Outcome {
-	case Answered:
-		return fmt.Sprintf("%v, at %v", op.Reply, op.Return)
-	case Refused:
-		return fmt.Sprintf("refused, at %v", op.Return)
-	case Unknown:
-		return "no reply"
-	}
-	return "pending"
+	return notes
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
@@ -79,13 +81,13 @@ func (g *Group) Shutdowns() (times []time.Duration) {
 	return times
 }
 
-// Lines returns the operators' part of a timeline.
-func (g *Group) Lines() (lines []report.Line) {
+// Notes returns the operators' part of a story.
+func (g *Group) Notes() (notes []story.Note) {
 	for _, sent := range g.commands {
 		text := fmt.Sprintf("%s to %s: %s → %s", sent.from, sent.to, strings.Join(sent.args, " "), sent.reply)
-		lines = append(lines, report.Line{At: sent.at, Text: text})
+		notes = append(notes, story.Note{At: sent.at, From: sent.from, To: sent.to, Text: text, Link: timeline.Indirect})
 	}
-	return lines
+	return notes
 }
 
 // DeletedSlot returns the slot of the DELSLOTS that the operator at an address is sending to the

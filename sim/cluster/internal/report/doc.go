@@ -1,3 +1,3 @@
 // Package report shows a simulated cluster to people: its traffic in a trace, its nodes in the HTML
-// view, and its faults, failovers and migrations in a timeline. Nothing in it affects a run.
+// view, and its failovers and migrations in a story. Nothing in it affects a run.
 package report

@@ -1,39 +1,25 @@
 package report
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
-// Line is one line of a timeline.
-type Line struct {
-	At   time.Duration
-	Text string
-}
-
-// Timeline returns a run as text: the nodes, and then in order of time the faults, the actors'
-// lines and the milestones.
-func Timeline(e *env.Env, healed time.Duration, actions []Line, m *Milestones) string {
-	lines := append(faultLines(e.Facts.Plan, healed), actions...)
-	for _, milestone := range m.all {
-		lines = append(lines, Line{milestone.End, milestone.Text})
-	}
-	slices.SortStableFunc(lines, func(a, b Line) int { return cmp.Compare(a.At, b.At) })
-	var b strings.Builder
+// Notes returns the cluster's own part of a story: the nodes' first roles, the heal and the
+// milestones.
+func Notes(e *env.Env, healed time.Duration, m *Milestones) (notes []story.Note) {
 	for i, host := range e.Hosts {
-		fmt.Fprintf(&b, "%s %s\n", host.Name(), describeStart(e.Layout, i))
+		notes = append(notes, story.Note{To: host.Name(), Text: host.Name() + " " + describeStart(e.Layout, i), Link: timeline.Direct})
 	}
-	for _, line := range lines {
-		fmt.Fprintf(&b, "%12v  %s\n", line.At, line.Text)
+	notes = append(notes, story.Note{At: healed, Text: "the world is healed", Link: timeline.Indirect})
+	for _, milestone := range m.all {
+		notes = append(notes, story.Note{At: milestone.End, Text: milestone.Text, Link: timeline.Direct})
 	}
-	return b.String()
+	return notes
 }
 
 // describeStart describes a node's initial role.
@@ -49,20 +35,4 @@ func describeStart(l *layout.Layout, index int) string {
 		return "serves slots " + set.String()
 	}
 	return "serves no slots"
-}
-
-// faultLines returns the lines for the start and end of each fault, and for the heal.
-func faultLines(plan *sim.Plan, healed time.Duration) []Line {
-	lines := []Line{{healed, "the world is healed"}}
-	for _, f := range plan.Faults {
-		if f.At > healed {
-			continue
-		}
-		_, text, _ := strings.Cut(f.String(), " ")
-		lines = append(lines, Line{f.At, text})
-		if end := f.At + f.For; f.For > 0 && end < healed {
-			lines = append(lines, Line{end, fmt.Sprintf("%v of %s ends", f.Kind, strings.Join(f.Hosts, ","))})
-		}
-	}
-	return lines
 }

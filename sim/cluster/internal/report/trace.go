@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
 
 // Program is a sim.Program that can also describe its traffic for a trace.
@@ -41,14 +43,26 @@ func describeBus(data []byte, stream bool) string {
 		case err != nil || size == 0:
 			return strings.Join(append(words, "part of a message"), "; ")
 		}
-		if envelope.Kind == wire.KindGossip {
-			words = append(words, gossip.Describe(envelope.Payload))
-		} else {
-			words = append(words, envelope.Kind.String())
-		}
+		words = append(words, describeEnvelope(envelope.Kind, envelope.Payload))
 		data = data[size:]
 	}
 	return strings.Join(words, "; ")
+}
+
+func describeEnvelope(kind wire.Kind, payload []byte) string {
+	const receiver = len(wire.NodeID{})
+	detail := ""
+	switch {
+	case kind == wire.KindGossip:
+		return gossip.Describe(payload)
+	case kind == wire.KindReplication:
+		detail = tap.DescribeReplication(payload)
+	case kind == wire.KindConsensus:
+		detail = consensus.Describe(payload)
+	case kind == wire.KindAddressed && len(payload) > receiver:
+		detail = consensus.Describe(payload[receiver:])
+	}
+	return strings.TrimSpace(kind.String() + " " + detail)
 }
 
 // describeCommands formats requests as they would be typed in redis-cli.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/sim/goroutines/internal/story"
+	"github.com/ember-cluster/ember/internal/story"
 )
 
 // The buggify points of the host.

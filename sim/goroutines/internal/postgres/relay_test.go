@@ -17,7 +17,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
-	stories "github.com/ember-cluster/ember/sim/goroutines/internal/story"
+	stories "github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )

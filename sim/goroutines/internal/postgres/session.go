@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/story"
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/tlsserver"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ember-cluster/ember/sim/goroutines/internal/story"
+	"github.com/ember-cluster/ember/internal/story"
 )
 
 // The object IDs of the types whose binary format the story can read.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/story/timeline"
 )
 
 var (
@@ -60,15 +62,57 @@ func (a access) mayChange(read access) bool {
 // markSuspects finds the calls that are likely to explain a failure: those that have failed, those
 // with a value that the failure names, and both sides of a race.
 func (s *Story) markSuspects() {
-	const compared = 300 // the work is quadratic, and a report shows only the end of a long run
-	names := slices.DeleteFunc(word.FindAllString(s.Failure, -1), func(w string) bool {
-		return !strings.ContainsAny(w, "0123456789") && w != strings.ToUpper(w)
-	})
+	const compared = 300 // the work is quadratic
 	for _, c := range s.calls {
-		isNamed := slices.ContainsFunc(names, func(name string) bool { return strings.Contains(c.Text, "'"+name+"'") })
-		c.suspect = c.hasFailed() || isNamed && c.From != s.Checker
+		isNamed := slices.ContainsFunc(s.values, func(value string) bool {
+			return strings.Contains(c.Text, "'"+value+"'") || c.Kind == request && strings.HasSuffix(c.reply(), ` "`+value+`"`)
+		})
+		c.conflicts = isNamed && c.From != s.Checker
 	}
 	markRaces(s.calls[max(len(s.calls)-compared, 0):])
+	for _, c := range s.calls {
+		c.suspect = c.hasFailed() || c.conflicts
+	}
+}
+
+// linkCalls gives each call its link to the failure. A request and the calls that it has caused
+// stand or fall together. An error counts only if nothing conflicts, and if it does not belong to
+// the start-up.
+func (s *Story) linkCalls() {
+	conflicting := s.operationsThat(func(o *operation) bool { return o.conflicts })
+	isInvolved := map[unit]bool{}
+	for _, c := range s.calls {
+		c.conflicts = c.conflicts || slices.ContainsFunc(conflicting, func(o *operation) bool { return o.isOpen(c.From, c.At) && c.At != o.until })
+		if c.conflicts {
+			isInvolved[c.unit()] = true
+		}
+	}
+	if len(isInvolved) == 0 {
+		for i, c := range s.calls {
+			if c.hasFailed() && !s.isHarmless(c, s.calls[:i], s.calls[i+1:]) {
+				isInvolved[c.unit()] = true
+			}
+		}
+	}
+	for _, c := range s.calls {
+		switch {
+		case c.Kind == Fault:
+			c.link = timeline.Essential
+		case isInvolved[c.unit()]:
+			c.link = timeline.Direct
+		case c.Changes && c.At <= s.horizon:
+			c.link = timeline.Indirect
+		}
+	}
+}
+
+// isHarmless reports whether a call has failed before any fault and before any client's call, and
+// its host has got over that.
+func (s *Story) isHarmless(c *Call, earlier, later []*Call) bool {
+	isOfClient := func(other *Call) bool { return slices.Contains(s.Clients, other.root().From) }
+	isRecovery := func(other *Call) bool { return other.From == c.From && !other.hasFailed() }
+	isStartUp := c.From == s.Preparer || !isOfClient(c) && !slices.ContainsFunc(earlier, isOfClient) && !s.hasFaultWithin(0, c.At)
+	return isStartUp && slices.ContainsFunc(later, isRecovery)
 }
 
 // markRaces looks for a read without a lock that another unit's write makes stale before the
@@ -92,7 +136,7 @@ func markRaces(calls []*Call) {
 			}
 			for _, c := range calls {
 				isInvolved := c.unit() == read.unit() || c.unit() == write.unit()
-				c.suspect = c.suspect || isInvolved && accesses[c].table == a.table
+				c.conflicts = c.conflicts || isInvolved && accesses[c].table == a.table
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
@@ -47,8 +48,11 @@ type Call struct {
 
 	// The other fields are set when the story is told.
 	label   string // of a request without a cause, if it has caused calls
-	suspect bool
-	repeats int // the number of equal calls that are left out
+	suspect bool   // it has failed, or it conflicts
+	// conflicts is set if it has a value that the failure is about, or is one side of a race.
+	conflicts bool
+	link      timeline.Link
+	repeats   int // the number of equal calls that are left out
 }
 
 const arrow = " → "
@@ -63,7 +67,7 @@ func (c *Call) root() *Call {
 
 func (c *Call) caller() string { return cmp.Or(c.Connection, c.From) }
 
-// A Log collects the calls of a traced run. It implements kernel.CallObserver.
+// A Log collects the calls of a traced run.
 type Log struct {
 	// Resolve returns the host for an alias in a URL, or "".
 	Resolve func(name string) string
@@ -104,7 +108,7 @@ func (l *Log) running(number int) *Call {
 	return l.calls[number-1]
 }
 
-// Sent implements kernel.CallObserver.
+// Sent reads a write to a TCP connection. cause is the number of the request that has led to it.
 func (l *Log) Sent(h *sim.Host, cause int, stream transport.StreamID, from, to netip.AddrPort, data []byte) {
 	if c := l.connections[netsim.PeerStream(stream)]; c != nil {
 		if from.Port() == redisPort {

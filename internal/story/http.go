@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 )
 
 // An exchange is what the two ends of an HTTP request have seen.
@@ -34,33 +33,16 @@ type outcome struct {
 	text    string // the start of the body, or the error
 }
 
-// Report implements kernel.CallObserver.
-func (l *Log) Report(h *sim.Host, cause int, report string) (number int) {
-	kind, rest, _ := strings.Cut(report, emberabi.FieldSeparator)
-	fields := func(n int) []string { return strings.SplitN(rest, emberabi.FieldSeparator, n) }
-	switch {
-	case kind == emberabi.HTTPHandled, kind == emberabi.HTTPReturned:
-		l.ended(h, kind, fields(3))
-	case !h.Tracing():
-		return 1 // the program must make the same reports as in a traced run
-	case kind == emberabi.HTTPSent:
-		return l.sent(h, l.running(cause), fields(6))
-	case kind == emberabi.HTTPArrived:
-		return l.arrived(h, fields(3))
-	case kind == emberabi.CallServed:
-		l.served(h, fields(2))
-	}
-	return 0
-}
-
-func (l *Log) sent(h *sim.Host, cause *Call, f []string) int {
+// Requested adds a request that net/http sends, and returns its number. The fields are its method,
+// scheme, authority, URI, idempotency key and body.
+func (l *Log) Requested(h *sim.Host, cause int, f []string) int {
 	method, scheme, authority, uri, key, body := cmp.Or(f[0], "GET"), f[1], f[2], f[3], f[4], f[5]
 	c := newRequest(h.Name(), method, scheme+"://"+authority, uri)
 	name := (&url.URL{Host: authority}).Hostname()
 	if address, err := netip.ParseAddr(name); err == nil {
 		name = hostAt(h, netip.AddrPortFrom(address, 0))
 	}
-	c.To, c.Cause, c.exchange.hasClient = cmp.Or(l.Resolve(name), name), cause, true
+	c.To, c.Cause, c.exchange.hasClient = cmp.Or(l.Resolve(name), name), l.running(cause), true
 	c.exchange.content = newContent(key, body)
 	if key != "" {
 		c.Text += " (Idempotency-Key: " + Shorten(key, 40) + ")"
@@ -89,17 +71,19 @@ func excerpt(body string) string {
 	return ` "` + text + `"`
 }
 
-func (l *Log) ended(h *sim.Host, kind string, f []string) {
+// Ended records that a handler or a client has finished a request. The fields are its number, its
+// status, and its body or error.
+func (l *Log) Ended(h *sim.Host, isHandler bool, f []string) {
 	number, _ := strconv.Atoi(f[0]) // the overlay has formatted both
 	status, _ := strconv.Atoi(f[1])
-	if kind == emberabi.HTTPHandled && l.Replied != nil {
+	if isHandler && l.Replied != nil {
 		l.Replied(h, status)
 	}
 	if !h.Tracing() {
 		return
 	}
 	c, seen := l.calls[number-1], outcome{isKnown: true, at: h.World().Now(), status: status, text: f[2]}
-	if kind == emberabi.HTTPHandled {
+	if isHandler {
 		c.exchange.server = seen
 		return
 	}
@@ -115,8 +99,9 @@ func (l *Log) ended(h *sim.Host, kind string, f []string) {
 	h.Tracef("%s%s%s", c.Text, arrow, c.reply())
 }
 
-// served adds a call that its server has described.
-func (l *Log) served(h *sim.Host, f []string) {
+// Served adds a call that its server has described. The fields are the client's address and the
+// description.
+func (l *Log) Served(h *sim.Host, f []string) {
 	address, _ := netip.ParseAddrPort(f[0])
 	c := &Call{Kind: command, From: hostAt(h, address), To: h.Name(), Text: Shorten(f[1], 200), Changes: true}
 	if dialer := l.dialers[address]; dialer != nil {

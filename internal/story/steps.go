@@ -3,11 +3,19 @@ package story
 import (
 	"strings"
 
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// Steps returns the story for a sequence diagram. They are not sorted.
-func (s *Story) Steps() (steps []view.Step) {
+// callSteps returns the calls for the diagram. They are not sorted.
+func (s *Story) callSteps() (rows []row) {
+	add := func(c *Call, step view.Step) {
+		line := s.lineOf(c, step.Text)
+		if line.At = step.Time; line.Series != "" && step.IsReply {
+			line.Series += arrow
+		}
+		rows = append(rows, row{Line: line, step: step})
+	}
 	bars := map[unit]int{}
 	for _, c := range s.calls {
 		step := view.Step{Time: c.At, From: c.From, To: c.To, Request: c.root().label, Connection: c.Connection}
@@ -17,9 +25,9 @@ func (s *Story) Steps() (steps []view.Step) {
 		}
 		step.Transaction = bars[c.transaction()]
 		switch {
-		case c.hasFailed():
+		case c.hasFailed() && c.link >= timeline.Direct:
 			step.Tone = view.Wrong
-		case c.suspect:
+		case c.conflicts:
 			step.Tone = view.Worried
 		}
 		switch c.Kind {
@@ -27,14 +35,17 @@ func (s *Story) Steps() (steps []view.Step) {
 			step.From = ""
 		case request:
 			reply := view.Step{Time: c.end(), From: c.To, To: c.From, Request: step.Request, Text: c.reply(), IsReply: true}
-			if reply.Time != c.At {
-				reply.Tone, step.Tone = step.Tone, view.Plain
-				steps = append(steps, reply)
-			} else {
+			if reply.Time == c.At {
 				step.Result = reply.Text
+				break
 			}
+			if reply.Tone = step.Tone; !c.conflicts {
+				step.Tone = view.Plain
+			}
+			step.Tone = min(step.Tone, view.Worried)
+			add(c, reply)
 		}
-		steps = append(steps, step)
+		add(c, step)
 	}
-	return steps
+	return rows
 }

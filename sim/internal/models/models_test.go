@@ -1,4 +1,4 @@
-package goroutines
+package models
 
 import (
 	"fmt"
@@ -12,16 +12,16 @@ import (
 
 // drawHistory returns the operations of a correct list that is drained or read at the end. Some
 // have an unknown outcome, and half of those have had no effect.
-func drawHistory(r *random.Stream, write, read string) (seen []invocation) {
+func drawHistory(r *random.Stream, write, read string) (seen []Invocation) {
 	const amidFaults = 8
 	var values []string
 	for n, isDone := 1, false; !isDone; n++ {
 		at := time.Duration(10 * n)
-		o := invocation{Input: []string{read}, Outcome: checker.OK, Call: at, Return: at + 1}
+		o := Invocation{Input: []string{read}, Outcome: checker.OK, Call: at, Return: at + 1}
 		after := values
 		switch {
 		case n <= amidFaults && r.IntN(2) == 0:
-			o.Input, o.Output = []string{write, fmt.Sprint(n)}, done
+			o.Input, o.Output = []string{write, fmt.Sprint(n)}, Done
 			after = append(values, o.Input[1])
 		case read == "read":
 			o.Output = strings.Join(values, " ")
@@ -40,22 +40,22 @@ func drawHistory(r *random.Stream, write, read string) (seen []invocation) {
 	return seen
 }
 
-// plainQueue is checkQueue without its shortcuts.
+// plainQueue is CheckQueue without its shortcuts.
 var plainQueue = checker.Model[string, []string, string]{
 	Step: func(values string, in []string) (next, reply string) {
-		if isWrite(in) {
-			return appendWord(values, in[1]), done
+		if IsWrite(in) {
+			return appendWord(values, in[1]), Done
 		}
 		head, rest, _ := strings.Cut(values, " ")
 		return rest, head
 	},
 }
 
-// plainLog is checkLog without its shortcut.
+// plainLog is CheckLog without its shortcut.
 var plainLog = checker.Model[string, []string, string]{
 	Step: func(values string, in []string) (next, reply string) {
-		if isWrite(in) {
-			return appendWord(values, in[1]), done
+		if IsWrite(in) {
+			return appendWord(values, in[1]), Done
 		}
 		return values, values
 	},
@@ -64,9 +64,9 @@ var plainLog = checker.Model[string, []string, string]{
 func TestShortcutsOfModelsChangeNoVerdict(t *testing.T) {
 	for _, c := range []struct {
 		write, read string
-		check       func([]invocation) checker.Report
+		check       func([]Invocation) checker.Report
 		plain       checker.Model[string, []string, string]
-	}{{"push", "pop", checkQueue, plainQueue}, {"add", "read", checkLog, plainLog}} {
+	}{{"push", "pop", CheckQueue, plainQueue}, {"add", "read", CheckLog, plainLog}} {
 		illegal := 0
 		for seed := range uint64(500) {
 			r := random.Derive(seed, "history")
@@ -76,7 +76,7 @@ func TestShortcutsOfModelsChangeNoVerdict(t *testing.T) {
 			}
 			// Lose, repeat or reorder a value.
 			from, to := seen[r.IntN(len(seen))], &seen[r.IntN(len(seen))]
-			if isWrite(from.Input) || isWrite(to.Input) || to.Outcome != checker.OK {
+			if IsWrite(from.Input) || IsWrite(to.Input) || to.Outcome != checker.OK {
 				continue
 			}
 			to.Output = from.Output

@@ -29,9 +29,9 @@ func (c *connection) keepRequest(data []byte) {
 	}
 }
 
-// arrived returns the number of the request that has reached a server. It prefers the oldest whose
-// client still waits.
-func (l *Log) arrived(h *sim.Host, f []string) int {
+// Arrived returns the number of the request that has reached a server. It prefers the oldest whose
+// client still waits. The fields are the client's address, the method and the URI.
+func (l *Log) Arrived(h *sim.Host, f []string) int {
 	address, _ := netip.ParseAddrPort(f[0]) // a Unix socket has none
 	c := newRequest(hostAt(h, address), f[1], h.Name(), f[2])
 	var awaited, abandoned, repeated []*Call

@@ -5,24 +5,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/ember-cluster/ember/internal/story/timeline"
 )
 
-// A Line is a line of a report.
-type Line struct {
-	At      time.Duration
-	Text    string
-	IsFault bool
-}
-
-// Lines returns the story as text. It folds a story that would need more lines than it has room
-// for.
-func (s *Story) Lines(room int) []Line {
+// callLines returns the calls as text. It abbreviates them if they would need more lines than there
+// is room for.
+func (s *Story) callLines(room int) (lines []timeline.Line) {
 	calls := slices.DeleteFunc(mergeWaits(s.calls), s.isRedundant)
-	var lines []Line
 	if len(calls) <= room {
 		for _, c := range calls {
-			lines = append(lines, Line{c.At, c.indentation() + c.subject() + c.sentence(), c.Kind == Fault})
+			lines = append(lines, s.lineOf(c, c.indentation()+c.subject()+c.sentence()))
 		}
 		return lines
 	}
@@ -31,14 +24,22 @@ func (s *Story) Lines(room int) []Line {
 	for _, row := range s.fold(calls) {
 		lines = append(lines, s.abbreviate(row))
 	}
-	slices.SortStableFunc(lines, func(a, b Line) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(lines, func(a, b timeline.Line) int { return cmp.Compare(a.At, b.At) })
 	return lines
+}
+
+func (s *Story) lineOf(c *Call, text string) timeline.Line {
+	line := timeline.Line{At: c.At, Text: text, Gist: text, Link: c.link}
+	if c.root().From == s.Checker && !c.conflicts {
+		line.Series = c.To + withoutNumbers(c.sentence())
+	}
+	return line
 }
 
 // isRedundant reports whether the times or the history of a report already show a call.
 func (s *Story) isRedundant(c *Call) bool {
 	isOfTest := c.From == s.Checker || slices.Contains(s.Clients, c.From)
-	return c.Kind == Delay || s.HasHistory && isOfTest && c.Connection == "" && c.label == ""
+	return c.Kind == Delay || len(s.Requests) > 0 && isOfTest && c.Connection == "" && c.label == ""
 }
 
 // mergeWaits makes each wait for a lock a remark of its statement, if that has succeeded.
@@ -106,7 +107,7 @@ func (s *Story) isMinor(c *Call) bool {
 }
 
 // abbreviate returns the line for a row, at the time of its last call.
-func (s *Story) abbreviate(row []*Call) Line {
+func (s *Story) abbreviate(row []*Call) timeline.Line {
 	var parts []string
 	for i, c := range row {
 		text := c.sentence()
@@ -119,7 +120,7 @@ func (s *Story) abbreviate(row []*Call) Line {
 		parts = append(parts, text)
 	}
 	last := row[len(row)-1]
-	return Line{last.At, last.indentation() + strings.Join(parts, "; "), last.Kind == Fault}
+	return s.lineOf(last, last.indentation()+strings.Join(parts, "; "))
 }
 
 // indentation returns the label of a call's request, and two spaces for each cause.

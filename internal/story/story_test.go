@@ -1,14 +1,19 @@
 package story
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/view"
 )
 
 // tell returns the report for statements of the host api. Each line begins with a request or "-",
 // and the number of a transaction. They are a millisecond apart.
-func tell(setting Setting, room int, script string) (report string) {
+func tell(run Run, room int, script string) (report string) {
 	var log Log
 	requests := map[string]*Call{"-": nil}
 	for i, line := range strings.Split(strings.TrimSpace(script), "\n") {
@@ -23,14 +28,15 @@ func tell(setting Setting, room int, script string) (report string) {
 			Changes: strings.Contains(f[2], "commit"),
 		})
 	}
-	for _, line := range log.Tell(setting).Lines(room) {
+	run.Calls = &log
+	for _, line := range Tell(run).callLines(room) {
 		report += line.Text + "\n"
 	}
 	return report
 }
 
 func TestFoldingKeepsBothSidesOfARace(t *testing.T) {
-	got := tell(Setting{Failure: "n7 is wrong"}, 5, `
+	got := tell(Run{Failure: &sim.Failure{Detail: "n7 is wrong"}}, 5, `
 		/a 1 SELECT * FROM users WHERE id = 1 → 1
 		/b 2 UPDATE users SET seen = true WHERE id = 2 → UPDATE 1
 		/a 1 SELECT n FROM stock WHERE id = 9 → 5
@@ -59,18 +65,18 @@ func TestStartUpIsFoldedUnlessItIsSuspect(t *testing.T) {
 		- 1 CREATE TABLE t () → CREATE TABLE
 		- 1 commit
 		/a 0 TABLE t → no rows`
-	if got := tell(Setting{}, 20, script); !strings.HasPrefix(got, "api starts up with 3 calls, until 2ms\nA ") {
+	if got := tell(Run{}, 20, script); !strings.HasPrefix(got, "api starts up with 3 calls, until 2ms\nA ") {
 		t.Errorf("the report is:\n%s", got)
 	}
-	struck := tell(Setting{Faults: []time.Duration{time.Millisecond}}, 20, script)
-	failed := tell(Setting{}, 20, strings.Replace(script, "42P01", "40P01", 1))
+	struck := tell(Run{Notes: []Note{{At: time.Millisecond, IsFault: true}}}, 20, script)
+	failed := tell(Run{}, 20, strings.Replace(script, "42P01", "40P01", 1))
 	if strings.Count(struck+failed, "CREATE TABLE t") != 2 {
 		t.Errorf("the reports are:\n%s\n%s", struck, failed)
 	}
 }
 
 func TestPollStaysIfItsResultChangesBack(t *testing.T) {
-	got := tell(Setting{}, 20, "- 0 TABLE t → 1\n- 0 TABLE t → 2\n- 0 TABLE t → 1\n- 0 TABLE t → 1")
+	got := tell(Run{}, 20, "- 0 TABLE t → 1\n- 0 TABLE t → 2\n- 0 TABLE t → 1\n- 0 TABLE t → 1")
 	if got != "db: api TABLE t → 1\ndb: api TABLE t → 2\ndb: api TABLE t → 1 (2 times)\n" {
 		t.Errorf("the report is:\n%s", got)
 	}
@@ -97,5 +103,49 @@ func TestRESPIsReadOnlyWhenComplete(t *testing.T) {
 	}
 	if text, _, _ := readRESP([]byte(value), 0); text != `["a b" nil [k 1] error ERR no]` {
 		t.Errorf("the value reads as %s", text)
+	}
+}
+
+func TestAnErrorAtStartUpIsNotStressed(t *testing.T) {
+	late := newRequest("client", "POST", "", "/a")
+	late.At = 3
+	calls := []*Call{
+		{At: 1, From: "api", To: "db", Text: "SELECT 1 → error 57P03: starting"},
+		{At: 2, From: "api", To: "db", Text: "SELECT 2 → 2"},
+		late,
+		{At: 4, From: "api", To: "db", Text: "SELECT 3 → error 40P01: deadlock", Cause: late},
+	}
+	var tones []view.Tone
+	for _, step := range Tell(Run{Calls: &Log{calls: calls}, Clients: []string{"client"}}).Steps() {
+		tones = append(tones, step.Tone)
+	}
+	if !slices.Equal(tones, []view.Tone{view.Plain, view.Plain, view.Wrong, view.Wrong}) {
+		t.Errorf("the tones are %v", tones)
+	}
+}
+
+func TestAnEarlyWriteOutlastsLaterOperationsAndRetries(t *testing.T) {
+	run := Run{Calls: &Log{}, Checker: "checker", Failure: &sim.Failure{Time: time.Hour, Detail: "from the state k=2, the following"}}
+	add := func(host, request, reply string) {
+		id := len(run.Requests)
+		at := time.Duration(id) * time.Second
+		operation := view.Operation{ID: id, Call: at, Return: at, Outcome: view.Answered, Request: request, Reply: reply}
+		run.Requests = append(run.Requests, view.Request{Host: host, Operation: operation})
+	}
+	add("client", "put k 1", "ok")
+	add("client", "put k 2", "ok")
+	for i := range 200 {
+		add("client", fmt.Sprint("put j ", 10+i), "ok")
+	}
+	for i := range 60 {
+		add("checker", "status", fmt.Sprint("busy-", i))
+	}
+	run.Unexplained = []int{len(run.Requests)}
+	add("checker", "get k", "1")
+	report := Tell(run).Text()
+	for text, want := range map[string]int{"put k 1": 1, "put k 2": 1, "get k": 1, "status": 2, "203 lines are left out": 1} {
+		if strings.Count(report, text) != want {
+			t.Errorf("want %q %d times in:\n%s", text, want, report)
+		}
 	}
 }

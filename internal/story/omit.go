@@ -9,45 +9,16 @@ import (
 	"time"
 )
 
-// A Setting is what a story must know about its run.
-type Setting struct {
-	// These name the hosts of the test's own functions.
-	Clients           []string
-	Preparer, Checker string
-	// HasHistory is set if the report shows the clients' operations anyway.
-	HasHistory bool
-	// Failure is the message with which the run has failed.
-	Failure string
-	// Faults has the times at which faults have struck, other than those in the log.
-	Faults []time.Duration
-}
-
-// A Story has the calls that are worth showing, in order.
-type Story struct {
-	Setting
-	calls []*Call
-}
-
-// Tell returns the story of a run that has ended.
-func (l *Log) Tell(setting Setting) *Story {
-	s := &Story{Setting: setting, calls: slices.Clone(l.calls)}
+// chooseCalls takes the calls that are worth showing from the log.
+func (s *Story) chooseCalls() {
+	s.calls = slices.Clone(s.Calls.calls)
 	slices.SortStableFunc(s.calls, func(a, b *Call) int { return cmp.Compare(a.At, b.At) })
 	s.omitPolls()
 	s.markSuspects()
 	s.foldStartUps()
 	s.omitIdlePolls()
 	s.labelRequests()
-	return s
-}
-
-// Requests returns the number of HTTP requests that a host has sent.
-func (s *Story) Requests(host string) (n int) {
-	for _, c := range s.calls {
-		if c.Kind == request && c.From == host {
-			n++
-		}
-	}
-	return n
+	s.linkCalls()
 }
 
 // A unit identifies calls that belong together: a request with all that it has caused, or else a
@@ -208,22 +179,17 @@ func leadingMigrations(calls []*Call) []*Call {
 }
 
 func (s *Story) hasFaultWithin(from, until time.Duration) bool {
-	return slices.ContainsFunc(s.Faults, func(at time.Duration) bool { return from <= at && at <= until })
+	return slices.ContainsFunc(s.faults, func(at time.Duration) bool { return from <= at && at <= until })
 }
 
-// labelRequests names the requests that have caused calls A to Z, A2 and so on.
+// labelRequests names the requests that have caused calls.
 func (s *Story) labelRequests() {
-	const letters = 26
 	n := 0
 	for _, calls := range groupBy(s.calls, (*Call).root) {
 		if len(calls) == 1 {
 			continue
 		}
-		root := calls[0].root()
-		root.label = string(rune('A' + n%letters))
-		if n >= letters {
-			root.label += fmt.Sprint(1 + n/letters)
-		}
+		calls[0].root().label = label(n)
 		n++
 	}
 }

@@ -1,40 +1,45 @@
-package goroutines
+// Package models has the checkers of the usual workloads, for step functions and for ordinary Go.
+package models
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
-// An invocation is an operation of a workload. Its input is a verb, then a key if there are keys,
+// An Invocation is an operation of a workload. Its input is a verb, then a key if there are keys,
 // and then the value if it writes. No two writes have the same value.
-type invocation = checker.Invocation[[]string, string]
+type Invocation = checker.Invocation[[]string, string]
 
-// done is the reply to a write.
-const done = "ok"
+// Done is the reply to a write.
+const Done = "ok"
 
-func isWrite(in []string) bool { return in[0] == "put" || in[0] == "push" || in[0] == "add" }
+// IsWrite reports whether an input has a value to store.
+func IsWrite(in []string) bool { return in[0] == "put" || in[0] == "push" || in[0] == "add" }
 
-func checkStore(seen []invocation) checker.Report {
+// CheckStore checks the operations "put" and "get" of a key-value store.
+func CheckStore(seen []Invocation) checker.Report {
 	return checker.Model[string, []string, string]{
 		Key:   func(in []string) string { return in[1] },
-		Reads: func(in []string) bool { return !isWrite(in) },
+		Reads: func(in []string) bool { return !IsWrite(in) },
 		Step: func(value string, in []string) (next, reply string) {
-			if isWrite(in) {
-				return in[2], done
+			if IsWrite(in) {
+				return in[2], Done
 			}
 			return value, value
 		},
 	}.Check(seen, checker.Options{})
 }
 
-func checkLog(seen []invocation) checker.Report {
+// CheckLog checks the operations "add" and "read" of a log.
+func CheckLog(seen []Invocation) checker.Report {
 	return checker.Model[string, []string, string]{
-		Reads: func(in []string) bool { return !isWrite(in) },
+		Reads: func(in []string) bool { return !IsWrite(in) },
 		Step: func(values string, in []string) (next, reply string) {
-			if isWrite(in) {
-				return appendWord(values, in[1]), done
+			if IsWrite(in) {
+				return appendWord(values, in[1]), Done
 			}
 			return values, values
 		},
@@ -49,21 +54,23 @@ type queue struct {
 
 func (q queue) String() string { return checker.Word(q.values) }
 
-// checkQueue lets a pop whose outcome is unknown take only a value that no other pop has returned.
+// CheckQueue checks the operations "push" and "pop" of a queue.
+//
+// It lets a pop whose outcome is unknown take only a value that no other pop has returned.
 // Such pops are interchangeable, so it tries them only in the order of their calls. It treats the
 // surplus ones as refused, because the checker needs a result for each operation.
-func checkQueue(seen []invocation) checker.Report {
+func CheckQueue(seen []Invocation) checker.Report {
 	shown := shownValues(seen)
 	seen = withoutUnseenWrites(seen, shown)
 	missing := 0
 	for _, o := range seen {
-		if isWrite(o.Input) && o.Outcome == checker.OK && !shown[o.Input[1]] {
+		if IsWrite(o.Input) && o.Outcome == checker.OK && !shown[o.Input[1]] {
 			missing++
 		}
 	}
 	ranks := map[*string]int{} // of those pops, by the address of the verb
 	for i, o := range seen {
-		if isWrite(o.Input) || o.Outcome != checker.Unknown {
+		if IsWrite(o.Input) || o.Outcome != checker.Unknown {
 			continue
 		}
 		if rank := len(ranks); rank < missing {
@@ -76,8 +83,8 @@ func checkQueue(seen []invocation) checker.Report {
 		Branch: func(q queue, in []string, can func(next queue, reply string)) {
 			head, rest, _ := strings.Cut(q.values, " ")
 			switch rank, isUnknown := ranks[&in[0]]; {
-			case isWrite(in):
-				can(queue{appendWord(q.values, in[1]), q.lost}, done)
+			case IsWrite(in):
+				can(queue{appendWord(q.values, in[1]), q.lost}, Done)
 			case !isUnknown:
 				can(queue{rest, q.lost}, head)
 			case head != "" && !shown[head] && rank == q.lost:
@@ -87,11 +94,25 @@ func checkQueue(seen []invocation) checker.Report {
 	}.Check(seen, checker.Options{})
 }
 
+// DescribeLost names the acknowledged adds that the list of a set lacks. It returns "" if there are
+// none.
+func DescribeLost(adds [][]string, list string) string {
+	values := strings.Fields(list)
+	lost := slices.DeleteFunc(slices.Clone(adds), func(add []string) bool { return slices.Contains(values, add[1]) })
+	if len(lost) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("add %s was acknowledged, but is not listed. %d of %d acknowledged values are missing", lost[0][1], len(lost), len(adds))
+}
+
 func appendWord(words, word string) string { return strings.TrimPrefix(words+" "+word, " ") }
 
-func shownValues(seen []invocation) map[string]bool {
+func shownValues(seen []Invocation) map[string]bool {
 	shown := map[string]bool{}
 	for _, o := range seen {
+		if IsWrite(o.Input) {
+			continue
+		}
 		for value := range strings.FieldsSeq(o.Output) {
 			shown[value] = true
 		}
@@ -101,10 +122,10 @@ func shownValues(seen []invocation) map[string]bool {
 
 // withoutUnseenWrites treats a write as refused if its outcome is unknown and no reply shows its
 // value. That changes no verdict, and saves the checker from trying the write at every place.
-func withoutUnseenWrites(seen []invocation, shown map[string]bool) []invocation {
+func withoutUnseenWrites(seen []Invocation, shown map[string]bool) []Invocation {
 	seen = slices.Clone(seen)
 	for i, o := range seen {
-		if isWrite(o.Input) && o.Outcome == checker.Unknown && !shown[o.Input[1]] {
+		if IsWrite(o.Input) && o.Outcome == checker.Unknown && !shown[o.Input[1]] {
 			seen[i].Outcome, seen[i].Return = checker.Failed, o.Call
 		}
 	}

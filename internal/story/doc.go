@@ -1,0 +1,28 @@
+// Package story tells a run as a report and as a sequence diagram, for every kind of simulation. It
+// never affects the run.
+//
+//	the plan, the clients' operations ───────────────┐
+//	HTTP, Redis and SQL of services ────────► Log ───┼─► Tell ─┬─► Text: the report
+//	the records of step functions ──────────► Trace ─┘         └─► Steps: the page's diagram
+//
+// Tell first finds the operations that conflict. It then gives each line a link to the failure, by
+// which package timeline chooses among them.
+//
+// In a [Log], a call's cause is the HTTP request whose handler has made it, or has started the
+// goroutine that made it. The patched runtime passes that along. In a [Trace], a message's cause is
+// the event in which it was sent.
+//
+//	story.go       the run, and its two forms
+//	operations.go  the operations, and which of them conflict
+//
+//	log.go         the calls of services; http.go, arrival.go and redis.go read them
+//	suspects.go    guesses which calls explain the failure
+//	omit.go        leaves out polls and an uneventful start-up
+//	lines.go       the calls in the report, which abbreviates statements
+//	steps.go       the calls in the diagram, in full
+//
+//	trace.go       the events and messages of step functions
+//	causes.go      follows the messages back from the failure
+//	hosts.go       what the hosts have done and reported
+//	payload.go     formats a message that no sim.Describer knows
+package story

@@ -1,0 +1,250 @@
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/story/timeline"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/view"
+)
+
+// A Run is what is known of a run that has ended. Any field may be zero.
+type Run struct {
+	Report  sim.Report
+	Failure *sim.Failure
+	Plan    sim.Plan
+	// Requests has the clients' operations, and Unexplained the IDs of those that a checker blames.
+	Requests    []view.Request
+	Unexplained []int
+	Notes       []Note
+	// Trace has the messages of step functions, and Calls the calls of services.
+	Trace *Trace
+	Calls *Log
+	// These name the hosts of a service test's own functions.
+	Clients           []string
+	Preparer, Checker string
+}
+
+// RunOf returns what a world knows of its run.
+func RunOf(world *sim.World, script *sim.Script) Run {
+	return Run{
+		Report: world.Report(script.Scenario), Failure: world.Failure(), Plan: script.Clone().Plan,
+		Requests: view.Requests(world), Unexplained: world.Evidence().Operations,
+	}
+}
+
+// A Note is a line that the simulation adds to its story.
+type Note struct {
+	At time.Duration
+	// From and To are as in view.Step.
+	From, To string
+	Text     string
+	Link     timeline.Link
+	// IsFault is set if the note tells of a fault, or of what one has destroyed.
+	IsFault bool
+}
+
+// A Story has the parts of a run that are worth showing.
+type Story struct {
+	Run
+	failure string // the detail of Failure
+	// values has the words that the failure is about.
+	values     []string
+	operations []*operation // in the order of their calls
+	// horizon is the time after which nothing can have caused the failure.
+	horizon time.Duration
+	faults  []time.Duration // when they have struck, other than those among the calls
+	inputs  []sim.Input     // those that no operation or request shows
+	calls   []*Call
+	rows    []row // everything but the calls
+	// legend explains the notation of the rows.
+	legend []string
+}
+
+// A row is a line of the report, and the same as a step of the diagram.
+type row struct {
+	timeline.Line
+	step view.Step
+	// isTextOnly is set if the calls show the same in the diagram.
+	isTextOnly bool
+}
+
+// Tell returns the story of a run.
+func Tell(run Run) *Story {
+	s := &Story{Run: run, horizon: sim.Never}
+	if run.Failure != nil {
+		s.failure, s.horizon = run.Failure.Detail, run.Failure.Time
+	}
+	s.findConflicts()
+	for _, note := range run.Notes {
+		if note.At == 0 && run.Calls == nil { // it describes the start
+			s.addNote(note)
+		}
+	}
+	s.addFaults()
+	if run.Calls != nil {
+		s.chooseCalls()
+	}
+	s.addInputs()
+	s.addOperations()
+	if run.Trace != nil {
+		s.addTrace()
+	}
+	for _, note := range run.Notes {
+		if note.At > 0 || run.Calls != nil {
+			s.addNote(note)
+		}
+	}
+	return s
+}
+
+func (s *Story) addNote(n Note) *row {
+	step := view.Step{Time: n.At, From: n.From, To: n.To, Text: n.Text}
+	if n.IsFault {
+		step.Tone = view.Wrong
+	}
+	s.rows = append(s.rows, row{Line: timeline.Line{At: n.At, Text: n.Text, Gist: n.Text, Link: n.Link}, step: step})
+	return &s.rows[len(s.rows)-1]
+}
+
+// addFaults adds the faults that have begun. A trace also has those that the run has injected.
+func (s *Story) addFaults() {
+	faults := s.Plan.Faults
+	if s.Trace != nil {
+		faults = s.Trace.faults
+	}
+	for _, f := range faults {
+		if s.Failure != nil && f.At > s.Failure.Time {
+			continue
+		}
+		note := Note{At: f.At, Text: withoutTime(f.String()), Link: timeline.Essential, IsFault: true}
+		if len(f.Hosts) > 0 {
+			note.To = f.Hosts[0]
+		}
+		s.addNote(note).IsFault = true
+		s.faults = append(s.faults, f.At)
+	}
+	for _, note := range s.Notes {
+		if note.IsFault {
+			s.faults = append(s.faults, note.At)
+		}
+	}
+}
+
+// addInputs adds the inputs that no operation or request shows.
+func (s *Story) addInputs() {
+	unsent := map[string]int{}
+	if len(s.Requests) == 0 {
+		for _, in := range s.Plan.Inputs {
+			unsent[in.Host]++
+		}
+		for _, c := range s.calls {
+			if c.Kind == request {
+				unsent[c.From]--
+			}
+		}
+	}
+	for _, in := range s.Plan.Inputs {
+		isSent := len(s.Requests) == 0 && unsent[in.Host] <= 0
+		isLate := s.Failure != nil && in.At > s.Failure.Time
+		if !isSent && !isLate && !slices.ContainsFunc(s.operations, func(o *operation) bool { return o.performs(in) }) {
+			s.inputs = append(s.inputs, in)
+			s.addNote(Note{At: in.At, To: in.Host, Text: withoutTime(in.String()), Link: timeline.Indirect})
+		}
+	}
+}
+
+// room is the number of lines that a report should not exceed.
+const room = 60
+
+// Text returns the report: the lines that are most closely linked to the failure, and the verdict.
+func (s *Story) Text() string {
+	all := timeline.Fold(s.lines())
+	var lines []timeline.Line
+	for _, i := range timeline.Choose(all, room) {
+		lines = append(lines, all[i])
+	}
+	text := timeline.Format(lines)
+	if len(lines) < len(all) {
+		text = fmt.Sprintf("%12s  %s\n%s", "", describeOmitted(len(all)-len(lines)), text)
+	}
+	text += s.ending()
+	if len(s.legend) > 0 {
+		text += "\n" + strings.Join(s.legend, "\n") + "\n"
+	}
+	return text
+}
+
+// FullText is like Text, but leaves out only repetitions.
+func (s *Story) FullText() string { return timeline.Format(timeline.Fold(s.lines())) + s.ending() }
+
+func (s *Story) ending() string {
+	report := s.Report
+	report.Detail = NameHosts(report.Detail, s.hostOf)
+	return report.Ending()
+}
+
+func (s *Story) lines() (lines []timeline.Line) {
+	for _, r := range s.rows {
+		lines = append(lines, r.Line)
+	}
+	// A service's lines should fit into 12, so that its report has 20.
+	const serviceLines, linesOfFault = 12, 3 // with its legend
+	return append(lines, s.callLines(serviceLines-len(s.Notes)-len(s.inputs)-linesOfFault*len(s.Plan.Faults))...)
+}
+
+func describeOmitted(count int) string {
+	if count == 1 {
+		return "1 line is left out, as a retry or as less closely linked to the failure"
+	}
+	return fmt.Sprint(count, " lines are left out, as retries or as less closely linked to the failure")
+}
+
+// Steps returns the sequence diagram. It ends with the failure.
+func (s *Story) Steps() (steps []view.Step) {
+	rows := slices.DeleteFunc(slices.Clone(s.rows), func(r row) bool { return r.isTextOnly })
+	rows = append(rows, s.callSteps()...)
+	rows = slices.DeleteFunc(rows, func(r row) bool { return s.Failure != nil && r.At > s.Failure.Time })
+	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.At, b.At) })
+	lines := make([]timeline.Line, len(rows))
+	for i, r := range rows {
+		lines[i] = r.Line
+	}
+	// The diagram has a step for each statement and reply that the report folds into other lines.
+	const stepsOfService = 5 * room
+	most := room
+	if len(s.calls) > 0 {
+		most = stepsOfService
+	}
+	chosen := timeline.Choose(lines, most)
+	if len(chosen) < len(rows) {
+		steps = append(steps, view.Step{Text: describeOmitted(len(rows) - len(chosen))})
+	}
+	for _, i := range chosen {
+		steps = append(steps, rows[i].step)
+	}
+	if f := s.Failure; f != nil {
+		text := s.Report.Signature() + "\n" + strings.TrimSpace(NameHosts(f.Detail, s.hostOf))
+		steps = append(steps, view.Step{Time: f.Time, To: f.Host, Text: text, Tone: view.Wrong})
+	}
+	for _, line := range s.legend {
+		steps = append(steps, view.Step{Time: s.Report.VirtualTime, Text: line})
+	}
+	return steps
+}
+
+// withoutTime removes the leading time from a line of a plan.
+func withoutTime(line string) string {
+	_, rest, _ := strings.Cut(line, " ")
+	return rest
+}
+
+var number = regexp.MustCompile(`\d+`)
+
+// withoutNumbers returns what the tries of one thing have in common.
+func withoutNumbers(text string) string { return number.ReplaceAllString(text, "") }

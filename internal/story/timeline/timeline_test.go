@@ -1,0 +1,23 @@
+package timeline
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestLinesAreChosenByTheirLinkNotTheirPosition(t *testing.T) {
+	lines := []Line{{Link: Essential}, {Link: Direct}, {Link: Indirect}, {Link: Indirect}, {}, {}, {Link: Essential}}
+	for room, want := range map[int][]int{0: {0, 6}, 4: {0, 1, 3, 6}, 6: {0, 1, 2, 3, 5, 6}} {
+		if got := Choose(lines, room); !slices.Equal(got, want) {
+			t.Errorf("with room for %d, the lines are %v, want %v", room, got, want)
+		}
+	}
+}
+
+func TestALongSeriesKeepsItsEnds(t *testing.T) {
+	long, short := Line{Series: "long"}, Line{Series: "short"}
+	lines := []Line{long, short, long, short, {Series: "long", Link: Essential}, short, long, long}
+	if got, want := Choose(lines, 100), []int{0, 1, 3, 4, 5, 7}; !slices.Equal(got, want) {
+		t.Errorf("the lines are %v, want %v", got, want)
+	}
+}
