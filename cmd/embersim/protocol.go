@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/scenarios"
@@ -128,9 +129,18 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simcommand.Outcome, error
 		outcome.Counts = func() []simcommand.Count { return counts(o.Result) }
 		outcome.Details = func() []simcommand.Count { return checkCounts(&o.Result.Audit) }
 		outcome.Passed = passed(o.Result)
-		outcome.Meta, outcome.Narration, outcome.Dump = o.Result.ViewMeta, o.Result.Narration, o.Result.Cluster.Dump
+		outcome.Meta, outcome.Dump = o.Result.ViewMeta, o.Result.Cluster.Dump
+		outcome.Narration = func() story.Run { return narrate(o) }
 	}
 	return outcome, nil
+}
+
+// narrate returns what the story of a run is told from. The faults come from its trace, and the
+// operations and notes stand for the inputs.
+func narrate(o *scenarios.Outcome) story.Run {
+	run := story.RunOf(o.Result.Cluster.World, &sim.Script{})
+	run.Report, run.Notes = o.Report, story.NotesOf(o.Result.Notes())
+	return run
 }
 
 // size is the size of a run.

@@ -49,6 +49,18 @@ type Note struct {
 	IsFault bool
 }
 
+// NotesOf converts steps to notes. The tone view.Leading marks a change of leader or owner.
+func NotesOf(steps []view.Step) (notes []Note) {
+	for _, step := range steps {
+		note := Note{At: step.Time, From: step.From, To: step.To, Text: step.Text, Link: timeline.Indirect}
+		if step.Tone == view.Leading {
+			note.Link = timeline.Direct
+		}
+		notes = append(notes, note)
+	}
+	return notes
+}
+
 // A Story has the parts of a run that are worth showing.
 type Story struct {
 	Run
@@ -79,6 +91,9 @@ func Tell(run Run) *Story {
 	s := &Story{Run: run, horizon: sim.Never}
 	if run.Failure != nil {
 		s.failure, s.horizon = run.Failure.Detail, run.Failure.Time
+	}
+	if run.Trace != nil {
+		s.Requests = slices.Concat(run.Requests, run.Trace.requestsOfDownHosts())
 	}
 	s.findConflicts()
 	for _, note := range run.Notes {

@@ -29,7 +29,9 @@ type Trace struct {
 	timers    map[timer]*event
 	// unsynced has the bytes that each host has appended to each file since its last sync.
 	unsynced map[string]map[string]int
-	marks    map[string]uint64 // their counts before the current event
+	// requesters has the latest process of each host that is one.
+	requesters map[*sim.Host]view.Requester
+	marks      map[string]uint64 // their counts before the current event
 }
 
 type timer struct {
@@ -82,7 +84,7 @@ type message struct {
 func NewTrace() *Trace {
 	return &Trace{
 		recorder: view.NewRecorder(), messageOf: map[int]*message{}, timers: map[timer]*event{},
-		unsynced: map[string]map[string]int{}, marks: map[string]uint64{},
+		unsynced: map[string]map[string]int{}, requesters: map[*sim.Host]view.Requester{}, marks: map[string]uint64{},
 	}
 }
 
@@ -117,6 +119,9 @@ func (t *Trace) eventFor(r *sim.Record) *event {
 	host := ""
 	if r.Host != nil {
 		host = r.Host.Name()
+		if requester, ok := r.Host.Process().(view.Requester); ok {
+			t.requesters[r.Host] = requester
+		}
 	}
 	if len(t.events) > 0 {
 		last := t.events[len(t.events)-1]
@@ -144,6 +149,21 @@ func (t *Trace) collectMarks(e *event) {
 		}
 	}
 	t.marks = maps.Clone(marks)
+}
+
+// requestsOfDownHosts returns the operations that view.Requests lacks.
+func (t *Trace) requestsOfDownHosts() (requests []view.Request) {
+	if len(t.requesters) == 0 {
+		return nil
+	}
+	for _, h := range t.recorder.World().Hosts() {
+		if requester := t.requesters[h]; requester != nil && !h.Up() {
+			for i := range requester.Operations() {
+				requests = append(requests, view.Request{Host: h.Name(), Operation: requester.Operation(i)})
+			}
+		}
+	}
+	return requests
 }
 
 // Chunk ends the trace, and returns the run for its page.

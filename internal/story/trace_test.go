@@ -200,3 +200,9 @@ func TestAStallIsToldWithTheLastMessages(t *testing.T) {
 		t.Errorf("the report is:\n%s", report)
 	}
 }
+
+func TestTheOperationsOfAClientThatIsDownAreTold(t *testing.T) {
+	if report := tell(t, "1s input c put k 11\n2s kill hosts=c for=1m").Text(); !strings.Contains(report, "A c put k 11 → done") {
+		t.Errorf("the report is:\n%s", report)
+	}
+}

@@ -14,16 +14,21 @@ import (
 
 // Timeline returns the run as text, in order of time: the nodes, the faults, each operation with
 // its reply, and the verdict. It has a line for each fault and operation, so it suits short runs.
-func (r *Result) Timeline() string { return story.Tell(r.Narration()).FullText() }
+func (r *Result) Timeline() string {
+	c := r.Cluster
+	return story.Tell(story.Run{
+		Report: r.Report, Failure: c.World.Failure(), Plan: sim.Plan{Faults: c.env.Facts.Plan.Faults},
+		Requests: c.clients.Requests(), Notes: story.NotesOf(r.Notes()),
+	}).FullText()
+}
 
-// Narration returns what the simulator's commands tell the story of the run from.
-func (r *Result) Narration() story.Run {
+// Notes returns what a timeline has besides the faults and the operations: the nodes' first roles,
+// the failovers and migrations, the operators' commands and the clients' side tasks. They are not
+// sorted.
+func (r *Result) Notes() []view.Step {
 	c := r.Cluster
 	healed := min(c.env.Chaos+c.heldFor, c.World.Now())
-	return story.Run{
-		Report: r.Report, Failure: c.World.Failure(), Plan: sim.Plan{Faults: c.env.Facts.Plan.Faults}, Requests: c.clients.Requests(),
-		Notes: slices.Concat(report.Notes(c.env, healed, c.nodes.Milestones), c.clients.Notes(), c.operators.Notes()),
-	}
+	return slices.Concat(report.Notes(c.env, healed, c.nodes.Milestones), c.clients.Notes(), c.operators.Notes())
 }
 
 // Space describes the slot space for the view.

@@ -183,7 +183,7 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/env", ours: []string{
 		"core/**", "sim", "sim/internal/spec",
 		"sim/cluster/internal/expectation", "sim/cluster/internal/facts", "sim/cluster/internal/layout"}},
-	{packages: "sim/cluster/internal/report", ours: actor("internal/story/**", "sim/cluster/internal/tap", "sim/view")},
+	{packages: "sim/cluster/internal/report", ours: actor("sim/cluster/internal/tap", "sim/view")},
 	{packages: "sim/cluster/internal/aim", ours: actor()},
 	// The actors do not import each other.
 	{packages: "sim/cluster/internal/node", ours: actor(
@@ -191,10 +191,10 @@ var dependencies = []row{
 		"internal/logdriver", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/client", ours: actor(
 		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/model",
-		"internal/story/**", "sim/cluster/internal/report", "sim/cluster/internal/workload")},
+		"sim/cluster/internal/report", "sim/cluster/internal/workload")},
 	{packages: "sim/cluster/internal/client/sidetask", ours: actor(
 		"sim/cluster/internal/client", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload")},
-	{packages: "sim/cluster/internal/operator", ours: actor("internal/story/**", "sim/cluster/internal/aim", "sim/cluster/internal/report")},
+	{packages: "sim/cluster/internal/operator", ours: actor("sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/drill", ours: actor("internal/logdriver", "sim/cluster/internal/report")},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
@@ -285,7 +285,7 @@ var dependencies = []row{
 	// Commands and tools.
 	{packages: "cmd/embersim", ours: []string{
 		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",
-		"internal/search", "internal/simcommand", "linearizability"}},
+		"internal/search", "internal/simcommand", "internal/story", "linearizability"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/internal/realnodetest"}, // tests

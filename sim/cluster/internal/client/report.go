@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/story"
-	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/sim/view"
@@ -83,16 +81,16 @@ func (g *Group) Requests() (requests []view.Request) {
 
 // Notes returns what the clients have done besides their operations: incomplete commands and side
 // tasks.
-func (g *Group) Notes() (notes []story.Note) {
+func (g *Group) Notes() (notes []view.Step) {
 	for _, in := range g.env.Facts.Plan.Inputs {
 		if in.Args[0] == workload.InputHalfCommand && in.At <= g.env.Now() {
 			text := in.Host + " sends " + in.Args[1] + " bytes of an incomplete command"
-			notes = append(notes, story.Note{At: in.At, To: in.Host, Text: text, Link: timeline.Indirect})
+			notes = append(notes, view.Step{Time: in.At, To: in.Host, Text: text})
 		}
 	}
 	for _, side := range g.History.sideTasks {
 		host := workload.ClientName(side.base().client.number)
-		notes = append(notes, story.Note{At: side.base().call, To: host, Text: describeSideTask(side), Link: timeline.Indirect})
+		notes = append(notes, view.Step{Time: side.base().call, To: host, Text: describeSideTask(side)})
 	}
 	return notes
 }

@@ -9,13 +9,12 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/story"
-	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/sim/view"
 )
 
 // Directories is what an operator can do to a node's directory; see node.Group.
@@ -82,10 +81,10 @@ func (g *Group) Shutdowns() (times []time.Duration) {
 }
 
 // Notes returns the operators' part of a story.
-func (g *Group) Notes() (notes []story.Note) {
+func (g *Group) Notes() (notes []view.Step) {
 	for _, sent := range g.commands {
 		text := fmt.Sprintf("%s to %s: %s → %s", sent.from, sent.to, strings.Join(sent.args, " "), sent.reply)
-		notes = append(notes, story.Note{At: sent.at, From: sent.from, To: sent.to, Text: text, Link: timeline.Indirect})
+		notes = append(notes, view.Step{Time: sent.at, From: sent.from, To: sent.to, Text: text})
 	}
 	return notes
 }

@@ -3,21 +3,20 @@ package report
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
-	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/view"
 )
 
 // Notes returns the cluster's own part of a story: the nodes' first roles, the heal and the
 // milestones.
-func Notes(e *env.Env, healed time.Duration, m *Milestones) (notes []story.Note) {
+func Notes(e *env.Env, healed time.Duration, m *Milestones) (notes []view.Step) {
 	for i, host := range e.Hosts {
-		notes = append(notes, story.Note{To: host.Name(), Text: host.Name() + " " + describeStart(e.Layout, i), Link: timeline.Direct})
+		notes = append(notes, view.Step{To: host.Name(), Text: host.Name() + " " + describeStart(e.Layout, i), Tone: view.Leading})
 	}
-	notes = append(notes, story.Note{At: healed, Text: "the world is healed", Link: timeline.Indirect})
+	notes = append(notes, view.Step{Time: healed, Text: "the world is healed"})
 	for _, milestone := range m.all {
-		notes = append(notes, story.Note{At: milestone.End, Text: milestone.Text, Link: timeline.Direct})
+		notes = append(notes, view.Step{Time: milestone.End, Text: milestone.Text, Tone: view.Leading})
 	}
 	return notes
 }
