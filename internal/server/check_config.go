@@ -1,29 +1,44 @@
 package server
 
 import (
+	"crypto/tls"
+
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/transport/seal"
+	"github.com/ember-cluster/ember/transport/udp"
 )
 
 // CheckConfig returns the error with which Open would refuse a configuration, or the certificates
 // and secrets that it names. It opens neither the directory nor a port, so the node may be running.
 func CheckConfig(c *config.Config) error {
-	if c.HasPrimaryPort() && !busAuthenticated(c.Bind, &c.Settings) {
-		return errOpenBus
+	_, err := checkPorts(c, &c.Settings, needsBus(c, core.Recovered{}))
+	return err
+}
+
+// credentials protect the ports. Each is nil if it is not configured.
+type credentials struct {
+	nodeTLS   *udp.TLS
+	clientTLS *tls.Config
+	secrets   *seal.Ring
+}
+
+// checkPorts checks the settings of the ports, and loads the files that they name.
+func checkPorts(c *config.Config, current *settings.Settings, hasBus bool) (loaded credentials, err error) {
+	if c.HasPrimaryPort() && !busAuthenticated(c.Bind, current) {
+		return loaded, errOpenBus
 	}
-	if _, err := busTLS(&c.Settings); err != nil {
-		return err
+	if loaded.nodeTLS, err = busTLS(current); err != nil {
+		return loaded, err
 	}
 	if c.UsesTLSForClients() {
-		if _, err := tlsConfig(&c.Settings.TLSSettings); err != nil {
-			return err
+		if loaded.clientTLS, err = tlsConfig(&current.TLSSettings); err != nil {
+			return loaded, err
 		}
 	}
-	if _, err := clusterSecrets(&c.Settings); err != nil {
-		return err
+	if loaded.secrets, err = clusterSecrets(current); err != nil || !hasBus {
+		return loaded, err
 	}
-	if needsBus(c, core.Recovered{}) {
-		return c.CheckClusterPort()
-	}
-	return nil
+	return loaded, c.CheckClusterPort()
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"crypto/tls"
 	"errors"
 	"io/fs"
 	"slices"
@@ -101,8 +100,10 @@ func (s *Server) openNode(directory nodeDirectory) error {
 
 func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (err error) {
 	c, log := s.config, s.log
-	if c.HasPrimaryPort() && !busAuthenticated(c.Bind, &s.settings) {
-		return errOpenBus
+	hasBus := !s.inMemory && needsBus(c, recovered)
+	loaded, err := checkPorts(c, &s.settings, hasBus)
+	if err != nil {
+		return err
 	}
 	var undo []func()
 	defer func() {
@@ -127,13 +128,9 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		return err
 	}
 	undo = append(undo, func() { l.clients.Shutdown(0) })
-	nodeTLS, err := busTLS(&s.settings)
-	if err != nil {
-		return err
-	}
-	l.bus.setTLS(nodeTLS)
+	l.bus.setTLS(loaded.nodeTLS)
 	s.reloadSeconds.Store(s.settings.ReloadInterval)
-	if nodeTLS == nil { // crypto/tls needs a goroutine for each connection
+	if loaded.nodeTLS == nil { // crypto/tls needs a goroutine for each connection
 		l.bus.poller, _ = l.clients.(clientio.StreamPoller)
 	}
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
@@ -141,25 +138,16 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
 	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && !s.mayFound()
 	l.loader.databases = c.Databases()
-	var clientTLS *tls.Config
-	if c.UsesTLSForClients() {
-		if l.proxy, err = openTLSProxy(flags, &s.settings, log); err != nil {
+	if loaded.clientTLS != nil {
+		if l.proxy, err = openTLSProxy(flags, &s.settings, loaded.clientTLS, log); err != nil {
 			return err
 		}
 		undo = append(undo, l.proxy.closeListeners)
-		clientTLS = l.proxy.config.Load()
 	}
-	s.watchCertificates(nodeTLS, clientTLS)
-	secrets, err := clusterSecrets(&s.settings)
-	if err != nil {
-		return err
-	}
+	s.watchCertificates(loaded.nodeTLS, loaded.clientTLS)
 	var busPort uint16
-	if !s.inMemory && needsBus(c, recovered) {
-		if err := c.CheckClusterPort(); err != nil {
-			return err
-		}
-		if busPort, err = l.openBus(&c.Flags, secrets, sealModes[s.settings.ClusterSecretMode]); err != nil {
+	if hasBus {
+		if busPort, err = l.openBus(&c.Flags, loaded.secrets, sealModes[s.settings.ClusterSecretMode]); err != nil {
 			return err
 		}
 	}

@@ -56,11 +56,7 @@ const (
 )
 
 // openTLSProxy opens the TLS ports. No client is accepted before start.
-func openTLSProxy(flags *config.Flags, current *settings.Settings, log *slog.Logger) (*tlsProxy, error) {
-	config, err := tlsConfig(&current.TLSSettings)
-	if err != nil {
-		return nil, err
-	}
+func openTLSProxy(flags *config.Flags, current *settings.Settings, config *tls.Config, log *slog.Logger) (_ *tlsProxy, err error) {
 	p := &tlsProxy{log: log, handshakes: make(chan struct{}, maxHandshakes), open: map[*tls.Conn]struct{}{}}
 	p.primaryPort = uint16(flags.TLSPrimaryPort)
 	if p.listeners, err = listenForTLS(flags); err != nil {
