@@ -26,7 +26,7 @@ func (r *Reporter) appendPersistence(fields []command.Field) []command.Field {
 		number("rdb_saves", saves.Count),
 		number("rdb_last_load_keys_loaded", uint64(r.Load.Keys)),
 		oneIf("aof_enabled", r.settings.AppendOnly),
-		oneIf("aof_rewrite_in_progress", rewrite.Running),
+		oneIf("aof_rewrite_in_progress", rewrite.Running || r.parts.Store.Outdated()), // also while the driver opens the log
 		oneIf("aof_rewrite_scheduled", rewrite.Requested),
 		seconds("aof_last_rewrite_time_sec", rewrite.Took, rewrite.Count > 0),
 		seconds("aof_current_rewrite_time_sec", r.at.Now-rewrite.Began, rewrite.Running),
