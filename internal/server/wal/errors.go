@@ -16,6 +16,10 @@ func IsDamage(err error) bool {
 	return damaged
 }
 
+// unpackedAdvice names a cause that looks like damage: an archive replaces the files that it has,
+// and leaves the segments that the node has added since.
+const unpackedAdvice = "If an archive was unpacked over newer files, they are mixed now: unpack it into an empty directory instead"
+
 // ExplainNodeLogError returns a one-line error that says why the node log cannot be used and what
 // to do. readable is the number of records that could be read.
 func ExplainNodeLogError(dir string, readable int, err error) error {
@@ -25,7 +29,7 @@ func ExplainNodeLogError(dir string, readable int, err error) error {
 	switch {
 	case lost:
 	case damaged:
-		return fmt.Errorf("%w. To see what can be recovered, run: embernode recover --damaged %s", err, dir)
+		return fmt.Errorf("%w. %s. To see what can be recovered, run: embernode recover --damaged %s", err, unpackedAdvice, dir)
 	default:
 		return err
 	}
@@ -40,13 +44,14 @@ func ExplainDataLogError(dir string, err error) error {
 		return fmt.Errorf("%s: %w", dir, err)
 	}
 	if damage, damaged := errors.AsType[*storage.DamageError](err); damaged {
-		err = fmt.Errorf("%s: offset %d: %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason)
+		err = fmt.Errorf("%s: offset %d: %s. %s", filepath.Join(dir, damage.File), damage.Offset, damage.Reason, unpackedAdvice)
 	}
 	if _, isErrno := oserror.Errno(err); isErrno { // the log may be intact
 		return fmt.Errorf("cannot load the keys in %s: %w", dir, err)
 	}
 	if errors.Is(err, core.ErrDataLost) {
-		return fmt.Errorf("cannot load the keys in %s: %w. If files were moved, restore them; to continue without them, run: embernode recover --damaged %[1]s", dir, err)
+		return fmt.Errorf("cannot load the keys in %s: %w. %s. If files were moved, restore them; "+
+			"to continue without them, run: embernode recover --damaged %[1]s", dir, err, unpackedAdvice)
 	}
 	return fmt.Errorf("cannot load the keys in %s: %w. To see what can be recovered, run: embernode recover --damaged %[1]s", dir, err)
 }
