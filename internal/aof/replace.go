@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -77,18 +76,48 @@ func (l Location) Fence(dump string) (kept []string, err error) {
 	if err := l.replace(writeFence); err != nil || l.Find() == l.file() {
 		return kept, err
 	}
-	subdirectory := filepath.Join(l.Dir, l.Subdirectory)
-	entries, err := os.ReadDir(subdirectory)
+	path, err := l.setSubdirectoryAside()
 	if err != nil {
 		return kept, err
 	}
+	return append(kept, path), nil
+}
+
+// setSubdirectoryAside renames the subdirectory, and returns where the AOF is then. If it holds
+// other files too, which may be another server's, the AOF moves to a new directory within it.
+func (l Location) setSubdirectoryAside() (string, error) {
+	subdirectory := filepath.Join(l.Dir, l.Subdirectory)
+	entries, err := os.ReadDir(subdirectory)
+	if err != nil {
+		return "", err
+	}
+	var parts []string
 	for _, entry := range entries {
-		if !strings.HasPrefix(strings.TrimPrefix(entry.Name(), "temp-"), l.Name) {
-			return kept, fmt.Errorf("%s also holds %s, which may belong to another server", subdirectory, entry.Name())
+		if name := strings.TrimPrefix(entry.Name(), "temp-"); !entry.IsDir() && strings.HasPrefix(name+".", l.Name+".") {
+			parts = append(parts, entry.Name())
 		}
 	}
-	path, err := SetAside(subdirectory)
-	return append(kept, path), err
+	if len(parts) == len(entries) {
+		return SetAside(subdirectory)
+	}
+	aside := asideName(filepath.Join(subdirectory, l.Name))
+	if err := os.Mkdir(aside, 0o777); err != nil {
+		return "", err
+	}
+	for _, name := range parts {
+		if err := os.Rename(filepath.Join(subdirectory, name), filepath.Join(aside, name)); err != nil {
+			return "", err
+		}
+	}
+	return aside, cmp.Or(syncDirectory(aside), syncDirectory(subdirectory))
+}
+
+func syncDirectory(path string) error {
+	directory, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(directory.Sync(), directory.Close())
 }
 
 func writeFence(path string) error {
@@ -103,9 +132,6 @@ func writeFence(path string) error {
 // Link replaces the fence with a hard link to a dump, which is a valid AOF too. The caller syncs
 // the directory.
 func (l Location) Link(dump string) error {
-	if _, err := l.Fence(dump); err != nil { // a Redis that has refused the fence has also moved it
-		return err
-	}
 	return l.replace(func(path string) error { return os.Link(dump, path) })
 }
 
@@ -123,6 +149,10 @@ func (l Location) replace(create func(path string) error) error {
 
 // SetAside renames a file or directory of Redis to a name that no server loads, and returns that.
 func SetAside(path string) (string, error) {
-	aside := path + ".redis-" + time.Now().UTC().Format("20060102T150405.000Z")
+	aside := asideName(path)
 	return aside, os.Rename(path, aside)
+}
+
+func asideName(path string) string {
+	return path + ".redis-" + time.Now().UTC().Format("20060102T150405.000Z")
 }

@@ -17,6 +17,7 @@ func (l *loop) configureData(changed *settings.AppendSettings) {
 	data := l.logs[core.DataLog].Log
 	data.SetPolicy(logdriver.Policies[changed.AppendFsync])
 	if turnedOn := changed.AppendOnly && !l.loader.appendOnly; turnedOn && l.loader.done {
+		l.loader.turnedOn = true
 		l.mail.post(l.resumeDataLog)
 	}
 	l.loader.appendOnly = changed.AppendOnly
@@ -38,9 +39,20 @@ func (l *loop) resumeDataLog() {
 	}
 	l.loader.opening = true
 	l.loader.reading.Go(func() {
-		err := data.Open(l.loader.skip)
+		err := l.loader.openStaleLog()
 		l.mail.post(func() { l.onDataLogOpened(err) })
 	})
+}
+
+// openStaleLog opens the data log without loading it.
+func (ld *loader) openStaleLog() error {
+	if ld.keepLog != nil {
+		if err := ld.keepLog(); err != nil {
+			return err
+		}
+		ld.keepLog = nil
+	}
+	return ld.loop.logs[core.DataLog].Open(ld.skip)
 }
 
 // onDataLogOpened starts a data log that was opened at run time, or schedules a retry.
@@ -69,11 +81,8 @@ func (s *Server) openDataLog(directory storage.Directory) (*wal.Log, error) {
 	if queue := s.options.Host.QueueLimit; queue > 0 {
 		dataLog.SyncAfter(int64(queue / 8)) // the node takes its disk for slow at a quarter
 	}
-	if err := wal.ClearUnfinishedDump(directory); err != nil {
-		return nil, err
-	}
 	size, err := storage.LogSize(directory, wal.DataLogName)
-	if err == nil && size == 0 && s.settings.AppendOnly && s.dumpToLoad() == "" {
+	if err == nil && size == 0 && s.settings.AppendOnly && s.plan.dump == "" {
 		err = dataLog.Open(nil)
 	}
 	if err != nil {

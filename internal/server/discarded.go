@@ -1,11 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ember-cluster/ember/core"
 )
@@ -20,10 +20,10 @@ const (
 
 // saveDiscarded implements core.Options.SaveDiscarded.
 func (s *Server) saveDiscarded() {
-	name := discardedPrefix + time.Now().UTC().Format("20060102T150405.000Z") + ".rdb"
+	name := discardedPrefix + timeInName() + ".rdb"
 	path := filepath.Join(s.config.Dir, name)
 	s.saving.Go(func() {
-		size, err := s.writeDump(path, false)
+		size, err := s.writeDump(path, func(temporary string) error { return cmp.Or(os.Rename(temporary, path), s.directory.Sync()) })
 		if err != nil {
 			s.log.Error("cannot save this node's keys, so it keeps them for now", "file", path, "error", err)
 		} else {

@@ -41,6 +41,7 @@ func (s *Server) watchDiskSpace(ctx context.Context) {
 		}
 		if wait == measureInterval {
 			s.tendBallast(!reserve.off.Load())
+			s.forgetUnloadedDump("")
 		}
 		switch now := reserve.reached.Load(); {
 		case now && !marked:

@@ -107,3 +107,24 @@ func TestOverwritesDoNotFillASmallDisk(t *testing.T) {
 		}
 	}
 }
+
+// A save point leaves the reserve alone, but no write follows the dump for the way back to Redis.
+func TestLastDumpForRedisUsesTheReserve(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "appendonly.aof"), []byte(aofOf("SET k v")), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("until the stop", func(t *testing.T) {
+		c, _, _ := serveOnSmallDisk(t, "--standalone", "--dir", dir)
+		for i := range smallDisk / 3 / len(pageValue) {
+			servertest.Await(t, "the write is accepted", func() bool { return c.Call("SET", fmt.Sprint(i), pageValue) == "OK" })
+		}
+		c.Expect("OK", "CONFIG", "SET", "save", "1 1")
+		servertest.Await(t, "the save is skipped", func() bool { return c.InfoField("persistence", "rdb_last_bgsave_status") == "err" })
+		c.Expect("OK", "SET", "last", "the last value")
+	})
+	if dump, err := os.ReadFile(filepath.Join(dir, "dump.rdb")); !strings.Contains(string(dump), "the last value") {
+		t.Errorf("the dump lacks the last write (%v)", err)
+	}
+}

@@ -36,6 +36,9 @@
 // wal). At start-up a goroutine reads the keys while the loop already takes part in the cluster
 // (loading.go).
 //
+// One table decides whether they come from the log, a dump or an AOF of Redis (start_rule.go). The
+// node replaces only the dumps that it has recorded as its own (dump_record.go).
+//
 // If a log fails, the node rejects the commands that need it and keeps serving the others. The
 // syncer reopens the log as soon as the disk allows.
 //

@@ -18,14 +18,14 @@ import (
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
-// A node without a data log loads dump.rdb if its directory has one, whether from Redis, Valkey or
-// SAVE. The dump is converted to records, which become the start of the data log and reach the node
-// as if they had been read from it:
+// This file loads the dump that the startRule has chosen, whether from Redis, Valkey or SAVE. The
+// dump is converted to records, which become the start of the data log and reach the node as if
+// they had been read from it:
 //
 //	dump.rdb ─► rdb.FileReader ─► dumplog ───► records ─┬─► data log
 //	                                                    └─► batches ─► node.Step(DataRecords)
 //
-// An AOF of Redis is first converted to a temporary dump (dump_source.go).
+// An AOF of Redis is first converted to a temporary dump (dump_from_aof.go).
 //
 // A marker file exists until the log is complete and durable. A node that finds the marker at
 // start-up removes the partial log and starts over.
@@ -34,7 +34,9 @@ import (
 type dumpLoad struct {
 	loader *loader
 	// path is that of the dump or the AOF.
-	path      string
+	path string
+	// id is that of the file that is read.
+	id        dumpID
 	converter dumplog.Converter
 	// written is the log that receives the records, or nil with appendonly no.
 	written *wal.Log
@@ -49,14 +51,9 @@ type dumpLoad struct {
 	flushed  bool
 }
 
-// findDump returns the load of the file that the node should load, or nil if there is none. size is
-// the size of the data log.
-func (ld *loader) findDump(size int64) *dumpLoad {
-	node := ld.loop.node
-	if ld.sources.dump == "" && ld.sources.aof == "" {
-		return nil
-	}
-	path := ld.chooseSource(ld.appendOnly && (size > 0 || node.HasHadDataLog()) || !ld.appendOnly && size > 0 && wal.HasKeys(ld.loop.logs[core.DataLog].Directory))
+// findDump returns the load of the file that the node should load, or nil if there is none.
+func (ld *loader) findDump() *dumpLoad {
+	node, path := ld.loop.node, ld.plan.file
 	if path == "" {
 		return nil
 	}
@@ -77,7 +74,7 @@ func (ld *loader) findDump(size int64) *dumpLoad {
 // loadFile opens the dump, or the conversion of the AOF, and loads it.
 func (d *dumpLoad) loadFile() (err error) {
 	ld, path := d.loader, d.path
-	if path == ld.sources.aof {
+	if path == ld.plan.aof {
 		path, d.converted, err = ld.convertAOF()
 		defer func() { _ = os.Remove(path) }() // a leftover file does no harm
 		if err != nil {
@@ -93,8 +90,11 @@ func (d *dumpLoad) loadFile() (err error) {
 	if err != nil {
 		return err
 	}
+	if d.id, err = identifyOpenDump(file, info.Size()); err != nil {
+		return err
+	}
 	d.converter.Reader, ld.size = rdb.NewFileReader(file, info.Size()), info.Size()
-	d.converter.Reader.OnModuleKey = ld.sources.onModuleKey
+	d.converter.Reader.OnModuleKey = ld.options.onModuleKey
 	d.converter.Reader.OnFrequency = d.addCounter
 	ld.log.Info("loading keys from a dump", "file", path, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
 	return d.load()
@@ -128,10 +128,31 @@ func (d *dumpLoad) read() {
 	case errors.Is(err, errStopped):
 	default:
 		ld.loop.mail.post(func() {
-			ld.loop.fatal = fmt.Errorf("cannot load %s: %w. Nothing was changed; to start without its keys, move the file away", d.path, err)
+			ld.loop.fatal = loadError(d.path, err)
+			if ld.plan.action == restoreDump {
+				ld.loop.fatal = fmt.Errorf("cannot load %s: %w. Put another dump there, or move the data log back from the newest %s*",
+					d.path, err, oldLogPrefix)
+			}
 			ld.loop.stopping = true
 		})
 	}
+}
+
+func loadError(path string, err error) error {
+	return fmt.Errorf("cannot load %s: %w. Nothing was changed; to start without its keys, move the file away", path, err)
+}
+
+// recordLoadedDump implements loader.onDumpLoaded. An AOF of Redis also stands for its dump.
+func (s *Server) recordLoadedDump(id dumpID, logged bool) {
+	p := &s.plan
+	if p.action == loadAOF {
+		if !isDumpOfRedis(p.dump) {
+			return
+		}
+		id = p.dumpID
+	}
+	wrote := p.wroteDump && id == p.dumpID
+	s.recordDump(ownDump{Name: filepath.Base(p.dump), ID: id, Loaded: !wrote, Logged: logged})
 }
 
 // load converts the whole dump but leaves the last batch to read. On error it removes the log.
@@ -158,6 +179,7 @@ func (d *dumpLoad) load() (err error) {
 		return err
 	}
 	d.expectKeys(0)
+	d.loader.onDumpLoaded(d.id, d.written != nil)
 	if d.written == nil {
 		return nil
 	}

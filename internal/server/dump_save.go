@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/internal/aof"
 	"github.com/ember-cluster/ember/internal/oserror"
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/server/clientio"
@@ -22,10 +23,12 @@ import (
 // saveDump starts a goroutine that writes the dump and reports the result to the node. The loop
 // calls it.
 func (s *Server) saveDump() {
-	path, besideLog := s.dumpPath(), s.settings.AppendOnly
+	path := s.dumpPath()
+	// A log that was turned on may have a gap until it is synced, which a clean stop ensures.
+	logged := s.settings.AppendOnly && !s.loop.node.Outdated() && !s.loop.loader.turnedOn
 	s.saving.Go(func() {
 		began, reason := time.Now(), ""
-		size, err := s.writeDump(path, besideLog)
+		size, err := s.writeDump(path, func(temporary string) error { return s.replaceDump(temporary, path, logged) })
 		if err != nil {
 			reason = fmt.Sprintf("cannot save the dump: %s", oserror.Reason(err))
 			s.log.Error("cannot save the dump", "file", path, "error", err)
@@ -33,11 +36,11 @@ func (s *Server) saveDump() {
 			s.log.Info("dump saved", "file", path, "bytes", size, "seconds", roundSeconds(time.Since(began)))
 		}
 		s.loop.mail.post(func() {
-			if err == nil {
-				if s.redis.saved == "" {
+			if s.saveErr = err; err == nil {
+				if s.saved == "" {
 					s.adoptRedisFiles()
 				}
-				s.redis.saved = path
+				s.saved = path
 			}
 			s.loop.step(&core.DumpSaved{Reason: reason})
 			if err != nil && !s.settings.AppendOnly && s.loop.finalSave && s.options.StopIfSaveFails {
@@ -47,14 +50,19 @@ func (s *Server) saveDump() {
 	})
 }
 
-// writeDump atomically and durably replaces path with a dump of all keys. With keepRedis it sets a
-// dump of Redis aside, which a node with a data log may never have loaded.
-func (s *Server) writeDump(path string, keepRedis bool) (size int64, err error) {
+// savedAllKeys reports whether the stop has left a dump with all keys.
+func (s *Server) savedAllKeys() bool {
+	savesAtStop := s.settings.Save != "" || s.savesForRedis()
+	return savesAtStop && s.saved != "" && s.saved == s.dumpPath() && !s.loop.node.SavesAtEnd()
+}
+
+// writeDump writes all keys to a temporary file and syncs it. install then moves that to path.
+func (s *Server) writeDump(path string, install func(temporary string) error) (size int64, err error) {
 	if wal.IsReservedName(filepath.Base(path)) || s.config.UsesFile(path) {
 		return 0, fmt.Errorf("%s is reserved for the node's own files: choose another dbfilename", path)
 	}
 	temporary := path + ".saving"
-	file, err := os.Create(temporary)
+	file, err := createLike(temporary, path)
 	if err != nil {
 		return 0, err
 	}
@@ -62,17 +70,99 @@ func (s *Server) writeDump(path string, keepRedis bool) (size int64, err error) 
 	if err == nil {
 		err = file.Sync()
 	}
-	if err = cmp.Or(err, file.Close()); err == nil && keepRedis && isDumpOfRedis(path) {
-		_, err = aof.SetAside(path)
-	}
-	if err == nil {
-		err = os.Rename(temporary, path)
+	if err = cmp.Or(err, file.Close()); err == nil {
+		err = install(temporary)
 	}
 	if err != nil {
 		_ = os.Remove(temporary) // the first error is the one to report
 		return 0, err
 	}
-	return size, s.directory.Sync()
+	return size, nil
+}
+
+// createLike creates a file with the permissions of model, if that exists.
+func createLike(path, model string) (*os.File, error) {
+	if left, err := os.Lstat(path); err == nil && left.Mode().IsRegular() {
+		_ = os.Remove(path) // a crash has left it, perhaps read-only
+	}
+	old, err := os.Stat(model)
+	if err != nil || !old.Mode().IsRegular() {
+		return os.Create(path)
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, old.Mode().Perm()&0o700)
+	if err != nil {
+		return nil, err
+	}
+	if created, err := os.Lstat(path); err == nil && created.Mode().IsRegular() {
+		takeGroup(file, old)
+		_ = file.Chmod(old.Mode().Perm()) // some file systems have no permissions
+	}
+	return file, nil
+}
+
+// replaceDump durably renames a new dump to path. Whenever the node crashes, the record has the
+// dump that is there. Afterwards it has only the new one, because the user may bring the old back.
+func (s *Server) replaceDump(temporary, path string, logged bool) error {
+	id, err := identifyDump(temporary)
+	if err != nil {
+		return err
+	}
+	saved := ownDump{Name: filepath.Base(path), ID: id, Logged: logged}
+	s.dumps.OldLog = ""
+	before := s.dumps.Own
+	both := append(slices.Clone(before), saved)
+	s.dumps.Own = both
+	s.writeDumpRecord()
+	s.dumps.Own = before
+	if err := s.keepOthersDump(path); err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, path); err != nil {
+		return err
+	}
+	s.forgetUnloadedDump(path)
+	if err := s.directory.Sync(); err != nil {
+		s.dumps.Own = both
+		return err
+	}
+	s.recordDump(saved)
+	return nil
+}
+
+var errRedisRuns = errors.New("another server still runs in this directory, and the dump is its file: stop it, or choose another dbfilename")
+
+// keepOthersDump renames the file at path, unless the node may replace it. It may replace what it
+// has written, and what it has loaded in order to run without a data log, as Redis does.
+func (s *Server) keepOthersDump(path string) (err error) {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && info.IsDir()) {
+		return nil // renaming the new dump reports a directory
+	}
+	id, _ := identifyDump(path) // an unreadable file is not known to be the node's own
+	own, isOwn := s.dumps.find(filepath.Base(path), id)
+	switch {
+	case isOwn && !own.Loaded:
+		return nil
+	case s.redis.aof.InUse():
+		return errRedisRuns
+	case isOwn && !own.Logged:
+		return nil
+	}
+	kept := path + keptInfix + timeInName()
+	if isOwn && isDumpOfRedis(path) {
+		kept = path + ".redis-" + timeInName()
+	} else if isOwn {
+		kept = path + ".loaded-" + timeInName()
+	}
+	if err := os.Rename(path, kept); err != nil {
+		return err
+	}
+	if isOwn {
+		s.log.Info("renamed the dump from which this node has started", "file", kept)
+	} else {
+		s.loop.mail.post(func() { s.reportKeptDump(kept) })
+	}
+	return s.directory.Sync() // otherwise a power loss may keep only the next rename
 }
 
 // errDumpAborted means that the node closed the connection before the dump was complete.

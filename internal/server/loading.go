@@ -28,8 +28,15 @@ type loader struct {
 	dir string
 	// appendOnly is the current value of the setting appendonly.
 	appendOnly bool
-	// sources are the files to load if the node has no keys.
-	sources dumpSources
+	// turnedOn is set once CONFIG SET has turned appendonly on.
+	turnedOn bool
+	plan     *startPlan
+	options  loadOptions
+	// onDumpLoaded is called by the reader goroutine when it has read all of plan.file. id is that
+	// of the dump, and logged says whether the keys went to the data log.
+	onDumpLoaded func(id dumpID, logged bool)
+	// keepLog, if not nil, must succeed before the data log is overwritten.
+	keepLog func() error
 	// databases is the configured number of databases.
 	databases int
 	// joins is set if the node will join an existing cluster, and cannot found one.
@@ -102,7 +109,7 @@ func (ld *loader) begin() {
 		ld.fail(err)
 		return
 	}
-	switch dump := ld.findDump(size); {
+	switch dump := ld.findDump(); {
 	case dump != nil:
 		ld.startReading(dump.read)
 		return
@@ -112,16 +119,12 @@ func (ld *loader) begin() {
 		ld.loop.step(&core.DataRecords{First: 1, End: true, Last: data.Storage.Last()})
 		return
 	case !ld.appendOnly:
-		if size > 0 && wal.HasKeys(data.Directory) {
-			ld.log.Warn("ignoring the keys in the data log, because appendonly is no: start with appendonly yes to load them",
-				"dir", ld.dir, "bytes", size)
-		}
 		ld.done = true
 		ld.loop.step(&core.DataRecords{First: 1, End: true})
 		return
 	}
 	ld.size = size
-	state, hasFile := ld.loop.node.State(), ld.sources.dump != "" || ld.sources.aof != ""
+	state, hasFile := ld.loop.node.State(), ld.plan.dump != "" || ld.plan.aof != ""
 	ld.cluster = state.Cluster
 	ld.onlyDump.Store(hasFile && state.AssignedSlots() == 0)
 	ld.startReading(ld.readLog)

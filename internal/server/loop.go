@@ -62,6 +62,8 @@ type loop struct {
 	restarting bool
 	// finalSave is set once the node has been asked to stop.
 	finalSave bool
+	// noSave is set if SHUTDOWN NOSAVE has stopped the node.
+	noSave bool
 	// bootDurable is set once this boot's record is on disk, so that peers may learn of it.
 	// onBootDurable is called at that moment.
 	bootDurable   bool
@@ -316,6 +318,7 @@ func (l *loop) execute(effect *core.Effect) {
 	case core.Stop:
 		l.stopping = true
 		l.restarting = false
+		l.noSave = effect.Stop.NoSave
 		if effect.Err != nil {
 			l.fatal = l.loader.explain(effect.Err)
 		}

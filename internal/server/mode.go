@@ -66,6 +66,5 @@ func (s *Server) isUnused(recovered core.Recovered, logs storage.Directory) bool
 	if state == nil || hasPeers || state.HasCopies(state.Nodes()[0].Shard) {
 		return false
 	}
-	sources := s.findDumpSources()
-	return sources.dump != "" || sources.aof != "" || !wal.HasKeys(logs)
+	return s.dumpToLoad() != "" || s.redis.aof.Find() != "" || !wal.HasKeys(logs)
 }

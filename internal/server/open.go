@@ -64,11 +64,6 @@ func (s *Server) openNode(directory nodeDirectory) error {
 	s.redis = redisFiles{log: s.log, aof: aof.Location{
 		Dir: s.config.Dir, Subdirectory: s.foreignValue("appenddirname"), Name: s.foreignValue("appendfilename"),
 	}}
-	if s.firstBoot {
-		if err := s.redis.checkUnchanged(s.dumpPath()); err != nil {
-			return err
-		}
-	}
 	s.dropBallastIfFull()
 	names, err := directory.List()
 	if err != nil {
@@ -85,6 +80,11 @@ func (s *Server) openNode(directory nodeDirectory) error {
 			return err
 		}
 	}
+	if err := s.planStart(logs, recovered); err != nil {
+		_ = nodeWAL.Close()
+		return err
+	}
+	s.applyRedisSavePoints()
 	data, err := s.openDataLog(logs)
 	if err != nil {
 		_ = nodeWAL.Close()
@@ -136,7 +136,11 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
-	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && !s.mayFound()
+	l.loader.plan, l.loader.options, l.loader.joins = &s.plan, s.loadOptions(), len(c.SeedPeers) > 0 && !s.mayFound()
+	l.loader.onDumpLoaded = s.recordLoadedDump
+	if s.plan.ignoresLog {
+		l.loader.keepLog = s.copyIgnoredLog
+	}
 	l.loader.databases = c.Databases()
 	if loaded.clientTLS != nil {
 		if l.proxy, err = openTLSProxy(flags, &s.settings, loaded.clientTLS, log); err != nil {

@@ -5,20 +5,35 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
 // This file reads a node log for the decisions that the server makes before the node starts.
 
-// lastConfiguration returns the configuration in the last node record, or nil if there is none.
-func lastConfiguration(recovered core.Recovered) *topology.State {
+// lastRecord returns the last node record, which is zero if there is none.
+func lastRecord(recovered core.Recovered) membership.Record {
 	for _, data := range slices.Backward(recovered.Records) {
 		if record, err := core.DecodeRecord(data); err == nil {
-			return record.State
+			return record
 		}
 	}
-	return nil
+	return membership.Record{}
+}
+
+// lastConfiguration returns the configuration in the last node record, or nil if there is none.
+func lastConfiguration(recovered core.Recovered) *topology.State { return lastRecord(recovered).State }
+
+// hasHadDataLog is core.Node.HasHadDataLog. It is true for an unusable log, which the real start
+// reports.
+func hasHadDataLog(recovered core.Recovered) bool {
+	state := lastConfiguration(recovered)
+	if state == nil {
+		return false
+	}
+	node, err := previewNode(recovered, state.Databases(), nil)
+	return err != nil || node.HasHadDataLog()
 }
 
 // previewNode starts a node without a driver, to see what its log contains. observer may be nil.

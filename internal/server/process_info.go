@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -19,7 +20,7 @@ func (s *Server) processInfo(section string) []command.Field {
 			{Name: "availability_zone", Value: string(s.config.AvailabilityZone)},
 		}, append(s.readinessFields(), s.certificates.fields(time.Now())...)...)
 	case "persistence":
-		return append(s.loop.logs[core.DataLog].Info(), s.diskFields()...)
+		return slices.Concat(s.loop.logs[core.DataLog].Info(), s.diskFields(), s.unloadedDumpFields())
 	case "cpu":
 		return append(cpuFields(), s.loop.delay.fields()...)
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/settings"
@@ -28,7 +29,7 @@ func (s *Server) warnIfClientPortExposed() {
 // than the default.
 func (s *Server) rewriteConfig(current []settings.Parameter) error {
 	if s.settings.ProtectedModeGiven {
-		return s.config.Rewrite(current, "protected-mode")
+		return s.config.Rewrite(current, slices.Concat(s.explicit, []string{"protected-mode"})...)
 	}
-	return s.config.Rewrite(current)
+	return s.config.Rewrite(current, s.explicit...)
 }

@@ -29,6 +29,7 @@ func (s *Server) logIdentity(stage string) {
 // announceListening reports the first stage.
 func (s *Server) announceListening() {
 	s.logIdentity("listening")
+	s.reportUnloadedDump()
 	s.warnIfBusExposed()
 	s.warnIfClientPortExposed()
 	s.warnIfNoCipher(s.settings.Ciphers)
@@ -41,7 +42,7 @@ func (s *Server) announceListening() {
 func (s *Server) announceServing() {
 	s.removeFounderFile()
 	s.warnIfDumpUnused()
-	if bool(s.config.Standalone) || s.redis.isMarked() {
+	if s.adoptsAtStart() {
 		s.adoptRedisFiles()
 	}
 	s.logIdentity("serving")

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +23,7 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most))
 	}
 	if loader := s.loop.loader; changed.AppendOnly && loader.unlogged && !loader.done {
-		return command.SettingRefused("appendonly", loader.sources.dump+" is still being loaded, try again later")
+		return command.SettingRefused("appendonly", loader.plan.dump+" is still being loaded, try again later")
 	}
 	if changed.AppendOnly && s.inMemory {
 		return command.SettingRefused("appendonly", "this node has started without a writable directory")
@@ -57,6 +58,11 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	s.loop.configureData(&changed.AppendSettings)
 	s.loop.bus.setSecrets(secrets, sealModes[changed.ClusterSecretMode])
 	s.settings = *changed
+	for _, name := range []string{"appendonly", "save"} {
+		if asksFor(changed, name) && !slices.Contains(s.explicit, name) {
+			s.explicit = append(s.explicit, name)
+		}
+	}
 	s.configurePrimaryPort(s.loop.primary)
 	s.loop.clients.Configure(s.driverOptions())
 	return nil

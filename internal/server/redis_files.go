@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -10,8 +11,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/aof"
-	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
 // redisFiles keeps the way back open for a node that runs in a directory of Redis. Redis cannot
@@ -22,7 +23,8 @@ import (
 //	after a clean stop  has all keys                 a link to the dump
 //
 // What Redis wrote is renamed, never deleted. A standalone node adopts the files when it begins to
-// serve. In cluster mode it may have only some of their keys, so it waits for its first save.
+// serve. In cluster mode it may have only some of their keys, so it waits for its first save. No
+// node adopts the files of a Redis that it finds running.
 //
 // The fields belong to the loop.
 type redisFiles struct {
@@ -30,8 +32,6 @@ type redisFiles struct {
 	log *slog.Logger
 	// adopted is set once this boot keeps the files current.
 	adopted bool
-	// saved is the path of this boot's last dump, or "".
-	saved string
 }
 
 // redisMarker names the file that shows a later boot that the directory comes from Redis. It also
@@ -103,45 +103,59 @@ func (r *redisFiles) mark(dumpID string) error {
 	return os.Rename(file.Name(), r.marker())
 }
 
-// newFile returns a file that Redis has written since the directory was marked, or "".
-func (r *redisFiles) newFile(dump string) string {
+// isNewDump reports whether Redis has written the dump since the directory was marked.
+func (r *redisFiles) isNewDump(dump string) bool {
 	marker, err := os.ReadFile(r.marker())
 	if err != nil {
-		return ""
+		return false
 	}
-	if id := redisDumpID(dump); id != "" && !bytes.Contains(marker, []byte(id)) {
-		return dump
-	}
-	return r.aof.FindAddition()
+	id := redisDumpID(dump)
+	return id != "" && !bytes.Contains(marker, []byte(id))
 }
 
-// checkUnchanged refuses logs that lack what Redis has written since. Only the operator can choose,
-// because Redis may in turn have started without the logs' keys. A new node adopts the files anew.
-func (r *redisFiles) checkUnchanged(dump string) error {
-	path := r.newFile(dump)
-	switch {
-	case path == "":
-		return nil
-	case !wal.MayHaveLogs(r.aof.Dir):
-		return os.Remove(r.marker())
-	}
+// hasNewAOF reports whether Redis has added to the AOF since the directory was marked.
+func (r *redisFiles) hasNewAOF() bool { return r.isMarked() && r.aof.FindAddition() != "" }
+
+// refusal is the error for logs that lack what Redis has written since. Only the operator can
+// choose, because Redis may in turn have started without the logs' keys.
+func (r *redisFiles) refusal(dump string) error {
 	return fmt.Errorf("another server has written %s since this node last ran. To load that server's keys, "+
 		"move data-0*, data.end, ember-0* and ember.end out of the directory. To keep this node's keys instead, remove %s",
-		path, r.marker())
+		cmp.Or(r.aof.FindAddition(), dump), r.marker())
 }
 
-// adoptRedisFiles adopts the files, if the directory comes from Redis and the data log has taken
-// their place. It runs before the first write, so this once the loop waits for the disk.
+// replacesRedisFiles reports whether the directory comes from Redis, and the data log takes the
+// place of its files.
+func (s *Server) replacesRedisFiles() bool {
+	r := &s.redis
+	usedDump := bool(s.config.Standalone) && !s.config.SavesNever() && (r.isMarked() || isDumpOfRedis(s.dumpPath()))
+	return s.settings.AppendOnly && (usedDump || r.aof.Find() != "")
+}
+
+// adoptsAtStart reports whether the node adopts the files without waiting for a save.
+func (s *Server) adoptsAtStart() bool { return bool(s.config.Standalone) || s.redis.isMarked() }
+
+// applyRedisSavePoints gives Redis's default for save to a node that is about to adopt the files,
+// because jobs that copy the dump rely on it.
+func (s *Server) applyRedisSavePoints() {
+	if s.firstBoot && !s.config.HasSavePointsGiven() && s.adoptsAtStart() && s.replacesRedisFiles() && !s.redis.aof.InUse() {
+		s.settings.Save = settings.UsualSavePoints
+	}
+}
+
+// adoptRedisFiles adopts the files, if the node replaces them. It runs before the first write, so
+// this once the loop waits for the disk.
 func (s *Server) adoptRedisFiles() {
-	r, dump := &s.redis, s.dumpPath()
-	if r.adopted || !s.settings.AppendOnly || s.loop.node.State().AssignedSlots() == 0 {
+	r := &s.redis
+	if r.adopted || s.loop.node.State().AssignedSlots() == 0 || !s.replacesRedisFiles() {
 		return
 	}
-	usedDump := bool(s.config.Standalone) && !s.config.SavesNever() && (r.isMarked() || isDumpOfRedis(dump))
-	if !usedDump && r.aof.Find() == "" {
+	if r.aof.InUse() {
+		s.log.Warn("another server still runs in this directory: this node leaves its files alone, and does not get its later writes",
+			"dir", s.config.Dir)
 		return
 	}
-	if err := cmp.Or(r.adopt(dump), s.directory.Sync()); err != nil {
+	if err := cmp.Or(r.adopt(s.dumpPath()), s.directory.Sync()); err != nil {
 		s.log.Error("cannot replace the files of Redis, which would start here with outdated keys", "error", err)
 	}
 }
@@ -149,18 +163,36 @@ func (s *Server) adoptRedisFiles() {
 // savesForRedis implements core.Options.SaveAtStop.
 func (s *Server) savesForRedis() bool { return s.redis.adopted && s.settings.AppendOnly }
 
-// returnRedisFiles gives Redis an AOF with all keys, after the loop has ended.
-func (s *Server) returnRedisFiles() {
-	r := &s.redis
-	hasAllKeys := r.saved != "" && r.saved == s.dumpPath() && !s.loop.node.SavesAtEnd()
-	switch {
-	case !s.savesForRedis():
-	case !hasAllKeys:
-		s.log.Warn("stopping without a current dump: before you go back to Redis, start this node again and stop it cleanly")
-	case r.aof.Find() != "":
-		if err := cmp.Or(r.aof.Link(r.saved), s.directory.Sync()); err != nil {
-			s.log.Warn("cannot link the AOF to the dump: before you go back to Redis, replace the AOF with a copy of the dump",
-				"error", err)
-		}
+const wayBackAdvice = "before you go back to Redis, start this node again and stop it cleanly"
+
+// returnRedisFiles gives Redis an AOF with all keys, after the loop has ended. It returns an error
+// if Redis would not find the keys, unless the operator has asked for no dump.
+func (s *Server) returnRedisFiles() error {
+	if !s.savesForRedis() {
+		return nil
 	}
+	if !s.savedAllKeys() {
+		unwanted := s.loop.noSave || s.dumpPath() == ""
+		// The writes of another member go on during this node's last save.
+		overtaken := s.saveErr == nil && len(s.loop.node.State().Nodes()) > 1
+		if unwanted || overtaken {
+			s.log.Warn("stopping without a current dump: " + wayBackAdvice)
+			return nil
+		}
+		return fmt.Errorf("the keys are in the data log, but not in the dump: %w. Remove that cause, and %s",
+			cmp.Or(s.saveErr, errNoLastSave), wayBackAdvice)
+	}
+	r := &s.redis
+	if r.aof.Find() == "" {
+		return nil
+	}
+	if _, err := r.aof.Fence(s.saved); err != nil { // a Redis that has refused the fence has also moved it
+		return fmt.Errorf("cannot replace the outdated AOF: %w. Remove that cause, and %s", err, wayBackAdvice)
+	}
+	if err := cmp.Or(r.aof.Link(s.saved), s.directory.Sync()); err != nil { // Redis refuses the fence
+		s.log.Warn("cannot link the AOF to the dump: before you go back to Redis, replace the AOF with a copy of the dump", "error", err)
+	}
+	return nil
 }
+
+var errNoLastSave = errors.New("no save could begin, because a script was running or the data log had failed")

@@ -24,6 +24,9 @@ type Server struct {
 	options Options
 	// settings are the current values of what CONFIG SET can change. They belong to the loop.
 	settings settings.Settings
+	// explicit names the settings that CONFIG REWRITE writes even with their default value, because
+	// CONFIG SET has given it, and the node acts differently if it is not given.
+	explicit []string
 	// users is the access control list, which the node modifies. It belongs to the loop.
 	users *acl.List
 	// passwordless is set while the default user needs no password. It belongs to the loop.
@@ -53,6 +56,14 @@ type Server struct {
 	// inMemory is set if the directory exists only in memory.
 	inMemory bool
 	redis    redisFiles
+	plan     startPlan
+	dumps    dumpRecord
+	// unloaded is the path of a dump that the node has not loaded and does not own, or nil.
+	unloaded atomic.Pointer[string]
+	// saved is the path of this boot's last dump, or "". saveErr is the error of its last attempt.
+	// Both belong to the loop.
+	saved   string
+	saveErr error
 	// saving waits for the goroutines that write dumps.
 	saving sync.WaitGroup
 	// statistics are the node's command statistics. They and readiness belong to the loop.
@@ -113,7 +124,7 @@ func (s *Server) nextBoot() *Server {
 	c.Port = cmp.Or(c.Port, config.PortNumber(s.clientPort))
 	c.ClusterPort = cmp.Or(c.ClusterPort, config.PortNumber(s.busPort))
 	next := newServer(&c, s.options)
-	next.settings, next.users = s.settings, s.users
+	next.settings, next.explicit, next.users = s.settings, s.explicit, s.users
 	s.loop.node.RestoreOwnSettings(&next.settings)
 	next.passwordless = next.users.Default().AnyPassword()
 	return next
@@ -180,7 +191,10 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 	asked := s.loop.restarting && s.loop.fatal == nil && stop.Err() == nil
 	restarts = asked || (mayReuse && errors.Is(err, core.ErrBootReused))
 	if !restarts {
-		s.returnRedisFiles()
+		if err == nil && s.loop.bootDurable && s.loop.loader.done {
+			s.recordCleanStop()
+		}
+		err = cmp.Or(err, s.returnRedisFiles())
 		s.saveCounters()
 		s.announceStopped()
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 
 	"github.com/ember-cluster/ember/core"
@@ -53,6 +54,10 @@ func (c *recoverCommand) recoverKeys(out io.Writer, local []*nodeDirectory) (dam
 		}
 		if err := r.skipBoot(); err != nil {
 			return damaged, wal.ExplainNodeLogError(r.Source, 0, err)
+		}
+		// The node's dump may have keys that the log has lost, so the node must not replace it.
+		if err := r.directory.Remove(wal.DumpRecord); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return damaged, wal.DescribeError(r.Source, err)
 		}
 		if err := left.write(r.directory); err != nil {
 			return damaged, fmt.Errorf("cannot write the recovered keys in %s: %w", r.Source, err)

@@ -235,6 +235,10 @@ func (f *findings) checkNode(n *surveyedNode) {
 	if n.field("rdb_last_bgsave_status") == "err" {
 		f.add(atRisk, n, "The last save of %s failed.", n)
 	}
+	if dump := n.field("ember_unloaded_dump"); dump != "" {
+		f.add(healthy, n, "%s has not loaded the dump %s. Remove the file if you do not need it. "+
+			"To replace the keys with its own, run on that host: %s", n, dump, n.field("ember_unloaded_dump_command"))
+	}
 	if n.number("ember_unclean_takeovers") > 0 {
 		f.add(atRisk, n, "%s has taken over without being in sync, so acknowledged writes may be lost.", n)
 	}

@@ -31,7 +31,7 @@ type stop struct {
 
 // NeededBeforeStop reports whether the keys must be saved before the node stops.
 func (s *Saver) NeededBeforeStop(options *step.StopOptions) bool {
-	byDefault := len(s.points) > 0 || (s.saveAtStop != nil && s.saveAtStop())
+	byDefault := len(s.points) > 0 || s.driverNeedsDump()
 	wanted := options.Save || (byDefault && !options.NoSave)
 	return wanted && s.writesDump() && s.store.Dumps.Possible() && s.dumpIsOutdated()
 }
@@ -165,8 +165,13 @@ func (s *Saver) tryLastDump() bool {
 	}
 	s.stop.lastBegun = true
 	s.until = 0 // this save replaces one that waits for the data log
+	if s.stop.options.Save || s.driverNeedsDump() {
+		return s.beginDump() == nil // no write follows, so the dump may use the data log's reserve
+	}
 	return s.beginAutomaticDump() == nil
 }
+
+func (s *Saver) driverNeedsDump() bool { return s.saveAtStop != nil && s.saveAtStop() }
 
 // emitStop asks the driver to stop the node. It pauses all clients, because no dump would have the
 // writes of the commands that follow in this step.

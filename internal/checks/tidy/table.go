@@ -244,7 +244,7 @@ var dependencies = []row{
 
 	// A real node. internal/server changes no process-wide state; internal/daemon does.
 	{packages: "internal/oserror", ours: []string{"storage"}},
-	{packages: "internal/aof", ours: []string{"core/**"}},
+	{packages: "internal/aof", ours: []string{"core/**"}, others: []string{"golang.org/x/sys"}},
 	{packages: "internal/respclient", ours: []string{"core/resp", "core/slots"}},
 	{packages: "internal/testing/freeport"},
 	{packages: "internal/testing/testcert"},

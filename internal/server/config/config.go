@@ -171,6 +171,15 @@ func (c *Config) complete() error {
 // SavesNever reports whether the save points were cleared explicitly.
 func (c *Config) SavesNever() bool { return c.given["save"] && c.Settings.Save == "" }
 
+// HasSavePointsGiven reports whether save was set explicitly, to any value.
+func (c *Config) HasSavePointsGiven() bool { return c.given["save"] }
+
+// PrefersDump reports whether the node runs under Redis's name with settings under which Redis
+// would load its dump. Redis's default for appendonly is no.
+func (c *Config) PrefersDump() bool {
+	return c.namedRedis && (!c.given["appendonly"] || !c.Settings.AppendOnly)
+}
+
 // warnOfPersistence warns if Redis, whose defaults differ, would do the opposite with the keys.
 func (c *Config) warnOfPersistence() {
 	storesNothing := !c.Settings.AppendOnly && c.Settings.Save == ""

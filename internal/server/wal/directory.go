@@ -98,6 +98,9 @@ func CollectRecords(recovered *core.Recovered) func(uint64, []byte) error {
 // DumpMarker names the file that exists while a dump is being converted to a data log.
 const DumpMarker = "dump-loading"
 
+// DumpRecord names the file that says which dumps are the node's own.
+const DumpRecord = NodeLogName + ".dumps"
+
 // ClearUnfinishedDump removes the data log if its conversion from a dump was interrupted.
 func ClearUnfinishedDump(directory storage.Directory) error {
 	mark, err := directory.Open(DumpMarker)
@@ -146,6 +149,11 @@ const SetAsidePrefix = "unused-"
 
 // logFile matches the files of both logs, but no configuration or log file that is named alike.
 var logFile = regexp.MustCompile(`^(` + DataLogName + `|` + NodeLogName + `)(-\d{6,}\.(wal|log)|\.end)$`)
+
+// IsDataLogFile reports whether a file is a part of the data log.
+func IsDataLogFile(name string) bool {
+	return logFile.MatchString(name) && strings.HasPrefix(name, DataLogName)
+}
 
 // MayHaveLogs reports whether a directory has files of either log, or cannot be read.
 func MayHaveLogs(dir string) bool {

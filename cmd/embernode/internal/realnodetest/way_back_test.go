@@ -100,10 +100,52 @@ func TestOutdatedAOFIsReplacedAndKept(t *testing.T) {
 		p, c = startAndDial(t, dir, mode)
 		callAll(t, c, "SAVE", "SET k third")
 		os.Mkdir(filepath.Join(dir, "dump.rdb.saving"), 0o777) // the last save fails
-		if status := p.Stop(syscall.SIGTERM); status != 0 {
+		if status := p.Stop(syscall.SIGTERM); status != 1 || !strings.Contains(p.Log.String(), "but not in the dump") {
 			t.Errorf("exit status %d:\n%s", status, p.Log)
 		}
 		expectFile(path, "Ember has newer keys")
 		expectFile(path+".redis-*", "original")
 	}
+}
+
+const dumpOfRedis = "REDIS0009\xfa\x08used-mem\x011\xfe\x00\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+
+func TestDirectoryOfRedisGetsItsSavePoints(t *testing.T) {
+	t.Parallel()
+	dir, file := t.TempDir(), servertest.WriteConfig(t, "cluster-enabled no")
+	writeFile(t, filepath.Join(dir, "dump.rdb"), []byte(dumpOfRedis))
+	for range 2 {
+		p, c := startAndDial(t, dir, file)
+		c.Expect("save 3600 1 300 100 60 10000", "CONFIG", "GET", "save")
+		p.Stop(syscall.SIGTERM)
+	}
+	p, c := startAndDial(t, dir, file)
+	c.Expect("OK", "CONFIG", "SET", "save", "")
+	callAll(t, c, "CONFIG REWRITE", "SET k later")
+	c.Command("SHUTDOWN", "NOSAVE")
+	if status := p.Wait(); status != 0 {
+		t.Errorf("exit status %d after NOSAVE:\n%s", status, p.Log)
+	}
+	_, c = startAndDial(t, dir, file)
+	c.Expect("save ", "CONFIG", "GET", "save")
+}
+
+func TestOtherFilesBesideTheAOFStay(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	os.Mkdir(filepath.Join(dir, "appendonlydir"), 0o777)
+	for name, content := range map[string]string{
+		"appendonly.aof.manifest":   "file appendonly.aof.1.incr.aof seq 1 type i\n",
+		"appendonly.aof.1.incr.aof": servertest.Encode("SET", "k", "v"),
+		"appendonly.aof2.manifest":  "of another server",
+	} {
+		writeFile(t, filepath.Join(dir, "appendonlydir", name), []byte(content))
+	}
+	p, _ := startAndDial(t, dir, "--standalone")
+	if status := p.Stop(syscall.SIGTERM); status != 0 {
+		t.Errorf("exit status %d:\n%s", status, p.Log)
+	}
+	expectFiles(t, dir, "appendonlydir/appendonly.aof.manifest", 0)
+	expectFiles(t, dir, "appendonlydir/appendonly.aof2.manifest", 1)
+	expectFiles(t, dir, "appendonlydir/appendonly.aof.redis-*/*", 2)
 }

@@ -1,0 +1,210 @@
+package server
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
+)
+
+// dumpRecord says which dumps are the node's own. Those are the only ones that it replaces. It is
+// the content of wal.DumpRecord, a file that releases before 0.6.0 ignore.
+//
+// A record that is missing or outdated can only make the node keep a file too many. It could cause
+// a restore only through Stop, which any later boot of any release invalidates.
+//
+// One goroutine uses it at a time: first the loader, then each save, and at last the stop.
+type dumpRecord struct {
+	// Own has the dump that the node last wrote or loaded under each value of dbfilename. While a
+	// save replaces a dump, it has both.
+	Own []ownDump `json:"own,omitempty"`
+	// Stop describes the last clean stop, or is nil.
+	Stop *cleanStop `json:"stop,omitempty"`
+	// OldLog names the directory to which a restore moves the data log (old_log.go).
+	OldLog string `json:"old_log,omitempty"`
+
+	directory storage.Directory
+	// dir is the path of directory.
+	dir string
+}
+
+type ownDump struct {
+	Name string `json:"name"`
+	ID   dumpID `json:"id"`
+	// Loaded is set if the node did not write the file.
+	Loaded bool `json:"loaded,omitempty"`
+	// Logged is set if the data log continues from the dump's keys.
+	Logged bool `json:"logged,omitempty"`
+}
+
+type cleanStop struct {
+	// Node and Boot name the boot that has stopped.
+	Node string `json:"node"`
+	Boot uint64 `json:"boot"`
+	// Name is the value of dbfilename, and ID identifies the file that had that name, if any did.
+	Name string `json:"name"`
+	ID   dumpID `json:"id,omitempty"`
+	// Current is set if that file had all keys.
+	Current bool `json:"current,omitempty"`
+}
+
+// dumpID identifies a dump by its content, so that it survives a copy of the directory.
+type dumpID string
+
+// dumpSample is how many bytes of each end of a dump its ID covers. The first bytes have the time
+// of the dump, and the last ones a checksum of the whole file.
+const dumpSample = 4 << 10
+
+// identifyDump returns the ID of a regular file, or "" and an error.
+func identifyDump(path string) (dumpID, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return "", err
+	}
+	if !info.Mode().IsRegular() { // opening a pipe would block
+		return "", fmt.Errorf("%s is not a regular file", path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	return identifyOpenDump(file, info.Size())
+}
+
+func identifyOpenDump(file io.ReaderAt, size int64) (dumpID, error) {
+	hash := sha256.New()
+	for _, offset := range []int64{0, max(size-dumpSample, 0)} {
+		if _, err := io.Copy(hash, io.NewSectionReader(file, offset, dumpSample)); err != nil {
+			return "", err
+		}
+	}
+	return dumpID(fmt.Sprintf("%d-%x", size, hash.Sum(nil)[:16])), nil
+}
+
+// readDumpRecord returns an empty record if the file is missing or malformed.
+func readDumpRecord(directory storage.Directory, dir string) (dumpRecord, error) {
+	empty := dumpRecord{directory: directory, dir: dir}
+	file, err := directory.Open(wal.DumpRecord)
+	if errors.Is(err, fs.ErrNotExist) {
+		return empty, nil
+	}
+	if err != nil {
+		return empty, wal.DescribeError(dir, err)
+	}
+	text, err := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt32))
+	if err := cmp.Or(err, file.Close()); err != nil {
+		return empty, wal.DescribeError(dir, err)
+	}
+	record := empty
+	if json.Unmarshal(text, &record) != nil || (record.OldLog != "" && !filepath.IsLocal(record.OldLog)) {
+		return empty, nil
+	}
+	return record, nil
+}
+
+// write replaces the file atomically and durably.
+func (r *dumpRecord) write() error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	const temporary = wal.DumpRecord + ".saving"
+	if err := r.directory.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	file, err := r.directory.Create(temporary)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(file.Append(append(text, '\n')), file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return cmp.Or(r.directory.Rename(temporary, wal.DumpRecord), r.directory.Sync())
+}
+
+// dropOutdatedStop clears Stop unless it is about the last boot in the node log.
+func (r *dumpRecord) dropOutdatedStop(recovered core.Recovered) {
+	last := lastRecord(recovered)
+	if r.Stop != nil && (r.Stop.Node != last.Node.String() || r.Stop.Boot != last.Boot) {
+		r.Stop = nil
+	}
+}
+
+func (r *dumpRecord) find(name string, id dumpID) (own ownDump, found bool) {
+	for _, own := range r.Own {
+		if own.Name == name && own.ID == id {
+			return own, true
+		}
+	}
+	return ownDump{}, false
+}
+
+// forget disowns the dumps of one name, and those that no longer exist.
+func (r *dumpRecord) forget(name string) {
+	r.Own = slices.DeleteFunc(r.Own, func(own ownDump) bool {
+		_, err := os.Lstat(filepath.Join(r.dir, own.Name))
+		return own.Name == name || errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+// stateOf classifies a file that exists. Its ID is "" if it cannot be read.
+func (r *dumpRecord) stateOf(name string, id dumpID) dumpState {
+	own, isOwn := r.find(name, id)
+	seenAtStop := r.Stop != nil && r.Stop.Name == name
+	switch {
+	case id == "":
+		return dumpUnknown
+	case isOwn && !own.Logged:
+		return dumpAhead
+	case isOwn && seenAtStop && r.Stop.ID == id && r.Stop.Current:
+		return dumpCurrent
+	case isOwn:
+		return dumpCopy
+	case seenAtStop && r.Stop.ID != id:
+		return dumpPlaced
+	}
+	return dumpUnknown
+}
+
+// recordDump makes a dump the only one of its name that is the node's own.
+func (s *Server) recordDump(own ownDump) {
+	s.dumps.forget(own.Name)
+	s.dumps.Own = append(s.dumps.Own, own)
+	s.writeDumpRecord()
+}
+
+// writeDumpRecord only warns of a failure, which loses no file.
+func (s *Server) writeDumpRecord() {
+	if err := s.dumps.write(); err != nil {
+		s.log.Warn("cannot record which dump is this node's own, so the next start may keep it as a user's", "error", err)
+	}
+}
+
+// recordCleanStop runs after the loop has ended and the logs are synced.
+func (s *Server) recordCleanStop() {
+	node, name := s.loop.node, s.settings.DumpFile
+	id, err := identifyDump(s.dumpPath())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return // the next start must not take the file for a new one
+	}
+	for i := range s.dumps.Own {
+		if own := &s.dumps.Own[i]; own.Name == name {
+			own.Logged = own.Logged || (s.settings.AppendOnly && !node.Outdated())
+		}
+	}
+	s.dumps.OldLog = ""
+	s.dumps.Stop = &cleanStop{Node: node.ID().String(), Boot: node.Boot(), Name: name, ID: id, Current: s.savedAllKeys()}
+	s.writeDumpRecord()
+}

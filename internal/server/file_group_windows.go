@@ -1,0 +1,8 @@
+package server
+
+import (
+	"io/fs"
+	"os"
+)
+
+func takeGroup(*os.File, fs.FileInfo) {}

@@ -1,0 +1,132 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
+)
+
+// This file gathers the facts for the startRule, and prepares the directory for its outcome.
+
+// startPlan is how a boot gets its keys.
+type startPlan struct {
+	facts  startFacts
+	action startAction
+	// file is the dump or the AOF to load, or "".
+	file string
+	// dump and aof are the paths of those files. Each is "" if the directory lacks it.
+	dump, aof string
+	// dumpID identifies dump. It is "" if that cannot be read.
+	dumpID dumpID
+	// wroteDump is set if the node has written dump itself.
+	wroteDump bool
+	// ignoresLog is set if the data log has keys that this boot does not load.
+	ignoresLog bool
+}
+
+// planStart sets s.plan. It runs before the node logs its new boot.
+func (s *Server) planStart(logs storage.Directory, recovered core.Recovered) (err error) {
+	if err := wal.ClearUnfinishedDump(logs); err != nil {
+		return err
+	}
+	if s.dumps, err = readDumpRecord(logs, s.config.Dir); err != nil {
+		return err
+	}
+	s.dumps.dropOutdatedStop(recovered)
+	p := &s.plan
+	p.dump, p.aof = s.dumpToLoad(), s.redis.aof.Find()
+	p.dumpID, _ = identifyDump(p.dump) // loading reports an unreadable file
+	if p.facts, err = s.findStartFacts(logs, recovered); err != nil {
+		return err
+	}
+	switch p.action = p.facts.action(); p.action {
+	case refuseStart:
+		return s.redis.refusal(p.dump)
+	case restoreDump:
+		p.file = p.dump
+		if err := s.prepareRestore(recovered); err != nil {
+			return err
+		}
+	case loadDump:
+		p.file = p.dump
+	case loadAOF:
+		p.file = p.aof
+	}
+	p.ignoresLog = p.facts.hasLog && !p.facts.appendOnly && p.action != restoreDump && p.facts.dump != dumpCurrent
+	own, isOwn := s.dumps.find(s.settings.DumpFile, p.dumpID)
+	p.wroteDump = isOwn && !own.Loaded
+	s.dumps.forget(s.settings.DumpFile) // the loader records the dump that it loads
+	if p.dumpIsCopy() {
+		s.dumps.Own = append(s.dumps.Own, own)
+	}
+	s.dumps.Stop = nil
+	s.warnOfIgnoredFiles()
+	return nil
+}
+
+// dumpIsCopy reports whether the boot loads a data log that supersedes the dump.
+func (p *startPlan) dumpIsCopy() bool {
+	return p.action == loadLog && (p.facts.dump == dumpCopy || p.facts.dump == dumpCurrent)
+}
+
+func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered) (f startFacts, err error) {
+	size, err := storage.LogSize(logs, wal.DataLogName)
+	if err != nil {
+		return f, wal.ExplainDataLogError(s.config.Dir, err)
+	}
+	p, stoppedCleanly := &s.plan, s.dumps.Stop != nil
+	f.appendOnly, f.hasAOF = s.settings.AppendOnly, p.aof != ""
+	if f.appendOnly {
+		f.hasLog = size > 0 || hasHadDataLog(recovered)
+	} else {
+		f.hasLog = size > 0 && wal.HasKeys(logs)
+	}
+	if p.dump != "" {
+		f.dump = s.dumps.stateOf(s.settings.DumpFile, p.dumpID)
+	}
+	if stoppedCleanly && s.config.PrefersDump() && len(s.config.SeedPeers) == 0 {
+		state, hasPeers := newestConfiguration(recovered)
+		f.standsIn = state != nil && !hasPeers
+	}
+	f.restoring = s.dumps.OldLog != "" && recovered.Position > 0 && (stoppedCleanly || size == 0)
+	if !s.firstBoot {
+		return f, nil
+	}
+	f.redisAppended, f.redisSaved = s.redis.hasNewAOF(), s.redis.isNewDump(p.dump)
+	if isNew := recovered.Position == 0 && size == 0; isNew && (f.redisAppended || f.redisSaved) {
+		f.redisAppended, f.redisSaved = false, false
+		return f, os.Remove(s.redis.marker()) // a new node adopts the files again
+	}
+	return f, nil
+}
+
+// warnOfIgnoredFiles warns of the data log and the AOF if the boot leaves them out, because they
+// may have the keys that the operator expects. reportUnloadedDump does that for the dump.
+func (s *Server) warnOfIgnoredFiles() {
+	p := &s.plan
+	if p.ignoresLog {
+		s.log.Warn("ignoring the keys in the data log, because appendonly is no: start with appendonly yes to load them", "dir", s.config.Dir)
+	}
+	switch {
+	case p.aof == "" || p.action == loadAOF || s.redis.aof.IsOwn(p.dump):
+	case p.facts.hasLog:
+		s.warnOfFile(p.aof, "this node has a data log, which replaces the file: "+
+			"remove the file, or load it by starting a node in a new directory that has only the file")
+	default:
+		s.warnOfFile(p.aof, "appendonly is no: start with appendonly yes to load the AOF")
+	}
+}
+
+// warnOfFile logs why the node does not load a file.
+func (s *Server) warnOfFile(path, reason string, details ...any) {
+	if info, err := os.Stat(path); err == nil {
+		details = slices.Concat([]any{"file", path, "written", info.ModTime().Format(time.RFC3339)}, details)
+		s.log.Warn(fmt.Sprintf("not loading %s, because %s", filepath.Base(path), reason), details...)
+	}
+}
