@@ -36,7 +36,7 @@ func (s *Server) reportUnloadedDump() {
 	case p.action == loadAOF:
 		s.warnOfFile(p.dump, "the AOF takes precedence: if the dump is newer, run the command", "command", s.loadCommand(p.dump))
 	case p.facts.dump == dumpAhead:
-		reason = "this node has a data log, although it saved the file later, with appendonly no"
+		reason = "this node has a data log, although the file is from a time with appendonly no, and may be newer"
 	default:
 		reason = "this node has a data log"
 	}
