@@ -129,7 +129,7 @@ func (s *Server) replaceDump(temporary, path string, logged bool) error {
 	return nil
 }
 
-var errRedisRuns = errors.New("another server still runs in this directory, and the dump is its file: stop it, or choose another dbfilename")
+var errRedisRuns = errors.New("another server still runs in this directory, and uses the dump: stop it, or choose another dbfilename")
 
 // keepOthersDump renames the file at path, unless the node may replace it. It may replace what it
 // has written, and what it has loaded in order to run without a data log, as Redis does.

@@ -111,7 +111,8 @@ func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered
 func (s *Server) warnOfIgnoredFiles() {
 	p := &s.plan
 	if p.ignoresLog {
-		s.log.Warn("ignoring the keys in the data log, because appendonly is no: start with appendonly yes to load them", "dir", s.config.Dir)
+		s.log.Warn("ignoring the keys in the data log, because appendonly is no: start with appendonly yes to load them",
+			"dir", s.config.Dir)
 	}
 	switch {
 	case p.aof == "" || p.action == loadAOF || s.redis.aof.IsOwn(p.dump):
