@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,145 +9,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The migrating slot, which holds the keys that begin with {k}, and its two shards.
-var (
-	testSlot       = slots.Of([]byte("k"))
-	source, target = topology.ShardID{1}, topology.ShardID{2}
-)
-
-// world is a slot's source and target, and the messages in flight between them.
-type world struct {
-	t     *rapid.T
-	state *topology.State
-	nodes map[wire.NodeID]*end
-	mail  []packet
-	now   time.Duration
-	// made are the keys that the target has created since the slot was opened.
-	made map[string]bool
-}
-
-// end is a node of a world. It implements Node.
-type end struct {
-	world *world
-	id    wire.NodeID
-	boot  uint64
-	*Machine
-	// deletions are not durable yet, so a crash undoes them.
-	deletions []keyspace.Mutation
-	logged    Positions
-}
-
-type packet struct {
-	from, to wire.NodeID
-	boot     uint64
-	payload  []byte
-}
-
-// Propose reports success at once and changes nothing. Only fences are proposed here.
-func (e *end) Propose(_ topology.Command, done func(topology.Result, error)) error {
-	done(topology.Result{}, nil)
-	return nil
-}
-
-func (e *end) Send(to wire.NodeID, payload []byte) {
-	e.world.mail = append(e.world.mail, packet{e.id, to, e.boot, bytes.Clone(payload)})
-}
-func (e *end) Logged() Positions         { return e.logged }
-func (e *end) Secure() uint64            { return e.logged.Newest }
-func (e *end) Loading() bool             { return false }
-func (e *end) Imports(s slots.Slot) bool { return true }
-func (e *end) Assigns(s slots.Slot) bool { return false }
-func (e *end) Room() error               { return nil }
-func (e *end) ExpireHidden() bool        { return true }
-func (e *end) Apply(mutation *keyspace.Mutation) {
-	e.logged.Newest++
-	e.Wrote(mutation)
-	if mutation.Kind == keyspace.Delete {
-		e.deletions = append(e.deletions, keyspace.Mutation{Kind: keyspace.Set, Slot: mutation.Slot, Key: bytes.Clone(mutation.Key), Value: []byte("1")})
-	}
-	e.space.Apply(*mutation)
-}
-
-func (e *end) has(key string) bool {
-	_, found := e.space.Peek(testSlot, []byte(key))
-	return found
-}
-
-// sync makes everything durable.
-func (e *end) sync() { e.deletions, e.logged.Durable = nil, e.logged.Newest }
-
-func newWorld(t *rapid.T) *world {
-	w := &world{t: t, nodes: map[wire.NodeID]*end{}, made: map[string]bool{}}
-	var specs []topology.ShardSpec
-	for i, id := range []topology.ShardID{source, target} {
-		node := topology.Node{ID: wire.NodeID(id), Host: "127.0.0.1", ClientPort: uint16(i + 1), BusPort: uint16(i + 1)}
-		spec := topology.ShardSpec{ID: id, Epoch: uint64(i + 1), Nodes: []topology.Node{node}}
-		if id == source {
-			spec.Slots.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
-		}
-		specs = append(specs, spec)
-		w.nodes[wire.NodeID(id)] = &end{world: w, id: wire.NodeID(id)}
-	}
-	var err error
-	if w.state, err = topology.Build(wire.ClusterID{9}, specs...); err != nil {
-		t.Fatal(err)
-	}
-	w.start(source, keyspace.New(1))
-	w.start(target, keyspace.New(1))
-	return w
-}
-
-// start restarts a node with its durable keys.
-func (w *world) start(id topology.ShardID, space *keyspace.Space) {
-	e := w.nodes[wire.NodeID(id)]
-	e.boot++
-	e.Machine = New(e, space, &marks.Set{})
-	w.change(topology.SetBoot{Node: e.id, Epoch: uint64(id[0]), Boot: e.boot})
-}
-
-// change applies a configuration change.
-func (w *world) change(command topology.Command) {
-	next, result := w.state.Apply(command)
-	if result.Err != nil {
-		w.t.Fatal(result.Err)
-	}
-	w.state = next
-	for _, id := range []topology.ShardID{source, target} {
-		if e := w.nodes[wire.NodeID(id)]; e.Machine != nil {
-			e.Follow(Clock{Now: w.now}, w.state, e.id, e.boot)
-		}
-	}
-}
-
-func (w *world) open() bool {
-	_, open := w.state.OpenSlotOf(testSlot)
-	return open
-}
-
-// toggle opens the slot, or closes it, which makes the target's keys stale.
-func (w *world) toggle() {
-	var set slots.Set
-	set.Add(testSlot)
-	to := w.nodes[wire.NodeID(target)]
-	if !w.open() {
-		w.change(topology.MarkMigrating{Source: source, Target: target, Epoch: 1, Slots: set})
-		return
-	}
-	w.change(topology.CloseImports{Target: target, Epoch: 2, Boot: to.boot, Version: w.state.Version, Slots: set})
-	to.space.Apply(keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: testSlot})
-	clear(w.made)
-}
-
 // deliver delivers, drops or duplicates a message.
-func (w *world) deliver() {
-	i := rapid.IntRange(0, len(w.mail)-1).Draw(w.t, "letter")
-	m, fate := w.mail[i], rapid.IntRange(0, 5).Draw(w.t, "fate")
+func (w *world) deliver(t *rapid.T) {
+	i := rapid.IntRange(0, len(w.mail)-1).Draw(t, "letter")
+	m, fate := w.mail[i], rapid.IntRange(0, 5).Draw(t, "fate")
 	if fate > 0 {
 		w.mail = append(w.mail[:i:i], w.mail[i+1:]...)
 	}
@@ -204,7 +71,7 @@ func TestNoKeyIsMadeTwice(test *testing.T) {
 			case what == 6:
 				w.now += time.Duration(rapid.IntRange(1, 2000).Draw(t, "ms")) * time.Millisecond
 			case what < 11 && len(w.mail) > 0:
-				w.deliver()
+				w.deliver(t)
 			default:
 				w.ask(key)
 			}

@@ -159,16 +159,6 @@ func TestReturnsOfOneSlot(test *testing.T) {
 	})
 }
 
-// beginAtomic commits the first attempt at an atomic migration of the slot.
-func (w *world) beginAtomic() topology.Migration {
-	begin := topology.BeginMigration{
-		Name: topology.MigrationName{1}, Attempt: 1, Source: source, SourceEpoch: 1, SourceBoot: 1, Target: target, TargetEpoch: 2,
-	}
-	begin.Slots.Add(testSlot)
-	w.change(begin)
-	return w.state.Migrations()[0]
-}
-
 // receiveStream gives the target the first bytes of an atomic migration's stream.
 func (e *end) receiveStream(from *end, record topology.Migration, data []byte) error {
 	stream := message{kind: messageData, name: record.Name, attempt: record.Attempt, data: data}
