@@ -112,7 +112,7 @@ func (m *Machine) forgetAdopted(slot slotset.Slot, key []byte) {
 // defersPurge reports whether a purge must wait for the end of the slot's migration, because this
 // node has returned keys that it would otherwise claim.
 func (m *Machine) defersPurge(slot slotset.Slot) bool {
-	hasReturned := func(t *transfer) bool { return t.openSlot.Slot == slot && t.returned }
+	hasReturned := func(t *transfer) bool { return t.openSlot.Slot == slot && t.phase == transferReturned }
 	return m.adoptionOf(slot) != nil && m.claimsKeys() && slices.ContainsFunc(m.transfers, hasReturned)
 }
 

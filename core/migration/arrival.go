@@ -12,6 +12,7 @@ import (
 // arrival is the receiver's state of a transfer.
 type arrival struct {
 	kind     transferKind
+	phase    arrivalPhase
 	openSlot topology.OpenSlot
 	// from, boot and number identify the transfer.
 	from         wire.NodeID
@@ -23,12 +24,8 @@ type arrival struct {
 	// holding is set while commands on those keys wait: until the transfer ends or, for returned
 	// keys, until the slot is closed.
 	holding bool
-	// ended is set once the whole transfer has arrived.
-	ended bool
-	// end is the data log's position at that time.
+	// end is the data log's position when the whole transfer had arrived.
 	end uint64
-	// broken is set if one of the keys was deleted before the transfer ended.
-	broken bool
 	// abandoned is set once the sender has restarted or failed over. See Machine.abandon.
 	abandoned bool
 	// deletedAt is, for a purge, the number of this node's newest transfer when it deleted the
@@ -37,9 +34,28 @@ type arrival struct {
 	// purged counts the keys of a purge, and claims are those that this node keeps.
 	purged int
 	claims claimSet
-	// said is the last outcome sent to the sender.
-	said outcome
 }
+
+type arrivalPhase uint8
+
+const (
+	arrivalReceiving arrivalPhase = iota // applies the keys as they arrive
+	arrivalSyncing                       // has all keys, and waits until they are durable
+	arrivalTaken                         // has answered that they are; a gap in the log takes that back
+	arrivalBroken                        // a key was deleted too early, or the keys do not fit; will be dropped
+)
+
+var arrivalTransitions = transitions[arrivalPhase]{
+	arrivalReceiving: {arrivalSyncing, arrivalBroken},
+	arrivalSyncing:   {arrivalTaken, arrivalBroken},
+	arrivalTaken:     {arrivalSyncing},
+	arrivalBroken:    {arrivalBroken},
+}
+
+func (a *arrival) setPhase(to arrivalPhase) { a.phase = arrivalTransitions.move(a.phase, to) }
+
+// isWhole reports whether the whole transfer has arrived.
+func (a *arrival) isWhole() bool { return a.phase == arrivalSyncing || a.phase == arrivalTaken }
 
 // declined is a transfer that this node has refused or lost, with its answer. The sender serves the
 // keys again when it receives that answer, so a retransmission must get the same one.
@@ -113,13 +129,13 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	}
 	a := m.arrivals[i]
 	var err error
-	if !a.ended && !a.broken {
+	if a.phase == arrivalReceiving {
 		err = a.take(keys.offset, keys.data, func(kind byte, body []byte) error { return m.applyKeys(a, kind, body) })
 		if err == nil && a.kind == migrating && m.overflows(a) {
 			return nil
 		}
 	}
-	if err != nil || a.broken || a.staged.lost {
+	if err != nil || a.phase == arrivalBroken || a.staged.lost {
 		m.drop(a)
 		m.decline(from, keysAnswer{number: a.number, outcome: lost})
 		return err
@@ -174,10 +190,10 @@ func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bo
 	for _, a := range slices.Clone(m.arrivals) {
 		switch {
 		case a.from != from || (a.boot == boot && a.number >= keys.floor):
-		case a.ended && a.kind == returning:
+		case a.isWhole() && a.kind == returning:
 			// The configuration decides, because the sender's proposal to close the slot can
 			// commit even after it has restarted. These keys are then the only copy.
-		case a.boot < boot || !a.ended:
+		case a.boot < boot || !a.isWhole():
 			m.drop(a)
 		default:
 			m.forget(a)
@@ -234,16 +250,16 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	switch {
 	case a.staged.lost: // in an earlier item of the same message
 		return nil
-	case kind == itemPagesEnd && len(body) == 0 && !a.ended:
+	case kind == itemPagesEnd && len(body) == 0 && a.phase == arrivalReceiving:
 		a.end = m.node.Secure()
-		a.ended = true
+		a.setPhase(arrivalSyncing)
 		m.marks.HitIf(a.kind != purging, marks.KeysArrived)
 		if a.kind == purging {
 			a.deletedAt = m.lastTransfer
 		}
 		m.restartReturn(a.openSlot.Slot)
 		return nil
-	case kind != itemMutations || a.ended:
+	case kind != itemMutations || a.phase != arrivalReceiving:
 		return &wire.Error{Kind: wire.Malformed}
 	}
 	mutations, err := m.decodeMutations(body, a.expects)
@@ -307,7 +323,7 @@ func (m *Machine) isWanted(a *arrival, mutation *keyspace.Mutation) bool {
 
 // holdArrived blocks or unblocks commands on the keys that have arrived.
 func (m *Machine) holdArrived(a *arrival) {
-	switch hold := a.kind == returning || !a.ended; {
+	switch hold := a.kind == returning || !a.isWhole(); {
 	case hold && a.kind != purging:
 		for _, key := range a.keys {
 			m.pin(a.openSlot.Slot, key)
@@ -317,7 +333,7 @@ func (m *Machine) holdArrived(a *arrival) {
 		m.release(a.openSlot.Slot, a.keys)
 		a.holding = false
 	}
-	if a.ended && a.kind != returning {
+	if a.isWhole() && a.kind != returning {
 		a.keys = nil
 	}
 }
@@ -337,7 +353,7 @@ func (m *Machine) senderOf(a *arrival) topology.Node {
 func (m *Machine) drop(a *arrival) {
 	keys := a.keys
 	m.forget(a)
-	if a.ended && a.kind != returning {
+	if a.isWhole() && a.kind != returning {
 		return
 	}
 	m.delete(a.openSlot.Slot, keys)
@@ -357,20 +373,24 @@ func (m *Machine) forget(a *arrival) {
 	}
 }
 
-// outcomeOf returns the outcome to report. The keys must be durable here before the sender deletes
-// them, whatever appendfsync says, because a crash may lose only recent writes and these may be
-// old.
-func (m *Machine) outcomeOf(a *arrival) outcome {
-	if a.ended && m.node.Logged().Durable >= a.end {
-		return taken
-	}
-	return inProgress
-}
+// isDurable reports whether all keys of an arrival are on disk. They must be before the sender
+// deletes them, whatever appendfsync says, because a crash may lose only recent writes and these
+// may be old.
+func (m *Machine) isDurable(a *arrival) bool { return a.isWhole() && m.node.Logged().Durable >= a.end }
 
+// answer reports an arrival's progress to its sender.
 func (m *Machine) answer(a *arrival) {
-	a.said = m.outcomeOf(a)
-	answer := keysAnswer{number: a.number, outcome: a.said, received: a.received}
-	if a.kind == purging && a.said == taken {
+	switch durable := m.isDurable(a); {
+	case durable && a.phase == arrivalSyncing:
+		a.setPhase(arrivalTaken)
+	case !durable && a.phase == arrivalTaken:
+		a.setPhase(arrivalSyncing)
+	}
+	answer := keysAnswer{number: a.number, outcome: inProgress, received: a.received}
+	if a.phase == arrivalTaken {
+		answer.outcome = taken
+	}
+	if a.kind == purging && a.phase == arrivalTaken {
 		answer.received = a.deletedAt
 		answer.claims = string(a.claims)
 	}

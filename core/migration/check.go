@@ -25,14 +25,13 @@ func (m *Machine) checkAtomic() error {
 		switch {
 		case record.Attempt != e.record.Attempt || record.Committed || m.primaryOf(record.Source).ID != m.self:
 			return fmt.Errorf("migration: attempt %d of the export %v is over", e.record.Attempt, e.record.Name)
-		case e.phase != waiting && m.primaryOf(record.Target).ID != e.target:
+		case e.isRunning() && m.primaryOf(record.Target).ID != e.target:
 			return fmt.Errorf("migration: the export %v goes to a former primary", e.record.Name)
-		case (e.phase == waiting) != (e.cursor == nil) || (e.phase == waiting) != (e.ending || e.again):
-			return fmt.Errorf("migration: the export %v is in phase %d, but ending is %t and again is %t",
-				e.record.Name, e.phase, e.ending, e.again)
-		case e.phase >= sealed && !e.frozen, e.frozen && !m.Frozen.Overlaps(record.Slots):
-			return fmt.Errorf("migration: the export %v is sealed, but its slots are not frozen", e.record.Name)
-		case e.phase == sealed && e.resendAt == 0:
+		case e.isRunning() != (e.cursor != nil):
+			return fmt.Errorf("migration: the export %v has a cursor without an attempt, or the reverse", e.record.Name)
+		case e.isRunning() && e.frozen != (e.phase >= exportSealed), e.frozen && !m.Frozen.Overlaps(record.Slots):
+			return fmt.Errorf("migration: the export %v is sealed but not frozen, or the reverse", e.record.Name)
+		case e.phase == exportSealed && e.resendAt == 0:
 			return fmt.Errorf("migration: the export %v waits for its target without a timeout", e.record.Name)
 		}
 	}
@@ -44,7 +43,7 @@ func (m *Machine) checkAtomic() error {
 		case max(i.pages, i.seal) > m.node.Logged().Newest:
 			return fmt.Errorf("migration: the import %v waits for a position after the end of the data log",
 				i.record.Name)
-		case i.flushed && !i.failed, i.ready && !m.Awaited.Overlaps(record.Slots):
+		case i.flushed && !i.failed, i.phase == importReady && !m.Awaited.Overlaps(record.Slots):
 			return fmt.Errorf("migration: the import %v goes on although it is cancelled, or is ready but not awaited",
 				i.record.Name)
 		}
@@ -96,11 +95,11 @@ func (m *Machine) isCurrentOrigin(o origin) bool {
 
 func (m *Machine) checkTransfers() error {
 	for _, t := range m.transfers {
-		slot, receiver, finished := t.openSlot.Slot, m.receiverOf(t), t.deleted || t.returned
+		slot, receiver := t.openSlot.Slot, m.receiverOf(t)
 		switch {
 		case !m.isOpen(t.openSlot, t.kind != returning):
 			return fmt.Errorf("migration: a transfer has outlived the open slot %d", slot)
-		case !finished && (receiver.ID != t.to || receiver.Boot != t.boot):
+		case !t.isTaken() && (receiver.ID != t.to || receiver.Boot != t.boot):
 			return fmt.Errorf("migration: a transfer in slot %d goes to a former primary or boot", slot)
 		case t.deletion > m.node.Logged().Newest:
 			return fmt.Errorf("migration: a transfer in slot %d waits for a position after the end of the data log",
@@ -119,7 +118,7 @@ func (m *Machine) checkTransfers() error {
 func (m *Machine) checkArrivals() error {
 	for _, a := range m.arrivals {
 		slot, sender := a.openSlot.Slot, m.senderOf(a)
-		mustHold := a.kind == returning || (a.kind == migrating && !a.ended)
+		mustHold := a.kind == returning || (a.kind == migrating && !a.isWhole())
 		switch {
 		case !m.isOpen(a.openSlot, a.kind == returning) || sender.ID != a.from || sender.Boot > a.boot:
 			return fmt.Errorf("migration: an arrival in slot %d has outlived the open slot or its sender", slot)

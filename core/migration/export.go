@@ -16,8 +16,8 @@ type export struct {
 	job *Job
 	// record is the current attempt.
 	record topology.Migration
-	phase  phase
-	// frozen is set while commands on the slots wait. Only a new configuration clears it.
+	phase  exportPhase
+	// frozen is set from the seal on, even if the attempt fails. Only a new configuration clears it.
 	frozen bool
 	// target is the target's primary.
 	target wire.NodeID
@@ -44,26 +44,56 @@ type export struct {
 	began, frozenAt time.Duration
 	// overrun is backpressure: commands wait until the target has caught up with the backlog.
 	overrun bool
-	// ending is set if the migration is to be aborted.
-	ending bool
-	// again is set if a new attempt is to begin.
-	again bool
 	// proposing is set while a proposal is pending.
 	proposing bool
 	// proposeAt is the earliest time for the next one.
 	proposeAt time.Duration
 }
 
-// phase is the progress of an attempt.
-type phase uint8
+type exportPhase uint8
 
 const (
-	waiting phase = iota
-	copying
-	following
-	sealed
-	committing
+	exportRestarting exportPhase = iota // no attempt runs on this node; proposes the next one
+	exportCopying                       // sends pages, and the mutations of keys that they have covered
+	exportFollowing                     // has sent all pages; forwards mutations until the target catches up
+	exportSealed                        // has frozen the slots and sent the digest
+	exportCommitting                    // the target is ready; proposes the commit
+	exportEnding                        // has failed or was cancelled; proposes to end the migration
 )
+
+var exportTransitions = transitions[exportPhase]{
+	exportRestarting: {exportCopying, exportRestarting, exportEnding},
+	exportCopying:    {exportFollowing, exportRestarting, exportEnding},
+	exportFollowing:  {exportSealed, exportRestarting, exportEnding},
+	exportSealed:     {exportCommitting, exportRestarting, exportEnding},
+	exportCommitting: {exportRestarting, exportEnding},
+	exportEnding:     {exportEnding},
+}
+
+// exportStates are the phases as operators see them. For exportEnding they see the job's result.
+var exportStates = [...]string{
+	exportRestarting: "connecting",
+	exportCopying:    "snapshotting",
+	exportFollowing:  "replicating",
+	exportSealed:     "failover-paused",
+	exportCommitting: "failover-granted",
+}
+
+// setExportPhase changes an export's phase, and shows it to operators with a message.
+func (m *Machine) setExportPhase(e *export, to exportPhase, message string) {
+	e.phase = exportTransitions.move(e.phase, to)
+	if !e.isRunning() {
+		e.stop()
+	}
+	if to == exportEnding {
+		m.finishJob(e.job, jobFailed, message)
+	} else {
+		m.updateJob(e.job, exportStates[to], message)
+	}
+}
+
+// isRunning reports whether an attempt is in progress on this node.
+func (e *export) isRunning() bool { return e.phase != exportRestarting && e.phase != exportEnding }
 
 const (
 	// maxAttempts bounds the attempts of one migration.
@@ -91,28 +121,27 @@ func (m *Machine) uncertain(record *topology.Migration) bool {
 	return record.SourceBoot != m.boot && self.Boot != m.boot
 }
 
-// updateExports matches the exports to the configuration's migrations.
+// updateExports matches the exports to the configuration's migrations, which are sorted by name.
 func (m *Machine) updateExports(records []topology.Migration) {
 	for _, e := range slices.Clone(m.exports) {
 		if !slices.ContainsFunc(records, func(r topology.Migration) bool { return r.Name == e.record.Name }) {
 			m.exportEnded(e)
 		}
 	}
-	for _, record := range records {
+	for at, record := range records {
 		e := m.exportNamed(record.Name)
 		if e == nil {
 			e = &export{job: m.jobOf(&record, false)}
 			// An earlier proposal may have committed since the job ended.
-			e.ending = e.job.State == stateCancelled || e.job.State == stateFailed
-			at, _ := slices.BinarySearchFunc(m.exports, record.Name, func(e *export, name topology.MigrationName) int {
-				return compareNames(e.record.Name, name)
-			})
+			if e.job.result == jobCancelled || e.job.result == jobFailed {
+				e = &export{job: e.job, phase: exportEnding}
+			}
 			m.exports = slices.Insert(m.exports, at, e)
 		}
 		if e.record.Attempt != record.Attempt {
 			m.beginAttempt(e, record)
 		}
-		if e.phase != waiting && m.primaryOf(record.Target).ID != e.target {
+		if e.isRunning() && m.primaryOf(record.Target).ID != e.target {
 			m.restart(e, "The target has failed over")
 		}
 	}
@@ -121,28 +150,24 @@ func (m *Machine) updateExports(records []topology.Migration) {
 // beginAttempt starts a new attempt. That unfreezes the slots, because the previous attempt can no
 // longer commit.
 func (m *Machine) beginAttempt(e *export, record topology.Migration) {
-	m.stop(e)
+	if e.isRunning() {
+		m.setExportPhase(e, exportRestarting, e.job.Message)
+	}
+	source, _ := m.state.Shard(record.Source)
 	target, _ := m.state.Shard(record.Target)
 	resumes := record.Attempt > 1 && !e.afresh
 	*e = export{
-		job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing,
+		job: e.job, record: record, phase: e.phase, target: target.Primary, proposing: e.proposing,
 		flow: flow{heard: m.at.Now}, pace: newPace(),
 	}
 	e.job.Retries = int64(record.Attempt - 1)
-	// An earlier boot or primary began it.
-	if source, _ := m.state.Shard(record.Source); record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch {
-		e.again = true
-		return
-	}
-	if e.ending {
-		return
-	}
-	if m.node.Loading() { // a cursor would pass over the slots whose keys are not loaded yet
-		e.again = true
+	inherited := record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch // from an earlier boot or primary
+	// During loading, a cursor would pass over the slots whose keys are not loaded yet.
+	if e.phase == exportEnding || inherited || m.node.Loading() {
 		return
 	}
 	m.marks.Hit(marks.MigrationBegun)
-	e.phase = copying
+	m.setExportPhase(e, exportCopying, e.job.Message)
 	e.wait = firstWait
 	e.began = m.at.Now
 	if resumes {
@@ -153,23 +178,21 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	if m.stagesKeys() {
 		e.cursor.StageLargeValues()
 	}
-	m.update(e.job, "snapshotting", e.job.Message)
 }
 
 // stop stops copying.
-func (m *Machine) stop(e *export) {
+func (e *export) stop() {
 	if e.cursor != nil {
 		e.cursor.Close()
 	}
 	e.cursor = nil
 	e.manifest = nil
 	e.out = outbound{}
-	e.phase = waiting
 }
 
 // exportEnded handles a migration that the configuration has committed or removed.
 func (m *Machine) exportEnded(e *export) {
-	m.stop(e)
+	e.stop()
 	if e.frozen {
 		e.job.Paused = m.at.Now - e.frozenAt
 	}
@@ -178,12 +201,12 @@ func (m *Machine) exportEnded(e *export) {
 	switch {
 	case Committed(m.state, &e.record):
 		m.marks.Hit(marks.MigrationCommitted)
-		m.update(e.job, stateSuccess, "")
-	case e.job.State == stateCancelled || e.job.State == stateFailed:
+		m.finishJob(e.job, jobSucceeded, "")
+	case e.phase == exportEnding: // the job has its result
 	case owner.ID == e.record.Source:
-		m.update(e.job, stateCancelled, "Cancelled by the target")
+		m.finishJob(e.job, jobCancelled, "Cancelled by the target")
 	default:
-		m.update(e.job, stateFailed, "The slots were reassigned by another operation")
+		m.finishJob(e.job, jobFailed, "The slots were reassigned by another operation")
 	}
 	m.exports = slices.DeleteFunc(m.exports, func(other *export) bool { return other == e })
 }
@@ -199,7 +222,7 @@ func Committed(state *topology.State, record *topology.Migration) bool {
 // refusalOfTarget returns why an export must not go on, or "". The node's reason may be outdated
 // until the target has answered, and comes too late once the commit may have been proposed.
 func (m *Machine) refusalOfTarget(e *export) string {
-	if m.TargetRefusal == nil || e.targetBoot == 0 || e.phase == committing {
+	if m.TargetRefusal == nil || e.targetBoot == 0 || e.phase == exportCommitting {
 		return ""
 	}
 	refusal := m.TargetRefusal(e.target)
@@ -217,10 +240,10 @@ func (m *Machine) refusalOfTarget(e *export) string {
 // advanceExport is Advance for one export.
 func (m *Machine) advanceExport(e *export) {
 	switch {
-	case e.ending:
+	case e.phase == exportEnding:
 		m.propose(e, topology.EndMigration{Name: e.record.Name, Attempt: e.record.Attempt})
 		return
-	case e.again:
+	case e.phase == exportRestarting:
 		m.proposeNext(e)
 		return
 	case m.Unusable.Overlaps(e.record.Slots):
@@ -237,7 +260,7 @@ func (m *Machine) advanceExport(e *export) {
 	}
 	if m.maySeal(e) && m.at.Now >= e.sealAt {
 		if m.InSnapshot != nil && m.InSnapshot(e.record.Slots) {
-			m.update(e.job, "replicating", "Waiting for a backup or a save to write the slots")
+			m.updateJob(e.job, exportStates[e.phase], "Waiting for a backup or a save to write the slots")
 			e.sealAt = m.at.Now + snapshotPause
 		} else if m.node.ExpireHidden() { // a target whose wall clock lags would revive them
 			m.seal(e)
@@ -245,11 +268,10 @@ func (m *Machine) advanceExport(e *export) {
 			e.sealAt = m.at.Now + pagePause
 		}
 	}
-	if e.phase == sealed && e.flags&flagReady != 0 {
-		e.phase = committing
-		m.update(e.job, "failover-granted", "")
+	if e.phase == exportSealed && e.flags&flagReady != 0 {
+		m.setExportPhase(e, exportCommitting, "")
 	}
-	if e.phase == committing {
+	if e.phase == exportCommitting {
 		if !e.frozen {
 			panic("migration: the source gives away slots that it still serves")
 		}
@@ -280,16 +302,13 @@ func (m *Machine) limitBacklog(e *export) {
 func (m *Machine) copy(e *export) {
 	due := m.pageDeadline(e)
 	switch {
-	case e.phase != copying:
+	case e.phase != exportCopying:
 		return
 	case due == Never:
 		e.pace.Hold()
 		return
 	case due > m.at.Now:
 		return
-	}
-	if e.frozen {
-		panic("migration: a page follows the digest")
 	}
 	size := m.pageSize()
 	if m.Bandwidth == 0 {
@@ -308,16 +327,15 @@ func (m *Machine) copy(e *export) {
 	}
 	if e.cursor.Done() {
 		e.out.begin(itemPagesEnd)
-		e.phase = following
 		e.manifest = nil
 		m.marks.HitIf(e.cursor.Kept() > 0, marks.MigrationResumed)
-		m.update(e.job, "replicating", "")
+		m.setExportPhase(e, exportFollowing, "")
 	}
 }
 
 // pageDeadline returns when the next page may be copied.
 func (m *Machine) pageDeadline(e *export) time.Duration {
-	if e.phase != copying || len(e.out.bytes) >= window || e.cursor.Starved() {
+	if e.phase != exportCopying || len(e.out.bytes) >= window || e.cursor.Starved() {
 		return Never
 	}
 	due := e.pace.Due(m.at.Commands)
@@ -343,9 +361,9 @@ func (m *Machine) forward(e *export, mutation *keyspace.Mutation) (advance bool)
 	if ok {
 		e.out.begin(itemMutations)
 		e.out.bytes = needed.Append(e.out.bytes)
-		return e.phase != copying || len(e.out.bytes)-e.out.sent >= m.space.Scale().Of(frameBytes)
+		return e.phase != exportCopying || len(e.out.bytes)-e.out.sent >= m.space.Scale().Of(frameBytes)
 	}
-	if e.phase != copying || !e.record.Slots.Contains(mutation.Slot) {
+	if e.phase != exportCopying || !e.record.Slots.Contains(mutation.Slot) {
 		return false
 	}
 	e.pace.ahead += int64(len(mutation.Key)+len(mutation.Value)) + mutationBytes
@@ -354,22 +372,18 @@ func (m *Machine) forward(e *export, mutation *keyspace.Mutation) (advance bool)
 
 // maySeal reports whether the backlog is short enough to freeze the slots.
 func (m *Machine) maySeal(e *export) bool {
-	return e.phase == following && e.flags&flagDurable != 0 && len(e.out.bytes) <= m.space.Scale().Of(shortTail)
+	return e.phase == exportFollowing && e.flags&flagDurable != 0 && len(e.out.bytes) <= m.space.Scale().Of(shortTail)
 }
 
 // seal freezes the slots and sends the digest. From then on the attempt may commit, even if this
 // node crashes.
 func (m *Machine) seal(e *export) {
-	if e.phase != following {
-		panic("migration: slots are sealed twice, or before all their keys are copied")
-	}
+	m.setExportPhase(e, exportSealed, "")
 	m.marks.Hit(marks.MigrationFrozen)
-	e.phase = sealed
 	e.frozen = true
 	e.frozenAt = m.at.Now
 	e.out.begin(itemSeal)
 	e.out.bytes = m.digest(e.record.Slots).append(e.out.bytes)
-	m.update(e.job, "failover-paused", "")
 }
 
 // send sends what fits into the window, and retransmits if the answer is overdue.
@@ -428,8 +442,8 @@ func (m *Machine) isOfAttempt(e *export, boot uint64) bool {
 
 // exportDeadline returns when advanceExport must be called next.
 func (m *Machine) exportDeadline(e *export) time.Duration {
-	if e.ending || e.again || e.phase == committing {
-		if self, _ := m.state.Node(m.self); e.proposing || (e.again && self.Boot != m.boot) {
+	if !e.isRunning() || e.phase == exportCommitting {
+		if self, _ := m.state.Node(m.self); e.proposing || (e.phase == exportRestarting && self.Boot != m.boot) {
 			return Never
 		}
 		return e.proposeAt
@@ -450,25 +464,18 @@ func (m *Machine) exportDeadline(e *export) time.Duration {
 // restart aborts an attempt. The next one begins at once if commands are waiting.
 func (m *Machine) restart(e *export, reason string) {
 	m.marks.Hit(marks.MigrationRestarted)
-	m.stop(e)
 	if !e.frozen {
 		e.proposeAt = max(e.proposeAt, m.at.Now+restartPause)
 	}
-	e.again = e.record.Attempt < maxAttempts
-	if e.again {
-		m.update(e.job, "connecting", reason)
+	if e.record.Attempt < maxAttempts {
+		m.setExportPhase(e, exportRestarting, reason)
 	} else {
 		m.fail(e, reason)
 	}
 }
 
 // fail aborts the migration.
-func (m *Machine) fail(e *export, reason string) {
-	m.stop(e)
-	e.ending = true
-	e.again = false
-	m.update(e.job, stateFailed, reason)
-}
+func (m *Machine) fail(e *export, reason string) { m.setExportPhase(e, exportEnding, reason) }
 
 // proposeNext proposes the next attempt.
 func (m *Machine) proposeNext(e *export) {
@@ -513,7 +520,9 @@ func (m *Machine) propose(e *export, change topology.Command) {
 func (m *Machine) refused(e *export, change topology.Command, refusal *topology.Refusal) {
 	switch change.(type) {
 	case topology.CommitMigration:
-		m.restart(e, refusal.Error())
+		if e.phase != exportEnding {
+			m.restart(e, refusal.Error())
+		}
 	case topology.BeginMigration:
 		// Otherwise retry with the current epochs and boot.
 		if refusal.Reason != topology.StaleEpoch && refusal.Reason != topology.StaleBoot {

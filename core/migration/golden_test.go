@@ -186,7 +186,13 @@ func keysOf(e *end) (keys []string) {
 	return keys
 }
 
-var kindNames = []string{migrating: "migrating", purging: "purging", returning: "returning"}
+var (
+	kindNames     = []string{migrating: "migrating", purging: "purging", returning: "returning"}
+	exportNames   = []string{"restarting", "copying", "following", "sealed", "committing", "ending"}
+	importNames   = []string{"waiting", "copying", "following", "sealed", "ready"}
+	transferNames = []string{"probing", "sending", "sent", "deleted", "returned"}
+	arrivalNames  = []string{"receiving", "syncing", "taken", "broken"}
+)
 
 // stateOf describes a machine's phases, its newest job, and the commands that wait.
 func stateOf(m *Machine) string {
@@ -214,32 +220,18 @@ func stateOf(m *Machine) string {
 // phasesOf names the phase of each export, import, transfer and arrival.
 func phasesOf(m *Machine) (phases []string) {
 	for _, e := range m.exports {
-		name := []string{"restarting", "copying", "following", "sealed", "committing"}[e.phase]
-		if e.ending {
-			name = "ending"
-		}
-		phases = append(phases, "export "+name)
+		phases = append(phases, "export "+exportNames[e.phase])
 	}
 	for _, i := range m.imports {
-		phases = append(phases, "import "+first("ready", i.ready, "sealed", i.hasSeal, "following", i.hasPages, "copying", i.begun, "waiting"))
+		phases = append(phases, "import "+importNames[i.phase])
 	}
 	for _, t := range m.transfers {
-		name := first("deleted", t.deleted, "returned", t.returned, "sent", t.ended, "sending", t.supported, "probing")
-		phases = append(phases, fmt.Sprintf("transfer %s (%s)", name, kindNames[t.kind]))
+		phases = append(phases, fmt.Sprintf("transfer %s (%s)", transferNames[t.phase], kindNames[t.kind]))
 	}
 	for _, a := range m.arrivals {
-		name := first("taken", a.said == taken, "syncing", a.ended, "broken", a.broken, "receiving")
-		phases = append(phases, fmt.Sprintf("arrival %s (%s)", name, kindNames[a.kind]))
+		phases = append(phases, fmt.Sprintf("arrival %s (%s)", arrivalNames[a.phase], kindNames[a.kind]))
 	}
 	return phases
-}
-
-// first returns the first name that is followed by true, or else the last.
-func first(list ...any) string {
-	for len(list) > 1 && !list[1].(bool) {
-		list = list[2:]
-	}
-	return list[0].(string)
 }
 
 // describe returns a valid message as text. It leaves out the high bits of a transfer's number,

@@ -17,27 +17,23 @@ import (
 type incoming struct {
 	job    *Job
 	record topology.Migration
+	phase  importPhase
 	source wire.NodeID
 	inbound
 	staged stagedKey
 	// acked is the stream offset acknowledged to the source.
 	acked uint64
-	// begun is set once the first item has arrived.
-	begun bool
 	// manifest lists the previously staged keys in a resumed attempt, until all pages have arrived.
 	manifest *manifestSender
 	// flags are the flags last sent to the source.
 	flags byte
-	// failed is set if the attempt cannot continue here.
+	// failed is set if the attempt cannot continue here. The phase stays, because a ready one may
+	// still commit.
 	failed bool
 	// full is set if the attempt has failed because the keys do not fit into memory.
 	full bool
-	// pages and seal are the data log's positions after the last page and after the seal. They are
-	// valid if hasPages and hasSeal are set.
-	pages, seal       uint64
-	hasPages, hasSeal bool
-	// ready is set once everything up to the seal is on disk and with every in-sync replica.
-	ready bool
+	// pages and seal are the data log's positions after the last page and after the seal.
+	pages, seal uint64
 	// flushed is set once FLUSHALL has cancelled the migration. It outlives the attempt.
 	flushed bool
 	// proposing and proposeAt are as in export.
@@ -45,19 +41,52 @@ type incoming struct {
 	proposeAt time.Duration
 }
 
-// updateImports matches the imports to the configuration's migrations.
+// importPhase is the progress of one attempt. The phases are in order, and each attempt starts over.
+type importPhase uint8
+
+const (
+	importWaiting   importPhase = iota // no item has arrived; keeps the keys of earlier attempts
+	importCopying                      // stages the pages
+	importFollowing                    // has all pages, and applies forwarded mutations
+	importSealed                       // has compared the digest
+	importReady                        // everything up to the seal is on disk, also at the in-sync replicas
+)
+
+var importTransitions = transitions[importPhase]{
+	importWaiting:   {importCopying},
+	importCopying:   {importFollowing},
+	importFollowing: {importSealed},
+	importSealed:    {importReady},
+}
+
+// importStates are the phases as operators see them.
+var importStates = [...]string{
+	importWaiting:   "receiving-snapshot",
+	importCopying:   "receiving-snapshot",
+	importFollowing: "waiting-for-paused",
+	importSealed:    "failover-requested",
+	importReady:     "failover-requested",
+}
+
+// setImportPhase changes an import's phase, and shows it to operators.
+func (m *Machine) setImportPhase(i *incoming, to importPhase) {
+	if importStates[to] != importStates[i.phase] {
+		m.updateJob(i.job, importStates[to], "")
+	}
+	i.phase = importTransitions.move(i.phase, to)
+}
+
+// updateImports matches the imports to the configuration's migrations, which are sorted by name.
 func (m *Machine) updateImports(records []topology.Migration) {
 	for _, i := range slices.Clone(m.imports) {
 		if !slices.ContainsFunc(records, func(r topology.Migration) bool { return r.Name == i.record.Name }) {
 			m.importEnded(i)
 		}
 	}
-	for _, record := range records {
+	for at, record := range records {
 		i := m.importNamed(record.Name)
 		if i == nil {
 			i = &incoming{job: m.jobOf(&record, true)}
-			at, _ := slices.BinarySearchFunc(m.imports, record.Name,
-				func(i *incoming, name topology.MigrationName) int { return compareNames(i.record.Name, name) })
 			m.imports = slices.Insert(m.imports, at, i)
 		}
 		if i.record.Attempt != record.Attempt {
@@ -66,7 +95,7 @@ func (m *Machine) updateImports(records []topology.Migration) {
 				job: i.job, source: source.Primary, failed: i.flushed, flushed: i.flushed, proposing: i.proposing,
 			}
 			if !i.flushed {
-				m.update(i.job, "receiving-snapshot", "")
+				m.updateJob(i.job, importStates[i.phase], "")
 			}
 		}
 		i.record = record
@@ -76,11 +105,11 @@ func (m *Machine) updateImports(records []topology.Migration) {
 func (m *Machine) importEnded(i *incoming) {
 	switch {
 	case Committed(m.state, &i.record):
-		m.update(i.job, stateSuccess, "")
+		m.finishJob(i.job, jobSucceeded, "")
 	case i.full:
-		m.update(i.job, stateFailed, reasonOutOfMemory)
-	case i.job.State != stateCancelled:
-		m.update(i.job, stateFailed, "The source has aborted the migration")
+		m.finishJob(i.job, jobFailed, reasonOutOfMemory)
+	case i.job.result != jobCancelled:
+		m.finishJob(i.job, jobFailed, "The source has aborted the migration")
 	}
 	m.imports = slices.DeleteFunc(m.imports, func(other *incoming) bool { return other == i })
 }
@@ -94,7 +123,7 @@ func (m *Machine) take(i *incoming, data *message) error {
 	}
 	i.failed = i.failed || m.Unusable.Overlaps(i.record.Slots)
 	if !i.failed {
-		sealed := i.hasSeal
+		sealed := i.phase >= importSealed
 		if err := i.take(data.offset, data.data, func(kind byte, body []byte) error {
 			return m.takeItem(i, kind, body)
 		}); err != nil {
@@ -122,33 +151,31 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 	if i.staged.lost { // in an earlier item of the same message
 		return nil
 	}
-	if !i.begun {
-		i.begun = true
+	if i.phase == importWaiting {
+		m.setImportPhase(i, importCopying)
 		if kind == itemResume {
 			i.manifest = &manifestSender{cursor: m.space.Manifest(i.record.Slots), pace: step.Pace{Pause: pagePause}}
 			return nil
 		}
 		m.clear(i)
 	}
-	switch kind {
-	case itemMutations:
+	switch {
+	case kind == itemMutations:
 		return m.applyMutations(i, body)
-	case itemPagesEnd:
+	case kind == itemPagesEnd && i.phase == importCopying:
 		i.manifest = nil
 		i.pages = m.node.Secure()
-		i.hasPages = true
-		m.update(i.job, "waiting-for-paused", "")
+		m.setImportPhase(i, importFollowing)
 		return nil
-	case itemSeal:
+	case kind == itemSeal && i.phase == importFollowing:
 		said, err := decodeDigest(body)
 		if err != nil {
 			return err
 		}
 		i.seal = m.node.Secure()
-		i.hasSeal = true
 		i.failed = said != m.digestBefore(i.record.Slots, said.past)
 		m.marks.HitIf(i.failed, marks.MigrationDiffers)
-		m.update(i.job, "failover-requested", "")
+		m.setImportPhase(i, importSealed)
 		return nil
 	}
 	return &wire.Error{Kind: wire.Malformed}
@@ -217,12 +244,14 @@ func (m *Machine) flagsOf(i *incoming) (flags byte) {
 	if i.failed {
 		return flagFailed
 	}
-	if i.hasPages && logged.Durable >= i.pages {
+	if i.phase >= importFollowing && logged.Durable >= i.pages {
 		flags |= flagDurable
 	}
-	if flags != 0 && i.hasSeal && logged.Durable >= i.seal {
+	if flags != 0 && i.phase >= importSealed && logged.Durable >= i.seal {
 		flags |= flagReady
-		i.ready = true
+	}
+	if flags&flagReady != 0 && i.phase == importSealed {
+		m.setImportPhase(i, importReady)
 	}
 	return flags
 }
@@ -250,7 +279,7 @@ func (m *Machine) advanceImport(i *incoming) {
 // sealed yet, the import fails.
 func (m *Machine) Evicting(slot slots.Slot) {
 	for _, i := range m.imports {
-		if i.record.Slots.Contains(slot) && !i.hasSeal {
+		if i.record.Slots.Contains(slot) && i.phase < importSealed {
 			i.failed = true
 			i.full = true
 		}
@@ -269,7 +298,7 @@ func (m *Machine) CancelImports() bool {
 		i.failed = true
 		i.flushed = true
 		i.manifest = nil
-		m.update(i.job, stateCancelled, "Cancelled by FLUSHALL")
+		m.finishJob(i.job, jobCancelled, "Cancelled by FLUSHALL")
 	}
 	return true
 }

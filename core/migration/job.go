@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -21,18 +20,22 @@ type Job struct {
 	// state, and was last acknowledged by the target. Ended is -1 until it ends. All are in Unix
 	// milliseconds.
 	Created, Updated, Acknowledged, Ended int64
-	// Message is why the last attempt failed.
+	// State is the text for the phase or the result. Message is why the last attempt failed.
 	State, Message string
 	// Retries counts the failed attempts.
 	Retries int64
 	// Paused is how long commands on the slots waited for the commit.
 	Paused time.Duration
+	result jobResult
 }
 
+// jobResult is how a migration has ended. It is empty until then.
+type jobResult string
+
 const (
-	stateSuccess   = "success"
-	stateFailed    = "failed"
-	stateCancelled = "cancelled"
+	jobSucceeded jobResult = "success"
+	jobFailed    jobResult = "failed"
+	jobCancelled jobResult = "cancelled"
 )
 
 // maxJobs bounds the finished jobs that are remembered.
@@ -61,7 +64,7 @@ func (m *Machine) CancelTasks(at Clock, name string) (ends []topology.Command) {
 	}
 	for _, i := range m.imports {
 		if name == "" || i.record.Name.String() == name {
-			m.update(i.job, stateCancelled, "")
+			m.finishJob(i.job, jobCancelled, "")
 			ends = append(ends, topology.EndMigration{Name: i.record.Name, Attempt: i.record.Attempt})
 		}
 	}
@@ -70,9 +73,9 @@ func (m *Machine) CancelTasks(at Clock, name string) (ends []topology.Command) {
 
 // cancel stops an export and returns the change that ends it.
 func (m *Machine) cancel(e *export) topology.Command {
-	if !e.ending {
+	if e.phase != exportEnding {
 		m.fail(e, "")
-		m.update(e.job, stateCancelled, "")
+		m.finishJob(e.job, jobCancelled, "")
 		e.proposeAt = m.at.Now + proposePause // in case the caller does not propose it
 	}
 	return topology.EndMigration{Name: e.record.Name, Attempt: e.record.Attempt}
@@ -91,7 +94,7 @@ func (m *Machine) Describe(job *Job) string {
 	}
 	copied = min(copied, all)
 	text := fmt.Sprintf("%d of %d keys copied, %d bytes have arrived", copied, all, e.out.acknowledged)
-	if e.phase == copying && copied > 0 {
+	if e.phase == exportCopying && copied > 0 {
 		left := (m.at.Now - e.began) / time.Duration(copied) * time.Duration(all-copied)
 		text += fmt.Sprintf(", about %d s left", (left+time.Second-1)/time.Second)
 	}
@@ -120,7 +123,7 @@ func (m *Machine) jobOf(record *topology.Migration, isImport bool) *Job {
 	target, _ := m.state.Shard(record.Target)
 	job := &Job{
 		Name: record.Name, Import: isImport, Slots: record.Slots, Source: source.Primary, Target: target.Primary,
-		Created: m.at.Wall, Updated: m.at.Wall, Ended: -1, State: "connecting",
+		Created: m.at.Wall, Updated: m.at.Wall, Ended: -1, State: exportStates[exportRestarting],
 	}
 	m.jobs = slices.Insert(m.jobs, 0, job)
 	if len(m.jobs) > maxJobs+2*topology.MaxMigrations {
@@ -129,14 +132,16 @@ func (m *Machine) jobOf(record *topology.Migration, isImport bool) *Job {
 	return job
 }
 
-func (m *Machine) update(job *Job, state, message string) {
+func (m *Machine) updateJob(job *Job, state, message string) {
 	job.State = state
 	job.Message = message
 	job.Updated = m.at.Wall
 	job.Ended = -1
-	if state == stateSuccess || state == stateFailed || state == stateCancelled {
-		job.Ended = m.at.Wall
-	}
+	job.result = ""
 }
 
-func compareNames(a, b topology.MigrationName) int { return bytes.Compare(a[:], b[:]) }
+func (m *Machine) finishJob(job *Job, result jobResult, message string) {
+	m.updateJob(job, string(result), message)
+	job.Ended = m.at.Wall
+	job.result = result
+}

@@ -149,7 +149,7 @@ func (m *Machine) Waits(slot slotset.Slot, key []byte, here, writes bool) bool {
 // have yet.
 func (m *Machine) Unresolved(slot slotset.Slot) bool {
 	return m.receives(slot) || slices.ContainsFunc(m.transfers, func(t *transfer) bool {
-		return t.openSlot.Slot == slot && !t.deleted && !t.isBarrier()
+		return t.openSlot.Slot == slot && t.phase != transferDeleted && !t.isBarrier()
 	})
 }
 
@@ -162,7 +162,7 @@ func (m *Machine) sends(slot slotset.Slot) bool {
 // the slot is closed.
 func (m *Machine) receives(slot slotset.Slot) bool {
 	return slices.ContainsFunc(m.arrivals, func(a *arrival) bool {
-		return a.openSlot.Slot == slot && (!a.ended || a.kind == returning)
+		return a.openSlot.Slot == slot && (!a.isWhole() || a.kind == returning)
 	})
 }
 
@@ -311,7 +311,7 @@ func (m *Machine) updateOpenSlots() {
 		switch receiver := m.receiverOf(t); {
 		case !m.isOpen(t.openSlot, t.kind != returning):
 			m.end(t, ErrClosed)
-		case (receiver.ID != t.to || receiver.Boot != t.boot) && !t.deleted && !t.returned:
+		case (receiver.ID != t.to || receiver.Boot != t.boot) && !t.isTaken():
 			m.open(t)
 		}
 	}
@@ -321,7 +321,7 @@ func (m *Machine) updateOpenSlots() {
 		case a.abandoned && own.Primary == m.self:
 			m.abandon(a) // even if the slot has closed since, because these keys are stale
 		case !m.isOpen(a.openSlot, a.kind == returning):
-			m.marks.HitIf(a.kind == returning && a.ended, marks.KeysReturned)
+			m.marks.HitIf(a.kind == returning && a.isWhole(), marks.KeysReturned)
 			m.forget(a) // the keys are complete if this node owns the slot now, and stale otherwise
 		case sender.ID != a.from || sender.Boot > a.boot:
 			// The sender has restarted or failed over, and will not continue this transfer.
@@ -431,7 +431,7 @@ func (m *Machine) advanceKeys() {
 		m.advanceTransfer(t)
 	}
 	for _, a := range m.arrivals {
-		if a.said == inProgress && m.outcomeOf(a) == taken {
+		if a.phase == arrivalSyncing && m.isDurable(a) {
 			m.answer(a)
 		}
 	}
@@ -445,7 +445,7 @@ func flushes(mutation *keyspace.Mutation, slot slotset.Slot) bool {
 // wroteKeys is Wrote for key-by-key migration. A key in transit can still be evicted.
 func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	for _, t := range m.transfers {
-		if t.kind == returning && !t.returned && flushes(mutation, t.openSlot.Slot) {
+		if t.kind == returning && !t.isTaken() && flushes(mutation, t.openSlot.Slot) {
 			m.open(t) // start over, so that the source drops what it has received and nothing else
 			continue
 		}
@@ -465,7 +465,9 @@ func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	}
 	if mutation.Kind == keyspace.Delete && m.isHeld(mutation.Slot, mutation.Key) {
 		for _, a := range m.arrivals {
-			a.broken = a.broken || (!a.ended && slices.Contains(a.keys, string(mutation.Key)))
+			if a.phase == arrivalReceiving && slices.Contains(a.keys, string(mutation.Key)) {
+				a.setPhase(arrivalBroken)
+			}
 		}
 	}
 	return forwarded

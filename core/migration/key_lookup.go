@@ -142,8 +142,7 @@ func (m *Machine) evictLookup() bool {
 
 // originOf returns the source of an open slot according to the configuration.
 func (m *Machine) originOf(openSlot topology.OpenSlot) origin {
-	shard, _ := m.state.Shard(openSlot.Source)
-	node, _ := m.state.Node(shard.Primary)
+	node := m.primaryOf(openSlot.Source)
 	return origin{openSlot: openSlot, node: node.ID, boot: node.Boot}
 }
 
@@ -243,7 +242,7 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 func (m *Machine) find(request *lookupRequest) lookupResult {
 	count, sending := m.space.Count(request.slot), false
 	for _, t := range m.transfers {
-		if t.kind == migrating && t.openSlot.Slot == request.slot && !t.deleted {
+		if t.kind == migrating && t.openSlot.Slot == request.slot && !t.isTaken() {
 			sending = true
 			if slices.ContainsFunc(t.keys, request.matches) {
 				return here

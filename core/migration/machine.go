@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -59,6 +60,17 @@ type Clock struct {
 
 // Never is the deadline of a Machine that is not waiting for a time.
 const Never = step.Never
+
+// transitions lists the phases that may follow each phase. doc.go draws them.
+type transitions[P ~uint8] map[P][]P
+
+// move returns to, and panics if it may not follow from.
+func (t transitions[P]) move(from, to P) P {
+	if !slices.Contains(t[from], to) {
+		panic(fmt.Sprintf("migration: %T %d cannot follow %d", to, to, from))
+	}
+	return to
+}
 
 // Machine is one node's state machine for slot migration, as source and as target.
 type Machine struct {
@@ -119,7 +131,7 @@ func New(node Node, space *keyspace.Space, set *marks.Set) *Machine {
 // Busy reports whether a migration is active, so that the node must call Wrote for each mutation.
 func (m *Machine) Busy() bool {
 	// An arriving purge holds no keys, so no mutation concerns it, and Advance does not report it.
-	receivesKeys := func(a *arrival) bool { return !a.ended && a.kind != purging }
+	receivesKeys := func(a *arrival) bool { return !a.isWhole() && a.kind != purging }
 	return len(m.exports)+len(m.transfers) > 0 || !m.leaving.Empty() || slices.ContainsFunc(m.arrivals, receivesKeys)
 }
 
@@ -161,7 +173,7 @@ func (m *Machine) updateGates() {
 		}
 	}
 	for _, i := range m.imports {
-		if i.ready {
+		if i.phase == importReady {
 			m.Awaited = m.Awaited.Union(i.record.Slots)
 		}
 	}
@@ -177,7 +189,7 @@ func (m *Machine) LogEndsAt(last uint64) {
 		i.seal = last
 	}
 	for _, t := range m.transfers {
-		if t.deleted {
+		if t.phase == transferDeleted {
 			t.deletion = last
 		}
 	}
@@ -278,8 +290,7 @@ func (m *Machine) Receive(at Clock, from wire.NodeID, boot uint64, payload []byt
 			i.manifest.arrived(&message)
 		}
 	}
-	if e := m.exportNamed(message.name); e != nil && e.record.Attempt == message.attempt && e.target == from &&
-		e.phase != waiting {
+	if e := m.exportNamed(message.name); e != nil && e.record.Attempt == message.attempt && e.target == from && e.isRunning() {
 		switch {
 		case message.kind == messageState && message.flags&flagFailed != 0 && message.offset == outOfMemory:
 			m.fail(e, reasonOutOfMemory) // another attempt would end the same way
@@ -307,8 +318,7 @@ func (m *Machine) receiveKeyByKey(from wire.NodeID, boot uint64, payload []byte)
 		if err != nil {
 			return err
 		}
-		m.transferAnswered(from, boot, &answer)
-		return nil
+		return m.transferAnswered(from, boot, &answer)
 	case messageLookup:
 		request, err := decodeLookupRequest(&reader)
 		if err == nil {

@@ -18,7 +18,7 @@ const reasonOutOfMemory = "OOM The keys do not fit into the target's maxmemory"
 // Needs reports whether a key belongs to an unfinished import or transfer.
 func (m *Machine) Needs(slot slots.Slot, key []byte) bool {
 	return m.isHeld(slot, key) || slices.ContainsFunc(m.imports, func(i *incoming) bool {
-		return !i.hasSeal && !i.failed && i.record.Slots.Contains(slot) && !i.record.Committed
+		return i.phase < importSealed && !i.failed && i.record.Slots.Contains(slot) && !i.record.Committed
 	})
 }
 
@@ -40,15 +40,15 @@ func (m *Machine) checkMemory(i *incoming) {
 // overflows reports whether the keys of a transfer have taken the node over its memory limit, and
 // if so deletes and refuses them. The sender still has them all.
 func (m *Machine) overflows(a *arrival) bool {
-	if !a.ended {
+	if !a.isWhole() {
 		m.holdArrived(a) // so that the eviction of one of them is noticed
 	}
 	err := m.node.Room()
-	if err == nil && a.broken { // only its own keys were left to evict
+	if err == nil && a.phase == arrivalBroken { // only its own keys were left to evict
 		err = errors.New(reasonOutOfMemory)
 	}
 	if err != nil {
-		a.ended = false // no client has seen the keys yet, so drop may delete them
+		a.setPhase(arrivalBroken) // no client has seen the keys yet, so drop may delete them
 		m.dropStaged(a.staged.name)
 		m.drop(a)
 		m.decline(a.from, keysAnswer{number: a.number, outcome: refused, reason: err.Error()})

@@ -166,7 +166,13 @@ func (e *end) receiveStream(from *end, record topology.Migration, data []byte) e
 }
 
 func TestImportFailsAtAForeignItem(test *testing.T) {
-	for name, foreign := range foreignItems() {
+	last, seal := item(itemPagesEnd), item(itemSeal, digest{}.append(nil)...)
+	items := foreignItems()
+	items["early seal"] = seal
+	items["second end"] = slices.Concat(last, last)
+	items["second seal"] = slices.Concat(last, seal, seal)
+	items["short seal after the end"] = slices.Concat(last, items["short seal"])
+	for name, foreign := range items {
 		withEnds(test, func(t *rapid.T, w *world, from, to *end) {
 			err := to.receiveStream(from, w.beginAtomic(), foreign)
 			state, _ := decodeMessage(w.mail[len(w.mail)-1].payload)
@@ -211,7 +217,7 @@ func TestExportGivesUp(test *testing.T) {
 			w.beginAtomic()
 			e := from.exports[0]
 			provoke(from.Machine, e)
-			if !e.ending || !strings.Contains(e.job.Message, reason) {
+			if e.phase != exportEnding || !strings.Contains(e.job.Message, reason) {
 				t.Fatalf("the job is %+v, want %q", e.job, reason)
 			}
 		})
@@ -221,7 +227,7 @@ func TestExportGivesUp(test *testing.T) {
 func TestOnlyRemovalsOfKeysInTransitAreForwarded(t *testing.T) {
 	space, key := keyspace.New(1), []byte("{k}a")
 	space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: key, Value: []byte("1")})
-	keys := &transfer{kind: migrating, supported: true, copied: true, keys: []string{string(key)}}
+	keys := &transfer{kind: migrating, phase: transferSending, copied: true, keys: []string{string(key)}}
 	keys.cursor = space.CopyKeys(testSlot, keys.keys)
 	keys.cursor.Page(nil, 1) // the copy has begun, and has not ended
 	if keys.wrote(&keyspace.Mutation{Kind: keyspace.Delete, Slot: testSlot, Key: []byte("{k}other")}) {

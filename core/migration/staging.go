@@ -81,7 +81,7 @@ func (m *Machine) needsStaged(name string) bool {
 	if isList(name) {
 		return m.needsList(name)
 	}
-	imported := func(i *incoming) bool { return string(i.staged.name) == name && !i.failed && !i.hasPages }
-	arriving := func(a *arrival) bool { return string(a.staged.name) == name && !a.ended }
+	imported := func(i *incoming) bool { return string(i.staged.name) == name && !i.failed && i.phase < importFollowing }
+	arriving := func(a *arrival) bool { return string(a.staged.name) == name && !a.isWhole() }
 	return slices.ContainsFunc(m.imports, imported) || slices.ContainsFunc(m.arrivals, arriving)
 }

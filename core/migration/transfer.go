@@ -16,6 +16,7 @@ import (
 // transfer is the sender's state of a batch of keys.
 type transfer struct {
 	kind     transferKind
+	phase    transferPhase
 	openSlot topology.OpenSlot
 	// number identifies the transfer across all boots of this node, because an answer to an earlier
 	// boot may still be in flight.
@@ -43,8 +44,6 @@ type transfer struct {
 	hiddenExpired bool
 	// pins is set if the keys are pinned from then on.
 	pins bool
-	// ended is set once all keys are in the stream.
-	ended bool
 	flow
 	// pageAt and commands are the time and the node's command count at the last page.
 	pageAt   time.Duration
@@ -54,22 +53,41 @@ type transfer struct {
 	done func(error)
 	// timeout is how long the receiver may be silent. Zero means forever.
 	timeout time.Duration
-	// returned is set once the source has all returned keys. Until the slot is closed they must not
-	// be flushed here, because the source would not learn of it.
-	returned bool
-	// deleted is set once the receiver has the keys and they are deleted here. Commands on them
-	// wait until that deletion is durable, because clients may then change them at the target and a
-	// crash must not revive the old values.
-	deleted bool
-	// deletion is the log position of that deletion.
+	// deletion is the log position of the keys' deletion, in transferDeleted.
 	deletion uint64
-	// supported is set once the receiver is known to understand transfers, which earlier releases
-	// do not. No key is sent before then.
-	supported bool
 	// copied is set once any key has been sent. The target's primary may have it from then on, even
 	// after a restart or a failover.
 	copied bool
 }
+
+type transferPhase uint8
+
+const (
+	// transferProbing sends no keys, until the receiver is known to understand transfers. Earlier
+	// releases do not.
+	transferProbing transferPhase = iota
+	// transferSending adds the keys to the stream.
+	transferSending
+	// transferSent has all keys in the stream, and waits until the receiver has taken them.
+	transferSent
+	// transferDeleted has deleted the migrated keys. Commands on them wait until that is durable,
+	// because clients may then change them at the target and a crash must not revive the old values.
+	transferDeleted
+	// transferReturned has returned all keys to the source. Until the slot is closed they must not
+	// be flushed here, because the source would not learn of it.
+	transferReturned
+)
+
+var transferTransitions = transitions[transferPhase]{
+	transferProbing: {transferSending, transferProbing},
+	transferSending: {transferSent, transferProbing},
+	transferSent:    {transferDeleted, transferReturned, transferProbing},
+}
+
+func (t *transfer) setPhase(to transferPhase) { t.phase = transferTransitions.move(t.phase, to) }
+
+// isTaken reports whether the receiver has confirmed the transfer, which then never starts over.
+func (t *transfer) isTaken() bool { return t.phase == transferDeleted || t.phase == transferReturned }
 
 // MigrateKeys moves local keys of an open slot to its target, as MIGRATE does. Commands on the keys
 // wait until the outcome is known. It calls done with the outcome, at once if the slot is not open,
@@ -146,12 +164,14 @@ func (m *Machine) primaryOf(id topology.ShardID) topology.Node {
 func (m *Machine) open(t *transfer) {
 	m.stopCopy(t)
 	receiver := m.receiverOf(t)
-	t.supported = (t.supported && t.to == receiver.ID) || slices.Contains(m.responders, receiver.ID)
+	t.setPhase(transferProbing)
+	if slices.Contains(m.responders, receiver.ID) {
+		t.setPhase(transferSending)
+	}
 	m.lastTransfer = max(m.lastTransfer, wire.RequestIDBase(m.boot)) + 1
 	t.to = receiver.ID
 	t.boot = receiver.Boot
 	t.number = m.lastTransfer
-	t.ended = false
 	t.flow = flow{heard: t.heard, wait: firstWait}
 	switch t.kind {
 	case migrating:
@@ -196,7 +216,7 @@ func (t *transfer) complete(err error) {
 // some. The cursor of a slot that was empty is done, and would not find those.
 func (m *Machine) restartReturn(slot slotset.Slot) {
 	for _, t := range m.transfers {
-		if t.kind == returning && t.openSlot.Slot == slot && !t.returned {
+		if t.kind == returning && t.openSlot.Slot == slot && !t.isTaken() {
 			m.open(t)
 		}
 	}
@@ -204,9 +224,6 @@ func (m *Machine) restartReturn(slot slotset.Slot) {
 
 // taken handles the receiver's confirmation that it has the whole transfer.
 func (m *Machine) taken(t *transfer, answer *keysAnswer) {
-	if t.deleted || t.returned {
-		panic("migration: a transfer is confirmed twice")
-	}
 	switch t.kind {
 	case purging:
 		m.raiseReturnFloor(outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}, t.claimable})
@@ -215,12 +232,12 @@ func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 		return
 	case returning:
 		m.stopCopy(t)
-		t.returned = true
+		t.setPhase(transferReturned)
 		t.complete(nil)
 		return
 	}
 	m.marks.Hit(marks.KeysMoved)
-	t.deleted = true // first, so that the deletions are not forwarded
+	t.setPhase(transferDeleted)
 	m.delete(t.openSlot.Slot, t.keys)
 	m.clearSuspects(t.openSlot.Slot, t.keys)
 	t.deletion = m.node.Secure()
@@ -243,10 +260,10 @@ func (m *Machine) raiseReturnFloor(next outdated) {
 
 // advanceTransfer is Advance for one transfer.
 func (m *Machine) advanceTransfer(t *transfer) {
-	if t.returned || m.awaitsFence(t) {
+	if t.phase == transferReturned || m.awaitsFence(t) {
 		return
 	}
-	if t.deleted {
+	if t.phase == transferDeleted {
 		if m.node.Logged().Durable >= t.deletion {
 			m.end(t, nil)
 		}
@@ -254,7 +271,7 @@ func (m *Machine) advanceTransfer(t *transfer) {
 	}
 	if t.timeout > 0 && t.done != nil && m.at.Now-t.heard >= t.timeout {
 		m.marks.Hit(marks.KeysInDoubt)
-		if !t.supported && !t.copied {
+		if t.phase == transferProbing && !t.copied {
 			m.end(t, ErrSilent)
 			return
 		}
@@ -264,9 +281,7 @@ func (m *Machine) advanceTransfer(t *transfer) {
 		m.marks.Hit(marks.MigrationResent)
 		t.rewind()
 	}
-	if t.supported {
-		m.fill(t)
-	}
+	m.fill(t)
 	if !t.isWriting() {
 		for offset, data := range t.frames(m.space.Scale()) {
 			m.sendKeys(t, offset, data)
@@ -312,8 +327,8 @@ func (m *Machine) fill(t *transfer) {
 	if t.isWriting() {
 		return
 	}
-	t.ended = t.cursor == nil || t.cursor.Done()
-	if t.ended {
+	if t.cursor == nil || t.cursor.Done() {
+		t.setPhase(transferSent)
 		t.out.begin(itemPagesEnd)
 	}
 	t.out.end()
@@ -326,12 +341,9 @@ func (t *transfer) isWriting() bool {
 	return t.cursor != nil && !t.stages && t.out.writing && !t.cursor.Whole()
 }
 
-// wrote forwards a mutation if the receiver needs it. It needs none until the first key has
-// been copied, and gets none before it is known to support transfers.
+// wrote forwards a mutation if the receiver needs it. It needs none until the first key is copied.
 func (t *transfer) wrote(mutation *keyspace.Mutation) bool {
-	begun := t.supported && t.copied
-	finished := t.ended || t.cursor == nil || t.deleted
-	if !begun || finished {
+	if t.phase != transferSending || !t.copied || t.cursor == nil {
 		return false
 	}
 	// Keys in transit change only by expiry and eviction.
@@ -369,7 +381,7 @@ func (m *Machine) sendKeys(t *transfer, offset uint64, data []byte) {
 }
 
 // transferAnswered processes an answer from the given boot of the receiver.
-func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAnswer) {
+func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAnswer) error {
 	// Even if this transfer has timed out, so that the next one does not.
 	if !slices.Contains(m.responders, from) {
 		m.responders = append(m.responders, from)
@@ -377,15 +389,17 @@ func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAn
 	i := slices.IndexFunc(m.transfers, func(t *transfer) bool {
 		return t.number == answer.number && t.to == from && t.boot == boot
 	})
-	if i < 0 {
-		return
+	if i < 0 || m.transfers[i].isTaken() {
+		return nil
 	}
 	t := m.transfers[i]
-	if t.deleted || t.returned {
-		return
+	if answer.outcome == taken && t.phase != transferSent {
+		return &wire.Error{Kind: wire.Malformed} // the receiver cannot have all keys yet
 	}
 	t.heard = m.at.Now
-	t.supported = true
+	if t.phase == transferProbing {
+		t.setPhase(transferSending)
+	}
 	switch answer.outcome {
 	case taken:
 		m.taken(t, answer)
@@ -396,6 +410,7 @@ func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAn
 	case inProgress:
 		t.answered(m.at.Now, answer.received)
 	}
+	return nil
 }
 
 // reopen starts a transfer over, after a pause in which the obstacle may clear.
@@ -463,7 +478,7 @@ func (m *Machine) purges(slot slotset.Slot) bool {
 // keysDeadline returns when the next page may be copied.
 func (m *Machine) keysDeadline(t *transfer) time.Duration {
 	switch slot := t.openSlot.Slot; {
-	case t.ended || !t.supported:
+	case t.phase != transferSending:
 		return Never
 	case len(t.out.bytes) >= window && !t.isWriting():
 		return Never
@@ -478,7 +493,7 @@ func (m *Machine) keysDeadline(t *transfer) time.Duration {
 // transferDeadline returns when advanceTransfer must be called next.
 func (m *Machine) transferDeadline(t *transfer) time.Duration {
 	switch {
-	case t.deleted || t.returned || (t.unfenced && m.known == 0):
+	case t.isTaken() || (t.unfenced && m.known == 0):
 		return Never
 	case t.unfenced:
 		return t.fenceAt

@@ -14,7 +14,7 @@ import (
 // A key that overtook the purge of its slot would be deleted at the target as an old copy.
 func TestKeysWaitForThePurgeOfTheirSlot(t *testing.T) {
 	open := topology.OpenSlot{Slot: testSlot}
-	keys := &transfer{kind: migrating, openSlot: open, supported: true}
+	keys := &transfer{kind: migrating, openSlot: open, phase: transferSending}
 	m := &Machine{}
 	m.transfers = []*transfer{keys}
 	if m.keysDeadline(keys) == Never {
@@ -30,7 +30,7 @@ func TestKeysWaitForThePurgeOfTheirSlot(t *testing.T) {
 func TestNoDeletionIsForwardedBeforeTheFirstKey(t *testing.T) {
 	space, key := keyspace.New(1), []byte("{k}a")
 	space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: key, Value: []byte("1")})
-	keys := &transfer{kind: migrating, supported: true, keys: []string{string(key)}}
+	keys := &transfer{kind: migrating, phase: transferSending, keys: []string{string(key)}}
 	keys.cursor = space.CopyKeys(testSlot, keys.keys)
 	if keys.wrote(&keyspace.Mutation{Kind: keyspace.Delete, Slot: testSlot, Key: key}) {
 		t.Error("the deletion is forwarded")

@@ -2,6 +2,7 @@ package migration
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"time"
 
@@ -50,6 +51,8 @@ type end struct {
 	// deletions are not durable yet, so a crash undoes them.
 	deletions []keyspace.Mutation
 	logged    Positions
+	// maxKeys stands for maxmemory. Zero means no limit.
+	maxKeys int
 }
 
 type packet struct {
@@ -76,7 +79,6 @@ func (e *end) Secure() uint64            { return e.logged.Newest }
 func (e *end) Loading() bool             { return false }
 func (e *end) Imports(s slots.Slot) bool { return true }
 func (e *end) Assigns(s slots.Slot) bool { return false }
-func (e *end) Room() error               { return nil }
 func (e *end) ExpireHidden() bool        { return true }
 func (e *end) Apply(mutation *keyspace.Mutation) {
 	e.logged.Newest++
@@ -85,6 +87,13 @@ func (e *end) Apply(mutation *keyspace.Mutation) {
 		e.deletions = append(e.deletions, keyspace.Mutation{Kind: keyspace.Set, Slot: mutation.Slot, Key: bytes.Clone(mutation.Key), Value: []byte("1")})
 	}
 	e.space.Apply(*mutation)
+}
+
+func (e *end) Room() error {
+	if e.maxKeys > 0 && e.space.Len() > e.maxKeys {
+		return errors.New(reasonOutOfMemory)
+	}
+	return nil
 }
 
 func (e *end) has(key string) bool {
