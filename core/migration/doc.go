@@ -2,18 +2,39 @@
 // them. It is an implementation package: its exported names keep working, but new programs should
 // not use them.
 //
+// A [Machine] is driven by the steps of its node, which it reaches through [Node]. Each end of a
+// migration is a state machine, which panics on a transition that its table does not list. In the
+// diagrams, a phase with * may follow itself. The transcripts in testdata show whole runs.
+//
 // # Atomic migration
 //
-// CLUSTER MIGRATESLOTS moves whole slots at once (export.go for the source, import.go for the
-// target):
+// CLUSTER MIGRATESLOTS moves whole slots at once. The source has an export (export.go) and the
+// target an import (import.go), until the configuration commits or ends the migration:
+//
+//	             ┌────────────┬───────────┬──────────┬───────────┐ the attempt fails
+//	             ▼            │           │          │           │
+//	export  restarting* ─► copying ─► following ─► sealed ─► committing
+//	             │            │           │          │           │
+//	             └────────────┴───────────┴──────────┴───────────┴─► ending* (cancelled or failed)
+//
+//	import  waiting ─► copying ─► following ─► sealed ─► ready      (starts over in each attempt)
 //
 //	source                                            target
-//	BeginMigration is applied
-//	copying ───── pages of keys, and mutations ─────► stages the keys, invisible to clients
-//	following ◄── all pages are durable ─────────────
-//	sealed: ───── end of stream, digest ────────────► compares the digest
-//	slots frozen ◄ everything matches and is durable  commands on the slots wait briefly
-//	CommitMigration: the target owns the slots, and waiting clients are redirected
+//	copying ───── pages of keys, and mutations ─────► copying: stages the keys, invisible to clients
+//	following ─── end of the pages, mutations ──────► following
+//	          ◄── all pages are durable ─────────────
+//	sealed ────── digest ───────────────────────────► sealed
+//	committing ◄─ everything matches and is durable ─ ready
+//
+// A command on one of the slots gets neither ASK nor TRYAGAIN:
+//
+//	node    phase                the command
+//	source  copying, following   is served, or waits while the target's backlog is too long
+//	        sealed, committing   waits for the configuration, and gets CLUSTERDOWN after a timeout
+//	        restarting, ending   is served, unless the slots still wait from an earlier phase or boot
+//	        after the commit     gets MOVED to the target
+//	target  before ready         gets MOVED to the source
+//	        ready                waits up to a second for the commit, and then gets MOVED
 //
 // At most one of the two executes commands on a slot at any time, whichever messages are lost and
 // whichever nodes crash:
@@ -32,11 +53,42 @@
 //
 // # Key-by-key migration
 //
-// CLUSTER SETSLOT and MIGRATE move a slot one batch of keys at a time, as in Redis. The protocol is
-// described in key_by_key.go. Its sender is in transfer.go and its receiver in arrival.go.
+// CLUSTER SETSLOT and MIGRATE move a slot one batch of keys at a time, as in Redis (key_by_key.go).
+// The sender of a batch has a transfer (transfer.go) and its receiver an arrival (arrival.go).
+// MIGRATE sends keys to the target, SETSLOT STABLE makes the target return all of its keys, and a
+// purge deletes the target's stale copies.
+//
+//	             ┌──────────┬─────────┐ starts over
+//	             ▼          │         │
+//	transfer  probing* ─► sending ─► sent ─┬─► deleted (MIGRATE)
+//	                                       └─► returned (SETSLOT STABLE)
+//
+//	arrival   receiving ─► syncing ◄─► taken
+//	             └────────────┴─► broken*
+//
+//	sender                                      receiver
+//	probing ────────── no keys ───────────────► answers
+//	sending ────────── pages of keys ─────────► receiving
+//	sent ───────────── end of the pages ──────► syncing
+//	deleted, returned ◄ the keys are durable ── taken
+//
+// A purge ends when it is taken. Any transfer or arrival ends when the slot is closed. The target
+// replies MOVED to a command without ASKING. Otherwise a command on one key gets:
+//
+//	the key is                           at the source   at the target, after ASKING
+//	at the source                        served          MOVED
+//	migrating: probing, sending or sent  waits           MOVED, but waits in receiving
+//	migrating: deleted                   waits           waits
+//	at the target, or nowhere            ASK             served
+//	returning: before receiving          ASK             MOVED
+//	returning: from receiving on         waits           MOVED
+//
+// The target first asks the source about the key, and the command waits for that (key_lookup.go).
+// A command on several keys gets TRYAGAIN, unless one node serves them all or the source, having
+// none, replies ASK. A command on a missing key waits at the source until the deletions in its slot
+// are durable, and at either node while it takes part in a purge or a return. All writes at the
+// source wait for a purge, and reads may too if the source has restarted or failed over.
 //
 // In both kinds, the receiver builds a large key out of sight (staging.go), and no key expires
 // while it is handed over (pin.go, withheld.go).
-//
-// A [Machine] is driven by the steps of its node, which it reaches through [Node].
 package migration

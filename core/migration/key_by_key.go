@@ -13,15 +13,8 @@ import (
 
 // keyByKey is a node's state in key-by-key migration (CLUSTER SETSLOT and MIGRATE). In an open
 // slot, one that is MIGRATING or IMPORTING, the source serves the keys that it has and the target
-// serves all others:
-//
-//	source                                         target
-//	MIGRATE: blocks the keys ────── keys ────────► replaces any copies that it has
-//	deletes them, replies ASK ◄──── taken ──────── once they are durable
-//
-//	SETSLOT STABLE
-//	blocks the returned keys ◄───── its keys ───── stops accepting keys
-//	once they are durable ───────── taken ───────► closes the slot; its copies are now stale
+// serves all others. doc.go has the phases. Returned keys replace none that the source has. The
+// target closes the slot once the source has taken them, which makes its own copies stale.
 //
 // Exactly one node is responsible for a key at any time, whichever messages are lost and whichever
 // nodes crash:
