@@ -84,7 +84,8 @@ func (e *end) Apply(mutation *keyspace.Mutation) {
 	e.logged.Newest++
 	e.Wrote(mutation)
 	if mutation.Kind == keyspace.Delete {
-		e.deletions = append(e.deletions, keyspace.Mutation{Kind: keyspace.Set, Slot: mutation.Slot, Key: bytes.Clone(mutation.Key), Value: []byte("1")})
+		undo := keyspace.Mutation{Kind: keyspace.Set, Slot: mutation.Slot, Key: bytes.Clone(mutation.Key), Value: []byte("1")}
+		e.deletions = append(e.deletions, undo)
 	}
 	e.space.Apply(*mutation)
 }
