@@ -30,14 +30,15 @@
 //
 //	node    phase                the command
 //	source  copying, following   is served, or waits while the target's backlog is too long
-//	        sealed, committing   waits for the configuration, and gets CLUSTERDOWN after a timeout
+//	        sealed, committing   waits for the configuration
 //	        restarting, ending   is served, unless the slots still wait from an earlier phase or boot
 //	        after the commit     gets MOVED to the target
 //	target  before ready         gets MOVED to the source
-//	        ready                waits up to a second for the commit, and then gets MOVED
+//	        ready                waits for the commit, and gets MOVED if that takes over a second
+//	        after the commit     is served
 //
-// At most one of the two executes commands on a slot at any time, whichever messages are lost and
-// whichever nodes crash:
+// Any wait at the source ends with CLUSTERDOWN after a timeout. At most one of the two nodes
+// executes commands on a slot at any time, whichever messages are lost and whichever nodes crash:
 //
 //   - Only the source proposes the commit. It freezes the slots before that, until the
 //     configuration shows that the attempt was committed, ended, or replaced by the next one. A
@@ -72,8 +73,11 @@
 //	sent ───────────── end of the pages ──────► syncing
 //	deleted, returned ◄ the keys are durable ── taken
 //
-// A purge ends when it is taken. Any transfer or arrival ends when the slot is closed. The target
-// replies MOVED to a command without ASKING. Otherwise a command on one key gets:
+// A purge ends when it is taken, and a MIGRATE when its deletion is durable. A refusal ends any
+// transfer but a purge. An arrival ends if its sender restarts or fails over. Both end when the
+// slot is closed.
+//
+// The target replies MOVED to a command without ASKING. Otherwise a command on one key gets:
 //
 //	the key is                           at the source   at the target, after ASKING
 //	at the source                        served          MOVED
