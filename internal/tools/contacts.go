@@ -30,7 +30,7 @@ func (c *contacts) addresses() ([]string, error) {
 		if strings.Contains(address, "://") { // not quoted, because it may have a password
 			return nil, errors.New("a URL is not HOST:PORT: put -u before it")
 		}
-		if host, port, err := net.SplitHostPort(address); err != nil || host == "" || port == "" {
+		if _, _, err := net.SplitHostPort(address); err != nil {
 			return nil, fmt.Errorf("%q is not HOST:PORT", address)
 		}
 	}

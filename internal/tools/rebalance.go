@@ -61,10 +61,8 @@ func (c *rebalanceCommand) run(out io.Writer) error {
 }
 
 func (c *drainCommand) run(out io.Writer) error {
-	for _, name := range c.Nodes {
-		if host, _, err := net.SplitHostPort(name); name == "" || err == nil && host == "" {
-			return fmt.Errorf("the node %q has an empty name or host", name)
-		}
+	if slices.Contains(c.Nodes, "") {
+		return errors.New("the node name is empty")
 	}
 	if c.Host == "" && c.Port == 0 { // connect to the node being drained
 		if host, port, err := net.SplitHostPort(c.Nodes[0]); err == nil && c.Port.UnmarshalText([]byte(port)) == nil {

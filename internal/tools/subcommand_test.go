@@ -20,12 +20,15 @@ func TestAddressFlagsOfEveryTool(t *testing.T) {
 		{[]string{"-s", ""}, "--socket is empty"},
 		{[]string{"-p", "0"}, "--port is 0"},
 		{[]string{"-p", "0", "-s", "path"}, "path"},
-		{[]string{"-u", "redis://:hush@:7000"}, "host is empty"},
+		{[]string{"-p", "0", "-u", url}, "remote:7000"},
+		{[]string{"-u", "redis://:hush@:"}, "host and port are empty"},
+		{[]string{"-u", "redis://:hush@:7000"}, "127.0.0.1:7000"},
+		{[]string{"-h", "127.0.0.1", "-u", "redis://:hush@localhost:7000"}, "127.0.0.1:7000"},
 		{[]string{"-u", url + "\r"}, "remote:7000"},
 		{[]string{"-u", "\ufeff" + url + "/0\r\n"}, "remote:7000"},
 		{[]string{"-h", "local", "-u", url}, "--host and the URL"},
 		{[]string{"-p", "7001", "-u", url}, "--port and the URL"},
-		{[]string{"-s", "path", "-u", url}, "--socket and the URL"},
+		{[]string{"-s", "path", "-u", url}, "path"},
 		{[]string{"-h", "remote", "-p", "7000", "-u", url}, "remote:7000"},
 		{[]string{"-p", "7001", "-u", "redis://:hush@remote"}, "remote:7001"},
 		{[]string{"-u", url, "-p", "7001"}, "remote:7001"},
@@ -54,16 +57,15 @@ func TestAddressFlagsOfEveryTool(t *testing.T) {
 	}
 }
 
-func TestAddressArgumentNeedsHostAndPort(t *testing.T) {
-	for _, address := range []string{"", ":7000", "host:"} {
-		if _, err := (&contacts{Addresses: []string{address}}).addresses(); err == nil {
-			t.Errorf("%q is accepted", address)
+func TestAddressArgumentMayOmitOnlyItsHost(t *testing.T) {
+	for address, valid := range map[string]bool{"": false, ":7000": true} {
+		if _, err := (&contacts{Addresses: []string{address}}).addresses(); (err == nil) != valid {
+			t.Errorf("%q: got the error %v", address, err)
 		}
-	}
-	for _, node := range []string{"", ":7000"} {
 		var message strings.Builder
-		if Drain([]string{"-s", t.TempDir(), node}, io.Discard, &message); !strings.Contains(message.String(), "empty") {
-			t.Errorf("drain %q: %s", node, message.String())
+		Drain([]string{"-s", t.TempDir(), address}, io.Discard, &message)
+		if connects := strings.Contains(message.String(), "cannot connect"); connects != valid {
+			t.Errorf("drain %q: %s", address, message.String())
 		}
 	}
 }

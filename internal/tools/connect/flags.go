@@ -45,7 +45,7 @@ func (f *Flags) CheckGiven(given []string) error {
 		switch {
 		case name == "host" && f.Host == "", name == "socket" && f.Socket == "", name == "url" && f.URL == "":
 			return fmt.Errorf("--%s is empty", name)
-		case name == "port" && f.Port == 0 && f.Socket == "":
+		case name == "port" && f.Port == 0 && f.Socket == "" && f.URL == "":
 			return errors.New("--port is 0")
 		}
 	}
@@ -90,8 +90,8 @@ func (f *Flags) ApplyURL() (database int, err error) {
 	if portText != "" && port.UnmarshalText([]byte(portText)) != nil {
 		return 0, errors.New("the URL has an invalid port")
 	}
-	if address != "" && host == "" && f.Host == "" && f.Socket == "" {
-		return 0, errors.New("the URL's host is empty")
+	if address == ":" && f.Host == "" && f.Port == 0 && f.Socket == "" { // as in $HOST:$PORT
+		return 0, errors.New("the URL's host and port are empty")
 	}
 	if usesPassword := !hadPassword && f.Password != nil && *f.Password != ""; usesPassword {
 		if flag := f.earlierConflict(host, port); flag != "" {
@@ -107,17 +107,24 @@ func (f *Flags) ApplyURL() (database int, err error) {
 
 // earlierConflict returns the name of a flag before the URL that contradicts its host or port, or
 // "". redis-cli would use the URL's server then. Only a flag after the URL clearly means to change
-// it.
+// it. A socket always wins, also in redis-cli.
 func (f *Flags) earlierConflict(host string, port config.PortNumber) string {
 	switch {
-	case host != "" && f.precedesURL("socket"):
-		return "socket"
-	case host != "" && !strings.EqualFold(host, f.Host) && f.precedesURL("host"):
+	case f.Socket != "":
+		return ""
+	case host != "" && canonicalHost(host) != canonicalHost(f.Host) && f.precedesURL("host"):
 		return "host"
-	case port != 0 && port != f.Port && f.precedesURL("port"):
+	case port != 0 && f.Port != 0 && port != f.Port && f.precedesURL("port"):
 		return "port"
 	}
 	return ""
+}
+
+func canonicalHost(host string) string {
+	if strings.EqualFold(host, "localhost") {
+		return "127.0.0.1"
+	}
+	return strings.ToLower(host)
 }
 
 // precedesURL reports whether a flag is given, but not after the URL.
