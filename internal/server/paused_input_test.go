@@ -21,6 +21,7 @@ func TestLongPipelinesInAStall(t *testing.T) {
 	// them.
 	const length, queueLimit = 100, 6 << 20
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		t.Parallel()
 		a, disks, tlsPorts := servertest.NewAuthority(t), []*servertest.FaultyDisk{}, map[*Server]int{}
 		nodes := startOpenedWithPrimaryPorts(t, func(args ...string) *Server {
 			port := servertest.FreePorts(t, 1)[0]
@@ -31,6 +32,9 @@ func TestLongPipelinesInAStall(t *testing.T) {
 			if err := s.openNode(disk); err != nil {
 				t.Fatal(err)
 			}
+			options := s.driverOptions()
+			options.MinResetWait = 2 * time.Second // a reset passes several goroutines, which may be slow to run
+			s.loop.clients.Configure(options)
 			disks, tlsPorts[s] = append(disks, disk), port
 			return s
 		})
@@ -80,7 +84,12 @@ func TestLongPipelinesInAStall(t *testing.T) {
 		}
 		awaitBlocked(2 * len(ways))
 		close(sendRest)
-		time.Sleep(time.Second) //nolint:forbidigo // the node measures the stall on its real clock
+		servertest.Await(t, "the node has stopped reading", func() bool {
+			primary, paused := nodes[0].loop, make(chan int)
+			primary.mail.post(func() { paused <- len(primary.paused) })
+			return <-paused == 2*len(ways)
+		})
+		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the node measures the stall on its real clock
 		newer := nodes[0].admin()
 		for way, c := range impatient {
 			if encrypted, ok := c.Conn.(*tls.Conn); ok {

@@ -167,6 +167,8 @@ type Options struct {
 	// Throttle is the output queue, in bytes, above which the driver stops reading from a client
 	// that is not stuck. See outputLimiter.
 	Throttle int
+	// MinResetWait lengthens the wait after a pause (see inputPause), for tests on a busy machine.
+	MinResetWait time.Duration
 	// Coalesce lets the epoll driver delay input briefly under a high load (coalesce-input).
 	Coalesce bool
 	// Class returns which of OutputLimits applies to a client.

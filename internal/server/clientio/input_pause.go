@@ -20,17 +20,23 @@ type inputPause struct {
 	resetWait, readAt time.Duration
 	// probed is set once a reply has been sent at the end of the pause.
 	probed bool
+	// lastPause is the length of the last pause that was followed by such a wait.
+	lastPause time.Duration
 }
 
 const (
 	// longPause is the shortest pause after which a client may have given up.
 	longPause = 100 * time.Millisecond
-	// The wait for a reset is a quarter of the pause, so that it slows a bulk load little, and at
-	// most maxResetWait.
+	// The wait for a reset is a quarter of the pause, and at most maxResetWait.
 	maxResetWait = 250 * time.Millisecond
 	// The wait for a reply is as long as the pause, and at most maxReplyWait. None comes after
 	// CLIENT REPLY OFF.
 	maxReplyWait = 3 * time.Second
+	// A bulk load on a slow disk is paused again and again. A pause repeats the last one if it
+	// begins within repeatGap and is at most twice as long. The client has just shown that it waits
+	// for about that long, so both waits are divided by repeatDivisor.
+	repeatGap     = time.Second
+	repeatDivisor = 8
 )
 
 // setPaused implements Driver.PauseInput.
@@ -45,11 +51,27 @@ func (p *outputPolicy) setPaused(c *clientState, paused bool) {
 	case paused:
 		c.pausedAt = now
 	case length >= longPause && !c.from.Trusted:
-		c.resetWait, c.readAt, c.probed = min(length/4, maxResetWait), now+min(length, maxReplyWait), false
-		// The step that ended the pause has usually sent replies already.
-		c.hasReply = c.hasReply || now-c.repliedAt < c.resetWait
-		c.active = now
+		p.beginWait(c, now, length)
 	}
+}
+
+// beginWait keeps the input unread after a long pause.
+func (p *outputPolicy) beginWait(c *clientState, now, pause time.Duration) {
+	outlastedLast := c.lastPause > 0 && c.resetWait == 0
+	if getsNoReplies := !c.probed && !c.hasReply && c.repliedAt < c.readAt; outlastedLast && getsNoReplies {
+		c.active = now
+		return
+	}
+	repeats := outlastedLast && c.pausedAt-c.readAt < repeatGap && pause <= 2*c.lastPause
+	c.lastPause = pause
+	if repeats {
+		pause /= repeatDivisor
+	}
+	c.resetWait = max(min(pause/4, maxResetWait), p.options.MinResetWait)
+	c.readAt, c.probed = now+max(min(pause, maxReplyWait), c.resetWait), false
+	// The step that ended the pause has usually sent replies already.
+	c.hasReply = c.hasReply || now-c.repliedAt < min(c.resetWait, maxResetWait)
+	c.active = c.readAt // the client is not idle while the driver does not read
 }
 
 // holdsInput reports whether the input of a client stays unread, during a pause or after it.

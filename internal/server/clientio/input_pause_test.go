@@ -1,37 +1,53 @@
 package clientio
 
 import (
+	"log/slog"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 func TestInputResumesAfterAPause(t *testing.T) {
 	const ms, never = time.Millisecond, time.Hour
-	for name, test := range map[string]struct {
-		// replyAfter and want count from the end of the pause.
-		pause, replyAfter, want time.Duration
-	}{
-		"a short pause costs nothing":        {99 * ms, 0, 0},
-		"the step that ends it replies":      {400 * ms, 0, 100 * ms},
-		"the wait for a reset is bounded":    {time.Minute, 0, maxResetWait},
-		"the reply waits for the disk":       {time.Minute, time.Second, time.Second + maxResetWait},
-		"an earlier reply has shown nothing": {400 * ms, -300 * ms, 400 * ms},
-		"no reply comes":                     {time.Minute, never, maxReplyWait},
+	// The pause begins after gap. replyAfter and want count from its end.
+	type stall struct{ gap, pause, replyAfter, want time.Duration }
+	for name, stalls := range map[string][]stall{
+		"a short pause costs nothing":        {{0, 99 * ms, 0, 0}},
+		"the step that ends it replies":      {{0, 400 * ms, 0, 100 * ms}},
+		"the wait for a reset is bounded":    {{0, time.Minute, 0, maxResetWait}},
+		"the reply waits for the disk":       {{0, time.Minute, time.Second, time.Second + maxResetWait}},
+		"an earlier reply has shown nothing": {{0, 400 * ms, -300 * ms, 400 * ms}},
+		"no reply comes":                     {{0, time.Minute, never, maxReplyWait}, {0, time.Minute, never, 0}},
+		"replies come again":                 {{0, 400 * ms, never, 400 * ms}, {repeatGap, 400 * ms, 0, 100 * ms}},
+		"the pause repeats":                  {{0, 320 * ms, 0, 80 * ms}, {0, 320 * ms, 0, 10 * ms}, {0, 640 * ms, 0, 20 * ms}},
+		"the next pause is much longer":      {{0, 320 * ms, 0, 80 * ms}, {0, 800 * ms, 0, 200 * ms}},
+		"the next pause is much later":       {{0, 320 * ms, 0, 80 * ms}, {repeatGap, 320 * ms, 0, 80 * ms}},
 	} {
 		now := time.Hour
-		p, c := newOutputPolicy(Options{Clock: func() time.Duration { return now }}, nil), &clientState{}
-		end := now + test.pause
-		p.setPaused(c, true)
-		for p.decide(c, 0); c.slowed; p.decide(c, 0) {
-			if now += ms; now == end+test.replyAfter {
-				c.add(nil, false)
-				p.decide(c, 0)
+		p, c := newOutputPolicy(Options{
+			Clock: func() time.Duration { return now }, IdleTimeout: time.Second,
+			Class: func(core.ClientID) settings.OutputClass { return settings.NormalOutput },
+		}, slog.New(slog.DiscardHandler)), &clientState{}
+		for i, s := range stalls {
+			now += s.gap
+			end := now + s.pause
+			p.setPaused(c, true)
+			for p.decide(c, 0); c.slowed; p.decide(c, 0) {
+				if now += ms; now == end+s.replyAfter {
+					c.add(nil, false)
+					p.decide(c, 0)
+				}
+				p.setPaused(c, now < end)
+				c.hasGivenUp(now, func() bool { return false })
 			}
-			p.setPaused(c, now < end)
-			c.hasGivenUp(now, func() bool { return false })
-		}
-		if got := now - end; got != test.want {
-			t.Errorf("%s: the input resumes after %v, want %v", name, got, test.want)
+			if got := now - end; got != s.want {
+				t.Errorf("%s: after pause %d the input resumes in %v, want %v", name, i+1, got, s.want)
+			}
+			if p.now = now; s.pause >= longPause && p.timedOut(c) {
+				t.Errorf("%s: after pause %d the client counts as idle", name, i+1)
+			}
 		}
 	}
 }

@@ -22,7 +22,7 @@ type Proxied struct {
 	checksLeft atomic.Int32
 }
 
-// resetCheckInterval is well below the shortest inputPause.resetWait.
+// resetCheckInterval is well below the shortest inputPause.resetWait after a single pause.
 const resetCheckInterval = 5 * time.Millisecond
 
 // NewProxied joins a client's connection, which runs over socket, with inner, which leads to a
