@@ -35,8 +35,12 @@ func dropRoot(c *config.Config) (needsRoot string, err error) {
 		return "", nil
 	}
 	user, group := takeDirectory(c.Dir)
-	if mode == "yes" {
+	needsRoot, err = firstDenied(c, user, group)
+	if needsRoot != "" && takeVolume(user, group) {
 		needsRoot, err = firstDenied(c, user, group)
+	}
+	if mode == "always" {
+		needsRoot = ""
 	}
 	if needsRoot == "" && err == nil {
 		err = cmp.Or(syscall.Setgroups(nil), syscall.Setgid(group), syscall.Setuid(user))
@@ -49,7 +53,11 @@ func dropRoot(c *config.Config) (needsRoot string, err error) {
 
 // takeDirectory returns the user and the group that get the data directory, and gives it to them.
 func takeDirectory(dir string) (user, group int) {
+	// The user must be able to pass the new parents, although the entry point's umask is private.
+	umask := syscall.Umask(0o022)
 	// Opening the directory reports what is wrong with it, if the node needs one.
+	_ = os.MkdirAll(filepath.Dir(filepath.Clean(dir)), 0o755)
+	syscall.Umask(umask)
 	_ = os.MkdirAll(dir, 0o755)
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -65,13 +73,22 @@ func takeDirectory(dir string) (user, group int) {
 	if isShared := absolute == "/" || info.Mode()&fs.ModeSticky != 0; !isShared {
 		giveFiles(dir, user, group)
 	}
-	// With another data directory, the volume may still have the log file or the socket.
-	if current, _ := os.Getwd(); current == imageVolume {
-		if info, err := os.Stat(current); err == nil && info.Sys().(*syscall.Stat_t).Uid == 0 && info.Mode()&fs.ModeSticky == 0 {
-			giveFiles(current, user, group)
-		}
-	}
 	return user, group
+}
+
+// takeVolume gives the user the image's volume if that belongs to root, and reports whether it did.
+// With another data directory, the volume may still have the log file or the socket. But it may
+// also have the files of other programs, so call this only if the user is denied a path.
+func takeVolume(user, group int) bool {
+	if current, _ := os.Getwd(); current != imageVolume || os.Getenv("SKIP_FIX_PERMS") != "" {
+		return false
+	}
+	info, err := os.Stat(imageVolume)
+	if err != nil || info.Sys().(*syscall.Stat_t).Uid != 0 || info.Mode()&fs.ModeSticky != 0 {
+		return false
+	}
+	giveFiles(imageVolume, user, group)
+	return true
 }
 
 // firstDenied returns a path that the server must open and the user may not, or "".
@@ -81,6 +98,9 @@ func firstDenied(c *config.Config, user, group int) (path string, err error) {
 		return "", err
 	}
 	defer func() { err = cmp.Or(syscall.Setresuid(0, -1, -1), syscall.Setresgid(os.Getegid(), -1, -1)) }()
+	if unix.Access(c.Dir, unix.X_OK) == unix.EACCES { // a script may have made its parent private
+		return c.Dir, nil
+	}
 	s := &c.Settings
 	for _, path := range []string{s.CertFile, s.KeyFile, s.CACertFile, s.CACertDir, s.ClientCertFile, s.ClientKeyFile} {
 		if unix.Access(path, unix.R_OK) == unix.EACCES {
