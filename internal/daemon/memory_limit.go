@@ -167,11 +167,11 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 		switch {
 		case len(parts) < 3:
 		case parts[1] == "": // cgroup v2, possibly alongside v1
-			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.max", ""))
-			high = min(high, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.high", ""))
+			limit = min(limit, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.max"))
+			high = min(high, groupLimit(root, "sys/fs/cgroup", parts[2], "memory.high"))
 		case strings.Contains(","+parts[1]+",", ",memory,"):
-			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes", ""))
-			parent = min(parent, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.stat", "hierarchical_memory_limit "))
+			limit = min(limit, groupLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
+			parent = min(parent, hierarchicalLimit(root, "sys/fs/cgroup/memory", parts[2]))
 		}
 	})
 	// Without a limit, v2 has "max" and v1 has a huge number.
@@ -187,15 +187,28 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 	return r
 }
 
-// groupLimit returns the lowest limit of a cgroup and its ancestors, from the lines of a file that
-// begin with label. It ignores missing files, because inside a container the path may be the host's
-// while the mount is the group itself.
-func groupLimit(root fs.FS, mount, group, file, label string) uint64 {
+// hierarchicalLimit returns the limit that cgroup v1 reports for a group and its ancestors. It reads
+// only the nearest memory.stat, because the kernel sums that file over all groups below it.
+func hierarchicalLimit(root fs.FS, mount, group string) uint64 {
+	limit, found := uint64(math.MaxUint64), false
+	for group = path.Clean("/" + group); ; group = path.Dir(group) {
+		eachLine(root, path.Join(mount, group, "memory.stat"), func(line string) {
+			found = true
+			_, _ = fmt.Sscanf(line, "hierarchical_memory_limit %d", &limit) // other lines do not match
+		})
+		if found || group == "/" {
+			return limit
+		}
+	}
+}
+
+// groupLimit returns the lowest limit of a cgroup and its ancestors. It ignores missing files,
+// because inside a container the path may be the host's while the mount is the group itself.
+func groupLimit(root fs.FS, mount, group, file string) uint64 {
 	least := uint64(math.MaxUint64)
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
 		eachLine(root, path.Join(mount, group, file), func(line string) {
-			number, labelled := strings.CutPrefix(line, label)
-			if limit, err := strconv.ParseUint(strings.TrimSpace(number), 10, 64); labelled && err == nil {
+			if limit, err := strconv.ParseUint(strings.TrimSpace(line), 10, 64); err == nil {
 				least = min(least, limit)
 			}
 		})

@@ -149,3 +149,17 @@ func TestHiddenParentLimitGetsAdviceAndEvictsNothing(t *testing.T) {
 		}
 	}
 }
+
+// On a host with many groups, the memory.stat of an ancestor takes the kernel long to compute.
+func TestOnlyTheNearestMemoryStatIsRead(t *testing.T) {
+	limits := readMemoryLimits(fstest.MapFS{
+		"proc/meminfo":     {Data: []byte("MemTotal: 16384000 kB\n")},
+		"proc/self/cgroup": {Data: []byte("4:memory:/service\n")},
+
+		"sys/fs/cgroup/memory/service/memory.stat": {Data: []byte("hierarchical_memory_limit 2000\nhierarchical_memsw_limit 3000\n")},
+		"sys/fs/cgroup/memory/memory.stat":         {Data: []byte("hierarchical_memory_limit 1000\n")},
+	})
+	if limits.parent != 2000 {
+		t.Errorf("the parent's limit is %d", limits.parent)
+	}
+}
