@@ -187,8 +187,8 @@ func readMemoryLimits(root fs.FS) memoryLimits {
 	return r
 }
 
-// hierarchicalLimit returns the limit that cgroup v1 reports for a group and its ancestors. It reads
-// only the nearest memory.stat, because the kernel sums that file over all groups below it.
+// hierarchicalLimit returns the limit that cgroup v1 reports for a group and its ancestors. It
+// reads only the nearest memory.stat, because the kernel sums that file over all groups below it.
 func hierarchicalLimit(root fs.FS, mount, group string) uint64 {
 	limit, found := uint64(math.MaxUint64), false
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
