@@ -82,7 +82,8 @@ func (c *viewCommand) execute(s *Session) (describedRun, error) {
 	}
 	recorder := view.NewRecorder()
 	outcome, err := scenario.Run(*c.Seed, Watch{Observe: recorder.Observe})
-	return describedRun{outcome: outcome, chunk: recorder.Take(), summary: scenario.Summary, reproduce: s.reproduce(c.Settings, *c.Seed)}, err
+	reproduce := s.reproduce(c.Settings, *c.Seed)
+	return describedRun{outcome: outcome, chunk: recorder.Take(), summary: scenario.Summary, reproduce: reproduce}, err
 }
 
 // describe describes the run as `embersim run` does, and tells the story of its failure.

@@ -299,7 +299,8 @@ func (c *choice) addMessage(m *message, why *reason) {
 func (c *choice) describe(m *message, sentFor *operation) string {
 	text := c.format.text(m)
 	if m.description == "" && c.format.isProtobuf && !isText(lastFrame(m.data)) {
-		c.explain("{1:3 2:1} is a message in protobuf, by the numbers of its fields. A Program that implements sim.Describer can name them.")
+		c.explain("{1:3 2:1} is a message in protobuf, by the numbers of its fields. " +
+			"A Program that implements sim.Describer can name them.")
 	}
 	for _, o := range c.operationsThat(func(o *operation) bool { return o.label != "" }) {
 		name := "‹" + o.label + "›"

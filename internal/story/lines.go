@@ -9,9 +9,9 @@ import (
 	"github.com/ember-cluster/ember/internal/story/timeline"
 )
 
-// callLines returns the calls as text. It abbreviates them if they would need more lines than there
+// CallLines returns the calls as text. It abbreviates them if they would need more lines than there
 // is room for.
-func (s *Story) callLines(room int) (lines []timeline.Line) {
+func (s *Story) CallLines(room int) (lines []timeline.Line) {
 	calls := slices.DeleteFunc(mergeWaits(s.calls), s.isRedundant)
 	if len(calls) <= room {
 		for _, c := range calls {

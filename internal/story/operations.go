@@ -53,7 +53,8 @@ func (o *operation) performs(in sim.Input) bool {
 		return false
 	}
 	isMissing := func(arg string) bool { return !strings.Contains(o.Operation.Request, arg) }
-	return o.Call == in.At && !slices.ContainsFunc(in.Args, isMissing) || o.Operation.Request == strings.TrimSpace(strings.Join(in.Args, " "))
+	isImmediate := o.Call == in.At && !slices.ContainsFunc(in.Args, isMissing)
+	return isImmediate || o.Operation.Request == strings.TrimSpace(strings.Join(in.Args, " "))
 }
 
 // The parts of a failure's text that refer to operations and values.
@@ -208,7 +209,8 @@ func (s *Story) addOperations() {
 	for _, o := range s.operations {
 		request := o.Request
 		request.Operation.Request, request.Reply = Shorten(request.Operation.Request, width), Shorten(request.Reply, width)
-		r := row{Line: timeline.Line{At: o.Call, Text: request.String(), Gist: fmt.Sprintln(o.Host, o.Operation.Request, o.Outcome, o.Reply)}}
+		gist := fmt.Sprintln(o.Host, o.Operation.Request, o.Outcome, o.Reply)
+		r := row{Line: timeline.Line{At: o.Call, Text: request.String(), Gist: gist}}
 		r.step = view.Step{Time: o.Call, To: o.Host, Request: o.label}
 		r.step.Text, r.step.Result, _ = strings.Cut(r.Text, arrow)
 		r.isTextOnly = slices.ContainsFunc(s.calls, func(c *Call) bool { return o.isOpen(c.From, c.At) })
@@ -244,7 +246,8 @@ func (s *Story) addAttempts(o *operation) {
 		s.rows = append(s.rows, r)
 	}
 	if last := len(o.Attempts) - 1; last >= 0 && o.Outcome == view.Answered {
-		step := view.Step{Time: o.Return, From: o.Attempts[last].To, To: o.Host, Text: Shorten(o.Reply, width), Request: o.label, IsReply: true}
+		text := Shorten(o.Reply, width)
+		step := view.Step{Time: o.Return, From: o.Attempts[last].To, To: o.Host, Text: text, Request: o.label, IsReply: true}
 		s.rows = append(s.rows, messageRow(step, timeline.Direct))
 	}
 }

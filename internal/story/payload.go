@@ -47,7 +47,7 @@ func (f payloadFormat) value(data []byte) string {
 	}
 	const shown = 24
 	if len(data) > shown {
-		return fmt.Sprintf("%q… (%d bytes)", data[:shown], len(data))
+		return fmt.Sprintf("%q…", data[:shown])
 	}
 	return fmt.Sprintf("%q", data)
 }

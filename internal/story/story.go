@@ -210,7 +210,7 @@ func (s *Story) lines() (lines []timeline.Line) {
 	}
 	// A service's lines should fit into 12, so that its report has 20.
 	const serviceLines, linesOfFault = 12, 3 // with its legend
-	return append(lines, s.callLines(serviceLines-len(s.Notes)-len(s.inputs)-linesOfFault*len(s.Plan.Faults))...)
+	return append(lines, s.CallLines(serviceLines-len(s.Notes)-len(s.inputs)-linesOfFault*len(s.Plan.Faults))...)
 }
 
 func describeOmitted(count int) string {

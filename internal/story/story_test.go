@@ -29,7 +29,7 @@ func tell(run Run, room int, script string) (report string) {
 		})
 	}
 	run.Calls = &log
-	for _, line := range Tell(run).callLines(room) {
+	for _, line := range Tell(run).CallLines(room) {
 		report += line.Text + "\n"
 	}
 	return report

@@ -82,7 +82,8 @@ func (s *Story) linkCalls() {
 	conflicting := s.operationsThat(func(o *operation) bool { return o.conflicts })
 	isInvolved := map[unit]bool{}
 	for _, c := range s.calls {
-		c.conflicts = c.conflicts || slices.ContainsFunc(conflicting, func(o *operation) bool { return o.isOpen(c.From, c.At) && c.At != o.until })
+		hasMade := func(o *operation) bool { return o.isOpen(c.From, c.At) && c.At != o.until }
+		c.conflicts = c.conflicts || slices.ContainsFunc(conflicting, hasMade)
 		if c.conflicts {
 			isInvolved[c.unit()] = true
 		}

@@ -71,7 +71,6 @@ type message struct {
 	to     string // empty if no host has the address
 	stream transport.StreamID
 	data   []byte // may be cut short
-	size   int
 	// description is that of the sender's sim.Describer.
 	description string
 	// afterSync is set if the sender has synced a file earlier in the same event.
@@ -95,7 +94,7 @@ func (t *Trace) Observe(r *sim.Record) {
 	e := t.eventFor(r)
 	switch r.Action {
 	case sim.ActionSend, sim.ActionWrite:
-		m := &message{sender: e, stream: r.Stream, data: bytes.Clone(r.Data[:min(len(r.Data), longest)]), size: r.Length, afterSync: e.syncs > 0}
+		m := &message{sender: e, stream: r.Stream, data: bytes.Clone(r.Data[:min(len(r.Data), longest)]), afterSync: e.syncs > 0}
 		e.sent, t.messages = append(e.sent, m), append(t.messages, m)
 		t.messageOf[len(t.eventOf)] = m
 	case sim.ActionSetTimer:

@@ -196,7 +196,8 @@ func TestTheDiagramHasTheLinesOfTheReport(t *testing.T) {
 
 func TestAStallIsToldWithTheLastMessages(t *testing.T) {
 	report := tell(t, "1s partition hosts=b for=1m").Text()
-	if !strings.Contains(report, "19.9s  a → b: beat (never arrives; the last of 200 of its kind)\n") || strings.Count(report, "beat") != 1 {
+	const last = "19.9s  a → b: beat (never arrives; the last of 200 of its kind)\n"
+	if !strings.Contains(report, last) || strings.Count(report, "beat") != 1 {
 		t.Errorf("the report is:\n%s", report)
 	}
 }

@@ -50,7 +50,8 @@ func (r *run) narrate(told *story.Run, meta *view.Meta) {
 	for _, in := range told.Plan.Inputs {
 		if isTermination(in) {
 			text := "input " + in.Host + " " + kernel.InputTerminate
-			told.Notes = slices.Insert(told.Notes, 0, story.Note{At: in.At, To: in.Host, Text: text, Link: timeline.Essential, IsFault: true})
+			note := story.Note{At: in.At, To: in.Host, Text: text, Link: timeline.Essential, IsFault: true}
+			told.Notes = slices.Insert(told.Notes, 0, note)
 		}
 	}
 	told.Plan.Inputs = slices.DeleteFunc(told.Plan.Inputs, isTermination)

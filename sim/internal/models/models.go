@@ -102,7 +102,8 @@ func DescribeLost(adds [][]string, list string) string {
 	if len(lost) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("add %s was acknowledged, but is not listed. %d of %d acknowledged values are missing", lost[0][1], len(lost), len(adds))
+	return fmt.Sprintf("add %s was acknowledged, but is not listed. %d of %d acknowledged values are missing",
+		lost[0][1], len(lost), len(adds))
 }
 
 func appendWord(words, word string) string { return strings.TrimPrefix(words+" "+word, " ") }

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
+	stories "github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
-	stories "github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )
@@ -125,7 +125,7 @@ func perform(t *testing.T, seed uint64, text string) (story string, world *sim.W
 }
 
 func tell(log *stories.Log) (story string) {
-	for _, line := range log.Tell(stories.Setting{Clients: []string{"a", "b"}}).Lines(1000) {
+	for _, line := range stories.Tell(stories.Run{Calls: log, Clients: []string{"a", "b"}}).CallLines(1000) {
 		story += strings.TrimPrefix(line.Text, "db: ") + "\n"
 	}
 	return story
