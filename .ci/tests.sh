@@ -88,23 +88,18 @@ check_narrow() {
   GOARCH=386 go test -vet=off -timeout 15m "${packages[@]}"
 }
 
-# check_race runs the packages that have goroutines under the race detector. Without CI_ALL it selects
-# enough of the tests of a real node to start each of its goroutines.
+# check_race runs the packages that have goroutines under the race detector. Of the two with many tests of
+# real nodes, only CI_ALL runs all. Those that begin with TestRace start each of a node's goroutines.
 check_race() {
+  local some='^TestRace' packages=(. ./transport/udp/... ./storage/disk ./internal/{search,daemon} ./internal/server/{clientio,logging,relay,wal})
   need_redis
-  local some='Output|Drained|Closing|MaxClients|Syncer|SlowDisk|LogIsOpened|AppendOnlyIs|SeedPeers|SettingsTakeEffect|SecretIs|TestTLS$|TestSession|Metrics|Profiles|Scavenger|HugePages|Rotated|Floods|TestDev$'
-  some+='|Supervision|SignalReopens|AdoptAfter|BusyReplica|LeakNothing|FormACluster|CloseEnds|ItsContext|TestPrimaryPort|TLSSentinelPort|InvalidFrames'
-  local tests name
-  tests=$(grep -rhoE --include='*_test.go' '^func Test[A-Za-z0-9_]*' ./*_test.go cmd/embernode internal/{server,daemon,tools})
-  for name in ${some//|/ }; do
-    grep -qE "$name" <<<"$tests" || { echo "no test of a real node matches $name"; return 1; }
-  done
   if [[ -n ${CI_ALL:-} ]]; then
     need_namespaces
     some=.
+    packages+=(./internal/server/config ./internal/tools/...)
   fi
-  CGO_ENABLED=1 go test -race -vet=off -timeout 8m ./transport/udp/... ./storage/disk ./internal/search
-  CGO_ENABLED=1 go test -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" . ./cmd/embernode/internal/realnodetest ./internal/{server,daemon,tools}/...
+  CGO_ENABLED=1 go test -race -vet=off -timeout 8m "${packages[@]}"
+  CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" ./cmd/embernode/internal/realnodetest ./internal/server
   CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run Steering ./embertest
   CGO_ENABLED=1 run_tests -C integration -race -vet=off -timeout 8m -run Concurrently ./embertest
   [[ -z ${CI_ALL:-} ]] || CGO_ENABLED=1 go test -C integration -race -vet=off -timeout 8m ./clients

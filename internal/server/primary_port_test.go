@@ -136,7 +136,7 @@ func countUntil(t *testing.T, c *servertest.Client, key string, done <-chan stru
 	}
 }
 
-func TestPrimaryPort(t *testing.T) {
+func TestRacePrimaryPort(t *testing.T) {
 	t.Parallel()
 	protections := map[string][]string{"epoll": {"--tls-cluster", "yes"}, "net": {"--cluster-secret", strings.Repeat("5e", 32)}}
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
@@ -244,7 +244,7 @@ func TestPrimaryPort(t *testing.T) {
 	})
 }
 
-func TestPrimaryPortThroughCrashes(t *testing.T) {
+func TestRacePrimaryPortThroughCrashes(t *testing.T) {
 	t.Parallel()
 	a := servertest.NewAuthority(t)
 	nodes := startWithPrimaryPorts(t, append(a.Flags(0), "--tls-cluster", "yes")...)
@@ -288,7 +288,7 @@ func TestPrimaryPortThroughCrashes(t *testing.T) {
 	}
 }
 
-func TestTLSSentinelPort(t *testing.T) {
+func TestRaceTLSSentinelPort(t *testing.T) {
 	t.Parallel()
 	a := servertest.NewAuthority(t)
 	nodes := startWithPrimaryPorts(t, a.Flags(0)...)
@@ -323,7 +323,7 @@ func countUntilClosed(c *servertest.Client, key string) (last int64) {
 }
 
 // The check comes before any port is opened.
-func TestPrimaryPortNeedsAuthenticatedBus(t *testing.T) {
+func TestRacePrimaryPortNeedsAuthenticatedBus(t *testing.T) {
 	secret := []string{"--cluster-secret", strings.Repeat("5e", 32)}
 	for _, test := range []struct {
 		flags []string

@@ -14,7 +14,7 @@ import (
 )
 
 // CONFIG SET applies the settings that the server, rather than the node, enforces.
-func TestSettingsTakeEffect(t *testing.T) {
+func TestRaceSettingsTakeEffect(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		_, address := serveInProcess(t, nil, "--loop", loop)
 		c := servertest.Dial(t, address)

@@ -66,7 +66,7 @@ func serveInProcess(t *testing.T, change func(*clientio.Options), args ...string
 	return s, netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String()
 }
 
-func TestMaxClients(t *testing.T) {
+func TestRaceMaxClients(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		_, address := serveInProcess(t, nil, "--loop", loop, "--maxclients", "2")
 		first, second := servertest.Dial(t, address), servertest.Dial(t, address)
@@ -126,7 +126,7 @@ func TestBlockedClientIsNotIdle(t *testing.T) {
 }
 
 // Only the client that exceeds its output buffer limit is closed.
-func TestOutputBound(t *testing.T) {
+func TestRaceOutputBound(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, address := serveInProcess(t, nil, "--loop", loop, "--client-output-buffer-limit", "normal", "20mb", "0", "0")
 		other := servertest.Dial(t, address)
@@ -152,7 +152,7 @@ func connected(s *Server) int {
 }
 
 // The last reply arrives even if the server closes while the client is still sending.
-func TestClosingLosesNoReply(t *testing.T) {
+func TestRaceClosingLosesNoReply(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		_, address := serveInProcess(t, nil, "--loop", loop)
 		for range longtest.Pick(5, 20) {
@@ -225,7 +225,7 @@ func TestLogFailure(t *testing.T) {
 }
 
 // A failed node log is reopened, and later changes survive a restart.
-func TestLogIsOpenedAgain(t *testing.T) {
+func TestRaceLogIsOpenedAgain(t *testing.T) {
 	s, disk := openOnFaultyDisk(t, "--cluster-require-full-coverage", "no")
 	s.loop.logs[core.NodeLog].SetRetryDelay(10 * time.Millisecond)
 	ended := make(chan error)

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-func TestTLS(t *testing.T) {
+func TestRaceTLS(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
 		port := ports[0]

@@ -55,7 +55,7 @@ func TestStuckPrimaryIsReplaced(t *testing.T) {
 	}
 }
 
-func TestBusyReplicaStaysInSync(t *testing.T) {
+func TestRaceBusyReplicaStaysInSync(t *testing.T) {
 	t.Parallel()
 	s := startReplicatedShard(t, "--enable-debug-command", "yes")
 	replica := servertest.Dial(t, s.replica.Address())

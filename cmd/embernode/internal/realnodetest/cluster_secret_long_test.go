@@ -15,7 +15,7 @@ import (
 
 // A cluster without a secret adopts one through a rolling restart and two mode changes, without
 // losing contact with any node.
-func TestSecretIsIntroduced(t *testing.T) {
+func TestRaceSecretIsIntroduced(t *testing.T) {
 	t.Parallel()
 	nodes := nodetest.StartCluster(t, 3)
 	for i, p := range nodes {

@@ -45,7 +45,7 @@ func busCount(t *testing.T, c *servertest.Client, name string) int {
 // The secret is rotated node by node, in the three phases that package seal describes. The nodes
 // stay in contact after every change and reject no message. Afterwards, a node with only the old
 // secret is rejected.
-func TestSecretIsRotated(t *testing.T) {
+func TestRaceSecretIsRotated(t *testing.T) {
 	t.Parallel()
 	file := secretFile(t, filepath.Join(t.TempDir(), "secret"), oldSecret+"\n")
 	nodes := nodetest.StartCluster(t, 3, "--cluster-secret-file", file)
@@ -81,7 +81,7 @@ func awaitFreshPongs(clients []*servertest.Client) {
 	}
 }
 
-func TestSecretIsRefused(t *testing.T) {
+func TestRaceSecretIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for args, want := range map[string]string{

@@ -68,8 +68,8 @@ func closedPort(port int) bool {
 	return err != nil
 }
 
-// TestDev starts a cluster with one command, kills and restarts a node, and stops the cluster.
-func TestDev(t *testing.T) {
+// TestRaceDev starts a cluster with one command, kills and restarts a node, and stops the cluster.
+func TestRaceDev(t *testing.T) {
 	t.Parallel()
 	port := servertest.FreePorts(t, 3)[0]
 	d := startDev(t, "--nodes", "3", "--port", strconv.Itoa(port), "--", "--maxmemory", "100mb")

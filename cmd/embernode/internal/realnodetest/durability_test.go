@@ -191,7 +191,7 @@ func TestEmptyDataLogCausesNoWarning(t *testing.T) {
 }
 
 // Turning appendonly on at run time logs the keys that were written while it was off.
-func TestAppendOnlyIsTurnedOnAndOff(t *testing.T) {
+func TestRaceAppendOnlyIsTurnedOnAndOff(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	p, c := startAndDial(t, dir, "--cluster-init", "--appendonly", "no")

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
-func TestSeedPeers(t *testing.T) {
+func TestRaceSeedPeers(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"a.example:7000":                 "a.example:7000",
@@ -59,7 +59,7 @@ func TestClusterInit(t *testing.T) {
 
 // Nodes with a cluster secret join through seed peers given by address or by name. Restarting them
 // with the same flags changes nothing.
-func TestClusterBySeedPeers(t *testing.T) {
+func TestRaceClusterBySeedPeers(t *testing.T) {
 	t.Parallel()
 	ports := servertest.FreePorts(t, 3)
 	if addresses, err := net.LookupHost("localhost"); err != nil || !slices.Contains(addresses, "127.0.0.1") {

@@ -31,7 +31,7 @@ func httpGet(t *testing.T, p *nodetest.Process, path string) string {
 	return response.Status + " " + string(body)
 }
 
-func TestMetricsAndStatusOfANode(t *testing.T) {
+func TestRaceMetricsAndStatusOfANode(t *testing.T) {
 	t.Parallel()
 	p := nodetest.StartWithAllSlots(t, "--http-address", "127.0.0.1:0", "--availability-zone", "east")
 	c := servertest.Dial(t, p.Address())

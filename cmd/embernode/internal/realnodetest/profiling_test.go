@@ -13,7 +13,7 @@ import (
 
 var profilesLine = regexp.MustCompile(`msg="pprof server started" address=(\S+)`)
 
-func TestProfiles(t *testing.T) {
+func TestRaceProfiles(t *testing.T) {
 	t.Parallel()
 	p := nodetest.Start(t, t.TempDir(), "--pprof", "127.0.0.1:0")
 	match := profilesLine.FindStringSubmatch(p.Log.String())

@@ -14,7 +14,7 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
-func TestSession(t *testing.T) {
+func TestRaceSession(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		c := servertest.Dial(t, nodetest.StartWithAllSlots(t, "--loop", loop).Address())

@@ -14,7 +14,7 @@ import (
 )
 
 // The test acts as systemd.
-func TestSupervision(t *testing.T) {
+func TestRaceSupervision(t *testing.T) {
 	dir := t.TempDir()
 	path, pidFile := filepath.Join(dir, "notify"), filepath.Join(dir, "ember.pid")
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
