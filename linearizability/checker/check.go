@@ -46,6 +46,10 @@ type Options struct {
 	// PorcupineFirst lets porcupine search each partition briefly without the witness, even if only
 	// one order is possible. The witness is then used only for the partitions that remain.
 	PorcupineFirst bool
+	// PorcupineOnly ends the check after that brief search, which it implies, so that the cost is
+	// about linear in the history. The verdict is then Undecided if any partition remains, and
+	// Report.ByPorcupine has the operations of the others.
+	PorcupineOnly bool
 	// Pipeline, if not nil, returns the connection on which a client has sent an operation, or "",
 	// and the operation's number there. If the search of PorcupineFirst runs out of steps, porcupine
 	// tries once more, with only the orders that keep each connection's operations in sequence.
@@ -70,20 +74,28 @@ func Check[V any](object Object[V], history []Operation, options Options) Report
 	}
 	partitions := split(history)
 	c := check[V]{object: object, options: options, report: Report{Partitions: len(partitions)}}
-	if options.PorcupineFirst {
+	if options.PorcupineFirst || options.PorcupineOnly {
 		partitions = c.searchUnaided(partitions)
 	}
-	if options.Witness != nil {
-		partitions = c.unexplained(partitions)
-	}
-	for _, steps := range budgets(options.StepBudget) {
-		partitions = c.pass(partitions, steps)
+	if !options.PorcupineOnly {
+		partitions = c.searchFully(partitions)
 	}
 	if len(partitions) > 0 && c.report.Verdict == Legal {
 		c.setVerdict(partitions[0], Undecided, nil)
 		c.addHint(partitions[0])
 	}
 	return c.report
+}
+
+// searchFully tries the witness and then both searches, and returns the undecided partitions.
+func (c *check[V]) searchFully(partitions []*partition) (undecided []*partition) {
+	if c.options.Witness != nil {
+		partitions = c.unexplained(partitions)
+	}
+	for _, steps := range budgets(c.options.StepBudget) {
+		partitions = c.pass(partitions, steps)
+	}
+	return partitions
 }
 
 // addHint records where the witness's order fails in an undecided partition, if it does. A
@@ -111,7 +123,10 @@ type check[V any] struct {
 
 // newSearch returns a search with a budget of the given number of steps.
 func (c *check[V]) newSearch(steps int) *search[V] {
-	return &search[V]{object: c.object, maxClockError: c.options.MaxClockError, serverClock: c.options.ServerClock, budget: &budget{left: steps}}
+	return &search[V]{
+		object: c.object, maxClockError: c.options.MaxClockError, serverClock: c.options.ServerClock,
+		keepsBoth: c.options.PorcupineOnly, budget: &budget{left: steps},
+	}
 }
 
 // The budget of searchUnaided for one partition. Porcupine keeps a bit for each call in each step,
@@ -280,7 +295,7 @@ func (x *search[V]) model(keys int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return x.start(&state[V]{}, keys) },
 		Step: func(s, input, _ any) (bool, any) {
-			next := x.after(s.(*state[V]), input.(*call))
+			next := x.step(s.(*state[V]), input.(*call))
 			return next != nil, next
 		},
 		Equal: func(one, other any) bool { return x.equal(one.(*state[V]), other.(*state[V])) },

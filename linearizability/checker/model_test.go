@@ -147,3 +147,32 @@ func TestUnknownOperationNeedsNoResult(t *testing.T) {
 		t.Error(r.String())
 	}
 }
+
+// Writes that may never have taken effect cost PorcupineOnly little, and it reports the keys that it
+// has decided although another is beyond its budget.
+func TestPorcupineOnly(t *testing.T) {
+	counters := Model[int, request, int]{
+		Step: func(count int, r request) (int, int) { return count + len(r.value), count },
+		Key:  func(r request) string { return r.key },
+	}
+	var history []Invocation[request, int]
+	for i := range 40 {
+		lost := invocation(0, 4*i, request{"easy", "+"}, 0)
+		lost.Outcome = Unknown
+		history = append(history, lost, invocation(1, 4*i+2, request{"easy", ""}, i/4))
+	}
+	easy := len(history)
+	if report := counters.Check(history, Options{PorcupineOnly: true}); report.Verdict != Legal || report.Steps > 2*easy {
+		t.Errorf("got %v", &report)
+	}
+	for i := range 30 {
+		history = append(history, invocation(2+i, 0, request{"hard", ""}, i/29))
+	}
+	if report := counters.Check(history, Options{PorcupineOnly: true}); report.Verdict != Undecided || len(report.ByPorcupine) != easy {
+		t.Errorf("porcupine has decided %d operations: %v", len(report.ByPorcupine), &report)
+	}
+	history = append(history[:2], invocation(1, 4, request{"easy", ""}, 2))
+	if report := counters.Check(history, Options{PorcupineOnly: true}); report.Verdict != Illegal {
+		t.Errorf("a write that took effect twice gives %v", &report)
+	}
+}

@@ -55,7 +55,7 @@ func (x *search[V]) findsPipelinedOrder(p *partition, pipeline func(id uint64) (
 			if hasTurn && s.applied[t.connection] != t.rank {
 				return false, nil
 			}
-			s.state = x.after(s.state, c)
+			s.state = x.step(s.state, c)
 			if s.state == nil {
 				return false, nil
 			}

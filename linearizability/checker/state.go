@@ -10,6 +10,8 @@ type search[V any] struct {
 	object        Object[V]
 	maxClockError time.Duration
 	serverClock   func(id uint64) (Interval, bool)
+	// keepsBoth makes step keep both outcomes of an optional call.
+	keepsBoth bool
 	// budget is charged for attempts and comparisons. If it is nil, comparisons are free and no
 	// operation may be attempted.
 	budget *budget
@@ -51,6 +53,18 @@ func (x *search[V]) after(before *state[V], c *call) *state[V] {
 		return nil
 	}
 	return next
+}
+
+// step is after for porcupine, which tries the earliest call first. An optional call that never took
+// effect would stay the earliest, and be tried again at every later step, together with each subset
+// of the others. With keepsBoth, the result also has the worlds in which the call had no effect. So
+// porcupine passes the call once, and later replies select among the worlds.
+func (x *search[V]) step(before *state[V], c *call) *state[V] {
+	next := x.after(before, c)
+	if next == nil || !x.keepsBoth || !c.optional() {
+		return next
+	}
+	return x.join(before, next)
 }
 
 // apply overwrites next with the state that results from applying c to before. It reports whether
