@@ -143,6 +143,14 @@ func (k *Key) addSurvivor(from, past *Version, loss *Loss, lingers bool) bool {
 	return true
 }
 
+// PendingLosses returns the versions that a reply would show to be lost if it depended on v.
+func (v *Version) PendingLosses() (lost []*Version) {
+	for ; v != nil && !v.shown; v = v.Parent {
+		lost = append(lost, v.Lost...)
+	}
+	return lost
+}
+
 // ancestor returns the nearest of v and its ancestors that has the digest, or nil.
 func (v *Version) ancestor(digest uint64) *Version {
 	for v != nil && v.Digest != digest {

@@ -73,8 +73,7 @@ func (l *lineage) forgetHidden(e *Event) {
 func (k *versions) allowReturn() {
 	if len(k.hidden) > 0 {
 		// The checker's model has deleted the expired key, so it needs a revert if the key returns.
-		// Inverting the digest makes the model's version match no other, which forces that revert.
 		clear(k.hidden)
-		k.modelled = &spec.Version{Digest: ^k.modelled.Digest}
+		k.forgetModelled()
 	}
 }

@@ -258,3 +258,26 @@ func TestHashExpiresWithItsLastField(t *testing.T) {
 		run.Expect(check, "")
 	}
 }
+
+// The checker's model follows a node only to the versions that the guarantees allow.
+func TestPorcupineSeesAForbiddenLoss(t *testing.T) {
+	for _, test := range []struct {
+		allowed, lossless bool
+		want              linearizability.Verdict
+	}{{true, false, linearizability.Legal}, {false, false, linearizability.Illegal}, {true, true, linearizability.Illegal}} {
+		run, n := start(t)
+		run.Lossless = test.lossless
+		set(n, "1")
+		n = run.Boot(0)
+		if test.allowed {
+			loss := &facts.Loss{Slots: slots.All()}
+			run.Oracle.Allow(&loss.Loss, spec.Recovery{Takeover: true})
+			n.Facts.LossAllowed.Emit(loss)
+		}
+		n.Answer("GET k", "")
+		run.Finish()
+		if got := run.End.Judgement.Verdict; got != test.want {
+			t.Errorf("%+v: the history is %v", test, got)
+		}
+	}
+}

@@ -24,7 +24,8 @@ import (
 //
 // It also prepares the history for the linearizability checker, which then judges every reply.
 // Each operation that changed data counts as applied. Where a key has legally changed in another
-// way, by an eviction, a flush or a rollback, a revert precedes the next operation on it.
+// way, by an eviction, a flush or a rollback, a revert precedes the next operation on it. No revert
+// leads to a version that the guarantees forbid, so the checker finds a lost write by itself.
 type lineage struct {
 	journal *Journal
 	run     *facts.Run
@@ -155,9 +156,14 @@ func (l *lineage) replay(e *Event) {
 	}
 	data := e.By.Ledger.At(e.From)
 	touched := l.touch(e, data)
+	diverges := false
 	for _, t := range touched {
-		if t.named && e.Kind == Command && op.Composed == nil {
+		switch {
+		case !t.named || e.Kind != Command || op.Composed != nil:
+		case !l.forbids(t):
 			l.align(e, t, data[t.name])
+		case !t.shown: // no violation, as when a deposed primary executes a write that it cannot commit
+			diverges = true
 		}
 		if t.named && t.shown && !t.IsLive(t.before) {
 			l.violation(e, op, t, data[t.name])
@@ -170,7 +176,17 @@ func (l *lineage) replay(e *Event) {
 	data = e.By.Ledger.At(e.To)
 	for _, t := range touched {
 		l.advance(e, op, t, t.change(e, op, data[t.name]))
+		if diverges && t.named { // the model has applied the operation to other values than the node
+			t.forgetModelled()
+		}
 	}
+}
+
+// forbids reports whether no reply may show the version that an event has found: it is not live, or
+// it lacks an acknowledged write in a run that counts every loss as a violation.
+func (l *lineage) forbids(t touchedKey) bool {
+	acknowledged := func(v *spec.Version) bool { return l.acknowledgedWriter(v) != nil }
+	return !t.IsLive(t.before) || (l.run.Lossless && slices.ContainsFunc(t.before.PendingLosses(), acknowledged))
 }
 
 // touch returns the keys that an event's operation names and those that its mutations change.
@@ -349,8 +365,8 @@ func (l *lineage) allow(e *Event) {
 // for a violation.
 func (l *lineage) count(key string, gone []*spec.Version, allowed *spec.Loss) {
 	for _, v := range gone {
-		op := l.writer(v)
-		if op == nil || !op.Answered || op.ReadOnly || l.lost[op] != "" {
+		op := l.acknowledgedWriter(v)
+		if op == nil || l.lost[op] != "" {
 			continue
 		}
 		reason := "a violation of the guarantees"
@@ -371,6 +387,14 @@ func (l *lineage) writer(v *spec.Version) *facts.Operation {
 		return nil
 	}
 	return &l.end.Operations[v.Write.Operation]
+}
+
+// acknowledgedWriter is like writer, but returns only a write that was answered.
+func (l *lineage) acknowledgedWriter(v *spec.Version) *facts.Operation {
+	if op := l.writer(v); op != nil && op.Answered && !op.ReadOnly {
+		return op
+	}
+	return nil
 }
 
 // violation records that an operation found a key in a version that is not live. The check goes on

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -82,6 +83,10 @@ func (k *versions) modelReaches(v *spec.Version, wall int64) bool {
 	}
 	return true
 }
+
+// forgetModelled forces a revert before the next operation, by giving the modelled version a digest
+// that matches no other.
+func (k *versions) forgetModelled() { k.modelled = &spec.Version{Digest: math.MaxUint64} }
 
 // saved maps the digest of a value that was loaded from a dump to that of the value that was saved.
 // The two differ if hash fields had expired, and a value may have been through several dumps. Any
