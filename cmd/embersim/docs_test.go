@@ -94,7 +94,7 @@ func TestTheMainJobShowsThePromise(t *testing.T) {
 		`redirects +[1-9]\d* MOVED, [1-9]\d* ASK`,
 		`writes +[1-9]\d* acknowledged, 0 lost`,
 		`porcupine +linearizable`,
-		`decided +[1-9]\d* operations by porcupine alone, 0 with hints from the nodes`,
+		`decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`,
 	} {
 		if !regexp.MustCompile("(?m)^" + row + "$").MatchString(out) {
 			t.Errorf("no line matches %q, so choose another seed:\n%s", row, out)

@@ -17,6 +17,8 @@ type settings struct {
 	Nodes    int               `help:"Number of nodes (0: the scenario's default)." default:"0"`
 	Duration time.Duration     `help:"Virtual time during which faults are injected (0: the scenario's default)." default:"0"`
 	Faults   []sim.FaultSwitch `help:"Turn kinds of faults off or on, or set their mean interval, such as crash=off,loss=on,reset=2s. The seed decides the other kinds." placeholder:"KIND=..."`
+
+	OnlyCheck string `help:"Turn off all checks but this one. The only choice is porcupine, which judges what the clients saw." placeholder:"NAME"`
 }
 
 // Arguments implements simcommand.Settings.
@@ -33,6 +35,9 @@ func (s *settings) Arguments() []string {
 	}
 	for _, choice := range s.Faults {
 		args = append(args, "--faults", choice.String())
+	}
+	if s.OnlyCheck != "" {
+		args = append(args, "--only-check", s.OnlyCheck)
 	}
 	return args
 }
@@ -52,6 +57,9 @@ func (s *settings) Resolve() (simcommand.Scenario, error) {
 	if s.Nodes < 0 || s.Duration < 0 {
 		return simcommand.Scenario{}, fmt.Errorf("--nodes and --duration cannot be negative")
 	}
+	if s.OnlyCheck != "" && s.OnlyCheck != "porcupine" {
+		return simcommand.Scenario{}, fmt.Errorf("--only-check takes porcupine, because no other check, such as %q, can run alone", s.OnlyCheck)
+	}
 	scenario, err := scenarios.Find(s.Scenario)
 	if err != nil {
 		return simcommand.Scenario{}, err
@@ -63,5 +71,5 @@ func (s *settings) Resolve() (simcommand.Scenario, error) {
 func (s *settings) isDefault() bool { return s.Nodes == 0 && s.Duration == 0 && len(s.Faults) == 0 }
 
 func (s *settings) options(seed uint64) scenarios.Options {
-	return scenarios.Options{Seed: seed, Nodes: s.Nodes, Duration: s.Duration, Faults: s.Faults}
+	return scenarios.Options{Seed: seed, Nodes: s.Nodes, Duration: s.Duration, Faults: s.Faults, PorcupineOnly: s.OnlyCheck != ""}
 }

@@ -15,7 +15,7 @@ import (
 // counts returns the statistics of a run. What the run may lose comes before what it has lost.
 func counts(r *cluster.Result) []simcommand.Count {
 	ops, audit := r.Operations, &r.Audit
-	return []simcommand.Count{
+	lines := []simcommand.Count{
 		{Name: "cluster", Text: fmt.Sprintf("%s, %s moved in %s",
 			search.Plural(r.Changes.Failovers, "failover"), search.Plural(r.Changes.SlotsMoved, "slot"),
 			search.Plural(r.Changes.Migrations, "migration"))},
@@ -25,18 +25,13 @@ func counts(r *cluster.Result) []simcommand.Count {
 		{Name: "writes", Text: fmt.Sprintf("%d acknowledged, %d lost%s", audit.Acknowledged, audit.Lost.Total(), reasons(audit.Lost))},
 		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},
 		{Name: "porcupine", Text: linearizabilityVerdict(r)},
-		{Name: "decided", Text: deciders(audit)},
+		{Name: "decided", Text: fmt.Sprintf("%d from the clients' history alone, %d with facts from the nodes%s",
+			audit.ByClients, audit.ByNodes.Total(), reasons(audit.ByNodes))},
 	}
-}
-
-// deciders says how the operations were put in order. Those without an effect or a result need none.
-func deciders(audit *cluster.Audit) string {
-	text := fmt.Sprintf("%s by porcupine alone, %d with hints from the nodes",
-		search.Plural(audit.ByPorcupine, "operation"), audit.ByHints)
-	if audit.Composed > 0 {
-		text += fmt.Sprintf(", %d composed ones by replay", audit.Composed)
+	if r.Cluster.Config.PorcupineOnly { // nothing has observed the nodes
+		lines = slices.DeleteFunc(lines, func(c simcommand.Count) bool { return c.Name == "cluster" || c.Name == "writes" })
 	}
-	return text
+	return lines
 }
 
 // linearizabilityVerdict says what the checker has found.
@@ -117,7 +112,7 @@ func explainLoss(reason string) string {
 
 // cases returns what the checks have judged and excused. The run itself is the one case of
 // "lossless run", which is excused if it may lose writes. The operations that needed hints count as
-// excused from "porcupine alone".
+// excused from "porcupine alone", and those that needed any fact from the nodes from "clients alone".
 func cases(audit *cluster.Audit) map[string]sweep.Cases {
 	checks := map[string]sweep.Cases{"lossless run": {Judged: 1}}
 	if audit.Outside != "" {
@@ -125,6 +120,9 @@ func cases(audit *cluster.Audit) map[string]sweep.Cases {
 	}
 	if audit.ByPorcupine+audit.ByHints > 0 {
 		checks["porcupine alone"] = sweep.Cases{Judged: audit.ByPorcupine, Excused: audit.ByHints}
+	}
+	if audit.Judged > 0 {
+		checks["clients alone"] = sweep.Cases{Judged: audit.ByClients, Excused: audit.ByNodes.Total()}
 	}
 	for _, check := range audit.Checks {
 		checks[check.Check] = sweep.Cases{Judged: check.Judged, Excused: check.Excused.Total()}
@@ -135,6 +133,8 @@ func cases(audit *cluster.Audit) map[string]sweep.Cases {
 // passed says what the verdict "ok" means.
 func passed(r *cluster.Result) string {
 	switch {
+	case r.Cluster.Config.PorcupineOnly:
+		return "the checked operations are linearizable, and the cluster recovered; all other checks were off"
 	case r.Cluster.Config.Unchecked:
 		return "the cluster recovered; this scenario does not check the history"
 	case r.Audit.Lost.Total() > 0:

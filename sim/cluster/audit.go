@@ -15,9 +15,15 @@ type Audit struct {
 	Judged int `json:"judged"`
 	// Excused counts the other operations, by reason.
 	Excused Tally `json:"excused,omitempty"`
-	// ByPorcupine counts the operations whose order porcupine has decided alone, and ByHints those
-	// for which the checker needed the times at which the nodes executed them. Composed counts the
-	// operations that the checker does not get, because a reference instance replays them.
+	// ByClients counts the judged operations that porcupine has decided from nothing but the
+	// clients' requests, replies and times. ByNodes counts the other judged ones, by the reason why
+	// they needed facts from the nodes. The two add up to Judged.
+	ByClients int   `json:"by_clients"`
+	ByNodes   Tally `json:"by_nodes,omitempty"`
+	// These three describe the stricter check, which gets every history and knows from the nodes
+	// what has taken effect. ByPorcupine counts the operations whose order porcupine has found by
+	// itself, and ByHints those for which the checker needed the times at which the nodes executed
+	// them. Composed counts the operations that a reference instance replays instead.
 	ByPorcupine int `json:"by_porcupine"`
 	ByHints     int `json:"by_hints"`
 	Composed    int `json:"composed"`
@@ -69,8 +75,8 @@ func (t *Tally) add(reason string) {
 }
 
 // audit counts the operations of a run that has ended.
-func (c *Cluster) audit(r *Result, operations []facts.Operation) {
-	a := &r.Audit
+func (c *Cluster) audit(r *Result, end *facts.End) {
+	a, operations := &r.Audit, end.Operations
 	a.Outside = c.facts.Oracle.Outside()
 	if r.Judgement != nil {
 		a.ByPorcupine = countSent(r.Judgement.ByPorcupine, operations)
@@ -88,22 +94,27 @@ func (c *Cluster) audit(r *Result, operations []facts.Operation) {
 		if op.IsAcknowledgedWrite() {
 			a.Acknowledged++
 		}
-		if op.Composed != nil && r.Judgement != nil {
+		if op.Composed != nil && r.Judgement != nil && !c.Config.PorcupineOnly {
 			a.Composed++
 		}
 		switch {
-		case c.Config.Unchecked:
+		case c.Config.Unchecked && !c.Config.PorcupineOnly:
 			a.Excused.add("the checks were off")
 		case r.Judgement == nil:
 			a.Excused.add("the run failed before its history was checked")
-		case r.Judgement.Verdict == linearizability.Undecided:
+		case r.Judgement.Verdict == linearizability.Undecided && !c.Config.PorcupineOnly:
 			a.Excused.add("the checker ran out of steps")
 		case !op.Answered && !op.Refused && op.ReadOnly:
 			a.Excused.add("a read got no reply")
+		case end.NeedsNodes[i] == "":
+			a.ByClients++
+		case c.Config.PorcupineOnly:
+			a.Excused.add(end.NeedsNodes[i])
 		default:
-			a.Judged++
+			a.ByNodes.add(end.NeedsNodes[i])
 		}
 	}
+	a.Judged = a.ByClients + a.ByNodes.Total()
 }
 
 // countSent counts the IDs that belong to the clients' operations. The checker also gets operations

@@ -92,6 +92,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		return nil, err
 	}
 	plan.Faults = env.BetweenSteps(plan.Faults)
+	config.Unchecked = config.Unchecked || config.PorcupineOnly
 	c := &Cluster{Config: config}
 	c.World = sim.New(sim.Config{
 		Seed: config.Seed, Network: config.Network, Window: -1,

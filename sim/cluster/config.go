@@ -189,6 +189,10 @@ type Config struct {
 	// Lossless makes every loss of an acknowledged write a violation, even one that the settings
 	// allow, such as a failover under replication-ack async.
 	Lossless bool
+	// PorcupineOnly turns off all checks but the one that gives porcupine only what the clients
+	// have seen. The verdict is sim.Unknown unless that check decides the history. The run can
+	// still stall, panic, or fail a drill.
+	PorcupineOnly bool
 	// LongestWrite, if not 0, makes it a violation if, after the first SHUTDOWN, a write takes
 	// longer or fails, or any command gets CLUSTERDOWN.
 	LongestWrite time.Duration

@@ -18,7 +18,7 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 	}
 	replicated := c.repairs() || slices.ContainsFunc(c.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
 	setup := facts.Setup{
-		Unchecked: c.Unchecked, Chaos: c.Chaos, Network: c.Network, Gossip: c.Gossip,
+		Unchecked: c.Unchecked, PorcupineOnly: c.PorcupineOnly, Chaos: c.Chaos, Network: c.Network, Gossip: c.Gossip,
 		Replicated: replicated, Reconfigures: replicated || c.Operators > 0, Repairs: c.repairs(),
 		Suspends: hasFault(sim.FaultSuspend),
 		Async:    c.Async, HeldFormat: c.heldFormat(), SmallTrackingTable: c.TrackedKeys > 0,

@@ -192,9 +192,8 @@ func (c *Cluster) End() { c.nodes.End() }
 func (c *Cluster) result(scenario string) *Result {
 	r := &Result{History: c.clients.History, Cluster: c}
 	defer c.End()
-	history := c.clients.Facts()
-	if !c.World.Ended() && !c.Config.Unchecked {
-		end := c.endFacts(history)
+	end := c.endFacts(c.clients.Facts())
+	if !c.World.Ended() && (!c.Config.Unchecked || c.Config.PorcupineOnly) {
 		c.facts.Ended.Emit(end)
 		r.Judgement = end.Judgement
 		for _, reason := range end.Lost {
@@ -203,7 +202,7 @@ func (c *Cluster) result(scenario string) *Result {
 	}
 	r.Report = c.World.Report(scenario)
 	r.Operations = countOutcomes(r.History.Operations)
-	c.audit(r, history.Operations)
+	c.audit(r, end)
 	r.Marks = c.facts.Marks.ByName()
 	m := c.nodes.Milestones
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}

@@ -14,6 +14,8 @@ type bug struct {
 	description string
 	// check is the name, as in sim.Failure, of the check that should catch the bug.
 	check string
+	// alone is set if all other checks are off, and no other failure counts.
+	alone bool
 	// scenario is the scenario to run, or empty for the simulator's default.
 	scenario string
 	// test is a package whose tests should catch the bug, and because says why the simulator can't.
@@ -95,6 +97,9 @@ func (b *bug) parseHeader(line string) error {
 	switch key {
 	case "caught-by":
 		b.check = value
+	case "caught-alone-by":
+		b.check = value
+		b.alone = true
 	case "scenario":
 		b.scenario = value
 	case "test":
@@ -124,6 +129,8 @@ func (b *bug) validate() error {
 		return fmt.Errorf("%s: exactly one of caught-by, test and lacks is required", b.name)
 	case (b.test == "") != (b.because == ""):
 		return fmt.Errorf("%s: test and because must be given together", b.name)
+	case b.alone && (b.check == anyCheck || b.check == savedRunCheck):
+		return fmt.Errorf("%s: caught-alone-by must name a check", b.name)
 	case b.check == savedRunCheck && b.scenario != "":
 		return fmt.Errorf("%s: a saved run names its own scenario", b.name)
 	case b.run != "" && b.test == "":
@@ -137,12 +144,15 @@ func oneOf(texts ...string) bool {
 	return len(slices.DeleteFunc(texts, func(text string) bool { return text == "" })) == 1
 }
 
-// scenarioFlag returns the arguments that select the bug's scenario.
-func (b *bug) scenarioFlag() []string {
-	if b.scenario == "" {
-		return nil
+// flags returns the arguments that select the bug's scenario and checks.
+func (b *bug) flags() (args []string) {
+	if b.scenario != "" {
+		args = append(args, "--scenario", b.scenario)
 	}
-	return []string{"--scenario", b.scenario}
+	if b.alone {
+		args = append(args, "--only-check", b.check)
+	}
+	return args
 }
 
 // apply returns the source with the bug in it.

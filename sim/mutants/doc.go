@@ -29,6 +29,8 @@
 // saved run" tries no seeds, and replays variants of the runs in sim/scenarios/testdata that have
 // the line "# catches: BUG". Other header lines are:
 //
+//   - "caught-alone-by: CHECK", instead of caught-by, passes "--only-check CHECK" to the simulator.
+//     No other failure then counts, not even a panic.
 //   - "scenario: NAME" runs that scenario instead of the simulator's default.
 //   - "test: ./package", instead of caught-by, runs a package's tests. It needs "because: ...",
 //     which explains why simulated runs show the bug rarely or never. The bug counts as caught only

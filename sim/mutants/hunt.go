@@ -20,6 +20,8 @@ type finding struct {
 	Caught      bool   `json:"caught"`
 	// Expected is the check that should catch the bug, "tests" or "saved run".
 	Expected string `json:"expected"`
+	// Alone is set if all other checks were off.
+	Alone bool `json:"alone,omitempty"`
 	// Lacks says what the simulator is missing, if it is not expected to catch the bug.
 	Lacks string `json:"lacks,omitempty"`
 	// Seeds is the number of seeds tried, including the one that caught the bug.
@@ -46,6 +48,14 @@ type outcome struct {
 // fails reports whether a run has found a bug. The verdict "unknown" means that a checker gave up.
 func (o outcome) fails() bool { return o.Verdict != "ok" && o.Verdict != "unknown" }
 
+// isCaughtBy reports whether a run with the bug has caught it. A panic or a stall ends a run even if
+// the checks are off, but does not show what the remaining check can do.
+func (b *bug) isCaughtBy(o outcome) bool { return o.fails() && (!b.alone || o.Check == b.check) }
+
+// isBaseline reports whether a run without the bug shows that the failure was due to the bug. A check
+// that runs alone may leave a part of the run undecided.
+func (b *bug) isBaseline(o outcome) bool { return o.Verdict == "ok" || (b.alone && !o.fails()) }
+
 // hunt tries seeds until one catches the bug, or the seeds or the time run out. It returns an error
 // if the bug cannot be planted. It also returns one, along with the finding, for seeds that fail
 // without the bug; the search skips those.
@@ -63,7 +73,7 @@ func (r runner) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
 	if b.check == savedRunCheck {
 		return r.huntBySavedRuns(program, b)
 	}
-	f = &finding{Bug: b.name, Description: b.description, Expected: b.check, Lacks: b.lacks}
+	f = &finding{Bug: b.name, Description: b.description, Expected: b.check, Alone: b.alone, Lacks: b.lacks}
 	begun := time.Now()
 	for seed := seeds.First; !f.Caught && seed <= seeds.Last && (r.limit == 0 || f.CPU < r.limit); seed++ {
 		result, failed := r.run(program, b, b.name, seed)
@@ -71,10 +81,10 @@ func (r runner) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
 			return nil, failed
 		}
 		f.Seeds, f.CPU = f.Seeds+1, f.CPU+result.cpu
-		if !result.fails() {
+		if !b.isCaughtBy(result) {
 			continue
 		}
-		if without, failed := r.runBaseline(b, seed); failed != nil || without.Verdict != "ok" {
+		if without, failed := r.runBaseline(b, seed); failed != nil || !b.isBaseline(without) {
 			err = errors.Join(err, fmt.Errorf("%s: seed %d fails without the bug too: %s: %s (%v)",
 				b.name, seed, without.Verdict, without.Detail, failed))
 			continue
@@ -104,7 +114,7 @@ type baselines struct {
 
 // baselineKey identifies a simulated run or a selection of tests.
 type baselineKey struct {
-	scenario  string
+	flags     string
 	seed      uint64
 	test, run string
 }
@@ -128,13 +138,13 @@ func (c *baselines) get(key baselineKey, run func() (outcome, error)) (outcome, 
 
 // runBaseline runs one seed of the bug's scenario without any bug.
 func (r runner) runBaseline(b *bug, seed uint64) (outcome, error) {
-	key := baselineKey{scenario: b.scenario, seed: seed}
+	key := baselineKey{flags: strings.Join(b.flags(), " "), seed: seed}
 	return r.baselines.get(key, func() (outcome, error) { return r.run(r.shared, b, "", seed) })
 }
 
 // run runs one seed with the bug named planted switched on, or none if planted is empty.
 func (r runner) run(program string, b *bug, planted string, seed uint64) (outcome, error) {
-	args := append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.scenarioFlag()...)
+	args := append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.flags()...)
 	result, err := r.simulate(program, planted, args...)
 	if err != nil {
 		return result, fmt.Errorf("%s, seed %d: %w", b.name, seed, err)

@@ -106,6 +106,7 @@ func TestParseBugRejectsBadFiles(t *testing.T) {
 		{"-- old --", "-- before --"}, {"-- new --", "-- after --"}, {"file:", "place:"},
 		{"file: core/node.go\n", ""}, {"a := 2", "a := 1"}, {"caught-by: linearizability\n", ""}, {"caught-by:", "test: ./core\ncaught-by:"},
 		{"caught-by: linearizability\n", "test: ./core\n"}, {"caught-by:", "lacks: a workload\ncaught-by:"}, {"caught-by:", "because: it is so\ncaught-by:"},
+		{"caught-by: linearizability", "caught-alone-by: any"},
 		{"caught-by:", "run: TestSum\ncaught-by:"}, {"caught-by: linearizability", "caught-by: saved run\nscenario: lossy"},
 	} {
 		if b, err := parseBug("sample", strings.Replace(sample, change[0], change[1], 1)); err == nil {

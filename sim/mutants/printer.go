@@ -81,6 +81,8 @@ func (f *finding) caughtBy() string {
 		return strings.Fields(f.Detail + " tests")[0]
 	case f.Expected == savedRunCheck:
 		return f.Check + ", in a saved run"
+	case f.Alone:
+		return f.Check + ", with all other checks off"
 	case f.Check != f.Expected && f.Expected != anyCheck:
 		return f.Check + ", expected " + f.Expected
 	}

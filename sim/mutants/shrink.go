@@ -48,7 +48,7 @@ func (r runner) shrink(program string, b *bug, seed uint64) (*shrunk, error) {
 	}
 	jobs := max(runtime.GOMAXPROCS(0)/r.jobs, 1)
 	command := r.command(program, append([]string{"shrink", "--json", "--seed", strconv.FormatUint(seed, 10),
-		"--jobs", strconv.Itoa(jobs), "--for", maxTime.String(), "-o", file}, b.scenarioFlag()...)...)
+		"--jobs", strconv.Itoa(jobs), "--for", maxTime.String(), "-o", file}, b.flags()...)...)
 	command.Env = append(os.Environ(), bugVariable+"="+b.name)
 	var stderr strings.Builder
 	command.Stderr = &stderr

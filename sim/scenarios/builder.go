@@ -128,6 +128,7 @@ func newBuilder(name string, options Options, initial shape) *builder {
 	s.config = cluster.DefaultConfig(options.Seed, options.Nodes, initial.clients)
 	s.config.Chaos = options.Duration
 	s.config.Watch = options.Watch
+	s.config.PorcupineOnly = options.PorcupineOnly
 	s.config.Operators = initial.operators
 	s.workload = cluster.DefaultWorkload()
 	if initial.members > 0 {

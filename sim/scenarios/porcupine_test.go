@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// With the checks off, porcupine judges a resharding by nothing but what the clients saw. The
-// planted bug source-reads-instead-of-ask shows that this is enough to catch a wrong redirect.
-func TestPorcupineAloneJudgesRedirects(t *testing.T) {
+// Porcupine needs nothing from the nodes: it decides the same operations in a run that observes none.
+func TestPorcupineAloneJudgesAResharding(t *testing.T) {
 	resharding := clusterScenario("resharding", "", shape{nodes: 3, clients: 4, duration: 5 * time.Second}, func(e *episode) {
+		e.config.AppendFsync = cluster.FsyncAlways
 		e.workload = cluster.Workload{Strings: 1, Tags: 1, Pause: 20 * time.Millisecond}
 		e.workload.Weights[cluster.FamilyGet] = 1
 		e.workload.Weights[cluster.FamilySet] = 1
@@ -22,24 +22,24 @@ func TestPorcupineAloneJudgesRedirects(t *testing.T) {
 			moveKeys(e, slot, target, 10, 500)
 			e.when(e.at+time.Second/2).setSlot(target, slot, "NODE", "#"+target)
 		}
-	})
-	outcome, err := resharding.scenario().Run(Options{Seed: 1, Watch: cluster.Watch{Unchecked: true}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var history []linearizability.Operation
-	for _, op := range outcome.Result.History.Operations {
-		if op.Outcome == cluster.Answered { // without faults, the others were refused
-			history = append(history, linearizability.Operation{
-				ID: uint64(op.ID), Client: op.Client, Args: op.Args, Call: op.Call, Return: op.Return, Reply: op.Reply,
-			})
+		e.when(2200*time.Millisecond).schedule(sim.FaultPause, e.config.NodeNames(), 4*time.Second)
+	}).scenario()
+	var decided []int
+	for _, alone := range []bool{false, true} {
+		outcome, err := resharding.Run(Options{Seed: 1, PorcupineOnly: alone})
+		if err != nil {
+			t.Fatal(err)
 		}
+		ops, audit := outcome.Operations, &outcome.Audit
+		if outcome.Verdict != sim.OK || audit.ByClients < ops.OK || audit.Judged+audit.Excused.Total() != ops.OK+ops.Failed+ops.Unknown {
+			t.Errorf("%s %s: %+v, %+v", outcome.Verdict, outcome.Detail, ops, audit)
+		}
+		if outcome.Redirects.Ask == 0 || outcome.Redirects.Moved == 0 || ops.Unknown == 0 {
+			t.Errorf("the run is too simple: %+v, %+v", outcome.Redirects, ops)
+		}
+		decided = append(decided, audit.ByClients)
 	}
-	report := linearizability.Check(history, linearizability.Options{PorcupineFirst: true})
-	if report.Verdict != linearizability.Legal || len(report.ByPorcupine) != len(history) {
-		t.Errorf("porcupine has decided %d of %d operations: %v", len(report.ByPorcupine), len(history), &report)
-	}
-	if outcome.Redirects.Ask == 0 || outcome.Redirects.Moved == 0 {
-		t.Errorf("the redirects are %+v", outcome.Redirects)
+	if decided[0] != decided[1] {
+		t.Errorf("porcupine has decided %d operations beside the other checks, and %d alone", decided[0], decided[1])
 	}
 }

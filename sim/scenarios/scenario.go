@@ -41,6 +41,8 @@ type Options struct {
 	// Faults override the seed's choices for kinds of fault. A scenario that does not draw from a
 	// sim.FaultMix supports only switching kinds off.
 	Faults []sim.FaultSwitch
+	// PorcupineOnly is that of cluster.Config. A scenario without clients ignores it.
+	PorcupineOnly bool
 	// Watch observes the run without affecting it. Its Observe function is used only by scenarios
 	// that consist of one world.
 	cluster.Watch

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/blackbox"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/clients"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/configuration"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/durability"
@@ -25,6 +26,10 @@ type Liveness = liveness.Checks
 // Watch subscribes all checks to a run, and returns those that it must poll.
 func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	polled := liveness.New(goals)
+	if run.PorcupineOnly {
+		blackbox.Watch(run)
+		return polled
+	}
 	durability.WatchBoots(run)
 	clients.WatchProtocol(run)
 	if run.Unchecked {
@@ -47,5 +52,6 @@ func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	clients.Watch(run, journal)
 	configuration.Watch(run)
 	run.Ended.Subscribe(journal.Judge)
+	blackbox.Watch(run)
 	return polled
 }

@@ -23,6 +23,7 @@
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion
+//	blackbox        porcupine
 //	clients         scan, tracking, watch, notification, messages, pause,
 //	                functions, databases, replica read, replica lag, wait, redirect,
 //	                redirects, downtime, reply, primary port, shared users, one machine
@@ -37,6 +38,8 @@
 //   - Operations are linearizable per key, or as a whole for transactions and commands with several
 //     keys. Redirected and refused commands have no effect, and no command takes effect twice.
 //     Expiry is judged by the clock of the executing node, within 1 ms.
+//   - In a run that may lose nothing, porcupine also judges the clients' requests, replies and times
+//     without any fact from a node.
 //   - When a node answers a command, each key is in the last version that any reply has shown, or
 //     in one derived from it. What was shown as expired is never shown again.
 //   - A node answers each command on an open connection, unless it states a reason to wait.
@@ -91,6 +94,9 @@
 //     against any later configuration, a recent change applies as intended or changes nothing.
 //   - No node sends under an earlier boot number.
 //   - With a secret, a node accepts a datagram once, and only if it was sent to its current boot.
+//   - A cluster with a password admits a new node only with that password. Nodes refuse what a user
+//     may not run, and commands that would abandon keys. Drills check both, under the names
+//     admission and refusal.
 //   - Every node declares a member failed that has been down, paused or partitioned from it for
 //     the longest time that SWIM's parameters allow.
 //   - Messages do not multiply: no node receives 150,000 in a second.

@@ -31,6 +31,8 @@ type History struct {
 	Loads         []*LibraryLoad
 	Rounds        []*ReplicaRound
 	Backups       []*Backup
+	// Flushes has the times at which clients sent FLUSHALL, unless they got an error.
+	Flushes []time.Duration
 	// Shutdowns has the times at which operators sent SHUTDOWN.
 	Shutdowns []time.Duration
 }
@@ -75,6 +77,28 @@ type Composed struct {
 	Version int
 	// Watched is the WATCH before the first attempt, if there was one.
 	Watched Sent
+}
+
+// AcceptedCall returns when the client first sent the operation without getting a redirect or a
+// refusal. Those promise that it has had no effect, and leaving them out spares porcupine many orders.
+func (op *Operation) AcceptedCall() time.Duration {
+	for i := range op.Attempts {
+		if a := &op.Attempts[i]; !a.Harmless && !op.Blocking { // a blocking command may have waited before its redirect
+			return a.At
+		}
+	}
+	return op.Call
+}
+
+// Pipeline returns the connection on which a client has last sent the operation with an ID, and its
+// number there. It is a value for linearizability.Options.
+func (h *History) Pipeline(id uint64) (connection string, ordinal uint64) {
+	if id >= uint64(len(h.Operations)) || len(h.Operations[id].Attempts) == 0 {
+		return "", 0
+	}
+	attempts := h.Operations[id].Attempts
+	last := &attempts[len(attempts)-1]
+	return last.Connection.Name, last.Ordinal
 }
 
 // Applied returns the first attempt that changed data and ran to its end, or nil. It ignores the

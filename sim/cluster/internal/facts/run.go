@@ -101,6 +101,8 @@ type Run struct {
 type Setup struct {
 	// Unchecked turns off all checks that cost time.
 	Unchecked bool
+	// PorcupineOnly turns off the others too, and turns on package check/blackbox.
+	PorcupineOnly bool
 	// Chaos is the time at which the faults end.
 	Chaos   time.Duration
 	Network netsim.Profile
@@ -193,6 +195,9 @@ type End struct {
 	// the linearizability report if they get that far.
 	Lost      []string
 	Judgement *linearizability.Report
+	// NeedsNodes says for each operation why the clients' history alone did not decide it, or is
+	// empty if it did.
+	NeedsNodes []string
 }
 
 // Now returns the true time.

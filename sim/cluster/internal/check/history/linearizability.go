@@ -23,15 +23,7 @@ func (j *Journal) Judge(end *facts.End) {
 		return
 	}
 	report := linearizability.Check(linearizability.Resolve(l.checked(), l.appliedAt), linearizability.Options{
-		StepBudget: j.run.StepBudget, PorcupineFirst: true,
-		Pipeline: func(id uint64) (connection string, ordinal uint64) {
-			if id >= uint64(len(end.Operations)) || len(end.Operations[id].Attempts) == 0 {
-				return "", 0
-			}
-			attempts := end.Operations[id].Attempts
-			last := &attempts[len(attempts)-1]
-			return last.Connection.Name, last.Ordinal
-		},
+		StepBudget: j.run.StepBudget, PorcupineFirst: true, Pipeline: end.Pipeline,
 		Witness: func(id uint64) (time.Duration, bool) {
 			if id >= uint64(len(end.Operations)) {
 				return 0, false // a revert has no duration
@@ -62,22 +54,11 @@ func (l *lineage) checked() []linearizability.Operation {
 	for i := range l.operations {
 		if op := &l.end.Operations[i]; op.Composed == nil {
 			o := l.operations[i]
-			o.Call = max(o.Call, acceptedCall(op))
+			o.Call = max(o.Call, op.AcceptedCall())
 			operations = append(operations, o)
 		}
 	}
 	return append(operations, l.reverts...)
-}
-
-// acceptedCall returns when the client first sent an operation without getting a redirect or a
-// refusal. Those promise that it has had no effect, and leaving them out spares porcupine many orders.
-func acceptedCall(op *facts.Operation) time.Duration {
-	for _, a := range op.Attempts {
-		if !a.Harmless && !op.Blocking { // a blocking command may have waited before its redirect
-			return a.At
-		}
-	}
-	return op.Call
 }
 
 func (l *lineage) appliedAt(id uint64) (time.Duration, bool) {

@@ -34,6 +34,8 @@ type replicaRead struct {
 	facts.ReplicaRead
 	client.Side
 	round *replicaRound
+	// failed is set if the reply is an error.
+	failed bool
 }
 
 // longRead reads its key before and after some tens of slices, in which it must not change.
@@ -174,6 +176,7 @@ func (r *replicaRead) Start() {
 }
 
 func (r *replicaRead) answered(reply *resp.Value) {
+	r.failed = reply.IsError()
 	switch {
 	case r.round.flushes:
 		if !reply.IsError() {
@@ -187,6 +190,13 @@ func (r *replicaRead) answered(reply *resp.Value) {
 		r.ExpectRefusal(reply, "GET", r.round.Key)
 	}
 	r.Finish()
+}
+
+// Record records a FLUSHALL, which takes effect if the replica has just been promoted.
+func (r *replicaRead) Record(h *facts.History) {
+	if r.round.flushes && !r.failed {
+		h.Flushes = append(h.Flushes, r.Call)
+	}
 }
 
 func (r *replicaRead) Describe() string {

@@ -28,6 +28,9 @@ type singleCommand struct {
 	queued bool // in a transaction that reads Route
 	writes bool // pipelined after a write of Route
 	reply  string
+	// flushes is set for a form of FLUSHALL until it gets an error. sentAt is its last attempt.
+	flushes bool
+	sentAt  time.Duration
 }
 
 const maxClientPause = 2 * time.Second // shorter than client.ReplyTimeout
@@ -88,6 +91,7 @@ func parseFlush(args []string) (client.SideTask, error) {
 	}
 	flush := newSingleCommand(args[1], flushForms[form]...)
 	flush.queued = form == "MULTI"
+	flush.flushes = true
 	return flush, nil
 }
 
@@ -116,6 +120,7 @@ func (a *singleCommand) Start() {
 	}
 	a.Ask(a.answered, last...)
 	a.Sent = a.Last()
+	a.sentAt = a.Env.Now()
 }
 
 func (a *singleCommand) answered(reply *resp.Value) {
@@ -125,6 +130,7 @@ func (a *singleCommand) answered(reply *resp.Value) {
 	}
 	a.End = a.Env.Now()
 	a.reply = respconn.Model(reply).String()
+	a.flushes = a.flushes && !reply.IsError()
 	if reply.IsError() && !a.mayFail(string(reply.Str)) {
 		a.CannotUse(reply, a.Args...)
 	}
@@ -144,7 +150,12 @@ func (a *singleCommand) mayFail(text string) bool {
 	return refused
 }
 
-func (a *singleCommand) Record(h *facts.History) { h.Singles = append(h.Singles, &a.SingleCommand) }
+func (a *singleCommand) Record(h *facts.History) {
+	h.Singles = append(h.Singles, &a.SingleCommand)
+	if a.flushes {
+		h.Flushes = append(h.Flushes, a.sentAt)
+	}
+}
 
 func (a *singleCommand) Describe() string {
 	if a.End == 0 {

@@ -1,0 +1,226 @@
+// Package blackbox lets porcupine judge a run as an outside observer would, by the clients'
+// requests, replies and times. Package history is stricter, but believes what the nodes report. This
+// one reads nothing that a node has reported, so it works as well in a run that observes no node.
+//
+// What a client cannot know stays open:
+//
+//   - A write without a reply may take effect at any later time, or never.
+//   - A key with a TTL may expire at any time, because the nodes' clocks are unknown. It then stays
+//     expired.
+//   - A FLUSHALL may delete each key once, at any later time, because it reaches only one shard, and
+//     only one end of a migration.
+package blackbox
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+const check = "porcupine"
+
+// The values of facts.End.NeedsNodes.
+const (
+	mayLoseWrites  = "the run may lose writes"
+	mayReviveKeys  = "an expired key may return"
+	operatorWrites = "an operator may change any key"
+	composed       = "composed"
+	refused        = "refused"
+	hiddenWrites   = "on keys with writes that the model cannot follow"
+	outOfSteps     = "porcupine ran out of steps"
+	notReached     = "porcupine stopped at a violation"
+)
+
+// Watch subscribes the check to a run. If it is the only one, a history that it does not decide has
+// the verdict sim.Unknown.
+func Watch(run *facts.Run) {
+	run.Ended.Subscribe(func(end *facts.End) {
+		if run.World.Ended() && end.Judgement == nil {
+			return
+		}
+		report, undecided := judge(run, end)
+		switch {
+		case run.World.Ended():
+		case report.Verdict == linearizability.Illegal:
+			end.Judgement = &report
+			run.Failf(check, "what the clients saw is not linearizable: %v", &report)
+		case run.PorcupineOnly:
+			end.Judgement = &report
+			if undecided != "" {
+				run.World.Fail(sim.Unknown, check, "the clients' history is undecided: "+undecided)
+			}
+		}
+	})
+}
+
+// judge checks the history and sets end.NeedsNodes. If the verdict is Undecided, it also returns why.
+func judge(run *facts.Run, end *facts.End) (report linearizability.Report, undecided string) {
+	if reason := whyInapplicable(run); reason != "" {
+		end.NeedsNodes = slices.Repeat([]string{reason}, len(end.Operations))
+		return linearizability.Report{Verdict: linearizability.Undecided}, reason
+	}
+	end.NeedsNodes = make([]string, len(end.Operations))
+	var history []linearizability.Operation
+	for i := range end.Operations {
+		switch op := &end.Operations[i]; {
+		case op.Composed != nil:
+			end.NeedsNodes[i] = composed
+		case op.Refused || op.CrossSlot: // if it has had an effect, later replies show that
+			end.NeedsNodes[i] = refused
+		default:
+			end.NeedsNodes[i] = hiddenWrites
+			history = append(history, asSeen(op, run.Network.Latency > 0))
+		}
+	}
+	linearizability.Read(history)
+	history = withoutKeys(history, opaqueKeys(run.Plan, history))
+	full := withFlushes(history, end.Flushes, uint64(len(end.Operations)))
+	report = linearizability.Check(full, linearizability.Options{
+		StepBudget: run.StepBudget, PorcupineOnly: true, Pipeline: end.Pipeline, ServerClock: anyTime,
+	})
+	left := outOfSteps
+	if report.Verdict == linearizability.Illegal {
+		left = notReached
+	}
+	for i := range history {
+		end.NeedsNodes[history[i].ID] = left
+	}
+	for _, id := range report.ByPorcupine {
+		if id < uint64(len(end.Operations)) {
+			end.NeedsNodes[id] = ""
+		}
+	}
+	if report.Verdict == linearizability.Undecided {
+		undecided = fmt.Sprintf("%s on the keys %q", outOfSteps, report.Keys)
+	}
+	return report, undecided
+}
+
+// keylessWrites are the commands with which an operator can change keys without naming them.
+var keylessWrites = []string{"FLUSHALL", "FLUSHDB", "FLUSHSLOT", "SWAPDB", "EVAL", "EVALSHA", "FCALL"}
+
+// whyInapplicable returns why a correct run may have a history that is not linearizable, or "". It
+// goes by the run's settings and its plan.
+func whyInapplicable(run *facts.Run) string {
+	forbidsLosses := run.Lossless && run.MaxMemory == 0 // an eviction does not count as a loss
+	switch {
+	case run.Oracle.Outside() != "" && !forbidsLosses:
+		return mayLoseWrites
+	case run.BeginsBelow(topology.Format4):
+		return mayReviveKeys
+	}
+	for word := range operatorWords(run.Plan) {
+		if slices.Contains(keylessWrites, strings.ToUpper(word)) {
+			return operatorWrites
+		}
+	}
+	return ""
+}
+
+// operatorWords iterates over the words of the operators' inputs.
+func operatorWords(plan *sim.Plan) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, in := range plan.Inputs {
+			if !strings.HasPrefix(in.Host, "operator-") {
+				continue
+			}
+			for _, word := range in.Args {
+				if !yield(word) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// asSeen returns what a client knows of its operation.
+func asSeen(op *facts.Operation, hasLatency bool) linearizability.Operation {
+	o := linearizability.Operation{
+		ID: uint64(op.ID), Client: op.Client, Args: op.Args, Call: op.AcceptedCall(), Return: op.Return, Reply: op.Reply,
+	}
+	if !op.Answered {
+		o.Outcome = linearizability.Unknown
+		o.Return = linearizability.Never
+	}
+	// The checker takes a call and a return at the same instant for concurrent. But a request takes
+	// time to arrive, so it follows each operation that has returned when it is sent.
+	if hasLatency && o.Call < o.Return {
+		o.Call++
+	}
+	return o
+}
+
+// anyTime stands for the clocks of the nodes.
+func anyTime(uint64) (linearizability.Interval, bool) {
+	const century = 100 * 365 * 24 * time.Hour
+	return linearizability.Interval{Low: -century, High: century}, true
+}
+
+// opaqueKeys returns the keys that may get values which the model cannot derive from the history:
+// from an operator, from a composed operation, or from an XADD whose generated ID nobody was told.
+func opaqueKeys(plan *sim.Plan, history []linearizability.Operation) map[string]bool {
+	named := map[string]bool{}
+	for word := range operatorWords(plan) {
+		named[word] = true
+	}
+	opaque := map[string]bool{}
+	for i := range history {
+		o := &history[i]
+		lacksID := o.Outcome == linearizability.Unknown && slices.Contains(o.Args, "XADD") && slices.Contains(o.Args, "*")
+		for _, key := range o.Keys() {
+			if lacksID || named[key] || compose.Owns(key) {
+				opaque[key] = true
+			}
+		}
+	}
+	return opaque
+}
+
+// withoutKeys removes the operations on some keys. Their other keys then lack those operations, so
+// it adds them to the set and repeats.
+func withoutKeys(history []linearizability.Operation, keys map[string]bool) []linearizability.Operation {
+	for known := 0; known < len(keys); {
+		known = len(keys)
+		history = slices.DeleteFunc(history, func(o linearizability.Operation) bool {
+			if !slices.ContainsFunc(o.Keys(), func(key string) bool { return keys[key] }) {
+				return false
+			}
+			for _, key := range o.Keys() {
+				keys[key] = true
+			}
+			return true
+		})
+	}
+	return history
+}
+
+// withFlushes returns the history and, for each flush and key, a DEL whose outcome is unknown. Their
+// IDs begin at firstID.
+func withFlushes(history []linearizability.Operation, flushes []time.Duration, firstID uint64) []linearizability.Operation {
+	if len(flushes) == 0 {
+		return history
+	}
+	var keys []string
+	for i := range history {
+		keys = append(keys, history[i].Keys()...)
+	}
+	slices.Sort(keys)
+	id := firstID
+	for _, key := range slices.Compact(keys) {
+		for _, sent := range flushes {
+			history = append(history, linearizability.Operation{
+				ID: id, Args: []string{"DEL", key}, Call: sent, Return: linearizability.Never, Outcome: linearizability.Unknown,
+			})
+			id++
+		}
+	}
+	return history
+}
