@@ -34,6 +34,22 @@ func changePrimaryUnderClients(e *episode) {
 	}
 }
 
+// askForRefusals has the drills in which a cluster must refuse commands, and a new node.
+func askForRefusals(e *episode) {
+	beginDrills(e, 6*time.Second, evenly(e.options.Seed, variantStep, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
+	e.config.Network.Latency = e.between(100*time.Microsecond, 2*time.Millisecond)
+	diskLatencies(100*time.Microsecond, 5*time.Millisecond)(e)
+	if e.source.Chance(500_000) {
+		e.config.Clients = nil // so that the drill can set requirepass
+	}
+	for i := range e.config.Nodes {
+		e.config.Nodes[i].Placement = cluster.NodePlacement{Name: 1 + i}
+	}
+	for _, name := range []string{"refused-commands", "wrong-password"} {
+		lifetimeStep(e, "DRILL", e.any("node"), name, stepTime(e, time.Millisecond, 2*time.Second))
+	}
+}
+
 // beginScript prepares two shards with short timeouts, and returns a slot with some keys.
 func beginScript(e *episode, length time.Duration) (slot string) {
 	e.limitTo(length)

@@ -17,6 +17,7 @@ func TestHardCasesAreReached(t *testing.T) {
 	const mostSeeds = 30
 	for name, cases := range map[string][]string{
 		"sessions":    {"ZSCAN", "discarded because of previous", "discarded because of: NOSCRIPT", "DELUSER"},
+		"refusals":    {"has none of this node's passwords", "NOAUTH", "ACL failure in script"},
 		"lost-member": {"has not returned within longest-log-timeout"},
 		"old-copy":    {"the primary has restarted, and may have lost writes"},
 		"failed-disk": {"the primary's disk has failed, and it handed over"},

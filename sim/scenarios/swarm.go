@@ -23,7 +23,7 @@ type kind struct {
 // kinds has the kinds of run. Those after the first two lines reach code that a mix rarely or never
 // does, and are cut short so that they cost less than one.
 var kinds = []kind{
-	{334, "", 0}, {20, "sessions", 0}, {20, "old-copy", 0}, {20, "failed-disk", 0},
+	{319, "", 0}, {15, "refusals", 0}, {20, "sessions", 0}, {20, "old-copy", 0}, {20, "failed-disk", 0},
 	{251, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime}, {20, "long-faults", 0}, {40, "unusual-states", 0},
 
 	{12, "meetings", 10 * sec}, {9, "formation", 20 * sec}, {3, "bootstrap", 10 * sec}, {6, "config-race", 15 * sec},

@@ -64,6 +64,8 @@ var drills = map[string]func(*drill){
 	"interrupted-transaction": (*drill).interruptTransaction,
 	"moved-transactions":      (*drill).moveTransactions,
 	"revoked-user":            (*drill).revokeUser,
+	"wrong-password":          (*drill).admitByPassword,
+	"refused-commands":        (*drill).refuseCommands,
 }
 
 // drillScript is suspended for longer than a command takes.
