@@ -33,7 +33,8 @@ const (
 	mayReviveKeys  = "an expired key may return"
 	operatorWrites = "an operator may change any key"
 	composed       = "composed"
-	refused        = "refused"
+	failed         = "failed"
+	crossSlot      = "keys in several slots"
 	hiddenWrites   = "on keys with writes that the model cannot follow"
 	outOfSteps     = "porcupine ran out of steps"
 	notReached     = "porcupine stopped at a violation"
@@ -73,8 +74,10 @@ func judge(run *facts.Run, end *facts.End) (report linearizability.Report, undec
 		switch op := &end.Operations[i]; {
 		case op.Composed != nil:
 			end.NeedsNodes[i] = composed
-		case op.Refused || op.CrossSlot: // if it has had an effect, later replies show that
-			end.NeedsNodes[i] = refused
+		case op.Refused: // only its node knows that it has had no effect, unless a later reply shows one
+			end.NeedsNodes[i] = failed
+		case op.CrossSlot:
+			end.NeedsNodes[i] = crossSlot
 		default:
 			end.NeedsNodes[i] = hiddenWrites
 			history = append(history, asSeen(op, run.Network.Latency > 0))
