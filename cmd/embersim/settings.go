@@ -18,7 +18,7 @@ type settings struct {
 	Duration time.Duration     `help:"Virtual time during which faults are injected (0: the scenario's default)." default:"0"`
 	Faults   []sim.FaultSwitch `help:"Turn kinds of faults off or on, or set their mean interval, such as crash=off,loss=on,reset=2s. The seed decides the other kinds." placeholder:"KIND=..."`
 
-	OnlyCheck string `help:"Turn off all checks but this one. The only choice is porcupine, which judges what the clients saw." placeholder:"NAME"`
+	OnlyCheck string `help:"Turn off all other checks. It takes only porcupine, which judges what clients saw." placeholder:"NAME"`
 }
 
 // Arguments implements simcommand.Settings.
@@ -58,7 +58,7 @@ func (s *settings) Resolve() (simcommand.Scenario, error) {
 		return simcommand.Scenario{}, fmt.Errorf("--nodes and --duration cannot be negative")
 	}
 	if s.OnlyCheck != "" && s.OnlyCheck != "porcupine" {
-		return simcommand.Scenario{}, fmt.Errorf("--only-check takes porcupine, because no other check, such as %q, can run alone", s.OnlyCheck)
+		return simcommand.Scenario{}, fmt.Errorf("--only-check %q: only porcupine can run alone", s.OnlyCheck)
 	}
 	scenario, err := scenarios.Find(s.Scenario)
 	if err != nil {

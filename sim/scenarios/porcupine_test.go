@@ -22,7 +22,12 @@ func TestPorcupineAloneJudgesAResharding(t *testing.T) {
 			moveKeys(e, slot, target, 10, 500)
 			e.when(e.at+time.Second/2).setSlot(target, slot, "NODE", "#"+target)
 		}
-		e.when(2200*time.Millisecond).schedule(sim.FaultPause, e.config.NodeNames(), 4*time.Second)
+		// Clients give up on their writes, which the nodes execute later.
+		e.when(1800*time.Millisecond).schedule(sim.FaultPause, e.config.NodeNames(), time.Second)
+		for i := range e.config.Clients {
+			e.config.Clients[i].Timeout = 200 * time.Millisecond
+			e.config.Clients[i].Depth = 2
+		}
 	}).scenario()
 	var decided []int
 	for _, alone := range []bool{false, true} {

@@ -75,9 +75,13 @@ func (d *drill) lockBus() (unlock func()) {
 		}
 		d.session.hangUp()
 	}
-	lock, open, refused := []string{"CONFIG", "SET", "requirepass", busPassword}, []string{"CONFIG", "SET", "requirepass", ""}, "NOAUTH "
+	lock := []string{"CONFIG", "SET", "requirepass", busPassword}
+	open := []string{"CONFIG", "SET", "requirepass", ""}
+	refused := "NOAUTH "
 	if len(d.settings.Clients) > 0 {
-		lock, open, refused = strings.Fields("ACL SETUSER default -cluster|meet"), strings.Fields("ACL SETUSER default +@all"), "NOPERM "
+		lock = []string{"ACL", "SETUSER", "default", "-cluster|meet"}
+		open = []string{"ACL", "SETUSER", "default", "+@all"}
+		refused = "NOPERM "
 	}
 	change("ACL", "SETUSER", "admin", "on", ">"+busPassword, "+@all")
 	change(lock...)
