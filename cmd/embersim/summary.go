@@ -112,7 +112,8 @@ func explainLoss(reason string) string {
 
 // cases returns what the checks have judged and excused. The run itself is the one case of
 // "lossless run", which is excused if it may lose writes. The operations that needed hints count as
-// excused from "porcupine alone", and those that needed any fact from the nodes from "clients alone".
+// excused from "porcupine alone", and those that needed any fact from the nodes from "clients
+// alone".
 func cases(audit *cluster.Audit) map[string]sweep.Cases {
 	checks := map[string]sweep.Cases{"lossless run": {Judged: 1}}
 	if audit.Outside != "" {

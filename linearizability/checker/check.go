@@ -51,8 +51,9 @@ type Options struct {
 	// Report.ByPorcupine has the operations of the others.
 	PorcupineOnly bool
 	// Pipeline, if not nil, returns the connection on which a client has sent an operation, or "",
-	// and the operation's number there. If the search of PorcupineFirst runs out of steps, porcupine
-	// tries once more, with only the orders that keep each connection's operations in sequence.
+	// and the operation's number there. If the search of PorcupineFirst runs out of steps,
+	// porcupine tries once more, with only the orders that keep each connection's operations in
+	// sequence.
 	Pipeline func(id uint64) (connection string, ordinal uint64)
 }
 

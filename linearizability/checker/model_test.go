@@ -148,8 +148,8 @@ func TestUnknownOperationNeedsNoResult(t *testing.T) {
 	}
 }
 
-// Writes that may never have taken effect cost PorcupineOnly little, and it reports the keys that it
-// has decided although another is beyond its budget.
+// Writes that may never have taken effect cost PorcupineOnly little, and it reports the keys that
+// it has decided although another is beyond its budget.
 func TestPorcupineOnly(t *testing.T) {
 	counters := Model[int, request, int]{
 		Step: func(count int, r request) (int, int) { return count + len(r.value), count },

@@ -55,10 +55,10 @@ func (x *search[V]) after(before *state[V], c *call) *state[V] {
 	return next
 }
 
-// step is after for porcupine, which tries the earliest call first. An optional call that never took
-// effect would stay the earliest, and be tried again at every later step, together with each subset
-// of the others. With keepsBoth, the result also has the worlds in which the call had no effect. So
-// porcupine passes the call once, and later replies select among the worlds.
+// step is after for porcupine, which tries the earliest call first. An optional call that never
+// took effect would stay the earliest, and be tried again at every later step, together with each
+// subset of the others. With keepsBoth, the result also has the worlds in which the call had no
+// effect. So porcupine passes the call once, and later replies select among the worlds.
 func (x *search[V]) step(before *state[V], c *call) *state[V] {
 	next := x.after(before, c)
 	if next == nil || !x.keepsBoth || !c.optional() {

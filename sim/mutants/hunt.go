@@ -48,12 +48,12 @@ type outcome struct {
 // fails reports whether a run has found a bug. The verdict "unknown" means that a checker gave up.
 func (o outcome) fails() bool { return o.Verdict != "ok" && o.Verdict != "unknown" }
 
-// isCaughtBy reports whether a run with the bug has caught it. A panic or a stall ends a run even if
-// the checks are off, but does not show what the remaining check can do.
+// isCaughtBy reports whether a run with the bug has caught it. A panic or a stall ends a run even
+// if the checks are off, but does not show what the remaining check can do.
 func (b *bug) isCaughtBy(o outcome) bool { return o.fails() && (!b.alone || o.Check == b.check) }
 
-// isBaseline reports whether a run without the bug shows that the failure was due to the bug. A check
-// that runs alone may leave a part of the run undecided.
+// isBaseline reports whether a run without the bug shows that the failure was due to the bug. A
+// check that runs alone may leave a part of the run undecided.
 func (b *bug) isBaseline(o outcome) bool { return o.Verdict == "ok" || (b.alone && !o.fails()) }
 
 // hunt tries seeds until one catches the bug, or the seeds or the time run out. It returns an error

@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// Porcupine needs nothing from the nodes: it decides the same operations in a run that observes none.
+// Porcupine needs nothing from the nodes: it decides the same operations in a run that observes
+// none.
 func TestPorcupineAloneJudgesAResharding(t *testing.T) {
 	resharding := clusterScenario("resharding", "", shape{nodes: 3, clients: 4, duration: 5 * time.Second}, func(e *episode) {
 		e.config.AppendFsync = cluster.FsyncAlways

@@ -38,8 +38,8 @@
 //   - Operations are linearizable per key, or as a whole for transactions and commands with several
 //     keys. Redirected and refused commands have no effect, and no command takes effect twice.
 //     Expiry is judged by the clock of the executing node, within 1 ms.
-//   - In a run that may lose nothing, porcupine also judges the clients' requests, replies and times
-//     without any fact from a node.
+//   - In a run that may lose nothing, porcupine also judges the clients' requests, replies and
+//     times without any fact from a node.
 //   - When a node answers a command, each key is in the last version that any reply has shown, or
 //     in one derived from it. What was shown as expired is never shown again.
 //   - A node answers each command on an open connection, unless it states a reason to wait.

@@ -321,7 +321,8 @@ func (d *drill) loseThreeVoters() {
 	d.expectService()
 	shrunk := func() bool { return len(voters()) == 3 }
 	d.require("survival", "there are still five voters", d.Facts.VoterReplacement+2*d.detectedWithin(), shrunk)
-	// Raft follows the configuration, and survives a third loss once it has dropped both lost voters.
+	// Raft follows the configuration, and survives a third loss once it has dropped both lost
+	// voters.
 	d.require("survival", "raft still counts on a lost voter", d.deadline(), func() bool { return d.survivor(d.countsOnLostVoter) < 0 })
 	if voter := d.survivor(func(n *facts.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
 		lose(voter)

@@ -20,8 +20,8 @@ const busPassword = "known-to-members-only"
 
 // admitByPassword tests that the cluster keeps out a replica's replacement while that has no
 // password or a wrong one, and admits it with the right one. It finds the cluster through its seed
-// peers or by CLUSTER MEET. The members trust each other's addresses and those of their seed peers, so
-// the replacement has a new address, and the members have no seed peers meanwhile.
+// peers or by CLUSTER MEET. The members trust each other's addresses and those of their seed peers,
+// so the replacement has a new address, and the members have no seed peers meanwhile.
 func (d *drill) admitByPassword() {
 	stranger, meets := d.replicas[0], d.variant(2) == 0
 	if d.skips(!d.hasOwnName(stranger)) {

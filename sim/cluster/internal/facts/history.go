@@ -80,7 +80,8 @@ type Composed struct {
 }
 
 // AcceptedCall returns when the client first sent the operation without getting a redirect or a
-// refusal. Those promise that it has had no effect, and leaving them out spares porcupine many orders.
+// refusal. Those promise that it has had no effect, and leaving them out spares porcupine many
+// orders.
 func (op *Operation) AcceptedCall() time.Duration {
 	for i := range op.Attempts {
 		if a := &op.Attempts[i]; !a.Harmless && !op.Blocking { // a blocking command may have waited before its redirect

@@ -1,14 +1,15 @@
 // Package blackbox lets porcupine judge a run as an outside observer would, by the clients'
-// requests, replies and times. Package history is stricter, but believes what the nodes report. This
-// one reads nothing that a node has reported, so it works as well in a run that observes no node.
+// requests, replies and times. Package history is stricter, but believes what the nodes report.
+// This one reads nothing that a node has reported, so it works as well in a run that observes no
+// node.
 //
 // What a client cannot know stays open:
 //
 //   - A write without a reply may take effect at any later time, or never.
 //   - A key with a TTL may expire at any time, because the nodes' clocks are unknown. It then stays
 //     expired.
-//   - A FLUSHALL may delete each key once, at any later time, because it reaches only one shard, and
-//     only one end of a migration.
+//   - A FLUSHALL may delete each key once, at any later time, because it reaches only one shard,
+//     and only one end of a migration.
 package blackbox
 
 import (
@@ -62,7 +63,8 @@ func Watch(run *facts.Run) {
 	})
 }
 
-// judge checks the history and sets end.NeedsNodes. If the verdict is Undecided, it also returns why.
+// judge checks the history and sets end.NeedsNodes. If the verdict is Undecided, it also returns
+// why.
 func judge(run *facts.Run, end *facts.End) (report linearizability.Report, undecided string) {
 	if reason := whyInapplicable(run); reason != "" {
 		end.NeedsNodes = slices.Repeat([]string{reason}, len(end.Operations))
@@ -205,8 +207,8 @@ func withoutKeys(history []linearizability.Operation, keys map[string]bool) []li
 	return history
 }
 
-// withFlushes returns the history and, for each flush and key, a DEL whose outcome is unknown. Their
-// IDs begin at firstID.
+// withFlushes returns the history and, for each flush and key, a DEL whose outcome is unknown.
+// Their IDs begin at firstID.
 func withFlushes(history []linearizability.Operation, flushes []time.Duration, firstID uint64) []linearizability.Operation {
 	if len(flushes) == 0 {
 		return history
