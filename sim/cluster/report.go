@@ -50,8 +50,11 @@ func (r *Result) ViewMeta() (view.Meta, error) {
 	if !ok {
 		return meta, nil
 	}
-	for i := range window {
-		meta.Unexplained = append(meta.Unexplained, int(window[i].ID))
+	// The window of a lost write has only the read, but the failure's text names the write too.
+	if r.Check != "acknowledged write" {
+		for i := range window {
+			meta.Unexplained = append(meta.Unexplained, int(window[i].ID))
+		}
 	}
 	var page strings.Builder
 	if err := r.Judgement.WriteHTML(&page); err != nil {
