@@ -187,7 +187,8 @@ type Options struct {
 	Allocated func(chunk []byte)
 	// Process describes the host process for INFO. Optional.
 	Process ProcessInfo
-	// Marks counts the rare paths that the node takes. Optional; the simulator's sweeps use it.
+	// Marks counts the rare paths that the node takes. A node that has it also asserts its
+	// invariants, and panics if one is broken. Optional; simulations and tests set it.
 	Marks *marks.Set
 	// Statistics is where the node counts its commands, for a driver that reads the counts.
 	// Optional.

@@ -30,6 +30,7 @@ var dependencies = []row{
 	{packages: "core/points"},
 	{packages: "internal/ratelimit"},
 	{packages: "core/step", ours: []string{"core/points", "core/wire", "internal/ratelimit"}},
+	{packages: "internal/assert"},
 	{packages: "core/lua"},
 
 	// State.
@@ -59,15 +60,15 @@ var dependencies = []row{
 	// Protocols. They do not import each other, except that membership combines consensus and
 	// gossip. core combines all of them.
 	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/marks"}},
-	{packages: "core/consensus", ours: []string{"core/wire", "core/random"}, others: []string{raft, "google.golang.org/protobuf"}},
+	{packages: "core/consensus", ours: []string{"core/wire", "core/random", "internal/assert"}, others: []string{raft, "google.golang.org/protobuf"}},
 	{packages: "core/membership", ours: []string{
 		"core/consensus", "core/gossip", "core/internal/errorreply", "core/settings", "core/topology", "core/step",
-		"core/slots", "core/wire", "core/random", "core/marks", "core/points",
+		"core/slots", "core/wire", "core/random", "core/marks", "core/points", "internal/assert",
 	}},
-	{packages: "core/replication", ours: []string{"core/marks", "core/points", "core/topology", "core/step", "core/wire"}},
+	{packages: "core/replication", ours: []string{"core/marks", "core/points", "core/topology", "core/step", "core/wire", "internal/assert"}},
 	{packages: "core/migration", ours: []string{"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points"}},
 	{packages: "core/shard", ours: []string{
-		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire",
+		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire", "internal/assert",
 	}},
 	{packages: "core/script", ours: []string{"core/internal/library", "core/lua", "core/resp"}},
 	{packages: "core/replies", ours: []string{
@@ -84,7 +85,7 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env")},
-	{packages: "core/internal/store", ours: component("env", "fragments", "ownership")},
+	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
@@ -160,7 +161,7 @@ var dependencies = []row{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "internal/search/**",
 		"internal/story/**", "sim/internal/models", "sim/shrink", "sim/simtest", "sim/view", "transport"}},
 	{packages: "internal/dumplog", ours: []string{"core/**"}},
-	{packages: "internal/logdriver", ours: []string{"core/settings", "core/step", "storage"}},
+	{packages: "internal/logdriver", ours: []string{"core/settings", "core/step", "internal/assert", "storage"}},
 	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
 	{packages: "sim/cluster/internal/ancestry", ours: []string{"core/replication"}},
 	{packages: "sim/cluster/internal/mirror", ours: []string{"core/keyspace", "core/replication", "core/shard", "core/slots"}},
@@ -359,6 +360,7 @@ type scope struct {
 // deterministic lists the packages that take part in a simulated run.
 var deterministic = []scope{
 	{packages: "core/**"},
+	{packages: "internal/assert"},
 	{packages: "internal/logdriver"},
 	{packages: "internal/ratelimit"},
 	{packages: "sim/**"},
