@@ -164,6 +164,9 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 
 // handleAck records the progress of a replica whose log matches, and advances the commit point.
 func (m *Machine) handleAck(f *follower, answer *message) {
+	if m.asserts() {
+		m.assertAck(f, answer)
+	}
 	if answer.match > f.match || (f.fullSync != nil && answer.pages > f.fullSync.first) {
 		f.resendAt = m.now + m.options.beat()
 	}

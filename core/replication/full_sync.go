@@ -122,6 +122,7 @@ func (m *Machine) sendPage(f *follower) bool {
 			}
 			return false
 		}
+		m.assert(!m.withholds && !c.done, "a page is read only while all writes are in entries")
 		c.pace.Made(m.now, due, m.commands)
 		bytes := m.options.Frame
 		if c.cursor == nil {

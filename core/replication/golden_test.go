@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -194,6 +195,7 @@ func (a *actor) start(lost int) {
 	if a.machine, err = New(a, a.stage.options, begin); err != nil {
 		panic(err)
 	}
+	a.machine.Marks = &marks.Set{}
 	a.machine.Follow(a.stage.now, a.stage.state)
 }
 

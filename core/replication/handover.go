@@ -47,6 +47,7 @@ func (m *Machine) beginHandOver(successor wire.NodeID, why string) {
 	if !m.primary.successor.IsZero() || m.now < m.primary.from {
 		m.panicf("a handover begins during another, or while an earlier primary may hold its lease")
 	}
+	m.assert(m.primary.owned && m.isIntact(m.primary.follower(successor)), "the successor is in sync, and has lost nothing (R8)")
 	m.Marks.Hit(marks.HandoverBegun)
 	m.report(step.HandingOver, successor, reasonField(why))
 	m.primary.giveUpAt = m.now + handoverBeats*m.options.beat()

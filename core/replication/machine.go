@@ -21,7 +21,7 @@ const longAgo = -time.Duration(1 << 61)
 type Machine struct {
 	// Points lets a simulation force rare branches. It is nil in production.
 	Points points.Buggify
-	// Marks counts the rare paths for a simulation. It is nil in production.
+	// Marks counts the rare paths for a simulation, and turns assertions on. It is nil in production.
 	Marks *marks.Set
 
 	node    Node
@@ -156,6 +156,9 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 		m.shard = topology.Shard{}
 		return
 	}
+	if m.asserts() {
+		defer m.assertFollowed(beforeFollow{m.shard, m.PrimaryTerm(), m.committed, m.moves})
+	}
 	defer m.updateCoverage()
 	shard, _ := state.ShardOf(m.start.Self)
 	before := m.shard
@@ -249,6 +252,9 @@ func (m *Machine) Advance(now time.Duration) {
 		m.advancePrimary()
 	default:
 		m.advanceReplica()
+	}
+	if m.asserts() {
+		m.assertAdvanced()
 	}
 }
 
@@ -500,6 +506,9 @@ func (m *Machine) Followers() (followers []Follower) {
 
 // send encodes a message with the current epoch and sends it.
 func (m *Machine) send(to wire.NodeID, message *message) {
+	if m.asserts() {
+		m.assertSend(to, message)
+	}
 	message.epoch = m.shard.Epoch
 	m.out = message.append(m.out[:0])
 	m.node.Send(to, m.out)
@@ -524,6 +533,9 @@ func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSy
 	}
 	if primary.Node == m.start.Self && primary.Boot < m.start.Boot {
 		change.Since = primary.Boot // it claims nothing for this boot; see replaceLostPrimary
+	}
+	if m.asserts() {
+		m.assertProposal(&change)
 	}
 	return m.node.Propose(change, func(result topology.Result, err error) {
 		if number == m.proposal {

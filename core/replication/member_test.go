@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -127,6 +128,9 @@ func bootMember(world *simulation, index int, h *sim.Host) sim.Process {
 	}
 	if world.bugs.grace > 0 {
 		p.machine.options.Grace = world.bugs.grace
+	}
+	if world.bugs == (bugs{}) { // clients, not assertions, must notice a broken rule
+		p.machine.Marks = &marks.Set{}
 	}
 	p.written, p.marked = p.machine.log.last(), s.applied.Number
 	if s.boot == 1 {

@@ -56,6 +56,9 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 		m.send(f.id, frame)
 		return
 	}
+	if m.asserts() {
+		m.assertSend(f.id, frame)
+	}
 	frame.epoch = m.shard.Epoch
 	pieces := append([][]byte{frame.append(nil)}, more...)
 	if _, ok := m.node.(PartSender); !ok {

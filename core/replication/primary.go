@@ -339,6 +339,9 @@ func (m *Machine) commit() {
 	// As in raft, inherited entries commit only together with the first entry of this epoch. Until
 	// that is stored, another member's shorter log of a later epoch could win after a restart. (R6)
 	if to > m.committed && to >= p.tail {
+		if m.asserts() {
+			m.assertCommit(to)
+		}
 		m.committed = to
 		p.committedAt = m.now
 		m.trim()

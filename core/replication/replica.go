@@ -137,6 +137,9 @@ func (m *Machine) hearPrimary() {
 // appendEntries adds a message's entries to the log. It does not apply them (commitTo does), so a
 // tail that the primary lacks can simply be truncated. (R1, R4)
 func (m *Machine) appendEntries(message *message) {
+	if m.asserts() {
+		m.assertFollowsPrimary()
+	}
 	r := &m.replica
 	if message.syncID != r.syncID || message.pages != r.pages {
 		return // the entries belong before or after another page
@@ -178,6 +181,7 @@ func (m *Machine) truncate(after Position) bool {
 	if after.Number < max(m.applied.Number, m.visible().Number) {
 		return false
 	}
+	m.assert(after.Number >= m.committed, "only uncommitted entries are truncated, not those after %d (R4)", after.Number)
 	m.Marks.Hit(marks.TailTruncated)
 	m.log.truncate(after.Number)
 	m.durable = min(m.durable, after.Number)
@@ -190,6 +194,9 @@ func (m *Machine) truncate(after Position) bool {
 
 // loadPage applies a page of a full sync. The first page discards the node's data.
 func (m *Machine) loadPage(message *message) {
+	if m.asserts() {
+		m.assertFollowsPrimary()
+	}
 	r := &m.replica
 	first := message.pages == 0
 	switch {
@@ -284,6 +291,9 @@ func (m *Machine) visible() Position {
 
 // apply applies the entries up to a number.
 func (m *Machine) apply(number uint64) {
+	if m.asserts() {
+		m.assertApply(number)
+	}
 	if m.applied.Number < m.log.base.Number || m.applied.Number > m.log.last().Number {
 		m.panicf("the log does not continue from the data")
 	}
