@@ -9,6 +9,7 @@ import (
 // CheckUnsent verifies that the log still has every mutation that the replicas are yet to get, and
 // that no step waits for them under a position that the log has not reached.
 func (l *Log) CheckUnsent() error {
+	l.assertState()
 	if last := len(l.unacked) - 1; (last >= 0 && l.unacked[last].first > l.Last()+1) ||
 		(l.replicating && l.sentUntil > l.appended) {
 		return fmt.Errorf("shard: replication refers to records after the last one, %d", l.Last())

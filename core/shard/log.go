@@ -287,6 +287,7 @@ func (l *Log) Check() error {
 	if len(l.chunk) != l.start && !l.held {
 		return fmt.Errorf("shard: a record of %d bytes is open between two steps", len(l.chunk)-l.start)
 	}
+	l.assertState()
 	return l.memory.check(l.persisted, l.appended)
 }
 

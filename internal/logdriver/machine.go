@@ -13,6 +13,8 @@ type Machine struct {
 	Limits Limits
 	// RetryDelay is the delay before the next attempt to reopen. It grows until a sync succeeds.
 	RetryDelay time.Duration
+	// Asserts turns assertions on, for a simulation or a test; see package assert.
+	Asserts bool
 
 	policy Policy
 	// last is the last position that was written, reported the last that was reported as written or
@@ -121,6 +123,9 @@ func (m *Machine) Appended(now time.Duration, position uint64, size int64) (chan
 	if m.failure != nil {
 		panic("logdriver: a record was written to a log that has failed")
 	}
+	if m.Asserts {
+		m.assert(position > m.last && size > 0, "record %d is written after the last one", position)
+	}
 	first := m.StartsWait()
 	if first {
 		m.waitingSince = now
@@ -158,6 +163,9 @@ func (m *Machine) NeedsFlush() bool { return m.unsynced > 0 && m.failure == nil 
 // Next returns the work that is due. With Wait it returns the time at which some will be, or
 // step.Never. It changes nothing.
 func (m *Machine) Next(now time.Duration) (Work, time.Duration) {
+	if m.Asserts {
+		m.assertState()
+	}
 	work, at := m.plan(now)
 	if at > now {
 		return Wait, at
@@ -211,6 +219,7 @@ func (m *Machine) BeginSync() (removal Removal, ok bool) {
 	if m.failure != nil {
 		return Removal{}, false
 	}
+	m.assert(m.release <= m.last+1, "only written records are released")
 	removal = Removal{Before: m.release, Segments: 1}
 	if size := m.Limits.SegmentSize; size > 0 {
 		removal.Segments += m.unsynced / size
@@ -231,6 +240,7 @@ func (m *Machine) EndSync(outcome Outcome, err error) Report {
 	}
 	m.RetryDelay = min(m.RetryDelay, m.Limits.MinRetryDelay)
 	position := outcome.Position
+	m.assert(m.failure != nil || m.unsynced > 0 || position == m.last, "a sync up to %d covers the records from before it began", position)
 	if position <= m.durable {
 		return Report{}
 	}

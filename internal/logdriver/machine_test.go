@@ -24,7 +24,9 @@ type testLog struct {
 }
 
 func newTestLog(t *testing.T, policy Policy) *testLog {
-	return &testLog{Machine: New(policy, DefaultLimits(segmentSize)), t: t, now: time.Hour}
+	l := &testLog{Machine: New(policy, DefaultLimits(segmentSize)), t: t, now: time.Hour}
+	l.Asserts = true
+	return l
 }
 
 func forEachPolicy(t *testing.T, test func(*testing.T, *testLog)) {

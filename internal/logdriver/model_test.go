@@ -238,6 +238,7 @@ func TestMachineAgreesWithItsModel(t *testing.T) {
 			m := &driverModel{
 				machine: New(policy, DefaultLimits(segmentSize)), policy: policy, retryAt: step.Never, retryDelay: MinRetryDelay,
 			}
+			m.machine.Asserts = true
 			actions := []func(*rapid.T){m.work, m.append, m.work, m.request, m.work, m.sleep}
 			for range 100 {
 				actions[rapid.IntRange(0, len(actions)-1).Draw(t, "action")](t)

@@ -20,6 +20,7 @@
 //	status.go         Status: what the command path reads, and the function that derives it
 //	script.go         what waits while a script is suspended
 //	member.go         what all components may read
+//	assert.go         what must hold between the components
 //
 // The data log:
 //

@@ -50,6 +50,9 @@ type logPosition struct {
 // During a full sync entries are applied at once, and logged as ordinary mutations.
 func (h replicationHost) Keep(after replication.Position, e replication.Entry) {
 	s := h.store
+	if s.asserts() {
+		s.assertKeep(after, e)
+	}
 	if s.script.onReplica {
 		s.script.kept += uint64(len(e.Data))
 	}

@@ -40,6 +40,9 @@ func (h replicationHost) Load(p replication.Page) {
 	if s.script.onReplica {
 		panic("core: a replica loads a page while a script reads its data")
 	}
+	if s.asserts() {
+		s.assertLoad(p)
+	}
 	if p.First {
 		s.logKeys(step.FullSyncLoading, "keys_discarded")
 		s.Discards.attempt = discardAttempt{}

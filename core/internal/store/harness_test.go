@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replication"
@@ -123,12 +124,12 @@ func (p *pair) newNode(self topology.Node, state *topology.State) *testNode {
 	set.AppendOnly = true
 	n := &testNode{env: env.Env{
 		At: &step.Current{}, Settings: &set, Space: keyspace.New(1), Replies: &replies.Out{},
-		Counters: &env.Counters{}, Dirty: &env.Dirty{}, Random: random.New(uint64(self.ID[0])),
+		Counters: &env.Counters{}, Dirty: &env.Dirty{}, Random: random.New(uint64(self.ID[0])), Marks: &marks.Set{},
 	}}
 	options := membership.Options{
 		Announce: membership.Announce{Host: self.Host, ClientPort: self.ClientPort, BusPort: self.BusPort},
 		Gossip:   gossip.DefaultConfig(), MaxDatagram: wire.MaxDatagram, Consensus: membership.DefaultConsensus(),
-		VoterReplacement: time.Hour, News: true, Random: n.env.Random, Streams: 100, StreamIdle: time.Hour,
+		VoterReplacement: time.Hour, News: true, Random: n.env.Random, Streams: 100, StreamIdle: time.Hour, Marks: n.env.Marks,
 	}
 	records := membership.FoundingLog(self.ID, 0, state)
 	log := membership.Recovered{Position: uint64(len(records)), Records: records}

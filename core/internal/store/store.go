@@ -183,6 +183,9 @@ func (s *Store) EndStep(serving, migrating bool) {
 		s.advanceReplication(serving, migrating)
 		s.Offsets.share()
 	}
+	if s.asserts() {
+		s.assertStepEnded()
+	}
 }
 
 // Advance does the work that waits for the cluster or for a timeout.

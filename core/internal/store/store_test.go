@@ -202,6 +202,7 @@ func TestRewriteBeforeReplicationKeepsTheRecoveredEntries(t *testing.T) {
 func TestFullSyncDiscardsTheLoggedEntries(t *testing.T) {
 	p := newPair(t)
 	n := p.nodes[1]
+	n.marks = nil // the page comes from no replication machine, which assertions would notice
 	p.step(n, n.entries.discard)
 	unapplied := replication.Entry{Position: replication.Position{Epoch: 1, Number: 1}, Data: []byte("unapplied")}
 	p.step(n, func() { n.entries.write(replication.Position{}, unapplied) })

@@ -52,7 +52,9 @@ const ReopenAfter = logdriver.MinRetryDelay
 func (d *driver) newSyncer(id core.LogID, policy logdriver.Policy, draws *random.Moments) syncer {
 	limits := logdriver.DefaultLimits(cmp.Or(d.storage.Segment, storage.DefaultSegmentSize))
 	limits.MaxRetryDelay = ReopenAfter
-	return syncer{driver: d, id: id, machine: logdriver.New(policy, limits), draws: draws, dueAt: sim.Never}
+	machine := logdriver.New(policy, limits)
+	machine.Asserts = true
+	return syncer{driver: d, id: id, machine: machine, draws: draws, dueAt: sim.Never}
 }
 
 // syncerOf returns the syncer of a log.
