@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
@@ -78,6 +79,7 @@ func testOptions() Options {
 	options.Announce = Announce{Host: "127.0.0.1", ClientPort: 7000, BusPort: 17000}
 	options.Random = random.New(1)
 	options.News = true
+	options.Marks = &marks.Set{}
 	return options
 }
 

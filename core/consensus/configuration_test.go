@@ -32,6 +32,8 @@ func (c *configuration) CheckState(data []byte) error {
 	return err
 }
 
+func (c *configuration) Asserts() bool { return true }
+
 func (c *configuration) Restore(data []byte) {
 	state, err := topology.Decode(data)
 	if err != nil {

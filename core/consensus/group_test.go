@@ -43,6 +43,8 @@ func (l *list) CheckState(data []byte) error {
 	return nil
 }
 
+func (l *list) Asserts() bool { return true }
+
 func (l *list) Restore(data []byte) {
 	l.items = nil
 	if len(data) > 0 {

@@ -110,6 +110,8 @@ type Machine struct {
 
 	refused                    [ErrorKinds]uint64
 	highestTerm, highestCommit uint64 // as of the last Check
+	// asserts is set if the StateMachine asks for assertions.
+	asserts bool
 }
 
 // raftProgressType saves other files from importing raft for this type alone.
@@ -192,7 +194,7 @@ func newMachine(config Config, now time.Duration, self wire.NodeID, state StateM
 	return &Machine{
 		config: config, self: self, source: source, state: state, now: now, durable: d, group: newGroup(),
 		inflight: inflightProposals{byID: map[ProposalID]*inflightProposal{}}, election: election{campaignAt: never, forgetAt: never, tickAt: never},
-		leave: leave{askAt: never}, reach: reach{missed: map[wire.NodeID]int{}},
+		leave: leave{askAt: never}, reach: reach{missed: map[wire.NodeID]int{}}, asserts: assertsFor(state),
 	}
 }
 
@@ -244,6 +246,9 @@ func (m *Machine) restore(snapshot *pb.Snapshot) error {
 func (m *Machine) Take() Output {
 	m.beginCall(m.now)
 	m.processReady()
+	if m.asserts {
+		m.assertTaken()
+	}
 	m.taken = true
 	return Output{Records: m.records, Sends: m.sends, Answers: m.answers, Reads: m.done}
 }
@@ -339,6 +344,7 @@ func (m *Machine) retire() {
 
 // adopt starts over with an empty log under a new raft ID that the leader has assigned.
 func (m *Machine) adopt(id uint64) {
+	m.assert(id > m.durable.highestID, "raft ID %d is above %d, so this node has promised nothing under it", id, m.durable.highestID)
 	m.leaveRaft()
 	m.durable = newDurable(m.config.Generation)
 	m.durable.id = id

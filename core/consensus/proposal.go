@@ -286,6 +286,9 @@ func (m *Machine) proposeEntries(drafts []draft) bool {
 		}
 		entries[i] = &pb.Entry{Data: drafts[i].data}
 	}
+	if m.asserts {
+		m.assertDrafts(drafts)
+	}
 	return m.raft.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: new(m.durable.id), Entries: entries}) == nil
 }
 

@@ -189,6 +189,7 @@ func (m *Machine) appendRaftSend(sends []Send, message *pb.Message) []Send {
 		return sends
 	}
 	kind := message.GetType()
+	m.assert(!m.abstains() || kind == pb.MsgPreVote, "a restored node only asks for pre-votes")
 	if kind == pb.MsgHeartbeat {
 		if m.abdicates() {
 			return sends
@@ -201,6 +202,9 @@ func (m *Machine) appendRaftSend(sends []Send, message *pb.Message) []Send {
 
 // send sends a message that is not raft's.
 func (m *Machine) send(to wire.NodeID, p packet, reliable bool) {
+	if m.asserts {
+		m.assertSend(&p)
+	}
 	m.sends = append(m.sends, Send{To: to, Payload: m.marshal(&p), Reliable: reliable, Outcome: p.kind == packetResult})
 }
 

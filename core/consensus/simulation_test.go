@@ -37,6 +37,7 @@ func (j *journal) Apply(index uint64, data []byte) []byte {
 
 func (j *journal) AppendState(dst []byte) []byte { return append(dst, strings.Join(j.items, "\n")...) }
 func (j *journal) CheckState([]byte) error       { return nil }
+func (j *journal) Asserts() bool                 { return true }
 func (j *journal) Restore(data []byte) {
 	j.items = nil
 	if len(data) > 0 {

@@ -49,6 +49,9 @@ func (m *Machine) changeMembers() bool {
 	if len(changes) == 0 || m.transferIfUnwanted() {
 		return false
 	}
+	if m.asserts {
+		m.assertChange(changes)
+	}
 	change := &pb.ConfChangeV2{Changes: changes}
 	if len(added) > 0 {
 		change.Context = appendMembers(nil, added)

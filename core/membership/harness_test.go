@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
@@ -44,6 +45,7 @@ func testOptions() Options {
 	return Options{
 		Announce: Announce{Host: "127.0.0.1", ClientPort: 7001, BusPort: 17001}, Gossip: gossip.DefaultConfig(), MaxDatagram: wire.MaxDatagram,
 		Consensus: DefaultConsensus(), VoterReplacement: time.Minute, Random: random.New(1), Streams: 100, StreamIdle: 15 * time.Second,
+		Marks: &marks.Set{},
 	}
 }
 

@@ -48,6 +48,10 @@ func (n *Node) install(state *topology.State) {
 	if state == n.state {
 		return
 	}
+	if n.asserts() {
+		n.assertInstall(state)
+		defer n.assertInstalled()
+	}
 	before := n.state
 	n.state = state
 	n.observed.prune(n.view())

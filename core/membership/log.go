@@ -34,6 +34,8 @@ type nodeLog struct {
 	unsynced []raftRecordPosition
 	// sinceRestart counts the node records after restart, none of which can be released.
 	sinceRestart int
+	// asserted is the last node record if assertions run. Nothing else reads it.
+	asserted Record
 	// err is the error for operations that need the log while it has failed, and otherwise
 	// nil.
 	err error
@@ -108,6 +110,9 @@ func (n *Node) WriteRecord() uint64 {
 	}
 	if n.raft.restored {
 		record.keepGap()
+	}
+	if n.asserts() {
+		n.assertRecord(&record)
 	}
 	n.log.nodeRecord = n.log.append(record.Append)
 	if n.log.restart > 0 {

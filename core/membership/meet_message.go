@@ -214,6 +214,9 @@ func readParty(r *wire.Reader) party {
 
 // sendMeet sends a message to an address, as a datagram if it fits and otherwise on a new stream.
 func (n *Node) sendMeet(to netip.AddrPort, m *meetMessage) {
+	if n.asserts() {
+		n.assertMeet(m)
+	}
 	m.port = n.announced().BusPort
 	m.seen = to.Addr()
 	payload := m.append(nil)

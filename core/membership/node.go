@@ -222,6 +222,9 @@ func (n *Node) Advance() {
 		n.drainGossip()
 	}
 	n.advanceConfiguration()
+	if n.asserts() {
+		n.assertAdvanced()
+	}
 	if n.streams.nextIdleCheck <= n.at.Now {
 		n.streams.closeIdle()
 	}

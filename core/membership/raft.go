@@ -41,6 +41,7 @@ type stateMachine struct {
 	machine *consensus.Machine
 	// observer is notified of each committed change. It may be nil.
 	observer Observer
+	asserts  bool
 }
 
 // These fail to compile if topology's limits exceed those of consensus.
@@ -140,7 +141,7 @@ func (o *Options) raftConfig(generation uint64) consensus.Config {
 
 // newStateMachine returns a state machine that starts at the given configuration.
 func (o *Options) newStateMachine(state *topology.State) *stateMachine {
-	return &stateMachine{state: state, observer: o.Observer}
+	return &stateMachine{state: state, observer: o.Observer, asserts: o.Marks != nil}
 }
 
 // restore restores the raft machine from its records. The machine does not run until Resume. A

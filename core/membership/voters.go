@@ -93,6 +93,9 @@ func (n *Node) chooseVoters() {
 }
 
 func (n *Node) proposeVoters(voters []wire.NodeID) {
+	if n.asserts() {
+		n.assertVoters(voters)
+	}
 	change := topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: voters}
 	n.voting.proposing = n.Propose(change, func(topology.Result, error) { n.voting.proposing = false }) == nil
 }
