@@ -45,20 +45,23 @@ func moduleRoot() (string, error) {
 // overlay writes the source file with the bug and an overlay file for it, and returns the overlay
 // file's path.
 func (r runner) overlay(b *bug) (string, error) {
-	original := filepath.Join(r.root, filepath.FromSlash(b.file))
-	source, err := os.ReadFile(original)
-	if err != nil {
-		return "", err
+	replace := map[string]string{}
+	for i, change := range r.replacements(b) {
+		original := filepath.Join(r.root, filepath.FromSlash(change.file))
+		source, err := os.ReadFile(original)
+		if err != nil {
+			return "", err
+		}
+		mutated, err := change.apply(string(source))
+		if err != nil {
+			return "", err
+		}
+		replace[original] = filepath.Join(r.scratch, fmt.Sprintf("%s-%d.go", b.name, i))
+		if err := os.WriteFile(replace[original], []byte(mutated), 0o600); err != nil {
+			return "", err
+		}
 	}
-	mutated, err := b.apply(string(source))
-	if err != nil {
-		return "", err
-	}
-	replacement := filepath.Join(r.scratch, b.name+".go")
-	if err := os.WriteFile(replacement, []byte(mutated), 0o600); err != nil {
-		return "", err
-	}
-	return r.writeOverlay(b.name, map[string]string{original: replacement})
+	return r.writeOverlay(b.name, replace)
 }
 
 // writeOverlay writes a file for "go build -overlay" and returns its path.
@@ -88,8 +91,14 @@ func (r *runner) switchedOverlay(bugs []bug) (string, error) {
 		if bugs[i].test != "" && len(bugs[i].saved) == 0 {
 			continue
 		}
-		if _, err := s.plant(&bugs[i]); err != nil {
-			return "", err
+		for _, change := range r.replacements(&bugs[i]) {
+			planted, err := s.plant(change)
+			if err != nil {
+				return "", err
+			}
+			if !planted {
+				break
+			}
 		}
 	}
 	replace, err := s.write(r.scratch)
