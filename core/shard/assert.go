@@ -23,8 +23,8 @@ func (l *Log) assertState() {
 	l.assert(l.open || (l.failure == "" && !l.Repairing()), "a closed log neither fails nor is repaired")
 	l.assert(l.open || l.HasUnsent() || idle, "a closed log buffers records only for the replicas")
 
-	mayWait := (l.always && l.open) || l.needsAcks || l.failure != "" || l.Repairing()
-	l.assert(l.waits == mayWait, "replies wait exactly if a record can be uncommitted")
+	awaitsDisk := (l.always && l.open) || l.failure != "" || l.Repairing()
+	l.assert(l.waits == (awaitsDisk || l.needsAcks), "replies wait exactly if a record can be uncommitted")
 	if committed := l.Committed(); l.open {
 		l.assert(committed <= l.appended && !l.Awaits(committed), "no reply waits for the commit point %d", committed)
 		l.assert(committed == l.appended || l.Awaits(committed+1), "a reply waits for the record after the commit point %d", committed)
