@@ -126,6 +126,9 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 		m.arrivals = append(m.arrivals, &arrival{
 			kind: keys.kind, openSlot: openSlot, from: from, boot: boot, number: keys.number,
 		})
+		if m.asserts() {
+			m.assertArrival(m.arrivals[i])
+		}
 	}
 	a := m.arrivals[i]
 	var err error

@@ -81,6 +81,9 @@ var exportStates = [...]string{
 
 // setExportPhase changes an export's phase, and shows it to operators with a message.
 func (m *Machine) setExportPhase(e *export, to exportPhase, message string) {
+	if m.asserts() {
+		m.assertExportPhase(e, to)
+	}
 	e.phase = exportTransitions.move(e.phase, to)
 	if !e.isRunning() {
 		e.stop()

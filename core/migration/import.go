@@ -70,6 +70,9 @@ var importStates = [...]string{
 
 // setImportPhase changes an import's phase, and shows it to operators.
 func (m *Machine) setImportPhase(i *incoming, to importPhase) {
+	if m.asserts() {
+		m.assertImportPhase(i, to)
+	}
 	if importStates[to] != importStates[i.phase] {
 		m.updateJob(i.job, importStates[to], "")
 	}

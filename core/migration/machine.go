@@ -142,6 +142,9 @@ func (m *Machine) Follow(at Clock, state *topology.State, self wire.NodeID, boot
 	m.state = state
 	m.self = self
 	m.boot = boot
+	if m.asserts() {
+		defer m.assertFollowed()
+	}
 	m.updateOpenSlots()
 	if len(state.Migrations())+len(m.exports)+len(m.imports) == 0 {
 		m.updateGates()
@@ -229,6 +232,9 @@ func (m *Machine) Advance(at Clock) (gated bool) {
 		m.advanceImport(i)
 	}
 	m.updateGates()
+	if m.asserts() {
+		m.assertAdvanced()
+	}
 	released := m.released
 	m.released = false
 	slotGatesChanged := frozen != m.Frozen || awaited != m.Awaited

@@ -365,6 +365,9 @@ func (t *transfer) wrote(mutation *keyspace.Mutation) bool {
 }
 
 func (m *Machine) sendKeys(t *transfer, offset uint64, data []byte) {
+	if m.asserts() {
+		m.assertKeysSent(t, data)
+	}
 	floor := t.number
 	for _, other := range m.transfers {
 		if other.to == t.to {

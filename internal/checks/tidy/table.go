@@ -66,7 +66,10 @@ var dependencies = []row{
 		"core/slots", "core/wire", "core/random", "core/marks", "core/points", "internal/assert",
 	}},
 	{packages: "core/replication", ours: []string{"core/marks", "core/points", "core/topology", "core/step", "core/wire", "internal/assert"}},
-	{packages: "core/migration", ours: []string{"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points"}},
+	{packages: "core/migration", ours: []string{
+		"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points",
+		"internal/assert",
+	}},
 	{packages: "core/shard", ours: []string{
 		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire", "internal/assert",
 	}},
