@@ -138,6 +138,9 @@ func (s *Story) addFaults() {
 			continue
 		}
 		note := Note{At: f.At, Text: withoutTime(f.String()), Link: timeline.Essential, IsFault: true}
+		if f.At > s.horizon {
+			note.Link = timeline.Unlinked
+		}
 		if len(f.Hosts) > 0 {
 			note.To = f.Hosts[0]
 		}

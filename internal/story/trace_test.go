@@ -1,6 +1,7 @@
 package story_test
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -204,6 +205,17 @@ func TestAStallIsToldWithTheLastMessages(t *testing.T) {
 
 func TestTheOperationsOfAClientThatIsDownAreTold(t *testing.T) {
 	if report := tell(t, "1s input c put k 11\n2s kill hosts=c for=1m").Text(); !strings.Contains(report, "A c put k 11 → done") {
+		t.Errorf("the report is:\n%s", report)
+	}
+}
+
+func TestLaterFaultsDoNotCrowdOutTheMessages(t *testing.T) {
+	plan := lostWrite
+	for i := range 100 {
+		plan += fmt.Sprintf("\n%dms clog hosts=a for=%dus", 10000+10*i, 1+i)
+	}
+	report := tell(t, plan).Text()
+	if !strings.Contains(report, "a → b: copy ‹B› (never arrives)") || strings.Count(withoutTimes(report), "\n") > 61 {
 		t.Errorf("the report is:\n%s", report)
 	}
 }

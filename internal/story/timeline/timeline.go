@@ -89,7 +89,8 @@ func loopLength(lines []Line, shown map[string]bool) int {
 
 // Choose returns the indexes of the lines to show, in order. Of a long series it takes the first
 // line and the last. It fills the room with the most closely linked lines, the latest of equals
-// first. Essential lines stay even if they exceed the room.
+// first. Essential lines stay even if they exceed the room, and so do enough direct ones to fill
+// half of it, because many faults alone explain nothing.
 func Choose(lines []Line, room int) (chosen []int) {
 	const longestSeries = 3
 	lengths, seen := map[string]int{}, map[string]int{}
@@ -105,9 +106,12 @@ func Choose(lines []Line, room int) (chosen []int) {
 		}
 	}
 	slices.SortStableFunc(chosen, func(a, b int) int { return byLink(lines[b], lines[a]) })
-	for len(chosen) > room && lines[chosen[len(chosen)-1]].Link < Essential {
-		chosen = chosen[:len(chosen)-1]
+	counts := map[Link]int{}
+	for _, i := range chosen {
+		counts[lines[i].Link]++
 	}
+	room = max(room, counts[Essential]+min(counts[Direct], room/2))
+	chosen = chosen[:min(len(chosen), room)]
 	slices.Sort(chosen)
 	return chosen
 }

@@ -21,3 +21,10 @@ func TestALongSeriesKeepsItsEnds(t *testing.T) {
 		t.Errorf("the lines are %v, want %v", got, want)
 	}
 }
+
+func TestEssentialLinesLeaveRoomForDirectOnes(t *testing.T) {
+	lines := slices.Concat(slices.Repeat([]Line{{Link: Direct}}, 3), slices.Repeat([]Line{{Link: Essential}}, 5), []Line{{Link: Indirect}})
+	if got, want := Choose(lines, 4), []int{1, 2, 3, 4, 5, 6, 7}; !slices.Equal(got, want) {
+		t.Errorf("the lines are %v, want %v", got, want)
+	}
+}
