@@ -59,30 +59,9 @@ func (o *operation) performs(in sim.Input) bool {
 
 // The parts of a failure's text that refer to operations and values.
 var (
-	citedOperation  = regexp.MustCompile(`\boperation (\d+)\b`)
-	listedOperation = regexp.MustCompile(`(?m)^( +)client \d+ +#(\d+)`)
-	expectedState   = regexp.MustCompile(`from the state (.*), the following`)
+	citedOperation = regexp.MustCompile(`\boperation (\d+)\b`)
+	expectedState  = regexp.MustCompile(`from the state (.*), the following`)
 )
-
-// NameHosts replaces the checker's numbers for clients with the names of their hosts. hostOf gets
-// the ID of an operation, and returns "" if it does not know it.
-func NameHosts(detail string, hostOf func(id int) string) string {
-	return listedOperation.ReplaceAllStringFunc(detail, func(line string) string {
-		parts := listedOperation.FindStringSubmatch(line)
-		id, _ := strconv.Atoi(parts[2])
-		if host := hostOf(id); host != "" {
-			return fmt.Sprintf("%s%-10s #%d", parts[1], host, id)
-		}
-		return line
-	})
-}
-
-func (s *Story) hostOf(id int) string {
-	if i := slices.IndexFunc(s.Requests, func(r view.Request) bool { return r.ID == id }); i >= 0 {
-		return s.Requests[i].Host
-	}
-	return ""
-}
 
 // findConflicts marks the operations that the failure is about.
 func (s *Story) findConflicts() {

@@ -191,7 +191,7 @@ func (s *Story) Text() string {
 	if len(lines) < len(all) {
 		text = fmt.Sprintf("%12s  %s\n%s", "", describeOmitted(len(all)-len(lines)), text)
 	}
-	text += s.ending()
+	text += s.Report.Ending()
 	if len(s.legend) > 0 {
 		text += "\n" + strings.Join(s.legend, "\n") + "\n"
 	}
@@ -199,13 +199,7 @@ func (s *Story) Text() string {
 }
 
 // FullText is like Text, but leaves out only repetitions.
-func (s *Story) FullText() string { return timeline.Format(timeline.Fold(s.lines())) + s.ending() }
-
-func (s *Story) ending() string {
-	report := s.Report
-	report.Detail = NameHosts(report.Detail, s.hostOf)
-	return report.Ending()
-}
+func (s *Story) FullText() string { return timeline.Format(timeline.Fold(s.lines())) + s.Report.Ending() }
 
 func (s *Story) lines() (lines []timeline.Line) {
 	for _, r := range s.rows {
@@ -247,7 +241,7 @@ func (s *Story) Steps() (steps []view.Step) {
 		steps = append(steps, rows[i].step)
 	}
 	if f := s.Failure; f != nil {
-		text := s.Report.Signature() + "\n" + strings.TrimSpace(NameHosts(f.Detail, s.hostOf))
+		text := s.Report.Signature() + "\n" + strings.TrimSpace(f.Detail)
 		steps = append(steps, view.Step{Time: f.Time, To: f.Host, Text: text, Tone: view.Wrong})
 	}
 	for _, line := range s.legend {

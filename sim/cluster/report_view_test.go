@@ -24,6 +24,9 @@ func TestAViolationIsShownWithItsOperations(t *testing.T) {
 	if meta.Failure == nil || meta.Verdict != "violation" || meta.Space.Size != 16384 {
 		t.Errorf("the view got %+v", meta.Failure)
 	}
+	if !strings.Contains(r.Detail, "  client-1 ") || strings.Contains(r.Detail, "client 1") {
+		t.Errorf("the detail does not call the client by its host's name:\n%s", r.Detail)
+	}
 }
 
 func TestAPanicIsShownWithItsStack(t *testing.T) {

@@ -10,11 +10,12 @@ package history
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
@@ -160,9 +161,9 @@ func CheckFunc[I, O any](world *sim.World, h *History[I, O], check func([]checke
 	}
 	// The hash of the run has the checker's text, in which clients are numbers.
 	failure := world.Failure()
-	failure.Detail = story.NameHosts(failure.Detail, h.hostOf)
+	failure.Detail = h.nameHosts(failure.Detail)
 	if _, unexplained, found := report.Window(); found {
-		evidence := sim.Evidence{Page: func(out io.Writer) error { return report.WriteHTML(out) }}
+		evidence := sim.Evidence{Page: func(out io.Writer) error { return report.WriteHTML(out, h.nameRows(unexplained)) }}
 		for i := range unexplained {
 			evidence.Operations = append(evidence.Operations, int(unexplained[i].ID))
 		}
@@ -170,10 +171,28 @@ func CheckFunc[I, O any](world *sim.World, h *History[I, O], check func([]checke
 	}
 }
 
-// hostOf returns the name of the host that has called an operation.
-func (h *History[I, O]) hostOf(id int) string {
-	if id >= len(h.operations) {
-		return ""
+// listedOperation matches the start of a line of checker.List.
+var listedOperation = regexp.MustCompile(`(?m)^  client \d+ +#(\d+)`)
+
+// nameHosts replaces the checker's numbers for clients with the names of their hosts.
+func (h *History[I, O]) nameHosts(detail string) string {
+	return listedOperation.ReplaceAllStringFunc(detail, func(line string) string {
+		_, number, _ := strings.Cut(line, "#")
+		id, err := strconv.Atoi(number)
+		if err != nil || id >= len(h.operations) {
+			return line
+		}
+		return fmt.Sprintf("  %-10s #%d", h.operations[id].client.host.Name(), id)
+	})
+}
+
+// nameRows returns a legend for porcupine's page, which can only number its rows.
+func (h *History[I, O]) nameRows(window []checker.Operation) checker.Note {
+	var rows []string
+	for _, o := range slices.SortedFunc(slices.Values(window), func(a, b checker.Operation) int { return a.Client - b.Client }) {
+		if o.ID < uint64(len(h.operations)) {
+			rows = append(rows, fmt.Sprint(o.Client, " is ", h.operations[o.ID].client.host.Name()))
+		}
 	}
-	return h.operations[id].client.host.Name()
+	return checker.Note{Tag: "hosts", At: window[0].Call, Until: window[0].Call, Text: strings.Join(slices.Compact(rows), ", ")}
 }

@@ -79,7 +79,12 @@ func TestMalformedInputsPanic(t *testing.T) {
 }
 
 func TestAViolationNamesTheHosts(t *testing.T) {
-	if detail := judge(t, history.CheckQueue, "push 1=, pop=").Failure().Detail; !strings.Contains(detail, "  ann        #1 ") {
+	world := judge(t, history.CheckQueue, "push 1=, pop=")
+	if detail := world.Failure().Detail; !strings.Contains(detail, "  ann        #1 ") {
 		t.Error(detail)
+	}
+	var page strings.Builder
+	if err := world.Evidence().Page(&page); err != nil || !strings.Contains(page.String(), "0 is ann") {
+		t.Errorf("porcupine's page does not name the host: %v", err)
 	}
 }

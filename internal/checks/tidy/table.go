@@ -126,7 +126,7 @@ var dependencies = []row{
 	{packages: "sim/message", ours: []string{"sim", "transport"}},
 	{packages: "internal/story", ours: []string{"internal/story/timeline", "sim", "sim/view", "transport", "transport/netsim"}},
 	{packages: "sim/internal/models", ours: []string{"linearizability/checker"}},
-	{packages: "sim/history", ours: []string{"internal/story", "sim", "sim/internal/models", "sim/view", "linearizability/checker"}},
+	{packages: "sim/history", ours: []string{"sim", "sim/internal/models", "sim/view", "linearizability/checker"}},
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},

@@ -3,7 +3,9 @@ package facts
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
@@ -306,4 +308,18 @@ func (r *Run) HasFault(kinds ...sim.FaultKind) bool {
 // BeginsBelow reports whether the cluster's format level is lower than the given one at first.
 func (r *Run) BeginsBelow(level topology.Format) bool {
 	return r.HeldFormat != 0 && r.HeldFormat < level
+}
+
+// listedClient matches the first column of linearizability.List.
+var listedClient = regexp.MustCompile(`(?m)^  client \d+ `)
+
+// NameClients makes a text of the checker call each client by the name of its host. The number 0
+// belongs to no client, but to what the nodes have done, such as losing a write.
+func NameClients(text string) string {
+	return listedClient.ReplaceAllStringFunc(text, func(column string) string {
+		if column == "  client 0 " {
+			return "  a node   "
+		}
+		return strings.Replace(column, "client ", "client-", 1)
+	})
 }

@@ -53,7 +53,7 @@ func Watch(run *facts.Run) {
 		case run.World.Ended():
 		case report.Verdict == linearizability.Illegal:
 			end.Judgement = &report
-			run.Failf(check, "what the clients saw is not linearizable: %v", &report)
+			run.Failf(check, "what the clients saw is not linearizable: %s", facts.NameClients(report.String()))
 		case run.PorcupineOnly:
 			end.Judgement = &report
 			if undecided != "" {

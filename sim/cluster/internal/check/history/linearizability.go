@@ -1,7 +1,6 @@
 package history
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -42,9 +41,9 @@ func (j *Journal) Judge(end *facts.End) {
 	case l.expiryErr != nil:
 		j.run.Failf("expiry", "%v", l.expiryErr)
 	case report.Verdict == linearizability.Illegal:
-		j.run.Failf("linearizability", "not linearizable: %v", &report)
+		j.run.Failf("linearizability", "not linearizable: %s", facts.NameClients(report.String()))
 	case report.Verdict != linearizability.Legal:
-		j.run.World.Fail(sim.Unknown, "linearizability", fmt.Sprintf("linearizability %v", &report))
+		j.run.World.Fail(sim.Unknown, "linearizability", "linearizability "+facts.NameClients(report.String()))
 	}
 }
 
@@ -68,7 +67,8 @@ func (l *lineage) appliedAt(id uint64) (time.Duration, bool) {
 // checkComplete checks that the nodes have reported the mutations on which Judge relies.
 func (l *lineage) checkComplete() {
 	if missing := linearizability.Unlogged(l.checked(), l.appliedAt); len(missing) > 0 {
-		l.run.Failf("complete log", "no node reported a mutation for these acknowledged writes:\n%s", linearizability.List(missing))
+		l.run.Failf("complete log", "no node reported a mutation for these acknowledged writes:\n%s",
+			facts.NameClients(linearizability.List(missing)))
 	}
 }
 
