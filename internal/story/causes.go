@@ -17,6 +17,8 @@ type choice struct {
 	*Story
 	format   payloadFormat
 	messages map[*message]*reason
+	// followed has the operations with a label.
+	followed []*operation
 	// events has those that have sent or received such a message, with its link.
 	events map[*event]timeline.Link
 	// reporting has the hosts that report their attempts, which then stand for their messages.
@@ -49,18 +51,18 @@ func (s *Story) addTrace() {
 	if i := slices.IndexFunc(s.Trace.events, isBegin); i >= 0 {
 		c.begin = s.Trace.events[i].at
 	}
-	followed := s.operationsThat(func(o *operation) bool { return o.label != "" })
-	for _, o := range followed {
+	c.followed = s.operationsThat(func(o *operation) bool { return o.label != "" })
+	for _, o := range c.followed {
 		c.followRequests(o)
 	}
-	for _, o := range followed {
+	for _, o := range c.followed {
 		c.followContent(o)
 	}
-	for _, o := range followed {
+	for _, o := range c.followed {
 		c.followReplies(o)
 	}
 	c.followEvents()
-	if !slices.ContainsFunc(followed, func(o *operation) bool { return o.conflicts }) {
+	if !slices.ContainsFunc(c.followed, func(o *operation) bool { return o.conflicts }) {
 		c.followNamedHosts()
 	}
 	if s.Report.Verdict == sim.Stalled {
@@ -195,6 +197,10 @@ func (c *choice) answers(m *message, o *operation) bool {
 // followEvents chooses the messages around the event that has failed, around each event in which a
 // host has gone down, and after each input that is no operation.
 func (c *choice) followEvents() {
+	hasInputs := map[string]bool{}
+	for _, in := range c.inputs {
+		hasInputs[in.Host] = true
+	}
 	for _, e := range c.Trace.events {
 		switch {
 		case e.hasFailed && e.host != "":
@@ -209,7 +215,7 @@ func (c *choice) followEvents() {
 					o = why.operation
 				}
 			}
-		case e.action == sim.Action(sim.EventInput) && slices.ContainsFunc(c.inputs, func(in sim.Input) bool { return in.Host == e.host }):
+		case e.action == sim.Action(sim.EventInput) && hasInputs[e.host]:
 			c.followForward(e)
 		}
 	}
@@ -302,7 +308,7 @@ func (c *choice) describe(m *message, sentFor *operation) string {
 		c.explain("{1:3 2:1} is a message in protobuf, by the numbers of its fields. " +
 			"A Program that implements sim.Describer can name them.")
 	}
-	for _, o := range c.operationsThat(func(o *operation) bool { return o.label != "" }) {
+	for _, o := range c.followed {
 		name := "‹" + o.label + "›"
 		switch {
 		case o == sentFor && m.sender.host == o.Host && !o.isShown:

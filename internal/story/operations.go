@@ -46,15 +46,15 @@ func (o *operation) isOpen(host string, at time.Duration) bool {
 	return o.Host == host && o.Call <= at && at <= o.until
 }
 
-// performs reports whether the operation shows everything about an input, which a busy client may
-// have performed later.
-func (o *operation) performs(in sim.Input) bool {
-	if o.Host != in.Host || o.Call < in.At {
-		return false
-	}
-	isMissing := func(arg string) bool { return !strings.Contains(o.Operation.Request, arg) }
-	isImmediate := o.Call == in.At && !slices.ContainsFunc(in.Args, isMissing)
-	return isImmediate || o.Operation.Request == strings.TrimSpace(strings.Join(in.Args, " "))
+// isPerformed reports whether one of a host's operations shows everything about its input. A busy
+// client may have performed that later.
+func isPerformed(in sim.Input, operations []*operation) bool {
+	first, _ := slices.BinarySearchFunc(operations, in.At, func(o *operation, at time.Duration) int { return cmp.Compare(o.Call, at) })
+	words := strings.TrimSpace(strings.Join(in.Args, " "))
+	return slices.ContainsFunc(operations[first:], func(o *operation) bool {
+		isMissing := func(arg string) bool { return !strings.Contains(o.Operation.Request, arg) }
+		return o.Operation.Request == words || o.Call == in.At && !slices.ContainsFunc(in.Args, isMissing)
+	})
 }
 
 // The parts of a failure's text that refer to operations and values.
@@ -143,16 +143,17 @@ func (s *Story) markCited() {
 	}
 }
 
-// labelOperations chooses the operations whose messages the story shows: those that conflict, or
+// labelOperations chooses the operations whose messages the story shows: the last that conflict, or
 // else the few that there are, or else the last that a stall has left without a reply.
 func (s *Story) labelOperations() {
-	const few = 3
+	const few, most = 3, 26 // each costs several passes over the trace
 	if s.Calls != nil { // the labels name the calls
 		return
 	}
 	followed := s.operationsThat(func(o *operation) bool { return o.conflicts })
 	switch {
 	case len(followed) > 0:
+		followed = followed[max(len(followed)-most, 0):]
 	case len(s.operations) <= few:
 		followed = s.operations
 	case s.Report.Verdict == sim.Stalled:
@@ -192,7 +193,7 @@ func (s *Story) addOperations() {
 		r := row{Line: timeline.Line{At: o.Call, Text: request.String(), Gist: gist}}
 		r.step = view.Step{Time: o.Call, To: o.Host, Request: o.label}
 		r.step.Text, r.step.Result, _ = strings.Cut(r.Text, arrow)
-		r.isTextOnly = slices.ContainsFunc(s.calls, func(c *Call) bool { return o.isOpen(c.From, c.At) })
+		r.isTextOnly = s.hasCalls(o)
 		switch {
 		case o.conflicts:
 			r.Link, r.step.Tone = timeline.Essential, view.Worried
@@ -213,6 +214,13 @@ func (s *Story) addOperations() {
 			s.addAttempts(o)
 		}
 	}
+}
+
+// hasCalls reports whether an operation's host has made a call while that was open.
+func (s *Story) hasCalls(o *operation) bool {
+	first, _ := slices.BinarySearchFunc(s.calls, o.Call, func(c *Call, at time.Duration) int { return cmp.Compare(c.At, at) })
+	next := slices.IndexFunc(s.calls[first:], func(c *Call) bool { return c.From == o.Host || c.At > o.until })
+	return next >= 0 && s.calls[first+next].At <= o.until
 }
 
 // addAttempts adds the attempts that a client reports, with their redirects and the reply.

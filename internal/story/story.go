@@ -167,10 +167,14 @@ func (s *Story) addInputs() {
 			}
 		}
 	}
+	byHost := map[string][]*operation{}
+	for _, o := range s.operations {
+		byHost[o.Host] = append(byHost[o.Host], o)
+	}
 	for _, in := range s.Plan.Inputs {
 		isSent := len(s.Requests) == 0 && unsent[in.Host] <= 0
 		isLate := s.Failure != nil && in.At > s.Failure.Time
-		if !isSent && !isLate && !slices.ContainsFunc(s.operations, func(o *operation) bool { return o.performs(in) }) {
+		if !isSent && !isLate && !isPerformed(in, byHost[in.Host]) {
 			s.inputs = append(s.inputs, in)
 			s.addNote(Note{At: in.At, To: in.Host, Text: withoutTime(in.String()), Link: timeline.Indirect})
 		}

@@ -149,3 +149,15 @@ func TestAnEarlyWriteOutlastsLaterOperationsAndRetries(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheLastOfManyConflictsAreFollowed(t *testing.T) {
+	run := Run{Failure: &sim.Failure{Time: time.Hour}}
+	for id := range 100 {
+		at := time.Duration(id) * time.Second
+		operation := view.Operation{ID: id, Call: at, Return: at, Outcome: view.Answered, Request: fmt.Sprint("put k ", id), Reply: "ok"}
+		run.Requests, run.Unexplained = append(run.Requests, view.Request{Host: "c", Operation: operation}), append(run.Unexplained, id)
+	}
+	if report := Tell(run).Text(); !strings.Contains(report, "  c put k 73 ") || !strings.Contains(report, "  Z c put k 99 ") {
+		t.Error(report)
+	}
+}
