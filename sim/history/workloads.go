@@ -32,18 +32,23 @@ func CheckLog(world *sim.World, h *History[[]string, string]) {
 // CheckSet fails the world with the check "lost write" unless the last list has each value that was
 // acknowledged before that list began. The inputs are {"add", value} and {"list"}, which returns all
 // values in any order, separated by spaces. Earlier lists may be stale, so list the set once more
-// after the faults. If no list has followed an acknowledged value, the run has stalled.
+// after the faults. The run has stalled if no list has followed any acknowledged value, or if the
+// last one has not returned.
 func CheckSet(world *sim.World, h *History[[]string, string]) {
 	var acknowledged []models.Invocation
 	var list *models.Invocation
+	isSuperseded := false // a list without a reply has begun after that one returned
 	seen := prepare(slices.Clone(h.checked), "add", "list")
 	for i, o := range seen {
 		switch {
-		case o.Outcome != checker.OK:
 		case models.IsWrite(o.Input):
-			acknowledged = append(acknowledged, o)
-		default:
-			list = &seen[i]
+			if o.Outcome == checker.OK {
+				acknowledged = append(acknowledged, o)
+			}
+		case o.Outcome == checker.OK:
+			list, isSuperseded = &seen[i], false
+		case list != nil && list.Return < o.Call:
+			isSuperseded = true
 		}
 	}
 	var due [][]string
@@ -52,18 +57,17 @@ func CheckSet(world *sim.World, h *History[[]string, string]) {
 			due = append(due, add.Input)
 		}
 	}
-	if len(due) == 0 && len(acknowledged) > 0 {
+	switch {
+	case len(acknowledged) == 0:
+	case len(due) == 0:
 		world.Fail(sim.Stalled, "final list", "no list has returned that began after an acknowledged add")
-	} else if lost := models.DescribeLost(due, listed(list)); lost != "" {
-		world.Fail(sim.Violation, "lost write", lost)
+	case isSuperseded:
+		world.Fail(sim.Stalled, "final list", "the last list has not returned, and earlier ones may be stale")
+	default:
+		if lost := models.DescribeLost(due, list.Output); lost != "" {
+			world.Fail(sim.Violation, "lost write", lost)
+		}
 	}
-}
-
-func listed(list *models.Invocation) string {
-	if list == nil {
-		return ""
-	}
-	return list.Output
 }
 
 // prepare checks the form of a workload's inputs, and changes the invocations to what the models

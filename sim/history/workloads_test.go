@@ -56,7 +56,9 @@ func TestWorkloadsAreJudged(t *testing.T) {
 		{history.CheckLog, "add 1=, add 2, add 3=, read=1 3, read=1 3 2", ""},
 		{history.CheckLog, "add 1=, add 2=, read=2 1", illegal},
 		{history.CheckSet, "add 1=, add 2, list=, add 3=, list=3 1 1, add 4=", ""},
-		{history.CheckSet, "add 1=, add 2=, list=1 2, list=2, list", "violation: lost write"},
+		{history.CheckSet, "add 1=, add 2=, list=1 2, list, list=2", "violation: lost write"},
+		{history.CheckSet, "add 1=, list=1, add 2=, list", "stalled: final list"},
+		{history.CheckSet, "add 1=, list=, list", "stalled: final list"},
 		{history.CheckSet, "list=, add 1=, list", "stalled: final list"},
 	} {
 		if report := judge(t, c.check, c.operations).Report(""); report.Signature() != c.want {

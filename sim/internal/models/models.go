@@ -97,8 +97,11 @@ func CheckQueue(seen []Invocation) checker.Report {
 // DescribeLost names the acknowledged adds that the list of a set lacks. It returns "" if there are
 // none.
 func DescribeLost(adds [][]string, list string) string {
-	values := strings.Fields(list)
-	lost := slices.DeleteFunc(slices.Clone(adds), func(add []string) bool { return slices.Contains(values, add[1]) })
+	isListed := map[string]bool{}
+	for value := range strings.FieldsSeq(list) {
+		isListed[value] = true
+	}
+	lost := slices.DeleteFunc(slices.Clone(adds), func(add []string) bool { return isListed[add[1]] })
 	if len(lost) == 0 {
 		return ""
 	}
