@@ -147,7 +147,7 @@ func (s *Story) markCited() {
 // else the few that there are, or else the last that a stall has left without a reply.
 func (s *Story) labelOperations() {
 	const few, most = 3, 26 // each costs several passes over the trace
-	if s.Calls != nil { // the labels name the calls
+	if s.Calls != nil {     // the labels name the calls
 		return
 	}
 	followed := s.operationsThat(func(o *operation) bool { return o.conflicts })

@@ -203,7 +203,9 @@ func (s *Story) Text() string {
 }
 
 // FullText is like Text, but leaves out only repetitions.
-func (s *Story) FullText() string { return timeline.Format(timeline.Fold(s.lines())) + s.Report.Ending() }
+func (s *Story) FullText() string {
+	return timeline.Format(timeline.Fold(s.lines())) + s.Report.Ending()
+}
 
 func (s *Story) lines() (lines []timeline.Line) {
 	for _, r := range s.rows {
