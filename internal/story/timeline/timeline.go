@@ -76,9 +76,10 @@ func byLink(a, b Line) int { return cmp.Compare(a.Link, b.Link) }
 // repetitions stay too, because their order may be the bug.
 func loopLength(lines []Line, shown map[string]bool) int {
 	const leastLines, leastRounds = 20, 5
+	const longestRound = 100 // otherwise Fold would take quadratic time
 	distinct := map[string]bool{}
 	length := 0
-	for ; length < len(lines) && shown[lines[length].Gist]; length++ {
+	for ; length < len(lines) && shown[lines[length].Gist] && len(distinct) <= longestRound; length++ {
 		distinct[lines[length].Gist] = true
 	}
 	if length < max(leastLines, leastRounds*len(distinct)) {

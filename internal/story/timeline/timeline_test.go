@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 )
 
@@ -26,5 +27,18 @@ func TestEssentialLinesLeaveRoomForDirectOnes(t *testing.T) {
 	lines := slices.Concat(slices.Repeat([]Line{{Link: Direct}}, 3), slices.Repeat([]Line{{Link: Essential}}, 5), []Line{{Link: Indirect}})
 	if got, want := Choose(lines, 4), []int{1, 2, 3, 4, 5, 6, 7}; !slices.Equal(got, want) {
 		t.Errorf("the lines are %v, want %v", got, want)
+	}
+}
+
+func TestOnlyAShortRoundIsALoop(t *testing.T) {
+	const rounds = 6
+	for length, want := range map[int]int{100: 200, 101: rounds * 101} {
+		var lines []Line
+		for i := range rounds * length {
+			lines = append(lines, Line{Gist: strconv.Itoa(i % length)})
+		}
+		if got := len(Fold(lines)); got != want {
+			t.Errorf("rounds of %d lines fold into %d, want %d", length, got, want)
+		}
 	}
 }
