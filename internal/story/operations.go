@@ -144,7 +144,8 @@ func (s *Story) markCited() {
 }
 
 // labelOperations chooses the operations whose messages the story shows: the last that conflict, or
-// else the few that there are, or else the last that a stall has left without a reply.
+// else the few that there are, or else the last that a stall has left without a reply, or else the
+// last before a stall.
 func (s *Story) labelOperations() {
 	const few, most = 3, 26 // each costs several passes over the trace
 	if s.Calls != nil {     // the labels name the calls
@@ -159,6 +160,9 @@ func (s *Story) labelOperations() {
 	case s.Report.Verdict == sim.Stalled:
 		followed = s.operationsThat(func(o *operation) bool { return !o.hasReturned() })
 		followed = followed[max(len(followed)-few, 0):]
+		if len(followed) == 0 { // its messages show which hosts still take part
+			followed = s.operations[len(s.operations)-1:]
+		}
 	}
 	for i, o := range followed {
 		o.label = label(i)

@@ -219,3 +219,10 @@ func TestLaterFaultsDoNotCrowdOutTheMessages(t *testing.T) {
 		t.Errorf("the report is:\n%s", report)
 	}
 }
+
+func TestAStallIsToldWithItsLastOperation(t *testing.T) {
+	report := tell(t, "1s input c put k 11\n2s input c put k 22\n3s input c put k 33\n4s input c put k 44").Text()
+	if !strings.Contains(report, "A c put k 44") || !strings.Contains(report, "A   a → b: copy ‹A›") {
+		t.Errorf("the report is:\n%s", report)
+	}
+}
