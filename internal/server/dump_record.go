@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -57,6 +58,19 @@ type cleanStop struct {
 	ID   dumpID `json:"id,omitempty"`
 	// Current is set if that file had all keys.
 	Current bool `json:"current,omitempty"`
+	// Keys is the number of keys that the node had, and Time is in Unix seconds.
+	Keys int   `json:"keys,omitempty"`
+	Time int64 `json:"time,omitempty"`
+}
+
+// mayBeAccident reports whether a dump that has appeared since the stop may be one that nobody
+// wants restored. Redis cannot read the data log, so if it is started here by mistake, it lacks
+// the keys, and saves that state at its own stop. keys is the number of keys in the dump.
+func (stop *cleanStop) mayBeAccident(path string, keys int) bool {
+	if keys >= stop.Keys {
+		return false
+	}
+	return keys == 0 || (!stop.Current && redisSaveTime(path) > stop.Time)
 }
 
 // dumpID identifies a dump by its content, so that it survives a copy of the directory.
@@ -205,6 +219,9 @@ func (s *Server) recordCleanStop() {
 		}
 	}
 	s.dumps.OldLog = ""
-	s.dumps.Stop = &cleanStop{Node: node.ID().String(), Boot: node.Boot(), Name: name, ID: id, Current: s.savedAllKeys()}
+	s.dumps.Stop = &cleanStop{
+		Node: node.ID().String(), Boot: node.Boot(), Name: name, ID: id, Current: s.savedAllKeys(),
+		Keys: node.Space().Len(), Time: time.Now().Unix(),
+	}
 	s.writeDumpRecord()
 }

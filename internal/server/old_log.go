@@ -35,8 +35,10 @@ func timeInName() string { return time.Now().UTC().Format("20060102T150405.000Z"
 func (s *Server) prepareRestore(recovered core.Recovered) error {
 	record, dump := &s.dumps, s.plan.dump
 	if !s.plan.facts.restoring {
-		if err := s.checkDump(dump, recovered); err != nil {
-			return loadError(dump, err)
+		if !s.plan.checked {
+			if _, err := s.checkDump(recovered); err != nil {
+				return err
+			}
 		}
 		record.OldLog = oldLogPrefix + timeInName()
 		if err := record.write(); err != nil {
@@ -62,16 +64,17 @@ func (s *Server) prepareRestore(recovered core.Recovered) error {
 	return nil
 }
 
-// checkDump reads a whole dump, so that a damaged one changes nothing.
-func (s *Server) checkDump(path string, recovered core.Recovered) error {
+// checkDump reads the whole dump, so that a damaged one changes nothing, and counts its keys.
+func (s *Server) checkDump(recovered core.Recovered) (keys int, err error) {
+	path := s.plan.dump
 	file, err := os.Open(path)
 	if err != nil {
-		return err
+		return 0, loadError(path, err)
 	}
 	defer file.Close()
 	info, err := file.Stat()
 	if err != nil {
-		return err
+		return 0, loadError(path, err)
 	}
 	last := lastRecord(recovered)
 	converter := dumplog.Converter{
@@ -81,7 +84,11 @@ func (s *Server) checkDump(path string, recovered core.Recovered) error {
 	if s.config.SkipModuleKeys == "yes" {
 		converter.Reader.OnModuleKey = func([]byte, string) {}
 	}
-	return converter.Convert(time.Now().UnixMilli())
+	if err := converter.Convert(time.Now().UnixMilli()); err != nil {
+		return 0, loadError(path, err)
+	}
+	s.plan.checked = true
+	return converter.Reader.Survey.Keys, nil
 }
 
 // moveDataLog moves what is left of the data log into a directory, which may exist.

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -10,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/aof"
@@ -43,15 +45,15 @@ const (
 )
 
 // redisDumpID identifies a dump by its first bytes, which have the time, and by its checksum. It
-// returns "" unless the file begins with an auxiliary field that Ember does not write.
+// returns "" unless Redis or Valkey has written the file.
 func redisDumpID(path string) string {
 	file, err := os.Open(path)
 	if err != nil {
 		return ""
 	}
 	defer file.Close()
-	header, _ := io.ReadAll(io.LimitReader(file, 256)) // loading reports an unreadable file
-	if !bytes.Contains(header, []byte("\xfa\x08used-mem")) {
+	header := readRedisHeader(file)
+	if header == nil {
 		return ""
 	}
 	var checksum [8]byte
@@ -59,6 +61,33 @@ func redisDumpID(path string) string {
 		_, _ = file.ReadAt(checksum[:], info.Size()-int64(len(checksum)))
 	}
 	return fmt.Sprintf("%08x-%x", crc32.ChecksumIEEE(header), checksum)
+}
+
+// readRedisHeader returns the first bytes of a dump, or nil if they lack an auxiliary field that
+// Redis writes and Ember does not.
+func readRedisHeader(file io.Reader) []byte {
+	header, _ := io.ReadAll(io.LimitReader(file, 256)) // loading reports an unreadable file
+	if !bytes.Contains(header, []byte("\xfa\x08used-mem")) {
+		return nil
+	}
+	return header
+}
+
+// redisSaveTime returns when Redis or Valkey saved a dump, in Unix seconds, or 0 for any other file.
+func redisSaveTime(path string) (seconds int64) {
+	file, err := os.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer file.Close()
+	_, value, _ := bytes.Cut(readRedisHeader(file), []byte("\xfa\x05ctime"))
+	switch {
+	case len(value) > 4 && value[0] == 0xc2: // a 32-bit integer
+		seconds = int64(binary.LittleEndian.Uint32(value[1:]))
+	case len(value) > 10 && value[0] == 10: // ten digits, from 2038 on
+		seconds, _ = strconv.ParseInt(string(value[1:11]), 10, 64) // 0 if malformed
+	}
+	return seconds
 }
 
 func isDumpOfRedis(path string) bool { return redisDumpID(path) != "" }

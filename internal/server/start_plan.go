@@ -26,6 +26,8 @@ type startPlan struct {
 	dumpID dumpID
 	// wroteDump is set if the node has written dump itself.
 	wroteDump bool
+	// checked is set once checkDump has read all of dump.
+	checked bool
 	// ignoresLog is set if the data log has keys that this boot does not load.
 	ignoresLog bool
 }
@@ -95,6 +97,15 @@ func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered
 		f.standsIn = state != nil && !hasPeers
 	}
 	f.restoring = s.dumps.OldLog != "" && recovered.Position > 0 && (stoppedCleanly || size == 0)
+	if f.standsIn && f.hasLog && f.dump == dumpPlaced && !f.restoring {
+		keys, err := s.checkDump(recovered)
+		if err != nil {
+			return f, err
+		}
+		if s.dumps.Stop.mayBeAccident(p.dump, keys) {
+			f.dump = dumpStray
+		}
+	}
 	if !s.firstBoot {
 		return f, nil
 	}

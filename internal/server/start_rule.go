@@ -82,6 +82,8 @@ const (
 	dumpAhead
 	// dumpPlaced is a user's dump that was not there when the node stopped cleanly.
 	dumpPlaced
+	// dumpStray is a dumpPlaced that may be there by accident; see cleanStop.mayBeAccident.
+	dumpStray
 	// dumpUnknown is any other file. It may be a user's, or one that an earlier release has written.
 	dumpUnknown
 )

@@ -4,12 +4,14 @@ package realnodetest
 
 import (
 	"bytes"
+	"encoding/binary"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -131,6 +133,38 @@ func TestOtherDumpIsKeptAndNamed(t *testing.T) {
 		client.Expect("old", "GET", "k")
 		os.Remove(kept)
 		servertest.Await(t, "the note ends", func() bool { return !strings.Contains(client.Call("INFO"), "unloaded_dump") })
+	}
+}
+
+// Redis cannot read the data log. What it saves when it is started here by mistake is no backup.
+func TestDumpOfAStrayRedisIsNoRestore(t *testing.T) {
+	t.Parallel()
+	savedAt := func(from time.Duration, keys string) []byte {
+		header := binary.LittleEndian.AppendUint32([]byte("REDIS0009\xfa\x05ctime\xc2"), uint32(time.Now().Add(from).Unix()))
+		return append(header, "\xfa\x08used-mem\x011\xfe\x00"+keys+"\xff\x00\x00\x00\x00\x00\x00\x00\x00"...)
+	}
+	const k, other = "\x00\x01k\x04dump", "\x00\x01o\x01v"
+	for _, c := range []struct {
+		name, save string
+		dump       []byte
+		want       string
+	}{
+		{"empty", "3600 1", savedAt(-time.Hour, ""), "log"},
+		{"saved without the keys", "", savedAt(time.Hour, k), "log"},
+		{"saved with the keys", "3600 1", savedAt(time.Hour, k), "dump"},
+		{"no smaller", "", savedAt(time.Hour, k+other), "dump"},
+		{"a backup", "", savedAt(-time.Hour, k), "dump"},
+	} {
+		p, client := startAndDial(t, t.TempDir(), "redis-server", "--save", c.save)
+		callAll(t, client, "MSET k log o v")
+		p.Stop(syscall.SIGTERM)
+		writeFile(t, filepath.Join(p.Dir, "dump.rdb"), c.dump)
+		p, client = startAndDial(t, p.Dir, "redis-server", "--save", c.save)
+		if got := client.Call("GET", "k"); got != c.want {
+			t.Errorf("%s: k is %q, want %q", c.name, got, c.want)
+		} else if c.want == "log" {
+			p.AwaitLog("not loading dump.rdb, because it has fewer keys")
+		}
 	}
 }
 
