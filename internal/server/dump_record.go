@@ -32,6 +32,8 @@ type dumpRecord struct {
 	Own []ownDump `json:"own,omitempty"`
 	// Stop describes the last clean stop, or is nil.
 	Stop *cleanStop `json:"stop,omitempty"`
+	// Diverged is set if the data log may have writes that a dump from a time without it lacks.
+	Diverged bool `json:"diverged,omitempty"`
 	// OldLog names the directory to which a restore moves the data log (old_log.go).
 	OldLog string `json:"old_log,omitempty"`
 
@@ -180,8 +182,10 @@ func (r *dumpRecord) stateOf(name string, id dumpID) dumpState {
 	switch {
 	case id == "":
 		return dumpUnknown
-	case isOwn && !own.Logged:
+	case isOwn && !own.Logged && seenAtStop && !r.Diverged:
 		return dumpAhead
+	case isOwn && !own.Logged:
+		return dumpUnlogged
 	case isOwn && seenAtStop && r.Stop.ID == id && r.Stop.Current:
 		return dumpCurrent
 	case isOwn:
@@ -217,6 +221,9 @@ func (s *Server) recordCleanStop() {
 		if own := &s.dumps.Own[i]; own.Name == name {
 			own.Logged = own.Logged || (s.settings.AppendOnly && !node.Outdated())
 		}
+	}
+	if s.loop.loader.turnedOn && !s.savedAllKeys() {
+		s.dumps.Diverged = true
 	}
 	s.dumps.OldLog = ""
 	s.dumps.Stop = &cleanStop{

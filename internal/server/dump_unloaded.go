@@ -35,7 +35,7 @@ func (s *Server) reportUnloadedDump() {
 		}
 	case p.action == loadAOF:
 		s.warnOfFile(p.dump, "the AOF takes precedence: if the dump is newer, run the command", "command", s.loadCommand(p.dump))
-	case p.facts.dump == dumpAhead:
+	case p.facts.dump.isUnlogged():
 		reason = "this node has a data log, although the file is from a time with appendonly no, and may be newer"
 	case p.facts.dump == dumpStray:
 		reason = "it has fewer keys than the data log, and may come from a server that was started here without them"

@@ -61,6 +61,9 @@ func (s *Server) planStart(logs storage.Directory, recovered core.Recovered) (er
 		p.file = p.aof
 	}
 	p.ignoresLog = p.facts.hasLog && !p.facts.appendOnly && p.action != restoreDump && p.facts.dump != dumpCurrent
+	if !p.facts.dump.isUnlogged() || p.action != loadDump { // otherwise this boot continues from the last
+		s.dumps.Diverged = p.ignoresLog
+	}
 	own, isOwn := s.dumps.find(s.settings.DumpFile, p.dumpID)
 	p.wroteDump = isOwn && !own.Loaded
 	s.dumps.forget(s.settings.DumpFile) // the loader records the dump that it loads

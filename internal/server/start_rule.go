@@ -20,7 +20,7 @@ var startRule = []struct {
 		refuseStart,
 	}, {
 		"`appendonly` is `no`, and the node's own dump has its latest keys.",
-		func(f startFacts) bool { return !f.appendOnly && (f.dump == dumpAhead || f.dump == dumpCurrent) },
+		func(f startFacts) bool { return !f.appendOnly && (f.dump.isUnlogged() || f.dump == dumpCurrent) },
 		loadDump,
 	}, {
 		"The node stands in for Redis, and has a data log. The dump was put there after the stop, or is newer than the log, " +
@@ -78,7 +78,9 @@ const (
 	dumpCopy
 	// dumpCurrent is a dumpCopy that was saved at the last stop, and so has the same keys as the log.
 	dumpCurrent
-	// dumpAhead is the node's own dump from a time without the data log, which lacks its keys.
+	// dumpUnlogged is the node's own dump from a time without the data log, which lacks its keys.
+	dumpUnlogged
+	// dumpAhead is a dumpUnlogged that is known to continue from the data log's keys.
 	dumpAhead
 	// dumpPlaced is a user's dump that was not there when the node stopped cleanly.
 	dumpPlaced
@@ -87,6 +89,8 @@ const (
 	// dumpUnknown is any other file. It may be a user's, or one that an earlier release has written.
 	dumpUnknown
 )
+
+func (d dumpState) isUnlogged() bool { return d == dumpUnlogged || d == dumpAhead }
 
 // startAction is an outcome of the startRule, in the words of the manual.
 type startAction string

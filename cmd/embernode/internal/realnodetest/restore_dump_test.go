@@ -216,6 +216,32 @@ func TestDumpThatIsNewerThanTheLogSurvives(t *testing.T) {
 	}
 }
 
+// A dump from a time with appendonly no does not displace a data log whose writes it lacks.
+func TestDumpThatLacksTheLogsWritesIsNoRestore(t *testing.T) {
+	t.Parallel()
+	p, c := startAndDial(t, t.TempDir(), "redis-server")
+	callAll(t, c, "SET k logged")
+	p.Stop(syscall.SIGTERM)
+	for range 2 {
+		p, c = startAndDial(t, p.Dir, append(likeRedis, "--appendonly", "no")...)
+		callAll(t, c, "INCR visits")
+		p.Stop(syscall.SIGTERM)
+	}
+	p, c = startAndDial(t, p.Dir, "redis-server")
+	c.Expect("logged", "GET", "k")
+	p.AwaitLog("not loading dump.rdb")
+
+	for _, last := range []string{"CONFIG SET dbfilename other.rdb", "CONFIG SET appendonly no"} {
+		p, c = startAndDial(t, t.TempDir(), "redis-server", "--appendonly", "no")
+		callAll(t, c, "SET k saved", "SAVE", "CONFIG SET appendonly yes")
+		servertest.Await(t, "the log has all keys", func() bool { return c.InfoField("persistence", "aof_rewrite_in_progress") == "0" })
+		callAll(t, c, "SET k logged", "WAITAOF 1 0 0", last)
+		p.Stop(syscall.SIGTERM)
+		_, c = startAndDial(t, p.Dir, "redis-server")
+		c.Expect("logged", "GET", "k")
+	}
+}
+
 func TestDumpKeepsItsPermissions(t *testing.T) {
 	t.Parallel()
 	p, c := startAndDial(t, t.TempDir(), "--standalone")
