@@ -129,7 +129,8 @@ func (s *Server) replaceDump(temporary, path string, logged bool) error {
 	return nil
 }
 
-var errRedisRuns = errors.New("another server still runs in this directory, and uses the dump: stop it, or choose another dbfilename")
+var errRedisRuns = errors.New("another server still runs in this directory, and may use the dump: " +
+	"stop that server, choose another dbfilename, or move the file away if it is not that server's")
 
 // keepOthersDump renames the file at path, unless the node may replace it. It may replace what it
 // has written, and what it has loaded in order to run without a data log, as Redis does.
@@ -143,7 +144,7 @@ func (s *Server) keepOthersDump(path string) (err error) {
 	switch {
 	case isOwn && !own.Loaded:
 		return nil
-	case s.redis.aof.InUse():
+	case s.redis.inUse(path):
 		return errRedisRuns
 	case isOwn && !own.Logged:
 		return nil

@@ -99,6 +99,13 @@ func (r *redisFiles) isMarked() bool {
 	return err == nil
 }
 
+// inUse reports whether a running Redis may use the dump or the AOF. Several servers can share a
+// directory under different file names, so the node's own files do not count.
+func (r *redisFiles) inUse(dump string) bool {
+	hasFilesOfRedis := isDumpOfRedis(dump) || (r.aof.Find() != "" && !r.aof.IsOwn(dump))
+	return hasFilesOfRedis && r.aof.InUse()
+}
+
 // adopt marks the directory and fences the AOF.
 func (r *redisFiles) adopt(dump string) error {
 	r.adopted = true
@@ -167,7 +174,8 @@ func (s *Server) adoptsAtStart() bool { return bool(s.config.Standalone) || s.re
 // applyRedisSavePoints gives Redis's default for save to a node that is about to adopt the files,
 // because jobs that copy the dump rely on it.
 func (s *Server) applyRedisSavePoints() {
-	if s.firstBoot && !s.config.HasSavePointsGiven() && s.adoptsAtStart() && s.replacesRedisFiles() && !s.redis.aof.InUse() {
+	usesDefault := s.firstBoot && !s.config.HasSavePointsGiven()
+	if usesDefault && s.adoptsAtStart() && s.replacesRedisFiles() && !s.redis.inUse(s.dumpPath()) {
 		s.settings.Save = settings.UsualSavePoints
 	}
 }
@@ -179,7 +187,7 @@ func (s *Server) adoptRedisFiles() {
 	if r.adopted || s.loop.node.State().AssignedSlots() == 0 || !s.replacesRedisFiles() {
 		return
 	}
-	if r.aof.InUse() {
+	if r.inUse(s.dumpPath()) {
 		s.log.Warn("another server still runs in this directory: this node leaves its files alone, and does not get its later writes",
 			"dir", s.config.Dir)
 		return
