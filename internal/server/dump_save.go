@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -149,12 +151,16 @@ func (s *Server) keepOthersDump(path string) (err error) {
 	case isOwn && !own.Logged:
 		return nil
 	}
-	kept := path + keptInfix + timeInName()
+	infix := keptInfix
 	if isOwn && isDumpOfRedis(path) {
-		kept = path + ".redis-" + timeInName()
+		infix = ".redis-"
 	} else if isOwn {
-		kept = path + ".loaded-" + timeInName()
+		infix = ".loaded-"
 	}
+	if hasCopy(path, infix, id) { // a job that brings one file again and again must not fill the disk
+		return nil
+	}
+	kept := path + infix + timeInName()
 	if err := os.Rename(path, kept); err != nil {
 		return err
 	}
@@ -164,6 +170,37 @@ func (s *Server) keepOthersDump(path string) (err error) {
 		s.loop.mail.post(func() { s.reportKeptDump(kept) })
 	}
 	return s.directory.Sync() // otherwise a power loss may keep only the next rename
+}
+
+// hasCopy reports whether an earlier save has kept the content of a dump under a name with infix.
+func hasCopy(path, infix string, id dumpID) bool {
+	dir, prefix := filepath.Dir(path), filepath.Base(path)+infix
+	entries, _ := os.ReadDir(dir) // without them, the file is kept
+	return id != "" && slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
+		if !entry.Type().IsRegular() || !strings.HasPrefix(entry.Name(), prefix) {
+			return false
+		}
+		kept := filepath.Join(dir, entry.Name())
+		if keptID, _ := identifyDump(kept); keptID != id {
+			return false
+		}
+		sum := hashFile(path) // the ID covers only the ends
+		return sum != nil && bytes.Equal(sum, hashFile(kept))
+	})
+}
+
+// hashFile returns the SHA-256 of a file, or nil if it cannot be read.
+func hashFile(path string) []byte {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	hash := sha256.New()
+	if _, err := io.Copy(hash, file); err != nil {
+		return nil
+	}
+	return hash.Sum(nil)
 }
 
 // errDumpAborted means that the node closed the connection before the dump was complete.

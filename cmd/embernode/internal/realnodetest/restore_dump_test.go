@@ -194,6 +194,20 @@ func TestDumpThatArrivesWhileRunningIsKept(t *testing.T) {
 	}
 }
 
+func TestIdenticalDumpIsKeptOnce(t *testing.T) {
+	t.Parallel()
+	p, c := startAndDial(t, t.TempDir(), "--standalone")
+	dump := writeDump(t, p.Dir, 2000)
+	seed := readFile(t, dump)
+	changed := bytes.Clone(seed)
+	changed[len(changed)/2]++ // both ends are the same
+	for _, content := range [][]byte{seed, seed, changed, seed} {
+		writeFile(t, dump, content)
+		callAll(t, c, "SAVE")
+	}
+	expectFiles(t, p.Dir, "dump.rdb.kept-*", 2)
+}
+
 // While appendonly is no, only the dump gets the keys. The old data log must not displace it.
 func TestDumpThatIsNewerThanTheLogSurvives(t *testing.T) {
 	t.Parallel()
