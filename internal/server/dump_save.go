@@ -96,7 +96,7 @@ func createLike(path, model string) (*os.File, error) {
 		return nil, err
 	}
 	if created, err := os.Lstat(path); err == nil && created.Mode().IsRegular() {
-		takeGroup(file, old)
+		takeOwner(file, old)
 		_ = file.Chmod(old.Mode().Perm()) // some file systems have no permissions
 	}
 	return file, nil

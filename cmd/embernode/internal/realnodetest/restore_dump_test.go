@@ -268,6 +268,12 @@ func TestDumpKeepsItsPermissions(t *testing.T) {
 			t.Errorf("want %v, got %v (%v)", mode, info.Mode(), err)
 		}
 	}
+	if os.Chown(dump, 999, 999) == nil { // only root may
+		callAll(t, c, "SAVE")
+		if info, err := os.Stat(dump); err != nil || info.Sys().(*syscall.Stat_t).Uid != 999 {
+			t.Errorf("the dump has lost its owner (%v)", err)
+		}
+	}
 }
 
 // An archive brings back the first segment as it was, and leaves the later ones.

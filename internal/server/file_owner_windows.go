@@ -5,4 +5,4 @@ import (
 	"os"
 )
 
-func takeGroup(*os.File, fs.FileInfo) {}
+func takeOwner(*os.File, fs.FileInfo) {}
