@@ -57,7 +57,11 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	s.reconfigureLog(changed, logFile)
 	s.loop.configureData(&changed.AppendSettings)
 	s.loop.bus.setSecrets(secrets, sealModes[changed.ClusterSecretMode])
+	turnedOn := changed.AppendOnly && !s.settings.AppendOnly
 	s.settings = *changed
+	if turnedOn && s.loop.loader.done && s.redis.isMarked() {
+		s.adoptRedisFiles() // Redis's manual ends a restore with this setting
+	}
 	for _, name := range []string{"appendonly", "save"} {
 		if asksFor(changed, name) && !slices.Contains(s.explicit, name) {
 			s.explicit = append(s.explicit, name)

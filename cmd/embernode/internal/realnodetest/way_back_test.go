@@ -108,6 +108,24 @@ func TestOutdatedAOFIsReplacedAndKept(t *testing.T) {
 	}
 }
 
+// This is how Redis's manual restores a dump on a server with an AOF.
+func TestAOFIsCurrentAfterAppendOnlyIsTurnedOn(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "appendonly.aof")
+	writeFile(t, path, []byte(servertest.Encode("SET", "k", "original")))
+	p, _ := startAndDial(t, dir, "--standalone")
+	p.Stop(syscall.SIGTERM)
+	p, c := startAndDial(t, dir, "--standalone", "--appendonly", "no")
+	callAll(t, c, "CONFIG SET appendonly yes", "SET k later")
+	if content := string(readFile(t, path)); !strings.Contains(content, "Ember has newer keys") {
+		t.Errorf("Redis would load %q", content)
+	}
+	if status := p.Stop(syscall.SIGTERM); status != 0 || !strings.Contains(string(readFile(t, path)), "later") {
+		t.Errorf("exit status %d, and the AOF is %q", status, readFile(t, path))
+	}
+}
+
 const dumpOfRedis = "REDIS0009\xfa\x08used-mem\x011\xfe\x00\x00\x01k\x01v\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 
 func TestDirectoryOfRedisGetsItsSavePoints(t *testing.T) {
