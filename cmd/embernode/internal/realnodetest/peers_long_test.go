@@ -130,10 +130,11 @@ var neverActive = regexp.MustCompile(`idle.*inactive.-1`)
 // Files and payloads go from each server to Ember, and back.
 func TestPeersExchangeFilesAndPayloads(t *testing.T) {
 	forEachPeer(t, func(t *testing.T, p peer) {
-		dir := t.TempDir()
-		r, _ := startServerIn(t, p.program, dir)
+		source := t.TempDir()
+		r, _ := startServerIn(t, p.program, source)
 		p.fill(t, r)
 		r.Expect("OK", "SAVE")
+		dir := copyOf(t, source) // a node does not save over the dump of a running server
 		want := p.contentsOf(t, r)
 		_, c := startAndDial(t, dir, "--cluster-init", "--rdb-format", p.format)
 		p.expectContents(t, c, want, "its file")
