@@ -162,6 +162,9 @@ func decodeMessage(payload []byte) (message, error) {
 		m.after = readPosition(&r)
 		if m.kind == messagePage {
 			m.last = r.Bool()
+			if m.syncID == 0 { // stands for no full sync, so it would match a replica that is in sync
+				r.Fail(wire.Malformed)
+			}
 		}
 		m.data = r.Bytes(r.Len())
 		if m.kind == messageEntries && r.Err() == nil {

@@ -92,7 +92,8 @@ func TestArbitraryMessagesKeepInvariants(t *testing.T) {
 					after = e.Position
 				}
 			}
-			if err := to.machine.Receive(s.now, from.id, 1, m.append(nil)); err != nil {
+			malformed := m.kind == messagePage && m.syncID == 0
+			if err := to.machine.Receive(s.now, from.id, 1, m.append(nil)); (err != nil) != malformed {
 				t.Fatalf("%+v: %v", m, err)
 			}
 			to.machine.Advance(s.now)

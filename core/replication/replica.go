@@ -220,6 +220,8 @@ func (m *Machine) loadPage(message *message) {
 		r.ackedPages = 0
 		r.matched = true
 		r.match = message.after.Number
+	case !m.incomplete:
+		return // no full sync is under way
 	case r.syncID != message.syncID || r.pages != message.pages || m.log.last() != message.after:
 		return
 	}

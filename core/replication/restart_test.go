@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -121,6 +122,21 @@ func TestALateFirstPageDoesNotEraseALogThatHasMatched(t *testing.T) {
 		m.handlePrimary(1, &message{kind: messagePage, stamp: stamp, syncID: 1, after: Position{Epoch: 3, Number: 4}})
 		if erased := node.pages > 0; erased != (stamp > 5) {
 			t.Errorf("the page has stamp %d, the replica erases its log: %t", stamp, erased)
+		}
+	}
+}
+
+// A page that neither begins nor continues a full sync leaves the data alone.
+func TestAStrayPageIsNotLoaded(t *testing.T) {
+	for name, syncID := range map[string]uint64{"without a full sync": 0, "after the last page": 1} {
+		m, _ := replicaOfOnePrimary(true)
+		node := &loadCounter{}
+		m.node = node
+		m.replica.syncID, m.replica.pages = syncID, syncID
+		page := message{kind: messagePage, epoch: 1, stamp: 1, syncID: syncID, pages: syncID, after: m.End()}
+		_, malformed := errors.AsType[*wire.Error](m.Receive(0, m.shard.Primary, 1, page.append(nil)))
+		if node.pages > 0 || malformed != (syncID == 0) {
+			t.Errorf("%s: the replica loads %d pages, and the message is malformed: %t", name, node.pages, malformed)
 		}
 	}
 }
