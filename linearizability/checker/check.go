@@ -50,6 +50,10 @@ type Options struct {
 	// about linear in the history. The verdict is then Undecided if any partition remains, and
 	// Report.ByPorcupine has the operations of the others.
 	PorcupineOnly bool
+	// RefutationSteps, with PorcupineOnly, is the number of steps in which the second search may
+	// show that a remaining partition is illegal. Porcupine must rule out every order of all that
+	// precedes a wrong reply, so it often runs out of steps where it would find a right one at once.
+	RefutationSteps int
 	// Pipeline, if not nil, returns the connection on which a client has sent an operation, or "",
 	// and the operation's number there. If the search of PorcupineFirst runs out of steps,
 	// porcupine tries once more, with only the orders that keep each connection's operations in
@@ -78,7 +82,9 @@ func Check[V any](object Object[V], history []Operation, options Options) Report
 	if options.PorcupineFirst || options.PorcupineOnly {
 		partitions = c.searchUnaided(partitions)
 	}
-	if !options.PorcupineOnly {
+	if options.PorcupineOnly {
+		c.refute(partitions)
+	} else {
 		partitions = c.searchFully(partitions)
 	}
 	if len(partitions) > 0 && c.report.Verdict == Legal {
@@ -86,6 +92,24 @@ func Check[V any](object Object[V], history []Operation, options Options) Report
 		c.addHint(partitions[0])
 	}
 	return c.report
+}
+
+// refute walks through each partition as far as RefutationSteps allows, and records the first one
+// with a reply that no order explains.
+func (c *check[V]) refute(partitions []*partition) {
+	steps := min(c.options.RefutationSteps, c.options.StepBudget)
+	if steps <= 0 {
+		return
+	}
+	for _, p := range partitions {
+		x := c.newSearch(steps)
+		verdict, found := x.explain(p)
+		c.report.Steps += steps - x.budget.left
+		if verdict == Illegal {
+			c.setVerdict(p, Illegal, found)
+			return
+		}
+	}
 }
 
 // searchFully tries the witness and then both searches, and returns the undecided partitions.

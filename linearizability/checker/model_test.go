@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -174,5 +175,30 @@ func TestPorcupineOnly(t *testing.T) {
 	history = append(history[:2], invocation(1, 4, request{"easy", ""}, 2))
 	if report := counters.Check(history, Options{PorcupineOnly: true}); report.Verdict != Illegal {
 		t.Errorf("a write that took effect twice gives %v", &report)
+	}
+}
+
+// A wrong reply after writes that may never have taken effect is beyond porcupine's brief search.
+func TestRefutation(t *testing.T) {
+	register := Model[string, request, int]{
+		Step: func(held string, r request) (string, int) { return cmp.Or(r.value, held), len(cmp.Or(r.value, held)) },
+	}
+	var history []Invocation[request, int]
+	for i := range 60 {
+		write := invocation(i, 4*i, request{"k", strings.Repeat("x", i+1)}, i+1)
+		if i < 10 {
+			write.Outcome = Unknown
+		}
+		history = append(history, write)
+	}
+	for _, test := range []struct {
+		read, steps int
+		want        Verdict
+	}{{60, 30_000, Legal}, {59, 0, Undecided}, {59, 10, Undecided}, {59, 30_000, Illegal}} {
+		read := invocation(0, 240, request{"k", ""}, test.read)
+		report := register.Check(append(history, read), Options{PorcupineOnly: true, RefutationSteps: test.steps})
+		if report.Verdict != test.want {
+			t.Errorf("%+v: got %v", test, report.Verdict)
+		}
 	}
 }
