@@ -25,7 +25,7 @@ func newOracle(config *Config, plan sim.Plan) *spec.Oracle {
 	if config.Async {
 		set("replication-ack", "async")
 	}
-	if config.MaxMemory > 0 && config.Eviction != "" {
+	if config.Eviction != "" && (config.MaxMemory > 0 || spec.SetsMaxMemory(&plan)) {
 		set("maxmemory-policy", config.Eviction)
 	}
 	oracle, network := spec.New(setup), &config.Network

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -47,5 +48,29 @@ func TestPorcupineAloneJudgesAResharding(t *testing.T) {
 	}
 	if decided[0] != decided[1] {
 		t.Errorf("porcupine has decided %d operations beside the other checks, and %d alone", decided[0], decided[1])
+	}
+}
+
+// An eviction is no violation, also if the memory limit comes from CONFIG SET.
+func TestPorcupineAllowsEvictionAfterConfigSet(t *testing.T) {
+	for _, lossless := range []bool{false, true} {
+		eviction := clusterScenario("eviction", "", shape{nodes: 3, clients: 1, duration: 3 * time.Second}, func(e *episode) {
+			e.config.AppendFsync, e.config.Eviction, e.config.Lossless = cluster.FsyncAlways, "allkeys-lru", lossless
+			e.workload = cluster.Workload{Strings: 1, Tags: 1, Pause: time.Second}
+			e.workload.Weights[cluster.FamilyGet] = 1
+			for i, command := range []string{
+				"SET {t0}a 1.1,", "CONFIG SET maxmemory 1", "SET {t0}b 1.2,", "CONFIG SET maxmemory 0", "GET {t0}a",
+			} {
+				at := time.Second + time.Duration(i)*200*time.Millisecond
+				e.plan.Inputs = append(e.plan.Inputs, sim.Input{At: at, Host: "client-1", Args: strings.Fields(command)})
+			}
+		}).scenario()
+		outcome, err := eviction.Run(Options{Seed: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if outcome.Verdict != sim.OK || outcome.Audit.Outside != "maxmemory-policy allkeys-lru" {
+			t.Errorf("lossless %t: %s %s: %+v", lossless, outcome.Verdict, outcome.Detail, outcome.Audit)
+		}
 	}
 }

@@ -52,6 +52,13 @@ func (s *Setup) Outside() string {
 	return least
 }
 
+// SetsMaxMemory reports whether a plan may limit a node's memory by CONFIG SET, which puts the
+// eviction policy into effect.
+func SetsMaxMemory(plan *sim.Plan) bool {
+	isLimit := func(word string) bool { return strings.EqualFold(word, "maxmemory") }
+	return slices.ContainsFunc(plan.Inputs, func(in sim.Input) bool { return slices.ContainsFunc(in.Args, isLimit) })
+}
+
 // destructive are the faults that can destroy synced data.
 var destructive = []sim.FaultKind{sim.FaultWipe, sim.FaultDiskBitRot, sim.FaultDiskLyingSync}
 

@@ -24,6 +24,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 const check = "porcupine"
@@ -39,7 +40,13 @@ const (
 	hiddenWrites   = "on keys with writes that the model cannot follow"
 	outOfSteps     = "porcupine ran out of steps"
 	notReached     = "porcupine stopped at a violation"
+	notModelled    = "the model rejects the history"
 )
+
+// refutationSteps is what the check may spend on refuting a history that porcupine has left
+// undecided, if no other check runs. Most such histories are correct, and a tenth of these steps
+// would make an ordinary sweep several percent slower.
+const refutationSteps = 30_000
 
 // Watch subscribes the check to a run. If it is the only one, a history that it does not decide has
 // the verdict sim.Unknown.
@@ -88,12 +95,22 @@ func judge(run *facts.Run, end *facts.End) (report linearizability.Report, undec
 	linearizability.Read(history)
 	history = withoutKeys(history, opaqueKeys(run.Plan, history))
 	full := withFlushes(history, end.Flushes, uint64(len(end.Operations)))
-	report = linearizability.Check(full, linearizability.Options{
-		StepBudget: run.StepBudget, PorcupineOnly: true, Pipeline: end.Pipeline, ServerClock: anyTime,
-	})
-	left := outOfSteps
-	if report.Verdict == linearizability.Illegal {
-		left = notReached
+	options := linearizability.Options{StepBudget: run.StepBudget, PorcupineOnly: true, Pipeline: end.Pipeline, ServerClock: anyTime}
+	if run.PorcupineOnly {
+		options.RefutationSteps = refutationSteps
+	}
+	report = linearizability.Check(full, options)
+	left := notReached
+	switch {
+	case report.Err != nil:
+		left = notModelled
+		undecided = fmt.Sprintf("%s: %v", left, report.Err)
+	case report.Verdict == linearizability.Undecided:
+		left = outOfSteps
+		undecided = fmt.Sprintf("%s on the keys %q", left, report.Keys)
+	case len(history) == 0 && slices.Contains(end.NeedsNodes, hiddenWrites):
+		report.Verdict = linearizability.Undecided
+		undecided = "all operations are " + hiddenWrites
 	}
 	for i := range history {
 		end.NeedsNodes[history[i].ID] = left
@@ -102,9 +119,6 @@ func judge(run *facts.Run, end *facts.End) (report linearizability.Report, undec
 		if id < uint64(len(end.Operations)) {
 			end.NeedsNodes[id] = ""
 		}
-	}
-	if report.Verdict == linearizability.Undecided {
-		undecided = fmt.Sprintf("%s on the keys %q", outOfSteps, report.Keys)
 	}
 	return report, undecided
 }
@@ -115,7 +129,8 @@ var keylessWrites = []string{"FLUSHALL", "FLUSHDB", "FLUSHSLOT", "SWAPDB", "EVAL
 // whyInapplicable returns why a correct run may have a history that is not linearizable, or "". It
 // goes by the run's settings and its plan.
 func whyInapplicable(run *facts.Run) string {
-	forbidsLosses := run.Lossless && run.MaxMemory == 0 // an eviction does not count as a loss
+	limitsMemory := run.MaxMemory > 0 || spec.SetsMaxMemory(run.Plan)
+	forbidsLosses := run.Lossless && !limitsMemory // an eviction does not count as a loss
 	switch {
 	case run.Oracle.Outside() != "" && !forbidsLosses:
 		return mayLoseWrites
@@ -176,10 +191,11 @@ func opaqueKeys(plan *sim.Plan, history []linearizability.Operation) map[string]
 	for word := range operatorWords(plan) {
 		named[word] = true
 	}
+	isXadd := func(word string) bool { return strings.EqualFold(word, "XADD") }
 	opaque := map[string]bool{}
 	for i := range history {
 		o := &history[i]
-		lacksID := o.Outcome == linearizability.Unknown && slices.Contains(o.Args, "XADD") && slices.Contains(o.Args, "*")
+		lacksID := o.Outcome == linearizability.Unknown && slices.ContainsFunc(o.Args, isXadd) && slices.Contains(o.Args, "*")
 		for _, key := range o.Keys() {
 			if lacksID || named[key] || compose.Owns(key) {
 				opaque[key] = true

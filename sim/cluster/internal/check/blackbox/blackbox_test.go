@@ -1,6 +1,7 @@
 package blackbox
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -81,6 +82,7 @@ func TestUndecidedHistory(t *testing.T) {
 		outOfSteps:    func(run *factstest.Run) { run.StepBudget = 1 },
 		mayLoseWrites: func(run *factstest.Run) { run.Oracle = spec.New(spec.Setup{Unlabeled: true}) },
 		mayReviveKeys: func(run *factstest.Run) { run.HeldFormat = topology.Format3 },
+		notModelled:   func(run *factstest.Run) { run.End.Operations[0].Args = []string{"NOSUCH", "k"} },
 		operatorWrites: func(run *factstest.Run) {
 			run.Plan.Inputs = []sim.Input{{Host: "operator-1", Args: []string{"node-1", "flushall"}}}
 		},
@@ -101,10 +103,39 @@ func TestUndecidedHistory(t *testing.T) {
 }
 
 func TestHiddenWritesSpareOtherKeys(t *testing.T) {
-	run := start(t, "GET b = 1", "RENAME a b = OK", "XADD s * f v", "SET c 1 = OK")
+	run := start(t, "GET b = 1", "RENAME a b = OK", "xadd s * f v", "SET c 1 = OK")
 	run.Plan.Inputs = []sim.Input{{Host: "operator-1", Args: []string{"node-1", "SET", "a", "1"}}}
 	run.Finish()
 	if run.ExpectOK(); !slices.Equal(run.End.NeedsNodes, []string{hiddenWrites, hiddenWrites, hiddenWrites, ""}) {
 		t.Errorf("got %q", run.End.NeedsNodes)
+	}
+}
+
+func TestRunWithOnlyHiddenWritesIsUndecided(t *testing.T) {
+	run := start(t, "XADD s * f v")
+	run.PorcupineOnly = true
+	run.Finish()
+	run.Expect(check, "undecided: all operations are "+hiddenWrites)
+}
+
+// Porcupine runs out of steps on this history, because it tries each write without a reply at each
+// later place.
+func TestStaleReadAfterUnansweredWrites(t *testing.T) {
+	var commands []string
+	for i := range 10 {
+		commands = append(commands, fmt.Sprintf("SET k lost%d", i))
+	}
+	for i := range 50 {
+		commands = append(commands, fmt.Sprintf("SET k %d = OK", i))
+	}
+	for _, alone := range []bool{false, true} {
+		run := start(t, append(commands, "GET k = 48")...)
+		run.PorcupineOnly = alone
+		run.Finish()
+		if alone {
+			run.Expect(check, "not linearizable")
+		} else if run.ExpectOK(); run.End.NeedsNodes[0] != outOfSteps {
+			t.Errorf("the history is too easy for this test: %q", run.End.NeedsNodes)
+		}
 	}
 }
