@@ -21,7 +21,7 @@ import (
 // any earlier time, and forged. The failures and the silence of an earlier release are among those.
 func TestNoMessageCausesAnIllegalTransition(t *testing.T) {
 	reached := map[string]bool{}
-	for seed := range uint64(longtest.Pick(300, 5000)) {
+	for seed := range uint64(longtest.Pick(600, 5000)) {
 		r := &randomRun{world: newWorld(t), random: random.New(seed), forges: seed%3 > 0}
 		for range 300 {
 			r.step()
@@ -109,8 +109,8 @@ func (r *randomRun) operate() {
 	owner, _ := r.state.Owner(testSlot)
 	switch what := r.random.IntN(16); {
 	case owner.ID != source:
-	case open && what < 4 && !from.Waits(testSlot, key, true, true) && !from.Waits(testSlot, tagged("a"), true, true):
-		from.MigrateKeys(at, openSlot, [][]byte{tagged("a"), key}, time.Second, func(error) {})
+	case open && what < 4:
+		r.migrate(from, openSlot, tagged("a"), key)
 	case open && what == 4 && !to.Returns(testSlot):
 		to.Return(at, openSlot, func(error) {})
 	case open && what == 5:
@@ -121,9 +121,28 @@ func (r *randomRun) operate() {
 		from.Apply(&keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: key, Value: []byte("1")})
 	case r.state.MigrationOf(testSlot) != nil:
 	case what == 8:
+		// A node deletes what an atomic migration has left before it uses the slot again.
+		to.space.Apply(keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: testSlot})
 		r.toggle()
 	case what == 9:
 		r.beginAtomic()
+	}
+}
+
+// migrate does what MIGRATE does: it waits for all its keys, and sends those that the node has.
+func (r *randomRun) migrate(from *end, openSlot topology.OpenSlot, keys ...[]byte) {
+	var present [][]byte
+	for _, key := range keys {
+		here := from.has(string(key))
+		if from.Waits(testSlot, key, here, true) {
+			return
+		}
+		if here {
+			present = append(present, key)
+		}
+	}
+	if len(present) > 0 {
+		from.MigrateKeys(Clock{Now: r.now}, openSlot, present, time.Second, func(error) {})
 	}
 }
 
