@@ -374,8 +374,8 @@ func TestFailureIsShrunkAndSaved(t *testing.T) {
 		t.Fatalf("passed %t, wrote %q\n%s", passed, files, output)
 	}
 	last := regexp.MustCompile(`(?s).*client-(\d) increment → 1, at (\S+)`).FindStringSubmatch(output)
-	if !regexp.MustCompile(`client ` + last[1] + ` .* – ` + last[2]).MatchString(output) {
-		t.Errorf("the checker and the timeline number the clients differently:\n%s", output)
+	if !regexp.MustCompile(`client-` + last[1] + ` .* – ` + last[2]).MatchString(output) {
+		t.Errorf("the checker and the timeline name the clients differently:\n%s", output)
 	}
 	saved := files[1]
 	if plan := must(sim.ParseScript(string(must(os.ReadFile(saved))))).Plan; len(plan.Faults) != 1 || len(plan.Inputs) != 2 {
