@@ -108,7 +108,7 @@ func (m *Machine) assertFollowed() {
 	for _, e := range m.exports {
 		served := e.record.Slots.Subtract(m.Frozen)
 		mayCommit := e.frozen || (e.record.SourceBoot != m.boot && !m.isRegistered())
-		m.assert(!mayCommit || served.Empty(), "the slots wait for as long as attempt %d may commit", uint64(e.record.Attempt))
+		m.assert(!mayCommit || served.Empty(), "the slots wait for as long as attempt %d may commit", e.record.Attempt)
 	}
 }
 

@@ -60,12 +60,15 @@ var dependencies = []row{
 	// Protocols. They do not import each other, except that membership combines consensus and
 	// gossip. core combines all of them.
 	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/marks"}},
-	{packages: "core/consensus", ours: []string{"core/wire", "core/random", "internal/assert"}, others: []string{raft, "google.golang.org/protobuf"}},
+	{packages: "core/consensus", ours: []string{"core/wire", "core/random", "internal/assert"},
+		others: []string{raft, "google.golang.org/protobuf"}},
 	{packages: "core/membership", ours: []string{
 		"core/consensus", "core/gossip", "core/internal/errorreply", "core/settings", "core/topology", "core/step",
 		"core/slots", "core/wire", "core/random", "core/marks", "core/points", "internal/assert",
 	}},
-	{packages: "core/replication", ours: []string{"core/marks", "core/points", "core/topology", "core/step", "core/wire", "internal/assert"}},
+	{packages: "core/replication", ours: []string{
+		"core/marks", "core/points", "core/topology", "core/step", "core/wire", "internal/assert",
+	}},
 	{packages: "core/migration", ours: []string{
 		"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points",
 		"internal/assert",

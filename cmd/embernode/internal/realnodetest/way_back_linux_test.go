@@ -59,7 +59,8 @@ func TestDumpOfARunningRedisIsLeftAlone(t *testing.T) {
 	writeFile(t, dump, []byte(dumpOfRedis))
 	stopRedis := runAsRedis(t, dir)
 	_, c := startAndDial(t, dir, "--standalone")
-	if reply := c.Call("SAVE"); !strings.Contains(reply, "another server still runs") || !bytes.Equal(readFile(t, dump), []byte(dumpOfRedis)) {
+	reply := c.Call("SAVE")
+	if !strings.Contains(reply, "another server still runs") || !bytes.Equal(readFile(t, dump), []byte(dumpOfRedis)) {
 		t.Errorf("SAVE: %s", reply)
 	}
 	stopRedis()
