@@ -81,7 +81,7 @@ func buildAndRun() (status int, err error) {
 		return runInNamespaces(dir, binary)
 	}
 	for _, commit := range earlierCommits() {
-		fmt.Println("from", commit)
+		fmt.Fprintln(os.Stderr, "from", commit)
 		if err := buildEarlier(dir, commit); err != nil {
 			fmt.Fprintf(os.Stderr, "build embernode of %s: %v\n", commit, err)
 			return 1, nil
