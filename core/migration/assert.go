@@ -152,8 +152,8 @@ func (m *Machine) assertExport(e *export) {
 		return
 	}
 	m.assertFlow(&e.flow)
-	if e.phase != exportCommitting {
-		m.assert(!e.out.writing, "the mutations of a step are sent at its end")
+	// An export that advances later in the step may expire keys. Those deletions go out in the next.
+	if e.phase != exportCommitting && !e.out.writing {
 		m.assert(len(e.out.bytes) == 0 || e.resendAt > m.at.Now, "unacknowledged bytes will be sent again")
 	}
 }
