@@ -40,7 +40,8 @@ type Options struct {
 	Consensus consensus.Config
 	// VoterReplacement is how long a voter must have been failed before another node replaces it.
 	// Self-repair waits as long before it gives a failed replica's place to another node. Any
-	// value but the default overrides cluster-replacement-delay at the start.
+	// value but the default overrides cluster-replacement-delay at the start. With the default, a
+	// voter is replaced at once if one more failure would end the majority.
 	VoterReplacement time.Duration
 	// ExpiryInterval is the minimum time between two cycles of active expiry when few keys expire,
 	// so that one cycle handles several.

@@ -182,6 +182,54 @@ func TestNewNodeWithAnotherNameWaitsForTheDeadVoter(t *testing.T) {
 	}
 }
 
+// Each new node has another name and address, so nothing shows that the old one will not return.
+func TestVotersSurviveARollingReplacement(t *testing.T) {
+	t.Parallel()
+	for _, voters := range []int{3, 5} {
+		g, _ := newManualGroup(t, 2*voters-1)
+		g.awaitOK(0, fmt.Sprint("CLUSTER PLACEMENT VOTERS ", voters))
+		g.advance(5 * time.Second)
+		for range voters - 1 {
+			live := slices.DeleteFunc(g.raftVoters(g.leader()), func(i int) bool { return g.mute[i] })
+			if 2*(len(live)-1) <= voters {
+				t.Fatalf("only the nodes %v are left of %d voters", live, voters)
+			}
+			g.mute[live[len(live)-1]] = true
+			g.advance(10 * time.Second)
+		}
+	}
+}
+
+// leader returns the raft leader among the nodes that are not mute.
+func (g *testGroup) leader() int {
+	g.t.Helper()
+	for i, h := range g.nodes {
+		if !g.mute[i] && h.node.Consensus().Leader() == h.node.ID() {
+			return i
+		}
+	}
+	g.t.Fatal("raft has no leader")
+	return -1
+}
+
+// A failed voter keeps its vote for the replacement delay if the others survive another failure, or
+// if no node could take its place.
+func TestFailedVoterStaysUnlessThatIsDangerous(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ nodes, failed int }{{6, 1}, {5, 2}} {
+		g, _ := newManualGroup(t, c.nodes)
+		g.advance(5 * time.Second)
+		before := g.raftVoters(g.leader())
+		for _, i := range before[:c.failed] {
+			g.mute[i] = true
+		}
+		g.advance(20 * time.Second)
+		if after := g.raftVoters(g.leader()); !slices.Equal(before, after) {
+			t.Errorf("%+v: the voters %v have become %v", c, before, after)
+		}
+	}
+}
+
 func TestWipedReplicaIsNotReadyUntilTheOperatorDecides(t *testing.T) {
 	t.Parallel()
 	g, options := newManualGroup(t, 3)
@@ -200,6 +248,7 @@ func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ delay, away time.Duration }{
 		{2 * time.Second, 20 * time.Second}, {20 * time.Second, 21 * time.Second}, {20 * time.Second, 40 * time.Second},
+		{time.Minute, 15 * time.Second}, // the default, which the cluster does not wait for
 	} {
 		g, _ := newManualGroup(t, 6)
 		for i := range 6 {
@@ -211,12 +260,11 @@ func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
 		g.unmute(1)
 		g.unmute(4)
 		g.stuck = map[int]bool{1: true, 4: true}
-		g.advance(c.delay / 4)
+		g.advance(min(c.delay/4, 5*time.Second))
 		clear(g.stuck)
 		g.advance(10 * time.Second)
 		var inZone [3]int
-		leader := slices.IndexFunc(g.nodes, func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() })
-		for _, i := range g.raftVoters(leader) {
+		for _, i := range g.raftVoters(g.leader()) {
 			inZone[i%3]++
 		}
 		if slices.Sort(inZone[:]); inZone != [3]int{1, 2, 2} {

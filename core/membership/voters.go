@@ -104,6 +104,7 @@ func (n *Node) proposeVoters(voters []wire.NodeID) {
 // slow in a cluster with many dead members.
 func (n *Node) bestVoters() []wire.NodeID {
 	var superseded []wire.NodeID
+	urgent := n.replacementIsUrgent()
 	rate := func(id wire.NodeID) topology.Fitness {
 		fitness := n.fitness(id)
 		switch {
@@ -112,6 +113,8 @@ func (n *Node) bestVoters() []wire.NodeID {
 		case fitness == topology.Fit && !n.HasHeard(id): // it may be long dead
 			n.voting.awaitsContact = true
 			return topology.Doubtful
+		case fitness == topology.Doubtful && urgent && n.Health(id) != topology.Alive:
+			return topology.Unfit
 		}
 		return fitness
 	}
@@ -131,6 +134,38 @@ func (n *Node) bestVoters() []wire.NodeID {
 			return choice
 		}
 	}
+}
+
+// replacementIsUrgent reports whether one more failure would end the majority while a healthy node
+// could vote. The leader then does not wait for the replacement delay, unless the user has changed
+// it. Nor does it wait until a suspect is declared failed, because a live one refutes the suspicion
+// within voterSettleTime.
+func (n *Node) replacementIsUrgent() bool {
+	if n.settings.ReplacementDelay != settings.Default().ReplacementDelay {
+		return false
+	}
+	// Raft keeps the old voters until all new ones have caught up, which a dead one never does.
+	inRaft := n.raft.machine.Status().Voters
+	if !n.lacksMargin(n.state.Voters()) && !n.lacksMargin(inRaft) {
+		return false
+	}
+	draining := n.state.Draining()
+	return slices.ContainsFunc(n.MemberIDs(), func(id wire.NodeID) bool {
+		willing := !n.state.Excluded(id) && !slices.Contains(draining, id)
+		return willing && !slices.Contains(inRaft, id) && n.fitness(id) == topology.Fit
+	})
+}
+
+// lacksMargin reports whether some of the voters are unavailable, and the others would be no
+// majority after one more failure.
+func (n *Node) lacksMargin(voters []wire.NodeID) bool {
+	fit := 0
+	for _, id := range voters {
+		if n.fitness(id) == topology.Fit {
+			fit++
+		}
+	}
+	return fit < len(voters) && 2*(fit-1) <= len(voters)
 }
 
 // fitness rates a node as a voter, by its health over time and by whether it answers in raft. The

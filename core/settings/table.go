@@ -133,7 +133,8 @@ var table = []struct {
 		Name: "cluster-replacement-delay", Default: "60000",
 		kind: milliseconds(time.Second, 7*24*time.Hour, func(s *Settings) *time.Duration { return &s.ReplacementDelay }),
 		Help: `How long a voter or a replica must be down before another node takes its place, from one second to
-			one week. The raft leader's value applies, so give all nodes the same.`,
+			one week. With the default, a voter is replaced at once if one more failure would end the majority.
+			The raft leader's value applies, so give all nodes the same.`,
 	}, {
 		Name: "cluster-node-timeout", Default: formatInt(DefaultNodeTimeout),
 		kind: between("MILLISECONDS", 60, 60*60*1000, func(s *Settings) *int64 { return &s.NodeTimeout }),
