@@ -120,6 +120,37 @@ func TestDrainedNodesLoseTheirPlaces(t *testing.T) {
 	}
 }
 
+// Raft keeps a drained voter until its successor has caught up. Stopping it before then could end the
+// majority.
+func TestDrainedVoterIsNotToBeStoppedWhileRaftCountsIt(t *testing.T) {
+	t.Parallel()
+	g := newPlacedGroup(t, 4, Policy{Shards: 1, Members: 1})
+	g.advance(5 * time.Second)
+	voters := g.raftVoters(g.serverOf())
+	drained := voters[slices.IndexFunc(voters, func(i int) bool { return i != g.serverOf() })]
+	successor := 0
+	for slices.Contains(voters, successor) {
+		successor++
+	}
+	for i := range g.nodes {
+		g.expect(i, "CONFIG SET cluster-replacement-delay 100000", replyOK)
+	}
+	const advice = "are drained; stop them"
+	g.stuck = map[int]bool{successor: true}
+	g.awaitOK(drained, "CLUSTER PLACEMENT DRAIN "+g.nodes[drained].node.ID().String())
+	g.advance(15 * time.Second)
+	if slices.Contains(g.nodes[drained].node.State().Voters(), g.nodes[drained].node.ID()) {
+		t.Fatal("the configuration still has the drained voter")
+	}
+	for i := range g.nodes {
+		if g.logged(i, advice) || strings.Contains(g.do(i, "INFO cluster"), advice) {
+			t.Errorf("node %d advises to stop node %d, and the voters are %v", i, drained, g.raftVoters(drained))
+		}
+	}
+	clear(g.stuck)
+	g.eventually("advised", func() bool { return g.logged(drained, advice) && g.logged(g.serverOf(), advice) })
+}
+
 // A spare takes the place of a replica that stays down, or that cannot catch up because its disk
 // has failed. That replica is not forgotten.
 func TestSpareReplacesLostReplica(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -79,10 +80,34 @@ func (m *Manager) handOver() {
 	}
 }
 
+// raftVote is what a node knows about the vote of a draining node. Raft removes a voter some time
+// after the configuration has, and may need it for a majority until then.
+type raftVote uint8
+
+const (
+	voteUnknown raftVote = iota
+	stillVotes
+	removed
+)
+
+// raftVoteOf returns whether raft counts on a node. Only that node and the voters know.
+func (m *Manager) raftVoteOf(id topology.NodeID) raftVote {
+	group := m.cluster.Consensus().Status()
+	switch {
+	case id == m.cluster.ID() && group.Role == consensus.Observer:
+		return removed
+	case id == m.cluster.ID(), slices.Contains(group.Voters, id), slices.Contains(group.Outgoing, id):
+		return stillVotes
+	case m.votesInRaft():
+		return removed
+	}
+	return voteUnknown
+}
+
 // drainFields lists the draining nodes for INFO, and those of them that may be stopped. Only a voter
 // knows whether raft still counts one of them.
 func (m *Manager) drainFields() []command.Field {
-	l, group := m.layout(), m.cluster.Consensus().Status()
+	l := m.layout()
 	votes := slices.Contains(l.state.Voters(), m.cluster.ID())
 	var draining, drained []string
 	for _, n := range l.nodes {
@@ -90,8 +115,7 @@ func (m *Manager) drainFields() []command.Field {
 			continue
 		}
 		draining = append(draining, n.ID.String())
-		inRaft := slices.Contains(group.Voters, n.ID) || slices.Contains(group.Outgoing, n.ID)
-		mayVote := votes && (inRaft || !m.votesInRaft())
+		mayVote := votes && m.raftVoteOf(n.ID) != removed
 		if !l.undrained(n) && !mayVote {
 			drained = append(drained, n.ID.String())
 		}

@@ -16,6 +16,8 @@ type Condition struct {
 	Lost bool
 	// Pinned is set if the node has objected to a change, and must stay as it is for now.
 	Pinned bool
+	// vote says whether raft still counts on a draining node.
+	vote raftVote
 }
 
 // layout is the configuration and the nodes' conditions, arranged for planning.

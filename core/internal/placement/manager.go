@@ -44,6 +44,8 @@ type Manager struct {
 	logged []string
 	// registerAt is the earliest time to propose SetExcluded, or step.Never while that is pending.
 	registerAt time.Duration
+	// drainingIDs are the draining nodes of seen.
+	drainingIDs []topology.NodeID
 	// draining is set while this node is, and handOverAt is then when to call handOver.
 	draining   bool
 	handOverAt time.Duration
@@ -127,7 +129,8 @@ func (m *Manager) onChanged() {
 	if m.repair.enabled {
 		m.repair.planAt = m.at.Now
 	}
-	m.draining = slices.Contains(m.seen.Draining(), m.cluster.ID())
+	m.drainingIDs = m.seen.Draining()
+	m.draining = slices.Contains(m.drainingIDs, m.cluster.ID())
 	m.handOverAt = m.at.Now
 	m.recordHealth()
 	m.Clocks.forgetOthers()
@@ -169,6 +172,9 @@ func (m *Manager) condition(id topology.NodeID) Condition {
 	since, down := m.downSince[id]
 	c := Condition{Health: m.health(id), Pinned: m.at.Now < m.repair.pins[id].until}
 	c.Lost = down && c.Health != topology.Alive && since+m.settings.ReplacementDelay <= m.at.Now
+	if slices.Contains(m.drainingIDs, id) {
+		c.vote = m.raftVoteOf(id)
+	}
 	return c
 }
 
@@ -200,6 +206,9 @@ func (m *Manager) logWarnings() {
 	}
 	m.logAt = step.Never
 	m.logged = warnings
+	if slices.ContainsFunc(m.drainingIDs, func(id topology.NodeID) bool { return m.raftVoteOf(id) == stillVotes }) {
+		m.logAt = m.at.Now + logDelay // raft removes it without a new configuration
+	}
 }
 
 // description is a result of Info, and all that it depends on.

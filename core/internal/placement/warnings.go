@@ -115,9 +115,9 @@ func (l *layout) warnings() (all []string) {
 		if !n.up && l.policy.Members > 0 {
 			failed = append(failed, fmt.Sprintf("%v (%v)", n, n.ID))
 		}
-		if l.undrained(n) {
+		if vote := l.conditions(n.ID).vote; l.undrained(n) || vote == stillVotes {
 			undrained = append(undrained, n.String())
-		} else if n.draining && n.up {
+		} else if n.draining && n.up && vote == removed {
 			drained = append(drained, n.String())
 		}
 		if l.state.Excluded(n.ID) && slices.Contains(l.state.Voters(), n.ID) {
