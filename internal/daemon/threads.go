@@ -6,8 +6,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// threads returns the value for GOMAXPROCS. TLS and the relay get extra threads so that the event
-// loop does not delay them.
+// threads returns the value for GOMAXPROCS. TLS handshakes and the relay get extra threads so that
+// the event loop does not delay them.
 func threads(c *config.Config) int {
 	threads := int(c.IOThreads)
 	if c.Loop == config.LoopEpoll {

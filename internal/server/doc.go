@@ -9,7 +9,7 @@
 //
 // One goroutine, the loop, owns the node. All other goroutines pass their input to it:
 //
-//	TLS clients ─► tlsProxy ─┐
+//	TLS clients ─► tlsPorts ─┐ after the handshake
 //	                         ▼
 //	clients ─────────► clientio.Driver ─┐                      ┌─► one write per client
 //	other nodes ─► bus ─────► mailbox ──┼─► loop ─► node.Step ─┼─► datagrams, streams

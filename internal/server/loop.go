@@ -27,8 +27,8 @@ type loop struct {
 	splitter batchSplitter
 	// paused are the clients whose input is left unread.
 	paused []core.ClientID
-	// proxy serves TLS clients. It is nil without a TLS port.
-	proxy *tlsProxy
+	// tlsPorts accepts TLS clients. It is nil without a TLS port.
+	tlsPorts *tlsPorts
 	// primary leads the clients of the primary port to the primary.
 	primary *primaryPort
 	bus     *bus
@@ -183,13 +183,13 @@ func (l *loop) end() error {
 	}
 	l.mail.close()
 	l.busy.stop()
-	if l.proxy != nil {
-		l.proxy.closeListeners()
+	if l.tlsPorts != nil {
+		l.tlsPorts.closeListeners()
 	}
 	l.clients.Shutdown(shutdownGrace)
 	l.primary.relay.Close(shutdownGrace)
-	if l.proxy != nil {
-		l.proxy.close(shutdownGrace)
+	if l.tlsPorts != nil {
+		l.tlsPorts.close()
 	}
 	if err := l.bus.close(); err != nil {
 		l.log.Warn("cannot close the cluster port cleanly", "error", err)

@@ -143,10 +143,10 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	}
 	l.loader.databases = c.Databases()
 	if loaded.clientTLS != nil {
-		if l.proxy, err = openTLSProxy(flags, &s.settings, loaded.clientTLS, log); err != nil {
+		if l.tlsPorts, err = openTLSPorts(flags, &s.settings, loaded.clientTLS, log); err != nil {
 			return err
 		}
-		undo = append(undo, l.proxy.closeListeners)
+		undo = append(undo, l.tlsPorts.closeListeners)
 	}
 	s.watchCertificates(loaded.nodeTLS, loaded.clientTLS)
 	var busPort uint16
@@ -175,8 +175,8 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	if c.HasPrimaryPort() {
 		l.primary.relay.Probe()
 	}
-	if l.proxy != nil {
-		l.proxy.start(l.clients, l.primary.relay)
+	if l.tlsPorts != nil {
+		l.tlsPorts.start(l.clients, l.primary.relay)
 	}
 	return nil
 }

@@ -110,8 +110,8 @@ func (s *Server) onPrimaryProbed(reachable bool) {
 
 func (p *primaryPort) stopListening() {
 	p.relay.Relisten(nil)
-	if proxy := p.loop.proxy; proxy != nil {
-		proxy.closePrimaryPort()
+	if ports := p.loop.tlsPorts; ports != nil {
+		ports.closePrimaryPort()
 	}
 }
 
@@ -127,8 +127,8 @@ func (p *primaryPort) listen(flags *config.Flags) error {
 		return err
 	}
 	p.relay.Relisten(plain)
-	if proxy := p.loop.proxy; proxy != nil {
-		proxy.accept(encrypted)
+	if ports := p.loop.tlsPorts; ports != nil {
+		ports.accept(encrypted)
 	}
 	return nil
 }

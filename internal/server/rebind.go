@@ -70,13 +70,13 @@ func (s *Server) restoreListeners() {
 // listenAt closes all listeners first, because a wildcard conflicts with every other address. After
 // an error, only some of the ports may be open.
 func (s *Server) listenAt(flags *config.Flags) error {
-	clients, proxy, primary := s.loop.clients, s.loop.proxy, s.loop.primary
+	clients, tlsPorts, primary := s.loop.clients, s.loop.tlsPorts, s.loop.primary
 	if primary.closed || primary.unreachable {
 		flags.PrimaryPort, flags.TLSPrimaryPort = 0, 0
 	}
 	primary.relay.Relisten(nil)
-	if proxy != nil {
-		proxy.closeListeners()
+	if tlsPorts != nil {
+		tlsPorts.closeListeners()
 	}
 	if err := clients.Relisten(nil); err != nil {
 		return err
@@ -87,11 +87,11 @@ func (s *Server) listenAt(flags *config.Flags) error {
 		return err
 	}
 	primary.relay.Relisten(listeners)
-	if proxy != nil {
+	if tlsPorts != nil {
 		if listeners, err = listenForTLS(flags); err != nil {
 			return err
 		}
-		proxy.accept(listeners)
+		tlsPorts.accept(listeners)
 	}
 	client := namedPort{"port", config.PortNumber(s.clientPort)}
 	if listeners, err = listenOnAll(flags, client, namedPort{"sentinel-port", flags.SentinelPort}); err != nil {

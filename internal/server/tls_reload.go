@@ -13,13 +13,13 @@ import (
 // they are renewed. If the files are unusable or have expired, the old certificates stay in use.
 // That is an error only if the client has named a TLS setting.
 func (s *Server) reconfigureTLS(changed *settings.Settings) error {
-	bus, proxy := s.loop.bus, s.loop.proxy
+	bus, ports := s.loop.bus, s.loop.tlsPorts
 	if usesBusTLS(&changed.TLSSettings) != usesBusTLS(&s.settings.TLSSettings) {
 		return command.SettingRefused("tls-cluster", "enabling or disabling TLS between nodes requires a restart")
 	}
 	var forClients *tls.Config
 	forNodes, err := busTLS(changed)
-	if err == nil && proxy != nil {
+	if err == nil && ports != nil {
 		forClients, err = tlsConfig(&changed.TLSSettings)
 	}
 	if err == nil {
@@ -32,17 +32,17 @@ func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 		}
 	} else {
 		bus.setTLS(forNodes)
-		if proxy != nil {
-			proxy.config.Store(forClients)
-			proxy.userField.Store(new(changed.ClientUser))
+		if ports != nil {
+			ports.config.Store(forClients)
+			ports.userField.Store(new(changed.ClientUser))
 		}
 		s.watchCertificates(forNodes, forClients)
 		if changed.Ciphers != s.settings.Ciphers {
 			s.warnIfNoCipher(changed.Ciphers)
 		}
 	}
-	if proxy != nil {
-		proxy.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
+	if ports != nil {
+		ports.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
 	}
 	s.reloadSeconds.Store(changed.ReloadInterval)
 	return nil
@@ -51,7 +51,7 @@ func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 // reloadCertificates implements tls-auto-reload-interval, and warns of an expiry. It runs in its
 // own goroutine until ctx ends.
 func (s *Server) reloadCertificates(ctx context.Context) {
-	if s.loop.proxy == nil && s.loop.bus.tls.Load() == nil {
+	if s.loop.tlsPorts == nil && s.loop.bus.tls.Load() == nil {
 		return
 	}
 	tick := time.NewTicker(time.Second)

@@ -6,6 +6,9 @@
 // maxclients, the idle timeout, protected mode and the output buffer limits. Both apply
 // backpressure: they stop reading from a client that does not read its replies.
 //
+// A TLS client's handshake runs in a goroutine (Handshaker). Either driver then adopts its socket,
+// and the loop decrypts and encrypts for it (tlsRecords).
+//
 // PipeDriver wraps either, and does the same for the clients that other nodes relay. Those have no
 // socket in this process. All three leave the decisions about a client to outputPolicy.
 package clientio

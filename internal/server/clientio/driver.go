@@ -37,7 +37,7 @@ type Driver interface {
 	Flush()
 	// Adopt takes ownership of a connected socket and serves it as a client from the given origin.
 	// Any goroutine may call it. After Shutdown it closes the socket.
-	Adopt(socket int, from Origin)
+	Adopt(socket Socket, from Origin)
 	// Abort is like Finish but discards the queued output.
 	Abort(client core.ClientID)
 	// Recall stops reading from a client once its output is written, and lists it in Events.Closed
@@ -112,7 +112,7 @@ type Origin struct {
 
 	// Return is set for a client of this node's primary port. The loop calls it to give the
 	// connection back, with its output written, when the client must move to another primary. It
-	// must not block.
+	// must not block. The connection of a TLS client is a *TLSConn.
 	Return func(socket net.Conn, session []byte)
 	// Relay, Session and Certified are as in core.ClientOpened.
 	Relay     uint64

@@ -23,6 +23,8 @@ type driverHarness struct {
 	t       *testing.T
 	address string
 	options Options
+	// origin is that of the clients of connectTLS.
+	origin Origin
 }
 
 func newDriverHarness(t *testing.T, loop string) *driverHarness {
@@ -43,7 +45,7 @@ func newDriverHarness(t *testing.T, loop string) *driverHarness {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { d.Shutdown(0) })
-	return &driverHarness{d, t, address, options}
+	return &driverHarness{Driver: d, t: t, address: address, options: options}
 }
 
 // waitUntil calls Wait until ready accepts the events.

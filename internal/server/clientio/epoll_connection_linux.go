@@ -2,6 +2,7 @@ package clientio
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -39,17 +40,22 @@ func (c *epollConnection) known() bool { return !c.finishing && !c.closed }
 
 // open assigns a client ID to a socket and reports it to the node. It returns an error reply if the
 // client is refused.
-func (d *epollDriver) open(socket int, from Origin) (refusal string) {
+func (d *epollDriver) open(socket Socket, from Origin) (refusal string) {
 	id, refusal := d.reserve(&from)
 	if refusal != "" {
 		return refusal
 	}
-	if err := d.poller.watchClient(socket, id); err != nil {
+	if err := d.poller.watchClient(socket.fd, id); err != nil {
 		d.unreserve(id, &from)
 		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
-	d.connections[id] = &epollConnection{socket: socket, clientState: clientState{id: id, from: from, active: d.now}}
-	d.events.Opened = append(d.events.Opened, d.connections[id].from.opened(id))
+	c := &epollConnection{socket: socket.fd, clientState: clientState{id: id, from: from, tls: socket.tls, active: d.now}}
+	d.connections[id] = c
+	d.events.Opened = append(d.events.Opened, c.from.opened(id))
+	if c.tls != nil {
+		c.tls.enterLoop()
+		d.enqueue(c) // the handshake may have read a request
+	}
 	return ""
 }
 
@@ -98,33 +104,60 @@ func (d *epollDriver) read() {
 	d.readQueue = d.readQueue[:rest]
 }
 
-// readOne reads once from a connection and returns how many bytes of buffer it used.
+// readOne reads once from a connection and returns how many bytes it used. For a TLS client that
+// can exceed the length of buffer.
 func (d *epollDriver) readOne(c *epollConnection, buffer []byte) int {
 	if c.closed || c.slowed || (c.finishing || c.stopped) && !c.lingering {
 		return 0 // afterOutput enqueues it again when it may read
 	}
-	n, state := receive(c.socket, buffer)
-	if state == socketReady && n < len(buffer) && c.hungUp {
+	wanted := c.known() && !c.leaving
+	decrypts := wanted && c.tls != nil
+	input := buffer
+	if decrypts {
+		d.records = slices.Grow(d.records[:0], len(buffer))
+		input = d.records[:len(buffer)]
+	}
+	n, state := receive(c.socket, input)
+	if state == socketReady && n < len(input) && c.hungUp {
 		// EOF comes next. Read it now, because the replies may throttle the next iteration.
 		var more int
-		more, state = receive(c.socket, buffer[n:])
+		more, state = receive(c.socket, input[n:])
 		n += more
 	}
 	// A short read has drained the socket, so further input causes a new edge.
-	c.readable = state == socketReady && (n == len(buffer) || c.hungUp)
+	c.readable = state == socketReady && (n == len(input) || c.hungUp)
 	if c.readable {
 		d.enqueue(c)
 	}
-	if n > 0 && c.known() && !c.leaving {
-		c.active = d.now
-		d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: buffer[:n]})
-	} else {
-		n = 0
+	input = input[:n]
+	ended := state == socketEnded
+	if decrypts {
+		var closed bool
+		input, closed = d.decrypt(c, buffer[:0], input)
+		ended = ended || closed
 	}
-	if state == socketEnded {
+	if wanted && n+len(input) > 0 {
+		c.active = d.now
+	}
+	if wanted && len(input) > 0 {
+		d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: input})
+	}
+	if ended {
 		d.endInput(c)
 	}
-	return n
+	return max(n, len(input))
+}
+
+// decrypt is tlsRecords.decrypt, and also sends the alert or key update that the input may cause.
+func (d *epollDriver) decrypt(c *epollConnection, plain, input []byte) (_ []byte, ended bool) {
+	plain, ended = c.tls.decrypt(plain, input)
+	if c.hasRecords() {
+		if !c.blocked {
+			d.write(c)
+		}
+		d.afterOutput(c)
+	}
+	return plain, ended
 }
 
 // endInput handles EOF or a read error.
@@ -182,7 +215,7 @@ func (d *epollDriver) giveBack(c *epollConnection) {
 		d.log.Warn("cannot move a client", "error", err)
 		return
 	}
-	c.from.Return(socket, c.session)
+	c.giveBack(socket)
 }
 
 // closeAfter sets the deadline for closing the connection.

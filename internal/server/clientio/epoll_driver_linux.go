@@ -39,6 +39,8 @@ type epollDriver struct {
 	events Events
 	// space holds the input of the current iteration.
 	space []byte
+	// records is scratch space for the TLS records of one read or write.
+	records []byte
 	// connections holds the open connections by ID.
 	connections []*epollConnection
 	// free lists the unused IDs below len(connections).
@@ -74,13 +76,13 @@ type epollDriver struct {
 
 // adoptedSocket is a socket passed to Adopt.
 type adoptedSocket struct {
-	socket int
+	socket Socket
 	from   Origin
 }
 
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
-	d := &epollDriver{outputPolicy: newOutputPolicy(options, log), space: make([]byte, iterationSpace+LongRead)}
+	d := &epollDriver{outputPolicy: newOutputPolicy(options, log), space: make([]byte, iterationSpace+LongRead+maxRecord)}
 	d.streams.read = map[int32]func(){}
 	var err error
 	if d.poller, err = newPoller(); err != nil {
@@ -120,11 +122,11 @@ func (d *epollDriver) Wait(deadline time.Duration) *Events {
 }
 
 // Adopt implements Driver.
-func (d *epollDriver) Adopt(socket int, from Origin) {
+func (d *epollDriver) Adopt(socket Socket, from Origin) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	if d.closed {
-		_ = unix.Close(socket) // nothing was written to it
+		_ = unix.Close(socket.fd) // nothing was written to it
 		return
 	}
 	d.adopted = append(d.adopted, adoptedSocket{socket, from})
@@ -262,9 +264,13 @@ func (d *epollDriver) Shutdown(grace time.Duration) {
 	d.mutex.Unlock()
 	d.takeAdopted()
 	for _, c := range slices.Clone(d.connections) {
-		if c != nil {
-			d.close(c)
+		if c == nil {
+			continue
 		}
+		if !c.blocked && c.addCloseNotify() {
+			d.write(c)
+		}
+		d.close(c)
 	}
 	d.streams.close()
 	d.poller.close()

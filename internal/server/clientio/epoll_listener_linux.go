@@ -122,7 +122,7 @@ func (d *epollDriver) accept(l *epollListener) {
 			if l.path == "" {
 				from.Remote, from.Local = addressOfSocket(address), localAddress(socket)
 			}
-			d.admit(socket, from)
+			d.admit(Socket{fd: socket}, from)
 		case unix.EAGAIN:
 			return
 		case unix.EINTR, unix.ECONNABORTED:
@@ -134,14 +134,14 @@ func (d *epollDriver) accept(l *epollListener) {
 }
 
 // admit opens a new connection, or sends it an error reply and closes it.
-func (d *epollDriver) admit(socket int, from Origin) {
+func (d *epollDriver) admit(socket Socket, from Origin) {
 	refusal := d.open(socket, from)
 	if refusal == "" {
 		return
 	}
 	// One line always fits into the buffer of a new socket.
-	transmit(socket, []byte(refusal))
-	_ = unix.Close(socket)
+	transmit(socket.fd, refusalBytes(refusal, socket.tls))
+	_ = unix.Close(socket.fd)
 }
 
 // pauseAccepting backs off after an error that would recur immediately, such as EMFILE.

@@ -89,22 +89,21 @@ func (d *epollDriver) Flush() {
 // write writes as much as the socket accepts and queues the rest.
 func (d *epollDriver) write(c *epollConnection) {
 	d.unblock(c)
+	if c.tls != nil {
+		d.writeRecords(c)
+		return
+	}
 	if c.borrowed != nil {
 		n, state := transmit(c.socket, c.borrowed)
 		if !d.afterWrite(c, n < len(c.borrowed), state) {
 			return
 		}
-		c.borrowed = c.borrowed[n:]
-		if len(c.borrowed) == 0 {
-			c.borrowed = nil
-		}
+		c.advance(n)
 		c.retain()
 	}
 	for written := 0; !c.blocked && c.queue.size > 0; {
-		if written >= maxWrite { // no EPOLLOUT will follow, so resumeWrites continues
-			c.blocked = true
-			d.blocked++
-			d.unfinished = append(d.unfinished, c)
+		if written >= maxWrite {
+			d.postpone(c)
 			return
 		}
 		n, offered, state := transmitQueue(c.socket, &c.queue)
@@ -114,6 +113,35 @@ func (d *epollDriver) write(c *epollConnection) {
 		c.queue.advance(n)
 		written += n
 	}
+}
+
+// writeRecords is write for a TLS client.
+func (d *epollDriver) writeRecords(c *epollConnection) {
+	for written := 0; !c.blocked && c.queued() > 0; {
+		if written >= maxWrite {
+			d.postpone(c)
+			break
+		}
+		records, ok := c.nextRecords(&d.records)
+		if !ok {
+			d.abandon(c)
+			return
+		}
+		n, state := transmit(c.socket, records)
+		if !d.afterWrite(c, n < len(records), state) {
+			return
+		}
+		c.tls.advance(n)
+		written += n
+	}
+	c.retain()
+}
+
+// postpone leaves the rest of the output to resumeWrites, because no EPOLLOUT will follow.
+func (d *epollDriver) postpone(c *epollConnection) {
+	c.blocked = true
+	d.blocked++
+	d.unfinished = append(d.unfinished, c)
 }
 
 // afterWrite records the outcome of one write. It reports false if the connection is lost.
@@ -161,6 +189,9 @@ func (d *epollDriver) afterOutput(c *epollConnection) {
 		d.lost = append(d.lost, c)
 	case do&doLimitWait != 0 && c.until == 0:
 		d.closeAfter(c, lastReplyTimeout)
+	case do&doRelease != 0 && c.addCloseNotify():
+		d.write(c)
+		d.afterOutput(c)
 	case do&doRelease != 0:
 		d.release(c)
 	}

@@ -21,8 +21,8 @@ type netConnection struct {
 	socket streamSocket
 	raw    syscall.RawConn
 
-	// The following fields belong to the loop. The goroutines may read from, and session once done is
-	// closed. The connection is blocked while a writer goroutine runs.
+	// The following fields belong to the loop. The goroutines may read from, and use session and tls
+	// once done is closed. The connection is blocked while a writer goroutine runs.
 
 	clientState
 	netOutput
@@ -66,13 +66,13 @@ const (
 	lastReplyTimeout = 10 * time.Second
 )
 
-func newNetConnection(d *netDriver, socket streamSocket, from Origin) (*netConnection, error) {
+func newNetConnection(d *netDriver, socket streamSocket, t *tlsRecords, from Origin) (*netConnection, error) {
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
 	c := &netConnection{
-		driver: d, socket: socket, raw: raw, clientState: clientState{from: from},
+		driver: d, socket: socket, raw: raw, clientState: clientState{from: from, tls: t},
 		resume: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	c.writeOnce = c.writeAttempt
@@ -105,7 +105,7 @@ func (c *netConnection) serve() {
 	<-c.done
 	defer c.driver.socketClosed(c)
 	if c.session != nil && c.socket.SetDeadline(time.Time{}) == nil {
-		c.from.Return(c.socket, c.session)
+		c.giveBack(c.socket)
 		return
 	}
 	if c.linger {
@@ -177,6 +177,11 @@ func (d *netDriver) endRecalled(c *netConnection) {
 		d.lost = append(d.lost, c)
 		return
 	}
+	d.stopReader(c)
+}
+
+// stopReader ends a connection's reader, even if it waits for input.
+func (d *netDriver) stopReader(c *netConnection) {
 	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the reader has ended anyway
 	d.mutex.Lock()
 	defer d.mutex.Unlock()

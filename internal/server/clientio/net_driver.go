@@ -49,6 +49,8 @@ type netDriver struct {
 	stopping bool
 	// taken holds the arrivals of the current iteration.
 	taken arrivals
+	// plain holds its decrypted input, and records is scratch space for the TLS records of one write.
+	plain, records []byte
 
 	// mutex guards the following fields and some of netConnection's.
 	mutex   sync.Mutex
@@ -183,6 +185,10 @@ func (d *netDriver) endIteration() {
 	clear(d.leaving)
 	d.leaving = d.leaving[:0]
 	d.events.reset()
+	d.plain = d.plain[:0]
+	if cap(d.plain) > maxLargeKept*largeBuffer {
+		d.plain = nil
+	}
 }
 
 // sleep releases the buffers of the last iteration, waits for arrivals, and takes them.
@@ -217,8 +223,7 @@ func (d *netDriver) beginIteration() {
 	for i := range d.taken.inputs {
 		input := &d.taken.inputs[i]
 		if c := input.connection; d.knows(c) {
-			c.active = d.now
-			d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: input.buffer[:input.size]})
+			d.addInput(c, input.buffer[:input.size])
 		}
 	}
 	for _, c := range d.drained {
@@ -234,6 +239,33 @@ func (d *netDriver) beginIteration() {
 		d.leave(c)
 	}
 	d.lost = d.lost[:0]
+}
+
+// addInput adds what a connection has read to the batch.
+func (d *netDriver) addInput(c *netConnection, input []byte) {
+	c.active = d.now
+	if c.tls != nil {
+		input = d.decrypt(c, input)
+	}
+	if len(input) > 0 {
+		d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: input})
+	}
+}
+
+// decrypt returns the plaintext of a TLS client's input, and sends the alert or key update that the
+// input may cause.
+func (d *netDriver) decrypt(c *netConnection, input []byte) []byte {
+	start := len(d.plain)
+	var ended bool
+	d.plain, ended = c.tls.decrypt(d.plain, input)
+	if ended {
+		d.stopReader(c)
+	}
+	if c.hasRecords() {
+		d.write(c)
+		d.afterOutput(c)
+	}
+	return d.plain[start:]
 }
 
 // endInput handles the end of a connection's reader.
@@ -263,6 +295,10 @@ func (d *netDriver) open(c *netConnection) {
 	c.active = d.now
 	d.events.Opened = append(d.events.Opened, c.from.opened(c.id))
 	d.ended.Go(c.serve)
+	if c.tls != nil {
+		c.tls.enterLoop()
+		d.addInput(c, nil) // the handshake may have read a request
+	}
 }
 
 func (d *netDriver) newID() core.ClientID {
@@ -322,9 +358,13 @@ func (d *netDriver) Shutdown(grace time.Duration) {
 	d.mutex.Unlock()
 	d.Wait(0) // collect the connections accepted at the last moment
 	for _, c := range d.connections {
-		if c != nil {
-			c.release(false)
+		if c == nil {
+			continue
 		}
+		if !c.blocked && c.addCloseNotify() {
+			d.write(c)
+		}
+		c.release(false)
 	}
 	d.ended.Wait()
 	d.alarm.timer.Stop() // a pending timer would keep the node in memory

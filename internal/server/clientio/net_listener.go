@@ -43,7 +43,7 @@ const acceptPause = 100 * time.Millisecond
 
 // accept serves a listener until it is closed.
 func (d *netDriver) accept(listener net.Listener) {
-	AcceptLoop(listener, d.log, func(connection net.Conn) { d.admit(connection.(streamSocket), OriginOf(connection)) })
+	AcceptLoop(listener, d.log, func(connection net.Conn) { d.admit(connection.(streamSocket), nil, OriginOf(connection)) })
 }
 
 // AcceptLoop calls admit for each connection until the listener is closed.
@@ -70,18 +70,19 @@ func connectionOf(socket int) (net.Conn, error) {
 }
 
 // Adopt implements Driver.
-func (d *netDriver) Adopt(socket int, from Origin) {
-	connection, err := connectionOf(socket)
+func (d *netDriver) Adopt(socket Socket, from Origin) {
+	connection, err := connectionOf(socket.fd)
 	if err != nil {
 		d.log.Warn("cannot accept a client", "error", err)
 		return
 	}
-	d.admit(connection.(streamSocket), from)
+	d.admit(connection.(streamSocket), socket.tls, from)
 }
 
-// admit passes a new connection to the loop, or sends it an error reply and closes it.
-func (d *netDriver) admit(socket streamSocket, from Origin) {
-	c, err := newNetConnection(d, socket, from)
+// admit passes a new connection to the loop, or sends it an error reply and closes it. t is nil
+// for a client without TLS.
+func (d *netDriver) admit(socket streamSocket, t *tlsRecords, from Origin) {
+	c, err := newNetConnection(d, socket, t, from)
 	if err != nil {
 		socket.Close()
 		return
@@ -94,7 +95,7 @@ func (d *netDriver) admit(socket streamSocket, from Origin) {
 	}
 	if refusal := d.count(&from); refusal != "" {
 		// One line always fits into the buffer of a new socket.
-		_, _ = socket.Write([]byte(refusal))
+		_, _ = socket.Write(refusalBytes(refusal, t))
 		socket.Close()
 		return
 	}

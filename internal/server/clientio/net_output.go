@@ -1,6 +1,7 @@
 package clientio
 
 import (
+	"bytes"
 	"sync/atomic"
 	"time"
 
@@ -42,7 +43,7 @@ func (d *netDriver) Queued(client core.ClientID) int {
 // Send implements Driver.
 func (d *netDriver) Send(client core.ClientID, bytes []byte, kept bool) {
 	c := d.connections[client]
-	if c == nil || c.broken {
+	if c == nil || c.broken || len(bytes) == 0 {
 		return // the close is reported to the node separately
 	}
 	c.add(bytes, kept)
@@ -116,39 +117,65 @@ func (d *netDriver) write(c *netConnection) {
 		c.retain()
 		return
 	}
-	for written, full := 0, false; !full && written < maxWrite && c.queued() > 0; written += c.taken {
-		data := c.borrowed
-		if data == nil {
-			data = c.queue.first()
-		}
-		c.attempt = data
-		err := c.raw.Write(c.writeOnce)
-		c.attempt = nil
-		if err != nil || c.failed {
+	if c.tls != nil {
+		d.writeRecords(c)
+		return
+	}
+	for written, full := 0, false; !full && written < maxWrite && c.queued() > 0; {
+		data := c.first()
+		n, ok := c.tryWrite(data)
+		if !ok {
 			d.abandon(c)
 			return
 		}
-		full = c.taken < len(data)
-		if c.borrowed == nil {
-			c.queue.advance(c.taken)
-		} else if c.borrowed = c.borrowed[c.taken:]; len(c.borrowed) == 0 {
-			c.borrowed = nil
-		}
+		c.advance(n)
+		full = n < len(data)
+		written += n
 	}
 	c.retain()
-	if c.queue.size > 0 {
-		d.startWriter(c)
+	if size := c.queue.size; size > 0 {
+		d.startWriter(c, c.queue.take(), size)
 	}
+}
+
+// writeRecords is write for a TLS client. The writer gets only the records of one write, because
+// only the loop encrypts.
+func (d *netDriver) writeRecords(c *netConnection) {
+	for written := 0; !c.blocked && c.queued() > 0; {
+		records, ok := c.nextRecords(&d.records)
+		n := 0
+		if ok && written < maxWrite {
+			n, ok = c.tryWrite(records)
+		}
+		if !ok {
+			d.abandon(c)
+			return
+		}
+		if rest := records[n:]; len(rest) > 0 {
+			d.startWriter(c, [][]byte{bytes.Clone(rest)}, len(rest))
+		}
+		c.tls.discard()
+		written += n
+	}
+	c.retain()
+}
+
+// tryWrite writes as much as the socket accepts without blocking. It reports false if the
+// connection is lost.
+func (c *netConnection) tryWrite(data []byte) (n int, ok bool) {
+	c.attempt = data
+	err := c.raw.Write(c.writeOnce)
+	c.attempt = nil
+	return c.taken, err == nil && !c.failed
 }
 
 // writeStep is how many bytes a writer sends between updates of unwritten.
 const writeStep = 64 << 10
 
-// startWriter starts a goroutine that writes the queued output, blocking as necessary.
-func (d *netDriver) startWriter(c *netConnection) {
+// startWriter starts a goroutine that writes chunks of that total size, blocking as necessary.
+func (d *netDriver) startWriter(c *netConnection, chunks [][]byte, size int) {
 	c.blocked = true
-	c.unwritten.Store(int64(c.queue.size))
-	chunks := c.queue.take()
+	c.unwritten.Store(int64(size))
 	d.writing++
 	d.ended.Go(func() {
 		err := c.writeChunks(chunks)
@@ -184,8 +211,8 @@ func (d *netDriver) written(c *netConnection) {
 	switch {
 	case c.writeError != nil:
 		d.abandon(c)
-	case c.queue.size > 0:
-		d.startWriter(c)
+	case !c.released:
+		d.write(c)
 	}
 	d.afterOutput(c)
 }
@@ -213,6 +240,9 @@ func (d *netDriver) afterOutput(c *netConnection) {
 		d.endRecalled(c)
 	case do&doLimitWait != 0:
 		c.socket.SetWriteDeadline(time.Now().Add(lastReplyTimeout)) // the writer sees any error
+	case do&doRelease != 0 && c.addCloseNotify():
+		d.write(c)
+		d.afterOutput(c)
 	case do&doRelease != 0:
 		c.count(&d.totalQueued, 0)
 		d.forget(c)

@@ -2,6 +2,7 @@ package clientio
 
 import (
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -12,6 +13,8 @@ type clientState struct {
 	// id identifies the connection to the node. It is reused only after the driver has released it.
 	id   core.ClientID
 	from Origin
+	// tls is nil for a client without TLS.
+	tls *tlsRecords
 	// active is the time of the last read or write. It is accurate only with an idle timeout.
 	active time.Duration
 
@@ -67,12 +70,48 @@ func (c *clientState) retain() {
 }
 
 // queued returns the number of unwritten bytes.
-func (c *clientState) queued() int { return len(c.borrowed) + c.queue.size }
+func (c *clientState) queued() int {
+	if c.tls != nil {
+		return len(c.borrowed) + c.queue.size + len(c.tls.wire.out)
+	}
+	return len(c.borrowed) + c.queue.size
+}
+
+// first returns the next piece of the node's output. It is empty only if there is none.
+func (c *clientState) first() []byte {
+	if c.borrowed != nil {
+		return c.borrowed
+	}
+	return c.queue.first()
+}
+
+// advance removes n bytes of first from the output.
+func (c *clientState) advance(n int) {
+	switch {
+	case c.borrowed == nil:
+		c.queue.advance(n)
+	case n == len(c.borrowed):
+		c.borrowed = nil
+	default:
+		c.borrowed = c.borrowed[n:]
+	}
+}
 
 // drop discards the unwritten output, and all that follows.
 func (c *clientState) drop() {
 	c.broken, c.borrowed = true, nil
 	c.queue.clear()
+	if c.tls != nil {
+		c.tls.discard()
+	}
+}
+
+// giveBack passes the client to its Origin.Return, on the given socket.
+func (c *clientState) giveBack(socket net.Conn) {
+	if c.tls != nil {
+		socket = c.tls.leaveLoop(socket)
+	}
+	c.from.Return(socket, c.session)
 }
 
 // outputPolicy decides what becomes of a driver's clients. It does no I/O: the driver carries out

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Proxied is a client whose bytes goroutines copy to a driver and back. The driver must learn when
+// Proxied is a client whose bytes goroutines copy to another node's driver and back. The driver must learn when
 // a reply resets the connection (see inputPause), but the goroutine that could notice is then
 // waiting for the driver to read, or has ended. So in those states a reply starts a short watch.
 type Proxied struct {

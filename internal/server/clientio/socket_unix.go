@@ -80,7 +80,7 @@ func writeSocket(fd uintptr, p []byte) (int, socketState) {
 }
 
 // SocketPair returns two connected sockets: inner for a goroutine, and outer for Driver.Adopt.
-func SocketPair() (inner *net.UnixConn, outer int, err error) {
+func SocketPair() (inner *net.UnixConn, outer Socket, err error) {
 	syscall.ForkLock.RLock()
 	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err == nil {
@@ -89,7 +89,7 @@ func SocketPair() (inner *net.UnixConn, outer int, err error) {
 	}
 	syscall.ForkLock.RUnlock()
 	if err != nil {
-		return nil, 0, err
+		return nil, Socket{}, err
 	}
 	connection, err := connectionOf(pair[0])
 	if err == nil {
@@ -97,15 +97,13 @@ func SocketPair() (inner *net.UnixConn, outer int, err error) {
 	}
 	if err != nil {
 		_ = syscall.Close(pair[1]) // no data is at stake
-		return nil, 0, err
+		return nil, Socket{}, err
 	}
-	return connection.(*net.UnixConn), pair[1], nil
+	return connection.(*net.UnixConn), Socket{fd: pair[1]}, nil
 }
 
-// SocketOf takes the socket of a connection away from Go's poller, for Driver.Adopt. It closes the
-// connection.
-func SocketOf(connection *net.TCPConn) (socket int, err error) {
-	defer connection.Close() // the duplicate keeps the socket open
+// duplicate returns a new descriptor of a connection's socket.
+func duplicate(connection *net.TCPConn) (socket int, err error) {
 	raw, err := connection.SyscallConn()
 	if err != nil {
 		return 0, err

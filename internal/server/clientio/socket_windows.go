@@ -20,10 +20,11 @@ func hasInput(uintptr) bool { return false }
 func InputEnded(syscall.Conn) bool { return false }
 
 // SocketPair always fails on Windows.
-func SocketPair() (inner *net.UnixConn, outer int, err error) { return nil, 0, errors.ErrUnsupported }
+func SocketPair() (inner *net.UnixConn, outer Socket, err error) {
+	return nil, Socket{}, errors.ErrUnsupported
+}
 
-// SocketOf always fails on Windows.
-func SocketOf(*net.TCPConn) (socket int, err error) { return 0, errors.ErrUnsupported }
+func duplicate(*net.TCPConn) (socket int, err error) { return 0, errors.ErrUnsupported }
 
 // HasUnread reports false, because a node does not run on Windows.
 func HasUnread(syscall.Conn, int) bool { return false }

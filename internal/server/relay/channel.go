@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// channel is one client's part of a link. It is an upstream on the client's node, and carries a
+// channel is one client's part of a link. A pump uses it on the client's node, and it carries a
 // guest on the primary. The link's mutex guards its fields.
 type channel struct {
 	link *Link
@@ -196,14 +196,14 @@ func (c *channel) Close() error {
 	return nil
 }
 
-// returned implements upstream.
+// returned reports whether Read has ended because the primary has returned the client.
 func (c *channel) returned() bool {
 	c.link.mutex.Lock()
 	defer c.link.mutex.Unlock()
 	return c.moved
 }
 
-// readSession implements upstream.
+// readSession returns that client's session, including all input up to CloseWrite.
 func (c *channel) readSession() ([]byte, error) {
 	c.link.mutex.Lock()
 	defer c.link.mutex.Unlock()

@@ -4,7 +4,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -19,7 +18,7 @@ import (
 // Host is the server, as the relay sees it.
 type Host struct {
 	// Adopt is clientio.Driver.Adopt.
-	Adopt func(socket int, from clientio.Origin)
+	Adopt func(socket clientio.Socket, from clientio.Origin)
 	// OpenPipe is clientio.PipeDriver.Open. It runs on the loop.
 	OpenPipe func(pipe clientio.Pipe, from clientio.Origin) (wake func())
 	// Post runs a task on the loop. It never blocks.
@@ -236,7 +235,7 @@ func (r *Relay) untrack(connection Conn) {
 }
 
 // adopt passes a client's own socket to the driver.
-func (r *Relay) adopt(connection *net.TCPConn, from clientio.Origin, session []byte) {
+func (r *Relay) adopt(connection Conn, from clientio.Origin, session []byte) {
 	socket, err := clientio.SocketOf(connection)
 	if err != nil {
 		r.host.Log.Warn("cannot accept a client", "error", err)
@@ -249,19 +248,6 @@ func (r *Relay) adopt(connection *net.TCPConn, from clientio.Origin, session []b
 		go r.serve(returned.(Conn), from, session)
 	}
 	r.host.Adopt(socket, adopted)
-}
-
-// openPair opens a TLS client at the driver through a socket pair. It returns nil if it cannot.
-func (r *Relay) openPair(from clientio.Origin, session []byte) upstream {
-	inner, outer, err := clientio.SocketPair()
-	if err != nil {
-		r.host.Log.Warn("cannot accept a client", "error", err)
-		return nil
-	}
-	p := &pair{UnixConn: inner, limit: min(r.current().limits.QueryBuffer, math.MaxInt64-sessionAllowance) + sessionAllowance}
-	from.Session, from.Return = string(session), p.onReturn
-	r.host.Adopt(outer, from)
-	return p
 }
 
 // linkTo returns the link to an address, which it dials if necessary. It returns nil if the address

@@ -84,7 +84,7 @@ func (r *Relay) search(from clientio.Origin, timeout time.Duration) (found way, 
 
 // connect waits for the primary and opens a client there. It returns nil if it has passed the
 // client's socket to the driver, or has given up.
-func (r *Relay) connect(connection Conn, from clientio.Origin, session []byte) upstream {
+func (r *Relay) connect(connection Conn, from clientio.Origin, session []byte) *channel {
 	now := r.current()
 	found, ok := way{}, false
 	if !now.down {
@@ -112,11 +112,8 @@ func (r *Relay) connect(connection Conn, from clientio.Origin, session []byte) u
 		c.link.signal(frameBegin, c.id)
 		return c
 	}
-	if socket, plain := connection.(*net.TCPConn); plain {
-		r.adopt(socket, from, session)
-		return nil
-	}
-	return r.openPair(from, session)
+	r.adopt(connection, from, session)
+	return nil
 }
 
 // inputEnded reports whether a client has closed its connection, or at least its sending side.

@@ -32,7 +32,8 @@ func TestClientThatHasGivenUpIsDropped(t *testing.T) {
 		adopted := false
 		dialed, served := make(chan struct{}), make(chan struct{})
 		r := New(nil, Host{
-			Post: func(func()) { close(dialed) }, Adopt: func(int, clientio.Origin) { adopted = true }, Log: slog.New(slog.DiscardHandler),
+			Post: func(func()) { close(dialed) }, Log: slog.New(slog.DiscardHandler),
+			Adopt: func(clientio.Socket, clientio.Origin) { adopted = true },
 		})
 		r.Configure(Limits{MaxClients: 1, Wait: time.Minute})
 		r.SetRoute(Route{Bus: netip.MustParseAddrPort("127.0.0.1:1")})

@@ -21,13 +21,9 @@ import (
 	"github.com/ember-cluster/ember/internal/server/relay"
 )
 
-// tlsProxy terminates TLS outside the loop. Each client has goroutines that decrypt its input and
-// encrypt its output. The loop sees an ordinary client at the other end of a socket pair:
-//
-//	client ──TLS──► proxy ──socket pair──► Driver
-//
-// So limits, backpressure and graceful closing apply to TLS clients too.
-type tlsProxy struct {
+// tlsPorts accepts the clients of the TLS ports. A goroutine runs each handshake, and then passes
+// the connection to the driver, or to the relay if it came through the primary port.
+type tlsPorts struct {
 	listeners []net.Listener
 	// primaryPort is tls-primary-port, whose clients go to relay instead of clients.
 	primaryPort uint16
@@ -41,11 +37,11 @@ type tlsProxy struct {
 	keepAlive atomic.Int64
 	// handshakes is a semaphore that limits concurrent handshakes.
 	handshakes chan struct{}
-	ended      sync.WaitGroup
-
-	mutex sync.Mutex
-	// open is the set of connections. It is nil once the proxy is closed.
-	open map[*tls.Conn]struct{}
+	handshaker *clientio.Handshaker
+	// open ends when cancel is called, and with it all handshakes.
+	open   context.Context
+	cancel context.CancelFunc
+	ended  sync.WaitGroup
 }
 
 const (
@@ -55,13 +51,14 @@ const (
 	maxHandshakes = 512
 )
 
-// openTLSProxy opens the TLS ports. No client is accepted before start.
-func openTLSProxy(flags *config.Flags, current *settings.Settings, config *tls.Config, log *slog.Logger) (_ *tlsProxy, err error) {
-	p := &tlsProxy{log: log, handshakes: make(chan struct{}, maxHandshakes), open: map[*tls.Conn]struct{}{}}
+// openTLSPorts opens the TLS ports. No client is accepted before start.
+func openTLSPorts(flags *config.Flags, current *settings.Settings, config *tls.Config, log *slog.Logger) (_ *tlsPorts, err error) {
+	p := &tlsPorts{log: log, handshakes: make(chan struct{}, maxHandshakes), handshaker: clientio.NewHandshaker()}
 	p.primaryPort = uint16(flags.TLSPrimaryPort)
 	if p.listeners, err = listenForTLS(flags); err != nil {
 		return nil, err
 	}
+	p.open, p.cancel = context.WithCancel(context.Background())
 	p.config.Store(config)
 	p.userField.Store(new(current.ClientUser))
 	p.keepAlive.Store(current.TCPKeepalive * int64(time.Second))
@@ -74,18 +71,18 @@ func listenForTLS(f *config.Flags) ([]net.Listener, error) {
 }
 
 // start begins accepting clients.
-func (p *tlsProxy) start(clients clientio.Driver, relay *relay.Relay) {
+func (p *tlsPorts) start(clients clientio.Driver, relay *relay.Relay) {
 	p.clients, p.relay = clients, relay
 	p.serveListeners(p.listeners)
 }
 
 // accept adds listeners and serves them.
-func (p *tlsProxy) accept(listeners []net.Listener) {
+func (p *tlsPorts) accept(listeners []net.Listener) {
 	p.listeners = append(p.listeners, listeners...)
 	p.serveListeners(listeners)
 }
 
-func (p *tlsProxy) serveListeners(listeners []net.Listener) {
+func (p *tlsPorts) serveListeners(listeners []net.Listener) {
 	for _, listener := range listeners {
 		p.ended.Go(func() {
 			clientio.AcceptLoop(listener, p.log, func(socket net.Conn) {
@@ -97,18 +94,13 @@ func (p *tlsProxy) serveListeners(listeners []net.Listener) {
 }
 
 // serve is the goroutine of one client.
-func (p *tlsProxy) serve(socket *net.TCPConn) {
+func (p *tlsPorts) serve(socket *net.TCPConn) {
 	// best effort
 	_ = socket.SetKeepAliveConfig(clientio.KeepAliveConfig(time.Duration(p.keepAlive.Load())))
-	connection := tls.Server(socket, p.config.Load())
-	defer connection.Close()
-	if !p.track(connection) {
-		return
-	}
-	defer p.untrack(connection)
-	err := handshake(connection)
+	connection, err := p.handshake(socket)
 	<-p.handshakes
 	if err != nil {
+		socket.Close()
 		p.log.Log(context.Background(), levelOfFailure(err), "client closed: TLS handshake failed",
 			"remote", socket.RemoteAddr().String(), "error", err)
 		return
@@ -119,30 +111,30 @@ func (p *tlsProxy) serve(socket *net.TCPConn) {
 		p.relay.Serve(connection, from)
 		return
 	}
-	inner, outer, err := clientio.SocketPair()
+	detached, err := clientio.SocketOf(connection)
 	if err != nil {
 		p.log.Warn("cannot accept a client", "error", err)
 		return
 	}
-	defer inner.Close()
-	p.clients.Adopt(outer, from)
-	p.copyBoth(connection, socket, inner)
+	p.clients.Adopt(detached, from)
 }
 
-func handshake(connection *tls.Conn) error {
-	if err := connection.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return err
+func (p *tlsPorts) handshake(socket *net.TCPConn) (*clientio.TLSConn, error) {
+	if err := socket.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+		return nil, err
 	}
-	if err := connection.Handshake(); err != nil {
-		return err
+	connection, err := p.handshaker.Handshake(p.open, socket, p.config.Load())
+	if err != nil {
+		return nil, err
 	}
-	return connection.SetDeadline(time.Time{})
+	return connection, socket.SetDeadline(time.Time{})
 }
 
 // levelOfFailure returns the level at which to log a failed handshake. A client that has only
 // connected and left is a health check or a port scan.
 func levelOfFailure(err error) slog.Level {
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, os.ErrDeadlineExceeded) {
+	hasLeft := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	if hasLeft || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.Canceled) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn
@@ -174,44 +166,8 @@ func certifiedNames(state tls.ConnectionState, field string) (lines string) {
 	return lines
 }
 
-// copyBoth copies in both directions until both have ended.
-func (p *tlsProxy) copyBoth(connection *tls.Conn, socket *net.TCPConn, inner *net.UnixConn) {
-	proxied := clientio.NewProxied(connection, socket, inner)
-	var input sync.WaitGroup
-	input.Go(func() {
-		_ = proxied.CopyInput() // an error also ends the input
-		_ = inner.CloseWrite()
-	})
-	if proxied.CopyOutput() == nil && connection.CloseWrite() == nil {
-		// The client may still be sending, so give it time to see the close.
-		_ = connection.SetReadDeadline(time.Now().Add(clientio.LingerTime))
-	} else {
-		_ = connection.Close() // one side is gone
-		inner.Close()
-	}
-	input.Wait()
-}
-
-// track registers a connection. It reports false if the proxy is closed.
-func (p *tlsProxy) track(connection *tls.Conn) bool {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	if p.open == nil {
-		<-p.handshakes
-		return false
-	}
-	p.open[connection] = struct{}{}
-	return true
-}
-
-func (p *tlsProxy) untrack(connection *tls.Conn) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	delete(p.open, connection)
-}
-
 // closePrimaryPort stops accepting clients on tls-primary-port.
-func (p *tlsProxy) closePrimaryPort() {
+func (p *tlsPorts) closePrimaryPort() {
 	p.listeners = slices.DeleteFunc(p.listeners, func(listener net.Listener) bool {
 		isPrimaryPort := clientio.AddrPort(listener.Addr()).Port() == p.primaryPort
 		if isPrimaryPort {
@@ -222,19 +178,14 @@ func (p *tlsProxy) closePrimaryPort() {
 }
 
 // closeListeners stops accepting clients.
-func (p *tlsProxy) closeListeners() {
+func (p *tlsPorts) closeListeners() {
 	clientio.CloseListeners(p.listeners)
 	p.listeners = nil
 }
 
-// close ends all connections after the loop has closed its side. Pending output has grace to be
-// sent.
-func (p *tlsProxy) close(grace time.Duration) {
-	p.mutex.Lock()
-	for connection := range p.open {
-		_ = connection.SetDeadline(time.Now().Add(grace)) // fails only if already closed
-	}
-	p.open = nil
-	p.mutex.Unlock()
+// close ends the handshakes, and waits for all goroutines. The listeners and the relay must be
+// closed.
+func (p *tlsPorts) close() {
+	p.cancel()
 	p.ended.Wait()
 }
