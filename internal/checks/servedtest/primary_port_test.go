@@ -1,6 +1,7 @@
 package servedtest
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -48,6 +49,8 @@ type sessionWorkload struct {
 	t *testing.T
 	// oldNodes is set if some nodes reply CLUSTERDOWN when they reach no primary.
 	oldNodes bool
+	// tls, unless nil, makes the clients connect to tlsPrimaryPort.
+	tls *tls.Config
 }
 
 // sessionClient is one client of a sessionWorkload.
@@ -130,9 +133,16 @@ func (c *sessionClient) perform(way, node string, command ...string) error {
 }
 
 func (c *sessionClient) connect(node string) error {
-	conn, err := dial(node+primaryPort, 3*time.Second)
+	address := node + primaryPort
+	if c.tls != nil {
+		address = node + tlsPrimaryPort
+	}
+	conn, err := dial(address, 3*time.Second)
 	if err != nil {
 		return err
+	}
+	if c.tls != nil {
+		conn.Conn = tls.Client(conn.Conn, c.tls)
 	}
 	c.conn, c.name, c.primary = conn, conn.Conn.LocalAddr().String(), ""
 	if _, err := conn.Call("SELECT", "3"); err != nil {
@@ -189,7 +199,7 @@ func (c *sessionClient) callAndHalfClose(command ...string) (resp.Value, error) 
 	if err := c.conn.Send(fmt.Appendf(nil, "%s %s\r\n", command[0], command[1])); err != nil {
 		return resp.Value{}, err
 	}
-	if err := c.conn.Conn.(*net.TCPConn).CloseWrite(); err != nil {
+	if err := c.conn.Conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
 		return resp.Value{}, err
 	}
 	reply, err := c.conn.Receive()
