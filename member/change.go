@@ -3,6 +3,7 @@ package member
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,28 @@ var (
 
 // Claim is [Member.Claim] with a callback.
 func (p *Process) Claim(ranges []Range, done func(error)) {
-	p.change(done, func(finish func(error)) { p.beginTransfer(p.view.Self, ranges, finish) })
+	p.change(done, func(finish func(error)) {
+		if err := p.mayClaim(ranges); err != nil {
+			finish(err)
+			return
+		}
+		p.beginTransfer(p.view.Self, ranges, finish)
+	})
+}
+
+// mayClaim returns an error if a claim would discard the state of a member that has not failed.
+func (p *Process) mayClaim(ranges []Range) error {
+	set, err := toSet(ranges)
+	if err != nil || p.mover == nil {
+		return err
+	}
+	for _, m := range p.view.Members {
+		shard, _ := p.view.shardOf(m.ID)
+		if m.ID != p.view.Self && !p.isDown(shard.Primary) && set.Overlaps(p.view.state.SlotsOf(shard.ID)) {
+			return fmt.Errorf("member: a claim would discard the state of %s, which has not failed; call HandOver there", m.ID)
+		}
+	}
+	return nil
 }
 
 // HandOver is [Member.HandOver] with a callback.
@@ -52,64 +74,6 @@ func (p *Process) Remove(id ID, done func(error)) {
 			p.node.ForgetNode(shard.Primary, func(result topology.Result, err error) { finish(outcome(result.Err, err)) })
 		}
 	})
-}
-
-// Leave is [Member.Leave] with a callback. After it has succeeded, the Process does nothing more.
-func (p *Process) Leave(done func(error)) {
-	p.leaving++
-	p.change(func(err error) {
-		p.leaving--
-		done(err)
-	}, p.leave)
-}
-
-func (p *Process) leave(finish func(error)) {
-	if len(p.node.State().Nodes()) == 1 {
-		finish(errors.New("member: the last member cannot leave"))
-		return
-	}
-	if owned := p.owned(); !owned.Empty() {
-		heir, found := p.heir()
-		if !found {
-			finish(errors.New("member: no other member is alive to take the slots"))
-			return
-		}
-		p.transfer(p.newTransfer(heir.ID, owned, p.node.State()), func(err error) {
-			if err != nil && !errors.Is(err, ErrConflict) {
-				finish(err)
-				return
-			}
-			p.leave(finish) // it may have been given more slots meanwhile
-		})
-		return
-	}
-	if err := p.node.MayReset(); err != nil {
-		finish(outcome(err, nil))
-		return
-	}
-	p.node.Reset(false, func(err error) {
-		if _, refused := errors.AsType[*topology.Refusal](err); refused {
-			finish(outcome(err, nil))
-			return
-		}
-		if err == nil {
-			// or it would join its seeds again
-			p.outcomes = append(p.outcomes, func() { p.stopped = true })
-		}
-		finish(outcome(nil, err))
-	})
-}
-
-// heir returns the shard of the other live member that has the fewest slots.
-func (p *Process) heir() (heir topology.Shard, found bool) {
-	state := p.node.State()
-	for _, shard := range state.Shards() {
-		if shard.Primary != p.node.ID() && p.node.Health(shard.Primary) == topology.Alive &&
-			(!found || state.SlotsOf(shard.ID).Len() < state.SlotsOf(heir.ID).Len()) {
-			heir, found = shard, true
-		}
-	}
-	return heir, found
 }
 
 // SetMetadata is [Member.SetMetadata].
@@ -163,7 +127,7 @@ func outcome(refusal, failure error) error {
 	return nil
 }
 
-// A transfer moves slots to a member.
+// A transfer moves slots to a member, without their state.
 type transfer struct {
 	to   topology.ShardID
 	rest slots.Set
@@ -194,6 +158,8 @@ func (p *Process) beginTransfer(to ID, ranges []Range, finish func(error)) {
 		finish(err)
 	case !known:
 		finish(fmt.Errorf("member: there is no member %q", to))
+	case p.mover != nil && to != p.view.Self:
+		p.mover.give(&gift{to: target.Primary, rest: set, finish: finish})
 	default:
 		p.transfer(p.newTransfer(target.ID, set, p.view.state), finish)
 	}
@@ -214,6 +180,11 @@ func (p *Process) transfer(t *transfer, finish func(error)) {
 	if !ok {
 		finish(ErrConflict)
 		return
+	}
+	// A move whose source has failed stays in the configuration, and would make raft refuse the change.
+	if i := slices.IndexFunc(state.Migrations(), func(m topology.Migration) bool { return m.Slots.Overlaps(moved) }); i >= 0 {
+		running := state.Migrations()[i]
+		change, moved = state.Guard(topology.EndMigration{Name: running.Name, Attempt: running.Attempt}), slots.Set{}
 	}
 	err := p.node.Propose(change, func(result topology.Result, err error) {
 		refusal, refused := errors.AsType[*topology.Refusal](result.Err)

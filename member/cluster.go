@@ -36,22 +36,13 @@ const (
 )
 
 func readLastCluster(dir storage.Directory) (last lastCluster, err error) {
-	file, err := dir.Open(clusterFile)
+	text, err := readFile(dir, clusterFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return last, nil
 	} else if err != nil {
 		return last, err
 	}
-	defer file.Close()
-	size, err := file.Size()
-	if err != nil {
-		return last, err
-	}
-	text := make([]byte, size)
-	if _, err := file.ReadAt(text, 0); err != nil {
-		return last, err
-	}
-	id, peers, _ := strings.Cut(string(text), "\n")
+	id, peers, _ := strings.Cut(text, "\n")
 	if last.id, err = wire.ParseClusterID(id); err != nil {
 		return last, fmt.Errorf("%s is damaged: %w", clusterFile, err)
 	}
@@ -80,6 +71,21 @@ func (l *lastCluster) update(dir storage.Directory, state *topology.State, self 
 	}
 	*l = next
 	return replaceFile(dir, clusterFile, text)
+}
+
+func readFile(dir storage.Directory, name string) (string, error) {
+	file, err := dir.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return "", err
+	}
+	text := make([]byte, size)
+	_, err = file.ReadAt(text, 0)
+	return string(text), err
 }
 
 // replaceFile replaces a file atomically and durably.

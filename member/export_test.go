@@ -34,3 +34,57 @@ var PlantedBugs = map[string]func(p *Process){
 		}
 	},
 }
+
+// PlantedMoveBugs break a member's moves when they are called after each event.
+var PlantedMoveBugs = map[string]func(p *Process){
+	"the source serves while its commit is pending": func(p *Process) {
+		if o := p.mover.outgoing; o != nil && o.phase == committing {
+			reopened := *p.mover.gate.rules.Load()
+			reopened.open = reopened.open.Union(reopened.moving)
+			p.mover.gate.publish(&reopened)
+		}
+	},
+	"the target does not save its labels": func(p *Process) {
+		if l := p.mover.labels; len(p.mover.incoming) > 0 {
+			_ = (&labels{cluster: l.cluster}).save(p.host.Disk()) // the next event tries again
+		}
+	},
+}
+
+// MovePhases are the phases of the source, those of the target, and the Drop after a move.
+var MovePhases = []string{"beginning", "offering", "draining", "copying", "committing", "preparing", "ready", "imported", "dropping"}
+
+// InPhase reports whether the member is in a phase of a move, and returns the other end if it has one.
+func (p *Process) InPhase(phase string) (other ID, ok bool) {
+	index := slices.Index(MovePhases, phase)
+	if o := p.mover.outgoing; o != nil && int(o.phase) == index {
+		return ID(o.target.ID.String()), true
+	}
+	for _, in := range p.mover.incoming {
+		if in.phase >= preparing && in.phase <= imported && int(in.phase)+int(committing) == index {
+			return ID(in.source.String()), true
+		}
+	}
+	return "", phase == "dropping" && p.mover.dropping.task != nil
+}
+
+// Moving reports whether the configuration has a migration, or the member has a stale copy.
+func (p *Process) Moving() bool { return p.node.State().Migrating() || !p.mover.holdings.stale.Empty() }
+
+// SlowDown makes a member's chunks small, and passes its tasks to later, which runs them after a while.
+func (p *Process) SlowDown(chunkSize int, later func(task func())) {
+	p.mover.chunkSize = chunkSize
+	p.mover.executor = delayed{inline{p}, later}
+}
+
+type delayed struct {
+	inline
+	later func(func())
+}
+
+func (x delayed) start(work func()) {
+	x.later(func() {
+		work()
+		x.wake()
+	})
+}

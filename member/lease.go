@@ -57,8 +57,8 @@ func longestLeaseIn(state *topology.State) time.Duration {
 
 // holds reads the host's clocks, and returns the epoch if the member holds the key's slot.
 func (l *lease) holds(key string, h *sim.Host) (epoch uint64, ok bool) {
-	slot, now := slots.Of([]byte(key)), h.Now()
-	if l == nil || now >= l.end || h.Wall() >= l.wallEnd || !l.state.IsPrimaryOf(slot, l.shard.Primary) {
+	slot, now := slotOf(key), h.Now()
+	if l == nil || !l.validAt(now, h.Wall()) || !l.state.IsPrimaryOf(slot, l.shard.Primary) {
 		return 0, false
 	}
 	for i := range l.gains {
@@ -69,15 +69,31 @@ func (l *lease) holds(key string, h *sim.Host) (epoch uint64, ok bool) {
 	return l.shard.Epoch, true
 }
 
-// in returns the lease of a member that has learned of a newer configuration. l may be nil.
-func (l *lease) in(state *topology.State, self topology.NodeID, now time.Duration) *lease {
+// valid reads the host's clocks, and reports whether the last renewal still lasts.
+func (l *lease) valid(h *sim.Host) bool { return l.validAt(h.Now(), h.Wall()) }
+
+func (l *lease) validAt(now time.Duration, wall int64) bool { return now < l.end && wall < l.wallEnd }
+
+// gaining returns the slots that an earlier owner may still hold.
+func (l *lease) gaining(now time.Duration) (set slots.Set) {
+	for i := range l.gains {
+		if g := &l.gains[i]; now < g.from {
+			set = set.Union(g.slots)
+		}
+	}
+	return set
+}
+
+// in returns the lease of a member that has learned of a newer configuration. l may be nil. given
+// are slots that their last owner has stopped serving before it moved them.
+func (l *lease) in(state *topology.State, self topology.NodeID, now time.Duration, given slots.Set) *lease {
 	next := &lease{state: state}
 	next.shard, _ = state.ShardOf(self)
 	gained := state.SlotsOf(next.shard.ID)
 	if l != nil && l.state.Cluster == state.Cluster {
 		next.end, next.wallEnd = l.end, l.wallEnd
 		next.gains = slices.DeleteFunc(slices.Clone(l.gains), func(g gain) bool { return g.from <= now })
-		gained = gained.Subtract(keptSlots(l.state, state, next.shard.ID))
+		gained = gained.Subtract(keptSlots(l.state, state, next.shard.ID)).Subtract(given)
 	}
 	if wait := longestLeaseIn(state) * (100 + driftPercent) / 100; !gained.Empty() {
 		next.gains = append(next.gains, gain{gained, now + wait})
@@ -113,7 +129,12 @@ type leasing struct {
 }
 
 // Holds is [Member.Holds].
-func (p *Process) Holds(key string) (epoch uint64, ok bool) { return p.lease().holds(key, p.host) }
+func (p *Process) Holds(key string) (epoch uint64, ok bool) {
+	if p.mover != nil {
+		return p.mover.gate.holds(key)
+	}
+	return p.lease().holds(key, p.host)
+}
 
 // lease returns the member's lease, or nil if it has none or has stopped.
 func (p *Process) lease() *lease {
@@ -126,7 +147,7 @@ func (p *Process) lease() *lease {
 // updateLease brings the lease up to the node's configuration.
 func (p *Process) updateLease() {
 	if l := &p.leasing; l.current == nil || l.current.state != p.node.State() {
-		l.current = l.current.in(p.node.State(), p.node.ID(), p.host.Now())
+		l.current = l.current.in(p.node.State(), p.node.ID(), p.host.Now(), p.mover.imported(p.node.State()))
 	}
 }
 
@@ -145,9 +166,11 @@ func (p *Process) renewLease() {
 		return
 	}
 	l.renewAt = began + l.duration/renewalsPerLease
-	if p.owned().Empty() {
+	// A member with State serves a slot as soon as it gets it, so it needs a lease before.
+	if p.owned().Empty() && p.mover == nil && !p.stalls.failing {
 		return
 	}
+	p.stalls.onRenewalBegun(began)
 	var change topology.Command = topology.SetSetting{Name: "member-renewal"} // it is never set
 	if state := p.node.State(); longestLeaseIn(state) < l.duration {
 		change = state.Guard(topology.SetSetting{Name: longestLease, Value: strconv.FormatInt(int64(l.duration), 10)})
@@ -158,6 +181,7 @@ func (p *Process) renewLease() {
 			return
 		}
 		p.updateLease()
+		p.stalls.onRenewed(p.at.Now, l.current.end)
 		if renewed := *l.current; began+l.duration > renewed.end {
 			renewed.end, renewed.wallEnd = began+l.duration, beganWall+l.duration.Milliseconds()
 			l.current = &renewed

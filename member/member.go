@@ -1,11 +1,13 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"iter"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +29,15 @@ type Member struct {
 	lease atomic.Pointer[lease]
 	// host provides the clocks, which any goroutine may read.
 	host *sim.Host
+	// process may be used only within do, or once the runner has stopped.
+	process *Process
+	// started is closed when runner is set.
+	started chan struct{}
+
+	// gate is nil without Options.State.
+	gate *gate
+	// tasks are the goroutines that call the service.
+	tasks sync.WaitGroup
 }
 
 // published is a view, with a channel that is closed when there is a newer one.
@@ -56,15 +67,18 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 			return nil, err
 		}
 	}
-	m := &Member{}
+	m := &Member{started: make(chan struct{})}
 	starting := &published{replaced: make(chan struct{})}
 	m.latest.Store(starting)
 	m.runner, err = process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {
 		m.host = h
-		p, err := boot(h, options, named)
+		p, err := boot(h, options, named, background{m})
 		if err != nil {
 			h.Crash(err.Error())
 			p = &Process{stopped: true}
+		}
+		if m.process = p; p.mover != nil {
+			m.gate = p.mover.gate
 		}
 		m.publish(p)
 		return publisher{p, m}
@@ -72,23 +86,31 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 	if err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
+	close(m.started)
 	if len(names.names) > 0 {
 		go m.followSeeds(names)
 	}
+	watching, stopWatching := context.WithCancel(ctx)
+	defer stopWatching()
+	watch := &startWatch{member: m}
+	go watch.run(watching)
 	select {
 	case <-starting.replaced:
 		return m, nil
 	case <-m.runner.Done():
 		return nil, m.Close()
 	case <-ctx.Done():
-		obstacle := "the context has ended first"
-		_ = m.runner.Do(func(running sim.Process) { // Close returns the error
-			if p := running.(publisher); !p.stopped && p.view == nil {
-				obstacle = p.obstacle()
-			}
-		})
+		obstacle := cmp.Or(watch.obstacle(), "the context has ended first")
 		return nil, errors.Join(fmt.Errorf("member: found no cluster (seeds %v): %s: %w", seeds, obstacle, ctx.Err()), m.Close())
 	}
+}
+
+// do calls f between two events, and publishes the view. It fails if the member has stopped.
+func (m *Member) do(f func(p *Process)) error {
+	return m.runner.Do(func(sim.Process) {
+		f(m.process)
+		m.publish(m.process)
+	})
 }
 
 // sealedBus returns a function that opens an encrypted bus.
@@ -133,13 +155,18 @@ func (m *Member) publish(p *Process) {
 func (m *Member) View() *View { return m.latest.Load().view }
 
 // Holds reports whether this member owns a key's slot and has a lease on it, and returns its epoch.
-// It needs no message and does not block. It always returns false unless Options.Lease is set.
+// It needs no message and does not block. It always returns false without a lease.
 //
 // No two members hold a slot at the same instant, as long as no member's monotonic clock runs more
 // than 10% faster than another's. If two calls return the same epoch, no other member has held the
 // slot in between. So if your service calls Holds for every request, it may answer a read from what
 // it has stored in memory under that epoch.
-func (m *Member) Holds(key string) (epoch uint64, ok bool) { return m.lease.Load().holds(key, m.host) }
+func (m *Member) Holds(key string) (epoch uint64, ok bool) {
+	if m.gate != nil {
+		return m.gate.holds(key)
+	}
+	return m.lease.Load().holds(key, m.host)
+}
 
 // Watch yields the current view and then each newer one, until the context ends or the member
 // stops. A slow caller skips views, but always gets the latest.
@@ -160,12 +187,16 @@ func (m *Member) Watch(ctx context.Context) iter.Seq[*View] {
 // Claim takes slots from the members that own them in the current view, without asking those. It
 // returns [ErrConflict] if another change has moved one of the slots first, so of two members that
 // claim from the same view, one wins.
+//
+// With [Options.State], the slots start empty, so Claim takes only those of failed members.
 func (m *Member) Claim(ctx context.Context, ranges ...Range) error {
 	return m.change(ctx, func(p *Process, done func(error)) { p.Claim(ranges, done) })
 }
 
 // HandOver gives slots of this member to another, all at once. It returns [ErrConflict] if this
 // member does not own them all.
+//
+// With [Options.State], it moves a few slots at a time. After an error, some may have moved.
 func (m *Member) HandOver(ctx context.Context, to ID, ranges ...Range) error {
 	return m.change(ctx, func(p *Process, done func(error)) { p.HandOver(to, ranges, done) })
 }
@@ -179,6 +210,8 @@ func (m *Member) Remove(ctx context.Context, id ID) error {
 // Leave hands this member's slots over to the live member that has the fewest, removes it from the
 // cluster, and closes it. After an error the member is still running. If it starts again with the
 // same directory, it joins the cluster again.
+//
+// With [Options.State], it spreads the slots and their state over the live members.
 func (m *Member) Leave(ctx context.Context) error {
 	if err := m.change(ctx, (*Process).Leave); err != nil {
 		return err
@@ -193,13 +226,11 @@ func (m *Member) SetMetadata(metadata string) error {
 
 func (m *Member) change(ctx context.Context, begin func(p *Process, done func(error))) error {
 	result := make(chan error, 1)
-	if m.runner.Do(func(running sim.Process) {
-		p := running.(publisher).Process
+	if m.do(func(p *Process) {
 		begin(p, func(err error) {
 			m.publish(p)
 			result <- err
 		})
-		m.publish(p)
 	}) != nil {
 		return ErrNotRunning
 	}
@@ -219,16 +250,28 @@ func (m *Member) Done() <-chan struct{} { return m.runner.Done() }
 
 // Close stops the member, which keeps its place in the cluster and its slots. The others see it as
 // failed until it starts again. Close returns the error that has stopped the member, if any.
+//
+// With [Options.State], it cancels the calls of the service and waits for them, up to their timeout.
 func (m *Member) Close() error {
-	// it may have stopped
-	_ = m.runner.Do(func(running sim.Process) {
-		p := running.(publisher).Process
-		p.close()
-		m.publish(p)
-	})
+	_ = m.do((*Process).close) // it may have stopped
 	err := m.runner.Stop()
+	if m.gate != nil {
+		m.awaitTasks(m.process.mover.service.Timeout)
+	}
 	if crash, ok := errors.AsType[*process.CrashError](err); ok {
 		return errors.New(crash.Reason)
 	}
 	return err
+}
+
+func (m *Member) awaitTasks(timeout time.Duration) {
+	ended := make(chan struct{})
+	go func() {
+		m.tasks.Wait()
+		close(ended)
+	}()
+	select {
+	case <-ended:
+	case <-time.After(timeout):
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"time"
 
@@ -55,8 +56,17 @@ type Options struct {
 	Balance bool
 	// Lease enables [Member.Holds]. It is how long an owner that is cut off goes on holding its
 	// slots, so a slot that moves has no holder for a little longer than that. Each owner commits a
-	// raft entry three times in a Lease. The default of 0 means no leases.
+	// raft entry three times in a Lease. The default of 0 means no leases, or 3 seconds with State.
 	Lease time.Duration
+	// State enables [Member.Acquire], and makes Balance, HandOver and Leave move your service's state
+	// with its slots. Set it on all members, because one without it takes slots without their state.
+	State *State
+	// ForgetAfter makes the member remove others that have been failed for this long and own no
+	// slots. The default of 0 leaves that to [Member.Remove].
+	ForgetAfter time.Duration
+	// Logger receives changes of the members and their health, failed moves, and what the member
+	// waits for. Its handler must not call the member. The default logs nothing.
+	Logger *slog.Logger
 }
 
 // metadataEncoding stores metadata in the hostname of the member's entry in the configuration. It
@@ -122,6 +132,9 @@ func (o *Options) settings() (s settings.Settings, err error) {
 	if o.Lease != 0 && (o.Lease < 100*time.Millisecond || o.Lease > time.Hour) {
 		return s, fmt.Errorf("member: Lease %v is not between 100ms and 1h", o.Lease)
 	}
+	if o.ForgetAfter < 0 {
+		return s, fmt.Errorf("member: ForgetAfter %v is negative", o.ForgetAfter)
+	}
 	advertised, err := o.advertised()
 	if err != nil {
 		return s, err
@@ -143,6 +156,7 @@ func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.
 		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
 		ClusterInit: &membership.ClusterInit{Delay: listenTime},
 		Recruits:    true,
+		News:        o.Logger != nil,
 	}
 	if port, _ := o.port(); port == 0 {
 		options.ClusterInit.Delay = 0 // no cluster expects a member at this port

@@ -1,8 +1,10 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -48,9 +50,21 @@ type Process struct {
 	// raising is set while the proposal of raiseFirstEpoch is pending.
 	raising bool
 	// leaving counts the calls of Leave that are in progress.
-	leaving  int
-	balancer balancer
-	leasing  leasing
+	leaving int
+	// unmarking is set while the proposal of unmarkLeaving is pending.
+	unmarking bool
+	balancer  balancer
+	leasing   leasing
+	stalls    stalls
+	forgetter forgetter
+	// mover is nil without Options.State.
+	mover *mover
+
+	logger *slog.Logger
+	// stats has the counters of Stats.
+	stats Stats
+	// datagramAt is when the last datagram arrived.
+	datagramAt time.Duration
 
 	// view is nil until the member is ready. healthChanged is set if it may be out of date although
 	// the configuration is the same.
@@ -65,11 +79,12 @@ type Process struct {
 
 // Boot starts a member on a host. Call it from your program's Boot. After a disk error it returns
 // that error, and the program should crash and try again.
-func Boot(h *sim.Host, options Options) (*Process, error) { return boot(h, options, resolution{}) }
+func Boot(h *sim.Host, options Options) (*Process, error) { return boot(h, options, resolution{}, nil) }
 
-// boot is Boot with further seeds, which were given by name.
-func boot(h *sim.Host, options Options, named resolution) (*Process, error) {
+// boot is Boot with further seeds, which were given by name, and with an executor unless that is nil.
+func boot(h *sim.Host, options Options, named resolution, x executor) (*Process, error) {
 	p := &Process{host: h, toBus: map[step.StreamID]transport.StreamID{}, toNode: map[transport.StreamID]step.StreamID{}}
+	p.logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
 	var err error
 	if p.port, err = options.port(); err != nil {
 		return nil, err
@@ -82,6 +97,9 @@ func boot(h *sim.Host, options Options, named resolution) (*Process, error) {
 	}
 	if p.last, err = readLastCluster(h.Disk()); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
+	}
+	if err := p.initSharding(&options, x); err != nil {
+		return nil, err
 	}
 	source := random.New(h.Random("member").Uint64())
 	var recovered membership.Recovered
@@ -101,17 +119,35 @@ func boot(h *sim.Host, options Options, named resolution) (*Process, error) {
 	o.Ignores = p.ignores
 	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
 	p.seeds = seeds{fixed: o.SeedPeers, named: named}
-	p.balancer.enabled, p.leasing.duration = options.Balance, options.Lease
 	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
 	if state := p.node.State(); isFormed(state) && !p.required.IsZero() && state.Cluster != p.required {
 		return nil, fmt.Errorf("member: the directory belongs to cluster %v, but Cluster is %v", state.Cluster, p.required)
 	}
-	p.at.EnableLog(false)
+	p.at.EnableLog(o.News)
 	p.bootedAt = h.Now()
 	p.step(p.node.Resume)
 	return p, nil
+}
+
+// initSharding sets up the balancer, the lease and the mover.
+func (p *Process) initSharding(options *Options, x executor) (err error) {
+	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
+	if options.State == nil {
+		if err := errors.Join(removeLabels(p.host.Disk()), p.balancer.load(p.host.Disk())); err != nil {
+			return fmt.Errorf("member: %w", err)
+		}
+		return nil
+	}
+	if x == nil {
+		x = inline{p}
+	}
+	p.leasing.duration = cmp.Or(options.Lease, defaultStateLease)
+	if p.mover, err = newMover(p, options.State, x); err != nil {
+		return fmt.Errorf("member: %w", err)
+	}
+	return nil
 }
 
 // View returns what the member knows, or nil until it has joined a cluster and that cluster has
@@ -123,7 +159,8 @@ func (p *Process) NextDeadline() time.Duration {
 	if p.stopped {
 		return sim.Never
 	}
-	return max(min(p.node.NextDeadline(), p.seeds.nextAt, p.balanceDeadline(), p.renewalDeadline()), p.at.Now)
+	own := min(p.seeds.nextAt, p.balanceDeadline(), p.renewalDeadline(), p.stallDeadline(), p.forgetDeadline(), p.mover.deadline())
+	return max(min(p.node.NextDeadline(), own), p.at.Now)
 }
 
 // Handle implements [sim.Process]. It ignores the events that are not meant for the member.
@@ -137,6 +174,8 @@ func (p *Process) Handle(e sim.Event) {
 	stream, known := p.toNode[e.Stream]
 	switch {
 	case e.Kind == sim.EventDatagram:
+		p.datagramAt = p.host.Now()
+		p.seeds.heardFrom(e.From, p.last.peers, p.view != nil)
 		p.step(func() { p.node.Datagram(e.From, e.Data) })
 	case e.Kind == sim.EventStreamOpened && e.Inbound:
 		stream = step.StreamID(e.Stream) | step.InboundStream
@@ -150,22 +189,22 @@ func (p *Process) Handle(e sim.Event) {
 	}
 }
 
-// step lets the node act, carries out its effects, and syncs its log until it appends no more.
+// step lets the node act, carries out its effects, and syncs its log, until nothing is due.
 func (p *Process) step(act func()) {
-	for appended := true; appended && !p.stopped; {
+	for again := true; again && !p.stopped; {
 		if p.node.Suspects() {
 			p.node.Woken(p.host.Now(), p.NextDeadline())
 		}
 		p.at.Begin(step.Clock{Now: p.host.Now(), Wall: p.host.Wall()})
 		act()
-		p.greetSeeds()
-		p.balance()
-		p.renewLease()
-		p.node.Advance()
-		p.node.Watch(true, "")
+		act = func() {}
+		err := p.advance()
 		before := p.log.Last()
-		err := p.carryOut()
-		if appended = p.log.Last() > before; appended && err == nil {
+		if err == nil {
+			err = p.carryOut()
+		}
+		appended := p.log.Last() > before
+		if appended && err == nil {
 			var durable uint64
 			durable, err = p.log.Sync()
 			act = func() { p.node.Persisted(durable) }
@@ -174,16 +213,33 @@ func (p *Process) step(act func()) {
 			err = p.updateView()
 		}
 		if err != nil {
-			p.stopped = true
+			p.stop()
+			p.logger.Error("the member stops", "cause", err)
 			p.host.Crash("member: " + err.Error())
 			return
 		}
+		again = appended || p.mover.deadline() <= p.at.Now
 	}
 	for len(p.outcomes) > 0 {
 		next := p.outcomes[0]
 		p.outcomes = p.outcomes[1:]
 		next()
 	}
+}
+
+// advance does the work that is due. The error is that of the disk.
+func (p *Process) advance() error {
+	p.greetSeeds()
+	p.renewLease()
+	p.checkStalls()
+	p.forgetFailed()
+	p.unmarkLeaving()
+	if err := errors.Join(p.balance(), p.mover.advance()); err != nil {
+		return err
+	}
+	p.node.Advance()
+	p.node.Watch(true, "")
+	return nil
 }
 
 func (p *Process) carryOut() (err error) {
@@ -203,6 +259,8 @@ func (p *Process) carryOut() (err error) {
 			_, err = p.log.Append(e.Bytes)
 		case step.Release:
 			err = p.log.Release(e.Position)
+		case step.Log:
+			p.logEvent(e.News)
 		case step.Stop:
 			original, _ := p.node.CopyOf()
 			err = fmt.Errorf("the directory is a copy of that of the running member at %v", original)
@@ -247,7 +305,7 @@ func (p *Process) updateView() error {
 		p.updateLease()
 	}
 	p.healthChanged = false
-	if view := newView(p.node); p.view == nil || view.state != p.view.state || !slices.Equal(view.Members, p.view.Members) {
+	if view := p.newView(); p.view == nil || view.state != p.view.state || !slices.Equal(view.Members, p.view.Members) {
 		p.view = view
 	}
 	return nil
@@ -255,20 +313,40 @@ func (p *Process) updateView() error {
 
 // close announces that the member stops, so that the others need not wait for a timeout.
 func (p *Process) close() {
-	p.step(p.node.Leave)
-	p.stopped = true
+	// With StartEmpty, the others would discard the state of a member that only restarts.
+	if p.mover == nil || p.mover.service.StartEmpty == nil {
+		p.step(p.node.Leave)
+	}
+	p.stop()
 }
 
-// nodeHost implements membership.Host for a member, which has no keys and no other protocols.
+func (p *Process) stop() {
+	p.stopped = true
+	if p.mover != nil {
+		p.mover.abandon(ErrNotRunning, true)
+	}
+}
+
+// nodeHost implements membership.Host for a member, which has no keys.
 type nodeHost struct{ p *Process }
 
-func (h nodeHost) ServingChanged()                          { h.p.healthChanged = true }
-func (nodeHost) Installed(*topology.State)                  {}
-func (nodeHost) Release()                                   {}
-func (nodeHost) Receive(*wire.Envelope, bool) (bool, error) { return false, nil }
-func (nodeHost) Heard(wire.NodeID, topology.Stamp)          {}
-func (nodeHost) Held() (held slots.Set, loaded bool)        { return held, true }
-func (nodeHost) Objection(topology.Command) error           { return nil }
+func (h nodeHost) ServingChanged()                   { h.p.healthChanged = true }
+func (nodeHost) Installed(*topology.State)           {}
+func (nodeHost) Release()                            {}
+func (nodeHost) Heard(wire.NodeID, topology.Stamp)   {}
+func (nodeHost) Held() (held slots.Set, loaded bool) { return held, true }
+func (nodeHost) Objection(topology.Command) error    { return nil }
+
+func (h nodeHost) Receive(envelope *wire.Envelope, reliable bool) (known bool, err error) {
+	switch {
+	case envelope.Kind == wire.KindMigration && reliable:
+		return true, h.p.receiveMove(envelope)
+	case envelope.Kind == stallKind && !reliable:
+		h.p.onStallNotice(envelope.Sender)
+		return true, nil
+	}
+	return false, nil
+}
 
 func (nodeHost) EndWay(_ membership.SlotRequest, done membership.Outcome) {
 	done(0, errors.ErrUnsupported)

@@ -95,9 +95,13 @@ func (c *cluster) addHost(name string) {
 }
 
 func (c *cluster) member(name string) *member.Process {
-	s, _ := c.Host(name).Process().(service)
-	return s.Process
+	if s, ok := c.Host(name).Process().(interface{ process() *member.Process }); ok {
+		return s.process()
+	}
+	return nil
 }
+
+func (s service) process() *member.Process { return s.Process }
 
 // agrees reports whether the named members have the same view, in which only they are alive.
 func (c *cluster) agrees(names ...string) bool {

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/ember-cluster/ember/sim"
 )
 
 // A hostPort is an address whose host is a name, an IP address or empty.
@@ -149,7 +147,6 @@ func (m *Member) followSeeds(named seedNames) {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*resolveInterval)
 		latest, _ := named.lookUp(ctx) // it lists the names that have failed
 		cancel()
-		// the member may have stopped
-		_ = m.runner.Do(func(running sim.Process) { running.(publisher).seeds.named = latest })
+		_ = m.do(func(p *Process) { p.seeds.named = latest }) // it may have stopped
 	}
 }

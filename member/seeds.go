@@ -16,6 +16,8 @@ type seeds struct {
 	named resolution
 	// nextAt is when the member next greets them.
 	nextAt time.Duration
+	// heard are the seeds and former peers from which a datagram has arrived before the first view.
+	heard []netip.AddrPort
 }
 
 // A resolution is the result of looking up the seeds that are given by name.
@@ -29,6 +31,22 @@ type resolution struct {
 const seedInterval = 1500 * time.Millisecond
 
 func (s *seeds) all() []netip.AddrPort { return slices.Concat(s.fixed, s.named.found) }
+
+func (s *seeds) heardFrom(from netip.AddrPort, peers []netip.AddrPort, started bool) {
+	if !started && !slices.Contains(s.heard, from) && slices.Contains(slices.Concat(s.all(), peers), from) {
+		s.heard = append(s.heard, from)
+	}
+}
+
+// silentSeeds returns the seeds and former peers of a starting member that have not answered it.
+func (p *Process) silentSeeds() []netip.AddrPort {
+	self, _ := p.node.State().Node(p.node.ID())
+	all := slices.Concat(p.seeds.all(), p.last.peers)
+	slices.SortFunc(all, netip.AddrPort.Compare)
+	return slices.DeleteFunc(slices.Compact(all), func(at netip.AddrPort) bool {
+		return at == addressOf(&self) || slices.Contains(p.seeds.heard, at)
+	})
+}
 
 // greetSeeds tells the node which addresses to greet besides the fixed seeds of a new member.
 //

@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -24,7 +23,7 @@ type Health string
 // The values of Health.
 const (
 	Alive     Health = "alive"
-	Suspected Health = "suspected" // it has missed a probe, and may still refute that
+	Suspected Health = "suspected" // it has missed a probe and may still refute that, or cannot renew its lease
 	Failed    Health = "failed"    // it has been silent for the failure timeout, or has closed
 )
 
@@ -63,7 +62,8 @@ type View struct {
 	state *topology.State
 }
 
-func newView(node *membership.Node) *View {
+func (p *Process) newView() *View {
+	node := p.node
 	v := &View{Self: ID(node.ID().String()), state: node.State()}
 	if isFormed(v.state) {
 		v.Cluster = ClusterID(v.state.Cluster.String())
@@ -71,7 +71,7 @@ func newView(node *membership.Node) *View {
 	for _, n := range v.state.Nodes() {
 		metadata, _ := metadataEncoding.DecodeString(n.Hostname)
 		v.Members = append(v.Members, Info{
-			ID: ID(n.ID.String()), Address: addressOf(&n), Metadata: string(metadata), Health: healths[node.Health(n.ID)],
+			ID: ID(n.ID.String()), Address: addressOf(&n), Metadata: string(metadata), Health: healths[p.health(n.ID)],
 		})
 	}
 	return v
@@ -84,8 +84,9 @@ func addressOf(n *topology.Node) netip.AddrPort {
 
 // Owner returns the owner of a key's slot. Keys map to slots as in Redis Cluster, so keys with the
 // same {tag} have the same owner. The owner's ID is empty if this member has left or been removed.
-func (v *View) Owner(key string) Owner {
-	slot := slots.Of([]byte(key))
+func (v *View) Owner(key string) Owner { return v.ownerOf(slotOf(key)) }
+
+func (v *View) ownerOf(slot slots.Slot) Owner {
 	shard, owned := v.state.Owner(slot)
 	if !owned {
 		return Owner{Slot: int(slot)}

@@ -244,6 +244,7 @@ var dependencies = []row{
 		"core/gossip", "core/membership", "core/random", "core/settings", "core/slots", "core/step", "core/topology", "core/wire",
 		"process", "sim", "storage", "transport", "transport/seal", "transport/udp",
 	}},
+	{packages: "member/memberhttp", ours: []string{"member"}},
 
 	{packages: "sim/internal/variants", ours: []string{"core/random", "sim"}},
 	// Builds and runs the simulator with planted bugs, so it does not import it.

@@ -1,0 +1,218 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// A NotOwnerError is the error of Acquire for a key that belongs to another member.
+type NotOwnerError struct {
+	// Owner is the key's owner, as far as this member knows.
+	Owner Owner
+}
+
+// Error implements error.
+func (e *NotOwnerError) Error() string {
+	return fmt.Sprintf("member: slot %d belongs to member %s at %v", e.Owner.Slot, e.Owner.ID, e.Owner.Address)
+}
+
+var errNoState = errors.New("member: Acquire needs Options.State")
+
+// Acquire admits a request for a key. Until the caller calls release, which it must do exactly
+// once, the key's slot does not move. Any number of requests may hold a slot, so Acquire is no lock
+// between them. It needs [Options.State].
+//
+// Acquire waits while the slot moves and while the member has no lease. If the context ends first,
+// the error says what it has waited for. For another member's key, the error is a [*NotOwnerError].
+// Otherwise Acquire needs no message, takes no lock and does not allocate.
+//
+// A request that holds a slot should not wait in a second Acquire, because a move of both slots then
+// blocks it until [State.Timeout]. Give keys that belong together the same {tag}.
+func (m *Member) Acquire(ctx context.Context, key string) (release func(), err error) {
+	if m.gate == nil {
+		return nil, errNoState
+	}
+	slot := slotOf(key)
+	for waited := false; ; waited = true {
+		release, refused := m.gate.enter(slot)
+		if refused == nil {
+			return release, nil
+		}
+		if err := refused.finalError(slot); err != nil {
+			return nil, err
+		}
+		if !waited {
+			m.gate.waits.Add(1)
+		}
+		began := time.Now()
+		select {
+		case <-refused.replaced:
+		case <-ctx.Done():
+			err = fmt.Errorf("%w: %w", refused.waitError(slot), ctx.Err())
+		}
+		m.gate.waitTime.Add(int64(time.Since(began)))
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// Acquire is [Member.Acquire], but does not wait. It returns an error that says what it would wait
+// for, and you may call it again after the next event.
+func (p *Process) Acquire(key string) (release func(), err error) {
+	if p.mover == nil {
+		return nil, errNoState
+	}
+	slot := slotOf(key)
+	release, refused := p.mover.gate.enter(slot)
+	if refused == nil {
+		return release, nil
+	}
+	if err := refused.finalError(slot); err != nil {
+		return nil, err
+	}
+	return nil, refused.waitError(slot)
+}
+
+// A gate admits requests, and counts those that are running. It is safe for concurrent use.
+//
+// A request raises its slot's count and then reads the rules. The mover closes a slot in the rules
+// and then reads the count. So either the request sees that the slot is closed, or the mover sees
+// the request.
+type gate struct {
+	host  *sim.Host
+	rules atomic.Pointer[rules]
+	// wake is called when the last request of a closed slot has ended.
+	wake     func()
+	requests [Slots]atomic.Int32
+	// releases are made once for each slot, so that a request does not allocate.
+	releases [Slots]atomic.Pointer[func()]
+
+	waits, waitTime atomic.Int64
+}
+
+// rules say which requests a gate admits. They never change, and like a lease they stay correct
+// however old they get, as long as the member begins no move.
+type rules struct {
+	// view is the member's last view of a cluster, so that it names owners even after it has left.
+	// It is nil at first.
+	view  *View
+	lease *lease
+	// open are the slots that the member serves while its lease lasts.
+	open slots.Set
+	// moving are the slots that the member has stopped serving for a move, or is about to get by one.
+	moving slots.Set
+	// gaining are the slots that an earlier owner may still hold.
+	gaining slots.Set
+	// leaseObstacle says why renewals of the lease may fail.
+	leaseObstacle string
+	stopped       bool
+	// replaced is closed when there are newer rules.
+	replaced chan struct{}
+}
+
+func newGate(host *sim.Host, wake func()) *gate {
+	g := &gate{host: host, wake: wake}
+	g.rules.Store(&rules{replaced: make(chan struct{})})
+	return g
+}
+
+// publish replaces the rules, unless they are the same.
+func (g *gate) publish(next *rules) {
+	old := g.rules.Load()
+	if next.replaced = old.replaced; *next == *old {
+		return
+	}
+	fresh := *next
+	fresh.replaced = make(chan struct{})
+	g.rules.Store(&fresh)
+	close(old.replaced)
+}
+
+// enter admits a request, or returns the rules that refuse it.
+func (g *gate) enter(slot slots.Slot) (release func(), refused *rules) {
+	for {
+		r := g.rules.Load()
+		if !r.open.Contains(slot) || !r.lease.valid(g.host) {
+			return nil, r
+		}
+		g.requests[slot].Add(1)
+		if g.rules.Load() == r {
+			return g.releaseOf(slot), nil
+		}
+		g.leave(slot)
+	}
+}
+
+func (g *gate) releaseOf(slot slots.Slot) func() {
+	if known := g.releases[slot].Load(); known != nil {
+		return *known
+	}
+	release := func() { g.leave(slot) }
+	g.releases[slot].Store(&release)
+	return release
+}
+
+func (g *gate) leave(slot slots.Slot) {
+	switch running := g.requests[slot].Add(-1); {
+	case running < 0:
+		panic("member: a request was released twice")
+	case running == 0 && !g.rules.Load().open.Contains(slot):
+		g.wake()
+	}
+}
+
+// inUse returns those of some slots that have a running request.
+func (g *gate) inUse(set slots.Set) (used slots.Set) {
+	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
+		if g.requests[slot].Load() > 0 {
+			used.Add(slot)
+		}
+	}
+	return used
+}
+
+// holds implements Holds for a member with State.
+func (g *gate) holds(key string) (epoch uint64, ok bool) {
+	r := g.rules.Load()
+	// The rules are read again, because a whole move may have passed before the clock was read.
+	if slot := slotOf(key); !r.open.Contains(slot) || !r.lease.valid(g.host) || !g.rules.Load().open.Contains(slot) {
+		return 0, false
+	}
+	return r.lease.shard.Epoch, true
+}
+
+// finalError returns the error for a refused request, or nil if the request should wait.
+func (r *rules) finalError(slot slots.Slot) error {
+	if r.view != nil && !r.moving.Contains(slot) {
+		if owner := r.view.ownerOf(slot); owner.ID != r.view.Self {
+			return &NotOwnerError{owner}
+		}
+	}
+	if r.stopped {
+		return ErrNotRunning
+	}
+	return nil
+}
+
+// waitError says what a refused request waits for.
+func (r *rules) waitError(slot slots.Slot) error {
+	cause := "the service to drop it and start it empty"
+	switch {
+	case r.lease == nil:
+		cause = "the member to join its cluster"
+	case r.moving.Contains(slot):
+		cause = "its move to end"
+	case r.open.Contains(slot):
+		cause = "the member to renew its lease: " + r.leaseObstacle
+	case r.gaining.Contains(slot):
+		cause = "the lease of its last holder to end"
+	}
+	return fmt.Errorf("member: slot %d waits for %s", slot, cause)
+}

@@ -1,0 +1,80 @@
+package member
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// Stats describes a member, for your own metrics. The counters begin at 0 when it starts.
+type Stats struct {
+	// Slots is the number of slots that the member owns.
+	Slots int
+	// Voters is the number of raft voters, and LiveVoters that of those that the member does not
+	// suspect. Changes and leases need more than half of the voters.
+	Voters, LiveVoters int
+	// HasLease reports whether the member's lease is valid.
+	HasLease bool
+	// DroppedMessages counts the messages that were damaged, or from outside the cluster. It does not
+	// count those with a wrong Secret.
+	DroppedMessages uint64
+
+	// The remaining fields need Options.State.
+
+	// SlotsSent and SlotsReceived count the slots that have moved with their state, and
+	// SlotsStartedEmpty those that the member has got without it.
+	SlotsSent, SlotsReceived, SlotsStartedEmpty uint64
+	// BytesSent and BytesReceived count the state in all moves, including those that have failed.
+	BytesSent, BytesReceived uint64
+	// Failures counts the failed moves and the failed calls of the service outside a move.
+	// LastFailure is the cause of the latest, or nil.
+	Failures    uint64
+	LastFailure error
+	// Waits counts the calls of Member.Acquire that had to wait, and WaitTime is the sum of their waits.
+	Waits    uint64
+	WaitTime time.Duration
+}
+
+// Stats returns the member's statistics. It may wait for a write to the member's disk.
+func (m *Member) Stats() (stats Stats) {
+	if m.do(func(p *Process) { stats = p.Stats() }) != nil {
+		return m.process.Stats() // it no longer changes
+	}
+	return stats
+}
+
+// Stats is [Member.Stats].
+func (p *Process) Stats() Stats {
+	stats, lease := p.stats, p.lease()
+	stats.Slots, stats.Voters, stats.LiveVoters = p.owned().Len(), len(p.node.State().Voters()), p.liveVoters()
+	stats.HasLease, stats.DroppedMessages = lease != nil && lease.valid(p.host), p.counters.Dropped()
+	if p.mover != nil {
+		stats.Waits, stats.WaitTime = uint64(p.mover.gate.waits.Load()), time.Duration(p.mover.gate.waitTime.Load())
+	}
+	return stats
+}
+
+// recordFailure counts and logs a failure of a move or of the service.
+func (p *Process) recordFailure(message string, cause error, attributes ...any) {
+	p.stats.Failures++
+	p.stats.LastFailure = cause
+	p.logger.Warn(message, append(attributes, "cause", cause)...)
+}
+
+var logLevels = [...]slog.Level{
+	step.LogDebug: slog.LevelDebug, step.LogVerbose: slog.LevelDebug, step.LogNotice: slog.LevelInfo, step.LogWarning: slog.LevelWarn,
+}
+
+// logEvent logs an event of package membership.
+func (p *Process) logEvent(event *step.LogEvent) {
+	if event.Event == step.ClusterUp || event.Event == step.ClusterDown { // they are about Redis's keys
+		return
+	}
+	var attributes []slog.Attr
+	for _, field := range event.All() {
+		attributes = append(attributes, slog.String(field.Name, field.Value))
+	}
+	p.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], event.Event.String(), attributes...)
+}

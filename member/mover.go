@@ -1,0 +1,291 @@
+package member
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// A mover keeps the service's state where the configuration says that it belongs. A move is an
+// atomic migration in the configuration, which the source drives:
+//
+//	source (move_source.go)                            target (move_target.go)
+//	commits BeginMigration
+//	probes ──────────────────────────────────────────► Drop, and saves the labels
+//	closes the slots, waits for their requests ◄────── reports that it is ready
+//	Export ───────────── chunks, in a window ────────► Import
+//	commits CommitMigration ◄───────────────────────── reports that it has imported
+//	Drop                                               opens the slots
+//
+// Only the commit changes the owner, and raft refuses it if either end has restarted or the
+// migration has been ended. Until the source has proposed it, it may therefore open the slots again
+// at any time. Afterwards it keeps them closed until its configuration no longer has the migration.
+// The target need not wait for the source's lease for that reason.
+//
+// Neither end records the progress of a move. After a crash, each compares its labels with the
+// configuration, drops the copies that are not listed, and serves the others.
+type mover struct {
+	p        *Process
+	service  State
+	executor executor
+	gate     *gate
+	// chunkSize is the most bytes of state in one message.
+	chunkSize int
+
+	labels labels
+	// mustSave is set if the file lacks a label. maySave is set if it has labels of dropped slots,
+	// which only cause another Drop after a restart.
+	mustSave, maySave bool
+	holdings          holdings
+
+	tasks []*task
+	// busy are the slots of the tasks.
+	busy slots.Set
+	// dropping and emptying are the two kinds of work that no move waits for.
+	dropping, emptying chore
+
+	// outgoing is the move of which the member is the source, or nil.
+	outgoing *outgoing
+	incoming []*incoming
+	// ending is set while the end of an abandoned migration is pending.
+	ending bool
+	giving giving
+
+	// The mover advances when dirty is set, when view or lease is outdated, and at nextAt.
+	dirty  bool
+	view   *View
+	lease  *lease
+	nextAt time.Duration
+}
+
+// holdings compare the labels with a configuration.
+type holdings struct {
+	// state is that configuration. It is nil if the labels have changed since.
+	state           *topology.State
+	shard           topology.Shard
+	homes, incoming copies
+	// owned are the member's slots, and current those of them whose copy the service has.
+	owned, current slots.Set
+	// stale are the slots of which the service has a copy that the configuration does not list.
+	stale slots.Set
+}
+
+// A chore is a task that the mover repeats until it succeeds.
+type chore struct {
+	// task is nil if none is running or if it hangs.
+	task    *task
+	retryAt time.Duration
+}
+
+const (
+	// moveInterval is the time between two looks at the timeouts of moves and tasks.
+	moveInterval = 100 * time.Millisecond
+	// choreRetry is the delay after a chore has failed.
+	choreRetry = time.Second
+	// maxChoreSlots bounds a chore, so that the first slots need not wait for the last.
+	maxChoreSlots = 1024
+)
+
+var errNoCluster = errors.New("the member is no longer in the cluster")
+
+func newMover(p *Process, state *State, x executor) (*mover, error) {
+	m := &mover{p: p, executor: x, gate: newGate(p.host, x.wake), chunkSize: chunkSize}
+	m.giving.batch = firstBatch
+	var err error
+	if m.service, err = state.withDefaults(); err != nil {
+		return nil, err
+	}
+	m.labels, err = readLabels(p.host.Disk())
+	return m, err
+}
+
+func (m *mover) now() time.Duration { return m.p.at.Now }
+
+// touch makes the mover advance in this step.
+func (m *mover) touch() { m.dirty = true }
+
+// deadline returns when advance must run next. The mover acts only on a view. That is no older than
+// any configuration that an earlier boot has acted on, because it has this boot.
+func (m *mover) deadline() time.Duration {
+	switch {
+	case m == nil || m.p.view == nil || m.p.view.state != m.p.node.State():
+		return sim.Never
+	case m.dirty || m.view != m.p.view || m.lease != m.p.leasing.current:
+		return m.now()
+	}
+	return m.nextAt
+}
+
+// advance does the work that is due. The error is that of the disk.
+func (m *mover) advance() error {
+	if m == nil || m.now() < m.deadline() {
+		return nil
+	}
+	m.dirty, m.view, m.lease = false, m.p.view, m.p.leasing.current
+	m.nextAt = m.now() + balanceInterval
+	m.collectTasks()
+	if !isFormed(m.view.state) {
+		m.abandon(errNoCluster, false)
+		return nil
+	}
+	m.compareLabels()
+	if idle := len(m.tasks) == 0 && m.outgoing == nil; m.mustSave || m.maySave && idle {
+		if err := m.labels.save(m.p.host.Disk()); err != nil {
+			return err
+		}
+		m.mustSave, m.maySave = false, false
+	}
+	m.publishRules() // what follows relies on the slots that it closes
+	m.advanceIncoming()
+	m.advanceOutgoing()
+	m.endAbandonedMigration()
+	m.beginMove()
+	m.dropStale()
+	m.startEmpty()
+	m.publishRules()
+	if len(m.tasks)+len(m.incoming)+len(m.giving.gifts) > 0 || m.outgoing != nil || m.servable() != m.holdings.owned {
+		m.nextAt = m.now() + moveInterval
+	}
+	return nil
+}
+
+// compareLabels brings the holdings up to date.
+func (m *mover) compareLabels() {
+	h, state := &m.holdings, m.view.state
+	if h.state == state {
+		return
+	}
+	h.state = state
+	h.shard, _ = state.ShardOf(m.p.node.ID())
+	h.homes, h.incoming = copiesOf(state, h.shard.ID)
+	h.owned = state.SlotsOf(h.shard.ID)
+	if m.labels.cluster != state.Cluster {
+		// The member has founded the cluster, or has not had State before. What the service has in
+		// its slots is their state.
+		m.labels = labels{cluster: state.Cluster, copies: copies{}}
+		m.labels.copies.replace(h.owned, h.homes)
+		m.mustSave = true
+	}
+	own := m.labels.copies
+	h.current = own.shared(h.homes)
+	h.stale = own.slots().Subtract(h.current).Subtract(own.shared(h.incoming))
+}
+
+// label records which copies of some slots the service has from now on, or with nil that it has none.
+func (m *mover) label(set slots.Set, from copies) {
+	m.labels.copies.replace(set, from)
+	m.holdings.state = nil
+	m.maySave = true
+	m.mustSave = m.mustSave || from != nil
+}
+
+// imported returns the member's slots in a configuration whose copies the service has.
+func (m *mover) imported(state *topology.State) (set slots.Set) {
+	if m == nil || m.labels.cluster != state.Cluster {
+		return set
+	}
+	shard, _ := state.ShardOf(m.p.node.ID())
+	homes, _ := copiesOf(state, shard.ID)
+	return m.labels.copies.shared(homes)
+}
+
+// servable returns the slots that the member may serve or move: it has their state, and no earlier
+// owner holds them.
+func (m *mover) servable() slots.Set { return m.holdings.current.Subtract(m.lease.gaining(m.now())) }
+
+func (m *mover) publishRules() {
+	next := rules{view: m.view, lease: m.lease, gaining: m.lease.gaining(m.now()), leaseObstacle: m.p.leaseObstacle()}
+	if o := m.outgoing; o != nil && o.phase >= draining {
+		next.moving = o.slots.Intersect(m.holdings.owned)
+	}
+	next.open = m.holdings.current.Subtract(next.gaining).Subtract(next.moving)
+	for _, in := range m.incoming {
+		// The source may already name this member as the owner.
+		if in.phase == imported {
+			next.moving = next.moving.Union(in.slots.Subtract(m.holdings.owned))
+		}
+	}
+	m.gate.publish(&next)
+}
+
+// abandon closes all slots, and ends all moves and tasks.
+func (m *mover) abandon(cause error, stopped bool) {
+	m.gate.publish(&rules{view: m.gate.rules.Load().view, stopped: stopped})
+	for _, t := range m.tasks {
+		t.cancel(cause)
+	}
+	m.outgoing, m.incoming = nil, nil
+	for len(m.giving.gifts) > 0 {
+		m.finishGift(m.giving.gifts[0], outcome(nil, cause))
+	}
+}
+
+// dropStale drops the copies that the configuration does not list.
+func (m *mover) dropStale() {
+	set := m.slotsForChore(&m.dropping, m.holdings.stale.Subtract(m.holdings.owned))
+	if set.Empty() {
+		return
+	}
+	work := func(t *task) error { return t.callEach("Drop", m.service.Drop) }
+	m.startChore(&m.dropping, set, work, func() { m.label(set, nil) })
+}
+
+// startEmpty prepares the slots that the member has got without their state.
+func (m *mover) startEmpty() {
+	missing := m.holdings.owned.Subtract(m.holdings.current)
+	// StartEmpty may load what the last holder has written elsewhere, so it waits for that lease.
+	set := m.slotsForChore(&m.emptying, missing.Subtract(m.lease.gaining(m.now())))
+	if set.Empty() {
+		return
+	}
+	work := func(t *task) error {
+		if err := t.callEach("Drop", m.service.Drop); err != nil || m.service.StartEmpty == nil {
+			return err
+		}
+		return t.callEach("StartEmpty", m.service.StartEmpty)
+	}
+	homes := m.holdings.homes
+	m.startChore(&m.emptying, set, work, func() {
+		m.label(set, homes)
+		m.p.stats.SlotsStartedEmpty += uint64(set.Len())
+		m.p.logger.Warn("slots start empty, without the state of their last owner", "slots", set.String())
+	})
+}
+
+// slotsForChore returns those of the wanted slots for which a chore may start now. It gives up on a
+// task that hangs, whose slots stay busy.
+func (m *mover) slotsForChore(c *chore, wanted slots.Set) (set slots.Set) {
+	if c.task != nil && m.hangs(c.task) {
+		err := m.errHangs(c.task)
+		c.task.cancel(err)
+		m.choreFailed(c, err)
+	}
+	if c.task != nil || m.now() < c.retryAt || wanted.Empty() {
+		return set
+	}
+	wanted = wanted.Subtract(m.busy)
+	return lowest(wanted.Subtract(m.gate.inUse(wanted)), maxChoreSlots)
+}
+
+func (m *mover) startChore(c *chore, set slots.Set, work func(*task) error, succeeded func()) {
+	var t *task
+	t = m.startTask(set, work, func(err error) {
+		switch {
+		case c.task != t: // it has been given up
+		case err != nil:
+			m.choreFailed(c, err)
+		default:
+			c.task = nil
+			succeeded()
+		}
+	})
+	c.task = t
+}
+
+func (m *mover) choreFailed(c *chore, err error) {
+	c.task, c.retryAt = nil, m.now()+choreRetry
+	m.p.recordFailure("a function of the service has failed", err)
+}

@@ -1,0 +1,69 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// State is how a member moves your service's state together with its slots. Ember does not
+// replicate that state: a slot's only copy is at its owner.
+//
+// The member calls a function for a slot only when every [Member.Acquire] of that slot has been
+// released, and never two at once. Calls for different slots may be concurrent. If a function
+// returns an error or exceeds Timeout, the member cancels its context, logs the cause and tries
+// again later. The slot's owner then serves it again without waiting for an Export that hangs.
+//
+// If the state is on disk, Import, Drop and StartEmpty must have synced their changes when they
+// return. A crash may interrupt them anywhere, because the member drops a slot before it tries again.
+//
+// Under [Boot], the functions run within the calls of the [Process] and must not block, so the
+// member holds the slots of a move in memory.
+type State struct {
+	// Export writes a slot's state, and must not change it. It may write nothing for an empty slot.
+	Export func(ctx context.Context, slot int, w io.Writer) error
+	// Import reads what Export has written, and stores it as the state of a slot that is empty. It
+	// is not called if Export has written nothing.
+	Import func(ctx context.Context, slot int, r io.Reader) error
+	// Drop deletes a slot's state. It must succeed for an empty slot.
+	Drop func(ctx context.Context, slot int) error
+	// StartEmpty chooses what happens to the slots of a failed member. If it is nil, they wait until
+	// that member returns or another calls Claim. If it is set, Balance gives them to other members,
+	// and their state is lost even if the failed member returns.
+	//
+	// It is called for each slot that this member gets without its state, after Drop and before the
+	// first request. It may load the slot from elsewhere.
+	StartEmpty func(ctx context.Context, slot int) error
+	// Timeout is how long a move waits for the requests of its slots, and how long a function may
+	// run without reading or writing. The default is 10 seconds.
+	Timeout time.Duration
+}
+
+const (
+	defaultStateTimeout = 10 * time.Second
+	// defaultStateLease is Options.Lease for a member with State.
+	defaultStateLease = 3 * time.Second
+)
+
+// withDefaults returns a copy of s that is ready for use.
+func (s *State) withDefaults() (State, error) {
+	complete := *s
+	complete.Timeout = cmp.Or(s.Timeout, defaultStateTimeout)
+	switch {
+	case s.Export == nil || s.Import == nil || s.Drop == nil:
+		return complete, errors.New("State needs Export, Import and Drop")
+	case complete.Timeout < time.Second || complete.Timeout > 24*time.Hour:
+		return complete, fmt.Errorf("State.Timeout %v is not between 1s and 24h", s.Timeout)
+	}
+	return complete, nil
+}
+
+// SlotOf returns the slot of a key. As in Redis Cluster, keys with the same {tag} have the same slot.
+func SlotOf(key string) int { return int(slotOf(key)) }
+
+func slotOf(key string) slots.Slot { return slots.Of([]byte(key)) }
