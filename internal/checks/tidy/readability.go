@@ -29,7 +29,7 @@ func CheckReadability(root string) ([]Finding, error) {
 // supported lists the packages that are meant for users. Of core, only New, Step, NextDeadline and
 // their events and effects are, which its documentation says.
 var supported = []string{
-	".", "embertest", "member", "core", "core/random", "linearizability/**", "process",
+	".", "embertest", "member/**", "core", "core/random", "linearizability/**", "process",
 	"sim", "sim/goroutines", "sim/history", "sim/message", "sim/program", "sim/scenarios", "sim/shrink", "sim/simtest", "sim/view",
 	"sim/hosts/**", "storage", "transport", "transport/netsim", "transport/udp",
 }

@@ -1,0 +1,180 @@
+package member_test
+
+import (
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/member"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/history"
+)
+
+// started runs the stores and some clients until every key has been written.
+func (s *stores) started(t *testing.T) *stores {
+	t.Helper()
+	s.checkGuarantees()
+	s.await(t, s.names...)
+	s.addClients(2)
+	s.Run(s.Now() + 5*time.Second)
+	return s
+}
+
+// ends returns the holder of the key "a", and another member.
+func (s *stores) ends() (source, target string) {
+	if source = s.holderOf("a"); source == "m1" {
+		return source, "m2"
+	}
+	return source, "m1"
+}
+
+var slotOfA = []member.Range{{First: member.SlotOf("a"), Last: member.SlotOf("a")}}
+
+func (s *stores) handOverA(source, target string) error {
+	return s.do(func(done func(error)) { s.member(source).HandOver(s.member(target).View().Self, slotOfA, done) })
+}
+
+// check lets the clients read, and checks their history.
+func (s *stores) check(t *testing.T) {
+	t.Helper()
+	s.settle(t)
+	s.Run(s.Now() + 2*time.Second)
+	if history.Check(s.World, &s.history, registers, checker.Options{}); s.Failure() != nil {
+		t.Error(s.Failure())
+	}
+}
+
+func TestNewOwnerDoesNotWaitForTheLeaseOfASourceThatHasGivenUp(t *testing.T) {
+	s := newStores(1, 3).started(t)
+	source, target := s.ends()
+	began := s.Now()
+	if err := s.handOverA(source, target); err != nil {
+		t.Fatal(err)
+	}
+	if s.awaitHolder(t, target); s.Now()-began > s.options.Lease/4 {
+		t.Errorf("the move took %v", s.Now()-began)
+	}
+	s.check(t)
+}
+
+func TestMoveEndsIfTheServiceFails(t *testing.T) {
+	for _, broken := range []string{"Export", "Import", "Drop"} {
+		var log strings.Builder
+		s := newStores(1, 3)
+		s.options.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		source, target := s.started(t).ends()
+		s.fail = func(_, function string) error {
+			if function == broken {
+				return errors.New("out of ink")
+			}
+			return nil
+		}
+		want := broken + " of slot 15495: out of ink"
+		if err := s.handOverA(source, target); err == nil || !strings.Contains(err.Error(), want) || s.holderOf("a") != source {
+			t.Errorf("HandOver gave %v, and %q holds the key", err, s.holderOf("a"))
+		}
+		if stats := s.member(source).Stats(); !strings.Contains(log.String(), want) || stats.Failures != 1 {
+			t.Errorf("the statistics are %+v, and the log is:\n%s", stats, &log)
+		}
+		if err := s.do(s.member(source).Leave); err == nil || !strings.Contains(err.Error(), "out of ink") {
+			t.Errorf("Leave gave %v", err)
+		}
+		s.fail = nil
+		s.check(t)
+	}
+}
+
+func TestMoveSurvivesASlowLinkThatBreaks(t *testing.T) {
+	s := newStores(1, 3).started(t)
+	source, target := s.ends()
+	s.quiet = true
+	s.Run(s.Now() + time.Second)
+	value := strings.Repeat("0123456789", 300)
+	if err := s.store(source).write("a", value, true); err != nil {
+		t.Fatal(err)
+	}
+	plan := sim.Plan{Faults: []sim.Fault{{At: s.Now(), Kind: sim.FaultDelay, Hosts: []string{target}, Amount: int64(50 * time.Millisecond)}}}
+	for _, after := range []time.Duration{600 * time.Millisecond, 1300 * time.Millisecond} {
+		plan.Faults = append(plan.Faults, sim.Fault{At: s.Now() + after, Kind: sim.FaultReset, Hosts: []string{target}})
+	}
+	if err := errors.Join(s.Load(plan), s.handOverA(source, target)); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := s.store(target).read("a"); got != value || s.member(source).Stats().BytesSent <= uint64(len(value)) {
+		t.Errorf("the target has %d bytes, and the source has sent %d", len(got), s.member(source).Stats().BytesSent)
+	}
+}
+
+func TestSlotsOfAFailedOwnerWaitOrStartEmpty(t *testing.T) {
+	for _, startsEmpty := range []bool{false, true} {
+		s := newStores(1, 3)
+		s.options.Balance, s.startsEmpty = true, startsEmpty
+		owner, _ := s.started(t).ends()
+		s.fault(t, sim.FaultCrash, 0, owner)
+		s.Run(s.Now() + 15*time.Second)
+		if holder := s.holderOf("a"); (holder != "") != startsEmpty || (s.emptied > 0) != startsEmpty {
+			t.Errorf("with StartEmpty %t, %q holds the key, and %d keys have started empty", startsEmpty, holder, s.emptied)
+		}
+		s.Heal()
+		s.check(t)
+		s.expectBalance(t, s.names...)
+	}
+}
+
+func TestClaimTakesOnlyFromAFailedOwnerEvenDuringAMove(t *testing.T) {
+	s := newStores(1, 3)
+	s.startsEmpty = true
+	source, target := s.started(t).ends()
+	claim := func(done func(error)) { s.member(target).Claim(slotOfA, done) }
+	if err := s.do(claim); err == nil || !strings.Contains(err.Error(), "discard the state") {
+		t.Errorf("a claim from a live member gave %v", err)
+	}
+	s.member(source).HandOver(s.member(target).View().Self, slotOfA, func(error) {})
+	s.RunUntil(s.Now()+time.Second, func() bool { _, ok := s.member(target).InPhase("imported"); return ok })
+	s.fault(t, sim.FaultCrash, 0, source)
+	s.Run(s.Now() + 10*time.Second)
+	s.must(t, claim)
+	s.awaitHolder(t, target)
+	if value, _ := s.store(target).read("a"); value != "" || s.emptied != 1 {
+		t.Errorf("the key has the value %q, and %d keys have started empty", value, s.emptied)
+	}
+	s.Heal()
+	s.check(t)
+}
+
+func TestBalanceAndLeaveMoveEachSlotOnce(t *testing.T) {
+	s := newStores(1, 3)
+	s.options.Balance = true
+	s.started(t).expectBalance(t, s.names...)
+	received := func(names ...string) (count uint64) {
+		for _, name := range names {
+			count += s.member(name).Stats().SlotsReceived
+		}
+		return count
+	}
+	before := received(s.names...)
+	s.addStore("m4")
+	s.expectBalance(t, s.names...)
+	if moved := received(s.names...) - before; moved != member.Slots/4 {
+		t.Errorf("a fourth member has made %d slots move", moved)
+	}
+	before = received("m3", "m4")
+	stay := []*member.Process{s.member("m3"), s.member("m4")}
+	left := 0
+	for _, name := range []string{"m1", "m2"} {
+		s.member(name).Leave(func(err error) {
+			if left++; err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	s.RunUntil(s.Now()+time.Minute, func() bool { return left == 2 })
+	if moved := received("m3", "m4") - before; left != 2 || moved != member.Slots/2 || stay[0].Stats().Slots != stay[1].Stats().Slots {
+		t.Errorf("%d members have left, and made %d slots move", left, moved)
+	}
+	s.names = s.names[2:]
+	s.check(t)
+}
