@@ -17,22 +17,16 @@ type contender struct {
 	wait  bool             // each write is followed by WAIT 1
 }
 
-func (b *bench) startContenders(ctx context.Context, replicated bool) ([]contender, error) {
+func (b *bench) startContenders(ctx context.Context, setup server.Setup) ([]contender, error) {
 	var contenders []contender
 	for _, kind := range b.servers {
-		var c contender
-		if replicated {
-			shard, err := b.fleet.StartLoggedShard(ctx, kind)
-			if err != nil {
-				return nil, err
-			}
-			c = contender{nodes: []*server.Server{shard.Primary, shard.Replica}, shard: shard}
-		} else {
-			s, err := b.fleet.Start(ctx, kind)
-			if err != nil {
-				return nil, err
-			}
-			c = contender{nodes: []*server.Server{s}}
+		shard, err := b.fleet.StartSetup(ctx, kind, setup)
+		if err != nil {
+			return nil, err
+		}
+		c := contender{nodes: []*server.Server{shard.Primary}}
+		if setup.Replica {
+			c.nodes, c.shard = append(c.nodes, shard.Replica), shard
 		}
 		b.versions[kind] = c.nodes[0].Version
 		contenders = append(contenders, c)

@@ -1,8 +1,9 @@
 // Command bench runs the same load against embernode and the installed Redis and Valkey. By default
 // it prints the headline table of docs/store/performance.md, which also describes the method:
 //
-//	go run ./bench                        # the headline suite, about four minutes
+//	go run ./bench                        # the headline suite, about seven minutes
 //	go run ./bench --peers ~/peers        # with ~/peers/redis/bin and ~/peers/valkey/bin
+//	go run ./bench --rows production      # only its rows with TLS, fsync and PUBLISH
 //	go run ./bench --rows replica-one,set-100k --ember ./embernode --repeats 3
 //	go run ./bench --client generator     # a cross-check with package load's generator
 //	go run ./bench --servers redis,redis  # the measurement noise on this machine
@@ -17,7 +18,7 @@
 //
 // The suites are:
 //
-//	headline     common loads, with and without a replica and the log; --help lists the rows
+//	headline     common loads, with and without TLS, a replica and the log; --help lists the rows
 //	pipelines    SET and GET of 64-byte values, at pipeline depths 1, 16 and 64
 //	cached       GET with a dataset that fits in the CPU caches
 //	commands     CPU time and stalls of every data command at three sizes, worst first

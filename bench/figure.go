@@ -23,6 +23,7 @@ const (
 	longestWait       figure = "longest wait ms"
 	longestIdleWait   figure = "longest wait ms, nothing moves"
 	longestTrip       figure = "longest round trip ms"
+	slowShare         figure = "% of the slowest hundredth"
 	freezeTime        figure = "freeze of a move ms"
 	fullSyncRate      figure = "MB/s"
 	errorReplies      figure = "error replies"

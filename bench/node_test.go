@@ -22,6 +22,13 @@ func TestEmbernode(t *testing.T) {
 	t.Run("selections", func(t *testing.T) {
 		checkSelections(t, runSuites(t, binary, "cached,common,types,growth", "0.02", "--servers", "ember"))
 	})
+	t.Run("production", func(t *testing.T) {
+		r := runSuites(t, binary, "headline", "0.02", "--servers", "ember", "--client", "generator", "--rows", "tls-connect,everything")
+		measured := slices.DeleteFunc(r.Rows, func(r row) bool { return r.Figure != rate || r.Values[0].Median <= 0 })
+		if len(measured) != 2 {
+			t.Errorf("the rates are %+v", measured)
+		}
+	})
 	t.Run("soak", func(t *testing.T) {
 		checkSoak(t, runSuites(t, binary, "soak", "0.3", "--servers", "ember", "--rate", "500"))
 	})
@@ -43,14 +50,21 @@ func runSuites(t *testing.T, binary, suites, seconds string, more ...string) (r 
 
 func checkSoak(t *testing.T, r result) {
 	positive := []figure{peakDisk, peakMemory, rate, p99, loadTime, inSyncTime}
-	found := 0
+	found, shares := 0, 0.0
 	if !slices.ContainsFunc(r.Rows, func(r row) bool { return r.Figure == failovers }) {
 		t.Error("failovers are not reported")
 	}
 	for _, row := range r.Rows {
-		if slices.Contains(positive, row.Figure) && row.Values[0].Median > 0 {
+		switch {
+		case row.Figure == slowShare:
+			shares += row.Values[0].Median
+		case row.Figure == p99 && row.Test != testSoakWrites: // a phase may be too short to have a request
+		case slices.Contains(positive, row.Figure) && row.Values[0].Median > 0:
 			found++
 		}
+	}
+	if shares < 99.9 || shares > 100.1 {
+		t.Errorf("the phases have %v%% of the slowest requests", shares)
 	}
 	if want := len(positive) + 2; found != want { // both restarts have the last two
 		t.Errorf("%d figures were measured, want %d: %+v", found, want, r.Rows)

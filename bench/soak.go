@@ -25,6 +25,13 @@ const (
 	testPrimaryRestart = "the primary restarts"
 )
 
+// The phases of the soak, before the primary restarts.
+const (
+	phaseRewrite   = "a rewrite"
+	phaseMigration = "a migration during a backup"
+	phaseNoJob     = "between the jobs"
+)
+
 const (
 	megabyte = 1 << 20
 	// diskAllowance is what docs/store/persistence.md allows beyond three times the data: the
@@ -43,6 +50,8 @@ type soakResult struct {
 	// writes covers the time before the primary restarts, and lateWrites the rest.
 	writes, lateWrites load.ClusterSample
 	replica, primary   restart
+	// phases divides writes.
+	phases *load.Phases
 	// failovers counts the promotions before the primary restarts.
 	failovers int
 }
@@ -86,6 +95,16 @@ func soakRows(results [][]soakResult, data int64) []row {
 	add(testSoakWrites, p99, func(r soakResult) float64 { return 1000 * r.writes.P99.Seconds() })
 	add(testSoakWrites, longestTrip, func(r soakResult) float64 { return 1000 * r.writes.LongestTrip.Seconds() })
 	add(testSoakWrites, failovers, func(r soakResult) float64 { return float64(r.failovers) })
+	for _, phase := range []string{phaseRewrite, phaseMigration, testReplicaRestart, phaseNoJob} {
+		add("soak, "+phase, p99, func(r soakResult) float64 {
+			latency, _ := r.phases.Tail(phase)
+			return milliseconds(latency)
+		})
+		add("soak, "+phase, slowShare, func(r soakResult) float64 {
+			_, share := r.phases.Tail(phase)
+			return 100 * share
+		})
+	}
 	addRestart := func(test string, of func(soakResult) restart) {
 		add(test, loadTime, func(r soakResult) float64 { return of(r).loaded.Seconds() })
 		add(test, loadProcessor, func(r soakResult) float64 { return of(r).processor.Seconds() })
@@ -135,16 +154,20 @@ type soakedShard struct {
 	primary, replica soakedNode
 	keys             int
 	log              io.Writer
+	phases           load.Phases
 }
 
 // run sends the writes during the soak's jobs.
 func (s *soakedShard) run(ctx context.Context, writes load.Cluster, period time.Duration, result *soakResult) (err error) {
-	result.writes, err = writes.Run(ctx, s.primary.Port, func(ctx context.Context) error {
-		if err := s.during(ctx, "a rewrite", period, s.Rewrite); err != nil {
+	result.phases = &s.phases
+	measured := writes
+	measured.Phases = result.phases
+	result.writes, err = measured.Run(ctx, s.primary.Port, func(ctx context.Context) error {
+		if err := s.during(ctx, phaseRewrite, period, s.Rewrite); err != nil {
 			return err
 		}
 		migrate := func(ctx context.Context) error { return s.MigrateDuringBackup(ctx, soakedSlots) }
-		if err := s.during(ctx, "a migration during a backup", period, migrate); err != nil {
+		if err := s.during(ctx, phaseMigration, period, migrate); err != nil {
 			return err
 		}
 		return s.during(ctx, testReplicaRestart, period, func(ctx context.Context) (err error) {
@@ -169,10 +192,12 @@ func (s *soakedShard) run(ctx context.Context, writes load.Cluster, period time.
 // during runs a job, and waits for the rest of the period.
 func (s *soakedShard) during(ctx context.Context, name string, period time.Duration, job func(context.Context) error) error {
 	began := time.Now()
+	s.phases.Begin(name)
 	if err := job(ctx); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	fmt.Fprintf(s.log, "%s %s, for %.1f s\n", began.Format(time.StampMilli), name, time.Since(began).Seconds())
+	s.phases.Begin(phaseNoJob)
 	return sleep(ctx, period-time.Since(began))
 }
 

@@ -29,15 +29,15 @@ func (b *bench) throughput(ctx context.Context, workloads []workload) ([]row, er
 		if err != nil {
 			return nil, err
 		}
-		if i == 0 || w.replicated != workloads[i-1].replicated {
+		if i == 0 || w.setup != workloads[i-1].setup {
 			stopContenders(contenders)
-			if contenders, err = b.startContenders(ctx, w.replicated); err != nil {
+			if contenders, err = b.startContenders(ctx, w.setup); err != nil {
 				return nil, err
 			}
 		}
 		fmt.Fprintln(b.log, r.title)
 		compare := b.compare
-		if w.oneClient {
+		if w.connections == 1 && w.setup.Replica {
 			compare = b.compareOneClient
 		}
 		more, err := compare(ctx, r, contenders)
@@ -58,8 +58,8 @@ type workloadRun struct {
 	workload
 	client client
 	// words is the command that the generator sends.
-	words                []string
-	connections, threads int
+	words   []string
+	threads int
 	// requests is the value of --requests, or 0 if --seconds determines the length of a run.
 	requests int
 }
@@ -67,13 +67,11 @@ type workloadRun struct {
 func (b *bench) newRun(ctx context.Context, w workload) (r workloadRun, err error) {
 	sized := b.options
 	sized.valueSize = cmp.Or(w.valueSize, b.valueSize)
-	r = workloadRun{workload: w, words: sized.words(w.command), connections: b.connections, threads: b.threads}
+	r = workloadRun{workload: w, words: sized.words(w.command), threads: b.threads}
+	r.connections = cmp.Or(w.connections, b.connections)
 	r.valueSize = sized.valueSize
 	if w.pipeline > 1 {
 		r.title += fmt.Sprintf(", P=%d", w.pipeline)
-	}
-	if w.oneClient {
-		r.connections = 1
 	}
 	if b.fixedRequests {
 		r.requests = b.requests
@@ -102,11 +100,12 @@ func (r workloadRun) load(requests int, duration time.Duration, wait bool) load.
 	if r.client.program == generatorName {
 		return load.Generator{
 			Command: load.NewCommand(r.words...), Numbers: r.numbers, Connections: r.connections, Pipeline: r.pipeline, Duration: duration,
+			Reconnect: r.reconnects,
 		}
 	}
 	benchmark := load.Benchmark{
 		Program: r.client.program, Command: r.command, Connections: r.connections, Pipeline: r.pipeline,
-		ValueSize: r.valueSize, Keys: r.numbers, Threads: r.threads, Total: requests,
+		ValueSize: r.valueSize, Keys: r.numbers, Threads: r.threads, Total: requests, Reconnect: r.reconnects,
 	}
 	if r.requests > 0 {
 		benchmark.Total, benchmark.Requests = 0, r.requests

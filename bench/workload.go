@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/bench/load"
@@ -20,9 +19,10 @@ type workload struct {
 	numbers  int // how many values load.RandomNumber takes
 	pipeline int
 
-	valueSize  int  // bytes, or 0 for --value-size
-	replicated bool // with a replica and the log
-	oneClient  bool
+	valueSize   int  // bytes, or 0 for --value-size
+	connections int  // or 0 for --connections
+	reconnects  bool // for each request
+	setup       server.Setup
 	// generated is set if the default client is package load's generator, and needsGenerator if no
 	// other client can send the command.
 	generated, needsGenerator bool
@@ -39,59 +39,6 @@ func (o *options) onStrings(test string, keys, pipeline int) workload {
 		title: strings.ToUpper(test), command: []string{test},
 		filling: server.Strings(keys, o.valueSize, 0), numbers: keys, pipeline: pipeline,
 	}
-}
-
-// headline returns the workloads of the table at the top of docs/store/performance.md. The
-// replicated ones come last, so that each set of servers starts only once.
-func (o *options) headline() []workload {
-	keys := o.keys / 10
-	plain := func(name, test string, pipeline int) workload {
-		w := o.onStrings(test, keys, pipeline)
-		w.name = name
-		return w
-	}
-	// Larger values have fewer keys, so that all servers fit into memory at once.
-	large := func(name, test string, kilobytes, keys int) workload {
-		size := 1000 * kilobytes
-		return workload{
-			name: name, title: fmt.Sprintf("%s of %d kB", strings.ToUpper(test), kilobytes), command: []string{test},
-			filling: server.Strings(keys, size, 0), numbers: keys, pipeline: 1, valueSize: size,
-		}
-	}
-	replicated := func(w workload) workload {
-		w.title = "replica and log: " + w.title
-		w.replicated = true
-		return w
-	}
-	oneClient := replicated(plain("replica-one", "set", 1))
-	oneClient.title += ", one client"
-	oneClient.oneClient = true
-	return []workload{
-		plain("get", "get", 1), plain("set", "set", 1), plain("get-p16", "get", 16), plain("set-p16", "set", 16),
-		{
-			name: "zadd-p16", title: "ZADD", command: []string{"ZADD", "zset", load.RandomNumber, element},
-			filling: server.LargeCollection("zset", keys), numbers: keys, pipeline: 16,
-		},
-		{
-			name: "xadd-p16", title: "XADD", command: []string{"XADD", "stream", "*", "field", strings.Repeat("y", o.valueSize)},
-			filling: server.Strings(0, 0, 0), numbers: keys, pipeline: 16, grows: true,
-		},
-		large("get-100k", "get", 100, o.keys/1000), large("set-100k", "set", 100, o.keys/1000),
-		replicated(plain("replica-p16", "set", 16)), replicated(plain("replica", "set", 1)),
-		replicated(large("replica-4k", "set", 4, o.keys/100)), oneClient,
-	}
-}
-
-func headlineNames() (names []string) {
-	for _, w := range new(options).headline() {
-		names = append(names, w.name)
-	}
-	return names
-}
-
-// chosenHeadline returns the headline's workloads that --rows names, or all if it names none.
-func (o *options) chosenHeadline() []workload {
-	return slices.DeleteFunc(o.headline(), func(w workload) bool { return o.rows != nil && !slices.Contains(o.rows, w.name) })
 }
 
 // pipelined gives pipelined workloads to the generator, because redis-benchmark is slower than

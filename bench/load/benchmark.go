@@ -31,6 +31,8 @@ type Benchmark struct {
 	Total int
 	// Program replaces redis-benchmark, for example with valkey-benchmark.
 	Program string
+	// Reconnect opens a new connection for each request.
+	Reconnect bool
 }
 
 // count returns the number of requests in a run. Pipelined runs have more, because they are faster.
@@ -48,17 +50,31 @@ func (b Benchmark) arguments(port int) []string {
 	if b.Threads > 0 {
 		arguments = append(arguments, "--threads", strconv.Itoa(b.Threads))
 	}
+	if b.Reconnect {
+		arguments = append(arguments, "-k", "0")
+	}
 	if len(b.Command) == 1 {
 		arguments = append(arguments, "-t")
 	}
 	return append(arguments, b.Command...)
 }
 
-// Run implements Load.
+// access returns the arguments for a server's TLS and password.
+func access(s *server.Server) (arguments []string) {
+	if s.TLSPort != 0 {
+		arguments = append(arguments, "--tls", "--insecure")
+	}
+	if s.Password != "" {
+		arguments = append(arguments, "-a", s.Password)
+	}
+	return arguments
+}
+
+// Run implements Load. It uses the server's TLS port if there is one.
 func (b Benchmark) Run(ctx context.Context, s *server.Server) (Sample, error) {
 	return measure(s, func() (Sample, int, error) {
 		program := cmp.Or(b.Program, "redis-benchmark")
-		command := exec.CommandContext(ctx, program, b.arguments(s.Port)...)
+		command := exec.CommandContext(ctx, program, append(access(s), b.arguments(cmp.Or(s.TLSPort, s.Port))...)...)
 		var stderr bytes.Buffer
 		command.Stderr = &stderr
 		output, err := command.Output()

@@ -29,6 +29,8 @@ type Cluster struct {
 	// Fallback, if not 0, is the port of a second node. A failed connection then counts as an error
 	// reply, and the client turns to the other node. Otherwise it ends the run.
 	Fallback int
+	// Phases, unless nil, gets the latencies of the run.
+	Phases *Phases
 }
 
 // ClusterSample is what the clients observed.
@@ -80,16 +82,23 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 		return ClusterSample{}, cause
 	}
 	var sample ClusterSample
-	var latencies []time.Duration
+	var requests []timing
 	for _, c := range clients {
-		latencies, sample.Errors = append(latencies, c.latencies...), sample.Errors+c.errors
+		requests, sample.Errors = append(requests, c.requests...), sample.Errors+c.errors
 		if c.longestTrip > sample.LongestTrip {
 			sample.LongestTrip = c.longestTrip
 			sample.LongestTripSent = c.longestTripSent
 		}
 	}
+	latencies := make([]time.Duration, len(requests))
+	for i, r := range requests {
+		latencies[i] = r.latency
+	}
 	slices.Sort(latencies)
 	sample.Rate, sample.P99, sample.Longest = float64(len(latencies))/took.Seconds(), percentile(latencies, 99), percentile(latencies, 100)
+	if l.Phases != nil {
+		l.Phases.record(requests, sample.P99)
+	}
 	return sample, err
 }
 
@@ -100,7 +109,7 @@ type clusterClient struct {
 	owners          *[slots.Count]atomic.Pointer[string]
 	links           map[string]*link
 	source          *rand.Rand
-	latencies       []time.Duration
+	requests        []timing
 	longestTrip     time.Duration
 	longestTripSent time.Time
 	errors          int
@@ -150,7 +159,7 @@ func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan st
 		if !due.After(began) {
 			continue
 		}
-		c.latencies = append(c.latencies, time.Since(due))
+		c.requests = append(c.requests, timing{due.UnixNano(), time.Since(due)})
 		if trip := time.Since(sent); trip > c.longestTrip {
 			c.longestTrip = trip
 			c.longestTripSent = sent

@@ -11,7 +11,7 @@
 //
 // embernode is built with profile-guided optimization (https://go.dev/doc/pgo), which saves 6 to 9%
 // of the instructions of most commands. Regenerate its profile after changing or renaming much of
-// the hot path. This runs the loads of train.go, which include scripts and collections, in about
+// the hot path. This runs the loads of train.go, which include TLS, scripts and collections, in about
 // four minutes:
 //
 //	go run ./bench/profile --pgo cmd/embernode/default.pgo

@@ -40,7 +40,8 @@ type options struct {
 	connections int
 	pipeline    int
 	seconds     int
-	replica     bool
+	setup       server.Setup
+	reconnect   bool
 	// rows selects rows of the commands suite to profile instead of commands, or is nil.
 	rows *regexp.Regexp
 	// pgo is the file for the profile of the training mix, or empty.
@@ -76,7 +77,9 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.connections, "connections", 50, "number of connections")
 	flags.IntVar(&o.pipeline, "pipeline", 16, "pipeline depth")
 	flags.IntVar(&o.seconds, "seconds", 10, "duration of each profile")
-	flags.BoolVar(&o.replica, "replica", false, "give the node a replica, turn the log on, and profile both nodes")
+	flags.BoolVar(&o.setup.Replica, "replica", false, "give the node a replica, turn the log on, and profile both nodes")
+	flags.BoolVar(&o.setup.TLS, "tls", false, "connect with TLS; with --replica, the nodes use it too")
+	flags.BoolVar(&o.reconnect, "reconnect", false, "open a connection for each pipeline; needs --tls")
 	flags.Func("rows", "profile the rows of the commands suite that match a regular expression, with --keys elements",
 		func(text string) (err error) {
 			o.rows, err = regexp.Compile(text)
@@ -92,9 +95,13 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	if min(o.keys, o.valueSize, o.connections, o.pipeline, o.seconds) < 1 {
 		return o, errors.New("keys, value size, connections, pipeline and seconds must be positive")
 	}
-	if o.rows != nil && (o.replica || o.commands != nil) {
-		return o, errors.New("--rows excludes --replica and --command")
+	if o.rows != nil && (o.setup.Replica || o.setup.TLS || o.commands != nil) {
+		return o, errors.New("--rows excludes --replica, --tls and --command")
 	}
+	if o.reconnect && !o.setup.TLS {
+		return o, errors.New("--reconnect needs --tls")
+	}
+	o.setup.NodeTLS = o.setup.TLS && o.setup.Replica
 	if o.commands == nil {
 		key := "key:" + load.RandomNumber
 		o.commands = commandList{"SET " + key + " " + strings.Repeat("y", o.valueSize), "GET " + key}
@@ -140,13 +147,12 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 
 // start returns the node to load, followed by its replica if it has one.
 func (o options) start(ctx context.Context, fleet *server.Fleet) ([]*server.Server, error) {
-	if !o.replica {
-		node, err := fleet.Start(ctx, server.Ember)
-		return []*server.Server{node}, err
-	}
-	shard, err := fleet.StartLoggedShard(ctx, server.Ember)
+	shard, err := fleet.StartSetup(ctx, server.Ember, o.setup)
 	if err != nil {
 		return nil, err
+	}
+	if !o.setup.Replica {
+		return []*server.Server{shard.Primary}, nil
 	}
 	return []*server.Server{shard.Primary, shard.Replica}, nil
 }
@@ -155,6 +161,7 @@ func (o options) start(ctx context.Context, fleet *server.Fleet) ([]*server.Serv
 func (o options) profile(ctx context.Context, nodes []*server.Server, command []string, stdout io.Writer) error {
 	generator := load.Generator{
 		Command: load.NewCommand(command...), Numbers: o.keys, Connections: o.connections, Pipeline: o.pipeline, Duration: o.duration(),
+		Reconnect: o.reconnect,
 	}
 	name := strings.ToUpper(command[0])
 	files, wait := o.record(ctx, nodes, name)

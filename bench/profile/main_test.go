@@ -8,6 +8,7 @@ import (
 func TestOptions(t *testing.T) {
 	for _, arguments := range [][]string{
 		{"more"}, {"--keys", "0"}, {"--command", " "}, {"--nonsense"}, {"--rows", "("}, {"--rows", "GET", "--replica"},
+		{"--reconnect"},
 	} {
 		var out bytes.Buffer
 		if err := run(t.Context(), arguments, &out, &out); err == nil {

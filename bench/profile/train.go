@@ -23,6 +23,10 @@ var trainingMix = [][]string{
 	{"--seconds", "4", "--keys", "100000", "--replica", "--pipeline", "1", "--connections", "1"},
 	{"--seconds", "3", "--keys", "10000", "--replica", "--pipeline", "1", "--value-size", "4000"},
 	{"--seconds", "2", "--keys", "1000", "--pipeline", "1", "--value-size", "100000"},
+	{"--seconds", "4", "--keys", "100000", "--tls", "--pipeline", "1"},
+	{"--seconds", "2", "--keys", "10000", "--tls", "--pipeline", "1", "--value-size", "4000"},
+	{"--seconds", "2", "--keys", "100000", "--tls", "--replica", "--pipeline", "16"},
+	{"--seconds", "1", "--keys", "1000", "--tls", "--reconnect", "--pipeline", "1"},
 	{
 		"--seconds", "3", "--keys", "100000",
 		"--command", "HSET h:__rand_int__ f:__rand_int__ v",

@@ -13,13 +13,22 @@ import (
 // client is a connection for setting up a server. Package load generates the measured load.
 type client struct{ respclient.Client }
 
-func dial(ctx context.Context, port int) (*client, error) {
+// dial connects to the server's port without TLS, and authenticates.
+func (s *Server) dial(ctx context.Context) (*client, error) {
 	var dialer net.Dialer
-	connection, err := dialer.DialContext(ctx, "tcp", address(port))
+	connection, err := dialer.DialContext(ctx, "tcp", address(s.Port))
 	if err != nil {
 		return nil, err
 	}
-	return &client{respclient.Client{Conn: connection}}, nil
+	c := &client{respclient.Client{Conn: connection}}
+	if s.Password == "" {
+		return c, nil
+	}
+	if _, err := c.call("AUTH", s.Password); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
 }
 
 // call sends one command and returns its reply as text, also if that is an integer.

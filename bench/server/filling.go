@@ -88,7 +88,7 @@ func Groups(keys, valueSize int) Filling {
 
 // Fill adds the keys to the server.
 func (s *Server) Fill(ctx context.Context, filling Filling) error {
-	c, err := dial(ctx, s.Port)
+	c, err := s.dial(ctx)
 	if err != nil {
 		return s.Explain(err)
 	}

@@ -17,7 +17,7 @@ func (f *Fleet) StartLoggedShard(ctx context.Context, kind string) (*Shard, erro
 }
 
 func (f *Fleet) startLoggedShard(ctx context.Context, kind string, settings []string) (*Shard, error) {
-	settings = append(settings, "--appendonly", "yes", "--appendfsync", "everysec")
+	settings = append([]string{"--appendonly", "yes", "--appendfsync", "everysec"}, settings...)
 	if kind != Ember {
 		// By default, Redis waits five seconds for more replicas before a full sync.
 		settings = append(settings, "--repl-diskless-sync-delay", "0")
@@ -35,7 +35,7 @@ func (f *Fleet) startLoggedShard(ctx context.Context, kind string, settings []st
 // its log. It then syncs the nodes' files, so that the shard leaves no work that would slow down
 // the next measurement. It writes the key "idle".
 func (s *Shard) AwaitIdle(ctx context.Context) error {
-	c, err := dial(ctx, s.Primary.Port)
+	c, err := s.Primary.dial(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (s *Shard) AwaitInSync(ctx context.Context) error {
 }
 
 func (s *Server) hasReplicaInSync(ctx context.Context) bool {
-	c, err := dial(ctx, s.Port)
+	c, err := s.dial(ctx)
 	if err != nil {
 		return false
 	}

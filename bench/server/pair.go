@@ -132,7 +132,7 @@ func (p *Pair) MoveAtomically(ctx context.Context, from, first, last int) (time.
 // Freezes returns, for each outgoing migration since the given time, how many whole milliseconds it
 // blocked commands. The server must be an embernode.
 func (s *Server) Freezes(ctx context.Context, since time.Time) (freezes []float64, err error) {
-	c, err := dial(ctx, s.Port)
+	c, err := s.dial(ctx)
 	if err != nil {
 		return nil, err
 	}

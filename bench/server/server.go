@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -17,9 +18,11 @@ import (
 
 // Server is a running process under test.
 type Server struct {
-	Kind    string // as given to Fleet.Start
-	Version string // as reported by INFO
-	Port    int    // the client port on 127.0.0.1
+	Kind     string // as given to Fleet.Start
+	Version  string // as reported by INFO
+	Port     int    // the client port on 127.0.0.1
+	TLSPort  int    // 0 if clients have no TLS
+	Password string // of the default user, if it has one
 
 	process  process
 	profiles int // the pprof port, or 0
@@ -43,6 +46,17 @@ func (f *Fleet) start(kind, binary string, arguments []string, directory string)
 			return nil, err
 		}
 		own = append(own, "--pprof", address(s.profiles))
+	}
+	if i := slices.Index(arguments, "--requirepass"); i >= 0 {
+		s.Password = arguments[i+1]
+	}
+	if i := slices.Index(arguments, anyPort); i > 0 && arguments[i-1] == "--tls-port" {
+		if s.TLSPort, err = f.freePort(); err != nil {
+			return nil, err
+		}
+		arguments = slices.Replace(slices.Clone(arguments), i, i+1, strconv.Itoa(s.TLSPort))
+		// With tls-cluster, Redis would derive it from the TLS port.
+		own = append(own, "--cluster-port", strconv.Itoa(port+freeport.BusOffset))
 	}
 	s.command = exec.Command(binary, append(own, arguments...)...)
 	s.command.Dir = directory
@@ -90,7 +104,7 @@ func (s *Server) Restart(ctx context.Context, keys int) (time.Duration, error) {
 
 // Call sends one command on a connection of its own, and returns the reply as text.
 func (s *Server) Call(ctx context.Context, arguments ...string) (string, error) {
-	c, err := dial(ctx, s.Port)
+	c, err := s.dial(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -140,7 +154,7 @@ func (s *Server) await(ctx context.Context, what string, limit time.Duration, re
 func (s *Server) awaitListening(ctx context.Context) (c *client, err error) {
 	err = s.await(ctx, "listened", startLimit, func() bool {
 		var err error
-		c, err = dial(ctx, s.Port)
+		c, err = s.dial(ctx)
 		return err == nil
 	})
 	return c, err

@@ -96,7 +96,7 @@ func (s *Shard) migrate(ctx context.Context, from, count int) (err error) {
 // readSnapshot reads an RDB file as redis-cli --rdb does, and discards it. A real backup would go
 // to another machine's disk.
 func (s *Server) readSnapshot(ctx context.Context) error {
-	c, err := dial(ctx, s.Port)
+	c, err := s.dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -3,14 +3,8 @@ package server
 import (
 	"context"
 	"crypto/rand"
-	"os"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
-
-	"github.com/ember-cluster/ember/internal/testing/testcert"
 )
 
 // Standalone is three embernodes in standalone mode, without persistence.
@@ -65,19 +59,11 @@ func (s *Standalone) serves(ctx context.Context, replicas int) bool {
 	return err == nil && (replicas == 0 || strings.Contains(info, "ember_in_sync_replicas:"+strconv.Itoa(replicas)))
 }
 
-// busProtection returns the settings for a new cluster secret, or for a new certificate that is its
-// own authority.
+// busProtection returns the settings for a new cluster secret, or for TLS between the nodes.
 func (f *Fleet) busProtection(tls bool) ([]string, error) {
 	if !tls {
 		return []string{"--cluster-secret", rand.Text() + rand.Text()}, nil
 	}
-	template := testcert.Template("node")
-	template.NotAfter = time.Now().Add(24 * time.Hour)
-	certificate, err := testcert.New(template, nil)
-	if err != nil {
-		return nil, err
-	}
-	file := filepath.Join(f.directory, "node.pem")
-	settings := []string{"--tls-cluster", "yes", "--tls-cert-file", file, "--tls-key-file", file, "--tls-ca-cert-file", file}
-	return settings, os.WriteFile(file, slices.Concat(certificate.PEM, certificate.KeyPEM), 0o600)
+	files, err := f.certificate()
+	return append(files, "--tls-cluster", "yes"), err
 }

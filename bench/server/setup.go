@@ -1,0 +1,72 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/testing/testcert"
+)
+
+// Setup selects features that every kind of server has.
+type Setup struct {
+	// TLS opens a port for clients without certificates, which the loads then use.
+	TLS bool
+	// Password protects the default user.
+	Password bool
+	// Replica adds a replica, and turns on the log of both nodes. The other two fields need it.
+	Replica bool
+	// FsyncAlways replaces appendfsync everysec.
+	FsyncAlways bool
+	// NodeTLS turns on TLS between the nodes. It needs TLS.
+	NodeTLS bool
+}
+
+// StartSetup starts an empty primary. The shard has no replica unless the setup asks for one.
+func (f *Fleet) StartSetup(ctx context.Context, kind string, setup Setup) (*Shard, error) {
+	var settings []string
+	if setup.TLS {
+		files, err := f.certificate()
+		if err != nil {
+			return nil, err
+		}
+		settings = append(files, "--tls-port", anyPort, "--tls-auth-clients", "no")
+	}
+	if setup.Password {
+		password := rand.Text()
+		settings = append(settings, "--requirepass", password, "--masterauth", password)
+	}
+	if setup.NodeTLS {
+		settings = append(settings, "--tls-cluster", "yes", "--tls-replication", "yes")
+	}
+	if setup.FsyncAlways {
+		settings = append(settings, "--appendfsync", "always")
+	}
+	if setup.Replica {
+		return f.startLoggedShard(ctx, kind, settings)
+	}
+	primary, err := f.Start(ctx, kind, append(settings, "--appendonly", "no")...)
+	return &Shard{Primary: primary, fleet: f}, err
+}
+
+// anyPort stands for a free port in the setting tls-port.
+const anyPort = "any"
+
+// certificate returns the settings for the fleet's certificate, which is its own authority.
+func (f *Fleet) certificate() ([]string, error) {
+	file := filepath.Join(f.directory, "node.pem")
+	settings := []string{"--tls-cert-file", file, "--tls-key-file", file, "--tls-ca-cert-file", file}
+	if _, err := os.Stat(file); err == nil {
+		return settings, nil
+	}
+	template := testcert.Template("node")
+	template.NotAfter = time.Now().Add(24 * time.Hour)
+	certificate, err := testcert.New(template, nil)
+	if err != nil {
+		return nil, err
+	}
+	return settings, os.WriteFile(file, slices.Concat(certificate.PEM, certificate.KeyPEM), 0o600)
+}
