@@ -129,6 +129,8 @@ type busReceiver struct {
 // Watch implements udp.Poller. The loop reads no more while it has tasks left, which applies
 // backpressure to the peer.
 func (r busReceiver) Watch(socket int, read func()) (stop func(), err error) {
+	// With TLS, the stream's goroutine may have called StreamData, which does not wake the loop.
+	r.loop.mail.post(func() {})
 	return r.loop.bus.poller.Watch(socket, func() {
 		if !r.loop.mail.behind() {
 			read()

@@ -18,6 +18,8 @@ type mailbox struct {
 	// size is the number of bytes that tasks hold. Only post, which must not block, lets it keep
 	// growing beyond maxMailbox.
 	size int
+	// woken is set if the loop has been woken for them.
+	woken bool
 	// closed is set when the loop has ended. Later tasks are dropped.
 	closed bool
 	// taken is the batch of tasks that the loop is running, of which the first ran are done. Both
@@ -57,7 +59,8 @@ func (m *mailbox) post(task func()) {
 	m.add(task, taskOverhead)
 }
 
-// postOwn is post for the loop itself, which must call run before it waits again.
+// postOwn is post for the loop itself, which must call run before it waits again. Another goroutine
+// must follow it with a post.
 func (m *mailbox) postOwn(task func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -90,14 +93,15 @@ func (m *mailbox) postWait(size int, task func()) {
 	m.add(task, size+taskOverhead)
 }
 
-// add queues a task and wakes the loop if the queue was empty. The mutex must be held.
+// add queues a task and wakes the loop unless that has been done. The mutex must be held.
 func (m *mailbox) add(task func(), size int) {
 	if m.closed {
 		return
 	}
 	m.tasks = append(m.tasks, task)
 	m.size += size
-	if len(m.tasks) == 1 && m.wake != nil {
+	if !m.woken && m.wake != nil {
+		m.woken = true
 		m.wake()
 	}
 }
@@ -128,6 +132,7 @@ func (m *mailbox) take() {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	m.tasks, m.taken, m.ran, m.size = m.taken[:0], m.tasks, 0, 0
+	m.woken = false
 	m.room.Broadcast()
 }
 

@@ -130,9 +130,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	undo = append(undo, func() { l.clients.Shutdown(0) })
 	l.bus.setTLS(loaded.nodeTLS)
 	s.reloadSeconds.Store(s.settings.ReloadInterval)
-	if loaded.nodeTLS == nil { // crypto/tls needs a goroutine for each connection
-		l.bus.poller, _ = l.clients.(clientio.StreamPoller)
-	}
+	l.bus.poller, _ = l.clients.(clientio.StreamPoller)
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)

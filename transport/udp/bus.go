@@ -31,7 +31,8 @@ type Options struct {
 	// a switch of threads for every message. The Receiver's StreamData is then called only from the
 	// poller, and its other methods must not wait for the poller. It needs a Unix system.
 	Poller Poller
-	// TLS, if set, makes the bus run on TLS. It cannot be combined with Poller.
+	// TLS, if set, makes the bus run on TLS. With a Poller, StreamData is then also called by a
+	// stream's own goroutine, before it calls Watch, for the bytes that came with the handshake.
 	TLS *TLS
 }
 
@@ -116,9 +117,6 @@ type Bus struct {
 func Listen(address transport.Address, receiver transport.Receiver, options Options) (*Bus, error) {
 	var security *security
 	if options.TLS != nil {
-		if options.Poller != nil {
-			return nil, fmt.Errorf("bus %s: Options.TLS cannot be combined with Options.Poller", address)
-		}
 		security = newSecurity(*options.TLS)
 	}
 	packets, listener, err := bind(address)

@@ -28,6 +28,8 @@ type polledSocket struct {
 	bus *Bus
 	// ended receives the first error that ends the connection.
 	ended chan error
+	// first is netSocket.first.
+	first []byte
 
 	// mutex is held during each system call, so that Close cannot free the descriptor under it.
 	mutex sync.Mutex
@@ -41,7 +43,17 @@ type polledSocket struct {
 }
 
 // newPolledSocket takes the descriptor out of a connection. The caller closes the connection.
-func (b *Bus) newPolledSocket(connection *net.TCPConn) (socket, error) {
+func (b *Bus) newPolledSocket(from *netSocket) (socket, error) {
+	s, err := b.detach(from.TCPConn)
+	if err != nil {
+		return nil, err
+	}
+	s.first = from.first
+	return s, nil
+}
+
+// detach returns a polledSocket with a duplicate of a connection's descriptor.
+func (b *Bus) detach(connection *net.TCPConn) (*polledSocket, error) {
 	s := &polledSocket{bus: b, ended: make(chan error, 1)}
 	var dupErr error
 	err := newNetSocket(connection).raw.Control(func(descriptor uintptr) {
@@ -54,6 +66,9 @@ func (b *Bus) newPolledSocket(connection *net.TCPConn) (socket, error) {
 }
 
 func (s *polledSocket) receive(deliver func([]byte)) (err error) {
+	if len(s.first) > 0 {
+		deliver(s.first)
+	}
 	s.mutex.Lock()
 	if s.descriptor >= 0 {
 		s.unwatch, err = s.bus.options.Poller.Watch(s.descriptor, func() {

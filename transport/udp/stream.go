@@ -204,15 +204,12 @@ func (s *stream) newSocket(connection *net.TCPConn) (made socket, err error) {
 	b := s.bus
 	security := b.security.Load()
 	switch {
-	case b.options.Poller != nil:
-		defer connection.Close()
-		return b.newPolledSocket(connection)
 	case s.inbound && security != nil:
 		made, err = b.acceptTLS(s.dialing, connection, security)
 	case security.sendsTLS():
 		made, err = b.dialTLS(s.dialing, connection, security.dialStream)
 	default:
-		return newNetSocket(connection), nil
+		made = newNetSocket(connection)
 	}
 	if err != nil {
 		connection.Close()
@@ -221,7 +218,18 @@ func (s *stream) newSocket(connection *net.TCPConn) (made socket, err error) {
 			security.report(s.peer, err)
 		}
 	}
-	return made, err
+	if err != nil || b.options.Poller == nil {
+		return made, err
+	}
+	encrypted, ok := made.(*tlsSocket)
+	if ok && encrypted.protocol == datagramProtocol {
+		return made, nil // a tunnel keeps its goroutine
+	}
+	defer connection.Close()
+	if ok {
+		return b.newPolledTLSSocket(encrypted)
+	}
+	return b.newPolledSocket(made.(*netSocket))
 }
 
 // attach gives the stream its socket.

@@ -116,7 +116,8 @@ func (s *stream) resetIfForbidden() {
 
 // dialTLS makes the client's handshake on a connection, within ConnectTimeout.
 func (b *Bus) dialTLS(ctx context.Context, connection *net.TCPConn, config *tls.Config) (*tlsSocket, error) {
-	return b.handshake(ctx, &tlsSocket{Conn: tls.Client(connection, config), tcp: connection})
+	w := &wire{Conn: connection}
+	return b.handshake(ctx, &tlsSocket{Conn: tls.Client(w, config), wire: w, tcp: connection})
 }
 
 // acceptTLS makes the server's handshake on a connection. If the peer does not begin one and that
@@ -125,8 +126,8 @@ func (b *Bus) acceptTLS(ctx context.Context, connection *net.TCPConn, security *
 	first, err := b.readFirst(ctx, connection)
 	switch {
 	case bytes.Equal(first, clientHello):
-		server := tls.Server(&replayed{connection, first}, security.accept)
-		return b.handshake(ctx, &tlsSocket{Conn: server, tcp: connection})
+		w := &wire{Conn: connection, in: first}
+		return b.handshake(ctx, &tlsSocket{Conn: tls.Server(w, security.accept), wire: w, tcp: connection})
 	case security.AcceptPlain:
 		plain := newNetSocket(connection)
 		plain.first = first
@@ -166,32 +167,20 @@ func (b *Bus) handshake(ctx context.Context, s *tlsSocket) (*tlsSocket, error) {
 	return s, nil
 }
 
-// replayed is a connection whose first bytes have been read already.
-type replayed struct {
-	net.Conn
-	first []byte
-}
-
-func (r *replayed) Read(buffer []byte) (int, error) {
-	if len(r.first) == 0 {
-		return r.Conn.Read(buffer)
-	}
-	n := copy(buffer, r.first)
-	r.first = r.first[n:]
-	return n, nil
-}
-
 // tlsSocket is a socket that is encrypted. The stream's own goroutine reads it.
 type tlsSocket struct {
 	*tls.Conn
+	wire     *wire
 	tcp      *net.TCPConn
 	protocol string
 }
 
 func isTLS(s socket) bool {
-	_, encrypted := s.(*tlsSocket)
+	_, encrypted := s.(interface{ encrypts() })
 	return encrypted
 }
+
+func (s *tlsSocket) encrypts() {}
 
 func (s *tlsSocket) receive(deliver func([]byte)) error { return readAll(s.Conn, deliver) }
 
