@@ -293,7 +293,7 @@ func (m *Machine) limitBacklog(e *export) {
 	case waiting <= limit/2:
 		e.overrun = false
 	// One late answer must not fail a large value.
-	case waiting > limit && e.probing && m.at.Now-e.heard >= lastWait:
+	case waiting > limit && e.silent && m.at.Now-e.heard >= lastWait:
 		m.restart(e, "The target is too slow")
 	case waiting > limit:
 		m.marks.HitIf(!e.overrun, marks.MigrationOverrun)
@@ -389,24 +389,25 @@ func (m *Machine) seal(e *export) {
 	e.out.bytes = m.digest(e.record.Slots).append(e.out.bytes)
 }
 
-// send sends what fits into the window, and retransmits if the answer is overdue.
+// send sends what fits into the window, and asks for an answer that is overdue.
 func (m *Machine) send(e *export) {
 	if e.out.writing {
 		panic("migration: an item is sent before its length is known")
 	}
-	if e.isLate(m.at.Now) {
+	isLate := e.isLate(m.at.Now)
+	if isLate {
 		if m.at.Now-e.heard >= targetTimeout {
 			m.restart(e, "The target does not answer")
 			return
 		}
-		m.marks.Hit(marks.MigrationResent)
-		e.rewind()
-		if len(e.out.bytes) == 0 {
-			m.sendFrame(e, e.out.acknowledged, nil)
-		}
+		retransmits := e.timeOut()
+		m.marks.HitIf(retransmits, marks.MigrationResent)
 	}
 	for offset, data := range e.frames(m.space.Scale()) {
 		m.sendFrame(e, offset, data)
+	}
+	if isLate && e.resendAt == 0 { // nothing was sent
+		m.sendFrame(e, e.ask(), nil)
 	}
 }
 

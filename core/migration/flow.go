@@ -14,12 +14,21 @@ import (
 
 // flow is the sender's side of a reliable stream: the unacknowledged bytes and the retransmission
 // timer.
+//
+// A late answer does not show a loss, because the bytes may still be queued on a slow link. The
+// sender then only asks, with an empty message. Messages keep their order, so it retransmits once an
+// answer shows that a later message has arrived without the earlier bytes.
 type flow struct {
 	out outbound
 	// resendAt is when the answer is overdue, and wait the current timeout. heard is the time of
 	// the last answer.
 	resendAt, wait, heard time.Duration
-	// probing is set while the receiver is silent. Only one message is in flight then.
+	// silent is set from a timeout until the next answer.
+	silent bool
+	// lost is set if an answer has shown that the receiver lacks the next bytes.
+	lost bool
+	// probing is set from a retransmission until the receiver makes progress. Only one message is
+	// in flight then.
 	probing bool
 }
 
@@ -36,12 +45,25 @@ const (
 // isLate reports whether the answer is overdue.
 func (f *flow) isLate(now time.Duration) bool { return now >= f.resendAt && f.resendAt > 0 }
 
-// rewind schedules all unacknowledged bytes for retransmission and backs off.
-func (f *flow) rewind() {
-	f.out.sent = 0
-	f.probing = true
+// timeOut backs off, and schedules the unacknowledged bytes for retransmission if they are lost. The
+// caller must send a message afterwards.
+func (f *flow) timeOut() (retransmits bool) {
+	retransmits = f.lost
+	if retransmits {
+		f.out.sent = 0
+		f.lost = false
+		f.probing = true
+	}
+	f.silent = true
 	f.wait = min(2*f.wait, lastWait)
 	f.resendAt = 0
+	return retransmits
+}
+
+// ask returns the offset for an empty message, which only asks for an answer.
+func (f *flow) ask() (offset uint64) {
+	f.out.expectRepeat()
+	return f.out.acknowledged
 }
 
 // frames yields the unsent bytes that fit into the window, one message at a time, with their
@@ -73,27 +95,24 @@ func (f *flow) sent(now time.Duration) {
 
 // answered records an acknowledgement. It reports false if that is stale or impossible.
 func (f *flow) answered(now time.Duration, offset uint64) bool {
-	stuck := offset == f.out.acknowledged && f.out.sent > 0 && f.resendAt > 0
+	advances := offset > f.out.acknowledged
 	if !f.out.received(offset) {
 		return false
 	}
-	f.heard = now
-	f.wait = firstWait
-	f.probing = false
+	isExpected := f.out.takeRepeat(offset, advances)
+	f.lost = !advances && !isExpected && offset < f.out.highest
 	switch {
-	case offset > f.out.repeatedTo: // a later message has arrived, so no duplicate is in flight
-		f.out.repeated = 0
-	case stuck && f.out.repeated > 0:
-		// The answer to a duplicate shows no loss. On a slow link, another retransmission would
-		// queue more duplicates in front of the new bytes, without end.
-		f.out.repeated--
-		stuck = false
-	}
+	case f.lost && f.silent && !f.probing:
+		f.resendAt = now // the timeout has passed already
 	// After a lost message, the receiver answers each later one with the same offset. Such answers
 	// must not postpone the retransmission, because they go on for as long as clients write.
-	if !stuck || now+f.wait < f.resendAt {
-		f.resendAt = now + f.wait
+	case !f.lost || f.resendAt == 0 || now+firstWait < f.resendAt:
+		f.resendAt = now + firstWait
 	}
+	f.heard = now
+	f.wait = firstWait
+	f.silent = false
+	f.probing = f.probing && !advances
 	return true
 }
 
@@ -111,10 +130,9 @@ type outbound struct {
 	sent int
 	// highest is the offset up to which bytes have been sent at least once.
 	highest uint64
-	// repeated counts the retransmitted messages that may still be answered as duplicates, and
-	// repeatedTo is highest as it was at the last of them.
-	repeated   int
-	repeatedTo uint64
+	// repeats has an entry for each unanswered message without new bytes: highest as it was then,
+	// which is the offset of its answer unless something is lost.
+	repeats []uint64
 	// item is the offset in bytes of the open item, if writing is set.
 	item    int
 	writing bool
@@ -147,13 +165,35 @@ func (o *outbound) end() {
 	}
 }
 
-// recordFrame counts a message if it repeats earlier bytes.
+// recordFrame records a message with bytes.
 func (o *outbound) recordFrame(offset uint64, size int) {
-	if offset < o.highest {
-		o.repeated++
-		o.repeatedTo = o.highest
+	if end := offset + uint64(size); end > o.highest {
+		o.highest = end
+	} else {
+		o.expectRepeat()
 	}
-	o.highest = max(o.highest, offset+uint64(size))
+}
+
+// maxRepeats bounds the equal entries of outbound.repeats, because that of a message which was itself
+// lost can delay the next retransmission by firstWait.
+const maxRepeats = 2 * window / frameBytes
+
+// expectRepeat records a message without new bytes.
+func (o *outbound) expectRepeat() {
+	if n := len(o.repeats); n < maxRepeats || o.repeats[n-maxRepeats] < o.highest {
+		o.repeats = append(o.repeats, o.highest)
+	}
+}
+
+// takeRepeat reports whether an answer is that to a message without new bytes, and so shows no loss
+// although it acknowledges nothing.
+func (o *outbound) takeRepeat(offset uint64, advances bool) bool {
+	o.repeats = slices.DeleteFunc(o.repeats, func(expected uint64) bool { return expected < offset })
+	if advances || len(o.repeats) == 0 || o.repeats[0] != offset {
+		return false
+	}
+	o.repeats = slices.Delete(o.repeats, 0, 1)
+	return true
 }
 
 // received drops the bytes before offset. It reports false if offset is outside the buffer or

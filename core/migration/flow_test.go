@@ -48,60 +48,92 @@ func TestOpenItemIsNotAcknowledged(t *testing.T) {
 
 // slowLink carries one message at a time to a receiver, whose answers arrive at once.
 type slowLink struct {
-	// perFrame is how long a message takes, and freeAt is when the next one arrives.
+	// perFrame is how long a full message takes, and freeAt is when the last one has arrived.
 	perFrame, freeAt time.Duration
 	queue            []linkFrame
-	received         uint64
-	carried          int
+	// loses reports whether the nth message is lost. It may be nil.
+	loses    func(n int) bool
+	messages int
+	received uint64
+	// carried counts the bytes that were not lost.
+	carried uint64
 }
 
-type linkFrame struct{ from, to uint64 }
+type linkFrame struct {
+	from, to uint64
+	arrives  time.Duration
+}
 
-// transmit sends a stream of the given size, and returns how long that takes, up to a minute.
+func (l *slowLink) send(now time.Duration, offset uint64, size int) {
+	l.messages++
+	if l.loses != nil && l.loses(l.messages) {
+		return
+	}
+	l.freeAt = max(l.freeAt, now) + l.perFrame*time.Duration(size)/frameBytes
+	l.queue = append(l.queue, linkFrame{offset, offset + uint64(size), l.freeAt})
+	l.carried += uint64(size)
+}
+
+// transmit sends a stream of the given size, and returns how long that takes, up to ten minutes.
 func (l *slowLink) transmit(size int) (now time.Duration) {
 	f := flow{wait: firstWait, out: outbound{bytes: make([]byte, size)}}
-	for ; len(f.out.bytes) > 0 && now < time.Minute; now += time.Millisecond {
-		if len(l.queue) > 0 && now >= l.freeAt {
+	for ; len(f.out.bytes) > 0 && now < 10*time.Minute; now += time.Millisecond {
+		if len(l.queue) > 0 && now >= l.queue[0].arrives {
 			if next := l.queue[0]; next.from <= l.received {
 				l.received = max(l.received, next.to)
 			}
 			l.queue = l.queue[1:]
-			l.freeAt = now + l.perFrame
-			l.carried++
 			f.answered(now, l.received)
 		}
 		if f.isLate(now) {
-			f.rewind()
+			f.timeOut()
 		}
 		for offset, data := range f.frames(0) {
-			l.queue = append(l.queue, linkFrame{offset, offset + uint64(len(data))})
+			l.send(now, offset, len(data))
+			f.sent(now)
+		}
+		if f.resendAt == 0 {
+			l.send(now, f.ask(), 0)
 			f.sent(now)
 		}
 	}
 	return now
 }
 
-// A late answer makes the sender repeat a window. The answers to those duplicates acknowledge
-// nothing, and must not cause more duplicates.
-func TestOneLateAnswerDoesNotCongestASlowLink(t *testing.T) {
-	const frames = 256
-	for _, perFrame := range []time.Duration{time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond} {
-		link := slowLink{perFrame: perFrame, freeAt: firstWait + 10*time.Millisecond}
-		took := link.transmit(frames * frameBytes)
-		if link.carried > frames+2*window/frameBytes {
-			t.Errorf("at %v per frame, %d frames take %d messages and %v", perFrame, frames, link.carried, took)
+func TestSlowLinkCarriesEachByteOnce(t *testing.T) {
+	const size = 128 * frameBytes
+	for _, perFrame := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 60 * time.Millisecond, 500 * time.Millisecond} {
+		link := slowLink{perFrame: perFrame, freeAt: 3 * firstWait}
+		if took := link.transmit(size); link.received != size || link.carried != size {
+			t.Errorf("at %v per frame, %d of %d bytes arrive in %v, and %d are sent", perFrame, link.received, size, took, link.carried)
 		}
 	}
 }
 
-// After a lost message the receiver answers each later write with the same offset. Such answers may
-// postpone the retransmission only once for each earlier one.
+// Any run of messages may be lost: the first, the last, or also the questions about them. What that
+// costs does not grow with the stream.
+func TestLostMessagesAreSentAgain(t *testing.T) {
+	const frames = 160
+	for _, perFrame := range []time.Duration{time.Millisecond, 100 * time.Millisecond} {
+		for _, first := range []int{1, 2, 16, 17, 40, frames - 1, frames} {
+			for _, count := range []int{1, 20} {
+				link := slowLink{perFrame: perFrame, loses: func(n int) bool { return first <= n && n < first+count }}
+				took := link.transmit(frames * frameBytes)
+				if link.received != frames*frameBytes || link.carried > frames*frameBytes+4*window {
+					t.Errorf("at %v per frame, without %d messages from number %d on, %d bytes arrive in %v, and %d are sent",
+						perFrame, count, first, link.received, took, link.carried)
+				}
+			}
+		}
+	}
+}
+
+// After a lost message the receiver answers each later write with the same offset.
 func TestAnswersAfterALossDoNotPostponeTheRetransmission(t *testing.T) {
 	f := flow{wait: firstWait}
 	retransmissions := 0
 	for now := time.Duration(0); now < time.Second; now += 10 * time.Millisecond {
-		if f.isLate(now) {
-			f.rewind()
+		if f.isLate(now) && f.timeOut() {
 			retransmissions++
 		}
 		f.out.bytes = append(f.out.bytes, "a write"...)

@@ -35,7 +35,8 @@ type manifestReceiver struct {
 	// acked is the stream offset acknowledged to the target.
 	acked uint64
 	// askAt is when to request retransmission if the cursor is still starved, and wait is the
-	// current timeout.
+	// current timeout. It never shrinks, because on a slow link each request that comes too early
+	// costs a window of copies.
 	askAt, wait time.Duration
 }
 
@@ -90,11 +91,10 @@ func (l *manifestSender) arrived(ack *message) {
 // takeManifest processes a part of the manifest from the given boot of the target.
 func (m *Machine) takeManifest(e *export, boot uint64, frame *message) error {
 	h := e.manifest
-	if h == nil || !m.isOfAttempt(e, boot) || !h.isNew(frame.offset, frame.data) {
+	if h == nil || !m.isOfAttempt(e, boot) || frame.offset > h.received {
 		return nil
 	}
-	h.askAt = m.at.Now + firstWait
-	h.wait = firstWait
+	h.askAt = m.at.Now + h.wait // also for a copy, after which the next bytes are queued
 	err := h.take(frame.offset, frame.data, func(kind byte, body []byte) error {
 		switch kind {
 		case itemManifest:

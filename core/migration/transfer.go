@@ -278,8 +278,8 @@ func (m *Machine) advanceTransfer(t *transfer) {
 		t.complete(ErrSilent)
 	}
 	if t.isLate(m.at.Now) {
-		m.marks.Hit(marks.MigrationResent)
-		t.rewind()
+		retransmits := t.timeOut()
+		m.marks.HitIf(retransmits, marks.MigrationResent)
 	}
 	m.fill(t)
 	if !t.isWriting() {
@@ -288,7 +288,7 @@ func (m *Machine) advanceTransfer(t *transfer) {
 		}
 	}
 	if t.resendAt == 0 { // nothing to send, but an answer is needed
-		m.sendKeys(t, t.out.acknowledged, nil)
+		m.sendKeys(t, t.ask(), nil)
 	}
 }
 
