@@ -115,8 +115,11 @@ func (m *Machine) assertServed(f *follower, wakeAt time.Duration) {
 	if !f.probed {
 		return
 	}
-	m.assert(m.now < f.resendAt && f.resendAt <= m.now+m.options.beat(), "what is not acknowledged is sent again within a beat")
-	m.assert(wakeAt <= f.resendAt || !f.waits() || f.parted != nil, "the node wakes to send it again")
+	m.assert(f.resend.stamp <= m.primary.stamp, "the answer to the next beacon shows a loss")
+	if due := f.resend.notBefore; f.hasLoss() {
+		m.assert(m.now < due && due <= m.now+m.options.beat(), "what is lost is sent again within a beat")
+		m.assert(wakeAt <= due, "the node wakes to send it again")
+	}
 	idle := f.sent == f.match && f.parted == nil && f.fullSync == nil
 	m.assert(!idle || f.sent == m.logFor(f).last().Number, "entries after %d wait only for an acknowledgement", f.sent)
 }

@@ -24,9 +24,7 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	if f == nil || boot != f.boot {
 		return false
 	}
-	// The replica has yet to read what it was sent, so resending would only fill the stream's
-	// queue. If it is not in sync, commits stop waiting for it at the next beat.
-	f.resendAt = now + m.options.beat()
+	// If the replica is not in sync, commits stop waiting for it at the next beat.
 	f.missed = 0
 	f.late = 0
 	f.steady = 0

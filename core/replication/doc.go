@@ -128,7 +128,8 @@
 //	wrong_clock.go        a replica that would expire keys early
 //	catch_up.go           sending entries from the data log
 //	full_sync.go          sending the whole dataset
-//	throttle.go           slowing the writes for a full sync that has fallen behind
+//	resend.go             sending again what was lost
+//	throttle.go           slowing the writes for a replica that has fallen behind
 //	discard.go            when a full sync may erase a replica's data
 //	old_copy.go           going back to the data from before an unfinished full sync
 //	restart.go            choosing a primary after a restart

@@ -48,8 +48,8 @@ type follower struct {
 	declined uint64
 	// sent is the last entry sent to it.
 	sent uint64
-	// resendAt is when unacknowledged entries are sent again.
-	resendAt time.Duration
+	// resend decides when unacknowledged entries and pages are sent again.
+	resend resend
 	// parted is the message that is being sent in parts, if any. Only beacons pass it.
 	parted *partedMessage
 	// bursts are the stamps of the beacons that followed the last two bursts of parts, or 0.
@@ -99,8 +99,8 @@ func (m *Machine) followerDeadline(f *follower) time.Duration {
 	if f.batching.noticeAt != 0 && f.sent == f.match {
 		deadline = min(deadline, f.batching.noticeAt)
 	}
-	if f.waits() {
-		deadline = min(deadline, f.resendAt)
+	if f.hasLoss() {
+		deadline = min(deadline, f.resend.notBefore)
 	}
 	return deadline
 }
@@ -167,11 +167,13 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	if m.asserts() {
 		m.assertAck(f, answer)
 	}
-	if answer.match > f.match || (f.fullSync != nil && answer.pages > f.fullSync.first) {
-		f.resendAt = m.now + m.options.beat()
+	if !f.matched || answer.match > f.match || (f.fullSync != nil && answer.pages > f.fullSync.first) {
+		m.awaitAck(f)
+		f.throttle.waited = 0
 	}
 	if answer.match > f.match {
 		m.tightenThrottle(f, answer.match)
+		m.reviewLink(f, answer)
 		f.batching.onAck(max(m.now-answer.stamp, 0))
 	}
 	if listed, ok := m.shard.InSyncReplica(f.id); ok && !f.matched && listed.Boot < f.boot {
@@ -248,23 +250,10 @@ func (m *Machine) replicateTo(f *follower) {
 	if !f.probed {
 		return
 	}
-	if m.now >= f.resendAt && f.awaitsParts() {
-		f.resendAt = m.now + m.options.beat()
-	}
-	if f.waits() && m.now >= f.resendAt {
-		m.Marks.HitIf(f.sent > f.match, marks.EntriesResent)
-		f.resendAt = m.now + m.options.beat()
-		f.sent = f.match
-		if f.fullSync != nil {
-			f.pages = f.fullSync.first
-		}
-		m.sendEntries(f, m.entriesUntil(f))
-	}
+	m.resendIfLost(f)
 	for m.sendNext(f) {
 	}
-	if f.fullSync != nil {
-		m.throttleIfBehind(f)
-	}
+	m.throttleIfBehind(f)
 }
 
 // sendNext sends a replica the next message that it needs, and reports whether there was one.
@@ -273,7 +262,7 @@ func (m *Machine) sendNext(f *follower) bool {
 		return m.sendParts(f)
 	}
 	if !f.waits() {
-		f.resendAt = m.now + m.options.beat()
+		m.awaitAck(f)
 	}
 	if f.fullSync != nil && m.sendPage(f) {
 		return true

@@ -19,6 +19,9 @@ import (
 //
 // This flow control needs no acknowledgement of its own, so it works with replicas of every
 // release. If a part is lost, so is the message, and the primary sends it again like any other.
+//
+// On a slow link even a shorter message can hold up the beacons for a lease. Every long message
+// then goes in parts, and a beacon follows each.
 
 // PartSender is a Node that can send a message in parts. The receiver joins them and passes the
 // message to ReceiveOwned. Any other Node is given every message whole.
@@ -52,7 +55,9 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 		m.panicf("a message to member %s would overtake one that is being sent in parts", short(f.id))
 	}
 	size := len(frame.data) + totalBytes(more)
-	if size <= m.log.largeBytes() && len(more) == 0 && !m.Points.Take(points.MessageInParts) {
+	isLarge := size > m.log.largeBytes()
+	isSlow := f.resend.slowLink && m.isLong(uint64(size))
+	if !isLarge && !isSlow && len(more) == 0 && !m.Points.Take(points.MessageInParts) {
 		m.send(f.id, frame)
 		return
 	}
@@ -68,7 +73,7 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 	p := &partedMessage{pieces: pieces, size: totalBytes(pieces)}
 	p.partBytes = min(m.options.Frame, largeBytes)
 	p.burstBytes = max(m.options.Window/4, 1)
-	if size <= m.log.largeBytes() { // points.MessageInParts splits it into three bursts
+	if !isLarge && !isSlow { // points.MessageInParts splits it into three bursts
 		p.partBytes = p.size/3 + 1
 		p.burstBytes = p.size/3 + 1
 	}
@@ -88,7 +93,11 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 				p.sent = 0
 				p.piece = 0
 				p.offset = 0
+				f.resend.slowLink = true
 				break
+			}
+			if f.resend.slowLink && p.sent < end {
+				m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})
 			}
 		}
 		m.primary.stamp++ // so that no earlier message has this stamp
@@ -98,15 +107,9 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 	if p.sent < p.size {
 		return false
 	}
-	f.resendAt = m.now + m.options.beat()
+	m.awaitAck(f)
 	f.parted = nil
 	return true
-}
-
-// awaitsParts reports whether parts are still to be sent or on their way, so that the primary must
-// not take the missing acknowledgement for a loss.
-func (f *follower) awaitsParts() bool {
-	return f.parted != nil || (f.bursts[1] != 0 && f.confirmed < f.bursts[1])
 }
 
 // next returns the next part and counts it as sent.

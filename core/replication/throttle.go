@@ -6,12 +6,13 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 )
 
-// A replica that is slower than the writes would never finish a full sync, because the backlog drops
-// the entries that it needs. Once it lags by half of Options.Lag, writes therefore wait for it
-// until it is in sync. They do so only where they would also wait for it afterwards: if replies wait
-// for replicas, and the shard has no substitute.
+// A replica that is slower than the writes would never finish a full sync or join the set, because
+// the backlog drops the entries that it needs. Once it lags by half of Options.Lag, writes therefore
+// wait for it until it is in sync. They do so only where they would also wait for it afterwards: if
+// replies wait for replicas, and the shard has no substitute.
 
-// throttledBeats is the longest that writes wait at a time. The primary then gives the throttle up.
+// throttledBeats is the longest that writes wait for a replica that acknowledges nothing. The
+// primary then gives the throttle up.
 const throttledBeats = 2 * beats
 
 // throttle makes writes wait for one replica.
@@ -19,7 +20,7 @@ type throttle struct {
 	// maxLag is the lag in bytes above which writes wait, or 0 while the throttle is off. It falls by
 	// half of what the replica acknowledges, so that writes slow down instead of stopping.
 	maxLag uint64
-	// waited counts the beats since writes last could run.
+	// waited counts the beats since writes last could run, or the replica last made progress.
 	waited int
 	// notBefore keeps a replica that hangs from stopping the writes in each new full sync.
 	notBefore time.Duration
@@ -31,7 +32,9 @@ func (m *Machine) throttles(f *follower) bool {
 	if t.maxLag == 0 {
 		return false
 	}
-	owesPages := c != nil && !c.done && c.owed >= max(m.options.Window/2, m.options.Frame)
+	// Pages follow the entries, so waiting for them earlier would stop writes until the lag is gone.
+	sendsPages := c != nil && !c.done && m.log.since(f.match) <= uint64(m.options.Window)
+	owesPages := sendsPages && c.owed >= max(m.options.Window/2, m.options.Frame)
 	waits := m.mayThrottle(f) && (owesPages || m.log.lag(f.match) > t.maxLag)
 	if !waits {
 		t.waited = 0
@@ -46,7 +49,7 @@ func (m *Machine) mayThrottle(f *follower) bool {
 	return follows && !inSync && !m.async && !m.hasSubstitute(f)
 }
 
-// throttleIfBehind turns the throttle on for a full sync that has fallen behind.
+// throttleIfBehind turns the throttle on for a replica that has fallen behind.
 func (m *Machine) throttleIfBehind(f *follower) {
 	t, limit := &f.throttle, m.options.Lag/2
 	if t.maxLag == 0 && m.now >= t.notBefore && m.mayThrottle(f) && m.log.lag(f.match) > limit {
