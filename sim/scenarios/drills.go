@@ -3,6 +3,7 @@ package scenarios
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
@@ -20,7 +21,7 @@ func drawDrill(e *episode) {
 		drillShard, drillShard, drillAttrition, drillSuccession, drillZones, drillReshaping, drillRecovery,
 		drillRejectedWrites, drillHandovers, drillLateCommits, drillLostPurge, drillDepartures, drillSpare, drillStaleSeed,
 		drillDepartures, drillSpare, drillSpare, drillClients, drillClients, drillClients,
-		drillHangingDisks, drillHangingDisks, drillDistantVoters, drillFlood,
+		drillHangingDisks, drillHangingDisks, drillDistantVoters, drillFlood, drillSlowLinks, drillReplacements,
 	)(e)
 }
 
@@ -78,6 +79,24 @@ func drillFlood(e *episode) {
 	e.config.Network.Latency = e.between(20*time.Microsecond, 100*time.Microsecond)
 	diskLatencies(time.Millisecond, 5*time.Millisecond)(e)
 	lifetimeStep(e, "DRILL", e.any("node"), "flood", "1ms")
+}
+
+// drillSlowLinks has links that are slower than the writes.
+func drillSlowLinks(e *episode) {
+	beginDrills(e, 20*time.Second, lifetimeShape{nodes: 4})
+	e.config.Scale = 75
+	lifetimeStep(e, "DRILL", e.any("node"), "slow-link", "1ms")
+	lifetimeStep(e, "DRILL", e.any("node"), oneOf(e.source, "slow-full-sync", "slow-migration"), stepTime(e, time.Millisecond, time.Second))
+}
+
+// drillReplacements replaces all nodes by empty ones within the default replacement delay.
+func drillReplacements(e *episode) {
+	beginDrills(e, 10*time.Second, lifetimeShape{nodes: 3, standalone: true})
+	e.config.VoterReplacement = core.DefaultOptions().VoterReplacement
+	for i := range e.config.Nodes {
+		e.config.Nodes[i].Placement.Machine = 0
+	}
+	lifetimeStep(e, "DRILL", e.any("node"), "replaced-in-turn", stepTime(e, time.Millisecond, 2*time.Second))
 }
 
 // drillDistantVoters has a shard with more members than there are voters.

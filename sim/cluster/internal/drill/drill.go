@@ -59,6 +59,10 @@ var drills = map[string]func(*drill){
 	"hang-up":          (*drill).abandonTransaction,
 	"overwrites":       (*drill).overwrite,
 	"flood":            (*drill).flood,
+	"slow-link":        (*drill).replicateSlowly,
+	"slow-full-sync":   (*drill).syncSlowly,
+	"slow-migration":   (*drill).migrateSlowly,
+	"replaced-in-turn": (*drill).replaceInTurn,
 
 	"scan-across":             (*drill).scanAcrossPrimaries,
 	"interrupted-transaction": (*drill).interruptTransaction,

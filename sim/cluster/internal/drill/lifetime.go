@@ -257,6 +257,13 @@ func (r *Runner) assignReplica(index int) {
 	r.call(index, "CLUSTER", "REPLICATE", shard.Primary.String())
 }
 
+// assignIfAsked calls assignReplica if the node waits for that.
+func (r *Runner) assignIfAsked(index int) {
+	if n := r.Facts.Nodes[index]; n != nil && strings.Contains(n.WhyNotReady(), "CLUSTER REPLICATE") {
+		r.assignReplica(index)
+	}
+}
+
 // shows reports whether a field of some node's INFO cluster, whose name has a prefix, has a text.
 func (r *Runner) shows(prefix, text string) bool {
 	for _, n := range r.Facts.Nodes {
