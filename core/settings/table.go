@@ -581,7 +581,7 @@ var table = []struct {
 			handles their requests in larger batches. That saves CPU time and adds to their latency.`,
 	}, {
 		Name: "io-threads", Default: "1", ProcessWide: true, kind: startOnly("COUNT"),
-		Help: `Threads that run at once (GOMAXPROCS), up to 1024. One executes commands. More help with garbage
+		Help: `Threads that run at once (GOMAXPROCS), up to 1024. One executes commands. More help with TLS, garbage
 			collection and very many clients, but use more CPU. The epoll driver uses at least two.`,
 	}, {
 		Name: "disable-thp", Default: "no", ProcessWide: true, kind: startOnly("yes|no"),

@@ -33,6 +33,8 @@ type epollConnection struct {
 	stopped bool
 	// until is the deadline for closing the connection, or 0 if there is none.
 	until time.Duration
+	// lastRead passes the result of a worker's read to the loop.
+	lastRead readResult
 }
 
 // known reports whether the node still regards the connection as open.
@@ -53,6 +55,7 @@ func (d *epollDriver) open(socket Socket, from Origin) (refusal string) {
 	d.connections[id] = c
 	d.events.Opened = append(d.events.Opened, c.from.opened(id))
 	if c.tls != nil {
+		d.workers = min(spareProcessors(), maxWorkers)
 		c.tls.enterLoop()
 		d.enqueue(c) // the handshake may have read a request
 	}
@@ -91,73 +94,86 @@ func (d *epollDriver) enqueue(c *epollConnection) {
 
 // read reads once from each queued connection, until the iteration's buffer is full.
 func (d *epollDriver) read() {
-	used, most, waiting := 0, d.options.readSize(), len(d.readQueue)
+	most, waiting := d.options.readSize(), len(d.readQueue)
+	d.used = 0
+	if d.workers > 1 && d.readInParallel(most) {
+		return
+	}
 	served := 0
-	for served < waiting && used <= iterationSpace {
+	for served < waiting && d.used <= iterationSpace {
 		c := d.readQueue[served]
 		served++
 		c.inReadQueue = false
-		used += d.readOne(c, d.space[used:used+most])
+		d.afterRead(c, c.readOnce(&d.worker, most))
 	}
 	rest := copy(d.readQueue, d.readQueue[served:])
 	clear(d.readQueue[rest:])
 	d.readQueue = d.readQueue[:rest]
 }
 
-// readOne reads once from a connection and returns how many bytes it used. For a TLS client that
-// can exceed the length of buffer.
-func (d *epollDriver) readOne(c *epollConnection, buffer []byte) int {
+// readResult is the outcome of epollConnection.readOnce.
+type readResult struct {
+	// input is for the node. size is what the read counts toward iterationSpace.
+	input []byte
+	size  int
+	// again is set if there may be more input, and ended if there never will.
+	again, ended bool
+}
+
+// readOnce reads up to most bytes into a worker's space. Decrypted input can be longer.
+func (c *epollConnection) readOnce(w *worker, most int) readResult {
 	if c.closed || c.slowed || (c.finishing || c.stopped) && !c.lingering {
-		return 0 // afterOutput enqueues it again when it may read
+		return readResult{} // afterOutput enqueues it again when it may read
 	}
 	wanted := c.known() && !c.leaving
 	decrypts := wanted && c.tls != nil
-	input := buffer
+	buffer := w.space[w.used : w.used+most]
 	if decrypts {
-		d.records = slices.Grow(d.records[:0], len(buffer))
-		input = d.records[:len(buffer)]
+		w.records = slices.Grow(w.records[:0], most)
+		buffer = w.records[:most]
 	}
-	n, state := receive(c.socket, input)
-	if state == socketReady && n < len(input) && c.hungUp {
+	n, state := receive(c.socket, buffer)
+	if state == socketReady && n < most && c.hungUp {
 		// EOF comes next. Read it now, because the replies may throttle the next iteration.
 		var more int
-		more, state = receive(c.socket, input[n:])
+		more, state = receive(c.socket, buffer[n:])
 		n += more
 	}
 	// A short read has drained the socket, so further input causes a new edge.
-	c.readable = state == socketReady && (n == len(input) || c.hungUp)
-	if c.readable {
-		d.enqueue(c)
+	c.readable = state == socketReady && (n == most || c.hungUp)
+	result := readResult{again: c.readable, ended: state == socketEnded}
+	switch {
+	case decrypts:
+		plain, closed := c.tls.decrypt(w.space[w.used:w.used], buffer[:n])
+		result.input, result.size = plain, max(n, len(plain))
+		result.ended = result.ended || closed
+	case wanted:
+		result.input, result.size = buffer[:n], n
 	}
-	input = input[:n]
-	ended := state == socketEnded
-	if decrypts {
-		var closed bool
-		input, closed = d.decrypt(c, buffer[:0], input)
-		ended = ended || closed
-	}
-	if wanted && n+len(input) > 0 {
-		c.active = d.now
-	}
-	if wanted && len(input) > 0 {
-		d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: input})
-	}
-	if ended {
-		d.endInput(c)
-	}
-	return max(n, len(input))
+	w.used += result.size
+	return result
 }
 
-// decrypt is tlsRecords.decrypt, and also sends the alert or key update that the input may cause.
-func (d *epollDriver) decrypt(c *epollConnection, plain, input []byte) (_ []byte, ended bool) {
-	plain, ended = c.tls.decrypt(plain, input)
-	if c.hasRecords() {
+// afterRead reports what a connection has read.
+func (d *epollDriver) afterRead(c *epollConnection, result readResult) {
+	if result.again {
+		d.enqueue(c)
+	}
+	if result.size > 0 {
+		c.active = d.now
+	}
+	if len(result.input) > 0 {
+		d.events.Batch.Inputs = append(d.events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: result.input})
+	}
+	if c.tls != nil && !c.closed && c.hasRecords() { // the input may have caused an alert or a key update
 		if !c.blocked {
 			d.write(c)
 		}
 		d.afterOutput(c)
 	}
-	return plain, ended
+	if result.ended {
+		d.endInput(c)
+	}
 }
 
 // endInput handles EOF or a read error.

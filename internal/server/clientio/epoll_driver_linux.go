@@ -13,9 +13,9 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// epollDriver is a Driver without goroutines. The event loop polls all sockets, and reads, executes
-// and writes on its own thread, because handing bytes to another thread would cost more than
-// executing the commands.
+// epollDriver is a Driver without a goroutine for each client. The event loop polls all sockets, and
+// reads, executes and writes on its own thread, because handing bytes to another thread would cost
+// more than executing the commands. Only TLS under a high load is worth that (see worker).
 //
 // Each iteration polls once, reads each ready connection once into a shared buffer, and writes once
 // to each connection that has output. Sockets are registered once, edge-triggered for both input
@@ -37,10 +37,14 @@ type epollDriver struct {
 	streams   watchedStreams
 
 	events Events
-	// space holds the input of the current iteration.
-	space []byte
-	// records is scratch space for the TLS records of one read or write.
-	records []byte
+	// worker has the loop's own buffers, and helpers those of the goroutines that share its work.
+	worker
+	helpers []*worker
+	// workers is the most that share an iteration, including the loop. It is 0 before the first TLS
+	// client.
+	workers int
+	// shared is scratch space for the connections that they handle.
+	shared []*epollConnection
 	// connections holds the open connections by ID.
 	connections []*epollConnection
 	// free lists the unused IDs below len(connections).
@@ -82,7 +86,7 @@ type adoptedSocket struct {
 
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
-	d := &epollDriver{outputPolicy: newOutputPolicy(options, log), space: make([]byte, iterationSpace+LongRead+maxRecord)}
+	d := &epollDriver{outputPolicy: newOutputPolicy(options, log), worker: newWorker()}
 	d.streams.read = map[int32]func(){}
 	var err error
 	if d.poller, err = newPoller(); err != nil {

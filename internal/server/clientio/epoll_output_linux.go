@@ -74,6 +74,9 @@ func (d *epollDriver) TotalQueued() int { return d.totalQueued }
 
 // Flush implements Driver.
 func (d *epollDriver) Flush() {
+	if d.workers > 1 {
+		d.writeInParallel()
+	}
 	for _, c := range d.dirty {
 		c.dirty = false
 		if c.blocked {

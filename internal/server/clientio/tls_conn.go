@@ -81,8 +81,12 @@ type Handshaker struct {
 
 // NewHandshaker returns a Handshaker for the current GOMAXPROCS.
 func NewHandshaker() *Handshaker {
-	return &Handshaker{computing: make(chan struct{}, max(runtime.GOMAXPROCS(0)-1, 1))}
+	return &Handshaker{computing: make(chan struct{}, spareProcessors())}
 }
+
+// spareProcessors returns how many of Go's processors TLS may keep busy: all but one, if there are
+// several.
+func spareProcessors() int { return max(runtime.GOMAXPROCS(0)-1, 1) }
 
 // Handshake runs the server's side of a handshake, until ctx ends. Any goroutine may call it.
 func (h *Handshaker) Handshake(ctx context.Context, socket *net.TCPConn, config *tls.Config) (*TLSConn, error) {

@@ -53,11 +53,16 @@ func tcpPair(t *testing.T) (server, client *net.TCPConn) {
 type heldConn struct {
 	net.Conn
 	held []byte
+	// passes makes it hold nothing.
+	passes bool
 	// tail is the end of what was read.
 	tail []byte
 }
 
 func (c *heldConn) Write(p []byte) (int, error) {
+	if c.passes {
+		return c.Conn.Write(p)
+	}
 	c.held = append(c.held, p...)
 	return len(p), nil
 }
@@ -68,8 +73,10 @@ func (c *heldConn) take() (held []byte) {
 }
 
 func (c *heldConn) Read(p []byte) (int, error) {
-	if _, err := c.Conn.Write(c.take()); err != nil {
-		return 0, err
+	if len(c.held) > 0 {
+		if _, err := c.Conn.Write(c.take()); err != nil {
+			return 0, err
+		}
 	}
 	n, err := c.Conn.Read(p)
 	c.tail = append(c.tail[max(len(c.tail)-64, 0):], p[:n]...)
