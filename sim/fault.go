@@ -74,6 +74,10 @@ const (
 	// is suspended. The wall clock keeps running.
 	FaultSuspend
 
+	// FaultMTU is a network fault that drops the packets with more than Amount bytes, as a wrong MTU
+	// does. A stream stops at its first larger write.
+	FaultMTU
+
 	faultKinds = iota + 1
 )
 
@@ -91,6 +95,7 @@ const (
 	unitRelease                    // a release number, "3"
 	unitAddress                    // an address number, "3"
 	unitCalls                      // a number of calls, "3", which is omitted if it is 0
+	unitBytes                      // a size, "1400B"
 )
 
 // faultTraits holds the properties of each kind. Its behaviour is in World.beginFault.
@@ -114,6 +119,7 @@ var faultTraits = [faultKinds]struct {
 	FaultPause:           {name: "pause"},
 	FaultBusy:            {name: "busy"},
 	FaultSuspend:         {name: "suspend"},
+	FaultMTU:             {name: "mtu", unit: unitBytes, network: true},
 	FaultCrash:           {name: "crash", unit: unitCalls, down: true},
 	FaultKill:            {name: "kill", unit: unitCalls, down: true},
 	FaultWipe:            {name: "wipe", down: true},

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"time"
@@ -208,6 +209,8 @@ func (f *fault) asCondition() netsim.Condition {
 		c.Corrupt = int(f.Amount)
 	case FaultThrottle:
 		c.Bandwidth = f.Amount
+	case FaultMTU:
+		c.MTU = int(min(f.Amount, math.MaxInt32))
 	}
 	return c
 }

@@ -44,7 +44,10 @@ func (f Fault) unit() amountUnit {
 }
 
 // unitSuffixes holds the suffix of each unit. Durations use the format of time.Duration instead.
-var unitSuffixes = [...]string{unitNone: "", unitRate: "ppm", unitDrift: "ppm", unitSpeed: "B/s", unitTimes: "x", unitRelease: "", unitAddress: "", unitCalls: ""}
+var unitSuffixes = [...]string{
+	unitNone: "", unitRate: "ppm", unitDrift: "ppm", unitSpeed: "B/s", unitTimes: "x", unitRelease: "", unitAddress: "", unitCalls: "",
+	unitBytes: "B",
+}
 
 func (f Fault) amount() string {
 	switch unit := f.unit(); unit {

@@ -48,6 +48,7 @@ var faultTexts = map[sim.FaultKind]struct {
 	sim.FaultPoint:          {"The [point](#points) with the fault's `name` is active in that share of the calls.", 50_000},
 	sim.FaultBusy:           {"Like `pause`, but a `BusyProcess` can still send.", 0},
 	sim.FaultSuspend:        {"Like `pause`, but the monotonic clock stops.", 0},
+	sim.FaultMTU:            {"Larger packets are dropped, so a connection stops at its first larger write.", 1400},
 }
 
 // faultConstant matches the declaration of a kind in sim/fault.go.

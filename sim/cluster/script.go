@@ -171,5 +171,6 @@ func networkGroup(p *netsim.Profile) group {
 		duration("latency", &p.Latency), duration("jitter", &p.Jitter), integer("loss", &p.Loss),
 		integer("duplicate", &p.Duplicate), integer("reorder", &p.Reorder), duration("reorder-delay", &p.ReorderDelay),
 		integer("corrupt", &p.Corrupt), integer("bandwidth", &p.Bandwidth), duration("queue-delay", &p.QueueDelay),
+		flag("tunnels", &p.Tunnels),
 	}}
 }

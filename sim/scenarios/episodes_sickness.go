@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -23,7 +24,7 @@ const (
 type sickness func(e *episode, sick []string, death time.Duration)
 
 var sicknesses = []sickness{
-	flappingCard, flappingCard, flappingCard, lossyCard, lossyCard, slowCard, blockedStreams,
+	flappingCard, flappingCard, flappingCard, lossyCard, lossyCard, slowCard, blockedStreams, wrongMTU,
 	slowDisk, failingDisk, starvedCPU, wrongClock,
 }
 
@@ -32,6 +33,7 @@ func sickenOneMachine(e *episode) {
 	lasts := e.between(2*sec, oneOf(e.source, 6*sec, 20*sec))
 	e.limitTo(sicknessBegins + lasts + longestOutage + 3*sec)
 	redundantCluster(e)
+	e.config.Network.Tunnels = e.stream("tunnels").Chance(500_000)
 	// Node 1 is a primary, and the last node a replica.
 	nodes := e.config.NodeNames()
 	sick := []string{oneOf(e.source, nodes[0], nodes[0], nodes[len(nodes)-1], oneOf(e.source, nodes...))}
@@ -122,6 +124,17 @@ func slowCard(e *episode, sick []string, death time.Duration) {
 	for ; steps > 0 && e.at < death; steps-- {
 		e.onBus(sick, sim.Fault{Kind: sim.FaultDelay, For: death - e.at, Amount: int64(delay)})
 		e.at += sec / 2
+	}
+}
+
+// wrongMTU loses full-sized packets, but no datagram. Some values become large enough for that.
+func wrongMTU(e *episode, sick []string, death time.Duration) {
+	const mtu = 1450
+	e.onBus(sick, sim.Fault{Kind: sim.FaultMTU, For: death - e.at, Amount: mtu})
+	for i := range e.plan.Inputs {
+		if in := &e.plan.Inputs[i]; in.Args[0] == "SET" && e.source.Chance(250_000) {
+			in.Args[2] += strings.Repeat("0", mtu)
+		}
 	}
 }
 

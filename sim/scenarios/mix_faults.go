@@ -9,7 +9,7 @@ import (
 )
 
 // swarmFaults holds the faults that every cluster must tolerate, and the nodes' buggify points.
-var swarmFaults = append(sim.DefaultFaultMix(), addressChanges, slowSteps, suspensions, sim.PointClass(points.Names()...))
+var swarmFaults = append(sim.DefaultFaultMix(), addressChanges, slowSteps, suspensions, smallMTUs, sim.PointClass(points.Names()...))
 
 // slowSteps are steps that outlast the lease, the grace, and sometimes the node timeout.
 var slowSteps = sim.FaultClass{
@@ -19,6 +19,11 @@ var slowSteps = sim.FaultClass{
 // suspensions stop a machine together with its monotonic clock.
 var suspensions = sim.FaultClass{
 	Kind: sim.FaultSuspend, On: 300_000, Every: 15 * time.Second, Shortest: 100 * time.Millisecond, Longest: 8 * time.Second,
+}
+
+// smallMTUs stop the streams that carry large messages, while small ones and most datagrams pass.
+var smallMTUs = sim.FaultClass{
+	Kind: sim.FaultMTU, On: 100_000, Every: 15 * time.Second, Shortest: time.Second, Longest: 8 * time.Second, Least: 500, Most: 1500,
 }
 
 // drawFaultMix draws the faults that strike at random times.

@@ -9,7 +9,7 @@ import (
 )
 
 // A Condition is a temporary fault on some links. Conditions combine: rates and delays are summed,
-// the lowest bandwidth applies, and a link is cut as long as any condition cuts it.
+// the lowest bandwidth and MTU apply, and a link is cut as long as any condition cuts it.
 type Condition struct {
 	From []netip.Addr
 	To   []netip.Addr // if empty, every host that is not in From
@@ -25,6 +25,7 @@ type Condition struct {
 	Corrupt   int           // parts per million of packets
 	Delay     time.Duration // extra latency
 	Bandwidth int64         // bytes per second; 0 leaves it unchanged
+	MTU       int           // drop packets with a larger payload, in bytes; 0 drops none
 }
 
 // A ConditionID identifies an imposed condition. It is never 0.
@@ -123,6 +124,7 @@ func (n *Network) updateLink(l *link, p Profile) {
 	wasClogged, bandwidth := l.clogged, l.now.Bandwidth
 	l.profile, l.now = p, p
 	l.cut, l.clogged = false, false
+	l.mtu = 0
 	if !l.loopback && !(n.exempt.has(l.from) && n.exempt.has(l.to)) {
 		for i := range n.conditions {
 			if c := &n.conditions[i]; c.affects(l.from, l.to) {
@@ -146,6 +148,9 @@ func (l *link) impose(c *Condition) {
 	l.now.Reorder = min(l.now.Reorder+c.Reorder, random.Million)
 	l.now.Corrupt = min(l.now.Corrupt+c.Corrupt, random.Million)
 	l.now.Latency += c.Delay
+	if c.MTU > 0 && (l.mtu == 0 || c.MTU < l.mtu) {
+		l.mtu = c.MTU
+	}
 	if c.Bandwidth > 0 && (l.now.Bandwidth == 0 || c.Bandwidth < l.now.Bandwidth) {
 		l.now.Bandwidth = c.Bandwidth
 	}

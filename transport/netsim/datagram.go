@@ -22,6 +22,11 @@ func (n *Network) sendDatagram(from *Endpoint, to transport.Address, data []byte
 		n.scheduleDatagram(now+loopbackLatency, from, number, l, data)
 		return
 	}
+	if l.now.Tunnels {
+		l.arrival = max(l.arrival, l.segment(now, len(data)))
+		n.scheduleDatagram(l.arrival, from, number, l, data)
+		return
+	}
 	// Always make the same draws, whatever the rates and whether or not the link is cut. Removing a
 	// fault from a plan then does not change the packets that it did not affect.
 	draws := l.datagrams.At(now)
@@ -32,7 +37,7 @@ func (n *Network) sendDatagram(from *Endpoint, to transport.Address, data []byte
 	latency := l.latency(draws)
 	details := draws.Uint64() // seeds the draws that only some datagrams need
 	sent, waited := l.transmit(now, len(data))
-	if lost || l.cut || waited > l.now.QueueDelay {
+	if lost || l.cut || l.exceedsMTU(len(data)) || waited > l.now.QueueDelay {
 		n.counters.Lost++
 		return
 	}
@@ -97,6 +102,8 @@ func (n *Network) datagramArrives(d Delivery, o *event) bool {
 	switch {
 	case o.link.clogged:
 		o.link.held = append(o.link.held, d)
+		return false
+	case o.link.now.Tunnels && !o.link.loopback && !n.passesTunnel(d, o):
 		return false
 	case o.link.cut:
 		n.counters.Lost++

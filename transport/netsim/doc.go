@@ -38,9 +38,32 @@
 //     StreamProfile.Buffer unread bytes is closed.
 //   - TCP's checksum detects corruption, which therefore counts as loss.
 //
+// # Tunnels
+//
+// With Profile.Tunnels, the datagrams of a link share one connection, as in package udp with TLS.
+// They are never reordered, duplicated or corrupted. A lost one is retransmitted, and later ones
+// wait for it. After two seconds without progress all of them are dropped, and the next datagram
+// pays for a new handshake. A cut in either direction stops the tunnel.
+//
+// # Differences from package udp
+//
+//   - A segment is one write of up to 16 KiB, and is lost as a whole. There is no congestion
+//     control, and the random loss of acknowledgements is not modelled. The same rate of loss
+//     therefore slows a real stream more.
+//   - Condition.MTU compares the size of that write. Real TCP may also join small writes into a
+//     packet that is too large.
+//   - Bandwidth belongs to a link, whereas a real host's links share its network card.
+//   - Streams have no TLS handshake, which costs another round trip, and no certificate is refused.
+//   - By default a stream opens within 5 s and holds 64 MiB, against 2 s and 8 MiB, and its SYN is
+//     first retransmitted after 200 ms, against 1 s. It gives up a silent peer after ResetAfter,
+//     whereas Linux retransmits for about 15 minutes. SetStreams and UseTCP change these.
+//   - Nothing limits the number of inbound streams, the datagrams that wait for a socket or a
+//     tunnel, or the time that a peer takes to read a closed stream.
+//   - A tunnel is not closed when it is idle, and outlasts the restart of a process.
+//
 // # TCP
 //
-// Those timeouts suit step functions, whose real transport sets them. An ordinary program gets only
+// The timeouts of streams suit step functions, whose real transport sets them. An ordinary program gets only
 // the timeouts that it asks for. After [Network.UseTCP], a host's ends of streams differ as
 // follows, and [Network.SetTCP] sets their options:
 //

@@ -62,7 +62,7 @@ func (f *flow) send(arrives time.Duration, length int, end bool) {
 // lost.
 func (f *flow) admit(now time.Duration, l *link) (lost bool) {
 	for f.inFlight() && f.segments[f.first].arrives <= now {
-		if l.loses(now) {
+		if l.loses(now) || l.exceedsMTU(f.segments[f.first].length) {
 			lost = true
 			break
 		}

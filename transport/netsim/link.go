@@ -18,10 +18,12 @@ type link struct {
 	now     Profile // with all conditions applied
 	cut     bool
 	clogged bool
+	mtu     int        // the largest payload that arrives, or 0 for any
 	held    []Delivery // arrivals while clogged, in order
 
 	free    time.Duration // when the send queue will be empty; matters only with limited bandwidth
 	arrival time.Duration // arrival time of the last in-order datagram
+	tunnel  tunnel        // matters only with Profile.Tunnels
 }
 
 // link returns the link from one host to another, creating it on first use.
@@ -74,3 +76,6 @@ func (l *link) loses(now time.Duration) bool {
 	// A corrupted segment fails TCP's checksum, so it counts as lost.
 	return l.cut || !l.loopback && l.streams.At(now).Chance(l.now.Loss+l.now.Corrupt)
 }
+
+// exceedsMTU reports whether a packet with a payload of that size is too large to arrive.
+func (l *link) exceedsMTU(size int) bool { return l.mtu > 0 && size > l.mtu }

@@ -18,6 +18,9 @@ type Profile struct {
 	Corrupt      int           // rate of packets with flipped bits
 	Bandwidth    int64         // bytes per second; 0 means unlimited
 	QueueDelay   time.Duration // a datagram that would be queued for longer is dropped
+	// Tunnels makes datagrams travel through one TCP connection, as on a bus with TLS. See "Tunnels"
+	// in the package comment.
+	Tunnels bool
 }
 
 // Check returns an error if a field is out of range.
