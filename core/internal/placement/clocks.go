@@ -19,7 +19,9 @@ import (
 //	wall time in Unix milliseconds (8) │ the receiver's lead in milliseconds (uvarint)
 //
 // A delay makes the sender's clock seem behind, never ahead, so a node measures only who leads it.
-// It learns its own lead from the second field.
+// It learns its own lead from the second field. That may be about an earlier boot, so a node also
+// counts as ahead of a peer until a message has shown that it is not, and as ahead of all until it has
+// heard one. A peer answers the first datagram of a boot at once.
 
 const (
 	// clockInterval is the least time between two datagrams of a node, and between two messages to
@@ -40,8 +42,8 @@ type Clocks struct {
 	next   int
 	// changes counts the changes of the warnings.
 	changes uint64
-	// isAhead is set while this node leads most of the others by refusedLead.
-	isAhead bool
+	// isPlausible is set while this node is known not to lead most of the others by refusedLead.
+	isPlausible bool
 	// shares is Options.ShareClocks.
 	shares bool
 
@@ -53,6 +55,10 @@ type Clocks struct {
 type peerClock struct {
 	// lead is how far the peer's clock is ahead at least, and lag how far it is behind at least.
 	lead, lag time.Duration
+	// boot is the peer's boot that was heard last, or 0.
+	boot uint64
+	// wasClose is set once a message has shown that this boot does not lead the peer by refusedLead.
+	wasClose bool
 	// sendAt is the earliest time of the next message on a stream.
 	sendAt time.Duration
 }
@@ -70,14 +76,21 @@ func (c *Clocks) share() {
 	for range nodes {
 		c.next = (c.next + 1) % len(nodes)
 		if to := nodes[c.next].ID; to != c.cluster.ID() {
-			for _, datagram := range c.cluster.PrepareDatagrams(nil, to, wire.KindClock, c.payloadFor(to)) {
-				c.counters.Bus.DatagramsSent++
-				c.at.Emit(datagram)
-			}
+			c.sendDatagram(to)
 			return
 		}
 	}
 }
+
+func (c *Clocks) sendDatagram(to wire.NodeID) {
+	for _, datagram := range c.cluster.PrepareDatagrams(nil, to, wire.KindClock, c.payloadFor(to)) {
+		c.counters.Bus.DatagramsSent++
+		c.at.Emit(datagram)
+	}
+}
+
+// mayBeAhead reports whether this node leads most of the others by refusedLead, or does not know yet.
+func (c *Clocks) mayBeAhead() bool { return !c.isPlausible && c.enabled() }
 
 // SendBeforeMigration sends the time on the stream that a message of a migration is about to take.
 func (c *Clocks) SendBeforeMigration(to wire.NodeID) {
@@ -103,7 +116,8 @@ func (c *Clocks) Receive(envelope *wire.Envelope) error {
 		return nil
 	}
 	before := c.peers[envelope.Sender]
-	peer := peerClock{lag: milliseconds(lag), sendAt: before.sendAt}
+	peer := peerClock{lag: milliseconds(lag), sendAt: before.sendAt, boot: envelope.Boot}
+	peer.wasClose = before.wasClose || wall > c.at.Wall-refusedLead.Milliseconds()
 	if wall > c.at.Wall {
 		peer.lead = milliseconds(uint64(wall - c.at.Wall))
 	}
@@ -111,18 +125,25 @@ func (c *Clocks) Receive(envelope *wire.Envelope) error {
 	if peer.warnings() != before.warnings() {
 		c.changes++
 	}
-	c.isAhead = c.leadsMost()
+	c.isPlausible = !c.leadsMost()
+	if peer.boot > before.boot {
+		c.sendDatagram(envelope.Sender)
+	}
 	return nil
 }
 
 func (c *Clocks) leadsMost() bool {
-	led := 0
+	heard, led := 0, 0
 	for _, peer := range c.peers { //unordered: they are only counted
-		if peer.lag >= refusedLead {
+		if peer.boot == 0 {
+			continue
+		}
+		heard++
+		if peer.lag >= refusedLead || !peer.wasClose {
 			led++
 		}
 	}
-	return 2*led > len(c.peers)
+	return 2*led > heard
 }
 
 func milliseconds(count uint64) time.Duration {

@@ -107,7 +107,7 @@ func (m *Manager) Advance() {
 		m.onChanged()
 	}
 	m.Clocks.share()
-	m.store.Failovers.SetClockAhead(m.Clocks.isAhead)
+	m.store.Failovers.SetClockAhead(m.Clocks.mayBeAhead())
 	if m.clocksSeen != m.Clocks.changes {
 		m.clocksSeen = m.Clocks.changes
 		m.logAt = min(m.logAt, m.at.Now+logDelay)

@@ -40,7 +40,7 @@ func (f *Failovers) reportFitness(rewriting bool) {
 	}
 }
 
-// SetClockAhead sets whether the node's wall clock is far ahead of those of most other nodes.
+// SetClockAhead sets whether the node's wall clock is far ahead of those of most other nodes, or may be.
 func (f *Failovers) SetClockAhead(ahead bool) { f.clockAhead = ahead }
 
 // Resign makes a primary hand over to its best replica; see replication.Machine.Resign. It does not
