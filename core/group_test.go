@@ -143,7 +143,8 @@ func (g *testGroup) stream(from int, effect *Effect) {
 		ephemeral := netip.AddrPortFrom(g.nodes[from].address.Addr(), 50000)
 		g.nodes[to].step(&StreamOpened{Stream: other.stream, Peer: ephemeral})
 	case SendStream:
-		if g.unreplicated && wire.KindOf(effect.Bytes) == wire.KindReplication {
+		const firstProbeKind = 6 // the voters' probes pass, so that the primary gets a verdict
+		if g.unreplicated && wire.KindOf(effect.Bytes) == wire.KindReplication && effect.Bytes[wire.Overhead] < firstProbeKind {
 			return
 		}
 		if other, open := g.links[end]; open && !g.mute[from] && !g.mute[other.node] && !(g.uninformed && wire.KindOf(effect.Bytes) == wire.KindConfiguration) {

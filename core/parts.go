@@ -59,7 +59,7 @@ func (n *Node) connectParts() {
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
 		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ReadLog: o.ReadLog, Restart: o.Restart,
 		MeasureLog:   o.MeasureLog,
-		ShareOffsets: o.ShareOffsets, MaxDatagram: o.MaxDatagram,
+		ShareOffsets: o.ShareOffsets,
 	})
 	n.reclaim = eviction.NewReclaimer(e, n.store.Log())
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump, o.SaveAtStop)

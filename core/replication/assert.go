@@ -192,7 +192,7 @@ func (m *Machine) assertMembership(f *follower, set []topology.InSyncReplica) {
 		m.assert(!m.acksSuspended, "no member joins while a restart of the primary could lose entries unnoticed")
 	case wasInSync:
 		lacksEntries := f.needsFullSync || listed.Boot < f.since
-		holdsUp := f.stalled() || f.heard.leaves() || m.lags(f) || f.health.slow()
+		holdsUp := f.stalled() || f.heard.leaves() || m.lags(f) || f.health.slow
 		m.assert(lacksEntries || holdsUp, "a member leaves the set only if it lacks entries or holds up writes (R5)")
 		m.assert(lacksEntries || len(set) >= m.options.Minimum, "an intact member stays in a set that would be too small without it (R2)")
 	}

@@ -26,9 +26,10 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	}
 	// If the replica is not in sync, commits stop waiting for it at the next beat.
 	f.missed = 0
-	f.late = 0
+	f.stuck = 0
+	f.excusedUntil = now + m.options.Lease
 	f.steady = 0
-	f.health.onProgress()
+	f.health.disk.onProgress()
 	return true
 }
 

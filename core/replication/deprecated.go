@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // Tenure identifies the node's current spell as primary.
@@ -84,3 +85,10 @@ func (m *Machine) Relieve(now time.Duration, state *topology.State, healths Heal
 //
 //go:fix inline
 func (m *Machine) SetPatience(beats int, takesOver bool) { m.SetTakeover(beats, takesOver) }
+
+// CallAnswered records that a boot of a node has answered Start.Call.
+//
+// Deprecated: Pass the answer to the machine's Hearing, with the voter's report.
+func (m *Machine) CallAnswered(from wire.NodeID, boot, number uint64) {
+	m.hearing.Answered(m.now, from, boot, time.Duration(number), nil)
+}

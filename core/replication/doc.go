@@ -48,8 +48,8 @@
 //     them, the former one needs a full sync.
 //   - R5. A primary removes a replica that has been silent for a lease. A replica proposes itself
 //     only after the grace period, which is longer, so the primary stays if only the link between
-//     the two fails. Neither goes on without the other before a roll call has shown that the fault
-//     is not its own (roll_call.go). If all replicas are silent, the primary also checks that it
+//     the two fails. Neither goes on without the other before the voters have found the other
+//     at fault (dispute.go). If all replicas are silent, the primary also checks that it
 //     still receives raft's commits. Until then it leaves the set unchanged, and soon stops sending
 //     beacons, so that a replica can take over. So does any primary that cannot commit a change for
 //     which its writes wait.
@@ -118,8 +118,8 @@
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
 //	in_sync.go            changes to the in-sync set
-//	health.go             the measure of each member; one that stalls or is slow
-//	roll_call.go          whose fault a silence is
+//	health.go             the rule of health; a member that stalls or is slow
+//	dispute.go            the voters' verdict on whose fault a wait is
 //	overdue.go            what a member acknowledges while its sync is overdue
 //	stand_aside.go        a primary whose disk hangs, or that cannot change the in-sync set
 //	handover.go           manual failover; a primary that stops or cannot write

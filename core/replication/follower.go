@@ -20,11 +20,15 @@ type follower struct {
 	unsynced bool
 	// confirmed is the send time of the latest message that the member answered.
 	confirmed time.Duration
-	// missed counts the beats since its last answer.
-	missed int
-	// late counts the beats in which it has answered, since an answer last came in time to renew the
-	// lease. From lateBeats on such answers count as silence, because the shard cannot serve by them.
-	late int
+	// missed counts the beats since its last answer, and stuck those since it last received an entry
+	// that it lacks. Beacons may pass a network that loses the larger messages.
+	missed, stuck int
+	// roundTrip is how long its latest answer since the last beat took, or 0.
+	roundTrip time.Duration
+	// timed is set while nothing excuses a late answer, such as a large entry or a long step of either
+	// node. After either, it is not set before excusedUntil.
+	timed        bool
+	excusedUntil time.Duration
 	// probed is set once the primary has chosen a position to send from; matched, once the member
 	// confirms that its log matches up to it.
 	probed, matched bool
@@ -127,11 +131,12 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 			heard: f.heard.since(boot),
 		}
 	}
-	f.confirmed = max(f.confirmed, answer.stamp)
-	if m.now < f.confirmed+m.options.Lease {
-		f.late = 0
+	if answer.stamp > f.confirmed {
+		f.roundTrip = m.now - answer.stamp
 	}
-	if f.late < lateBeats {
+	f.confirmed = max(f.confirmed, answer.stamp)
+	// The shard cannot serve by answers that come too late to renew the lease.
+	if !f.timed || m.now < f.confirmed+m.options.Lease {
 		f.missed = 0
 	}
 	if answer.syncID != f.syncID {
@@ -172,6 +177,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 		f.throttle.waited = 0
 	}
 	if answer.match > f.match {
+		f.stuck = 0
 		m.tightenThrottle(f, answer.match)
 		m.reviewLink(f, answer)
 		f.batching.onAck(max(m.now-answer.stamp, 0))
@@ -180,7 +186,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 		m.primary.beatAt = m.now // writes wait for its entry, so review the set at once
 	}
 	if answer.durable > f.durable {
-		f.health.onProgress()
+		f.health.disk.onProgress()
 	}
 	f.matched = true
 	f.match = max(f.match, answer.match)

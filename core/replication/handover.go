@@ -107,13 +107,15 @@ func (m *Machine) isIntact(f *follower) bool {
 	return ok && f.matched && listed.Boot >= f.since
 }
 
+func (m *Machine) canSucceed(f *follower) bool { return m.isWilling(f) && m.isIntact(f) }
+
 // succeedsBefore reports whether a replica is a better successor than another.
 func (f *follower) succeedsBefore(other *follower) bool {
 	if f.heard.rank != other.heard.rank {
 		return f.heard.rank < other.heard.rank
 	}
-	if f.health.prompt() != other.health.prompt() {
-		return f.health.prompt()
+	if f.health.slow != other.health.slow {
+		return other.health.slow
 	}
 	return f.confirmed > other.confirmed
 }

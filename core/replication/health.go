@@ -9,102 +9,126 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// The primary has one measure of each member, itself included: the beats of the last ten leases in
-// which writes waited for that member. A member stalls if one wait lasts for more than a lease,
-// because it is silent or its disk hangs. It is slow if shorter waits take a large share of the time.
+// One rule decides who must go: of two members, one is at fault if its delay is more than a third of a
+// lease, and more than twice the other's (isAtFault). The voters measure the delay of the network and
+// the event loop (dispute.go). That of a disk needs no witness, because the member reports it itself.
+// A shard whose members are all slow thus stays as it is.
+//
+// The primary measures only whether writes suffer. A member stalls if one wait for it lasts more than a
+// lease, and is slow if its waits take a fifth of the last ten leases. If it is also at fault:
 //
 //	                   stalls                                 is slow
 //	a replica          leaves the in-sync set                 leaves if a prompt one remains
-//	the last replica   leaves once the fault is known to      stays
-//	                   be its own (roll_call.go)
-//	the primary        stands aside (stand_aside.go)          hands over
+//	the primary        stands aside (stand_aside.go)          hands over if it has two replicas
 //
-// Each verdict compares the member with those that would remain, so a shard whose members are all
-// slow stays as it is. The judge may be the sick one: if all of several replicas look slow, and do not
-// say that their disks are, the primary counts as slow instead. Safety does not depend on any of this.
-//
-// Each stall makes writes wait until the replica has left the set, so one that is slow or stalls
-// repeatedly is put on probation: it rejoins only after some time without either.
+// A stall counts as a wait of one lease, so a second one makes the replica slow. It then rejoins only
+// when it is no longer slow, or the shard needs it. Safety does not depend on any of this.
 
 const (
+	// A delay counts from a lease divided by lateShare. A member in another region takes less.
+	lateShare = 3
+	// faultRatio is how many times the other's delay a member must have to be at fault.
+	faultRatio = 2
 	// windowBeats is the time over which a member is measured.
 	windowBeats = 10 * beats
-	// A wait counts once waitBeats beats have seen no progress, so that a distant member or a
-	// steady queue does not.
-	waitBeats = 3
-	// A member is slow if at least slowWaits waits have taken slowBeats in all. One outage, however
-	// long, says nothing about the next.
-	slowWaits, slowBeats = 3, 8
-	// A member is prompt if it has let at most promptBeats whole beats pass without progress. That
-	// is far from slow, so that chance does not decide between two members with the same disks.
-	promptBeats = 3
-	// reportedPercent is the share from which a member is reported as slow, even for few waits.
-	reportedPercent = 25
-	// maxExcusedBeats bounds the excuse of a member, because its disk may hang for good.
-	maxExcusedBeats = 4 * beats
-	// probationLeases is how long a primary remembers a stall.
-	probationLeases = 20
-	// The shard needs its last replica more than prompt writes. Its probation is shorter, and its disk
-	// may take lastExtraBeats longer.
-	lastProbationLeases, lastExtraBeats = 6, 2 * beats
-	// suspicionLeases is the least time between two handovers of a node that suspects itself, because
-	// on a bad network each primary would.
-	suspicionLeases = 120
-	// lateBeats is for how long the answers of a replica may take more than a lease.
-	lateBeats = 2 * beats
+	// slowBeats of waits make a member slow, until a whole window has had none.
+	slowBeats = 2 * beats
+	// patienceBeats is how long writes wait for the disk of the last replica, or for a change of the
+	// in-sync set, which may need the election of a raft leader.
+	patienceBeats = 3 * beats
+	// lastProbationBeats is how long a slow replica that has no substitute must not have stalled.
+	lastProbationBeats = 6 * beats
+	// blamedLeases is the least time between two handovers of a node that the voters find slow, because
+	// the same load may make each primary slow.
+	blamedLeases = 120
 	// slowestSync is the rate in bytes per second that a working disk is assumed to reach.
 	slowestSync = 16 << 20
-	// maxPromptBytes is the most that a replica is expected to receive and store within a beat.
+	// maxPromptBytes is the most that a replica is expected to receive and store without delay.
 	maxPromptBytes = 1 << 20
 )
 
-// health records when writes have waited for one boot of a member.
+func (m *Machine) isLate(delay time.Duration) bool { return delay > m.options.Lease/lateShare }
+
+// isAtFault reports whether a member with this delay is at fault, compared with one that has the other.
+func (m *Machine) isAtFault(delay, other time.Duration) bool {
+	return m.isLate(delay) && delay > faultRatio*other
+}
+
+// lasted returns the least time that a wait has taken if that many beats have seen it.
+func (m *Machine) lasted(wait int) time.Duration {
+	return time.Duration(max(wait-1, 0)) * m.options.beat()
+}
+
+// health records how writes have waited for one boot of a member.
 type health struct {
-	// waited has a bit for each beat of the window, the latest in the lowest. It is set during a
-	// wait that counts, and that of missed for any whole beat without progress. That of disk is
-	// set if the member has said that its disk is the cause.
-	waited, missed, disk uint64
-	// These count the beats since the member last stored an entry: idle those in which it has had
-	// entries to store, and behind those in which another member was ahead.
-	idle, behind int
-	// hangs is set once it has been behind for too long.
+	// waited has a bit for each beat of the window, the latest in the lowest. It is set during the
+	// first lease of a wait that is late.
+	waited uint64
+	slow   bool
+	// probation counts down the beats since the last stall.
+	probation int
+	disk      diskHealth
+}
+
+// diskHealth is what a member has said about its disk.
+type diskHealth struct {
+	// wait counts the beats in which the member has had entries, and stored none. overdue counts
+	// those in which its sync was overdue.
+	wait, overdue int
+	// recent has the longer of the two for each beat of the window, the latest first.
+	recent [windowBeats]uint8
+	// hangs is set once the disk stalls and is at fault.
 	hangs bool
-	// stalls is the number of stalls that the primary remembers, and quiet the beats since the
-	// last.
-	stalls, quiet int
 }
 
-// sample is the state of a member at one beat.
-type sample struct {
-	// owes is set if the member has entries to store, and these are not large.
-	owes bool
-	// behind is set if writes wait for its disk, and would not without the member.
-	behind bool
-	// outdated is set if the member has not confirmed that since it last counted. The wait may then
-	// be for the network.
-	outdated bool
-	// limit is how many beats it may be behind before it hangs.
-	limit int
-}
-
-// onBeat advances the window.
-func (h *health) onBeat(s sample) {
+// record moves the window on by some beats, and marks that many of the latest as waited.
+func (h *health) record(elapsed, waited int) {
 	const window = 1<<windowBeats - 1
-	h.idle = countWhile(s.owes, h.idle)
-	h.waited = h.waited << 1 & window
-	h.missed = h.missed << 1 & window
-	if h.idle > 1 {
-		h.missed |= 1
+	h.waited = (h.waited<<elapsed | (1<<waited - 1)) & window
+	h.slow = bits.OnesCount64(h.waited) >= slowBeats || (h.slow && h.waited != 0)
+}
+
+// countedBeats returns how many beats of a running wait count towards slowBeats.
+func (m *Machine) countedBeats(wait int) int {
+	if !m.isLate(m.lasted(wait)) || wait > beats {
+		return 0
 	}
-	if h.idle >= waitBeats {
-		h.waited |= 1<<(waitBeats-1) - 1 // the beats since the first that saw the wait
+	return wait
+}
+
+// onBeat moves the window on. An overdue sync has taken a lease already, although the member may have
+// nothing more to store while writes wait for another.
+func (d *diskHealth) onBeat(overdue bool) {
+	d.overdue = countWhile(overdue, d.overdue)
+	longest := d.wait
+	if overdue {
+		longest = max(longest, beats+d.overdue)
 	}
-	h.disk = h.disk << 1 & window
-	if s.behind && s.outdated {
-		return
-	}
-	h.behind = countWhile(s.behind, h.behind)
-	h.hangs = s.behind && (h.hangs || h.behind > s.limit)
+	copy(d.recent[1:], d.recent[:])
+	d.recent[0] = uint8(min(longest, 255))
+}
+
+// onOverdue records an overdue sync, which may end before the next beat.
+func (d *diskHealth) onOverdue() { d.recent[0] = max(d.recent[0], beats+1) }
+
+// onProgress records that the member has stored more entries, or is too busy to say so.
+func (d *diskHealth) onProgress() {
+	d.wait = 0
+	d.hangs = false
+}
+
+// diskDelay returns the longest that a member's disk has taken within the window.
+func (m *Machine) diskDelay(h *health) time.Duration {
+	return m.lasted(int(slices.Max(h.disk.recent[:])))
+}
+
+func (m *Machine) isDiskAtFault(h, other *health) bool {
+	return m.isAtFault(m.diskDelay(h), m.diskDelay(other))
+}
+
+// stallsBeside reports whether a disk's running wait exceeds a limit, and is at fault.
+func (m *Machine) stallsBeside(d *diskHealth, limit int, other *health) bool {
+	return d.hangs || (d.wait > limit && m.isAtFault(m.lasted(d.wait), m.diskDelay(other)))
 }
 
 func countWhile(holds bool, count int) int {
@@ -114,87 +138,93 @@ func countWhile(holds bool, count int) int {
 	return 0
 }
 
-// onProgress records that the member has stored more entries, or is too busy to say so.
-func (h *health) onProgress() {
-	h.idle = 0
-	h.behind = 0
-	h.hangs = false
-}
-
-// onOverdue records that the member's sync is overdue, and so has taken at least a lease. The beats
-// alone would miss that, because a member has nothing to store while writes wait for another.
-func (h *health) onOverdue() {
-	h.missed |= 1<<beats - 1
-	h.disk |= 1<<beats - 1
-}
-
-func (h *health) slow() bool {
-	waits := bits.OnesCount64(h.waited &^ (h.waited >> 1))
-	return waits >= slowWaits && bits.OnesCount64(h.waited) >= slowBeats
-}
-
-func (h *health) prompt() bool { return bits.OnesCount64(h.missed) <= promptBeats }
-
-// isHardToReach reports whether the member is not prompt, for other reasons than its disk.
-func (h *health) isHardToReach() bool { return bits.OnesCount64(h.missed&^h.disk) > promptBeats }
-
-// excuse returns how many beats longer another member may take, because this one is slow too.
-// Writes would wait without the other as well, so its removal would mostly cost a copy.
-func (h *health) excuse() int {
-	if h.prompt() {
-		return 0
+// measurePause runs before each beat, which is overdue by pause. A primary that has not run cannot
+// time its replicas, and may be the slow one itself.
+func (m *Machine) measurePause(pause time.Duration) {
+	p := m.primary
+	p.pauses.record(1, 0)
+	if pause <= m.BusyInterval() || len(p.others) == 0 {
+		return
 	}
-	return min(bits.OnesCount64(h.missed), maxExcusedBeats)
+	for _, f := range p.others {
+		f.excusedUntil = m.now + m.options.Lease
+	}
+	if m.isLate(pause) {
+		skipped := int(min(pause/m.options.beat(), beats))
+		p.pauses.record(skipped, skipped)
+	}
 }
 
 // measureSelf updates the health of the primary at each beat.
 func (m *Machine) measureSelf() {
 	h, end := &m.primary.health, m.log.last().Number
 	limit := m.syncBeats(m.syncingBytes())
-	isLarge := limit > beats
-	excuse, behind := m.excuseOfPrimary()
-	h.onBeat(sample{owes: !isLarge && (m.overdue.is || m.acknowledged(end) < end), behind: behind, limit: limit + excuse})
-	if m.overdue.is {
-		h.onOverdue()
+	h.disk.wait = countWhile(m.overdue.is || m.acknowledged(end) < end, h.disk.wait)
+	h.disk.onBeat(m.overdue.is)
+	stalls := func(f *follower) bool { return m.wouldNotWait(f) && m.stallsBeside(&h.disk, limit, &f.health) }
+	// This node's vote would wait for the same disk.
+	h.disk.hangs = slices.ContainsFunc(m.primary.others, stalls) && m.othersHaveQuorum()
+	if isLarge := limit > beats; isLarge {
+		h.record(1, 0)
+	} else {
+		h.record(1, m.countedBeats(h.disk.wait))
 	}
 }
 
 // measureReplica updates the health of a replica at each beat.
 func (m *Machine) measureReplica(f *follower) {
 	h, follows := &f.health, f.matched && f.fullSync == nil
-	isReached := follows && f.catchUp == nil && !f.silent() && !m.primary.aside.active()
+	m.measureDisk(f, follows)
+	streams := follows && f.catchUp == nil
 	isLarge := m.log.since(f.match) > maxPromptBytes || m.syncBeats(m.log.since(f.durable)) > beats
-	if isReached && !isLarge && f.missed <= 1 {
-		f.late++
+	if isLarge {
+		f.excusedUntil = m.now + m.options.Lease
 	}
-	s := sample{
-		outdated: f.confirmed < f.measuredAt,
-		owes:     isReached && !isLarge && f.durable < m.log.last().Number,
-		behind:   follows && f.durable < m.acknowledged(f.match),
-		limit:    m.syncBeats(m.log.since(f.durable)-m.log.since(f.match)) + m.primary.health.excuse(),
+	f.timed = streams && m.now >= f.excusedUntil
+	if !m.primary.aside.active() || f.unreachable() { // otherwise the member was sent nothing
+		owesEntries := streams && f.match < m.log.last().Number && !f.awaitsParts()
+		f.stuck = countWhile(owesEntries && f.durable == f.match, f.stuck)
 	}
-	if s.behind && !m.hasSubstitute(f) {
-		s.limit += lastExtraBeats
+	roundTrip := f.roundTrip
+	f.roundTrip = 0
+	if f.stalled() {
+		// The window stands still, so that a long stall is not forgotten before it ends.
+		if f.unreachable() {
+			h.record(0, beats)
+		}
+		m.Marks.HitIf(h.slow && h.probation < lastProbationBeats, marks.ReplicaOnProbation)
+		h.probation = lastProbationBeats
+		return
 	}
-	h.onBeat(s)
-	if f.durable < f.match && !s.outdated {
-		h.disk |= 1
+	h.probation = max(h.probation-1, 0)
+	waited := 0
+	if f.timed {
+		waited = max(m.countedBeats(f.wait()), m.countedBeats(h.disk.wait))
+	}
+	if f.timed && m.isLate(roundTrip) {
+		waited = max(waited, 1)
+	}
+	h.record(1, waited)
+}
+
+// measureDisk counts a beat against a replica's disk only if a new answer shows the wait. Otherwise
+// the acknowledgement may be stuck in the network.
+func (m *Machine) measureDisk(f *follower, follows bool) {
+	d := &f.health.disk
+	switch {
+	case !follows || f.durable == f.match:
+		d.wait = 0
+	case f.confirmed >= f.measuredAt:
+		d.wait++
 		f.measuredAt = m.primary.stamp
 	}
-	switch {
-	case m.slowsShard(f):
-		h.stalls = max(h.stalls, 2) // its many short waits count as repeated stalls
-		h.quiet = 0
-	case !f.stalled():
-		h.quiet++
-		if h.quiet >= probationLeases*beats {
-			h.stalls = 0
-		}
-	case h.quiet > 0:
-		h.stalls++
-		h.quiet = 0
-		m.Marks.HitIf(m.onProbation(f), marks.ReplicaOnProbation)
+	d.onBeat(f.heard.fitness == Impaired)
+	limit := m.syncBeats(m.log.since(f.durable) - m.log.since(f.match))
+	isBehind := follows && f.durable < m.acknowledged(f.match)
+	if isBehind && !m.hasSubstitute(f) {
+		limit += patienceBeats - beats
 	}
+	d.hangs = isBehind && m.stallsBeside(d, limit, &m.primary.health)
 }
 
 // syncBeats returns how many beats a working disk may take to sync that many bytes.
@@ -211,26 +241,26 @@ func (m *Machine) syncingBytes() uint64 {
 	return m.overdue.bytes
 }
 
-func (f *follower) stalled() bool { return f.silent() || f.health.hangs }
+// wait returns for how many beats a replica has not answered, or has received none of its entries.
+func (f *follower) wait() int { return max(f.missed, f.stuck) }
+
+func (f *follower) unreachable() bool { return f.wait() > beats }
+
+func (f *follower) stalled() bool { return f.unreachable() || f.health.disk.hangs }
 
 // awaitsOwnDisk reports whether a replica's sync seems to be overdue, before that counts as a
 // stall.
-func (f *follower) awaitsOwnDisk() bool { return f.heard.fitness == Impaired && f.health.behind > 1 }
+func (f *follower) awaitsOwnDisk() bool { return f.heard.fitness == Impaired && f.health.disk.wait > 1 }
 
 // onProbation reports whether a replica must stay out of the in-sync set although it keeps up. It
 // need not if the shard refuses writes without it, or if the primary wants a successor.
 func (m *Machine) onProbation(f *follower) bool {
 	needed := len(m.shard.InSync) < m.fewestMembers() || m.fitness >= Stopping
-	return f.health.stalls > 1 && !needed && f.health.quiet < m.probationBeats(f)
-}
-
-// probationBeats returns for how long a replica on probation must not stall.
-func (m *Machine) probationBeats(f *follower) int {
-	isAnother := func(other *follower) bool { return other != f && m.isIntact(other) }
-	if slices.ContainsFunc(m.primary.others, isAnother) {
-		return probationLeases * beats
+	if !f.health.slow || needed {
+		return false
 	}
-	return lastProbationLeases * beats
+	isBetter := func(other *follower) bool { return !other.health.slow && m.couldReplace(other, f) }
+	return f.health.probation > 0 || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
 }
 
 // SetRequired sets how many in-sync members the node requires to accept a write
@@ -243,39 +273,43 @@ func (m *Machine) SetAsync(async bool) { m.async = async }
 // fewestMembers returns the size of the smallest in-sync set with which the shard accepts writes.
 func (m *Machine) fewestMembers() int { return max(m.options.Minimum, m.required) }
 
+// canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.
+func (m *Machine) canSpareMember() bool { return len(m.shard.InSync) > max(m.fewestMembers(), 2) }
+
 // slowsShard reports whether writes would wait much less without a replica, and the shard can spare it.
 func (m *Machine) slowsShard(f *follower) bool {
 	needsSuccessor := m.fitness >= Stopping
-	if !f.health.slow() || !m.primary.health.prompt() || m.async || needsSuccessor {
+	if !f.health.slow || m.async || needsSuccessor {
 		return false
 	}
-	return slices.ContainsFunc(m.primary.others, func(other *follower) bool { return other.health.prompt() && m.substitutes(other, f) })
+	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {
+		if other.health.slow || !m.substitutes(other, f) {
+			return false
+		}
+		byDisk := m.isDiskAtFault(&f.health, &m.primary.health) && m.isDiskAtFault(&f.health, &other.health)
+		return byDisk || (m.holdsHearings() && m.votersBlame(f.id, 0))
+	})
 }
 
 // SlowsShard reports whether this node is a primary for whose disk writes wait, and would not if it
 // handed over to a replica and left the in-sync set. As the last replica it could not leave.
 func (m *Machine) SlowsShard() bool {
 	p := m.primary
-	if p == nil || !p.health.slow() || len(m.shard.InSync) <= max(m.fewestMembers(), 2) {
+	if p == nil || !p.health.slow || !m.canSpareMember() {
 		return false
 	}
-	return slices.ContainsFunc(p.others, func(f *follower) bool { return f.health.prompt() && m.isWilling(f) && m.isIntact(f) })
+	return slices.ContainsFunc(p.others, func(f *follower) bool { return m.canSucceed(f) && m.isDiskAtFault(&p.health, &f.health) })
 }
 
-// suspectsItself reports whether all of several replicas are hard to reach, and writes suffer from it.
-func (m *Machine) suspectsItself() bool {
-	count, anySlow := 0, false
-	for _, f := range m.primary.others {
-		if !f.matched || m.hasFailed(f.id) {
-			continue
-		}
-		if !f.health.isHardToReach() {
-			return false
-		}
-		count++
-		anySlow = anySlow || f.health.slow()
+// isBlamed reports whether writes wait, and the voters find this primary at fault.
+func (m *Machine) isBlamed() bool {
+	p := m.primary
+	if m.async || m.now < m.trustedUntil || !m.canSpareMember() {
+		return false
 	}
-	return count > 1 && anySlow && !m.async
+	return slices.ContainsFunc(p.others, func(f *follower) bool {
+		return (p.pauses.slow || f.health.slow) && m.canSucceed(f) && m.votersPrefer(f.id)
+	})
 }
 
 // resignIfSlow runs at each beat. Without a majority, the primary would give up its lease in vain.
@@ -283,8 +317,8 @@ func (m *Machine) resignIfSlow() {
 	switch {
 	case m.SlowsShard() && m.hasQuorum():
 		_ = m.Resign(m.now, "its disk is slow, and a replica's is not") // the next beat tries again
-	case m.now >= m.trustedUntil && m.suspectsItself() && m.hasQuorum():
-		_ = m.Resign(m.now, "all replicas look slow to it, so its own network or CPU may be the cause")
+	case m.isBlamed() && m.Resign(m.now, "the voters find its network or CPU slow, and a replica's not") == nil:
+		m.primary.blamed = true
 	}
 }
 
@@ -295,8 +329,8 @@ func (m *Machine) EachHealth(do func(member wire.NodeID, percent int, slow bool)
 		return
 	}
 	report := func(id wire.NodeID, h *health) {
-		percent := 100 * bits.OnesCount64(h.waited) / windowBeats
-		do(id, percent, h.slow() || percent >= reportedPercent)
+		waited := min(max(bits.OnesCount64(h.waited), h.disk.wait-1), windowBeats)
+		do(id, 100*waited/windowBeats, h.slow || waited >= slowBeats)
 	}
 	report(m.start.Self, &m.primary.health)
 	for _, f := range m.primary.others {

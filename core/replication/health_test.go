@@ -11,30 +11,33 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-func TestWhichWaitsMakeAMemberSlow(t *testing.T) {
-	// Each character is a beat: w if the member owes entries, + if it does but has just stored
-	// some.
+func TestWhichWaitsMakeAReplicaSlow(t *testing.T) {
+	// Each character is a beat before which the replica has answered at once (.), after a round trip of
+	// 300 ms (r) or 400 ms (R), or not at all (w).
 	for name, test := range map[string]struct {
 		beats string
 		slow  bool
 	}{
-		"repeated waits":            {strings.Repeat("wwww...", 3), true},
-		"waits without a pause":     {strings.Repeat("+www", 3), true},
-		"waits that have passed":    {strings.Repeat("wwww...", 3) + strings.Repeat(".", windowBeats), false},
-		"one outage":                {strings.Repeat("w", windowBeats), false},
-		"a steady queue":            {strings.Repeat("+", windowBeats), false},
-		"a round trip of 2 beats":   {strings.Repeat("+w", windowBeats), false},
-		"a short wait now and then": {strings.Repeat("www..............", 9), false},
+		"repeated waits":            {strings.Repeat(".www...", 3), true},
+		"waits that have passed":    {strings.Repeat(".www...", 3) + strings.Repeat(".", windowBeats), false},
+		"one outage":                {strings.Repeat("w", windowBeats) + "R.", false},
+		"two outages":               {strings.Repeat(strings.Repeat("w", windowBeats)+"....", 2), true},
+		"another region":            {strings.Repeat("r", windowBeats), false},
+		"a steady delay":            {strings.Repeat("R", slowBeats+1), true},
+		"a short wait now and then": {strings.Repeat(".ww..............", 9), false},
 	} {
-		var h health
+		m, replicas := primaryWithReplicas(t, 1)
+		f := replicas[0]
+		roundTrips := map[rune]time.Duration{'.': 0, 'r': 300 * time.Millisecond, 'R': 400 * time.Millisecond}
+		m.now = time.Minute
 		for _, beat := range test.beats {
-			if beat == '+' {
-				h.onProgress()
+			if roundTrip, answers := roundTrips[beat]; answers {
+				m.handleState(f.id, f.boot, &message{stamp: m.now - roundTrip, matched: true})
 			}
-			h.onBeat(sample{owes: beat != '.'})
+			beatWithReport(m)
 		}
-		if h.slow() != test.slow {
-			t.Errorf("%s: slow is %t", name, h.slow())
+		if f.health.slow != test.slow {
+			t.Errorf("%s: slow is %t", name, f.health.slow)
 		}
 	}
 }
@@ -53,7 +56,8 @@ func primaryWithReplicas(t *testing.T, count int) (*Machine, []*follower) {
 	}
 	state, _ = state.Apply(topology.SetVoters{Voters: ids})
 	m := &Machine{
-		start: Start{Self: ids[0], Boot: 1}, options: DefaultOptions(), config: state.WithFormat(topology.Format8), labeled: true,
+		start:   Start{Self: ids[0], Boot: 1, Call: func(wire.NodeID, uint64) {}},
+		options: DefaultOptions(), config: state.WithFormat(topology.Format8), labeled: true,
 		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: ids[:count+1], Starts: slices.Repeat([]uint64{1}, count+1)},
 		primary: &primaryState{owned: true},
 	}
@@ -64,29 +68,36 @@ func primaryWithReplicas(t *testing.T, count int) (*Machine, []*follower) {
 }
 
 func TestWhatAPrimaryDoesAboutSlowReplicas(t *testing.T) {
-	const waits = 0b111_0_111_0_111
+	const waits, late = 1<<slowBeats - 1, time.Second
 	prompt := func(*follower) {}
-	slow := func(f *follower) { f.health = health{waited: waits, missed: waits} }
-	slowDisk := func(f *follower) { f.health = health{waited: waits, missed: waits, disk: waits} }
+	slow := func(f *follower) { f.health.waited = waits }
+	slowDisk := func(f *follower) {
+		f.health = health{waited: waits, disk: diskHealth{recent: [windowBeats]uint8{beats}}}
+	}
 	unheard := func(f *follower) { f.missed = 1 }
 	passive := func(f *follower) { f.heard.rank = unranked }
+	healthy, slowPrimary, slowReplica := []time.Duration{0, 0, 0}, []time.Duration{late, 0, 0}, []time.Duration{0, late, 0}
 	for name, test := range map[string]struct {
 		replicas  []func(*follower)
+		delays    []time.Duration
 		removed   int
 		handsOver bool
 	}{
-		"one of two":                 {[]func(*follower){slow, prompt}, 1, false},
-		"the only one":               {[]func(*follower){slow}, 0, false},
-		"the only one that answers":  {[]func(*follower){slow, unheard}, 0, false},
-		"the only one to take over":  {[]func(*follower){slow, passive}, 0, false},
-		"both":                       {[]func(*follower){slow, slow}, 0, true},
-		"both, which name the cause": {[]func(*follower){slowDisk, slowDisk}, 0, false},
+		"one of two":                 {[]func(*follower){slow, prompt}, slowReplica, 1, false},
+		"one that the voters clear":  {[]func(*follower){slow, prompt}, healthy, 0, false},
+		"one that names the cause":   {[]func(*follower){slowDisk, prompt}, nil, 1, false},
+		"the only one":               {[]func(*follower){slow}, slowReplica, 0, false},
+		"the only one that answers":  {[]func(*follower){slow, unheard}, slowReplica, 0, false},
+		"the only one to take over":  {[]func(*follower){slow, passive}, slowReplica, 0, false},
+		"both, by the primary":       {[]func(*follower){slow, slow}, slowPrimary, 0, true},
+		"both, which name the cause": {[]func(*follower){slowDisk, slowDisk}, healthy, 0, false},
 	} {
 		m, replicas := primaryWithReplicas(t, len(test.replicas))
 		for i, prepare := range test.replicas {
 			prepare(replicas[i])
 		}
-		m.beat()
+		beatWithReport(m, test.delays...)
+		m.resignIfSlow()
 		next, _ := m.wanted()
 		removed, handsOver := len(m.shard.InSync)-len(next), !m.primary.successor.IsZero()
 		if removed != test.removed || handsOver != test.handsOver {
@@ -164,14 +175,15 @@ func TestProbationEndsWhenTheReplicaIsNeeded(t *testing.T) {
 	for name, need := range map[string]func(*Machine){
 		"min-in-sync":           func(m *Machine) { m.SetMinimum(2) },
 		"min-replicas-to-write": func(m *Machine) { m.SetRequired(2) },
-		"it is the only one":    func(m *Machine) { m.primary.others[0].health.quiet = lastProbationLeases * beats },
+		"it is the only one":    func(m *Machine) { m.primary.others[0].health.probation = 0 },
 		"shutdown":              func(m *Machine) { m.SetFitness(Stopping) },
 		"failed disk":           func(m *Machine) { m.SetFitness(Stalled) },
 	} {
 		m, replicas := primaryWithReplicas(t, 1)
 		f := replicas[0]
 		m.shard.InSync = m.shard.InSync[:1]
-		f.health.stalls, f.steady = 2, steadyBeats
+		f.health = health{waited: 1, slow: true, probation: lastProbationBeats}
+		f.steady = steadyBeats
 		if m.beat(); m.canJoin(f) {
 			t.Fatal("a replica on probation can join")
 		}

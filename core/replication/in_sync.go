@@ -20,7 +20,7 @@ func (m *Machine) reviewInSync() {
 	}
 	next, joining := m.wanted()
 	switch {
-	case m.doubtsRemoval():
+	case slices.ContainsFunc(p.others, m.doubtsRemoval):
 	case m.allSilent() && !p.quorumSeen:
 		m.checkQuorum()
 	// Proposing the same set fences off earlier proposals whose outcome is unknown.
@@ -92,15 +92,20 @@ func (m *Machine) hasSubstitute(f *follower) bool {
 	return slices.ContainsFunc(m.primary.others, func(other *follower) bool { return m.substitutes(other, f) })
 }
 
-// substitutes reports whether another replica stays in sync, and could take over wherever f could.
+// substitutes reports whether another replica could replace f, and stays in sync.
 func (m *Machine) substitutes(other, f *follower) bool {
+	keepsUp := other.missed <= 1 && !other.stalled() && !m.lags(other)
+	stays := keepsUp && !other.heard.leaves() && !other.needsFullSync
+	return stays && m.couldReplace(other, f)
+}
+
+// couldReplace reports whether another replica is in sync, and could take over wherever f could.
+func (m *Machine) couldReplace(other, f *follower) bool {
 	if other == f || !m.isIntact(other) {
 		return false
 	}
-	keepsUp := other.missed <= 1 && !other.stalled() && !m.lags(other)
-	stays := keepsUp && !other.heard.leaves() && !other.needsFullSync
 	takesOver := other.heard.rank != unranked || f.heard.rank == unranked
-	return stays && takesOver && (!m.sharesMachine(other) || m.sharesMachine(f))
+	return takesOver && (!m.sharesMachine(other) || m.sharesMachine(f))
 }
 
 // sharesMachine reports whether a replica has the address of this node.
@@ -110,16 +115,20 @@ func (m *Machine) sharesMachine(f *follower) bool {
 	return own.Host == other.Host
 }
 
-// doubtsRemoval reports whether the primary would remove its last replica for a silence that may be
-// its own fault. (R5)
-func (m *Machine) doubtsRemoval() bool {
-	return m.primary.owned && slices.ContainsFunc(m.primary.others, func(f *follower) bool {
-		if _, inSync := m.shard.InSyncReplica(f.id); !inSync || !f.silent() || m.hasSubstitute(f) || m.blames(f.id, f.missed) {
-			return false
-		}
-		next, _ := m.wanted()
-		return !slices.ContainsFunc(next, func(listed topology.InSyncReplica) bool { return listed.Node == f.id })
-	})
+// doubtsRemoval reports whether the primary would remove a replica for a wait that may be its own
+// fault. (R5)
+func (m *Machine) doubtsRemoval(f *follower) bool {
+	_, inSync := m.shard.InSyncReplica(f.id)
+	if !inSync || !m.primary.owned || !f.unreachable() || m.votersBlame(f.id, f.wait()) {
+		return false
+	}
+	next, _ := m.wanted()
+	return !slices.ContainsFunc(next, func(listed topology.InSyncReplica) bool { return listed.Node == f.id })
+}
+
+// doubtsLastRemoval is doubtsRemoval for any replica that has no substitute.
+func (m *Machine) doubtsLastRemoval() bool {
+	return slices.ContainsFunc(m.primary.others, func(f *follower) bool { return m.doubtsRemoval(f) && !m.hasSubstitute(f) })
 }
 
 // renew returns the entry of a member that has lost nothing, for the boot that answers now. (R8)

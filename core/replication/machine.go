@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
@@ -95,8 +96,8 @@ type Machine struct {
 	fitness Fitness
 	// expiresEarly is the argument of SetExpiresEarly.
 	expiresEarly bool
-	roll         rollCall
-	// trustedUntil is when the node may next hand over because all its replicas look slow.
+	hearing      hearing.Hearing
+	// trustedUntil is when the node may next hand over because the voters find it slow.
 	trustedUntil time.Duration
 	// required is the argument of SetRequired.
 	required int
@@ -179,6 +180,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 		return
 	}
 	m.proposal++
+	m.hearing.Close()
 	m.recordLoss()
 	m.limitCoverage()
 	if shard.ID == before.ID {

@@ -17,7 +17,7 @@ import (
 // the replica and one revision of the shard. The primary withdraws it by proposing the same
 // set, once its disk is repaired or the replica is silent.
 
-// offerRole runs at each beat. It leaves changeBeats to the ordinary way, after which the other
+// offerRole runs at each beat. It leaves patienceBeats to the ordinary way, after which the other
 // members need no full sync.
 func (m *Machine) offerRole() {
 	p := m.primary
@@ -34,7 +34,7 @@ func (m *Machine) offerRole() {
 	m.send(heir.id, &message{kind: messageOffer, stamp: p.stamp, revision: m.shard.Revision, boot: heir.boot, after: m.log.last()})
 }
 
-func (p *primaryState) offers() bool { return p.stranded > changeBeats }
+func (p *primaryState) offers() bool { return p.stranded > patienceBeats }
 
 // heir returns the replica to which the primary may offer its role, or nil.
 func (m *Machine) heir() (best *follower) {

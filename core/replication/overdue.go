@@ -29,7 +29,7 @@ func (m *Machine) SetSyncOverdue(overdue bool, bytes uint64, full bool) {
 		m.replica.ackDue = true
 	}
 	if overdue && m.primary != nil {
-		m.primary.health.onOverdue()
+		m.primary.health.disk.onOverdue()
 	}
 	o.is = overdue
 	o.bytes = bytes

@@ -112,6 +112,11 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 	return true
 }
 
+// awaitsParts reports whether parts are still to be sent or on their way.
+func (f *follower) awaitsParts() bool {
+	return f.parted != nil || (f.bursts[1] != 0 && f.confirmed < f.bursts[1])
+}
+
 // next returns the next part and counts it as sent.
 func (p *partedMessage) next() []byte {
 	for p.offset == len(p.pieces[p.piece]) {

@@ -76,8 +76,10 @@ type primaryState struct {
 	aside      standAside
 	// stranded counts the consecutive beats in which the primary has had an heir. See offer.go.
 	stranded int
-	// health measures this node's own disk.
-	health health
+	// health measures this node's own disk, and pauses the beats that it did not run.
+	health, pauses health
+	// blamed is set once the node has begun a handover because the voters find it slow.
+	blamed bool
 }
 
 const (
@@ -215,8 +217,8 @@ func (m *Machine) stepDown() {
 	for _, f := range m.primary.others {
 		f.stopFullSync()
 	}
-	if m.suspectsItself() {
-		m.trustedUntil = m.now + suspicionLeases*m.options.Lease
+	if m.primary.blamed {
+		m.trustedUntil = m.now + blamedLeases*m.options.Lease
 	}
 	m.primary = nil
 }
@@ -468,6 +470,7 @@ func (m *Machine) advancePrimary() {
 	p.stamp = max(p.stamp, m.now, noAnswer+1)
 	p.endReleaseDelay(m.now)
 	if m.now >= p.beatAt {
+		m.measurePause(m.now - p.beatAt)
 		p.beatAt = m.now + m.options.beat()
 		m.beat()
 		m.sendBeacons()
@@ -518,7 +521,7 @@ func (m *Machine) beat() {
 		m.await(f)
 	}
 	m.measureSelf()
-	m.callReplicas()
+	m.hearReplicasOut()
 	m.watchObstacles()
 	m.resignIfSlow()
 	if !m.allSilent() {

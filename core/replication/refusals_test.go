@@ -173,9 +173,9 @@ func TestStoppingReplicaThatStallsIsReviewedAtOnce(t *testing.T) {
 
 func TestPromptReplicaIsTheBetterSuccessor(t *testing.T) {
 	prompt, late := &follower{confirmed: 1}, &follower{confirmed: 2}
-	late.health.missed = 1<<(promptBeats+1) - 1
+	late.health.slow = true
 	if !prompt.succeedsBefore(late) || late.succeedsBefore(prompt) {
-		t.Error("the replica that misses beats succeeds first")
+		t.Error("the slow replica succeeds first")
 	}
 }
 

@@ -326,14 +326,14 @@ func (m *Machine) advanceReplica() {
 	r.beatAt = m.now + m.options.beat()
 	r.quiet++
 	r.unheard++
-	m.callPrimary()
+	m.hearPrimaryOut()
 	if r.quiet >= silentGraces*m.options.quietBeats() {
 		m.revert("the primary is silent")
 	}
 	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has
 	// removed it from the set by now.
 	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
-	isDue := !waiting && !m.awaitsRestart() && m.blamesPrimary()
+	isDue := !waiting && !m.awaitsRestart() && m.votersBlame(m.shard.Primary, m.waitForPrimary())
 	if !r.proposing && m.complete() && (r.yielded || isDue) {
 		m.takeOver()
 	} else if !r.proposing && !waiting {

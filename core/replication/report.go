@@ -91,7 +91,7 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 	case f.stalled():
 		return m.describeStall(f)
 	case m.slowsShard(f):
-		return "it is slow, so that writes kept waiting for it; it rejoins after " + (probationLeases * m.options.Lease).String() +
+		return "it is slow, so that writes kept waiting for it; it rejoins after " + (windowBeats * m.options.beat()).String() +
 			" in which it is not"
 	case f.catchUp != nil:
 		return "the backlog no longer has the writes that it missed"
@@ -103,12 +103,15 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 
 func (m *Machine) describeStall(f *follower) string {
 	why := "it did not answer for " + m.options.Lease.String()
-	if !f.silent() {
-		why = "its disk synced nothing for " + (time.Duration(f.health.behind-1) * m.options.beat()).String()
+	switch {
+	case f.silent():
+	case f.unreachable():
+		why = "it received no entry for " + m.options.Lease.String()
+	default:
+		why = "its disk synced nothing for " + m.lasted(f.health.disk.wait).String()
 	}
-	if f.health.stalls > 1 {
-		why += "; it has stalled before, and rejoins after " + (time.Duration(m.probationBeats(f)) * m.options.beat()).String() +
-			" without a stall"
+	if f.health.slow {
+		why += "; it has delayed writes before, and so is on probation"
 	}
 	return why
 }

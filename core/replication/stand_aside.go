@@ -42,19 +42,15 @@ func (s *standAside) active() bool { return s.reason != noObstacle }
 // admitsFault reports whether the node stands aside, and knows that no replica is the cause.
 func (s *standAside) admitsFault() bool { return s.active() && s.reason != unheardReplicas }
 
-// changeBeats is how long a change of the in-sync set may take. It allows for the election of a
-// raft leader, because the member that must leave the set may have been the last one.
-const changeBeats = 3 * beats
-
 // findObstacle returns the primary's obstacle, and for how many beats it puts up with it.
 func (m *Machine) findObstacle() (found obstacle, patience int) {
 	switch {
-	case m.primary.health.hangs:
+	case m.primary.health.disk.hangs:
 		return hungDisk, 0
-	case m.allSilent(), m.doubtsRemoval():
+	case m.allSilent(), m.doubtsLastRemoval():
 		return unheardReplicas, beats - 1
 	case m.changeHoldsUpSuccessor():
-		return uncommittedChange, changeBeats
+		return uncommittedChange, patienceBeats
 	}
 	return noObstacle, 0
 }
@@ -82,35 +78,25 @@ func (m *Machine) watchObstacles() {
 // replica has taken over after handoverBeats, it serves reads for as long before it tries again.
 func isSilentAfter(elapsed int) bool { return elapsed > 0 && elapsed%(2*handoverBeats) < handoverBeats }
 
-// excuseOfPrimary reports whether writes wait for this primary's sync, and would not if a replica
-// took over. If so, it also returns the excuse that the best such replica gives it.
-func (m *Machine) excuseOfPrimary() (excuse int, behind bool) {
+// wouldNotWait reports whether writes wait for this primary's sync, and would not if a replica took over.
+func (m *Machine) wouldNotWait(f *follower) bool {
 	// A replica keeps the old primary in the set if too few members would remain.
 	dispensable := len(m.shard.InSync) > m.options.Minimum
 	if m.fitness == Stalled || !m.labeled || !dispensable {
-		return 0, false
+		return false
 	}
 	// Entries from before a change of appendfsync may be committed, but not synced.
-	settled := max(m.durable, m.committed)
-	excuse = maxExcusedBeats
-	for _, f := range m.primary.others {
-		isAhead := m.options.Always && f.durable > settled
-		// A replica whose own sync is overdue is Impaired, and so not willing.
-		if (isAhead || m.overdue.is) && m.isWilling(f) && m.isIntact(f) {
-			behind = true
-			excuse = min(excuse, f.health.excuse())
-		}
-	}
-	// This node's vote would wait for the same disk.
-	return excuse, behind && m.othersHaveQuorum()
+	isAhead := m.options.Always && f.durable > max(m.durable, m.committed)
+	// A replica whose own sync is overdue is Impaired, and so cannot succeed.
+	return (isAhead || m.overdue.is) && m.canSucceed(f)
 }
 
 // changeHoldsUpSuccessor reports whether writes wait for a change of the in-sync set while a
 // replica could take over. That replica may reach the voters although this node does not.
 func (m *Machine) changeHoldsUpSuccessor() bool {
 	p := m.primary
-	canSucceed := func(f *follower) bool { return m.isWilling(f) && m.isIntact(f) && !f.stalled() }
-	if !p.owned || !slices.ContainsFunc(p.others, m.blocksCommits) || !slices.ContainsFunc(p.others, canSucceed) {
+	isSuccessor := func(f *follower) bool { return m.canSucceed(f) && !f.stalled() }
+	if !p.owned || !slices.ContainsFunc(p.others, m.blocksCommits) || !slices.ContainsFunc(p.others, isSuccessor) {
 		return false
 	}
 	next, _ := m.wanted()
@@ -128,7 +114,7 @@ func (m *Machine) blocksCommits(f *follower) bool {
 
 // onOwnSync records that the primary's disk has made progress.
 func (p *primaryState) onOwnSync() {
-	p.health.onProgress()
+	p.health.disk.onProgress()
 	p.overcome(hungDisk)
 }
 

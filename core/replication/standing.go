@@ -100,7 +100,7 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 		m.primary.reviewDue = true
 	}
 	if told.fitness == Impaired {
-		f.health.onOverdue() // or its disk has other trouble, which makes it no better a successor
+		f.health.disk.onOverdue() // or its disk has other trouble, which makes it no better a successor
 	}
 	f.heard = heardStanding{standing: told, boot: boot}
 }

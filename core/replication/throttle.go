@@ -15,6 +15,9 @@ import (
 // primary then gives the throttle up.
 const throttledBeats = 2 * beats
 
+// unthrottledLeases is how long it then leaves the throttle off.
+const unthrottledLeases = 20
+
 // throttle makes writes wait for one replica.
 type throttle struct {
 	// maxLag is the lag in bytes above which writes wait, or 0 while the throttle is off. It falls by
@@ -74,6 +77,6 @@ func (m *Machine) reviewThrottle(f *follower) {
 		t.waited++
 	}
 	if t.maxLag > 0 && (t.waited >= throttledBeats || !m.mayThrottle(f)) {
-		*t = throttle{notBefore: m.now + probationLeases*m.options.Lease}
+		*t = throttle{notBefore: m.now + unthrottledLeases*m.options.Lease}
 	}
 }

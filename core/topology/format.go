@@ -34,7 +34,7 @@ const (
 	// Format7 is the level of release 0.4.0. It adds the message with a wall time, the one
 	// in which a primary offers its role, and Shard.Unsynced.
 	Format7
-	// Format8 is the level of release 0.5.0. It adds roll calls, the proof of a password, sequence
+	// Format8 is the level of release 0.5.0. It adds the calls to the voters, the proof of a password, sequence
 	// numbers in published messages, draining nodes, RaiseDatabases, and a Batch of MaxBatch commands besides its guard.
 	Format8
 )

@@ -43,9 +43,9 @@ const voterBackoffFactor = 21
 // voterChangeTime bounds how long a change of voters takes to reach all nodes.
 const voterChangeTime = 10 * time.Second
 
-// rejoinLeases bounds how long a replica stays out of the in-sync set: 20 leases of probation, and a
+// rejoinLeases bounds how long a replica stays out of the in-sync set: 10 leases of probation, and a
 // few to join. That exceeds expectation.RestTime only if the lease is long.
-const rejoinLeases = 25
+const rejoinLeases = 15
 
 // quiesce runs until the converged nodes have no work left, and fails the run if they do not. Keys
 // that expire by then must have been deleted.

@@ -11,7 +11,7 @@ import (
 
 // BusySignal tells the other members of a shard that a node is alive while one of its Steps takes
 // long. Without it they would replace a primary that runs a slow command, or drop a replica that
-// applies a large entry. The signal extends no lease.
+// applies a large entry. A primary also tells the voters, which would find it slow. The signal extends no lease.
 //
 // A driver sends the datagrams from another thread, every Interval, once a Step and its effects
 // have taken longer than Interval. It stops when they have taken Limit, so that a node that hangs
@@ -51,6 +51,13 @@ func (l *Links) BusySignal() *BusySignal {
 			datagrams = l.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
 		}
 	}
+	if len(datagrams) > 0 && own.Primary == l.cluster.ID() {
+		for _, id := range c.state.Voters() {
+			if !slices.Contains(own.Members, id) {
+				datagrams = l.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
+			}
+		}
+	}
 	if len(datagrams) > 0 {
 		c.signal = &BusySignal{Datagrams: datagrams, Interval: l.machine.BusyInterval(), Limit: limit}
 	}
@@ -63,6 +70,7 @@ func (l *Links) receiveBusy(envelope *wire.Envelope) (busy bool, err error) {
 	if !slices.Equal(envelope.Payload, []byte{memberBusy}) {
 		return false, &wire.Error{Kind: wire.Malformed}
 	}
+	l.witness.Excuse(envelope.Sender)
 	if l.machine == nil || !l.machine.Busy(l.at.Now, envelope.Sender, envelope.Boot) {
 		return false, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
@@ -19,8 +20,7 @@ import (
 //	part    1 (1), 2 (1) if it is the last one, else 1, number of the message, index from 0, bytes
 //	request 2 (1): the sender asks the primary to hand over to it
 //	busy    3 (1), in a datagram: see BusySignal
-//	call    4 (1), number, padding, in a datagram: see roll_call.go (format level 8)
-//	answer  5 (1), the number of the call, padding, likewise
+//	4 to 7  the messages of a hearing: see hearings.go
 //
 // Numbers are uvarints unless a width is given. The size precedes the parts, so that the receiver
 // allocates once. Earlier releases send no size, and ignore it as a part that is out of sequence.
@@ -29,8 +29,10 @@ const (
 	messagePart
 	handoverRequest
 	memberBusy
-	rollCall
-	rollAnswer
+	callMessage
+	answerMessage
+	probeMessage
+	echoMessage
 )
 
 const (
@@ -49,10 +51,9 @@ type Links struct {
 	// partial is the message that the primary is sending in parts.
 	partial partialMessage
 	// joined is the buffer of such a message while the replication machine handles it.
-	joined []byte
-	busy   busyCache
-	// maxDatagram is Options.MaxDatagram.
-	maxDatagram int
+	joined  []byte
+	busy    busyCache
+	witness hearing.Witness
 
 	*member
 	counters *env.Counters

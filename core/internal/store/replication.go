@@ -160,8 +160,8 @@ func (s *Store) replicate() {
 // Receive handles a message of another member of the shard. reliable is set if it came on a stream.
 // The error is a *wire.Error.
 func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
-	if !reliable && isRollCall(envelope.Payload) {
-		return s.Links.receiveRollCall(envelope)
+	if isHearing(envelope.Payload) {
+		return s.Links.receiveHearing(envelope)
 	}
 	if !reliable {
 		busy, err := s.Links.receiveBusy(envelope)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
@@ -42,7 +43,6 @@ type Host interface {
 type Options struct {
 	DataLog       bool
 	RecordBytes   int
-	MaxDatagram   int
 	Unpersisted   int
 	System        uint64
 	Replication   replication.Options
@@ -132,7 +132,9 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 	}
 	s.Lease = Lease{member: &s.member}
 	s.Failovers = Failovers{member: &s.member, data: &s.dataLog, dirty: e.Dirty, marks: e.Marks}
-	s.Links = Links{member: &s.member, counters: e.Counters, maxDatagram: options.MaxDatagram}
+	s.Links = Links{member: &s.member, counters: e.Counters}
+	lease := options.Replication.Lease
+	s.Links.witness = hearing.Witness{Prober: &s.Links, Beat: lease / beatsPerLease, Lease: lease}
 	s.Offsets = Offsets{member: &s.member, counters: e.Counters, shares: options.ShareOffsets}
 	s.Reads = ReplicaReads{member: &s.member, space: e.Space}
 	s.Commits = newCommits(e, host, &s.log, &s.Status, &s.held)
@@ -191,12 +193,13 @@ func (s *Store) EndStep(serving, migrating bool) {
 // Advance does the work that waits for the cluster or for a timeout.
 func (s *Store) Advance() {
 	s.Failovers.advance()
+	s.Links.witness.Advance(s.at.Now)
 	s.Commits.checkStall(s.DecisionTimeout())
 }
 
 // AdvanceDeadline returns when Advance must run next, or Never.
 func (s *Store) AdvanceDeadline() time.Duration {
-	return min(s.Failovers.deadline(), s.Commits.stallDeadline())
+	return min(s.Failovers.deadline(), s.Commits.stallDeadline(), s.Links.witness.NextDeadline())
 }
 
 // NextDeadline returns when the store needs a step, or Never. See also AckWaits.Deadline.

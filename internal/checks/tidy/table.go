@@ -66,8 +66,9 @@ var dependencies = []row{
 		"core/consensus", "core/gossip", "core/internal/errorreply", "core/settings", "core/topology", "core/step",
 		"core/slots", "core/wire", "core/random", "core/marks", "core/points", "internal/assert",
 	}},
+	{packages: "core/internal/hearing", ours: []string{"core/step", "core/wire"}},
 	{packages: "core/replication", ours: []string{
-		"core/marks", "core/points", "core/topology", "core/step", "core/wire", "internal/assert",
+		"core/internal/hearing", "core/marks", "core/points", "core/topology", "core/step", "core/wire", "internal/assert",
 	}},
 	{packages: "core/migration", ours: []string{
 		"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points",
@@ -91,7 +92,7 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env")},
-	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert")},
+	{packages: "core/internal/store", ours: append(component("env", "fragments", "hearing", "ownership"), "internal/assert")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
@@ -23,7 +25,8 @@ func lossPoint(message []byte) string {
 	case wire.KindSlot:
 		return "lost-request"
 	case wire.KindReplication:
-		if len(message) > wire.Overhead && message[wire.Overhead] == 0 { // only whole messages
+		const whole, probe, echo = 0, 6, 7
+		if len(message) > wire.Overhead && slices.Contains([]byte{whole, probe, echo}, message[wire.Overhead]) {
 			return "lost-replication"
 		}
 	}

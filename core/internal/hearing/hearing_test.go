@@ -1,0 +1,93 @@
+package hearing
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+const beat = 200 * time.Millisecond
+
+var caller, peer, voter = wire.NodeID{1}, wire.NodeID{2}, wire.NodeID{3}
+
+// prober records what a witness sends.
+type prober struct{ probed, redialed []wire.NodeID }
+
+func (p *prober) Probe(member wire.NodeID)  { p.probed = append(p.probed, member) }
+func (p *prober) Redial(member wire.NodeID) { p.redialed = append(p.redialed, member) }
+
+func newWitness() (*Witness, *prober) {
+	p := &prober{}
+	return &Witness{Prober: p, Beat: beat, Lease: 5 * beat}, p
+}
+
+func TestWitnessReportsTheWorstDelayOfOneHearing(t *testing.T) {
+	w, _ := newWitness()
+	members, first := []wire.NodeID{caller, peer}, Call{Caller: caller, Boot: 1}
+	w.Called(0, first, members)
+	w.Answered(time.Millisecond, caller, 0)
+	w.Advance(beat)
+	w.Answered(beat, caller, beat)
+	w.Answered(2*beat, peer, beat) // the first probe was lost
+	want := []Delay{{caller, time.Millisecond}, {peer, 2 * beat}}
+	if got := w.Called(3*beat, first, members); !slices.Equal(got, want) {
+		t.Errorf("it reports %v, want %v", got, want)
+	}
+	next := Call{Caller: caller, Boot: 1, Began: 4 * beat}
+	for _, call := range []Call{next, first} {
+		if got := w.Called(4*beat, call, members); got[1].Worst != 0 {
+			t.Errorf("the next hearing reports %v", got)
+		}
+	}
+}
+
+func TestWitnessProbesUntilTheCallsEnd(t *testing.T) {
+	w, p := newWitness()
+	for now := time.Duration(0); now < 20*beat; now += beat {
+		if now < 10*beat {
+			w.Called(now, Call{Caller: caller}, []wire.NodeID{peer})
+			w.Called(now, Call{Caller: voter}, []wire.NodeID{peer})
+		}
+		w.Advance(now)
+	}
+	if len(p.probed) != 2+14 || len(p.redialed) != 2 || w.NextDeadline() != step.Never {
+		t.Errorf("it has sent %d probes and redialed %d times, and goes on at %v", len(p.probed), len(p.redialed), w.NextDeadline())
+	}
+}
+
+func TestMemberInALongStepIsNotLate(t *testing.T) {
+	w, _ := newWitness()
+	w.Called(0, Call{Caller: caller}, []wire.NodeID{peer})
+	w.Excuse(peer)
+	w.Answered(4*beat, peer, 0)
+	if got := w.Called(4*beat, Call{Caller: caller}, []wire.NodeID{peer}); got[0].Worst != 0 {
+		t.Errorf("it reports %v", got)
+	}
+}
+
+func TestCallerEstimatesTheFindingOfAnOldVoter(t *testing.T) {
+	for name, test := range map[string]struct {
+		// These are the beats after which the answers arrive.
+		voter, peer int
+		peerBoot    uint64
+		want        Finding
+	}{
+		"the peer is dead":       {0, 99, 1, Finding{Peer: 4 * beat}},
+		"the peer has restarted": {0, 0, 2, Finding{Peer: 4 * beat}},
+		"the caller is slow":     {2, 2, 1, Finding{Own: 2 * beat, Calls: 2 * beat}},
+	} {
+		var h Hearing
+		const began = time.Minute
+		for now := began; now <= began+4*beat; now += beat {
+			h.Call(now, beat, []wire.NodeID{peer, voter}, func(wire.NodeID, uint64) {})
+			h.Answered(now, voter, 1, now-time.Duration(test.voter)*beat, nil)
+			h.Answered(now, peer, test.peerBoot, now-time.Duration(test.peer)*beat, nil)
+		}
+		if got, ok := h.Finding(began+4*beat, voter, caller, peer, 1); !ok || got != test.want {
+			t.Errorf("%s: the finding is %+v, want %+v", name, got, test.want)
+		}
+	}
+}

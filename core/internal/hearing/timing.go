@@ -1,0 +1,52 @@
+package hearing
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Delay is the longest that a member has taken to answer during one hearing.
+type Delay struct {
+	Member wire.NodeID
+	Worst  time.Duration
+}
+
+// timing measures a node that is sent a message at each beat, and echoes its stamp.
+type timing struct {
+	id wire.NodeID
+	// While waiting is set, since is the stamp of the oldest message without an answer. last is that
+	// of the newest message.
+	waiting     bool
+	since, last time.Duration
+	worst       time.Duration
+}
+
+func (t *timing) onSent(now time.Duration) {
+	if !t.waiting {
+		t.waiting = true
+		t.since = now
+	}
+	t.last = now
+}
+
+// onAnswer ends the wait for all messages up to a stamp, so one that is lost counts until the next is
+// answered.
+func (t *timing) onAnswer(now, stamp, beat time.Duration) {
+	if !t.waiting || stamp < t.since || stamp > t.last {
+		return
+	}
+	t.worst = t.delay(now)
+	t.waiting = stamp < t.last
+	t.since = min(stamp+beat, t.last)
+}
+
+// wait returns the age of the oldest message without an answer.
+func (t *timing) wait(now time.Duration) time.Duration {
+	if !t.waiting {
+		return 0
+	}
+	return now - t.since
+}
+
+func (t *timing) delay(now time.Duration) time.Duration { return max(t.worst, t.wait(now)) }

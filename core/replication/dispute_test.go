@@ -1,0 +1,68 @@
+package replication
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/internal/hearing"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// beatWithReport runs a beat of a primary, whose call node 3 answers with the delays of nodes 1, 2 and 3.
+func beatWithReport(m *Machine, delays ...time.Duration) {
+	m.now += m.options.beat()
+	m.beat()
+	var report []hearing.Delay
+	for i, delay := range delays {
+		report = append(report, hearing.Delay{Member: wire.NodeID{byte(i + 1)}, Worst: delay})
+	}
+	if report != nil {
+		m.hearing.Answered(m.now, wire.NodeID{3}, 1, m.now, report)
+	}
+}
+
+func TestWhenAPrimaryRemovesItsSilentLastReplica(t *testing.T) {
+	const prompt, retransmitted, late = time.Millisecond, 210 * time.Millisecond, time.Second
+	for name, test := range map[string]struct {
+		// The voter's first answers are lost.
+		lost      int
+		delays    []time.Duration
+		removesAt int
+	}{
+		"the replica is late":             {0, []time.Duration{prompt, late}, beats + 1},
+		"only the path between them":      {0, []time.Duration{prompt, prompt}, 17},
+		"the primary has lost a packet":   {0, []time.Duration{retransmitted, prompt}, 22},
+		"the primary is late":             {0, []time.Duration{late, prompt}, windowBeats},
+		"both are late":                   {0, []time.Duration{late, 2 * late}, windowBeats},
+		"the primary is cut off":          {0, nil, windowBeats},
+		"the primary's network is back":   {10, []time.Duration{prompt, prompt}, windowBeats},
+		"the voter does not know of both": {0, []time.Duration{prompt}, windowBeats},
+	} {
+		m, replicas := primaryWithReplicas(t, 1)
+		f := replicas[0]
+		for f.missed <= windowBeats && (!f.silent() || m.doubtsRemoval(f)) {
+			if f.missed < test.lost {
+				beatWithReport(m)
+			} else {
+				beatWithReport(m, test.delays...)
+			}
+		}
+		if f.missed != test.removesAt {
+			t.Errorf("%s: it removes the replica at beat %d, want %d", name, f.missed, test.removesAt)
+		}
+	}
+}
+
+// Each new stream carries a beacon, and then stops at the first full-sized packet.
+func TestReplicaThatReceivesOnlyBeaconsStalls(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 1)
+	f := replicas[0]
+	m.Append(0, []byte("x"), 1)
+	for range beats + 1 {
+		f.missed = 0
+		beatWithReport(m)
+	}
+	if !f.stalled() || !m.doubtsRemoval(f) {
+		t.Errorf("it stalls: %t; the primary waits for a verdict: %t", f.stalled(), m.doubtsRemoval(f))
+	}
+}
