@@ -41,6 +41,13 @@ func BenchmarkAcquire(b *testing.B) {
 	})
 }
 
+// BenchmarkClock is the part of Acquire that checks the lease.
+func BenchmarkClock(b *testing.B) {
+	for b.Loop() {
+		time.Now()
+	}
+}
+
 // A table has a map of records for each slot. It exports and imports them one by one.
 type table [member.Slots]map[uint64][92]byte
 
@@ -109,8 +116,10 @@ func BenchmarkMoveGigabyte(b *testing.B) {
 			}
 			mustAcquire(b, target, keyIn[slot])()
 			waits = append(waits, time.Since(began))
-			for slot >= 0 && source.View().Owner(keyIn[slot]).ID != source.View().Self {
-				slot--
+			for ; slot >= 0; slot-- {
+				if _, arrived := target.Holds(keyIn[slot]); !arrived {
+					break
+				}
 			}
 		}
 		if err := <-moved; err != nil || len(tables[1][0]) != perSlot {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/sim"
 )
 
 // A NotOwnerError is the error of Acquire for a key that belongs to another member.
@@ -86,13 +85,18 @@ func (p *Process) Acquire(key string) (release func(), err error) {
 // and then reads the count. So either the request sees that the slot is closed, or the mover sees
 // the request.
 type gate struct {
-	host  *sim.Host
+	// clock returns the host's monotonic time and its wall time.
+	clock func() (now time.Duration, wall int64)
 	rules atomic.Pointer[rules]
 	// wake is called when the last request of a closed slot has ended.
-	wake     func()
-	requests [Slots]atomic.Int32
-	// releases are made once for each slot, so that a request does not allocate.
-	releases [Slots]atomic.Pointer[func()]
+	wake  func()
+	slots [Slots]struct {
+		requests atomic.Int32
+		// release is made before the slot first opens, so that a request does not allocate.
+		release func()
+	}
+	// prepared are the slots that have a release. It belongs to publish.
+	prepared slots.Set
 
 	waits, waitTime atomic.Int64
 }
@@ -117,8 +121,8 @@ type rules struct {
 	replaced chan struct{}
 }
 
-func newGate(host *sim.Host, wake func()) *gate {
-	g := &gate{host: host, wake: wake}
+func newGate(clock func() (time.Duration, int64), wake func()) *gate {
+	g := &gate{clock: clock, wake: wake}
 	g.rules.Store(&rules{replaced: make(chan struct{})})
 	return g
 }
@@ -129,6 +133,11 @@ func (g *gate) publish(next *rules) {
 	if next.replaced = old.replaced; *next == *old {
 		return
 	}
+	unprepared := next.open.Subtract(g.prepared)
+	for slot, ok := unprepared.Next(0); ok; slot, ok = unprepared.Next(slot + 1) {
+		g.slots[slot].release = g.releaseOf(slot)
+	}
+	g.prepared = g.prepared.Union(unprepared)
 	fresh := *next
 	fresh.replaced = make(chan struct{})
 	g.rules.Store(&fresh)
@@ -139,28 +148,21 @@ func (g *gate) publish(next *rules) {
 func (g *gate) enter(slot slots.Slot) (release func(), refused *rules) {
 	for {
 		r := g.rules.Load()
-		if !r.open.Contains(slot) || !r.lease.valid(g.host) {
+		if !r.open.Contains(slot) || !r.lease.validAt(g.clock()) {
 			return nil, r
 		}
-		g.requests[slot].Add(1)
+		g.slots[slot].requests.Add(1)
 		if g.rules.Load() == r {
-			return g.releaseOf(slot), nil
+			return g.slots[slot].release, nil
 		}
 		g.leave(slot)
 	}
 }
 
-func (g *gate) releaseOf(slot slots.Slot) func() {
-	if known := g.releases[slot].Load(); known != nil {
-		return *known
-	}
-	release := func() { g.leave(slot) }
-	g.releases[slot].Store(&release)
-	return release
-}
+func (g *gate) releaseOf(slot slots.Slot) func() { return func() { g.leave(slot) } }
 
 func (g *gate) leave(slot slots.Slot) {
-	switch running := g.requests[slot].Add(-1); {
+	switch running := g.slots[slot].requests.Add(-1); {
 	case running < 0:
 		panic("member: a request was released twice")
 	case running == 0 && !g.rules.Load().open.Contains(slot):
@@ -171,7 +173,7 @@ func (g *gate) leave(slot slots.Slot) {
 // inUse returns those of some slots that have a running request.
 func (g *gate) inUse(set slots.Set) (used slots.Set) {
 	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
-		if g.requests[slot].Load() > 0 {
+		if g.slots[slot].requests.Load() > 0 {
 			used.Add(slot)
 		}
 	}
@@ -182,7 +184,7 @@ func (g *gate) inUse(set slots.Set) (used slots.Set) {
 func (g *gate) holds(key string) (epoch uint64, ok bool) {
 	r := g.rules.Load()
 	// The rules are read again, because a whole move may have passed before the clock was read.
-	if slot := slotOf(key); !r.open.Contains(slot) || !r.lease.valid(g.host) || !g.rules.Load().open.Contains(slot) {
+	if slot := slotOf(key); !r.open.Contains(slot) || !r.lease.validAt(g.clock()) || !g.rules.Load().open.Contains(slot) {
 		return 0, false
 	}
 	return r.lease.shard.Epoch, true

@@ -69,9 +69,7 @@ func (l *lease) holds(key string, h *sim.Host) (epoch uint64, ok bool) {
 	return l.shard.Epoch, true
 }
 
-// valid reads the host's clocks, and reports whether the last renewal still lasts.
-func (l *lease) valid(h *sim.Host) bool { return l.validAt(h.Now(), h.Wall()) }
-
+// validAt reports whether the last renewal still lasts.
 func (l *lease) validAt(now time.Duration, wall int64) bool { return now < l.end && wall < l.wallEnd }
 
 // gaining returns the slots that an earlier owner may still hold.

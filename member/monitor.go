@@ -49,7 +49,7 @@ func (m *Member) Stats() (stats Stats) {
 func (p *Process) Stats() Stats {
 	stats, lease := p.stats, p.lease()
 	stats.Slots, stats.Voters, stats.LiveVoters = p.owned().Len(), len(p.node.State().Voters()), p.liveVoters()
-	stats.HasLease, stats.DroppedMessages = lease != nil && lease.valid(p.host), p.counters.Dropped()
+	stats.HasLease, stats.DroppedMessages = lease != nil && lease.validAt(p.host.Now(), p.host.Wall()), p.counters.Dropped()
 	if p.mover != nil {
 		stats.Waits, stats.WaitTime = uint64(p.mover.gate.waits.Load()), time.Duration(p.mover.gate.waitTime.Load())
 	}

@@ -9,9 +9,10 @@ import (
 
 // A message of a move is either refused, or is the encoding of what it decodes to.
 func FuzzMoveMessage(f *testing.F) {
+	pieces := []piece{{7, []byte("x")}, {Slots - 1, []byte("yz")}}
 	for _, valid := range [][]byte{
 		(&delivery{round: 1}).append(nil),
-		(&delivery{round: 2, number: 300, chunk: &chunk{pieces: []piece{{7, []byte("x")}, {Slots - 1, []byte("yz")}}, last: true}}).append(nil),
+		(&delivery{round: 2, number: 300, chunk: &chunk{pieces: pieces, last: true}}).append(nil),
 		(&report{phase: refused, received: 3, consumed: 2, progress: 900, gapRound: 1, cause: "no"}).append(nil),
 	} {
 		for size := range valid {

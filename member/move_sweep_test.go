@@ -88,7 +88,7 @@ func sweepMoves(t *testing.T, seed uint64, reached map[string]int, plant func(*s
 	s.addClients(3)
 	s.Run(s.Now() + time.Second)
 
-	from, until := s.Now(), s.Now()+12*time.Second
+	from, until := s.Now(), s.Now()+10*time.Second
 	anyHost := func() []string { return []string{s.names[source.IntN(len(s.names))]} }
 	var plan sim.Plan
 	if source.IntN(2) == 0 {

@@ -96,7 +96,8 @@ func TestMoveSurvivesASlowLinkThatBreaks(t *testing.T) {
 	if err := s.store(source).write("a", value, true); err != nil {
 		t.Fatal(err)
 	}
-	plan := sim.Plan{Faults: []sim.Fault{{At: s.Now(), Kind: sim.FaultDelay, Hosts: []string{target}, Amount: int64(50 * time.Millisecond)}}}
+	delay := sim.Fault{At: s.Now(), Kind: sim.FaultDelay, Hosts: []string{target}, Amount: int64(50 * time.Millisecond)}
+	plan := sim.Plan{Faults: []sim.Fault{delay}}
 	for _, after := range []time.Duration{600 * time.Millisecond, 1300 * time.Millisecond} {
 		plan.Faults = append(plan.Faults, sim.Fault{At: s.Now() + after, Kind: sim.FaultReset, Hosts: []string{target}})
 	}

@@ -92,7 +92,7 @@ const (
 var errNoCluster = errors.New("the member is no longer in the cluster")
 
 func newMover(p *Process, state *State, x executor) (*mover, error) {
-	m := &mover{p: p, executor: x, gate: newGate(p.host, x.wake), chunkSize: chunkSize}
+	m := &mover{p: p, executor: x, gate: newGate(x.clock(p.host), x.wake), chunkSize: chunkSize}
 	m.giving.batch = firstBatch
 	var err error
 	if m.service, err = state.withDefaults(); err != nil {

@@ -78,7 +78,8 @@ func dialAll(ctx context.Context, addresses []netip.AddrPort) string {
 				return
 			}
 			_ = connection.Close() // nothing was written
-			findings[i] = fmt.Sprintf("; %v is up but does not answer (its Secret differs, UDP is blocked, or it waits for another cluster)", address)
+			const causes = "its Secret differs, UDP is blocked, or it waits for another cluster"
+			findings[i] = fmt.Sprintf("; %v is up but does not answer (%s)", address, causes)
 		})
 	}
 	group.Wait()

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -104,8 +105,10 @@ func (s *stores) bootStore(h *sim.Host) sim.Process {
 }
 
 // soon calls f after a few milliseconds.
-func (st *store) soon(f func()) {
-	st.host.After(st.host.Random("store").Exponential(3*time.Millisecond), uint64(len(st.timers)))
+func (st *store) soon(f func()) { st.after(st.host.Random("store").Exponential(3*time.Millisecond), f) }
+
+func (st *store) after(delay time.Duration, f func()) {
+	st.host.After(delay, uint64(len(st.timers)))
 	st.timers = append(st.timers, f)
 }
 
@@ -113,14 +116,29 @@ func (st *store) Handle(e sim.Event) {
 	switch {
 	case e.Kind == sim.EventTimer:
 		st.timers[e.Token]()
+	case e.Kind == sim.EventInput && st.host.Random("store").IntN(2) == 0:
+		slot, _ := strconv.Atoi(e.Args[2])
+		st.holdLong(keyOfSlot[slot])
 	case e.Port == storePort && e.Kind == sim.EventStreamData:
 		if st.lines[e.Stream] += string(e.Data); strings.HasSuffix(st.lines[e.Stream], "\n") {
 			words := append(strings.Fields(st.lines[e.Stream]), "")
-			st.waiting = append(st.waiting, &request{operation{words[1], words[2], words[0] == "put"}, e.Stream, st.host.Now() + 2*time.Second})
+			o := operation{key: words[1], value: words[2], writes: words[0] == "put"}
+			st.waiting = append(st.waiting, &request{o, e.Stream, st.host.Now() + 2*time.Second})
 		}
 	}
 	st.service.Handle(e)
 	st.waiting = slices.DeleteFunc(st.waiting, st.admit)
+}
+
+// holdLong is a slow request for a key, so that a move has to wait.
+func (st *store) holdLong(key string) {
+	if release, err := st.Acquire(key); err == nil {
+		st.running[key]++
+		st.after(30*time.Millisecond, func() {
+			st.running[key]--
+			release()
+		})
+	}
 }
 
 // admit reports whether a request has stopped waiting.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim"
 )
 
 // A task calls the service's functions for some slots. It runs outside the member's steps, because
@@ -108,6 +109,8 @@ type executor interface {
 	wake()
 	// concurrent reports whether steps go on while work is running, so that it may wait for them.
 	concurrent() bool
+	// clock returns a function that reads both clocks of the host.
+	clock(h *sim.Host) func() (now time.Duration, wall int64)
 }
 
 // inline is the executor of Boot. It runs each task to its end between two steps.
@@ -123,6 +126,10 @@ func (x inline) start(work func()) {
 func (inline) update(change func()) { change() }
 func (x inline) wake()              { x.p.step(x.p.mover.touch) }
 func (inline) concurrent() bool     { return false }
+
+func (inline) clock(h *sim.Host) func() (time.Duration, int64) {
+	return func() (time.Duration, int64) { return h.Now(), h.Wall() }
+}
 
 // background is the executor of Start. It gives each task a goroutine.
 type background struct{ m *Member }
@@ -140,6 +147,17 @@ func (x background) update(change func()) {
 
 func (x background) wake()          { go x.update(func() {}) }
 func (background) concurrent() bool { return true }
+
+// clock gets both times from one call of time.Now, which is most of the cost of Acquire. Its monotonic
+// time is slightly ahead of the host's, so a lease ends no later.
+func (background) clock(h *sim.Host) func() (time.Duration, int64) {
+	began := time.Now()
+	offset := h.Now()
+	return func() (time.Duration, int64) {
+		now := time.Now()
+		return offset + now.Sub(began), now.UnixMilli()
+	}
+}
 
 // startTask runs work for slots that have no request and no other task.
 func (m *mover) startTask(set slots.Set, work func(*task) error, done func(error)) *task {
