@@ -1,8 +1,9 @@
 // Package consensus replicates the cluster's configuration in one raft group. It wraps etcd's raft
 // in a pure state machine: the caller passes in messages, the time and completed syncs, and takes
 // out messages, log records and answers. The caller supplies the replicated StateMachine and
-// handles addresses, envelopes, sockets and files; the machine knows nodes only by ID. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// handles addresses, envelopes, sockets and files; the machine knows nodes only by ID. [Bootstrap],
+// [New], [Config], [StateMachine] and the methods of [Machine] that the example uses are part of
+// Ember's supported API. So are ReadIndex, Leader and Role.
 //
 // # Overview
 //

@@ -12,6 +12,9 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
+// NodeID identifies a node. It must not be zero.
+type NodeID = wire.NodeID
+
 // never is the deadline of a timer that is not running.
 const never = time.Duration(math.MaxInt64)
 

@@ -1,8 +1,9 @@
 // Package gossip detects failed members of a group. It implements SWIM with all of Lifeguard as a
 // pure state machine: the caller passes in messages and the time, and takes out messages to send
 // and health changes. The caller also sets the member list (SetMembers) and handles addresses,
-// envelopes and sockets; the machine knows nodes only by ID and decides only their health. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// envelopes and sockets; the machine knows nodes only by ID and decides only their health. [New],
+// [Config] and the methods of [Machine] that the example uses are part of Ember's supported API. So
+// are Leave, Health and Incarnation.
 //
 // # Overview
 //

@@ -10,6 +10,9 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
+// NodeID identifies a member. It must not be zero.
+type NodeID = wire.NodeID
+
 // Machine is one node's failure detector. It is not safe for concurrent use.
 //
 // All times are readings of the node's monotonic clock. A time earlier than a previous one is

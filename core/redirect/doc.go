@@ -1,6 +1,5 @@
 // Package redirect defines the errors with which a Redis Cluster node redirects or refuses a
-// request, and parses the two that name another node. It is an implementation package: its exported
-// names keep working, but new programs should not use them.
+// request, and parses the two that name another node. It is part of Ember's supported API.
 //
 //	MOVED 3999 127.0.0.1:6381   that node owns the slot: update the slot map and retry there
 //	ASK 3999 127.0.0.1:6381     the slot is migrating: retry this request there, after ASKING

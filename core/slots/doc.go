@@ -1,6 +1,5 @@
 // Package slots maps keys to the 16384 hash slots of a Redis cluster, and provides sets of slots.
-// It is an implementation package: its exported names keep working, but new programs should not use
-// them.
+// [Of], [HashTag], [Slot], [Range] and [Set] are part of Ember's supported API.
 //
 // A key's slot is CRC16(hash tag) mod 16384. The hash tag is the text between the first '{' and the
 // first '}' after it. If there is no such pair, or it is empty, the whole key is hashed:

@@ -1,6 +1,7 @@
 // Package topology holds a cluster's configuration (its nodes, its shards and the owner of each
-// slot) and renders it as the CLUSTER replies that Redis Cluster clients read. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// slot) and renders it as the CLUSTER replies that Redis Cluster clients read. [Build],
+// [State.Apply] with its commands, and the methods that read a [State]'s nodes, shards and owners
+// are part of Ember's supported API.
 //
 // A State is immutable. Apply is a pure function from a State and a command to the next State, so
 // nodes that apply the same commands in the same order have identical States:

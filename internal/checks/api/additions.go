@@ -75,8 +75,9 @@ func additions(m *module, record []fact) (added []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		// Only a few names of core are supported, so each new one needs a decision.
-		if dir := m.directory(pkg); ok && dir != "core" {
+		// Only some names of these packages are supported, so each new one needs a decision.
+		inPart := []string{"core", "core/consensus", "core/gossip", "core/slots", "core/topology"}
+		if dir := m.directory(pkg); ok && !slices.Contains(inPart, dir) {
 			supported = append(supported, dir)
 		}
 	}
