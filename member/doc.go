@@ -1,6 +1,6 @@
 // Package member gives your own service Ember's coordination: a list of members with their health,
-// as hashicorp/memberlist does, and an owner for each of 16,384 hash slots, decided by raft. It is
-// part of Ember's supported API.
+// as hashicorp/memberlist does, and an owner for each of 16,384 hash slots, decided by raft. It can
+// move your service's state with the slots. It is part of Ember's supported API.
 //
 // [Start] runs a member on real sockets. [Boot] runs the same member inside your own process under
 // package sim. Both wrap the membership code of Ember's nodes.
@@ -9,7 +9,11 @@
 //
 // Every slot has exactly one owner in each committed configuration. The cluster's first
 // configuration gives all slots to one member. Slots move only when a member calls Claim, HandOver
-// or Leave, or has set [Options.Balance]. Your service moves its own data.
+// or Leave, or has set [Options.Balance].
+//
+// With [Options.State], those calls move the slots' state too, and your service brackets each request
+// with [Member.Acquire]. At most one member then serves a slot, and a move loses no acknowledged
+// write, whichever end crashes when. Ember does not replicate that state.
 //
 // A change needs a majority of the voters, which are up to five members that the cluster chooses.
 // Reading a [View] needs no message, so a view can be out of date, and a member that is partitioned

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
@@ -24,23 +28,77 @@ func TestDeployment(t *testing.T) {
 	}
 }
 
-// The store is linearizable under crashes, partitions and SIGTERM, which makes a member leave.
+// faults returns a mix under which state moves often and most requests still succeed. After SIGTERM a
+// member leaves, starts again, and gets a share back.
+func faults() sim.FaultMix {
+	class := func(kind sim.FaultKind, percent int, every time.Duration, most int64, points ...string) sim.FaultClass {
+		return sim.FaultClass{
+			Kind: kind, On: percent * 10_000, Every: every, Shortest: 100 * time.Millisecond, Longest: time.Second,
+			Least: min(1, most), Most: most, Points: points, Stream: fmt.Sprint(points),
+		}
+	}
+	return sim.FaultMix{
+		class(sim.FaultPoint, 100, 5*time.Second, 1_000_000, "sigterm"),
+		class(sim.FaultPoint, 50, 2*time.Second, 1_000_000, "preempt", "slow-goroutines"),
+		class(sim.FaultCrash, 80, 10*time.Second, 8, "write", "name", "sync"),
+		class(sim.FaultKill, 30, 15*time.Second, 0),
+		class(sim.FaultPause, 30, 10*time.Second, 0),
+		class(sim.FaultPartition, 30, 10*time.Second, 0),
+		class(sim.FaultReset, 30, 2*time.Second, 0),
+	}
+}
+
+// The store is linearizable while its state moves under faults.
 func TestSimulation(t *testing.T) {
+	const keys = 24
 	hosts := []string{"a", "b", "c"}
-	test := goroutines.Test{Every: 50 * time.Millisecond}
+	test := goroutines.Test{Every: 50 * time.Millisecond, Duration: 12 * time.Second, Faults: faults()}
 	for _, name := range hosts {
 		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946"}
 		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
 	}
-	requests := 0
-	url := func(key string) string {
-		requests++
-		return "http://" + hosts[requests%len(hosts)] + "/" + key
+	history := goroutines.NewHistory(checker.Model[string, []string, string]{
+		Key: func(in []string) string { return in[2] },
+		Step: func(value string, in []string) (next, reply string) {
+			if in[1] == "PUT" {
+				return in[3], ""
+			}
+			return value, value
+		},
+	}, checker.Options{PorcupineFirst: true})
+	// A write would hide the loss of its key, so most requests read.
+	test.Input = func(r *sim.Random, n int) []string {
+		host, key := hosts[r.IntN(len(hosts))], fmt.Sprint("key-", r.IntN(keys))
+		if r.IntN(8) == 0 {
+			return []string{host, "PUT", key, fmt.Sprint(n)}
+		}
+		return []string{host, "GET", key, ""}
 	}
-	test.UseStore(
-		func(key string) (string, error) { return goroutines.HTTP("GET", url(key), "") },
-		func(key, value string) error { _, err := goroutines.HTTP("PUT", url(key), value); return err },
-	)
-	test.Options.Seeds.First, test.Options.Seeds.Last = 1, 4
+	send := func(in []string) error {
+		op := history.Call(in)
+		reply, err := goroutines.HTTP(in[1], "http://"+in[0]+"/"+in[2], in[3])
+		if err == nil {
+			op.Return(reply)
+		} else if errors.Is(err, goroutines.ErrRefused) {
+			op.Refuse()
+		}
+		return err
+	}
+	sendForAll := func(method, value string) error {
+		for key := range keys {
+			if err := send([]string{hosts[key%len(hosts)], method, fmt.Sprint("key-", key), value}); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	test.Prepare = func() error { return sendForAll("PUT", "0") }
+	test.Client = func(inputs <-chan []string) {
+		for in := range inputs {
+			send(in) // a request may fail during the faults
+		}
+	}
+	test.Recovered = func() error { return sendForAll("GET", "") }
+	test.Options.Seeds.First, test.Options.Seeds.Last = 1, 3
 	goroutines.Run(t, test)
 }
