@@ -111,7 +111,7 @@ func BenchmarkMoveGigabyte(b *testing.B) {
 			release, err := source.Acquire(b.Context(), keyIn[slot])
 			if err == nil {
 				release()
-				time.Sleep(100 * time.Microsecond)
+				time.Sleep(100 * time.Microsecond) //nolint:forbidigo // the client's pace
 				continue
 			}
 			mustAcquire(b, target, keyIn[slot])()

@@ -2,7 +2,7 @@ package member
 
 import (
 	"context"
-	"log/slog"
+	"log/slog" //nolint:depguard // it logs only to Options.Logger
 	"time"
 
 	"github.com/ember-cluster/ember/core/step"

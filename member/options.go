@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
-	"log/slog"
+	"log/slog" //nolint:depguard // it logs only to Options.Logger
 	"net/netip"
 	"time"
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
+	"log/slog" //nolint:depguard // it logs only to Options.Logger
 	"slices"
 	"time"
 

@@ -104,7 +104,7 @@ func TestExportIsNeverFarAheadOfImport(t *testing.T) {
 		return err
 	}
 	state.Import = func(_ context.Context, _ int, r io.Reader) error {
-		time.Sleep(200 * time.Millisecond) // Export fills the window
+		time.Sleep(200 * time.Millisecond) //nolint:forbidigo // Export has time to run too far ahead
 		for block := make([]byte, 4096); ; read.Add(4096) {
 			if _, err := io.ReadFull(r, block); errors.Is(err, io.EOF) {
 				return nil

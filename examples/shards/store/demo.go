@@ -133,7 +133,8 @@ func (d *demo) launch(p *process, seeds []string) (err error) {
 		return err
 	}
 	defer log.Close()
-	p.command = exec.CommandContext(d.ctx, d.program, "-http", p.http, "-member", p.member, "-seeds", strings.Join(seeds, ","), "-dir", p.dir)
+	args := []string{"-http", p.http, "-member", p.member, "-seeds", strings.Join(seeds, ","), "-dir", p.dir}
+	p.command = exec.CommandContext(d.ctx, d.program, args...)
 	p.command.Stderr = log
 	return p.command.Start()
 }
