@@ -25,6 +25,7 @@ type loop struct {
 	clients clientio.Driver
 	// splitter divides a batch whose replies are large.
 	splitter batchSplitter
+	joiner   streamJoiner
 	// paused are the clients whose input is left unread.
 	paused []core.ClientID
 	// tlsPorts accepts TLS clients. It is nil without a TLS port.
@@ -231,9 +232,12 @@ func (l *loop) step(event core.Event) {
 		l.onConfigured(l.node.ID(), l.configured)
 	}
 	for len(effects) > 0 {
-		if effects[0].Kind == core.Append {
+		switch effects[0].Kind {
+		case core.Append:
 			effects = l.appendLeading(effects)
-		} else {
+		case core.SendStream:
+			effects = l.joiner.sendLeading(effects, l.bus.sendStream)
+		default:
 			l.execute(&effects[0])
 			effects = effects[1:]
 		}
@@ -301,8 +305,6 @@ func (l *loop) execute(effect *core.Effect) {
 		l.bus.sendDatagram(effect.To, effect.Bytes)
 	case core.OpenStream:
 		l.bus.openStream(effect.Stream, effect.To)
-	case core.SendStream:
-		l.bus.sendStream(effect.Stream, effect.Bytes)
 	case core.CloseStream:
 		l.bus.closeStream(effect.Stream)
 	case core.Release:
