@@ -141,12 +141,16 @@ func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
 
 		disk.Syncs.Lock()
 		input := strings.Repeat(servertest.Encode("SET", "key", strings.Repeat("x", 100_000)), count)
-		writer.Conn.SetWriteDeadline(time.Now().Add(300 * time.Millisecond))
-		sent, _ := io.WriteString(writer.Conn, input)
-		read, _ := strconv.Atoi(observer.InfoField("stats", "total_net_input_bytes"))
+		var sent, read int
 		func() {
 			defer disk.Syncs.Unlock()
-			servertest.Await(t, "writes wait", func() bool { return observer.InfoField("clients", "blocked_clients") == "1" })
+			servertest.Await(t, "writes wait", func() bool { // on a busy machine, one attempt may send too little
+				writer.Conn.SetWriteDeadline(time.Now().Add(300 * time.Millisecond))
+				n, _ := io.WriteString(writer.Conn, input[sent:])
+				sent += n
+				return observer.InfoField("clients", "blocked_clients") == "1"
+			})
+			read, _ = strconv.Atoi(observer.InfoField("stats", "total_net_input_bytes"))
 			abandonWrites(t, observer, 1)
 			if loop == "epoll" { // only it can see the end of input that it has not read
 				abandonWrites(t, observer, 2)
