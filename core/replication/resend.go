@@ -18,9 +18,9 @@ type resend struct {
 	stamp time.Duration
 	// notBefore limits the repetitions to one per beat, for a replica that keeps refusing it.
 	notBefore time.Duration
-	// slowLink is set from a repetition until a long message takes less than a beat. The primary
-	// may have given up a stream only because one message took longer than a lease, so it sends
-	// beacons within long messages (parts.go).
+	// slowLink is set if the last long message has taken more than a beat, so that the primary
+	// sends beacons within the next (parts.go). A repetition sets it too, because the primary may
+	// have given up a stream only because one message took longer than a lease.
 	slowLink bool
 }
 
@@ -57,7 +57,8 @@ func (m *Machine) isLong(bytes uint64) bool { return bytes > 2*uint64(m.options.
 
 // reviewLink is called before a replica's match index advances.
 func (m *Machine) reviewLink(f *follower, answer *message) {
-	if log := m.logFor(f); f.resend.slowLink && m.isLong(log.since(f.match)-log.since(answer.match)) {
-		f.resend.slowLink = m.now-answer.stamp > m.options.beat()
+	log, isSlow := m.logFor(f), m.now-answer.stamp > m.options.beat()
+	if isSlow != f.resend.slowLink && m.isLong(log.since(f.match)-log.since(answer.match)) {
+		f.resend.slowLink = isSlow
 	}
 }

@@ -85,6 +85,7 @@ func drillFlood(e *episode) {
 func drillSlowLinks(e *episode) {
 	beginDrills(e, 20*time.Second, lifetimeShape{nodes: 4})
 	e.config.Scale = 75
+	e.config.VoterReplacement = time.Hour // a full link drops raft's heartbeats
 	lifetimeStep(e, "DRILL", e.any("node"), "slow-link", "1ms")
 	lifetimeStep(e, "DRILL", e.any("node"), oneOf(e.source, "slow-full-sync", "slow-migration"), stepTime(e, time.Millisecond, time.Second))
 }

@@ -21,9 +21,9 @@ const (
 )
 
 // slowDown limits the bandwidth between the primary and another node, until the caller ends that.
-func (d *drill) slowDown(other int) (end func()) {
+func (d *drill) slowDown(other int, bandwidth int64) (end func()) {
 	peers := []string{d.Hosts[other].Name()}
-	return d.begin(sim.Fault{Kind: sim.FaultThrottle, Amount: slowLinkBandwidth, Peers: peers}, d.primary)
+	return d.begin(sim.Fault{Kind: sim.FaultThrottle, Amount: bandwidth, Peers: peers}, d.primary)
 }
 
 // timeOnSlowLink returns how long a slow link takes for that many bytes.
@@ -33,7 +33,8 @@ func timeOnSlowLink(bytes int) time.Duration {
 
 // writeValue sets one of slowLinkKeys keys in the slot of d.key.
 func (d *drill) writeValue(nth, size int) {
-	d.must(d.primary, "SET", fmt.Sprintf("{%s}slow%d", d.key, nth%slowLinkKeys), strings.Repeat("x", size))
+	reply := d.ask(d.caller, d.primary, "SET", fmt.Sprintf("{%s}slow%d", d.key, nth%slowLinkKeys), strings.Repeat("x", size))
+	d.expect(reply.ok, "a write of %d bytes gets the reply %q", size, reply.text)
 }
 
 // replicateSlowly tests that a slow link to the only replica carries each write once.
@@ -46,13 +47,22 @@ func (d *drill) replicateSlowly() {
 		bytes, _ := strconv.Atoi(info(d.Facts.Nodes[d.primary], "stats", "total_net_repl_output_bytes"))
 		return bytes
 	}
-	defer d.slowDown(d.replicas[0])()
+	repair := d.slowDown(d.replicas[0], slowLinkBandwidth)
 	before := sent()
 	for nth := range writes {
 		d.writeValue(nth, longValue)
 	}
 	bytes, written := sent()-before, writes*longValue
 	d.expect(written <= bytes && bytes < written*3/2, "the primary has sent %d bytes for writes of %d", bytes, written)
+	repair()
+	// Now one write takes as long as the grace period, which must not make either node seem silent.
+	shard, _ := d.NewestState().ShardOf(d.IDs[d.primary])
+	defer d.slowDown(d.replicas[0], longValue*2/3)()
+	for nth := range 3 {
+		d.writeValue(nth, longValue)
+	}
+	after, _ := d.NewestState().Shard(shard.ID)
+	d.expect(after.Epoch == shard.Epoch && slices.Equal(after.InSync, shard.InSync), "a member has lost its role")
 }
 
 // syncSlowly tests that an empty node becomes the only in-sync replica, although a client writes
@@ -65,7 +75,7 @@ func (d *drill) syncSlowly() {
 		d.writeValue(nth, shortValue)
 	}
 	replica := d.replicas[0]
-	defer d.slowDown(replica)()
+	defer d.slowDown(replica, slowLinkBandwidth)()
 	d.wipe(replica, d.length)
 	d.wait(d.length)
 	d.expectService()
@@ -74,12 +84,16 @@ func (d *drill) syncSlowly() {
 		shard, _ := d.NewestState().ShardOf(d.IDs[d.primary])
 		return d.IDs[replica] != d.destroyed && slices.Contains(shard.Members, d.IDs[replica])
 	})
+	options := d.nodes.Options(0).Replication
 	// The link carries the lag twice while it shrinks, and one byte of writes for two of pages.
-	needed := timeOnSlowLink(2*int(d.nodes.Options(0).Replication.Lag) + 2*slowLinkKeys*shortValue)
+	needed := timeOnSlowLink(2*int(options.Lag) + 2*slowLinkKeys*shortValue)
 	end := d.Now() + 2*needed
 	for nth := 0; !d.World.Ended() && !d.isInSyncWithSlots(replica); nth++ {
 		d.expect(d.Now() < end, "the replica is not in sync after %v", 2*needed)
+		began := d.Now()
 		d.writeValue(nth, shortValue)
+		took := d.Now() - began
+		d.expect(took < timeOnSlowLink(3*options.Window), "a write has waited for %v, instead of being slowed", took)
 		d.wait(timeOnSlowLink(shortValue) / 3)
 	}
 }
@@ -101,7 +115,7 @@ func (d *drill) migrateSlowly() {
 	for nth := range slowLinkKeys {
 		d.writeValue(nth, shortValue)
 	}
-	defer d.slowDown(target)()
+	defer d.slowDown(target, slowLinkBandwidth)()
 	number := fmt.Sprint(slot)
 	d.must(d.primary, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", d.IDs[target].String())
 	d.require("drill", "the slot has not moved", timeOnSlowLink(slowLinkKeys*shortValue)*3/2+d.deadline(), func() bool {
