@@ -34,6 +34,9 @@ type Options struct {
 	// TLS, if set, makes the bus run on TLS. With a Poller, StreamData is then also called by a
 	// stream's own goroutine, before it calls Watch, for the bytes that came with the handshake.
 	TLS *TLS
+	// Tunnels, if set, lets datagrams travel over TCP without TLS. The bus then reads the start of
+	// each inbound connection itself, as with TLS.AcceptPlain.
+	Tunnels *Tunnels
 }
 
 // A Poller is an event loop that waits for sockets.
@@ -84,6 +87,8 @@ type Bus struct {
 
 	// security is nil without Options.TLS.
 	security atomic.Pointer[security]
+	// plainTunnels is nil without Options.Tunnels.
+	plainTunnels atomic.Pointer[Tunnels]
 
 	// queues recycles the streams' send queues.
 	queues queues
@@ -136,6 +141,9 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 		tunnels:  map[transport.Address]*tunnel{},
 	}
 	b.security.Store(security)
+	if options.Tunnels != nil {
+		b.plainTunnels.Store(new(*options.Tunnels))
+	}
 	if options.Poller != nil {
 		b.polled = make([]byte, polledReadSize)
 	}

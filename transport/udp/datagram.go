@@ -45,7 +45,7 @@ func (b *Bus) writeDatagrams() {
 }
 
 func (b *Bus) writeDatagram(datagram outgoing) {
-	if b.security.Load().sendsTLS() {
+	if b.security.Load().sendsTLS() || b.sendsPlainTunnels() {
 		if !b.tunnelDatagram(datagram) {
 			b.datagramsDropped.Add(1)
 		}

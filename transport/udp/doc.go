@@ -21,5 +21,5 @@
 // socket with unread bytes would send a reset, which can overtake earlier data.
 //
 // With [Options.TLS], streams are TLS connections, and datagrams travel through TLS connections
-// too.
+// too. [Options.Tunnels] carries them over TCP without TLS, for networks that block UDP.
 package udp

@@ -29,7 +29,7 @@ const readSize, polledReadSize = 64 << 10, 256 << 10
 type netSocket struct {
 	*net.TCPConn
 	raw syscall.RawConn
-	// first holds the bytes that were read to see whether the peer uses TLS.
+	// first holds the bytes that were read to see whether the peer uses TLS or opens a tunnel.
 	first []byte
 }
 
@@ -38,11 +38,16 @@ func newNetSocket(connection *net.TCPConn) *netSocket {
 	return &netSocket{TCPConn: connection, raw: raw}
 }
 
-func (s *netSocket) receive(deliver func([]byte)) error {
-	if len(s.first) > 0 {
-		deliver(s.first)
+func (s *netSocket) receive(deliver func([]byte)) error { return readAll(s, deliver) }
+
+// Read returns the bytes of first before any others.
+func (s *netSocket) Read(buffer []byte) (int, error) {
+	if len(s.first) == 0 {
+		return s.TCPConn.Read(buffer)
 	}
-	return readAll(s.TCPConn, deliver)
+	n := copy(buffer, s.first)
+	s.first = s.first[n:]
+	return n, nil
 }
 
 // readAll passes what it reads to deliver, and returns the error that ends it.

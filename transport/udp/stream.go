@@ -204,8 +204,8 @@ func (s *stream) newSocket(connection *net.TCPConn) (made socket, err error) {
 	b := s.bus
 	security := b.security.Load()
 	switch {
-	case s.inbound && security != nil:
-		made, err = b.acceptTLS(s.dialing, connection, security)
+	case s.inbound && (security != nil || b.plainTunnels.Load() != nil):
+		made, err = b.acceptSocket(s.dialing, connection, security)
 	case security.sendsTLS():
 		made, err = b.dialTLS(s.dialing, connection, security.dialStream)
 	default:
@@ -221,12 +221,11 @@ func (s *stream) newSocket(connection *net.TCPConn) (made socket, err error) {
 	if err != nil || b.options.Poller == nil {
 		return made, err
 	}
-	encrypted, ok := made.(*tlsSocket)
-	if ok && encrypted.protocol == datagramProtocol {
+	if b.isTunnel(made) {
 		return made, nil // a tunnel keeps its goroutine
 	}
 	defer connection.Close()
-	if ok {
+	if encrypted, ok := made.(*tlsSocket); ok {
 		return b.newPolledTLSSocket(encrypted)
 	}
 	return b.newPolledSocket(made.(*netSocket))
@@ -310,8 +309,8 @@ func (s *stream) run(connection *net.TCPConn) {
 		}
 		return
 	}
-	if encrypted, ok := s.connection.(*tlsSocket); ok && encrypted.protocol == datagramProtocol {
-		s.bus.receiveTunnel(encrypted, s.peer.Addr())
+	if s.bus.isTunnel(s.connection) {
+		s.bus.receiveTunnel(s.connection.(tunnelSocket), s.peer.Addr())
 		s.abort(nil)
 		s.bus.remove(s)
 		return

@@ -72,7 +72,7 @@ func newSecurity(options TLS) *security {
 	}
 }
 
-// sendsTLS and acceptsPlain may be called on nil, which is the security of a bus without TLS.
+// sendsTLS, acceptsPlain and report may be called on nil, which is the security of a bus without TLS.
 func (s *security) sendsTLS() bool     { return s != nil && !s.SendPlain }
 func (s *security) acceptsPlain() bool { return s == nil || s.AcceptPlain }
 
@@ -84,7 +84,7 @@ func (s *security) allowsPlain(inbound bool) bool {
 }
 
 func (s *security) report(peer transport.Address, err error) {
-	if s.OnFailure != nil {
+	if s != nil && s.OnFailure != nil {
 		s.OnFailure(peer, err)
 	}
 }
@@ -120,15 +120,15 @@ func (b *Bus) dialTLS(ctx context.Context, connection *net.TCPConn, config *tls.
 	return b.handshake(ctx, &tlsSocket{Conn: tls.Client(w, config), wire: w, tcp: connection})
 }
 
-// acceptTLS makes the server's handshake on a connection. If the peer does not begin one and that
-// is allowed, it returns a plain socket.
-func (b *Bus) acceptTLS(ctx context.Context, connection *net.TCPConn, security *security) (socket, error) {
+// acceptSocket makes the server's handshake on a connection. If the peer does not begin one and that
+// is allowed, it returns a plain socket. security may be nil.
+func (b *Bus) acceptSocket(ctx context.Context, connection *net.TCPConn, security *security) (socket, error) {
 	first, err := b.readFirst(ctx, connection)
 	switch {
-	case bytes.Equal(first, clientHello):
+	case security != nil && bytes.Equal(first, clientHello):
 		w := &wire{Conn: connection, in: first}
 		return b.handshake(ctx, &tlsSocket{Conn: tls.Server(w, security.accept), wire: w, tcp: connection})
-	case security.AcceptPlain:
+	case security.acceptsPlain():
 		plain := newNetSocket(connection)
 		plain.first = first
 		return plain, nil // its next read fails again, unless err is the timeout

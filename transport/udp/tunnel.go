@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -13,8 +14,52 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// A tunnel is a TLS connection that carries datagrams to one peer. The first datagram opens it, and
-// the next one after a failure opens it again.
+// Tunnels configures a bus that accepts datagrams over TCP without TLS. No stream to such a bus may
+// begin with the byte 0xED, by which it knows a tunnel.
+type Tunnels struct {
+	// Send makes the bus send its own datagrams so, instead of over UDP. Every peer must then have
+	// Options.Tunnels. It has no effect while the bus sends with TLS.
+	Send bool
+	// SourcePort is like TLS.SourcePort.
+	SourcePort uint16
+}
+
+// SetTunnels replaces Options.Tunnels. It panics if the bus was opened without them.
+func (b *Bus) SetTunnels(options Tunnels) {
+	if b.plainTunnels.Load() == nil {
+		panic("udp: SetTunnels on a bus without Options.Tunnels")
+	}
+	b.plainTunnels.Store(&options)
+}
+
+func (b *Bus) sendsPlainTunnels() bool {
+	options := b.plainTunnels.Load()
+	return options != nil && options.Send
+}
+
+// plainTunnelMark is the first byte of a tunnel without TLS. With TLS, the handshake says what a
+// connection is for.
+const plainTunnelMark = 0xED
+
+// tunnelSocket is the connection of a tunnel, which its own goroutine reads.
+type tunnelSocket interface {
+	socket
+	net.Conn
+}
+
+// isTunnel reports whether a new socket carries datagrams.
+func (b *Bus) isTunnel(s socket) bool {
+	switch s := s.(type) {
+	case *tlsSocket:
+		return s.protocol == datagramProtocol
+	case *netSocket:
+		return b.plainTunnels.Load() != nil && len(s.first) > 0 && s.first[0] == plainTunnelMark
+	}
+	return false
+}
+
+// A tunnel is a TCP or TLS connection that carries datagrams to one peer. The first datagram opens
+// it, and the next one after a failure opens it again.
 //
 //	sender:   source port (2 bytes), length (2 bytes), datagram, length, datagram, … ──►
 //	          ◄── one byte for each datagram                                  : receiver
@@ -27,7 +72,7 @@ type tunnel struct {
 	queue chan []byte
 
 	// socket is nil until the handshake is complete.
-	socket *tlsSocket
+	socket tunnelSocket
 	// mutex orders the changes of the socket's read deadline.
 	mutex sync.Mutex
 	// waiting is set while an acknowledgement is due.
@@ -76,14 +121,30 @@ func (t *tunnel) run() {
 	}
 	defer connection.Close()
 	security := b.security.Load()
-	t.socket, err = b.dialTLS(b.stopping, connection, security.dialTunnel)
+	header, err := t.begin(connection, security)
 	if err == nil {
-		err = t.carry(cmp.Or(security.SourcePort, b.local.Port()))
+		err = t.carry(header)
 	}
 	if err != nil && b.stopping.Err() == nil && !isTimeout(err) {
 		security.report(t.peer, err)
 		b.pauseFor(handshakePause)
 	}
+}
+
+// begin gives the tunnel its socket, and returns the bytes that precede the first datagram.
+func (t *tunnel) begin(connection *net.TCPConn, security *security) (header []byte, err error) {
+	var sourcePort uint16
+	switch plain := t.bus.plainTunnels.Load(); {
+	case security.sendsTLS():
+		t.socket, err = t.bus.dialTLS(t.bus.stopping, connection, security.dialTunnel)
+		sourcePort = security.SourcePort
+	case plain == nil: // SetTLS has turned SendPlain on since the first datagram
+		return nil, net.ErrClosed
+	default:
+		t.socket = newNetSocket(connection)
+		header, sourcePort = []byte{plainTunnelMark}, plain.SourcePort
+	}
+	return binary.BigEndian.AppendUint16(header, cmp.Or(sourcePort, t.bus.local.Port())), err
 }
 
 // remove unregisters the tunnel, and counts the datagrams that it did not send.
@@ -98,7 +159,7 @@ func (t *tunnel) remove() {
 // carry sends datagrams until the connection ends. It returns an error only if the peer
 // acknowledged none, because in TLS 1.3 that is how a client learns that its certificate was
 // rejected.
-func (t *tunnel) carry(sourcePort uint16) (rejected error) {
+func (t *tunnel) carry(header []byte) (rejected error) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -110,7 +171,7 @@ func (t *tunnel) carry(sourcePort uint16) (rejected error) {
 		time.AfterFunc(flushTimeout, func() { _ = t.socket.Close() })
 	})
 	defer unregister()
-	t.write(binary.BigEndian.AppendUint16(nil, sourcePort), ended)
+	t.write(header, ended)
 	// Let the peer close first, because closing with unread acknowledgements would send a reset.
 	t.expectAcknowledgement()
 	_ = t.socket.CloseWrite()
@@ -136,6 +197,9 @@ func (t *tunnel) write(header []byte, ended <-chan struct{}) {
 		}
 		for range len(t.queue) {
 			buffer = appendDatagram(buffer, <-t.queue)
+		}
+		if t.bus.security.Load().sendsTLS() && !isTLS(t.socket) {
+			return // SetTLS has run meanwhile, and the next datagram opens a tunnel with TLS
 		}
 		t.expectAcknowledgement()
 		// If this fails, so does Write.
@@ -182,13 +246,16 @@ func (t *tunnel) readAcknowledgements() error {
 }
 
 // receiveTunnel delivers the datagrams of an inbound tunnel until it ends.
-func (b *Bus) receiveTunnel(socket *tlsSocket, host netip.Addr) {
+func (b *Bus) receiveTunnel(socket tunnelSocket, host netip.Addr) {
 	buffer := make([]byte, transport.MaxDatagram)
 	reader := bufio.NewReaderSize(socket, len(buffer))
 	readNumber := func() (uint16, error) {
 		_ = socket.SetDeadline(time.Now().Add(2 * tunnelIdle)) // if this fails, so does the read
 		_, err := io.ReadFull(reader, buffer[:2])
 		return binary.BigEndian.Uint16(buffer), err
+	}
+	if !isTLS(socket) {
+		_, _ = reader.Discard(1) // plainTunnelMark, which has arrived
 	}
 	port, err := readNumber()
 	if err != nil {
