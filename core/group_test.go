@@ -36,6 +36,8 @@ type testGroup struct {
 	uninformed bool
 	// unreplicated drops all replication messages.
 	unreplicated bool
+	// withoutUDP drops all datagrams.
+	withoutUDP bool
 	// stuck are the nodes whose node logs do not become durable.
 	stuck map[int]bool
 	// slow makes data logs durable only in persistData, even if a node requests a sync.
@@ -113,7 +115,7 @@ func (g *testGroup) round() (happened bool) {
 		h.datagrams, h.streams = nil, nil
 		for _, effect := range datagrams {
 			happened = true
-			if to := g.nodeAt(effect.To); to >= 0 && !g.mute[i] && !g.mute[to] {
+			if to := g.nodeAt(effect.To); to >= 0 && !g.mute[i] && !g.mute[to] && !g.withoutUDP {
 				g.nodes[to].step(&Datagram{From: h.address, Bytes: effect.Bytes})
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -31,8 +32,9 @@ import (
 // one cluster can meet too, which finds a member that has moved. That meeting succeeds when the
 // configuration has the new address.
 type meetings struct {
-	at      *step.Current
-	options *Options
+	at       *step.Current
+	options  *Options
+	settings *settings.Settings
 
 	active []*meeting
 	// seedAt is when the node tries its next seed peer.
@@ -67,6 +69,8 @@ type meeting struct {
 	seeded bool
 	// challenged is set once the target has asked for a password.
 	challenged bool
+	// overUDP is set if the hellos travel over UDP.
+	overUDP bool
 	// checksSeeds is set once it has waited for the other seed peers; see seedCheck.
 	checksSeeds bool
 	// member is the member that this node looks for on its own, in case it has left for another
@@ -84,6 +88,8 @@ const (
 	errTooManyMeetings = errorreply.Error("ERR Too many CLUSTER MEET requests are in progress")
 	errMeetUnanswered  = errorreply.Error("ERR No node answered in time at that address and cluster bus port. " +
 		"One may still answer, so the outcome is unknown")
+	errUDPUnanswered = errMeetUnanswered + ". If a node runs there, the port may be blocked for UDP: " +
+		"open it for UDP too, or set cluster-bus-udp no on all nodes"
 	errTwoClusters = errorreply.Error("ERR Both nodes belong to clusters of several nodes, which cannot be merged")
 )
 
@@ -109,7 +115,7 @@ func (ms *meetings) begin(at netip.AddrPort) *meeting {
 	var number [8]byte
 	ms.options.fillSecret(number[:])
 	m := &meeting{
-		number: binary.LittleEndian.Uint64(number[:]), at: at, to: at,
+		number: binary.LittleEndian.Uint64(number[:]), at: at, to: at, overUDP: usesUDP(ms.settings),
 		helloAt: ms.at.Now, replyAt: ms.at.Now + replyTime, end: ms.at.Now + meetingTime,
 	}
 	ms.active = append(ms.active, m)
@@ -186,6 +192,9 @@ func (n *Node) advanceMeetings() {
 	n.meetSeeds()
 	for i := 0; i < len(n.meetings.active); {
 		m := n.meetings.active[i]
+		if n.at.Now >= min(m.replyAt, m.end) && m.timeoutError() == errUDPUnanswered {
+			n.udp.meetUnanswered = true
+		}
 		if n.at.Now >= m.replyAt {
 			m.reply(m.timeoutError())
 		}
@@ -208,6 +217,8 @@ func (m *meeting) timeoutError() error {
 		return nil
 	case m.challenged:
 		return errNotAdmitted
+	case m.overUDP:
+		return errUDPUnanswered
 	}
 	return errMeetUnanswered
 }

@@ -86,6 +86,9 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	var err error
 	switch {
 	case envelope.Kind == wire.KindGossip:
+		if gossip.IsPong(envelope.Payload) {
+			n.udp.onPong(n.at, n.settings, reliable)
+		}
 		err = n.receiveGossip(envelope, reliable)
 	case envelope.Kind == wire.KindAddressed:
 		err = n.receiveAddressed(envelope.Sender, envelope.Payload)

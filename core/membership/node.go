@@ -146,6 +146,7 @@ type Node struct {
 	conflict  conflict
 	admission admission
 	meetings  meetings
+	udp       udpWatch
 	seedCheck seedCheck
 	join      joining
 	leaving   leaving
@@ -170,7 +171,7 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	n.raft = raftGroup{at: at, options: &n.options}
 	n.pull = pull{deadline: step.Never}
 	n.updates = updateSource{archive: topology.NewArchive(at.Scale.Of(archiveSize))}
-	n.meetings = meetings{at: at, options: &n.options}
+	n.meetings = meetings{at: at, options: &n.options, settings: n.settings}
 
 	last, records, err := log.load()
 	if err != nil {

@@ -148,6 +148,7 @@ type ProcessSettings struct {
 	ClusterSecret     string       // cluster-secret
 	ClusterSecretFile string       // cluster-secret-file
 	ClusterSecretMode string       // cluster-secret-mode
+	BusUDP            bool         // cluster-bus-udp
 	TLSSettings
 	// ProtectedModeGiven is set once protected-mode has been set explicitly, to either value.
 	ProtectedModeGiven bool

@@ -64,6 +64,12 @@ var table = []struct {
 		Name: "cluster-port", Default: "0", Common: true, kind: startOnly("PORT"),
 		Help: `Port of the cluster bus; 0 means port + 10000. The bus uses both UDP and TCP.`,
 	}, {
+		Name: "cluster-bus-udp", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.BusUDP }),
+		Help: `Whether the node sends its datagrams over UDP. With no, it sends them over TCP, as it always does with
+			tls-cluster. Set it on all nodes if a firewall opens the cluster port only for TCP. Nodes of 0.5.0 and
+			earlier cannot receive them.`,
+	}, {
 		Name: "cluster-announce-ip", Common: true,
 		kind: checked("ADDRESS", announcedIP, func(s *Settings) *string { return &s.AnnounceIP }),
 		Help: `IP address at which clients and nodes reach this node. If empty, it is the first bind address,

@@ -153,6 +153,8 @@ const (
 	MemberGivenUp
 	// DumpSkipped is logged when a dump would take the disk space that the data log needs.
 	DumpSkipped
+	// DatagramsBlocked is logged when members answer pings only over streams.
+	DatagramsBlocked
 	logEventKinds
 )
 
@@ -260,6 +262,8 @@ var logMessages = [logEventKinds]struct {
 	DiskReserveLeft: {LogNotice, "the disk has room again"},
 	DiskReserveMissing: {LogWarning,
 		"the disk has no room for aof-disk-reserve: enlarge it or delete keys now, because a full disk refuses deletions too"},
+
+	DatagramsBlocked: {LogWarning, "other nodes answer only over TCP: open the cluster bus port for UDP, or turn cluster-bus-udp off"},
 }
 
 const scriptMessage = "a script says"

@@ -93,6 +93,7 @@ func (s *Server) locateOriginal(locator membership.Locator) ([]netip.AddrPort, e
 		return nil, err
 	}
 	peers, inbox := newBus(), make(datagramInbox, 256)
+	peers.tunnels.Send = !s.settings.BusUDP
 	if nodeTLS != nil {
 		nodeTLS.SourcePort = 0 // the replies must not go to the original
 		peers.setTLS(nodeTLS)

@@ -25,6 +25,9 @@ type bus struct {
 	tls            atomic.Pointer[udp.TLS]
 	tlsFailures    atomic.Uint64
 	lastTLSFailure atomic.Pointer[tlsFailure]
+	// tunnels say whether datagrams travel over TCP without TLS. A node always accepts that, so that
+	// a running cluster can change over.
+	tunnels udp.Tunnels
 	// poller reads the streams on the loop. If it is nil, each has a goroutine that reads it.
 	poller clientio.StreamPoller
 	// toNode and toPort translate between the ports' stream IDs and the node's.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/seal"
@@ -54,7 +55,7 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 // listen opens one port, and seals it if there are secrets.
 func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
 	var socket *udp.Bus
-	limits := udp.Options{TLS: b.tls.Load()}
+	limits := udp.Options{TLS: b.tls.Load(), Tunnels: &b.tunnels}
 	if poller, polls := receiver.(udp.Poller); polls && b.poller != nil {
 		limits.Poller = poller
 	}
@@ -80,6 +81,14 @@ func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets 
 	b.sockets = append(b.sockets, socket)
 	b.ports = append(b.ports, port)
 	return port, nil
+}
+
+// configureTunnels applies cluster-bus-udp and cluster-announce-bus-port.
+func (b *bus) configureTunnels(s *settings.Settings) {
+	b.tunnels = udp.Tunnels{Send: !s.BusUDP, SourcePort: uint16(s.AnnounceBusPort)}
+	for _, socket := range b.sockets {
+		socket.SetTunnels(b.tunnels)
+	}
 }
 
 // after schedules call to run after d.

@@ -129,6 +129,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	}
 	undo = append(undo, func() { l.clients.Shutdown(0) })
 	l.bus.setTLS(loaded.nodeTLS)
+	l.bus.configureTunnels(&s.settings)
 	s.reloadSeconds.Store(s.settings.ReloadInterval)
 	l.bus.poller, _ = l.clients.(clientio.StreamPoller)
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured

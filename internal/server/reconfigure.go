@@ -57,6 +57,7 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	s.reconfigureLog(changed, logFile)
 	s.loop.configureData(&changed.AppendSettings)
 	s.loop.bus.setSecrets(secrets, sealModes[changed.ClusterSecretMode])
+	s.loop.bus.configureTunnels(changed)
 	turnedOn := changed.AppendOnly && !s.settings.AppendOnly
 	s.settings = *changed
 	if turnedOn && s.loop.loader.done && s.redis.isMarked() {

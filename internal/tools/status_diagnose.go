@@ -225,6 +225,7 @@ func (f *findings) checkNode(n *surveyedNode) {
 	case n.failed:
 		f.add(degraded, n, "%s answers here, but other nodes cannot reach its bus port.", n)
 	}
+	f.checkUDP(n)
 	f.checkMemory(n)
 	if limit := n.number("maxclients"); limit > 0 && 100*n.number("connected_clients") >= limit*nearLimit {
 		f.add(atRisk, n, "%s has %d clients, and accepts %d.", n, n.number("connected_clients"), limit)
@@ -262,6 +263,18 @@ func (f *findings) checkNode(n *surveyedNode) {
 	}
 	if keys := n.number("cluster_orphaned_keys"); keys > 0 && n.primary == "" {
 		f.add(atRisk, n, "%s hides %d orphaned keys of the slots %s. Adopt or delete them.", n, keys, n.field("cluster_orphaned_slots"))
+	}
+}
+
+// checkUDP names a firewall that opens the bus port only for TCP. A meeting may also have failed
+// because no node had that address, so that is only a note.
+func (f *findings) checkUDP(n *surveyedNode) {
+	const advice = "Open the cluster bus port for UDP too, or set cluster-bus-udp no on all nodes."
+	switch n.field("cluster_udp_problem") {
+	case "blocked":
+		f.add(atRisk, n, "%s gets answers from other nodes only over TCP. %s", n, advice)
+	case "unanswered":
+		f.add(healthy, n, "%s has tried to meet another node, and has never received a datagram, so UDP may be blocked. %s", n, advice)
 	}
 }
 

@@ -107,6 +107,8 @@ func TestStatusFindsProblems(t *testing.T) {
 		{func(c fakeCluster) { c.set("a", "ember_loop_recent_delay_percent:60") }, atRisk, "event loop of a:1 is late 60% of the time"},
 		{func(c fakeCluster) { c.set("a", "ember_loop_recent_delay_percent:30") }, healthy, "event loop of a:1 is late 30% of the time"},
 		{func(c fakeCluster) { c.set("a", "ember_loop_recent_delay_percent:30", "ember_member1:id=cc,slow=1") }, atRisk, "is late 30%"},
+		{func(c fakeCluster) { c.set("b", "cluster_udp_problem:blocked") }, atRisk, "b:1 gets answers from other nodes only over TCP"},
+		{func(c fakeCluster) { c.set("b", "cluster_udp_problem:unanswered") }, healthy, "so UDP may be blocked"},
 		{func(c fakeCluster) { c.set("b", "cluster_voters:1") }, degraded, "still adding voters: raft has 1 of 3"},
 		{func(c fakeCluster) { c.set("c", "run_id:dd") }, degraded, "another node, dd, answers at c:1 and has 7 keys"},
 		{func(c fakeCluster) { c.set("b", "run_id:dd") }, down, `restore-cluster --slots "100-16383"`},

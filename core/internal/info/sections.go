@@ -94,6 +94,9 @@ func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
 		number("cluster_format_level", uint64(r.cluster.State().Format())),
 		number("cluster_newest_format_level", uint64(topology.NewestFormat())),
 	}...)
+	if problem := r.cluster.UDPProblem(); problem != "" {
+		fields = append(fields, command.Field{Name: "cluster_udp_problem", Value: problem})
+	}
 	fields = r.appendRecovery(fields)
 	return append(fields, r.parts.Placement.Info()...)
 }
