@@ -172,15 +172,15 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	if m.asserts() {
 		m.assertAck(f, answer)
 	}
+	if answer.match > f.match {
+		f.stuck = 0
+		m.reviewLink(f, answer)
+		m.tightenThrottle(f, answer.match)
+		f.batching.onAck(max(m.now-answer.stamp, 0))
+	}
 	if !f.matched || answer.match > f.match || (f.fullSync != nil && answer.pages > f.fullSync.first) {
 		m.awaitAck(f)
 		f.throttle.waited = 0
-	}
-	if answer.match > f.match {
-		f.stuck = 0
-		m.tightenThrottle(f, answer.match)
-		m.reviewLink(f, answer)
-		f.batching.onAck(max(m.now-answer.stamp, 0))
 	}
 	if listed, ok := m.shard.InSyncReplica(f.id); ok && !f.matched && listed.Boot < f.boot {
 		m.primary.beatAt = m.now // writes wait for its entry, so review the set at once

@@ -55,9 +55,10 @@ func (m *Machine) resendIfLost(f *follower) {
 // isLong reports whether a message of that size goes in parts on a slow link.
 func (m *Machine) isLong(bytes uint64) bool { return bytes > 2*uint64(m.options.Frame) }
 
-// reviewLink is called before a replica's match index advances.
+// reviewLink is called before a replica's match index advances, and before awaitAck. The answer's
+// stamp does not show how long the entries took, because it may be that of a beacon queued after them.
 func (m *Machine) reviewLink(f *follower, answer *message) {
-	log, isSlow := m.logFor(f), m.now-answer.stamp > m.options.beat()
+	log, isSlow := m.logFor(f), m.now > f.resend.notBefore
 	if isSlow != f.resend.slowLink && m.isLong(log.since(f.match)-log.since(answer.match)) {
 		f.resend.slowLink = isSlow
 	}
