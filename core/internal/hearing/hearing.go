@@ -7,26 +7,30 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// callsToOldVoters is how many calls a beat has once a voter of release 0.5.0 has answered. The estimate
-// for such a voter rests on the caller's own datagrams, and a few of them may be lost by chance.
-const callsToOldVoters = 6
+// burstCalls is how many calls a beat has once a node of release 0.5.0 has answered. The estimate for
+// such a voter rests on datagrams, which are lost rather than delayed. A beat therefore counts as answered
+// only if all of its calls are, which a lossy card rarely achieves.
+const burstCalls = 12
 
 // Hearing is what a member has learned from its calls. The zero value is a closed hearing.
 type Hearing struct {
 	// began is the stamp of the first call, which names the hearing, and calledAt that of the latest.
 	began, calledAt time.Duration
 	beat            time.Duration
-	called          []calledNode
+	// burstsFrom is the first stamp that was sent burstCalls times, or 0.
+	burstsFrom time.Duration
+	called     []calledNode
 }
 
 type calledNode struct {
 	timing
 	// boot is the latest boot that has answered, or 0.
 	boot uint64
-	// report is the node's answer to the call with the stamp reportedFor. It is nil if the node has
-	// not answered, or runs release 0.5.0.
-	report      []Delay
-	reportedFor time.Duration
+	// answers counts its answers to the latest stamp that it has answered, answeredFor.
+	answers     int
+	answeredFor time.Duration
+	// report is the latest one. It is nil if the node has not answered, or runs release 0.5.0.
+	report []Delay
 }
 
 // Began returns when the hearing began. A voter measures each hearing separately, because a member
@@ -56,34 +60,47 @@ func (h *Hearing) Call(now, beat time.Duration, nodes []wire.NodeID, send func(t
 	}
 	wasPaused := now-h.calledAt > beat+beat/2 // so answers may lie unread
 	h.calledAt = now
-	calls := 1
 	for i := range h.called {
 		c := &h.called[i]
 		c.waiting = c.waiting && !wasPaused
 		c.onSent(now)
-		if c.boot > 0 && c.report == nil {
-			calls = callsToOldVoters
+		if c.boot > 0 && c.report == nil && h.burstsFrom == 0 {
+			h.burstsFrom = now
 		}
 	}
-	for range calls {
+	for range h.callsAt(now) {
 		for i := range h.called {
 			send(h.called[i].id, uint64(now))
 		}
 	}
 }
 
+// callsAt returns how many calls with a stamp each node gets.
+func (h *Hearing) callsAt(stamp time.Duration) int {
+	if h.burstsFrom > 0 && stamp >= h.burstsFrom {
+		return burstCalls
+	}
+	return 1
+}
+
 // Answered records a boot's answer to the call with a stamp. It keeps the report, which is nil if the
 // answer has none.
 func (h *Hearing) Answered(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []Delay) {
 	c := h.find(from)
-	if c == nil || stamp < h.began || stamp > h.calledAt {
+	if c == nil || stamp < max(h.began, c.answeredFor) || stamp > h.calledAt {
 		return
 	}
-	c.onAnswer(now, stamp, h.beat)
+	if stamp > c.answeredFor {
+		c.answeredFor = stamp
+		c.answers = 0
+	}
+	c.answers++
+	if c.answers >= h.callsAt(stamp) {
+		c.onAnswer(now, stamp, h.beat)
+	}
 	c.boot = max(c.boot, boot)
-	if report != nil && stamp >= c.reportedFor {
+	if report != nil {
 		c.report = report
-		c.reportedFor = stamp
 	}
 }
 

@@ -70,21 +70,26 @@ func TestMemberInALongStepIsNotLate(t *testing.T) {
 
 func TestCallerEstimatesTheFindingOfAnOldVoter(t *testing.T) {
 	for name, test := range map[string]struct {
-		// These are the beats after which the answers arrive.
+		// These answer so many calls of each beat.
 		voter, peer int
 		peerBoot    uint64
 		want        Finding
 	}{
-		"the peer is dead":       {0, 99, 1, Finding{Peer: 4 * beat}},
-		"the peer has restarted": {0, 0, 2, Finding{Peer: 4 * beat}},
-		"the caller is slow":     {2, 2, 1, Finding{Own: 2 * beat, Calls: 2 * beat}},
+		"the peer is dead":         {burstCalls, 0, 1, Finding{Peer: 4 * beat}},
+		"the peer has restarted":   {burstCalls, burstCalls, 2, Finding{Peer: 4 * beat}},
+		"the peer loses packets":   {burstCalls, burstCalls - 1, 1, Finding{Peer: 3 * beat}},
+		"the caller loses packets": {burstCalls - 1, 1, 1, Finding{Own: 3 * beat, Calls: 3 * beat}},
 	} {
 		var h Hearing
 		const began = time.Minute
 		for now := began; now <= began+4*beat; now += beat {
 			h.Call(now, beat, []wire.NodeID{peer, voter}, func(wire.NodeID, uint64) {})
-			h.Answered(now, voter, 1, now-time.Duration(test.voter)*beat, nil)
-			h.Answered(now, peer, test.peerBoot, now-time.Duration(test.peer)*beat, nil)
+			for range test.voter {
+				h.Answered(now, voter, 1, now, nil)
+			}
+			for range test.peer {
+				h.Answered(now, peer, test.peerBoot, now, nil)
+			}
 		}
 		if got, ok := h.Finding(began+4*beat, voter, caller, peer, 1); !ok || got != test.want {
 			t.Errorf("%s: the finding is %+v, want %+v", name, got, test.want)
