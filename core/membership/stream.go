@@ -48,6 +48,8 @@ type busStream struct {
 	// stale is set if the peer may not receive on it. A stale stream is still read, but Send no
 	// longer uses it.
 	stale bool
+	// apart is set if it carries only the messages of SendApart and their replies.
+	apart bool
 	// createdWall is when it was opened, in Unix milliseconds.
 	createdWall int64
 }
@@ -83,7 +85,7 @@ func (t *streamTable) remove(id step.StreamID) {
 // time, or nil. It prefers the one that was sent on last, so that messages stay in order.
 func (t *streamTable) toPeer(peer wire.NodeID, since time.Duration) (last *busStream) {
 	for _, s := range t.open {
-		usable := s.peer == peer && !s.stale && s.active >= since
+		usable := s.peer == peer && !s.stale && !s.apart && s.active >= since
 		if usable && (last == nil || s.sent > last.sent) {
 			last = s
 		}
@@ -248,7 +250,8 @@ func (t *streamTable) write(s *busStream, sealed []byte) {
 // lastHeard returns the stream on which the peer's last message arrived, or nil.
 func (t *streamTable) lastHeard(peer wire.NodeID) (last *busStream) {
 	for _, s := range t.open {
-		if s.peer == peer && s.heard > 0 && (last == nil || s.heard > last.heard) {
+		isShared := s.peer == peer && !s.apart
+		if isShared && s.heard > 0 && (last == nil || s.heard > last.heard) {
 			last = s
 		}
 	}
@@ -270,10 +273,12 @@ func (n *Node) SendBack(to wire.NodeID, kind wire.Kind, payload []byte) {
 // if the last dial has had no answer. The existing streams are closed only by the next Redial, and
 // only if nothing has arrived on them. Closing them at once could drop the member's own periodic
 // message every time.
-func (n *Node) Redial(to wire.NodeID) {
+func (n *Node) Redial(to wire.NodeID) { n.redial(to, false) }
+
+func (n *Node) redial(to wire.NodeID, apart bool) {
 	for _, s := range slices.Clone(n.streams.open) {
 		switch {
-		case s.peer != to:
+		case s.peer != to, s.apart != apart:
 		case s.stale:
 			n.streams.close(s)
 		default:
@@ -293,7 +298,7 @@ func (n *Node) CloseOtherStreams(peer wire.NodeID) {
 		}
 	}
 	for _, s := range slices.Clone(n.streams.open) {
-		if s.peer == peer && s != last {
+		if s.peer == peer && s != last && !s.apart {
 			n.streams.close(s)
 		}
 	}

@@ -265,3 +265,15 @@ func TestStreamFromANewAddressReplacesAnUnansweredDial(t *testing.T) {
 		t.Errorf("messages take stream %d", got)
 	}
 }
+
+func TestOtherMessagesAvoidAStreamThatIsApart(t *testing.T) {
+	m := newMember(t, testOptions())
+	m.do(func() { m.SendApart(peer, wire.KindReplication, []byte("probe")) })
+	apart := m.streams.lastOpened
+	m.do(func() { m.Send(peer, wire.KindReplication, []byte("entry")) })
+	m.do(func() { m.SendApart(peer, wire.KindReplication, []byte("probe")) })
+	m.do(func() { m.RedialApart(peer) })
+	if shared := m.StreamTo(peer); shared == 0 || shared == apart || len(m.streams.open) != 2 {
+		t.Errorf("of %d streams, the probes take %d and other messages %d", len(m.streams.open), apart, shared)
+	}
+}

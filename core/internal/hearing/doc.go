@@ -9,8 +9,9 @@
 //	       ◄── the members' delays ──         ◄── the same bytes ─────
 //
 // A probe takes the path of a write: it fills several packets, travels on a stream and passes the
-// member's event loop. A healthy voter finds a healthy member prompt whatever the caller's network
-// loses, so one sick machine cannot get another blamed by chance.
+// member's event loop. That stream carries nothing else, so a probe holds up no other message.
+// A healthy voter finds a healthy member prompt whatever the caller's network loses, so one sick machine
+// cannot get another blamed by chance.
 //
 // A voter of release 0.5.0 answers calls, but sends no probes. The caller then estimates the delays from
 // the answers to its own calls.

@@ -37,8 +37,15 @@ const (
 	beatsPerLease = 5
 )
 
-func isHearing(payload []byte) bool {
-	return len(payload) > 0 && payload[0] >= callMessage && payload[0] <= echoMessage
+// isHearing reports whether a payload is one of these messages. reliable is set if it came on a stream.
+func isHearing(payload []byte, reliable bool) bool {
+	switch {
+	case len(payload) == 0:
+		return false
+	case reliable:
+		return payload[0] == probeMessage || payload[0] == echoMessage
+	}
+	return payload[0] == callMessage || payload[0] == answerMessage
 }
 
 // beginFrame resets the frame to a kind and a stamp.
@@ -70,18 +77,14 @@ func (l *Links) Probe(member wire.NodeID) {
 	}
 	l.frame = wire.AppendUvarint(append(append(l.frame[:0], probeMessage), probeHeader...), uint64(l.at.Now))
 	l.frame = append(l.frame, make([]byte, l.at.Scale.Of(probeBytes))...)
-	l.cluster.Send(member, wire.KindReplication, l.frame)
+	l.cluster.SendApart(member, wire.KindReplication, l.frame)
 	l.beginFrame(callMessage, l.at.Now)
 	l.frame = append(l.frame, probeCall)
 	l.sendFrameInDatagram(member)
 }
 
-// Redial implements hearing.Prober. A primary's Send already redials its replicas.
-func (l *Links) Redial(member wire.NodeID) {
-	if !l.Status.Primary || !slices.Contains(l.ownShard().Members, member) {
-		l.cluster.Redial(member)
-	}
-}
+// Redial implements hearing.Prober.
+func (l *Links) Redial(member wire.NodeID) { l.cluster.RedialApart(member) }
 
 func (l *Links) answersProbes() bool { return l.machine != nil && l.machine.AnswersProbes() }
 
@@ -106,7 +109,9 @@ func (l *Links) receiveHearing(envelope *wire.Envelope) error {
 		l.witness.Answered(l.at.Now, envelope.Sender, stamp)
 	case l.answersProbes():
 		l.frame = append(append(l.frame[:0], echoMessage), envelope.Payload[1:]...)
-		l.cluster.SendBack(envelope.Sender, wire.KindReplication, l.frame)
+		l.cluster.ReplyApart(wire.KindReplication, l.frame)
+	default:
+		l.cluster.ReplyApart(wire.KindReplication, nil)
 	}
 	return reader.Err()
 }

@@ -160,7 +160,7 @@ func (s *Store) replicate() {
 // Receive handles a message of another member of the shard. reliable is set if it came on a stream.
 // The error is a *wire.Error.
 func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
-	if isHearing(envelope.Payload) {
+	if isHearing(envelope.Payload, reliable) {
 		return s.Links.receiveHearing(envelope)
 	}
 	if !reliable {
