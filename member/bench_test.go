@@ -15,23 +15,25 @@ import (
 	"github.com/ember-cluster/ember/member"
 )
 
-func benchmarkKeys() (keys []string) {
-	for i := range 1 << 16 {
-		keys = append(keys, "user:"+strconv.Itoa(i))
-	}
-	return keys
-}
-
 func BenchmarkAcquire(b *testing.B) {
 	m, _ := startWithState(b, stateless(), stateless())
-	keys := benchmarkKeys()
+	for _, count := range []int{64, 1 << 16} { // the second touches all slots
+		b.Run("keys="+strconv.Itoa(count), func(b *testing.B) { benchmarkAcquire(b, m, count) })
+	}
+}
+
+func benchmarkAcquire(b *testing.B, m *member.Member, count int) {
+	var keys []string
+	for i := range count {
+		keys = append(keys, "user:"+strconv.Itoa(i))
+	}
 	var starts atomic.Int64
 	b.ReportAllocs()
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
 		ctx := b.Context()
 		for i := int(starts.Add(9973)); pb.Next(); i++ {
-			release, err := m.Acquire(ctx, keys[i%len(keys)])
+			release, err := m.Acquire(ctx, keys[i&(count-1)])
 			if err != nil {
 				b.Error(err)
 				return
