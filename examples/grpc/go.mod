@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/ember-cluster/ember v0.0.0
 	google.golang.org/grpc v1.83.2
-	google.golang.org/protobuf v1.36.11
+	google.golang.org/protobuf v1.36.12
 )
 
 require (

@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	github.com/ember-cluster/ember v0.0.0
 	go.etcd.io/raft/v3 v3.7.0
-	google.golang.org/protobuf v1.36.11
+	google.golang.org/protobuf v1.36.12
 )
 
 require (
