@@ -3,7 +3,6 @@ package scenarios
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
@@ -93,7 +92,7 @@ func drillSlowLinks(e *episode) {
 // drillReplacements replaces all nodes by empty ones within the default replacement delay.
 func drillReplacements(e *episode) {
 	beginDrills(e, 10*time.Second, lifetimeShape{nodes: 3, standalone: true})
-	e.config.VoterReplacement = core.DefaultOptions().VoterReplacement
+	e.config.VoterReplacement = time.Minute // the default
 	for i := range e.config.Nodes {
 		e.config.Nodes[i].Placement.Machine = 0
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -94,7 +93,7 @@ const (
 func (m *Manager) raftVoteOf(id topology.NodeID) raftVote {
 	group := m.cluster.Consensus().Status()
 	switch {
-	case id == m.cluster.ID() && group.Role == consensus.Observer:
+	case id == m.cluster.ID() && group.ID == 0: // it is an observer
 		return removed
 	case id == m.cluster.ID(), slices.Contains(group.Voters, id), slices.Contains(group.Outgoing, id):
 		return stillVotes
