@@ -83,8 +83,8 @@ func (n *Node) Ready() bool {
 	return n.canSend && n.BootRegistered() && n.Fenced() == nil && !n.bootstrap.pending
 }
 
-// FailReason returns why the node serves no keys if it cannot join a cluster, or if a restore or
-// ClusterInit is the cause, and otherwise "".
+// FailReason returns why the node serves no keys if it cannot join a cluster, or if a restore, a
+// missing founder or ClusterInit is the cause, and otherwise "".
 func (n *Node) FailReason() string {
 	switch obstacle := n.joinObstacle(); {
 	case obstacle != "":
@@ -93,6 +93,8 @@ func (n *Node) FailReason() string {
 		return n.conflict.fence.reason()
 	case n.raft.restored:
 		return restoredReason
+	case !n.missingFounder.IsZero():
+		return missingFounderReason(n.missingFounder)
 	case n.bootstrap.pending:
 		return "cluster-init is waiting: " + n.bootstrap.obstacle
 	}

@@ -20,7 +20,7 @@
 //     (nodes that join each other), dissolve.go, admission.go (proving a password).
 //   - Leaving: forget.go, retired.go (raft IDs that must not be reused).
 //   - Starting a cluster: bootstrap.go (cluster-init), conflict.go (another cluster at this
-//     address).
+//     address), founders.go (the nodes of a Redis Cluster).
 //   - Addresses: registration.go (this node's entry), observed_addr.go and discovery.go (members
 //     that have moved), identity_check.go (copied node IDs), raft_addressing.go.
 //   - The cluster bus: message.go, stream.go.

@@ -182,7 +182,7 @@ func (m *monitor) compareMembers(self wire.NodeID, before, after []topology.Node
 			})
 			after = after[1:]
 		default:
-			if after[0].ID != self && moved(&before[0], &after[0]) {
+			if after[0].ID != self && before[0].Host != topology.UnknownHost && moved(&before[0], &after[0]) {
 				m.at.Log(step.LogEvent{Event: step.MemberMoved, Node: after[0].ID, Details: []step.LogField{
 					{Name: "from", Value: addressOf(&before[0])}, {Name: "to", Value: addressOf(&after[0])},
 				}})

@@ -73,6 +73,8 @@ type Options struct {
 	Recruits bool
 	// Ignores reports whether to drop a hello, an answer to one or an invitation. Optional.
 	Ignores func(other topology.Party, from netip.AddrPort) bool
+	// Loading reports whether the node is loading its keys. Optional.
+	Loading func() bool
 	// Passwords keeps unknown nodes out. Optional.
 	Passwords Passwords
 	// ReleasingChanged is called when Node.Releasing may have changed, except with a new
@@ -115,6 +117,8 @@ type Node struct {
 	state *topology.State
 	// stamp caches state.Stamp().
 	stamp topology.Stamp
+	// missingFounder caches the function of that name.
+	missingFounder wire.NodeID
 	// checked is the last configuration that Check verified. Configurations are immutable.
 	checked *topology.State
 	// gossip is the failure detector. It is nil until canSend is set.

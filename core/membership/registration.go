@@ -47,6 +47,9 @@ func (n *Node) register() {
 	if !n.identityVerified() {
 		return // the node at the recorded address may be the original
 	}
+	if n.withholdsAddress() {
+		return
+	}
 	changes := n.registrationChanges()
 	if len(changes) == 0 {
 		n.registration.accurateIn = n.state
@@ -134,7 +137,7 @@ func (n *Node) reachableAt(known string) bool {
 	at, _ := n.recordedAddr()
 	seen, _ := netip.ParseAddr(n.registration.observedHost)
 	switch {
-	case known == "", n.identity.vacant == at && !n.identity.loopsBack:
+	case known == "", known == topology.UnknownHost, n.identity.vacant == at && !n.identity.loopsBack:
 		return false
 	case at.Addr().IsLoopback(): // a loopback address works only for peers on this machine
 		return seen.IsLoopback()

@@ -188,7 +188,6 @@ var foreignTable = []struct {
 	{ownBus, ignored, []foreignRow{
 		{"bind-source-addr", "", anyText},
 		{"cluster-blacklist-ttl", "60", integer(math.MinInt64, unlimited)},
-		{"cluster-config-file", "nodes.conf", anyText},
 		{"cluster-config-save-behavior", "sync", oneWord("sync", "best-effort")},
 		{"cluster-link-sendbuf-limit", "0b", size(0, unlimited)},
 		{"cluster-slot-migration-log-max-len", "1000", integer(0, unlimited)},
@@ -241,6 +240,7 @@ var foreignTable = []struct {
 		{"propagation-error-behavior", "ignore", oneWord("ignore", "panic", "panic-on-replicas")},
 	}},
 	{"", consulted, []foreignRow{
+		{"cluster-config-file", "nodes.conf", anyText},
 		{"aof-load-corrupt-tail-max-size", "0", integer(0, unlimited)},
 		{"aof-load-truncated", "yes", yesOrNo},
 		{"appenddirname", "appendonlydir", notEmpty},

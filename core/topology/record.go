@@ -65,6 +65,9 @@ func (id ShardID) Compare(other ShardID) int { return bytes.Compare(id[:], other
 // IsZero reports whether the ID names no shard.
 func (id ShardID) IsZero() bool { return id == ShardID{} }
 
+// UnknownHost is the Host of a founding member that has not registered its address yet.
+const UnknownHost = "unknown.invalid"
+
 // Node is a member of the cluster.
 type Node struct {
 	// Invariant: not zero.

@@ -1,4 +1,5 @@
-// Package bootstrap creates the directories of a new cluster.
+// Package bootstrap creates the directories of a new cluster, either evenly laid out or as the
+// nodes.conf of a Redis Cluster describes it.
 package bootstrap
 
 import (
@@ -41,6 +42,7 @@ func Create(nodes []topology.Node, dirs []string, options Options) error {
 		wrap = wal.Unsynced
 	}
 	specs, primaries := make([]topology.ShardSpec, len(nodes)), len(nodes)/(options.Replicas+1)
+	primaryOf := make([]int, len(nodes))
 	for i := range nodes {
 		node, spec := nodes[i], &specs[i]
 		if node.ID.IsZero() {
@@ -52,6 +54,7 @@ func Create(nodes []topology.Node, dirs []string, options Options) error {
 			spec.Slots.AddRange(shareOf(i, primaries))
 		}
 		spec.Nodes = []topology.Node{node}
+		primaryOf[i] = i % primaries
 	}
 	var cluster wire.ClusterID
 	rand.Read(cluster[:])
@@ -60,13 +63,8 @@ func Create(nodes []topology.Node, dirs []string, options Options) error {
 		return err
 	}
 	state = state.WithFormat(topology.NewestFormat()).WithDatabases(options.Databases)
-	for i := primaries; i < len(nodes); i++ {
-		of := specs[i%primaries]
-		next, result := state.Apply(topology.AddMember{Shard: of.ID, Epoch: of.Epoch, Node: specs[i].Nodes[0].ID, NodeEpoch: specs[i].Epoch})
-		if result.Err != nil {
-			return result.Err
-		}
-		state = next
+	if state, err = addReplicas(state, specs, primaryOf); err != nil {
+		return err
 	}
 	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
 	state, result := state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
@@ -83,19 +81,42 @@ func Create(nodes []topology.Node, dirs []string, options Options) error {
 	return cmp.Or(errs...)
 }
 
+// addReplicas moves the only node of specs[i] to the shard specs[primaries[i]], without making it
+// in sync.
+func addReplicas(state *topology.State, specs []topology.ShardSpec, primaries []int) (*topology.State, error) {
+	for i, primary := range primaries {
+		if primary == i {
+			continue
+		}
+		of := &specs[primary]
+		next, result := state.Apply(topology.AddMember{Shard: of.ID, Epoch: of.Epoch, Node: specs[i].Nodes[0].ID, NodeEpoch: specs[i].Epoch})
+		if result.Err != nil {
+			return nil, result.Err
+		}
+		state = next
+	}
+	return state, nil
+}
+
 // shareOf returns the slots of the i'th of nodes equal primaries.
 func shareOf(i, nodes int) slots.Range {
 	return slots.Range{First: slots.Slot(i * slots.Count / nodes), Last: slots.Slot((i+1)*slots.Count/nodes - 1)}
 }
 
-// writeLog creates a node log with the given records. dir must not have one yet.
+// writeLog opens a directory for WriteLog.
 func writeLog(dir string, records [][]byte, wrap func(storage.Directory) storage.Directory) (err error) {
 	directory, err := disk.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, directory.Close()) }()
-	log, recovered, err := wal.OpenNodeLog(wrap(directory), dir)
+	return WriteLog(wrap(directory), dir, records)
+}
+
+// WriteLog creates a node log with the given records. The directory, whose path is dir, must not
+// have one yet.
+func WriteLog(directory storage.Directory, dir string, records [][]byte) (err error) {
+	log, recovered, err := wal.OpenNodeLog(directory, dir)
 	if err != nil {
 		return err
 	}

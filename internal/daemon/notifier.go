@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"os"
@@ -56,7 +57,7 @@ const noSlotsAdvice = "restart this node with --standalone, add it to a cluster 
 
 func (n *notifier) serving(status server.Status) {
 	if !status.HasPeers && !status.HasSlots {
-		n.log.Warn("this node has no slots, and refuses all keys: " + noSlotsAdvice)
+		n.log.Warn("this node has no slots, and refuses all keys: " + cmp.Or(status.NoClusterHint, noSlotsAdvice))
 	}
 	close(n.ready)
 }

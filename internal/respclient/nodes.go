@@ -16,13 +16,17 @@ type Node struct {
 	ID string
 	// Host is empty if the node does not know its own address.
 	Host, Port, Hostname string
-	Flags                []string
+	// BusPort is 0 if the line has none.
+	BusPort uint16
+	Flags   []string
 	// Primary is the ID of a replica's primary, and empty for a primary.
 	Primary   string
 	Epoch     uint64
 	Connected bool
 	// Slots are those that the node owns.
 	Slots slots.Set
+	// OpenSlots are the slots that the node is migrating or importing, as the line has them.
+	OpenSlots []string
 	// alone is set if the reply has no other node.
 	alone bool
 }
@@ -59,7 +63,7 @@ func ParseNodes(reply string) ([]*Node, error) {
 
 // parseNode parses the fields of a line:
 //
-//	id host:port@bus-port[,hostname] flags primary ping-sent pong-received epoch link slots...
+//	id host:port@bus-port[,hostname[,name=value]...] flags primary ping-sent pong-received epoch link slots...
 func parseNode(fields []string) (n *Node, err error) {
 	if len(fields) < 8 {
 		return nil, errors.New("too few fields")
@@ -68,17 +72,32 @@ func parseNode(fields []string) (n *Node, err error) {
 		ID: fields[0], Flags: strings.Split(fields[2], ","), Primary: strings.TrimPrefix(fields[3], "-"),
 		Connected: fields[7] != "disconnected",
 	}
-	address, _, _ := strings.Cut(fields[1], "@")
+	endpoint, names, _ := strings.Cut(fields[1], ",")
+	address, bus, hasBus := strings.Cut(endpoint, "@")
 	colon := strings.LastIndexByte(address, ':') // an IPv6 address has no brackets
 	if colon < 0 {
 		return nil, errors.New("the address has no port")
 	}
 	n.Host, n.Port = strings.Trim(address[:colon], "[]"), address[colon+1:]
-	_, n.Hostname, _ = strings.Cut(fields[1], ",")
+	n.Hostname, _, _ = strings.Cut(names, ",")
+	if hasBus {
+		port, err := strconv.ParseUint(bus, 10, 16)
+		if err != nil {
+			return nil, err
+		}
+		n.BusPort = uint16(port)
+	}
 	if n.Epoch, err = strconv.ParseUint(fields[6], 10, 64); err != nil {
 		return nil, err
 	}
-	isOpenSlot := func(field string) bool { return strings.HasPrefix(field, "[") }
-	n.Slots, err = slots.ParseSet(strings.Join(slices.DeleteFunc(fields[8:], isOpenSlot), " "))
+	var owned []string
+	for _, field := range fields[8:] {
+		if strings.HasPrefix(field, "[") {
+			n.OpenSlots = append(n.OpenSlots, field)
+		} else {
+			owned = append(owned, field)
+		}
+	}
+	n.Slots, err = slots.ParseSet(strings.Join(owned, " "))
 	return n, err
 }

@@ -37,7 +37,8 @@
 // (loading.go).
 //
 // One table decides whether they come from the log, a dump or an AOF of Redis (start_rule.go). The
-// node replaces only the dumps that it has recorded as its own (dump_record.go).
+// node replaces only the dumps that it has recorded as its own (dump_record.go). Another table
+// there decides whether a new node takes its cluster from the nodes.conf of Redis (take_over.go).
 //
 // If a log fails, the node rejects the commands that need it and keeps serving the others. The
 // syncer reopens the log as soon as the disk allows.
@@ -48,7 +49,8 @@
 // transport/seal wraps each port, which reduces the datagram size available to the node. INFO stats
 // counts rejected and dropped messages (cluster_bus_*), and rejections are logged periodically.
 //
-// A goroutine resolves the seed peers that are given by host name (formation.go).
+// A goroutine resolves the seed peers that are given by host name (formation.go), and the names that
+// missing members announce (member_names.go).
 //
 // # Limits
 //

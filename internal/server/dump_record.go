@@ -25,7 +25,8 @@ import (
 // A record that is missing or outdated can only make the node keep a file too many. It could cause
 // a restore only through Stop, which any later boot of any release invalidates.
 //
-// One goroutine uses it at a time: first the loader, then each save, and at last the stop.
+// One goroutine uses it at a time: first the loader, then the loop when it finishes a take-over,
+// then each save, and at last the stop.
 type dumpRecord struct {
 	// Own has the dump that the node last wrote or loaded under each value of dbfilename. While a
 	// save replaces a dump, it has both.
@@ -36,6 +37,8 @@ type dumpRecord struct {
 	Diverged bool `json:"diverged,omitempty"`
 	// OldLog names the directory to which a restore moves the data log (old_log.go).
 	OldLog string `json:"old_log,omitempty"`
+	// TakeOver is nil unless the node comes from the nodes.conf of Redis (take_over.go).
+	TakeOver *takeOverRecord `json:"take_over,omitempty"`
 
 	directory storage.Directory
 	// dir is the path of directory.

@@ -25,6 +25,11 @@ import (
 // saveDump starts a goroutine that writes the dump and reports the result to the node. The loop
 // calls it.
 func (s *Server) saveDump() {
+	if s.takeOver.waits {
+		s.log.Info("not saving a dump, because this node has never served, and the files of Redis have its keys")
+		s.loop.mail.post(func() { s.loop.step(&core.DumpSaved{}) })
+		return
+	}
 	path := s.dumpPath()
 	// A log that was turned on may have a gap until it is synced, which a clean stop ensures.
 	logged := s.settings.AppendOnly && !s.loop.node.Outdated() && !s.loop.loader.turnedOn
@@ -153,7 +158,7 @@ func (s *Server) keepOthersDump(path string) (err error) {
 	}
 	infix := keptInfix
 	if isOwn && isDumpOfRedis(path) {
-		infix = ".redis-"
+		infix = redisInfix
 	} else if isOwn {
 		infix = ".loaded-"
 	}

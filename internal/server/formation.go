@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
@@ -60,6 +61,8 @@ type seedResolver struct {
 	bound []netip.Addr
 	// lastError is the last error logged, so that it is not logged on every attempt.
 	lastError string
+	// nextMember is the index of the member whose turn is next. It belongs to the loop.
+	nextMember int
 }
 
 // seedPause is the time between two attempts to resolve the seed peers.
@@ -74,20 +77,27 @@ func (s *Server) newSeedResolver() *seedResolver {
 	return r
 }
 
+// search is what the node is looking for.
+type search struct {
+	seeking bool
+	cluster topology.ClusterID
+	members []config.SeedPeer
+}
+
 // run runs in its own goroutine until ctx ends.
 func (r *seedResolver) run(ctx context.Context) {
-	peers := r.server.config.SeedPeers.Hostnames()
-	for len(peers) > 0 {
-		if r.seeking(ctx) {
-			seeds := &core.Seeds{}
-			for _, peer := range peers {
-				found := r.lookUp(ctx, peer)
-				if len(found) == 0 {
-					seeds.Unresolved = append(seeds.Unresolved, peer.String())
+	l, peers := r.server.loop, r.server.config.SeedPeers.Hostnames()
+	for hadMembers := false; ; {
+		wanted, _ := askLoop(ctx, l, r.currentSearch)
+		if wanted.seeking && (len(peers) > 0 || len(wanted.members) > 0 || hadMembers) {
+			seeds, members := r.lookUpSeeds(ctx, peers), r.lookUpMembers(ctx, wanted.members)
+			hadMembers = len(members) > 0
+			l.mail.post(func() {
+				if l.node.State().Cluster == wanted.cluster { // a node that has left must not meet them
+					seeds.At = append(seeds.At, members...)
 				}
-				seeds.At = append(seeds.At, slices.DeleteFunc(found, r.isSelf)...)
-			}
-			r.server.loop.mail.post(func() { r.server.loop.step(seeds) })
+				l.step(seeds)
+			})
 		}
 		select {
 		case <-ctx.Done():
@@ -97,36 +107,48 @@ func (r *seedResolver) run(ctx context.Context) {
 	}
 }
 
-// seeking reports whether the node is looking for peers.
-func (r *seedResolver) seeking(ctx context.Context) bool {
-	answer := make(chan bool, 1)
-	r.server.loop.mail.post(func() { answer <- r.server.loop.node.Seeking() })
-	select {
-	case seeking := <-answer:
-		return seeking
-	case <-ctx.Done():
-		return false
+// currentSearch must be called by the loop.
+func (r *seedResolver) currentSearch() search {
+	node := r.server.loop.node
+	if !node.Seeking() {
+		return search{}
 	}
+	return search{seeking: true, cluster: node.State().Cluster, members: r.missingMembers()}
 }
 
-// lookUp returns the addresses of a peer to which the bus can send.
-func (r *seedResolver) lookUp(ctx context.Context, peer config.SeedPeer) (found []netip.AddrPort) {
-	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", peer.Host)
-	if err != nil {
-		if text := err.Error(); text != r.lastError {
-			r.lastError = text
-			r.server.log.Warn("cannot resolve a seed peer", "peer", peer.String(), "error", err)
+func (r *seedResolver) lookUpSeeds(ctx context.Context, peers []config.SeedPeer) *core.Seeds {
+	seeds := &core.Seeds{}
+	for _, peer := range peers {
+		found := r.lookUp(ctx, peer)
+		if len(found) == 0 {
+			seeds.Unresolved = append(seeds.Unresolved, peer.String())
 		}
-		return nil
+		seeds.At = append(seeds.At, slices.DeleteFunc(found, r.isSelf)...)
 	}
+	return seeds
+}
+
+// lookUp is resolve for a seed peer, whose failure it logs.
+func (r *seedResolver) lookUp(ctx context.Context, peer config.SeedPeer) []netip.AddrPort {
+	found, err := r.resolve(ctx, peer.Host, peer.BusPort)
+	if err != nil && err.Error() != r.lastError {
+		r.lastError = err.Error()
+		r.server.log.Warn("cannot resolve a seed peer", "peer", peer.String(), "error", err)
+	}
+	return found
+}
+
+// resolve returns the addresses of a host to which the bus can send. Any goroutine may call it.
+func (r *seedResolver) resolve(ctx context.Context, host string, busPort uint16) (found []netip.AddrPort, err error) {
+	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	for _, address := range addresses {
 		address = address.Unmap()
 		if slices.ContainsFunc(r.bound, func(own netip.Addr) bool { return sameFamily(own, address) }) {
-			found = append(found, netip.AddrPortFrom(address, peer.BusPort))
+			found = append(found, netip.AddrPortFrom(address, busPort))
 		}
 	}
 	slices.SortFunc(found, netip.AddrPort.Compare) // so that all nodes try the same address first
-	return found
+	return found, err
 }
 
 // sameFamily reports whether a socket bound to own handles the IP version of other.

@@ -56,6 +56,8 @@ type loop struct {
 	// onConfigured is Hooks.Configured, and configured the configuration that it was last given.
 	onConfigured func(topology.NodeID, *topology.State)
 	configured   *topology.State
+	// beforeEffects, if not nil, is called after each step, and can withhold its effects.
+	beforeEffects func(core.Event) (proceed bool)
 	// stopping makes the loop end after this iteration.
 	// stopRequested makes it ask the node to stop as soon as the data log is no longer stale.
 	stopping, stopRequested bool
@@ -226,6 +228,9 @@ func (l *loop) step(event core.Event) {
 	at := core.Clock{Now: l.clock.at(now), Wall: now.UnixMilli() + l.wallOffset.Load()}
 	l.delay.runs(at.Now)
 	effects := l.node.Step(at, event)
+	if l.beforeEffects != nil && !l.beforeEffects(event) {
+		return
+	}
 	// Report a new configuration before any reply shows it.
 	if l.onConfigured != nil && l.node.State() != l.configured {
 		l.configured = l.node.State()
@@ -381,12 +386,21 @@ func (l *loop) heldMemory(ctx context.Context) (bytes uint64, loading, ok bool) 
 		bytes   int64
 		loading bool
 	}
-	answer := make(chan state, 1)
-	l.mail.post(func() { answer <- state{l.node.HeldMemory() + core.Inspect(l.node).LogBuffers(), l.node.Loading()} })
+	held, ok := askLoop(ctx, l, func() state {
+		return state{l.node.HeldMemory() + core.Inspect(l.node).LogBuffers(), l.node.Loading()}
+	})
+	return uint64(held.bytes), held.loading, ok
+}
+
+// askLoop calls read on the loop, and returns its result unless ctx ends first. It must not be
+// called by the loop.
+func askLoop[T any](ctx context.Context, l *loop, read func() T) (result T, ok bool) {
+	answer := make(chan T, 1)
+	l.mail.post(func() { answer <- read() })
 	select {
-	case held := <-answer:
-		return uint64(held.bytes), held.loading, true
+	case result = <-answer:
+		return result, true
 	case <-ctx.Done():
-		return 0, false, false
+		return result, false
 	}
 }

@@ -24,6 +24,9 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	c, host := s.config, &s.options.Host
 	options := core.DefaultOptions()
 	options.Announce = c.Announce(cmp.Or(clientPort, noPort), cmp.Or(busPort, noPort))
+	if options.Announce.Host == "" && s.takeOver.waits {
+		options.Announce.Host = s.takeOver.localAddress()
+	}
 	options.NoClientPort, options.NoBus = clientPort == 0, busPort == 0
 	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), s.clusterInit()
 	if options.ClusterInit != nil {
@@ -31,7 +34,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	}
 	options.Databases = c.Databases()
 	options.SentinelPort, options.TLSSentinelPort = uint16(c.SentinelPort), uint16(c.TLSSentinelPort)
-	options.Placement, options.NoClusterHint = c.Placement(), s.options.NoClusterHint
+	options.Placement, options.NoClusterHint = c.Placement(), s.noClusterHint()
 	if s.hasFounderFile {
 		options.NoClusterHint = "" // the node is about to take the slots
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
+	"os"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -35,7 +36,7 @@ func (s *Server) open() error {
 // openDirectory locks the node's directory. A lone node that stores no keys makes do without a
 // writable one, unless that belongs to an earlier node. It is then a new node at each start.
 func (s *Server) openDirectory() (nodeDirectory, error) {
-	directory, err := disk.Open(s.config.Dir)
+	directory, err := s.lockDirectory()
 	if err == nil {
 		return directory, nil
 	}
@@ -47,6 +48,23 @@ func (s *Server) openDirectory() (nodeDirectory, error) {
 	s.log.Info("running without files and without a cluster bus", "reason", err)
 	s.inMemory = true
 	return wal.NewMemoryDirectory(), nil
+}
+
+// lockDirectory locks the configured directory. Of several nodes that share it, the first gets the
+// directory itself. Each other one gets a subdirectory, and keeps to that from then on.
+func (s *Server) lockDirectory() (*disk.Directory, error) {
+	moved := s.config.InSubdirectory()
+	if moved == nil {
+		return disk.Open(s.config.Dir)
+	}
+	if _, err := os.Stat(moved.Dir); err != nil {
+		if directory, err := disk.Open(s.config.Dir); !errors.Is(err, storage.ErrLocked) {
+			return directory, err
+		}
+	}
+	s.log.Info("using a subdirectory, because several nodes share this directory", "dir", moved.Dir)
+	s.config = moved
+	return disk.Open(moved.Dir)
 }
 
 // nodeDirectory is the locked directory of the node's logs. It is usually a disk.Directory.
@@ -70,7 +88,7 @@ func (s *Server) openNode(directory nodeDirectory) error {
 		return wal.DescribeError(s.config.Dir, err)
 	}
 	s.hasFounderFile = slices.Contains(names, wal.FounderFile)
-	nodeWAL, recovered, err := s.openNodeLog(logs, directory.UsedBefore() && !s.hasFounderFile)
+	nodeWAL, recovered, err := s.openMembership(logs, directory.UsedBefore() && !s.hasFounderFile)
 	if err != nil {
 		return err
 	}
@@ -137,6 +155,9 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
 	l.loader.plan, l.loader.options, l.loader.joins = &s.plan, s.loadOptions(), len(c.SeedPeers) > 0 && !s.mayFound()
 	l.loader.onDumpLoaded = s.recordLoadedDump
+	if s.takeOver.waits {
+		l.beforeEffects = s.advanceTakeOver
+	}
 	if s.plan.ignoresLog {
 		l.loader.keepLog = s.copyIgnoredLog
 	}

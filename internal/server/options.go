@@ -92,4 +92,6 @@ type Status struct {
 	HasPeers bool
 	// HasSlots is set if the node's cluster has assigned any slot.
 	HasSlots bool
+	// NoClusterHint says how the node gets slots if it has neither peers nor slots. It may be "".
+	NoClusterHint string
 }

@@ -61,5 +61,7 @@ func (s *Server) status() Status {
 		BusAddr:    netip.AddrPortFrom(host, s.busPort),
 		HasPeers:   len(s.config.SeedPeers) > 0 || len(s.loop.node.State().Nodes()) > 1,
 		HasSlots:   s.loop.node.State().AssignedSlots() > 0,
+
+		NoClusterHint: s.noClusterHint(),
 	}
 }

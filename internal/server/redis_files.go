@@ -25,8 +25,8 @@ import (
 //	after a clean stop  has all keys                 a link to the dump
 //
 // What Redis wrote is renamed, never deleted. A standalone node adopts the files when it begins to
-// serve. In cluster mode it may have only some of their keys, so it waits for its first save. No
-// node adopts the files of a Redis that it finds running.
+// serve, and so does one that has taken over from nodes.conf. Any other may have only some of their
+// keys, so it waits for its first save. No node adopts the files of a Redis that it finds running.
 //
 // The fields belong to the loop.
 type redisFiles struct {
@@ -43,6 +43,9 @@ const (
 	redisMarkerText = "Ember saves a dump at each stop, so that Redis can use this directory again.\n" +
 		"To end that, stop the node, and remove this file and the AOF.\n"
 )
+
+// redisInfix comes between the name of a dump of Redis and the time at which the node has renamed it.
+const redisInfix = ".redis-"
 
 // redisDumpID identifies a dump by its first bytes, which have the time, and by its checksum. It
 // returns "" unless Redis or Valkey has written the file.
@@ -154,22 +157,31 @@ func (r *redisFiles) hasNewAOF() bool { return r.isMarked() && r.aof.FindAdditio
 
 // refusal is the error for logs that lack what Redis has written since. Only the operator can
 // choose, because Redis may in turn have started without the logs' keys.
-func (r *redisFiles) refusal(dump string) error {
+func (r *redisFiles) refusal(dump string, tookOver bool) error {
+	remedy := "move data-0*, data.end, ember-0* and ember.end out of the directory"
+	if tookOver {
+		remedy = movingLogs + " on every node"
+	}
 	return fmt.Errorf("another server has written %s since this node last ran. To load that server's keys, "+
-		"move data-0*, data.end, ember-0* and ember.end out of the directory. To keep this node's keys instead, remove %s",
-		cmp.Or(r.aof.FindAddition(), dump), r.marker())
+		"%s. To keep this node's keys instead, remove %s", cmp.Or(r.aof.FindAddition(), dump), remedy, r.marker())
 }
 
 // replacesRedisFiles reports whether the directory comes from Redis, and the data log takes the
 // place of its files.
 func (s *Server) replacesRedisFiles() bool {
 	r := &s.redis
-	usedDump := bool(s.config.Standalone) && !s.config.SavesNever() && (r.isMarked() || isDumpOfRedis(s.dumpPath()))
+	hadDump := bool(s.config.Standalone) && (r.isMarked() || isDumpOfRedis(s.dumpPath()))
+	usedDump := (hadDump || s.keepsWayBackToCluster()) && !s.config.SavesNever()
 	return s.settings.AppendOnly && (usedDump || r.aof.Find() != "")
 }
 
 // adoptsAtStart reports whether the node adopts the files without waiting for a save.
-func (s *Server) adoptsAtStart() bool { return bool(s.config.Standalone) || s.redis.isMarked() }
+func (s *Server) adoptsAtStart() bool {
+	return bool(s.config.Standalone) || s.keepsWayBackToCluster() || s.redis.isMarked()
+}
+
+// keepsWayBackToCluster reports whether the node has taken over from a nodes.conf that is still there.
+func (s *Server) keepsWayBackToCluster() bool { return s.takeOver.applies && s.takeOver.layout != nil }
 
 // applyRedisSavePoints gives Redis's default for save to a node that is about to adopt the files,
 // because jobs that copy the dump rely on it.
@@ -205,6 +217,11 @@ const wayBackAdvice = "before you go back to Redis, start this node again and st
 // returnRedisFiles gives Redis an AOF with all keys, after the loop has ended. It returns an error
 // if Redis would not find the keys, unless the operator has asked for no dump.
 func (s *Server) returnRedisFiles() error {
+	if s.hasOtherSlotsThanLayout() {
+		s.log.Warn("this node has other slots than the cluster file of Redis gives it, so Redis would lose keys: "+
+			"before you go back, restore that layout. To stay with Ember, remove the file", "file", s.config.NodesFile)
+		return nil // Redis refuses the AOF
+	}
 	if !s.savesForRedis() {
 		return nil
 	}

@@ -58,6 +58,7 @@ type Server struct {
 	redis    redisFiles
 	plan     startPlan
 	dumps    dumpRecord
+	takeOver takeOver
 	// unloaded is the path of a dump that the node has not loaded and does not own, or nil.
 	unloaded atomic.Pointer[string]
 	// saved is the path of this boot's last dump, or "". saveErr is the error of its last attempt.
@@ -165,6 +166,9 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 		s.announceListening()
 		resolver := s.newSeedResolver()
 		background.Go(func() { resolver.run(ctx) })
+		if s.takeOver.waits {
+			background.Go(func() { s.watchTakeOver(ctx, resolver) })
+		}
 	})
 	s.loop.checkStart = func() bool {
 		listening()

@@ -37,9 +37,6 @@ func (s *Server) planStart(logs storage.Directory, recovered core.Recovered) (er
 	if err := wal.ClearUnfinishedDump(logs); err != nil {
 		return err
 	}
-	if s.dumps, err = readDumpRecord(logs, s.config.Dir); err != nil {
-		return err
-	}
 	s.dumps.dropOutdatedStop(recovered)
 	p := &s.plan
 	p.dump, p.aof = s.dumpToLoad(), s.redis.aof.Find()
@@ -49,7 +46,7 @@ func (s *Server) planStart(logs storage.Directory, recovered core.Recovered) (er
 	}
 	switch p.action = p.facts.action(); p.action {
 	case refuseStart:
-		return s.redis.refusal(p.dump)
+		return s.redis.refusal(p.dump, s.takeOver.applies)
 	case restoreDump:
 		p.file = p.dump
 		if err := s.prepareRestore(recovered); err != nil {
@@ -59,6 +56,11 @@ func (s *Server) planStart(logs storage.Directory, recovered core.Recovered) (er
 		p.file = p.dump
 	case loadAOF:
 		p.file = p.aof
+	}
+	if s.takeOver.waits && p.file != "" { // Redis may have run since an earlier boot made the log
+		if err := wal.RemoveDataLog(logs); err != nil {
+			return wal.DescribeError(s.config.Dir, err)
+		}
 	}
 	p.ignoresLog = p.facts.hasLog && !p.facts.appendOnly && p.action != restoreDump && p.facts.dump != dumpCurrent
 	if !p.facts.dump.isUnlogged() || p.action != loadDump { // otherwise this boot continues from the last
@@ -91,6 +93,9 @@ func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered
 		f.hasLog = size > 0 || hasHadDataLog(recovered)
 	} else {
 		f.hasLog = size > 0 && wal.HasKeys(logs)
+	}
+	if s.takeOver.waits {
+		f.hasLog, f.newReplica = false, s.takeOver.layout.IsReplica()
 	}
 	if p.dump != "" {
 		f.dump = s.dumps.stateOf(s.settings.DumpFile, p.dumpID)
@@ -129,7 +134,7 @@ func (s *Server) warnOfIgnoredFiles() {
 			"dir", s.config.Dir)
 	}
 	switch {
-	case p.aof == "" || p.action == loadAOF || s.redis.aof.IsOwn(p.dump):
+	case p.aof == "" || p.action == loadAOF || p.action == awaitPrimary || s.redis.aof.IsOwn(p.dump):
 	case p.facts.hasLog:
 		s.warnOfFile(p.aof, "this node has a data log, which replaces the file: "+
 			"remove the file, or load it by starting a node in a new directory that has only the file")

@@ -1,9 +1,72 @@
 package server
 
+// clusterRule decides where a starting node takes its identity and its cluster from, before the
+// startRule decides about its keys. The first row that applies counts. docs/store/migrating.md has
+// the same table, and a test compares the two.
+var clusterRule = []struct {
+	when    string
+	applies func(clusterFacts) bool
+	then    clusterAction
+}{
+	{
+		"The node has served since it took over, and `nodes.conf` now has other nodes, roles or slots.",
+		func(f clusterFacts) bool { return f.tookOver && f.hasNodeLog && f.hasLayout && !f.sameLayout },
+		refuseLayout,
+	}, {
+		"The node could take over, but another has done so in this directory, and its logs are gone.",
+		func(f clusterFacts) bool { return f.tookOver && !f.hasNodeLog && f.hasLayout && f.mayTakeOver },
+		refuseLayout,
+	}, {
+		"The node has begun to take over but never served, and `nodes.conf` has changed or is gone.",
+		func(f clusterFacts) bool { return f.waits && (!f.sameLayout || !f.hasNodeLog) },
+		startOver,
+	}, {
+		"The node is new, could take over, and finds a `nodes.conf` with slots.",
+		func(f clusterFacts) bool { return !f.hasNodeLog && f.mayTakeOver && f.hasLayout },
+		useLayout,
+	}, {
+		"Otherwise",
+		func(clusterFacts) bool { return true },
+		useNodeLog,
+	},
+}
+
+// clusterFacts are what a node finds about its cluster in its directory and its settings.
+type clusterFacts struct {
+	hasNodeLog bool
+	// mayTakeOver is config.Config.MayTakeOverCluster.
+	mayTakeOver bool
+	// hasLayout is set if there is a nodes.conf that has slots or is invalid. sameLayout is set if
+	// it leads to the cluster that an earlier boot has derived.
+	hasLayout, sameLayout bool
+	// waits is set if an earlier boot has begun to take over, and tookOver if one may have served.
+	waits, tookOver bool
+}
+
+// clusterAction is an outcome of the clusterRule, in the words of the manual.
+type clusterAction string
+
+const (
+	useNodeLog   clusterAction = "ignores `nodes.conf`"
+	useLayout    clusterAction = "takes over"
+	startOver    clusterAction = "renames its logs to `unused-*`, and starts as a new node"
+	refuseLayout clusterAction = "refuses to start, and says how to choose"
+)
+
+// action applies the clusterRule.
+func (f clusterFacts) action() clusterAction {
+	for _, row := range clusterRule {
+		if row.applies(f) {
+			return row.then
+		}
+	}
+	panic("embernode: the last row of the cluster rule does not apply")
+}
+
 // startRule decides where a starting node takes its keys from. The first row that applies counts.
 // docs/store/persistence.md has the same table, and a test compares the two.
 //
-// No row deletes anything. A dump that its row does not load, and that is no copy of the log that
+// No row deletes a key. A dump that its row does not load, and that is no copy of the log that
 // it loads, is the user's from then on: the next save renames it instead of replacing it.
 var startRule = []struct {
 	when    string
@@ -14,6 +77,10 @@ var startRule = []struct {
 		"A restore was interrupted.",
 		func(f startFacts) bool { return f.restoring },
 		restoreDump,
+	}, {
+		"The node is a new replica, by `nodes.conf` or `replicaof`.",
+		func(f startFacts) bool { return f.newReplica },
+		awaitPrimary,
 	}, {
 		"Redis has added to the AOF since the node took over from it.",
 		func(f startFacts) bool { return f.redisAppended },
@@ -57,7 +124,7 @@ var startRule = []struct {
 type startFacts struct {
 	appendOnly bool
 	// hasLog is set if the node has a data log, or must have one. With appendonly no, only a log
-	// with keys counts.
+	// with keys counts. None does while the node waits to take over, because it is only a copy.
 	hasLog, hasAOF bool
 	dump           dumpState
 	// standsIn is set if Redis would load the dump, and nobody else depends on the node's keys: it
@@ -65,6 +132,8 @@ type startFacts struct {
 	standsIn bool
 	// redisAppended and redisSaved are set if Redis has written those files since redisFiles.adopt.
 	redisAppended, redisSaved bool
+	// newReplica is set if the node is to be a replica, and has never followed its primary.
+	newReplica bool
 	// restoring is set if an earlier start has chosen restoreDump and not finished it.
 	restoring bool
 }
@@ -96,12 +165,13 @@ func (d dumpState) isUnlogged() bool { return d == dumpUnlogged || d == dumpAhea
 type startAction string
 
 const (
-	loadLog     startAction = "loads the data log"
-	loadDump    startAction = "loads the dump"
-	loadAOF     startAction = "loads the AOF"
-	restoreDump startAction = "moves the data log to `old-log-TIME`, and loads the dump"
-	startEmpty  startAction = "starts without keys"
-	refuseStart startAction = "refuses to start, and says how to choose"
+	loadLog      startAction = "loads the data log"
+	loadDump     startAction = "loads the dump"
+	loadAOF      startAction = "loads the AOF"
+	restoreDump  startAction = "moves the data log to `old-log-TIME`, and loads the dump"
+	awaitPrimary startAction = "loads neither the dump nor the AOF, and gets its keys from its primary"
+	startEmpty   startAction = "starts without keys"
+	refuseStart  startAction = "refuses to start, and says how to choose"
 )
 
 // action applies the startRule.

@@ -26,6 +26,8 @@ type Config struct {
 	Names command.Names
 	// ConfigFile is the absolute path of the configuration file, or empty if there is none.
 	ConfigFile string
+	// NodesFile is the path of cluster-config-file, which only Redis writes.
+	NodesFile string
 	// Stdin is the configuration file, if it was read from the standard input.
 	Stdin []byte
 	// HelpPrinted is set if Parse has printed the help. The other fields are then incomplete.
@@ -41,6 +43,8 @@ type Config struct {
 	clusterEnabled string
 	// namedRedis is set if the program runs under one of Redis's names.
 	namedRedis bool
+	// sharedDir is the value of dir if Dir is a subdirectory of it, and otherwise "".
+	sharedDir string
 	// portInFile is set if the value of port comes from a configuration file.
 	portInFile bool
 	// users are the "user" directives, in order.
@@ -162,6 +166,7 @@ func (c *Config) complete() error {
 	}
 	c.limitClients(MaxOpenClients())
 	c.chooseMode()
+	c.NodesFile = c.nodesFile()
 	if err := c.completePorts(); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -30,7 +31,7 @@ func (c *Config) Announce(clientPort, busPort uint16) core.Announce {
 		a.Host = first.WithZone("").String()
 	}
 	if a.Host == "" {
-		a.Host = c.SeedPeers.localAddress()
+		a.Host = LocalAddress(c.SeedPeers)
 	}
 	return a
 }
@@ -40,6 +41,7 @@ func (c *Config) Announce(clientPort, busPort uint16) core.Announce {
 func (c *Config) Parameters(clientPort, busPort uint16) []settings.Parameter {
 	flags := c.Flags
 	flags.Port, flags.ClusterPort = PortNumber(clientPort), PortNumber(busPort)
+	flags.Dir = cmp.Or(c.sharedDir, c.Dir)
 	all := c.standaloneParameters()
 	for _, d := range settings.Definitions() {
 		if !d.Changeable() {

@@ -81,11 +81,11 @@ func (v seedPeers) Hostnames() (names seedPeers) {
 	return names
 }
 
-// localAddress returns the local address that routes to the first reachable peer, or "".
-func (v seedPeers) localAddress() string {
-	for _, peer := range v {
+// LocalAddress returns the local address that routes to the first reachable peer, or "".
+func LocalAddress(peers []SeedPeer) string {
+	for _, peer := range peers {
 		// Connecting a UDP socket sends nothing: it only looks up the route.
-		socket, err := net.Dial("udp", net.JoinHostPort(peer.Host, strconv.Itoa(int(peer.port))))
+		socket, err := net.Dial("udp", net.JoinHostPort(peer.Host, strconv.Itoa(int(peer.BusPort))))
 		if err != nil {
 			continue
 		}

@@ -1,0 +1,173 @@
+package bootstrap
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/respclient"
+)
+
+// Layout is what the nodes.conf of Redis or Valkey says about a cluster.
+//
+// Each node of that cluster derives the same first configuration from its own file, so they need no
+// protocol to agree on one. The cluster ID is a hash of the nodes, their roles and their slots, so
+// nodes whose files disagree on those are in different clusters and ignore each other. Addresses,
+// epochs and health stay out, because they differ between the files of a sound cluster.
+//
+// Nodes of different releases must derive the same bytes. A change of State therefore needs a new
+// layoutVersion.
+type Layout struct {
+	// State is the first configuration. Only the primaries are in sync.
+	State *topology.State
+	Self  wire.NodeID
+	// Peers are the addresses that the file has for the other nodes.
+	Peers map[wire.NodeID]Peer
+}
+
+// Peer is where a node was when Redis stopped.
+type Peer struct {
+	// Hosts are its IP address and its host name, as far as the file has them.
+	Hosts   []string
+	BusPort uint16
+}
+
+const layoutVersion = "nodes.conf 1\n"
+
+// ErrNoSlots reports the file of a node whose cluster was never created.
+var ErrNoSlots = errors.New("no node has slots")
+
+// ParseLayout parses a nodes.conf. An error says what the operator can do.
+func ParseLayout(text string) (*Layout, error) {
+	nodes, err := parseNodes(text)
+	if err != nil {
+		return nil, fmt.Errorf("%w. Repair the file, so that Redis would start with it", err)
+	}
+	if !slices.ContainsFunc(nodes, hasSlots) {
+		return nil, ErrNoSlots
+	}
+	layout := &Layout{Peers: map[wire.NodeID]Peer{}}
+	for _, n := range nodes {
+		if len(n.OpenSlots) > 0 {
+			return nil, fmt.Errorf("slot %s is being migrated, so its keys are on two nodes. "+
+				"Start Redis on all nodes again, and finish the migration with its redis-cli --cluster fix", n.OpenSlots[0])
+		}
+		if n.Has("myself") {
+			layout.Self = n.id
+			continue
+		}
+		hosts := slices.DeleteFunc([]string{n.Host, n.Hostname}, func(host string) bool { return host == "" })
+		layout.Peers[n.id] = Peer{Hosts: slices.Compact(hosts), BusPort: n.BusPort}
+	}
+	if layout.Self.IsZero() {
+		return nil, errors.New("no line has the flag myself. Repair the file, so that Redis would start with it")
+	}
+	if layout.State, err = firstConfiguration(nodes); err != nil {
+		return nil, fmt.Errorf("%w. Repair the file, so that Redis would start with it", err)
+	}
+	return layout, nil
+}
+
+// IsReplica reports whether the file makes its own node a replica.
+func (l *Layout) IsReplica() bool {
+	shard, _ := l.State.ShardOf(l.Self)
+	return shard.Primary != l.Self
+}
+
+// Slots returns the slots of the shard of the file's own node.
+func (l *Layout) Slots() slots.Set {
+	shard, _ := l.State.ShardOf(l.Self)
+	return l.State.SlotsOf(shard.ID)
+}
+
+// fileNode is a line of the file.
+type fileNode struct {
+	*respclient.Node
+	id wire.NodeID
+}
+
+func hasSlots(n fileNode) bool { return !n.Slots.Empty() }
+
+// parseNodes returns the members, sorted by ID. It leaves out the entries that Redis does not
+// gossip, because only some files have them.
+func parseNodes(text string) (nodes []fileNode, err error) {
+	for line := range strings.Lines(strings.TrimRight(text, "\x00")) { // Redis may pad the file
+		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "vars ") {
+			continue
+		}
+		parsed, err := respclient.ParseNodes(line)
+		if err != nil {
+			return nil, err
+		}
+		n := fileNode{Node: parsed[0]}
+		if n.id, err = wire.ParseNodeID(n.ID); err != nil {
+			return nil, err
+		}
+		isLeftOver := n.Has("handshake") || n.Has("noaddr")
+		if !isLeftOver || hasSlots(n) || n.Has("myself") {
+			nodes = append(nodes, n)
+		}
+	}
+	slices.SortFunc(nodes, func(a, b fileNode) int { return a.id.Compare(b.id) })
+	return nodes, nil
+}
+
+// primaryOf returns the index of a node's primary. That is its own if it has slots, or if its
+// primary is unknown.
+func primaryOf(nodes []fileNode, i int) int {
+	at := i
+	for range nodes { // after a failover, a replica may still name the former primary
+		if hasSlots(nodes[at]) || nodes[at].Primary == "" {
+			return at
+		}
+		next, found := slices.BinarySearchFunc(nodes, nodes[at].Primary, func(n fileNode, id string) int { return cmp.Compare(n.ID, id) })
+		if !found {
+			break
+		}
+		at = next
+	}
+	return i
+}
+
+func firstConfiguration(nodes []fileNode) (*topology.State, error) {
+	if len(nodes) > topology.MaxNodes {
+		return nil, fmt.Errorf("there are more than %d nodes", topology.MaxNodes)
+	}
+	specs := make([]topology.ShardSpec, len(nodes))
+	primaries := make([]int, len(nodes))
+	var voters []wire.NodeID
+	hash := sha256.New()
+	fmt.Fprint(hash, layoutVersion)
+	for i, n := range nodes {
+		primaries[i] = primaryOf(nodes, i)
+		fmt.Fprintln(hash, n.ID, nodes[primaries[i]].ID, n.Slots.String())
+		// The ports differ, so that no node counts as the successor of another.
+		node := topology.Node{ID: n.id, Host: topology.UnknownHost, ClientPort: uint16(i + 1), BusPort: uint16(i + 1)}
+		if len(nodes) == 1 {
+			node.Host = "" // no peer will report it
+		}
+		shard := sha256.Sum256(n.id[:])
+		specs[i] = topology.ShardSpec{
+			ID: topology.ShardID(shard[:]), Epoch: uint64(i + 1), Nodes: []topology.Node{node}, Slots: n.Slots,
+		}
+		if hasSlots(n) {
+			voters = append(voters, n.id)
+		}
+	}
+	state, err := topology.Build(wire.ClusterID(hash.Sum(nil)), specs...)
+	if err != nil {
+		return nil, err
+	}
+	if state, err = addReplicas(state.WithFormat(topology.Format8), specs, primaries); err != nil {
+		return nil, err
+	}
+	// Only the primaries are sure to start. The leader soon makes a better choice.
+	state, result := state.Apply(topology.SetVoters{Voters: voters[:topology.VoterCount(len(voters))]})
+	return state, result.Err
+}
