@@ -121,6 +121,10 @@ type Options struct {
 	// NoClientPort and NoBus say that the driver does not listen on that port of Announce. INFO then
 	// shows the client port as 0, and CLUSTER MEET is refused, respectively.
 	NoClientPort, NoBus bool
+	// Standby makes the node a replica whose clients know only its primary's address, as with
+	// Redis's replicaof. It takes over only when a client tells it to, or when the primary has lost
+	// writes. In the second case it hands back as soon as it can.
+	Standby bool
 	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
 	// It tells the user how to get a cluster, and must be one line.
 	NoClusterHint string

@@ -60,6 +60,7 @@ func (n *Node) connectParts() {
 		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ReadLog: o.ReadLog, Restart: o.Restart,
 		MeasureLog:   o.MeasureLog,
 		ShareOffsets: o.ShareOffsets,
+		Standby:      o.Standby,
 	})
 	n.reclaim = eviction.NewReclaimer(e, n.store.Log())
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump, o.SaveAtStop)

@@ -37,22 +37,35 @@ var syncSpecs = []*Spec{
 
 const (
 	errReplicaOf           Error = "ERR REPLICAOF not allowed in cluster mode."
-	errReplicaOfStandalone Error = "ERR REPLICAOF is not supported: add a replica with seed-peers or CLUSTER MEET, and promote one with SENTINEL FAILOVER"
+	errReplicaOfStandalone Error = "ERR Only REPLICAOF NO ONE is supported: start a new node with replicaof, or send it CLUSTER MEET"
 )
 
-// replicaOfSpec returns REPLICAOF or its alias, which a node always refuses.
+// replicaOfSpec returns REPLICAOF or its alias.
 func replicaOfSpec(name, since string) *Spec {
 	return &Spec{
 		Name: name, Arity: 3, Flags: Admin | NoScript | Stale | NoAsyncLoading,
-		Group: "server", Since: since, Summary: "Not allowed in a cluster; use CLUSTER REPLICATE.", Complexity: "O(1)",
+		Group: "server", Since: since, Summary: "With NO ONE, makes this node the primary in standalone mode.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "host", Type: StringArgument}, {Name: "port", Type: IntegerArgument}},
-		Run: func(c *Context) {
-			if c.standalone() {
-				c.fail(errReplicaOfStandalone)
-				return
-			}
-			c.fail(errReplicaOf)
-		},
+		Run:       replicaOf,
+	}
+}
+
+// replicaOf runs REPLICAOF NO ONE as CLUSTER FAILOVER FORCE, so the old primary becomes a replica.
+func replicaOf(c *Context) {
+	view := c.node().View()
+	own, _ := view.State.ShardOf(view.Self)
+	switch {
+	case !c.standalone():
+		c.fail(errReplicaOf)
+	case !isWord(c.Args[1], "no") || !isWord(c.Args[2], "one"):
+		c.fail(errReplicaOfStandalone)
+	case view.State.AssignedSlots() == 0: // the node may be about to become a replica
+		c.fail(ErrLoading)
+	case own.Primary == view.Self:
+		_ = c.node().FailOver(Forced) // it keeps a standby from handing back
+		c.ok()
+	default:
+		failOver(c, Forced)
 	}
 }
 

@@ -27,6 +27,8 @@ type notifier struct {
 	// it listens.
 	ready, ended chan struct{}
 	waiting      sync.WaitGroup
+	// loggedLikeRedis is set by logLikeRedis.
+	loggedLikeRedis bool
 }
 
 func (n *notifier) hooks() server.Hooks {
@@ -45,6 +47,7 @@ func (n *notifier) listening(status server.Status) {
 	// one, if that one needs the others.
 	if status.HasPeers {
 		n.releaseParent()
+		n.logLikeRedis()
 	}
 	n.endWaiting() // for the previous boot, if the node has restarted
 	n.ready, n.ended = make(chan struct{}), make(chan struct{})
@@ -59,7 +62,22 @@ func (n *notifier) serving(status server.Status) {
 	if !status.HasPeers && !status.HasSlots {
 		n.log.Warn("this node has no slots, and refuses all keys: " + cmp.Or(status.NoClusterHint, noSlotsAdvice))
 	}
+	n.logLikeRedis()
 	close(n.ready)
+}
+
+// logLikeRedis logs the line for which Testcontainers and many scripts wait, once. They expect the
+// sign of the level before it, which only Redis's format has.
+func (n *notifier) logLikeRedis() {
+	if n.loggedLikeRedis || !n.config.HasRedisName() {
+		return
+	}
+	n.loggedLikeRedis = true
+	line := "Ready to accept connections tcp"
+	if n.config.Settings.LogFormat != "legacy" {
+		line = "* " + line
+	}
+	n.log.Info(line)
 }
 
 // notifyWhenReady keeps the service manager waiting until the node serves.

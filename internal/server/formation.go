@@ -20,7 +20,7 @@ const clusterInitDelay = 1500 * time.Millisecond
 
 // mayFound reports whether the node takes all slots if it finds no cluster that has any.
 func (s *Server) mayFound() bool {
-	return s.hasFounderFile || bool(s.config.ClusterInit || s.config.Standalone)
+	return !s.config.IsStandby() && (s.hasFounderFile || bool(s.config.ClusterInit || s.config.Standalone))
 }
 
 // removeFounderFile is called once the node has founded a cluster, or has joined one instead.

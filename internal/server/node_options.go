@@ -32,7 +32,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	if options.ClusterInit != nil {
 		options.ClusterInit.LoadedDump = func() bool { return s.loop.loader.dump != "" || s.loop.loader.onlyDump.Load() }
 	}
-	options.Databases = c.Databases()
+	options.Databases, options.Standby = c.Databases(), c.IsStandby()
 	options.SentinelPort, options.TLSSentinelPort = uint16(c.SentinelPort), uint16(c.TLSSentinelPort)
 	options.Placement, options.NoClusterHint = c.Placement(), s.noClusterHint()
 	if s.hasFounderFile {

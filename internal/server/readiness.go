@@ -45,6 +45,9 @@ func (s *Server) announceServing() {
 	if s.adoptsAtStart() {
 		s.adoptRedisFiles()
 	}
+	if err := s.retireReplicaDump(); err != nil {
+		s.log.Warn("cannot rename the dump, which this replica has not loaded", "error", err)
+	}
 	s.logIdentity("serving")
 	if hook := s.options.Hooks.Serving; hook != nil {
 		hook(s.status())

@@ -94,6 +94,10 @@ func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered
 	} else {
 		f.hasLog = size > 0 && wal.HasKeys(logs)
 	}
+	if s.config.IsStandby() {
+		state, hasPeers := newestConfiguration(recovered)
+		f.newReplica = state == nil || (!hasPeers && state.AssignedSlots() == 0)
+	}
 	if s.takeOver.waits {
 		f.hasLog, f.newReplica = false, s.takeOver.layout.IsReplica()
 	}

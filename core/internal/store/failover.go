@@ -26,6 +26,8 @@ type Failovers struct {
 	leaving bool
 	// clockAhead is set while the wall clock is far ahead of those of most other nodes.
 	clockAhead bool
+	// told is set while a client wants this node to be the primary; see handBack.
+	told bool
 
 	*member
 	data  *dataLog
@@ -61,9 +63,13 @@ const (
 		"If they are lost for good, stop the other nodes and run 'embernode recover'"
 )
 
-// Begin starts CLUSTER FAILOVER on a replica, or TAKEOVER on a restarted primary.
+// Begin starts CLUSTER FAILOVER on a replica, or TAKEOVER on a restarted primary. FORCE on a primary
+// only records that a client wants it to stay one.
 func (f *Failovers) Begin(mode command.Failover) error {
 	switch {
+	case mode == command.Forced && f.ownShard().Primary == f.cluster.ID():
+		f.told = true
+		return replication.ErrIsPrimary
 	case f.machine == nil && f.Status.Replica():
 		return errStarting
 	case f.machine == nil:
@@ -96,8 +102,20 @@ func (f *Failovers) Begin(mode command.Failover) error {
 		return err
 	}
 	f.requests = append(f.requests, request)
+	f.told = true
 	f.dirty.Cluster = true
 	return nil
+}
+
+// handBack makes a standby resign if it is the primary although no client has asked for that. Only
+// a replica that is no standby can succeed it.
+func (f *Failovers) handBack() {
+	if f.told && len(f.requests) == 0 && f.ownShard().Primary != f.cluster.ID() {
+		f.told = false
+	}
+	if !f.told && f.Status.Primary {
+		_ = f.Resign("it was started with replicaof") // the next step tries again
+	}
 }
 
 // Await passes the outcome of the failover that has just begun to done.

@@ -107,7 +107,8 @@ func (s *Store) applySettings() {
 		s.machine.SetAsync(s.settings.ReplicationAck != settings.AckInSync)
 		s.machine.SetBacklog(s.BacklogSize())
 		s.machine.SetLongestLogTimeout(s.settings.LongestLogTimeout)
-		s.machine.SetTakeover(s.settings.Takeover())
+		delay, automatic := s.settings.Takeover()
+		s.machine.SetTakeover(delay, automatic && !s.options.Standby)
 	}
 }
 
@@ -222,6 +223,9 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	s.machine.SetCanAck(s.canAck())
 	s.reportDiskLag()
 	s.Failovers.reportFitness(s.Rewriter.machine.Running())
+	if s.options.Standby {
+		s.Failovers.handBack()
+	}
 	s.machine.SetExpiresEarly(s.Failovers.clockAhead && s.hasExpiries())
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())

@@ -51,6 +51,7 @@ type Options struct {
 	MeasureLog    func() (size int64, removing bool)
 	Restart       func()
 	ShareOffsets  bool
+	Standby       bool
 }
 
 // Store makes a node's keys durable and replicates them. It must not be copied after Init.

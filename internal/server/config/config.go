@@ -43,6 +43,8 @@ type Config struct {
 	clusterEnabled string
 	// namedRedis is set if the program runs under one of Redis's names.
 	namedRedis bool
+	// primary is the value of replicaof, or nil.
+	primary *SeedPeer
 	// sharedDir is the value of dir if Dir is a subdirectory of it, and otherwise "".
 	sharedDir string
 	// portInFile is set if the value of port comes from a configuration file.
@@ -63,6 +65,9 @@ func Parse(args []string, out io.Writer) (*Config, error) { return ParseAs("embe
 
 // ParseAs is Parse for a program with the given name or path; see IsRedisName.
 func ParseAs(program string, args []string, out io.Writer) (*Config, error) {
+	if asksForSentinel(program, args) {
+		return nil, errSentinel
+	}
 	c := newConfig()
 	c.namedRedis = IsRedisName(filepath.Base(program))
 	if err := c.applyEnvironment(); err != nil {
@@ -167,6 +172,9 @@ func (c *Config) complete() error {
 	c.limitClients(MaxOpenClients())
 	c.chooseMode()
 	c.NodesFile = c.nodesFile()
+	if err := c.completeReplicaOf(); err != nil {
+		return err
+	}
 	if err := c.completePorts(); err != nil {
 		return err
 	}

@@ -27,14 +27,10 @@ func (c *Config) apply(name string, args []string) error {
 	case "loadmodule":
 		c.warnIgnored(name, "Ember does not support modules")
 		return nil
-	case "replicaof", "slaveof", "sentinel":
-		switch {
-		case strings.EqualFold(strings.Join(args, " "), "no one"):
-			return nil
-		case name == "sentinel":
-			return errors.New("sentinel directive while not in sentinel mode")
-		}
-		return errors.New(name + " directive not allowed in cluster mode; in standalone mode, use seed-peers")
+	case "replicaof", "slaveof":
+		return c.setReplicaOf(args)
+	case "sentinel":
+		return errSentinel
 	}
 	if f, ok := settings.FindForeign(name); ok {
 		return c.applyForeign(&f, args)

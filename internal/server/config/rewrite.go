@@ -53,6 +53,9 @@ func (c *Config) entries(current []settings.Parameter, explicit []string) (all [
 		defaultValues["standalone"] = values["standalone"]
 		all = append(all, entry{name: "cluster-enabled", lines: linesOf("cluster-enabled", "no")})
 	}
+	if c.IsStandby() { // the file keeps replicaof
+		defaultValues["seed-peers"] = values["seed-peers"]
+	}
 	for _, d := range settings.Definitions() {
 		value := values[d.Name]
 		isDefault := value == defaultValues[d.Name] && !slices.Contains(explicit, d.Name)

@@ -32,14 +32,17 @@ func (c *Config) StartsAlone() bool {
 // IsRedisName reports whether a program of this name has Redis's default for cluster-enabled.
 func IsRedisName(name string) bool { return name == "redis-server" || name == "valkey-server" }
 
-// chooseMode derives standalone from cluster-enabled, unless it is given. Redis's default does not
-// apply to a node that is told to create or join a cluster. Several shards need cluster mode,
+// HasRedisName reports whether the program runs under such a name.
+func (c *Config) HasRedisName() bool { return c.namedRedis }
+
+// chooseMode derives standalone from cluster-enabled, unless it is given. Redis's default applies
+// under Redis's name and with replicaof, unless the node is told to create or join a cluster. Several shards need cluster mode,
 // whatever cluster-enabled says.
 func (c *Config) chooseMode() {
 	if c.given["standalone"] || c.Placement().Shards > 1 {
 		return
 	}
-	hasRedisDefault := c.namedRedis && c.clusterEnabled == "" && !bool(c.ClusterInit) && len(c.SeedPeers) == 0
+	hasRedisDefault := (c.namedRedis || c.IsStandby()) && c.clusterEnabled == "" && !bool(c.ClusterInit) && len(c.SeedPeers) == 0
 	c.Standalone = toggle(c.clusterEnabled == "no" || hasRedisDefault)
 }
 
@@ -52,7 +55,7 @@ func (c *Config) ForClusterDirectory() (*Config, error) {
 	}
 	kept := *c
 	kept.Standalone = false
-	return &kept, kept.completeStandalone()
+	return &kept, cmp.Or(kept.completeReplicaOf(), kept.completeStandalone())
 }
 
 // completeStandalone checks the settings that depend on the mode.
