@@ -17,7 +17,7 @@ ln -s ../run "$root/var/run"
 # Commands for Redis's image may name its directory, /usr/local/bin.
 install "$node" "$root/usr/bin/embernode"
 install "$(dirname "$0")/docker-entrypoint.sh" "$root/usr/local/bin/"
-for name in {redis,valkey}-{server,cli}; do
+for name in {redis,valkey}-{server,cli,sentinel}; do
   ln -s embernode "$root/usr/bin/$name"
   ln -s ../../bin/embernode "$root/usr/local/bin/$name"
 done
@@ -27,7 +27,7 @@ install "$(find "$busybox" -type f -path '*/bin/busybox')" "$root/usr/bin/busybo
 install -m 644 "$busybox/usr/share/doc/busybox-static/copyright" "$busybox/DEBIAN/control" "$root/usr/share/doc/busybox/"
 # None may have the name of a subcommand, such as init, because the entry point would run it instead.
 for name in '[' ash awk basename cat chmod chown cp cut date df dirname du echo env false find grep gzip head hostname id kill \
-  ln ls mkdir mv nc printf ps rm sed sh sleep sort stat tail tar tee test timeout touch tr true wc wget xargs; do
+  ln ls mkdir mv nc printf ps rm sed seq sh sha256sum sleep sort stat tail tar tee test timeout touch tr true wc wget xargs yes; do
   ln -s busybox "$root/usr/bin/$name"
 done
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
@@ -193,7 +192,7 @@ Find the primary  %[4]s -p %[1]d sentinel get-master-addr-by-name mymaster
 Connect           %[4]s -p %[3]d
 Crash a node      kill -9 %[2]d
 Stop everything   Ctrl-C
-`, nodes[0].port, nodes[0].command.Process.Pid, port, clientName())
+`, nodes[0].port, nodes[0].command.Process.Pid, port, os.Args[0]+" cli")
 		return
 	}
 	fmt.Fprintf(out, `
@@ -201,15 +200,7 @@ Connect           %[3]s -c -p %[1]d
 List the nodes    %[3]s -p %[1]d cluster nodes
 Crash a node      kill -9 %[2]d
 Stop everything   Ctrl-C
-`, nodes[0].port, nodes[len(nodes)-1].command.Process.Pid, clientName())
-}
-
-// clientName returns the command of a client that the user has.
-func clientName() string {
-	if _, err := exec.LookPath("redis-cli"); err == nil {
-		return "redis-cli"
-	}
-	return os.Args[0] + " cli"
+`, nodes[0].port, nodes[len(nodes)-1].command.Process.Pid, os.Args[0]+" cli")
 }
 
 // watch reports nodes that exit, until stopping ends or no node is left.

@@ -94,7 +94,8 @@ func (c *drainCommand) migrate(out io.Writer) error {
 			case err != nil:
 				return nil, err
 			case m.failed:
-				return nil, fmt.Errorf("%s has failed: its slots can be reassigned only without their keys, with redis-cli --cluster fix --cluster-fix-with-unreachable-masters", m)
+				return nil, fmt.Errorf("%s has failed: its slots can be reassigned only without their keys, "+
+					"with CLUSTER DELSLOTSRANGE and ADDSLOTSRANGE on the new owner", m)
 			}
 			m.leaving = true
 			drained = append(drained, m)

@@ -284,7 +284,7 @@ var dependencies = []row{
 		others: []string{"github.com/prometheus/client_golang", "golang.org/x/sys"}},
 	{packages: "internal/tools/connect", ours: []string{"internal/respclient", "internal/server/config"}},
 	{packages: "internal/tools/client", ours: []string{
-		"core/command", "core/redirect", "core/resp", "internal/respclient", "internal/tools/connect"},
+		"core/command", "core/redirect", "core/resp", "internal/oserror", "internal/respclient", "internal/tools/connect"},
 		others: []string{"golang.org/x/term"}},
 	{packages: "internal/tools", ours: []string{
 		"internal/tools/client", "internal/tools/connect", "internal/version",

@@ -11,28 +11,42 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/internal/respclient"
 )
 
 // scan prints the keys of the node.
 func (s *session) scan() error {
+	return s.scanPages(1, func(keys []resp.Value) error {
+		for _, key := range keys {
+			if err := s.printReply([]string{"SCAN"}, &key); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// scanPages calls visit with each page of SCAN. It pauses for the interval after every burst of
+// pages.
+func (s *session) scanPages(burst int, visit func(keys []resp.Value) error) error {
 	ctx, o := context.Background(), &s.options
-	for cursor := "0"; ; pause(ctx, o.Interval.Duration) {
-		command := []string{"SCAN", cursor, "MATCH", o.Pattern, "COUNT", strconv.Itoa(o.Count)}
-		reply, err := s.call(ctx, command)
+	for cursor, pages := "0", 1; ; pages++ {
+		reply, err := s.call(ctx, []string{"SCAN", cursor, "MATCH", o.Pattern, "COUNT", strconv.Itoa(o.Count)})
 		switch {
 		case err != nil:
 			return err
 		case len(reply.Array) != 2:
 			return fmt.Errorf("SCAN error: %s", reply.Str)
 		}
-		for _, key := range reply.Array[1].Array {
-			if err := s.printReply(command, &key); err != nil {
-				return err
-			}
+		if err := visit(reply.Array[1].Array); err != nil {
+			return err
 		}
 		if cursor = string(reply.Array[0].Str); cursor == "0" {
 			return nil
+		}
+		if pages%burst == 0 {
+			pause(ctx, o.Interval.Duration)
 		}
 	}
 }

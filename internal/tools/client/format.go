@@ -14,8 +14,8 @@ func repliesWithText(command []string) bool {
 		"latency doctor", "latency graph", "memory doctor", "memory malloc-stats")
 }
 
-// appendRaw appends a reply in the form for programs: one line for each element, without quotes.
-func appendRaw(dst []byte, v *resp.Value) []byte {
+// AppendRaw appends a reply in the form for programs: one line for each element, without quotes.
+func AppendRaw(dst []byte, v *resp.Value) []byte {
 	switch v.Kind {
 	case resp.KindError:
 		return fmt.Appendf(dst, "%s\n", v.Str)
@@ -30,7 +30,7 @@ func appendRaw(dst []byte, v *resp.Value) []byte {
 		} else if i > 0 {
 			dst = append(dst, '\n')
 		}
-		dst = appendRaw(dst, &v.Array[i])
+		dst = AppendRaw(dst, &v.Array[i])
 	}
 	return append(dst, v.Str...)
 }
@@ -53,7 +53,7 @@ func appendTyped(dst []byte, v *resp.Value, indent int) []byte {
 	case resp.KindMap:
 		return appendEntries(dst, v, indent, "hash", '#')
 	}
-	return appendRaw(dst, v)
+	return AppendRaw(dst, v)
 }
 
 // appendEntries appends an aggregate as a numbered list.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/internal/oserror"
 	"github.com/ember-cluster/ember/internal/tools/connect"
 )
 
@@ -35,9 +36,14 @@ type Options struct {
 	Repeat      int     `name:"repeat" short:"r" default:"1" placeholder:"COUNT" help:"Send the command this often; -1 is for ever."`
 	Interval    seconds `name:"interval" short:"i" placeholder:"SECONDS" help:"Pause between repetitions, and between pages of --scan."`
 	Scan        bool    `name:"scan" xor:"mode" help:"List the keys of the node."`
-	Pattern     string  `name:"pattern" default:"*" placeholder:"PATTERN" help:"With --scan, list only the keys that match."`
-	Count       int     `name:"count" default:"10" placeholder:"COUNT" help:"With --scan, the size of a page. Default: 10."`
+	Pattern     string  `name:"pattern" default:"*" placeholder:"PATTERN" help:"With --scan or --bigkeys, take only the keys that match."`
+	Count       int     `name:"count" default:"10" placeholder:"COUNT" help:"With those, the size of a page. Default: 10."`
 	Pipe        bool    `name:"pipe" xor:"mode" help:"Send standard input, in RESP or as lines, without waiting for replies."`
+	RDB         string  `name:"rdb" xor:"mode" placeholder:"FILE" help:"Write a snapshot of the node's keys to a file, or with - to standard output."`
+	BigKeys     bool    `name:"bigkeys" xor:"mode" help:"Find the node's biggest key of each type."`
+	Latency     bool    `name:"latency" xor:"mode" help:"Measure PING in milliseconds: until Ctrl-C on a terminal, or else for -i seconds."`
+	Eval        string  `name:"eval" placeholder:"FILE" help:"Run a Lua script. A comma between spaces separates its keys from its arguments."`
+	AskPassword bool    `name:"askpass" help:"Read the password from the terminal, or from the first line of standard input."`
 	PipeTimeout seconds `name:"pipe-timeout" default:"30" placeholder:"SECONDS" help:"How long --pipe then waits for a reply. Default: 30."`
 }
 
@@ -61,7 +67,7 @@ var errReported = errors.New("reported")
 func Run(options Options, command []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	s := &session{options: options, stdout: stdout, stderr: stderr}
 	defer s.disconnect()
-	err := s.configure()
+	err := s.configure(stdin)
 	if err == nil {
 		err = s.run(command, stdin)
 	}
@@ -72,18 +78,54 @@ func Run(options Options, command []string, stdin io.Reader, stdout, stderr io.W
 	return 0
 }
 
-// configure derives the initial state from the options and the environment.
-func (s *session) configure() error {
-	o := &s.options
-	database, err := o.ApplyURL()
-	if err != nil {
-		return err
+// Complete adds what the URL, the user and the environment say about the connection. It returns the
+// URL's database.
+func (o *Options) Complete(stdin io.Reader, stderr io.Writer) (database int, err error) {
+	if database, err = o.ApplyURL(); err != nil {
+		return 0, err
 	}
 	if o.Password != nil && !o.NoAuthWarning {
-		fmt.Fprintln(s.stderr, "Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.")
+		fmt.Fprintln(stderr, "Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.")
+	}
+	if o.AskPassword {
+		password, err := askPassword(stdin, stderr)
+		if err != nil {
+			return 0, fmt.Errorf("cannot read the password: %w", err)
+		}
+		o.Password = &password
 	}
 	o.UsePasswordIn("REDISCLI_AUTH")
 	o.UsePasswordIn("VALKEYCLI_AUTH")
+	return database, nil
+}
+
+// askPassword reads one line. It reads no further, because commands may follow.
+func askPassword(stdin io.Reader, stderr io.Writer) (string, error) {
+	if keyboard, ok := stdin.(*os.File); ok && term.IsTerminal(int(keyboard.Fd())) {
+		fmt.Fprint(stderr, "Please input password: ")
+		defer fmt.Fprintln(stderr)
+		password, err := term.ReadPassword(int(keyboard.Fd()))
+		return string(password), err
+	}
+	var line []byte
+	for next := make([]byte, 1); ; line = append(line, next[0]) {
+		_, err := io.ReadFull(stdin, next)
+		if err != nil && (err != io.EOF || len(line) == 0) {
+			return "", err
+		}
+		if err != nil || next[0] == '\n' {
+			return strings.TrimSuffix(string(line), "\r"), nil
+		}
+	}
+}
+
+// configure derives the initial state from the options and the environment.
+func (s *session) configure(stdin io.Reader) error {
+	o := &s.options
+	database, err := o.Complete(stdin, s.stderr)
+	if err != nil {
+		return err
+	}
 	s.address, s.database = o.Address(), *cmp.Or(o.Database, &database)
 	if file, ok := s.stdout.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
 		s.screen = file
@@ -97,15 +139,29 @@ func (s *session) configure() error {
 
 func (s *session) run(command []string, stdin io.Reader) error {
 	o := &s.options
+	if o.Eval != "" {
+		var err error
+		if command, err = evalCommand(o.Eval, command); err != nil {
+			return err
+		}
+	}
 	switch {
 	case len(command) > 0 && (o.Scan || o.Pipe):
 		return errors.New("--scan and --pipe take no command")
+	case len(command) > 0 && (o.RDB != "" || o.BigKeys || o.Latency):
+		return errors.New("--rdb, --bigkeys and --latency take no command")
 	case len(command) == 0 && o.FromStdin:
 		return errors.New("-x needs a command")
 	case o.Scan:
 		return s.scan()
 	case o.Pipe:
 		return s.pipe(stdin)
+	case o.RDB != "":
+		return s.fetchSnapshot(o.RDB)
+	case o.BigKeys:
+		return s.findBigKeys()
+	case o.Latency:
+		return s.measureLatency()
 	case len(command) > 0:
 		return s.runArguments(command, stdin)
 	}
@@ -114,6 +170,19 @@ func (s *session) run(command []string, stdin io.Reader) error {
 		return s.runTerminal(keyboard)
 	}
 	return s.runScript(stdin)
+}
+
+// evalCommand returns the EVAL for a script's file. The words before the first comma are its keys.
+func evalCommand(path string, words []string) ([]string, error) {
+	script, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("Can't open file '%s': %s", path, oserror.Reason(err))
+	}
+	keys, args := words, []string(nil)
+	if comma := slices.Index(words, ","); comma >= 0 {
+		keys, args = words[:comma], words[comma+1:]
+	}
+	return slices.Concat([]string{"EVAL", string(script), strconv.Itoa(len(keys))}, keys, args), nil
 }
 
 func (s *session) runArguments(command []string, stdin io.Reader) error {

@@ -131,9 +131,9 @@ func (s *session) printReply(command []string, reply *resp.Value) error {
 	var text []byte
 	switch {
 	case repliesWithText(command) && !s.inTransaction:
-		text = appendRaw(nil, reply)
+		text = AppendRaw(nil, reply)
 	case s.raw:
-		text = append(appendRaw(nil, reply), '\n')
+		text = append(AppendRaw(nil, reply), '\n')
 	default:
 		text = append(appendTyped(nil, reply, 0), '\n')
 	}
