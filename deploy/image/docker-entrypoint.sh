@@ -24,6 +24,10 @@ is_command() {
   return 1
 }
 
+if [ "${1:-}" = bash ] && ! is_command bash; then
+  echo "docker-entrypoint.sh: this image has sh, but neither bash nor a package manager" >&2
+  exit 127
+fi
 is_command "${1:-}" || set -- /usr/bin/redis-server "$@"
 
 is_drop_in() { [ "${EMBER_DROP_ROOT:-}" = yes ]; }

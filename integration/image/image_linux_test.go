@@ -64,6 +64,18 @@ mount --bind -o ro "$root" "$root" && mount --bind "$volume" "$root/data" &&
 mount -t tmpfs -o mode=755 none "$root/run" && mount --rbind /proc "$root/proc" && mount --bind /dev/null "$root/dev/null" &&
 exec unshare --root "$root" --wd /data --setuid "$user" --setgid "$user" /bin/env -i "$@"`
 
+// clusterInOneContainer runs three nodes in one directory, as the test setups of client libraries do.
+const clusterInOneContainer = `node="redis-server --appendonly no --dbfilename none --cluster-enabled yes"
+for port in $(seq 7002 7003); do timeout 30 $node --port $port --cluster-config-file $port.conf 2>/dev/null & done
+(for _ in $(seq 30); do yes yes | redis-cli --cluster create $(seq 7001 7003 | sed s/^/127.0.0.1:/) && break; sleep 1; done) 2>&1 &
+exec $node --port 7001 --cluster-config-file 7001.conf`
+
+// replicaFromScript writes its configuration as the init container of a Helm chart does.
+const replicaFromScript = `secret=hush && mkdir replica &&
+echo "user default on #$(printf $secret | sha256sum | cut -d ' ' -f 1) ~* +@all" >users.acl &&
+printf 'port 6380\ndir replica\naclfile /data/users.acl\nreplicaof 127.0.0.1 6379\nmasterauth %s\n' $secret >replica.conf &&
+{ timeout 30 valkey-server replica.conf 2>/dev/null & } && exec valkey-server --aclfile /data/users.acl`
+
 func TestDeployImage(t *testing.T) {
 	longtest.External(t, "redis-server", "redis-cli", "unshare", "nsenter", "ip", cmp.Or(os.Getenv("EMBERNODE"), "$EMBERNODE"))
 	if os.Geteuid() != 0 {
@@ -110,6 +122,11 @@ func TestDeployImage(t *testing.T) {
 			"redis-cli -e -a hush save"},
 		"shell": {"drop-in", "", "0", "999", []string{"sh", "-c", "redis-server --requirepass hush"}, "redis-cli -a hush",
 			"redis-cli ping | grep NOAUTH"},
+		"cluster in one container": {"drop-in", "", "0", "999", []string{"sh", "-c", clusterInOneContainer}, "",
+			`redis-cli --cluster check 127.0.0.1:7001 && redis-cli -c -p 7001 set a 1 | grep OK &&
+			redis-cli -p 7002 shutdown now && redis-cli -p 7003 shutdown now`},
+		"replica from a script": {"drop-in", "1000", "1000", "1000", []string{"sh", "-c", replicaFromScript}, "",
+			`valkey-cli -a hush -p 6380 get from | grep -x redis && valkey-cli -a hush -p 6380 shutdown now`},
 		"user": {"drop-in", "1000", "1000", "1000", words("/usr/local/bin/valkey-server --port 60000"), "redis-cli -p 60000",
 			"redis-cli -p 60000 cluster meet 127.0.0.1 1 | grep 'no cluster bus'"},
 		"file": {"nonroot", "", "65532", "65532", words("/etc/redis.conf"), "redis-cli -a hush",

@@ -7,18 +7,30 @@ import (
 	"testing"
 )
 
-func TestManualHasTheStartRule(t *testing.T) {
-	page, err := os.ReadFile("../../docs/store/persistence.md")
+func expectTable(t *testing.T, name, rows string) {
+	page, err := os.ReadFile("../../docs/store/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	table := "|---|---|\n"
+	if !strings.Contains(string(page), "|---|---|\n"+rows+"\n") {
+		t.Errorf("docs/store/%s lacks these rows:\n%s", name, rows)
+	}
+}
+
+func TestManualHasTheStartRule(t *testing.T) {
+	rows := ""
 	for _, row := range startRule {
-		table += fmt.Sprintf("| %s | %s |\n", row.when, row.then)
+		rows += fmt.Sprintf("| %s | %s |\n", row.when, row.then)
 	}
-	if !strings.Contains(string(page), table+"\n") {
-		t.Errorf("docs/store/persistence.md lacks these rows:\n%s", table)
+	expectTable(t, "persistence.md", rows)
+}
+
+func TestManualHasTheClusterRule(t *testing.T) {
+	rows := ""
+	for _, row := range clusterRule {
+		rows += fmt.Sprintf("| %s | %s |\n", row.when, row.then)
 	}
+	expectTable(t, "migrating.md", rows)
 }
 
 func TestShellWord(t *testing.T) {

@@ -160,7 +160,7 @@ func TestClientDiffersFromRedisCLI(t *testing.T) {
 	t.Parallel()
 	p, c := startStandalone(t)
 	checkClient(t, os.Args[0], p, []clientCase{
-		{args: "--bigkeys", stderr: "embernode: the flag --bigkeys is not supported. --help lists those that are\n", status: 1},
+		{args: "--hotkeys", stderr: "embernode: the flag --hotkeys is not supported. --help lists those that are\n", status: 1},
 		{args: "-n 99 flushdb", stderr: "SELECT 99 failed: ERR DB index is out of range\n", status: 1},
 		{args: "-e", stdin: "incrby k x\nping", stdout: notAnInteger + "\nPONG\n", status: 1},
 		{env: "EMBER_REQUIREPASS=pw", args: "ping", stdout: "PONG\n"},
