@@ -87,8 +87,6 @@ var foreignTable = []struct {
 		{"replica-ignore-maxmemory", "yes", yesOrNo},
 		{"replica-lazy-flush", "no", yesOrNo},
 		{"replica-read-only", "yes", yesOrNo},
-		{"replicaof", "", anyText},
-		{"slaveof", "", anyText},
 	}},
 	{ownReplication, unlisted, []foreignRow{
 		{"cluster-replica-priority", "100", integer(0, unlimited)},
@@ -241,6 +239,8 @@ var foreignTable = []struct {
 	}},
 	{"", consulted, []foreignRow{
 		{"cluster-config-file", "nodes.conf", anyText},
+		{"replicaof", "", anyText},
+		{"slaveof", "", anyText},
 		{"aof-load-corrupt-tail-max-size", "0", integer(0, unlimited)},
 		{"aof-load-truncated", "yes", yesOrNo},
 		{"appenddirname", "appendonlydir", notEmpty},

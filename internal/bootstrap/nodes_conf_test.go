@@ -49,7 +49,7 @@ func TestFilesOfOneClusterGiveOneConfiguration(t *testing.T) {
 			t.Error(err)
 		}
 		// Every release must derive these bytes, or change layoutVersion.
-		if got := fmt.Sprintf("%.8x", sha256.Sum256(layout.State.Append(nil))); got != "HASH" {
+		if got := fmt.Sprintf("%.8x", sha256.Sum256(layout.State.Append(nil))); got != "02f8613c0f8fd8d1" {
 			t.Errorf("the configuration has the hash %s:\n%v", got, layout.State)
 		}
 	}

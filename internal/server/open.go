@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
-	"os"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -17,7 +16,6 @@ import (
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // open locks the node's directory and opens the node in it.
@@ -48,23 +46,6 @@ func (s *Server) openDirectory() (nodeDirectory, error) {
 	s.log.Info("running without files and without a cluster bus", "reason", err)
 	s.inMemory = true
 	return wal.NewMemoryDirectory(), nil
-}
-
-// lockDirectory locks the configured directory. Of several nodes that share it, the first gets the
-// directory itself. Each other one gets a subdirectory, and keeps to that from then on.
-func (s *Server) lockDirectory() (*disk.Directory, error) {
-	moved := s.config.InSubdirectory()
-	if moved == nil {
-		return disk.Open(s.config.Dir)
-	}
-	if _, err := os.Stat(moved.Dir); err != nil {
-		if directory, err := disk.Open(s.config.Dir); !errors.Is(err, storage.ErrLocked) {
-			return directory, err
-		}
-	}
-	s.log.Info("using a subdirectory, because several nodes share this directory", "dir", moved.Dir)
-	s.config = moved
-	return disk.Open(moved.Dir)
 }
 
 // nodeDirectory is the locked directory of the node's logs. It is usually a disk.Directory.

@@ -266,12 +266,12 @@ var dependencies = []row{
 	{packages: "internal/server/clientio", ours: []string{"core", "core/settings", "internal/server/config"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/server/relay", ours: []string{"core/wire", "internal/server/clientio"}},
+	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/respclient", "internal/server/wal"}},
 	{packages: "internal/server", ours: []string{
 		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
 		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
 		"internal/bootstrap", "internal/logdriver", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
-	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/respclient", "internal/server/wal"}},
 	{packages: "internal/testing/nodetest", ours: []string{
 		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest"}},
 	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},

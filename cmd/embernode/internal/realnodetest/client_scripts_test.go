@@ -83,6 +83,8 @@ func TestClientManagesACluster(t *testing.T) {
 			t.Errorf("the node is still a member:\n%s", view)
 		}
 
+		nodetest.StartFails(t, dir, volumes[0].args("--appendonly", "no", "--cluster-config-file", at[0]+".conf")...)
+		expectFiles(t, dir, at[0]+".conf.ember", 0)
 		nodes[0].Kill() // it has the directory itself, which the other must not take
 		nodes[1].Kill()
 		if id := idOf(t, start(volumes[1])); id != primary {

@@ -166,7 +166,7 @@ func TestNodeUnderItsOwnNameAdvisesTheTakeOver(t *testing.T) {
 	t.Parallel()
 	volumes := newVolumes(t, 2)
 	writeNodesFile(t, volumes, 0, "0-9999", "10000-16383")
-	_, c := startAndDial(t, volumes[0].dir)
+	c := servertest.Dial(t, nodetest.Start(t, volumes[0].dir).Address())
 	if reply := c.Call("GET", "k"); !strings.Contains(reply, "under the name redis-server") || strings.Contains(reply, "ADDSLOTS") {
 		t.Error(reply)
 	}
