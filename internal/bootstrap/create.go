@@ -89,7 +89,8 @@ func addReplicas(state *topology.State, specs []topology.ShardSpec, primaries []
 			continue
 		}
 		of := &specs[primary]
-		next, result := state.Apply(topology.AddMember{Shard: of.ID, Epoch: of.Epoch, Node: specs[i].Nodes[0].ID, NodeEpoch: specs[i].Epoch})
+		add := topology.AddMember{Shard: of.ID, Epoch: of.Epoch, Node: specs[i].Nodes[0].ID, NodeEpoch: specs[i].Epoch}
+		next, result := state.Apply(add)
 		if result.Err != nil {
 			return nil, result.Err
 		}

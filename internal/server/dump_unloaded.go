@@ -27,7 +27,7 @@ func (s *Server) reportUnloadedDump() {
 	p := &s.plan
 	reason := ""
 	switch {
-	case p.dump == "" || p.dump == p.file || p.action == awaitPrimary:
+	case p.dump == "" || p.dump == p.file || p.action == syncFromPrimary:
 	case p.dumpIsCopy():
 		if p.facts.standsIn && p.facts.dump != dumpCurrent { // the user may have put the same file back
 			s.warnOfFile(p.dump, "it is this node's own dump, and the data log may have later writes. "+

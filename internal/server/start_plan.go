@@ -138,7 +138,7 @@ func (s *Server) warnOfIgnoredFiles() {
 			"dir", s.config.Dir)
 	}
 	switch {
-	case p.aof == "" || p.action == loadAOF || p.action == awaitPrimary || s.redis.aof.IsOwn(p.dump):
+	case p.aof == "" || p.action == loadAOF || p.action == syncFromPrimary || s.redis.aof.IsOwn(p.dump):
 	case p.facts.hasLog:
 		s.warnOfFile(p.aof, "this node has a data log, which replaces the file: "+
 			"remove the file, or load it by starting a node in a new directory that has only the file")

@@ -80,7 +80,7 @@ var startRule = []struct {
 	}, {
 		"The node is a new replica, by `nodes.conf` or `replicaof`.",
 		func(f startFacts) bool { return f.newReplica },
-		awaitPrimary,
+		syncFromPrimary,
 	}, {
 		"Redis has added to the AOF since the node took over from it.",
 		func(f startFacts) bool { return f.redisAppended },
@@ -165,13 +165,13 @@ func (d dumpState) isUnlogged() bool { return d == dumpUnlogged || d == dumpAhea
 type startAction string
 
 const (
-	loadLog      startAction = "loads the data log"
-	loadDump     startAction = "loads the dump"
-	loadAOF      startAction = "loads the AOF"
-	restoreDump  startAction = "moves the data log to `old-log-TIME`, and loads the dump"
-	awaitPrimary startAction = "loads neither the dump nor the AOF, and gets its keys from its primary"
-	startEmpty   startAction = "starts without keys"
-	refuseStart  startAction = "refuses to start, and says how to choose"
+	loadLog         startAction = "loads the data log"
+	loadDump        startAction = "loads the dump"
+	loadAOF         startAction = "loads the AOF"
+	restoreDump     startAction = "moves the data log to `old-log-TIME`, and loads the dump"
+	syncFromPrimary startAction = "loads neither the dump nor the AOF, and gets its keys from its primary"
+	startEmpty      startAction = "starts without keys"
+	refuseStart     startAction = "refuses to start, and says how to choose"
 )
 
 // action applies the startRule.

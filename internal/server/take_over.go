@@ -262,7 +262,7 @@ func (s *Server) finishTakeOver() error {
 // for the shard's keys, or advise the operator to load it.
 func (s *Server) retireReplicaDump() error {
 	p := &s.plan
-	if p.action != awaitPrimary || p.dump == "" || s.redis.inUse(p.dump) {
+	if p.action != syncFromPrimary || p.dump == "" || s.redis.inUse(p.dump) {
 		return nil
 	}
 	kept := p.dump + redisInfix + timeInName()

@@ -45,8 +45,14 @@ var clusterSubcommands = []clusterSubcommand{
 	{name: "create", usage: "HOST:PORT... [--cluster-replicas COUNT] [--cluster-yes]", least: 1, run: (*clusterManager).create},
 	{name: "check", usage: "HOST:PORT", least: 1, most: 2, run: (*clusterManager).check},
 	{name: "info", usage: "HOST:PORT", least: 1, most: 2, run: (*clusterManager).info},
-	{name: "call", usage: "HOST:PORT COMMAND... [--cluster-only-masters|--cluster-only-replicas]", least: 2, run: (*clusterManager).callAll},
-	{name: "add-node", usage: "NEW:PORT HOST:PORT [--cluster-slave [--cluster-master-id ID]]", least: 2, most: 2, run: (*clusterManager).addNode},
+	{
+		name: "call", usage: "HOST:PORT COMMAND... [--cluster-only-masters|--cluster-only-replicas]",
+		least: 2, run: (*clusterManager).callAll,
+	},
+	{
+		name: "add-node", usage: "NEW:PORT HOST:PORT [--cluster-slave [--cluster-master-id ID]]",
+		least: 2, most: 2, run: (*clusterManager).addNode,
+	},
 	{name: "del-node", usage: "HOST:PORT ID", least: 2, most: 2, run: (*clusterManager).deleteNode},
 	{name: "rebalance", instead: "use embernode rebalance"},
 	{name: "reshard", instead: "use embernode rebalance --weight, embernode drain, or CLUSTER MIGRATESLOTS for certain slots"},

@@ -170,7 +170,8 @@ func (m *clusterManager) meet(n, member *managedNode) error {
 	}); err != nil {
 		return err
 	}
-	if _, err := m.call(n.address, "CLUSTER", "MEET", at.IP.String(), strconv.Itoa(at.Port), strconv.Itoa(int(member.BusPort))); err != nil {
+	port, busPort := strconv.Itoa(at.Port), strconv.Itoa(int(member.BusPort))
+	if _, err := m.call(n.address, "CLUSTER", "MEET", at.IP.String(), port, busPort); err != nil {
 		return err
 	}
 	wanted := cmp.Or(n.Primary, member.ID)

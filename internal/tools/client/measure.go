@@ -120,7 +120,8 @@ func (s *session) tallyPage(t *keyTally, keys []resp.Value) error {
 		kind.keys, kind.total = kind.keys+1, kind.total+size.Int
 		if size.Int > kind.biggest {
 			kind.biggest, kind.biggestKey = size.Int, appendQuoted(nil, []byte(key))
-			fmt.Fprintf(s.stdout, "[%05.2f%%] Biggest %-6s found so far %s with %d %s\n", percent, kind.name, kind.biggestKey, size.Int, kind.units)
+			fmt.Fprintf(s.stdout, "[%05.2f%%] Biggest %-6s found so far %s with %d %s\n",
+				percent, kind.name, kind.biggestKey, size.Int, kind.units)
 		}
 	}
 	return err

@@ -39,10 +39,10 @@ type Options struct {
 	Pattern     string  `name:"pattern" default:"*" placeholder:"PATTERN" help:"With --scan or --bigkeys, take only the keys that match."`
 	Count       int     `name:"count" default:"10" placeholder:"COUNT" help:"With those, the size of a page. Default: 10."`
 	Pipe        bool    `name:"pipe" xor:"mode" help:"Send standard input, in RESP or as lines, without waiting for replies."`
-	RDB         string  `name:"rdb" xor:"mode" placeholder:"FILE" help:"Write a snapshot of the node's keys to a file, or with - to standard output."`
+	RDB         string  `name:"rdb" xor:"mode" placeholder:"FILE" help:"Write a snapshot of the node to a file; - is standard output."`
 	BigKeys     bool    `name:"bigkeys" xor:"mode" help:"Find the node's biggest key of each type."`
 	Latency     bool    `name:"latency" xor:"mode" help:"Measure PING in milliseconds: until Ctrl-C on a terminal, or else for -i seconds."`
-	Eval        string  `name:"eval" placeholder:"FILE" help:"Run a Lua script. A comma between spaces separates its keys from its arguments."`
+	Eval        string  `name:"eval" placeholder:"FILE" help:"Run a Lua script, followed by KEY... , ARGUMENT..."`
 	AskPassword bool    `name:"askpass" help:"Read the password from the terminal, or from the first line of standard input."`
 	PipeTimeout seconds `name:"pipe-timeout" default:"30" placeholder:"SECONDS" help:"How long --pipe then waits for a reply. Default: 30."`
 }

@@ -75,7 +75,8 @@ func TestClientManagesACluster(t *testing.T) {
 		expectClient(t, program, 0, "--cluster info "+at[1], `-> 1 keys \| 5461 slots \| 1 slaves\.$`, `^\[OK\] 1 keys in 3 masters\.$`)
 
 		primary, added := idOf(t, nodes[1]), idOf(t, nodes[6])
-		expectClient(t, program, 0, "--cluster add-node "+at[6]+" "+at[0]+" --cluster-slave --cluster-master-id "+primary, "added correctly")
+		expectClient(t, program, 0, "--cluster add-node "+at[6]+" "+at[0]+" --cluster-slave --cluster-master-id "+primary,
+			"added correctly")
 		expectClient(t, program, 0, "--cluster check "+at[0], covered, "2 additional replica")
 		expectClient(t, program, 1, "--cluster del-node "+at[0]+" "+primary, "is not empty!")
 		expectClient(t, program, 0, "--cluster del-node "+at[0]+" "+added, "RESET SOFT")

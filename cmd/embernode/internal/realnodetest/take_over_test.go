@@ -213,7 +213,9 @@ func TestPeersClusterIsTakenOver(t *testing.T) {
 			nodes = append(nodes, v.start(t, flags...))
 		}
 		expectAll("Redis")
-		servertest.Await(t, "the former primary is a replica", func() bool { return nodes[0].ReplicationField("master_link_status") == "up" })
+		servertest.Await(t, "the former primary is a replica", func() bool {
+			return nodes[0].ReplicationField("master_link_status") == "up"
+		})
 		setAll("Ember")
 		stopAll(t, nodes)
 		if !slices.Equal(file, readFile(t, filepath.Join(volumes[0].dir, "nodes.conf"))) {
