@@ -88,7 +88,7 @@ func (m *Machine) SetPatience(beats int, takesOver bool) { m.SetTakeover(beats, 
 
 // CallAnswered records that a boot of a node has answered Start.Call.
 //
-// Deprecated: Pass the answer to the machine's Hearing, with the voter's report.
+// Deprecated: Use ReceiveReport.
 func (m *Machine) CallAnswered(from wire.NodeID, boot, number uint64) {
 	m.hearing.Answered(m.now, from, boot, time.Duration(number), nil)
 }

@@ -21,8 +21,18 @@ import (
 // more than three leases before its word is enough.
 const unwitnessedShare = 10
 
-// Hearing returns the machine's hearing, to which the node passes the answers to Start.Call.
-func (m *Machine) Hearing() *hearing.Hearing { return &m.hearing }
+// HearingBegan returns the time that names the hearing to which a call of Start.Call belongs.
+func (m *Machine) HearingBegan() time.Duration { return m.hearing.Began() }
+
+// ReceiveReport records a boot's answer to Start.Call. The report is encoded by package hearing, and is
+// nil if the node runs release 0.5.0. The error is a *wire.Error.
+func (m *Machine) ReceiveReport(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []byte) error {
+	delays, err := hearing.DecodeReport(report)
+	if err == nil {
+		m.hearing.Answered(now, from, boot, stamp, delays)
+	}
+	return err
+}
 
 func (m *Machine) holdsHearings() bool {
 	return m.start.Call != nil && m.config.Format() >= topology.Format8

@@ -89,7 +89,7 @@ type Start struct {
 	// ReadLog returns a cursor over the entries after a position, from the node's data log. If it
 	// is nil, a replica that needs older entries than the backlog has gets a full sync.
 	ReadLog func(after Position) EntryCursor
-	// Call sends a node a datagram that it answers at once; see Machine.Hearing. If it is nil,
+	// Call sends a node a datagram that it answers at once; see Machine.ReceiveReport. If it is nil,
 	// the machine blames every silence on the silent member.
 	Call func(to wire.NodeID, number uint64)
 	// Report is called with each promotion, change of the in-sync set and sync. It may be nil.

@@ -12,6 +12,29 @@ type Delay struct {
 	Worst  time.Duration
 }
 
+// AppendReport encodes a voter's report.
+func AppendReport(dst []byte, report []Delay) []byte {
+	for _, delay := range report {
+		dst = wire.AppendUvarint(append(dst, delay.Member[:]...), uint64(delay.Worst))
+	}
+	return dst
+}
+
+// DecodeReport returns nil only for nil data, or with a *wire.Error.
+func DecodeReport(data []byte) ([]Delay, error) {
+	if data == nil {
+		return nil, nil
+	}
+	reader, report := wire.NewReader(data), []Delay{}
+	for reader.Len() > 0 {
+		report = append(report, Delay{Member: reader.NodeID(), Worst: time.Duration(reader.Uvarint())})
+		if err := reader.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return report, nil
+}
+
 // timing measures a node that is sent a message at each beat, and echoes its stamp.
 type timing struct {
 	id wire.NodeID

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/hearing"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -63,7 +62,7 @@ func (l *Links) sendFrameInDatagram(to wire.NodeID) {
 // call implements replication.Start.Call.
 func (l *Links) call(to wire.NodeID, stamp uint64) {
 	l.beginFrame(callMessage, time.Duration(stamp))
-	l.frame = wire.AppendUvarint(append(l.frame, hearingCall), uint64(l.machine.Hearing().Began()))
+	l.frame = wire.AppendUvarint(append(l.frame, hearingCall), uint64(l.machine.HearingBegan()))
 	l.sendFrameInDatagram(to)
 }
 
@@ -104,7 +103,7 @@ func (l *Links) receiveHearing(envelope *wire.Envelope) error {
 	case kind == callMessage:
 		l.answerCall(envelope, stamp, form, &reader)
 	case kind == answerMessage:
-		l.receiveAnswer(envelope, stamp, form, &reader)
+		return l.receiveAnswer(envelope, stamp, form, envelope.Payload[len(envelope.Payload)-reader.Len():])
 	case kind == echoMessage:
 		l.witness.Answered(l.at.Now, envelope.Sender, stamp)
 	case l.answersProbes():
@@ -137,26 +136,19 @@ func (l *Links) answerCall(envelope *wire.Envelope, stamp time.Duration, form by
 			report = l.witness.Called(l.at.Now, call, shard.InSync)
 		}
 		l.beginFrame(answerMessage, stamp)
-		l.frame = append(l.frame, hearingCall)
-		for _, delay := range report {
-			l.frame = wire.AppendUvarint(append(l.frame, delay.Member[:]...), uint64(delay.Worst))
-		}
+		l.frame = hearing.AppendReport(append(l.frame, hearingCall), report)
 		l.sendFrameInDatagram(caller)
 	}
 }
 
-// receiveAnswer handles the answer to a call, of which the reader has the rest.
-func (l *Links) receiveAnswer(envelope *wire.Envelope, stamp time.Duration, form byte, rest *wire.Reader) {
-	var report []hearing.Delay
-	if form == hearingCall {
-		report = []hearing.Delay{}
-		for rest.Len() > 0 && rest.Err() == nil && len(report) < topology.MaxInSync {
-			report = append(report, hearing.Delay{Member: rest.NodeID(), Worst: time.Duration(rest.Uvarint())})
-		}
-	} else {
+// receiveAnswer handles the answer to a call. The error is a *wire.Error.
+func (l *Links) receiveAnswer(envelope *wire.Envelope, stamp time.Duration, form byte, report []byte) error {
+	if form != hearingCall {
+		report = nil
 		l.witness.Answered(l.at.Now, envelope.Sender, stamp)
 	}
-	if l.machine != nil && rest.Err() == nil {
-		l.machine.Hearing().Answered(l.at.Now, envelope.Sender, envelope.Boot, stamp, report)
+	if l.machine == nil {
+		return nil
 	}
+	return l.machine.ReceiveReport(l.at.Now, envelope.Sender, envelope.Boot, stamp, report)
 }
