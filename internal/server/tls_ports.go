@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -38,6 +39,8 @@ type tlsPorts struct {
 	// handshakes is a semaphore that limits concurrent handshakes.
 	handshakes chan struct{}
 	handshaker *clientio.Handshaker
+	// overflows counts the clients that have had to wait for that semaphore.
+	overflows atomic.Uint64
 	// open ends when cancel is called, and with it all handshakes.
 	open   context.Context
 	cancel context.CancelFunc
@@ -49,6 +52,8 @@ const (
 	handshakeTimeout = 10 * time.Second
 	// maxHandshakes limits the memory held by clients that never complete it.
 	maxHandshakes = 512
+	// silenceTimeout is how long a client may send nothing before it gives way to one that waits.
+	silenceTimeout = time.Second
 )
 
 // openTLSPorts opens the TLS ports. No client is accepted before start.
@@ -86,18 +91,29 @@ func (p *tlsPorts) serveListeners(listeners []net.Listener) {
 	for _, listener := range listeners {
 		p.ended.Go(func() {
 			clientio.AcceptLoop(listener, p.log, func(socket net.Conn) {
-				p.handshakes <- struct{}{}
-				p.ended.Go(func() { p.serve(socket.(*net.TCPConn)) })
+				overflows := p.admit()
+				p.ended.Go(func() { p.serve(socket.(*net.TCPConn), overflows) })
 			})
 		})
 	}
 }
 
-// serve is the goroutine of one client.
-func (p *tlsPorts) serve(socket *net.TCPConn) {
+// admit waits until another handshake may begin, and returns the value of overflows at that time.
+func (p *tlsPorts) admit() (overflows uint64) {
+	select {
+	case p.handshakes <- struct{}{}:
+	default:
+		p.overflows.Add(1)
+		p.handshakes <- struct{}{}
+	}
+	return p.overflows.Load()
+}
+
+// serve is the goroutine of one client. overflows is the result of admit.
+func (p *tlsPorts) serve(socket *net.TCPConn, overflows uint64) {
 	// best effort
 	_ = socket.SetKeepAliveConfig(clientio.KeepAliveConfig(time.Duration(p.keepAlive.Load())))
-	connection, err := p.handshake(socket)
+	connection, err := p.handshake(socket, overflows)
 	<-p.handshakes
 	if err != nil {
 		socket.Close()
@@ -119,8 +135,12 @@ func (p *tlsPorts) serve(socket *net.TCPConn) {
 	p.clients.Adopt(detached, from)
 }
 
-func (p *tlsPorts) handshake(socket *net.TCPConn) (*clientio.TLSConn, error) {
-	if err := socket.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+func (p *tlsPorts) handshake(socket *net.TCPConn, overflows uint64) (*clientio.TLSConn, error) {
+	deadline := time.Now().Add(handshakeTimeout)
+	if err := p.awaitHello(socket, overflows); err != nil {
+		return nil, err
+	}
+	if err := socket.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
 	connection, err := p.handshaker.Handshake(p.open, socket, p.config.Load())
@@ -128,6 +148,28 @@ func (p *tlsPorts) handshake(socket *net.TCPConn) (*clientio.TLSConn, error) {
 		return nil, err
 	}
 	return connection, socket.SetDeadline(time.Time{})
+}
+
+// awaitHello waits for a client's first bytes. It gives up early if another client has had to wait
+// since this one was admitted, so that silent connections do not keep others out. A handshake that
+// has begun never gives way, because on a busy node a burst of clients might then complete none.
+func (p *tlsPorts) awaitHello(socket *net.TCPConn, overflows uint64) error {
+	stop := context.AfterFunc(p.open, func() { socket.Close() })
+	defer stop()
+	for range handshakeTimeout / silenceTimeout {
+		if err := socket.SetReadDeadline(time.Now().Add(silenceTimeout)); err != nil {
+			return cmp.Or(p.open.Err(), err)
+		}
+		err := clientio.AwaitInput(socket)
+		isSilent := errors.Is(err, os.ErrDeadlineExceeded)
+		if !isSilent {
+			return cmp.Or(p.open.Err(), err)
+		}
+		if p.overflows.Load() != overflows {
+			break
+		}
+	}
+	return os.ErrDeadlineExceeded
 }
 
 // levelOfFailure returns the level at which to log a failed handshake. A client that has only

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -64,6 +65,44 @@ func TestRaceTLS(t *testing.T) {
 	})
 }
 
+// With spare threads, other goroutines read for the loop, and encrypt the node's own memory. One
+// message to all these subscribers is enough output for that.
+func TestRaceTLSWithSpareThreads(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(4))
+	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+	_, address := serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]))...)
+	plain := servertest.Dial(t, address)
+	plain.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	clients := make([]*servertest.Client, 32)
+	for i := range clients {
+		clients[i] = a.Dial(ports[0], true)
+	}
+	for _, size := range []int{10, 4 << 10, 40 << 10} {
+		valueOf := func(i int) string { return strings.Repeat(fmt.Sprintf("%02d", i), size/2) }
+		for i, c := range clients {
+			key := fmt.Sprint(i)
+			c.Send(servertest.Encode("SET", key, valueOf(i)) + servertest.Encode("GET", key) + servertest.Encode("DEL", key))
+		}
+		for i, c := range clients {
+			if set, got, deleted := c.Text(), c.Text(), c.Text(); set != "OK" || got != valueOf(i) || deleted != "1" {
+				t.Fatalf("client %d got %q, %.20q and %q", i, set, got, deleted)
+			}
+		}
+	}
+	for _, c := range clients {
+		c.Expect("subscribe news 1", "SUBSCRIBE", "news")
+	}
+	for _, size := range []int{10, 40 << 10} {
+		message := strings.Repeat("m", size)
+		plain.Expect(fmt.Sprint(len(clients)), "PUBLISH", "news", message)
+		for i, c := range clients {
+			if got := c.Text(); got != "message news "+message {
+				t.Fatalf("subscriber %d got %.30q", i, got)
+			}
+		}
+	}
+}
+
 // Client limits apply to TLS clients too.
 func TestTLSBounds(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
@@ -88,6 +127,26 @@ func TestTLSBounds(t *testing.T) {
 		}
 		a.Dial(port, true).Expect("PONG", "PING")
 	})
+}
+
+// A silent client keeps its place among the handshakes only until another client needs one.
+func TestRaceSilentTLSClientsGiveWay(t *testing.T) {
+	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+	serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]))...)
+	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
+	late := servertest.Dial(t, address)
+	<-time.After(silenceTimeout * 5 / 4)
+	if err := tls.Client(late.Conn, &tls.Config{InsecureSkipVerify: true}).Handshake(); err != nil {
+		t.Errorf("a client that begins late is refused: %v", err)
+	}
+	began := time.Now()
+	for range maxHandshakes {
+		servertest.Dial(t, address)
+	}
+	a.Dial(ports[0], true).Expect("PONG", "PING")
+	if waited := time.Since(began); waited >= handshakeTimeout {
+		t.Errorf("a client has waited %v for the silent ones", waited)
+	}
 }
 
 func TestTLSVersions(t *testing.T) {

@@ -33,6 +33,19 @@ func hasInput(fd uintptr) bool {
 	return err == nil && n > 0
 }
 
+// AwaitInput waits until a connection has input or has ended, or until its read deadline.
+func AwaitInput(connection syscall.Conn) error {
+	raw, err := connection.SyscallConn()
+	if err != nil {
+		return err
+	}
+	return raw.Read(func(fd uintptr) bool {
+		var first [1]byte
+		_, _, err := syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+		return err != syscall.EAGAIN
+	})
+}
+
 // InputEnded reports whether the peer of a connection has closed its sending side, even if some of
 // its input is still unread.
 func InputEnded(connection syscall.Conn) (ended bool) {
