@@ -14,6 +14,8 @@ type netOutput struct {
 	unwritten atomic.Int64
 	// writeError is the result of the last writer.
 	writeError error
+	// hasDeadline is set once lastReplyTimeout has begun.
+	hasDeadline bool
 
 	// writeOnce is the callback for RawConn.Write. It writes attempt without blocking and stores
 	// the result in taken and failed. It is created once, so that a write does not allocate.
@@ -238,7 +240,8 @@ func (d *netDriver) afterOutput(c *netConnection) {
 	switch {
 	case do&doRecall != 0:
 		d.endRecalled(c)
-	case do&doLimitWait != 0:
+	case do&doLimitWait != 0 && !c.hasDeadline:
+		c.hasDeadline = true
 		c.socket.SetWriteDeadline(time.Now().Add(lastReplyTimeout)) // the writer sees any error
 	case do&doRelease != 0 && c.addCloseNotify():
 		d.write(c)

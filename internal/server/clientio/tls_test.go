@@ -211,6 +211,33 @@ func TestTLSHalfClose(t *testing.T) {
 	})
 }
 
+// deadlineCounter counts the write deadlines that a socket gets.
+type deadlineCounter struct {
+	streamSocket
+	count int
+}
+
+func (c *deadlineCounter) SetWriteDeadline(time.Time) error {
+	c.count++
+	return nil
+}
+
+// The net driver starts many writers for a TLS client. They must not renew lastReplyTimeout.
+func TestTLSLastReplyHasOneDeadline(t *testing.T) {
+	h := newDriverHarness(t, "net")
+	c := h.connectTLS(tls.VersionTLS13, "")
+	connection := h.Driver.(*netDriver).connections[c.id]
+	deadlines := &deadlineCounter{streamSocket: connection.socket}
+	connection.socket = deadlines
+	const size = 8 << 20
+	h.Send(c.id, make([]byte, size), true)
+	h.Finish(c.id)
+	h.Flush()
+	if got, err := h.readAll(c); len(got) != size || err != nil || deadlines.count != 1 {
+		t.Errorf("%d bytes arrive under %d deadlines: %v", len(got), deadlines.count, err)
+	}
+}
+
 func TestTLSInvalidRecordEndsTheInput(t *testing.T) {
 	forEachTLSVersion(t, func(h *driverHarness, version uint16) {
 		c := h.connectTLS(version, "")
