@@ -5,16 +5,20 @@ import (
 	"crypto/tls"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
 )
 
 // Many TLS clients and a plain one get their own bytes back, in order, while workers share the
-// reads and writes. One client leaves without reading.
+// reads and writes. One client leaves without reading, and half of the sockets accept only a part
+// of a write.
 func TestRaceWorkersShareTLSClients(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(5))
 	h := newDriverHarness(t, "epoll")
 	h.options.MaxClients = 100
 	h.Configure(h.options)
@@ -26,7 +30,11 @@ func TestRaceWorkersShareTLSClients(t *testing.T) {
 		connections = append(connections, c)
 	}
 	d := h.Driver.(*epollDriver)
-	d.workers = 4
+	for _, c := range d.connections[len(connections)/2:] {
+		if err := syscall.SetsockoptInt(c.socket, syscall.SOL_SOCKET, syscall.SO_SNDBUF, 8<<10); err != nil {
+			t.Fatal(err)
+		}
+	}
 
 	var clients sync.WaitGroup
 	var left atomic.Int64
