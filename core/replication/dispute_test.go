@@ -53,6 +53,21 @@ func TestWhenAPrimaryRemovesItsSilentLastReplica(t *testing.T) {
 	}
 }
 
+func TestPromptReplicaClearsThePrimary(t *testing.T) {
+	for name, waited := range map[string]uint64{"prompt": 0, "late a moment ago": 1} {
+		m, replicas := primaryWithReplicas(t, 2)
+		silent, other := replicas[0], replicas[1]
+		other.health.waited = waited
+		for !silent.silent() {
+			other.missed = 0
+			beatWithReport(m, time.Millisecond, time.Millisecond, time.Millisecond)
+		}
+		if got, want := m.doubtsRemoval(silent), waited > 0; got != want {
+			t.Errorf("the other replica is %s, and the primary waits for a verdict: %t", name, got)
+		}
+	}
+}
+
 // Each new stream carries a beacon, and then stops at the first full-sized packet.
 func TestReplicaThatReceivesOnlyBeaconsStalls(t *testing.T) {
 	m, replicas := primaryWithReplicas(t, 1)

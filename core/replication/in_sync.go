@@ -92,6 +92,14 @@ func (m *Machine) hasSubstitute(f *follower) bool {
 	return slices.ContainsFunc(m.primary.others, func(other *follower) bool { return m.substitutes(other, f) })
 }
 
+// hasPromptSubstitute reports whether a replica has a substitute for which no write has waited within the
+// window. That clears the primary as a verdict would, and the primary does not go on alone.
+func (m *Machine) hasPromptSubstitute(f *follower) bool {
+	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {
+		return other.health.waited == 0 && m.substitutes(other, f)
+	})
+}
+
 // substitutes reports whether another replica could replace f, and stays in sync.
 func (m *Machine) substitutes(other, f *follower) bool {
 	keepsUp := other.missed <= 1 && !other.stalled() && !m.lags(other)
@@ -119,7 +127,10 @@ func (m *Machine) sharesMachine(f *follower) bool {
 // fault. (R5)
 func (m *Machine) doubtsRemoval(f *follower) bool {
 	_, inSync := m.shard.InSyncReplica(f.id)
-	if !inSync || !m.primary.owned || !f.unreachable() || m.votersBlame(f.id, f.wait()) {
+	if !inSync || !m.primary.owned || !f.unreachable() {
+		return false
+	}
+	if m.hasPromptSubstitute(f) || m.votersBlame(f.id, f.wait()) {
 		return false
 	}
 	next, _ := m.wanted()
