@@ -126,8 +126,14 @@ func (p *Process) mayForm() error {
 // ignores implements membership.Options.Ignores. A member that must not form a cluster also stays
 // silent toward new members, which would otherwise take its answer as proof that there is none.
 func (p *Process) ignores(other topology.Party, from netip.AddrPort) bool {
-	switch {
-	case isFormed(p.node.State()):
+	switch state := p.node.State(); {
+	case p.hasOnlyCopies() && other.Slots && other.Cluster != state.Cluster:
+		if p.refusedCluster != other.Cluster {
+			p.refusedCluster = other.Cluster
+			p.logger.Error("the member stays out of another cluster", "address", from, "cause", errOwnCluster)
+		}
+		return true
+	case isFormed(state):
 		// A member that is alone joins a cluster that it meets.
 		return !p.required.IsZero() && other.Slots && other.Cluster != p.required
 	case !p.required.IsZero():
@@ -138,6 +144,16 @@ func (p *Process) ignores(other topology.Party, from netip.AddrPort) bool {
 	}
 	return false
 }
+
+// hasOnlyCopies reports whether the member has State and is a cluster by itself. It would lose all
+// slots by joining another cluster, and their state with them.
+func (p *Process) hasOnlyCopies() bool {
+	state := p.node.State()
+	return p.mover != nil && isFormed(state) && len(state.Nodes()) == 1
+}
+
+var errOwnCluster = errors.New(
+	"this member has formed a cluster of its own, whose state a join would discard: to join the other, start it with an empty directory")
 
 // raiseFirstEpoch gives the owner in a cluster's first configuration an epoch above 0, which stands
 // for no owner. It reports whether every owner has one.

@@ -44,6 +44,8 @@ type Process struct {
 	// required is Options.Cluster, or zero.
 	required wire.ClusterID
 	last     lastCluster
+	// refusedCluster is the last cluster that the member has stayed out of to keep its state.
+	refusedCluster wire.ClusterID
 	// stored is the configuration that last was updated from.
 	stored *topology.State
 	seeds  seeds
@@ -270,6 +272,9 @@ func (p *Process) carryOut() (err error) {
 	}
 	if err == nil && p.node.Conflict() != nil && !p.node.Joining() && (p.view != nil || p.at.Now >= p.bootedAt+conflictTime) {
 		err = errAddressTaken
+		if p.hasOnlyCopies() {
+			err = fmt.Errorf("another cluster has a member at this address, and %w", errOwnCluster)
+		}
 	}
 	return err
 }
