@@ -161,6 +161,10 @@ func (p *Process) beginTransfer(to ID, ranges []Range, finish func(error)) {
 	case p.mover != nil && to != p.view.Self:
 		p.mover.give(&gift{to: target.Primary, rest: set, finish: finish})
 	default:
+		if err := p.mover.recordClaim(set.Subtract(p.owned())); err != nil {
+			finish(fmt.Errorf("member: %w", err))
+			return
+		}
 		p.transfer(p.newTransfer(target.ID, set, p.view.state), finish)
 	}
 }

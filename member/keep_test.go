@@ -1,11 +1,13 @@
 package member_test
 
 import (
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/member"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -55,5 +57,71 @@ func TestWipedSeedWithAClusterOfItsOwnStopsAndSaysWhy(t *testing.T) {
 	s.Run(s.Now() + 20*time.Second)
 	if !strings.Contains(log.String(), "at this address, and this member has formed a cluster of its own") {
 		t.Errorf("the log is:\n%s", log)
+	}
+}
+
+func TestSlotThatIsTakenWithoutAMoveIsNotDropped(t *testing.T) {
+	for _, down := range []bool{false, true} {
+		s, owner, log := withKeyA(t, 3)
+		s.addHost("plain") // it has no State
+		s.await(t, s.names...)
+		if down {
+			s.fault(t, sim.FaultCrash, 10*time.Second, owner)
+			s.Run(s.Now() + 5*time.Second)
+		}
+		s.must(t, func(done func(error)) { s.member("plain").Claim([]member.Range{all}, done) })
+		s.Run(s.Now() + 15*time.Second)
+		s.expectKeyA(t, owner, log, "has taken slots without their state")
+	}
+}
+
+func TestMemberWithOlderLabelsStopsInsteadOfDroppingItsSlots(t *testing.T) {
+	s, source, log := withKeyA(t, 3)
+	_, target := s.ends()
+	disk := s.Host(target).Disk()
+	if err := s.handOverA(source, target); err != nil {
+		t.Fatal(err)
+	}
+	s.Run(s.Now() + time.Second)
+	const labels = "member.labels"
+	noLabels := string(s.member(target).View().Cluster) + "\n\n"
+	if err := errors.Join(s.store(target).write("old", noLabels, true), disk.Rename("key-old", labels), disk.Sync()); err != nil {
+		t.Fatal(err)
+	}
+	s.fault(t, sim.FaultKill, time.Millisecond, target)
+	s.Run(s.Now() + 10*time.Second)
+	if holder := s.holderOf("a"); holder != "" {
+		t.Errorf("%s holds the key", holder)
+	}
+	disk = s.Host(target).Disk()
+	if err := errors.Join(disk.Remove(labels), disk.Sync()); err != nil {
+		t.Fatal(err)
+	}
+	s.Run(s.Now() + 10*time.Second)
+	s.awaitHolder(t, target)
+	s.expectKeyA(t, target, log, "delete the file "+labels)
+}
+
+func TestClaimSurvivesACrashBeforeTheMemberSeesIt(t *testing.T) {
+	committed := 0
+	for delay := time.Duration(0); delay < 4*time.Millisecond; delay += 400 * time.Microsecond {
+		s, owner, log := withKeyA(t, 5)
+		_, claimant := s.ends()
+		s.fault(t, sim.FaultCrash, 0, owner)
+		s.Run(s.Now() + 10*time.Second)
+		seen := false
+		s.member(claimant).Claim(slotOfA, func(error) { seen = true })
+		s.Run(s.Now() + delay)
+		s.fault(t, sim.FaultCrash, time.Second, claimant)
+		s.Run(s.Now() + 10*time.Second)
+		if strings.Contains(log.String(), "the member stops") {
+			t.Fatalf("after a crash at %v, the log is:\n%s", delay, log)
+		}
+		if !seen && s.holderOf("a") == claimant {
+			committed++
+		}
+	}
+	if committed == 0 {
+		t.Error("no crash came between the proposal and its outcome")
 	}
 }

@@ -73,12 +73,16 @@ func (c copies) replace(set slots.Set, from copies) {
 // configuration shows which of them are stale, however many the member has missed.
 //
 // The member labels a slot after the service has dropped what it had there, and saves the label
-// before the service imports or serves the slot. The file is text: the cluster's ID, and then a line
-// with the slots of each epoch.
+// before the service imports or serves the slot. The file is text: the cluster's ID, a line with the
+// slots in transit, and a line with the slots of each epoch.
 type labels struct {
 	// cluster is the cluster that the epochs are from. It is zero if there is no file.
 	cluster wire.ClusterID
 	copies  copies
+	// transit are the slots that the member knows to be changing owner: those of its moves and claims,
+	// and those that it has yet to start empty. If the label of any other slot does not match the
+	// configuration, the service may have the only copy.
+	transit slots.Set
 }
 
 const labelsFile = "member.labels"
@@ -93,6 +97,10 @@ func readLabels(dir storage.Directory) (labels, error) {
 	}
 	id, rest, _ := strings.Cut(text, "\n")
 	if l.cluster, err = wire.ParseClusterID(id); err != nil {
+		return l, fmt.Errorf("%s is damaged: %w", labelsFile, err)
+	}
+	transit, rest, _ := strings.Cut(rest, "\n")
+	if l.transit, err = slots.ParseSet(transit); err != nil {
 		return l, fmt.Errorf("%s is damaged: %w", labelsFile, err)
 	}
 	for line := range strings.Lines(rest) {
@@ -114,7 +122,7 @@ func (l *labels) save(dir storage.Directory) error {
 		lines = append(lines, fmt.Sprintln(epoch, set))
 	}
 	slices.Sort(lines)
-	return replaceFile(dir, labelsFile, fmt.Sprintln(l.cluster)+strings.Join(lines, ""))
+	return replaceFile(dir, labelsFile, fmt.Sprintln(l.cluster)+fmt.Sprintln(l.transit)+strings.Join(lines, ""))
 }
 
 // removeLabels is for a member without State. Its service may store slots that get no label, and a

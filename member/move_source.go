@@ -80,6 +80,7 @@ func (m *mover) startMove(g *gift, target topology.Node, set slots.Set) {
 	o := &outgoing{gift: g, slots: set, target: target, round: 1}
 	m.p.host.Random("member").Fill(o.name[:])
 	m.outgoing = o
+	m.beginTransit(set) // the next advance saves it, before the slots close
 	done := func(result topology.Result, err error) {
 		m.touch()
 		switch {

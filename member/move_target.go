@@ -116,6 +116,7 @@ func (m *mover) prepare(in *incoming, set slots.Set) {
 	listed := m.holdings.incoming
 	m.startImportTask(in, func(t *task) error { return t.callEach("Drop", m.service.Drop) }, func() {
 		m.label(set, listed)
+		m.beginTransit(set)
 		in.phase = ready
 	})
 }

@@ -2,6 +2,7 @@ package member
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -26,7 +27,7 @@ import (
 // The target need not wait for the source's lease for that reason.
 //
 // Neither end records the progress of a move. After a crash, each compares its labels with the
-// configuration, drops the copies that are not listed, and serves the others.
+// configuration, drops what its moves have left, and serves the copies that are listed.
 type mover struct {
 	p        *Process
 	service  State
@@ -172,6 +173,62 @@ func (m *mover) compareLabels() {
 	own := m.labels.copies
 	h.current = own.shared(h.homes)
 	h.stale = own.slots().Subtract(h.current).Subtract(own.shared(h.incoming))
+	m.keepTakenSlots()
+	m.beginTransit(h.owned.Subtract(h.current))
+	if m.outgoing == nil {
+		m.endTransit(h.current)
+	} else {
+		m.endTransit(h.current.Subtract(m.outgoing.slots))
+	}
+}
+
+// keepTakenSlots leaves the service its data in the slots that another member has taken without a
+// move, unless the service has chosen to lose it. Without a label, the data is dropped only if the
+// slot returns.
+func (m *mover) keepTakenSlots() {
+	h := &m.holdings
+	taken := h.stale.Subtract(m.labels.transit).Subtract(h.owned)
+	if taken.Empty() || m.service.StartEmpty != nil {
+		return
+	}
+	m.labels.copies.replace(taken, nil)
+	h.stale, m.mustSave = h.stale.Subtract(taken), true
+	m.p.logger.Warn("another member has taken slots without their state, which stays here until they return", "slots", taken.String())
+}
+
+func (m *mover) beginTransit(set slots.Set) {
+	if !set.Subtract(m.labels.transit).Empty() {
+		m.labels.transit, m.mustSave = m.labels.transit.Union(set), true
+	}
+}
+
+func (m *mover) endTransit(set slots.Set) {
+	if set.Overlaps(m.labels.transit) {
+		m.labels.transit, m.maySave = m.labels.transit.Subtract(set), true
+	}
+}
+
+// recordClaim saves that the member is about to get slots without their state.
+func (m *mover) recordClaim(set slots.Set) error {
+	if m == nil || m.labels.cluster.IsZero() {
+		return nil
+	}
+	m.beginTransit(set)
+	return m.labels.save(m.p.host.Disk())
+}
+
+// checkLabels returns an error if a starting member owns slots that its labels know nothing of. The
+// service may have their only copy, which starting them empty would delete.
+func (m *mover) checkLabels(state *topology.State) error {
+	if m == nil || m.service.StartEmpty != nil || m.labels.cluster != state.Cluster {
+		return nil
+	}
+	unknown := m.p.owned().Subtract(m.imported(state)).Subtract(m.labels.transit)
+	if unknown.Empty() {
+		return nil
+	}
+	return fmt.Errorf("the directory has no record of how this member got the slots %v, as after a restore from a backup "+
+		"or a run of release 0.5.0: to serve the data that the service has in its slots, delete the file %s", unknown, labelsFile)
 }
 
 // label records which copies of some slots the service has from now on, or with nil that it has none.
@@ -230,7 +287,10 @@ func (m *mover) dropStale() {
 		return
 	}
 	work := func(t *task) error { return t.callEach("Drop", m.service.Drop) }
-	m.startChore(&m.dropping, set, work, func() { m.label(set, nil) })
+	m.startChore(&m.dropping, set, work, func() {
+		m.label(set, nil)
+		m.endTransit(set)
+	})
 }
 
 // startEmpty prepares the slots that the member has got without their state.

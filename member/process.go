@@ -306,6 +306,11 @@ func (p *Process) updateView() error {
 	if p.view == nil && (!p.node.Ready() || !isFormed(state)) || !p.raiseFirstEpoch() {
 		return nil
 	}
+	if p.view == nil {
+		if err := p.mover.checkLabels(state); err != nil {
+			return err
+		}
+	}
 	if p.leasing.duration > 0 {
 		p.updateLease()
 	}
