@@ -22,6 +22,9 @@ type giving struct {
 	backoff time.Duration
 	// batch is the number of slots in the next move.
 	batch int
+	// failed are the slots of the moves that have failed. They move last, so that a slot that cannot
+	// move does not hold up the others.
+	failed slots.Set
 }
 
 // A gift gives slots away in a series of moves.
@@ -144,6 +147,11 @@ func (m *mover) tryMove(g *gift, target topology.Node, wanted slots.Set, count i
 		m.finishGift(g, fmt.Errorf("member: none of the slots %v could move for %v: "+
 			"a function of the service still runs for them, or other changes kept coming first", wanted, retryTime))
 	case m.now() >= g.nextAt && !movable.Empty():
+		if untried := movable.Subtract(m.giving.failed); untried.Empty() {
+			m.giving.failed = m.giving.failed.Subtract(movable)
+		} else {
+			movable = untried
+		}
 		kept := lowest(movable, movable.Len()-min(count, m.giving.batch))
 		m.startMove(g, target, movable.Subtract(kept))
 	}
@@ -165,6 +173,7 @@ func (m *mover) onMoveEnded(o *outgoing, err error) {
 	default:
 		g.avoided = append(g.avoided, o.target.ID)
 		g.err = fmt.Errorf("member: moving slots %v to %v: %w", o.slots, o.target.ID, err)
+		m.giving.failed = m.giving.failed.Union(o.slots)
 		m.giving.batch = 1 // the next failure should keep few requests waiting
 		m.p.recordFailure("a move from this member has failed", err, "slots", o.slots.String(), "target", o.target.ID.String())
 	}

@@ -179,3 +179,18 @@ func TestBalanceAndLeaveMoveEachSlotOnce(t *testing.T) {
 	s.names = s.names[2:]
 	s.check(t)
 }
+
+func TestSlotThatIsNeverReleasedDoesNotHoldUpBalance(t *testing.T) {
+	s := newStores(1, 1)
+	s.options.Seeds, s.options.Balance = s.options.Seeds[:1], true
+	s.await(t, "m1")
+	s.awaitHolder(t, "m1")
+	if _, err := s.member("m1").Acquire("a"); err != nil {
+		t.Fatal(err)
+	}
+	s.addStore("m2")
+	s.Run(s.Now() + 30*time.Second)
+	if stats := s.member("m2").Stats(); stats.Slots != member.Slots/2 || s.holderOf("a") != "m1" {
+		t.Errorf("the new member has %d slots, and %q holds the key", stats.Slots, s.holderOf("a"))
+	}
+}
