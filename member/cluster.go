@@ -127,11 +127,8 @@ func (p *Process) mayForm() error {
 // silent toward new members, which would otherwise take its answer as proof that there is none.
 func (p *Process) ignores(other topology.Party, from netip.AddrPort) bool {
 	switch state := p.node.State(); {
-	case p.hasOnlyCopies() && other.Slots && other.Cluster != state.Cluster:
-		if p.refusedCluster != other.Cluster {
-			p.refusedCluster = other.Cluster
-			p.logger.Error("the member stays out of another cluster", "address", from, "cause", errOwnCluster)
-		}
+	case p.hasOnlyCopies() && p.required.IsZero() && other.Slots && other.Cluster != state.Cluster:
+		p.refuseCluster(other, from)
 		return true
 	case isFormed(state):
 		// A member that is alone joins a cluster that it meets.
@@ -150,6 +147,17 @@ func (p *Process) ignores(other topology.Party, from netip.AddrPort) bool {
 func (p *Process) hasOnlyCopies() bool {
 	state := p.node.State()
 	return p.mover != nil && isFormed(state) && len(state.Nodes()) == 1
+}
+
+// refuseCluster reports a cluster that the member would otherwise join. If that one has several
+// members, it is probably the real one, so this member stops serving the same keys beside it.
+func (p *Process) refuseCluster(other topology.Party, from netip.AddrPort) {
+	if !other.Solo() {
+		p.fatal = fmt.Errorf("there is another cluster at %v, and %w", from, errOwnCluster)
+	} else if p.refusedCluster != other.Cluster {
+		p.refusedCluster = other.Cluster
+		p.logger.Error("the member stays out of another cluster", "address", from, "cause", errOwnCluster)
+	}
 }
 
 var errOwnCluster = errors.New(

@@ -46,7 +46,7 @@ var PlantedMoveBugs = map[string]func(p *Process){
 	},
 	"the target does not save its labels": func(p *Process) {
 		if l := p.mover.labels; len(p.mover.incoming) > 0 {
-			_ = (&labels{cluster: l.cluster}).save(p.host.Disk()) // the next event tries again
+			_ = (&labels{cluster: l.cluster, transit: l.transit.Union(l.copies.slots())}).save(p.host.Disk()) // the next event tries again
 		}
 	},
 }

@@ -55,7 +55,7 @@ func TestWipedSeedWithAClusterOfItsOwnStopsAndSaysWhy(t *testing.T) {
 	s.Run(s.Now() + 10*time.Second)
 	s.Heal()
 	s.Run(s.Now() + 20*time.Second)
-	if !strings.Contains(log.String(), "at this address, and this member has formed a cluster of its own") {
+	if !strings.Contains(log.String(), `"the member stops" cause="there is another cluster at`) {
 		t.Errorf("the log is:\n%s", log)
 	}
 }

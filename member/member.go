@@ -244,8 +244,8 @@ func (m *Member) change(ctx context.Context, begin func(p *Process, done func(er
 	}
 }
 
-// Done returns a channel that is closed when the member has stopped, by Close or because its disk
-// has failed.
+// Done returns a channel that is closed when the member has stopped, by Close or because of an
+// error that Close returns, such as a failed disk.
 func (m *Member) Done() <-chan struct{} { return m.runner.Done() }
 
 // Close stops the member, which keeps its place in the cluster and its slots. The others see it as

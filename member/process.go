@@ -46,6 +46,8 @@ type Process struct {
 	last     lastCluster
 	// refusedCluster is the last cluster that the member has stayed out of to keep its state.
 	refusedCluster wire.ClusterID
+	// fatal stops the member in the current step.
+	fatal error
 	// stored is the configuration that last was updated from.
 	stored *topology.State
 	seeds  seeds
@@ -229,14 +231,14 @@ func (p *Process) step(act func()) {
 	}
 }
 
-// advance does the work that is due. The error is that of the disk.
+// advance does the work that is due. An error stops the member.
 func (p *Process) advance() error {
 	p.greetSeeds()
 	p.renewLease()
 	p.checkStalls()
 	p.forgetFailed()
 	p.unmarkLeaving()
-	if err := errors.Join(p.balance(), p.mover.advance()); err != nil {
+	if err := errors.Join(p.fatal, p.balance(), p.mover.advance()); err != nil {
 		return err
 	}
 	p.node.Advance()
@@ -272,9 +274,6 @@ func (p *Process) carryOut() (err error) {
 	}
 	if err == nil && p.node.Conflict() != nil && !p.node.Joining() && (p.view != nil || p.at.Now >= p.bootedAt+conflictTime) {
 		err = errAddressTaken
-		if p.hasOnlyCopies() {
-			err = fmt.Errorf("another cluster has a member at this address, and %w", errOwnCluster)
-		}
 	}
 	return err
 }
