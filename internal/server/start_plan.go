@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,6 +32,11 @@ type startPlan struct {
 	// ignoresLog is set if the data log has keys that this boot does not load.
 	ignoresLog bool
 }
+
+// errReplicaOfAsPrimary keeps a node from serving its own keys, and accepting writes, as the replica
+// that it is meant to be. It could not join, because a join deletes no keys.
+var errReplicaOfAsPrimary = errors.New("replicaof applies only to a new node, but this directory belongs to a primary. " +
+	"To keep its keys, start without replicaof. To replace them with those of the other node, start with an empty directory")
 
 // planStart sets s.plan. It runs before the node logs its new boot.
 func (s *Server) planStart(logs storage.Directory, recovered core.Recovered) (err error) {
@@ -97,6 +103,9 @@ func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered
 	if s.config.IsStandby() {
 		state, hasPeers := newestConfiguration(recovered)
 		f.newReplica = state == nil || (!hasPeers && state.AssignedSlots() == 0)
+		if isLonePrimary := !f.newReplica && !hasPeers; isLonePrimary && s.firstBoot {
+			return f, errReplicaOfAsPrimary
+		}
 	}
 	if s.takeOver.waits {
 		f.hasLog, f.newReplica = false, s.takeOver.layout.IsReplica()

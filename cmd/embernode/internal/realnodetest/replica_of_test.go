@@ -65,6 +65,20 @@ func TestReplicaOf(t *testing.T) {
 	c.Expect("2", "INCR", "n")
 }
 
+// The node could not join, and would serve its old keys and accept writes.
+func TestReplicaOfRefusesTheDirectoryOfAPrimary(t *testing.T) {
+	t.Parallel()
+	p, c := startStandalone(t)
+	c.Expect("OK", "SET", "k", "v")
+	p.Stop(syscall.SIGTERM)
+	port := strconv.Itoa(servertest.FreePorts(t, 1)[0])
+	if out := nodetest.StartFails(t, p.Dir, "--replicaof", "127.0.0.1", port); !strings.Contains(out, "start without replicaof") {
+		t.Error(out)
+	}
+	_, c = startAndDial(t, p.Dir, "--standalone")
+	c.Expect("v", "GET", "k")
+}
+
 func TestSentinelProcessIsRefused(t *testing.T) {
 	t.Parallel()
 	file := servertest.WriteConfig(t, "sentinel monitor mymaster 127.0.0.1 6379 2")
