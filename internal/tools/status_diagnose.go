@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // finding is a problem of a cluster, in plain words.
@@ -44,7 +45,9 @@ func diagnose(c *surveyedCluster) (f findings) {
 		f.add(down, nil, "No shard owns the slots %s.", brief(unassigned))
 	}
 	f.checkVoters(c)
-	f.adviseOnFailedPrimaries(c)
+	if !c.awaitsTakeOver() { // the nodes give their own remedy, and nothing is lost
+		f.adviseOnFailedPrimaries(c)
+	}
 	for _, shard := range c.shards {
 		for _, n := range shard {
 			f.checkNode(n)
@@ -126,6 +129,11 @@ func allReplicasLookSlow(shard []*surveyedNode) bool {
 		}
 	}
 	return len(shard) > 2
+}
+
+// awaitsTakeOver reports whether the nodes wait for a primary of the nodes.conf of Redis.
+func (c *surveyedCluster) awaitsTakeOver() bool {
+	return slices.ContainsFunc(c.nodes, func(n *surveyedNode) bool { return n.host == topology.UnknownHost && !n.slots.Empty() })
 }
 
 // adviseOnFailedPrimaries says how to bring back the slots whose primary has failed. Each

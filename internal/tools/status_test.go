@@ -217,3 +217,19 @@ func TestURLAsAddressIsNotQuoted(t *testing.T) {
 		t.Errorf("got the error %v", err)
 	}
 }
+
+func TestStatusAdvisesNoRecoveryDuringATakeOver(t *testing.T) {
+	for _, missing := range [][]string{{"b"}, {"b", "c"}} {
+		c := newFakeCluster()
+		c.fail(missing...)
+		c.set("a", "ember_ready:0", "ember_not_ready_reason:primary bb does not run")
+		for _, a := range c {
+			a.nodes = strings.Replace(a.nodes, " b:1@2", " unknown.invalid:1@2", 1)
+		}
+		_, got := c.status(t, "a:1")
+		advisesRecovery := strings.Contains(got, "longest-log-timeout") || strings.Contains(got, "embernode re")
+		if advisesRecovery || !strings.Contains(got, "does not run") {
+			t.Error(got)
+		}
+	}
+}
