@@ -104,8 +104,17 @@ func (c *clientCommand) runCluster(operands []string, stdin io.Reader, stdout, s
 	if err == nil && (len(operands) < subcommand.least || (subcommand.most > 0 && len(operands) > subcommand.most)) {
 		err = fmt.Errorf("usage: --cluster %s %s", subcommand.name, subcommand.usage)
 	}
+	hasOtherMode := c.Scan || c.Pipe || c.BigKeys || c.Latency || c.RDB != "" || c.Eval != ""
+	if err == nil && (hasOtherMode || (c.FromStdin && subcommand.name != "call")) {
+		err = errors.New("--cluster does not go with --scan, --pipe, --bigkeys, --latency, --rdb or --eval, and only call takes -x")
+	}
 	if err == nil {
 		_, err = c.Complete(stdin, stderr)
+	}
+	if err == nil && c.FromStdin {
+		var last []byte
+		last, err = io.ReadAll(stdin)
+		operands = append(operands, string(last))
 	}
 	if err == nil {
 		m.connections = newConnections(&remote{c.Flags})

@@ -74,6 +74,11 @@ func TestClientManagesACluster(t *testing.T) {
 		expectClient(t, program, 0, "--cluster call "+at[0]+" set b 1 --cluster-only-masters", "^"+at[0]+": OK$", "^"+at[1]+": MOVED")
 		expectClient(t, program, 0, "--cluster info "+at[1], `-> 1 keys \| 5461 slots \| 1 slaves\.$`, `^\[OK\] 1 keys in 3 masters\.$`)
 
+		if program == os.Args[0] {
+			expectClient(t, program, 0, "-x --cluster call "+at[0]+" echo", "^"+at[0]+": yes$")
+			expectClient(t, program, 1, "--cluster call "+at[0]+" ping --eval script.lua", "does not go with")
+		}
+
 		primary, added := idOf(t, nodes[1]), idOf(t, nodes[6])
 		expectClient(t, program, 0, "--cluster add-node "+at[6]+" "+at[0]+" --cluster-slave --cluster-master-id "+primary,
 			"added correctly")
