@@ -24,6 +24,9 @@ func (n *Node) initCluster(log Recovered) (err error) {
 		Random: o.Random, Marks: o.Marks, Points: o.Points, News: o.News, ReleasingChanged: n.onRefusedSlotsChanged,
 		Passwords: busPasswords{n}, Loading: n.Loading,
 	}
+	if awaits := o.AwaitsReplicas; awaits != nil {
+		options.Loading = func() bool { return n.Loading() || awaits() }
+	}
 	if o.ClusterInit != nil && o.Placement != (topology.Policy{}) {
 		founding := *o.ClusterInit
 		founding.Settings = slices.Concat(founding.Settings, o.Placement.Settings())

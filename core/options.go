@@ -125,6 +125,9 @@ type Options struct {
 	// Redis's replicaof. It takes over only when a client tells it to, or when the primary has lost
 	// writes. In the second case it hands back as soon as it can.
 	Standby bool
+	// AwaitsReplicas is for a node whose host is still topology.UnknownHost. While it returns true,
+	// the node does not register its address, and so does not serve. Optional.
+	AwaitsReplicas func() bool
 	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
 	// It tells the user how to get a cluster, and must be one line.
 	NoClusterHint string

@@ -5,7 +5,9 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -29,6 +31,10 @@ type Layout struct {
 	Self  wire.NodeID
 	// Peers are the addresses that the file has for the other nodes.
 	Peers map[wire.NodeID]Peer
+	// Witnesses are the replicas whose files must agree before this node serves. Only a primary that
+	// has all assigned slots has any, because no other primary can show that it has missed a
+	// failover. They exclude the replicas that it has flagged as failed.
+	Witnesses []wire.NodeID
 }
 
 // Peer is where a node was when Redis stopped.
@@ -59,11 +65,14 @@ func ParseLayout(text string) (*Layout, error) {
 				"Start Redis on all nodes again, and finish the migration with its redis-cli --cluster fix", n.OpenSlots[0])
 		}
 		if n.Has("myself") {
+			if !layout.Self.IsZero() {
+				return nil, errors.New("two lines have the flag myself. Repair the file, so that Redis would start with it")
+			}
 			layout.Self = n.id
 			continue
 		}
 		hosts := slices.DeleteFunc([]string{n.Host, n.Hostname}, func(host string) bool { return host == "" })
-		layout.Peers[n.id] = Peer{Hosts: slices.Compact(hosts), BusPort: n.BusPort}
+		layout.Peers[n.id] = Peer{Hosts: slices.Compact(hosts), BusPort: n.busPort()}
 	}
 	if layout.Self.IsZero() {
 		return nil, errors.New("no line has the flag myself. Repair the file, so that Redis would start with it")
@@ -71,7 +80,28 @@ func ParseLayout(text string) (*Layout, error) {
 	if layout.State, err = firstConfiguration(nodes); err != nil {
 		return nil, fmt.Errorf("%w. Repair the file, so that Redis would start with it", err)
 	}
+	layout.Witnesses = layout.witnesses(nodes)
 	return layout, nil
+}
+
+func (l *Layout) witnesses(nodes []fileNode) (ids []wire.NodeID) {
+	if !l.IsSolePrimary() {
+		return nil
+	}
+	for _, n := range nodes {
+		shard, _ := l.State.ShardOf(n.id)
+		hasFailed := n.Has("fail") || n.Has("fail?")
+		if shard.Primary == l.Self && n.id != l.Self && !hasFailed {
+			ids = append(ids, n.id)
+		}
+	}
+	return ids
+}
+
+// IsSolePrimary reports whether the file gives all assigned slots to its own node.
+func (l *Layout) IsSolePrimary() bool {
+	owned := l.Slots()
+	return !l.IsReplica() && owned.Len() == l.State.AssignedSlots()
 }
 
 // IsReplica reports whether the file makes its own node a replica.
@@ -94,6 +124,17 @@ type fileNode struct {
 
 func hasSlots(n fileNode) bool { return !n.Slots.Empty() }
 
+// busPort returns the node's cluster port, or 0 if it is unknown. Redis 3 does not write it, because
+// it is always the port plus 10000.
+func (n fileNode) busPort() uint16 {
+	const offset = 10000
+	port, _ := strconv.ParseUint(n.Port, 10, 16) // 0 if malformed
+	if n.BusPort != 0 || port == 0 || port+offset > math.MaxUint16 {
+		return n.BusPort
+	}
+	return uint16(port + offset)
+}
+
 // parseNodes returns the members, sorted by ID. It leaves out the entries that Redis does not
 // gossip, because only some files have them.
 func parseNodes(text string) (nodes []fileNode, err error) {
@@ -112,6 +153,9 @@ func parseNodes(text string) (nodes []fileNode, err error) {
 		isLeftOver := n.Has("handshake") || n.Has("noaddr")
 		if !isLeftOver || hasSlots(n) || n.Has("myself") {
 			nodes = append(nodes, n)
+		}
+		if len(nodes) > topology.MaxNodes {
+			return nil, fmt.Errorf("there are more than %d nodes", topology.MaxNodes)
 		}
 	}
 	slices.SortFunc(nodes, func(a, b fileNode) int { return a.id.Compare(b.id) })
@@ -136,9 +180,6 @@ func primaryOf(nodes []fileNode, i int) int {
 }
 
 func firstConfiguration(nodes []fileNode) (*topology.State, error) {
-	if len(nodes) > topology.MaxNodes {
-		return nil, fmt.Errorf("there are more than %d nodes", topology.MaxNodes)
-	}
 	specs := make([]topology.ShardSpec, len(nodes))
 	primaries := make([]int, len(nodes))
 	var voters []wire.NodeID

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // withIDs expands <a> to a node ID of forty times that digit.
@@ -79,6 +81,8 @@ func TestInvalidFiles(t *testing.T) {
 	for _, c := range []struct{ old, edited, want string }{
 		{"200-16383", "200-16383 [5-<-<b>]", "is being migrated"},
 		{"myself,", "", "myself"},
+		{"master - 0 17", "myself,master - 0 17", "two lines"},
+		{"vars", strings.Repeat("<e> :1@2 master - 0 0 0 connected\n", topology.MaxNodes) + "never read", "more than"},
 		{"100-199", "99-199", "two shards"},
 		{"100-199", "16384", "16384"},
 		{"<d> four", "<c> four", "Repair"},
@@ -94,5 +98,22 @@ func TestInvalidFiles(t *testing.T) {
 		if _, err := ParseLayout(withIDs(text)); !errors.Is(err, ErrNoSlots) {
 			t.Errorf("%q: %v", text, err)
 		}
+	}
+}
+
+func TestFileOfRedis3HasNoClusterPorts(t *testing.T) {
+	layout := mustParse(t, "<a> :0 myself,master - 0 0 1 connected 0-99\n<b> 10.0.0.2:7000 master - 0 17 2 connected 100-16383\n")
+	if got := layout.Peers[layout.State.Nodes()[1].ID].BusPort; got != 17000 {
+		t.Errorf("the cluster port is %d", got)
+	}
+}
+
+func TestOnlyASolePrimaryHasWitnesses(t *testing.T) {
+	if got := mustParse(t, fileOfPrimary).Witnesses; got != nil {
+		t.Errorf("one of two primaries has the witnesses %v", got)
+	}
+	sole := mustParse(t, strings.NewReplacer(" 100-199", "", "16379 slave <a>", "16379 slave,fail <a>").Replace(fileOfPrimary))
+	if got := fmt.Sprint(sole.Witnesses); got != withIDs("[<c>]") {
+		t.Errorf("the witnesses are %s", got)
 	}
 }

@@ -27,6 +27,9 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	if options.Announce.Host == "" && s.takeOver.waits {
 		options.Announce.Host = s.takeOver.localAddress()
 	}
+	if s.takeOver.waits {
+		options.AwaitsReplicas = s.takeOver.awaitsReplicas
+	}
 	options.NoClientPort, options.NoBus = clientPort == 0, busPort == 0
 	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), s.clusterInit()
 	if options.ClusterInit != nil {

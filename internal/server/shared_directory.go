@@ -2,11 +2,15 @@ package server
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disk"
@@ -29,8 +33,8 @@ func (s *Server) lockDirectory() (*disk.Directory, error) {
 	if moved == nil {
 		return disk.Open(s.config.Dir)
 	}
-	if _, err := os.Stat(moved.Dir); err != nil {
-		path, name := filepath.Join(s.config.Dir, ownerFile), filepath.Base(s.config.NodesFile)
+	path, name := filepath.Join(s.config.Dir, ownerFile), filepath.Base(s.config.NodesFile)
+	if !exists(moved.Dir) && !s.belongsToStoppedNode(readOwner(path)) {
 		directory, err := disk.Open(s.config.Dir)
 		if err == nil {
 			_ = os.WriteFile(path, []byte(name+"\n"), 0o666) // without it, the others report the lock
@@ -46,10 +50,55 @@ func (s *Server) lockDirectory() (*disk.Directory, error) {
 
 func hasOtherOwner(path, name string) bool {
 	for end := time.Now().Add(ownerTimeout); time.Now().Before(end); <-time.After(10 * time.Millisecond) {
-		text, _ := os.ReadFile(path) // it may not exist yet
-		if owner, isWhole := strings.CutSuffix(string(text), "\n"); isWhole && owner != name {
+		if owner := readOwner(path); owner != "" && owner != name {
 			return true
 		}
 	}
 	return false
+}
+
+// readOwner returns the name in an ownerFile, or "" if the file is missing or incomplete.
+func readOwner(path string) string {
+	text, _ := os.ReadFile(path) // it may not exist yet
+	if owner, isWhole := strings.CutSuffix(string(text), "\n"); isWhole {
+		return owner
+	}
+	return ""
+}
+
+// belongsToStoppedNode reports whether the directory has the logs of another node, even if that
+// holds no lock. Another name alone does not show that, because the operator may have changed
+// cluster-config-file. The owner's file of Redis, or the subdirectory of a third node, does.
+func (s *Server) belongsToStoppedNode(owner string) bool {
+	if owner == "" || owner == filepath.Base(s.config.NodesFile) {
+		return false
+	}
+	entries, _ := os.ReadDir(s.config.Dir) // disk.Open reports an unreadable directory
+	isSubdirectory := func(e os.DirEntry) bool { return e.IsDir() && strings.HasSuffix(e.Name(), config.SubdirectorySuffix) }
+	return exists(filepath.Join(filepath.Dir(s.config.NodesFile), owner)) || slices.ContainsFunc(entries, isSubdirectory)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// linkSharedDump gives a primary that takes over in a subdirectory the dump that Redis would load.
+func (s *Server) linkSharedDump() error {
+	own, shared := s.dumpPath(), filepath.Join(s.config.SharedDir(), s.settings.DumpFile)
+	loadsKeysOfRedis := s.takeOver.waits && !s.takeOver.layout.IsReplica()
+	if s.config.SharedDir() == "" || !loadsKeysOfRedis || !isDumpOfRedis(shared) {
+		return nil
+	}
+	ownInfo, err := os.Stat(own)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err := os.Link(shared, own); err != nil {
+			return fmt.Errorf("copy %s to %s, where this node looks for its keys: %w", shared, own, err)
+		}
+		return nil
+	}
+	if info, sharedErr := os.Stat(shared); err == nil && sharedErr == nil && info.ModTime().After(ownInfo.ModTime()) {
+		return fmt.Errorf("%s is newer than %s, which this node would load: move the outdated one away", shared, own)
+	}
+	return nil // loading reports an unreadable file
 }

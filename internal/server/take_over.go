@@ -106,6 +106,10 @@ func (s *Server) openMembership(logs storage.Directory, usedBefore bool) (nodeWA
 		_ = nodeWAL.Close() // nothing was appended
 		return nil, recovered, wal.DescribeError(s.config.Dir, err)
 	}
+	if err := s.linkSharedDump(); err != nil {
+		_ = nodeWAL.Close()
+		return nil, recovered, err
+	}
 	return nodeWAL, recovered, nil
 }
 
@@ -135,6 +139,9 @@ func (s *Server) findClusterFacts(recovered core.Recovered) clusterFacts {
 	f.sameLayout = t.layout != nil && t.layout.State.Cluster.String() == record.Cluster
 	f.waits = record.waits(recovered)
 	f.tookOver = !f.waits
+	if f.waits && f.sameLayout && f.hasNodeLog {
+		f.sameLayout = lastRecord(recovered).Node == t.layout.Self // the file may now be that of another member
+	}
 	return f
 }
 
@@ -297,7 +304,7 @@ func (s *Server) noClusterHint() string {
 // localAddress returns the address that routes to the replicas of a sole primary, which would
 // otherwise wait for one of them to report it. It is "" for any other node.
 func (t *takeOver) localAddress() string {
-	if t.layout.IsReplica() || t.layout.Slots().Len() < t.layout.State.AssignedSlots() {
+	if !t.layout.IsSolePrimary() {
 		return ""
 	}
 	var peers []config.SeedPeer

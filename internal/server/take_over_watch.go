@@ -19,12 +19,14 @@ import (
 
 const (
 	takeOverInterval = 4 * time.Second
-	// maxAwaited is how many of the missing primaries a message names.
+	// maxAwaited is how many of the missing nodes a message names.
 	maxAwaited = 3
 )
 
-// awaitedPrimary is a primary of nodes.conf that is not running in this node's cluster.
-type awaitedPrimary struct {
+// awaitedNode is a primary or a witness of nodes.conf that is not running in this node's cluster.
+type awaitedNode struct {
+	// role is "primary" or "replica".
+	role string
 	id   wire.NodeID
 	peer bootstrap.Peer
 	// disagrees is set if it has been heard in another cluster.
@@ -39,8 +41,18 @@ func (t *takeOver) recordSender(datagram []byte) {
 	}
 }
 
-// awaited returns the first primaries for which the node waits.
-func (t *takeOver) awaited(self *core.Node) (primaries []awaitedPrimary) {
+// awaitsReplicas implements core.Options.AwaitsReplicas.
+func (t *takeOver) awaitsReplicas() bool {
+	return slices.ContainsFunc(t.layout.Witnesses, func(id wire.NodeID) bool { return !t.agrees[id] })
+}
+
+// awaited returns the first nodes for which this one waits.
+func (t *takeOver) awaited(self *core.Node) (nodes []awaitedNode) {
+	for _, id := range t.layout.Witnesses {
+		if agrees, heard := t.agrees[id]; !agrees {
+			nodes = append(nodes, awaitedNode{role: "replica", id: id, peer: t.layout.Peers[id], disagrees: heard})
+		}
+	}
 	state := self.State()
 	for _, shard := range state.Shards() {
 		node, _ := state.Node(shard.Primary)
@@ -48,17 +60,17 @@ func (t *takeOver) awaited(self *core.Node) (primaries []awaitedPrimary) {
 		agrees, heard := t.agrees[node.ID]
 		isStarting := agrees && self.Health(node.ID) != topology.Failed
 		if isPeer && !isStarting && node.Host == topology.UnknownHost && !state.SlotsOf(shard.ID).Empty() {
-			primaries = append(primaries, awaitedPrimary{id: node.ID, peer: peer, disagrees: heard && !agrees})
+			nodes = append(nodes, awaitedNode{role: "primary", id: node.ID, peer: peer, disagrees: heard && !agrees})
 		}
 	}
-	return primaries[:min(len(primaries), maxAwaited)]
+	return nodes[:min(len(nodes), maxAwaited)]
 }
 
 // watchTakeOver logs each new obstacle. It runs in its own goroutine until the node serves.
 func (s *Server) watchTakeOver(ctx context.Context, resolver *seedResolver) {
 	type progress struct {
 		waits   bool
-		awaited []awaitedPrimary
+		awaited []awaitedNode
 	}
 	t := &s.takeOver
 	for {
@@ -81,19 +93,21 @@ func (s *Server) watchTakeOver(ctx context.Context, resolver *seedResolver) {
 	}
 }
 
-// The remedies for the three states in which an awaited primary can be.
+// The remedies for the three states in which an awaited node can be.
 const (
 	remedyDisagrees = "Start Redis on all nodes again, wait until its redis-cli --cluster check passes, and stop them together. " +
 		"If the other nodes serve already, only this node's file is outdated: empty its directory, and add it as a replica"
 	remedyRedis   = "Ember cannot join nodes of Redis: stop all of them, and start Ember on each"
 	remedyStopped = "Start it, or see its log if it has exited. If it has a new address, send this node CLUSTER MEET with that"
+	// remedyLostReplica follows remedyStopped for a witness.
+	remedyLostReplica = ". If it is gone for good, remove its line from the cluster file of every node, and restart them"
 )
 
-// describeAwaited says what each primary does, and how to remove the most serious obstacle.
-func describeAwaited(ctx context.Context, resolver *seedResolver, primaries []awaitedPrimary) string {
+// describeAwaited says what each node does, and how to remove the most serious obstacle.
+func describeAwaited(ctx context.Context, resolver *seedResolver, nodes []awaitedNode) string {
 	var findings []string
 	remedy := remedyStopped
-	for _, p := range primaries {
+	for _, p := range nodes {
 		finding := "does not run"
 		switch {
 		case p.disagrees:
@@ -108,10 +122,13 @@ func describeAwaited(ctx context.Context, resolver *seedResolver, primaries []aw
 		if len(p.peer.Hosts) > 0 {
 			at = "cluster port " + net.JoinHostPort(p.peer.Hosts[0], strconv.Itoa(int(p.peer.BusPort)))
 		}
-		findings = append(findings, fmt.Sprintf("primary %v (%s) %s", p.id, at, finding))
+		findings = append(findings, fmt.Sprintf("%s %v (%s) %s", p.role, p.id, at, finding))
 	}
 	if len(findings) == 0 {
 		return ""
+	}
+	if remedy == remedyStopped && nodes[0].role == "replica" {
+		remedy += remedyLostReplica
 	}
 	return strings.Join(findings, "; ") + ". " + remedy
 }

@@ -27,6 +27,12 @@ func (c *Config) MayTakeOverCluster() bool {
 	return c.namedRedis && !bool(c.Standalone) && !hasInstruction
 }
 
+// SubdirectorySuffix follows the name of cluster-config-file in that of a node's subdirectory.
+const SubdirectorySuffix = ".ember"
+
+// SharedDir returns the value of dir if Dir is a subdirectory of it, and otherwise "".
+func (c *Config) SharedDir() string { return c.sharedDir }
+
 // InSubdirectory returns the configuration of a node that shares its directory with others, as the
 // nodes of a Redis Cluster can if each has its own cluster-config-file. It returns nil if the node
 // cannot, because it would look for its keys among the files of the others.
@@ -37,6 +43,6 @@ func (c *Config) InSubdirectory() *Config {
 	}
 	moved := *c
 	moved.sharedDir = c.Dir
-	moved.Dir = filepath.Join(c.Dir, filepath.Base(c.NodesFile)+".ember")
+	moved.Dir = filepath.Join(c.Dir, filepath.Base(c.NodesFile)+SubdirectorySuffix)
 	return &moved
 }

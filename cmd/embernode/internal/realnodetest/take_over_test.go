@@ -3,6 +3,7 @@
 package realnodetest
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -123,6 +125,79 @@ func TestTakeOverWaitsForUnreadableKeys(t *testing.T) {
 	nodetest.StartFails(t, volumes[1].dir, volumes[1].args()...)
 	first.AwaitLog("does not run")
 	expectFiles(t, volumes[0].dir, "from-redis", 0)
+}
+
+// The first node was down while its replica took over, and no other primary can tell it so.
+func TestSolePrimaryWaitsForItsReplica(t *testing.T) {
+	t.Parallel()
+	volumes := newVolumes(t, 2)
+	writeRoles := func(self int, roles ...string) {
+		var text strings.Builder
+		roles[self] = "myself," + roles[self]
+		for i, v := range volumes {
+			fmt.Fprintf(&text, "%s %s@%d %s\n", nodetest.NodeID(i), v.address(), v.busPort, roles[i])
+		}
+		writeFile(t, filepath.Join(volumes[self].dir, "nodes.conf"), []byte(text.String()))
+	}
+	const primary = "master - 0 0 1 connected 0-16383"
+	replica := fmt.Sprintf("slave %s 0 0 1 connected", nodetest.NodeID(0))
+	writeRoles(0, primary, replica)
+	writeRoles(1, "slave,fail "+nodetest.NodeID(1).String()+" 0 0 1 connected", primary)
+	writeFile(t, filepath.Join(volumes[0].dir, "dump.rdb"), []byte(dumpOfRedis))
+	first, second := volumes[0].start(t, "--bind", "127.0.0.1"), volumes[1].start(t)
+	awaitValue(t, second.Address(), "k", "(nil)")
+	first.AwaitLog("has a cluster file with other nodes, roles or slots")
+	servertest.Dial(t, first.Address()).Expect("CLUSTERDOWN The cluster is down", "GET", "k")
+
+	second.Kill()
+	volumes[1].dir = t.TempDir()
+	writeRoles(1, primary, replica)
+	awaitValue(t, volumes[1].start(t).Address(), "k", "v")
+}
+
+// Each node keeps its own ID and its own dump, whichever has the directory itself.
+func TestTakeOverInASharedDirectory(t *testing.T) {
+	t.Parallel()
+	volumes, dir := newVolumes(t, 2), t.TempDir()
+	for i, v := range volumes {
+		writeNodesFile(t, volumes, i, "10000-16383", "0-9999")
+		writeFile(t, filepath.Join(dir, fmt.Sprint(i, ".conf")), readFile(t, filepath.Join(v.dir, "nodes.conf")))
+	}
+	args := func(i int) []string {
+		return volumes[i].args("--appendonly", "no", "--save", "",
+			"--cluster-config-file", fmt.Sprint(i, ".conf"), "--dbfilename", fmt.Sprint(i, ".rdb"))
+	}
+	nodetest.Start(t, dir, args(0)...).Kill()
+	dump, link := filepath.Join(dir, "1.rdb"), filepath.Join(dir, "1.conf.ember", "1.rdb")
+	writeFile(t, dump, []byte(dumpOfRedis))
+	nodetest.Start(t, dir, args(1)...).Kill()
+
+	// Redis has run again.
+	if err := cmp.Or(os.Remove(dump), os.Chtimes(link, time.Time{}, time.Unix(1, 0))); err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, dump, []byte(strings.Replace(dumpOfRedis, "\x01v", "\x05newer", 1)))
+	if out := nodetest.StartFails(t, dir, args(1)...); !strings.Contains(out, "move the outdated one away") {
+		t.Fatal(out)
+	}
+	os.Remove(link)
+	second := nodetest.Start(t, dir, args(1)...)
+	nodetest.Start(t, dir, args(0)...)
+	awaitValue(t, second.Address(), "k", "newer")
+}
+
+func TestWaitingNodeFollowsItsFileToAnotherID(t *testing.T) {
+	t.Parallel()
+	volumes := newVolumes(t, 2)
+	volumes[1].dir = volumes[0].dir
+	for i, v := range volumes {
+		writeNodesFile(t, volumes, i, "0-9999", "10000-16383")
+		p := v.start(t)
+		if id := idOf(t, p); id != nodetest.NodeID(i).String() {
+			t.Errorf("node %d has the ID %s", i, id)
+		}
+		p.Kill()
+	}
 }
 
 func TestTakeOverRefuses(t *testing.T) {
