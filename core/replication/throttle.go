@@ -52,12 +52,17 @@ func (m *Machine) mayThrottle(f *follower) bool {
 	return follows && !inSync && !m.async && !m.hasSubstitute(f)
 }
 
-// throttleIfBehind turns the throttle on for a replica that has fallen behind.
+// throttleIfBehind turns the throttle on for a replica that has fallen behind. It begins at the
+// current lag, because a replica that returns may lack the whole backlog, and a lower limit would stop
+// the writes until it has caught up.
 func (m *Machine) throttleIfBehind(f *follower) {
-	t, limit := &f.throttle, m.options.Lag/2
-	if t.maxLag == 0 && m.now >= t.notBefore && m.mayThrottle(f) && m.log.lag(f.match) > limit {
+	t := &f.throttle
+	if t.maxLag > 0 || m.now < t.notBefore || !m.mayThrottle(f) {
+		return
+	}
+	if lag := m.log.lag(f.match); lag > m.options.Lag/2 {
 		m.Marks.Hit(marks.WritesAwaitFullSync)
-		t.maxLag = limit
+		t.maxLag = lag
 	}
 }
 
