@@ -145,7 +145,7 @@ func (m *Machine) sendFrom(f *follower, number uint64, source string) {
 	f.sent = number
 	f.match = number
 	f.durable = min(f.durable, number)
-	f.resend = resend{stamp: longAgo} // send at once, to learn whether its log matches
+	f.resend = resend{stamp: longAgo, slowLink: true} // send at once, to learn whether its log matches
 	m.report(step.PartialSync, f.id, numberField("replica_offset", number), numberField("offset", m.log.last().Number),
 		step.LogField{Name: "source", Value: source})
 }

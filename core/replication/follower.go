@@ -197,6 +197,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	f.received(answer.pages, m.log.largeBytes())
 	if f.fullSync != sending {
 		m.reportFullSyncSent(f, sending)
+		f.resend.slowLink = true // pages are not timed
 	}
 	m.commit()
 }

@@ -20,7 +20,8 @@ type resend struct {
 	notBefore time.Duration
 	// slowLink is set if the last long message has taken more than a beat, so that the primary
 	// sends beacons within the next (parts.go). A repetition sets it too, because the primary may
-	// have given up a stream only because one message took longer than a lease.
+	// have given up a stream only because one message took longer than a lease. It is also set
+	// until the first long entry has been timed, which would otherwise cause a failover in each epoch.
 	slowLink bool
 }
 
