@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"log/slog" //nolint:depguard // it logs only to Options.Logger
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/step"
@@ -74,7 +75,15 @@ func (p *Process) logEvent(event *step.LogEvent) {
 	}
 	var attributes []slog.Attr
 	for _, field := range event.All() {
-		attributes = append(attributes, slog.String(field.Name, field.Value))
+		attributes = append(attributes, slog.String(field.Name, withoutTunnelAdvice(field.Value)))
 	}
-	p.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], event.Event.String(), attributes...)
+	p.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], withoutTunnelAdvice(event.Event.String()), attributes...)
+}
+
+// withoutTunnelAdvice removes the last clause of a text if it names a setting that only the store has.
+func withoutTunnelAdvice(text string) string {
+	if i := strings.LastIndex(text, ", or "); i >= 0 && strings.Contains(text[i:], "cluster-bus-udp") {
+		return text[:i]
+	}
+	return text
 }
