@@ -230,6 +230,24 @@ func TestFailedVoterStaysUnlessThatIsDangerous(t *testing.T) {
 	}
 }
 
+func TestExplicitDelayAppliesAlthoughItEqualsTheDefault(t *testing.T) {
+	t.Parallel()
+	g, _ := newManualGroup(t, 5)
+	g.awaitOK(0, "CLUSTER PLACEMENT VOTERS 3")
+	g.advance(5 * time.Second)
+	before := g.raftVoters(g.leader())
+	g.mute[before[0]] = true
+	for _, delay := range []string{"60000", "auto"} {
+		for i := range g.nodes {
+			g.expect(i, "CONFIG SET cluster-replacement-delay "+delay, replyOK)
+		}
+		g.advance(20 * time.Second)
+		if after := g.raftVoters(g.leader()); slices.Equal(before, after) == (delay == "auto") {
+			t.Fatalf("with the delay %s, the voters %v have become %v", delay, before, after)
+		}
+	}
+}
+
 func TestWipedReplicaIsNotReadyUntilTheOperatorDecides(t *testing.T) {
 	t.Parallel()
 	g, options := newManualGroup(t, 3)
@@ -253,6 +271,9 @@ func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
 		g, _ := newManualGroup(t, 6)
 		for i := range 6 {
 			g.expect(i, fmt.Sprint("CONFIG SET cluster-replacement-delay ", c.delay.Milliseconds()), replyOK)
+			if c.delay == time.Minute {
+				g.expect(i, "CONFIG SET cluster-replacement-delay auto", replyOK)
+			}
 		}
 		g.mute[1], g.mute[4] = true, true
 		g.awaitOK(0, "CLUSTER PLACEMENT VOTERS 5") // an entry for them to catch up on

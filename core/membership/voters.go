@@ -137,11 +137,11 @@ func (n *Node) bestVoters() []wire.NodeID {
 }
 
 // replacementIsUrgent reports whether one more failure would end the majority while a healthy node
-// could vote. The leader then does not wait for the replacement delay, unless the user has changed
+// could vote. The leader then does not wait for the replacement delay, unless the user has set
 // it. Nor does it wait until a suspect is declared failed, because a live one refutes the suspicion
 // within voterSettleTime.
 func (n *Node) replacementIsUrgent() bool {
-	if n.settings.ReplacementDelay != settings.Default().ReplacementDelay {
+	if n.settings.ReplacementDelayGiven || n.settings.ReplacementDelay != settings.Default().ReplacementDelay {
 		return false
 	}
 	// Raft keeps the old voters until all new ones have caught up, which a dead one never does.

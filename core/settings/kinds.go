@@ -175,3 +175,25 @@ func version(value string) (string, error) {
 	}
 	return value, nil
 }
+
+const defaultReplacementDelay = "60000"
+
+// replacementDelay is the kind of cluster-replacement-delay, which also records whether it is set.
+// CONFIG GET reports a number in either case.
+func replacementDelay() kind {
+	k := milliseconds(time.Second, 7*24*time.Hour, func(s *Settings) *time.Duration { return &s.ReplacementDelay })
+	k.syntax += "|auto"
+	set := k.set
+	k.set = func(s *Settings, value string) error {
+		isAuto := strings.EqualFold(value, "auto")
+		if isAuto {
+			value = defaultReplacementDelay
+		}
+		if err := set(s, value); err != nil {
+			return err
+		}
+		s.ReplacementDelayGiven = !isAuto
+		return nil
+	}
+	return k
+}

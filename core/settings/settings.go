@@ -113,6 +113,8 @@ type ReplicationSettings struct {
 
 	ReplacementDelay  time.Duration // cluster-replacement-delay
 	LongestLogTimeout time.Duration // longest-log-timeout
+	// ReplacementDelayGiven is set while cluster-replacement-delay is a number that was set explicitly.
+	ReplacementDelayGiven bool
 }
 
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and

@@ -111,10 +111,10 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.Voter }),
 		Help: `Whether the cluster may choose this node as a raft voter.`,
 	}, {
-		Name: "cluster-replacement-delay", Default: "60000",
-		kind: milliseconds(time.Second, 7*24*time.Hour, func(s *Settings) *time.Duration { return &s.ReplacementDelay }),
+		Name: "cluster-replacement-delay", Default: defaultReplacementDelay,
+		kind: replacementDelay(),
 		Help: `How long a voter or a replica must be down before another node takes its place, from one second to
-			one week. With the default, a voter is replaced at once if one more failure would end the majority.
+			one week. Unless it is set, a voter is replaced at once if one more failure would end the majority; auto unsets it.
 			The raft leader's value applies, so give all nodes the same.`,
 	}, {
 		Name: "cluster-node-timeout", Default: formatInt(DefaultNodeTimeout),

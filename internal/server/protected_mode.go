@@ -25,11 +25,15 @@ func (s *Server) warnIfClientPortExposed() {
 	}
 }
 
-// rewriteConfig runs CONFIG REWRITE. It keeps an explicit protected-mode yes, which is stricter
-// than the default.
+// rewriteConfig runs CONFIG REWRITE. It keeps the settings that mean more if they are given than
+// their default does.
 func (s *Server) rewriteConfig(current []settings.Parameter) error {
+	explicit := slices.Clone(s.explicit)
 	if s.settings.ProtectedModeGiven {
-		return s.config.Rewrite(current, slices.Concat(s.explicit, []string{"protected-mode"})...)
+		explicit = append(explicit, "protected-mode")
 	}
-	return s.config.Rewrite(current, s.explicit...)
+	if s.settings.ReplacementDelayGiven {
+		explicit = append(explicit, "cluster-replacement-delay")
+	}
+	return s.config.Rewrite(current, explicit...)
 }

@@ -42,7 +42,7 @@ func TestSaveDoesNotReplaceTheACLFile(t *testing.T) {
 	}
 }
 
-func TestRewriteKeepsAnExplicitProtectedMode(t *testing.T) {
+func TestRewriteKeepsExplicitDefaults(t *testing.T) {
 	path := servertest.WriteConfig(t, "bind 127.0.0.1", "port 0", "dir "+t.TempDir())
 	s, err := Open(parse(t, path), Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -59,6 +59,16 @@ func TestRewriteKeepsAnExplicitProtectedMode(t *testing.T) {
 		client.Expect("OK", "CONFIG", "REWRITE")
 		if c := parse(t, path); c.LocalOnly(&c.Settings, true) != explicit {
 			t.Errorf("with bind and explicit protected-mode %t, a restart gives protected mode %t", explicit, !explicit)
+		}
+	}
+	if parse(t, path).Settings.ReplacementDelayGiven {
+		t.Error("CONFIG REWRITE has set cluster-replacement-delay")
+	}
+	for _, delay := range []string{"60000", "auto"} {
+		client.Expect("OK", "CONFIG", "SET", "cluster-replacement-delay", delay)
+		client.Expect("OK", "CONFIG", "REWRITE")
+		if given := parse(t, path).Settings.ReplacementDelayGiven; given == (delay == "auto") {
+			t.Errorf("after cluster-replacement-delay %s and a restart, it counts as set: %t", delay, given)
 		}
 	}
 }

@@ -120,6 +120,7 @@ func newConfig() *Config {
 		c.reset(&d)
 	}
 	c.Settings.ProtectedModeGiven = false
+	c.Settings.ReplacementDelayGiven = false
 	return c
 }
 

@@ -62,6 +62,9 @@ func (c *Config) entries(current []settings.Parameter, explicit []string) (all [
 		if d.Name == "save" && values["appendonly"] == "no" {
 			isDefault = value == settings.UsualSavePoints // see complete
 		}
+		if d.Name == "cluster-replacement-delay" && isDefault {
+			value = "auto" // a number would count as set
+		}
 		all = append(all, entry{name: d.Name, lines: linesOf(d.Name, value), isDefault: isDefault})
 	}
 	users := entry{name: "user"}
