@@ -139,8 +139,12 @@ func (n fileNode) busPort() uint16 {
 // gossip, because only some files have them.
 func parseNodes(text string) (nodes []fileNode, err error) {
 	for line := range strings.Lines(strings.TrimRight(text, "\x00")) { // Redis may pad the file
+		isWhole := strings.HasSuffix(line, "\n")
 		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "vars ") {
 			continue
+		}
+		if !isWhole { // the rest may have had more slots and nodes
+			return nil, errors.New("the file ends within the line of a node")
 		}
 		parsed, err := respclient.ParseNodes(line)
 		if err != nil {

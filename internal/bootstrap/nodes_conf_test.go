@@ -88,6 +88,7 @@ func TestInvalidFiles(t *testing.T) {
 		{"<d> four", "<c> four", "Repair"},
 		{"<d> four", "d four", "Repair"},
 		{"slave <a> 0 17 7 connected\nvars", "sla\nvars", "too few fields"},
+		{fileOfPrimary, "<a> :6379@16379 myself,master - 0 0 7 connected 0-99 200-163", "ends within"},
 	} {
 		_, err := ParseLayout(withIDs(strings.Replace(fileOfPrimary, c.old, c.edited, 1)))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
