@@ -13,7 +13,7 @@ import (
 )
 
 // Receive handles a message from a node that the caller knows to belong to the cluster. It returns
-// a *wire.Error for a malformed message and an *Error for an invalid one; neither changes anything
+// a *wire.Error for a malformed message and an *Error for an invalid one; neither changes any state
 // except a counter. The next Take returns the resulting output.
 func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte) error {
 	p, err := decodePacket(payload)
@@ -23,6 +23,9 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte) e
 	m.beginCall(now)
 	if kind, ok := m.validate(from, p); !ok {
 		m.refused[kind]++
+		if kind == BadIndex && p.raft.GetType() == pb.MsgHeartbeat {
+			m.showLogEnd(from, p)
+		}
 		return &Error{Kind: kind}
 	}
 	if (p.kind == packetRaft || p.kind == packetLeaving) && m.durablyRemoved(p.from) {
@@ -180,6 +183,23 @@ func (m *Machine) lostMatchedEntries(message *pb.Message) (lost bool) {
 		}
 	})
 	return lost
+}
+
+// showLogEnd answers a heartbeat that commits entries which this node lacks with a pre-vote request,
+// for lostMatchedEntries. The node's own campaign sends one only if both nodes are voters in its older
+// log. A pre-vote binds nobody.
+func (m *Machine) showLogEnd(leader wire.NodeID, heartbeat *packet) {
+	campaignReachesIt := m.group.votes(heartbeat.from) && m.group.votes(m.durable.id)
+	if heartbeat.to != m.durable.id || campaignReachesIt {
+		return
+	}
+	last := m.durable.log.last()
+	lastTerm, _ := m.durable.log.term(last)
+	request := &pb.Message{
+		Type: pb.MsgPreVote.Enum(), From: new(heartbeat.to), To: new(heartbeat.from),
+		Term: new(m.term + 1), Index: &last, LogTerm: &lastTerm,
+	}
+	m.send(leader, packet{kind: packetRaft, from: heartbeat.to, to: heartbeat.from, raft: request}, false)
 }
 
 // stepRaft passes a message to raft. It resets the election timer if the message came from the

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // The leader has counted entries that the voter no longer has, and raft never lowers that count.
@@ -21,6 +23,33 @@ func TestAVoterOnAnOlderCopyOfItsLogCatchesUp(t *testing.T) {
 		g.run(g.now+time.Second, nil)
 	}
 	committed := leader.machine.raft.BasicStatus().GetCommit()
+	g.crash(restored)
+	restored.synced = older
+	g.restart(restored)
+	g.run(g.now+10*time.Second, nil)
+	if got := restored.machine.raft.BasicStatus().GetCommit(); got < committed || g.failure != nil {
+		t.Errorf("the voter has committed up to %d, want %d: %v", got, committed, g.failure)
+	}
+}
+
+// The voter's own campaign does not reach a leader that has joined the group since the copy was made.
+func TestAVoterOnAnOlderCopyCatchesUpWithALeaderThatItDoesNotKnow(t *testing.T) {
+	g := newTestGroup(4, 1, DefaultConfig(), nil)
+	g.setVoters([]wire.NodeID{nodeID(0), nodeID(1), nodeID(2)})
+	g.run(3*time.Second, nil)
+	restored, newcomer := g.hosts[1], g.hosts[3]
+	older := slices.Clone(restored.synced)
+	g.setVoters([]wire.NodeID{nodeID(1), nodeID(2), nodeID(3)})
+	g.run(g.now+5*time.Second, nil)
+	if leader := g.leader(); leader != newcomer {
+		leader.machine.transferLeadership([]wire.NodeID{newcomer.id})
+		g.flush(leader)
+	}
+	g.run(g.now+3*time.Second, nil)
+	if g.leader() != newcomer {
+		t.Fatalf("the leader is %v", g.leader())
+	}
+	committed := newcomer.machine.raft.BasicStatus().GetCommit()
 	g.crash(restored)
 	restored.synced = older
 	g.restart(restored)
