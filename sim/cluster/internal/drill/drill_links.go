@@ -57,7 +57,8 @@ func (d *drill) replicateSlowly() {
 	repair()
 	// Now one write takes as long as the grace period, which must not make either node seem silent.
 	shard, _ := d.NewestState().ShardOf(d.IDs[d.primary])
-	defer d.slowDown(d.replicas[0], longValue*2/3)()
+	speedUp := d.slowDown(d.replicas[0], longValue*2/3)
+	defer speedUp()
 	for nth := range 3 {
 		d.writeValue(nth, longValue)
 	}
@@ -75,7 +76,8 @@ func (d *drill) syncSlowly() {
 		d.writeValue(nth, shortValue)
 	}
 	replica := d.replicas[0]
-	defer d.slowDown(replica, slowLinkBandwidth)()
+	speedUp := d.slowDown(replica, slowLinkBandwidth)
+	defer speedUp()
 	d.wipe(replica, d.length)
 	d.wait(d.length)
 	d.expectService()
@@ -115,7 +117,8 @@ func (d *drill) migrateSlowly() {
 	for nth := range slowLinkKeys {
 		d.writeValue(nth, shortValue)
 	}
-	defer d.slowDown(target, slowLinkBandwidth)()
+	speedUp := d.slowDown(target, slowLinkBandwidth)
+	defer speedUp()
 	number := fmt.Sprint(slot)
 	d.must(d.primary, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", d.IDs[target].String())
 	d.require("drill", "the slot has not moved", timeOnSlowLink(slowLinkKeys*shortValue)*3/2+d.deadline(), func() bool {
