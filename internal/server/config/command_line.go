@@ -100,6 +100,7 @@ func (c *Config) applyFlag(flag string, args []string) (rest []string, err error
 		}
 		return args[n:], nil
 	}
+	c.position = "--"
 	switch err := c.apply(name, values); {
 	case errors.Is(err, errUnknown):
 		return nil, fmt.Errorf("unknown flag --%s%s", name, suggestion(name, "--%s", "user", "help", "help-all", "version"))

@@ -45,6 +45,10 @@ type Config struct {
 	namedRedis bool
 	// primary is the value of replicaof, or nil.
 	primary *SeedPeer
+	// errPrimaryInCluster refuses that directive at its position, once the mode is known.
+	errPrimaryInCluster error
+	// position is what precedes the name of the current directive in an error: "--" or "FILE:LINE: ".
+	position string
 	// sharedDir is the value of dir if Dir is a subdirectory of it, and otherwise "".
 	sharedDir string
 	// portInFile is set if the value of port comes from a configuration file.

@@ -28,7 +28,7 @@ func (c *Config) apply(name string, args []string) error {
 		c.warnIgnored(name, "Ember does not support modules")
 		return nil
 	case "replicaof", "slaveof":
-		return c.setReplicaOf(args)
+		return c.setReplicaOf(name, args)
 	case "sentinel":
 		return errSentinel
 	}

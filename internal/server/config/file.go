@@ -34,6 +34,7 @@ func (c *Config) readFile(path string, depth int) error {
 		return fmt.Errorf("configuration file %s: %w", path, err)
 	}
 	for i, line := range lines {
+		c.position = fmt.Sprintf("%s:%d: ", path, i+1)
 		if err := c.applyLine(strings.TrimSpace(line), depth); err != nil {
 			if _, ok := errors.AsType[*lineError](err); ok {
 				return err

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"path/filepath"
 	"slices"
@@ -21,7 +22,7 @@ func asksForSentinel(program string, args []string) bool {
 	return name == "redis-sentinel" || name == "valkey-sentinel" || slices.Contains(args, "--sentinel")
 }
 
-func (c *Config) setReplicaOf(args []string) error {
+func (c *Config) setReplicaOf(name string, args []string) error {
 	if len(args) == 1 { // Compose files often quote the two words together
 		args = strings.Fields(args[0])
 	}
@@ -41,6 +42,7 @@ func (c *Config) setReplicaOf(args []string) error {
 		return errors.New("the host is missing or invalid")
 	}
 	c.primary = &primary
+	c.errPrimaryInCluster = fmt.Errorf("%s%s: %[2]s directive not allowed in cluster mode; it needs standalone yes", c.position, name)
 	return nil
 }
 
@@ -52,7 +54,7 @@ func (c *Config) completeReplicaOf() error {
 	case c.primary == nil:
 		return nil
 	case !bool(c.Standalone):
-		return errors.New("replicaof directive not allowed in cluster mode")
+		return c.errPrimaryInCluster
 	case bool(c.ClusterInit) || (c.given["seed-peers"] && len(c.SeedPeers) > 0):
 		return errors.New("replicaof does not go with seed-peers or cluster-init, with which the nodes choose their primary")
 	}

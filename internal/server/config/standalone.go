@@ -35,14 +35,14 @@ func IsRedisName(name string) bool { return name == "redis-server" || name == "v
 // HasRedisName reports whether the program runs under such a name.
 func (c *Config) HasRedisName() bool { return c.namedRedis }
 
-// chooseMode derives standalone from cluster-enabled, unless it is given. Redis's default applies
-// under Redis's name and with replicaof, unless the node is told to create or join a cluster. Several shards need cluster mode,
+// chooseMode derives standalone from cluster-enabled, unless it is given. Redis's default does not
+// apply to a node that is told to create or join a cluster. Several shards need cluster mode,
 // whatever cluster-enabled says.
 func (c *Config) chooseMode() {
 	if c.given["standalone"] || c.Placement().Shards > 1 {
 		return
 	}
-	hasRedisDefault := (c.namedRedis || c.IsStandby()) && c.clusterEnabled == "" && !bool(c.ClusterInit) && len(c.SeedPeers) == 0
+	hasRedisDefault := c.namedRedis && c.clusterEnabled == "" && !bool(c.ClusterInit) && len(c.SeedPeers) == 0
 	c.Standalone = toggle(c.clusterEnabled == "no" || hasRedisDefault)
 }
 

@@ -25,7 +25,7 @@ func TestReplicaOf(t *testing.T) {
 	for range 2 { // they start first, and have an old dump
 		dir := t.TempDir()
 		writeFile(t, filepath.Join(dir, "dump.rdb"), []byte(dumpOfRedis))
-		replicas = append(replicas, nodetest.Start(t, dir, "--replicaof", "localhost", port))
+		replicas = append(replicas, nodetest.Start(t, dir, "--standalone", "--replicaof", "localhost", port))
 	}
 	awaitPrimary := func(p *nodetest.Process) {
 		t.Helper()
@@ -72,7 +72,8 @@ func TestReplicaOfRefusesTheDirectoryOfAPrimary(t *testing.T) {
 	c.Expect("OK", "SET", "k", "v")
 	p.Stop(syscall.SIGTERM)
 	port := strconv.Itoa(servertest.FreePorts(t, 1)[0])
-	if out := nodetest.StartFails(t, p.Dir, "--replicaof", "127.0.0.1", port); !strings.Contains(out, "start without replicaof") {
+	out := nodetest.StartFails(t, p.Dir, "--standalone", "--replicaof", "127.0.0.1", port)
+	if !strings.Contains(out, "start without replicaof") {
 		t.Error(out)
 	}
 	_, c = startAndDial(t, p.Dir, "--standalone")
