@@ -235,6 +235,7 @@ func (d *demo) awaitBalance() {
 }
 
 func (d *demo) await(what string, done func() bool) {
+	//nolint:forbidigo // it polls other processes
 	for end := time.Now().Add(2 * time.Minute); d.ctx.Err() == nil && !done(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			d.fail(errors.New("timed out waiting for " + what))
