@@ -95,7 +95,7 @@ check_libraries() {
   go build -o "$scratch/bin/" ./cmd/embernode
   "$scratch/bin/embernode" dev --nodes 3 --port "$port" >"$scratch/cluster" 2>&1 &
   cluster=$!
-  timeout 30 bash -c 'until grep -q "redis-cli" "$0"; do sleep 0.1; done' "$scratch/cluster" || { cat "$scratch/cluster"; return 1; }
+  timeout 30 bash -c 'until grep -q "Ctrl-C" "$0"; do sleep 0.1; done' "$scratch/cluster" || { cat "$scratch/cluster"; return 1; }
   export EMBER_CLUSTER=127.0.0.1:$port
   (cd "$scratch/javascript" && timeout 60 node --test) || status=1
   kill "$cluster" && wait "$cluster" || true
