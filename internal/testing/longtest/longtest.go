@@ -1,16 +1,19 @@
 // Package longtest chooses the size of a test, and reports a test that cannot run.
 //
+//	go test -short ./...                               small sizes; compiles and starts no program
 //	go test ./...                                      small sizes; needs only Go
 //	EMBER_LONG_TESTS=1 go test -tags external ./...    large sizes, and other programs too
 //
-// A test that takes long because of its size chooses the size with [Pick]. A test that needs
-// another program, root or network namespaces, or that builds for another platform, begins with
-// [External]. Its file has the build tag external itself only if it is slow to compile or needs a
-// TestMain of its own.
+// A test that takes long because of its size chooses the size with [Pick]. A test that runs the go
+// command or starts a process calls [StartsPrograms]. A test that needs a program other than Go,
+// root or network namespaces, or that builds for another platform, begins with [External] instead.
+// Its file has the build tag external itself only if it is slow to compile or needs a TestMain of
+// its own.
 package longtest
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"runtime/debug"
@@ -40,13 +43,33 @@ func Skip(t testing.TB, format string, args ...any) {
 	if os.Getenv("EMBER_NO_SKIP") == "1" {
 		t.Fatalf("EMBER_NO_SKIP is set, but the test cannot run: "+format, args...)
 	}
-	t.Skipf(format, args...) //nolint:forbidigo // the one place that may skip
+	t.Skipf(format, args...) //nolint:forbidigo // only this package may skip
+}
+
+// StartsPrograms skips the test under -short. Call it before a test compiles or starts a program,
+// including its own binary. EMBER_NO_SKIP has no effect on it, because the user asked for the skip.
+func StartsPrograms(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: it compiles or starts another program") //nolint:forbidigo // only this package may skip
+	}
+}
+
+// AllStartPrograms exits under -short. Call it first in a TestMain that compiles or starts a program
+// for all tests of its package, as goroutines.Main does.
+func AllStartPrograms() {
+	flag.Parse()
+	if testing.Short() {
+		fmt.Println("-short: skipping all tests, because TestMain compiles or starts another program")
+		os.Exit(0)
+	}
 }
 
 // External skips the test, as [Skip] does, unless it was built with the tag external and all the
-// programs are installed.
+// programs are installed. It implies [StartsPrograms].
 func External(t testing.TB, programs ...string) {
 	t.Helper()
+	StartsPrograms(t)
 	if !HasExternalTag() {
 		Skip(t, "it needs more than Go: run it with -tags external")
 	}

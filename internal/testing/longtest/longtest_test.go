@@ -1,8 +1,10 @@
 package longtest
 
 import (
+	"flag"
 	"fmt"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -29,21 +31,50 @@ func (e endedTest) Skipf(format string, args ...any) {
 	e.stop("skipped: " + fmt.Sprintf(format, args...))
 }
 
+func (e endedTest) Skip(args ...any) { e.stop("skipped: " + fmt.Sprint(args...)) }
+
 func (e endedTest) stop(how string) {
 	e.end <- how
 	runtime.Goexit()
 }
 
+// ending returns how f ends a test.
+func ending(t *testing.T, f func(testing.TB)) string {
+	test := endedTest{t, make(chan string, 1)}
+	go func() {
+		f(test)
+		test.end <- "continued"
+	}()
+	return <-test.end
+}
+
 func TestSkipFailsWhereSkippingIsForbidden(t *testing.T) {
 	for value, want := range map[string]string{"": "skipped: ", "1": "failed: "} {
 		t.Setenv("EMBER_NO_SKIP", value)
-		test := endedTest{t, make(chan string, 1)}
-		go func() {
-			Skip(test, "%s is missing", "redis-cli")
-			test.end <- "continued"
-		}()
-		if got := <-test.end; !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "redis-cli is missing") {
+		got := ending(t, func(test testing.TB) { Skip(test, "%s is missing", "redis-cli") })
+		if !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "redis-cli is missing") {
 			t.Errorf("with EMBER_NO_SKIP=%s the test %s", value, got)
+		}
+	}
+}
+
+func TestShortSkipsTestsThatStartPrograms(t *testing.T) {
+	setShort := func(short bool) {
+		if err := flag.Set("test.short", strconv.FormatBool(short)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	defer setShort(testing.Short())
+	t.Setenv("EMBER_NO_SKIP", "1")
+
+	setShort(false)
+	if got := ending(t, StartsPrograms); got != "continued" {
+		t.Errorf("without -short the test %s", got)
+	}
+	setShort(true)
+	for _, begin := range []func(testing.TB){StartsPrograms, func(test testing.TB) { External(test) }} {
+		if got := ending(t, begin); !strings.HasPrefix(got, "skipped: -short") {
+			t.Errorf("with -short the test %s", got)
 		}
 	}
 }
