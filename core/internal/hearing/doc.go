@@ -13,8 +13,8 @@
 // A healthy voter finds a healthy member prompt whatever the caller's network loses, so one sick machine
 // cannot get another blamed by chance.
 //
-// A voter of release 0.5.0 answers calls, but sends no probes. The caller then estimates the delays from
-// the answers to its own calls.
+// A node of release 0.5.0 answers calls, but neither sends nor answers probes. The caller estimates the
+// missing delays from the answers to its own calls.
 //
 // Safety does not depend on any of this.
 package hearing

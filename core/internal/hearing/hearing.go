@@ -7,9 +7,9 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// burstCalls is how many calls a beat has once a node of release 0.5.0 has answered. The estimate for
-// such a voter rests on datagrams, which are lost rather than delayed. A beat therefore counts as answered
-// only if all of its calls are, which a lossy card rarely achieves.
+// burstCalls is how many calls a beat has once a node of release 0.5.0 is known to take part. The
+// caller's estimates rest on datagrams, which are lost rather than delayed. A beat therefore counts as
+// answered only if all of its calls are, which a lossy card rarely achieves.
 const burstCalls = 12
 
 // Hearing is what a member has learned from its calls. The zero value is a closed hearing.
@@ -31,6 +31,12 @@ type calledNode struct {
 	answeredFor time.Duration
 	// report is the latest one. It is nil if the node has not answered, or runs release 0.5.0.
 	report []Delay
+}
+
+// needsEstimate reports whether the node runs release 0.5.0, or has reported a member that does.
+func (c *calledNode) needsEstimate() bool {
+	isOld := c.boot > 0 && c.report == nil
+	return isOld || slices.ContainsFunc(c.report, func(d Delay) bool { return d.Worst == untimed })
 }
 
 // Began returns when the hearing began. A voter measures each hearing separately, because a member
@@ -64,7 +70,7 @@ func (h *Hearing) Call(now, beat time.Duration, nodes []wire.NodeID, send func(t
 		c := &h.called[i]
 		c.waiting = c.waiting && !wasPaused
 		c.onSent(now)
-		if c.boot > 0 && c.report == nil && h.burstsFrom == 0 {
+		if h.burstsFrom == 0 && c.needsEstimate() {
 			h.burstsFrom = now
 		}
 	}
@@ -119,21 +125,23 @@ func (h *Hearing) Finding(now time.Duration, voter, self, peer wire.NodeID, peer
 		return found, false
 	}
 	found.Calls = v.delay(now)
-	if v.report == nil {
+	found.Own = found.Calls
+	found.Peer = untimed
+	if v.report != nil {
+		own := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == self })
+		other := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == peer })
+		if own < 0 || other < 0 {
+			return Finding{}, false
+		}
+		found.Own = v.report[own].Worst
+		found.Peer = v.report[other].Worst
+	}
+	if found.Peer == untimed {
 		// The caller's own network delays the answers of the voter and of the peer alike.
-		found.Own = found.Calls
 		found.Peer = max(p.delay(now)-found.Calls, 0)
 		if p.boot > peerBoot { // its answers only show that it has crashed
 			found.Peer = now - h.began
 		}
-		return found, true
 	}
-	own := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == self })
-	other := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == peer })
-	if own < 0 || other < 0 {
-		return found, false
-	}
-	found.Own = v.report[own].Worst
-	found.Peer = v.report[other].Worst
 	return found, true
 }

@@ -96,3 +96,41 @@ func TestCallerEstimatesTheFindingOfAnOldVoter(t *testing.T) {
 		}
 	}
 }
+
+// A primary of release 0.5.0 whose disk hangs answers the voter, but not its replica.
+func TestCallerTimesAnOldPeer(t *testing.T) {
+	for name, test := range map[string]struct {
+		// The peer answers so many calls of each beat.
+		answers int
+		want    time.Duration
+	}{
+		"the peer ignores the caller": {0, 4 * beat},
+		"the peer is prompt":          {burstCalls, 0},
+	} {
+		var h Hearing
+		w, p := newWitness()
+		const began = time.Minute
+		for now := began; now <= began+4*beat; now += beat {
+			h.Call(now, beat, []wire.NodeID{peer, voter}, func(wire.NodeID, uint64) {})
+			w.Advance(now)
+			report, err := DecodeReport(AppendReport(nil, w.Called(now, Call{Caller: caller}, []wire.NodeID{caller, peer})))
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.Answered(now, caller, now)
+			w.SkipOld(peer)
+			for range h.callsAt(now) {
+				h.Answered(now, voter, 1, now, report)
+			}
+			for range test.answers {
+				h.Answered(now, peer, 1, now, nil)
+			}
+		}
+		if got, ok := h.Finding(began+4*beat, voter, caller, peer, 1); !ok || got != (Finding{Peer: test.want}) {
+			t.Errorf("%s: the finding is %+v, want %v for the peer alone", name, got, test.want)
+		}
+		if calls := h.callsAt(began + 4*beat); calls != burstCalls || slices.Contains(p.probed[2:], peer) {
+			t.Errorf("%s: a beat has %d calls, and the voter has probed %v", name, calls, p.probed)
+		}
+	}
+}

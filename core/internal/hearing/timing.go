@@ -12,6 +12,9 @@ type Delay struct {
 	Worst  time.Duration
 }
 
+// untimed is the Worst of a member that runs release 0.5.0, and so answers no probe.
+const untimed time.Duration = -1
+
 // AppendReport encodes a voter's report.
 func AppendReport(dst []byte, report []Delay) []byte {
 	for _, delay := range report {
@@ -43,6 +46,8 @@ type timing struct {
 	waiting     bool
 	since, last time.Duration
 	worst       time.Duration
+	// old is set once a witness knows that the node runs release 0.5.0.
+	old bool
 }
 
 func (t *timing) onSent(now time.Duration) {

@@ -55,7 +55,11 @@ func (w *Witness) Called(now time.Duration, call Call, members []wire.NodeID) []
 			h.members[i].onSent(now)
 			w.Prober.Probe(id)
 		}
-		report = append(report, Delay{id, h.members[i].delay(now)})
+		worst := h.members[i].delay(now)
+		if h.members[i].old {
+			worst = untimed
+		}
+		report = append(report, Delay{id, worst})
 	}
 	return report
 }
@@ -96,10 +100,21 @@ func (w *Witness) Excuse(member wire.NodeID) {
 	}
 }
 
+// SkipOld stops timing a member that runs release 0.5.0, so that the callers do. Such a primary admits a
+// fault only by ignoring the calls of its replicas, and would look prompt to a voter.
+func (w *Witness) SkipOld(member wire.NodeID) {
+	for t := range w.timings {
+		if t.id == member {
+			t.old = true
+		}
+	}
+}
+
+// timings yields the members that the witness times, in all hearings.
 func (w *Witness) timings(yield func(*timing) bool) {
 	for i := range w.hearings {
 		for j := range w.hearings[i].members {
-			if !yield(&w.hearings[i].members[j]) {
+			if t := &w.hearings[i].members[j]; !t.old && !yield(t) {
 				return
 			}
 		}

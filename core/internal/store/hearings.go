@@ -18,8 +18,8 @@ import (
 //
 // Times are uvarints of nanoseconds. The messages need no format level beyond 8, because release 0.5.0
 // ignores what follows the stamp of a call, and takes a probe for a part that is out of sequence. Its
-// own calls and answers have only zeros after the stamp. So that it can be timed too, each probe comes
-// with a call that has a 2 after the stamp, which later releases ignore.
+// own calls and answers have only zeros after the stamp. So that a voter recognizes it, each probe
+// comes with a call that has a 2 after the stamp, which later releases ignore.
 
 // What follows the stamp of a call or an answer.
 const (
@@ -145,7 +145,7 @@ func (l *Links) answerCall(envelope *wire.Envelope, stamp time.Duration, form by
 func (l *Links) receiveAnswer(envelope *wire.Envelope, stamp time.Duration, form byte, report []byte) error {
 	if form != hearingCall {
 		report = nil
-		l.witness.Answered(l.at.Now, envelope.Sender, stamp)
+		l.witness.SkipOld(envelope.Sender)
 	}
 	if l.machine == nil {
 		return nil
