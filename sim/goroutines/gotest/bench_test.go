@@ -22,7 +22,7 @@ func BenchmarkSeed(b *testing.B) {
 		b.Fatalf("%v\n%s", err, output)
 	}
 	o, _ := parseFlags([]string{"./loads"})
-	c := &command{options: o, stderr: io.Discard, progress: newProgress(io.Discard, false), scratch: b.TempDir()}
+	c := &command{options: o, stderr: io.Discard, progress: newProgress(io.Discard, false), scratch: b.TempDir(), binaries: built}
 	var err error
 	if c.toolchain, err = overlay.Prepare(); err != nil {
 		b.Fatal(err)

@@ -14,6 +14,7 @@
 //	controls.go   the flags that are variables too
 //	yield.go      leaves such a flag to tests that define it
 //	packages.go   lists and builds the packages, and lists their tests
+//	binaries.go   builds each binary once
 //	test.go       the life of one test
 //	survey.go     divides a test into parts; ginkgo.go does so for Ginkgo
 //	parallel.go   runs the parallel tests together
@@ -59,6 +60,12 @@ const exitPassed, exitFailed, exitUsage = 0, 1, 2
 // Main executes the command with the arguments after its name, and returns the exit status. It
 // shows its progress if stderr is a terminal.
 func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
+	c := &command{stdout: stdout, stderr: stderr, progress: newProgress(stderr, terminal)}
+	return c.main(args)
+}
+
+func (c *command) main(args []string) int {
+	stdout, stderr := c.stdout, c.stderr
 	goFlags, _ := exec.Command("go", "env", "GOFLAGS").Output() // the toolchain's errors are reported later
 	args = slices.Concat(testFlagsOf(string(goFlags)), args)
 	o, err := parseFlags(args, yieldingFlags...)
@@ -71,7 +78,7 @@ func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
 	defer stop()
-	c := &command{options: o, args: args, goFlags: string(goFlags), stdout: stdout, stderr: stderr, progress: newProgress(stderr, terminal)}
+	c.options, c.args, c.goFlags = o, args, string(goFlags)
 	passed, err := c.run(ctx)
 	c.debugger.Wait()
 	c.progress.close()
@@ -102,6 +109,7 @@ type command struct {
 
 	toolchain *overlay.Toolchain
 	scratch   string // a directory for the binaries and the coverage counters
+	binaries  *binaries
 	debugger  sync.WaitGroup
 	clock     clock
 	tests     int // counts those that have been listed
@@ -123,6 +131,9 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 		return false, err
 	}
 	defer removeScratch()
+	if c.binaries == nil { // tests share theirs
+		c.binaries = newBinaries(c.scratch)
+	}
 	if err := c.claimFlags(ctx); err != nil {
 		return false, err
 	}

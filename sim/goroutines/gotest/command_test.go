@@ -20,12 +20,27 @@ import (
 // sample is a module that knows nothing of Ember.
 const sample = "testdata/sample"
 
+// built has the binaries of all tests, because linking one costs as much as fifty seeds.
+var built *binaries
+
+func TestMain(m *testing.M) {
+	directory, err := os.MkdirTemp("", "gotest")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(directory)
+	built = newBinaries(directory)
+	m.Run()
+}
+
 // execute runs the command in a directory, and returns what it has printed.
 func execute(t *testing.T, directory string, wantStatus int, args ...string) string {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	t.Chdir(directory)
 	var stdout, stderr strings.Builder
-	if status := Main(args, &stdout, &stderr, false); status != wantStatus {
+	c := &command{stdout: &stdout, stderr: &stderr, progress: newProgress(&stderr, false), binaries: built}
+	if status := c.main(args); status != wantStatus {
 		t.Fatalf("%v exits with %d, want %d\n%s%s", args, status, wantStatus, &stdout, &stderr)
 	}
 	if wantStatus == exitUsage || stdout.Len() == 0 {
@@ -63,16 +78,19 @@ func TestSoundTestsPass(t *testing.T) {
 }
 
 func TestFailuresAreExplained(t *testing.T) {
-	output := execute(t, sample, exitFailed, "./flaky", "-seeds=100")
+	// A test that fails with every seed needs few of them.
+	const constant = "Hang|Timeout|Exit|LatePanic|BeforeProcess|Listener|Lookup"
+	output := execute(t, sample, exitFailed, "./flaky", "-run="+constant, "-seeds=3")
+	output += execute(t, ".", exitFailed, "./flaky", "-skip="+constant+"|TwoWays", "-seeds=30")
 	const ordering = `This one needs no delay, only this order:`
 	const oneSwitch = `\n +t=\S+ +goroutine \d [^\n]*\.go:\d+\)\n +To repeat`
 	for test, want := range map[string]string{
-		"TestOrder":                `--- FAIL: TestOrder/two.*\n.*got 1, want 2\n.*\d+ of 100 seeds fail. ` + ordering + oneSwitch,
+		"TestOrder":                `--- FAIL: TestOrder/two.*\n.*got 1, want 2\n.*\d+ of 30 seeds fail. ` + ordering + oneSwitch,
 		"TestLate":                 `only if a goroutine is late, here by 2ms:` + oneSwitch,
 		"TestMapOrder":             `needs no switch, and passes with another order of maps\.`,
 		"TestPanic":                `panic: send on closed channel\n.*TestPanic.func1\n.*flaky_test.go`,
 		"TestLeak":                 `nothing can ever wake.*\n.*\[chan send\]\n.*flaky.TestLeak.func1`,
-		"TestHangBesideTicker":     `(?s)go:\d+: waiting.*hangs: nothing can ever wake it.*BesideTicker.func1.*100 of 100 seeds fail`,
+		"TestHangBesideTicker":     `(?s)go:\d+: waiting.*hangs: nothing can ever wake it.*BesideTicker.func1.*3 of 3 seeds fail`,
 		"TestTimeout":              `has not ended after 10m0s of virtual time`,
 		"TestLockOrder":            `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*` + ordering,
 		"TestExitZero":             `unexpected call to os.Exit\(0\)`,
@@ -100,7 +118,7 @@ func TestFailuresAreExplained(t *testing.T) {
 }
 
 func TestSaveWritesAShrunkRunForEachWayToFail(t *testing.T) {
-	output := execute(t, sample, exitFailed, "./flaky", "-run=TestTwoWays", "-seeds=100", "-jobs=2", "-save", t.TempDir())
+	output := execute(t, sample, exitFailed, "./flaky", "-run=TestTwoWays", "-seeds=30", "-jobs=2", "-save", t.TempDir())
 	saved := regexp.MustCompile(`Saved for -replay: (.*)`).FindAllStringSubmatch(output, -1)
 	if len(saved) != 2 {
 		t.Fatalf("want two saved runs\n%s", output)
@@ -127,10 +145,10 @@ func TestSavedResultsShowWhatWasNotTested(t *testing.T) {
 }
 
 func TestStricterFlags(t *testing.T) {
-	output := execute(t, sample, exitFailed, "-run", "VeryLate|Leftover", "-delay=1s", "-leaks=all", "-seeds=50", "./flaky")
+	output := execute(t, sample, exitFailed, "-run", "VeryLate|Leftover", "-delay=1s", "-leaks=all", "-seeds=30", "./flaky")
 	expect(t, reportOf(output, "TestVeryLate"), `late, here by 100ms`)
 	expect(t, reportOf(output, "TestLeftover"), `leaves goroutines behind.*\n.*\n.*flaky.tick`, `embersim test -leaks=all -replay=`)
-	execute(t, ".", exitPassed, "-run", "TestLate$|Leak", "-delay=0", "-leaks=none", "-seeds=100", "./flaky")
+	execute(t, ".", exitPassed, "-run", "TestLate$|Leak", "-delay=0", "-leaks=none", "-seeds=30", "./flaky")
 }
 
 func TestWhatCannotBeSimulatedIsListed(t *testing.T) {

@@ -38,9 +38,8 @@ type testPackage struct {
 	tests   []*test
 	// together runs the parallel tests together. It is nil if there are fewer than two tests.
 	together *test
-	// plainBinary builds the tests for -plain. They take turns, because they may share a database.
-	plainBinary func() (string, error)
-	plainTurn   sync.Mutex
+	// plainTurn makes plain runs take turns, because they may share a database.
+	plainTurn sync.Mutex
 	// buildName names the code of the tests in saved results.
 	buildName func() string
 
@@ -88,7 +87,6 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		return
 	}
 	p.buildName = sync.OnceValue(func() string { return search.SourceBuild(p.Dir, p.binary) })
-	p.plainBinary = sync.OnceValues(func() (string, error) { return c.buildPlain(p) })
 	p.listing = c.perform(p, attempt{})
 	if p.listing.verdict != sim.OK || c.list != nil {
 		return
@@ -121,15 +119,10 @@ func (p *testPackage) allTests() []*test {
 const slowBuild = 10 * time.Second
 
 func (c *command) build(p *testPackage) (err error) {
-	directory, err := os.MkdirTemp(c.scratch, "")
-	if err != nil {
+	if p.counters, err = os.MkdirTemp(c.scratch, ""); err != nil {
 		return err
 	}
-	p.binary, p.counters = filepath.Join(directory, "test"), directory
-	verb, flags := "test", []string{"-c", "-vet=off", "-o", p.binary}
-	if !p.hasTests() { // as for go test, it must compile
-		verb, flags = "build", []string{"-o", os.DevNull}
-	}
+	var flags []string
 	if !c.debug && !strings.Contains(c.goFlags, "-ldflags") { // the linker is much faster without debug information
 		flags = append(flags, "-ldflags=-w")
 	}
@@ -143,17 +136,25 @@ func (c *command) build(p *testPackage) (err error) {
 	if p.ImportPath == "command-line-arguments" { // the patterns are files
 		targets = c.patterns
 	}
-	c.progress.setBuilding(p.ImportPath)
-	defer c.progress.setBuilding("")
-	notice := time.AfterFunc(slowBuild, c.progress.explainBuild)
-	defer notice.Stop()
-	return c.toolchain.FirstAlone(buildFlags, func() error {
-		output, err := c.toolchain.Command(verb, slices.Concat(flags, buildFlags, targets)...).CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("%s", cmp.Or(string(output), err.Error()+"\n"))
+	args := slices.Concat(flags, buildFlags, targets)
+	p.binary, err = c.binaries.get(append([]string{"simulated", p.Dir}, args...), func(path string) error {
+		c.progress.setBuilding(p.ImportPath)
+		defer c.progress.setBuilding("")
+		notice := time.AfterFunc(slowBuild, c.progress.explainBuild)
+		defer notice.Stop()
+		verb, target := "test", []string{"-c", "-vet=off", "-o", path}
+		if !p.hasTests() { // as for go test, it must compile
+			verb, target = "build", []string{"-o", os.DevNull}
 		}
-		return nil
+		return c.toolchain.FirstAlone(buildFlags, func() error {
+			output, err := c.toolchain.Command(verb, append(target, args...)...).CombinedOutput()
+			if err != nil {
+				return fmt.Errorf("%s", cmp.Or(string(output), err.Error()+"\n"))
+			}
+			return nil
+		})
 	})
+	return err
 }
 
 // hostName is that of the simulated machine, and of the test binary on it.

@@ -15,18 +15,20 @@ import (
 
 // buildPlain builds a package's tests with the ordinary standard library.
 func (c *command) buildPlain(p *testPackage) (binary string, err error) {
-	binary = p.binary + ".plain"
-	args := slices.Concat([]string{"test", "-c", "-vet=off", "-o", binary}, c.buildFlags, c.argument(p))
-	if output, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go test -c: %w\n%s", err, output)
-	}
-	return binary, nil
+	args := slices.Concat(c.buildFlags, c.argument(p))
+	return c.binaries.get(append([]string{"plain", p.Dir}, args...), func(path string) error {
+		build := exec.Command("go", append([]string{"test", "-c", "-vet=off", "-o", path}, args...)...)
+		if output, err := build.CombinedOutput(); err != nil {
+			return fmt.Errorf("go test -c: %w\n%s", err, output)
+		}
+		return nil
+	})
 }
 
 // performPlain runs tests on the real machine, as go test does. Without flags it runs all that the
 // user has selected.
 func (c *command) performPlain(ctx context.Context, p *testPackage, flags ...string) (output string, err error) {
-	binary, err := p.plainBinary()
+	binary, err := c.buildPlain(p)
 	if err != nil {
 		return "", err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
@@ -148,13 +149,14 @@ func TestOutputOfGinkgo(t *testing.T) {
 
 // No command line can make the time run out at a chosen step, so this drives the parts itself.
 func TestLackOfTimeHidesNothing(t *testing.T) {
+	longtest.StartsPrograms(t)
 	t.Chdir(sample)
 	o, _ := parseFlags([]string{"./suites"})
 	toolchain, err := overlay.Prepare()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &command{options: o, toolchain: toolchain, scratch: t.TempDir(), progress: newProgress(io.Discard, false)}
+	c := &command{options: o, toolchain: toolchain, scratch: t.TempDir(), binaries: built, progress: newProgress(io.Discard, false)}
 	defer c.progress.close()
 	packages, err := c.listPackages()
 	if err != nil {
