@@ -48,7 +48,7 @@ const (
 	BeginTest    // name of a test or subtest. Unless the result is nil, it is left out.
 	PauseTest    // name, in t.Parallel
 	ResumeTest   // name
-	EndTest      // name
+	EndTest      // name, and then " skipped" if it has skipped itself
 	FailTest     // name
 	Compete      // Goroutines have competed since the last of these requests.
 	ReportOrders // OrderBytes, with a bit for each pair of sites that were visited in succession

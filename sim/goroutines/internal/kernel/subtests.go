@@ -14,6 +14,8 @@ type TestState struct {
 	// Running is set from its start to its end, except while it waits in t.Parallel.
 	Running          bool
 	Parallel, Failed bool
+	// Skipped is set if the test itself, and not only a subtest, has called t.Skip.
+	Skipped bool
 	// Competed is set if any goroutines have competed while it was running.
 	Competed bool
 }
@@ -51,6 +53,7 @@ func (t *Tests) begin(name string) bool {
 }
 
 func (t *Tests) change(request emberabi.Request, name string) {
+	name, isSkipped := strings.CutSuffix(name, " skipped")
 	state := t.State(name)
 	if request == emberabi.FailTest && !t.isNested(name) {
 		t.Failed = true
@@ -66,6 +69,7 @@ func (t *Tests) change(request emberabi.Request, name string) {
 		t.running = append(t.running, state)
 	case emberabi.PauseTest, emberabi.EndTest:
 		state.Running = false
+		state.Skipped = state.Skipped || isSkipped
 		state.Parallel = state.Parallel || request == emberabi.PauseTest
 		t.running = slices.DeleteFunc(t.running, func(other *TestState) bool { return other == state })
 	}

@@ -68,7 +68,12 @@ func emberAsk(request emberabi.Request, name string) any {
 // emberReport tells the kernel of a change at once, because the run may end before the test does. A
 // T without a parent is a mock.
 func (c *common) emberReport(change emberabi.Request) {
-	if emberSelected && c.parent != nil {
+	if !emberSelected || c.parent == nil {
+		return
+	}
+	if change == emberabi.EndTest && c.skipped { // Skipped would lock, and so add a scheduling point
+		emberAsk(change, c.name+" skipped")
+	} else {
 		emberAsk(change, c.name)
 	}
 }
