@@ -9,14 +9,30 @@ import (
 	"strings"
 )
 
-// A baseline lists known failures, which do not fail the command. Each line of its file has a
-// package, a test and the kind of a finding.
+// A baseline lists known failures, which do not fail the command.
 type baseline struct {
-	path     string
-	text     string
-	findings map[string][]finding // by import path
+	path    string
+	text    string
+	entries map[string][]entry // by import path
 	// grows is set by -write-baseline, which makes every failure a known one.
 	grows bool
+}
+
+// An entry is a line of the baseline, without the package that begins it.
+type entry struct {
+	finding
+	// isFlaky is set if the line ends with someSeeds. It then does not allow a test to fail with every
+	// seed, because that is a new bug.
+	isFlaky bool
+}
+
+const someSeeds = " with some seeds"
+
+func (e entry) String() string {
+	if e.isFlaky {
+		return e.test + " " + e.kind + someSeeds
+	}
+	return e.test + " " + e.kind
 }
 
 const baselineHeader = "# Known failures for embersim test -baseline: package, test, kind. Delete a line once it is fixed.\n"
@@ -34,7 +50,7 @@ func (b *baseline) read() error {
 	if err != nil {
 		return fmt.Errorf("the baseline: %w", err)
 	}
-	b.text, b.findings = string(text), map[string][]finding{}
+	b.text, b.entries = string(text), map[string][]entry{}
 	for i, line := range strings.Split(strings.TrimPrefix(b.text, byteOrderMark), "\n") {
 		line = strings.ReplaceAll(line, "\t", " ")
 		line, _, _ = strings.Cut(" "+line, " #") // the name of a subtest may have a # too
@@ -43,7 +59,8 @@ func (b *baseline) read() error {
 		case 1, 2:
 			return fmt.Errorf("%s:%d: want a package, a test and a kind of failure", b.path, i+1)
 		default:
-			b.findings[words[0]] = append(b.findings[words[0]], finding{words[1], strings.Join(words[2:], " ")})
+			kind, isFlaky := strings.CutSuffix(strings.Join(words[2:], " "), someSeeds)
+			b.entries[words[0]] = append(b.entries[words[0]], entry{finding{words[1], kind}, isFlaky})
 		}
 	}
 	if b.grows { // a wrong path must not waste a search
@@ -52,17 +69,71 @@ func (b *baseline) read() error {
 	return nil
 }
 
-func (b *baseline) has(p *testPackage, f finding) bool { return isCovered(f, b.findings[p.ImportPath]) }
+// has reports whether the file has a line for a finding, with some seeds or with all.
+func (b *baseline) has(p *testPackage, f finding) bool {
+	return slices.ContainsFunc(b.entries[p.ImportPath], func(e entry) bool { return e.covers(f) })
+}
 
-func (b *baseline) excuses(p *testPackage, f finding) bool { return b.grows || b.has(p, f) }
+// isKnown reports whether the baseline allows a finding, and records it if so. It calls isConstant only
+// if that decides, because the answer may take further runs. What -write-baseline has added counts as
+// it will in the next command.
+func (t *test) isKnown(f finding, isConstant func(finding) bool) bool {
+	entries := slices.Concat(t.command.baseline.entries[t.pkg.ImportPath], t.inherited, t.addedEntries())
+	entries = slices.DeleteFunc(entries, func(e entry) bool { return !e.covers(f) })
+	allowsAlways := slices.ContainsFunc(entries, func(e entry) bool { return !e.isFlaky })
+	if len(entries) == 0 || !allowsAlways && isConstant(f) {
+		return false
+	}
+	t.recordKnown(f)
+	return true
+}
 
-// newLines returns the lines that the file lacks for the failures of some tests.
-func (b *baseline) newLines(tests []*test) (lines []string) {
+func (t *test) recordKnown(f finding) {
+	if !isCovered(f, t.known) {
+		t.known = append(t.known, f)
+	}
+}
+
+// An addition has the new lines for one failure, and the report that it would have had.
+type addition struct {
+	entries []entry
+	report  []string
+}
+
+// addToBaseline makes the findings of a report known ones.
+func (t *test) addToBaseline(r report, isConstant func(finding) bool) {
+	a := addition{report: append(quoteOutput(r.output), r.lines...)}
+	for _, f := range r.findings {
+		a.entries = append(a.entries, entry{f, !isConstant(f)})
+		t.recordKnown(f)
+	}
+	t.additions = append(t.additions, a)
+}
+
+func (t *test) addedEntries() (entries []entry) {
+	for _, a := range t.additions {
+		entries = append(entries, a.entries...)
+	}
+	return entries
+}
+
+// printAdditions prints no verdict, because tools would take it for a failure of the command.
+func (c *command) printAdditions(out *output, t *test) {
+	for _, a := range t.additions {
+		for _, e := range a.entries {
+			fmt.Fprintln(out, "new in the baseline:", e)
+		}
+		for _, line := range a.report {
+			fmt.Fprintln(out, "    "+line)
+		}
+	}
+}
+
+// newLines returns the lines that -write-baseline adds for some tests.
+func newLines(tests []*test) (lines []string) {
 	for _, t := range tests {
-		for _, f := range t.known {
-			if !b.has(t.pkg, f) {
-				lines = append(lines, fmt.Sprintln(t.pkg.ImportPath, f.test, f.kind))
-			}
+		for _, e := range t.addedEntries() {
+			lines = append(lines, fmt.Sprintln(t.pkg.ImportPath, e))
 		}
 	}
 	slices.Sort(lines)
@@ -79,9 +150,9 @@ func (b *baseline) describe(t *test) (notes []string) {
 	for _, f := range t.known {
 		notes = append(notes, fmt.Sprintf("%s fails as the baseline allows (%s)", f.test, f.kind))
 	}
-	for _, f := range b.findings[t.pkg.ImportPath] {
-		if isWithin(f.test, t.name) && !isCovered(f, t.known) {
-			notes = append(notes, fmt.Sprintf("%s is in the baseline (%s), but these seeds do not show that", f.test, f.kind))
+	for _, e := range b.entries[t.pkg.ImportPath] {
+		if isWithin(e.test, t.name) && !isCovered(e.finding, t.known) && !isCovered(e.finding, t.findings) {
+			notes = append(notes, fmt.Sprintf("%s is in the baseline (%s), but these seeds do not show that", e.test, e.kind))
 		}
 	}
 	return notes

@@ -38,7 +38,7 @@ func (s *shrinker) diagnose(run *replay) string {
 	case p.runs == 1:
 		return "It has the default order, and no other was tried."
 	case len(s.group.seeds) == p.runs:
-		return "No order that was tried makes a difference."
+		return "No order that was tried makes a difference." + p.blameClock()
 	}
 	var cures []string
 	for _, v := range variations {
@@ -104,49 +104,45 @@ func (s *shrinker) goesAwayIn(wider scope, run *replay) (goesAway, isSure bool) 
 	return true, true
 }
 
-// excuse returns what the simulation lacks for a part that fails with every seed, or "".
-func (p *part) excuse() string {
-	if p.completed > 0 || !p.first.failed() {
+// blameClock returns a sentence if a part that fails with every seed passes at the real time. Files
+// have their real times, which may lie in the future of the simulated clock.
+func (p *part) blameClock() string {
+	now := time.Now().UTC().Truncate(time.Second).Add(time.Second)
+	if p.first.completed() || p.first.isSlow() || !p.try(attempt{scope: p.scope, later: now.Sub(p.now)}).completed() {
 		return ""
 	}
-	lacked := p.first.lacked
+	return " It passes with the real clock: -now=" + now.Format(time.RFC3339)
+}
+
+// failedEverySeed reports whether no run of the search has been free of a finding.
+func (p *part) failedEverySeed(f finding) bool {
+	leaked := 0
 	for _, c := range p.classes {
-		if c.example.lacked == "" {
-			lacked = ""
+		if p.test.hasLeak(c.example, f) {
+			leaked += len(c.seeds)
 		}
 	}
-	if lacked == lackedStatistics && !p.dependsOnStatistics() {
-		lacked = ""
+	return leaked >= p.completed
+}
+
+// isConstant reports whether every seed has a finding. A few seeds can all fail by chance, so it runs
+// more of them.
+func (p *part) isConstant(f finding) bool {
+	const enoughSeeds = 50
+	if answer, found := p.constant[f]; found {
+		return answer
 	}
-	switch {
-	case lacked != "":
-		return "it fails after " + lacked
-	case p.missing != "" && !p.failedBesideMissing() && !p.failsAfterMissing():
-		return "it fails without " + p.missing + ", which it may need"
+	isConstant := p.failedEverySeed(f)
+	spent := p.cpu
+	deadline := p.clock.explainBy()
+	for seed := uint64(p.runs); isConstant && seed < enoughSeeds && spent < search.ShrinkWork && time.Now().Before(deadline); seed++ {
+		r := p.try(p.drawn(seed))
+		spent += r.cpu
+		isConstant = !r.completed() || p.test.hasLeak(r, f)
 	}
-	return ""
-}
-
-// dependsOnStatistics reports whether the real statistics change the failure. They need not cure it,
-// because they include the simulator's own allocations.
-func (p *part) dependsOnStatistics() bool {
-	r := p.try(attempt{scope: p.scope, realStatistics: true})
-	return !r.failsAs(p.first) || r.output != p.first.output
-}
-
-// failedBesideMissing reports whether a whole test has failed in the same way before the survey set
-// any subtest aside. That counts only if those always fail, and have no excuse.
-func (p *part) failedBesideMissing() bool {
-	t := p.test
-	mightPass := slices.ContainsFunc(t.subtests, func(other *part) bool {
-		return slices.Contains(p.scope.omitted, other.name) && (other.completed > 0 || other.report.status == statusNotSimulated)
-	})
-	return p.isWhole() && !mightPass && p.first.kind == t.undivided.kind && logsNothingNew(p.first, t.undivided)
-}
-
-// failsAfterMissing reports whether the omitted subtests pass when their refused calls only return
-// an error, and the part still fails.
-func (p *part) failsAfterMissing() bool {
-	r := p.try(attempt{scope: scope{mode: modeUpTo, names: []string{p.name}}, tolerates: []string{"child process", "testing.AllocsPerRun"}})
-	return r.failsAs(p.first) && r.culprit() == p.first.culprit()
+	if p.constant == nil {
+		p.constant = map[finding]bool{}
+	}
+	p.constant[f] = isConstant
+	return isConstant
 }

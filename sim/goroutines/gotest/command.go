@@ -25,13 +25,15 @@
 //	run.go        one run, and its verdict
 //	leaks.go      finds and judges leaks
 //	finding.go    tells failures apart; baseline.go lists the known ones
-//	failure.go    judges a part, and explains its failures
+//	verdicts.go   the table of verdicts, and the choice of one
+//	failure.go    explains the failures of a part
 //	shrink.go     removes the switches that a failure does not need
-//	cause.go      varies one thing, to establish a cause or an excuse
-//	plain.go      runs what cannot be simulated
+//	cause.go      varies one thing, to establish a cause
+//	excuse.go     tells whether a failure or a skip is due to the simulation
+//	plain.go      lets the real machine judge; plain_run.go runs tests there
 //	postgres.go   the server of -postgres
 //	save.go       writes the files of -save
-//	output.go     prints a package as go test would; verdicts.go prints a test
+//	output.go     prints a package as go test would; blocks.go prints a test, and notes.go the notes
 package gotest
 
 import (
@@ -164,7 +166,7 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	go c.startAll(ctx, packages)
 	passed, err = c.printAll(ctx, packages)
 	if c.baseline.grows {
-		lines := c.baseline.newLines(c.printed)
+		lines := newLines(c.printed)
 		c.note(fmt.Sprintf("adding %s to %s", search.Plural(len(lines), "failure"), c.baseline.path))
 		err = cmp.Or(err, c.baseline.write(lines))
 	}

@@ -71,7 +71,8 @@ func TestSoundTestsPass(t *testing.T) {
 		`short: true word: given variable: set year: 2031\n--- PASS: TestSetup`,
 		`--- PASS: TestParallel .*\n(    --- (PASS|SKIP): TestParallel/\w+ .*\n){3}`,
 		`not today\n--- SKIP: TestSkip`, `--- PASS: ExampleSign`,
-		`\nPASS\nok  \texample.com/sample/sound\t\S+ \[10 tests, 20\d runs\]\n\?   \texample.com/sample/empty\t\[no test files\]\n$`)
+		`\nPASS\nok  \texample.com/sample/sound\t\S+ \[10 tests, 20\d runs, 2 skipped\]\n`,
+		`\]\n\?   \texample.com/sample/empty\t\[no test files\]\n$`)
 	if _, err := os.Stat("sound/testdata/greeting.txt"); err != nil {
 		t.Error("a test has changed the real module:", err)
 	}
@@ -132,6 +133,7 @@ func TestATestKeepsItsOwnFlag(t *testing.T) {
 	expect(t, execute(t, ".", exitPassed, "-keep-going", "./golden", "-seeds=2"), `ok .*/golden`)
 	expect(t, execute(t, ".", exitPassed, "./setup", "-save"), `no test was simulated`)
 	expect(t, execute(t, ".", exitUsage, "./golden", "-shard=3/2"), `not a shard`)
+	expect(t, execute(t, ".", exitUsage, "./golden", "-plain=some"), `want all, true or false`)
 }
 
 func TestSavedResultsShowWhatWasNotTested(t *testing.T) {

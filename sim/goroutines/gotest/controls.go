@@ -29,7 +29,8 @@ var (
 	}
 	plainControl = &search.Control{
 		Flag: "plain", Variable: "SIM_PLAIN",
-		Help: "Run the tests that cannot be simulated on the real machine, as go test does.",
+		Help: "Run the tests that cannot be simulated on the real machine, as go test does.\n" +
+			"        With -plain=all, first run each whole package there, so that this replaces go test.",
 	}
 
 	ownControls = []*search.Control{
@@ -105,8 +106,8 @@ func (o *options) resolveOwnControls() (err error) {
 	if o.total > 0 && o.isDefault {
 		o.controls.Endless, o.controls.For = true, 0
 	}
-	if o.plain, err = strconv.ParseBool(cmp.Or(value(plainControl), "false")); err != nil {
-		return fmt.Errorf("-plain: %q is neither true nor false", value(plainControl))
+	if err := o.resolvePlain(cmp.Or(value(plainControl), "false")); err != nil {
+		return err
 	}
 	read, written := value(baselineControl), value(writeBaselineControl)
 	if read != "" && written != "" && read != written {
@@ -114,6 +115,18 @@ func (o *options) resolveOwnControls() (err error) {
 	}
 	o.baseline = baseline{path: cmp.Or(written, read), grows: written != ""}
 	return o.resolvePostgres(cmp.Or(value(postgresControl), "false"), value(postgresSetupControl))
+}
+
+func (o *options) resolvePlain(value string) (err error) {
+	if value == "all" {
+		o.plain, o.plainAll = true, true
+	} else if o.plain, err = strconv.ParseBool(value); err != nil {
+		return fmt.Errorf("-plain: want all, true or false, not %q", value)
+	}
+	if o.replay != nil || o.list != nil { // neither tests a package
+		o.plainAll = false
+	}
+	return nil
 }
 
 func (o *options) resolveReplay() (err error) {

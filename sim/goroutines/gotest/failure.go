@@ -18,12 +18,12 @@ type report struct {
 	lines []string
 	// shrunk has the runs that -save writes.
 	shrunk []*search.Failure
+	// findings has the ways to fail that it covers.
+	findings []finding
 	// seeds has those whose failures it covers, and unseeded is a failure without a seed.
 	seeds    []uint64
 	unseeded error
 }
-
-const statusPass, statusFail, statusNotSimulated = "PASS", "FAIL", "SKIP"
 
 func (r *result) failsAs(other *result) bool {
 	return r.verdict == other.verdict && r.check == other.check
@@ -32,31 +32,6 @@ func (r *result) failsAs(other *result) bool {
 // isSlow reports whether a failure takes too long to be repeated.
 func (r *result) isSlow() bool {
 	return r.check == checkBudget || r.check == checkTotal || r.check == kernel.CheckSpinning
-}
-
-// judge returns the report of a part whose seeds have all run.
-func (p *part) judge(ctx context.Context) report {
-	switch {
-	case p.replay != nil && p.unsupported == nil:
-		return p.judgeReplay()
-	case p.runs == 0:
-		return report{status: statusPass}
-	}
-	if reason := p.excuse(); reason != "" {
-		// The user must be able to see whether this is the cause.
-		r := notSimulated(reason)
-		r.output, r.lines = p.first.output, append(details(p.first), r.lines...)
-		return r
-	}
-	switch r := p.explain(ctx); {
-	case r.status == statusFail:
-		return r
-	case p.unsupported != nil:
-		return notSimulated(p.unsupported.detail)
-	case !p.first.completed(): // the baseline or another part accounts for it
-		return report{status: statusPass}
-	}
-	return report{status: statusPass, output: p.first.output}
 }
 
 func (p *part) judgeReplay() report {
@@ -91,14 +66,14 @@ func (p *part) explain(ctx context.Context) (r report) {
 		}
 		if isFirst {
 			r = own
-		} else if wantsAll || i <= mostNamed {
+		} else if wantsAll || p.baseline.grows || i <= mostNamed {
 			flags := strings.Join(p.seedFlags(fmt.Sprint(g.seeds[0])), " ")
 			line := fmt.Sprintf("It fails in another way (%s) with %s.", g.findings[0].describeIn(p.name), flags)
 			r.lines = slices.Concat(r.lines, []string{line}, own.lines)
 			r.shrunk = append(r.shrunk, own.shrunk...)
 		}
 		r.seeds = append(r.seeds, g.seeds...)
-		p.test.findings = append(p.test.findings, g.findings...)
+		r.findings = append(r.findings, g.findings...)
 	}
 	return r
 }

@@ -118,7 +118,7 @@ func (p *part) newGroups() (groups []*group) {
 		if c.example.check == checkLeak {
 			findings = p.leakFindings(c.example)
 		}
-		if findings = slices.DeleteFunc(findings, p.test.accountsFor); len(findings) == 0 {
+		if findings = slices.DeleteFunc(findings, p.accountsFor); len(findings) == 0 {
 			continue
 		}
 		at := slices.IndexFunc(groups, func(g *group) bool { return slices.Contains(g.findings, findings[0]) })
@@ -136,15 +136,9 @@ func (p *part) newGroups() (groups []*group) {
 	return groups
 }
 
-// accountsFor reports whether a finding needs no report. It records one that the baseline excuses.
-func (t *test) accountsFor(f finding) bool {
-	if !t.command.baseline.excuses(t.pkg, f) {
-		return isCovered(f, t.findings)
-	}
-	if !isCovered(f, t.known) {
-		t.known = append(t.known, f)
-	}
-	return true
+// accountsFor reports whether a finding needs no report, because the baseline or another report has it.
+func (p *part) accountsFor(f finding) bool {
+	return p.test.isKnown(f, p.isConstant) || isCovered(f, p.test.findings)
 }
 
 func (p *part) compareSeeds(a, b uint64) int {

@@ -71,7 +71,9 @@ type options struct {
 	isDefault bool
 	total     time.Duration
 	baseline  baseline
-	plain     bool
+	// plain is set by -plain with or without the value all.
+	plain, plainAll bool
+	vet             string // the value of -vet, which only -plain=all uses
 
 	now     time.Time
 	delay   time.Duration
@@ -166,7 +168,7 @@ var flagRules = func() map[string]flagRule {
 		"coverprofile": {set: text(func(o *options) *string { return &o.coverProfile })},
 		"covermode":    {set: forCoverage},
 		"coverpkg":     {set: forCoverage},
-		"vet":          {set: func(*options, string, string) error { return nil }}, // the command never vets
+		"vet":          {set: text(func(o *options) *string { return &o.vet })},
 		"overlay":      refuse("pass it in GOFLAGS, with an absolute path"),
 	}
 	for _, control := range allControls {

@@ -1,12 +1,10 @@
 package gotest
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 )
@@ -14,6 +12,9 @@ import (
 // After the tests have ended, the other goroutines go on for so much virtual time, or for so many
 // events.
 const lingerTime, lingerEvents = 5 * time.Second, 1000
+
+// afterTheTest begins the detail of a failure in that time.
+const afterTheTest = "after the test has ended: "
 
 // checkLeftovers fails the run if goroutines of the test remain that -leaks forbids. Those that
 // an initializer or TestMain has started may remain.
@@ -34,7 +35,7 @@ func (r *run) checkLeftovers(counts func(stacks.Leak) bool) {
 		}
 	}
 	if failure := r.world.Failure(); failure != nil {
-		failure.Detail = "after the test has ended: " + failure.Detail
+		failure.Detail = afterTheTest + failure.Detail
 		return
 	}
 	left, reason := leftovers(r.kernel.Inspect(r.host)), "the test leaves goroutines behind (-leaks=all)"
@@ -64,6 +65,11 @@ func (t *test) leakFinding(leak stacks.Leak) finding {
 	return finding{t.name, strings.TrimSuffix("leak in "+leak.Function, " in ")}
 }
 
+// hasLeak reports whether f is a leak that a run has shown.
+func (t *test) hasLeak(r *result, f finding) bool {
+	return slices.ContainsFunc(r.leaks, func(leak stacks.Leak) bool { return t.leakFinding(leak) == f })
+}
+
 func (p *part) leakFindings(r *result) (findings []finding) {
 	for _, leak := range r.leaks {
 		if !p.isHarmless(leak) {
@@ -78,7 +84,7 @@ func leaksNothingNew(r, whole *result) bool {
 	return !slices.ContainsFunc(r.leaks, func(leak stacks.Leak) bool { return !slices.Contains(whole.leaks, leak) })
 }
 
-// noteLeaks adds one note for all harmless leaks of the test.
+// noteLeaks adds a note for each place at which the test leaks harmlessly.
 func (t *test) noteLeaks() {
 	var sites []string
 	for _, p := range t.parts() {
@@ -91,12 +97,7 @@ func (t *test) noteLeaks() {
 		}
 	}
 	slices.Sort(sites)
-	if sites = slices.Compact(sites); len(sites) == 0 {
-		return
+	for _, site := range slices.Compact(sites) {
+		t.addSharedNote(t.name, "always leaves a goroutine waiting at "+site)
 	}
-	note := fmt.Sprintf("%s always leaves a goroutine waiting at %s", t.name, sites[0])
-	if len(sites) > 1 {
-		note += " and " + search.Plural(len(sites)-1, "other place")
-	}
-	t.notes = append(t.notes, note)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
@@ -39,13 +40,15 @@ func (c *command) printAll(ctx context.Context, packages []*testPackage) (passed
 	return passed, profile.write(c.coverProfile)
 }
 
+var errInterrupted = errors.New("interrupted")
+
 func await(ctx context.Context, done <-chan struct{}) error {
 	select {
 	case <-done:
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil { // the signal has also reached the tests, so their results mean nothing
-		return errors.New("interrupted")
+		return errInterrupted
 	}
 	return nil
 }
@@ -83,16 +86,15 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 	case !p.hasTests():
 		fmt.Fprintf(out, "?   \t%s\t[no test files]\n", p.ImportPath)
 		return true, nil
-	case p.listing.verdict == kernel.Unsupported, p.listing.lacked != "":
+	case p.whyNotSimulated() != "":
 		if c.plain && c.list == nil && c.replay == nil {
 			return c.printPlain(ctx, out, p, profile)
 		}
-		r := notSimulated("before the tests, " + p.listing.detail)
-		if p.listing.lacked != "" {
-			r = notSimulated("before the tests, it fails after " + p.listing.lacked)
+		r := notSimulated("before the tests, " + p.whyNotSimulated())
+		if p.listing.verdict != kernel.Unsupported {
 			r.output = p.listing.output
 		}
-		fmt.Fprint(out, c.format(out.mark, block{name: "TestMain", report: r}))
+		fmt.Fprint(out, c.format(out.mark, block{name: testMain, report: r}))
 		c.printSummary(out, p, true, "\t"+seconds(p.listing.cpu)+" [no test was simulated]")
 		return true, nil
 	case p.listing.verdict != sim.OK:
@@ -100,6 +102,8 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 		fmt.Fprintf(out, "%sembersim: before any test has run: %s\n", p.listing.output, p.listing.detail)
 		c.printSummary(out, p, false, "\t"+seconds(p.listing.cpu))
 		return false, nil
+	case !p.listing.began && c.plainAll:
+		return c.printPlain(ctx, out, p, profile)
 	case !p.listing.began:
 		fmt.Fprint(out, p.listing.output)
 		c.printSummary(out, p, true, "\t"+seconds(p.listing.cpu)+" [TestMain has not run the tests]")
@@ -130,7 +134,13 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 			break
 		}
 	}
-	summary := "\t" + seconds(sum.ended.Sub(sum.began))
+	elapsed := sum.ended.Sub(sum.began)
+	if c.plainAll {
+		sum.add(c.printPlainRest(ctx, out, p))
+		elapsed += p.plainRuns[0]().elapsed
+	}
+	c.printSharedNotes(out, sum.tests)
+	summary := "\t" + seconds(elapsed)
 	if c.cover && !sum.failed && len(p.tests) > 0 {
 		covered, err := profile.add(p)
 		if err != nil {
@@ -142,16 +152,28 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 	return !sum.failed, nil
 }
 
-// totals has the figures of a package's last line.
+// whyNotSimulated returns what keeps the package's initializers or TestMain from being simulated, or "".
+func (p *testPackage) whyNotSimulated() string {
+	switch listing := p.listing; {
+	case listing.lacked != "":
+		return "it fails after " + listing.lacked
+	case listing.verdict == kernel.Unsupported:
+		return listing.detail
+	case listing.verdict == sim.OK && listing.skippedFor != "":
+		return "it exits after " + listing.skippedFor
+	}
+	return ""
+}
+
+// totals has the tests of a package that have been printed.
 type totals struct {
+	tests        []*test
 	began, ended time.Time
 	failed       bool
-	known        []finding
-
-	runs, subtests, notSimulated, plain, unexplored int
 }
 
 func (s *totals) add(t *test) {
+	s.tests = append(s.tests, t)
 	if s.began.IsZero() {
 		s.began = t.began
 	}
@@ -159,24 +181,6 @@ func (s *totals) add(t *test) {
 		s.ended = ended
 	}
 	s.failed = s.failed || t.has(statusFail)
-	s.unexplored += len(t.unexplored())
-	if t.ranPlain {
-		s.plain++
-	}
-	for _, f := range t.known {
-		if !isCovered(f, s.known) {
-			s.known = append(s.known, f)
-		}
-	}
-	for _, p := range t.parts() {
-		s.runs += p.runs
-		if !p.isWhole() && p.runs > 1 {
-			s.subtests++
-		}
-		if p.report.status == statusNotSimulated {
-			s.notSimulated++
-		}
-	}
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.3fs", d.Seconds()) }
@@ -185,20 +189,23 @@ func (c *command) describeCounts(p *testPackage, sum *totals) string {
 	switch {
 	case c.list != nil:
 		return ""
-	case len(p.tests) == 0:
+	case !slices.ContainsFunc(sum.tests, (*test).isSelected):
 		return " [no tests to run]"
 	}
-	counts := search.Plural(len(p.tests), "test") + ", " + search.Plural(sum.runs, "run")
-	add := func(count int, text string) {
-		if count > 0 {
-			counts += ", " + text
+	runs, explored := 0, 0
+	for _, t := range sum.tests {
+		for _, p := range t.parts() {
+			runs += p.runs
+			if !p.isWhole() && p.runs > 1 {
+				explored++
+			}
 		}
 	}
-	add(sum.subtests, search.Plural(sum.subtests, "subtest")+" explored")
-	add(len(sum.known), search.Plural(len(sum.known), "known failure"))
-	add(sum.unexplored, fmt.Sprint(sum.unexplored, " not explored"))
-	add(sum.plain, fmt.Sprint(sum.plain, " run plain"))
-	add(sum.notSimulated, fmt.Sprint(sum.notSimulated, " not simulated"))
+	counts := search.Plural(len(p.tests), "test") + ", " + search.Plural(runs, "run")
+	if explored > 0 {
+		counts += ", " + search.Plural(explored, "subtest") + " explored"
+	}
+	counts += countVerdicts(sum.tests)
 	if c.controls.Fresh {
 		counts += fmt.Sprint(", fresh seeds from ", c.controls.Seeds.First)
 	}

@@ -38,6 +38,8 @@ type testPackage struct {
 	tests   []*test
 	// together runs the parallel tests together. It is nil if there are fewer than two tests.
 	together *test
+	// plainRuns performs the runs of the whole package on the real machine, each when it is first needed.
+	plainRuns [plainAttempts]func() *plainRun
 	// plainTurn makes plain runs take turns, because they may share a database.
 	plainTurn sync.Mutex
 	// buildName names the code of the tests in saved results.
@@ -87,6 +89,16 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		return
 	}
 	p.buildName = sync.OnceValue(func() string { return search.SourceBuild(p.Dir, p.binary) })
+	for i := range p.plainRuns {
+		p.plainRuns[i] = sync.OnceValue(func() *plainRun { return c.performPlain(ctx, p, c.timeout) })
+	}
+	if c.plainAll { // before the seeds, because they would see the files that it changes
+		if _, err := c.buildPlain(p); err != nil {
+			p.buildError = err.Error()
+			return
+		}
+		p.plainRuns[0]()
+	}
 	p.listing = c.perform(p, attempt{})
 	if p.listing.verdict != sim.OK || c.list != nil {
 		return

@@ -37,6 +37,7 @@ func (p *testPackage) runTogether(ctx context.Context, pool *search.Pool) {
 			return
 		}
 		together.findings = append(together.findings, t.findings...)
+		together.inherited = append(together.inherited, t.addedEntries()...)
 	}
 	together.release(ctx)
 }

@@ -3,142 +3,171 @@ package gotest
 import (
 	"context"
 	"fmt"
-	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 )
 
-// buildPlain builds a package's tests with the ordinary standard library.
-func (c *command) buildPlain(p *testPackage) (binary string, err error) {
-	args := slices.Concat(c.buildFlags, c.argument(p))
-	return c.binaries.get(append([]string{"plain", p.Dir}, args...), func(path string) error {
-		build := exec.Command("go", append([]string{"test", "-c", "-vet=off", "-o", path}, args...)...)
-		if output, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("go test -c: %w\n%s", err, output)
+// plainAttempts is how often a test must fail in a plain run, if the baseline allows it to be flaky.
+const plainAttempts = 3
+
+// plainRun returns the nth run of the test on the real machine. Under -plain=all that is its share of a
+// run of the package, unless another test has ended that early. It always has the whole test, because
+// a subtest may need the others.
+func (t *test) plainRun(ctx context.Context, n int) *plainRun {
+	if t.name == testMain {
+		return t.pkg.plainRuns[n]()
+	}
+	for len(t.plainRuns) <= n {
+		var run *plainRun
+		if t.command.plainAll {
+			run = t.pkg.plainRuns[len(t.plainRuns)]().of(t.name)
 		}
-		return nil
-	})
+		if run == nil {
+			run = t.performPlain(ctx, t.command.timeout)
+		}
+		t.plainRuns = append(t.plainRuns, run)
+	}
+	return t.plainRuns[n]
 }
 
-// performPlain runs tests on the real machine, as go test does. Without flags it runs all that the
-// user has selected.
-func (c *command) performPlain(ctx context.Context, p *testPackage, flags ...string) (output string, err error) {
-	binary, err := c.buildPlain(p)
-	if err != nil {
-		return "", err
+// performPlain runs the test without the others.
+func (t *test) performPlain(ctx context.Context, timeout time.Duration) *plainRun {
+	run := t.command.performPlain(ctx, t.pkg, timeout, t.selectionFlag())
+	for i, f := range run.findings {
+		if f.kind == kindPlainCrash {
+			run.findings[i].test = t.name
+		}
 	}
-	flags = append(flags, "-test.paniconexit0", "-test.timeout="+c.timeout.String())
-	if c.cover {
-		flags = append(flags, "-test.gocoverdir="+p.counters)
-	}
-	tests := exec.CommandContext(ctx, binary, slices.Concat(c.testFlags, flags, c.binaryArgs)...)
-	tests.Dir = p.Dir
-	tests.WaitDelay = time.Minute // a process that they have started may keep the output open
-	kernel.EndWithParent(tests)
-	p.plainTurn.Lock()
-	defer p.plainTurn.Unlock()
-	text, err := tests.CombinedOutput()
-	return string(text), err
+	return run
 }
 
-// runPlain lets a plain run judge what was not simulated. It runs the whole test, because a subtest
-// may need the others.
-func (t *test) runPlain(ctx context.Context) {
-	output, err := t.command.performPlain(ctx, t.pkg, t.selectionFlag())
-	t.ranPlain = true
+// performAlone runs the test without the others, to compare that with the run of its package. It may
+// wait in vain for what an earlier test provides, so it gets little more time than the package took.
+func (t *test) performAlone(ctx context.Context) *plainRun {
+	const slack = 10 * time.Second
+	return t.performPlain(ctx, min(t.command.timeout, 2*t.pkg.plainRuns[0]().elapsed+slack))
+}
+
+// needsMachine reports whether some of the test's code has run in no simulation.
+func (t *test) needsMachine() bool {
+	isPartial := func(p *part) bool { return p.first != nil && p.first.isPartial && p.replay == nil }
+	return t.has(statusNotSimulated) || slices.ContainsFunc(t.parts(), isPartial)
+}
+
+// judgePlain adds the verdict of the real machine, if the flags ask for it.
+func (t *test) judgePlain(ctx context.Context) {
+	c, r := t.command, &t.whole.report
+	t.ranPlain = c.plain && t.needsMachine()
+	if !t.ranPlain && (!c.plainAll || t.name == parallelTests) {
+		return
+	}
 	for _, p := range t.parts() {
 		if p.report.status == statusNotSimulated {
 			p.report = report{status: statusPass}
 		}
 	}
-	r := &t.whole.report
-	if err != nil && t.accountsForPlain(output) {
-		return
-	}
-	if r.status != statusFail {
-		r.output = output
-	} else if err != nil {
-		r.lines = append(r.lines, quoteOutput(output)...)
-	}
-	if err != nil {
-		r.status = statusFail
-		r.lines = append(r.lines, "embersim: not simulated, and a plain run fails: "+err.Error())
-		r.unseeded = fmt.Errorf("a plain run fails: %w", err)
+	run := t.plainRun(ctx, 0)
+	switch failure := t.plainFailure(ctx, run.findings); {
+	case failure.status != statusFail:
+		if t.ranPlain && run.err == nil && r.status != statusFail {
+			r.output = run.output
+		}
+	case t.has(statusFail):
+		t.fullLogs = append(t.fullLogs, fullLog{"embersim: a plain run fails too, and prints:", run.output})
+	default:
+		*r = failure
 	}
 }
 
-const kindPlainFailure, kindPlainCrash = "failure in a plain run", "crash in a plain run"
-
-// failedBinary matches the line that a test binary prints after all its tests, if one has failed.
-var failedBinary = regexp.MustCompile(`(?m)^\x16?FAIL$`)
-
-// accountsForPlain reports whether the baseline excuses every failure of a plain run that has failed.
-func (t *test) accountsForPlain(output string) bool {
-	var findings []finding
-	failed := failedTest.FindAllStringSubmatch(output, -1)
-	for _, match := range failed {
-		isParent := slices.ContainsFunc(failed, func(other []string) bool { return strings.HasPrefix(other[1], match[1]+"/") })
-		if !isParent {
-			findings = append(findings, finding{match[1], kindPlainFailure})
-		}
+// plainFailure returns the report of some findings of the first plain run. That passes if the baseline
+// allows them all, or if -write-baseline adds them.
+func (t *test) plainFailure(ctx context.Context, findings []finding) report {
+	findings = slices.DeleteFunc(slices.Clone(findings), func(f finding) bool { return t.isKnownPlain(ctx, f) })
+	if len(findings) == 0 {
+		return report{status: statusPass}
 	}
-	if findings == nil || !failedBinary.MatchString(output) {
-		findings = append(findings, finding{t.name, kindPlainCrash})
+	run := t.plainRun(ctx, 0)
+	r := report{status: statusFail, output: run.output, findings: findings, unseeded: fmt.Errorf("a plain run fails: %w", run.err)}
+	switch {
+	case t.ranPlain:
+		r.lines = []string{"embersim: not simulated, and a plain run fails: " + run.err.Error()}
+	case t.name == testMain, t.has(statusFail), t.performAlone(ctx).err != nil:
+		r.lines = []string{"embersim: a plain run fails: " + run.err.Error()}
+	default:
+		r.lines = []string{"embersim: it fails in the plain run of the package, but passes alone. Another test may break it."}
 	}
-	unknown := slices.DeleteFunc(findings, func(f finding) bool {
-		simulated := finding{f.test, kindFailure}
-		isKnown := t.command.baseline.has(t.pkg, simulated) || slices.Contains(t.known, simulated)
-		if f.kind == kindPlainFailure && isKnown {
-			f = simulated
-		}
-		return t.accountsFor(f)
-	})
-	return len(unknown) == 0
+	if t.command.baseline.grows {
+		r.lines = append(r.lines, "To repeat this run:", "    "+t.plainCommandLine())
+		t.addToBaseline(r, func(finding) bool { return true })
+		return report{status: statusPass}
+	}
+	return r
 }
 
-// selectionFlag returns the flag that selects only this test, and keeps the user's choice of subtests.
-func (t *test) selectionFlag() string {
-	if !t.command.selectsSubtests() {
-		return "-test.run=^" + strings.Join(t.whole.scope.names, "$|^") + "$"
+// plainCommandLine returns a command that repeats the first plain run.
+func (t *test) plainCommandLine() string {
+	if t.command.plainAll || t.name == testMain {
+		return t.command.commandLineFor(t.pkg, "-plain=all", "-seeds=1")
 	}
-	skip := "-test.skip=^$"
-	for _, flag := range t.command.testFlags {
-		if pattern, found := strings.CutPrefix(flag, "-test.skip="); found && pattern != "" {
-			skip = flag
+	return t.whole.commandLine("-plain", "-seeds=1")
+}
+
+// isKnownPlain reports whether the baseline allows a finding of a plain run. A line for a failure with
+// seeds counts too. If that says "with some seeds", the test must pass in another plain run.
+func (t *test) isKnownPlain(ctx context.Context, f finding) bool {
+	failsAgain := func(finding) bool {
+		for n := 1; n < plainAttempts; n++ {
+			if !slices.Contains(t.plainRun(ctx, n).findings, f) {
+				return false
+			}
 		}
+		return true
 	}
-	for _, other := range t.pkg.tests {
-		if !slices.Contains(t.whole.scope.names, other.name) {
-			skip += "|^" + other.name + "$"
-		}
+	return t.isKnown(f, failsAgain) || f.kind == kindPlainFailure && t.isKnown(finding{f.test, kindFailure}, failsAgain)
+}
+
+// judgeTestMain returns a test that stands for the whole plain run of a package, with the verdict on
+// some of that run's findings.
+func (c *command) judgeTestMain(ctx context.Context, p *testPackage, findings []finding) *test {
+	t := &test{command: c, pkg: p, name: testMain}
+	t.whole = t.newPart(testMain, alone(testMain))
+	t.whole.report = t.plainFailure(ctx, findings)
+	p.isBroken = t.has(statusFail)
+	c.printed = append(c.printed, t)
+	return t
+}
+
+// printPlainRest reports the failures of the package's plain run that belong to no test, such as a crash
+// in the background, or an exit status of TestMain.
+func (c *command) printPlainRest(ctx context.Context, out *output, p *testPackage) *test {
+	isListed := func(f finding) bool { return slices.Contains(p.listing.listed, topLevel(f.test)) }
+	t := c.judgeTestMain(ctx, p, slices.DeleteFunc(slices.Clone(p.plainRuns[0]().findings), isListed))
+	if r := t.whole.report; r.status == statusFail {
+		quoted := report{status: statusFail, lines: append(quoteOutput(r.output), r.lines...)}
+		fmt.Fprint(out, c.format(out.mark, block{name: testMain, report: quoted}))
 	}
-	return skip
+	c.printAdditions(out, t)
+	return t
 }
 
 // printPlain runs a package whose TestMain cannot be simulated, and reports whether it has passed.
 func (c *command) printPlain(ctx context.Context, out *output, p *testPackage, profile *coverProfile) (passed bool, err error) {
-	began := time.Now()
-	text, err := c.performPlain(ctx, p)
-	counts := "no test was simulated, all run plain"
-	if all := (&test{command: c, pkg: p, name: "TestMain"}); err != nil && ctx.Err() == nil && all.accountsForPlain(text) {
-		c.printed = append(c.printed, all)
-		counts += ", " + search.Plural(len(all.known), "known failure")
-		text, err = "", nil
+	run := p.plainRuns[0]()
+	if ctx.Err() != nil {
+		return false, errInterrupted
 	}
-	for line := range strings.Lines(text) {
-		if (err != nil || c.verbose) && !isBinaryVerdict(line) {
+	t := c.judgeTestMain(ctx, p, run.findings)
+	for line := range strings.Lines(run.output) {
+		if (p.isBroken || c.verbose && run.err == nil) && !isBinaryVerdict(line) {
 			fmt.Fprint(out, line)
 		}
 	}
-	if p.isBroken = err != nil; p.isBroken {
-		fmt.Fprintln(out, err)
+	if p.isBroken {
+		fmt.Fprintln(out, run.err)
 	}
-	summary := "\t" + seconds(time.Since(began))
+	c.printAdditions(out, t)
+	summary := "\t" + seconds(run.elapsed)
 	if c.cover && !p.isBroken {
 		covered, err := profile.add(p)
 		if err != nil {
@@ -146,6 +175,6 @@ func (c *command) printPlain(ctx context.Context, out *output, p *testPackage, p
 		}
 		summary += "\t" + covered
 	}
-	c.printSummary(out, p, !p.isBroken, summary+" ["+counts+"]")
+	c.printSummary(out, p, !p.isBroken, summary+" [no test was simulated, all run plain"+countVerdicts([]*test{t})+"]")
 	return !p.isBroken, nil
 }

@@ -111,7 +111,12 @@ func (p *part) commandLine(own ...string) string {
 	if !strings.HasPrefix(own[0], "-replay") && !c.selectsSubtests() {
 		own = append(own, "-run=^"+strings.Join(p.test.whole.scope.names, "$|^")+"$")
 	}
-	words := slices.Concat([]string{"embersim", "test"}, c.repeatFlags, own, c.argument(p.test.pkg))
+	return c.commandLineFor(p.test.pkg, own...)
+}
+
+// commandLineFor returns the command that runs a package, with some flags of its own.
+func (c *command) commandLineFor(p *testPackage, own ...string) string {
+	words := slices.Concat([]string{"embersim", "test"}, c.repeatFlags, own, c.argument(p))
 	if c.binaryArgs != nil {
 		words = slices.Concat(words, []string{"-args"}, c.binaryArgs)
 	}

@@ -68,6 +68,11 @@ type result struct {
 	// lacked, unless empty, is something outside the simulation that the test has tried to use. It
 	// may be why the test has failed.
 	lacked string
+	// skippedFor is the same for a test that has skipped itself or a subtest.
+	skippedFor string
+
+	// isPartial is set if the test has failed, and has then done something that cannot be simulated.
+	isPartial bool
 
 	began    bool // TestMain has called m.Run
 	missed   bool // it has passed without a test of its scope
@@ -291,6 +296,7 @@ func (r *run) describe(outcome *result) {
 	outcome.switches, outcome.events, outcome.cpu = r.kernel.Switches(), r.world.Events(), r.kernel.ChildrenCPUTime()
 	outcome.places, outcome.competed, outcome.began = r.tests.Places, r.tests.Competed, r.tests.Began != 0
 	outcome.virtual, outcome.states, outcome.orders, outcome.leaks = r.world.Now(), r.tests.States, r.tests.Orders, r.leaked
+	outcome.skippedFor = r.skippedFor()
 	failure := r.world.Failure()
 	if failure == nil {
 		return
@@ -301,6 +307,7 @@ func (r *run) describe(outcome *result) {
 		outcome.detail = whyUnsupported(failure)
 		return
 	case failure.Verdict == kernel.Unsupported:
+		outcome.isPartial = true
 		outcome.verdict, outcome.detail = sim.Violation, "the test has failed, and the rest is not simulated: "+whyUnsupported(failure)
 	case strings.HasPrefix(failure.Detail, "the process of "): // the stack is the runtime's own report
 		outcome.detail = strings.TrimSpace(failure.Stack)
@@ -336,7 +343,7 @@ const lackedStatistics = "reading the statistics of the runtime, which are const
 func (r *run) lacked() string {
 	for _, place := range r.kernel.Unreached() {
 		if !slices.Contains(r.tests.UnreachedBefore, place) && existsOutside(place) {
-			return "trying to reach " + place + ", and the real network is out of reach"
+			return unreachable(place)
 		}
 	}
 	if r.tests.ReadStatistics {

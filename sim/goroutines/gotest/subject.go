@@ -43,6 +43,9 @@ type part struct {
 	// stressed has a seed that fails with each flag of a stress.
 	stressed map[string]uint64
 
+	// constant has the answers of isConstant.
+	constant map[finding]bool
+
 	// outcomes is kept for -save.
 	outcomes []*search.Outcome
 	elapsed  time.Duration

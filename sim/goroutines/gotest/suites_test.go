@@ -86,7 +86,7 @@ func TestBaselineAsEditorsSaveIt(t *testing.T) {
 	b := baseline{path: filepath.Join(t.TempDir(), "known")}
 	os.WriteFile(b.path, []byte("\ufeffp\tTest/#00\tfailure\t# why\r\n\t# old\r\n"), 0o644)
 	if err := b.read(); err != nil || !b.has(&testPackage{ImportPath: "p"}, finding{"Test/#00", kindFailure}) {
-		t.Errorf("got %q, %v", b.findings, err)
+		t.Errorf("got %q, %v", b.entries, err)
 	}
 }
 

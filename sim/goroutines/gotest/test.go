@@ -33,10 +33,20 @@ type test struct {
 	done chan struct{}
 	// findings has the failures that were reported, and known those that the baseline has excused.
 	findings, known []finding
-	notes           []string
-	ranPlain        bool
-	elapsed         time.Duration
-	err             error
+	// additions has what -write-baseline adds for the test.
+	additions []addition
+	// inherited has what -write-baseline adds for the tests of which ParallelTests consists.
+	inherited []entry
+	// fullLogs has failed runs that are closer to those of go test than the runs in the reports.
+	fullLogs    []fullLog
+	notes       []string
+	sharedNotes []sharedNote
+	// plainRuns has the runs that plainRun has returned, and ranPlain is set if the first stands in for
+	// a part that is not simulated.
+	plainRuns []*plainRun
+	ranPlain  bool
+	elapsed   time.Duration
+	err       error
 }
 
 func (c *command) newTest(p *testPackage, s scope) *test {
@@ -76,8 +86,11 @@ func (t *test) release(ctx context.Context) {
 	}
 	t.noteLeaks()
 	t.noteStresses()
-	if c.plain && t.has(statusNotSimulated) {
-		t.runPlain(ctx)
+	t.noteEmptySelection()
+	t.keepUndividedLog()
+	t.judgePlain(ctx)
+	if ctx.Err() != nil { // the signal may have ended a plain run
+		return
 	}
 	t.save()
 	t.elapsed = time.Since(t.began)
@@ -88,7 +101,7 @@ func (t *test) release(ctx context.Context) {
 // unexplored returns the parts that have run only in the default order. A subtest that has no seeds
 // of its own shares those of the whole test.
 func (t *test) unexplored() (names []string) {
-	if t.whole.runs > 1 || t.command.replay != nil {
+	if t.whole.first == nil || t.whole.runs > 1 || t.command.replay != nil {
 		return nil
 	}
 	parts := t.subtests

@@ -1,195 +1,166 @@
 package gotest
 
 import (
+	"context"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
-	"time"
+
+	"github.com/ember-cluster/ember/internal/search"
 )
 
-// framing matches the lines with which package testing begins and ends a test.
-var framing = regexp.MustCompile(`^\x16? *(=== RUN  |--- PASS:|--- FAIL:|--- SKIP:) (\S+)`)
+// The statuses, as go test prints them. Only statusFail fails the command.
+const statusPass, statusFail, statusNotSimulated = "PASS", "FAIL", "SKIP"
 
-// turn matches every line after which the output belongs to the test that it names.
-var turn = regexp.MustCompile(`^\x16?( *)(=== [A-Z]+|--- (?:PASS|FAIL|SKIP):) +(\S+)`)
-
-// A block is the output of one run, which the command prints as that of a test or subtest.
-type block struct {
-	report
-	name    string
-	elapsed time.Duration
-	// inner has the blocks of its subtests, which come from other runs.
-	inner string
+// A verdict is one outcome of a test or subtest.
+type verdict struct {
+	name, status, when string
+	// count is for the last line of a package. It is nil if that line omits the verdict.
+	count func([]*test) int
 }
 
-// printTest joins the reports of a test's parts, so that each test and subtest has one verdict.
-func (c *command) printTest(out *output, t *test) {
-	apart := slices.DeleteFunc(slices.Clone(t.subtests), func(p *part) bool { return p.report.status == statusPass })
-	whole := t.whole.block(apart)
-	whole.elapsed = t.elapsed
-	for _, p := range apart {
-		whole.inner += c.format(out.mark, p.block(apart))
-	}
-	if t.has(statusFail) {
-		whole.status = statusFail
-	}
-	isVerbose := c.verbose && t.name != parallelTests
-	if whole.status == statusPass && whole.lines == nil && !isVerbose {
-		fmt.Fprint(out, whole.inner)
-	} else {
-		fmt.Fprint(out, c.format(out.mark, whole))
-	}
+const knownFailure = "known failure"
 
-	notes := t.notes
-	if c.verbose && c.replay == nil {
-		notes = append(notes, c.baseline.describe(t)...)
-		for _, name := range t.unexplored() {
-			notes = append(notes, name+" is not explored: it has run only in the default order")
-		}
-	}
-	for _, note := range notes {
-		fmt.Fprintln(out, "note:", note)
-	}
+// verdicts is also the table in docs/simulator/your-tests.md.
+var verdicts = []verdict{
+	{
+		name: "passed", status: statusPass,
+		when: "Every seed passes, and under `-plain=all` the plain run too. It may have a note.",
+	},
+	{
+		name: "failed", status: statusFail,
+		when: "A seed or a plain run fails, and the baseline does not allow that.",
+	},
+	{
+		name: knownFailure, status: statusPass, count: countKnown,
+		when: "It fails only as the baseline allows.",
+	},
+	{
+		name: "skipped", status: "SKIP", count: sumOf((*test).skips),
+		when: "It calls `t.Skip`, and has not tried to reach anything outside the simulation.",
+	},
+	{
+		name: "not explored", status: statusPass, count: sumOf(func(t *test) int { return len(t.unexplored()) }),
+		when: "It passes, but has run only in the default order.",
+	},
+	{
+		name: "run plain", status: statusPass, count: sumOf((*test).plainOnly),
+		when: "It cannot be simulated, and `-plain` has run it on the real machine. If it fails there, it has also failed.",
+	},
+	{
+		name: "not simulated", status: statusNotSimulated, count: sumOf((*test).notSimulated),
+		when: "It cannot be simulated, and has not run on the real machine.",
+	},
 }
 
-// block returns the part's report, without the output of the subtests that are printed apart.
-func (p *part) block(apart []*part) block {
-	b := block{report: p.report, name: p.name, elapsed: p.elapsed}
-	b.output = ""
+// judge returns the report of a part whose seeds have all run. The first case that applies decides.
+// test.judgePlain may then add the verdict of the real machine.
+func (p *part) judge(ctx context.Context) report {
 	switch {
-	case b.status == statusPass && b.lines == nil && (!p.verbose || p.scope.mode == modeParallel):
-	case p.scope.mode == modeParallel, p.scope.mode == modeSpec:
-		b.lines = append(quoteOutput(p.report.output), b.lines...)
-	default:
-		b.output = p.ownOutput(apart)
+	case p.replay != nil && p.unsupported == nil:
+		return p.judgeReplay()
+	case p.runs == 0:
+		return report{status: statusPass}
 	}
-	return b
+	if reason := p.excuse(ctx); reason != "" {
+		// The user must be able to see whether this is the cause.
+		r := notSimulated(reason)
+		r.output, r.lines = p.first.output, append(details(p.first), r.lines...)
+		return r
+	}
+	switch r := p.explain(ctx); {
+	case r.status == statusFail && !p.baseline.grows:
+		return p.reportFailure(r)
+	case r.status == statusFail:
+		p.test.addToBaseline(r, p.failedEverySeed)
+	}
+	switch {
+	case p.unsupported != nil:
+		return notSimulated(p.unsupported.detail)
+	case p.isWhole() && p.first.skippedFor != "" && p.scope.mode != modeParallel:
+		r := notSimulated("it skips after " + p.first.skippedFor)
+		if p.first.completed() {
+			r.output = p.first.output
+		}
+		return r
+	case !p.first.completed(): // the baseline or another part accounts for it
+		return report{status: statusPass}
+	}
+	return report{status: statusPass, output: p.first.output}
 }
 
-// ownOutput keeps the logs of the part's parents, which may explain its failure, but not their
-// verdicts.
-func (p *part) ownOutput(apart []*part) string {
-	var text strings.Builder
-	owner, indent := p.name, ""
-	for line := range strings.Lines(p.report.output) {
-		if line == "testing: warning: no tests to run\n" && len(p.scope.omitted) > 0 {
+// reportFailure keeps the test's other parts from reporting the same failure.
+func (p *part) reportFailure(r report) report {
+	p.test.findings = append(p.test.findings, r.findings...)
+	if slices.ContainsFunc(r.findings, func(f finding) bool { return p.baseline.has(p.test.pkg, f) }) {
+		r.lines = append(r.lines, "The baseline allows this only"+someSeeds+", but every seed fails.")
+	}
+	return r
+}
+
+// countVerdicts returns the end of a package's last line.
+func countVerdicts(tests []*test) (text string) {
+	for _, v := range verdicts {
+		if v.count == nil {
 			continue
 		}
-		match := turn.FindStringSubmatch(line)
-		if match != nil && isWithin(match[3], p.test.name) {
-			owner = match[3]
-			if owner == p.name {
-				indent = match[1]
+		switch count := v.count(tests); {
+		case count == 0:
+		case v.name == knownFailure: // the only noun
+			text += ", " + search.Plural(count, v.name)
+		default:
+			text += fmt.Sprint(", ", count, " ", v.name)
+		}
+	}
+	return text
+}
+
+func sumOf(count func(*test) int) func([]*test) int {
+	return func(tests []*test) (sum int) {
+		for _, t := range tests {
+			sum += count(t)
+		}
+		return sum
+	}
+}
+
+// countKnown counts a failure once, although ParallelTests may show it again.
+func countKnown(tests []*test) int {
+	var known []finding
+	for _, t := range tests {
+		for _, f := range t.known {
+			if !isCovered(f, known) {
+				known = append(known, f)
 			}
 		}
-		isApart, hasFailedSubtest := false, false
-		for _, other := range apart {
-			isApart = isApart || isWithin(owner, other.name) && !isWithin(p.name, other.name)
-			hasFailedSubtest = hasFailedSubtest || isWithin(other.name, owner) && other.report.status == statusFail
-		}
-		if match != nil && hasFailedSubtest {
-			line = strings.Replace(line, "--- PASS:", "--- FAIL:", 1)
-		}
-		isOwn := isWithin(owner, p.name) && !isApart
-		explainsFailure := match == nil && p.report.status == statusFail && (!p.verbose || areRelated(owner, p.name))
-		if isOwn || explainsFailure {
-			text.WriteString(strings.TrimPrefix(line, indent))
-		}
 	}
-	return text.String()
+	return len(known)
 }
 
-// quoteOutput turns a test binary's output into lines of a log, in which no tool sees a verdict.
-func quoteOutput(output string) (lines []string) {
-	for line := range strings.Lines(output) {
-		match := turn.FindStringSubmatch(line)
-		switch {
-		case match == nil && !isBinaryVerdict(line):
-			lines = append(lines, strings.TrimSuffix(line, "\n"))
-		case match != nil && match[2] == "--- FAIL:":
-			lines = append(lines, match[1]+match[3]+" fails")
+func (t *test) skips() (count int) {
+	first := t.whole.first
+	if first == nil || first.skippedFor != "" || t.name == parallelTests {
+		return 0
+	}
+	for _, state := range first.states {
+		if state.Skipped && !state.Failed {
+			count++
 		}
 	}
-	return lines
+	return count
 }
 
-// isBinaryVerdict reports whether a line is about the whole test binary.
-func isBinaryVerdict(line string) bool {
-	bare := strings.TrimSpace(strings.TrimPrefix(line, "\x16"))
-	return bare == "PASS" || bare == "FAIL" || bare == "=== NAME"
+func (t *test) plainOnly() int {
+	if t.ranPlain {
+		return 1
+	}
+	return 0
 }
 
-// format returns a block with the command's verdict and time. mark is as in output.
-func (c *command) format(mark string, b block) string {
-	var text strings.Builder
-	before, verdict, after, unfinished := splitOutput(b.output, b.name, b.status)
-	if !c.verbose && verdict == "" && b.name != topLevel(b.name) { // or it would seem to be the previous subtest's
-		before, after = nil, before
-	}
-	if c.verbose && !slices.ContainsFunc(before, func(line string) bool { return strings.Contains(line, "=== RUN   "+b.name+"\n") }) {
-		fmt.Fprintf(&text, "%s=== RUN   %s\n", mark, b.name)
-	}
-	text.WriteString(strings.Join(before, ""))
-	if b.status == statusPass && verdict == "--- SKIP:" {
-		b.status = "SKIP"
-	}
-	result := fmt.Sprintf("%s--- %s: %s (%.2fs)\n", mark, b.status, b.name, b.elapsed.Seconds())
-	own := ""
-	for _, line := range b.lines {
-		own += "    " + line + "\n"
-	}
-	if !c.verbose { // the logs follow the verdict
-		text.WriteString(result + strings.Join(after, "") + own)
-		for line := range strings.Lines(b.inner) {
-			text.WriteString("    " + line)
-		}
-		return text.String()
-	}
-	if c.json {
-		for _, name := range slices.Backward(unfinished) {
-			fmt.Fprintf(&text, "%s--- %s: %s (0.00s)\n", mark, b.status, name)
+func (t *test) notSimulated() (count int) {
+	for _, p := range t.parts() {
+		if p.report.status == statusNotSimulated {
+			count++
 		}
 	}
-	text.WriteString(b.inner)
-	if own != "" && (len(before) > 1 || b.inner != "") {
-		fmt.Fprintf(&text, "%s=== NAME  %s\n", mark, b.name)
-	}
-	return text.String() + own + result + strings.Join(after, "")
-}
-
-// splitOutput divides a test binary's output at the last verdict of a test, and drops that of the
-// whole binary. It also returns the subtests that have begun but not ended. status replaces
-// an earlier failure under -count, because the command may have excused it.
-func splitOutput(text, test, status string) (before []string, verdict string, after, unfinished []string) {
-	// The test's own output may lack its last newline.
-	text = regexp.MustCompile(`([^\n\x16])(--- (PASS|FAIL|SKIP): `+regexp.QuoteMeta(test)+` \()`).ReplaceAllString(text, "$1\n$2")
-	verdictLine := ""
-	for line := range strings.Lines(text) {
-		line = strings.TrimSuffix(line, "\n") + "\n"
-		switch match := framing.FindStringSubmatch(line); {
-		case isBinaryVerdict(line):
-			continue
-		case match == nil:
-		case match[2] == test && match[1] != "=== RUN  ":
-			if verdict != "" { // under -count
-				before, after = slices.Concat(before, after), nil
-			}
-			verdict, verdictLine = match[1], strings.Replace(line, "--- FAIL:", "--- "+status+":", 1)
-			continue
-		case match[1] != "=== RUN  ":
-			unfinished = slices.DeleteFunc(unfinished, func(name string) bool { return name == match[2] })
-		case match[2] != test:
-			unfinished = append(unfinished, match[2])
-		case verdict != "": // -count runs the test again
-			before = slices.Concat(before, []string{verdictLine}, after)
-			verdict, after = "", nil
-		}
-		if verdict == "" {
-			before = append(before, line)
-		} else {
-			after = append(after, line)
-		}
-	}
-	return before, verdict, after, unfinished
+	return count
 }

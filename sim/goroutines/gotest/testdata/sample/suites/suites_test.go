@@ -3,6 +3,7 @@ package suites
 
 import (
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -140,6 +141,11 @@ func TestSoundReceiverInProcess(t *testing.T) {
 func TestMain(m *testing.M) {
 	if os.Getenv("SAMPLE") == "process" {
 		exec.Command("true").Run()
+	}
+	if os.Getenv("SAMPLE") == "database" {
+		if _, err := net.Dial("tcp", os.Getenv("DATABASE")); err != nil {
+			return
+		}
 	}
 	m.Run()
 }
