@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
 // BenchmarkSeed compares the CPU time of one seed, with that of the kernel, to the CPU time of the same
@@ -21,12 +20,9 @@ func BenchmarkSeed(b *testing.B) {
 	if output, err := exec.Command("go", "test", "-c", "-o", plain, "./loads").CombinedOutput(); err != nil {
 		b.Fatalf("%v\n%s", err, output)
 	}
-	o, _ := parseFlags([]string{"./loads"})
-	c := &command{options: o, stderr: io.Discard, progress: newProgress(io.Discard, false), scratch: b.TempDir(), binaries: built}
-	var err error
-	if c.toolchain, err = overlay.Prepare(); err != nil {
-		b.Fatal(err)
-	}
+	c := newCommand(b, io.Discard, io.Discard)
+	c.options, _ = parseFlags([]string{"./loads"})
+	c.scratch = b.TempDir()
 	packages, err := c.listPackages()
 	if err != nil {
 		b.Fatal(err)

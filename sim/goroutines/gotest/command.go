@@ -125,8 +125,10 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 			return false, err
 		}
 	}
-	if c.toolchain, err = overlay.Prepare(); err != nil {
-		return false, err
+	if c.toolchain == nil { // tests share one
+		if c.toolchain, err = overlay.Prepare(); err != nil {
+			return false, err
+		}
 	}
 	var removeScratch func()
 	if c.scratch, removeScratch, err = kernel.NewScratch(os.TempDir(), "embersim-test"); err != nil {

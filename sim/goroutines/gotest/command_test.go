@@ -5,16 +5,19 @@ package gotest
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
 // sample is a module that knows nothing of Ember.
@@ -22,6 +25,20 @@ const sample = "testdata/sample"
 
 // built has the binaries of all tests, because linking one costs as much as fifty seeds.
 var built *binaries
+
+// toolchain patches the standard library once, which costs as much as ten seeds.
+var toolchain = sync.OnceValues(overlay.Prepare)
+
+// newCommand returns a command that shares its toolchain and its binaries with the other tests.
+func newCommand(t testing.TB, stdout, stderr io.Writer) *command {
+	t.Helper()
+	longtest.StartsPrograms(t)
+	patched, err := toolchain()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &command{stdout: stdout, stderr: stderr, progress: newProgress(stderr, false), toolchain: patched, binaries: built}
+}
 
 func TestMain(m *testing.M) {
 	directory, err := os.MkdirTemp("", "gotest")
@@ -36,11 +53,9 @@ func TestMain(m *testing.M) {
 // execute runs the command in a directory, and returns what it has printed.
 func execute(t *testing.T, directory string, wantStatus int, args ...string) string {
 	t.Helper()
-	longtest.StartsPrograms(t)
 	t.Chdir(directory)
 	var stdout, stderr strings.Builder
-	c := &command{stdout: &stdout, stderr: &stderr, progress: newProgress(&stderr, false), binaries: built}
-	if status := c.main(args); status != wantStatus {
+	if status := newCommand(t, &stdout, &stderr).main(args); status != wantStatus {
 		t.Fatalf("%v exits with %d, want %d\n%s%s", args, status, wantStatus, &stdout, &stderr)
 	}
 	if wantStatus == exitUsage || stdout.Len() == 0 {

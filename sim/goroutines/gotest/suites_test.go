@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/testing/longtest"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
 func TestNothingHidesAFailure(t *testing.T) {
@@ -149,15 +147,10 @@ func TestOutputOfGinkgo(t *testing.T) {
 
 // No command line can make the time run out at a chosen step, so this drives the parts itself.
 func TestLackOfTimeHidesNothing(t *testing.T) {
-	longtest.StartsPrograms(t)
 	t.Chdir(sample)
-	o, _ := parseFlags([]string{"./suites"})
-	toolchain, err := overlay.Prepare()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &command{options: o, toolchain: toolchain, scratch: t.TempDir(), binaries: built, progress: newProgress(io.Discard, false)}
-	defer c.progress.close()
+	c := newCommand(t, io.Discard, io.Discard)
+	c.options, _ = parseFlags([]string{"./suites"})
+	c.scratch = t.TempDir()
 	packages, err := c.listPackages()
 	if err != nil {
 		t.Fatal(err)
