@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/ember-cluster/ember/internal/simcommand"
 )
@@ -23,11 +24,29 @@ var measured = regexp.MustCompile(`in [\d.]+m?s(, \d+ times|;)|"wall_ns":\d+`)
 // mainJob is the first command of the README.
 const mainJob = "run --scenario reshard-failover --seed 3"
 
+// readmeColumns is how much of a line of code GitHub shows in a README without a scroll bar.
+const readmeColumns = 96
+
 // shown locates the output of a command in a page: the text between before and after.
 type shown struct {
 	command, before, after string
-	// omitted matches the part of the output that the page leaves out. It may be nil.
-	omitted *regexp.Regexp
+	// lines has a pattern for each line of the output that the page shows, or is nil if the page
+	// shows all. The page has "…" in place of a pattern's group.
+	lines []string
+}
+
+// outputs has what each command has printed, because several pages and tests use the same run.
+type outputs map[string]string
+
+func (o outputs) of(t *testing.T, command string) string {
+	if _, found := o[command]; !found {
+		code, printed, errors := execute(strings.Fields(command)...)
+		if code != simcommand.ExitOK {
+			t.Fatalf("%s: exit %d, %s", command, code, errors)
+		}
+		o[command] = printed
+	}
+	return o[command]
 }
 
 func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
@@ -37,19 +56,63 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	}
 	t.Chdir(t.TempDir()) // view writes its page here
 	const prompt = "$ go run ./cmd/embersim "
-	checkSamples(t, filepath.Join(root, "README.md"), []shown{{
-		command: mainJob, before: prompt + mainJob + "\n", after: "...\n",
-		omitted: regexp.MustCompile(`(?s)events .*`),
-	}})
-	checkSamples(t, filepath.Join(root, "docs/internals/simulator.md"), []shown{
+	printed := outputs{}
+	// The README's runs demonstrate the promise and its check. The patterns keep -rewrite from
+	// replacing them with runs that show less.
+	checkSamples(t, printed, filepath.Join(root, "README.md"), []shown{
+		{command: mainJob, before: "your report will have these lines:\n\n```text\n", after: "```", lines: []string{
+			`verdict +ok`,
+			`faults .* × kill, .* × crash .power loss., (.*)`,
+			`cluster +[1-9]\d* failovers, \d+ slots? moved in [1-9]\d* migrations?`,
+			`redirects +[1-9]\d* MOVED, [1-9]\d* ASK`,
+			`writes +[1-9]\d* acknowledged, 0 lost`,
+			`porcupine +linearizable`,
+		}},
+		{command: "demo", before: prompt + "demo\n", after: "```", lines: []string{
+			`.*  partition hosts=.*`,
+			`.*  A client-\d SET .* → OK, .*`,
+			`.*  A .*: replication entries (.*) with ‹A› .never arrives.`,
+			`.*  node-\d replaces node-\d as the primary .*`,
+			`.*  B client-\d GET .* → nil, .*`,
+			`.*  violation: acknowledged write`,
+		}},
+	})
+	// The README credits porcupine, so it must have decided most operations without help.
+	findLine(t, printed.of(t, mainJob), `decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`)
+	checkSamples(t, printed, filepath.Join(root, "docs/internals/simulator.md"), []shown{
+		{command: mainJob, before: prompt + mainJob + "\n", after: "...\n", lines: []string{`verdict(?s:.*)\ndecided .*`}},
 		{command: "demo", before: prompt + "demo\n", after: "```"},
 		{command: "run --seed 42 --json", before: "```json\n", after: "```"},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
 	})
 }
 
+// findLine returns the first line of output that matches pattern, with "…" in place of its group.
+func findLine(t *testing.T, output, pattern string) string {
+	at := regexp.MustCompile("(?m)^" + pattern + "\n").FindStringSubmatchIndex(output)
+	if at == nil {
+		t.Fatalf("no line matches %q, so choose another seed:\n%s", pattern, output)
+	}
+	if hasGroup := len(at) > 2; hasGroup {
+		return output[at[0]:at[2]] + "…" + output[at[3]:at[1]]
+	}
+	return output[at[0]:at[1]]
+}
+
+// excerpt returns the part of the command's output that the page must show.
+func (s shown) excerpt(t *testing.T, output string) string {
+	if s.lines == nil {
+		return output
+	}
+	var excerpt strings.Builder
+	for _, pattern := range s.lines {
+		excerpt.WriteString(findLine(t, output, pattern))
+	}
+	return excerpt.String()
+}
+
 // checkSamples compares the samples of a page with what their commands print, or rewrites them.
-func checkSamples(t *testing.T, path string, samples []shown) {
+func checkSamples(t *testing.T, printed outputs, path string, samples []shown) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -58,24 +121,18 @@ func checkSamples(t *testing.T, path string, samples []shown) {
 	for _, sample := range samples {
 		start := strings.Index(page, sample.before) + len(sample.before)
 		length := strings.Index(page[start:], sample.after)
-		if start < len(sample.before) || length < 0 {
+		if start < len(sample.before) || length < 0 || !strings.Contains(page, sample.command) {
 			t.Errorf("%s does not show %q", path, sample.command)
 			continue
 		}
-		code, printed, errors := execute(strings.Fields(sample.command)...)
-		if code != simcommand.ExitOK {
-			t.Fatalf("%s: exit %d, %s", sample.command, code, errors)
-		}
-		if sample.omitted != nil {
-			printed = sample.omitted.ReplaceAllString(printed, "")
-		}
-		if measured.ReplaceAllString(page[start:start+length], "…") == measured.ReplaceAllString(printed, "…") {
+		want := sample.excerpt(t, printed.of(t, sample.command))
+		if measured.ReplaceAllString(page[start:start+length], "…") == measured.ReplaceAllString(want, "…") {
 			continue
 		}
 		if !*rewrite {
-			t.Errorf("%s does not show what %q prints (-rewrite brings it up to date):\n%s", path, sample.command, printed)
+			t.Errorf("%s does not show what %q prints (-rewrite brings it up to date):\n%s", path, sample.command, want)
 		}
-		page = page[:start] + printed + page[start+length:]
+		page = page[:start] + want + page[start+length:]
 	}
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
@@ -84,20 +141,18 @@ func checkSamples(t *testing.T, path string, samples []shown) {
 	}
 }
 
-// The README's first run is there to demonstrate the promise, so -rewrite must not replace it with
-// one that shows less.
-func TestTheMainJobShowsThePromise(t *testing.T) {
-	_, out, _ := execute(strings.Fields(mainJob)...)
-	for _, row := range []string{
-		`verdict +ok`,
-		`cluster +[1-9]\d* failovers, \d+ slots? moved in [1-9]\d* migrations?`,
-		`redirects +[1-9]\d* MOVED, [1-9]\d* ASK`,
-		`writes +[1-9]\d* acknowledged, 0 lost`,
-		`porcupine +linearizable`,
-		`decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`,
-	} {
-		if !regexp.MustCompile("(?m)^" + row + "$").MatchString(out) {
-			t.Errorf("no line matches %q, so choose another seed:\n%s", row, out)
+func TestTheReadmeNeedsNoSidewaysScrolling(t *testing.T) {
+	text, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	inBlock := false
+	for line := range strings.SplitSeq(string(text), "\n") {
+		if strings.HasPrefix(line, "```") {
+			inBlock = !inBlock
+		}
+		if columns := utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "        ")); inBlock && columns > readmeColumns {
+			t.Errorf("this line has %d columns, and at most %d fit:\n%s", columns, readmeColumns, line)
 		}
 	}
 }

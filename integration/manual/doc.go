@@ -13,7 +13,7 @@
 // Declarations and statements get their imports from the table imports. If the line before a block
 // is "<!-- fails: TEXT -->", the block's test must fail and print TEXT. If it is
 // "<!-- from: FILE -->", the block is not run, but must be part of that file, which has its own
-// tests.
+// tests. A line "// ..." stands for lines that the block leaves out.
 //
 // The simulator's start page is a tutorial, whose blocks name their files. It has a test of its
 // own.

@@ -81,12 +81,19 @@ func newModule(t *testing.T, root string) *module {
 	return m
 }
 
-// checkExcerpt checks that a block is part of a file, apart from its indentation.
+// checkExcerpt checks that a block is part of a file, apart from its indentation and the lines that
+// it replaces by "// ...".
 func (m *module) checkExcerpt(page string, line int, code, file string) {
 	m.excerpts++
 	withoutTabs := strings.NewReplacer("\t", "").Replace
-	if !strings.Contains(withoutTabs(read(m.t, file)), withoutTabs(code)) {
-		m.t.Errorf("%s:%d: the block is not part of %s", page, line, file)
+	rest := withoutTabs(read(m.t, file))
+	for part := range strings.SplitSeq(withoutTabs(code), "// ...\n") {
+		_, after, found := strings.Cut(rest, part)
+		if !found {
+			m.t.Errorf("%s:%d: the block is not part of %s", page, line, file)
+			return
+		}
+		rest = after
 	}
 }
 

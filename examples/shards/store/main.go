@@ -42,16 +42,17 @@ func main() {
 	}
 }
 
-func serve(listen, address string, seeds []string, dir string) error {
-	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+func serve(httpAddress, address string, seeds []string, dir string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	data, err := openStore(filepath.Join(dir, "data"))
 	if err != nil {
 		return err
 	}
-	m, err := member.Start(stopping, member.Options{
-		Address: address, Seeds: seeds, Dir: filepath.Join(dir, "member"), Metadata: listen, Logger: slog.Default(),
-		Balance: true,
+	memberDir, logger := filepath.Join(dir, "member"), slog.Default()
+	m, err := member.Start(ctx, member.Options{
+		Address: address, Seeds: seeds, Dir: memberDir, Metadata: httpAddress, Logger: logger,
+		Balance: true, // each member takes an equal share of the slots
 		State:   &member.State{Export: data.export, Import: data.load, Drop: data.drop},
 	})
 	if err != nil {
@@ -59,7 +60,7 @@ func serve(listen, address string, seeds []string, dir string) error {
 	}
 	defer m.Close()
 	handler := &memberhttp.Handler{Member: m, Key: keyOf, Next: data}
-	server := &http.Server{Addr: listen, Handler: handler, ReadTimeout: 5 * time.Second}
+	server := &http.Server{Addr: httpAddress, Handler: handler, ReadTimeout: 5 * time.Second}
 	failed := make(chan error, 1)
 	go func() { failed <- server.ListenAndServe() }()
 	select {
@@ -67,9 +68,9 @@ func serve(listen, address string, seeds []string, dir string) error {
 		return err
 	case <-m.Done(): // its disk has failed
 		return m.Close()
-	case <-stopping.Done():
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	case <-ctx.Done(): // SIGTERM
+		leaving, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		return errors.Join(m.Leave(ctx), server.Shutdown(ctx))
+		return errors.Join(m.Leave(leaving), server.Shutdown(leaving))
 	}
 }
