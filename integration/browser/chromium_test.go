@@ -156,13 +156,19 @@ func (p *Page) Screenshot(name string) {
 	if directory == "" {
 		return
 	}
+	if err := os.WriteFile(filepath.Join(directory, name+".png"), p.capture(), 0o644); err != nil {
+		p.t.Fatalf("screenshot: %v", err)
+	}
+}
+
+// capture returns what the window shows, as a PNG file.
+func (p *Page) capture() []byte {
+	p.t.Helper()
 	picture, err := chromedp.Run(p.context, chromedp.CaptureScreenshot())
 	if err != nil {
 		p.t.Fatalf("screenshot: %v", err)
 	}
-	if err := os.WriteFile(filepath.Join(directory, name+".png"), picture, 0o644); err != nil {
-		p.t.Fatalf("screenshot: %v", err)
-	}
+	return picture
 }
 
 // Evaluate returns the value of a JavaScript expression. It waits if the value is a promise.
