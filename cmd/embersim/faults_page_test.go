@@ -46,16 +46,36 @@ var faultTexts = map[sim.FaultKind]struct {
 	sim.FaultDiskBitRot:     {"That many bits of durable data flip.", 3},
 	sim.FaultMove:           {"The process is killed, and boots at the IP address with that number. With 0 the address is a new one.", 3},
 	sim.FaultPoint:          {"The [point](#points) with the fault's `name` is active in that share of the calls.", 50_000},
-	sim.FaultBusy:           {"Like `pause`, but a `BusyProcess` can still send.", 0},
-	sim.FaultSuspend:        {"Like `pause`, but the monotonic clock stops.", 0},
+	sim.FaultBusy:           {"The host handles no event, as in a long computation, but a `BusyProcess` can still send.", 0},
+	sim.FaultSuspend:        {"The host freezes together with its monotonic clock, like a suspended machine.", 0},
 	sim.FaultMTU:            {"Larger packets are dropped, so a connection stops at its first larger write.", 1400},
 }
 
 // faultConstant matches the declaration of a kind in sim/fault.go.
 var faultConstant = regexp.MustCompile(`(?m)^\t(Fault[A-Z]\w+)`)
 
-// faultTable returns the table of the page on faults.
-func faultTable(t *testing.T) string {
+// faultGroups are the headings under which the page lists the kinds, in its order.
+var faultGroups = []struct {
+	heading string
+	kinds   []sim.FaultKind
+}{
+	{"Network", []sim.FaultKind{
+		sim.FaultPartition, sim.FaultPartitionOneWay, sim.FaultClog, sim.FaultReset, sim.FaultLoss, sim.FaultDelay, sim.FaultThrottle,
+		sim.FaultMTU, sim.FaultDuplicate, sim.FaultReorder, sim.FaultCorrupt,
+	}},
+	{"Process", []sim.FaultKind{
+		sim.FaultKill, sim.FaultCrash, sim.FaultUpgrade, sim.FaultMove, sim.FaultRestart, sim.FaultPause, sim.FaultBusy, sim.FaultSuspend,
+		sim.FaultSlow, sim.FaultPoint,
+	}},
+	{"Clock", []sim.FaultKind{sim.FaultDrift, sim.FaultWallJump}},
+	{"Disk", []sim.FaultKind{
+		sim.FaultDiskFull, sim.FaultDiskSlow, sim.FaultDiskReadError, sim.FaultDiskWriteError, sim.FaultDiskSyncError,
+		sim.FaultDiskLyingSync, sim.FaultDiskBitRot, sim.FaultWipe,
+	}},
+}
+
+// faultTables returns the tables of the page on faults.
+func faultTables(t *testing.T) string {
 	source, err := os.ReadFile("../../sim/fault.go")
 	if err != nil {
 		t.Fatal(err)
@@ -65,31 +85,44 @@ func faultTable(t *testing.T) string {
 	if want := len(sim.FaultKinds()) + 1; len(constants) != want { // FaultKinds omits FaultPoint
 		t.Fatalf("sim/fault.go seems to declare %d kinds, want %d", len(constants), want)
 	}
-	var table strings.Builder
-	table.WriteString("| Name | Constant in `sim` | `amount` | Effect | Programs | Step functions |\n|---|---|---|---|:-:|:-:|\n")
-	for i, constant := range constants {
-		kind := sim.FaultKind(i + 1)
-		text, found := faultTexts[kind]
-		if !found {
-			t.Errorf("faultTexts does not describe %v", kind)
+	var tables strings.Builder
+	listed := map[sim.FaultKind]int{}
+	for _, group := range faultGroups {
+		fmt.Fprintf(&tables, "\n### %s\n\n", group.heading)
+		tables.WriteString("| Name | Constant in `sim` | `amount` | Effect | Programs | Step functions |\n|---|---|---|---|:-:|:-:|\n")
+		for _, kind := range group.kinds {
+			listed[kind]++
+			tables.WriteString(faultRow(t, kind, constants[kind-1][1]))
 		}
-		_, amount, _ := strings.Cut(sim.Fault{Kind: kind, Amount: text.amount}.String(), "amount=")
-		if amount != "" {
-			amount = "`" + amount + "`"
-		}
-		if kind.Instant() {
-			text.effect += " It has no duration."
-		}
-		drawnBy := func(mix sim.FaultMix) string {
-			if slices.ContainsFunc(mix, func(class sim.FaultClass) bool { return class.Kind == kind }) {
-				return "yes"
-			}
-			return ""
-		}
-		fmt.Fprintf(&table, "| `%v` | `%s` | %s | %s | %s | %s |\n",
-			kind, constant[1], amount, text.effect, drawnBy(goroutines.DefaultFaults()), drawnBy(sim.DefaultFaultMix()))
 	}
-	return table.String()
+	for i := range constants {
+		if kind := sim.FaultKind(i + 1); listed[kind] != 1 {
+			t.Errorf("faultGroups lists %v %d times", kind, listed[kind])
+		}
+	}
+	return tables.String()
+}
+
+func faultRow(t *testing.T, kind sim.FaultKind, constant string) string {
+	text, found := faultTexts[kind]
+	if !found {
+		t.Errorf("faultTexts does not describe %v", kind)
+	}
+	_, amount, _ := strings.Cut(sim.Fault{Kind: kind, Amount: text.amount}.String(), "amount=")
+	if amount != "" {
+		amount = "`" + amount + "`"
+	}
+	if kind.Instant() {
+		text.effect += " It has no duration."
+	}
+	drawnBy := func(mix sim.FaultMix) string {
+		if slices.ContainsFunc(mix, func(class sim.FaultClass) bool { return class.Kind == kind }) {
+			return "yes"
+		}
+		return ""
+	}
+	return fmt.Sprintf("| `%v` | `%s` | %s | %s | %s | %s |\n",
+		kind, constant, amount, text.effect, drawnBy(goroutines.DefaultFaults()), drawnBy(sim.DefaultFaultMix()))
 }
 
 func TestThePageOnFaultsIsCurrent(t *testing.T) {
@@ -102,11 +135,11 @@ func TestThePageOnFaultsIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	before, rest, found := strings.Cut(string(page), marker)
-	_, after, ends := strings.Cut(rest, "\n\n")
+	_, after, ends := strings.Cut(rest, "\n## ")
 	if !found || !ends {
-		t.Fatalf("%s has no table after %s", path, marker)
+		t.Fatalf("%s has no section after %s", path, marker)
 	}
-	want := before + marker + faultTable(t) + "\n" + after
+	want := before + marker + faultTables(t) + "\n## " + after
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
