@@ -169,12 +169,14 @@ func TestFlushOfALargeDatabaseWaitsIdlyForAnExport(t *testing.T) {
 func (h *harness) fillRandomly(tag string, count int) {
 	value := make([]byte, 1000)
 	random.New(h.node.counters.Changes).Fill(value)
-	for i := range count {
-		h.send(0, request("SET", fmt.Sprint(tag, i), string(value)))
-		if got := h.take(0); got != replyOK {
-			h.t.Fatalf("SET returned %q", got)
+	h.setUp(func() {
+		for i := range count {
+			h.send(0, request("SET", fmt.Sprint(tag, i), string(value)))
+			if got := h.take(0); got != replyOK {
+				h.t.Fatalf("SET returned %q", got)
+			}
 		}
-	}
+	})
 }
 
 // The step that ends the migration must not have to write the departing keys. A reader that has

@@ -27,7 +27,6 @@ type harness struct {
 	t       testing.TB
 	node    *Node
 	clock   Clock
-	steps   int
 	records []string // by position, from 1
 	base    uint64   // position before the first of records
 	// data are the data log's records, by position from 1.
@@ -67,6 +66,8 @@ type harness struct {
 	mostWork uint64
 	// stopped is called for a Stop without an error.
 	stopped func(command.StopOptions)
+
+	invariants invariants
 }
 
 // identityClaim is the first byte of the message with which a node checks for duplicates of itself.
@@ -133,7 +134,9 @@ func openHarness(t testing.TB, options Options) *harness {
 }
 
 func (h *harness) step(event Event) {
-	h.t.Helper()
+	if h.invariants.steps == 0 {
+		h.t.Helper() // one call is enough, and it costs as much as a short step
+	}
 	var back [][]byte
 	if persisted, ok := event.(*Persisted); ok && persisted.Log == NodeLog {
 		h.durable = persisted.Position
@@ -203,10 +206,8 @@ func (h *harness) step(event Event) {
 			h.streams = append(h.streams, effect)
 		}
 	}
-	if h.steps++; h.steps%checkInterval == 0 {
-		if err := h.node.Check(); err != nil {
-			h.t.Errorf("after %T: %v", event, err)
-		}
+	if err := h.checkStep(); err != nil {
+		h.t.Errorf("after %T: %v", event, err)
 	}
 	for _, claim := range back {
 		h.step(&Datagram{From: netip.MustParseAddrPort("127.0.0.1:17000"), Bytes: claim})

@@ -334,9 +334,11 @@ func TestLongStringsCountAsOutput(t *testing.T) {
 func TestLargeRepliesAreNotCopied(t *testing.T) {
 	const count, size = 2000, 10_000
 	h := dataHarness(t, settings.FsyncAlways)
-	for i := range count {
-		h.send(0, request("SADD", "set", fmt.Sprintf("%0*d", size, i)))
-	}
+	h.setUp(func() {
+		for i := range count {
+			h.send(0, request("SADD", "set", fmt.Sprintf("%0*d", size, i)))
+		}
+	})
 	h.step(&Persisted{Log: DataLog, Position: uint64(len(h.data))})
 	for _, input := range []string{"SMEMBERS set\r\n", "SINTER set set\r\n", "SET k v\r\nSMEMBERS set\r\n"} {
 		var before, after runtime.MemStats

@@ -239,9 +239,11 @@ func TestSelfRepairDissolvesAShardOnlyIfItsKeysFit(t *testing.T) {
 			return count
 		}
 		for i, h := range g.nodes {
-			for key := range 4000 {
-				h.do(0, fmt.Sprintf("SET key%d %s", key, strings.Repeat("x", 500))) // or a redirect
-			}
+			h.setUp(func() {
+				for key := range 4000 {
+					h.do(0, fmt.Sprintf("SET key%d %s", key, strings.Repeat("x", 500))) // or a redirect
+				}
+			})
 			g.await(i, fmt.Sprint("CONFIG SET maxmemory-policy ", policy, " maxmemory ", h.node.memory.Used()*21/20+100_000))
 		}
 		g.await(0, "CLUSTER PLACEMENT SHARDS 1")

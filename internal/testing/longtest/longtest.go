@@ -60,7 +60,7 @@ func StartsPrograms(t testing.TB) {
 func AllStartPrograms() {
 	flag.Parse()
 	if testing.Short() {
-		fmt.Println("-short: skipping all tests, because TestMain compiles or starts another program")
+		fmt.Fprintln(os.Stderr, "-short: skipping all tests, because TestMain compiles or starts another program")
 		os.Exit(0)
 	}
 }
