@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -161,12 +162,17 @@ func (c *command) build(p *testPackage) (err error) {
 		return c.toolchain.FirstAlone(buildFlags, func() error {
 			output, err := c.toolchain.Command(verb, append(target, args...)...).CombinedOutput()
 			if err != nil {
-				return fmt.Errorf("%s", cmp.Or(string(output), err.Error()+"\n"))
+				return buildError(output, err)
 			}
 			return nil
 		})
 	})
 	return err
+}
+
+// buildError returns what a go command that has failed has printed.
+func buildError(output []byte, err error) error {
+	return errors.New(cmp.Or(string(output), err.Error()+"\n"))
 }
 
 // hostName is that of the simulated machine, and of the test binary on it.

@@ -2,7 +2,6 @@ package gotest
 
 import (
 	"context"
-	"fmt"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -47,7 +46,7 @@ func (c *command) buildPlain(p *testPackage) (binary string, err error) {
 	return c.binaries.get(append([]string{"plain", p.Dir}, args...), func(path string) error {
 		build := exec.Command("go", append([]string{"test", "-c", "-o", path}, args...)...)
 		if output, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("go test -c: %w\n%s", err, output)
+			return buildError(output, err)
 		}
 		return nil
 	})
