@@ -69,8 +69,10 @@ func (c *child) execute(program Program) error {
 		"GORACE=" + os.Getenv("GORACE") + " halt_on_error=1",
 	}
 	name := p.host.Name()
-	if program.Tested != "" { // tests start themselves again by this path
-		name = "/" + name
+	if program.Tested != "" {
+		name = "/" + name // tests start themselves again by this path
+		restore := slackenTimers()
+		defer restore()
 	}
 	c.id, err = syscall.ForkExec(program.Executable, append([]string{name}, program.Args...), &syscall.ProcAttr{
 		Env: slices.Concat(own, program.Env), Files: inherited, Sys: &syscall.SysProcAttr{Pdeathsig: unix.SIGKILL},

@@ -49,6 +49,19 @@ func OnOneCPU(f func()) time.Duration {
 	return usedTime(&after) - usedTime(&before)
 }
 
+// slackenTimers lets the real timers of the children that the caller starts fire late, until it calls
+// restore. The monitor of Go's runtime otherwise wakes every 70 µs during a process's first
+// milliseconds, which costs a short test a tenth of its CPU time. No timer of the program is real.
+func slackenTimers() (restore func()) {
+	const slack, usual = 4 * time.Millisecond, 0
+	runtime.LockOSThread()                                          // the slack belongs to the thread
+	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0) // if it fails, the run is only slower
+	return func() {
+		_ = unix.Prctl(unix.PR_SET_TIMERSLACK, usual, 0, 0, 0)
+		runtime.UnlockOSThread()
+	}
+}
+
 // currentCPU returns an empty set, which the real kernel refuses, if it cannot tell.
 func currentCPU() (one unix.CPUSet) {
 	var cpu uint32
