@@ -133,10 +133,14 @@ func story(r *result) []string {
 	return r.story
 }
 
-func (c *command) seedFlags(seed string) []string {
+// seedFlags returns the flags that run one seed again.
+func (p *part) seedFlags(seed string) []string {
+	if adopted := p.stresses.adopted.Load(); adopted != nil && seed == fmt.Sprint(adopted.seed) {
+		return []string{"-replay=" + adopted.word()}
+	}
 	flags := []string{"-seeds=" + seed + ".." + seed}
-	if c.delay != defaultDelay {
-		flags = append(flags, "-delay="+c.delay.String())
+	if p.delay != defaultDelay {
+		flags = append(flags, "-delay="+p.delay.String())
 	}
 	return flags
 }

@@ -146,7 +146,10 @@ func (p *part) compareSeeds(a, b uint64) int {
 }
 
 // delays reports whether a seed can delay goroutines.
-func (p *part) delays(seed uint64) bool { return p.drawn(seed).schedule.DelayBudget > 0 }
+func (p *part) delays(seed uint64) bool {
+	s := p.drawn(seed).schedule
+	return s.DelayBudget > 0 || s.Delay() > 0
+}
 
 func falseFirst(a, b bool) int {
 	switch {

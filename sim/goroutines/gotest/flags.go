@@ -27,7 +27,7 @@ with goroutines or timers gets seeds of its own.
   -delay DURATION
         The most by which the goroutines of a run are late, in all (default 10ms).
         With 0, only their order varies. Tests that -run selects are also tried
-        with -delay=1s and -count=2, and a failure there is a note.
+        with -delay=1s and -count=2. A failure that needs those is a note.
   -leaks auto|stuck|all|none
         Which goroutines fail a test that leaves them behind: those that nothing
         can ever wake (stuck), all as with goleak, or none. The default, auto, is stuck,

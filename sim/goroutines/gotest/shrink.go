@@ -22,6 +22,7 @@ type shrinker struct {
 	example  *result
 	deadline time.Time
 	cancel   <-chan struct{}
+	cpu      time.Duration // that its runs have taken
 }
 
 // A shrunkRun is what a shrinker has found.
@@ -41,6 +42,12 @@ func (s *shrinker) shrink() *shrunkRun {
 	if run == nil {
 		return nil
 	}
+	return s.shrinkRun(run)
+}
+
+// shrinkRun shrinks a run that has failed as the example does. It returns nil if the failure does not
+// repeat.
+func (s *shrinker) shrinkRun(run *replay) *shrunkRun {
 	before := len(run.schedule.Switches)
 	s.removeTests(run)
 	// The pool's other workers are busy with other tests.
@@ -77,10 +84,15 @@ func (s *shrinker) chooseRun() (best *replay) {
 		again := s.perform(attempt{scope: p.scope, seed: seed, schedule: p.drawn(seed).schedule, records: true})
 		spent += s.estimateCost(again.summary())
 		if again.failsAs(s.example) && (best == nil || len(again.switches) < len(best.schedule.Switches)) {
-			best = &replay{scope: p.scope, seed: seed, schedule: schedule.Schedule{Switches: again.switches}}
+			best = p.replayOf(again)
 		}
 	}
 	return best
+}
+
+// replayOf returns the replay of a run that has recorded its switches.
+func (p *part) replayOf(r *result) *replay {
+	return &replay{scope: p.scope, seed: r.seed, schedule: schedule.Schedule{Switches: r.switches}}
 }
 
 // removeKinds removes all delays, or all switches, if the run still fails. The diagnosis says that
@@ -121,13 +133,15 @@ func (s *shrinker) perform(a attempt) *result {
 	p := s.part
 	a.abandonAt = time.Time{}
 	a.countsLeak = func(leak stacks.Leak) bool {
-		return !p.isHarmless(leak) && slices.Contains(s.group.findings, p.test.leakFinding(leak))
+		// In this order, because isHarmless is valid only after the search, and no leak is shrunk before.
+		return slices.Contains(s.group.findings, p.test.leakFinding(leak)) && !p.isHarmless(leak)
 	}
 	// Only the last run waits for the timeout, to confirm the hang.
 	if s.example.check == checkTimeout && p.first.completed() && !a.describes && a.scope.mode == p.scope.mode {
 		a.hangsAfter = 10*p.first.events + 10_000
 	}
 	r := p.try(a)
+	s.cpu += r.cpu
 	if p.countsEveryFailure(r) && !slices.Contains(p.findingsOf(r), s.group.findings[0]) {
 		r.check = "another failure" // the check names only the first
 	}

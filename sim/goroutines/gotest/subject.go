@@ -1,6 +1,7 @@
 package gotest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,6 +19,7 @@ type part struct {
 	test   *test
 	name   string
 	orders *orders
+	cancel <-chan struct{} // is closed when the command is interrupted
 
 	// These are set by the first run, which ends before another begins. first stays nil for a
 	// subtest that cannot run apart from the whole test.
@@ -38,10 +40,9 @@ type part struct {
 	runs, completed, alarms int
 	// firstAlarm and lastNovel are values of runs. A novel run has shown a new order.
 	firstAlarm, lastNovel int
-	cpu, stressCPU        time.Duration
+	cpu                   time.Duration
 	leakCounts            map[string]int // the runs that have leaked at each site
-	// stressed has a seed that fails with each flag of a stress.
-	stressed map[string]uint64
+	stresses              stresses
 
 	// constant has the answers of isConstant.
 	constant map[finding]bool
@@ -61,7 +62,7 @@ type class struct {
 func (t *test) newPart(name string, s scope) *part {
 	return &part{
 		command: t.command, test: t, name: name, scope: s, orders: &t.subtestOrders,
-		classes: map[string]*class{}, leakCounts: map[string]int{}, stressed: map[string]uint64{},
+		classes: map[string]*class{}, leakCounts: map[string]int{},
 	}
 }
 
@@ -69,6 +70,7 @@ func (p *part) isWhole() bool { return p == p.test.whole }
 
 // start adds the part's search to the pool.
 func (p *part) start(ctx context.Context, pool *search.Pool) {
+	p.cancel = ctx.Done()
 	strategy := &zeroFirst{part: p, rest: search.Consecutive(p.controls)}
 	// Only the strategy knows which failures count, and how the parts share the time.
 	unlimited := &search.Controls{KeepGoing: true}
@@ -91,10 +93,10 @@ func (p *part) Run(trial search.Trial) (search.Outcome, error) {
 	if r == nil || p.isVoid(r) {
 		return search.Outcome{Skipped: true, Final: true}, nil
 	}
-	p.record(r)
 	if r.completed() {
-		p.stress(trial.Seed)
+		r = cmp.Or(p.stress(trial.Seed), r)
 	}
+	p.record(r)
 	outcome := search.OutcomeOf(r.summary())
 	outcome.Skipped = r.verdict == kernel.Unsupported
 	outcome.Final = outcome.Skipped || r.isSlow() || p.replay != nil
@@ -139,6 +141,9 @@ func (p *part) drawn(seed uint64) attempt {
 		return a
 	}
 	a.schedule = p.drawSchedule(seed, p.delay)
+	if adopted := p.stresses.adopted.Load(); adopted != nil && adopted.seed == seed {
+		a.schedule = adopted.schedule
+	}
 	if p.scope.mode != modeParallel { // see isVoid
 		a.suspectAfter = 10 * p.first.cpu
 	}

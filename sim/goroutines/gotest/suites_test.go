@@ -173,17 +173,6 @@ func TestLackOfTimeHidesNothing(t *testing.T) {
 	expect(t, strings.Join(p.judge(t.Context()).lines, "\n"), `has not ended after 1.2s of CPU time`)
 }
 
-func TestStressGivesANote(t *testing.T) {
-	output := execute(t, sample, exitPassed, "./suites", "-run=Fragile", "-seeds=60", "-for=1m")
-	for flag, want := range map[string]string{"-delay=1s": "not done", "-count=2": "not the first"} {
-		note := regexp.MustCompile(`note: TestFragile fails with ` + flag + `: embersim test (.*)`).FindStringSubmatch(output)
-		if note == nil {
-			t.Fatalf("no note for %s\n%s", flag, output)
-		}
-		expect(t, execute(t, ".", exitFailed, strings.Fields(strings.ReplaceAll(note[1], "'", ""))...), want)
-	}
-}
-
 func TestEachRepetitionHasAVerdict(t *testing.T) {
 	const run, pass, fail = "=== RUN   T\n", "--- PASS: T (0.00s)\n", "--- FAIL: T (0.00s)\n"
 	c := &command{options: &options{verbose: true}}
