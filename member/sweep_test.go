@@ -13,6 +13,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
+func init() { longtest.CollectRarely() }
+
 // watchedKeys are the keys whose owners and holders are checked.
 var watchedKeys = []string{"a", "b", "c", "d"}
 

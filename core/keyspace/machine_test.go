@@ -69,7 +69,7 @@ func (m *spaceMachine) apply(t *rapid.T, e Mutation) {
 	start := len(m.log)
 	m.log = e.Append(m.log)
 	decoded, size, err := DecodeMutation(m.log[start:])
-	if err != nil || size != len(m.log)-start || decoded.String() != e.String() || decoded.Slot != e.Slot {
+	if err != nil || size != len(m.log)-start || !sameMutation(decoded, e) || decoded.Slot != e.Slot {
 		t.Fatalf("%v came back as %v, %d bytes of %d, %v", e, decoded, size, len(m.log)-start, err)
 	}
 	m.space.Apply(decoded)

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 	"errors"
+	"reflect"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -225,3 +226,7 @@ func TestStreamChangeIsCutBetweenRecords(t *testing.T) {
 		}
 	}
 }
+
+// sameMutation reports whether two mutations describe the same change. It formats them only if their
+// fields differ, which a field that their kind does not use may.
+func sameMutation(a, b Mutation) bool { return reflect.DeepEqual(a, b) || a.String() == b.String() }

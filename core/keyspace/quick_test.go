@@ -2,4 +2,7 @@ package keyspace
 
 import "github.com/ember-cluster/ember/internal/testing/longtest"
 
-func init() { longtest.QuickRapidChecks(10) }
+func init() {
+	longtest.CollectRarely()
+	longtest.QuickRapidChecks(10)
+}

@@ -48,7 +48,7 @@ func (m *streamMachine) apply(t *rapid.T, e Mutation) {
 	e.Slot = slots.Of(e.Key)
 	encoded := e.Append(nil)
 	decoded, size, err := DecodeMutation(encoded)
-	if err != nil || size != len(encoded) || decoded.String() != e.String() {
+	if err != nil || size != len(encoded) || !sameMutation(decoded, e) {
 		t.Fatalf("%v came back as %v, %d bytes of %d, %v", e, decoded, size, len(encoded), err)
 	}
 	m.space.Apply(e)

@@ -2,7 +2,6 @@ package migration
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,11 +15,13 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
+func init() { longtest.CollectRarely() }
+
 // No message makes a node attempt an illegal transition, which would panic. Both kinds of migration
 // run under restarts, cancellations and evictions, while messages are lost, reordered, replayed from
 // any earlier time, and forged. The failures and the silence of an earlier release are among those.
 func TestNoMessageCausesAnIllegalTransition(t *testing.T) {
-	reached := map[string]bool{}
+	reached := map[namedPhase]bool{}
 	for seed := range uint64(longtest.Pick(600, 5000)) {
 		r := &randomRun{world: newWorld(t), random: random.New(seed), forges: seed%3 > 0}
 		for range 300 {
@@ -39,7 +40,7 @@ func TestNoMessageCausesAnIllegalTransition(t *testing.T) {
 		"export": exportNames, "import": importNames, "transfer": transferNames, "arrival": arrivalNames,
 	} {
 		for _, name := range names {
-			if !reached[kind+" "+name] {
+			if !reached[namedPhase{kind, name}] {
 				t.Errorf("no run reaches %s %s", kind, name)
 			}
 		}
@@ -56,10 +57,21 @@ type randomRun struct {
 
 func pick[T any](r *randomRun, choices ...T) T { return choices[r.random.IntN(len(choices))] }
 
-func (r *randomRun) record(e *end, reached map[string]bool) {
-	for _, phase := range phasesOf(e.Machine) {
-		phase, _, _ = strings.Cut(phase, " (")
-		reached[phase] = true
+// namedPhase is a phase of an export, import, transfer or arrival.
+type namedPhase struct{ kind, name string }
+
+func (r *randomRun) record(e *end, reached map[namedPhase]bool) {
+	for _, export := range e.exports {
+		reached[namedPhase{"export", exportNames[export.phase]}] = true
+	}
+	for _, i := range e.imports {
+		reached[namedPhase{"import", importNames[i.phase]}] = true
+	}
+	for _, transfer := range e.transfers {
+		reached[namedPhase{"transfer", transferNames[transfer.phase]}] = true
+	}
+	for _, arrival := range e.arrivals {
+		reached[namedPhase{"arrival", arrivalNames[arrival.phase]}] = true
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"strconv"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -19,12 +20,13 @@ func TestConvertedPayloadsMatchElements(t *testing.T) {
 		typeValkeyHash, typeSortedSet, typeSortedPack}
 	converted, rejected := map[byte]int{}, map[byte]int{}
 	var decoder Decoder
+	var encoder Encoder
 	for seed := range uint64(longtest.Pick(1500, 15000)) {
 		space, draws, kind := keyspace.New(1), random.New(seed), kinds[seed%uint64(len(kinds))]
 		if draws.IntN(4) == 0 {
 			space.SetScale(points.Scale(1 + draws.IntN(100)))
 		}
-		payload := AppendFooter(drawCollection(draws, kind))
+		payload := AppendFooter(drawCollection(draws, &encoder, kind))
 		plain, wantErr := ParsePayload(payload)
 		value, err := decoder.Decode(space, payload)
 		if err != wantErr {
@@ -86,10 +88,11 @@ func store(t *testing.T, space *keyspace.Space, v *Value) {
 }
 
 // drawCollection returns the body of a payload, which is sometimes damaged or has a duplicate.
-func drawCollection(draws *random.Stream, kind byte) []byte {
-	count, e := draws.IntN(1<<draws.IntN(12)), Encoder{}
+func drawCollection(draws *random.Stream, e *Encoder, kind byte) []byte {
+	count := draws.IntN(1 << draws.IntN(12))
 	var pack listpackWriter
-	var plain, nodes []byte
+	var plain, nodes, text []byte
+	padding := bytes.Repeat([]byte{'x'}, 300)
 	nodeCount := 0
 	add := func(text []byte) {
 		pack.text(text)
@@ -106,7 +109,9 @@ func drawCollection(draws *random.Stream, kind byte) []byte {
 			plain = appendNumber(plain, uint64(draws.IntN(3)*i))
 		}
 		size := []int{0, 0, 0, 1, 14, 29, 30, 31, 62, 126, 300}[draws.IntN(11)] * min(i, 1) * min(number+3, 1)
-		add(append(bytes.Repeat([]byte{'x'}, max(size, 0)), fmt.Sprint(number)...))
+		text = append(text[:0], padding[:max(size, 0)]...)
+		text = strconv.AppendInt(text, int64(number), 10)
+		add(text)
 		switch collectionType(kind) {
 		case keyspace.Hash:
 			if add(fmt.Append(nil, number<<draws.IntN(12))); kind == typeValkeyHash {

@@ -2,4 +2,7 @@ package rdb
 
 import "github.com/ember-cluster/ember/internal/testing/longtest"
 
-func init() { longtest.QuickRapidChecks(20) }
+func init() {
+	longtest.CollectRarely()
+	longtest.QuickRapidChecks(20)
+}

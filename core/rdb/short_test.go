@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -28,7 +29,7 @@ func drawNumber(draws *random.Stream) int64 {
 // drawElement returns a number or a string. One string in rarely may be long.
 func drawElement(draws *random.Stream, rarely int) []byte {
 	if draws.IntN(2) == 0 {
-		return fmt.Append(nil, drawNumber(draws))
+		return strconv.AppendInt(nil, drawNumber(draws), 10)
 	}
 	text := make([]byte, draws.IntN(12))
 	if draws.IntN(rarely) == 0 {
@@ -121,10 +122,10 @@ func drawStream(draws *random.Stream) (*keyspace.Space, keyspace.StreamView) {
 }
 
 func TestEntriesArePackedAsOneByOne(t *testing.T) {
+	var e Encoder
 	fast := 0
 	for seed := range uint64(longtest.Pick(300, 3000)) {
 		_, stream := drawStream(random.New(seed))
-		var e Encoder
 		for w := (streamWriter{from: stream.FirstID()}); !w.from.IsZero(); {
 			first, _ := stream.Entry(w.from)
 			plain, alike := newStreamPack(first, nil), newStreamPack(first, nil)
@@ -151,12 +152,13 @@ func TestEntriesAreReadAsOneByOne(t *testing.T) {
 		pack := newStreamPack(first, nil)
 		pack.addFrom(stream, first.ID)
 		intact := pack.finish()
+		var want keyspace.StreamChange
 		for damage := range 20 {
 			text := slices.Grow(bytes.Clone(intact), len(entrySpan{}))
 			if damage > 0 {
 				text[draws.IntN(len(text))] ^= 1 << draws.IntN(8)
 			}
-			var want keyspace.StreamChange
+			want = want[:0]
 			fast, plain := streamReader{reader: &reader{}}, streamReader{entry: want.Entry}
 			var valid [2]bool
 			for i, s := range []*streamReader{&fast, &plain} {
