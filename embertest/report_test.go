@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/embertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // selected is a flag, so that the test also shows that the repeated runs inherit flags.
@@ -95,6 +96,7 @@ func TestFailures(t *testing.T) {
 		embertest.Sweep(t, 5, embertest.Options{AllowGoroutines: name == "allowed leak"}, failures[name].run)
 		return
 	}
+	longtest.StartsPrograms(t)
 	for name, failure := range failures {
 		t.Run(name, func(t *testing.T) {
 			child := exec.Command(os.Args[0], "-test.run", "^TestFailures$", "-failure="+name)

@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestDivergeFindsNoDifferenceBetweenProcesses(t *testing.T) {
+	longtest.StartsPrograms(t)
 	t.Setenv(childVariable, "1")
 	path := savedFailure(t) // diverge must also accept a failing run
 	for _, args := range [][]string{{"diverge", "--seed", "3", "--duration", longtest.Pick("300ms", "2s")}, {"diverge", path}} {

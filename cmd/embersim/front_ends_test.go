@@ -12,6 +12,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // Each front end of the search has a canary in this directory. It passes every seed, unless the
@@ -25,6 +26,7 @@ type frontEnd struct {
 }
 
 func buildFrontEnds(t *testing.T) []frontEnd {
+	longtest.StartsPrograms(t)
 	bin := t.TempDir()
 	build := func(command *exec.Cmd) {
 		if output, err := command.CombinedOutput(); err != nil {

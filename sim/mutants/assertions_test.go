@@ -7,10 +7,7 @@ import (
 )
 
 func TestOnlyABugThatNamesAnotherCheckRunsWithoutAssertions(t *testing.T) {
-	root, err := moduleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	root := emberRoot(t)
 	own := runner{largeTests: true}
 	for check, want := range map[string]int{"linearizability": 2, savedRunCheck: 2, assertionCheck: 1, anyCheck: 1, "": 1} {
 		if got := len(own.replacements(&bug{check: check})); got != want {

@@ -4,11 +4,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // The command also works on another module, with that module's simulator and bugs.
 func TestBugsOfAnotherProtocol(t *testing.T) {
+	longtest.StartsPrograms(t)
 	t.Chdir("../../examples/lease")
 	c, out := cli{Program: ".", Bugs: "bugs", Seeds: sweep.Range{First: 1, Last: 100}, JSON: true}, new(strings.Builder)
 	if survivors, err := c.run(out); err != nil || survivors > 0 || strings.Count(out.String(), `"check":"one at a time"`) != 2 {

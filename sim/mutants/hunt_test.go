@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // A test that is renamed must be renamed in the bugs that it catches.
@@ -15,10 +17,7 @@ func TestEveryRunHeaderSelectsATest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	root, err := moduleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	root := emberRoot(t)
 	tests := map[string][]string{}
 	for _, b := range bugs {
 		if b.run == "" {
@@ -75,6 +74,7 @@ func TestBroken(t *testing.T) { t.Fail() }
 `
 
 func TestOnlyATestThatPassesWithoutTheBugCatchesIt(t *testing.T) {
+	longtest.StartsPrograms(t)
 	root, err := filepath.EvalSymlinks(t.TempDir()) // an overlay names files by their real paths
 	if err != nil {
 		t.Fatal(err)

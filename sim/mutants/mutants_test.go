@@ -10,6 +10,16 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
+// emberRoot returns the module's directory. Unlike moduleRoot, it does not run the go command.
+func emberRoot(t *testing.T) string {
+	t.Helper()
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
 // A change to code that a bug quotes must update the bug.
 func TestEveryBugApplies(t *testing.T) {
 	bugs, err := (&cli{}).load()
@@ -19,10 +29,7 @@ func TestEveryBugApplies(t *testing.T) {
 	if len(bugs) < 25 {
 		t.Errorf("only %d bugs were loaded", len(bugs))
 	}
-	root, err := moduleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	root := emberRoot(t)
 	descriptions := map[string]string{}
 	for _, b := range bugs {
 		source, err := os.ReadFile(filepath.Join(root, filepath.FromSlash(b.file)))

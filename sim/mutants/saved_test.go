@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
@@ -14,11 +15,8 @@ import (
 // emberSavedRuns returns the module's root, and Ember's bugs with their saved runs.
 func emberSavedRuns(t *testing.T) (root string, bugs []bug) {
 	t.Helper()
-	root, err := moduleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	bugs, err = (&cli{}).load()
+	root = emberRoot(t)
+	bugs, err := (&cli{}).load()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,6 +86,7 @@ func main() {
 `
 
 func TestHuntReplaysSavedRuns(t *testing.T) {
+	longtest.StartsPrograms(t)
 	r := runner{root: t.TempDir(), scratch: t.TempDir(), main: "."}
 	for name, text := range map[string]string{"go.mod": "module p\n", "main.go": replayer} {
 		if err := os.WriteFile(filepath.Join(r.root, name), []byte(text), 0o600); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/simtest"
 )
@@ -83,6 +84,7 @@ func TestLamps(t *testing.T) {
 // test runs TestLamps with a bug.
 func test(t *testing.T, bug, directory string, environment ...string) (passed bool, output string) {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	command := exec.Command(os.Args[0], "-test.run=^TestLamps$", "-test.v")
 	command.Env = append(append(os.Environ(), "LAMPS_BUG="+bug, "LAMPS_DIRECTORY="+directory), environment...)
 	text, err := command.CombinedOutput()
@@ -165,6 +167,7 @@ func TestFreshSeedsDifferAndArePrinted(t *testing.T) {
 
 // Go test caches a result only if it finds this log.
 func TestFreshSeedsAreNotCachedAndNeedNoVerboseFlag(t *testing.T) {
+	longtest.StartsPrograms(t)
 	log := filepath.Join(t.TempDir(), "log")
 	command := exec.Command(os.Args[0], "-test.run=^TestLamps$", "-test.testlogfile="+log)
 	command.Env = append(os.Environ(), "SIM_SEEDS=fresh")

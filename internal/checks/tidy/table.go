@@ -273,7 +273,8 @@ var dependencies = []row{
 		"internal/bootstrap", "internal/logdriver", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/testing/nodetest", ours: []string{
-		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest"}},
+		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest",
+		"internal/testing/longtest"}},
 	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},
 	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
 	{packages: "embertest", ours: []string{

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -33,6 +34,7 @@ func TestResultsKeepAFailureOfTheTest(t *testing.T) {
 		}
 		return
 	}
+	longtest.StartsPrograms(t)
 	directory := t.TempDir()
 	child := exec.Command(os.Args[0], "-test.run="+RunPattern(t.Name()), "-test.count=2", "-child")
 	child.Env = []string{"SIM_SEEDS=1..3", "SIM_SAVE=" + directory}

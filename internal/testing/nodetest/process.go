@@ -16,6 +16,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // AsCommand is the environment variable that makes the test binary run as embernode.
@@ -71,6 +72,7 @@ func (l *Log) String() string {
 // Launch starts a command, and kills it when the test ends. It does not wait.
 func Launch(t *testing.T, command *exec.Cmd) *Process {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	p := &Process{T: t, Command: command, Log: &Log{}, exited: make(chan struct{})}
 	command.Stderr = p.Log
 	if err := command.Start(); err != nil {

@@ -19,6 +19,7 @@ import (
 
 // clientCommand returns a command that runs a program under the name redis-cli.
 func clientCommand(t *testing.T, program string, args ...string) *exec.Cmd {
+	longtest.StartsPrograms(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	command := exec.CommandContext(ctx, program, args...)

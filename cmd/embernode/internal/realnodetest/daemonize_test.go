@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // With daemonize, the command exits once the node serves or has failed to start.
 func TestDaemonize(t *testing.T) {
+	longtest.StartsPrograms(t)
 	t.Parallel()
 	dir, port := t.TempDir(), strconv.Itoa(servertest.FreePorts(t, 1)[0])
 	pidFile := filepath.Join(dir, "pid")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -28,6 +29,7 @@ type dev struct {
 
 func startDev(t *testing.T, args ...string) *dev {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	d := &dev{t: t, command: exec.Command(os.Args[0], append([]string{"dev"}, args...)...)}
 	d.command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
 	stdout, err := d.command.StdoutPipe()
@@ -191,6 +193,7 @@ func TestDevKeepsItsDirectory(t *testing.T) {
 // devFails runs `embernode dev`, expects exit status 1, and returns its standard error.
 func devFails(t *testing.T, args ...string) string {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	command := exec.CommandContext(t.Context(), os.Args[0], append([]string{"dev"}, args...)...)
 	command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
 	var stderr strings.Builder

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/cmd/embernode/internal/cli"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -36,6 +37,7 @@ func expectError(t *testing.T, text string, parts ...string) {
 // runOnce runs embernode until it exits, and returns its output and exit status.
 func runOnce(t *testing.T, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	command := exec.CommandContext(t.Context(), os.Args[0], args...)
 	command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
 	var out, err strings.Builder

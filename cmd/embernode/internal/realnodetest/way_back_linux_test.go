@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // The test stands in for a Redis in another container, which shows only by writing to its AOF.
@@ -34,6 +35,7 @@ func TestOpenAOFIsLeftAlone(t *testing.T) {
 // runAsRedis runs a shell under Redis's name, which stands in for a Redis without an AOF.
 func runAsRedis(t *testing.T, dir string) (stop func()) {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	program := filepath.Join(t.TempDir(), "redis-server")
 	if err := os.Symlink("/bin/sh", program); err != nil {
 		t.Fatal(err)
