@@ -123,6 +123,12 @@ func TestReferenceIsCurrent(t *testing.T) {
 	}
 }
 
+// modeRows describes the parameters that take effect at a node's first start. The table of Redis's
+// parameters lists them as unsupported, because CONFIG SET cannot change them.
+const modeRows = "| `cluster-enabled yes\\|no` | | Chooses [the mode](node.md#in-place-of-redis-server) of a new directory, " +
+	"unless standalone is set. |\n" +
+	"| `databases COUNT` | `16` | Number of databases in standalone mode, up to 1024. Cluster mode has only one. |\n"
+
 func reference() string {
 	var b strings.Builder
 	code := func(text string) string {
@@ -153,13 +159,15 @@ func reference() string {
 		f, _ := settings.FindForeign(c.name)
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", code(c.name+" "+c.syntax), code(f.Value), c.help)
 	}
+	b.WriteString(modeRows)
 
 	b.WriteString("\n## Redis parameters without effect\n\n| Why | Parameters |\n|---|---|\n")
 	var reasons []string
 	names := map[string][]string{}
 	defaults := settings.Default()
 	for _, p := range defaults.ForeignParameters() {
-		if f, _ := settings.FindForeign(p.Name); f.Instead != "" {
+		f, _ := settings.FindForeign(p.Name)
+		if hasRow := strings.Contains(modeRows, "| `"+f.Name+" "); f.Instead != "" && !hasRow {
 			if names[f.Instead] == nil {
 				reasons = append(reasons, f.Instead)
 			}
