@@ -16,7 +16,7 @@ import (
 )
 
 var pages = []string{
-	"README.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md",
+	"README.md", "docs/store/connecting.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md",
 	"docs/simulator/your-program.md", "docs/simulator/workloads.md", "docs/simulator/postgres-tutorial.md",
 }
 
