@@ -257,6 +257,7 @@ var dependencies = []row{
 	{packages: "internal/respclient", ours: []string{"core/resp", "core/slots"}},
 	{packages: "internal/testing/freeport"},
 	{packages: "internal/testing/testcert"},
+	{packages: "internal/testing/longtest"},
 	{packages: "internal/server/servertest", ours: []string{
 		"core/random", "core/redirect", "core/resp", "storage", "storage/disk", "storage/disksim",
 		"internal/testing/freeport", "internal/respclient", "internal/testing/testcert"}},
@@ -311,7 +312,6 @@ var dependencies = []row{
 	{packages: "internal/checks/tidy/**"},
 	{packages: "internal/checks/api"},
 	{packages: "internal/checks/gaps", ours: []string{"sim/sweep"}},
-	{packages: "internal/testing/longtest"},
 	{packages: "internal/checks/portable"},   // tests
 	{packages: "internal/checks/servedtest"}, // tests
 }
