@@ -95,11 +95,12 @@ func TestPatchedLibraryPassesVet(t *testing.T) {
 		packages = append(packages, path.Dir(name))
 	}
 	slices.Sort(packages)
-	root, err := Root()
+	env, err := ownEnvironment()
 	if err != nil {
 		t.Fatal(err)
 	}
-	toolchain := Toolchain{root: mirror(t, root, "src", "internal", "emberabi")}
+	// With the same flags, vet finds the library that other tests have compiled.
+	toolchain := Toolchain{root: mirror(t, env.GOROOT, "src", "internal", "emberabi"), goFlags: env.GOFLAGS}
 	if toolchain.index, err = storeOverlay(t.TempDir(), toolchain.root, files); err != nil {
 		t.Fatal(err)
 	}
