@@ -69,6 +69,10 @@ func build(ctx context.Context, program, directory string) (*platformSet, error)
 func compile(ctx context.Context, program, directory, system, architecture string) (string, error) {
 	output := filepath.Join(directory, "program-"+system+"-"+architecture)
 	command := exec.CommandContext(ctx, "go", "build", "-C", program, "-pgo=off", "-o", output)
+	if architecture == "wasm" {
+		// The module is compiled twice and runs briefly, so inlining would cost more than it saves.
+		command.Args = append(command.Args, "-gcflags=all=-l")
+	}
 	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0")
 	if text, err := command.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build %s for %s/%s: %w\n%s", program, system, architecture, err, text)
