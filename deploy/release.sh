@@ -4,6 +4,7 @@
 #   deploy/release.sh DIRECTORY [OS/ARCH]...
 #
 # DIRECTORY must be new or empty. Without platforms, the script builds for all supported ones.
+# EMBER_PROGRAM=embernode or EMBER_PROGRAM=embersim builds only that program.
 set -euo pipefail
 
 supported=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64)
@@ -20,6 +21,8 @@ shift
 for platform; do
   [[ " ${supported[*]} " == *" $platform "* ]] || fail "$platform is not one of: ${supported[*]}"
 done
+only=${EMBER_PROGRAM:-both}
+[[ $only =~ ^(both|embernode|embersim)$ ]] || fail "EMBER_PROGRAM is $only, but must be embernode or embersim"
 
 root=$(git -C "$(dirname "$0")" rev-parse --show-toplevel)
 commit=$(git -C "$root" rev-parse HEAD)
@@ -43,6 +46,7 @@ export GOFLAGS=-mod=readonly GOWORK=off CGO_ENABLED=0 GOAMD64=v1 GOARM64=v8.0
 
 # build PROGRAM PLATFORM PROFILE
 build() {
+  [[ $only == both || $only == "$1" ]] || return 0
   local system=${2%/*} architecture=${2#*/}
   local name=$1-$version-$system-$architecture
   [[ $system != windows ]] || name+=.exe
