@@ -8,12 +8,17 @@ have() {
   done
 }
 
+# alone runs a command that uses apt-get, which fails if another section is using it.
+alone() {
+  flock "$scratch/apt.lock" "$@"
+}
+
 # apt_install installs Debian packages, if this machine can.
 apt_install() {
   [[ $(id -u) == 0 ]] && have apt-get || return 1
   export DEBIAN_FRONTEND=noninteractive
-  [[ -e $scratch/apt-updated ]] || { timeout 120 apt-get -q update && touch "$scratch/apt-updated"; } || return 1
-  timeout 300 apt-get -q install -y --no-install-recommends -o Dpkg::Use-Pty=0 "$@"
+  [[ -e $scratch/apt-updated ]] || { alone timeout 120 apt-get -q update && touch "$scratch/apt-updated"; } || return 1
+  alone timeout 600 apt-get -q install -y --no-install-recommends -o Dpkg::Use-Pty=0 "$@"
 }
 
 # need "PROGRAM..." PACKAGE... installs the packages unless the programs are there, and skips the
@@ -95,8 +100,8 @@ need_deploy_tools() {
   # is a package of its own.
   if ! have promtool; then
     have apt-get dpkg || skip "it needs promtool"
-    [[ $(id -u) != 0 ]] || apt-get -q update
-    (cd "$scratch" && { apt-get -q download promtool 2>/dev/null || apt-get -q download prometheus; } && dpkg -x prom*.deb promtool)
+    [[ $(id -u) != 0 ]] || alone apt-get -q update
+    (cd "$scratch" && { alone apt-get -q download promtool 2>/dev/null || alone apt-get -q download prometheus; } && dpkg -x prom*.deb promtool)
     install -D "$scratch/promtool/usr/bin/promtool" "$tools/bin/promtool"
   fi
 }
@@ -106,7 +111,7 @@ need_busybox() {
   have apt-get dpkg || skip "it needs Debian's busybox-static"
   EMBER_BUSYBOX=$cache/busybox/$(dpkg --print-architecture)
   export EMBER_BUSYBOX
-  [[ -d $EMBER_BUSYBOX ]] || deploy/image/busybox.sh "$cache/busybox" "${EMBER_BUSYBOX##*/}"
+  [[ -d $EMBER_BUSYBOX ]] || alone deploy/image/busybox.sh "$cache/busybox" "${EMBER_BUSYBOX##*/}"
 }
 
 # install_linter installs the linter unless it is cached. Compiling it takes minutes, so it prefers

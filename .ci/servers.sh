@@ -1,8 +1,10 @@
 # The sections that run real nodes, with other programs. .ci/run sources this file.
 
 # check_faults runs the end-to-end tests, which kill and pause nodes and partition the network. It tests
-# the binary that users get, which is built with its profile.
+# the binary that users get, which is built with its profile. The release's embersim shares no compiled
+# package with any other build and is not run here, so only CI_ALL builds it with the script's flags.
 check_faults() {
+  [[ -n ${CI_ALL:-} ]] || export EMBER_PROGRAM=embernode
   need_redis
   need_namespaces
   if git diff --quiet HEAD; then
@@ -48,8 +50,8 @@ check_compatible() {
   sed -i 's/^func run(/func replacedRun(/' "$old/$cli/cli.go"
   cp core/version.go "$old/core" # the tests compare the binary's version with it
   cp .ci/last-release/new_binary.go "$old/$cli"
-  # With -trimpath the build cache applies although the directory is new.
-  local flags=(-trimpath -vet=off -count=1 -timeout 20m -skip "$skipped")
+  # With the flags of the section upgrade, the build cache applies although the directory is new.
+  local flags=(-trimpath "-gcflags=$(go list -m)/...=-dwarf=false -l" -count=1 -timeout 20m -skip "$skipped")
   go test -C "$old" "${flags[@]}" -ldflags "-X $(go list -m)/$cli.newBinary=$binary" "./$cli" || failed=1
   EMBER_E2E_BINARY=$binary go test -C "$old/integration" "${flags[@]}" ./e2e || failed=1
   return $failed

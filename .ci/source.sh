@@ -37,7 +37,10 @@ check_api() {
 
 check_build() {
   go build -o "$scratch/bin/" ./cmd/...
-  # The programs must build on other platforms. Only core/keyspace has code specific to arm64.
+}
+
+# check_platforms builds the programs for other platforms. Only core/keyspace has code specific to arm64.
+check_platforms() {
   if [[ -n ${CI_ALL:-} ]]; then GOARCH=arm64 go build ./cmd/...; else GOARCH=arm64 go build ./core/keyspace; fi
   GOOS=js GOARCH=wasm go build -o "$scratch/live.wasm" ./cmd/embersim
 }
@@ -45,8 +48,15 @@ check_build() {
 # check_lint lints every module. It limits the width only of lines that have changed since the last
 # release.
 check_lint() {
-  local module config=$PWD/.golangci.yml failed=0
+  local module library config=$PWD/.golangci.yml failed=0
   install_linter
+  # The linter compiles what a package imports, but needs only its types. Without inlining that takes
+  # little more than half the time. Only the tests of the heavy examples could share these builds.
+  if [[ -z ${CI_ALL:-} ]]; then
+    for library in go.etcd.io/etcd github.com/{cockroachdb,dgraph-io} modernc.org; do
+      GOFLAGS+=" '-gcflags=$library/...=-dwarf=false -l'"
+    done
+  fi
   export GOGC=300 GOMEMLIMIT=6GiB
   # A cached finding keeps the path of its checkout, to which the exclusions of another do not apply.
   export GOLANGCI_LINT_CACHE=$cache/lint-$(cksum <<<"$PWD" | cut -d ' ' -f 1)

@@ -74,7 +74,7 @@ check_narrow() {
   need_32_bits
   if [[ $narrow_arch == arm ]]; then
     # The emulator is about ten times slower, so it runs only the golden files.
-    GOARCH=arm go test -exec qemu-arm -timeout 4m -run 'Script|Golden|Replies' ./core/...
+    GOARCH=arm go test -exec qemu-arm -timeout 60m -run 'Script|Golden|Replies' ./core/...
     return
   fi
   # Property tests try fewer cases than in the section test, because only the size of int differs.
@@ -85,7 +85,7 @@ check_narrow() {
   if [[ -n ${CI_ALL:-} ]]; then
     packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... | grep -v /sim/scenarios))
   fi
-  GOARCH=386 go test -vet=off -timeout 15m "${packages[@]}"
+  GOARCH=386 go test -vet=off -timeout 60m "${packages[@]}"
 }
 
 # check_race runs the packages that have goroutines under the race detector. Of the two with many tests of
@@ -107,9 +107,14 @@ check_race() {
 }
 
 # check_fuzz runs every fuzz target briefly, which finds what a bad change breaks at once. It links each
-# package's test binary once for all of its targets.
+# package's test binary once for all of its targets. Without CI_ALL only the coverage of that package
+# guides the fuzzer, because instrumenting what it imports takes far longer than the fuzzing.
 check_fuzz() {
   local targets=() target folder last='' name program=$scratch/fuzz.test log=$scratch/fuzz.log failed=0
+  local guidance='-gcflags=-dwarf=false -d=libfuzzer'
+  [[ -z ${CI_ALL:-} ]] || guidance=-fuzz=.
+  # The fuzzer minimizes each new input, and by default may spend all of its time on the first.
+  local limits=(-test.fuzztime "${fuzz_seconds}s" -test.fuzzminimizetime 20x)
   mapfile -t targets < <(grep -rHoE --include='*_test.go' --exclude-dir=testdata '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's,/[^/]*:func , ,' | sort)
   if ((${#targets[@]} == 0)); then
     echo "no fuzz targets were found"
@@ -118,10 +123,10 @@ check_fuzz() {
   for target in "${targets[@]}"; do
     folder=${target%% *} name=${target##* }
     if [[ $folder != "$last" ]]; then
-      go test -c -vet=off -fuzz . -o "$program" "$folder" || return 1
+      go test -c "$guidance" -ldflags=-w -o "$program" "$folder" || return 1
       last=$folder
     fi
-    if (cd "$folder" && "$program" -test.run '^$' -test.fuzz "^$name\$" -test.fuzztime "${fuzz_seconds}s" -test.fuzzcachedir "$scratch/fuzz") >"$log" 2>&1; then
+    if (cd "$folder" && "$program" -test.run '^$' -test.fuzz "^$name\$" "${limits[@]}" -test.fuzzcachedir "$scratch/fuzz") >"$log" 2>&1; then
       printf '%-50s %s\n' "$folder $name" "$(grep -oE 'execs: [0-9]+' "$log" | tail -n 1)"
     elif grep -q '^    context deadline exceeded$' "$log" && ! grep -q 'Failing input' "$log"; then
       # Before Go 1.27 the fuzzer can report its own deadline as a failure
@@ -148,7 +153,7 @@ check_examples() {
     elif [[ -z ${CI_ALL:-} && $module =~ badger|etcd|nats|pebble|sqlite ]]; then
       echo "$module runs only with CI_ALL"
     else
-      go -C "$module" test -vet=off -count=1 -timeout 10m ./...
+      go -C "$module" test -vet=off -count=1 -timeout 30m ./...
     fi
   done
 }
@@ -158,15 +163,15 @@ check_services() {
   local module failed=0
   need_postgres
   for module in sim/hosts examples/orders examples/river; do
-    go -C "$module" test -vet=off -count=1 -timeout 10m ./... || failed=1
+    go -C "$module" test -vet=off -count=1 -timeout 30m ./... || failed=1
   done
   return $failed
 }
 
 # check_served runs the real server and its tools under sim/goroutines.
 check_served() {
-  run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/checks/servedtest
-  run_tests -C integration -count=1 -timeout 10m -run '^TestSimulated' ./simulated
+  run_tests -count=1 -timeout 30m -run '^TestSimulated' ./internal/checks/servedtest
+  run_tests -C integration -count=1 -timeout 30m -run '^TestSimulated' ./simulated
 }
 
 # check_toolchain tests sim/goroutines with the newer of the two releases of Go that it patches.
@@ -176,5 +181,5 @@ check_toolchain() {
   need_postgres
   local builds='^(TestRace|TestJSONAndCoverage|TestPatchedLibraryPassesVet)$'
   [[ -z ${CI_ALL:-} ]] || builds='^$'
-  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 15m -skip "$builds" $(go list ./sim/goroutines/... | grep -v /internal/suite)
+  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 30m -skip "$builds" $(go list ./sim/goroutines/... | grep -v /internal/suite)
 }

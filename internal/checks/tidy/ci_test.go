@@ -78,7 +78,7 @@ func TestCIFailsIfASectionLeavesNoResult(t *testing.T) {
 	bin := bareMachine(t)
 	fakePrograms(t, bin, "renice", `kill -KILL "$PPID"`)
 	fakePrograms(t, bin, "go", "")
-	expectCIFailure(t, bin, "sweep examples", "FAILED without a result")
+	expectCIFailure(t, bin, "sweep connections", "FAILED without a result")
 }
 
 // The nightly job uploads failing-runs, and the results of all its seeds take gigabytes.
