@@ -110,35 +110,46 @@ check_race() {
 # package's test binary once for all of its targets. Without CI_ALL only the coverage of that package
 # guides the fuzzer, because instrumenting what it imports takes far longer than the fuzzing.
 check_fuzz() {
-  local targets=() target folder last='' name program=$scratch/fuzz.test log=$scratch/fuzz.log failed=0
+  local targets=() target folder last='' program=$scratch/fuzz.test failed=0
   local guidance='-gcflags=-dwarf=false -d=libfuzzer'
   [[ -z ${CI_ALL:-} ]] || guidance=-fuzz=.
-  # The fuzzer minimizes each new input, and by default may spend all of its time on the first.
-  local limits=(-test.fuzztime "${fuzz_seconds}s" -test.fuzzminimizetime 20x)
   mapfile -t targets < <(grep -rHoE --include='*_test.go' --exclude-dir=testdata '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's,/[^/]*:func , ,' | sort)
   if ((${#targets[@]} == 0)); then
     echo "no fuzz targets were found"
     return 1
   fi
   for target in "${targets[@]}"; do
-    folder=${target%% *} name=${target##* }
+    folder=${target%% *}
     if [[ $folder != "$last" ]]; then
       go test -c "$guidance" -ldflags=-w -o "$program" "$folder" || return 1
       last=$folder
     fi
-    if (cd "$folder" && "$program" -test.run '^$' -test.fuzz "^$name\$" "${limits[@]}" -test.fuzzcachedir "$scratch/fuzz") >"$log" 2>&1; then
-      printf '%-50s %s\n' "$folder $name" "$(grep -oE 'execs: [0-9]+' "$log" | tail -n 1)"
-    elif grep -q '^    context deadline exceeded$' "$log" && ! grep -q 'Failing input' "$log"; then
-      # Before Go 1.27 the fuzzer can report its own deadline as a failure
-      # (https://go.dev/issue/75804). A real failure saves an input.
-      printf '%-50s %s\n' "$folder $name" "passed, stopped at the deadline"
-    else
-      failed=1
-      printf '%s %s FAILED\n' "$folder" "$name"
-      cat "$log"
-    fi
+    (cd "$folder" && fuzz "$program" "$target") || failed=1
   done
   return $failed
+}
+
+# fuzz PROGRAM "FOLDER NAME" runs one target. On a busy machine its seed corpus can use up the time before
+# any new input is tried, so it then tries again for longer.
+fuzz() {
+  local program=$1 target=$2 log=$scratch/fuzz.log factor tried
+  for factor in 1 4 16 64; do
+    # By default the fuzzer may spend all of its time on minimizing the first interesting input.
+    if ! "$program" -test.run '^$' -test.fuzz "^${target##* }\$" -test.fuzztime "$((factor * fuzz_seconds))s" \
+      -test.fuzzminimizetime 20x -test.fuzzcachedir "$scratch/fuzz" >"$log" 2>&1; then
+      # Before Go 1.27 the fuzzer can report its own deadline as a failure
+      # (https://go.dev/issue/75804). A real failure saves an input.
+      if ! grep -q '^    context deadline exceeded$' "$log" || grep -q 'Failing input' "$log"; then
+        break
+      fi
+    fi
+    tried=$(grep -oE 'execs: [0-9]+' "$log" | tail -n 1) || continue
+    printf '%-50s %s\n' "$target" "$tried"
+    return
+  done
+  echo "$target FAILED"
+  cat "$log"
+  return 1
 }
 
 # check_examples tests the examples. Each is a separate module, so it sees only what users can import.
