@@ -89,8 +89,8 @@ func TestDefaultSuite(t *testing.T) {
 func TestOptions(t *testing.T) {
 	for _, arguments := range [][]string{
 		{"--pipelines", "0"}, {"--pipelines", "1,x"}, {"--pipelines", ""}, {"--tests", ""}, {"--keys", "999"}, {"--repeats", "-1"},
-		{"more"}, {"--nonsense"}, {"--servers", "memcached"}, {"--suite", "speed"}, {"--suite", ""}, {"--seconds", "0"}, {"--large-value", "513"},
-		{"--rate", "100"}, {"--suite", "soak", "--rate", "0"},
+		{"more"}, {"--nonsense"}, {"--suite", "speed"}, {"--suite", ""}, {"--seconds", "0"}, {"--large-value", "513"},
+		{"--servers", "memcached", "--client", "generator"}, {"--rate", "100"}, {"--suite", "soak", "--rate", "0"},
 		{"--scale", "2"}, {"--suite", "commands", "--scale", "0"}, {"--suite", "commands", "--rows", "("},
 		{"--rows", "get,put"}, {"--rows", "get", "--suite", "memory"}, {"--peers", t.TempDir()}, {"--client", "no-such-benchmark"},
 	} {

@@ -8,10 +8,13 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // TestEmbernode runs the suites that need no redis-benchmark on two real nodes.
 func TestEmbernode(t *testing.T) {
+	longtest.StartsPrograms(t)
 	binary := filepath.Join(t.TempDir(), "embernode")
 	build := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-ldflags=-w", "-o", binary, "../cmd/embernode")
 	if output, err := build.CombinedOutput(); err != nil {

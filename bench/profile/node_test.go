@@ -6,10 +6,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // TestProfile profiles a real node with its replica, and a row of the commands suite.
 func TestProfile(t *testing.T) {
+	longtest.StartsPrograms(t)
 	binary, out := filepath.Join(t.TempDir(), "embernode"), t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-ldflags=-w", "-o", binary, "../../cmd/embernode")
 	if output, err := build.CombinedOutput(); err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // fakeServer is the environment variable that makes the test binary act as a server.
@@ -88,6 +89,7 @@ func answer(connection net.Conn) {
 }
 
 func fakeFleet(t *testing.T, behaviour string) *Fleet {
+	longtest.StartsPrograms(t)
 	t.Setenv(fakeServer, behaviour)
 	binary, err := os.Executable()
 	if err != nil {
