@@ -82,6 +82,9 @@ func (p *progress) complete() bool { return p.reached == len(p.steps) }
 
 // Write implements io.Writer.
 func (p *progress) Write(text []byte) (int, error) {
+	if p.complete() {
+		return len(text), nil
+	}
 	p.partial = append(p.partial, text...)
 	whole := bytes.LastIndexByte(p.partial, '\n') + 1
 	for line := range bytes.Lines(p.partial[:whole]) {
