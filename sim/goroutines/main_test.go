@@ -10,13 +10,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/simtest"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-func TestMain(m *testing.M) { goroutines.Main(m) }
+func TestMain(m *testing.M) {
+	longtest.AllStartPrograms()
+	goroutines.Main(m)
+}
 
 var noFaults = sim.FaultMix{}
 

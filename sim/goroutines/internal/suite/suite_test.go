@@ -23,7 +23,10 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-func TestMain(m *testing.M) { goroutines.Main(m) }
+func TestMain(m *testing.M) {
+	longtest.AllStartPrograms()
+	goroutines.Main(m)
+}
 
 // A program returns its test, with the bug or corrected.
 type program struct {
