@@ -23,17 +23,21 @@ func (p *part) excuse(ctx context.Context) string {
 }
 
 // compareWithPlain returns the excuse of a part that passes in the plain run of its package. What go
-// test does not look for, or misses by chance, has none.
+// test does not look for, or misses by chance, has none. If the seeds fail in different ways, the order
+// matters, so the simulation is not the only cause.
 func (p *part) compareWithPlain(ctx context.Context) string {
 	const passesPlain = "fails with every seed, but passes in a plain run"
+	for _, c := range p.classes {
+		if c.example.check == "data race" || strings.HasPrefix(c.example.detail, afterTheTest) {
+			return ""
+		}
+	}
 	t, first := p.test, p.first
 	switch {
-	case first.check == "data race", strings.HasPrefix(first.detail, afterTheTest):
-		return ""
-	case first.lacked != "", p.missing != "": // the cause is no news, so it gets no note
+	case p.inferLack() != "": // the cause is no news, so it gets no note
 	case t.performAlone(ctx).fails(p.name):
 		t.addSharedNote(t.name, "is not simulated, because it needs an earlier test: it fails under go test -run too")
-	case first.check == checkHang, !p.isConstant(p.findingsOf(first)[0]):
+	case first.check == checkHang, len(p.classes) > 1, !p.isConstant(p.findingsOf(first)[0]):
 		return ""
 	default:
 		again := p.commandLine(p.seedFlags("0")...)

@@ -5,12 +5,14 @@ package gotest
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 func reject(t *testing.T, output, pattern string) {
@@ -44,6 +46,14 @@ func TestPlainAllTellsWhyEverySeedFails(t *testing.T) {
 	expect(t, gate(t, exitFailed, "Year", "-now=1990-01-01", "-plain=false"), `makes a difference. It passes with the real clock`)
 	// go test ends before this happens, so it refutes nothing.
 	expect(t, gate(t, exitFailed, "PanicsLater"), `after the test has ended: panic: later`)
+}
+
+func TestPlainRunThatPassesHidesNoBug(t *testing.T) {
+	t.Chdir(sample)
+	const early = "-now=1990-01-01"
+	expect(t, gate(t, exitFailed, "YearBesideProcess", early), `FAIL: TestYearBesideProcess/hangs`)
+	expect(t, gate(t, exitFailed, "YearAndOrder", early, "-seeds=20"), `fails in another way \(panic in`)
+	expect(t, gate(t, exitPassed, "YearAfterStatistics", early), `note: TestYearAfterStatistics fails with every seed`)
 }
 
 func TestCrashOfAPlainRunHidesNothing(t *testing.T) {
@@ -105,6 +115,49 @@ func TestFlakyLineAllowsNoBrokenTest(t *testing.T) {
 	gate(t, exitPassed, "Rare", flags...)
 }
 
+func TestLineForARarePlainFailure(t *testing.T) {
+	t.Chdir(sample)
+	path, marker := filepath.Join(t.TempDir(), "known"), filepath.Join(t.TempDir(), "marker")
+	t.Setenv("MARKER", marker)
+	os.WriteFile(marker, nil, 0o644)
+	expect(t, gate(t, exitPassed, "Once", "-write-baseline="+path), `TestOnce failure in a plain run with some seeds\n`)
+	os.WriteFile(marker, nil, 0o644)
+	expect(t, gate(t, exitPassed, "Once", "-baseline="+path), `1 known failure`)
+	t.Setenv("SAMPLE", "regression")
+	gate(t, exitFailed, "Once", "-baseline="+path)
+}
+
+func TestOlderLineForACrashOfAPackage(t *testing.T) {
+	t.Chdir(sample)
+	path := filepath.Join(t.TempDir(), "known")
+	const lines = "example.com/sample/suites TestMain crash in a plain run\nexample.com/sample/suites TestCrash failure in a plain run\n"
+	os.WriteFile(path, []byte(lines), 0o644)
+	gate(t, exitFailed, "Override|Crash", "-baseline="+path)
+	t.Setenv("SAMPLE", "process") // TestMain cannot be simulated
+	gate(t, exitPassed, "Override|Crash", "-plain", "-baseline="+path)
+}
+
+func TestPlainRunEndsWithoutItsOwnTimeout(t *testing.T) {
+	t.Chdir(sample)
+	c := newCommand(t, io.Discard, io.Discard)
+	c.options, _ = parseFlags([]string{"./suites"})
+	packages, err := c.listPackages()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The binary ignores a negative timeout.
+	run := c.performPlain(t.Context(), packages[0], 100*time.Millisecond-plainOvertime, "-test.run=^TestEndless$")
+	expect(t, fmt.Sprint(run.err), `not ended within -timeout`)
+}
+
+func TestOrdinaryTestCalledTestMain(t *testing.T) {
+	own := &plainRun{}
+	ordinary := &test{name: testMain, plainRuns: []*plainRun{own}}
+	if ordinary.plainRun(t.Context(), 0) != own {
+		t.Error("it gets the plain run of the whole package")
+	}
+}
+
 func TestReportsSayNoLessThanGoTest(t *testing.T) {
 	t.Chdir(sample)
 	output := gate(t, exitFailed, "LogOfSiblings", "-plain=false")
@@ -139,10 +192,16 @@ func TestSharesOfAPlainRun(t *testing.T) {
 	if run := readPlainRun(a+"FAIL\n", errors.New("exit status 1"), &options{failFast: true}); run.of("TestB") != nil {
 		t.Error("a test after the failure passes, although -failfast has left it out")
 	}
+	run = readPlainRun("PASS\ntoo little coverage\n", errors.New("exit status 1"), &options{})
+	if own := run.of("TestA"); own == nil || own.err != nil || !run.fails(testMain) {
+		t.Error("TestMain has failed after the tests, but does not get the blame alone")
+	}
 }
 
-// A real check would first vet the standard library, which is slow.
+// The package imports nothing, because vetting the standard library is slow.
 func TestOnlyPlainAllVets(t *testing.T) {
+	expect(t, execute(t, sample, exitFailed, "./empty", "-plain=all", "-vet=bools"), `redundant or`)
+	expect(t, execute(t, ".", exitPassed, "./empty", "-plain=all", "-vet=off", "-cover"), `no test files`)
 	for args, want := range map[string]string{"-plain=all": "", "-plain=all -vet=printf": "-vet=printf", "-plain -vet=printf": "-vet=off"} {
 		o, _ := parseFlags(strings.Fields(args))
 		if got := strings.Join(o.vetFlags(), " "); got != want {

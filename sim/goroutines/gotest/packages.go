@@ -86,6 +86,12 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		p.buildError = err.Error()
 		return
 	}
+	if c.plainAll { // go test vets a package without tests too
+		if _, err := c.buildPlain(p); err != nil {
+			p.buildError = err.Error()
+			return
+		}
+	}
 	if !p.hasTests() {
 		return
 	}
@@ -94,10 +100,6 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		p.plainRuns[i] = sync.OnceValue(func() *plainRun { return c.performPlain(ctx, p, c.timeout) })
 	}
 	if c.plainAll { // before the seeds, because they would see the files that it changes
-		if _, err := c.buildPlain(p); err != nil {
-			p.buildError = err.Error()
-			return
-		}
 		p.plainRuns[0]()
 	}
 	p.listing = c.perform(p, attempt{})

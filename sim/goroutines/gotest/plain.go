@@ -15,7 +15,7 @@ const plainAttempts = 3
 // run of the package, unless another test has ended that early. It always has the whole test, because
 // a subtest may need the others.
 func (t *test) plainRun(ctx context.Context, n int) *plainRun {
-	if t.name == testMain {
+	if t.isPackage {
 		return t.pkg.plainRuns[n]()
 	}
 	for len(t.plainRuns) <= n {
@@ -92,14 +92,14 @@ func (t *test) plainFailure(ctx context.Context, findings []finding) report {
 	switch {
 	case t.ranPlain:
 		r.lines = []string{"embersim: not simulated, and a plain run fails: " + run.err.Error()}
-	case t.name == testMain, t.has(statusFail), t.performAlone(ctx).err != nil:
+	case t.isPackage, t.has(statusFail), t.performAlone(ctx).err != nil:
 		r.lines = []string{"embersim: a plain run fails: " + run.err.Error()}
 	default:
 		r.lines = []string{"embersim: it fails in the plain run of the package, but passes alone. Another test may break it."}
 	}
 	if t.command.baseline.grows {
 		r.lines = append(r.lines, "To repeat this run:", "    "+t.plainCommandLine())
-		t.addToBaseline(r, func(finding) bool { return true })
+		t.addToBaseline(r, func(f finding) bool { return t.failsEveryPlainRun(ctx, f) })
 		return report{status: statusPass}
 	}
 	return r
@@ -107,7 +107,7 @@ func (t *test) plainFailure(ctx context.Context, findings []finding) report {
 
 // plainCommandLine returns a command that repeats the first plain run.
 func (t *test) plainCommandLine() string {
-	if t.command.plainAll || t.name == testMain {
+	if t.command.plainAll || t.isPackage {
 		return t.command.commandLineFor(t.pkg, "-plain=all", "-seeds=1")
 	}
 	return t.whole.commandLine("-plain", "-seeds=1")
@@ -116,21 +116,31 @@ func (t *test) plainCommandLine() string {
 // isKnownPlain reports whether the baseline allows a finding of a plain run. A line for a failure with
 // seeds counts too. If that says "with some seeds", the test must pass in another plain run.
 func (t *test) isKnownPlain(ctx context.Context, f finding) bool {
-	failsAgain := func(finding) bool {
-		for n := 1; n < plainAttempts; n++ {
-			if !slices.Contains(t.plainRun(ctx, n).findings, f) {
-				return false
-			}
-		}
+	isConstant := func(finding) bool { return t.failsEveryPlainRun(ctx, f) }
+	switch {
+	case t.isKnown(f, isConstant):
 		return true
+	case f.kind == kindPlainFailure:
+		return t.isKnown(finding{f.test, kindFailure}, isConstant)
 	}
-	return t.isKnown(f, failsAgain) || f.kind == kindPlainFailure && t.isKnown(finding{f.test, kindFailure}, failsAgain)
+	// Release 0.5.0 wrote this line for any crash of a package that cannot be simulated.
+	return t.isPackage && t.isKnown(finding{testMain, kindPlainCrash}, isConstant)
+}
+
+// failsEveryPlainRun reports whether the further plain runs repeat a finding of the first.
+func (t *test) failsEveryPlainRun(ctx context.Context, f finding) bool {
+	for n := 1; n < plainAttempts; n++ {
+		if !slices.Contains(t.plainRun(ctx, n).findings, f) {
+			return false
+		}
+	}
+	return true
 }
 
 // judgeTestMain returns a test that stands for the whole plain run of a package, with the verdict on
 // some of that run's findings.
 func (c *command) judgeTestMain(ctx context.Context, p *testPackage, findings []finding) *test {
-	t := &test{command: c, pkg: p, name: testMain}
+	t := &test{command: c, pkg: p, name: testMain, isPackage: true}
 	t.whole = t.newPart(testMain, alone(testMain))
 	t.whole.report = t.plainFailure(ctx, findings)
 	p.isBroken = t.has(statusFail)

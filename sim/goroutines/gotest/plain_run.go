@@ -2,10 +2,12 @@ package gotest
 
 import (
 	"context"
+	"fmt"
 	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
@@ -52,6 +54,10 @@ func (c *command) buildPlain(p *testPackage) (binary string, err error) {
 	})
 }
 
+// plainOvertime is how long after its timeout a plain run is ended, as under go test. The binary's own
+// timeout does not cover its initializers and TestMain.
+const plainOvertime = time.Minute
+
 // performPlain runs tests on the real machine, as go test does. Without flags it runs all that the
 // user has selected.
 func (c *command) performPlain(ctx context.Context, p *testPackage, timeout time.Duration, flags ...string) *plainRun {
@@ -63,14 +69,20 @@ func (c *command) performPlain(ctx context.Context, p *testPackage, timeout time
 	if c.cover {
 		flags = append(flags, "-test.gocoverdir="+p.counters)
 	}
+	p.plainTurn.Lock()
+	defer p.plainTurn.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, timeout+plainOvertime)
+	defer cancel()
 	tests := exec.CommandContext(ctx, binary, slices.Concat(c.testFlags, flags, c.binaryArgs)...)
+	tests.Cancel = func() error { return tests.Process.Signal(syscall.SIGQUIT) } // it prints its stacks
 	tests.Dir = p.Dir
 	tests.WaitDelay = time.Minute // a process that they have started may keep the output open
 	kernel.EndWithParent(tests)
-	p.plainTurn.Lock()
-	defer p.plainTurn.Unlock()
 	began := time.Now()
 	output, err := tests.CombinedOutput()
+	if err != nil && ctx.Err() == context.DeadlineExceeded {
+		err = fmt.Errorf("it has not ended within -timeout: %w", err)
+	}
 	run := readPlainRun(string(output), err, c.options)
 	run.elapsed = time.Since(began)
 	return run
@@ -79,6 +91,8 @@ func (c *command) performPlain(ctx context.Context, p *testPackage, timeout time
 var (
 	// failedBinary matches the line that a test binary prints after all its tests, if one has failed.
 	failedBinary = regexp.MustCompile(`(?m)^\x16?FAIL$`)
+	// passedBinary matches that line if all have passed.
+	passedBinary = regexp.MustCompile(`(?m)^\x16?PASS$`)
 	// joinedFailure matches a verdict after output that lacks its last newline.
 	joinedFailure = regexp.MustCompile(`(?m)^([^\s\x16].*?)(\x16?--- FAIL: \S+ \(\d+\.\d+s\))$`)
 )
@@ -89,7 +103,8 @@ func readPlainRun(output string, err error, o *options) *plainRun {
 	if err != nil {
 		r.output = joinedFailure.ReplaceAllString(output, "$1\n$2")
 		crashed = r.readFailures()
-		r.isComplete = crashed == "" && !o.failFast
+		failsAfterTests := len(r.findings) == 1 && crashed == testMain && passedBinary.MatchString(output)
+		r.isComplete = failsAfterTests || crashed == "" && !o.failFast
 	}
 	r.divideOutput(o.verbose, crashed)
 	return r

@@ -17,6 +17,9 @@ type test struct {
 	name    string
 	number  int // its position in the output
 	whole   *part
+	// isPackage is set if it stands for the plain run of a whole package. Its name cannot show that,
+	// because an ordinary test may be called TestMain.
+	isPackage bool
 
 	// surveyed is closed when whole.first and the following fields are set.
 	surveyed  chan struct{}

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"testing"
 	"time"
 )
@@ -31,6 +32,40 @@ func TestNeedsOverride(t *testing.T) {
 func TestYear(t *testing.T) {
 	if time.Now().Year() < 2000 {
 		t.Error("the clock is too early")
+	}
+}
+
+// With -now=1990-01-01, these fail with every seed, and pass on the real machine.
+
+func TestYearAfterStatistics(t *testing.T) {
+	runtime.ReadMemStats(new(runtime.MemStats))
+	TestYear(t)
+}
+
+func TestYearBesideProcess(t *testing.T) {
+	t.Run("process", func(*testing.T) { exec.Command("true").Run() })
+	t.Run("hangs", func(*testing.T) {
+		if time.Now().Year() == 1990 {
+			select {}
+		}
+	})
+}
+
+func TestYearAndOrder(t *testing.T) {
+	sent := make(chan bool, 1)
+	go func() { sent <- true }()
+	if time.Now().Year() == 1990 && len(sent) > 0 {
+		panic("overtaken")
+	}
+	TestYear(t)
+}
+
+// TestOnce fails in one plain run, unless SAMPLE breaks it.
+func TestOnce(t *testing.T) {
+	exec.Command("true").Run()
+	regress(t)
+	if os.Remove(os.Getenv("MARKER")) == nil {
+		t.Error("once")
 	}
 }
 
