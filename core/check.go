@@ -16,6 +16,13 @@ func (n *Node) Owned() slots.Set { return n.slots.Owned }
 // Check verifies the invariants of the node and its parts, and that every cached value is current.
 // It visits all state, so it is meant for tests and simulations.
 func (n *Node) Check() error {
+	if err := n.checkAllButKeys(); err != nil {
+		return err
+	}
+	return n.space.Check()
+}
+
+func (n *Node) checkAllButKeys() error {
 	suspended := n.scripts.Suspended()
 	err := errors.Join(n.cluster.Check(), n.proposer.Check(), n.store.Check(), n.reshard.Check(),
 		n.blocking.Check(suspended), n.clients.Check(suspended), n.exports.Check(), n.batch.Check())
@@ -28,10 +35,7 @@ func (n *Node) Check() error {
 	if err := n.checkHolds(); err != nil {
 		return err
 	}
-	if err := n.checkCaches(); err != nil {
-		return err
-	}
-	return n.space.Check()
+	return n.checkCaches()
 }
 
 // checkCaches recomputes the cached values, to find a change that was not followed by an update.

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -46,20 +45,10 @@ func (h *harness) checkStep() error {
 	v.checks++
 	version := h.keysVersion()
 	if version == v.checkedKeys && v.checks%unchangedKeysInterval != 0 {
-		return checkAllButKeys(h.node)
+		return h.node.checkAllButKeys()
 	}
 	v.checkedKeys = version
 	return h.node.Check()
-}
-
-// checkAllButKeys is Node.Check without Space.Check.
-func checkAllButKeys(n *Node) error {
-	if n.Joining() && n.serving {
-		return errors.New("core: the node serves while it joins another cluster")
-	}
-	suspended := n.scripts.Suspended()
-	return errors.Join(n.cluster.Check(), n.proposer.Check(), n.store.Check(), n.reshard.Check(),
-		n.blocking.Check(suspended), n.clients.Check(suspended), n.exports.Check(), n.batch.Check(), n.checkHolds(), n.checkCaches())
 }
 
 // setUp runs fill, which only writes the data that a test begins with, and then checks the node
