@@ -112,13 +112,14 @@ func buildEarlier(dir, commit string) error {
 		return fmt.Errorf("this clone lacks the commit; if it is shallow, run git fetch --unshallow: %w", err)
 	}
 	archive, binary := filepath.Join(dir, "earlier.tar"), filepath.Join(dir, "embernode-earlier")
+	source := filepath.Join(dir, commit)
 	// Without inlining, the build takes little more than half the time.
 	const quickly = "-gcflags=github.com/ember-cluster/ember/...=-dwarf=false -l"
 	for _, args := range [][]string{
 		{"git", "-C", "../..", "archive", "--prefix=" + commit + "/", "-o", archive, commit},
 		{"tar", "-C", dir, "-xf", archive},
 		// With -trimpath the build cache applies although the directory is new.
-		{"go", "-C", filepath.Join(dir, commit), "build", "-pgo=off", "-trimpath", "-buildvcs=false", quickly, "-o", binary, "./cmd/embernode"},
+		{"go", "-C", source, "build", "-pgo=off", "-trimpath", "-buildvcs=false", quickly, "-o", binary, "./cmd/embernode"},
 	} {
 		if err := runWithInput("", args[0], args[1:]...); err != nil {
 			return err
