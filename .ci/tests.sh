@@ -61,7 +61,13 @@ check_test() {
 # sized_packages prints the packages whose tests have a large size, need other programs or can be skipped.
 # The section quick runs the others in exactly the same way.
 sized_packages() {
-  go list -test -f '{{.ImportPath}} {{.Deps}}' ./... | sed -n 's,^\([^ ]*\)\.test .*/internal/testing/longtest.*,\1,p'
+  local calls='longtest\.(Pick|Enabled|Quick|External|HasExternal|Skip)'
+  if grep -rqE --include='*.go' --exclude='*_test.go' "$calls" .; then # any test may import that file
+    echo ./...
+    return
+  fi
+  go list -f '{{.ImportPath}}' ./... |
+    grep -xFf <(grep -rlE --include='*_test.go' "$calls" . | sed -E "s,^\.(.*)/[^/]*,$(go list -m)\1,")
   # These are the packages that have other test files without the tag external.
   local files='{{.ImportPath}} {{.TestGoFiles}} {{.XTestGoFiles}}'
   comm -23 <(go list -f "$files" ./... | sort) <(GOFLAGS=$plain_flags go list -f "$files" ./... | sort) | cut -d ' ' -f 1
