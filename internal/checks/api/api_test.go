@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // cases are changes to a package. Each case gets its own package in two small modules, so that the
@@ -167,6 +169,7 @@ func loadModule(t *testing.T, sources map[string]string) *module {
 // writeModule writes a module with one package for each directory in sources. The documentation of
 // "supported" and "core" says that they are supported.
 func writeModule(t *testing.T, sources map[string]string) string {
+	longtest.StartsPrograms(t) // its callers load the module with the go command
 	files := fstest.MapFS{"go.mod": {Data: []byte("module m\n\ngo 1.26\n")}}
 	for dir, source := range sources {
 		doc := ""

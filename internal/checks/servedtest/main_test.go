@@ -10,7 +10,10 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-func TestMain(m *testing.M) { goroutines.Main(m) }
+func TestMain(m *testing.M) {
+	longtest.AllStartPrograms()
+	goroutines.Main(m)
+}
 
 // plantedSeeds is the number of seeds in which a test must catch a bug of sim/mutants.
 const plantedSeeds = 100

@@ -19,6 +19,7 @@ import (
 // TestFixture runs the rules on testdata/module. Exactly the lines with a "want" comment must be
 // reported, and each rule must be broken at least once.
 func TestFixture(t *testing.T) {
+	longtest.StartsPrograms(t)
 	root := t.TempDir()
 	if err := os.CopyFS(root, os.DirFS("testdata/module")); err != nil {
 		t.Fatal(err)

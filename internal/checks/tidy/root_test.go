@@ -27,6 +27,7 @@ var rootEntries = []string{
 // The test asks git, because a working copy may also hold the data directories and pages that the
 // README's commands write.
 func TestRootHasOnlyListedEntries(t *testing.T) {
+	longtest.StartsPrograms(t)
 	// Reading the directory makes the go command run the test again when it changes.
 	if _, err := os.ReadDir(repository); err != nil {
 		t.Fatal(err)

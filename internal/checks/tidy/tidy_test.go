@@ -9,6 +9,7 @@ import (
 const repository = "../../.."
 
 func TestModule(t *testing.T) {
+	longtest.StartsPrograms(t)
 	findings, err := Check(repository, longtest.Enabled())
 	failOnFindings(t, findings, err)
 }

@@ -23,6 +23,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden diff of this relea
 // patchToolchain returns the standard library of the running test, and its patched files.
 func patchToolchain(t *testing.T) (original fs.FS, files map[string]string) {
 	t.Helper()
+	longtest.StartsPrograms(t)
 	root, err := Root()
 	if err != nil {
 		t.Fatal(err)

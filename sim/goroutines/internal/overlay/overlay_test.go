@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 func TestEditsKeepLineNumbers(t *testing.T) {
@@ -39,6 +41,7 @@ func TestSupported(t *testing.T) {
 }
 
 func TestCompilerFlagsOfTheUserStayInEffect(t *testing.T) {
+	longtest.StartsPrograms(t)
 	root, err := Root()
 	if err != nil {
 		t.Fatal(err)
