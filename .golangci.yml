@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 75m # .ci/run gives the linter only idle time
+  timeout: 120m # .ci/run gives the linter only idle time
   tests: true
   build-tags: [external]
 
