@@ -44,6 +44,8 @@ type outgoing struct {
 	sent, round uint64
 	probeAt     time.Duration
 	encoded     []byte
+	// sentAt has the time at which each chunk in flight was sent, by its number modulo window.
+	sentAt [window]time.Duration
 
 	// report merges the target's reports. They are from the boot targetBoot, which is 0 before the
 	// first.
@@ -71,6 +73,24 @@ const (
 	silenceLimit = time.Second
 )
 
+// A pace limits the chunks in flight to a target. Raft's messages wait for those chunks, so on a
+// slow link a whole window would keep either end from renewing its lease.
+type pace struct {
+	target topology.NodeID
+	chunks uint64
+}
+
+// onReceived adjusts the pace to how long the target took to report a chunk. A renewal crosses the
+// link several times, so it can afford only a small part of the lease for each.
+func (p *pace) onReceived(c *chunk, took, lease time.Duration) {
+	switch {
+	case took > lease/8:
+		p.chunks = max(p.chunks-1, 1)
+	case !c.last: // the last chunk may be too small to test the link
+		p.chunks = min(p.chunks+1, window)
+	}
+}
+
 // errOvertaken ends a move that another change of the configuration has made impossible. Neither
 // end is at fault, so the source tries again.
 var errOvertaken = errors.New("another change came first")
@@ -80,6 +100,9 @@ func (m *mover) startMove(g *gift, target topology.Node, set slots.Set) {
 	o := &outgoing{gift: g, slots: set, target: target, round: 1}
 	m.p.host.Random("member").Fill(o.name[:])
 	m.outgoing = o
+	if m.pace.target != target.ID {
+		m.pace = pace{target: target.ID, chunks: 1}
+	}
 	m.beginTransit(set) // the next advance saves it, before the slots close
 	done := func(result topology.Result, err error) {
 		m.touch()
@@ -144,6 +167,9 @@ func (m *mover) onReport(envelope *wire.Envelope, news *report) {
 	}
 	known := &o.report
 	o.heardAt = m.now()
+	for number := known.received; number < news.received; number++ {
+		m.pace.onReceived(o.queue[number-o.queued], m.now()-o.sentAt[number%window], m.p.leasing.duration)
+	}
 	known.phase, known.progress = max(known.phase, news.phase), max(known.progress, news.progress)
 	known.received, known.consumed = max(known.received, news.received), max(known.consumed, news.consumed)
 	o.sent = max(o.sent, known.received)
@@ -232,7 +258,7 @@ func (m *mover) obstacleOf(o *outgoing) error {
 	}
 }
 
-// deliver sends the chunks that fit into the window, or else a probe if one is due.
+// deliver sends the chunks that the window and the pace allow, or else a probe if one is due.
 func (m *mover) deliver(o *outgoing) {
 	send := func(c *chunk) {
 		d := delivery{name: o.name, round: o.round, number: o.sent, chunk: c}
@@ -240,9 +266,11 @@ func (m *mover) deliver(o *outgoing) {
 		m.p.node.Send(o.target.ID, wire.KindMigration, o.encoded)
 		o.probeAt = m.now() + probeInterval
 	}
-	for ; o.sent < o.queued+uint64(min(len(o.queue), window)); o.sent++ {
+	windowEnd := o.queued + uint64(min(len(o.queue), window))
+	for ; o.sent < min(windowEnd, o.report.received+m.pace.chunks); o.sent++ {
 		c := o.queue[o.sent-o.queued]
 		send(c)
+		o.sentAt[o.sent%window] = m.now()
 		m.p.stats.BytesSent += c.size()
 	}
 	if m.now() >= o.probeAt {

@@ -3,6 +3,7 @@ package member_test
 import (
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -192,5 +193,27 @@ func TestSlotThatIsNeverReleasedDoesNotHoldUpBalance(t *testing.T) {
 	s.Run(s.Now() + 30*time.Second)
 	if stats := s.member("m2").Stats(); stats.Slots != member.Slots/2 || s.holderOf("a") != "m1" {
 		t.Errorf("the new member has %d slots, and %q holds the key", stats.Slots, s.holderOf("a"))
+	}
+}
+
+func TestLargeSlotOnASlowLinkCostsNoLease(t *testing.T) {
+	s := newStores(1, 3)
+	s.options.Balance, s.startsEmpty = true, true
+	s.expectBalance(t, s.names...)
+	source, target := s.ends()
+	s.member(source).SlowDown(64<<10, s.store(source).soon)
+	value := strings.Repeat("x", 8<<20)
+	throttle := sim.Fault{At: s.Now(), Kind: sim.FaultThrottle, Hosts: []string{source}, Amount: 512 << 10}
+	if err := errors.Join(s.store(source).write("a", value, true), s.Load(sim.Plan{Faults: []sim.Fault{throttle}})); err != nil {
+		t.Fatal(err)
+	}
+	lacksLease := func(name string) bool { return !s.member(name).Stats().HasLease }
+	moved, lapsed := errors.New("no outcome"), false
+	s.member(source).HandOver(s.member(target).View().Self, slotOfA, func(err error) { moved = err })
+	for end := s.Now() + 20*time.Second; moved != nil && s.Now() < end; s.Run(s.Now() + 50*time.Millisecond) {
+		lapsed = lapsed || slices.ContainsFunc(s.names, lacksLease)
+	}
+	if moved != nil || lapsed || s.emptied > 0 {
+		t.Errorf("HandOver gave %v, and %d keys have started empty; a lease has ended: %t", moved, s.emptied, lapsed)
 	}
 }

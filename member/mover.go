@@ -50,6 +50,8 @@ type mover struct {
 
 	// outgoing is the move of which the member is the source, or nil.
 	outgoing *outgoing
+	// pace is kept from one move to the next, because most moves have few chunks.
+	pace     pace
 	incoming []*incoming
 	// ending is set while the end of an abandoned migration is pending.
 	ending bool
