@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/testing/longtest"
@@ -76,4 +77,6 @@ func TestMembersListenOnAllInterfaces(t *testing.T) {
 	if err := c.Claim(t.Context(), all); err != nil {
 		t.Error(err)
 	}
+	// With a Secret, a member gets no answer from itself.
+	startAt(t, member.Options{Address: ":7949", Seeds: []string{"127.0.0.1:7949", "localhost:7949"}, Secret: strings.Repeat("s", 16)})
 }

@@ -58,7 +58,7 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 		return nil, err
 	}
 	named, err := names.lookUp(ctx)
-	if err != nil && len(named.found)+len(options.Seeds) == 0 {
+	if err != nil && len(named.unresolved) == len(seeds) {
 		return nil, fmt.Errorf("member: no seed has an address: %w", err)
 	}
 	runnerOptions := process.Options{Address: listen, Directory: options.Dir}

@@ -74,6 +74,24 @@ func networkOf(address netip.Addr) string {
 type seedNames struct {
 	names   []hostPort
 	network string
+	// own are addresses of the member itself, which do not count as seeds.
+	own []netip.AddrPort
+}
+
+func (s seedNames) isOwn(at netip.AddrPort) bool { return slices.Contains(s.own, at) }
+
+// ownAddresses returns the addresses that lead to a socket.
+func ownAddresses(listen netip.Addr, port uint16) (own []netip.AddrPort) {
+	if !listen.IsUnspecified() {
+		return []netip.AddrPort{netip.AddrPortFrom(listen, port)}
+	}
+	all, _ := net.InterfaceAddrs() // after an error, Start names the seed that it waits for
+	for _, address := range all {
+		if prefix, err := netip.ParsePrefix(address.String()); err == nil {
+			own = append(own, netip.AddrPortFrom(prefix.Addr(), port))
+		}
+	}
+	return own
 }
 
 // resolveInterval is the time between two lookups of the seeds' names.
@@ -103,6 +121,10 @@ func (o *Options) resolve(ctx context.Context) (listen netip.Addr, named seedNam
 		}
 	}
 	o.Address, named.network = netip.AddrPortFrom(listen, address.Port()).String(), networkOf(listen)
+	// A sealed bus drops its own datagrams, so the member would wait for itself as for a silent seed.
+	if o.Secret != "" {
+		named.own = ownAddresses(listen, address.Port())
+	}
 
 	seeds := o.Seeds
 	o.Seeds = nil
@@ -119,7 +141,9 @@ func (o *Options) resolve(ctx context.Context) (listen netip.Addr, named seedNam
 		if err != nil {
 			return listen, named, fmt.Errorf("member: seed: %w", err)
 		}
-		o.Seeds = append(o.Seeds, found[0].String())
+		if !named.isOwn(found[0]) {
+			o.Seeds = append(o.Seeds, found[0].String())
+		}
 	}
 	return listen, named, nil
 }
@@ -133,6 +157,7 @@ func (s seedNames) lookUp(ctx context.Context) (r resolution, err error) {
 			err = errors.Join(err, failure)
 		}
 	}
+	r.found = slices.DeleteFunc(r.found, s.isOwn)
 	return r, err
 }
 
