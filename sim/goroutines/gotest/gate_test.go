@@ -38,6 +38,14 @@ func TestPlainAllSeesWhatOneTestDoesToAnother(t *testing.T) {
 	reject(t, output, `--- PASS: TestDefault`)
 }
 
+func TestPlainRunHasTheNameAndPathOfGoTest(t *testing.T) {
+	t.Chdir(sample)
+	otherTools := t.TempDir()
+	os.WriteFile(filepath.Join(otherTools, "gofmt"), nil, 0o755)
+	t.Setenv("PATH", otherTools+":"+os.Getenv("PATH"))
+	expect(t, gate(t, exitFailed, "Override|Surroundings"), `/suites\.test finds`, `finds .*/bin/gofmt\n`)
+}
+
 func TestPlainAllTellsWhyEverySeedFails(t *testing.T) {
 	t.Chdir(sample)
 	expect(t, gate(t, exitPassed, "Override|NeedsOverride|Year", "-now=1990-01-01"),

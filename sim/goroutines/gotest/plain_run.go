@@ -1,9 +1,13 @@
 package gotest
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,16 +46,31 @@ func (o *options) vetFlags() []string {
 	return nil
 }
 
-// buildPlain builds a package's tests with the ordinary standard library.
+// buildPlain builds a package's tests with the ordinary standard library. It lets the go command name
+// the binary, because some tests look at that name.
 func (c *command) buildPlain(p *testPackage) (binary string, err error) {
 	args := slices.Concat(c.vetFlags(), c.buildFlags, c.argument(p))
-	return c.binaries.get(append([]string{"plain", p.Dir}, args...), func(path string) error {
-		build := exec.Command("go", append([]string{"test", "-c", "-o", path}, args...)...)
+	directory, err := c.binaries.get(append([]string{"plain", p.Dir}, args...), func(path string) error {
+		build := exec.Command("go", append([]string{"test", "-c", "-o", path + "/"}, args...)...)
 		if output, err := build.CombinedOutput(); err != nil {
 			return buildError(output, err)
 		}
 		return nil
 	})
+	if err != nil || !p.hasTests() {
+		return "", err
+	}
+	files, err := os.ReadDir(directory)
+	if err != nil || len(files) == 0 {
+		return "", cmp.Or(err, errors.New("go test -c has written no binary"))
+	}
+	return filepath.Join(directory, files[0].Name()), nil
+}
+
+// plainPath returns the PATH that go test gives a test, which begins with the toolchain's own programs.
+func (c *command) plainPath() string {
+	tools := filepath.Dir(c.toolchain.Command("test").Path)
+	return tools + string(filepath.ListSeparator) + os.Getenv("PATH")
 }
 
 // plainOvertime is how long after its timeout a plain run is ended, as under go test. The binary's own
@@ -76,6 +95,7 @@ func (c *command) performPlain(ctx context.Context, p *testPackage, timeout time
 	tests := exec.CommandContext(ctx, binary, slices.Concat(c.testFlags, flags, c.binaryArgs)...)
 	tests.Cancel = func() error { return tests.Process.Signal(syscall.SIGQUIT) } // it prints its stacks
 	tests.Dir = p.Dir
+	tests.Env = append(tests.Environ(), "PATH="+c.plainPath())
 	tests.WaitDelay = time.Minute // a process that they have started may keep the output open
 	kernel.EndWithParent(tests)
 	began := time.Now()

@@ -135,3 +135,11 @@ func TestLogAfterProcess(t *testing.T) {
 	exec.Command("true").Run()
 	t.Error("after")
 }
+
+// TestSurroundings shows what a plain run is called, and where it finds Go's tools.
+func TestSurroundings(t *testing.T) {
+	if currency != "EUR" {
+		gofmt, _ := exec.LookPath("gofmt")
+		t.Errorf("%s finds %s", os.Args[0], gofmt)
+	}
+}
