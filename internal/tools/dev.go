@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
@@ -187,20 +188,33 @@ func (c *devCommand) printSummary(out io.Writer, nodes []*devNode, temporary boo
 			port = int(nodes[0].port)
 			fmt.Fprintf(out, "\nNo primary port was added: %s.\n", c.noPrimaryPort)
 		}
+		client := adviseClient(out, fmt.Sprintf("-p %d", port))
 		fmt.Fprintf(out, `
 Find the primary  %[4]s -p %[1]d sentinel get-master-addr-by-name mymaster
 Connect           %[4]s -p %[3]d
 Crash a node      kill -9 %[2]d
 Stop everything   Ctrl-C
-`, nodes[0].port, nodes[0].command.Process.Pid, port, os.Args[0]+" cli")
+`, nodes[0].port, nodes[0].command.Process.Pid, port, client)
 		return
 	}
+	client := adviseClient(out, fmt.Sprintf("-c -p %d", nodes[0].port))
 	fmt.Fprintf(out, `
 Connect           %[3]s -c -p %[1]d
 List the nodes    %[3]s -p %[1]d cluster nodes
 Crash a node      kill -9 %[2]d
 Stop everything   Ctrl-C
-`, nodes[0].port, nodes[len(nodes)-1].command.Process.Pid, os.Args[0]+" cli")
+`, nodes[0].port, nodes[len(nodes)-1].command.Process.Pid, client)
+}
+
+// adviseClient returns the client that the summary's commands name. That is redis-cli if the user
+// has it, because scripts wait for those lines. It then prints a line for Ember's own client first.
+func adviseClient(out io.Writer, flags string) (client string) {
+	own := os.Args[0] + " cli"
+	if _, err := exec.LookPath("redis-cli"); err != nil {
+		return own
+	}
+	fmt.Fprintf(out, "\nOpen a prompt     %s %s", own, flags)
+	return "redis-cli"
 }
 
 // watch reports nodes that exit, until stopping ends or no node is left.
