@@ -184,10 +184,15 @@ func (s *Server) adoptsAtStart() bool {
 func (s *Server) keepsWayBackToCluster() bool { return s.takeOver.applies && s.takeOver.layout != nil }
 
 // applyRedisSavePoints gives Redis's default for save to a node that is about to adopt the files,
-// because jobs that copy the dump rely on it.
+// because jobs that copy the dump rely on it. A node that has taken over from nodes.conf with
+// appendonly no gets it too, because each start would otherwise load the dump that Redis left.
 func (s *Server) applyRedisSavePoints() {
-	usesDefault := s.firstBoot && !s.config.HasSavePointsGiven()
-	if usesDefault && s.adoptsAtStart() && s.replacesRedisFiles() && !s.redis.inUse(s.dumpPath()) {
+	if !s.firstBoot || s.config.HasSavePointsGiven() {
+		return
+	}
+	adopts := s.adoptsAtStart() && s.replacesRedisFiles()
+	hasOnlyDump := s.takeOver.applies && !s.settings.AppendOnly
+	if (adopts || hasOnlyDump) && !s.redis.inUse(s.dumpPath()) {
 		s.settings.Save = settings.UsualSavePoints
 	}
 }

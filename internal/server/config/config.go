@@ -206,8 +206,11 @@ func (c *Config) warnOfPersistence() {
 		c.warnings = append(c.warnings,
 			warning{"save", "every change is still logged to disk: for keys in memory only, add --appendonly no"})
 	case c.namedRedis && storesNothing && !c.given["save"]:
-		c.warnings = append(c.warnings,
-			warning{"appendonly", "a restart loses all changes, because there are no save points: add --save 60 1"})
+		text := "a restart loses all changes, because there are no save points: add --save 60 1"
+		if c.MayTakeOverCluster() {
+			text += ". Only a node that takes over from a Redis Cluster gets Redis's default save points"
+		}
+		c.warnings = append(c.warnings, warning{"appendonly", text})
 	}
 }
 

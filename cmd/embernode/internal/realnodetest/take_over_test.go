@@ -155,6 +155,21 @@ func TestSolePrimaryWaitsForItsReplica(t *testing.T) {
 	awaitValue(t, volumes[1].start(t).Address(), "k", "v")
 }
 
+// Redis saves at a stop with these flags, unless they also turn off its save points.
+func TestTakeOverKeepsTheDefaultSavePoints(t *testing.T) {
+	t.Parallel()
+	for want, flags := range map[string][]string{"newer": {"--appendonly", "no"}, "v": {"--appendonly", "no", "--save", ""}} {
+		volumes := newVolumes(t, 1)
+		writeNodesFile(t, volumes, 0, "0-16383")
+		writeFile(t, filepath.Join(volumes[0].dir, "dump.rdb"), []byte(dumpOfRedis))
+		node := volumes[0].start(t, flags...)
+		awaitValue(t, node.Address(), "k", "v")
+		servertest.Dial(t, node.Address()).Expect("OK", "SET", "k", "newer")
+		stopAll(t, []*nodetest.Process{node})
+		awaitValue(t, volumes[0].start(t, flags...).Address(), "k", want)
+	}
+}
+
 // Each node keeps its own ID and its own dump, whichever has the directory itself.
 func TestTakeOverInASharedDirectory(t *testing.T) {
 	t.Parallel()
