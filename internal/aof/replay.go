@@ -2,7 +2,9 @@ package aof
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"hash/crc64"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // replay executes the commands of an append-only file on a keyspace of its own.
@@ -88,6 +91,10 @@ func (r *replay) prefetch(commands []located) (count int) {
 func (r *replay) run(spec *command.Spec, args [][]byte) error {
 	c := &r.context
 	switch {
+	case hasWords(args, "trimslots", "ranges"):
+		return r.trimSlots(args[2:])
+	case hasWords(args, "cluster", "syncslots", "establish"), hasWords(args, "cluster", "syncslots", "finish", "state", "success"):
+		return nil // Valkey writes these around the keys of an atomic migration
 	case spec == nil:
 		return errUnsupported
 	case !spec.ArityFits(len(args)):
@@ -98,6 +105,8 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 		return r.changeLibraries(spec.Name, args[2:])
 	case spec.Name == "swapdb":
 		return r.swap(args[1], args[2])
+	case spec.Name == "restore":
+		addMissingChecksum(args[3])
 	}
 	keys, ok := spec.KeyPositions(args)
 	switch writesKeys := spec.Flags.Has(command.Write) && keys.Count > 0 && spec.Name != "migrate"; {
@@ -119,6 +128,50 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 		return errors.New(string(bytes.TrimSpace(r.reply.Buf[1:])))
 	}
 	return nil
+}
+
+// hasWords reports whether a command begins with these words.
+func hasWords(args [][]byte, words ...string) bool {
+	isWord := func(arg []byte, word string) bool { return bytes.EqualFold(arg, []byte(word)) }
+	return len(args) >= len(words) && slices.EqualFunc(args[:len(words)], words, isWord)
+}
+
+// trimSlots runs TRIMSLOTS RANGES, with which Redis deletes the keys of slots after an atomic
+// migration. args are the number of ranges and their bounds.
+func (r *replay) trimSlots(args [][]byte) error {
+	if len(args)%2 == 0 {
+		return errUnsupported
+	}
+	var trimmed slots.Set
+	for bounds := range slices.Chunk(args[1:], 2) {
+		span, err := slots.ParseRange(string(bounds[0]) + "-" + string(bounds[1]))
+		if err != nil {
+			return err
+		}
+		trimmed.AddRange(span)
+	}
+	space := r.context.Space
+	database := space.DatabaseSlot(0)
+	var keys [][]byte
+	for key := range space.Keys(database, space.Len()) {
+		if trimmed.Contains(slots.Of(key)) {
+			keys = append(keys, bytes.Clone(key))
+		}
+	}
+	for _, key := range keys {
+		space.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: database, Key: key})
+	}
+	return nil
+}
+
+// jonesTable is for Redis's CRC-64, which unlike Go's does not invert the sum.
+var jonesTable = crc64.MakeTable(0x95ac9329ac4bc9b5)
+
+// addMissingChecksum completes a payload whose checksum is 0, as in an atomic migration of Redis.
+func addMissingChecksum(payload []byte) {
+	if covered, isMissing := bytes.CutSuffix(payload, make([]byte, crc64.Size)); isMissing {
+		binary.LittleEndian.PutUint64(payload[len(covered):], ^crc64.Update(^uint64(0), jonesTable, covered))
+	}
 }
 
 // swap runs SWAPDB, whose own implementation needs a cluster.

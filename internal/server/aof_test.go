@@ -97,6 +97,24 @@ func TestAOFWithIdempotentAdds(t *testing.T) {
 	}
 }
 
+// Redis 8.8 and Valkey 9.1 write these commands. The keys a, b and c are in slots 15495, 3300 and 7365.
+func TestAOFWithAtomicMigrations(t *testing.T) {
+	const payload = "\x00\x01v\x0e\x00" + "\x00\x00\x00\x00\x00\x00\x00"
+	for _, c := range []struct{ commands, want string }{
+		{"MSET a 1 b 1 c 1;TRIMSLOTS RANGES 2 3300 3300 15000 16383;RPUSH a 1", "[0/a@0 0/c@0]"},
+		{"TRIMSLOTS RANGES 1 0 16384", "cannot replay"},
+		{"TRIMSLOTS RANGES 1 0", "cannot replay"},
+		{"RESTORE a 0 " + payload + "\x00 ABSTTL", "[0/a@0]"},
+		{"RESTORE a 0 " + payload + "\x01 ABSTTL", "checksum are wrong"},
+		{"CLUSTER SYNCSLOTS ESTABLISH SOURCE s NAME n SLOTSRANGE 0 4000;SET b 1;CLUSTER SYNCSLOTS FINISH STATE SUCCESS NAME n", "[0/b@0]"},
+		{"CLUSTER SYNCSLOTS FINISH STATE FAILED NAME n", "BGREWRITEAOF"},
+	} {
+		if got := convertFiles(t, map[string]string{"a": aofOf(c.commands)}); !strings.Contains(got, c.want) {
+			t.Errorf("%q gives %s, want %s", c.commands, got, c.want)
+		}
+	}
+}
+
 func TestDamagedEndOfAOF(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "a"), []byte(aofOf("SET a 1")+"garbage\r\n"), 0o666); err != nil {
