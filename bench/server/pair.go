@@ -17,6 +17,8 @@ import (
 type Pair struct {
 	Nodes [2]*Server
 	ids   [2]string
+	// others must also learn of a migration, if the pair is a part of a larger cluster.
+	others []*Server
 }
 
 // StartPair starts and fills a two-node cluster without persistence.
@@ -68,17 +70,17 @@ func (p *Pair) meet(ctx context.Context) error {
 	return nil
 }
 
-// agree reports whether both nodes have the same slot map, which redis-cli requires.
+// agree reports whether all nodes have the same slot map, which redis-cli requires.
 func (p *Pair) agree(ctx context.Context) bool {
-	var owned [2]string
-	for i, s := range p.Nodes {
+	slotMaps := map[string]bool{}
+	for _, s := range append(p.Nodes[:], p.others...) {
 		nodes, err := s.Call(ctx, "CLUSTER", "NODES")
 		if err != nil || strings.Contains(nodes, "handshake") {
 			return false
 		}
-		owned[i] = slotsOf(nodes, p.ids[0]) + "," + slotsOf(nodes, p.ids[1])
+		slotMaps[slotsOf(nodes, p.ids[0])+","+slotsOf(nodes, p.ids[1])] = true
 	}
-	return owned[0] == owned[1]
+	return len(slotMaps) == 1
 }
 
 // slotsOf returns the slots that CLUSTER NODES has for a node.
