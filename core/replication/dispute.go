@@ -16,6 +16,9 @@ import (
 // If only the path between the two fails, the voters find both prompt. A share of the wait therefore
 // counts as the peer's delay. The primary begins to count first, and so stays. After a whole window the
 // member needs no verdict, because a healthy peer would have had one first.
+//
+// That share must itself be late, although writes then wait for three leases instead of one. A lossy
+// card can stop the connections to the peer, and still pass the few probes of one lease by chance.
 
 // unwitnessedShare divides a wait that the voters have not seen. A member must thus be prompt for
 // more than three leases before its word is enough.

@@ -182,7 +182,7 @@ func (m *Machine) measureReplica(f *follower) {
 	}
 	f.timed = streams && m.now >= f.excusedUntil
 	if !m.primary.aside.active() || f.unreachable() { // otherwise the member was sent nothing
-		owesEntries := streams && f.match < m.log.last().Number && !f.awaitsParts()
+		owesEntries := streams && f.match < m.log.last().Number && !f.receivesParts()
 		f.stuck = countWhile(owesEntries && f.durable == f.match, f.stuck)
 	}
 	roundTrip := f.roundTrip

@@ -46,6 +46,8 @@ type partedMessage struct {
 	partBytes, burstBytes int
 	// sent counts the bytes sent so far. The next one is at offset in pieces[piece].
 	sent, piece, offset int
+	// restarted is set once the message has lost its stream.
+	restarted bool
 }
 
 // sendData sends a replica a message with entries or a page, whose data are frame.data followed by
@@ -87,16 +89,18 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 	for p.sent < p.size && (f.bursts[0] == 0 || f.confirmed >= f.bursts[0]) {
 		for end := min(p.sent+p.burstBytes, p.size); p.sent < end; {
 			if p.sent == 0 {
-				sender.BeginParts(f.id, p.size)
+				m.beginParts(f, sender)
 			}
 			if part := p.next(); !sender.SendPart(f.id, part, p.sent == p.size) {
 				p.sent = 0
 				p.piece = 0
 				p.offset = 0
+				p.restarted = true
 				f.resend.slowLink = true
 				break
 			}
-			if f.resend.slowLink && p.sent < end {
+			// The first part may be only a header, whose arrival says nothing about full-sized packets.
+			if f.resend.slowLink && p.sent >= p.partBytes && p.sent < end {
 				m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})
 			}
 		}
@@ -111,6 +115,19 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 	f.parted = nil
 	return true
 }
+
+func (m *Machine) beginParts(f *follower, sender PartSender) {
+	if f.parted.restarted {
+		m.primary.stamp++ // so that no beacon before the first part has this stamp
+		f.resend.repeatedAt = m.primary.stamp
+	}
+	sender.BeginParts(f.id, f.parted.size)
+}
+
+// receivesParts reports whether parts explain why a replica acknowledges no entry. After a repetition
+// they do so only once some data have arrived. With a wrong MTU, each new stream carries a beacon and
+// then stops, so the replica is never silent and the message starts again without end.
+func (f *follower) receivesParts() bool { return f.awaitsParts() && f.confirmed >= f.resend.repeatedAt }
 
 // awaitsParts reports whether parts are still to be sent or on their way.
 func (f *follower) awaitsParts() bool {

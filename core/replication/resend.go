@@ -18,6 +18,8 @@ type resend struct {
 	stamp time.Duration
 	// notBefore limits the repetitions to one per beat, for a replica that keeps refusing it.
 	notBefore time.Duration
+	// repeatedAt is the first stamp that follows data of the latest repetition on the stream.
+	repeatedAt time.Duration
 	// slowLink is set if the last long message has taken more than a beat, so that the primary
 	// sends beacons within the next (parts.go). A repetition sets it too, because the primary may
 	// have given up a stream only because one message took longer than a lease. It is also set
@@ -45,6 +47,7 @@ func (m *Machine) resendIfLost(f *follower) {
 	}
 	m.Marks.HitIf(f.sent > f.match, marks.EntriesResent)
 	m.awaitAck(f)
+	f.resend.repeatedAt = m.primary.stamp
 	f.resend.slowLink = f.resend.slowLink || f.sent > f.match
 	f.sent = f.match
 	if f.fullSync != nil {

@@ -69,3 +69,63 @@ func TestWritesGoOnWhileAReturnedReplicaCatchesUp(t *testing.T) {
 		t.Errorf("while the replica received %d entries, clients wrote %d, want half as many", missed/2, written)
 	}
 }
+
+// narrowStream is a Node whose stream stops at the first part that exceeds an MTU.
+type narrowStream struct {
+	Node
+	mtu int
+	// redialed is set if the stream is newer than the message that is being sent in parts.
+	stopped, redialed bool
+	// arriving has the stamps of the messages that the replica has yet to answer.
+	arriving []time.Duration
+	primary  *primaryState
+}
+
+func (s *narrowStream) Send(wire.NodeID, []byte) {
+	if !s.stopped {
+		s.arriving = append(s.arriving, s.primary.stamp)
+	}
+}
+
+func (s *narrowStream) BeginParts(wire.NodeID, int) { s.redialed = false }
+
+func (s *narrowStream) SendPart(_ wire.NodeID, part []byte, _ bool) bool {
+	if s.redialed {
+		return false
+	}
+	s.stopped = s.stopped || len(part) > s.mtu
+	return true
+}
+
+// The primary opens a new stream once in a lease, and the replica answers one message in each beat.
+func TestRepeatedPartsExcuseAReplicaOnlyIfTheyArrive(t *testing.T) {
+	for _, test := range []struct {
+		size, mtu int
+		stalls    bool
+	}{{300_000, 1450, true}, {1_500_000, 1450, true}, {3_000_000, 1450, true}, {3_000_000, 1 << 20, false}} {
+		m, f, _ := primaryWithLink(t)
+		stream := &narrowStream{mtu: test.mtu, stopped: true, primary: m.primary}
+		m.node = stream
+		acknowledge(m, f, 0)
+		m.Append(m.now, make([]byte, test.size), 1)
+		m.replicateTo(f)
+		for beat := 1; beat <= 4*beats && !f.stalled(); beat++ {
+			if stream.stopped && beat%beats == 0 {
+				stream.stopped = false
+				stream.redialed = true
+			}
+			beatWithReport(m)
+			m.primary.stamp = m.now
+			m.sendBeacons()
+			if len(stream.arriving) > 0 {
+				m.handleState(f.id, f.boot, &message{stamp: stream.arriving[0], matched: true})
+				stream.arriving = stream.arriving[1:]
+			}
+			m.primary.stamp++
+			m.replicateTo(f)
+		}
+		if f.stalled() != test.stalls {
+			t.Errorf("with an entry of %d bytes and an MTU of %d, the replica stalls: %t", test.size, test.mtu, f.stalled())
+		}
+	}
+}
