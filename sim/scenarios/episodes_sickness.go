@@ -136,6 +136,10 @@ func wrongMTU(e *episode, sick []string, death time.Duration) {
 			in.Args[2] += strings.Repeat("0", mtu)
 		}
 	}
+	// A long value goes in parts, for which a primary is willing to wait.
+	if e.stream("long value").Chance(500_000) {
+		e.ask(e.config.ClientNames()[0], "SET", "{a}long", strings.Repeat("0", 150_000))
+	}
 }
 
 // blockedStreams is like a firewall that passes UDP but not TCP.
