@@ -48,7 +48,7 @@ check_platforms() {
 # check_lint lints every module. It limits the width only of lines that have changed since the last
 # release.
 check_lint() {
-  local module library config=$PWD/.golangci.yml failed=0
+  local module library failed=0
   install_linter
   # The linter compiles what a package imports, but needs only its types. Without inlining that takes
   # little more than half the time. Only the tests of the heavy examples could share these builds.
@@ -61,10 +61,17 @@ check_lint() {
   # A cached finding keeps the path of its checkout, to which the exclusions of another do not apply.
   export GOLANGCI_LINT_CACHE=$cache/lint-$(cksum <<<"$PWD" | cut -d ' ' -f 1)
   git cat-file -e "$last_release^{commit}" || skip "this clone lacks the commit $last_release"
+  # The linter keys its cache by the go.mod of its working directory, so in each module's own directory it
+  # would analyze the standard library and Ember again. A workspace lets it stay here. That has only one
+  # other module at a time, because the examples' requirements conflict.
+  export GOWORK=$scratch/lint.work
   for module in $(all_modules); do
     echo "$module"
-    (cd "$module" && "$linter" run --config "$config" ./...) || failed=1
-    (cd "$module" && "$linter" run --config "$config" --enable-only lll --new-from-rev "$last_release" ./...) || failed=1
+    rm -f "$GOWORK"
+    go work init "$PWD"
+    go work use "$PWD/$module"
+    "$linter" run "$module/..." || failed=1
+    "$linter" run --enable-only lll --new-from-rev "$last_release" "$module/..." || failed=1
   done
   return $failed
 }
