@@ -129,14 +129,18 @@ func (k *Key) RollBack(digest uint64, loss *Loss, lingers bool) {
 }
 
 // addSurvivor adds a live child of past if the loss covers every shown write that the key loses by
-// going there from the version from. It reports whether it did.
+// going there from the version from. It reports whether it did. The loss need not cover a write that
+// from lacks already, by an earlier loss that no reply has shown.
 func (k *Key) addSurvivor(from, past *Version, loss *Loss, lingers bool) bool {
 	lost := Undone(from, past)
-	if slices.ContainsFunc(lost, func(v *Version) bool { return loss.Covers(v.Write) == "" }) {
+	pending := from.PendingLosses()
+	isForbidden := func(v *Version) bool { return loss.Covers(v.Write) == "" && !slices.Contains(pending, v) }
+	if slices.ContainsFunc(lost, isForbidden) {
 		return false
 	}
 	survivor := &Version{
-		Digest: past.Digest, ExpireAt: past.ExpireAt, Parent: past, ImpliedFrom: NeverImplied, Lingers: lingers, Loss: loss, Lost: lost,
+		Digest: past.Digest, ExpireAt: past.ExpireAt, Parent: past, ImpliedFrom: NeverImplied, Lingers: lingers,
+		Loss: from.withPendingRules(loss), Lost: lost,
 	}
 	k.All = append(k.All, survivor)
 	k.Live = append(k.Live, survivor)
@@ -149,6 +153,23 @@ func (v *Version) PendingLosses() (lost []*Version) {
 		lost = append(lost, v.Lost...)
 	}
 	return lost
+}
+
+// withPendingRules adds to a copy of loss the rules that allowed PendingLosses, so that each lost write
+// counts under a rule.
+func (v *Version) withPendingRules(loss *Loss) *Loss {
+	grants := slices.Clip(loss.grants)
+	for ; v != nil && !v.shown; v = v.Parent {
+		if v.Loss == nil {
+			continue
+		}
+		for _, g := range v.Loss.grants {
+			if !slices.Contains(grants, g) {
+				grants = append(grants, g)
+			}
+		}
+	}
+	return &Loss{grants}
 }
 
 // ancestor returns the nearest of v and its ancestors that has the digest, or nil.

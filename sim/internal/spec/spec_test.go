@@ -191,6 +191,32 @@ func TestShownVersionsAreFinal(t *testing.T) {
 	}
 }
 
+// A shard loses two writes, and recovers again before a client has seen that. A member that had been
+// given up brings the first write back. The second loss need not cover the other, but excuses no more.
+func TestSecondRecoveryBringsBackAPartOfALoss(t *testing.T) {
+	k := NewKey()
+	for digest := uint64(1); digest <= 3; digest++ {
+		k.Show(k.Derive(&Version{Digest: digest, Parent: k.Live[0], Write: &Write{}}), time.Duration(digest)*s)
+	}
+	last := k.Live[0]
+	var first, second Loss
+	outside().Allow(&first, Recovery{Members: []Member{{Damage: LostUnsynced}}, GaveUp: true})
+	outside().Allow(&second, Recovery{Members: []Member{{Damage: LostUnsynced, SyncedUntil: 9 * s}}})
+	k.RollBack(1, &first, false)
+	k.RollBack(2, &second, false)
+	survivor := Latest(k.Live, 2)
+	if survivor == nil || !slices.Equal(survivor.Lost, []*Version{last}) {
+		t.Fatalf("the survivor is %+v", survivor)
+	}
+	if rule := survivor.Loss.Covers(last.Write); rule != first.Reason() {
+		t.Errorf("the last write counts under the rule %q", rule)
+	}
+	k.RollBack(0, &second, false)
+	if Latest(k.Live, 0) != nil {
+		t.Error("the second loss has undone a write that had survived the first, and was synced")
+	}
+}
+
 // A deletion is lost, and the key expires again, which no reply can tell from the deletion. A
 // second loss must cover the write after that, but not the deletion.
 func TestAWriteIsLostOnlyOnce(t *testing.T) {
