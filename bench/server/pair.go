@@ -17,8 +17,8 @@ import (
 type Pair struct {
 	Nodes [2]*Server
 	ids   [2]string
-	// others must also learn of a migration, if the pair is a part of a larger cluster.
-	others []*Server
+	// shard, if not nil, is that of the first node. Its replica must also learn of a migration.
+	shard *Shard
 }
 
 // StartPair starts and fills a two-node cluster without persistence.
@@ -72,8 +72,12 @@ func (p *Pair) meet(ctx context.Context) error {
 
 // agree reports whether all nodes have the same slot map, which redis-cli requires.
 func (p *Pair) agree(ctx context.Context) bool {
+	servers := p.Nodes[:]
+	if p.shard != nil {
+		servers = append(servers, p.shard.Primary, p.shard.Replica)
+	}
 	slotMaps := map[string]bool{}
-	for _, s := range append(p.Nodes[:], p.others...) {
+	for _, s := range servers {
 		nodes, err := s.Call(ctx, "CLUSTER", "NODES")
 		if err != nil || strings.Contains(nodes, "handshake") {
 			return false

@@ -79,7 +79,7 @@ func (s *Shard) currentPrimary(ctx context.Context) *Server {
 // migrate moves the first count slots from the shard (0) or from the third node (1) to the other,
 // by the server's fastest method.
 func (s *Shard) migrate(ctx context.Context, from, count int) (err error) {
-	p := &Pair{Nodes: [2]*Server{s.currentPrimary(ctx), s.voters[0]}, others: []*Server{s.Primary, s.Replica}}
+	p := &Pair{Nodes: [2]*Server{s.currentPrimary(ctx), s.voters[0]}, shard: s}
 	for i, node := range p.Nodes {
 		if p.ids[i], err = node.Call(ctx, "CLUSTER", "MYID"); err != nil {
 			return err
