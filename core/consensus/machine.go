@@ -65,6 +65,8 @@ type Machine struct {
 	confCommit uint64
 	// confPosition is the position of the record that makes the current members durable.
 	confPosition uint64
+	// idPosition is that of the record with the raft ID, if this boot has adopted one.
+	idPosition uint64
 
 	role   Role
 	term   uint64
@@ -354,8 +356,14 @@ func (m *Machine) adopt(id uint64) {
 	m.durable.highestID = id
 	m.durable.log.hard = &pb.HardState{Term: new(uint64(0)), Vote: new(uint64(0)), Commit: new(uint64(0))}
 	m.writeBase(m.durable.checkpointRecord())
+	m.idPosition = m.appended
 	m.startRaft()
 }
+
+// hasDurableID reports whether the node may answer under its raft ID. A leader that has had such an
+// answer addresses the node only by that ID, and so could not reach one that has forgotten it in a
+// crash. An answer that is not parked is dropped until then, and the leader asks again.
+func (m *Machine) hasDurableID() bool { return m.persisted >= m.idPosition }
 
 // leaveRaft discards all volatile state of the current membership.
 func (m *Machine) leaveRaft() {

@@ -168,6 +168,10 @@ func (m *Machine) sendRaft(message *pb.Message) {
 		if context := message.GetContext(); len(context) == readContextSize {
 			m.readContext = max(m.readContext, readContextNumber(context))
 		}
+	case pb.MsgHeartbeatResp:
+		if !m.hasDurableID() {
+			return
+		}
 	}
 	m.sends = m.appendRaftSend(m.sends, message)
 }

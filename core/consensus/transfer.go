@@ -200,5 +200,7 @@ func (m *Machine) sendChunkAck(from wire.NodeID, p *packet) {
 	if a := m.incoming; a.includes(p) {
 		next = uint64(len(a.body))
 	}
-	m.send(from, packet{kind: packetChunkAck, from: p.to, to: p.from, index: p.index, offset: next}, true)
+	if m.hasDurableID() {
+		m.send(from, packet{kind: packetChunkAck, from: p.to, to: p.from, index: p.index, offset: next}, true)
+	}
 }

@@ -14,7 +14,7 @@ import (
 // Most are harmless, but raft messages are not: a node learns its raft ID from the leader's
 // messages, so the wrong receiver would take over another member's raft ID. A node therefore
 // accepts a raft ID only from a message that also names its node ID. Once a member has sent a
-// message under its raft ID, it evidently knows that ID, and the node ID is omitted.
+// message under its raft ID, it has that ID on its disk, and the node ID is omitted.
 //
 //	addressed   receiver (20), a message of package consensus (the rest)
 
