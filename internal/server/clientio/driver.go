@@ -20,7 +20,7 @@ type Driver interface {
 	// Wait blocks until there are events, Wake is called or the clock reaches deadline. It returns
 	// the events since its last call, which are valid until its next call.
 	Wait(deadline time.Duration) *Events
-	// Wake makes the current or next Wait return. Any goroutine may call it.
+	// Wake makes the current or next Wait return. Any goroutine may call it, even after Shutdown.
 	Wake()
 	// Send queues bytes for a client. They are borrowed until the next Flush. If kept is set, the
 	// caller never modifies them again, so the driver need not copy them.

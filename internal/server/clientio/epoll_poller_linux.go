@@ -3,6 +3,7 @@ package clientio
 import (
 	"errors"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -16,7 +17,9 @@ import (
 type poller struct {
 	epoll int
 	// wakeFD is an eventfd that wake writes to. It is never read, because each write is an edge.
-	wakeFD int
+	// close sets it to -1 under wakeMutex, or a late wake would write to the next file with that number.
+	wakeFD    int
+	wakeMutex sync.RWMutex
 	// wakePending is set from a wake until the next wait returns, to avoid redundant writes.
 	wakePending atomic.Bool
 	events      []unix.EpollEvent
@@ -74,11 +77,13 @@ func (p *poller) unwatch(fd int) {
 	_ = unix.EpollCtl(p.epoll, unix.EPOLL_CTL_DEL, fd, nil) // fails if it is not watched
 }
 
-// wake ends the current or next wait. Any goroutine may call it.
+// wake ends the current or next wait. Any goroutine may call it, even after close.
 func (p *poller) wake() {
 	if p.wakePending.Swap(true) {
 		return
 	}
+	p.wakeMutex.RLock()
+	defer p.wakeMutex.RUnlock()
 	one := [8]byte{1} // any non-zero value works, so byte order does not matter
 	_, _ = unix.Write(p.wakeFD, one[:])
 }
@@ -140,6 +145,9 @@ func milliseconds(d time.Duration) int {
 
 func (p *poller) close() {
 	p.leaveNetpoll()
+	p.wakeMutex.Lock()
+	defer p.wakeMutex.Unlock()
 	_ = unix.Close(p.wakeFD) // neither descriptor holds data
 	_ = unix.Close(p.epoll)
+	p.wakeFD = -1
 }

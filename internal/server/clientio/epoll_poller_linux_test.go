@@ -29,3 +29,15 @@ func TestBriefWait(t *testing.T) {
 		}
 	}
 }
+
+// The second poller gets the descriptors that the first has closed.
+func TestLateWakeReachesNoOtherFile(t *testing.T) {
+	closed := check(newPoller())
+	closed.close()
+	next := check(newPoller())
+	defer next.close()
+	closed.wake()
+	if events := next.wait(0); len(events) > 0 {
+		t.Errorf("another poller has the events %v", events)
+	}
+}
