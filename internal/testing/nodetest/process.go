@@ -183,10 +183,14 @@ func (p *Process) Stop(s syscall.Signal) int {
 // Address returns the node's address for clients.
 func (p *Process) Address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(p.Port)) }
 
-// AwaitLog waits until the process has logged a text.
+// AwaitLog waits until the process has logged a text, and shows the log if it exits without.
 func (p *Process) AwaitLog(text string) {
 	p.T.Helper()
-	servertest.Await(p.T, "the log has "+text, func() bool { return strings.Contains(p.Log.String(), text) })
+	logged := func() bool { return strings.Contains(p.Log.String(), text) }
+	servertest.Await(p.T, "the log has "+text, func() bool { return p.hasExited() || logged() })
+	if !logged() {
+		p.T.Fatalf("the process exited before it logged %q:\n%s", text, p.Log)
+	}
 }
 
 // ReplicationField returns a field of INFO replication, or "" if it is missing.

@@ -269,11 +269,10 @@ func TestPeersClusterIsTakenOver(t *testing.T) {
 		volumes, flags := newVolumes(t, 4), []string{"--appendonly", "yes", "--repl-diskless-sync-delay", "0"}
 		startRedis := func() (servers []*nodetest.Process) {
 			for _, v := range volumes {
-				args := slices.Concat(v.args(flags...)[1:], []string{"--bind", "127.0.0.1", "--dir", v.dir})
-				servers = append(servers, nodetest.Launch(t, exec.Command(p.program, args...)))
-				servertest.Await(t, "the server listens", func() bool {
-					return exec.Command("redis-cli", "-e", "-p", fmt.Sprint(v.port), "ping").Run() == nil
-				})
+				args := slices.Concat(v.args(flags...)[1:], []string{"--bind", "127.0.0.1", "--dir", v.dir, "--logfile", "/dev/stderr"})
+				server := nodetest.Launch(t, exec.Command(p.program, args...))
+				server.AwaitLog("Ready to accept connections")
+				servers = append(servers, server)
 			}
 			return servers
 		}
@@ -303,14 +302,20 @@ func TestPeersClusterIsTakenOver(t *testing.T) {
 			nodes = append(nodes, v.start(t, flags...))
 		}
 		expectAll("Redis")
-		servertest.Await(t, "the former primary is a replica", func() bool {
-			return nodes[0].ReplicationField("master_link_status") == "up"
-		})
 		setAll("Ember")
+		servertest.Await(t, "the former primary is an in-sync replica with all writes", func() bool {
+			hasAll := nodes[0].ReplicationField("slave_repl_offset") == nodes[3].ReplicationField("master_repl_offset")
+			return hasAll && nodes[3].ReplicationField("ember_in_sync_replicas") == "1"
+		})
 		stopAll(t, nodes)
 		if !slices.Equal(file, readFile(t, filepath.Join(volumes[0].dir, "nodes.conf"))) {
 			t.Error("nodes.conf has changed")
 		}
+		t.Cleanup(func() {
+			if t.Failed() {
+				t.Logf("the replica:\n%s\nits primary:\n%s", nodes[0].Log, nodes[3].Log)
+			}
+		})
 		startRedis()
 		expectAll("Ember")
 	})
