@@ -17,12 +17,12 @@ import (
 // counts as the peer's delay. The primary begins to count first, and so stays. After a whole window the
 // member needs no verdict, because a healthy peer would have had one first.
 //
-// That share must itself be late, although writes then wait for three leases instead of one. A lossy
-// card can stop the connections to the peer, and still pass the few probes of one lease by chance.
+// A lossy card can stop one stream by chance, so that share must itself be late, which takes almost three
+// leases. It need not be if the peer answers no call either, while the voters answer dozens promptly.
 
-// unwitnessedShare divides a wait that the voters have not seen. A member must thus be prompt for
-// more than three leases before its word is enough.
-const unwitnessedShare = 10
+// unwitnessedShare divides a wait that the voters have not seen. The wait must thus be sixteen times
+// the member's slowest round trip to them.
+const unwitnessedShare = 8
 
 // HearingBegan returns the time that names the hearing to which a call of Start.Call belongs.
 func (m *Machine) HearingBegan() time.Duration { return m.hearing.Began() }
@@ -31,10 +31,12 @@ func (m *Machine) HearingBegan() time.Duration { return m.hearing.Began() }
 // nil if the node runs release 0.5.0. The error is a *wire.Error.
 func (m *Machine) ReceiveReport(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []byte) error {
 	delays, err := hearing.DecodeReport(report)
-	if err == nil {
-		m.hearing.Answered(now, from, boot, stamp, delays)
+	if err != nil {
+		return err
 	}
-	return err
+	m.hearing.Answered(now, from, boot, stamp, delays)
+	m.hearing.CallAgain(now, from, m.start.Call)
+	return nil
 }
 
 func (m *Machine) holdsHearings() bool {
@@ -90,9 +92,13 @@ func (m *Machine) votersBlame(peer wire.NodeID, wait int) bool {
 		return true
 	}
 	unwitnessed := time.Duration(wait) * m.options.beat() / unwitnessedShare
+	isSilent := m.isLate(m.hearing.Silence(m.now, peer))
 	return m.config.HasQuorum(func(voter wire.NodeID) bool {
 		found, ok := m.finding(voter, peer)
-		return voter == m.start.Self || (ok && m.isAtFault(max(found.Peer, unwitnessed), max(found.Own, found.Calls)))
+		own := max(found.Own, found.Calls)
+		isCutOff := isSilent && unwitnessed > faultRatio*own
+		blames := isCutOff || m.isAtFault(max(found.Peer, unwitnessed), own)
+		return voter == m.start.Self || (ok && blames)
 	})
 }
 

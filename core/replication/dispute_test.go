@@ -22,21 +22,25 @@ func beatWithReport(m *Machine, delays ...time.Duration) {
 }
 
 func TestWhenAPrimaryRemovesItsSilentLastReplica(t *testing.T) {
-	const prompt, retransmitted, late = time.Millisecond, 210 * time.Millisecond, time.Second
+	const prompt, distant, retransmitted, late = time.Millisecond, 100 * time.Millisecond, 210 * time.Millisecond, time.Second
 	for name, test := range map[string]struct {
 		// The voter's first answers are lost.
-		lost      int
-		delays    []time.Duration
-		removesAt int
+		lost int
+		// answersCalls is set if only the stream to the replica has failed.
+		answersCalls bool
+		delays       []time.Duration
+		removesAt    int
 	}{
-		"the replica is late":             {0, []time.Duration{prompt, late}, beats + 1},
-		"only the path between them":      {0, []time.Duration{prompt, prompt}, 17},
-		"the primary has lost a packet":   {0, []time.Duration{retransmitted, prompt}, 22},
-		"the primary is late":             {0, []time.Duration{late, prompt}, windowBeats},
-		"both are late":                   {0, []time.Duration{late, 2 * late}, windowBeats},
-		"the primary is cut off":          {0, nil, windowBeats},
-		"the primary's network is back":   {10, []time.Duration{prompt, prompt}, windowBeats},
-		"the voter does not know of both": {0, []time.Duration{prompt}, windowBeats},
+		"the replica is late":             {0, true, []time.Duration{prompt, late}, beats + 1},
+		"only the path between them":      {0, false, []time.Duration{prompt, prompt}, beats + 1},
+		"the same, with a distant voter":  {0, false, []time.Duration{distant, distant}, 9},
+		"only the stream between them":    {0, true, []time.Duration{prompt, prompt}, 14},
+		"the primary has lost a packet":   {0, false, []time.Duration{retransmitted, prompt}, 17},
+		"the primary is late":             {0, false, []time.Duration{late, prompt}, windowBeats},
+		"both are late":                   {0, false, []time.Duration{late, 2 * late}, windowBeats},
+		"the primary is cut off":          {0, false, nil, windowBeats},
+		"the primary's network is back":   {10, false, []time.Duration{prompt, prompt}, windowBeats},
+		"the voter does not know of both": {0, false, []time.Duration{prompt}, windowBeats},
 	} {
 		m, replicas := primaryWithReplicas(t, 1)
 		f := replicas[0]
@@ -46,9 +50,41 @@ func TestWhenAPrimaryRemovesItsSilentLastReplica(t *testing.T) {
 			} else {
 				beatWithReport(m, test.delays...)
 			}
+			if test.answersCalls {
+				m.hearing.Answered(m.now, f.id, 1, m.now, []hearing.Delay{})
+			}
 		}
 		if f.missed != test.removesAt {
 			t.Errorf("%s: it removes the replica at beat %d, want %d", name, f.missed, test.removesAt)
+		}
+	}
+}
+
+// The voter finds both members prompt, and the replica answers nothing.
+func TestOneLostCallKeepsThePrimaryInDoubt(t *testing.T) {
+	const never = -1
+	voter := wire.NodeID{3}
+	report := hearing.AppendReport(nil, []hearing.Delay{{Member: wire.NodeID{1}}, {Member: wire.NodeID{2}}})
+	for _, lost := range []int{never, 0, 5, 35} {
+		m, replicas := primaryWithReplicas(t, 1)
+		var stamps []time.Duration
+		m.start.Call = func(to wire.NodeID, stamp uint64) {
+			if to == voter {
+				stamps = append(stamps, time.Duration(stamp))
+			}
+		}
+		for next := 0; !replicas[0].silent(); beatWithReport(m) {
+			for ; next < len(stamps); next++ {
+				if next == lost {
+					continue
+				}
+				if err := m.ReceiveReport(stamps[next]+time.Millisecond, voter, 1, stamps[next], report); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if doubts := m.doubtsRemoval(replicas[0]); doubts != (lost != never) {
+			t.Errorf("call %d of %d is lost, and the primary waits for a verdict: %t", lost, len(stamps), doubts)
 		}
 	}
 }
@@ -60,7 +96,7 @@ func TestPromptReplicaClearsThePrimary(t *testing.T) {
 		other.health.waited = waited
 		for !silent.silent() {
 			other.missed = 0
-			beatWithReport(m, time.Millisecond, time.Millisecond, time.Millisecond)
+			beatWithReport(m)
 		}
 		if got, want := m.doubtsRemoval(silent), waited > 0; got != want {
 			t.Errorf("the other replica is %s, and the primary waits for a verdict: %t", name, got)

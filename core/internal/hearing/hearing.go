@@ -7,17 +7,20 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// burstCalls is how many calls a beat has once a node of release 0.5.0 is known to take part. The
-// caller's estimates rest on datagrams, which are lost rather than delayed. A beat therefore counts as
-// answered only if all of its calls are, which a lossy card rarely achieves.
-const burstCalls = 12
+// beatCalls is the most calls that a node gets in one beat, because a lossy card can pass a few by
+// chance. Each follows the answer to the last. It is thus alone on its way, so that its loss shows as a
+// delay even in a tunnel.
+//
+// Once a node of release 0.5.0 is known to take part, the calls must replace the probes too. They are
+// then sent together, and a beat counts as answered only if all of them are.
+const beatCalls = 12
 
 // Hearing is what a member has learned from its calls. The zero value is a closed hearing.
 type Hearing struct {
-	// began is the stamp of the first call, which names the hearing, and calledAt that of the latest.
+	// began is the stamp of the first call, which names the hearing, and calledAt that of the latest beat.
 	began, calledAt time.Duration
 	beat            time.Duration
-	// burstsFrom is the first stamp that was sent burstCalls times, or 0.
+	// burstsFrom is the first stamp that was sent beatCalls times, or 0.
 	burstsFrom time.Duration
 	called     []calledNode
 }
@@ -26,12 +29,16 @@ type calledNode struct {
 	timing
 	// boot is the latest boot that has answered, or 0.
 	boot uint64
+	// rounds counts the stamps that it has been sent in this beat.
+	rounds int
 	// answers counts its answers to the latest stamp that it has answered, answeredFor.
 	answers     int
 	answeredFor time.Duration
 	// report is the latest one. It is nil if the node has not answered, or runs release 0.5.0.
 	report []Delay
 }
+
+func (c *calledNode) isSilent() bool { return c.boot == 0 }
 
 // needsEstimate reports whether the node runs release 0.5.0, or has reported a member that does.
 func (c *calledNode) needsEstimate() bool {
@@ -70,6 +77,7 @@ func (h *Hearing) Call(now, beat time.Duration, nodes []wire.NodeID, send func(t
 		c := &h.called[i]
 		c.waiting = c.waiting && !wasPaused
 		c.onSent(now)
+		c.rounds = 1
 		if h.burstsFrom == 0 && c.needsEstimate() {
 			h.burstsFrom = now
 		}
@@ -84,7 +92,7 @@ func (h *Hearing) Call(now, beat time.Duration, nodes []wire.NodeID, send func(t
 // callsAt returns how many calls with a stamp each node gets.
 func (h *Hearing) callsAt(stamp time.Duration) int {
 	if h.burstsFrom > 0 && stamp >= h.burstsFrom {
-		return burstCalls
+		return beatCalls
 	}
 	return 1
 }
@@ -93,7 +101,7 @@ func (h *Hearing) callsAt(stamp time.Duration) int {
 // answer has none.
 func (h *Hearing) Answered(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []Delay) {
 	c := h.find(from)
-	if c == nil || stamp < max(h.began, c.answeredFor) || stamp > h.calledAt {
+	if c == nil || stamp < max(h.began, c.answeredFor) || stamp > c.last {
 		return
 	}
 	if stamp > c.answeredFor {
@@ -110,6 +118,28 @@ func (h *Hearing) Answered(now time.Duration, from wire.NodeID, boot uint64, sta
 	}
 }
 
+// CallAgain sends the next call to a node that has just answered, if the beat needs another.
+func (h *Hearing) CallAgain(now time.Duration, id wire.NodeID, send func(to wire.NodeID, stamp uint64)) {
+	c := h.find(id)
+	if c == nil || c.waiting || c.rounds >= beatCalls {
+		return
+	}
+	isFirstBeat := h.calledAt == h.began // most hearings end after it
+	if !isFirstBeat && h.burstsFrom == 0 {
+		c.rounds++
+		c.onSent(now)
+		send(id, uint64(now))
+	}
+}
+
+// Silence returns how long a node has been called without a single answer, or 0 if it has given one.
+func (h *Hearing) Silence(now time.Duration, id wire.NodeID) time.Duration {
+	if c := h.find(id); c != nil && c.isSilent() {
+		return c.wait(now)
+	}
+	return 0
+}
+
 // Finding is what one voter has found about the caller and a peer.
 type Finding struct {
 	Own, Peer time.Duration
@@ -121,7 +151,7 @@ type Finding struct {
 // Finding returns what a voter has found about the caller and a boot of a peer, if it has answered.
 func (h *Hearing) Finding(now time.Duration, voter, self, peer wire.NodeID, peerBoot uint64) (found Finding, ok bool) {
 	v, p := h.find(voter), h.find(peer)
-	if v == nil || v.boot == 0 || p == nil {
+	if v == nil || v.isSilent() || p == nil {
 		return found, false
 	}
 	found.Calls = v.delay(now)

@@ -68,6 +68,26 @@ func TestMemberInALongStepIsNotLate(t *testing.T) {
 	}
 }
 
+func TestEachAnswerIsFollowedByOneCall(t *testing.T) {
+	var h Hearing
+	calls := map[wire.NodeID][]time.Duration{}
+	send := func(to wire.NodeID, stamp uint64) { calls[to] = append(calls[to], time.Duration(stamp)) }
+	answered := 0
+	for now := beat; now <= 3*beat; now += beat {
+		h.Call(now, beat, []wire.NodeID{peer, voter}, send)
+		for ; answered < len(calls[voter]); answered++ {
+			stamp := calls[voter][answered]
+			for range 2 { // the network duplicates the answer
+				h.Answered(stamp+time.Millisecond, voter, 1, stamp, []Delay{})
+				h.CallAgain(stamp+time.Millisecond, voter, send)
+			}
+		}
+	}
+	if len(calls[voter]) != 1+2*beatCalls || len(calls[peer]) != 3 {
+		t.Errorf("in three beats the voter gets %d calls, and the silent peer %d", len(calls[voter]), len(calls[peer]))
+	}
+}
+
 func TestCallerEstimatesTheFindingOfAnOldVoter(t *testing.T) {
 	for name, test := range map[string]struct {
 		// These answer so many calls of each beat.
@@ -75,10 +95,10 @@ func TestCallerEstimatesTheFindingOfAnOldVoter(t *testing.T) {
 		peerBoot    uint64
 		want        Finding
 	}{
-		"the peer is dead":         {burstCalls, 0, 1, Finding{Peer: 4 * beat}},
-		"the peer has restarted":   {burstCalls, burstCalls, 2, Finding{Peer: 4 * beat}},
-		"the peer loses packets":   {burstCalls, burstCalls - 1, 1, Finding{Peer: 3 * beat}},
-		"the caller loses packets": {burstCalls - 1, 1, 1, Finding{Own: 3 * beat, Calls: 3 * beat}},
+		"the peer is dead":         {beatCalls, 0, 1, Finding{Peer: 4 * beat}},
+		"the peer has restarted":   {beatCalls, beatCalls, 2, Finding{Peer: 4 * beat}},
+		"the peer loses packets":   {beatCalls, beatCalls - 1, 1, Finding{Peer: 3 * beat}},
+		"the caller loses packets": {beatCalls - 1, 1, 1, Finding{Own: 3 * beat, Calls: 3 * beat}},
 	} {
 		var h Hearing
 		const began = time.Minute
@@ -105,7 +125,7 @@ func TestCallerTimesAnOldPeer(t *testing.T) {
 		want    time.Duration
 	}{
 		"the peer ignores the caller": {0, 4 * beat},
-		"the peer is prompt":          {burstCalls, 0},
+		"the peer is prompt":          {beatCalls, 0},
 	} {
 		var h Hearing
 		w, p := newWitness()
@@ -129,7 +149,7 @@ func TestCallerTimesAnOldPeer(t *testing.T) {
 		if got, ok := h.Finding(began+4*beat, voter, caller, peer, 1); !ok || got != (Finding{Peer: test.want}) {
 			t.Errorf("%s: the finding is %+v, want %v for the peer alone", name, got, test.want)
 		}
-		if calls := h.callsAt(began + 4*beat); calls != burstCalls || slices.Contains(p.probed[2:], peer) {
+		if calls := h.callsAt(began + 4*beat); calls != beatCalls || slices.Contains(p.probed[2:], peer) {
 			t.Errorf("%s: a beat has %d calls, and the voter has probed %v", name, calls, p.probed)
 		}
 	}
