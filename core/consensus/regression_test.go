@@ -70,6 +70,34 @@ func TestVoteSurvivesARestart(t *testing.T) {
 	}
 }
 
+// A node that gets its raft ID from a snapshot chunk acknowledges no chunk until that ID is durable.
+func TestChunkAckWaitsForDurableID(t *testing.T) {
+	m, err := New(DefaultConfig(), 0, nodeID(1), &list{}, random.New(1), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	deliver := func(offset uint64) []Send {
+		chunk := packet{kind: packetChunk, from: 1, to: 2, term: 1, index: 9, total: 10, offset: offset, data: []byte("abc")}
+		if err := m.Receive(m.now, nodeID(0), chunk.append(nil)); err != nil {
+			t.Fatal(err)
+		}
+		return m.Take().Sends
+	}
+	for _, offset := range []uint64{0, 6} { // the second chunk is out of order
+		if sends := deliver(offset); len(sends) > 0 {
+			t.Errorf("the chunk at offset %d is answered before the ID is durable", offset)
+		}
+	}
+	m.Persisted(m.now, m.appended)
+	sends := deliver(0)
+	if len(sends) != 1 {
+		t.Fatalf("the resent chunk gets %d answers, want 1", len(sends))
+	}
+	if ack, err := decodePacket(sends[0].Payload); err != nil || ack.kind != packetChunkAck || ack.from != 2 || ack.offset != 3 {
+		t.Errorf("the answer is %+v, %v", ack, err)
+	}
+}
+
 // The sole voter is replaced by another node. It learns first that the change is committed, and its
 // messages are lost before the new voter does. The new voter needs its vote once more, so it must
 // not have left.
