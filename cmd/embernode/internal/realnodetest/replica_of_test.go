@@ -17,15 +17,19 @@ import (
 func TestReplicaOf(t *testing.T) {
 	t.Parallel()
 	port, dir := strconv.Itoa(servertest.FreePorts(t, 1)[0]), t.TempDir()
+	// On a busy machine the default lease expires, which closes connections and shrinks the in-sync set.
+	start := func(dir string, args ...string) *nodetest.Process {
+		return nodetest.Start(t, dir, append(args, "--lease", "4000", "--grace", "6000")...)
+	}
 	// Without a log, the primary loses its keys at each start.
 	startPrimary := func() *nodetest.Process {
-		return nodetest.Start(t, dir, "redis-server", "--port", port, "--appendonly", "no")
+		return start(dir, "redis-server", "--port", port, "--appendonly", "no")
 	}
 	var replicas []*nodetest.Process
 	for range 2 { // they start first, and have an old dump
 		dir := t.TempDir()
 		writeFile(t, filepath.Join(dir, "dump.rdb"), []byte(dumpOfRedis))
-		replicas = append(replicas, nodetest.Start(t, dir, "--standalone", "--replicaof", "localhost", port))
+		replicas = append(replicas, start(dir, "--standalone", "--replicaof", "localhost", port))
 	}
 	awaitPrimary := func(p *nodetest.Process) {
 		t.Helper()
@@ -50,10 +54,12 @@ func TestReplicaOf(t *testing.T) {
 			t.Fatalf("a replica has become the %s", role)
 		}
 	}
+	handBacks := func() int {
+		return strings.Count(fmt.Sprint(replicas[0].Log, replicas[1].Log), "it was started with replicaof")
+	}
+	earlier := handBacks() // a slow primary may have handed over before
 	primary = startPrimary()
-	servertest.Await(t, "a replica hands back", func() bool {
-		return strings.Contains(fmt.Sprint(replicas[0].Log, replicas[1].Log), "it was started with replicaof")
-	})
+	servertest.Await(t, "a replica hands back", func() bool { return handBacks() > earlier })
 	awaitPrimary(primary)
 	servertest.Dial(t, primary.Address()).Expect("n", "KEYS", "*")
 
