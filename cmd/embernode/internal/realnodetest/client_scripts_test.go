@@ -59,7 +59,9 @@ func TestClientManagesACluster(t *testing.T) {
 	withBothClients(t, func(t *testing.T, program string) {
 		dir, volumes := t.TempDir(), newVolumes(t, 7)
 		start := func(v volume) *nodetest.Process {
-			return nodetest.Start(t, dir, v.args("--appendonly", "no", "--cluster-config-file", v.address()+".conf")...)
+			// The roles must stay as the client assigns them, even if a busy machine slows a primary down.
+			args := v.args("--appendonly", "no", "--cluster-config-file", v.address()+".conf", "--cluster-replica-no-failover", "yes")
+			return nodetest.Start(t, dir, append(args, longLease...)...)
 		}
 		var nodes []*nodetest.Process
 		var at []string

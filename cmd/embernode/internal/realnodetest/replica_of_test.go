@@ -14,12 +14,15 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
+// longLease outlasts the stalls of a busy machine. When a lease expires, the primary refuses commands,
+// closes connections or shrinks the in-sync set.
+var longLease = []string{"--lease", "4000", "--grace", "6000"}
+
 func TestReplicaOf(t *testing.T) {
 	t.Parallel()
 	port, dir := strconv.Itoa(servertest.FreePorts(t, 1)[0]), t.TempDir()
-	// On a busy machine the default lease expires, which closes connections and shrinks the in-sync set.
 	start := func(dir string, args ...string) *nodetest.Process {
-		return nodetest.Start(t, dir, append(args, "--lease", "4000", "--grace", "6000")...)
+		return nodetest.Start(t, dir, append(args, longLease...)...)
 	}
 	// Without a log, the primary loses its keys at each start.
 	startPrimary := func() *nodetest.Process {
