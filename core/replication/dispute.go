@@ -28,15 +28,24 @@ const unwitnessedShare = 8
 func (m *Machine) HearingBegan() time.Duration { return m.hearing.Began() }
 
 // ReceiveReport records a boot's answer to Start.Call. The report is encoded by package hearing, and is
-// nil if the node runs release 0.5.0. The error is a *wire.Error.
-func (m *Machine) ReceiveReport(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []byte) error {
+// nil if the node runs release 0.5.0. It reports whether the voters find that this primary's streams
+// fail although its datagrams arrive. The error is a *wire.Error.
+func (m *Machine) ReceiveReport(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []byte) (bool, error) {
 	delays, err := hearing.DecodeReport(report)
 	if err != nil {
-		return err
+		return false, err
 	}
 	m.hearing.Answered(now, from, boot, stamp, delays)
 	m.hearing.CallAgain(now, from, m.start.Call)
-	return nil
+	return m.primary != nil && slices.ContainsFunc(m.primary.others, m.ownStreamsFail), nil
+}
+
+// ownStreamsFail reports whether a replica stalls by this primary's fault, although no call was lost.
+func (m *Machine) ownStreamsFail(f *follower) bool {
+	return f.unreachable() && m.votersPrefer(f.id) && m.config.HasQuorum(func(voter wire.NodeID) bool {
+		found, ok := m.finding(voter, f.id)
+		return ok && found.Calls < m.options.beat()
+	})
 }
 
 func (m *Machine) holdsHearings() bool {

@@ -78,7 +78,7 @@ func TestOneLostCallKeepsThePrimaryInDoubt(t *testing.T) {
 				if next == lost {
 					continue
 				}
-				if err := m.ReceiveReport(stamps[next]+time.Millisecond, voter, 1, stamps[next], report); err != nil {
+				if _, err := m.ReceiveReport(stamps[next]+time.Millisecond, voter, 1, stamps[next], report); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -115,5 +115,38 @@ func TestReplicaThatReceivesOnlyBeaconsStalls(t *testing.T) {
 	}
 	if !f.stalled() || !m.doubtsRemoval(f) {
 		t.Errorf("it stalls: %t; the primary waits for a verdict: %t", f.stalled(), m.doubtsRemoval(f))
+	}
+}
+
+func TestPrimaryLearnsThatOnlyItsStreamsFail(t *testing.T) {
+	const late = time.Second
+	for name, test := range map[string]struct {
+		own, peer time.Duration
+		// The first answers are lost.
+		lost int
+		want bool
+	}{
+		"the primary has a wrong MTU": {late, 0, 0, true},
+		"it loses datagrams too":      {late, 0, 3, false},
+		"the replica has a wrong MTU": {0, late, 0, false},
+		"the voter has a wrong MTU":   {late, late, 0, false},
+	} {
+		m, replicas := primaryWithReplicas(t, 1)
+		f := replicas[0]
+		report := hearing.AppendReport(nil, []hearing.Delay{{Member: m.start.Self, Worst: test.own}, {Member: f.id, Worst: test.peer}})
+		for !f.unreachable() {
+			beatWithReport(m)
+			if f.missed <= test.lost {
+				continue
+			}
+			var got bool
+			for range 20 { // each answer may be followed by another call
+				_, _ = m.ReceiveReport(m.now, f.id, 1, m.now, report)
+				got, _ = m.ReceiveReport(m.now, wire.NodeID{3}, 1, m.now, report)
+			}
+			if want := test.want && f.unreachable(); got != want {
+				t.Errorf("%s: at beat %d the result is %t, want %t", name, f.missed, got, want)
+			}
+		}
 	}
 }

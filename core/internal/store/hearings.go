@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/hearing"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -150,5 +151,11 @@ func (l *Links) receiveAnswer(envelope *wire.Envelope, stamp time.Duration, form
 	if l.machine == nil {
 		return nil
 	}
-	return l.machine.ReceiveReport(l.at.Now, envelope.Sender, envelope.Boot, stamp, report)
+	streamsFail, err := l.machine.ReceiveReport(l.at.Now, envelope.Sender, envelope.Boot, stamp, report)
+	if streamsFail {
+		// Its heartbeats would keep this node raft's leader, but it could not commit the failover.
+		isLive := func(id wire.NodeID) bool { return l.cluster.Health(id) != topology.Failed }
+		l.cluster.Consensus().Resign(l.at.Now, isLive)
+	}
+	return err
 }
