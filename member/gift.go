@@ -46,7 +46,7 @@ type gift struct {
 const (
 	// firstBatch and maxBatch bound the slots in a move.
 	firstBatch, maxBatch = 4, 256
-	// copyTime is how long the copying in a move should take, besides its round trips.
+	// copyTime is how long the copying in a move should take, beyond the time of its overhead.
 	copyTime = 10 * time.Millisecond
 	// maxBackoff bounds how long balancing pauses after failures.
 	maxBackoff = time.Minute
@@ -54,8 +54,8 @@ const (
 
 // resizeBatch sizes the next move by the last. Requests wait for a whole move, but each move costs
 // two commits, so it should be neither large nor small.
-func (g *giving) resizeBatch(count int, took, roundTrip time.Duration) {
-	fitting := int64(count) * int64(copyTime+2*roundTrip) / int64(max(took, 1))
+func (g *giving) resizeBatch(count int, took, overhead time.Duration) {
+	fitting := int64(count) * int64(copyTime+overhead) / int64(max(took, 1))
 	g.batch = int(max(1, min(fitting, int64(2*g.batch), maxBatch)))
 }
 

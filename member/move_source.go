@@ -52,9 +52,10 @@ type outgoing struct {
 	report     report
 	targetBoot uint64
 	heardAt    time.Duration
-	// roundTrip is how long the first report took.
-	roundTrip time.Duration
-	watch     stallWatch
+	// overhead is how long the move's steps take whatever its size: the first commit, and twice the
+	// wait for the first report.
+	overhead time.Duration
+	watch    stallWatch
 
 	// proposing is set while a proposal of the phase committing is pending, and proposeAt is when
 	// the next may follow.
@@ -97,7 +98,7 @@ var errOvertaken = errors.New("another change came first")
 
 // startMove proposes the migration of some slots.
 func (m *mover) startMove(g *gift, target topology.Node, set slots.Set) {
-	o := &outgoing{gift: g, slots: set, target: target, round: 1}
+	o := &outgoing{gift: g, slots: set, target: target, round: 1, phaseAt: m.now()}
 	m.p.host.Random("member").Fill(o.name[:])
 	m.outgoing = o
 	if m.pace.target != target.ID {
@@ -112,6 +113,7 @@ func (m *mover) startMove(g *gift, target topology.Node, set slots.Set) {
 		case result.Err != nil:
 			o.err = errOvertaken
 		default:
+			o.overhead = m.now() - o.phaseAt
 			o.enter(offering, m.now())
 			o.heardAt = m.now()
 		}
@@ -152,7 +154,8 @@ func (m *mover) onReport(envelope *wire.Envelope, news *report) {
 	}
 	m.touch()
 	if o.targetBoot == 0 {
-		o.targetBoot, o.roundTrip = envelope.Boot, m.now()-o.phaseAt
+		o.targetBoot = envelope.Boot
+		o.overhead += 2 * (m.now() - o.phaseAt)
 	}
 	switch {
 	case envelope.Boot != o.targetBoot:
@@ -214,7 +217,7 @@ func (m *mover) advanceOutgoing() {
 		})
 	}
 	if o.phase == copying && o.report.phase == imported {
-		m.giving.resizeBatch(o.slots.Len(), m.now()-o.phaseAt, o.roundTrip)
+		m.giving.resizeBatch(o.slots.Len(), m.now()-o.phaseAt, o.overhead)
 		o.enter(committing, m.now())
 		first, _ := o.slots.Next(0)
 		o.home = m.view.state.Placement(first).Incoming

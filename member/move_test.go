@@ -217,3 +217,19 @@ func TestLargeSlotOnASlowLinkCostsNoLease(t *testing.T) {
 		t.Errorf("HandOver gave %v, and %d keys have started empty; a lease has ended: %t", moved, s.emptied, lapsed)
 	}
 }
+
+// Each move has a delay that does not depend on its size, so smaller moves would gain nothing.
+func TestMovesDoNotShrinkOnSlowMachines(t *testing.T) {
+	s := newStores(1, 3).started(t)
+	for _, name := range s.names {
+		s.member(name).SlowDown(64<<10, func(task func()) { s.store(name).after(10*time.Millisecond, task) })
+	}
+	slow := sim.Fault{At: s.Now(), Kind: sim.FaultDiskSlow, Hosts: s.names, Amount: 10}
+	if err := s.Load(sim.Plan{Faults: []sim.Fault{slow}}); err != nil {
+		t.Fatal(err)
+	}
+	leaver := s.member(s.holderOf("a"))
+	if err := s.do(leaver.Leave); err != nil {
+		t.Errorf("Leave has moved %d slots in a minute: %v", leaver.Stats().SlotsSent, err)
+	}
+}
