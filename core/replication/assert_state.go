@@ -83,7 +83,8 @@ func (m *Machine) assertFollower(f *follower) {
 		f.durable, f.match, f.sent)
 	m.assert(f.announced <= m.committed, "the announced commit point %d is committed", f.announced)
 	m.assert(f.parted == nil || f.probed, "parts go only to a probed member")
-	m.assert(f.heard.age <= beats, "a standing is forgotten after a lease")
+	m.assert(f.heard.age <= beats || f.heard.fitness == Fit, "a member's fitness is forgotten after a lease")
+	m.assert(f.heard.answers <= beats, "its rank is forgotten after a lease of answers")
 	if f.awaited {
 		m.assert(f.matched && !f.heard.leaves(), "commits wait only for a member that has matched and stays (R7)")
 	}

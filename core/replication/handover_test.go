@@ -30,3 +30,24 @@ func TestEachYieldGivesUpTheLease(t *testing.T) {
 		}
 	}
 }
+
+// A replica in a long step is not silent, but cannot repeat its standing.
+func TestBusyReplicaStaysUnwillingToTakeOver(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 1)
+	f := replicas[0]
+	m.handleStanding(f, f.boot, standing{rank: unranked})
+	for range 2 * beats {
+		m.Busy(m.now, f.id, f.boot)
+		beatWithReport(m)
+	}
+	if m.canSucceed(f) {
+		t.Error("the busy replica could be chosen as the successor")
+	}
+	for range beats + 1 {
+		m.handleState(f.id, f.boot, &message{stamp: m.now - time.Millisecond, matched: true})
+		beatWithReport(m)
+	}
+	if !m.canSucceed(f) {
+		t.Error("the replica answers without repeating its rank, but the primary still goes by it")
+	}
+}

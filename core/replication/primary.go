@@ -507,7 +507,7 @@ func (m *Machine) beat() {
 		if !m.primary.aside.active() || f.silent() { // otherwise the member had nothing to answer
 			f.missed++
 		}
-		f.heard.expire()
+		f.heard.expire(f.roundTrip > 0)
 		f.batching.onBeat()
 	}
 	for _, f := range m.primary.others {

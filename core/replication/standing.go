@@ -50,9 +50,10 @@ func (s standing) leaves() bool { return s.fitness >= Stopping }
 // heardStanding is the primary's record of a member's standing.
 type heardStanding struct {
 	standing
-	// boot is the boot that sent it, and age the number of beats since.
-	boot uint64
-	age  int
+	// boot is the boot that sent it, and age the number of beats since. answers counts those in which
+	// the member has answered.
+	boot         uint64
+	age, answers int
 }
 
 // SetFitness sets this node's Fitness.
@@ -105,10 +106,17 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 	f.heard = heardStanding{standing: told, boot: boot}
 }
 
-// expire forgets a standing that the member has not repeated for a lease.
-func (h *heardStanding) expire() {
+// expire forgets a standing that the member has not repeated for a lease. Only a lease of answers ends
+// its rank, or a member that must never take over could be chosen while it is busy, or just after a stall.
+func (h *heardStanding) expire(answered bool) {
 	h.age++
 	if h.age > beats {
+		h.fitness = Fit
+	}
+	if answered {
+		h.answers++
+	}
+	if h.answers > beats {
 		*h = heardStanding{}
 	}
 }
