@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Resign transfers the leadership of a node that is about to stop, so that the group need not wait
+// Resign transfers the leadership of a node that stops or is at fault, so that the group need not wait
 // for an election timeout. It reports whether the node should stay and call it again. It should not
 // if it is no leader, or if the live voters have no majority without it.
 func (m *Machine) Resign(now time.Duration, live func(wire.NodeID) bool) bool {
