@@ -12,9 +12,12 @@ type demoCommand struct {
 	Output string `help:"File to save the shrunk run to." short:"o" default:"demo.sim" placeholder:"FILE"`
 }
 
+// demoSeed shrinks to a run that is easy to read. Many seeds fail, but some while the shard still forms.
+const demoSeed = 3
+
 // Run executes the command.
 func (c *demoCommand) Run(s *simcommand.Session) error {
 	fmt.Fprint(s.Out, "With replication-ack async, a primary replies before its replicas have a write, as in Redis.\n"+
 		"The simulator partitions such a shard and looks for a lost write.\n\n")
-	return s.Demonstrate(&settings{Scenario: "async-failover"}, c.Output)
+	return s.Demonstrate(&settings{Scenario: "async-failover"}, demoSeed, c.Output)
 }

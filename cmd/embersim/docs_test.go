@@ -71,7 +71,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 		{command: "demo", before: prompt + "demo\n", after: "```", lines: []string{
 			`.*  partition hosts=.*`,
 			`.*  A client-\d SET .* → OK, .*`,
-			`.*  A .*: replication entries (.*) with ‹A› .never arrives.`,
+			`.*  A .*: replication entries (.*) with ‹A› .(?:never arrives|arrives at [\d.]+s).`,
 			`.*  node-\d replaces node-\d as the primary .*`,
 			`.*  B client-\d GET .* → nil, .*`,
 			`.*  violation: acknowledged write`,
