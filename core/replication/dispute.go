@@ -18,7 +18,7 @@ import (
 // member needs no verdict, because a healthy peer would have had one first.
 //
 // A lossy card can stop one stream by chance, so that share must itself be late, which takes almost three
-// leases. It need not be if the peer answers no call either, while the voters answer dozens promptly.
+// leases. It need not be if the peer answers nothing at all, while the voters answer dozens of calls promptly.
 
 // unwitnessedShare divides a wait that the voters have not seen. The wait must thus be sixteen times
 // the member's slowest round trip to them.

@@ -135,6 +135,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 		f.roundTrip = m.now - answer.stamp
 	}
 	f.confirmed = max(f.confirmed, answer.stamp)
+	m.hearing.Heard(from)
 	// The shard cannot serve by answers that come too late to renew the lease.
 	if !f.timed || m.now < f.confirmed+m.options.Lease {
 		f.missed = 0

@@ -29,6 +29,8 @@ type calledNode struct {
 	timing
 	// boot is the latest boot that has answered, or 0.
 	boot uint64
+	// heard is set once it has answered on a stream.
+	heard bool
 	// rounds counts the stamps that it has been sent in this beat.
 	rounds int
 	// answers counts its answers to the latest stamp that it has answered, answeredFor.
@@ -37,8 +39,6 @@ type calledNode struct {
 	// report is the latest one. It is nil if the node has not answered, or runs release 0.5.0.
 	report []Delay
 }
-
-func (c *calledNode) isSilent() bool { return c.boot == 0 }
 
 // needsEstimate reports whether the node runs release 0.5.0, or has reported a member that does.
 func (c *calledNode) needsEstimate() bool {
@@ -132,9 +132,17 @@ func (h *Hearing) CallAgain(now time.Duration, id wire.NodeID, send func(to wire
 	}
 }
 
-// Silence returns how long a node has been called without a single answer, or 0 if it has given one.
+// Heard records that a node has answered on a stream, however late. A full link drops the calls, but
+// has not failed.
+func (h *Hearing) Heard(id wire.NodeID) {
+	if c := h.find(id); c != nil {
+		c.heard = true
+	}
+}
+
+// Silence returns how long a node has been called without any answer, or 0 if it has given one.
 func (h *Hearing) Silence(now time.Duration, id wire.NodeID) time.Duration {
-	if c := h.find(id); c != nil && c.isSilent() {
+	if c := h.find(id); c != nil && c.boot == 0 && !c.heard {
 		return c.wait(now)
 	}
 	return 0
@@ -151,7 +159,7 @@ type Finding struct {
 // Finding returns what a voter has found about the caller and a boot of a peer, if it has answered.
 func (h *Hearing) Finding(now time.Duration, voter, self, peer wire.NodeID, peerBoot uint64) (found Finding, ok bool) {
 	v, p := h.find(voter), h.find(peer)
-	if v == nil || v.isSilent() || p == nil {
+	if v == nil || v.boot == 0 || p == nil {
 		return found, false
 	}
 	found.Calls = v.delay(now)
