@@ -46,7 +46,7 @@ type gift struct {
 const (
 	// firstBatch and maxBatch bound the slots in a move.
 	firstBatch, maxBatch = 4, 256
-	// copyTime is how long the copying in a move should take, beyond the time of its overhead.
+	// copyTime is how long the copying in a move should take, in addition to outgoing.overhead.
 	copyTime = 10 * time.Millisecond
 	// maxBackoff bounds how long balancing pauses after failures.
 	maxBackoff = time.Minute

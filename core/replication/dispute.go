@@ -14,11 +14,11 @@ import (
 // the rule of health.go.
 //
 // If only the path between the two fails, the voters find both prompt. A share of the wait therefore
-// counts as the peer's delay. The primary begins to count first, and so stays. After a whole window the
+// counts as the peer's delay. The primary begins to count first, and so usually stays. After a whole window the
 // member needs no verdict, because a healthy peer would have had one first.
 //
-// A lossy card can stop one stream by chance, so that share must itself be late, which takes almost three
-// leases. It need not be if the peer answers nothing at all, while the voters answer dozens of calls promptly.
+// A lossy card can stop one stream by chance, so the member waits almost three leases for such a verdict.
+// One lease is enough if the peer answers nothing at all, while the voters answer dozens of calls promptly.
 
 // unwitnessedShare divides a wait that the voters have not seen. The wait must thus be sixteen times
 // the member's slowest round trip to them.

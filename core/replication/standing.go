@@ -11,7 +11,7 @@ import (
 // it from the in-sync set without waiting for its silence, and to choose a successor. Safety does
 // not depend on it.
 //
-// The replica repeats the message at each beat, and the primary forgets it after a lease. An
+// The replica repeats the message at each beat, and the primary forgets it when that stops (expire). An
 // ordinary replica therefore sends nothing.
 
 // Fitness says whether a member can store entries and succeed the primary.
@@ -106,8 +106,8 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 	f.heard = heardStanding{standing: told, boot: boot}
 }
 
-// expire forgets a standing that the member has not repeated for a lease. Only a lease of answers ends
-// its rank, or a member that must never take over could be chosen while it is busy, or just after a stall.
+// expire forgets a standing that the member has not repeated for a lease. For the rank, only beats with an answer
+// count. Otherwise a member that must never take over could be chosen while it is busy, or just after a stall.
 func (h *heardStanding) expire(answered bool) {
 	h.age++
 	if h.age > beats {

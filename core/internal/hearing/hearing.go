@@ -8,8 +8,8 @@ import (
 )
 
 // beatCalls is the most calls that a node gets in one beat, because a lossy card can pass a few by
-// chance. Each follows the answer to the last. It is thus alone on its way, so that its loss shows as a
-// delay even in a tunnel.
+// chance. Each follows the answer to the last. TCP then needs a timeout to repair its loss, so that
+// the loss shows as a delay even in a tunnel.
 //
 // Once a node of release 0.5.0 is known to take part, the calls must replace the probes too. They are
 // then sent together, and a beat counts as answered only if all of them are.
@@ -31,7 +31,7 @@ type calledNode struct {
 	boot uint64
 	// heard is set once it has answered on a stream.
 	heard bool
-	// rounds counts the stamps that it has been sent in this beat.
+	// rounds counts the calls to it in this beat. Those that are sent together count as one.
 	rounds int
 	// answers counts its answers to the latest stamp that it has answered, answeredFor.
 	answers     int
@@ -124,7 +124,7 @@ func (h *Hearing) CallAgain(now time.Duration, id wire.NodeID, send func(to wire
 	if c == nil || c.waiting || c.rounds >= beatCalls {
 		return
 	}
-	isFirstBeat := h.calledAt == h.began // most hearings end after it
+	isFirstBeat := h.calledAt == h.began // a brief wait needs no verdict
 	if !isFirstBeat && h.burstsFrom == 0 {
 		c.rounds++
 		c.onSent(now)
