@@ -69,7 +69,15 @@ func (l *Log) String() string {
 	return text[:strings.LastIndexByte(text, '\n')+1]
 }
 
-// Launch starts a command, and kills it when the test ends. It does not wait.
+// tail returns the last lines that have been written.
+func (l *Log) tail() string {
+	const count = 30
+	lines := slices.Collect(strings.Lines(l.String()))
+	return strings.Join(lines[max(0, len(lines)-count):], "")
+}
+
+// Launch starts a command, and kills it when the test ends. It does not wait. A test that fails shows
+// the end of the command's log.
 func Launch(t *testing.T, command *exec.Cmd) *Process {
 	t.Helper()
 	longtest.StartsPrograms(t)
@@ -86,6 +94,8 @@ func Launch(t *testing.T, command *exec.Cmd) *Process {
 		p.Kill()
 		if strings.Contains(p.Log.String(), "WARNING: DATA RACE") { // reported only on its stderr
 			t.Errorf("the process has a data race:\n%s", p.Log)
+		} else if t.Failed() {
+			t.Logf("the log of %q ends with:\n%s", command.Args[1:], p.Log.tail())
 		}
 	})
 	return p
