@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/config"
 )
@@ -20,7 +21,7 @@ const membersAtOnce = 8
 // missingMembers returns where the members that the node cannot reach may be. The loop calls it.
 func (r *seedResolver) missingMembers() (places []config.SeedPeer) {
 	node := r.server.loop.node
-	state := node.State()
+	state := loggedState(node)
 	if state.AssignedSlots() == 0 {
 		return nil // the node would meet these addresses, and so could undo CLUSTER FORGET
 	}
@@ -41,6 +42,19 @@ func (r *seedResolver) missingMembers() (places []config.SeedPeer) {
 		}
 	}
 	return places
+}
+
+// loggedState returns the configuration as it will be if the node's whole raft log is committed. A
+// restarted voter applies its last entries only when it has a leader, and it may need the names in
+// them to elect one.
+func loggedState(node *core.Node) *topology.State {
+	state := node.State()
+	for entry := range node.Consensus().Unapplied() {
+		if change, err := topology.DecodeCommand(entry); err == nil {
+			state, _ = state.Apply(change) // a refused change leaves the state as it is
+		}
+	}
+	return state
 }
 
 func (r *seedResolver) placesOf(member *topology.Node) (places []config.SeedPeer) {
