@@ -101,6 +101,52 @@ func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
 	}
 }
 
+// importedKeys is how many keys of 100 kB importPastSilentReplica migrates.
+const importedKeys = 80
+
+// importPastSilentReplica begins a migration from node 2 to node 0, whose in-sync replica gets no
+// entries. It returns before the lease ends.
+func importPastSilentReplica(t *testing.T) *testGroup {
+	t.Helper()
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	g.must(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 6 NODE "+nodeName(2), replyOK)
+	for i := range importedKeys {
+		g.awaitReply(2, fmt.Sprintf("SET %s%d %s", slotKey(5), i, strings.Repeat("x", 100_000)), replyOK)
+	}
+	g.pass(1)
+	g.unreplicated = true
+	g.must(2, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(0), replyOK)
+	for range 300 {
+		g.advance(time.Millisecond)
+	}
+	return g
+}
+
+// The writes of the target's clients would wait behind all the keys that its replica lacks.
+func TestMigrationWaitsForTheTargetsReplica(t *testing.T) {
+	t.Parallel()
+	g := importPastSilentReplica(t)
+	if ahead := g.nodes[0].node.space.Len() - g.nodes[1].node.space.Len(); ahead == 0 || ahead > importedKeys/2 {
+		t.Errorf("the target is %d of %d keys ahead of its replica", ahead, importedKeys)
+	}
+	g.unreplicated = false
+	if state := g.migrate(2); state != "success" {
+		t.Errorf("after the replica caught up the state is %s", state)
+	}
+}
+
+// The source's clients would wait too, once its backlog is full.
+func TestTargetThatRefusesWritesDoesNotHoldUpTheSource(t *testing.T) {
+	t.Parallel()
+	g := importPastSilentReplica(t)
+	g.must(0, "CONFIG SET min-in-sync 2", replyOK)
+	g.mute[1] = true
+	g.waitFor("the target has all keys", func() bool { return g.nodes[0].node.space.Len() > importedKeys })
+	if members := len(g.ownShard(0).InSync); members != 2 {
+		t.Errorf("%d members are in sync, so the target did not have to wait", members)
+	}
+}
+
 // A slot moves only once the target has synced its keys, even under appendfsync no, because they
 // may have been durable on the source for a long time.
 func TestMigratedKeysAreSyncedUnderEveryPolicy(t *testing.T) {

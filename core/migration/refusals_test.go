@@ -245,8 +245,10 @@ func TestWaitsMoveToTheEndOfARestartedLog(t *testing.T) {
 	var m Machine
 	m.removals = slices.Grow(m.removals, 1)[:1]
 	m.owed = slices.Grow(m.owed, 1)[:1]
+	m.imports = []*incoming{{}}
 	m.LogEndsAt(7)
-	if m.removals[0].position != 7 || m.owed[0].position != 7 {
-		t.Errorf("they wait for %d and %d", m.removals[0].position, m.owed[0].position)
+	positions := [...]uint64{m.removals[0].position, m.owed[0].position, m.imports[0].milestone.position}
+	if positions != [...]uint64{7, 7, 7} {
+		t.Errorf("they wait for %d", positions)
 	}
 }
