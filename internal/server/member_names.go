@@ -21,7 +21,7 @@ const membersAtOnce = 8
 // missingMembers returns where the members that the node cannot reach may be. The loop calls it.
 func (r *seedResolver) missingMembers() (places []config.SeedPeer) {
 	node := r.server.loop.node
-	state := loggedState(node)
+	state := loggedState(node) // the node may need the newest names to elect a leader
 	if state.AssignedSlots() == 0 {
 		return nil // the node would meet these addresses, and so could undo CLUSTER FORGET
 	}
@@ -45,8 +45,8 @@ func (r *seedResolver) missingMembers() (places []config.SeedPeer) {
 }
 
 // loggedState returns the configuration as it will be if the node's whole raft log is committed. A
-// restarted voter applies its last entries only when it has a leader, and it may need the names in
-// them to elect one.
+// restarted voter applies its last entries only when it has a leader, even if it had applied them
+// before.
 func loggedState(node *core.Node) *topology.State {
 	state := node.State()
 	for entry := range node.Consensus().Unapplied() {

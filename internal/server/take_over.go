@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
@@ -284,10 +285,15 @@ func (s *Server) retireReplicaDump() error {
 }
 
 // hasOtherSlotsThanLayout reports whether Redis would give this node's shard other slots than it
-// has now. Redis then hides or deletes the keys of the dump that are in no slot of its own.
+// has now. Redis then hides or deletes the keys of the dump that are in no slot of its own. Without
+// a leader, the node cannot tell whether the end of its raft log is committed, so both cases count.
 func (s *Server) hasOtherSlotsThanLayout() bool {
 	node := s.loop.node
-	return s.keepsWayBackToCluster() && s.takeOver.layout.Slots() != node.State().SlotsOf(shardOf(node))
+	differs := func(state *topology.State) bool {
+		own, _ := state.ShardOf(node.ID())
+		return state.SlotsOf(own.ID) != s.takeOver.layout.Slots()
+	}
+	return s.keepsWayBackToCluster() && (differs(node.State()) || differs(loggedState(node)))
 }
 
 // noClusterHint returns the advice for a node that is alone and has no slots. The usual advice

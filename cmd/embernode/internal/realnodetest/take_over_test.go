@@ -348,3 +348,25 @@ func setUpRedisCluster(t *testing.T, volumes []volume, fill func()) {
 		"--cluster-yes")
 	awaitAgreement("5461-5610")
 }
+
+// Redis would hide the keys of the slot. A voter that restarts without a majority has not applied the
+// last entry of its raft log.
+func TestStopWarnsOfASlotThatTheLastRaftEntryAssigns(t *testing.T) {
+	t.Parallel()
+	volumes := newVolumes(t, 3)
+	var nodes []*nodetest.Process
+	for i, v := range volumes {
+		writeNodesFile(t, volumes, i, "1-9999", "10000-11999", "12000-16383")
+		nodes = append(nodes, v.start(t, "--cluster-require-full-coverage", "no"))
+	}
+	for _, p := range nodes {
+		p.AwaitLog("msg=serving")
+	}
+	servertest.Dial(t, nodes[0].Address()).Expect("OK", "CLUSTER", "ADDSLOTS", "0")
+	for _, p := range nodes {
+		p.Kill()
+	}
+	alone := volumes[0].start(t)
+	alone.Stop(syscall.SIGTERM)
+	alone.AwaitLog("this node has other slots")
+}
