@@ -64,7 +64,7 @@ func (m *Machine) beginFullSync(f *follower) {
 	last := m.log.last().Number
 	*f = follower{
 		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed,
-		reported: f.reported, probed: true, match: last, sent: last,
+		heard: f.heard, reported: f.reported, probed: true, match: last, sent: last,
 		syncID: m.primary.fullSyncs, fullSync: &fullSync{pace: step.Pace{Pause: pagePause}, began: m.now},
 		throttle: throttle{notBefore: f.throttle.notBefore},
 	}

@@ -51,3 +51,18 @@ func TestBusyReplicaStaysUnwillingToTakeOver(t *testing.T) {
 		t.Error("the replica answers without repeating its rank, but the primary still goes by it")
 	}
 }
+
+// A short full sync ends before the replica repeats its standing.
+func TestReplicaStaysUnwillingToTakeOverInAFullSync(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 1)
+	f := replicas[0]
+	m.shard.InSync = m.shard.InSync[:1]
+	m.handleStanding(f, f.boot, standing{rank: unranked})
+	m.beginFullSync(f)
+	if f.fullSync == nil {
+		t.Fatal("no full sync has begun")
+	}
+	if f.heard.rank != unranked {
+		t.Errorf("the replica has the rank %d", f.heard.rank)
+	}
+}
