@@ -93,8 +93,8 @@ func (n *Node) FailReason() string {
 		return n.conflict.fence.reason()
 	case n.raft.restored:
 		return restoredReason
-	case !n.missingFounder.IsZero():
-		return missingFounderReason(n.missingFounder)
+	case n.lacksFounder:
+		return lacksFounderReason
 	case n.bootstrap.pending:
 		return "cluster-init is waiting: " + n.bootstrap.obstacle
 	}

@@ -1,11 +1,6 @@
 package membership
 
-import (
-	"fmt"
-
-	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
-)
+import "github.com/ember-cluster/ember/core/topology"
 
 // The nodes of a Redis Cluster each derive the same first configuration from their own nodes.conf,
 // with topology.UnknownHost for every node. A node whose file differs derives another cluster.
@@ -14,8 +9,8 @@ import (
 // failover. So no boot counts as registered until every primary with slots has registered its
 // address. Until then no node serves, replicates or deletes a key.
 
-// missingFounder returns a primary with slots that has never registered its address, or zero.
-func missingFounder(state *topology.State) wire.NodeID {
+// lacksFounder reports whether a primary with slots has never registered its address.
+func lacksFounder(state *topology.State) bool {
 	nodes := state.Nodes()
 	for i := range nodes {
 		if nodes[i].Host != topology.UnknownHost {
@@ -23,15 +18,14 @@ func missingFounder(state *topology.State) wire.NodeID {
 		}
 		shard, _ := state.Shard(nodes[i].Shard)
 		if shard.Primary == nodes[i].ID && !state.SlotsOf(shard.ID).Empty() {
-			return nodes[i].ID
+			return true
 		}
 	}
-	return wire.NodeID{}
+	return false
 }
 
-func missingFounderReason(id wire.NodeID) string {
-	return fmt.Sprintf("the cluster waits for all primaries in nodes.conf, such as %v: the log says what keeps them", id)
-}
+// lacksFounderReason names no node, because without a majority even those that run cannot register.
+const lacksFounderReason = "the cluster waits for all primaries in nodes.conf: the log says which are missing, and why"
 
 // withholdsAddress reports whether this node is a founder that must not register yet. It first
 // loads its keys, so that the others do not start without a shard whose files turn out to be

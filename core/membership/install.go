@@ -91,7 +91,7 @@ func (n *Node) install(state *topology.State) {
 // archiveState records the current configuration's stamp, and keeps it as a base for deltas.
 func (n *Node) archiveState() {
 	n.stamp = n.state.Stamp()
-	n.missingFounder = missingFounder(n.state)
+	n.lacksFounder = lacksFounder(n.state)
 	n.updates.archive.Add(n.state)
 }
 

@@ -117,8 +117,8 @@ type Node struct {
 	state *topology.State
 	// stamp caches state.Stamp().
 	stamp topology.Stamp
-	// missingFounder caches the function of that name.
-	missingFounder wire.NodeID
+	// lacksFounder caches the function of that name.
+	lacksFounder bool
 	// checked is the last configuration that Check verified. Configurations are immutable.
 	checked *topology.State
 	// gossip is the failure detector. It is nil until canSend is set.

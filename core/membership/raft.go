@@ -373,7 +373,7 @@ func (g *raftGroup) check(state *topology.State, founding bool) error {
 // founder is missing; see founders.go.
 func (n *Node) BootRegistered() bool {
 	known, _ := n.state.Node(n.self)
-	return known.Boot >= n.boot && n.missingFounder.IsZero()
+	return known.Boot >= n.boot && !n.lacksFounder
 }
 
 // DefaultConsensus returns the default raft settings. The leader may also be a shard's primary. The

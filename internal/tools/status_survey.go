@@ -13,6 +13,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/respclient"
 )
 
@@ -54,6 +55,9 @@ func part(field, name string) int64 {
 
 // ask asks one node, and gives up after the timeout.
 func (r *remote) ask(address string, timeout time.Duration) *answer {
+	if host, _, _ := net.SplitHostPort(address); host == topology.UnknownHost {
+		return &answer{address: address, err: errors.New("the cluster has not recorded its address yet")}
+	}
 	done := make(chan *answer, 1)
 	go func() {
 		a := &answer{address: address}

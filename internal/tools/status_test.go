@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // fakeCluster holds the answers of the nodes a:1 and b:1, the primaries, and c:1, a's replica.
@@ -231,5 +232,13 @@ func TestStatusAdvisesNoRecoveryDuringATakeOver(t *testing.T) {
 		if advisesRecovery || !strings.Contains(got, "does not run") {
 			t.Error(got)
 		}
+	}
+}
+
+// An error of the resolver would send the operator looking for a fault in DNS.
+func TestStatusDoesNotLookUpAnUnknownHost(t *testing.T) {
+	err := new(remote).ask("unknown.invalid:1", time.Second).err
+	if err == nil || !strings.Contains(err.Error(), "has not recorded its address") {
+		t.Errorf("the error is %v", err)
 	}
 }
