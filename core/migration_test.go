@@ -101,8 +101,12 @@ func TestMigrationWaitsForTheTargetsDisk(t *testing.T) {
 	}
 }
 
-// importedKeys is how many keys of 100 kB importPastSilentReplica migrates.
+// importedKeys is how many keys the tests of the target's hints migrate: about eight windows.
 const importedKeys = 80
+
+func setImportedKey(i int) string {
+	return fmt.Sprintf("SET %s%d %s", slotKey(5), i, strings.Repeat("x", 100_000))
+}
 
 // importPastSilentReplica begins a migration from node 2 to node 0, whose in-sync replica gets no
 // entries. It returns before the lease ends.
@@ -111,7 +115,7 @@ func importPastSilentReplica(t *testing.T) *testGroup {
 	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
 	g.must(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 6 NODE "+nodeName(2), replyOK)
 	for i := range importedKeys {
-		g.awaitReply(2, fmt.Sprintf("SET %s%d %s", slotKey(5), i, strings.Repeat("x", 100_000)), replyOK)
+		g.awaitReply(2, setImportedKey(i), replyOK)
 	}
 	g.pass(1)
 	g.unreplicated = true
@@ -135,15 +139,43 @@ func TestMigrationWaitsForTheTargetsReplica(t *testing.T) {
 	}
 }
 
-// The source's clients would wait too, once its backlog is full.
-func TestTargetThatRefusesWritesDoesNotHoldUpTheSource(t *testing.T) {
+// Forwarded writes alone can keep the target behind for ever.
+func TestWritesAtTheSourceDoNotStarveTheCopy(t *testing.T) {
 	t.Parallel()
 	g := importPastSilentReplica(t)
-	g.must(0, "CONFIG SET min-in-sync 2", replyOK)
-	g.mute[1] = true
-	g.waitFor("the target has all keys", func() bool { return g.nodes[0].node.space.Len() > importedKeys })
-	if members := len(g.ownShard(0).InSync); members != 2 {
-		t.Errorf("%d members are in sync, so the target did not have to wait", members)
+	for i := range 2 * importedKeys {
+		g.must(2, setImportedKey(i%importedKeys), replyOK)
+		g.advance(2 * time.Millisecond)
+	}
+	if ahead := g.nodes[0].node.space.Len() - g.nodes[1].node.space.Len(); ahead != importedKeys {
+		t.Errorf("the target is %d keys ahead of its replica, want all %d", ahead, importedKeys)
+	}
+}
+
+func TestMigrationYieldsToTheTargetsCommands(t *testing.T) {
+	t.Parallel()
+	roundsOf := func(isBusy bool) (rounds int) {
+		g := newTestGroup(t, 3)
+		for i := range importedKeys {
+			g.must(0, setImportedKey(i), replyOK)
+		}
+		g.nodes[0].send(0, request("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "5", "5", "NODE", nodeName(1)))
+		for ; g.owners(5)[0] == '0'; rounds++ {
+			if rounds > 10_000 {
+				t.Fatal("the migration does not end")
+			}
+			for _, h := range g.nodes {
+				h.clock.Now += 100 * time.Microsecond
+			}
+			if isBusy {
+				g.nodes[1].send(0, request("PING"))
+			}
+			g.round()
+		}
+		return rounds
+	}
+	if idle, busy := roundsOf(false), roundsOf(true); busy < 3*idle {
+		t.Errorf("it takes %d steps, and %d when the target has commands", idle, busy)
 	}
 }
 

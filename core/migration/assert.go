@@ -127,8 +127,8 @@ func (m *Machine) assertAdvanced() {
 		m.assertExport(e)
 	}
 	for _, i := range m.imports {
-		m.assert(i.acked == i.received || (i.acked < i.received && !m.mayAcknowledge(i)),
-			"all %d bytes are acknowledged unless the disk or a replica lags", i.received)
+		m.assert(i.acked == i.received || (i.acked < i.received && m.Congested),
+			"all %d bytes are acknowledged unless the disk lags", i.received)
 		m.assert(i.failed == (i.flags == flagFailed) && (i.failed || !i.full), "the source knows whether the import has failed")
 		m.assert(i.manifest == nil || i.phase == importCopying, "the manifest is sent only until the pages end")
 	}

@@ -33,7 +33,8 @@ type export struct {
 	// flags are the flags of the target's last answer.
 	flags byte
 	// pace leaves time for commands between pages.
-	pace pace
+	pace  pace
+	hints hintReceiver
 	// bandwidthAt is when the bandwidth limit allows the next page.
 	bandwidthAt time.Duration
 	// bandwidth is the limit from which bandwidthAt was computed. A new one takes effect at once.
@@ -317,11 +318,12 @@ func (m *Machine) copy(e *export) {
 	if m.Bandwidth == 0 {
 		size = max(size, e.pace.owed(m.space.Bytes()))
 	}
-	e.pace.made(m.at, due, m.space.Bytes())
+	e.pace.made(m.at.Now, due, m.at.Commands+e.hints.commands, m.space.Bytes())
 	e.out.reserve(size)
 	e.out.begin(itemMutations)
 	before := len(e.out.bytes)
 	e.out.bytes = e.cursor.Page(e.out.bytes, size)
+	e.hints.copied(len(e.out.bytes) - before)
 	e.bandwidth = m.Bandwidth
 	e.bandwidthAt = 0
 	if m.Bandwidth > 0 { // shared by all exports
@@ -341,9 +343,11 @@ func (m *Machine) pageDeadline(e *export) time.Duration {
 	if e.phase != exportCopying || len(e.out.bytes) >= window || e.cursor.Starved() {
 		return Never
 	}
-	due := e.pace.Due(m.at.Commands)
+	due := e.pace.Due(m.at.Commands + e.hints.commands)
 	if m.isBehind(e) {
 		due = min(due, m.at.Now)
+	} else if e.hints.holdsPages() {
+		return Never
 	}
 	if e.bandwidth != m.Bandwidth {
 		return due
@@ -363,8 +367,10 @@ func (m *Machine) forward(e *export, mutation *keyspace.Mutation) (advance bool)
 	needed, ok := e.cursor.Needed(mutation)
 	if ok {
 		e.out.begin(itemMutations)
+		before := len(e.out.bytes)
 		e.out.bytes = needed.Append(e.out.bytes)
-		return e.phase != exportCopying || len(e.out.bytes)-e.out.sent >= m.space.Scale().Of(frameBytes)
+		releasesPage := e.hints.forwarded(len(e.out.bytes) - before)
+		return e.phase != exportCopying || releasesPage || len(e.out.bytes)-e.out.sent >= m.space.Scale().Of(frameBytes)
 	}
 	if e.phase != exportCopying || !e.record.Slots.Contains(mutation.Slot) {
 		return false
@@ -425,6 +431,8 @@ func (m *Machine) answered(e *export, boot uint64, answer *message) {
 		return
 	case answer.flags&flagFailed != 0:
 		m.restartAfresh(e, "The target could not import the keys")
+		return
+	case e.hints.take(answer.offset):
 		return
 	case !e.answered(m.at.Now, answer.offset):
 		return // a stale answer

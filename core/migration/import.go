@@ -23,8 +23,7 @@ type incoming struct {
 	staged stagedKey
 	// acked is the stream offset acknowledged to the source.
 	acked uint64
-	// milestone is the part of the stream that must commit before much more is acknowledged.
-	milestone milestone
+	hints hintSender
 	// manifest lists the previously staged keys in a resumed attempt, until all pages have arrived.
 	manifest *manifestSender
 	// flags are the flags last sent to the source.
@@ -42,9 +41,6 @@ type incoming struct {
 	proposing bool
 	proposeAt time.Duration
 }
-
-// milestone is an offset in the stream, and the data log's position when it was acknowledged.
-type milestone struct{ offset, position uint64 }
 
 // importPhase is the progress of one attempt. The phases are in order, and each attempt starts over.
 type importPhase uint8
@@ -234,12 +230,10 @@ func (m *Machine) decodeMutations(body []byte, expected func(*keyspace.Mutation)
 
 // sendState reports this node's progress to the source.
 func (m *Machine) sendState(i *incoming) {
+	m.sendHint(i)
 	i.flags = m.flagsOf(i)
-	if m.mayAcknowledge(i) {
+	if !m.Congested {
 		i.acked = i.received
-		if m.needsMilestone(i) {
-			i.milestone = milestone{offset: i.acked, position: m.node.Logged().Newest}
-		}
 	}
 	state := message{
 		kind: messageState, name: i.record.Name, attempt: i.record.Attempt, offset: i.acked, flags: i.flags,
@@ -248,22 +242,6 @@ func (m *Machine) sendState(i *incoming) {
 		state.offset = outOfMemory
 	}
 	m.node.Send(i.source, state.append(nil))
-}
-
-// mayAcknowledge reports whether the source may send more. Writes commit in order, so this node's
-// clients wait for every imported byte that its replicas lack. The stream therefore passes a
-// milestone only when the previous one has committed, which leaves about four windows uncommitted
-// at most. A limit on all uncommitted bytes would let busy clients starve the migration.
-func (m *Machine) mayAcknowledge(i *incoming) bool {
-	if m.Congested {
-		return false
-	}
-	return !m.AwaitsReplicas || !m.needsMilestone(i) || m.node.Logged().Committed >= i.milestone.position
-}
-
-// needsMilestone reports whether a window of the stream has arrived since the last milestone.
-func (m *Machine) needsMilestone(i *incoming) bool {
-	return i.received-i.milestone.offset >= uint64(m.space.Scale().Of(window))
 }
 
 func (m *Machine) flagsOf(i *incoming) (flags byte) {
@@ -288,7 +266,8 @@ func (m *Machine) advanceImport(i *incoming) {
 	if i.manifest != nil {
 		m.sendManifest(i)
 	}
-	if m.flagsOf(i) != i.flags || (i.acked < i.received && m.mayAcknowledge(i)) {
+	owesAck := !m.Congested && i.acked < i.received
+	if m.flagsOf(i) != i.flags || owesAck || m.hasCaughtUp(i) {
 		m.sendState(i)
 	}
 	if !i.flushed || i.proposing || m.at.Now < i.proposeAt {

@@ -111,9 +111,6 @@ type Machine struct {
 	// Congested applies backpressure while the disk lags: the node stops acknowledging imported
 	// bytes until it is cleared.
 	Congested bool
-	// AwaitsReplicas makes the node import no faster than it commits. The node sets it while it
-	// accepts writes whose replies wait for replicas.
-	AwaitsReplicas bool
 	// ScriptSuspended keeps Follow from changing the data and from beginning a purge. The node sets
 	// it during a script, and calls Follow again after clearing it.
 	ScriptSuspended bool
@@ -193,7 +190,7 @@ func (m *Machine) LogEndsAt(last uint64) {
 	for _, i := range m.imports {
 		i.pages = last
 		i.seal = last
-		i.milestone.position = last
+		i.hints.position = last
 	}
 	for _, t := range m.transfers {
 		if t.phase == transferDeleted {

@@ -11,6 +11,8 @@ import (
 //	data   1, name (20), attempt, stream offset, stream bytes (the rest)
 //	state  2, name (20), attempt, bytes received, flags (1)
 //
+// A state message may also be a hint; see hint.go.
+//
 // In a resumed attempt, the target sends its manifest in a second stream:
 //
 //	manifest      7, like data

@@ -36,8 +36,8 @@ func (p *pace) owed(bytes int64) int {
 }
 
 // made records that a page, due at the given time, is copied now.
-func (p *pace) made(at Clock, due time.Duration, bytes int64) {
-	p.Made(at.Now, due, at.Commands)
+func (p *pace) made(now, due time.Duration, commands uint64, bytes int64) {
+	p.Made(now, due, commands)
 	p.bytes = bytes
 	p.ahead = 0
 }

@@ -247,7 +247,7 @@ func TestWaitsMoveToTheEndOfARestartedLog(t *testing.T) {
 	m.owed = slices.Grow(m.owed, 1)[:1]
 	m.imports = []*incoming{{}}
 	m.LogEndsAt(7)
-	positions := [...]uint64{m.removals[0].position, m.owed[0].position, m.imports[0].milestone.position}
+	positions := [...]uint64{m.removals[0].position, m.owed[0].position, m.imports[0].hints.position}
 	if positions != [...]uint64{7, 7, 7} {
 		t.Errorf("they wait for %d", positions)
 	}

@@ -126,7 +126,6 @@ func (r *Resharder) Follow() {
 // have come from a migration.
 func (r *Resharder) Advance() {
 	r.machine.Congested = r.store.Congested() || r.store.SnapshotBehind()
-	r.machine.AwaitsReplicas = r.awaitsReplicas()
 	r.machine.Bandwidth = r.settings.MoveBandwidth
 	if r.cluster.BootDurable() && !r.store.Status.LacksKeys() && !r.scripts.Suspended() {
 		if r.store.Status.Primary && r.cluster.BootRegistered() {
@@ -138,14 +137,6 @@ func (r *Resharder) Advance() {
 	}
 	r.sendCalls()
 	r.finishExternalCalls()
-}
-
-// awaitsReplicas reports whether an import could delay this node's writes at its replicas. A node that
-// refuses writes may commit nothing for a long time, and must not hold up the source's clients too.
-func (r *Resharder) awaitsReplicas() bool {
-	status := &r.store.Status
-	refusesWrites := status.LeaseTimedOut || status.BelowMinInSync || status.LogFailed
-	return r.store.Log().NeedsAcks() && !refusesWrites
 }
 
 func (r *Resharder) machineDeadline() time.Duration {
