@@ -13,6 +13,8 @@ const (
 	hintBusy = math.MaxUint64 - 1 - iota
 	// hintBehind says that the target imports faster than it commits, as with a slow link to a replica.
 	hintBehind
+	// hintCaughtUp ends hintBehind. No answer follows it, because one without progress would look like a loss.
+	hintCaughtUp
 )
 
 // hintSender is the target's side of the hints.
@@ -23,14 +25,14 @@ const (
 type hintSender struct {
 	// offset is the stream's offset at the last milestone, and position that of the data log.
 	offset, position uint64
-	// behind is set if the last answer came with hintBehind.
+	// behind is set while hintBehind applies.
 	behind bool
 	// commands is the node's count of commands at the last answer.
 	commands uint64
 }
 
-// sendHint sends the hint for the next answer, if there is one.
-func (m *Machine) sendHint(i *incoming) {
+// hintBeforeAnswer sends the hint for the next answer, if there is one.
+func (m *Machine) hintBeforeAnswer(i *incoming) {
 	h, logged := &i.hints, m.node.Logged()
 	getsPages := i.phase == importCopying && !i.failed
 	needsMilestone := getsPages && i.received-h.offset >= uint64(m.space.Scale().Of(window))
@@ -41,28 +43,30 @@ func (m *Machine) sendHint(i *incoming) {
 	}
 	isBusy := getsPages && h.commands != m.at.Commands
 	h.commands = m.at.Commands
-
-	hint := message{kind: messageState, name: i.record.Name, attempt: i.record.Attempt}
-	switch {
-	case h.behind:
-		hint.offset = hintBehind
-	case isBusy:
-		hint.offset = hintBusy
-	default:
-		return
+	if h.behind {
+		m.sendHint(i, hintBehind)
+	} else if isBusy {
+		m.sendHint(i, hintBusy)
 	}
-	m.node.Send(i.source, hint.append(nil))
 }
 
-// hasCaughtUp reports whether the source must learn that the target is no longer behind.
-func (m *Machine) hasCaughtUp(i *incoming) bool {
-	return i.hints.behind && m.node.Logged().Committed >= i.hints.position
+// hintIfCaughtUp lets the pages go on as soon as the milestone has committed.
+func (m *Machine) hintIfCaughtUp(i *incoming) {
+	if i.hints.behind && m.node.Logged().Committed >= i.hints.position {
+		i.hints.behind = false
+		m.sendHint(i, hintCaughtUp)
+	}
+}
+
+func (m *Machine) sendHint(i *incoming, hint uint64) {
+	state := message{kind: messageState, name: i.record.Name, attempt: i.record.Attempt, offset: hint}
+	m.node.Send(i.source, state.append(nil))
 }
 
 // hintReceiver is the source's side of the hints. Each answer replaces what the previous one has said,
 // and the source keeps asking for answers, so no lost message holds up the pages for long.
 type hintReceiver struct {
-	// behind is set if the last answer came with hintBehind, and nextBehind if the next one does.
+	// behind is set while hintBehind applies, and nextBehind between that hint and its answer.
 	behind, nextBehind bool
 	// credit is how many bytes of pages may be copied although the target is behind. Forwarded
 	// mutations earn as many as they have, because they alone might keep it behind for ever.
@@ -81,6 +85,8 @@ func (h *hintReceiver) take(offset uint64) (isHint bool) {
 		h.paced = window / pageBytes
 	case hintBehind:
 		h.nextBehind = true
+	case hintCaughtUp:
+		h.behind = false
 	default:
 		h.behind = h.nextBehind
 		h.nextBehind = false

@@ -230,7 +230,7 @@ func (m *Machine) decodeMutations(body []byte, expected func(*keyspace.Mutation)
 
 // sendState reports this node's progress to the source.
 func (m *Machine) sendState(i *incoming) {
-	m.sendHint(i)
+	m.hintBeforeAnswer(i)
 	i.flags = m.flagsOf(i)
 	if !m.Congested {
 		i.acked = i.received
@@ -266,10 +266,10 @@ func (m *Machine) advanceImport(i *incoming) {
 	if i.manifest != nil {
 		m.sendManifest(i)
 	}
-	owesAck := !m.Congested && i.acked < i.received
-	if m.flagsOf(i) != i.flags || owesAck || m.hasCaughtUp(i) {
+	if m.flagsOf(i) != i.flags || (!m.Congested && i.acked < i.received) {
 		m.sendState(i)
 	}
+	m.hintIfCaughtUp(i)
 	if !i.flushed || i.proposing || m.at.Now < i.proposeAt {
 		return
 	}
