@@ -370,7 +370,6 @@ func (m *Machine) leaveRaft() {
 	m.raft = nil
 	m.parked = nil
 	m.incoming = nil
-	m.transfers = nil
 	m.knownCommit = max(m.knownCommit, m.applied)
 	if hint, ok := m.group.node(m.leader); ok && hint != m.self {
 		m.hint = hint
@@ -386,10 +385,19 @@ func (m *Machine) leaveRaft() {
 	m.role = Observer
 	m.term = 0
 	m.leader = 0
-	m.leaderFrom = 0
-	m.changing = 0
 	m.highestTerm = 0
 	m.highestCommit = 0
 	m.election = election{campaignAt: never, forgetAt: never, tickAt: never}
+	m.resetLeadership()
+}
+
+// resetLeadership discards the state that belongs to one term as the leader.
+func (m *Machine) resetLeadership() {
+	m.leaderFrom = 0
+	m.changing = 0
+	m.readContext = 0
+	m.transfers = nil
 	m.dropInflight()
+	m.answeredAt = nil
+	m.leaderSince = m.now
 }

@@ -201,13 +201,7 @@ func (m *Machine) syncRaftState() {
 		}
 		return
 	}
-	m.leaderFrom = 0
-	m.changing = 0
-	m.readContext = 0
-	m.transfers = nil
-	m.dropInflight()
-	m.answeredAt = nil
-	m.leaderSince = m.now
+	m.resetLeadership()
 	m.resetElectionTimer()
 	if m.role == Leader {
 		m.election.tickAt = m.now + m.config.HeartbeatInterval
