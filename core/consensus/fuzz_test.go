@@ -81,6 +81,7 @@ func FuzzPacket(f *testing.F) {
 func FuzzRecords(f *testing.F) {
 	_, records, _ := samples(f)
 	seeds(f, records)
+	f.Add([]byte{recordCheckpoint, 0, 1, 0, 0, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 0}) // a learner, but no snapshot
 	f.Fuzz(func(t *testing.T, data []byte) {
 		first := newDurable(0)
 		first.id, first.highestID, first.log.hard = 1, 1, &pb.HardState{Term: new(uint64(0)), Vote: new(uint64(0)), Commit: new(uint64(0))}

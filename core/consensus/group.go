@@ -211,10 +211,10 @@ func appendConf(dst []byte, conf *pb.ConfState) []byte {
 	return wire.AppendBool(dst, conf.GetAutoLeave())
 }
 
-// readGroup decodes what append wrote. Members that contradict each other or conf are malformed.
-func readGroup(r *wire.Reader, conf *pb.ConfState) *group {
+// readGroup decodes what append wrote. A group that contradicts itself or its snapshot is malformed.
+func readGroup(r *wire.Reader, snapshot *pb.SnapshotMetadata) *group {
 	g := newGroup()
-	g.conf = conf
+	g.conf = snapshot.GetConfState()
 	g.nextID = readBounded(r)
 	g.members = readMembers(r)
 	before := uint64(0)
@@ -223,7 +223,10 @@ func readGroup(r *wire.Reader, conf *pb.ConfState) *group {
 		copy(d.id[:], r.Bytes(len(d.id)))
 		d.index = readBounded(r)
 		d.result = slices.Clone(r.Prefixed(MaxResult))
-		if _, twice := g.positions[d.id]; twice || d.index <= before {
+		_, twice := g.positions[d.id]
+		inOrder := before < d.index && d.index <= snapshot.GetIndex()
+		inWindow := len(g.recent) == 0 || d.index <= g.recent[0].index+Window
+		if twice || !inOrder || !inWindow {
 			r.Fail(wire.Malformed)
 		}
 		if r.Err() != nil {

@@ -3,6 +3,8 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -57,8 +59,36 @@ func drawChange(t *rapid.T) []byte {
 	return data
 }
 
+// makePlausible leaves a message only the fields of its type, with numbers near those of its receiver.
+func makePlausible(t *rapid.T, m *pb.Message, receiver *Machine) {
+	m.Type = rapid.SampledFrom(slices.Sorted(maps.Keys(messageFields))).Draw(t, "known type").Enum()
+	used, last := messageFields[m.GetType()], receiver.durable.log.last()
+	limited := func(isUsed bool, number, limit uint64) *uint64 {
+		if !isUsed {
+			limit = 0
+		}
+		return new(min(number, limit))
+	}
+	m.Term = new(max(receiver.term, 1) - 1 + m.GetTerm()%3)
+	m.LogTerm = limited(used.logTerm, m.GetLogTerm(), receiver.term)
+	m.Index = limited(used.index, m.GetIndex(), last)
+	m.Commit = limited(used.commit, m.GetCommit(), last+uint64(len(m.Entries)))
+	m.Reject = new(used.reject && m.GetReject())
+	m.RejectHint = limited(m.GetReject(), m.GetRejectHint(), last)
+	if !used.context {
+		m.Context = nil
+	}
+	if !used.entries {
+		m.Entries = nil
+	}
+	for i, e := range m.Entries {
+		e.Term = m.Term
+		e.Index = new(m.GetIndex() + 1 + uint64(i))
+	}
+}
+
 // A message with arbitrary fields is either accepted or rejected with a typed error. Raft never
-// panics, and the machine passes Check afterwards. Half of the messages get plausible terms,
+// panics, and the machine passes Check afterwards. Most of the messages are made plausible,
 // because the rest are rejected early.
 func TestNoMessageMakesRaftPanic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -67,15 +97,15 @@ func TestNoMessageMakesRaftPanic(t *testing.T) {
 		for range rapid.IntRange(1, 20).Draw(t, "messages") {
 			h := g.hosts[rapid.IntRange(0, 2).Draw(t, "to")]
 			from := (h.index + rapid.IntRange(1, 2).Draw(t, "from")) % 3
-			message := drawMessage(t, uint64(from+1), h.machine.durable.id)
-			if rapid.Bool().Draw(t, "plausible") {
-				message.Term = new(h.machine.term)
-				message.LogTerm, message.Index = new(min(message.GetLogTerm(), 2)), new(min(message.GetIndex(), h.machine.durable.log.last()))
-				for i, e := range message.Entries {
-					e.Term, e.Index = new(h.machine.term), new(message.GetIndex()+1+uint64(i))
-				}
+			to := h.machine.durable.id
+			if rapid.IntRange(0, 3).Draw(t, "new ID") == 3 {
+				to += MaxVoters
 			}
-			p := packet{kind: packetRaft, from: uint64(from + 1), to: h.machine.durable.id, raft: message}
+			message := drawMessage(t, uint64(from+1), to)
+			if rapid.IntRange(0, 3).Draw(t, "plausible") < 3 {
+				makePlausible(t, message, h.machine)
+			}
+			p := packet{kind: packetRaft, from: uint64(from + 1), to: to, raft: message}
 			err := h.machine.Receive(g.now, nodeID(from), p.append(nil))
 			var refusal *Error
 			var unreadable *wire.Error
@@ -211,5 +241,22 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 	}
 	if text := fmt.Sprint(ErrorKind(200)); text != "unknown consensus error 200" {
 		t.Error(text)
+	}
+}
+
+func TestCheckpointRemembersOnlyAppliedAndRecentProposals(t *testing.T) {
+	const applied = 2 * Window
+	for _, c := range []struct {
+		oldest, newest uint64
+		valid          bool
+	}{{Window, applied, true}, {Window - 1, applied, false}, {applied, applied + 1, false}} {
+		d, g := initialState(DefaultConfig(), []wire.NodeID{nodeID(0)}, nodeID(0), &list{})
+		g.recent = []appliedProposal{{id: proposalID(1), index: c.oldest}, {id: proposalID(2), index: c.newest}}
+		snapshot := d.log.snapshot
+		snapshot.Metadata.Index = new(uint64(applied))
+		snapshot.Data = appendBody(nil, g, &list{})
+		if _, _, err := readBody(snapshot, DefaultConfig().MaxState); (err == nil) != c.valid {
+			t.Errorf("proposals %d and %d in a checkpoint of index %d: %v", c.oldest, c.newest, applied, err)
+		}
 	}
 }

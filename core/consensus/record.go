@@ -138,7 +138,7 @@ func appendBody(dst []byte, g *group, machine StateMachine) []byte {
 // the data.
 func readBody(snapshot *pb.Snapshot, maxState int) (*group, []byte, error) {
 	r := wire.NewReader(snapshot.GetData())
-	g := readGroup(&r, snapshot.GetMetadata().GetConfState())
+	g := readGroup(&r, snapshot.GetMetadata())
 	state := r.Prefixed(maxState)
 	if err := r.Finish(); err != nil {
 		return nil, nil, err
@@ -226,7 +226,10 @@ func (d *durable) replayCheckpoint(r *wire.Reader, config Config) {
 	id, hard := readBounded(r), readHard(r)
 	snapshot := readSnapshot(r, config.maxSnapshot())
 	entries := readEntries(r, snapshot.GetMetadata().GetIndex()+1, maxEntriesInRecord)
-	if id == 0 {
+	// New validates the members when it restores a snapshot, but index 0 means that there is none.
+	meta := snapshot.GetMetadata()
+	hasStrayMembers := meta.GetIndex() == 0 && meta.GetConfState().Equivalent(newGroup().conf) != nil
+	if id == 0 || hasStrayMembers {
 		r.Fail(wire.Malformed)
 	}
 	if r.Err() != nil {

@@ -50,11 +50,12 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 	case pb.MsgApp:
 		return validateAppend(message)
 	case pb.MsgHeartbeat:
-		last := uint64(0)
+		var last, term uint64
 		if own {
 			last = m.durable.log.last()
+			term = m.term
 		}
-		if message.GetCommit() > last && message.GetTerm() >= m.term {
+		if message.GetCommit() > last && message.GetTerm() >= term {
 			// A leader sends no commit index beyond what this node has acknowledged.
 			return BadIndex, false
 		}
