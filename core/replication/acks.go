@@ -103,22 +103,23 @@ func (m *Machine) WantApplied(wanted bool) {
 }
 
 // announceCommit sends the commit point to the replicas that have entries to apply, so that reads
-// there do not lag until the next beacon. It waits while entries are in flight, because their
-// acknowledgement moves the commit point again within a round trip. It also waits briefly if it
-// expects the next entry (batching.go).
+// there do not lag until the next beacon. A notice may wait briefly (batching.go), but never for the
+// replica or for the primary's role. It asks for no answer and restarts no grace period, so it also goes
+// to a replica that counts as silent, and from a primary that is giving way.
 func (m *Machine) announceCommit() {
 	p := m.primary
 	for _, f := range p.others {
 		applicable := min(m.commitNotice(), f.match)
-		follows := f.matched && f.fullSync == nil && !f.silent()
+		follows := f.matched && f.fullSync == nil
+		needsAnswer := p.applyWanted && !f.silent() && !p.yielded
 		switch {
-		case !follows || p.yielded || applicable <= f.applied:
-		case p.applyWanted && f.prompted < applicable:
+		case !follows || applicable <= f.applied:
+		case needsAnswer && f.prompted < applicable:
 			f.announced = m.commitNotice()
 			f.prompted = applicable
 			m.send(f.id, &message{kind: messageBeacon, stamp: p.stamp, committed: m.commitNotice()})
 		case f.announced >= applicable:
-		case !f.batching.noticeDue(m.now) || f.sent != f.match:
+		case !f.batching.noticeDue(m.now, f.sent > f.match):
 			m.Marks.HitIf(f.sent == f.match, marks.NoticeDelayed)
 			continue
 		default:

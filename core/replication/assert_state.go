@@ -68,6 +68,8 @@ func (m *Machine) assertPrimary() {
 	m.assert(wakeAt <= p.from || m.now >= p.from, "the node wakes when it may serve")
 	for _, f := range p.others {
 		m.assertFollower(f)
+		lacksNotice := f.matched && f.fullSync == nil && max(f.applied, f.announced) < min(m.commitNotice(), f.match)
+		m.assert(!lacksNotice || wakeAt <= m.now+nearby, "a replica that has committed entries soon learns that it may apply them")
 		if leased && slices.Contains(m.shard.InSync, f.id) {
 			m.assert(f.confirmed > p.leaseFloor && m.now < f.confirmed+m.options.Lease, "each in-sync replica has granted the lease")
 		}

@@ -9,7 +9,8 @@ import "time"
 //     Nagle's algorithm. A distant replica gets them at once, because the wait would then cost
 //     clients more than the messages do.
 //   - If a client sends each write as soon as it has the previous reply, the commit notice waits
-//     briefly, because the next entry carries the commit point anyway.
+//     briefly, because the next entry carries the commit point anyway. It also waits if entries are in
+//     flight, because their acknowledgement moves the commit point again.
 
 const (
 	// nearby is the round trip below which entries wait, and the longest delay of a commit notice.
@@ -61,11 +62,11 @@ func (b *batching) entriesWait(now time.Duration, bytes uint64) bool {
 func (b *batching) noticeDelay() time.Duration { return min(b.latest, nearby) }
 
 // noticeDue is called while the replica lacks the commit point. It reports whether the primary has
-// waited long enough for the next entry.
-func (b *batching) noticeDue(now time.Duration) bool {
+// waited long enough for the next entry, or for the acknowledgement of those in flight.
+func (b *batching) noticeDue(now time.Duration, inFlight bool) bool {
 	if b.noticeAt == 0 {
 		b.noticeAt = now
-		if b.backToBack {
+		if b.backToBack || inFlight {
 			b.noticeAt += b.noticeDelay()
 		}
 	}

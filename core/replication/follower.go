@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -95,14 +96,12 @@ func (f *follower) waits() bool {
 
 // followerDeadline returns when the primary next has something to send to a member.
 func (m *Machine) followerDeadline(f *follower) time.Duration {
+	deadline := cmp.Or(f.batching.noticeAt, Never)
 	// The next answer makes room for more parts.
 	if f.silent() || f.parted != nil || m.primary.aside.active() {
-		return Never
+		return deadline
 	}
-	deadline := m.pageDue(f)
-	if f.batching.noticeAt != 0 && f.sent == f.match {
-		deadline = min(deadline, f.batching.noticeAt)
-	}
+	deadline = min(deadline, m.pageDue(f))
 	if f.hasLoss() {
 		deadline = min(deadline, f.resend.notBefore)
 	}
