@@ -39,6 +39,38 @@ func TestWritesWaitForTheRemovalOfReleasedRecords(t *testing.T) {
 	}
 }
 
+func TestPagesWaitForTheRemovalOfReleasedRecords(t *testing.T) {
+	files, removing := int64(0), false
+	options := dataOptions(settings.FsyncEverySecond)
+	options.Scale = 50
+	options.MeasureLog = func() (int64, bool) { return files, removing }
+	h := openHarness(t, options)
+	h.open(1)
+	h.do(0, "BGREWRITEAOF")
+	h.endRewrite()
+	removing = true
+	for i := 0; i < 20 && h.do(0, "SET a "+strings.Repeat("v", 1000)) == replyOK; i++ {
+		h.persistData()
+		files += 1000
+	}
+	rewrites := func() uint64 {
+		for range 20 {
+			h.clock.Now += 5 * time.Millisecond
+			h.step(&DeadlineReached{})
+			h.persistData()
+		}
+		return h.node.store.Rewriter.Progress().Count
+	}
+	h.do(1, "BGREWRITEAOF")
+	if got := rewrites(); got != 1 {
+		t.Errorf("%d rewrites have ended while the files were too large, want only the first", got)
+	}
+	removing = false
+	if got := rewrites(); got != 2 {
+		t.Errorf("%d rewrites have ended after the removal, want 2", got)
+	}
+}
+
 func TestRewriteSoonAfterAnotherIsDelayedWithinLimits(t *testing.T) {
 	const least = 20 << 10
 	h := dataHarness(t, settings.FsyncEverySecond)

@@ -253,6 +253,9 @@ func (s *Store) rewriteWaits() bool {
 	if s.Status.Stopping && !s.integrity.rewritesGap() {
 		return true
 	}
+	if s.Rewriter.removal.behind {
+		return true // pages enlarge the files as writes do
+	}
 	if s.machine != nil {
 		return s.machine.Incomplete() // the running full sync replaces the log's contents anyway
 	}

@@ -27,7 +27,8 @@ import (
 //
 // All but the last are put off while a script is suspended, while a full sync is incomplete, until
 // a restarted node has handed its log to replication, while a replica has more than
-// maxRewrittenTail bytes of unapplied entries, and while the disk has no room for them.
+// maxRewrittenTail bytes of unapplied entries, while the removal of released records is behind, and
+// while the disk has no room for them.
 //
 // Writes pay for the pages of a running rewrite in their own step, which slows clients down. Where
 // that is not enough, holdsWrites makes them wait: for the start of a rewrite, for its pages, or for
@@ -38,7 +39,7 @@ import (
 //	128 MiB   writes while a rewrite is due (maxDelayBytes)
 //	 96 MiB   released records in the segment in which the last rewrite began (maxQueuedAtBegin)
 //	 64 MiB   writes that are not paid for (maxOwed)
-//	 64 MiB   writes before the first released segments are removed (removal.go)
+//	 64 MiB   writes and pages before the first released segments are removed (removal.go)
 //	 80 MiB   on a replica, maxOverrun at each of those four waits, and maxRewrittenTail
 type Rewriter struct {
 	// machine writes the pages and paces them.
