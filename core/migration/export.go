@@ -344,7 +344,7 @@ func (m *Machine) pageDeadline(e *export) time.Duration {
 		return Never
 	}
 	due := e.pace.Due(m.at.Commands + e.hints.commands)
-	if m.isBehind(e) {
+	if m.isOutpaced(e) {
 		due = min(due, m.at.Now)
 	} else if e.hints.holdsPages() {
 		return Never
@@ -355,8 +355,8 @@ func (m *Machine) pageDeadline(e *export) time.Duration {
 	return max(due, e.bandwidthAt)
 }
 
-// isBehind reports whether clients have added so much that the next page must not wait.
-func (m *Machine) isBehind(e *export) bool {
+// isOutpaced reports whether clients have added so much that the next page must not wait.
+func (m *Machine) isOutpaced(e *export) bool {
 	return e.pace.owed(m.space.Bytes()) >= m.space.Scale().Of(pageBytes)
 }
 
@@ -376,7 +376,7 @@ func (m *Machine) forward(e *export, mutation *keyspace.Mutation) (advance bool)
 		return false
 	}
 	e.pace.ahead += int64(len(mutation.Key)+len(mutation.Value)) + mutationBytes
-	return m.isBehind(e)
+	return m.isOutpaced(e)
 }
 
 // maySeal reports whether the backlog is short enough to freeze the slots.
