@@ -111,7 +111,8 @@ func (b *boot) checkProposals(*facts.Step) {
 		case topology.Reconfigure:
 			b.checkProposedMembers(&c)
 		case topology.CloseImports:
-			if slot, _ := c.Slots.Next(0); c.Target == own.ID && b.Imports(slot) {
+			// A loading node accepts no keys, and has yet to check whether it reuses a boot number.
+			if slot, _ := c.Slots.Next(0); c.Target == own.ID && b.Imports(slot) && !b.Loading() {
 				b.Failf("pending proposal", "accepts keys of slot %d, although %v can still commit", slot, change)
 			}
 		case topology.TransferSlots:

@@ -40,12 +40,13 @@ func TestSourceHasNoKeysWhileItsTransferCanCommit(t *testing.T) {
 func TestTargetAcceptsNoKeysWhileItsImportCanClose(t *testing.T) {
 	const source, target = 0, 1
 	for _, test := range []struct {
-		name              string
-		proposer          int
-		forgotten, passes bool
+		name                     string
+		proposer                 int
+		forgotten, loads, passes bool
 	}{
 		{name: "its own abort", proposer: target},
 		{name: "its own abort while it is forgotten", proposer: target, forgotten: true},
+		{name: "its own abort while it loads", proposer: target, loads: true, passes: true},
 		{name: "another node's proposal", proposer: source},
 		{name: "another node forgets it", proposer: source, forgotten: true, passes: true},
 	} {
@@ -55,6 +56,7 @@ func TestTargetAcceptsNoKeysWhileItsImportCanClose(t *testing.T) {
 			run.Open(slot)
 			run.Leaving[target] = test.forgotten
 			n.Importing.Add(slot)
+			n.IsLoading = test.loads
 			shard := n.Config.Shards()[target]
 			primary, _ := n.Config.Node(shard.Primary)
 			run.Fakes[test.proposer].Facts.Proposes.Emit(topology.CloseImports{

@@ -46,6 +46,8 @@ type Node struct {
 	OwesNothing bool
 	// InScript is the result of ScriptRuns.
 	InScript bool
+	// IsLoading is the result of Loading.
+	IsLoading bool
 	// Migrating is the result of Migration.
 	Migrating migration.Machine
 	// InTransit has the keys that the node is sending to another.

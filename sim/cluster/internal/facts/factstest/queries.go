@@ -30,7 +30,6 @@ func (idle) Idle() bool                              { return true }
 func (idle) Incarnation(topology.NodeID) uint64      { return 0 }
 func (idle) KnowsAddress(int) bool                   { return true }
 func (idle) LacksKeys() bool                         { return false }
-func (idle) Loading() bool                           { return false }
 func (idle) DataLogSize() int64                      { return 0 }
 func (idle) Loads() bool                             { return false }
 func (idle) LogFailed(core.LogID) bool               { return false }
@@ -85,6 +84,9 @@ func (n *Node) Owned() slots.Set { return n.Config.SlotsOf(n.Facts.Shard().ID) }
 
 // Imports implements facts.View.
 func (n *Node) Imports(slot slots.Slot) bool { return n.Importing.Contains(slot) }
+
+// Loading implements facts.View.
+func (n *Node) Loading() bool { return n.IsLoading }
 
 // ScriptRuns implements facts.View.
 func (n *Node) ScriptRuns() bool { return n.InScript }
