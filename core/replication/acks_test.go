@@ -32,3 +32,19 @@ func TestCommitNoticeWaitsOnlyBriefly(t *testing.T) {
 		}
 	}
 }
+
+func TestSuccessorLearnsOfCommitsButGrantsNoLease(t *testing.T) {
+	for _, stamp := range []time.Duration{noAnswer, time.Second} {
+		m, _ := replicaOfOnePrimary(true)
+		m.now = time.Minute
+		m.replica.match = m.log.last().Number
+		m.replica.proposing = true
+		m.handlePrimary(1, &message{kind: messageBeacon, stamp: stamp, committed: m.replica.match})
+		if m.committed != m.replica.match {
+			t.Errorf("stamp %v: the commit point is %d, want %d", stamp, m.committed, m.replica.match)
+		}
+		if m.replica.ackDue || m.promised == m.now {
+			t.Errorf("stamp %v: the successor answers the old primary", stamp)
+		}
+	}
+}

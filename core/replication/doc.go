@@ -53,10 +53,10 @@
 //     still receives raft's commits. Until then it leaves the set unchanged, and soon stops sending
 //     beacons, so that a replica can take over. So does any primary that cannot commit a change for
 //     which its writes wait.
-//   - R6. A replica that proposes itself ignores the old primary until it knows the outcome. It
-//     serves once two conditions hold. First, the in-sync members have exactly its log, which it
-//     ensures by committing an empty entry of its own epoch. Second, a grace period has passed
-//     since it last answered a beacon, so no other primary holds a lease.
+//   - R6. A replica that proposes itself takes only commit points from the old primary until it
+//     knows the outcome. It serves once two conditions hold. First, the in-sync members have
+//     exactly its log, which it ensures by committing an empty entry of its own epoch. Second, a
+//     grace period has passed since it last answered a beacon, so no other primary holds a lease.
 //   - R7. Only the primary adds a member to the set, once that member's log has matched in this
 //     epoch and has every committed entry. Acknowledgements from an
 //     earlier boot or epoch do not count, and the member must have answered since the shard's

@@ -70,14 +70,20 @@ type replica struct {
 func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r := &m.replica
 	r.primaryBoot = max(r.primaryBoot, boot)
+	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
 	if r.proposing {
-		return // R6: ignore the old primary until the outcome is known or cannot be learned
+		// R6: ignore the old primary until the outcome is known or cannot be learned. Its commit
+		// point holds whatever the outcome, and this node's readers need it.
+		if boot == serving.Boot && boot == r.primaryBoot {
+			m.commitTo(min(message.committed, r.match))
+		}
+		return
 	}
 	if message.kind == messageYield {
 		m.handleYield(boot, message)
 		return
 	}
-	if serving, _ := m.shard.InSyncReplica(m.shard.Primary); serving.Boot != boot {
+	if serving.Boot != boot {
 		r.ackDue = r.ackDue || boot > serving.Boot // a restarted primary asks where the log ends
 		return
 	}

@@ -10,8 +10,8 @@ import (
 
 // A primary accepts no write if its sync hangs, if it hears no replica, or if writes wait for a
 // change of the in-sync set that it cannot commit. Its beacons, which may still arrive, would keep the
-// replicas from taking over, so it stands aside: it sends them nothing, like a primary whose write to
-// the disk blocks, and one of them takes over after the grace period.
+// replicas from taking over, so it stands aside: it sends them nothing but commit notices,
+// and one of them takes over after the grace period.
 //
 // It does not hand over, because a handover waits for the log to commit unless the log has failed,
 // and the obstacle may still go away. If it does so before the takeover, the primary goes on, and
