@@ -129,7 +129,8 @@ func decodeChange(data []byte) (*pb.ConfChangeV2, []Member, error) {
 func (g *group) accepts(change *pb.ConfChangeV2, added []Member) bool {
 	next := *g
 	for _, m := range added {
-		if m.ID < g.nextID || m.Node.IsZero() || g.memberOf(m.Node) != 0 {
+		isFreeID := m.ID >= g.nextID && m.ID < MaxIndex
+		if !isFreeID || m.Node.IsZero() || g.memberOf(m.Node) != 0 {
 			return false
 		}
 	}

@@ -84,7 +84,7 @@ func (m *Machine) checkBounds() error {
 func (l *entryLog) check() error {
 	index, term := l.before, l.beforeTerm
 	for _, e := range l.entries {
-		if e.GetIndex() != index+1 || e.GetTerm() < term {
+		if e.GetIndex() != index+1 || e.GetTerm() < max(term, 1) {
 			return fmt.Errorf("consensus: entry %d of term %d follows entry %d of term %d",
 				e.GetIndex(), e.GetTerm(), index, term)
 		}

@@ -112,6 +112,9 @@ func TestNoMessageMakesRaftPanic(t *testing.T) {
 			if err != nil && !errors.As(err, &refusal) && !errors.As(err, &unreadable) {
 				t.Fatal(err)
 			}
+			if rapid.IntRange(0, 2).Draw(t, "more in this step") == 2 {
+				continue
+			}
 			out := h.machine.Take()
 			if len(out.Records) > 0 {
 				h.machine.Persisted(g.now, out.Records[len(out.Records)-1].Position)
@@ -257,6 +260,84 @@ func TestCheckpointRemembersOnlyAppliedAndRecentProposals(t *testing.T) {
 		snapshot.Data = appendBody(nil, g, &list{})
 		if _, _, err := readBody(snapshot, DefaultConfig().MaxState); (err == nil) != c.valid {
 			t.Errorf("proposals %d and %d in a checkpoint of index %d: %v", c.oldest, c.newest, applied, err)
+		}
+	}
+}
+
+// newFollower returns the founder with raft ID 1 of a group of three.
+func newFollower(t *testing.T) *Machine {
+	t.Helper()
+	record := FoundingRecord(smallConfig(), []wire.NodeID{nodeID(0), nodeID(1), nodeID(2)}, nodeID(0), &list{})
+	m, err := New(smallConfig(), 0, nodeID(0), &list{}, newTestGroup(1, 1, smallConfig(), nil).source, [][]byte{record})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestHeartbeatCannotCommitEntriesThatWereJustReplaced(t *testing.T) {
+	entries := func(term uint64, count int) packet {
+		return packet{kind: packetRaft, raft: &pb.Message{
+			Type: pb.MsgApp.Enum(), Term: &term, Index: new(uint64(1)), LogTerm: new(uint64(1)),
+			Entries: slices.Repeat([]*pb.Entry{{Term: &term}}, count),
+		}}
+	}
+	heartbeat := func(commit uint64) packet {
+		return packet{kind: packetRaft, raft: &pb.Message{Type: pb.MsgHeartbeat.Enum(), Term: new(uint64(3)), Commit: &commit}}
+	}
+	snapshot := newFollower(t).durable.log.snapshot
+	snapshot.Metadata.Index = new(uint64(2))
+	snapshot.Metadata.Term = new(uint64(3))
+	body := appendSnapshot(nil, snapshot)
+
+	for name, c := range map[string]struct {
+		before   packet
+		replaces bool
+	}{
+		"an entry of a later term": {entries(3, 1), true},
+		"a snapshot":               {packet{kind: packetChunk, term: 3, index: 2, total: uint64(len(body)), data: body}, true},
+		"a repeated entry":         {entries(2, 1), false},
+		"a former leader's entry":  {entries(1, 1), false},
+	} {
+		m := newFollower(t)
+		receive := func(p packet) error {
+			p.from = 2
+			p.to = 1
+			return m.Receive(0, nodeID(1), p.append(nil))
+		}
+		mustAccept := func(p packet) {
+			t.Helper()
+			if err := receive(p); err != nil {
+				t.Fatalf("after %s: %v", name, err)
+			}
+		}
+		mustAccept(entries(2, 3))
+		m.Take()
+		mustAccept(c.before)
+		mustAccept(heartbeat(1))
+		if err := receive(heartbeat(4)); (err != nil) != c.replaces {
+			t.Errorf("after %s, a heartbeat that commits the former log gives %v", name, err)
+		}
+		m.Take()
+		mustAccept(heartbeat(2))
+	}
+}
+
+func TestLogHasNoEntryOfTermZero(t *testing.T) {
+	for term := range uint64(2) {
+		log := entryLog{hard: &pb.HardState{Term: &term}, entries: []*pb.Entry{{Index: new(uint64(1)), Term: &term}}}
+		if err := log.check(); (err == nil) != (term > 0) {
+			t.Errorf("an entry of term %d: %v", term, err)
+		}
+	}
+}
+
+// A checkpoint stores the next raft ID, which must therefore stay in range.
+func TestChangeCannotUseUpTheRaftIDs(t *testing.T) {
+	change := &pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(uint64(2))}}}
+	for _, id := range []uint64{MaxIndex - 1, MaxIndex} {
+		if accepted := newFollower(t).group.accepts(change, []Member{{ID: id, Node: nodeID(5)}}); accepted != (id < MaxIndex) {
+			t.Errorf("a member with ID %d: accepted is %v", id, accepted)
 		}
 	}
 }

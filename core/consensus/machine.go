@@ -105,6 +105,9 @@ type Machine struct {
 	contacts  []Member // senders that are not members as far as this node knows
 	transfers []transfer
 	incoming  *incomingSnapshot
+	// firstConflict is the lowest index at which a leader has contradicted durable.log since the
+	// last Take, or 0. Raft may have truncated its log there, and only Take updates durable.log.
+	firstConflict uint64
 
 	// Output for the next Take.
 	sends   []Send
@@ -251,6 +254,7 @@ func (m *Machine) restore(snapshot *pb.Snapshot) error {
 func (m *Machine) Take() Output {
 	m.beginCall(m.now)
 	m.processReady()
+	m.firstConflict = 0
 	if m.asserts {
 		m.assertTaken()
 	}

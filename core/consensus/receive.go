@@ -230,6 +230,9 @@ func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
 	if granted || heard {
 		m.resetElectionTimer()
 	}
+	if heard {
+		m.recordConflicts(message)
+	}
 	if message.GetType() == pb.MsgAppResp {
 		m.endStaleTransfer(message)
 	}

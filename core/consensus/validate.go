@@ -52,7 +52,7 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 	case pb.MsgHeartbeat:
 		var last, term uint64
 		if own {
-			last = m.durable.log.last()
+			last = m.lastUndisputed()
 			term = m.term
 		}
 		if message.GetCommit() > last && message.GetTerm() >= term {
@@ -73,6 +73,30 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 		}
 	}
 	return 0, true
+}
+
+// lastUndisputed returns the last index up to which raft's log is sure to equal durable.log.
+func (m *Machine) lastUndisputed() uint64 {
+	if m.firstConflict == 0 {
+		return m.durable.log.last()
+	}
+	return min(m.firstConflict-1, m.durable.log.last())
+}
+
+// recordConflicts compares the entries or the snapshot in a leader's message with durable.log.
+func (m *Machine) recordConflicts(message *pb.Message) {
+	compare := func(index, term uint64) {
+		stored, ok := m.durable.log.term(index)
+		if ok && stored != term && index <= m.lastUndisputed() {
+			m.firstConflict = index
+		}
+	}
+	for _, e := range message.GetEntries() {
+		compare(e.GetIndex(), e.GetTerm())
+	}
+	if snapshot := message.GetSnapshot().GetMetadata(); snapshot != nil {
+		compare(snapshot.GetIndex(), snapshot.GetTerm())
+	}
 }
 
 // validateAppend validates a MsgApp. Starting from the term of the preceding entry, the terms must
