@@ -48,3 +48,21 @@ func TestSuccessorLearnsOfCommitsButGrantsNoLease(t *testing.T) {
 		}
 	}
 }
+
+func TestSuccessorLimitsWhatItTakesAsCommitted(t *testing.T) {
+	const matched = 3
+	for name, c := range map[string]struct{ boot, latestBoot, want uint64 }{
+		"the epoch's boot":      {boot: 1, latestBoot: 1, want: matched},
+		"a later boot":          {boot: 2, latestBoot: 1},
+		"a boot that has ended": {boot: 1, latestBoot: 2},
+	} {
+		m, _ := replicaOfOnePrimary(true)
+		m.replica.match = matched
+		m.replica.primaryBoot = c.latestBoot
+		m.replica.proposing = true
+		m.handlePrimary(c.boot, &message{kind: messageBeacon, committed: matched + 1})
+		if m.committed != c.want {
+			t.Errorf("after a notice from %s, the commit point is %d, want %d", name, m.committed, c.want)
+		}
+	}
+}
