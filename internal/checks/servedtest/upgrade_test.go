@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	lastRelease = "029bd9a8"
+	lastRelease = "a87aa0d9"
 	command     = "../../../cmd/embernode"
 )
 
