@@ -17,6 +17,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
+	"github.com/ember-cluster/ember/sim/cluster/internal/service"
 )
 
 // Ports of every simulated node.
@@ -38,6 +39,9 @@ type Cluster struct {
 	// drills is nil unless the run is a lifetime, or Config.HoldFaults is set.
 	drills     *drill.Runner
 	isLifetime bool
+	// probe is nil unless Config.ProbeInterval is set.
+	probe *drill.Probe
+	meter *service.Meter
 	// heldFor is how long the prober has delayed the heal.
 	heldFor  time.Duration
 	features features
@@ -106,9 +110,13 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	c.clients = c.newClients()
 	c.operators = operator.NewGroup(c.env, c.aims, c.nodes, config.Operators, cmp.Or(config.ElectionTimeout, time.Second)/2)
 	c.addDrills()
+	if config.ProbeInterval > 0 {
+		c.probe = drill.NewProbe(c.env, config.ProbeInterval)
+	}
 	if err := c.layOut(); err != nil {
 		return nil, err
 	}
+	c.meter = service.NewMeter(c.facts)
 	c.liveness = check.Watch(c.facts, c.env.Goals)
 	c.facts.Committed.Subscribe(c.onCommitted)
 	c.facts.Booted.Subscribe(c.features.watch)

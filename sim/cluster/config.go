@@ -181,6 +181,9 @@ type Config struct {
 	// HoldFaults delays the heal, with the outages that last beyond Chaos, until a client has
 	// written to each shard that must serve in spite of them.
 	HoldFaults bool
+	// ProbeInterval, if not 0, adds a client that sends a write to each shard this often, always to
+	// its current primary. Result.Service then has every outage, to within that interval.
+	ProbeInterval time.Duration
 	// Exercises has no effect. It made a client send administrative commands after the final reads.
 	// Saved runs may still set it.
 	Exercises bool
@@ -412,6 +415,8 @@ func (c *Config) validate() error {
 	case min(c.ReplyBurst, c.QueryBuffer) < 0, c.LogSegment < 0, c.ShutdownTimeout < 0,
 		min(c.StreamIdle, c.ExpiryInterval, c.Lease, c.ScriptPause) < 0:
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
+	case c.ProbeInterval != 0 && (c.ProbeInterval < time.Millisecond || c.ProbeInterval > time.Second):
+		return errors.New("cluster: the interval of the probe must be from 1ms to 1s")
 	case c.SavePoint < 0:
 		return errors.New("cluster: the save point cannot be negative")
 	case c.Backlog < 0:

@@ -39,6 +39,9 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 func (c *Cluster) endFacts(history facts.History) *facts.End {
 	end := &facts.End{History: history}
 	end.Shutdowns = c.operators.Shutdowns()
+	if c.probe != nil {
+		end.Probes = c.probe.Writes
+	}
 	return end
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
+	"github.com/ember-cluster/ember/sim/cluster/internal/service"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -21,6 +22,7 @@ type Result struct {
 	// Audit counts the operations that were judged and the acknowledged writes that were lost.
 	Audit   Audit   `json:"audit"`
 	Changes Changes `json:"changes"`
+	Service Service `json:"service"`
 	// Marks has the coverage counters that were hit; see package marks.
 	Marks map[string]uint64 `json:"marks,omitempty"`
 	// History is the clients' history.
@@ -53,6 +55,15 @@ type Changes struct {
 	Migrations int `json:"migrations"`
 	SlotsMoved int `json:"slots_moved"`
 }
+
+// Service is what the clients of a run got. It has the fields Outages, LongestOutage, Downtime,
+// Requests, Failed, MedianLatency, P99Latency, MaxLatency, Redirects and PrimaryChanges; see
+// [service.Service].
+type Service = service.Service
+
+// Outage is a time of at least 100 ms in which a shard answered no write, although clients kept
+// trying. It has the fields Shard, Start, Length and Fault; see [service.Outage].
+type Outage = service.Outage
 
 // Run runs a cluster through both phases and checks it. It returns an error if the configuration or
 // the plan is invalid. A failure of the run itself is reported in the result.
@@ -206,6 +217,7 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Marks = c.facts.Marks.ByName()
 	m := c.nodes.Milestones
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
+	r.Service = c.meter.Measure(&end.History, m.ShardName)
 	r.Redirects.Moved, r.Redirects.Ask = c.clients.Redirects()
 	return r
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/drill"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -20,6 +21,9 @@ func (c *Cluster) heal() {
 	core := append(c.Config.ClientNames(), c.Config.OperatorNames()...)
 	if c.drills != nil {
 		core = append(core, c.drills.HostName())
+	}
+	if c.probe != nil {
+		core = append(core, drill.ProbeHost)
 	}
 	for i, h := range c.env.Hosts {
 		if c.env.Goals.Healed(i) {

@@ -95,7 +95,7 @@ func (c *Config) groups() []group {
 			duration("chaos", &c.Chaos), duration("settle", &c.Settle), integer("step-budget", &c.StepBudget),
 			flag("drop-backlog", &c.DropBacklog), flag("hold-faults", &c.HoldFaults), flag("exercises", &c.Exercises),
 			flag("lossless", &c.Lossless), duration("longest-write", &c.LongestWrite), duration("longest-outage", &c.LongestOutage),
-			flag("porcupine-only", &c.PorcupineOnly),
+			flag("porcupine-only", &c.PorcupineOnly), duration("probe", &c.ProbeInterval),
 		}},
 		{"cluster", []field{
 			flag("full-coverage", &c.FullCoverage), flag("reads-when-down", &c.AllowReadsWhenDown), integer("reply-burst", &c.ReplyBurst),

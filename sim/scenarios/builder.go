@@ -315,6 +315,7 @@ func run(name string, config cluster.Config, plan sim.Plan) (*Outcome, error) {
 	}
 	return &Outcome{
 		Report: result.Report, Operations: result.Operations, Redirects: result.Redirects, Changes: result.Changes, Audit: result.Audit,
+		Service: result.Service,
 		Setting: describe(&config), Marks: result.Marks, Result: result,
 	}, nil
 }

@@ -69,6 +69,7 @@ type Outcome struct {
 	Operations cluster.Operations `json:"operations"`
 	Redirects  cluster.Redirects  `json:"redirects"`
 	Changes    cluster.Changes    `json:"changes"`
+	Service    cluster.Service    `json:"service"`
 	Audit      cluster.Audit      `json:"audit"`
 	// Marks holds the number of hits of each mark in package marks. It is nil for a scenario
 	// without nodes.

@@ -187,6 +187,7 @@ var dependencies = []row{
 		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model"}},
 	{packages: "sim/cluster/internal/expectation", ours: []string{
 		"core/**", "sim", "sim/internal/spec", "storage", "sim/cluster/internal/facts"}},
+	{packages: "sim/cluster/internal/service", ours: []string{"core/topology", "sim", "sim/cluster/internal/facts"}},
 	{packages: "sim/cluster/internal/layout", ours: []string{"core/**", "sim", "transport"}},
 	{packages: "sim/cluster/internal/env", ours: []string{
 		"core/**", "sim", "sim/internal/spec",
@@ -218,7 +219,7 @@ var dependencies = []row{
 		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
 		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
 		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client/**",
-		"sim/cluster/internal/operator", "sim/cluster/internal/drill",
+		"sim/cluster/internal/operator", "sim/cluster/internal/drill", "sim/cluster/internal/service",
 		"internal/story", "sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",

@@ -23,6 +23,7 @@ func (op *Operation) facts(drift time.Duration) facts.Operation {
 		ID: op.ID, Client: op.Client, Args: op.Args, Call: op.Call, Return: op.Return, Reply: op.Reply,
 		Answered: op.Outcome == Answered, Refused: op.Outcome == Refused, Attempts: attempts,
 		ReadOnly: op.readOnly, Blocking: op.blocking, CrossSlot: op.crossSlot, Composed: op.composed,
+		Slot: op.slot, Keyed: op.keyed,
 	}
 	if o.Answered {
 		o.MinWait = op.minWait(drift)

@@ -44,8 +44,9 @@ type Operation struct {
 	// crossSlot is set if the keys are in several slots, so that the cluster must refuse the
 	// command.
 	crossSlot bool
-	// slot is the slot of the first key, if there is one.
-	slot slots.Slot
+	// slot is the slot of the first key, if keyed is set.
+	slot  slots.Slot
+	keyed bool
 	// composed is set for an operation of package compose.
 	composed *facts.Composed
 }
@@ -103,6 +104,7 @@ func (h *History) start(t *task, now time.Duration) {
 	}
 	t.op.ID = len(h.Operations)
 	t.op.Call = now
+	t.op.keyed = t.keyed
 	h.Operations = append(h.Operations, t.op)
 	h.byClient[t.op.Client] = append(h.byClient[t.op.Client], t.op)
 }

@@ -4,6 +4,7 @@
 //
 //	drill*.go      short drills that each test one statement of the manual
 //	lifetime*.go   a long drill, which takes its next step as soon as all nodes are ready
+//	probe.go       a client that keeps trying to write to every shard
 //	prober.go      writes to every shard while the last faults are held
 //
 // # What a drill may demand

@@ -3,7 +3,6 @@ package drill
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -156,18 +155,6 @@ func (r *Runner) probe(id topology.ShardID) (served bool, excuse spec.Condition,
 	return answer.ok, 0, fmt.Sprintf("%s replies %q", primary.Host.Name(), answer.text)
 }
 
-// probeKey returns a key in a slot of a shard that is not migrating, or "".
-func probeKey(state *topology.State, shard topology.ShardID) string {
-	stable := stableSlots(state, shard)
-	key := append(make([]byte, 0, 16), "probe"...)
-	for i := int64(0); !stable.Empty(); i++ {
-		if numbered := strconv.AppendInt(key, i, 10); stable.Contains(slots.Of(numbered)) {
-			return string(numbered)
-		}
-	}
-	return ""
-}
-
 // serviceOf describes a shard to the specification.
 func (r *Runner) serviceOf(state *topology.State, shard *topology.Shard) *spec.Service {
 	s := &spec.Service{MinInSync: 1}
@@ -285,16 +272,4 @@ func (r *Runner) working(id topology.NodeID, state *topology.State) *facts.Node 
 		return nil
 	}
 	return n
-}
-
-// stableSlots returns the slots of a shard that are not migrating.
-func stableSlots(state *topology.State, shard topology.ShardID) slots.Set {
-	stable := state.SlotsOf(shard)
-	for _, migration := range state.Migrations() {
-		stable = stable.Subtract(migration.Slots)
-	}
-	for _, open := range state.OpenSlots() {
-		stable.Remove(open.Slot)
-	}
-	return stable
 }

@@ -31,6 +31,8 @@ type History struct {
 	Loads         []*LibraryLoad
 	Rounds        []*ReplicaRound
 	Backups       []*Backup
+	// Probes has the writes of drill.Probe.
+	Probes []Write
 	// Flushes has the times at which clients sent FLUSHALL, unless they got an error.
 	Flushes []time.Duration
 	// Shutdowns has the times at which operators sent SHUTDOWN.
@@ -50,10 +52,31 @@ type Operation struct {
 	// ReadOnly is set if the command only reads, or if the transaction only reads or will not run.
 	// CrossSlot is set if the cluster must refuse it, because its keys are in several slots.
 	ReadOnly, Blocking, CrossSlot bool
+	// Slot is that of the first key, if the operation is Keyed.
+	Slot  slots.Slot
+	Keyed bool
 	// MinWait is how long after its call a blocking command may reply nil at the earliest.
 	MinWait time.Duration
 	// Composed is nil unless the operation is from package compose.
 	Composed *Composed
+}
+
+// Write is a client's attempt to get a write accepted.
+type Write struct {
+	Slot slots.Slot
+	// End is when it was Answered or given up, or 0 while it waits.
+	Call, End time.Duration
+	Answered  bool
+}
+
+// Redirects counts the replies MOVED and ASK that the operation has got.
+func (op *Operation) Redirects() (count int) {
+	for i := range op.Attempts {
+		if refusal := op.Attempts[i].Refusal; strings.HasPrefix(refusal, "MOVED ") || strings.HasPrefix(refusal, "ASK ") {
+			count++
+		}
+	}
+	return count
 }
 
 // Attempt is one transmission of an operation, as in package cluster, and what the node did.

@@ -172,6 +172,14 @@ type Change struct {
 	Before, After *topology.State
 }
 
+// ChangesPrimary reports whether the change gives a shard another primary.
+func (c *Change) ChangesPrimary() bool {
+	return slices.ContainsFunc(c.After.Shards(), func(shard topology.Shard) bool {
+		old, existed := c.Before.Shard(shard.ID)
+		return existed && old.Primary != shard.Primary
+	})
+}
+
 // BadDataError is the start error of a node that refuses its data.
 type BadDataError struct{ Reason error }
 

@@ -46,7 +46,7 @@ func (m *Milestones) Observe(state *topology.State) {
 	if before == nil {
 		for _, id := range m.Run.IDs {
 			if shard, ok := state.ShardOf(id); ok && !state.SlotsOf(shard.ID).Empty() {
-				m.shardName(shard.ID)
+				m.ShardName(shard.ID)
 			}
 		}
 		return
@@ -58,7 +58,7 @@ func (m *Milestones) Observe(state *topology.State) {
 			m.Failovers++
 			m.all = append(m.all, view.Milestone{
 				Start: now, End: now, Kind: "failover", Label: from + " → " + to,
-				Text: fmt.Sprintf("%s replaces %s as the primary of %s", to, from, m.shardName(shard.ID)),
+				Text: fmt.Sprintf("%s replaces %s as the primary of %s", to, from, m.ShardName(shard.ID)),
 			})
 		}
 	}
@@ -111,7 +111,7 @@ func (m *Milestones) endMove(now time.Duration, ended *move, state *topology.Sta
 	if count > 1 {
 		what = fmt.Sprint(count, " slots")
 	}
-	source, target := m.shardName(ended.source), m.shardName(ended.target)
+	source, target := m.ShardName(ended.source), m.ShardName(ended.target)
 	label := what + " → " + target
 	text := fmt.Sprintf("%s moved from %s to %s, %s", what, source, target, how)
 	if ownedBy(state, ended.first, ended.target) {
@@ -127,8 +127,8 @@ func (m *Milestones) endMove(now time.Duration, ended *move, state *topology.Sta
 	delete(m.begun, ended.first)
 }
 
-// shardName returns a short name for a shard.
-func (m *Milestones) shardName(id topology.ShardID) string {
+// ShardName returns a short name for a shard.
+func (m *Milestones) ShardName(id topology.ShardID) string {
 	if m.shards[id] == 0 {
 		m.shards[id] = len(m.shards) + 1
 	}

@@ -53,7 +53,7 @@ func (n *Node) shardFacts(f *view.Facts, own topology.ShardID) {
 	m := n.Milestones
 	current := ""
 	if !n.Node.State().SlotsOf(own).Empty() {
-		current = m.shardName(own)
+		current = m.ShardName(own)
 	}
 	first := cmp.Or(m.firstShards[n.Index], current)
 	m.firstShards[n.Index] = first

@@ -1,0 +1,202 @@
+package drill
+
+import (
+	"net/netip"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// ProbeHost is the name of the probe's host.
+const ProbeHost = "probe"
+
+// probeTimeout is how long the probe waits for a reply.
+const probeTimeout = 3 * time.Second
+
+// A Probe is a client that keeps trying to write to every shard, so that a run shows exactly when
+// each shard serves. An ordinary client shows an outage only if it happens to write, and prolongs
+// it by its own timeouts.
+//
+// The probe sends a SET to each shard at a fixed interval, whether or not the earlier ones have
+// been answered. It always knows the newest configuration, and uses a connection on which nothing
+// waits. Its writes are no part of the history that is checked for linearizability.
+type Probe struct {
+	// Writes are in order of their calls.
+	Writes []facts.Write
+
+	env      *env.Env
+	interval time.Duration
+	host     *sim.Host
+	bus      transport.Bus
+	// next is when the next writes are due, by the host's clock.
+	next        time.Duration
+	connections []*probeConnection
+	// targets is never iterated.
+	targets map[topology.ShardID]*target
+}
+
+// target is what the probe remembers of a shard.
+type target struct {
+	// key is in a slot that the shard has in state, or is empty if all its slots are migrating.
+	key   string
+	state *topology.State
+	// servedAt is the time of the latest acknowledgement.
+	servedAt time.Duration
+}
+
+type probeConnection struct {
+	respconn.Conn
+	to transport.Address
+	// target is nil if the connection is idle. Otherwise write is an index in Probe.Writes.
+	target *target
+	write  int
+}
+
+// NewProbe adds the probe's host to the world.
+func NewProbe(e *env.Env, interval time.Duration) *Probe {
+	p := &Probe{env: e, interval: interval, targets: map[topology.ShardID]*target{}}
+	boot := func(h *sim.Host) sim.Process {
+		p.bus = h.Listen(1)
+		return p
+	}
+	p.host = e.World.AddHost(ProbeHost, report.Program(boot), sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 3})})
+	return p
+}
+
+// NextDeadline implements sim.Process.
+func (p *Probe) NextDeadline() time.Duration { return p.next }
+
+// Handle implements sim.Process.
+func (p *Probe) Handle(e sim.Event) {
+	if e.Kind == sim.EventDeadline {
+		p.writeAll()
+		return
+	}
+	at := slices.IndexFunc(p.connections, func(c *probeConnection) bool { return c.Stream == e.Stream })
+	switch {
+	case at < 0:
+	case e.Kind == sim.EventStreamData:
+		p.receive(p.connections[at], e.Data)
+	case e.Kind == sim.EventStreamClosed:
+		p.drop(p.connections[at])
+	}
+}
+
+// writeAll sends a write to each shard. After the faults it goes on only until each has served.
+func (p *Probe) writeAll() {
+	p.closeIf(func(c *probeConnection) bool {
+		return c.target != nil && p.env.Now() >= p.Writes[c.write].Call+probeTimeout
+	})
+	p.next = p.host.Now() + p.interval
+	goesOn := p.env.InChaos()
+	if p.env.Reference() != nil && !p.env.Reading {
+		state := p.env.NewestState()
+		for _, shard := range state.Shards() {
+			t := p.targetOf(state, shard.ID)
+			primary := slices.Index(p.env.IDs, shard.Primary)
+			if t.key != "" && primary >= 0 && t.servedAt < p.env.Chaos {
+				p.write(t, layout.Route(p.env.Addresses[primary]))
+				goesOn = true
+			}
+		}
+	}
+	if !goesOn {
+		p.closeIf(func(*probeConnection) bool { return true })
+		p.next = sim.Never
+	}
+}
+
+func (p *Probe) targetOf(state *topology.State, shard topology.ShardID) *target {
+	t := p.targets[shard]
+	if t == nil {
+		t = &target{}
+		p.targets[shard] = t
+	}
+	if t.state != state {
+		t.state = state
+		t.key = probeKey(state, shard)
+	}
+	return t
+}
+
+func (p *Probe) write(t *target, to transport.Address) {
+	at := slices.IndexFunc(p.connections, func(c *probeConnection) bool { return c.to == to && c.target == nil })
+	if at < 0 {
+		at = len(p.connections)
+		p.connections = append(p.connections, &probeConnection{to: to})
+		p.connections[at].Open(p.bus, to)
+	}
+	c := p.connections[at]
+	c.target = t
+	c.write = len(p.Writes)
+	p.Writes = append(p.Writes, facts.Write{Slot: slots.Of([]byte(t.key)), Call: p.env.Now()})
+	c.Send(resp.AppendCommand(nil, "SET", t.key, "1"))
+}
+
+func (p *Probe) receive(c *probeConnection, data []byte) {
+	c.Receive(data)
+	var reply resp.Value
+	complete, err := c.Next(&reply)
+	switch {
+	case err != nil || c.target == nil:
+		p.env.Facts.Unusable.Emit(facts.UnusableBytes(ProbeHost, data))
+	case complete:
+		p.finish(c, !reply.IsError())
+	}
+}
+
+// finish ends the write that waits on a connection.
+func (p *Probe) finish(c *probeConnection, acknowledged bool) {
+	w := &p.Writes[c.write]
+	w.End = p.env.Now()
+	w.Answered = acknowledged
+	if acknowledged {
+		c.target.servedAt = w.End
+	}
+	c.target = nil
+}
+
+func (p *Probe) closeIf(closes func(*probeConnection) bool) {
+	for _, c := range slices.Clone(p.connections) {
+		if closes(c) {
+			c.Close()
+			p.drop(c)
+		}
+	}
+}
+
+func (p *Probe) drop(c *probeConnection) {
+	if c.target != nil {
+		p.finish(c, false)
+	}
+	p.connections = slices.DeleteFunc(p.connections, func(other *probeConnection) bool { return other == c })
+}
+
+// probeKey returns a key in a slot of a shard that is not migrating, or "".
+func probeKey(state *topology.State, shard topology.ShardID) string {
+	stable := state.SlotsOf(shard)
+	for _, migration := range state.Migrations() {
+		stable = stable.Subtract(migration.Slots)
+	}
+	for _, open := range state.OpenSlots() {
+		stable.Remove(open.Slot)
+	}
+	key := append(make([]byte, 0, 16), "probe"...)
+	for i := int64(0); !stable.Empty(); i++ {
+		if numbered := strconv.AppendInt(key, i, 10); stable.Contains(slots.Of(numbered)) {
+			return string(numbered)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,135 @@
+package service
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Service is what the clients of a run got.
+type Service struct {
+	// Outages are in order of their start, and LongestOutage is the length of the longest.
+	Outages       []Outage      `json:"outages,omitempty"`
+	LongestOutage time.Duration `json:"longest_outage_ns"`
+	// Downtime is the sum of the outages of the shard for which that is highest.
+	Downtime time.Duration `json:"downtime_ns"`
+	// Requests counts the clients' operations, and Failed those that were given up or got no reply.
+	Requests int `json:"requests"`
+	Failed   int `json:"failed"`
+	// The latencies are those of the answered requests that do not block, from the first attempt to
+	// the reply.
+	MedianLatency time.Duration `json:"median_latency_ns"`
+	P99Latency    time.Duration `json:"p99_latency_ns"`
+	MaxLatency    time.Duration `json:"max_latency_ns"`
+	// Redirects counts the replies MOVED and ASK to all requests.
+	Redirects int `json:"redirects"`
+	// PrimaryChanges counts the times that a shard got another primary.
+	PrimaryChanges int `json:"primary_changes"`
+}
+
+// Outage is a time of at least 100 ms in which a shard answered no write, although clients kept
+// trying.
+type Outage struct {
+	// Shard is the name that the timeline uses, such as "shard 1".
+	Shard  string        `json:"shard"`
+	Start  time.Duration `json:"start_ns"`
+	Length time.Duration `json:"length_ns"`
+	// Fault is the likeliest cause, or nil if no fault was under way: the latest that struck the
+	// shard's primary, or else another member, or else any host.
+	Fault *sim.Fault `json:"fault,omitempty"`
+}
+
+const (
+	// shortestOutage is the least wait that counts as an outage. Shorter ones show in the latencies.
+	shortestOutage = 100 * time.Millisecond
+	// longestPause is how long clients may pause after a failed write, and still keep trying.
+	longestPause = time.Second
+)
+
+// A Meter measures the service of a run.
+type Meter struct {
+	run *facts.Run
+	// configurations has each configuration of the dominant cluster, in order of time.
+	configurations []configuration
+	primaryChanges int
+}
+
+type configuration struct {
+	since time.Duration
+	state *topology.State
+}
+
+// NewMeter returns the meter of a run that has not begun.
+func NewMeter(run *facts.Run) *Meter {
+	m := &Meter{run: run}
+	m.record(run.Reference())
+	run.Committed.Subscribe(func(change *facts.Change) {
+		if change.ChangesPrimary() {
+			m.primaryChanges++
+		}
+		if reference := run.Reference(); reference != nil {
+			m.record(run.Newest(reference))
+		}
+	})
+	return m
+}
+
+func (m *Meter) record(state *topology.State) {
+	if state != nil {
+		m.configurations = append(m.configurations, configuration{m.run.Now(), state})
+	}
+}
+
+// stateAt returns the configuration at a time, or nil if there was no cluster yet.
+func (m *Meter) stateAt(at time.Duration) *topology.State {
+	next := sort.Search(len(m.configurations), func(i int) bool { return m.configurations[i].since > at })
+	if next == 0 {
+		return nil
+	}
+	return m.configurations[next-1].state
+}
+
+// Measure returns the service so far. It calls name for the name of a shard.
+func (m *Meter) Measure(history *facts.History, name func(topology.ShardID) string) Service {
+	s := Service{PrimaryChanges: m.primaryChanges}
+	s.countRequests(history.Operations)
+	for _, shard := range m.writesByShard(history) {
+		var downtime time.Duration
+		for _, gap := range m.outagesOf(shard.writes) {
+			length := gap.to - gap.from
+			s.Outages = append(s.Outages, Outage{Shard: name(shard.id), Start: gap.from, Length: length, Fault: m.cause(shard.id, gap)})
+			s.LongestOutage = max(s.LongestOutage, length)
+			downtime += length
+		}
+		s.Downtime = max(s.Downtime, downtime)
+	}
+	slices.SortStableFunc(s.Outages, func(a, b Outage) int { return cmp.Compare(a.Start, b.Start) })
+	return s
+}
+
+func (s *Service) countRequests(operations []facts.Operation) {
+	latencies := make([]time.Duration, 0, len(operations))
+	for i := range operations {
+		op := &operations[i]
+		s.Requests++
+		s.Redirects += op.Redirects()
+		if !op.Answered {
+			s.Failed++
+		} else if !op.Blocking {
+			latencies = append(latencies, op.Return-op.Call)
+		}
+	}
+	if len(latencies) == 0 {
+		return
+	}
+	slices.Sort(latencies)
+	percentile := func(percent int) time.Duration { return latencies[(len(latencies)*percent+99)/100-1] }
+	s.MedianLatency = percentile(50)
+	s.P99Latency = percentile(99)
+	s.MaxLatency = percentile(100)
+}
