@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -35,30 +34,20 @@ type tlsPorts struct {
 	// userField is tls-auth-clients-user.
 	userField atomic.Pointer[string]
 	// keepAlive is tcp-keepalive for new connections, in nanoseconds.
-	keepAlive atomic.Int64
-	// handshakes is a semaphore that limits concurrent handshakes.
-	handshakes chan struct{}
+	keepAlive  atomic.Int64
 	handshaker *clientio.Handshaker
-	// overflows counts the clients that have had to wait for that semaphore.
-	overflows atomic.Uint64
 	// open ends when cancel is called, and with it all handshakes.
 	open   context.Context
 	cancel context.CancelFunc
 	ended  sync.WaitGroup
 }
 
-const (
-	// handshakeTimeout is how long a client has to complete the handshake.
-	handshakeTimeout = 10 * time.Second
-	// maxHandshakes limits the memory held by clients that never complete it.
-	maxHandshakes = 512
-	// silenceTimeout is how long a client may send nothing before it gives way to one that waits.
-	silenceTimeout = time.Second
-)
+// handshakeTimeout is how long a client has to complete the handshake.
+const handshakeTimeout = 10 * time.Second
 
 // openTLSPorts opens the TLS ports. No client is accepted before start.
 func openTLSPorts(flags *config.Flags, current *settings.Settings, config *tls.Config, log *slog.Logger) (_ *tlsPorts, err error) {
-	p := &tlsPorts{log: log, handshakes: make(chan struct{}, maxHandshakes), handshaker: clientio.NewHandshaker()}
+	p := &tlsPorts{log: log, handshaker: clientio.NewHandshaker(handshakeTimeout)}
 	p.primaryPort = uint16(flags.TLSPrimaryPort)
 	if p.listeners, err = listenForTLS(flags); err != nil {
 		return nil, err
@@ -91,30 +80,22 @@ func (p *tlsPorts) serveListeners(listeners []net.Listener) {
 	for _, listener := range listeners {
 		p.ended.Go(func() {
 			clientio.AcceptLoop(listener, p.log, func(socket net.Conn) {
-				overflows := p.admit()
-				p.ended.Go(func() { p.serve(socket.(*net.TCPConn), overflows) })
+				if !p.clients.BeginHandshake() {
+					socket.Close()
+					return
+				}
+				p.ended.Go(func() { p.serve(socket.(*net.TCPConn)) })
 			})
 		})
 	}
 }
 
-// admit waits until another handshake may begin, and returns the value of overflows at that time.
-func (p *tlsPorts) admit() (overflows uint64) {
-	select {
-	case p.handshakes <- struct{}{}:
-	default:
-		p.overflows.Add(1)
-		p.handshakes <- struct{}{}
-	}
-	return p.overflows.Load()
-}
-
-// serve is the goroutine of one client. overflows is the result of admit.
-func (p *tlsPorts) serve(socket *net.TCPConn, overflows uint64) {
+// serve is the goroutine of one client.
+func (p *tlsPorts) serve(socket *net.TCPConn) {
 	// best effort
 	_ = socket.SetKeepAliveConfig(clientio.KeepAliveConfig(time.Duration(p.keepAlive.Load())))
-	connection, err := p.handshake(socket, overflows)
-	<-p.handshakes
+	connection, err := p.handshaker.Handshake(p.open, socket, p.config.Load())
+	p.clients.EndHandshake()
 	if err != nil {
 		socket.Close()
 		p.log.Log(context.Background(), levelOfFailure(err), "client closed: TLS handshake failed",
@@ -133,43 +114,6 @@ func (p *tlsPorts) serve(socket *net.TCPConn, overflows uint64) {
 		return
 	}
 	p.clients.Adopt(detached, from)
-}
-
-func (p *tlsPorts) handshake(socket *net.TCPConn, overflows uint64) (*clientio.TLSConn, error) {
-	deadline := time.Now().Add(handshakeTimeout)
-	if err := p.awaitHello(socket, overflows); err != nil {
-		return nil, err
-	}
-	if err := socket.SetDeadline(deadline); err != nil {
-		return nil, err
-	}
-	connection, err := p.handshaker.Handshake(p.open, socket, p.config.Load())
-	if err != nil {
-		return nil, err
-	}
-	return connection, socket.SetDeadline(time.Time{})
-}
-
-// awaitHello waits for a client's first bytes. It gives up early if another client has had to wait
-// since this one was admitted, so that silent connections do not keep others out. A handshake that
-// has begun never gives way, because on a busy node a burst of clients might then complete none.
-func (p *tlsPorts) awaitHello(socket *net.TCPConn, overflows uint64) error {
-	stop := context.AfterFunc(p.open, func() { socket.Close() })
-	defer stop()
-	for range handshakeTimeout / silenceTimeout {
-		if err := socket.SetReadDeadline(time.Now().Add(silenceTimeout)); err != nil {
-			return cmp.Or(p.open.Err(), err)
-		}
-		err := clientio.AwaitInput(socket)
-		isSilent := errors.Is(err, os.ErrDeadlineExceeded)
-		if !isSilent {
-			return cmp.Or(p.open.Err(), err)
-		}
-		if p.overflows.Load() != overflows {
-			break
-		}
-	}
-	return os.ErrDeadlineExceeded
 }
 
 // levelOfFailure returns the level at which to log a failed handshake. A client that has only

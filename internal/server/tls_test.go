@@ -120,33 +120,54 @@ func TestTLSBounds(t *testing.T) {
 			plain.Call("PUBLISH", "news", strings.Repeat("m", 10<<20))
 		}
 		servertest.Await(t, "the client that does not read is closed", func() bool { return connected(s) == 1 })
-		// A client that is silent or does not speak TLS does not block the others.
-		for _, words := range []string{"", "PING\r\n", servertest.Encode("PING")} {
-			c := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))
-			c.Send(words)
-		}
-		a.Dial(port, true).Expect("PONG", "PING")
 	})
 }
 
-// A silent client keeps its place among the handshakes only until another client needs one.
-func TestRaceSilentTLSClientsGiveWay(t *testing.T) {
+// Connections that are silent, stall in their handshake or do not speak TLS keep no client out, and
+// none of them is closed to make room.
+func TestRaceStalledHandshakesKeepNobodyOut(t *testing.T) {
+	const stalled = 600
 	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
-	serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]))...)
+	s, _ := serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]))...)
 	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	late := servertest.Dial(t, address)
-	<-time.After(silenceTimeout * 5 / 4)
+	servertest.Dial(t, address).Command("PING")
+	for range stalled {
+		servertest.Dial(t, address).Send("\x16\x03\x01")
+	}
+	a.Dial(ports[0], true).Expect("PONG", "PING")
+	if open := connected(s); open < stalled {
+		t.Errorf("the client was served when only %d connections were left", open)
+	}
 	if err := tls.Client(late.Conn, &tls.Config{InsecureSkipVerify: true}).Handshake(); err != nil {
 		t.Errorf("a client that begins late is refused: %v", err)
 	}
-	began := time.Now()
-	for range maxHandshakes {
-		servertest.Dial(t, address)
-	}
-	a.Dial(ports[0], true).Expect("PONG", "PING")
-	if waited := time.Since(began); waited >= handshakeTimeout {
-		t.Errorf("a client has waited %v for the silent ones", waited)
-	}
+}
+
+func TestHandshakesCountTowardMaxclients(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+		s, address := serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]), "--loop", loop)...)
+		plain := servertest.Dial(t, address)
+		plain.Expect("OK", "CONFIG", "SET", "maxclients", "3")
+		silent := make([]*servertest.Client, 50)
+		for i := range silent {
+			silent[i] = servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", ports[0]))
+		}
+		silent[len(silent)-1].ExpectEOF()
+		if got := servertest.Dial(t, address).Text(); got != "ERR max number of clients reached" {
+			t.Errorf("the client beyond maxclients got %q", got)
+		}
+		// Two handshakes fit, and 32 more may run so that their clients can read the error.
+		if stats := plain.Call("INFO", "stats"); !strings.Contains(stats, "rejected_connections:17\r") {
+			t.Errorf("want 16 TLS clients and a plain one rejected:\n%s", stats)
+		}
+		for _, c := range silent {
+			c.Close()
+		}
+		servertest.Await(t, "the handshakes have ended", func() bool { return connected(s) == 1 })
+		a.Dial(ports[0], true).Expect("PONG", "PING")
+	})
 }
 
 func TestTLSVersions(t *testing.T) {

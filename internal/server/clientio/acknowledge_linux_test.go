@@ -3,6 +3,7 @@ package clientio
 import (
 	"crypto/tls"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,7 +15,7 @@ func TestEndOfHandshakeIsAcknowledged(t *testing.T) {
 	for range 5 {
 		accepted, dialed := tcpPair(t)
 		go func() { _ = tls.Client(dialed, clientConfig).Handshake() }() // the server fails too
-		check(NewHandshaker().Handshake(t.Context(), accepted, serverConfig))
+		check(NewHandshaker(time.Hour).Handshake(t.Context(), accepted, serverConfig))
 		var info *unix.TCPInfo
 		err := check(dialed.SyscallConn()).Control(func(fd uintptr) {
 			info = check(unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO))

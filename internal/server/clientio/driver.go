@@ -12,7 +12,7 @@ import (
 )
 
 // Driver moves bytes between client sockets and the event loop. Only the loop may call its methods,
-// except Wake and Adopt.
+// except Wake, Adopt, BeginHandshake and EndHandshake.
 //
 // netDriver uses a goroutine for each socket, and epollDriver polls on the loop's thread.
 // PipeDriver adds clients without a socket to either.
@@ -38,6 +38,10 @@ type Driver interface {
 	// Adopt takes ownership of a connected socket and serves it as a client from the given origin.
 	// Any goroutine may call it. After Shutdown it closes the socket.
 	Adopt(socket Socket, from Origin)
+	// BeginHandshake counts a connection toward maxclients until EndHandshake. If it reports false,
+	// there is no room, and the caller closes the connection. Any goroutine may call both.
+	BeginHandshake() bool
+	EndHandshake()
 	// Abort is like Finish but discards the queued output.
 	Abort(client core.ClientID)
 	// Recall stops reading from a client once its output is written, and lists it in Events.Closed
@@ -131,7 +135,7 @@ func (o *Origin) opened(client core.ClientID) core.ClientOpened {
 }
 
 // weight returns what the connection counts toward maxclients.
-func (o *Origin) weight() int {
+func (o *Origin) weight() int64 {
 	if o.Trusted {
 		return 0
 	}

@@ -63,13 +63,9 @@ func (d *epollDriver) open(socket Socket, from Origin) (refusal string) {
 }
 
 func (d *epollDriver) reserve(from *Origin) (id core.ClientID, refusal string) {
-	if refusal = d.options.refusal(from, d.connected); refusal != "" {
-		if refusal == tooManyClients {
-			d.rejected++
-		}
+	if refusal = d.countClient(&d.options, from); refusal != "" {
 		return 0, refusal
 	}
-	d.connected += from.weight()
 	if n := len(d.free); n > 0 {
 		id = d.free[n-1]
 		d.free = d.free[:n-1]
@@ -81,7 +77,7 @@ func (d *epollDriver) reserve(from *Origin) (id core.ClientID, refusal string) {
 
 func (d *epollDriver) unreserve(id core.ClientID, from *Origin) {
 	d.free = append(d.free, id)
-	d.connected -= from.weight()
+	d.uncountClient(from)
 }
 
 // enqueue adds an open connection to the read queue.

@@ -30,6 +30,7 @@ import (
 type epollDriver struct {
 	// The policy's now is updated only while a check is scheduled.
 	outputPolicy
+	clientCount
 	poller    *poller
 	spinner   spinner
 	coalescer coalescer
@@ -49,10 +50,6 @@ type epollDriver struct {
 	connections []*epollConnection
 	// free lists the unused IDs below len(connections).
 	free []core.ClientID
-	// connected counts the open sockets, including those being closed.
-	connected int
-	// rejected counts the clients rejected because of maxclients.
-	rejected uint64
 	// readQueue lists the connections that may have input, each once, longest waiting first.
 	readQueue []*epollConnection
 	// dirty lists the connections with new output since the last Flush.
@@ -87,6 +84,7 @@ type adoptedSocket struct {
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
 	d := &epollDriver{outputPolicy: newOutputPolicy(options, log), worker: newWorker()}
+	d.limit.Store(int64(options.MaxClients))
 	d.streams.read = map[int32]func(){}
 	var err error
 	if d.poller, err = newPoller(); err != nil {
@@ -150,14 +148,12 @@ func (d *epollDriver) takeAdopted() {
 // Configure implements Driver.
 func (d *epollDriver) Configure(options Options) {
 	d.options = d.options.changed(options)
+	d.limit.Store(int64(options.MaxClients))
 	for _, l := range d.listeners {
 		l.configure(options.KeepAlive)
 	}
 	d.checkAt(0)
 }
-
-// Rejected implements Driver.
-func (d *epollDriver) Rejected() uint64 { return d.rejected }
 
 // timed reports whether a timeout check is scheduled.
 func (d *epollDriver) timed() bool { return d.nextCheck != core.Never }
@@ -327,6 +323,3 @@ func (d *epollDriver) checkClient(c *epollConnection) {
 
 // closingCheckInterval limits how often the closing list, which may be long, is scanned.
 const closingCheckInterval = 50 * time.Millisecond
-
-// OpenSockets implements Driver.
-func (d *epollDriver) OpenSockets() int { return d.connected }

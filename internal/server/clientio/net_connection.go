@@ -249,7 +249,5 @@ func (d *netDriver) readerEnded(c *netConnection, err error) {
 
 // socketClosed makes room for another client.
 func (d *netDriver) socketClosed(c *netConnection) {
-	d.mutex.Lock()
-	defer d.mutex.Unlock()
-	d.connected -= c.from.weight()
+	d.uncountClient(&c.from)
 }

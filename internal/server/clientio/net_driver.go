@@ -24,6 +24,7 @@ import (
 type netDriver struct {
 	// The policy belongs to the loop, which changes its options only under the mutex.
 	outputPolicy
+	clientCount
 	listeners []net.Listener
 	// accepting waits for the listeners' goroutines, and ended for the connections'.
 	accepting, ended sync.WaitGroup
@@ -58,12 +59,8 @@ type netDriver struct {
 	// asleep is set while the loop waits on signal. woken keeps it from going to sleep.
 	asleep, woken bool
 	// closed is set when Shutdown is about to collect new connections for the last time.
-	closed bool
-	// connected counts the open sockets, including those being closed.
-	connected int
-	// rejected counts the clients rejected because of maxclients.
-	rejected uint64
-	buffers  bufferPool
+	closed  bool
+	buffers bufferPool
 
 	// signal wakes the loop. It is sent to only while asleep is set.
 	signal chan struct{}
@@ -99,6 +96,7 @@ func (a *arrivals) reset() {
 // newNetDriver serves the clients that connect to the listeners.
 func newNetDriver(listeners []net.Listener, options Options, log *slog.Logger) *netDriver {
 	d := &netDriver{outputPolicy: newOutputPolicy(options, log), listeners: listeners, signal: make(chan struct{}, 1)}
+	d.limit.Store(int64(options.MaxClients))
 	d.alarm.init(d.Wake)
 	for _, listener := range listeners {
 		d.accepting.Go(func() { d.accept(listener) })
@@ -166,14 +164,8 @@ func (d *netDriver) Configure(options Options) {
 	d.mutex.Lock() // the listeners' goroutines read the options
 	defer d.mutex.Unlock()
 	d.options = d.options.changed(options)
+	d.limit.Store(int64(options.MaxClients))
 	d.checkAt(0)
-}
-
-// Rejected implements Driver.
-func (d *netDriver) Rejected() uint64 {
-	d.mutex.Lock()
-	defer d.mutex.Unlock()
-	return d.rejected
 }
 
 // endIteration releases the connections that were reported as closed.
@@ -314,7 +306,7 @@ func (d *netDriver) newID() core.ClientID {
 func (d *netDriver) reserve(from *Origin) (id core.ClientID, refusal string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	if refusal = d.count(from); refusal != "" {
+	if refusal = d.countClient(&d.options, from); refusal != "" {
 		return 0, refusal
 	}
 	return d.newID(), ""
@@ -322,9 +314,7 @@ func (d *netDriver) reserve(from *Origin) (id core.ClientID, refusal string) {
 
 func (d *netDriver) unreserve(id core.ClientID, from *Origin) {
 	d.free = append(d.free, id)
-	d.mutex.Lock()
-	defer d.mutex.Unlock()
-	d.connected -= from.weight()
+	d.uncountClient(from)
 }
 
 // leave reports a connection as closed. The node can still reply to it in this iteration.
@@ -393,11 +383,4 @@ func (a *alarm) set(deadline, now time.Duration) bool {
 		a.at = deadline
 	}
 	return true
-}
-
-// OpenSockets implements Driver.
-func (d *netDriver) OpenSockets() int {
-	d.mutex.Lock()
-	defer d.mutex.Unlock()
-	return d.connected
 }

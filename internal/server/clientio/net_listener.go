@@ -93,7 +93,7 @@ func (d *netDriver) admit(socket streamSocket, t *tlsRecords, from Origin) {
 		socket.Close()
 		return
 	}
-	if refusal := d.count(&from); refusal != "" {
+	if refusal := d.countClient(&d.options, &from); refusal != "" {
 		// One line always fits into the buffer of a new socket.
 		_, _ = socket.Write(refusalBytes(refusal, t))
 		socket.Close()
@@ -104,16 +104,4 @@ func (d *netDriver) admit(socket streamSocket, t *tlsRecords, from Origin) {
 	}
 	d.arrived.opened = append(d.arrived.opened, c)
 	d.signalLoop()
-}
-
-// count counts a new client toward maxclients, or returns the error reply that refuses it. The
-// mutex must be held.
-func (d *netDriver) count(from *Origin) (refusal string) {
-	switch refusal = d.options.refusal(from, d.connected); refusal {
-	case "":
-		d.connected += from.weight()
-	case tooManyClients:
-		d.rejected++
-	}
-	return refusal
 }

@@ -33,8 +33,8 @@ func hasInput(fd uintptr) bool {
 	return err == nil && n > 0
 }
 
-// AwaitInput waits until a connection has input or has ended, or until its read deadline.
-func AwaitInput(connection syscall.Conn) error {
+// awaitInput waits until a connection has input or has ended, or until its read deadline.
+func awaitInput(connection syscall.Conn) error {
 	raw, err := connection.SyscallConn()
 	if err != nil {
 		return err

@@ -16,8 +16,8 @@ func writeSocket(uintptr, []byte) (int, socketState) { return 0, socketEnded }
 
 func hasInput(uintptr) bool { return false }
 
-// AwaitInput returns at once on Windows.
-func AwaitInput(syscall.Conn) error { return nil }
+// awaitInput returns at once on Windows.
+func awaitInput(syscall.Conn) error { return nil }
 
 // InputEnded always reports false on Windows.
 func InputEnded(syscall.Conn) bool { return false }

@@ -1,11 +1,9 @@
 package clientio
 
 import (
-	"context"
 	"crypto/tls"
 	"net"
 	"os"
-	"runtime"
 	"sync/atomic"
 )
 
@@ -70,37 +68,4 @@ func (w *tlsWire) await(transfer func([]byte) (int, error), p []byte) (int, erro
 	n, err := transfer(p)
 	w.computing <- struct{}{}
 	return n, err
-}
-
-// Handshaker runs the TLS handshakes of clients. They use all of Go's processors but one, because
-// the event loop would otherwise queue for a processor after hundreds of them.
-type Handshaker struct {
-	// computing is a semaphore. A handshake holds it except while it waits for its socket.
-	computing chan struct{}
-}
-
-// NewHandshaker returns a Handshaker for the current GOMAXPROCS.
-func NewHandshaker() *Handshaker {
-	return &Handshaker{computing: make(chan struct{}, spareProcessors())}
-}
-
-// spareProcessors returns how many of Go's processors TLS may keep busy: all but one, if there are
-// several.
-func spareProcessors() int { return max(runtime.GOMAXPROCS(0)-1, 1) }
-
-// Handshake runs the server's side of a handshake, until ctx ends. Any goroutine may call it.
-func (h *Handshaker) Handshake(ctx context.Context, socket *net.TCPConn, config *tls.Config) (*TLSConn, error) {
-	wire := &tlsWire{Conn: socket, computing: h.computing}
-	connection := tls.Server(wire, config)
-	h.computing <- struct{}{}
-	err := connection.HandshakeContext(ctx)
-	<-h.computing
-	if err != nil {
-		return nil, err
-	}
-	wire.computing = nil
-	// The client has usually sent the last message. Unless it has set TCP_NODELAY, its first
-	// request waits until that is acknowledged, which the kernel would delay by 40 ms.
-	acknowledgeNow(socket)
-	return &TLSConn{Conn: connection, wire: wire, socket: socket}, nil
 }

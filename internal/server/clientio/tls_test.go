@@ -9,8 +9,10 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/hex"
+	"errors"
 	"io"
 	"net"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -102,7 +104,7 @@ func (h *driverHarness) connectTLS(version uint16, early string) *tlsClient {
 	clientConfig.KeyLogWriter = &c.keyLog
 	c.Conn = tls.Client(c.socket, clientConfig)
 	go func() {
-		connection := check(NewHandshaker().Handshake(context.Background(), accepted, serverConfig))
+		connection := check(NewHandshaker(time.Hour).Handshake(context.Background(), accepted, serverConfig))
 		h.Adopt(check(SocketOf(connection)), h.origin)
 		connection.Close() // has no effect
 	}()
@@ -351,7 +353,7 @@ func TestRaceTLSClientIsReturned(t *testing.T) {
 // A flood of handshakes leaves a processor to the loop, and silent clients hold none.
 func TestRaceHandshakesLeaveAProcessor(t *testing.T) {
 	limit := max(runtime.GOMAXPROCS(0)-1, 1)
-	handshaker := NewHandshaker()
+	handshaker := NewHandshaker(time.Hour)
 	serverConfig, clientConfig := tlsConfigs(tls.VersionTLS13)
 	var computing atomic.Int32
 	serverConfig.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
@@ -380,4 +382,54 @@ func TestRaceHandshakesLeaveAProcessor(t *testing.T) {
 	clients.Wait()
 	cancel()
 	servers.Wait()
+}
+
+// In a burst, the first handshakes end before the last ones begin, and no client's time runs out
+// while it waits for its turn.
+func TestHandshakesOfABurstTakeTurns(t *testing.T) {
+	const clients, timeout = 60, time.Second
+	handshaker := NewHandshaker(timeout)
+	handshaker.computing = make(chan struct{}, 1)
+	serverConfig, clientConfig := tlsConfigs(tls.VersionTLS13)
+	var begun, ended atomic.Int32
+	serverConfig.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		if open := begun.Add(1) - ended.Load(); open == clients {
+			t.Errorf("all %d handshakes have begun, and none has ended", open)
+		}
+		return nil, nil
+	}
+	hello := &tlsWire{inLoop: true}
+	_ = tls.Client(hello, clientConfig).Handshake() // it gets no answer
+
+	handshaker.computing <- struct{}{}
+	var servers sync.WaitGroup
+	for range clients {
+		accepted, dialed := tcpPair(t)
+		// What follows the hello ends the handshake without a wait for the client.
+		check(dialed.Write(slices.Concat(hello.out, []byte("no record"))))
+		servers.Go(func() {
+			_, _ = handshaker.Handshake(t.Context(), accepted, serverConfig)
+			ended.Add(1)
+			accepted.Close()
+		})
+	}
+	<-time.After(timeout * 5 / 4)
+	<-handshaker.computing
+	servers.Wait()
+	if n := begun.Load(); n != clients {
+		t.Errorf("%d of %d hellos were answered", n, clients)
+	}
+}
+
+func TestStalledHandshakeTimesOut(t *testing.T) {
+	serverConfig, _ := tlsConfigs(tls.VersionTLS13)
+	for _, sent := range []string{"", "\x16\x03\x01"} {
+		accepted, dialed := tcpPair(t)
+		check(io.WriteString(dialed, sent))
+		_, err := NewHandshaker(10*time.Millisecond).Handshake(t.Context(), accepted, serverConfig)
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("after %q: %v", sent, err)
+		}
+		accepted.Close()
+	}
 }
