@@ -92,7 +92,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	if err := validatePlan(plan); err != nil {
 		return nil, err
 	}
-	if err := config.validateLifetime(plan); err != nil {
+	if err := cmp.Or(config.validateLifetime(plan), config.validateMoves(plan)); err != nil {
 		return nil, err
 	}
 	plan.Faults = env.BetweenSteps(plan.Faults)
@@ -113,6 +113,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	if config.ProbeInterval > 0 {
 		c.probe = drill.NewProbe(c.env, config.ProbeInterval)
 	}
+	c.addDistances()
 	if err := c.layOut(); err != nil {
 		return nil, err
 	}

@@ -52,6 +52,8 @@ type Config struct {
 	// Upgrade has the settings that differ after a rolling upgrade.
 	Upgrade Upgrade
 	Network netsim.Profile
+	// Distances make the links between zones slower than Network says.
+	Distances []Distance
 	// Operators is the number of hosts that send administrative commands to nodes.
 	Operators int
 	// VoterReplacement is core.Options.VoterReplacement.
@@ -124,8 +126,8 @@ type Config struct {
 	AppendFsync string
 	// QuorumReads sets read-consistency to quorum on all nodes.
 	QuorumReads bool
-	// Lease is the primary's lease. The grace period is 1.5 times as long.
-	Lease time.Duration
+	// Lease is the primary's lease. Grace is the grace period, by default 1.5 times as long.
+	Lease, Grace time.Duration
 	// SavePoint, if not 0, makes nodes with FsyncOff save a dump this many seconds after a change,
 	// on BGSAVE and on SHUTDOWN, and restart from it. It needs cluster mode and labels.
 	SavePoint int64
@@ -202,6 +204,12 @@ type Config struct {
 	// LongestOutage, if not 0, makes it a violation if the SETs of a key keep failing for longer,
 	// provided that all faults strike one node, which had a replica and a minority of the votes.
 	LongestOutage time.Duration
+	// Expect has conditions on the run's measures, such as "outage<3s". Missing one is a violation.
+	// Result.Measures has the names.
+	Expect []string
+	// Strict gives the verdict sim.Unknown to a run in which an operator's input had no effect, for
+	// example because a node refused the command.
+	Strict bool
 }
 
 // Values of Config.AppendFsync. FsyncOff means appendonly no: the node could keep a data log, but
@@ -264,6 +272,8 @@ type NodeConfig struct {
 	DiskLatency time.Duration
 	// AppendFsync overrides Config.AppendFsync for this node, unless either is empty.
 	AppendFsync string
+	// Settings has further settings of embernode, each as name=value. NodeSettings lists the names.
+	Settings []string
 	// Unhealed excludes the node from the heal: it keeps its current and future faults. The other
 	// nodes and the clients must do what they can without it.
 	Unhealed bool
@@ -283,6 +293,8 @@ type ClientConfig struct {
 	Timeout time.Duration
 	// PrimaryPort makes the client send its operations to the primary port, in standalone mode.
 	PrimaryPort bool
+	// Zone is the client's zone in Config.Distances. With 0 it is close to all nodes.
+	Zone int
 }
 
 // clientName returns the name of a client's host.
@@ -413,7 +425,7 @@ func (c *Config) validate() error {
 	case shares == 0 && empty < len(c.Nodes):
 		return errors.New("cluster: no node has a share of the slots")
 	case min(c.ReplyBurst, c.QueryBuffer) < 0, c.LogSegment < 0, c.ShutdownTimeout < 0,
-		min(c.StreamIdle, c.ExpiryInterval, c.Lease, c.ScriptPause) < 0:
+		min(c.StreamIdle, c.ExpiryInterval, c.Lease, c.Grace, c.ScriptPause) < 0:
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
 	case c.ProbeInterval != 0 && (c.ProbeInterval < time.Millisecond || c.ProbeInterval > time.Second):
 		return errors.New("cluster: the interval of the probe must be from 1ms to 1s")
@@ -462,7 +474,8 @@ func (c *Config) validate() error {
 			return err
 		}
 	}
-	return cmp.Or(c.Placement.Check(), c.validateMachines(), c.Network.Check())
+	return cmp.Or(c.Placement.Check(), c.validateMachines(), c.Network.Check(), c.validateDistances(), c.validateNodeSettings(),
+		c.validateExpectations())
 }
 
 // validatePlan returns an error if an input is invalid. It does not check that the hosts exist.
@@ -478,10 +491,10 @@ func validatePlan(plan sim.Plan) error {
 			validate = sidetask.Parsers.Validate
 		}
 		if validate == nil || len(in.Args) == 0 {
-			return fmt.Errorf("cluster: %q is not a command for a client or an operator", in)
+			return &lineError{in.String(), fmt.Errorf("cluster: %q is not a command for a client or an operator", in)}
 		}
 		if err := validate(in.Args); err != nil {
-			return fmt.Errorf("cluster: %q: %w", in, err)
+			return &lineError{in.String(), fmt.Errorf("cluster: %q: %w", in, err)}
 		}
 	}
 	return nil

@@ -55,6 +55,7 @@ func (c *Cluster) beforeStart(options *core.Options) {
 func (c *Cluster) configure(index int, options *core.Options) {
 	config := c.configOf(index)
 	options.Settings = config.nodeSettings()
+	_ = c.Config.Nodes[index].applySettings(options.Settings) // validate has checked them
 	if c.World.Now() < config.HoldUpgrade {
 		options.Settings.HoldUpgrade = true
 	}
@@ -63,6 +64,7 @@ func (c *Cluster) configure(index int, options *core.Options) {
 		options.Replication.Lease = c.Config.Lease
 		options.Replication.Grace = c.Config.Lease * 3 / 2
 	}
+	options.Replication.Grace = cmp.Or(c.Config.Grace, options.Replication.Grace)
 	if c.Config.Nodes[index].Init {
 		options.ClusterInit = &membership.ClusterInit{Delay: 24 * time.Hour}
 	}
@@ -70,11 +72,8 @@ func (c *Cluster) configure(index int, options *core.Options) {
 	options.ChunkUnits = c.Config.ChunkUnits
 	options.SmallCollections = c.Config.SmallCollections
 	placement := c.Config.Nodes[index].Placement
-	if placement.Zone == 0 && c.Config.Zones > 0 {
-		placement.Zone = 1 + index%c.Config.Zones
-	}
-	if placement.Zone > 0 {
-		options.Announce.Zone = "zone-" + strconv.Itoa(placement.Zone)
+	if zone := c.Config.zoneOf(index); zone > 0 {
+		options.Announce.Zone = "zone-" + strconv.Itoa(zone)
 	}
 	if placement.NonVoter {
 		options.Settings.Voter = false

@@ -211,7 +211,6 @@ func (c *Cluster) result(scenario string) *Result {
 			r.Audit.Lost.add(reason)
 		}
 	}
-	r.Report = c.World.Report(scenario)
 	r.Operations = countOutcomes(r.History.Operations)
 	c.audit(r, end)
 	r.Marks = c.facts.Marks.ByName()
@@ -219,6 +218,9 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
 	r.Service = c.meter.Measure(&end.History, m.ShardName)
 	r.Redirects.Moved, r.Redirects.Ask = c.clients.Redirects()
+	c.checkPlayed()
+	c.checkExpectations(r)
+	r.Report = c.World.Report(scenario)
 	return r
 }
 

@@ -3,10 +3,10 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
@@ -28,19 +28,23 @@ func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error
 	if err := errors.Join(config.validate(), validatePlan(plan)); err != nil {
 		return sim.Script{}, err
 	}
+	return config.script(scenario, plan), nil
+}
+
+func (c *Config) script(scenario string, plan sim.Plan) sim.Script {
 	script := sim.Script{
-		Program: programName, Version: core.Version, Scenario: scenario, Seed: config.Seed, Plan: plan,
+		Program: programName, Version: core.Version, Scenario: scenario, Seed: c.Seed, Plan: plan,
 	}
-	for _, g := range config.groups() {
+	for _, g := range c.groups() {
 		script.Settings = append(script.Settings, g.setting())
 	}
-	for i := range config.Nodes {
-		script.Hosts = append(script.Hosts, config.Nodes[i].group().setting())
+	for i := range c.Nodes {
+		script.Hosts = append(script.Hosts, c.Nodes[i].group().setting())
 	}
-	for i := range config.Clients {
-		script.Hosts = append(script.Hosts, config.Clients[i].group().setting())
+	for i := range c.Clients {
+		script.Hosts = append(script.Hosts, c.Clients[i].group().setting())
 	}
-	return script, nil
+	return script
 }
 
 // FromScript is the inverse of NewScript. Values that the Script omits get this version's defaults.
@@ -52,25 +56,48 @@ func FromScript(script sim.Script) (Config, sim.Plan, error) {
 			script.Program, programName)
 	}
 	config := defaultConfig(script.Seed)
+	refuse := func(line string, err error) (Config, sim.Plan, error) {
+		if script.Version != core.Version {
+			err = fmt.Errorf("%w (the script is from version %s, this is %s)", err, script.Version, core.Version)
+		}
+		return Config{}, sim.Plan{}, &lineError{line, err}
+	}
 	groups := config.groups()
 	for _, setting := range script.Settings {
-		at := slices.IndexFunc(groups, func(g group) bool { return g.name == setting.Name })
-		if at < 0 {
-			return Config{}, sim.Plan{}, fmt.Errorf("cluster: Ember %s has no setting %q (the script is from version %s)",
-				core.Version, setting.Name, script.Version)
-		}
-		if err := groups[at].load(setting); err != nil {
-			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)",
-				err, script.Version, core.Version)
+		if err := loadSetting(groups, setting); err != nil {
+			return refuse("set "+setting.Name, err)
 		}
 	}
 	for _, host := range script.Hosts {
 		if err := config.addHost(host); err != nil {
-			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)",
-				err, script.Version, core.Version)
+			return refuse("host "+host.Name, err)
 		}
 	}
 	return config, script.Plan, config.validate()
+}
+
+// lineError is an error in one line of a Script.
+type lineError struct {
+	line string
+	error
+}
+
+// Line returns an input's whole line, or the first two words of a setting or a host. The reader of
+// a file finds the line's number by it.
+func (e *lineError) Line() string { return e.line }
+
+func (e *lineError) Unwrap() error { return e.error }
+
+// loadSetting parses a setting into the group with its name.
+func loadSetting(groups []group, setting sim.Setting) error {
+	var names []string
+	for _, g := range groups {
+		if g.name == setting.Name {
+			return g.load(setting)
+		}
+		names = append(names, g.name)
+	}
+	return fmt.Errorf("cluster: Ember %s has no setting %q%s", core.Version, setting.Name, spelling.Hint(setting.Name, "%q", names))
 }
 
 // addHost adds a node or a client, depending on the host's name.
@@ -96,6 +123,7 @@ func (c *Config) groups() []group {
 			flag("drop-backlog", &c.DropBacklog), flag("hold-faults", &c.HoldFaults), flag("exercises", &c.Exercises),
 			flag("lossless", &c.Lossless), duration("longest-write", &c.LongestWrite), duration("longest-outage", &c.LongestOutage),
 			flag("porcupine-only", &c.PorcupineOnly), duration("probe", &c.ProbeInterval),
+			optional(words("expect", &c.Expect)), optional(flag("strict", &c.Strict)),
 		}},
 		{"cluster", []field{
 			flag("full-coverage", &c.FullCoverage), flag("reads-when-down", &c.AllowReadsWhenDown), integer("reply-burst", &c.ReplyBurst),
@@ -118,7 +146,7 @@ func (c *Config) groups() []group {
 			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys), integer("sibling-keys", &c.SiblingKeys),
 			integer("askers", &c.Askers), integer("repeated-frames", &c.RepeatedFrames), integer("lost-frames", &c.LostFrames),
 			integer("lost-pages", &c.LostPages), integer("late-frames", &c.LateFrames),
-			duration("script-pause", &c.ScriptPause),
+			duration("script-pause", &c.ScriptPause), optional(duration("grace", &c.Grace)), optional(distances("distances", &c.Distances)),
 		}},
 		{"upgrade", []field{
 			integer("reply-burst", &c.Upgrade.ReplyBurst), integer("query-buffer", &c.Upgrade.QueryBuffer),
@@ -140,14 +168,14 @@ func (n *NodeConfig) group() group {
 		flag("empty", &n.Empty), integer("follows", &n.Follows), numbers("seeds", &n.Seeds), flag("seed-names", &n.SeedNames), flag("cluster-init", &n.Init),
 		choice("appendfsync", &n.AppendFsync, fsyncPolicies),
 		integer("zone", &n.Placement.Zone), integer("name", &n.Placement.Name), integer("machine", &n.Placement.Machine),
-		flag("non-voter", &n.Placement.NonVoter),
+		flag("non-voter", &n.Placement.NonVoter), optional(words("settings", &n.Settings)),
 	}}
 }
 
 func (c *ClientConfig) group() group {
 	return group{clientName(c.Number), []field{
 		integer("depth", &c.Depth), choice("cache", &c.Cache, client.CacheStarts), enumerated("style", &c.Style, client.StyleNames),
-		duration("timeout", &c.Timeout), flag("primary-port", &c.PrimaryPort),
+		duration("timeout", &c.Timeout), flag("primary-port", &c.PrimaryPort), optional(integer("zone", &c.Zone)),
 	}}
 }
 

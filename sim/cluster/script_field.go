@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -27,7 +28,9 @@ type group struct {
 func (g group) setting() sim.Setting {
 	s := sim.Setting{Name: g.name}
 	for _, f := range g.fields {
-		s.Values = append(s.Values, sim.Value{Key: f.key, Text: f.text()})
+		if text := f.text(); text != omitted {
+			s.Values = append(s.Values, sim.Value{Key: f.key, Text: text})
+		}
 	}
 	return s
 }
@@ -37,13 +40,41 @@ func (g group) load(s sim.Setting) error {
 	for _, value := range s.Values {
 		at := slices.IndexFunc(g.fields, func(f field) bool { return f.key == value.Key })
 		if at < 0 {
-			return fmt.Errorf("cluster: %s has no value %q", g.name, value.Key)
+			return fmt.Errorf("cluster: %s has no value %q%s", g.name, value.Key, spelling.Hint(value.Key, "%q", g.keys()))
 		}
 		if err := g.fields[at].set(value.Text); err != nil {
 			return fmt.Errorf("cluster: %s of %s: %w", value.Key, g.name, err)
 		}
 	}
 	return nil
+}
+
+func (g group) keys() (keys []string) {
+	for _, f := range g.fields {
+		keys = append(keys, f.key)
+	}
+	return keys
+}
+
+// omitted is the text of a field that a Script leaves out. No value has it, because it is white space.
+const omitted = " "
+
+// optional returns a field that a Script has only if its value is not zero.
+func optional(f field) field {
+	return field{f.key, func() string {
+		if text := f.text(); !slices.Contains([]string{"", "0", "0s", "false"}, text) {
+			return text
+		}
+		return omitted
+	}, f.set}
+}
+
+// words returns a field for a comma-separated list.
+func words(key string, value *[]string) field {
+	return field{key, func() string { return strings.Join(*value, ",") }, func(text string) error {
+		*value = strings.FieldsFunc(text, func(r rune) bool { return r == ',' })
+		return nil
+	}}
 }
 
 func duration(key string, value *time.Duration) field {

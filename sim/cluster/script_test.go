@@ -64,7 +64,7 @@ func TestInvalidScriptsAreExplained(t *testing.T) {
 		edit  func(s *sim.Script)
 	}{
 		{`the saved run is for program "other"`, func(s *sim.Script) { s.Program = "other" }},
-		{`no setting "raft" (the script is from version 9)`, func(s *sim.Script) {
+		{`no setting "raft" (the script is from version 9, `, func(s *sim.Script) {
 			s.Version, s.Settings = "9", append(s.Settings, sim.Setting{Name: "raft"})
 		}},
 		{`run has no value "later"`, func(s *sim.Script) {

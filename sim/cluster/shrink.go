@@ -23,11 +23,27 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	}
 	limits := []limit{(*Config).toleratesAll, (*Config).canRediscover, (*Config).lowersMinimum}
 	limits = slices.DeleteFunc(limits, func(holds limit) bool { return !holds(&config, plan) })
+	if len(config.Expect) > 0 {
+		limits = append(limits, sameCluster(&config))
+	}
 	options.Reductions = Reductions()
 	options.Defaults = Defaults
 	options.Same = sameFailure
 	options.Run = func(script sim.Script, most uint64) (sim.Report, error) { return runUntil(script, most, limits) }
 	return shrink.Shrink(script, options)
+}
+
+// sameCluster returns the limit that the nodes, their settings and the network stay as they are. An
+// expectation is about one cluster, and a cluster without replicas would miss nearly any.
+func sameCluster(original *Config) limit {
+	describe := func(config Config) string {
+		config.Clients = nil
+		config.Chaos = original.Chaos
+		script := config.script("", sim.Plan{})
+		return script.String()
+	}
+	want := describe(*original)
+	return func(config *Config, _ sim.Plan) bool { return describe(*config) == want }
 }
 
 // runUntil runs a Script, and stops without the final checks after most events, unless most is 0.

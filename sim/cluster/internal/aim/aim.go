@@ -18,6 +18,9 @@ import (
 // After begins an input that waits for a mark, and Fault is the command that injects a fault.
 const After, Fault = "after", "FAULT"
 
+// AllPeers, as the peers of a FAULT, stands for all other hosts.
+const AllPeers = "all"
+
 const markedSuffix = "-marked"
 
 // List has the inputs of a run that wait for a mark.
@@ -108,6 +111,7 @@ func (l *List) Fire(n *facts.Node) {
 		args, at := a.argsFor(l.env.Planned[n.Index].Number), l.env.Now()+a.delay
 		switch {
 		case at >= l.env.Chaos:
+			l.env.RecordUnplayed(args, "its mark was hit too late")
 		case args[1] == Fault:
 			l.Inject(args, a.delay)
 		default:
@@ -122,9 +126,9 @@ func ParseFault(args []string) (sim.Fault, error) {
 		return sim.Fault{}, errors.New(Fault + " follows a node or a shard, and takes a kind of fault")
 	}
 	f, err := sim.ParseFault(fmt.Sprintf("0s %s hosts=%s %s", args[2], args[0], strings.Join(args[3:], " ")))
-	if err == nil && (len(f.Peers) > 0 || f.Kind == sim.FaultMove || f.Kind == sim.FaultWallJump) {
+	if err == nil && (f.Kind == sim.FaultMove || f.Kind == sim.FaultWallJump) {
 		// the checks need to know of these before the run
-		err = errors.New(Fault + " takes no peers, and neither moves nodes nor changes their wall clocks")
+		err = errors.New(Fault + " neither moves nodes nor changes their wall clocks")
 	}
 	return f, err
 }
@@ -134,6 +138,7 @@ func ParseFault(args []string) (sim.Fault, error) {
 func (l *List) Inject(args []string, delay time.Duration) {
 	f, _ := ParseFault(args) // the plan has been validated
 	f.At = l.env.Now() + delay
+	peers := f.Peers
 	f.Hosts = nil
 	kind, number := layout.CutNumber(args[0])
 	shard, _ := l.env.ShardOf(number)
@@ -145,5 +150,35 @@ func (l *List) Inject(args []string, delay time.Duration) {
 			f.Peers = append(f.Peers, host.Name())
 		}
 	}
-	l.env.Inject(f)
+	if len(peers) > 0 {
+		f.Peers = l.resolvePeers(peers, f.Hosts)
+	}
+	lacksPeers := len(peers) > 0 && peers[0] != AllPeers && len(f.Peers) == 0
+	switch {
+	case len(f.Hosts) == 0 || lacksPeers:
+		l.env.RecordUnplayed(args[:3], "no node has that role")
+	case !l.env.Inject(f):
+		l.env.RecordUnplayed(args[:3], "the fault is too late, or outside the fault model")
+	}
+}
+
+// resolvePeers returns the hosts that the names stand for now, apart from the struck ones.
+func (l *List) resolvePeers(names, struck []string) (peers []string) {
+	for _, name := range names {
+		if i := l.env.IndexOf(name); i >= 0 {
+			name = l.env.Hosts[i].Name()
+		}
+		if l.env.World.Host(name) != nil && !slices.Contains(struck, name) {
+			peers = append(peers, name)
+		}
+	}
+	return peers
+}
+
+// Waiting returns a sentence for each input whose mark no node has hit.
+func (l *List) Waiting() (all []string) {
+	for _, a := range l.aims {
+		all = append(all, fmt.Sprintf("%q: no node has hit the mark %v", strings.Join(a.args, " "), a.mark))
+	}
+	return all
 }

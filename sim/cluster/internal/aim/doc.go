@@ -14,5 +14,5 @@
 // FAULT injects a fault at once, without waiting for the operator's earlier commands. It takes any
 // name of a node (see env.Env.IndexOf), or "shard-3" for all members of node-3's shard, and continues like
 // a fault's line in a plan. A network fault separates those nodes from the other nodes, but not
-// from clients.
+// from clients, unless it names its peers, which may be roles too, or has peers=all.
 package aim

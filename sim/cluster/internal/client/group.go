@@ -25,6 +25,7 @@ type Config struct {
 	Style       Style
 	Timeout     time.Duration
 	PrimaryPort bool
+	Zone        int
 }
 
 // Settings apply to all clients. They are as in cluster.Config, and the zero value is valid.

@@ -29,6 +29,9 @@ type Env struct {
 	// SyncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
 	SyncsEnd time.Duration
 
+	// Unplayed has a sentence for each input of an operator that has had no effect.
+	Unplayed []string
+
 	// Legs are the streams that clients have opened to a primary port.
 	Legs []*Leg
 	// connections has the log of each client connection, by name. It is never iterated.

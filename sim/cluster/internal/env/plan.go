@@ -1,7 +1,10 @@
 package env
 
 import (
+	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
@@ -24,6 +27,11 @@ func (e *Env) Inject(f sim.Fault) bool {
 	e.AddFault(f)
 	e.Load(sim.Plan{Faults: BetweenSteps([]sim.Fault{f})})
 	return true
+}
+
+// RecordUnplayed records that an operator's input has had no effect, and why.
+func (e *Env) RecordUnplayed(args []string, reason string) {
+	e.Unplayed = append(e.Unplayed, fmt.Sprintf("%q at %v: %s", strings.Join(args, " "), e.Now().Round(time.Millisecond), reason))
 }
 
 // AddFault tells the checks about a fault that was not in the plan.

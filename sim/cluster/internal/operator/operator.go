@@ -143,13 +143,13 @@ func (o *operator) work() {
 		next.node = o.env.IndexOf(next.host)
 	}
 	if next.node < 0 || o.group.namesUnknownNode(next) || (o.env.DropsBacklog() && next.isOptional()) {
-		o.done()
+		o.giveUp("no node has that role")
 		o.work()
 		return
 	}
 	if (o.env.Facts.PartlyHealed && !o.env.Goals.Healed(next.node)) || o.group.isFutile(next, o.tried) {
 		o.group.abandon(next)
-		o.done()
+		o.giveUp("it cannot succeed any more")
 		o.work()
 		return
 	}
@@ -257,8 +257,14 @@ func (o *operator) retry() {
 	o.connecting = false
 	o.deadline = o.host.Now() + o.group.retryPause
 	if len(o.queue) > 0 && o.queue[0].attempts >= operatorAttempts {
-		o.done()
+		o.giveUp("no attempt has succeeded")
 	}
+}
+
+// giveUp advances to the next command, although the current one has not succeeded.
+func (o *operator) giveUp(reason string) {
+	o.env.RecordUnplayed(append([]string{o.queue[0].host}, o.queue[0].args...), reason)
+	o.done()
 }
 
 // done advances to the next command.
@@ -326,7 +332,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 				*next.leaver = false
 				o.env.Goals.Invalidate()
 			}
-			o.done()
+			o.giveUp(text)
 		} else {
 			o.retry()
 		}
