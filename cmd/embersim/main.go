@@ -2,7 +2,7 @@
 // settings, so every failure can be reproduced.
 //
 // Package internal/simcommand implements the commands. This package adds what is specific to Ember:
-// the settings of a run, its statistics, and the commands test, demo and bench.
+// the settings of a run, its statistics, and the commands test, demo, compare and bench.
 package main
 
 import (
@@ -18,8 +18,9 @@ func main() { embersim().Main() }
 // ownCommands are the commands that only embersim has.
 type ownCommands struct {
 	hostCommands
-	Demo  demoCommand  `cmd:"" help:"Catch a lost write under asynchronous replication, and shrink the run."`
-	Bench benchCommand `cmd:"" group:"other" help:"Measure the simulator's own speed."`
+	Demo    demoCommand    `cmd:"" help:"Catch a lost write under asynchronous replication, and shrink the run."`
+	Compare compareCommand `cmd:"" group:"search" help:"Run two .sim files with the same seeds, and compare what their clients get."`
+	Bench   benchCommand   `cmd:"" group:"other" help:"Measure the simulator's own speed."`
 }
 
 const description = `Deterministic simulation of Ember clusters and of your own Go tests. The same seed always gives the same run. Try:

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/internal/simfile"
 	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -57,6 +58,17 @@ func (protocol) Settings() simcommand.Settings { return &settings{} }
 // Replay implements simcommand.Protocol.
 func (protocol) Replay(script sim.Script, watch simcommand.Watch) (*simcommand.Outcome, error) {
 	return convertOutcome(scenarios.Replay(script, watchOf(watch)))
+}
+
+// ParseFile implements simcommand.FileParser.
+func (protocol) ParseFile(path string, lines []string) (*simcommand.File, error) {
+	f, err := simfile.Parse(path, lines)
+	if err != nil {
+		return nil, err
+	}
+	return &simcommand.File{
+		Name: f.Name, Summary: f.Summary, Seed: f.Seed, Version: f.Version, Warnings: f.Warnings, Setting: f.Setting(), Draw: f.Script,
+	}, nil
 }
 
 // Shrink implements simcommand.Protocol.

@@ -23,6 +23,10 @@ func invocationOf(typed string, executable func() (string, error), pkg string) s
 	if !strings.ContainsRune(typed, filepath.Separator) {
 		return typed
 	}
+	return quoteForShell(typed)
+}
+
+func quoteForShell(typed string) string {
 	if strings.ContainsAny(typed, " '\"\\$") {
 		return "'" + strings.ReplaceAll(typed, "'", `'\''`) + "'"
 	}

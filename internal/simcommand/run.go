@@ -29,7 +29,8 @@ func (s *Session) reproduceAny(settings Settings) string {
 // runCommand runs one seed.
 type runCommand struct {
 	Simulating
-	Seed     *uint64  `help:"Seed to run (default: random)."`
+	File     string   `arg:"" optional:"" help:"A .sim file to run instead of a named scenario."`
+	Seed     *uint64  `help:"Seed to run (default: the file's, or else random)."`
 	Settings Settings `embed:""`
 	runOptions
 	Save string `help:"Save the run's settings, faults and inputs to this file, for replay." placeholder:"FILE"`
@@ -37,6 +38,13 @@ type runCommand struct {
 
 // Run executes the command.
 func (c *runCommand) Run(s *Session) error {
+	if c.File != "" {
+		file, err := s.readInstead(c.File, c.Settings)
+		if err != nil {
+			return err
+		}
+		c.Settings, c.Seed = file, new(file.chooseSeed(c.Seed))
+	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {
 		return err
@@ -83,6 +91,9 @@ func (c *runCommand) suggest(s *Session, verdict sim.Verdict) {
 
 // save writes the Script of the run.
 func (c *runCommand) save(scenario *Scenario) error {
+	if isSameFile(c.Save, c.File) {
+		return fmt.Errorf("--save would overwrite %s", c.File)
+	}
 	script, err := scenario.script(*c.Seed)
 	if err != nil {
 		return err

@@ -25,6 +25,9 @@ var exitCodes = map[sim.Verdict]int{
 	sim.Nondeterministic: ExitNondeterministic, sim.Unknown: ExitUnknown,
 }
 
+// ExitCode returns the exit code of a verdict.
+func ExitCode(verdict sim.Verdict) int { return exitCodes[verdict] }
+
 // A Session holds the output streams and the exit code of one command.
 type Session struct {
 	Out, Err  io.Writer

@@ -1,6 +1,7 @@
 package simcommand
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,8 +20,8 @@ import (
 // shrinkCommand minimizes a failing run.
 type shrinkCommand struct {
 	Simulating
-	File     string        `arg:"" optional:"" help:"Run saved by run --save." type:"existingfile"`
-	Seed     *uint64       `help:"Seed to shrink, if no file is given."`
+	File     string        `arg:"" optional:"" help:"A .sim file: a scenario, or a run saved by run --save." type:"existingfile"`
+	Seed     *uint64       `help:"Seed to shrink (default: the file's)."`
 	Settings Settings      `embed:""`
 	Output   string        `help:"File to save the shrunk run to." short:"o" required:"" placeholder:"FILE"`
 	For      time.Duration `help:"Stop after this time and keep the smallest run so far (0: no limit)." default:"0"`
@@ -42,11 +43,18 @@ func (c *shrinkCommand) Run(s *Session) error {
 
 // Script returns the run to shrink.
 func (c *shrinkCommand) script(s *Session) (sim.Script, error) {
-	switch {
-	case c.File != "" && c.Seed == nil:
-		return s.readScript(c.File)
-	case c.File != "" || c.Seed == nil:
-		return sim.Script{}, errors.New("shrink takes either a file or --seed")
+	if c.File != "" {
+		file, err := s.readBeside(c.File, c.Settings)
+		if err != nil {
+			return sim.Script{}, err
+		}
+		if file.Seed == nil && isSameFile(c.Output, c.File) {
+			return sim.Script{}, fmt.Errorf("-o would overwrite the scenario %s with one of its runs", c.File)
+		}
+		c.Settings, c.Seed = file, cmp.Or(c.Seed, file.Seed)
+	}
+	if c.Seed == nil {
+		return sim.Script{}, errors.New("shrink takes either a file or --seed, and both if the file has no seed")
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 // sweepCommand runs many seeds. The help of a control comes from package search.
 type sweepCommand struct {
 	Simulating
+	File          string        `arg:"" optional:"" help:"A .sim file to run instead of a named scenario."`
 	Seeds         controlText   `help:"${seeds}" placeholder:"A..B"`
 	For           time.Duration `help:"${for} Without --seeds, they are fresh." placeholder:"10m"`
 	Settings      Settings      `embed:""`
@@ -52,6 +53,14 @@ func (c *sweepCommand) Run(s *Session) error {
 	controls, err := c.controls()
 	if err != nil {
 		return err
+	}
+	if c.File != "" {
+		if c.Explore || c.RequireMarks {
+			return errors.New("--explore and --require-marks need a named scenario, not a file")
+		}
+		if c.Settings, err = s.readInstead(c.File, c.Settings); err != nil {
+			return err
+		}
 	}
 	subject, err := newSubject(s, c.Settings)
 	if err != nil {

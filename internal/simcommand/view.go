@@ -17,8 +17,8 @@ import (
 // viewCommand writes a run as an HTML page.
 type viewCommand struct {
 	Simulating
-	File     string   `arg:"" optional:"" help:"Run saved by run --save or shrink. Without a file, a seed is run." type:"existingfile"`
-	Seed     *uint64  `help:"Seed to run (default: random)."`
+	File     string   `arg:"" optional:"" help:"A .sim file: a scenario, or a run saved by run --save or shrink." type:"existingfile"`
+	Seed     *uint64  `help:"Seed to run (default: the file's, or else random)."`
 	Settings Settings `embed:""`
 	Output   string   `help:"HTML file to write." short:"o" default:"run.html"`
 }
@@ -61,13 +61,13 @@ func (s *Session) replayForPage(script sim.Script) (describedRun, error) {
 // execute runs the saved file or the seed.
 func (c *viewCommand) execute(s *Session) (describedRun, error) {
 	if c.File != "" {
-		script, err := s.readScript(c.File)
+		file, err := s.readBeside(c.File, c.Settings)
 		if err != nil {
 			return describedRun{}, err
 		}
-		run, err := s.replayForPage(script)
-		run.summary, run.reproduce = "replay of "+c.File, s.replayLine(c.File)
-		return run, err
+		seed, trace := file.chooseSeed(c.Seed), story.NewTrace()
+		outcome, err := file.Run(seed, Watch{Observe: trace.Observe})
+		return describedRun{outcome: outcome, summary: file.Summary, reproduce: file.reproduce(seed), chunk: trace.Chunk(), trace: trace}, err
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {

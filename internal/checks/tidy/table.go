@@ -220,10 +220,11 @@ var dependencies = []row{
 		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
 		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client/**",
 		"sim/cluster/internal/operator", "sim/cluster/internal/drill", "sim/cluster/internal/service",
-		"internal/story", "sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
+		"internal/spelling", "internal/story", "sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",
 		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
+
 
 	// Shared by all programs.
 	{packages: "internal/version"},
@@ -295,8 +296,11 @@ var dependencies = []row{
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 
 	// Commands and tools.
+	{packages: "internal/simfile", ours: []string{
+		"sim", "sim/cluster", "internal/spelling", "internal/server/config", "core/random", "core/settings", "core/slots", "core/topology"}},
 	{packages: "cmd/embersim", ours: []string{
 		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",
+		"sim/parallel", "internal/simfile",
 		"internal/search", "internal/simcommand", "internal/story", "linearizability"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},

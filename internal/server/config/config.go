@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math"
 	"path/filepath"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
@@ -113,6 +115,27 @@ func FromDirectives(directives []Directive) (*Config, error) {
 		}
 	}
 	return c, c.complete()
+}
+
+// ForSimulation is like FromDirectives for a node that will not run on this machine, so it ignores
+// the ports, and reads no file but the included ones. It also returns the sorted names of the
+// directives that were given.
+func ForSimulation(directives []Directive) (c *Config, given []string, err error) {
+	c = newConfig()
+	for _, d := range directives {
+		if err := c.applyDirective(settings.CanonicalName(d.Name), d.Args, 0); err != nil {
+			return nil, nil, err
+		}
+	}
+	c.chooseMode()
+	given = slices.Collect(maps.Keys(c.given))
+	for name, isGiven := range map[string]bool{"user": len(c.users) > 0, "rename-command": c.Names.Any(), "replicaof": c.primary != nil} {
+		if isGiven && !c.given[name] {
+			given = append(given, name)
+		}
+	}
+	slices.Sort(given)
+	return c, given, cmp.Or(c.Replication().Check(), c.Placement().Check())
 }
 
 // newConfig returns the default configuration.

@@ -1,0 +1,25 @@
+// Package simfile reads the .sim files of Ember's simulator, and draws their runs.
+//
+// A saved run (sim.Script) lists every host and every request. A scenario file is in the same
+// format, but may also describe them, and leave the details to the seed:
+//
+//	nodes 9 zones=a,b,c config=ember.conf
+//	network between-zones=1ms
+//	clients 50 rate=2000/s writes=50% value=1kB
+//	10s crash zone=a for=30s
+//	expect outage<3s lost=0
+//
+// [File.Script] expands it into the saved run of one seed, so replay and shrinking need not know
+// of this package. docs/simulator/what-if.md is the reference.
+//
+//	file.go      the order of parsing, and the lines about the whole run
+//	saved.go     saved runs
+//	limits.go    the end of a run, and its size
+//	line.go      lines and comments
+//	words.go     options and units
+//	nodes.go     the nodes, their zones and shards, and the network
+//	settings.go  embernode's settings
+//	clients.go   the clients and their requests
+//	events.go    the lines that begin with a time
+//	targets.go   the hosts that such a line names
+package simfile
