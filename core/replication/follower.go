@@ -125,6 +125,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 		// R7: earlier acknowledgements no longer count.
 		m.Marks.HitIf(f.boot > 0, marks.ReplicaRestarted)
 		f.stopFullSync()
+		m.endThrottle(f, "the replica has restarted")
 		*f = follower{
 			id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed,
 			heard: f.heard.since(boot),
@@ -175,12 +176,10 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	if answer.match > f.match {
 		f.stuck = 0
 		m.reviewLink(f, answer)
-		m.tightenThrottle(f, answer.match)
 		f.batching.onAck(max(m.now-answer.stamp, 0))
 	}
 	if !f.matched || answer.match > f.match || (f.fullSync != nil && answer.pages > f.fullSync.first) {
 		m.awaitAck(f)
-		f.throttle.waited = 0
 	}
 	if listed, ok := m.shard.InSyncReplica(f.id); ok && !f.matched && listed.Boot < f.boot {
 		m.primary.beatAt = m.now // writes wait for its entry, so review the set at once
@@ -188,13 +187,17 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	if answer.durable > f.durable {
 		f.health.disk.onProgress()
 	}
+	matchBefore := f.match
 	f.matched = true
 	f.match = max(f.match, answer.match)
 	f.durable = max(f.durable, answer.durable)
 	f.sent = max(f.sent, f.match)
 	f.applied = max(f.applied, answer.applied.Number)
 	sending := f.fullSync
-	f.received(answer.pages, m.log.largeBytes())
+	pageBytes := f.received(answer.pages, m.log.largeBytes())
+	if f.throttle.on && m.mayThrottle(f) {
+		m.relaxThrottle(f, pageBytes+m.log.since(matchBefore)-m.log.since(f.match))
+	}
 	if f.fullSync != sending {
 		m.reportFullSyncSent(f, sending)
 		f.resend.slowLink = true // pages are not timed

@@ -61,6 +61,7 @@ func (m *Machine) beginFullSync(f *follower) {
 	m.Marks.Hit(marks.FullSyncBegun)
 	m.reportFullSync(f)
 	m.primary.fullSyncs++
+	m.endThrottle(f, "the replica needs a new full sync")
 	last := m.log.last().Number
 	*f = follower{
 		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed,
@@ -180,14 +181,15 @@ func (m *Machine) entriesUntil(f *follower) uint64 {
 	return m.logFor(f).last().Number
 }
 
-// received records that the replica has acknowledged this many pages. It reuses the buffers of
-// at most largeBytes.
-func (f *follower) received(pages uint64, largeBytes int) {
+// received records that the replica has acknowledged this many pages, and returns the size of the
+// new ones. It reuses the buffers of at most largeBytes.
+func (f *follower) received(pages uint64, largeBytes int) (bytes uint64) {
 	c := f.fullSync
 	if c == nil {
-		return
+		return 0
 	}
 	for c.first < pages && len(c.pages) > 0 {
+		bytes += uint64(len(c.pages[0].data))
 		if data := c.pages[0].data; cap(data) <= largeBytes {
 			c.spare = append(c.spare, data[:0])
 		}
@@ -199,4 +201,5 @@ func (f *follower) received(pages uint64, largeBytes int) {
 	if c.done && len(c.pages) == 0 {
 		f.fullSync = nil
 	}
+	return bytes
 }

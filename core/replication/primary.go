@@ -295,7 +295,9 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 	p := Position{Number: m.log.last().Number + mutations}
 	if m.primary.owned {
 		p.Epoch = m.shard.Epoch
+		before := m.log.end()
 		m.log.append(Entry{p, data})
+		m.chargeThrottles(m.log.end() - before)
 	} else {
 		m.log.reset(p)
 	}
@@ -440,7 +442,7 @@ func (m *Machine) WritesPaused() bool {
 		p.paused = false
 	}
 	for _, f := range p.others {
-		if f.throttle.maxLag > 0 && m.throttles(f) {
+		if f.throttle.debt > 0 {
 			return true
 		}
 	}

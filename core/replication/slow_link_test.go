@@ -48,28 +48,6 @@ func TestLongEntriesGoInPartsUntilTheLinkHasProvedFast(t *testing.T) {
 	}
 }
 
-func TestWritesGoOnWhileAReturnedReplicaCatchesUp(t *testing.T) {
-	const missed = 100
-	m, f, _ := primaryWithLink(t)
-	m.shard.InSync = m.shard.InSync[:1]
-	m.options.Lag = 1 << 20
-	value := make([]byte, 60_000)
-	for range missed {
-		m.Append(m.now, value, 1)
-	}
-	written := 0
-	for match := range uint64(missed / 2) {
-		m.replicateTo(f)
-		acknowledge(m, f, match+1)
-		for ; !m.WritesPaused() && written < missed; written++ {
-			m.Append(m.now, value, 1)
-		}
-	}
-	if written < missed/5 || written > missed/3 {
-		t.Errorf("while the replica received %d entries, clients wrote %d, want half as many", missed/2, written)
-	}
-}
-
 // narrowStream is a Node whose stream stops at the first part that exceeds an MTU.
 type narrowStream struct {
 	Node

@@ -4,45 +4,71 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // A replica that is slower than the writes would never finish a full sync or join the set, because
-// the backlog drops the entries that it needs. Once it lags by half of Options.Lag, writes therefore
-// wait for it until it is in sync. They do so only where they would also wait for it afterwards: if
-// replies wait for replicas, and the shard has no substitute.
+// the backlog drops the entries that it needs. Once it lags by half of Options.Lag, the primary
+// therefore slows the writes until it is in sync. It does so only where writes would also wait for
+// the replica afterwards: if replies wait for replicas, and the shard has no substitute.
+//
+// Clients may then write half as much as the replica receives, and at least throttleFloor. No write
+// waits for longer than a lease. If the replica gains nothing at that rate, the primary gives the
+// throttle up, because its clients come first.
 
-// throttledBeats is the longest that writes wait for a replica that acknowledges nothing. The
-// primary then gives the throttle up.
-const throttledBeats = 2 * beats
+const (
+	// throttleFloor is the rate in bytes per second below which writes are not slowed.
+	throttleFloor = 512 << 10
+	// throttleTrialBeats is the time within which the replica must gain on the writes.
+	throttleTrialBeats = 2 * beats
+	// unthrottledLeases is how long the primary leaves the throttle off once it has given it up.
+	unthrottledLeases = 20
+)
 
-// unthrottledLeases is how long it then leaves the throttle off.
-const unthrottledLeases = 20
-
-// throttle makes writes wait for one replica.
+// throttle slows the writes for one replica.
 type throttle struct {
-	// maxLag is the lag in bytes above which writes wait, or 0 while the throttle is off. It falls by
-	// half of what the replica acknowledges, so that writes slow down instead of stopping.
-	maxLag uint64
-	// waited counts the beats since writes last could run, or the replica last made progress.
+	on bool
+	// debt is the bytes that clients have written beyond their share. Writes wait while it is positive.
+	debt int64
+	// waited counts the beats since writes last could run.
 	waited int
-	// notBefore keeps a replica that hangs from stopping the writes in each new full sync.
+	// granted is the share that clients have got in this beat.
+	granted int64
+	// trial counts the beats in which the replica has received gain bytes more than clients have written.
+	trial int
+	gain  int64
+	// notBefore keeps a replica that is too slow from slowing the writes in each new full sync.
 	notBefore time.Duration
 }
 
-// throttles reports whether writes must wait for a replica that is not in sync yet.
-func (m *Machine) throttles(f *follower) bool {
-	t, c := &f.throttle, f.fullSync
-	if t.maxLag == 0 {
-		return false
-	}
-	// Pages follow the entries, so waiting for them earlier would stop writes until the lag is gone.
-	sendsPages := c != nil && !c.done && m.log.since(f.match) <= uint64(m.options.Window)
-	owesPages := sendsPages && c.owed >= max(m.options.Window/2, m.options.Frame)
-	waits := m.mayThrottle(f) && (owesPages || m.log.lag(f.match) > t.maxLag)
-	if !waits {
+// grant lets clients write that many more bytes.
+func (t *throttle) grant(bytes int64) {
+	t.granted += bytes
+	t.debt -= bytes
+	if t.debt <= 0 {
 		t.waited = 0
 	}
-	return waits
+}
+
+// onBeat raises the share of the last beat to a floor, and ends a wait that has lasted a lease.
+func (t *throttle) onBeat(floor int64) {
+	t.debt = max(t.debt, 0) // clients cannot save their share
+	t.waited++
+	t.grant(max(floor-t.granted, 0))
+	if t.waited >= beats {
+		t.grant(t.debt)
+	}
+	t.granted = 0
+}
+
+// SlowsWritesFor reports whether this node is a primary that slows its writes until a member has caught up.
+func (m *Machine) SlowsWritesFor(member wire.NodeID) bool {
+	if m.primary == nil {
+		return false
+	}
+	f := m.primary.follower(member)
+	return f != nil && f.throttle.on
 }
 
 func (m *Machine) mayThrottle(f *follower) bool {
@@ -52,36 +78,72 @@ func (m *Machine) mayThrottle(f *follower) bool {
 	return follows && !inSync && !m.async && !m.hasSubstitute(f)
 }
 
-// throttleIfBehind turns the throttle on for a replica that has fallen behind. It begins at the
-// current lag, because a replica that returns may lack the whole backlog, and a lower limit would stop
-// the writes until it has caught up.
+// isNearlyInSync reports whether a replica lacks so little that commits can wait for it (see await).
+// Its link is then not full, so what it receives says nothing about the rate that it can take.
+func (m *Machine) isNearlyInSync(f *follower) bool {
+	return f.fullSync == nil && m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag))/2
+}
+
+// throttleIfBehind turns the throttle on for a replica that has fallen behind.
 func (m *Machine) throttleIfBehind(f *follower) {
 	t := &f.throttle
-	if t.maxLag > 0 || m.now < t.notBefore || !m.mayThrottle(f) {
+	if t.on || m.now < t.notBefore || !m.mayThrottle(f) {
 		return
 	}
 	if lag := m.log.lag(f.match); lag > m.options.Lag/2 {
 		m.Marks.Hit(marks.WritesAwaitFullSync)
-		t.maxLag = lag
+		m.report(step.WritesSlowed, f.id, numberField("lag_bytes", lag))
+		t.on = true
 	}
 }
 
-// tightenThrottle is called before a replica's match index advances.
-func (m *Machine) tightenThrottle(f *follower, match uint64) {
-	t := &f.throttle
-	if least := uint64(m.options.Scale.Of(awaitedLag)+1) / 2; t.maxLag > least && m.mayThrottle(f) {
-		acknowledged := m.log.since(f.match) - m.log.since(match)
-		t.maxLag -= min(acknowledged/2, t.maxLag-least)
+// chargeThrottles is called when clients have written an entry of that size.
+func (m *Machine) chargeThrottles(bytes uint64) {
+	for _, f := range m.primary.others {
+		if t := &f.throttle; t.on && !m.isNearlyInSync(f) {
+			t.debt += int64(bytes)
+			t.gain -= int64(bytes)
+		}
 	}
+}
+
+// relaxThrottle is called when a replica has acknowledged that many bytes of entries and pages.
+func (m *Machine) relaxThrottle(f *follower, bytes uint64) {
+	t := &f.throttle
+	if m.isNearlyInSync(f) {
+		*t = throttle{on: true}
+		return
+	}
+	t.gain += int64(bytes)
+	t.grant(int64(bytes / 2))
 }
 
 // reviewThrottle runs at each beat, and ends a throttle that is not needed or does not help.
 func (m *Machine) reviewThrottle(f *follower) {
 	t := &f.throttle
-	if m.throttles(f) {
-		t.waited++
+	if !t.on {
+		return
 	}
-	if t.maxLag > 0 && (t.waited >= throttledBeats || !m.mayThrottle(f)) {
-		*t = throttle{notBefore: m.now + unthrottledLeases*m.options.Lease}
+	_, inSync := m.shard.InSyncReplica(f.id)
+	switch {
+	case inSync || m.async || m.hasSubstitute(f):
+		m.endThrottle(f, "the shard has a replica in sync, or replies wait for none")
+		return
+	case !m.mayThrottle(f), t.trial >= throttleTrialBeats && t.gain <= 0:
+		m.endThrottle(f, "the replica does not catch up although writes are slowed")
+		return
+	case t.trial >= throttleTrialBeats || m.isNearlyInSync(f):
+		t.trial = 0
+		t.gain = 0
+	}
+	t.trial++
+	t.onBeat(int64(m.options.Scale.Of(throttleFloor)) * m.options.beat().Milliseconds() / 1000)
+}
+
+// endThrottle lets writes run at full speed, if they were slowed for a replica.
+func (m *Machine) endThrottle(f *follower, why string) {
+	if f.throttle.on {
+		m.report(step.WritesNoLongerSlowed, f.id, reasonField(why))
+		f.throttle = throttle{notBefore: m.now + unthrottledLeases*m.options.Lease}
 	}
 }

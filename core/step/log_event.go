@@ -155,6 +155,9 @@ const (
 	DumpSkipped
 	// DatagramsBlocked is logged when members answer pings only over streams.
 	DatagramsBlocked
+	// WritesSlowed and WritesNoLongerSlowed enclose the time in which a primary slows its writes for a replica.
+	WritesSlowed
+	WritesNoLongerSlowed
 	logEventKinds
 )
 
@@ -262,6 +265,9 @@ var logMessages = [logEventKinds]struct {
 	DiskReserveLeft: {LogNotice, "the disk has room again"},
 	DiskReserveMissing: {LogWarning,
 		"the disk has no room for aof-disk-reserve: enlarge it or delete keys now, because a full disk refuses deletions too"},
+
+	WritesSlowed:         {LogWarning, "this primary slows its writes, so that its only replica can catch up"},
+	WritesNoLongerSlowed: {LogNotice, "writes run at full speed again"},
 
 	DatagramsBlocked: {LogWarning, "other nodes answer only over TCP: open the cluster bus port for UDP, or turn cluster-bus-udp off"},
 }

@@ -97,7 +97,7 @@ func TestLabelValuesAreEscaped(t *testing.T) {
 func TestWaitsAreMetrics(t *testing.T) {
 	node := &fakeNode{snapshot: server.Snapshot{Info: map[string]string{
 		"ember_wait_replica": "count=3,usec=1500000,le_250=1,le_1000000=2",
-		"ember_member1":      "id=bb,addr=b:1,wait_usec=1500000,recent_wait_percent=18,slow=1",
+		"ember_member1":      "id=bb,addr=b:1,wait_usec=1500000,recent_wait_percent=18,slow=1,throttles=1",
 		"aof_fsyncs":         "count=2,usec=250000,le_1000=1",
 	}}}
 	_, body := get(node, "/metrics")
@@ -106,6 +106,7 @@ func TestWaitsAreMetrics(t *testing.T) {
 		`ember_wait_duration_seconds_bucket{cause="replica",le="+Inf"} 3`,
 		`ember_wait_duration_seconds_sum{cause="replica"} 1.5`, `ember_member_wait_seconds_total{address="b:1",member="bb"} 1.5`,
 		`ember_member_recent_wait_ratio{address="b:1",member="bb"} 0.18`, `ember_member_slow{address="b:1",member="bb"} 1`,
+		`ember_member_throttles_writes{address="b:1",member="bb"} 1`,
 		`ember_fsync_duration_seconds_sum 0.25`, `ember_fsync_duration_seconds_bucket{le="0.001"} 1`,
 	} {
 		if !strings.Contains(body, want+"\n") {

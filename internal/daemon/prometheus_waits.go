@@ -66,4 +66,6 @@ func (out sink) addMember(parts fieldParts) {
 	out.add("member_recent_wait_ratio", "Share of the last ten leases in which a member took long to store writes.",
 		parts.number("recent_wait_percent")/100, labels...)
 	out.add("member_slow", "1 if the primary finds a member of its shard slow.", parts.number("slow"), labels...)
+	out.add("member_throttles_writes", "1 while the primary slows its writes until a member has caught up.",
+		parts.number("throttles"), labels...)
 }

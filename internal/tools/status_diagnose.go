@@ -39,6 +39,7 @@ func diagnose(c *surveyedCluster) (f findings) {
 	for _, shard := range c.shards {
 		f.checkShard(shard)
 		f.checkSlowMembers(shard)
+		f.checkThrottle(shard)
 		f.compareMembers(shard)
 	}
 	if unassigned := c.unassigned(); !unassigned.Empty() {
@@ -100,12 +101,11 @@ func (f *findings) checkSlowMembers(shard []*surveyedNode) {
 		f.add(atRisk, primary, "All replicas of %s look slow to it. Check its own network and CPU, and then their disks.", primary)
 	}
 	for i := range shard {
-		field := primary.field("ember_member" + strconv.Itoa(i))
-		at := slices.IndexFunc(shard, func(n *surveyedNode) bool { return strings.HasPrefix(field, "id="+n.id+",") })
-		if at < 0 || part(field, "slow") == 0 {
+		member, field := nthMember(shard, i)
+		if member == nil || part(field, "slow") == 0 {
 			continue
 		}
-		switch member, percent := shard[at], part(field, "recent_wait_percent"); {
+		switch percent := part(field, "recent_wait_percent"); {
 		case member == primary:
 			f.add(atRisk, member, "The disk of %s is slow: its writes wait for it %d%% of the time.", member, percent)
 		case allReplicasLookSlow(shard):
@@ -119,6 +119,25 @@ func (f *findings) checkSlowMembers(shard []*surveyedNode) {
 				member, primary, percent)
 		}
 	}
+}
+
+// checkThrottle names the replicas for which a primary slows its writes.
+func (f *findings) checkThrottle(shard []*surveyedNode) {
+	for i := range shard {
+		if member, field := nthMember(shard, i); member != nil && part(field, "throttles") != 0 {
+			f.add(atRisk, member, "%s slows its writes until %s has caught up. Check the network between them.", shard[0], member)
+		}
+	}
+}
+
+// nthMember returns a field ember_memberN of a shard's primary, and the node that it describes or nil.
+func nthMember(shard []*surveyedNode, nth int) (member *surveyedNode, field string) {
+	field = shard[0].field("ember_member" + strconv.Itoa(nth))
+	at := slices.IndexFunc(shard, func(n *surveyedNode) bool { return strings.HasPrefix(field, "id="+n.id+",") })
+	if at < 0 {
+		return nil, field
+	}
+	return shard[at], field
 }
 
 // allReplicasLookSlow reports whether a primary has several replicas, and finds each of them slow.

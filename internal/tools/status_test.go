@@ -135,6 +135,7 @@ func TestStatusFindsProblems(t *testing.T) {
 		{func(c fakeCluster) {
 			c.set("a", "ember_replication_ack:async", "ember_member1:id=cc,recent_wait_percent=40,slow=1")
 		}, atRisk, "c:1 is slow: it lags behind a:1 40% of the time."},
+		{func(c fakeCluster) { c.set("a", "ember_member1:id=cc,slow=0,throttles=1") }, atRisk, "a:1 slows its writes until c:1"},
 		{func(c fakeCluster) { c.set("a", "ember_member0:id=aa,recent_wait_percent=30,slow=1") }, atRisk, "The disk of a:1 is slow"},
 		{func(c fakeCluster) {
 			c.set("a", "cluster_placement_warnings:1", "cluster_placement_warning_0:one host")

@@ -72,8 +72,8 @@ func (r *Reporter) appendMembers(fields []command.Field) []command.Field {
 	machine.EachHealth(func(id topology.NodeID, percent int, slow bool) {
 		node, _ := r.cluster.State().Node(id)
 		address := node.Host + ":" + strconv.Itoa(int(r.portOf(&node)))
-		value := fmt.Sprintf("id=%v,addr=%s,wait_usec=%d,recent_wait_percent=%d,slow=%s",
-			id, address, r.parts.Waits.Microseconds(id), percent, oneIf("", slow).Value)
+		value := fmt.Sprintf("id=%v,addr=%s,wait_usec=%d,recent_wait_percent=%d,slow=%s,throttles=%s",
+			id, address, r.parts.Waits.Microseconds(id), percent, oneIf("", slow).Value, oneIf("", machine.SlowsWritesFor(id)).Value)
 		fields = append(fields, command.Field{Name: "ember_member" + strconv.Itoa(len(fields)-first), Value: value})
 	})
 	return fields

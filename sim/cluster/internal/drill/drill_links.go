@@ -95,7 +95,7 @@ func (d *drill) syncSlowly() {
 		began := d.Now()
 		d.writeValue(nth, shortValue)
 		took := d.Now() - began
-		d.expect(took < timeOnSlowLink(3*options.Window), "a write has waited for %v, instead of being slowed", took)
+		d.expect(took < min(timeOnSlowLink(3*options.Window), 2*options.Lease), "a write has waited for %v, instead of being slowed", took)
 		d.wait(timeOnSlowLink(shortValue) / 3)
 	}
 }
