@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/topology"
@@ -138,5 +139,22 @@ func TestNewPrimaryAnnouncesNoCommitPointBeforeItsTail(t *testing.T) {
 		if got := m.commitNotice(); got != want {
 			t.Errorf("with %d of 5 inherited entries committed, it announces %d", committed, got)
 		}
+	}
+}
+
+// Each check of the quorum raises the revision, after which the spare must answer again.
+func TestSpareReplacesASilentReplicaThatTheMinimumKeeps(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 2)
+	node := &proposalRecorder{}
+	m.node = node
+	m.SetMinimum(2)
+	m.shard.InSync = m.shard.InSync[:2]
+	dead, spare := replicas[0], replicas[1]
+	dead.missed = windowBeats
+	spare.awaited = true
+	m.reviewInSync()
+	want := []topology.InSyncReplica{m.self(), {Node: spare.id, Boot: spare.boot}}
+	if got := node.changes[0].(topology.Reconfigure).InSync; !slices.Equal(got, want) {
+		t.Errorf("the primary proposes %v, want %v", inSyncNames(got), inSyncNames(want))
 	}
 }

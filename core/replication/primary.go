@@ -531,7 +531,8 @@ func (m *Machine) beat() {
 	}
 }
 
-// allSilent reports whether all counted replicas are silent and the primary could remove some.
+// allSilent reports whether the primary would remove replicas although it hears none that is or would
+// be in sync.
 func (m *Machine) allSilent() bool {
 	if m.alone() || !m.primary.owned {
 		return false
@@ -541,8 +542,8 @@ func (m *Machine) allSilent() bool {
 			return false
 		}
 	}
-	next, _ := m.wanted()
-	return !slices.Equal(next, m.inSyncSet())
+	next, joining := m.wanted()
+	return len(joining) == 0 && !slices.Equal(next, m.inSyncSet())
 }
 
 // sendBeacons sends each member a beacon, or a query if the primary has restarted. A primary that
