@@ -27,8 +27,8 @@
 //   - Effects and their bytes are valid until the next Step.
 //   - A driver sends DeadlineReached no earlier than NextDeadline. Later is always safe.
 //   - While a Step or its effects take long, a driver should send the node's BusySignal, from a
-//     second goroutine. Otherwise the rest of the shard considers the node dead. It should send
-//     none while a write to the disk is blocked.
+//     second goroutine, and then call BusySignalSent. Otherwise the rest of the shard considers the
+//     node dead. It should send none while a write to the disk is blocked.
 //
 // A driver that serves real clients should also:
 //

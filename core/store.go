@@ -206,6 +206,10 @@ func (n *Node) HoldsLease(now time.Duration) bool { return n.store.Lease.Valid(n
 // other member. It returns the same pointer until the signal may have changed.
 func (n *Node) BusySignal() *BusySignal { return n.store.Links.BusySignal() }
 
+// BusySignalSent tells the node, between two steps, that the driver has sent its BusySignal. The node
+// otherwise cannot tell a long step from a machine that has stopped.
+func (n *Node) BusySignalSent() { n.store.Links.OnBusySignalSent() }
+
 // Rewrite implements command.Server.
 func (n *Node) Rewrite() error { return n.store.Rewriter.Request() }
 

@@ -10,6 +10,9 @@ import (
 // can neither send nor answer beacons. A replica then postpones its takeover, and a primary keeps
 // the replica in the in-sync set. Busy promises nothing and extends no lease, so a late or
 // duplicated signal can only delay a failover. It reports whether the signal was accepted.
+//
+// The node also passes its own signals. A primary then does not count itself as slow, because the
+// load would follow the role.
 func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	m.now = now
 	if m.primary == nil {
@@ -18,6 +21,10 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 			return false
 		}
 		m.hearPrimary()
+		return true
+	}
+	if from == m.start.Self {
+		m.primary.pauses = health{}
 		return true
 	}
 	f := m.primary.follower(from)

@@ -220,3 +220,19 @@ func TestAnswersThatNeverRenewTheLeaseCountAsSilence(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPausesWithoutABusySignalMakeAPrimarySlow(t *testing.T) {
+	for _, busy := range []bool{false, true} {
+		m, _ := primaryWithReplicas(t, 2)
+		for range slowBeats {
+			if busy {
+				m.Busy(m.now, m.start.Self, m.start.Boot)
+			}
+			m.measurePause(m.options.Lease / 2)
+		}
+		beatWithReport(m, time.Second, 0, 0)
+		if handsOver := !m.primary.successor.IsZero() || m.isBlamed(); handsOver == busy {
+			t.Errorf("busy: %t, hands over: %t", busy, handsOver)
+		}
+	}
+}

@@ -48,7 +48,7 @@ func (s *batchSplitter) step(l *loop, batch *core.ClientBatch) {
 	counters := l.node.Counters()
 	output, input, commands := counters.OutputBytes, counters.InputBytes, counters.Commands
 	for s.part.Inputs = range slices.Chunk(batch.Inputs, int(stepReplyBytes/(s.perInput+1))+1) {
-		l.step(&s.part)
+		l.stepClients(&s.part)
 	}
 	s.perInput = (counters.OutputBytes - output) / uint64(len(batch.Inputs))
 	s.input = counters.InputBytes - input

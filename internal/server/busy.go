@@ -20,7 +20,9 @@ type busySender struct {
 	began atomic.Int64
 	// writeDue is when the current write to the disk counts as blocked, or 0 between writes.
 	writeDue atomic.Int64
-	origin   time.Time
+	// sent is set when the signal has been sent, until the loop has told the node.
+	sent   atomic.Bool
+	origin time.Time
 	// done ends the goroutine. It is nil until the goroutine is started by the first signal.
 	done    chan struct{}
 	running sync.WaitGroup
@@ -66,11 +68,16 @@ func (b *busySender) due(now time.Duration, signal *core.BusySignal) bool {
 	return took >= signal.Interval && took <= signal.Limit && !blocked
 }
 
-// endStep records that the step has ended, and takes the signal for the next one.
-func (b *busySender) endStep(signal *core.BusySignal, out *bus) {
+// endStep records that the step has ended, and takes the node's signal for the next one.
+func (b *busySender) endStep(node *core.Node, out *bus) {
 	if b.done != nil {
 		b.began.Store(0)
 	}
+	if b.sent.Load() {
+		b.sent.Store(false)
+		node.BusySignalSent()
+	}
+	signal := node.BusySignal()
 	if signal == b.signal.Load() {
 		return
 	}
@@ -94,6 +101,7 @@ func (b *busySender) run(interval time.Duration, out *bus) {
 		if !b.due(time.Since(b.origin), signal) {
 			continue
 		}
+		b.sent.Store(true)
 		for i := range signal.Datagrams {
 			out.sendDatagram(signal.Datagrams[i].To, signal.Datagrams[i].Bytes)
 		}

@@ -33,8 +33,10 @@ type loop struct {
 	// primary leads the clients of the primary port to the primary.
 	primary *primaryPort
 	bus     *bus
-	mail    *mailbox
-	log     *slog.Logger
+	// busReadAt is when the loop last read the bus.
+	busReadAt time.Duration
+	mail      *mailbox
+	log       *slog.Logger
 	// eventLog takes the node's log events. It has no rate limit, because the node applies its own.
 	eventLog *slog.Logger
 	// call sends a request to another server from a new goroutine.
@@ -93,8 +95,8 @@ type nodeLog struct {
 // shutdownGrace is how long clients have to read their last replies.
 const shutdownGrace = time.Second
 
-// slowIteration is the duration of client commands after which the loop reads the streams again.
-// The node must see the answers that have arrived meanwhile before it handles its timeouts.
+// slowIteration is the duration of client commands after which the loop reads the bus again. The node
+// must see the answers that have arrived meanwhile before it handles its timeouts.
 const slowIteration = 20 * time.Millisecond
 
 // yieldInterval is how often a busy loop passes through Go's scheduler. The runtime preempts a
@@ -119,12 +121,10 @@ func (l *loop) run() error {
 		events := l.clients.Wait(l.delay.sleepUntil(deadline, core.Inspect(l.node).RepliesWait()))
 		polled := l.clock.now()
 		l.delay.runs(polled)
+		l.busReadAt = polled
 		l.handleClients(events)
 		if len(events.Batch.Inputs) > 0 {
 			l.splitter.took = l.clock.now() - polled
-			if l.bus.poller != nil && l.splitter.took > slowIteration {
-				l.bus.poller.ReadStreams()
-			}
 		}
 		left = l.mail.run()
 		if l.node.NextDeadline() <= l.clock.now() {
@@ -206,7 +206,7 @@ func (l *loop) handleClients(r *clientio.Events) {
 		l.step(&r.Opened[i])
 	}
 	for _, client := range r.Drained {
-		l.step(&core.ClientDrained{Client: client})
+		l.stepClients(&core.ClientDrained{Client: client})
 	}
 	if len(r.Batch.Inputs) > 0 {
 		l.splitter.step(l, &r.Batch)
@@ -218,6 +218,20 @@ func (l *loop) handleClients(r *clientio.Events) {
 	for i := range r.Closed {
 		l.step(&r.Closed[i])
 	}
+}
+
+// stepClients is step for an event that runs commands. Many short steps of that kind would keep the node
+// from answering its peers, which would then take it for sick.
+func (l *loop) stepClients(event core.Event) {
+	l.step(event)
+	if l.clock.now()-l.busReadAt <= slowIteration {
+		return
+	}
+	if l.bus.poller != nil {
+		l.bus.poller.ReadStreams()
+	}
+	l.mail.run()
+	l.busReadAt = l.clock.now()
 }
 
 // step passes one event to the node and executes the effects. It reads the clock after the event's
@@ -249,7 +263,7 @@ func (l *loop) step(event core.Event) {
 	}
 	l.replies.EndStep()
 	l.clients.Flush()
-	l.busy.endStep(l.node.BusySignal(), l.bus)
+	l.busy.endStep(l.node, l.bus)
 	for _, id := range [...]core.LogID{core.DataLog, core.NodeLog} {
 		// the node must learn this before its next step
 		if err := l.logs[id].appendErr; err != nil {

@@ -64,6 +64,13 @@ func (l *Links) BusySignal() *BusySignal {
 	return c.signal
 }
 
+// OnBusySignalSent tells the replication machine that this node was in a long step.
+func (l *Links) OnBusySignalSent() {
+	if l.machine != nil {
+		l.machine.Busy(l.at.Now, l.cluster.ID(), 0)
+	}
+}
+
 // receiveBusy handles the BusySignal of another member, and reports whether the replication machine
 // has accepted it. The error is a *wire.Error.
 func (l *Links) receiveBusy(envelope *wire.Envelope) (busy bool, err error) {

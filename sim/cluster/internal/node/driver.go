@@ -83,6 +83,8 @@ type driver struct {
 	// due caches the node's deadline if dueKnown is set. Only a step changes it.
 	due      time.Duration
 	dueKnown bool
+	// busySignalSent is set by Busy, which must not call the node, until the next step.
+	busySignalSent bool
 	// datagram and streamData are reused for events.
 	datagram   core.Datagram
 	streamData core.StreamData
@@ -424,6 +426,10 @@ func (d *driver) step(event core.Event) {
 	if d.node == nil {
 		return
 	}
+	if d.busySignalSent {
+		d.busySignalSent = false
+		d.node.BusySignalSent()
+	}
 	step := d.beginStep(event)
 	d.data.annotate(event)
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
@@ -582,6 +588,7 @@ func (d *driver) Busy(took time.Duration) (again time.Duration) {
 		return 0
 	}
 	if took > 0 {
+		d.busySignalSent = true
 		for i := range signal.Datagrams {
 			d.carryOut(&signal.Datagrams[i])
 		}
