@@ -21,6 +21,9 @@ import (
 //	a replica          leaves the in-sync set                 leaves if a prompt one remains
 //	the primary        stands aside (stand_aside.go)          hands over if it has two replicas
 //
+// A replica also counts the time in which its primary does not serve. If that makes the primary slow, it
+// loses its role at its next restart (restart.go).
+//
 // A stall counts as a wait of one lease, so a second one makes the replica slow. It then rejoins only
 // when it is no longer slow, or the shard needs it. Safety does not depend on any of this.
 
@@ -168,6 +171,18 @@ func (m *Machine) measureSelf() {
 		h.record(1, 0)
 	} else {
 		h.record(1, m.countedBeats(h.disk.wait))
+	}
+}
+
+// measurePrimary updates a replica's record of its primary at each beat. A primary announces no commit
+// point until it serves.
+func (m *Machine) measurePrimary() {
+	r := &m.replica
+	// The beats of two nodes are not aligned.
+	if serves := r.unheard <= 2 && m.announced > 0; serves {
+		r.primaryHealth.record(1, 0)
+	} else {
+		r.primaryHealth.record(1, 1)
 	}
 }
 

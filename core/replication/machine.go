@@ -196,7 +196,12 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	// The epoch's first beacon may have arrived before this configuration, and been dropped. Until
 	// the primary has an answer it sends no entry and commits nothing, even if it was the primary
 	// before, so do not wait for its next beat.
-	m.replica = replica{beatAt: now + m.options.beat(), ackDue: shard.ID == before.ID && m.inSync()}
+	next := replica{beatAt: now + m.options.beat(), ackDue: shard.ID == before.ID && m.inSync()}
+	if shard.ID == before.ID && shard.Primary == before.Primary {
+		next.beatAt = m.replica.beatAt
+		next.primaryHealth = m.replica.primaryHealth
+	}
+	m.replica = next
 }
 
 // onShardChanged handles a move to another shard. The node discards its data, unless it is that

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// replica is a replica's state. It is reset in each epoch.
+// replica is a replica's state. It is reset in each epoch, except for what Follow keeps.
 type replica struct {
 	// stamp is the stamp of the primary's latest message, which the next answer echoes.
 	stamp time.Duration
@@ -64,6 +64,8 @@ type replica struct {
 	told standing
 	// primaryBoot is the latest boot of the primary that has sent a message.
 	primaryBoot uint64
+	// primaryHealth has the beats in which the primary did not serve. It outlasts that node's restarts.
+	primaryHealth health
 }
 
 // handlePrimary processes a message from the primary.
@@ -84,7 +86,8 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 		return
 	}
 	if serving.Boot != boot {
-		r.ackDue = r.ackDue || boot > serving.Boot // a restarted primary asks where the log ends
+		asksForLogEnd := boot > serving.Boot // it has restarted
+		r.ackDue = r.ackDue || (asksForLogEnd && !m.replacesRestartedPrimary())
 		return
 	}
 	// The restarted primary chooses the longest log by this node's answer, so a late message of
@@ -332,6 +335,7 @@ func (m *Machine) advanceReplica() {
 	r.beatAt = m.now + m.options.beat()
 	r.quiet++
 	r.unheard++
+	m.measurePrimary()
 	m.hearPrimaryOut()
 	if r.quiet >= silentGraces*m.options.quietBeats() {
 		m.revert("the primary is silent")

@@ -12,7 +12,7 @@ import (
 // its log ends, because a new epoch on a shorter log would overwrite the longer ones by full sync:
 //
 //	the primary's log is     it waits for                            the next primary is
-//	intact                   each live member, up to intactWait      itself
+//	intact                   each live member, up to intactWait      itself, unless it keeps crashing
 //	possibly short           in-sync members, and each live member   an intact in-sync replica, else
 //	                                                                 the member with the longest log
 //	empty, as are all heard  every member, or TakeOver               the same
@@ -48,6 +48,14 @@ func (m *Machine) queryMember(f *follower) {
 	case m.shard.Revision > 0:
 		m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp})
 	}
+}
+
+// replacesRestartedPrimary reports whether a replica leaves a restarted primary without an answer,
+// because that is slow. Each new epoch restarts the grace period, so a primary that keeps crashing would
+// never serve. Without the answer it gets no epoch, and the replica takes over as from a silent primary.
+func (m *Machine) replacesRestartedPrimary() bool {
+	canTakeOver := m.complete() && !m.passive && !m.expiresEarly && m.fitness == Fit
+	return m.replica.primaryHealth.slow && canTakeOver
 }
 
 // recordMemberLog records a member's answer to queryMember.
