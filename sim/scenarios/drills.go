@@ -21,6 +21,7 @@ func drawDrill(e *episode) {
 		drillRejectedWrites, drillHandovers, drillLateCommits, drillLostPurge, drillDepartures, drillSpare, drillStaleSeed,
 		drillDepartures, drillSpare, drillSpare, drillClients, drillClients, drillClients,
 		drillHangingDisks, drillHangingDisks, drillDistantVoters, drillFlood, drillSlowLinks, drillReplacements,
+		drillTroubledPrimary,
 	)(e)
 }
 
@@ -118,6 +119,13 @@ func drillDepartures(e *episode) {
 	lifetimeStep(e, "DRILL", e.any("node"), "failed-disk", "1ms")
 }
 
+// drillTroubledPrimary has a primary that must keep its role, and then one that must lose it.
+func drillTroubledPrimary(e *episode) {
+	beginDrills(e, 25*time.Second, lifetimeShape{nodes: 3, standalone: true})
+	lifetimeStep(e, "DRILL", e.any("node"), "saturation", stepTime(e, 400*time.Millisecond, 600*time.Millisecond))
+	lifetimeStep(e, "DRILL", e.any("node"), "crash-loop", "1ms")
+}
+
 // drillClients has the drills of unusual clients, and then cuts a primary off in one direction.
 func drillClients(e *episode) {
 	beginDrills(e, 8*time.Second, oneOf(e.source, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
@@ -139,7 +147,7 @@ func drillSpare(e *episode) {
 		return
 	}
 	for range 3 { // the first may name the spare
-		lifetimeStep(e, "DRILL", e.any("node"), oneOf(e.source, "lost-member", "sick-member", "sick-member"), "1ms")
+		lifetimeStep(e, "DRILL", e.any("node"), oneOf(e.source, "lost-member", "needed-member", "sick-member", "sick-member"), "1ms")
 	}
 }
 

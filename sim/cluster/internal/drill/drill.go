@@ -50,6 +50,9 @@ var drills = map[string]func(*drill){
 	"oversized":        (*drill).writeOversized,
 	"no-majority":      (*drill).joinWithoutMajority,
 	"lost-member":      (*drill).loseMember,
+	"needed-member":    (*drill).loseNeededMember,
+	"crash-loop":       (*drill).crashRepeatedly,
+	"saturation":       (*drill).saturate,
 	"sick-member":      (*drill).sickenReplica,
 	"needed-replica":   (*drill).keepNeededReplica,
 	"deaf-primary":     cutOneWay(true),
@@ -184,6 +187,41 @@ func (d *drill) keepBusy() {
 	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
 }
 
+// saturate tests that a primary keeps its role while its members spend most of their time in
+// steps of the drill's length.
+func (d *drill) saturate() {
+	before, _ := d.NewestState().ShardOf(d.IDs[d.primary])
+	members := append([]int{d.primary}, d.replicas...)
+	freeAt, gaps := make([]time.Duration, len(members)), d.caller.host.Random("saturation")
+	for end := d.Now() + 25*d.length; d.Now() < end && !d.World.Ended(); d.wait(d.length / 50) {
+		for i, member := range members {
+			if d.Now() <= freeAt[i] {
+				continue
+			}
+			d.apply(sim.Fault{Kind: sim.FaultBusy, For: d.length}, member)
+			freeAt[i] = d.Now() + d.length + gaps.Duration(0, d.length)
+		}
+	}
+	d.wait(2 * d.length)
+	after, _ := d.NewestState().ShardOf(d.IDs[d.primary])
+	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "a busy node has lost its role")
+}
+
+// crashRepeatedly tests that a primary loses its role if it never lives long enough to serve.
+func (d *drill) crashRepeatedly() {
+	grace, crashing := d.nodes.Options(0).Replication.Grace, d.primary
+	d.lost = []int{crashing}
+	for range 8 {
+		restart := d.begin(sim.Fault{Kind: sim.FaultKill}, crashing)
+		d.wait(grace / 15)
+		restart()
+		d.wait(grace * 2 / 3)
+	}
+	shard, _ := d.NewestState().ShardOf(d.IDs[crashing])
+	d.expect(shard.Primary != d.IDs[crashing], "the primary keeps its role through eight crashes in a row")
+	d.expectService()
+}
+
 // readSlowly tests that a write does not wait for a long script at a replica.
 func (d *drill) readSlowly() {
 	replica := d.Facts.Nodes[d.replicas[0]]
@@ -241,6 +279,15 @@ func (d *drill) loseMember() {
 	d.awaitSpare(d.node, sim.Fault{Kind: sim.FaultKill})
 }
 
+// loseNeededMember tests the same for a shard that accepts no write until then. Other runs end that
+// wait by lowering min-in-sync, or by restarting the member.
+func (d *drill) loseNeededMember() {
+	d.configure("min-in-sync", strconv.Itoa(len(d.replicas)+1))
+	d.loseMember()
+	d.awaitReady()
+	d.configure("min-in-sync", "1")
+}
+
 // sickenReplica tests the same for a replica that runs, but whose disk rejects all writes.
 func (d *drill) sickenReplica() {
 	d.awaitSpare(d.replicas[0], sim.Fault{Kind: sim.FaultDiskWriteError, Amount: 1_000_000})
@@ -254,11 +301,14 @@ func (d *drill) awaitSpare(member int, f sim.Fault) {
 	before, _ := d.NewestState().ShardOf(d.IDs[member])
 	d.lost = []int{member}
 	end := d.begin(f, member)
-	d.expectService()
+	if int(d.Facts.Nodes[d.primary].Settings.MinInSync) < len(before.InSync) {
+		d.expectService()
+	}
 	d.require("drill", "no spare has taken the member's place", d.Facts.VoterReplacement+2*d.detectedWithin(), func() bool {
 		shard, _ := d.NewestState().Shard(before.ID)
 		return len(shard.InSync) >= d.policy.Members && !slices.Contains(shard.InSync, d.IDs[member])
 	})
+	d.expectService()
 	end()
 }
 
