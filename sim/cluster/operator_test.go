@@ -64,3 +64,30 @@ func TestOperatorsMatchRepliesToCommands(t *testing.T) {
 		t.Errorf("the answers are %s, want %s", got, want)
 	}
 }
+
+// While all members are down, a role does not go back to a node that has left the cluster. An
+// operator who gave that node a slot would found a second cluster.
+func TestRolesDoNotNameANodeThatHasLeft(t *testing.T) {
+	config := DefaultConfig(1, 3, 0)
+	config.Operators = 1
+	config.Nodes[2].Share, config.Nodes[2].Follows = 0, 1
+	order := func(at time.Duration, args ...string) sim.Input {
+		return sim.Input{At: at, Host: operator.Name(1), Args: args}
+	}
+	c, err := New(config, sim.Plan{
+		Inputs: []sim.Input{
+			order(2*time.Second, "node-3", "CLUSTER", "FAILOVER"),
+			order(4*time.Second, "node-1", "CLUSTER", "RESET", "SOFT"),
+		},
+		Faults: []sim.Fault{{At: 8 * time.Second, Kind: sim.FaultKill, Hosts: []string{"node-2", "node-3"}, For: 6 * time.Second}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.World.Run(9 * time.Second)
+	for _, role := range []string{"other-13006", "owner-0", "primary-3"} {
+		if index := c.env.IndexOf(role); index != 2 {
+			t.Errorf("%s is node-%d, want node-3", role, index+1)
+		}
+	}
+}

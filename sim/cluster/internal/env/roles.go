@@ -43,8 +43,15 @@ func outweighs(a, b *topology.State) bool {
 	return len(a.Nodes()) > len(b.Nodes())
 }
 
-// NewestState returns the latest committed configuration.
-func (e *Env) NewestState() *topology.State { return e.Facts.Newest(e.Reference()) }
+// NewestState returns the latest committed configuration, even if all nodes that know it are down,
+// or nil.
+func (e *Env) NewestState() *topology.State {
+	state := e.Reference()
+	if state == nil {
+		return nil
+	}
+	return e.Facts.Newest(state)
+}
 
 // PrimaryOf returns the latest boot of a shard's primary, or nil.
 func (e *Env) PrimaryOf(shard topology.ShardID) *facts.Node {
@@ -80,7 +87,8 @@ func IsNodeName(name string) bool {
 //	leader      the raft leader
 //	observer    the first member that takes no part in raft
 //
-// observer-replica is a replica in the observer's shard, as with replica-3.
+// observer-replica is a replica in the observer's shard, as with replica-3. The roles are those of
+// NewestState, because an older configuration may name a node that has left the cluster.
 func (e *Env) IndexOf(name string) int {
 	kind, number := layout.CutNumber(name)
 	switch {
@@ -99,10 +107,10 @@ func (e *Env) IndexOf(name string) int {
 		return slices.IndexFunc(e.Facts.Nodes, func(n *facts.Node) bool {
 			return n.IsUp() && !e.Facts.Leaving[n.Index] && n.Consensus().Role() == role
 		})
-	case !IsNodeName(name) || e.Reference() == nil:
+	case !IsNodeName(name) || e.NewestState() == nil:
 		return -1
 	case kind == "owner":
-		shard, _ := e.Reference().Owner(slots.Slot(number))
+		shard, _ := e.NewestState().Owner(slots.Slot(number))
 		return slices.Index(e.IDs, shard.Primary)
 	case kind == "other":
 		return e.OtherThanOwner(slots.Slot(number))
@@ -137,8 +145,8 @@ func (e *Env) ServesWithout(shard *topology.Shard, replica topology.NodeID) bool
 // the node is not in the cluster.
 func (e *Env) ShardOf(number int) (shard topology.Shard, node int) {
 	node = e.Numbered(number)
-	if node >= 0 && e.Reference() != nil {
-		if shard, ok := e.Reference().ShardOf(e.IDs[node]); ok {
+	if node >= 0 && e.NewestState() != nil {
+		if shard, ok := e.NewestState().ShardOf(e.IDs[node]); ok {
 			return shard, node
 		}
 	}
@@ -147,7 +155,7 @@ func (e *Env) ShardOf(number int) (shard topology.Shard, node int) {
 
 // OtherThanOwner returns the index of a primary to which a slot can migrate, or -1.
 func (e *Env) OtherThanOwner(slot slots.Slot) int {
-	state := e.Reference()
+	state := e.NewestState()
 	if open, isOpen := state.OpenSlotOf(slot); isOpen {
 		target, _ := state.Shard(open.Target)
 		return slices.Index(e.IDs, target.Primary)
@@ -163,7 +171,7 @@ func (e *Env) OtherThanOwner(slot slots.Slot) int {
 
 // partnerOf returns the index of the primary at the other end of a shard's migration, or -1.
 func (e *Env) partnerOf(shard topology.ShardID) int {
-	state := e.Reference()
+	state := e.NewestState()
 	var ends [][2]topology.ShardID
 	for _, migration := range state.Migrations() {
 		ends = append(ends, [2]topology.ShardID{migration.Source, migration.Target})
