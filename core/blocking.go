@@ -101,6 +101,7 @@ func (h blockingHost) Finish(w *blocking.Waiter, err error) {
 	n.answerWaiter(w, func() {
 		start := n.context.Reply.Len()
 		if err != nil {
+			n.reportRefusal(w.Client, err)
 			n.context.Reply.Error(err.Error())
 		} else {
 			if n.options.Observer != nil { // a timeout counts as a last read of the keys

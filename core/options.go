@@ -118,8 +118,8 @@ type Options struct {
 	// ShareClocks makes a node send its wall time to the other members. They then warn if it is
 	// ahead, and move no slot with TTLs to it if it is far ahead.
 	ShareClocks bool
-	// NoClientPort and NoBus say that the driver does not listen on that port of Announce. INFO then
-	// shows the client port as 0, and CLUSTER MEET is refused, respectively.
+	// NoClientPort and NoBus say that the driver does not listen on that port of Announce. INFO
+	// then shows the client port as 0, and CLUSTER MEET is refused, respectively.
 	NoClientPort, NoBus bool
 	// Standby makes the node a replica whose clients know only its primary's address, as with
 	// Redis's replicaof. It takes over only when a client tells it to, or when the primary has lost
@@ -154,8 +154,9 @@ type Options struct {
 	// before it copies an element that is a large part of its data, because the buffers in which
 	// the element arrived would otherwise add to the peak. Optional.
 	CollectGarbage func()
-	// MeasureResident returns the resident memory of the process, without mapped files. The node calls
-	// it, and CollectGarbage, before it stops a script that seems too large for the container. Optional.
+	// MeasureResident returns the resident memory of the process, without mapped files. The node
+	// calls it, and CollectGarbage, before it stops a script that seems too large for the
+	// container. Optional.
 	MeasureResident func() (bytes int64, ok bool)
 	// Sleep blocks the driver, and with it the node (DEBUG SLEEP). Optional: the command is
 	// refused.
@@ -228,6 +229,8 @@ type ProcessInfo = info.Process
 //
 // Applied gets only the mutations of keys. If the Observer has a method
 // AppliedMetadata(*keyspace.Mutation), that gets the others; see keyspace.MutationKind.IsMetadata.
+// If it has a method Refused(client ClientID, ordinal uint64, err error), that gets each command
+// that is redirected or refused, at that moment and before its reply waits for anything.
 type Observer interface {
 	// Executed reports that the command with this ordinal, counted from 1 per connection, is being
 	// executed and was not redirected or refused. A blocking command is reported on each attempt.

@@ -94,6 +94,7 @@ func (n *Node) prefetchQueued(queue []clients.Queued) (count int) {
 // refused EXEC aborts at once.
 func (n *Node) refuse(c *clients.Client, p *clients.Request, err error) {
 	n.options.Marks.Hit(marks.CommandRefused)
+	n.reportRefusal(c, err)
 	// A refusal reveals something about the keys too. After a lease timeout it must not wait,
 	// because nothing commits. Nor does it wait for a failed disk, unless it depends on the keys.
 	stalled := n.store.Status.LogFailed && err == command.LogFailed(n.store.Log().Failure())
@@ -114,6 +115,13 @@ func (n *Node) refuse(c *clients.Client, p *clients.Request, err error) {
 	start := n.context.Reply.Len()
 	n.context.Reply.Error(err.Error())
 	n.context.Statistics.Failed(n.context.Reply.From(start + 1))
+}
+
+// reportRefusal tells the Observer that a client's current command gets an error.
+func (n *Node) reportRefusal(c *clients.Client, err error) {
+	if observer, ok := n.options.Observer.(interface{ Refused(ClientID, uint64, error) }); ok {
+		observer.Refused(c.ID, c.Ordinal, err)
+	}
 }
 
 const errKeyBeingMigrated command.Error = "ERR A MIGRATE of this transaction is moving the key: send the command after EXEC"

@@ -20,7 +20,7 @@ func counts(r *cluster.Result) []simcommand.Count {
 			search.Plural(r.Changes.Failovers, "failover"), search.Plural(r.Changes.SlotsMoved, "slot"),
 			search.Plural(r.Changes.Migrations, "migration"))},
 		{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d without a reply", ops.OK, ops.Failed, ops.Unknown)},
-		{Name: "redirects", Text: fmt.Sprintf("%d MOVED, %d ASK", r.Redirects.Moved, r.Redirects.Ask)},
+		{Name: "redirects", Text: redirects(r)},
 		{Name: "promise", Text: promise(r)},
 		{Name: "writes", Text: fmt.Sprintf("%d acknowledged, %d lost%s", audit.Acknowledged, audit.Lost.Total(), reasons(audit.Lost))},
 		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},
@@ -32,6 +32,20 @@ func counts(r *cluster.Result) []simcommand.Count {
 		lines = slices.DeleteFunc(lines, func(c simcommand.Count) bool { return c.Name == "cluster" || c.Name == "writes" })
 	}
 	return lines
+}
+
+// redirects says how many redirects the clients have followed, and how many were judged. The latter
+// include those that operators got, and those that never arrived.
+func redirects(r *cluster.Result) string {
+	followed := fmt.Sprintf("%d MOVED, %d ASK followed", r.Redirects.Moved, r.Redirects.Ask)
+	if len(r.Audit.Redirects) == 0 {
+		return followed + "; none judged"
+	}
+	var kinds []string
+	for _, kind := range r.Audit.Redirects {
+		kinds = append(kinds, fmt.Sprint(kind.Count, " ", kind.Reason))
+	}
+	return followed + "; kind, slot and address judged in " + strings.Join(kinds, ", ")
 }
 
 // linearizabilityVerdict says what the checker has found.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Audit says how much of a run's history the checks have judged, and how many acknowledged writes
@@ -35,6 +36,9 @@ type Audit struct {
 	// Outside says which setting, fault or input lets the run lose acknowledged writes.
 	// If it is empty, nothing may be lost.
 	Outside string `json:"outside,omitempty"`
+	// Redirects counts the replies that were judged by the rules of routing, for each of MOVED, ASK,
+	// TRYAGAIN and CROSSSLOT. It is empty if that check was off.
+	Redirects Tally `json:"redirects,omitempty"`
 	// Checks has the checks that something can excuse, if they have had a case.
 	Checks []CheckCount `json:"-"`
 }
@@ -81,6 +85,11 @@ func (c *Cluster) audit(r *Result, end *facts.End) {
 	if r.Judgement != nil {
 		a.ByPorcupine = countSent(r.Judgement.ByPorcupine, operations)
 		a.ByHints = countSent(r.Judgement.ByWitness, operations)
+	}
+	if !c.Config.Unchecked && !c.Config.PorcupineOnly {
+		for i, kind := range spec.RedirectKinds {
+			a.Redirects = append(a.Redirects, ReasonCount{Reason: string(kind), Count: c.facts.RedirectsJudged[i]})
+		}
 	}
 	for _, count := range c.facts.Oracle.Counts() {
 		check := CheckCount{Check: count.Check, Judged: count.Judged}

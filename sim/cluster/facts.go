@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -26,6 +27,9 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 		Lossless: c.Lossless, Databases: c.Databases, StepBudget: c.StepBudget, LongestWrite: c.LongestWrite,
 		FullCoverage: c.FullCoverage, DropBacklog: c.DropBacklog, Zones: c.Zones, MaxMemory: c.MaxMemory,
 		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval, LongestOutage: c.LongestOutage,
+	}
+	if c.InheritedOpenSlot > 0 {
+		setup.InitiallyOpen.Add(slots.Slot(c.InheritedOpenSlot))
 	}
 	for _, node := range c.Nodes {
 		setup.Members = append(setup.Members, facts.Member{

@@ -2,7 +2,7 @@
 // catches each.
 //
 //	go run ./sim/mutants                     all of Ember's bugs
-//	go run ./sim/mutants --only NAME         one bug
+//	go run ./sim/mutants --only NAME         one bug, or those that match a pattern such as 'redirect-*'
 //	go run ./sim/mutants --shard 3/10        the third of every ten bugs
 //	go run ./sim/mutants --shrink            also shrink the failing runs
 //	go run ./sim/mutants --saved             replay the saved runs with the bugs that they name

@@ -22,7 +22,7 @@ type cli struct {
 	Program string `help:"Main package of the simulator, relative to the module's root." default:"./cmd/embersim" placeholder:"PACKAGE"`
 	Bugs    string `help:"Directory of bug files (default: Ember's bugs)." type:"existingdir" placeholder:"DIR"`
 
-	Only   []string      `help:"Plant only these bugs, by name." placeholder:"NAME"`
+	Only   []string      `help:"Plant only these bugs, by name or by a pattern with *." placeholder:"NAME"`
 	Shard  sweep.Shard   `help:"Plant only the i-th of every n bugs, such as 3/10." placeholder:"I/N"`
 	Seeds  sweep.Range   `help:"Seeds to try, such as 1..100." default:"1..100" placeholder:"A..B"`
 	Limit  time.Duration `help:"Limit on the CPU time of the runs for each bug, such as 1m (0: no limit)." default:"0"`
@@ -151,19 +151,19 @@ func inShard(bugs []bug, shard sweep.Shard) []bug {
 	return chosen
 }
 
-// named returns the bugs with the given names.
+// named returns the bugs with the given names, which may be patterns such as "redirect-*".
 func named(bugs []bug, names []string) ([]bug, error) {
-	byName := map[string]bug{}
-	for _, b := range bugs {
-		byName[b.name] = b
-	}
 	var chosen []bug
 	for _, name := range names {
-		b, ok := byName[name]
-		if !ok {
+		before := len(chosen)
+		for _, b := range bugs {
+			if matches, _ := filepath.Match(name, b.name); matches || b.name == name {
+				chosen = append(chosen, b)
+			}
+		}
+		if len(chosen) == before {
 			return nil, fmt.Errorf("unknown bug %q; see --list", name)
 		}
-		chosen = append(chosen, b)
 	}
 	return chosen, nil
 }

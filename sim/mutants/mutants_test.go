@@ -169,3 +169,12 @@ func TestSwitchedBugs(t *testing.T) {
 		}
 	}
 }
+
+func TestBugsAreChosenByNameOrPattern(t *testing.T) {
+	all := []bug{{name: "a-1"}, {name: "a-2"}, {name: "b"}}
+	for pattern, want := range map[string]int{"a-*": 2, "b": 1, "a": 0, "c*": 0} {
+		if chosen, err := named(all, []string{pattern}); len(chosen) != want || (err != nil) != (want == 0) {
+			t.Errorf("%q chooses %d bugs, want %d: %v", pattern, len(chosen), want, err)
+		}
+	}
+}

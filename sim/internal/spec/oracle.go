@@ -114,7 +114,7 @@ var excusable = [checks]checkRow{
 	Expiry:            {name: "expiry", under: []Condition{NoExpiryFloor, UnpinnedKeys, OutOfMemory}},
 	MigratedKeys:      {name: "durable keys", under: []Condition{UnsyncedKeys, LogGap}},
 	SlotWritten:       {name: "slot written", under: []Condition{ScriptRuns}},
-	Routing:           {name: "absent key", under: []Condition{OutOfMemory}},
+	Routing:           {name: "routing", under: []Condition{OutOfMemory}},
 	Redirects:         {name: "redirects", faults: moves},
 	BlockedClient:     {name: "blocked client", under: []Condition{ScriptRuns, NoLease, AwaitsTarget}},
 	Pause:             {name: "pause", under: []Condition{HandsOver}},

@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/recovery"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/replication"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/replies"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/routing"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -41,6 +42,7 @@ func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	recovery.Watch(monitors)
 	replication.Watch(monitors)
 	replies.Watch(monitors)
+	routing.Watch(monitors)
 	migration.Watch(monitors)
 	proposals.Watch(monitors)
 	loss.Watch(monitors)

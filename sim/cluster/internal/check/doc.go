@@ -7,8 +7,9 @@
 //	replication     commit point, epoch, lease, grace, promotion, acknowledged entry, applied entry,
 //	                stored entry, intact log, erased data, full sync, message size, boot number,
 //	                handover, standing, replica data, unsynced writes
-//	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
-//	                durable keys, answered, quit, waiting, blocked client, unsynced writes
+//	replies         committed reply, fresh reply, wait, reset, expiry floor, durable keys,
+//	                answered, quit, waiting, blocked client, unsynced writes
+//	routing         redirect
 //	migration       durable keys, staged keys, absent key, sole copy, whole key, transfer,
 //	                adopted key, labels, expiry floor, replica read, fresh reply
 //	proposals       pending proposal
@@ -21,11 +22,11 @@
 //	                acknowledged change
 //	ownership       one server per slot, import, slot written, staging
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
-//	                idle transaction, cross slot, deletion, composed operation,
+//	                idle transaction, deletion, composed operation,
 //	                library code, watch, refused deletion
 //	blackbox        porcupine
 //	clients         scan, tracking, watch, notification, messages, pause,
-//	                functions, databases, replica read, replica lag, wait, redirect,
+//	                functions, databases, replica read, replica lag, wait,
 //	                redirects, downtime, reply, primary port, shared users, one machine
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
@@ -63,6 +64,8 @@
 //     it for as long as a reply that shows the change would wait for the disk or the replicas.
 //   - A published message arrives at most once. The subscribers of its own node get all, in order.
 //     A subscription to a shard channel ends when the slot leaves the shard.
+//   - A node executes a command, or replies MOVED, ASK, TRYAGAIN or CROSSSLOT, as the rules of
+//     routing in package spec demand for its view. A redirect has the right slot and address.
 //   - Nodes with the same configuration redirect a command at most five times in a row.
 //
 // # What a node promises

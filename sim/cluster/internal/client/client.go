@@ -390,7 +390,7 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	}
 	fact := facts.Redirect{Args: t.op.Args, From: conn.address, To: address}
 	if to.Kind == redirect.KindMoved && address == conn.address {
-		c.env.Facts.MovedToSelf.Emit(fact)
+		c.env.Facts.Redirected.Emit(fact)
 		c.retry(t)
 		return
 	}

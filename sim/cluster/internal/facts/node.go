@@ -56,11 +56,12 @@ type Node struct {
 	// latestFrom is the ledger's length when latest began.
 	latestFrom int
 
-	// A step emits StepBegins. While the node works, it emits Executes, Applies, Proposes and
-	// Decides. StepReturns follows before any effect is carried out, Outputs before each effect,
-	// and StepEnds after all of them.
+	// A step emits StepBegins. While the node works, it emits Executes, Refuses, Applies,
+	// Proposes and Decides. StepReturns follows before any effect is carried out, Outputs before
+	// each effect, and StepEnds after all of them.
 	StepBegins, StepReturns, StepEnds Topic[*Step]
 	Executes                          Topic[*Execution]
+	Refuses                           Topic[Refusal]
 	Applies                           Topic[*Mutation]
 	AppliesMetadata                   Topic[*keyspace.Mutation]
 	Proposes                          Topic[topology.Command]
@@ -174,6 +175,13 @@ type Execution struct {
 	Wall int64
 	// Blocked is set if the command has been executed before, and has blocked.
 	Blocked bool
+}
+
+// Refusal is the error that a node gives a command instead of executing it, or to end its blocking.
+type Refusal struct {
+	Client  core.ClientID
+	Ordinal uint64
+	Err     error
 }
 
 // Mutation is a change that the node is about to make to its data.

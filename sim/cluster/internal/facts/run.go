@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
@@ -52,6 +53,8 @@ type Run struct {
 	UsedBoots []uint64
 	// Nodes has the latest boot of each node, even if it has ended. It is nil before the first.
 	Nodes []*Node
+	// RedirectsJudged counts the redirects that were judged, for each of spec.RedirectKinds.
+	RedirectsJudged [len(spec.RedirectKinds)]int
 	// HighestWall is the highest wall time that any node has had.
 	HighestWall int64
 	// PrimaryOf returns the latest boot of a shard's primary in the dominant cluster, or nil.
@@ -90,10 +93,9 @@ type Run struct {
 	Reloaded        Topic[Reloaded]
 	// ReplicaFlushed reports that a script with FLUSHALL, in place of the read, got no error.
 	ReplicaFlushed Topic[*ReplicaRead]
-	// MovedToSelf reports a MOVED that names its sender, and Redirected any other redirect.
-	MovedToSelf, Redirected Topic[Redirect]
-	Relayed                 Topic[RelayedReply]
-	Unusable                Topic[UnusableReply]
+	Redirected     Topic[Redirect]
+	Relayed        Topic[RelayedReply]
+	Unusable       Topic[UnusableReply]
 	// Ended reports that the cluster has converged and the final reads are done.
 	Ended Topic[*End]
 }
@@ -114,6 +116,8 @@ type Setup struct {
 	Replicated, Reconfigures bool
 	// Repairs is set if the cluster moves slots and replicas by itself.
 	Repairs bool
+	// InitiallyOpen has the slots that are migrating key by key when the run begins.
+	InitiallyOpen slots.Set
 	// Suspends is set if the plan suspends nodes.
 	Suspends bool
 	// Async is set for replication-ack async, and SmallTrackingTable if nodes limit the keys that

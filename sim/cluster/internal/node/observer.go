@@ -32,6 +32,11 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	d.facts.Execute(client, ordinal, d.logOf(client))
 }
 
+// Refused is called by the node when it redirects or refuses a command.
+func (d *driver) Refused(client core.ClientID, ordinal uint64, err error) {
+	d.facts.Refuses.Emit(facts.Refusal{Client: client, Ordinal: ordinal, Err: err})
+}
+
 // Applied implements core.Observer.
 func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
 	d.traceMutation(mutation, ordinal)

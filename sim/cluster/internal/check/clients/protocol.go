@@ -29,15 +29,10 @@ func WatchProtocol(run *facts.Run) {
 			r.To.Failf("replica read", "ran FLUSHALL in a script as a replica")
 		}
 	})
-	run.MovedToSelf.Subscribe(func(r facts.Redirect) {
-		if run.Stable || knowsAddresses(run) {
-			run.Failf("redirect", "%v redirected %q to itself", r.From, r.Args)
-		}
-	})
 	run.Redirected.Subscribe(func(r facts.Redirect) {
 		if tooManyRedirects(run, &r) {
-			run.Failf("redirects", "%q was redirected %d times, last from %v to %v, although the nodes should agree on the slot's owner",
-				r.Args, r.InARow, r.From, r.To)
+			run.Failf("redirects", "%q was redirected in vain, last from %v to %v, although the nodes should agree on the slot's owner",
+				r.Args, r.From, r.To)
 		}
 	})
 }
@@ -51,5 +46,5 @@ func knowsAddresses(run *facts.Run) bool {
 // first must reach the owner. watchRedirects judges the other cases.
 func tooManyRedirects(run *facts.Run, r *facts.Redirect) bool {
 	ownerIsKnown := run.Stable || (!run.Reconfigures && knowsAddresses(run))
-	return ownerIsKnown && r.InARow > 1
+	return ownerIsKnown && (r.InARow > 1 || r.From == r.To)
 }

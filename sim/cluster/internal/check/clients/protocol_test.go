@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"net/netip"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/resp"
@@ -35,12 +36,15 @@ func TestOnlyAPrimaryFlushes(t *testing.T) {
 
 func TestNeedlessRedirectsAreFound(t *testing.T) {
 	run := factstest.New(t, 1).Start(WatchProtocol)
-	run.MovedToSelf.Emit(facts.Redirect{})
-	run.Expect("redirect", "to itself")
-	run.Redirected.Emit(facts.Redirect{InARow: 2})
+	first := facts.Redirect{InARow: 1, To: netip.MustParseAddrPort("10.0.0.2:7000")}
+	second, toItself := first, facts.Redirect{}
+	second.InARow++
+	run.Redirected.Emit(second)
 	run.Stable = true
-	run.Redirected.Emit(facts.Redirect{InARow: 1})
+	run.Redirected.Emit(first)
 	run.ExpectOK()
-	run.Redirected.Emit(facts.Redirect{InARow: 2})
-	run.Expect("redirects", "should agree")
+	for _, needless := range []facts.Redirect{second, toItself} {
+		run.Redirected.Emit(needless)
+		run.Expect("redirects", "should agree")
+	}
 }

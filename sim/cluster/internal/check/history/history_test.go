@@ -106,7 +106,6 @@ func TestRepliesThatContradictTheNodeAreFound(t *testing.T) {
 	for check, change := range map[string]func(*facts.Operation){
 		"harmless refusal": func(op *facts.Operation) { op.Attempts[0].Harmless = true },
 		"idle transaction": func(op *facts.Operation) { op.Attempts[0].Idle = true },
-		"cross slot":       func(op *facts.Operation) { op.CrossSlot = true },
 		"refused deletion": func(op *facts.Operation) { op.Args[0], op.Attempts[0].Refusal = "DEL", "OOM no" },
 		"complete log":     func(op *facts.Operation) { op.Attempts[0].Effective = false },
 	} {

@@ -103,7 +103,7 @@ func Model(history []facts.Operation) []linearizability.Operation {
 			o.Call = max(o.Call, op.Call+resolveTimeout(op))
 		}
 		switch {
-		case op.CrossSlot || op.Refused: // checkAttempts verifies that it had no effect
+		case op.CrossSlot || op.Refused: // package routing and checkAttempts verify that it had no effect
 			o.Outcome = linearizability.Failed
 		case op.Composed != nil && op.Composed.Replica: // it may find older versions
 			o.Outcome = linearizability.Failed
@@ -183,8 +183,6 @@ func checkAttempts(run *facts.Run, history []facts.Operation) {
 			case a.Idle && a.Effective:
 				run.Failf("idle transaction", "operation %d %q did not run on %s, but changed data there",
 					op.ID, op.Args, a.Connection.Name)
-			case op.CrossSlot && (a.Effective || (executed && !linearizability.IsTransaction(op.Args))):
-				run.Failf("cross slot", "operation %d %q has keys in several slots, but was executed", op.ID, op.Args)
 			case op.Args[0] == "DEL" && !a.Script && lacksRoom(a.Refusal):
 				run.Failf("refused deletion", "operation %d %q would make room, but got %q", op.ID, op.Args, a.Refusal)
 			}

@@ -119,10 +119,21 @@ type Monitor struct {
 	Stepped                    facts.Topic[*facts.Step]
 
 	// The checks emit these. Package replication emits Stores, and CommitsAlone when the only
-	// in-sync member commits entries although min-in-sync is higher. Package recovery emits Loaded.
+	// in-sync member commits entries although min-in-sync is higher. Package recovery emits Loaded,
+	// and package replies Redirects.
+	Redirects    facts.Topic[Redirect]
 	Stores       facts.Topic[StoredEntry]
 	CommitsAlone facts.Topic[struct{}]
 	Loaded       facts.Topic[LoadedData]
+}
+
+// Redirect is a MOVED, ASK, TRYAGAIN or CROSSSLOT that leaves the node, also within the reply to
+// EXEC.
+type Redirect struct {
+	Client  core.ClientID
+	Ordinal uint64
+	// Command is the name of the command that it answers.
+	Command, Text string
 }
 
 func (c *Cluster) watch(n *facts.Node) {

@@ -122,7 +122,6 @@ func (b *boot) executed(e *facts.Execution) {
 	if !r.usesData || r.executions > 1 || !b.Run.Reconfigures {
 		return
 	}
-	b.checkRouting(r)
 	if len(r.keys) > 0 && b.MayHaveLeft(r.slot, true) {
 		r.stale = "the slot's target is ready and the migration can commit at any moment"
 	}

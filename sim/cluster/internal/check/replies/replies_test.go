@@ -102,17 +102,6 @@ func TestClientBlockedOnAForeignSlotIsFound(t *testing.T) {
 	}
 }
 
-func TestSourceExecutesOnlyOnItsKeys(t *testing.T) {
-	run := factstest.New(t, 1, 1).Start(watch)
-	n, set := run.Fakes[0], factstest.Set("a", "1")
-	run.Open(set.Slot)
-	execute(n, "GET a", nil)
-	run.Expect("absent key", `but lacks "a"`)
-	n.Apply(0, set)
-	execute(n, "GET a", nil)
-	run.ExpectOK()
-}
-
 func TestHiddenFieldNeedsTheFloor(t *testing.T) {
 	run := factstest.New(t, 1).Start(watch)
 	n, add, expire := run.Fakes[0], factstest.Set("a", ""), factstest.Set("a", "")

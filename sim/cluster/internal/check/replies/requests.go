@@ -276,6 +276,7 @@ func (b *boot) readReplies(client core.ClientID, data []byte) {
 	answered := 0
 	conn.Replies(data, func(reply *resp.Value) {
 		if answered < len(conn.requests) { // otherwise it is a protocol error
+			b.reportRedirects(client, conn.answered+uint64(answered)+1, &conn.requests[answered], reply)
 			b.checkReply(&conn.requests[answered], reply)
 			conn.quit = conn.quit || (conn.requests[answered].name() == "quit" && !reply.IsError())
 			answered++
