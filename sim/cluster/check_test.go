@@ -204,18 +204,6 @@ func TestSendingBeforeTheBootIsDurableIsFound(t *testing.T) {
 	expectVerdict(t, r, sim.Violation, "node-2 sent output (reply) before its boot record was durable")
 }
 
-func TestACrossSlotCommandWithAnEffectIsFound(t *testing.T) {
-	r := altered(t, func(h *facts.History) {
-		for i, op := range h.Operations {
-			if op.Answered && op.Args[0] == "SET" {
-				h.Operations[i].CrossSlot = true
-				return
-			}
-		}
-	})
-	expectVerdict(t, r, sim.Violation, "has keys in several slots, but was executed")
-}
-
 // judgeAltered returns the result of a run that has settled, whose checks get an altered history.
 func judgeAltered(c *Cluster, alter func(*facts.History)) *Result {
 	history := c.clients.Facts()

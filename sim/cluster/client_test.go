@@ -16,7 +16,7 @@ func TestTooManyRedirectsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		c.facts.Redirected.Emit(facts.Redirect{Args: []string{"GET", "s1"}, From: c.env.Addresses[0], To: c.env.Addresses[2], InARow: 2})
 	})
-	expectVerdict(t, r, sim.Violation, `"GET" "s1"] was redirected 2 times`)
+	expectVerdict(t, r, sim.Violation, `"GET" "s1"] was redirected in vain`)
 }
 
 // A command that the checker does not model is an error of the caller, not a verdict.
