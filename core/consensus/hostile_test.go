@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // drawMessage draws a raft message that is well formed but usually nonsense.
@@ -130,6 +131,7 @@ func TestNoMessageMakesRaftPanic(t *testing.T) {
 
 // Raft can restore every configuration that checkConf accepts.
 func TestConfigurationsThatRaftRestores(t *testing.T) {
+	longtest.FixRapidCases(t)
 	accepted := 0
 	rapid.Check(t, func(t *rapid.T) {
 		ids := func(label string) []uint64 {

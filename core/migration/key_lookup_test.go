@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // deliver delivers, drops or duplicates a message.
@@ -44,6 +45,7 @@ func (w *world) ask(key string) {
 // that the source has, or recovers after a crash, whichever messages are lost and whichever node
 // restarts.
 func TestNoKeyIsMadeTwice(test *testing.T) {
+	longtest.FixRapidCases(test)
 	keys, asked := []string{"{k}a", "{k}b", "{k}" + strings.Repeat("c", frameBytes)}, 0
 	rapid.Check(test, func(t *rapid.T) {
 		w := newWorld(t)

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // slotModel is a naive model of slot ownership, epochs and node records.
@@ -170,6 +171,7 @@ func drawCommand(t *rapid.T, s *State) Command {
 }
 
 func TestApplyAgreesWithSlotModel(t *testing.T) {
+	longtest.FixRapidCases(t)
 	refusals := map[Reason]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		state := drawState(t)

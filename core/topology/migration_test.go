@@ -7,11 +7,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // Under any sequence of commands, a migration moves its slots all at once, and only under the
 // epochs and boots at which it began. Every version survives a round trip in full and as a delta.
 func TestMigrationsMoveAllOrNothing(t *testing.T) {
+	longtest.FixRapidCases(t)
 	committed := 0
 	rapid.Check(t, func(t *rapid.T) {
 		state := drawState(t)

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // modelShard and model are a naive model of a cluster, built from maps and simple rules.
@@ -413,6 +414,7 @@ func drawChange(t *rapid.T, s *State) Command {
 // Every command has exactly the same effect on a configuration as on the model. Encodings, deltas
 // and checks agree at every version.
 func TestEveryCommandAgreesWithModel(t *testing.T) {
+	longtest.FixRapidCases(t)
 	accepted, refused := map[string]int{}, map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		state := drawState(t)

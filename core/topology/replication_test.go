@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // replicated returns a cluster in which b, in boot 3, is the primary of shard 1 and c is a replica
@@ -128,6 +130,7 @@ func TestOtherCommandsKeepRevisions(t *testing.T) {
 // Under any sequence of commands, every version survives a round trip in full and as a delta, and
 // the primary is always in sync.
 func TestRevisionsRoundTrip(t *testing.T) {
+	longtest.FixRapidCases(t)
 	epochs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		s := replicated(&testing.T{}).WithFormat(rapid.SampledFrom([]Format{Format2, NewestFormat()}).Draw(t, "format"))

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // access writes a value to all keys of its operation. If writes is empty, it reads them.
@@ -101,6 +103,7 @@ func decide(s multiKey, history []Operation, steps int) (porcupine, walk Verdict
 
 // On small histories with arbitrary replies, both searches agree with trying every order.
 func TestBothSearchesAgreeWithBruteForce(t *testing.T) {
+	longtest.FixRapidCases(t)
 	verdicts := map[Verdict]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		var s multiKey

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"pgregory.net/rapid"
 )
@@ -62,6 +63,7 @@ func TestCorrectHistoriesAreLegal(t *testing.T) {
 
 // An impossible reply makes a correct history illegal, and the window contains it.
 func TestWrongReplyIsFound(t *testing.T) {
+	longtest.FixRapidCases(t)
 	found := 0
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawSimulation(t, 40)
@@ -155,6 +157,7 @@ func replay(order []Operation) bool {
 
 // On small histories with arbitrary replies, the verdict agrees with trying every order.
 func TestAgreesWithBruteForce(t *testing.T) {
+	longtest.FixRapidCases(t)
 	verdicts := map[checker.Verdict]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		var history []Operation

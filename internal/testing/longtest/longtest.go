@@ -103,3 +103,32 @@ func QuickRapidChecks(n int) {
 		panic("longtest: the package's tests do not import rapid: " + err.Error())
 	}
 }
+
+// FixRapidCases makes rapid try the same cases in each run of a test, also under -short. Call it in a
+// test that demands that its cases reach something, so that it does not depend on luck. RAPID_SEED and
+// -rapid.seed choose other cases.
+func FixRapidCases(t testing.TB) {
+	t.Helper()
+	if os.Getenv("RAPID_SEED") == "" {
+		t.Setenv("RAPID_SEED", "1") // this also refuses a parallel test, because the flags are global
+		changeFlag(t, "rapid.seed", func(seed uint64) uint64 { return max(seed, 1) })
+	}
+	if testing.Short() { // rapid divides these
+		changeFlag(t, "rapid.checks", func(checks uint64) uint64 { return 5 * checks })
+		changeFlag(t, "rapid.steps", func(steps uint64) uint64 { return 2 * steps })
+	}
+}
+
+// changeFlag changes a numeric flag until the test ends.
+func changeFlag(t testing.TB, name string, change func(uint64) uint64) {
+	value := flag.Lookup(name).Value
+	before := value.String()
+	number, err := strconv.ParseUint(before, 10, 64)
+	if err == nil {
+		err = value.Set(strconv.FormatUint(change(number), 10))
+	}
+	if err != nil {
+		t.Fatalf("-%s: %v", name, err)
+	}
+	t.Cleanup(func() { _ = value.Set(before) }) // it has had that value
+}
