@@ -131,14 +131,16 @@ func (u *clients) key(kind string, name any) string {
 	return fmt.Sprint(u.t.Name(), ":", kind, ":", name)
 }
 
-func (u *clients) hotKey() string { return u.key("hot", rand.IntN(hotKeys)) }
+// hotKey draws a key from a client's own source.
+func (u *clients) hotKey(source *rand.Rand) string { return u.key("hot", source.IntN(hotKeys)) }
 
 func (u *clients) write(ctx context.Context, client int) {
+	source := rand.New(rand.NewPCG(uint64(client), 0))
 	for number := 0; ctx.Err() == nil; number++ {
 		value := fmt.Sprintf("%d.%d", client, number)
 		switch {
 		case number%2 == 0:
-			u.do(ctx, u.cluster, client, "GET", u.hotKey())
+			u.do(ctx, u.cluster, client, "GET", u.hotKey(source))
 		case number%newEvery == 1:
 			key := u.key("new", value)
 			u.mutex.Lock()
@@ -146,7 +148,7 @@ func (u *clients) write(ctx context.Context, client int) {
 			u.mutex.Unlock()
 			u.do(ctx, u.cluster, client, "SET", key, value)
 		default:
-			u.do(ctx, u.cluster, client, "SET", u.hotKey(), value)
+			u.do(ctx, u.cluster, client, "SET", u.hotKey(source), value)
 		}
 		sleep(ctx, thinkTime)
 	}
@@ -158,8 +160,9 @@ func (u *clients) readFrom(ctx context.Context, client int, address, password st
 		ReadTimeout: time.Minute, PoolSize: 1})
 	defer direct.Close()
 	context.AfterFunc(ctx, func() { direct.Close() })
+	source := rand.New(rand.NewPCG(uint64(client), 0))
 	for ctx.Err() == nil {
-		u.do(ctx, direct, client, "GET", u.hotKey())
+		u.do(ctx, direct, client, "GET", u.hotKey(source))
 		sleep(ctx, 5*thinkTime)
 	}
 }
