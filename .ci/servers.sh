@@ -23,11 +23,15 @@ check_connections() {
   EMBER_MANY_CONNECTIONS=10000 run_tests -count=1 -timeout 4m -run '^TestManyHalfSentCommands$' -v ./cmd/embernode/internal/realnodetest
 }
 
-# check_upgrade builds earlier releases from the repository's history, and upgrades a cluster of each
-# under load. It fails in a shallow clone that lacks the commits.
-check_upgrade() {
+# check_previous upgrades a cluster of the last release, and check_upgrade one of each release.
+check_previous() { upgrade_from "$last_release"; }
+check_upgrade() { upgrade_from releases; }
+
+# upgrade_from builds earlier releases from the repository's history, and upgrades their clusters under
+# load. It fails in a shallow clone that lacks the commits.
+upgrade_from() {
   need_namespaces
-  run_tests -C integration -count=1 -timeout 20m -v ./e2e -run '^TestRollingUpgrade$' -from releases
+  run_tests -C integration -count=1 -timeout 20m -v ./e2e -run '^TestRollingUpgrade$' -from "$1"
 }
 
 # check_compatible runs the last release's own end-to-end tests against the new binary. The current

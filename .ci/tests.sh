@@ -30,8 +30,8 @@ test_half() {
   go test -vet=off $packages
 }
 
-# check_quick runs the README's test commands, as a newcomer would. The section test does not show that
-# the tests pass at their small sizes and without other programs.
+# check_quick runs the README's test commands, as a newcomer would. That includes the corpus of each fuzz
+# target, and the files of earlier releases.
 check_quick() {
   use_only_go
   unset EMBER_LONG_TESTS
@@ -39,6 +39,15 @@ check_quick() {
   go test -count=1 -pgo=off -vet=off ./... || failed=1
   go test -C integration -count=1 ./... || failed=1
   return $failed
+}
+
+# check_short runs the command for daily work on the packages with property tests, which then try other
+# cases. In the rest, -short only skips tests.
+check_short() {
+  use_only_go
+  unset EMBER_LONG_TESTS
+  local imports='{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}'
+  go test -short -count=1 -pgo=off -vet=off $(go list -f "$imports" ./... | awk '/ pgregory.net\/rapid( |$)/ { print $1 }')
 }
 
 # check_test runs the tests at their large sizes, with other programs. Other sections have run e2e and

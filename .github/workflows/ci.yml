@@ -14,32 +14,31 @@ permissions:
   contents: read
 
 jobs:
-  quick:
+  gate:
     if: github.event_name == 'pull_request' || github.event_name == 'push'
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
+    # .ci/run installs Debian's packages, and its tests create network namespaces.
+    container: {image: "golang:1.26-bookworm", options: --privileged}
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0} # the checks build and compare earlier releases
-      - uses: actions/setup-go@v6
-        with: {go-version: "1.26", check-latest: true}
-      - run: .ci/run quick
-      - run: .ci/run # fixed seeds, so that chance cannot fail a change
-        env: {CI_ONLY: sweep}
+      - uses: mamba-org/setup-micromamba@v2
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
 
   # Every check at its large size: each night, and before a release.
   full:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || startsWith(github.ref, 'refs/tags/')
     runs-on: ubuntu-24.04
     timeout-minutes: 360
-    # .ci/run installs Debian's packages, and its tests create network namespaces.
     container: {image: "golang:1.26-bookworm", options: --privileged}
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: .ci/run all
         env: {CI_ALL: "1"}
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
         if: ${{ !cancelled() }}
@@ -78,7 +77,7 @@ jobs:
 
   release:
     if: startsWith(github.ref, 'refs/tags/')
-    needs: [quick, full]
+    needs: [gate, full]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions: {contents: write, packages: write}
