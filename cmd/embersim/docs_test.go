@@ -24,6 +24,9 @@ var measured = regexp.MustCompile(`in [\d.]+m?s(, \d+ times|;)|"wall_ns":\d+`)
 // mainJob is the first command of the README.
 const mainJob = "run --scenario reshard-failover --seed 3"
 
+// serviceSweep shows the table of service.
+const serviceSweep = "sweep --scenario one-fault --seeds 1..20"
+
 // readmeColumns is how much of a line of code GitHub shows in a README without a scroll bar.
 const readmeColumns = 96
 
@@ -84,6 +87,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 		{command: "demo", before: prompt + "demo\n", after: "```"},
 		{command: "run --seed 42 --json", before: "```json\n", after: "```"},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
+		{command: serviceSweep, before: prompt + serviceSweep + "\n", after: "...\n", lines: []string{`one-fault: (.*)`, `service(?s:.*)changes of primary.*`}},
 	})
 }
 

@@ -137,9 +137,10 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simcommand.Outcome, error
 	if o.Result != nil { // a scenario with clients
 		outcome.Features = o.Result.Features()
 		outcome.Checks = cases(&o.Result.Audit)
+		outcome.Service = figures(&o.Service)
 		outcome.Line = markedOutcome{o, o.Marks, outcome.Features, outcome.Checks}
 		outcome.Counts = func() []simcommand.Count { return counts(o.Result) }
-		outcome.Details = func() []simcommand.Count { return checkCounts(&o.Result.Audit) }
+		outcome.Details = func() []simcommand.Count { return append(listOutages(&o.Service), checkCounts(&o.Result.Audit)...) }
 		outcome.Passed = passed(o.Result)
 		outcome.Meta, outcome.Dump = o.Result.ViewMeta, o.Result.Cluster.Dump
 		outcome.Narration = func() story.Run { return narrate(o) }

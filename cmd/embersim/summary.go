@@ -21,6 +21,8 @@ func counts(r *cluster.Result) []simcommand.Count {
 			search.Plural(r.Changes.Migrations, "migration"))},
 		{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d without a reply", ops.OK, ops.Failed, ops.Unknown)},
 		{Name: "redirects", Text: redirects(r)},
+		{Name: "service", Text: describeService(&r.Service)},
+		{Name: "outages", Text: describeOutages(&r.Service)},
 		{Name: "promise", Text: promise(r)},
 		{Name: "writes", Text: fmt.Sprintf("%d acknowledged, %d lost%s", audit.Acknowledged, audit.Lost.Total(), reasons(audit.Lost))},
 		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},

@@ -19,7 +19,7 @@ type runOptions struct {
 	Trace   string `help:"Write a line per event to this file, or to standard output if FILE is -." placeholder:"FILE"`
 	Hashes  bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
 	JSON    bool   `help:"Print one JSON object instead of text." name:"json"`
-	Verbose bool   `help:"Also print how many cases each check has judged or excused, if the checks count them."`
+	Verbose bool   `help:"Also print every outage, and how many cases each check has judged or excused, if the run counts them."`
 }
 
 // runFunc executes a run. Every call executes the same run.

@@ -131,6 +131,8 @@ type Outcome struct {
 	Features []string
 	// Checks has the cases of the checks that something can excuse, by name.
 	Checks map[string]sweep.Cases
+	// Service is what the clients got, if the protocol measures that.
+	Service sweep.Service
 	// Setting describes the configuration of the run, in lines of text.
 	Setting []string
 	// Findings describes what the run measured, in lines of text.

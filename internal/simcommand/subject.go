@@ -46,6 +46,7 @@ func (s *subject) Run(trial search.Trial) (search.Outcome, error) {
 	}
 	outcome := search.OutcomeOf(run.Report)
 	outcome.Marks, outcome.Features, outcome.Checks = run.Marks, run.Features, run.Checks
+	outcome.Service = run.Service
 	if trial.Mix == nil { // the protocol's line has no field for a mix
 		outcome.Line = run.Line
 	}

@@ -21,6 +21,7 @@ type summaryOptions struct {
 	Failures bool `help:"Print every run that fails, not only the first for each check."`
 	Marks    bool `help:"List the marks, with the number of runs that hit each."`
 	Gaps     bool `help:"List the commands, settings, faults and other features that no run produced, and the pairs that never met."`
+	Verbose  bool `help:"Also print how many cases each check has had, and the share that was excused."`
 }
 
 // print prints the failures and the totals of a search.
@@ -34,7 +35,10 @@ func (o *summaryOptions) print(s *Session, summary *search.Summary) {
 	fmt.Fprintf(s.Out, "%s: %d runs: %s; %d events, %v virtual in %v (%.0f times real time)\n",
 		t.Plan.Scenario, t.Runs(), strings.Join(counts, ", "), t.Events, t.Virtual.Round(time.Second), t.Wall.Round(time.Millisecond),
 		float64(t.Virtual)/float64(max(t.Wall, 1)))
-	printShares(s, t)
+	printService(s, t)
+	if o.Verbose {
+		printShares(s, t)
+	}
 	printMarks(s, t, o.Marks)
 	printFeatures(s, t, o.Gaps)
 	for _, problem := range summary.Problems {

@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/drill"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
@@ -27,6 +28,8 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 		Lossless: c.Lossless, Databases: c.Databases, StepBudget: c.StepBudget, LongestWrite: c.LongestWrite,
 		FullCoverage: c.FullCoverage, DropBacklog: c.DropBacklog, Zones: c.Zones, MaxMemory: c.MaxMemory,
 		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval, LongestOutage: c.LongestOutage,
+		ProbeInterval: c.ProbeInterval, Probed: c.ProbeInterval > 0 || slices.ContainsFunc(plan.Inputs, drill.IsStep),
+		Hindered: c.LostFrames > 0 || c.LostPages > 0 || c.DiskSize > 0,
 	}
 	if c.InheritedOpenSlot > 0 {
 		setup.InitiallyOpen.Add(slots.Slot(c.InheritedOpenSlot))
@@ -43,8 +46,11 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 func (c *Cluster) endFacts(history facts.History) *facts.End {
 	end := &facts.End{History: history}
 	end.Shutdowns = c.operators.Shutdowns()
+	if c.drills != nil {
+		end.Probes = c.drills.Writes
+	}
 	if c.probe != nil {
-		end.Probes = c.probe.Writes
+		end.Probes = slices.Concat(end.Probes, c.probe.Writes)
 	}
 	return end
 }

@@ -37,6 +37,11 @@ func Space() view.Space { return view.Space{Name: "slots", Size: slots.Count} }
 // ViewMeta returns the run's outcome for the HTML view. The caller adds the title and other lines.
 func (r *Result) ViewMeta() (view.Meta, error) {
 	meta := view.Meta{Verdict: string(r.Verdict), Detail: r.Detail, Space: Space()}
+	for _, o := range r.Service.Outages {
+		meta.Milestones = append(meta.Milestones, view.Milestone{
+			Start: o.Start, End: o.Start + o.Length, Kind: "outage", Label: o.Shard, Text: o.String(),
+		})
+	}
 	if f := r.Cluster.World.Failure(); f != nil {
 		meta.Failure = &view.Failure{Time: f.Time, Event: f.Event, Host: f.Host, Text: f.Error()}
 		if f.Stack != "" {

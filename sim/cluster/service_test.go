@@ -36,3 +36,67 @@ func TestProbeShowsAFailover(t *testing.T) {
 		t.Errorf("got %+v", outage)
 	}
 }
+
+// judgedCases returns how many cases a check has judged.
+func judgedCases(r *Result, check string) int {
+	for _, count := range r.Audit.Checks {
+		if count.Check == check {
+			return count.Judged
+		}
+	}
+	return 0
+}
+
+func TestOnlyOneFaultOnAHealthyClusterIsJudged(t *testing.T) {
+	for faults, want := range map[string]int{
+		"4s crash hosts=node-1":                        1,
+		"4s partition hosts=node-3 for=1s":             1,
+		"1ms crash hosts=node-1 for=5s":                0, // no replica is in sync yet
+		"4s crash hosts=node-1,node-3":                 0, // a whole shard
+		"4s crash hosts=node-1\n4s pause hosts=node-4": 0,
+		"4s loss hosts=node-1 amount=500000ppm":        0,
+	} {
+		plan, err := sim.ParsePlan(faults)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := Run("test", probedPairs(1), plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := judgedCases(r, "outage"); r.Verdict != sim.OK || got != want {
+			t.Errorf("%q: %s %s, with %d cases instead of %d", faults, r.Verdict, r.Detail, got, want)
+		}
+	}
+}
+
+// runWithHiddenFault runs a plan, and one more fault that the checks know nothing of.
+func runWithHiddenFault(t *testing.T, plan sim.Plan, hidden sim.Fault) *Result {
+	t.Helper()
+	c, err := New(probedPairs(1), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.env.Load(sim.Plan{Faults: []sim.Fault{hidden}})
+	c.chaos()
+	if !c.World.Ended() {
+		c.heal()
+		c.settle()
+	}
+	return c.result("test")
+}
+
+func TestLongOutageIsFound(t *testing.T) {
+	crash := sim.Fault{At: 4 * time.Second, Kind: sim.FaultCrash, Hosts: []string{"node-2"}}
+	successorStalls := sim.Fault{At: crash.At, For: 4 * time.Second, Kind: sim.FaultPause, Hosts: []string{"node-4"}}
+	if r := runWithHiddenFault(t, sim.Plan{Faults: []sim.Fault{crash}}, successorStalls); r.Check != "outage" {
+		t.Errorf("got %s %s", r.Verdict, r.Detail)
+	}
+}
+
+func TestFailoverWithoutAFaultIsFound(t *testing.T) {
+	pause := sim.Fault{At: 4 * time.Second, For: 4 * time.Second, Kind: sim.FaultPause, Hosts: []string{"node-2"}}
+	if r := runWithHiddenFault(t, sim.Plan{}, pause); r.Check != "needless failover" {
+		t.Errorf("got %s %s", r.Verdict, r.Detail)
+	}
+}

@@ -69,7 +69,7 @@ type Outcome struct {
 	Operations cluster.Operations `json:"operations"`
 	Redirects  cluster.Redirects  `json:"redirects"`
 	Changes    cluster.Changes    `json:"changes"`
-	Service    cluster.Service    `json:"service"`
+	Service    cluster.Service    `json:"service,omitzero"`
 	Audit      cluster.Audit      `json:"audit"`
 	// Marks holds the number of hits of each mark in package marks. It is nil for a scenario
 	// without nodes.

@@ -133,6 +133,8 @@ var table = []recipe{
 		readHeavy, inTurn(isolateFromWriters), every(400*time.Millisecond, outage(1, time.Millisecond, time.Second, sim.FaultPause))),
 	clusterScenario("quorum-reads", "clocks drift far beyond the lease's bound, and replicas confirm reads (read-consistency quorum)",
 		shape{nodes: 6, clients: 6, members: 2, duration: time.Minute}, readHeavy, driftBeyondBound),
+	clusterScenario("one-fault", "a healthy cluster meets one fault or none; no outage is longer than the timeouts and round trips imply",
+		shape{clients: 2}, drawOneFault),
 	clusterScenario("sick-machine", "one machine has a bad network card, disk, CPU or clock, and then dies; no shard stops for long",
 		shape{clients: 4}, sickenOneMachine),
 	clusterScenario("rolling-restart", "every node is shut down and restarted in turn; no write fails or takes more than 100 ms",

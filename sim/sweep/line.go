@@ -39,6 +39,8 @@ type Run struct {
 	Features []string `json:"features,omitempty"`
 	// Checks has the cases of the checks that something can excuse, by name.
 	Checks map[string]Cases `json:"checks,omitempty"`
+	// Service is what the clients got, if the run has measured that.
+	Service Service `json:"service,omitzero"`
 	// Mix holds the fault switches that an Explorer chose.
 	Mix Mix `json:"mix,omitempty"`
 }

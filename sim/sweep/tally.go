@@ -26,6 +26,7 @@ type Tally struct {
 	marks    map[string]MarkCount
 	features featureRuns
 	shares   map[string]shareSum
+	served   []Served
 }
 
 // A seedSet has a bit for each seed, because a small protocol runs millions of them in a minute.
@@ -83,6 +84,9 @@ func (t *Tally) Add(r Run) {
 	t.seen.add(r.Seed)
 	t.features.add(r.Features)
 	t.addCases(r.Checks)
+	if r.Service != (Service{}) {
+		t.served = append(t.served, Served{r.Seed, r.Mix, r.Service})
+	}
 	//unordered: sums do not depend on the order
 	for name, hits := range r.Marks {
 		count := t.marks[name]

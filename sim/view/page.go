@@ -35,6 +35,8 @@ type Meta struct {
 	Unexplained []int `json:"unexplained,omitempty"`
 	// Explanation, if not empty, is a complete HTML page that illustrates the violation.
 	Explanation string `json:"explanation,omitempty"`
+	// Milestones are those that are known only once the run has ended.
+	Milestones []Milestone `json:"milestones,omitempty"`
 	// Live is set if the page receives its data from a run in progress.
 	Live bool `json:"live,omitempty"`
 }

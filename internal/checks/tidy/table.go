@@ -210,7 +210,7 @@ var dependencies = []row{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
 		"sim/cluster/internal/check/monitor", "sim/cluster/internal/check/history", "sim/cluster/internal/expectation",
 		"sim/cluster/internal/ancestry", "sim/cluster/internal/compose", "sim/cluster/internal/mirror", "sim/cluster/internal/model",
-		"sim/cluster/internal/tap", "sim/cluster/internal/workload"}},
+		"sim/cluster/internal/service", "sim/cluster/internal/tap", "sim/cluster/internal/workload"}},
 	{packages: "sim/cluster/internal/check", ours: []string{
 		"sim/cluster/internal/facts", "sim/cluster/internal/expectation", "sim/cluster/internal/check/**"}},
 	{packages: "sim/cluster/bare", ours: actor("sim/cluster/internal/node")},

@@ -75,6 +75,8 @@ const (
 	SyncedReply
 	Drill
 	SharedUsers
+	OutageLimit
+	NeedlessFailover
 	checks
 )
 
@@ -127,6 +129,8 @@ var excusable = [checks]checkRow{
 	SharedUsers:       {name: "shared users", grounds: []Ground{LostRecords}},
 	SyncedReply:       {name: "wait", under: []Condition{LogGap}},
 	Drill:             {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
+	OutageLimit:       {name: "outage"}, // nothing excuses these two
+	NeedlessFailover:  {name: "needless failover"},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,
 		Migrating, Uncovered, OutOfMemory,

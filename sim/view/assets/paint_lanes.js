@@ -202,7 +202,7 @@ function paintMilestones(c, page, top) {
     if (milestone.end < viewport.start || milestone.time > viewport.end) continue;
     const y = top + row * faultHeight;
     const x0 = Math.max(viewport.left, viewport.x(milestone.time)), x1 = Math.min(viewport.right, viewport.x(milestone.end));
-    c.fillStyle = palette.leading;
+    c.fillStyle = milestone.kind === "outage" ? palette.wrong : palette.leading;
     c.fillRect(x0, y, x1 - x0, faultHeight - 2);
     c.fillStyle = palette.strong;
     c.fillRect(x0, y, 2, faultHeight - 2);

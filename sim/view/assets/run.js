@@ -82,7 +82,7 @@ class Run {
     this.tracks = []; // by host: [{name, times, values, tones}]
     this.shares = []; // [{time, host, ranges}]
     this.groups = []; // [{time, host, name}]
-    this.milestones = []; // [{time, end, kind, label, text}], in order of their start
+    this.milestones = meta.milestones || []; // [{time, end, kind, label, text}], in order of their start
     this.faults = [];
     this.operations = new Operations();
   }

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/availability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/blackbox"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/clients"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/configuration"
@@ -53,6 +54,7 @@ func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	liveness.WatchDetection(run)
 	clients.Watch(run, journal)
 	configuration.Watch(run)
+	availability.Watch(run)
 	run.Ended.Subscribe(journal.Judge)
 	blackbox.Watch(run)
 	return polled

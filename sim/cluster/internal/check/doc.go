@@ -15,6 +15,7 @@
 //	proposals       pending proposal
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
 //	liveness        failure detection, convergence, rest
+//	availability    outage, needless failover
 //	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
@@ -109,6 +110,11 @@
 //     to every shard. If an in-sync member and a majority of the voters can reach each other, the
 //     shard accepts the write within three deadlines. Otherwise the oldest fault ends, and the
 //     client tries again.
+//   - Until the first fault, no shard gets another primary, unless an operator or self-repair may
+//     have asked for it.
+//   - If the first fault stops or cuts off nodes of a healthy cluster that can do without them, no
+//     outage exceeds what the run's timeouts and round trips imply (spec.Incident). This needs a
+//     client that keeps trying: the probe, or a drill.
 //   - If all faults strike one machine, the clients' writes do not fail for long (LongestOutage).
 //   - After the faults end, every command is answered, every node is considered alive, every slot
 //     is served, voters that cannot vote are replaced, and expired and stale keys are gone. An

@@ -289,11 +289,22 @@ func (r *Runner) expectService() {
 	left := lifetimeKeys[:]
 	leads := func(n *facts.Node) bool { return n.Consensus().Role() == consensus.Leader }
 	r.require("survival", "a shard accepts no write, or raft has no leader", r.servesWithin(), func() bool {
-		for len(left) > 0 && r.write(left[0]) {
+		for len(left) > 0 && r.writeAndRecord(left[0]) {
 			left = left[1:]
 		}
 		return len(left) == 0 && r.survivor(leads) >= 0
 	})
+}
+
+// writeAndRecord is write, and adds to Writes.
+func (r *Runner) writeAndRecord(key string) bool {
+	w := facts.Write{Slot: slots.Of([]byte(key)), Call: r.Now()}
+	w.Answered = r.write(key)
+	w.End = r.Now()
+	if len(r.Facts.Oracle.Active(w.Call)) > 0 {
+		r.Writes = append(r.Writes, w)
+	}
+	return w.Answered
 }
 
 // write tries once to give a key its next value. It fails the run if the previous value is lost.

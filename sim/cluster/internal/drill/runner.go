@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -35,6 +36,9 @@ type Settings struct {
 // Runner runs the drills of one run.
 type Runner struct {
 	*env.Env
+	// Writes are those with which the drills have waited for service during a fault.
+	Writes []facts.Write
+
 	nodes    Nodes
 	settings Settings
 	// caller sends the commands. session is a second client, which keeps its connection meanwhile.
@@ -56,7 +60,7 @@ type Runner struct {
 }
 
 // pollInterval is the time between two checks of a condition.
-const pollInterval = 50 * time.Millisecond
+const pollInterval = facts.DrillInterval
 
 // NewRunner adds the hosts of a lifetime to the world if the plan has its steps, and otherwise that
 // of the prober. No fault affects them.

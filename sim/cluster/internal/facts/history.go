@@ -31,7 +31,8 @@ type History struct {
 	Loads         []*LibraryLoad
 	Rounds        []*ReplicaRound
 	Backups       []*Backup
-	// Probes has the writes of drill.Probe.
+	// Probes has the writes of the clients that keep trying: drill.Probe, and the drills while they
+	// wait for service during a fault.
 	Probes []Write
 	// Flushes has the times at which clients sent FLUSHALL, unless they got an error.
 	Flushes []time.Duration
@@ -60,6 +61,9 @@ type Operation struct {
 	// Composed is nil unless the operation is from package compose.
 	Composed *Composed
 }
+
+// DrillInterval is how long a drill waits before it tries a write again.
+const DrillInterval = 50 * time.Millisecond
 
 // Write is a client's attempt to get a write accepted.
 type Write struct {

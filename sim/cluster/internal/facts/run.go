@@ -123,6 +123,12 @@ type Setup struct {
 	// Async is set for replication-ack async, and SmallTrackingTable if nodes limit the keys that
 	// they track.
 	Async, SmallTrackingTable bool
+	// Probed is set if History.Probes may have writes.
+	Probed bool
+	// Hindered is set if the nodes lose some of their messages, or have small disks, in any case.
+	Hindered bool
+	// Distance is the most that a link takes longer than Network says.
+	Distance time.Duration
 	// HeldFormat is the level at which the cluster begins if it holds its upgrade, or else 0.
 	HeldFormat topology.Format
 	// Drift bounds how fast a node's clock runs, in parts per million.
@@ -133,7 +139,7 @@ type Setup struct {
 	StepBudget                                     int
 	Scale                                          points.Scale
 	LongestWrite, VoterReplacement, ExpiryInterval time.Duration
-	LongestOutage                                  time.Duration
+	LongestOutage, ProbeInterval                   time.Duration
 	MaxMemory                                      int64
 	// Members describes each node.
 	Members []Member

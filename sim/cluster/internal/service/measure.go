@@ -2,8 +2,10 @@ package service
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
@@ -42,6 +44,19 @@ type Outage struct {
 	// Fault is the likeliest cause, or nil if no fault was under way: the latest that struck the
 	// shard's primary, or else another member, or else any host.
 	Fault *sim.Fault `json:"fault,omitempty"`
+}
+
+// String describes the outage in a sentence.
+func (o Outage) String() string {
+	cause := "without a fault"
+	if o.Fault != nil {
+		cause = fmt.Sprintf("after %v of %s", o.Fault.Kind, strings.Join(o.Fault.Hosts, ","))
+		if len(o.Fault.Peers) > 0 {
+			cause += " from " + strings.Join(o.Fault.Peers, ",")
+		}
+	}
+	return fmt.Sprintf("%s accepts no write for %v from %v, %s",
+		o.Shard, o.Length.Round(10*time.Millisecond), o.Start.Round(10*time.Millisecond), cause)
 }
 
 const (
@@ -101,8 +116,8 @@ func (m *Meter) Measure(history *facts.History, name func(topology.ShardID) stri
 	for _, shard := range m.writesByShard(history) {
 		var downtime time.Duration
 		for _, gap := range m.outagesOf(shard.writes) {
-			length := gap.to - gap.from
-			s.Outages = append(s.Outages, Outage{Shard: name(shard.id), Start: gap.from, Length: length, Fault: m.cause(shard.id, gap)})
+			length := gap.To - gap.From
+			s.Outages = append(s.Outages, Outage{Shard: name(shard.id), Start: gap.From, Length: length, Fault: m.cause(shard.id, gap)})
 			s.LongestOutage = max(s.LongestOutage, length)
 			downtime += length
 		}

@@ -18,8 +18,18 @@ type shardWrites struct {
 	writes []facts.Write
 }
 
-// span is an interval of time.
-type span struct{ from, to time.Duration }
+// A Span is an interval of time.
+type Span struct{ From, To time.Duration }
+
+// Outages returns the outages of a shard that some writes show.
+func (m *Meter) Outages(writes []facts.Write, id topology.ShardID) []Span {
+	for _, shard := range m.writesByShard(&facts.History{Probes: writes}) {
+		if shard.id == id {
+			return m.outagesOf(shard.writes)
+		}
+	}
+	return nil
+}
 
 // writesByShard assigns each write to the shard that owned its slot when the write ended.
 func (m *Meter) writesByShard(history *facts.History) (shards []shardWrites) {
@@ -55,7 +65,7 @@ func (m *Meter) writesByShard(history *facts.History) (shards []shardWrites) {
 
 // outagesOf returns the outages of one shard. Until its first answer the cluster is still starting,
 // so that time counts only from the first fault on.
-func (m *Meter) outagesOf(writes []facts.Write) (outages []span) {
+func (m *Meter) outagesOf(writes []facts.Write) (outages []Span) {
 	var answers []time.Duration
 	for _, w := range writes {
 		if w.Answered {
@@ -75,30 +85,30 @@ func (m *Meter) outagesOf(writes []facts.Write) (outages []span) {
 	add := func(from, to time.Duration) {
 		from = max(from, started)
 		if to-from >= shortestOutage {
-			outages = append(outages, span{from, to})
+			outages = append(outages, Span{from, to})
 		}
 	}
 	for _, trying := range effortsOf(writes) {
-		for ; len(answers) > 0 && answers[0] <= trying.to; answers = answers[1:] {
-			add(trying.from, answers[0])
-			trying.from = answers[0]
+		for ; len(answers) > 0 && answers[0] <= trying.To; answers = answers[1:] {
+			add(trying.From, answers[0])
+			trying.From = answers[0]
 		}
-		add(trying.from, trying.to)
+		add(trying.From, trying.To)
 	}
 	return outages
 }
 
 // effortsOf returns the times in which clients kept trying to write: some write was waiting, or one
 // had failed and the next was about to be sent. It sorts the writes.
-func effortsOf(writes []facts.Write) (efforts []span) {
+func effortsOf(writes []facts.Write) (efforts []Span) {
 	slices.SortStableFunc(writes, func(a, b facts.Write) int { return cmp.Compare(a.Call, b.Call) })
 	var resumesBy time.Duration
 	for _, w := range writes {
 		if len(efforts) == 0 || w.Call > resumesBy {
-			efforts = append(efforts, span{w.Call, w.Call})
+			efforts = append(efforts, Span{w.Call, w.Call})
 		}
-		if last := &efforts[len(efforts)-1]; w.End >= last.to {
-			last.to = w.End
+		if last := &efforts[len(efforts)-1]; w.End >= last.To {
+			last.To = w.End
 			resumesBy = w.End
 			if !w.Answered {
 				resumesBy += longestPause
@@ -109,9 +119,9 @@ func effortsOf(writes []facts.Write) (efforts []span) {
 }
 
 // cause returns the value of Outage.Fault.
-func (m *Meter) cause(id topology.ShardID, outage span) (cause *sim.Fault) {
+func (m *Meter) cause(id topology.ShardID, outage Span) (cause *sim.Fault) {
 	var shard topology.Shard
-	if state := m.stateAt(outage.from); state != nil {
+	if state := m.stateAt(outage.From); state != nil {
 		shard, _ = state.Shard(id)
 	}
 	// rank is higher for a fault that is closer to the shard's writes.
@@ -130,8 +140,8 @@ func (m *Meter) cause(id topology.ShardID, outage span) (cause *sim.Fault) {
 	}
 	for _, f := range m.run.Plan.Faults {
 		// The first write that waits may have been sent just before the fault, or after a short one.
-		hasBegun := f.At <= outage.from+shortestOutage
-		isRecent := (f.For == 0 && !f.Kind.Instant()) || outage.from <= f.At+f.For+longestPause
+		hasBegun := f.At <= outage.From+shortestOutage
+		isRecent := (f.For == 0 && !f.Kind.Instant()) || outage.From <= f.At+f.For+longestPause
 		if !hasBegun || !isRecent || !canStopService(f.Kind) {
 			continue
 		}

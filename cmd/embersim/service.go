@@ -1,0 +1,52 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/sweep"
+)
+
+// describeService returns the report's line about the requests.
+func describeService(s *cluster.Service) string {
+	if s.Requests == 0 {
+		return "no requests"
+	}
+	requests := float64(s.Requests)
+	shares := fmt.Sprintf("%.1f%% failed, %.2f redirects per request", 100*float64(s.Failed)/requests, float64(s.Redirects)/requests)
+	if s.MaxLatency == 0 { // none was answered
+		return shares
+	}
+	return fmt.Sprintf("latency %s median, %s p99, %s max; %s",
+		simcommand.Brief(s.MedianLatency), simcommand.Brief(s.P99Latency), simcommand.Brief(s.MaxLatency), shares)
+}
+
+// describeOutages returns the report's line about the outages.
+func describeOutages(s *cluster.Service) string {
+	switch len(s.Outages) {
+	case 0:
+		return "none"
+	case 1:
+		return "1: " + s.Outages[0].String()
+	}
+	longest := slices.IndexFunc(s.Outages, func(o cluster.Outage) bool { return o.Length == s.LongestOutage })
+	return fmt.Sprintf("%d, up to %s in all for a shard; the longest: %v", len(s.Outages), simcommand.Brief(s.Downtime), s.Outages[longest])
+}
+
+// listOutages returns a line for each outage.
+func listOutages(s *cluster.Service) (lines []simcommand.Count) {
+	for _, outage := range s.Outages {
+		lines = append(lines, simcommand.Count{Name: "outage", Text: outage.String()})
+	}
+	return lines
+}
+
+// figures returns what a sweep compares of a run's service.
+func figures(s *cluster.Service) sweep.Service {
+	return sweep.Service{
+		LongestOutage: s.LongestOutage, MedianLatency: s.MedianLatency, P99Latency: s.P99Latency,
+		Requests: s.Requests, Failed: s.Failed, Redirects: s.Redirects, PrimaryChanges: s.PrimaryChanges,
+	}
+}
