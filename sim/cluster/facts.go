@@ -34,6 +34,9 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 	if c.InheritedOpenSlot > 0 {
 		setup.InitiallyOpen.Add(slots.Slot(c.InheritedOpenSlot))
 	}
+	for _, d := range c.Distances {
+		setup.Distance = max(setup.Distance, d.Latency-c.Network.Latency)
+	}
 	for _, node := range c.Nodes {
 		setup.Members = append(setup.Members, facts.Member{
 			Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init, HasSeeds: len(node.Seeds) > 0,

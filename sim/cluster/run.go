@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/service"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
@@ -61,8 +62,9 @@ type Changes struct {
 // [service.Service].
 type Service = service.Service
 
-// Outage is a time of at least 100 ms in which a shard answered no write, although clients kept
-// trying. It has the fields Shard, Start, Length and Fault; see [service.Outage].
+// Outage is a time in which a shard answered no write, although clients kept trying. It lasts at
+// least 100 ms more than a round trip and the syncs of a write. It has the fields Shard, Start,
+// Length and Fault; see [service.Outage].
 type Outage = service.Outage
 
 // Run runs a cluster through both phases and checks it. It returns an error if the configuration or
@@ -216,7 +218,8 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Marks = c.facts.Marks.ByName()
 	m := c.nodes.Milestones
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
-	r.Service = c.meter.Measure(&end.History, m.ShardName)
+	load := facts.History{Operations: end.Operations[:c.clients.BeforeFinalReads()], Probes: end.Probes}
+	r.Service = c.meter.Measure(&load, m.ShardName)
 	r.Redirects.Moved, r.Redirects.Ask = c.clients.Redirects()
 	c.checkPlayed()
 	c.checkExpectations(r)

@@ -56,6 +56,11 @@ func drawHealthyCluster(e *episode) {
 	config.ProbeInterval = (config.Lease / 20).Round(time.Millisecond)
 	config.Network.Latency = e.between(50*time.Microsecond, config.Lease/oneOf[time.Duration](e.source, 1000, 200, 25))
 	diskLatencies(100*time.Microsecond, config.Lease/oneOf[time.Duration](e.source, 1000, 100))(e)
+	if e.source.Chance(300_000) { // one zone is far from the two others
+		far := e.between(config.Network.Latency, config.Lease/8)
+		config.Zones = 3
+		config.Distances = []cluster.Distance{{A: 1, B: 2, Latency: far}, {A: oneOf(e.source, 1, 2), B: 3, Latency: far}}
+	}
 	e.workload = simpleWorkload()
 	e.workload.Weights[cluster.FamilyCollections] = 0
 	e.workload.Pause = config.Lease / 2

@@ -225,7 +225,6 @@ var dependencies = []row{
 		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",
 		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
 
-
 	// Shared by all programs.
 	{packages: "internal/version"},
 	{packages: "internal/textfile"},

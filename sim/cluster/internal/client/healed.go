@@ -112,4 +112,12 @@ func (g *Group) StartedFinalReads() []*Operation {
 	return slices.DeleteFunc(slices.Clone(g.History.Operations[g.firstFinal:]), late)
 }
 
+// BeforeFinalReads returns how many operations have begun before the final reads.
+func (g *Group) BeforeFinalReads() int {
+	if g.finalReads == nil {
+		return len(g.History.Operations)
+	}
+	return g.firstFinal
+}
+
 func readKey(args []string) string { return string(resp.AppendCommand(nil, args...)) }

@@ -20,7 +20,8 @@ type Service struct {
 	LongestOutage time.Duration `json:"longest_outage_ns"`
 	// Downtime is the sum of the outages of the shard for which that is highest.
 	Downtime time.Duration `json:"downtime_ns"`
-	// Requests counts the clients' operations, and Failed those that were given up or got no reply.
+	// Requests counts the clients' operations before the final reads, and Failed those that were
+	// given up or got no reply.
 	Requests int `json:"requests"`
 	Failed   int `json:"failed"`
 	// The latencies are those of the answered requests that do not block, from the first attempt to
@@ -34,8 +35,8 @@ type Service struct {
 	PrimaryChanges int `json:"primary_changes"`
 }
 
-// Outage is a time of at least 100 ms in which a shard answered no write, although clients kept
-// trying.
+// Outage is a time in which a shard answered no write, although clients kept trying. It lasts at
+// least 100 ms more than a round trip and the syncs of a write.
 type Outage struct {
 	// Shard is the name that the timeline uses, such as "shard 1".
 	Shard  string        `json:"shard"`
@@ -59,16 +60,14 @@ func (o Outage) String() string {
 		o.Shard, o.Length.Round(10*time.Millisecond), o.Start.Round(10*time.Millisecond), cause)
 }
 
-const (
-	// shortestOutage is the least wait that counts as an outage. Shorter ones show in the latencies.
-	shortestOutage = 100 * time.Millisecond
-	// longestPause is how long clients may pause after a failed write, and still keep trying.
-	longestPause = time.Second
-)
+// longestPause is how long clients may pause after a failed write, and still keep trying.
+const longestPause = time.Second
 
 // A Meter measures the service of a run.
 type Meter struct {
 	run *facts.Run
+	// shortestOutage is the least wait that counts as an outage. Shorter ones show in the latencies.
+	shortestOutage time.Duration
 	// configurations has each configuration of the dominant cluster, in order of time.
 	configurations []configuration
 	primaryChanges int
@@ -81,7 +80,7 @@ type configuration struct {
 
 // NewMeter returns the meter of a run that has not begun.
 func NewMeter(run *facts.Run) *Meter {
-	m := &Meter{run: run}
+	m := &Meter{run: run, shortestOutage: 100*time.Millisecond + run.Exchange()}
 	m.record(run.Reference())
 	run.Committed.Subscribe(func(change *facts.Change) {
 		if change.ChangesPrimary() {

@@ -84,7 +84,7 @@ func (m *Meter) outagesOf(writes []facts.Write) (outages []Span) {
 	}
 	add := func(from, to time.Duration) {
 		from = max(from, started)
-		if to-from >= shortestOutage {
+		if to-from >= m.shortestOutage {
 			outages = append(outages, Span{from, to})
 		}
 	}
@@ -140,7 +140,7 @@ func (m *Meter) cause(id topology.ShardID, outage Span) (cause *sim.Fault) {
 	}
 	for _, f := range m.run.Plan.Faults {
 		// The first write that waits may have been sent just before the fault, or after a short one.
-		hasBegun := f.At <= outage.From+shortestOutage
+		hasBegun := f.At <= outage.From+m.shortestOutage
 		isRecent := (f.For == 0 && !f.Kind.Instant()) || outage.From <= f.At+f.For+longestPause
 		if !hasBegun || !isRecent || !canStopService(f.Kind) {
 			continue

@@ -23,24 +23,15 @@ func Watch(run *facts.Run) {
 // hasStandingFault reports whether the network or the disks hinder the nodes throughout a run.
 func hasStandingFault(run *facts.Run) bool {
 	network := &run.Network
-	return run.Hindered || network.Loss > 0 || network.Corrupt > 0 || network.Reorder > 0 || network.Bandwidth > 0
-}
-
-// exchangeTime returns how long it takes to send a message, sync it and get the answer. Jitter has
-// no upper bound, so it allows three times the mean, and a limit adds up at least six exchanges. A
-// sync may have to wait for the running one, at either end.
-func exchangeTime(run *facts.Run) time.Duration {
-	var slowest time.Duration
-	for _, member := range run.Members {
-		slowest = max(slowest, member.DiskLatency)
-	}
-	return 2*(run.Network.Latency+run.Distance+3*run.Network.Jitter) + 4*slowest
+	losesPackets := network.Loss > 0 || network.Corrupt > 0
+	delaysPackets := network.Reorder > 0 || network.Bandwidth > 0
+	return run.Hindered || losesPackets || delaysPackets
 }
 
 // isPrompt reports whether a node's timeouts suit the network and the disks. Otherwise the members
 // of a shard may rightly find each other too slow.
 func isPrompt(n *facts.Node) bool {
-	return exchangeTime(n.Run) <= min(n.Options.Replication.Lease, n.Options.Consensus.ElectionTimeout)/3
+	return n.Run.Exchange() <= min(n.Options.Replication.Lease, n.Options.Consensus.ElectionTimeout)/3
 }
 
 // firstInput returns the time of the first input that matches, or sim.Never.
@@ -69,8 +60,11 @@ func firstFault(run *facts.Run, except int) time.Duration {
 // noFault is the index of no fault.
 const noFault = -1
 
-func isClient(in *sim.Input) bool   { return strings.HasPrefix(in.Host, "client-") }
-func isOperator(in *sim.Input) bool { return strings.HasPrefix(in.Host, "operator-") }
+// isCommand reports whether an input is a command of an operator or a step of a drill. A fault that
+// an operator injects is none, because it joins the plan's faults when it strikes.
+func isCommand(in *sim.Input) bool {
+	return !strings.HasPrefix(in.Host, "client-") && !slices.Contains(in.Args, "FAULT")
+}
 
 // hasWord reports whether an input has one of some words, in any case.
 func hasWord(in *sim.Input, words ...string) bool {

@@ -2,6 +2,7 @@ package availability
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/consensus"
@@ -186,7 +187,7 @@ func (in *incident) checkElection(n *facts.Node) {
 func (in *incident) limits() (limits []time.Duration) {
 	run := in.run
 	for _, i := range in.shards {
-		i.Exchange = exchangeTime(run)
+		i.Exchange = run.Exchange()
 		i.Drift = run.Drift
 		i.Election = in.election.took
 		i.ElectionRounds = in.election.rounds
@@ -234,4 +235,6 @@ func (in *incident) judge(end *facts.End) {
 func rounded(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
 
 // stopsWrites reports whether an input may hold up the writes of other clients.
-func stopsWrites(in *sim.Input) bool { return isOperator(in) || hasWord(in, "PAUSE") }
+func stopsWrites(in *sim.Input) bool {
+	return (isCommand(in) && strings.HasPrefix(in.Host, "operator-")) || hasWord(in, "PAUSE")
+}

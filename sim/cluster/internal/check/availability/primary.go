@@ -41,5 +41,5 @@ func watchPrimaries(run *facts.Run) {
 // mayChangePrimary reports whether an input is a step of a drill, or any command of an operator
 // but a migration.
 func mayChangePrimary(in *sim.Input) bool {
-	return !isClient(in) && !hasWord(in, "MIGRATESLOTS", "SETSLOT", "MOVEKEYS")
+	return isCommand(in) && !hasWord(in, "MIGRATESLOTS", "SETSLOT", "MOVEKEYS")
 }
