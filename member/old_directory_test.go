@@ -1,0 +1,67 @@
+package member_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/member"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// The directories in testdata/a87aa0d9 are the disks of three stores of release 0.6.0, with Balance.
+// They were copied during a move of the key "a" from m2 to m1, which m1 had imported and m2 had not
+// committed.
+func TestDirectoriesOfRelease060OpenWhole(t *testing.T) {
+	want := map[string]struct {
+		id    member.ID
+		slots int
+		keys  string
+	}{
+		"m1": {"c8cb4bea0b76998e7576aa245caa31088865b519", 5461, "cgk"},
+		"m2": {"ac731c34d10b6a6c905a04abd1feb1d3749006e5", 5461, "adehil"},
+		"m3": {"ead1547b470934139e28a479edbf10963dd6c1d3", 5462, "bfj"},
+	}
+	s := newStores(2, 0)
+	for _, name := range []string{"m1", "m2", "m3"} {
+		s.names = append(s.names, name)
+		s.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
+			copyToDisk(t, h, filepath.Join("testdata", "a87aa0d9", name))
+			return s.bootStore(h)
+		}), sim.HostOptions{})
+	}
+	s.await(t, s.names...)
+	s.Run(s.Now() + 5*time.Second)
+	s.settle(t) // m1 has dropped its copy of "a"
+	for name, want := range want {
+		view, stats := s.member(name).View(), s.member(name).Stats()
+		if view.Self != want.id || view.Cluster != "a274931422f8ce95c4e7cd246b9e163f" || stats.Slots != want.slots || stats.SlotsStartedEmpty > 0 {
+			t.Errorf("%s is %s in cluster %s, with %+v", name, view.Self, view.Cluster, stats)
+		}
+		for _, letter := range want.keys {
+			key := string(letter)
+			if value, _ := s.store(name).read(key); value != "value of "+key || s.holderOf(key) != name {
+				t.Errorf("%s has %q for the key %s, which %q holds", name, value, key, s.holderOf(key))
+			}
+		}
+	}
+}
+
+func copyToDisk(t *testing.T, h *sim.Host, dir string) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		data, readErr := os.ReadFile(filepath.Join(dir, entry.Name()))
+		file, createErr := h.Disk().Create(entry.Name())
+		if err := errors.Join(readErr, createErr); err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(file.Append(data), file.Sync(), file.Close(), h.Disk().Sync()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
