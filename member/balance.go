@@ -60,7 +60,7 @@ const (
 
 func (p *Process) balanceDeadline() time.Duration {
 	slotsWait := p.mover != nil && p.mover.service.StartEmpty == nil
-	if !p.balancer.enabled || p.view == nil || slotsWait {
+	if !p.balancer.enabled || p.view == nil || slotsWait || p.weight == 0 {
 		return sim.Never
 	}
 	return p.balancer.nextAt
@@ -114,13 +114,13 @@ func (p *Process) seesMajority() bool { return 2*p.liveVoters() > len(p.node.Sta
 // member loses only what it has above its share, so few slots move.
 func (b *balancer) lacking(state *topology.State, own topology.ShardID, fromLive bool) (wanted slots.Set) {
 	var orphans, surplus slots.Set
-	share := Slots / len(b.live)
+	shares := b.shares(state)
 	for _, shard := range state.Shards() {
 		owned := state.SlotsOf(shard.ID)
-		if !slices.Contains(b.live, shard.Primary) {
+		if !slices.Contains(b.live, shard.Primary) || fromLive && isWeightless(state, shard.Primary) {
 			orphans = orphans.Union(owned)
 		} else if shard.ID != own && fromLive {
-			kept := lowestPreferring(owned, owned.Subtract(b.former), share)
+			kept := lowestPreferring(owned, owned.Subtract(b.former), shares[shard.ID])
 			surplus = surplus.Union(owned.Subtract(kept))
 		}
 	}
@@ -129,9 +129,23 @@ func (b *balancer) lacking(state *topology.State, own topology.ShardID, fromLive
 	} else if b.orphanRounds > patientRounds {
 		return orphans
 	}
-	lack := share - state.SlotsOf(own).Len()
-	wanted = lowestPreferring(orphans, b.former, lack+1) // one more, because share is rounded down
+	lack := shares[own] - state.SlotsOf(own).Len()
+	wanted = lowestPreferring(orphans, b.former, lack+1) // one more, because shares are rounded down
 	return wanted.Union(lowestPreferring(surplus, b.former, lack-wanted.Len()))
+}
+
+// shares returns how many slots are due to the shard of each live member, rounded down.
+func (b *balancer) shares(state *topology.State) map[topology.ShardID]int {
+	live := slices.DeleteFunc(slices.Clone(state.Nodes()), func(n topology.Node) bool { return !slices.Contains(b.live, n.ID) })
+	weights, total := weightsOf(live), 0
+	for _, weight := range weights {
+		total += weight
+	}
+	shares := map[topology.ShardID]int{}
+	for i, n := range live {
+		shares[n.Shard] = Slots * weights[i] / max(total, 1)
+	}
+	return shares
 }
 
 // lowestPreferring is like lowest, but takes the slots that are also in preferred before the others.

@@ -158,6 +158,8 @@ func (p *Process) beginTransfer(to ID, ranges []Range, finish func(error)) {
 		finish(err)
 	case !known:
 		finish(fmt.Errorf("member: there is no member %q", to))
+	case isWeightless(p.view.state, target.Primary):
+		finish(fmt.Errorf("member: %s takes no slots, because %w", to, errWeightless))
 	case p.mover != nil && to != p.view.Self:
 		p.mover.give(&gift{to: target.Primary, rest: set, finish: finish})
 	default:

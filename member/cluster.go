@@ -119,6 +119,8 @@ func (p *Process) mayForm() error {
 	case !p.last.id.IsZero():
 		return fmt.Errorf("the directory has left cluster %v, and no seed or former peer has admitted it again; "+
 			"to form a new cluster, use an empty directory", p.last.id)
+	case p.weight == 0:
+		return errors.New("no seed has admitted the member to a cluster, and it cannot form one because its weight is 0")
 	}
 	return nil
 }

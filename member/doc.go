@@ -15,7 +15,8 @@
 // with [Member.Acquire]. At most one member then serves a slot, and a move loses no acknowledged
 // write, whichever end crashes when. Ember does not replicate that state.
 //
-// A change needs a majority of the voters, which are up to five members that the cluster chooses.
+// A change needs a majority of the voters, which are up to five members that the cluster chooses,
+// across the zones of [Options.Zone].
 // Reading a [View] needs no message, so a view can be out of date, and a member that is partitioned
 // or paused may believe that it owns a slot that it has lost. Each new owner of a slot has a higher
 // epoch than all earlier ones. Pass [Owner.Epoch] to the resource that the slot protects, and make

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // SetNamedSeeds does what a lookup of the seeds' names does.
@@ -51,6 +53,16 @@ var PlantedMoveBugs = map[string]func(p *Process){
 	},
 }
 
+// WeightsBesideEarlierRelease returns the weights that count for a member of an earlier release, and for
+// members with the given weights.
+func WeightsBesideEarlierRelease(weights ...int) []int {
+	members := []topology.Node{{}}
+	for _, weight := range weights {
+		members = append(members, topology.Node{TLSPort: encodeWeight(weight)})
+	}
+	return weightsOf(members)
+}
+
 // MovePhases are the phases of the source, those of the target, and the Drop after a move.
 var MovePhases = []string{"beginning", "offering", "draining", "copying", "committing", "preparing", "ready", "imported", "dropping"}
 
@@ -65,7 +77,7 @@ func (p *Process) InPhase(phase string) (other ID, ok bool) {
 			return ID(in.source.String()), true
 		}
 	}
-	return "", phase == "dropping" && p.mover.dropping.task != nil
+	return "", phase == "dropping" && len(p.mover.dropping.runs) > 0
 }
 
 // Moving reports whether the configuration has a migration, or the member has a stale copy.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,7 +26,7 @@ var errNoState = errors.New("member: Acquire needs Options.State")
 
 // Acquire admits a request for a key. Until the caller calls release, which it must do exactly
 // once, the key's slot does not move. Any number of requests may hold a slot, so Acquire is no lock
-// between them. It needs [Options.State].
+// between them. It needs [Options.State], unless [Options.Weight] is 0.
 //
 // Acquire waits while the slot moves and while the member has no lease. If the context ends first,
 // the error says what it has waited for. For another member's key, the error is a [*NotOwnerError].
@@ -34,10 +35,43 @@ var errNoState = errors.New("member: Acquire needs Options.State")
 // A request that holds a slot should not wait in a second Acquire, because a move of both slots then
 // blocks it until [State.Timeout]. Give keys that belong together the same {tag}.
 func (m *Member) Acquire(ctx context.Context, key string) (release func(), err error) {
-	if m.gate == nil {
-		return nil, errNoState
+	return m.acquire(ctx, slotOf(key))
+}
+
+// AcquireSlot is Acquire for a slot. To visit the slots that the member owns, as for expiry or a scan,
+// call it for each slot in [View.SlotsOf]. A slot that has moved since gives a [*NotOwnerError].
+func (m *Member) AcquireSlot(ctx context.Context, slot int) (release func(), err error) {
+	if err := checkSlot(slot); err != nil {
+		return nil, err
 	}
-	slot := slotOf(key)
+	return m.acquire(ctx, slots.Slot(slot))
+}
+
+func checkSlot(slot int) error {
+	if slot < 0 || slot >= Slots {
+		return fmt.Errorf("member: %d is not a slot from 0 to %d", slot, Slots-1)
+	}
+	return nil
+}
+
+// refusalWithoutState returns the error of Acquire at a member that has no State. view may be nil.
+func refusalWithoutState(view *View, weight int, slot slots.Slot) error {
+	switch {
+	case weight != 0:
+		return errNoState
+	case view == nil:
+		return ErrNotRunning
+	}
+	if owner := view.ownerOf(slot); owner.ID != view.Self {
+		return &NotOwnerError{owner}
+	}
+	return errNoState
+}
+
+func (m *Member) acquire(ctx context.Context, slot slots.Slot) (release func(), err error) {
+	if m.gate == nil {
+		return nil, refusalWithoutState(m.LastView(), m.process.weight, slot) // the weight never changes
+	}
 	for waited := false; ; waited = true {
 		release, refused := m.gate.enter(slot)
 		if refused == nil {
@@ -48,6 +82,9 @@ func (m *Member) Acquire(ctx context.Context, key string) (release func(), err e
 		}
 		if !waited {
 			m.gate.waits.Add(1)
+		}
+		if !refused.open.Contains(slot) && !refused.moving.Contains(slot) {
+			m.gate.await(slot)
 		}
 		began := time.Now()
 		select {
@@ -64,11 +101,20 @@ func (m *Member) Acquire(ctx context.Context, key string) (release func(), err e
 
 // Acquire is [Member.Acquire], but does not wait. It returns an error that says what it would wait
 // for, and you may call it again after the next event.
-func (p *Process) Acquire(key string) (release func(), err error) {
-	if p.mover == nil {
-		return nil, errNoState
+func (p *Process) Acquire(key string) (release func(), err error) { return p.acquire(slotOf(key)) }
+
+// AcquireSlot is [Process.Acquire] for a slot.
+func (p *Process) AcquireSlot(slot int) (release func(), err error) {
+	if err := checkSlot(slot); err != nil {
+		return nil, err
 	}
-	slot := slotOf(key)
+	return p.acquire(slots.Slot(slot))
+}
+
+func (p *Process) acquire(slot slots.Slot) (release func(), err error) {
+	if p.mover == nil {
+		return nil, refusalWithoutState(p.lastView, p.weight, slot)
+	}
 	release, refused := p.mover.gate.enter(slot)
 	if refused == nil {
 		return release, nil
@@ -88,7 +134,7 @@ type gate struct {
 	// clock returns the host's monotonic time and its wall time.
 	clock func() (now time.Duration, wall int64)
 	rules atomic.Pointer[rules]
-	// wake is called when the last request of a closed slot has ended.
+	// wake is called when the last request of a closed slot has ended, and when a slot is awaited.
 	wake  func()
 	slots [Slots]struct {
 		requests atomic.Int32
@@ -97,6 +143,11 @@ type gate struct {
 	}
 	// prepared are the slots that have a release. It belongs to publish.
 	prepared slots.Set
+
+	// awaited are the slots for which a request has waited since they were last ready. The mover
+	// starts them empty before the others.
+	awaited      slots.Set
+	awaitedMutex sync.Mutex
 
 	waits, waitTime atomic.Int64
 }
@@ -168,6 +219,25 @@ func (g *gate) leave(slot slots.Slot) {
 	case running == 0 && !g.rules.Load().open.Contains(slot):
 		g.wake()
 	}
+}
+
+// await records that a request waits for a slot that may have to start empty.
+func (g *gate) await(slot slots.Slot) {
+	g.awaitedMutex.Lock()
+	known := g.awaited.Contains(slot)
+	g.awaited.Add(slot)
+	g.awaitedMutex.Unlock()
+	if !known {
+		g.wake()
+	}
+}
+
+// awaitedAmong returns those of some slots for which a request has waited, and forgets the others.
+func (g *gate) awaitedAmong(set slots.Set) slots.Set {
+	g.awaitedMutex.Lock()
+	defer g.awaitedMutex.Unlock()
+	g.awaited = g.awaited.Intersect(set)
+	return g.awaited
 }
 
 // inUse returns those of some slots that have a running request.

@@ -22,9 +22,10 @@ type giving struct {
 	backoff time.Duration
 	// batch is the number of slots in the next move.
 	batch int
-	// failed are the slots of the moves that have failed. They move last, so that a slot that cannot
-	// move does not hold up the others.
-	failed slots.Set
+	// suspects are the slots that have caused a move to end early, and delayed are the other slots of
+	// such moves. The delayed slots move after the untried ones, and the suspects last, so that a
+	// slot that cannot move does not hold up the others.
+	delayed, suspects slots.Set
 }
 
 // A gift gives slots away in a series of moves.
@@ -33,9 +34,11 @@ type gift struct {
 	// target, the gift follows the plan of surplusOf.
 	to   topology.NodeID
 	rest slots.Set
-	// avoided are the targets to which a move has failed, and err is the last such failure.
+	// avoided are the targets that the gift has given up on, and err is the last failure of a move.
 	avoided []topology.NodeID
 	err     error
+	// setbacks has an entry for each target to which a move has failed because of its slots.
+	setbacks map[topology.NodeID]setback
 	// nextAt is the earliest time of the next move.
 	nextAt time.Duration
 	// giveUpAt is when the gift fails unless a move has succeeded. It is 0 until the gift has its turn.
@@ -43,7 +46,21 @@ type gift struct {
 	finish   func(error)
 }
 
+// A setback records the moves to one target that have failed because of their slots.
+type setback struct {
+	// slots are not offered to the target again.
+	slots slots.Set
+	// strikes counts the failures since the last success. Many show that the cause is not the slots.
+	strikes int
+}
+
 const (
+	// maxStrikes is the number of strikes after which a gift avoids a target. A failure by a timeout
+	// counts as timeoutStrikes, because it takes so long.
+	maxStrikes, timeoutStrikes = 8, 4
+	// firstDrain is how long a move of untried slots waits for their requests, and secondDrain how
+	// long one of delayed slots does. New requests for all of the move's slots wait meanwhile.
+	firstDrain, secondDrain = 200 * time.Millisecond, 800 * time.Millisecond
 	// firstBatch and maxBatch bound the slots in a move.
 	firstBatch, maxBatch = 4, 256
 	// copyTime is how long the copying in a move should take, in addition to outgoing.overhead.
@@ -80,7 +97,7 @@ func (m *mover) beginMove() {
 	case m.outgoing != nil:
 	case len(m.giving.gifts) > 0:
 		m.advanceGift(m.giving.gifts[0])
-	case m.p.balancer.enabled && m.p.leaving == 0:
+	case (m.p.balancer.enabled || m.p.weight == 0) && m.p.leaving == 0:
 		m.advanceBalancing(&m.giving.balancing)
 	}
 }
@@ -99,7 +116,7 @@ func (m *mover) advanceGift(g *gift) {
 	switch {
 	case g.rest.Empty():
 		m.finishGift(g, nil)
-	case g.err != nil:
+	case len(g.avoided) > 0:
 		m.finishGift(g, g.err)
 	case !known || !g.rest.Subtract(m.holdings.owned).Empty():
 		m.finishGift(g, ErrConflict)
@@ -111,7 +128,8 @@ func (m *mover) advanceGift(g *gift) {
 func (m *mover) advanceLeave(g *gift) {
 	if m.holdings.owned.Empty() {
 		// The next start of the directory drops what is left, if there is one.
-		if m.holdings.stale.Empty() || m.now() < m.dropping.retryAt || m.now() >= g.giveUpAt {
+		dropped := m.holdings.stale.Subtract(m.dropping.resting).Empty()
+		if dropped || m.now() < m.dropping.pausedUntil || m.now() >= g.giveUpAt {
 			m.finishGift(g, nil)
 		}
 		return
@@ -130,7 +148,9 @@ func (m *mover) advanceBalancing(g *gift) {
 	}
 	if target, count := m.surplus(g.avoided); count > 0 {
 		m.tryMove(g, target, m.holdings.owned, count)
-	} else if len(g.avoided) > 0 {
+		return
+	}
+	if g.setbacks = nil; len(g.avoided) > 0 {
 		m.giving.backoff = min(max(2*m.giving.backoff, balanceInterval), maxBackoff)
 		g.avoided, g.nextAt = nil, m.now()+m.giving.backoff
 	}
@@ -138,45 +158,101 @@ func (m *mover) advanceBalancing(g *gift) {
 
 // tryMove begins a move of at most count of the wanted slots, if any of them can move now.
 func (m *mover) tryMove(g *gift, target topology.Node, wanted slots.Set, count int) {
-	movable := wanted.Intersect(m.servable()).Subtract(m.busy)
-	for _, migration := range m.view.state.Migrations() {
-		movable = movable.Subtract(migration.Slots)
-	}
+	earlier := g.setbacks[target.ID]
+	offerable := wanted.Subtract(earlier.slots)
+	movable := offerable.Intersect(m.servable()).Subtract(m.busy)
 	switch {
+	case offerable.Empty() || earlier.strikes >= maxStrikes:
+		g.avoided = append(g.avoided, target.ID)
+		m.touch()
+		return
 	case g.giveUpAt != 0 && m.now() >= g.giveUpAt:
-		m.finishGift(g, fmt.Errorf("member: none of the slots %v could move for %v: "+
-			"a function of the service still runs for them, or other changes kept coming first", wanted, retryTime))
-	case m.now() >= g.nextAt && !movable.Empty():
-		if untried := movable.Subtract(m.giving.failed); untried.Empty() {
-			m.giving.failed = m.giving.failed.Subtract(movable)
-		} else {
-			movable = untried
-		}
-		kept := lowest(movable, movable.Len()-min(count, m.giving.batch))
-		m.startMove(g, target, movable.Subtract(kept))
+		m.finishGift(g, errors.Join(g.err, fmt.Errorf("member: none of the slots %v could move for %v: "+
+			"a function of the service still runs for them, or other changes kept coming first", wanted, retryTime)))
+		return
 	}
+	// The next slots may still be in the migration of a move that has ended early. They are waited
+	// for, because a move of suspects could take the whole timeout.
+	next, drainLimit := m.giving.nextInLine(movable)
+	for _, migration := range m.view.state.Migrations() {
+		next = next.Subtract(migration.Slots)
+	}
+	if m.now() < g.nextAt || next.Empty() {
+		return
+	}
+	if wanted.Len() == 1 { // there is no other slot to give way to
+		drainLimit = 0
+	}
+	if earlier.strikes > 1 { // the neighbours of a bad slot may be bad too
+		next = lowest(next, 1+m.p.host.Random("member").IntN(next.Len()))
+	}
+	kept := lowest(next, next.Len()-min(count, m.giving.batch))
+	m.startMove(g, target, next.Subtract(kept), drainLimit)
+}
+
+// nextInLine returns those of some slots that should move first, and the drainLimit of their move.
+func (g *giving) nextInLine(set slots.Set) (next slots.Set, drainLimit time.Duration) {
+	unsuspected := set.Subtract(g.suspects)
+	if untried := unsuspected.Subtract(g.delayed); !untried.Empty() {
+		return untried, firstDrain
+	}
+	if !unsuspected.Empty() {
+		return unsuspected, secondDrain
+	}
+	return set, 0
 }
 
 func (m *mover) onMoveEnded(o *outgoing, err error) {
-	g := o.gift
+	g, giving := o.gift, &m.giving
 	switch {
 	case err == nil:
 		g.rest, g.giveUpAt = g.rest.Subtract(o.slots), 0
-		m.giving.backoff = 0
+		if earlier, known := g.setbacks[o.target.ID]; known {
+			g.setbacks[o.target.ID] = setback{slots: earlier.slots}
+		}
+		giving.backoff = 0
+		giving.delayed, giving.suspects = giving.delayed.Subtract(o.slots), giving.suspects.Subtract(o.slots)
 		m.p.stats.SlotsSent += uint64(o.slots.Len())
 		m.p.logger.Debug("slots have moved", "slots", o.slots, "target", o.target.ID)
 	case errors.Is(err, errOvertaken):
 		// Two members that give slots to each other would overtake each other for ever.
 		g.nextAt = m.now() + time.Duration(m.p.host.Random("member").IntN(int(2*moveInterval)))
+	case errors.Is(err, errSlowRequest):
+		// A slot that is delayed again becomes a suspect too, or it would never move in a service
+		// whose requests are all slow.
+		giving.suspects = giving.suspects.Union(o.culprits).Union(giving.delayed.Intersect(o.slots))
+		giving.delayed = giving.delayed.Union(o.slots)
+		m.p.logger.Debug("slots with slow requests will move last", "slots", o.culprits)
 	case errors.Is(err, ErrUnknown):
 		m.finishGift(g, err)
 	default:
-		g.avoided = append(g.avoided, o.target.ID)
-		g.err = fmt.Errorf("member: moving slots %v to %v: %w", o.slots, o.target.ID, err)
-		m.giving.failed = m.giving.failed.Union(o.slots)
-		m.giving.batch = 1 // the next failure should keep few requests waiting
-		m.p.recordFailure("a move from this member has failed", err, "slots", o.slots.String(), "target", o.target.ID.String())
+		m.onMoveFailed(o, err)
 	}
+}
+
+// onMoveFailed sets aside the slots that have caused a failure, or else the target.
+func (m *mover) onMoveFailed(o *outgoing, err error) {
+	g, giving := o.gift, &m.giving
+	g.err = fmt.Errorf("member: moving slots %v to %v: %w", o.slots, o.target.ID, err)
+	m.p.recordFailure("a move from this member has failed", err, "slots", o.slots.String(), "target", o.target.ID.String())
+	if o.phase != draining {
+		giving.batch = 1 // the next failure should keep few requests waiting
+	}
+	if o.culprits.Empty() {
+		g.avoided = append(g.avoided, o.target.ID)
+		giving.delayed = giving.delayed.Union(o.slots)
+		return
+	}
+	giving.suspects = giving.suspects.Union(o.culprits)
+	strikes := 1
+	if m.now()-o.phaseAt >= m.service.Timeout {
+		strikes = timeoutStrikes
+	}
+	if g.setbacks == nil {
+		g.setbacks = map[topology.NodeID]setback{}
+	}
+	earlier := g.setbacks[o.target.ID]
+	g.setbacks[o.target.ID] = setback{slots: earlier.slots.Union(o.culprits), strikes: earlier.strikes + strikes}
 }
 
 func (m *mover) slotsOf(id topology.NodeID) slots.Set {
@@ -189,11 +265,20 @@ func (m *mover) slotsOf(id topology.NodeID) slots.Set {
 func (m *mover) surplus(avoided []topology.NodeID) (target topology.Node, count int) {
 	state, self := m.view.state, m.p.node.ID()
 	leaving := state.Draining()
-	var shares []share
+	var members []topology.Node
 	for i, n := range state.Nodes() {
-		if n.ID == self || m.view.Members[i].Health == Alive && !slices.Contains(avoided, n.ID) {
-			leaves := slices.Contains(leaving, n.ID) || n.ID == self && m.p.leaving > 0
-			shares = append(shares, share{member: n.ID, slots: m.slotsOf(n.ID).Len(), leaves: leaves})
+		if n.ID == self || m.view.Members[i].Health == Alive {
+			members = append(members, n)
+		}
+	}
+	var shares []share
+	for i, weight := range weightsOf(members) {
+		id := members[i].ID
+		if slices.Contains(leaving, id) || id == self && m.p.leaving > 0 {
+			weight = 0
+		}
+		if !slices.Contains(avoided, id) {
+			shares = append(shares, share{member: id, slots: m.slotsOf(id).Len(), weight: weight})
 		}
 	}
 	to, count := surplusOf(self, shares)
@@ -205,25 +290,28 @@ func (m *mover) surplus(avoided []topology.NodeID) (target topology.Node, count 
 type share struct {
 	member topology.NodeID
 	slots  int
-	leaves bool
+	// weight is 0 for a member that is leaving.
+	weight int
 }
 
-// surplusOf returns the first step of a member in the plan that gives all members that stay equal
-// shares. The plan lines up the surpluses and the deficits, and matches them. Members with the same
+// surplusOf returns the first step of a member in the plan that divides the slots by the members'
+// weights. The plan lines up the surpluses and the deficits, and matches them. Members with the same
 // view thus give to different targets, and no slot moves twice.
 func surplusOf(giver topology.NodeID, shares []share) (to topology.NodeID, count int) {
-	total := 0
-	var staying []share
+	total, totalWeight := 0, 0
 	for _, s := range shares {
-		if total += s.slots; !s.leaves {
-			staying = append(staying, s)
-		}
+		total, totalWeight = total+s.slots, totalWeight+s.weight
 	}
-	// Those that have most keep the remainder of the division.
-	slices.SortStableFunc(staying, func(a, b share) int { return b.slots - a.slots })
-	due := map[topology.NodeID]int{}
-	for i, s := range staying {
-		due[s.member] = (total + len(staying) - 1 - i) / len(staying)
+	staying := slices.DeleteFunc(slices.Clone(shares), func(s share) bool { return s.weight == 0 })
+	due, remainder := map[topology.NodeID]int{}, total
+	for _, s := range staying {
+		due[s.member] = total * s.weight / totalWeight
+		remainder -= due[s.member]
+	}
+	// Those that are furthest above their share keep the remainder of the division.
+	slices.SortStableFunc(staying, func(a, b share) int { return (b.slots - due[b.member]) - (a.slots - due[a.member]) })
+	for _, s := range staying[:min(remainder, len(staying))] {
+		due[s.member]++
 	}
 	earlier := 0 // the surplus of the members before the giver
 	for _, s := range shares {

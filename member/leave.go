@@ -107,11 +107,14 @@ func (p *Process) giveAllAway(done func(error)) {
 }
 
 // heir returns the shard of the other live member that has the fewest slots and is not leaving. If
-// all are, it returns the one with the lowest ID, so that the slots do not go round.
+// all are, it returns the one with the lowest ID, so that the slots do not go round. A member of
+// weight 0 is no heir.
 func (p *Process) heir() (heir topology.Shard, found bool) {
 	state, self := p.node.State(), p.node.ID()
 	leaving := state.Draining()
-	isLive := func(id topology.NodeID) bool { return id != self && p.health(id) == topology.Alive }
+	isLive := func(id topology.NodeID) bool {
+		return id != self && p.health(id) == topology.Alive && !isWeightless(state, id)
+	}
 	for _, shard := range state.Shards() {
 		stays := isLive(shard.Primary) && !slices.Contains(leaving, shard.Primary)
 		if stays && (!found || state.SlotsOf(shard.ID).Len() < state.SlotsOf(heir.ID).Len()) {

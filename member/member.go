@@ -42,8 +42,8 @@ type Member struct {
 
 // published is a view, with a channel that is closed when there is a newer one.
 type published struct {
-	view     *View
-	replaced chan struct{}
+	view, lastView *View
+	replaced       chan struct{}
 }
 
 // Start starts a member, and returns once it has joined or formed a cluster. After a restart, that
@@ -146,13 +146,18 @@ func (p publisher) Handle(e sim.Event) {
 func (m *Member) publish(p *Process) {
 	m.lease.Store(p.lease())
 	if old := m.latest.Load(); old.view != p.view {
-		m.latest.Store(&published{p.view, make(chan struct{})})
+		m.latest.Store(&published{p.view, p.lastView, make(chan struct{})})
 		close(old.replaced)
 	}
 }
 
 // View returns what the member knows now. It does not block.
 func (m *Member) View() *View { return m.latest.Load().view }
+
+// LastView returns the latest view in which the member was in a cluster. It differs from View after
+// the member has left or been removed. Its owners may then be gone, but any member in it that still
+// runs knows the current ones.
+func (m *Member) LastView() *View { return m.latest.Load().lastView }
 
 // Holds reports whether this member owns a key's slot and has a lease on it, and returns its epoch.
 // It needs no message and does not block. It always returns false without a lease.
@@ -196,7 +201,8 @@ func (m *Member) Claim(ctx context.Context, ranges ...Range) error {
 // HandOver gives slots of this member to another, all at once. It returns [ErrConflict] if this
 // member does not own them all.
 //
-// With [Options.State], it moves a few slots at a time. After an error, some may have moved.
+// With [Options.State], it moves a few slots at a time. A slot that cannot move does not hold up
+// the others, so after an error, some may have moved.
 func (m *Member) HandOver(ctx context.Context, to ID, ranges ...Range) error {
 	return m.change(ctx, func(p *Process, done func(error)) { p.HandOver(to, ranges, done) })
 }
@@ -211,7 +217,8 @@ func (m *Member) Remove(ctx context.Context, id ID) error {
 // cluster, and closes it. After an error the member is still running. If it starts again with the
 // same directory, it joins the cluster again.
 //
-// With [Options.State], it spreads the slots and their state over the live members.
+// With [Options.State], it spreads the slots and their state over the live members. If some slots
+// cannot move, it moves the others before it returns the error.
 func (m *Member) Leave(ctx context.Context) error {
 	if err := m.change(ctx, (*Process).Leave); err != nil {
 		return err

@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -13,6 +14,7 @@ import (
 const (
 	deliveryType = 1
 	reportType   = 2
+	detailType   = 3
 )
 
 const (
@@ -80,6 +82,31 @@ type report struct {
 	gapRound uint64
 	// cause is set in the phase refused.
 	cause string
+}
+
+// A detail precedes a report. It only helps the source to choose its next moves, so it may be lost.
+// Releases up to 0.6.0 neither send nor read it.
+type detail struct {
+	name topology.MigrationName
+	// slot is the slot that the target works on, waits for, or has failed at. It may be noSlot.
+	slot slots.Slot
+	// syncTime is how long Sync has taken.
+	syncTime time.Duration
+}
+
+func (d *detail) append(dst []byte) []byte {
+	dst = append(append(dst, detailType), d.name[:]...)
+	return wire.AppendUvarint(wire.AppendUint16(dst, uint16(d.slot)), uint64(d.syncTime))
+}
+
+// readDetail decodes a detail after its type.
+func readDetail(r *wire.Reader) (d detail, err error) {
+	copy(d.name[:], r.Bytes(len(d.name)))
+	d.slot, d.syncTime = slots.Slot(r.Uint16()), time.Duration(r.Uvarint())
+	if r.Err() == nil && (d.slot > noSlot || d.syncTime < 0) {
+		r.Fail(wire.Malformed)
+	}
+	return d, r.Finish()
 }
 
 func (d *delivery) append(dst []byte) []byte {
@@ -155,6 +182,14 @@ func (p *Process) receiveMove(envelope *wire.Envelope) error {
 		}
 		if p.mover != nil {
 			p.mover.onReport(envelope, &news)
+		}
+	case detailType:
+		d, err := readDetail(&r)
+		if err != nil {
+			return err
+		}
+		if p.mover != nil {
+			p.mover.onDetail(envelope, d)
 		}
 	}
 	return r.Err()

@@ -14,6 +14,7 @@ func FuzzMoveMessage(f *testing.F) {
 		(&delivery{round: 1}).append(nil),
 		(&delivery{round: 2, number: 300, chunk: &chunk{pieces: pieces, last: true}}).append(nil),
 		(&report{phase: refused, received: 3, consumed: 2, progress: 900, gapRound: 1, cause: "no"}).append(nil),
+		(&detail{slot: noSlot, syncTime: 5000}).append(nil),
 	} {
 		for size := range valid {
 			f.Add(valid[:size+1])
@@ -29,6 +30,10 @@ func FuzzMoveMessage(f *testing.F) {
 		case reportType:
 			if news, err := readReport(&r); err == nil {
 				again = news.append(nil)
+			}
+		case detailType:
+			if d, err := readDetail(&r); err == nil {
+				again = d.append(nil)
 			}
 		}
 		if !bytes.Equal(again, data) {

@@ -34,12 +34,19 @@ type outgoing struct {
 	phaseAt time.Duration
 	// err ends the move. It is not set in the phase committing.
 	err error
+	// culprits are the slots that have caused err, as far as the source knows.
+	culprits slots.Set
+	// drainLimit is how long the move waits for its requests before it gives way to other moves. If
+	// it is 0, the move fails after the service's timeout instead.
+	drainLimit time.Duration
 
 	// export calls Export. It is nil before the phase copying.
 	export *task
 	// queue has the chunks from number queued on. The target has consumed the earlier ones.
 	queue  []*chunk
 	queued uint64
+	// size is the number of bytes that Export has written.
+	size uint64
 	// sent is the number of the next chunk to send.
 	sent, round uint64
 	probeAt     time.Duration
@@ -52,6 +59,7 @@ type outgoing struct {
 	report     report
 	targetBoot uint64
 	heardAt    time.Duration
+	detail     detail
 	// overhead is how long the move's steps take whatever its size: the first commit, and twice the
 	// wait for the first report.
 	overhead time.Duration
@@ -96,9 +104,12 @@ func (p *pace) onReceived(c *chunk, took, lease time.Duration) {
 // end is at fault, so the source tries again.
 var errOvertaken = errors.New("another change came first")
 
+// errSlowRequest ends a move whose requests have outlasted its drainLimit. That is no failure yet.
+var errSlowRequest = errors.New("a request is slow")
+
 // startMove proposes the migration of some slots.
-func (m *mover) startMove(g *gift, target topology.Node, set slots.Set) {
-	o := &outgoing{gift: g, slots: set, target: target, round: 1, phaseAt: m.now()}
+func (m *mover) startMove(g *gift, target topology.Node, set slots.Set, drainLimit time.Duration) {
+	o := &outgoing{gift: g, slots: set, target: target, round: 1, phaseAt: m.now(), drainLimit: drainLimit, detail: detail{slot: noSlot}}
 	m.p.host.Random("member").Fill(o.name[:])
 	m.outgoing = o
 	if m.pace.target != target.ID {
@@ -147,6 +158,17 @@ func (o *outgoing) enter(phase exportPhase, now time.Duration) {
 	o.watch.changedAt = now
 }
 
+func (m *mover) onDetail(envelope *wire.Envelope, d detail) {
+	if o := m.outgoing; o != nil && o.name == d.name && o.target.ID == envelope.Sender {
+		o.detail = d
+	}
+}
+
+// slotAtTarget returns the slot that the target has last named, as a set.
+func (o *outgoing) slotAtTarget() slots.Set {
+	return serviceCall{slot: o.detail.slot}.slots().Intersect(o.slots)
+}
+
 func (m *mover) onReport(envelope *wire.Envelope, news *report) {
 	o := m.outgoing
 	if o == nil || o.name != news.name || o.target.ID != envelope.Sender || o.phase == committing || o.err != nil {
@@ -162,7 +184,7 @@ func (m *mover) onReport(envelope *wire.Envelope, news *report) {
 		o.err = errors.New("the target has restarted")
 		return
 	case news.phase == refused:
-		o.err = fmt.Errorf("the target reports %q", news.cause)
+		o.culprits, o.err = o.slotAtTarget(), fmt.Errorf("the target reports %q", news.cause)
 		return
 	case news.received > o.queued+uint64(len(o.queue)):
 		o.err = errors.New("the target reports chunks that were never sent")
@@ -198,7 +220,7 @@ func (m *mover) advanceOutgoing() {
 		m.advanceCommit(o)
 		return
 	case o.err == nil:
-		o.err = m.obstacleOf(o)
+		o.culprits, o.err = m.obstacleOf(o)
 	}
 	if o.err != nil {
 		m.endMove(o.err)
@@ -211,13 +233,13 @@ func (m *mover) advanceOutgoing() {
 	if o.phase == draining && m.gate.inUse(o.slots).Empty() {
 		o.enter(copying, m.now())
 		o.export = m.startTask(o.slots, func(t *task) error { return m.export(o, t) }, func(err error) {
-			if o.err == nil && o.phase == copying {
-				o.err = err
+			if err != nil && o.err == nil && o.phase == copying {
+				o.culprits, o.err = o.export.latestCall().slots(), err
 			}
 		})
 	}
 	if o.phase == copying && o.report.phase == imported {
-		m.giving.resizeBatch(o.slots.Len(), m.now()-o.phaseAt, o.overhead)
+		m.giving.resizeBatch(o.slots.Len(), m.now()-o.phaseAt-o.fixedSyncTime(), o.overhead)
 		o.enter(committing, m.now())
 		first, _ := o.slots.Next(0)
 		o.home = m.view.state.Placement(first).Incoming
@@ -227,17 +249,34 @@ func (m *mover) advanceOutgoing() {
 	m.deliver(o)
 }
 
-// obstacleOf returns why a move that is not being committed yet must end, or nil.
-func (m *mover) obstacleOf(o *outgoing) error {
+// smallSync is the number of bytes up to which a sync is assumed to take as long for few as for many.
+const smallSync = 1 << 20
+
+// fixedSyncTime returns the part of the target's Sync that a smaller move would not have saved.
+func (o *outgoing) fixedSyncTime() time.Duration {
+	return o.detail.syncTime / time.Duration(1+o.size/smallSync)
+}
+
+// obstacleOf returns why a move that is not being committed yet must end, or nil. It also returns
+// the slots that are the cause, if there are any.
+func (m *mover) obstacleOf(o *outgoing) (culprits slots.Set, err error) {
 	state := m.view.state
 	migration, listed := state.MigrationNamed(o.name)
 	target, _ := state.Shard(o.target.Shard)
 	if !listed || target.Epoch != migration.TargetEpoch || m.holdings.shard.Epoch != migration.SourceEpoch {
-		return errOvertaken
+		return culprits, errOvertaken
 	}
 	silence := m.now() - o.heardAt
 	if silence >= silenceLimit && m.p.node.Health(o.target.ID) != topology.Alive {
-		return errors.New("the target does not answer")
+		return culprits, errors.New("the target does not answer")
+	}
+	if o.phase == draining {
+		if culprits = m.gate.inUse(o.slots); culprits.Empty() {
+			return culprits, nil
+		}
+		if o.drainLimit != 0 && m.now()-o.phaseAt >= o.drainLimit {
+			return culprits, errSlowRequest
+		}
 	}
 	progress := o.report.progress + o.report.received + o.report.consumed
 	if o.export != nil {
@@ -245,19 +284,21 @@ func (m *mover) obstacleOf(o *outgoing) error {
 	}
 	switch timeout := m.service.Timeout; {
 	case o.watch.stalledFor(progress, m.now()) < timeout:
-		return nil
+		return slots.Set{}, nil
 	case o.targetBoot == 0:
-		return errors.New("the target does not answer: it may lack Options.State, or TCP to it may be blocked")
+		return slots.Set{}, errors.New("the target does not answer: it may lack Options.State, or TCP to it may be blocked")
 	case silence >= max(timeout/2, 2*probeInterval):
-		return errors.New("the target does not answer")
+		return slots.Set{}, errors.New("the target does not answer")
 	case o.phase == offering:
-		return fmt.Errorf("the target's Drop has made no progress for %v", timeout)
+		return o.slotAtTarget(), fmt.Errorf("the target's Drop has made no progress for %v", timeout)
 	case o.phase == draining:
-		return fmt.Errorf("a request for slot %v was not released within %v", m.gate.inUse(o.slots), timeout)
-	case !o.export.ended && len(o.queue) < window:
-		return m.errHangs(o.export)
+		return culprits, fmt.Errorf("a request for slot %v was not released within %v", culprits, timeout)
+	case !o.export.ended.Load() && len(o.queue) < window:
+		return o.export.latestCall().slots(), m.errHangs(o.export)
+	case o.detail.slot == noSlot && m.service.Sync != nil:
+		return slots.Set{}, fmt.Errorf("the target's Sync or Import has made no progress for %v", timeout)
 	default:
-		return fmt.Errorf("the target's Import has made no progress for %v", timeout)
+		return o.slotAtTarget(), fmt.Errorf("the target's Import has made no progress for %v", timeout)
 	}
 }
 
@@ -320,7 +361,7 @@ func (m *mover) endMove(err error) {
 	o := m.outgoing
 	m.outgoing = nil
 	if o.export != nil {
-		o.export.cancel(err)
+		m.abort(o.export, err)
 	}
 	m.onMoveEnded(o, err)
 }
@@ -388,6 +429,7 @@ func (w *chunkWriter) flush() error {
 	full := false
 	x.update(func() {
 		o.queue = append(o.queue, &complete)
+		o.size += complete.size()
 		full = len(o.queue) >= window
 	})
 	for full && !complete.last && x.concurrent() {

@@ -82,6 +82,7 @@ func sweepMoves(t *testing.T, seed uint64, reached map[string]int, plant func(*s
 	s := newStores(seed, 3+source.IntN(2))
 	s.options.Balance = source.IntN(3) == 0
 	s.startsEmpty = s.options.Balance && source.IntN(2) == 0
+	s.syncsOnce = seed%2 == 1
 	plant(s)
 	s.checkGuarantees()
 	s.await(t, s.names...)

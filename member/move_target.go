@@ -32,6 +32,8 @@ type incoming struct {
 	reported report
 	asked    bool
 	watch    stallWatch
+	// detail is sent with the next report, if it differs from sentDetail.
+	detail, sentDetail detail
 }
 
 var (
@@ -48,7 +50,10 @@ func (m *mover) onDelivery(envelope *wire.Envelope, d *delivery) {
 			return
 		}
 		i = len(m.incoming)
-		m.incoming = append(m.incoming, &incoming{report: report{name: d.name}, source: envelope.Sender, version: envelope.Stamp.Version})
+		none := detail{name: d.name, slot: noSlot}
+		m.incoming = append(m.incoming, &incoming{
+			report: report{name: d.name}, source: envelope.Sender, version: envelope.Stamp.Version, detail: none, sentDetail: none,
+		})
 	}
 	in := m.incoming[i]
 	in.asked = true
@@ -78,15 +83,26 @@ func (m *mover) advanceIncoming() {
 			m.advanceImport(in, &migration)
 		} else if state.Version >= in.version {
 			m.p.stats.SlotsReceived += uint64(in.slots.Intersect(m.holdings.current).Len())
-			in.refuse(errMoveEnded)
+			m.refuse(in, errMoveEnded)
 			return true
 		}
 		if in.asked || in.report != in.reported {
-			in.asked, in.reported = false, in.report
-			m.p.node.SendBack(in.source, wire.KindMigration, in.append(nil))
+			m.sendReport(in)
 		}
 		return false
 	})
+}
+
+func (m *mover) sendReport(in *incoming) {
+	if in.task != nil && in.phase != refused {
+		in.detail.slot = in.task.latestCall().slot
+	}
+	if in.detail != in.sentDetail {
+		in.sentDetail = in.detail
+		m.p.node.SendBack(in.source, wire.KindMigration, in.detail.append(nil))
+	}
+	in.asked, in.reported = false, in.report
+	m.p.node.SendBack(in.source, wire.KindMigration, in.append(nil))
 }
 
 func (m *mover) advanceImport(in *incoming, migration *topology.Migration) {
@@ -94,16 +110,21 @@ func (m *mover) advanceImport(in *incoming, migration *topology.Migration) {
 	switch {
 	case in.phase >= imported: // the source may have proposed the commit
 	case migration.Target != m.holdings.shard.ID || source.Primary != in.source:
-		in.refuse(errors.New("the move is between other members"))
+		m.refuse(in, errors.New("the move is between other members"))
 	case m.p.leaving > 0:
-		in.refuse(errLeaving)
+		m.refuse(in, errLeaving)
+	case m.p.weight == 0:
+		m.refuse(in, errWeightless)
 	case in.phase == offered:
-		if !migration.Slots.Overlaps(m.busy) && m.gate.inUse(migration.Slots).Empty() {
+		occupied := migration.Slots.Intersect(m.busy).Union(m.gate.inUse(migration.Slots))
+		if slot, found := occupied.Next(0); found {
+			in.detail.slot = slot
+		} else {
 			m.prepare(in, migration.Slots)
 		}
 	case in.task == nil:
 		if in.complete || in.received > 0 && m.executor.concurrent() {
-			m.startImportTask(in, func(t *task) error { return m.importSlots(in, t) }, func() { in.phase = imported })
+			m.startImport(in)
 		}
 	default:
 		m.watchImport(in)
@@ -121,17 +142,29 @@ func (m *mover) prepare(in *incoming, set slots.Set) {
 	})
 }
 
+// startImport imports the slots and syncs. It syncs even if all are empty, for the Drop before.
+func (m *mover) startImport(in *incoming) {
+	work := func(t *task) error {
+		if err := m.importSlots(in, t); err != nil {
+			return err
+		}
+		return m.sync(t)
+	}
+	m.startImportTask(in, work, func() { in.phase, in.detail.syncTime = imported, in.task.syncTime })
+}
+
 func (m *mover) startImportTask(in *incoming, work func(*task) error, succeeded func()) {
 	in.watch.changedAt = m.now()
 	in.task = m.startTask(in.slots, work, func(err error) {
-		in.task = nil
 		switch {
 		case in.phase == refused:
 		case err != nil:
 			m.failImport(in, err)
 		default:
+			in.detail.slot = noSlot
 			succeeded()
 		}
+		in.task = nil
 	})
 }
 
@@ -149,14 +182,16 @@ func (m *mover) watchImport(in *incoming) {
 }
 
 func (m *mover) failImport(in *incoming, err error) {
-	in.refuse(err)
+	m.refuse(in, err)
+	in.detail.slot = in.task.latestCall().slot
 	m.p.recordFailure("a move to this member has failed", err, "slots", in.slots.String(), "source", in.source.String())
 }
 
-func (in *incoming) refuse(cause error) {
+func (m *mover) refuse(in *incoming, cause error) {
 	in.phase, in.cause, in.queue = refused, cause.Error(), nil
+	in.detail.slot = noSlot
 	if in.task != nil {
-		in.task.cancel(cause)
+		m.abort(in.task, cause)
 	}
 }
 

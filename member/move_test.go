@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -85,6 +86,25 @@ func TestMoveEndsIfTheServiceFails(t *testing.T) {
 		}
 		s.fail = nil
 		s.check(t)
+	}
+}
+
+func TestMoveIsNotCommittedUnlessSyncSucceeds(t *testing.T) {
+	syncs, result := map[string]int{}, errDamaged
+	c, source := withState(t, 3, func(host string, s *member.State) {
+		s.Sync = func(context.Context) error { syncs[host]++; return result }
+	})
+	target := map[bool]string{false: "m1", true: "m2"}[source == "m1"]
+	handOver := func(done func(error)) { c.member(source).HandOver(c.member(target).View().Self, slotOfA, done) }
+	if err := c.do(handOver); err == nil || !strings.Contains(err.Error(), "Sync: damaged") || c.holderOf("a") != source {
+		t.Errorf("HandOver gave %v, and %q holds the key", err, c.holderOf("a"))
+	}
+	result = nil
+	c.Run(c.Now() + 3*time.Second)
+	clear(syncs)
+	c.must(t, handOver)
+	if c.Run(c.Now() + time.Second); syncs[source] != 1 || syncs[target] != 1 {
+		t.Errorf("a move has made these syncs: %v", syncs)
 	}
 }
 

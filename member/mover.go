@@ -17,14 +17,16 @@ import (
 //	commits BeginMigration
 //	probes ──────────────────────────────────────────► Drop, and saves the labels
 //	closes the slots, waits for their requests ◄────── reports that it is ready
-//	Export ───────────── chunks, in a window ────────► Import
+//	Export ───────────── chunks, in a window ────────► Import, and then Sync
 //	commits CommitMigration ◄───────────────────────── reports that it has imported
-//	Drop                                               opens the slots
+//	Drop, and then Sync                                opens the slots
 //
 // Only the commit changes the owner, and raft refuses it if either end has restarted or the
 // migration has been ended. Until the source has proposed it, it may therefore open the slots again
 // at any time. Afterwards it keeps them closed until its configuration no longer has the migration.
 // The target need not wait for the source's lease for that reason.
+//
+// The target's first Drop needs no Sync of its own, because the commit follows the Sync after Import.
 //
 // Neither end records the progress of a move. After a crash, each compares its labels with the
 // configuration, drops what its moves have left, and serves the copies that are listed.
@@ -43,10 +45,12 @@ type mover struct {
 	holdings          holdings
 
 	tasks []*task
-	// busy are the slots of the tasks.
+	// busy are the slots that the tasks hold.
 	busy slots.Set
 	// dropping and emptying are the two kinds of work that no move waits for.
 	dropping, emptying chore
+	// missing are the slots that had yet to start empty at the last advance.
+	missing slots.Set
 
 	// outgoing is the move of which the member is the source, or nil.
 	outgoing *outgoing
@@ -76,21 +80,8 @@ type holdings struct {
 	stale slots.Set
 }
 
-// A chore is a task that the mover repeats until it succeeds.
-type chore struct {
-	// task is nil if none is running or if it hangs.
-	task    *task
-	retryAt time.Duration
-}
-
-const (
-	// moveInterval is the time between two looks at the timeouts of moves and tasks.
-	moveInterval = 100 * time.Millisecond
-	// choreRetry is the delay after a chore has failed.
-	choreRetry = time.Second
-	// maxChoreSlots bounds a chore, so that the first slots need not wait for the last.
-	maxChoreSlots = 1024
-)
+// moveInterval is the time between two looks at the timeouts of moves and tasks.
+const moveInterval = 100 * time.Millisecond
 
 var errNoCluster = errors.New("the member is no longer in the cluster")
 
@@ -101,8 +92,13 @@ func newMover(p *Process, state *State, x executor) (*mover, error) {
 	if m.service, err = state.withDefaults(); err != nil {
 		return nil, err
 	}
-	m.labels, err = readLabels(p.host.Disk())
-	return m, err
+	if m.labels, err = readLabels(p.host.Disk()); err != nil {
+		return nil, err
+	}
+	if m.service.InMemory {
+		m.label(m.labels.copies.slots(), nil)
+	}
+	return m, nil
 }
 
 func (m *mover) now() time.Duration { return m.p.at.Now }
@@ -134,6 +130,8 @@ func (m *mover) advance() error {
 		m.abandon(errNoCluster, false)
 		return nil
 	}
+	m.watchRuns(&m.dropping)
+	m.watchRuns(&m.emptying)
 	m.compareLabels()
 	if idle := len(m.tasks) == 0 && m.outgoing == nil; m.mustSave || m.maySave && idle {
 		if err := m.labels.save(m.p.host.Disk()); err != nil {
@@ -167,9 +165,11 @@ func (m *mover) compareLabels() {
 	h.owned = state.SlotsOf(h.shard.ID)
 	if m.labels.cluster != state.Cluster {
 		// The member has founded the cluster, or has not had State before. What the service has in
-		// its slots is their state.
+		// its slots is their state, unless it starts with none and loads them.
 		m.labels = labels{cluster: state.Cluster, copies: copies{}}
-		m.labels.copies.replace(h.owned, h.homes)
+		if loads := m.service.InMemory && m.service.StartEmpty != nil; !loads {
+			m.labels.copies.replace(h.owned, h.homes)
+		}
 		m.mustSave = true
 	}
 	own := m.labels.copies
@@ -222,7 +222,7 @@ func (m *mover) recordClaim(set slots.Set) error {
 // checkLabels returns an error if a starting member owns slots that its labels know nothing of. The
 // service may have their only copy, which starting them empty would delete.
 func (m *mover) checkLabels(state *topology.State) error {
-	if m == nil || m.service.StartEmpty != nil || m.labels.cluster != state.Cluster {
+	if m == nil || m.service.StartEmpty != nil || m.service.InMemory || m.labels.cluster != state.Cluster {
 		return nil
 	}
 	unknown := m.p.owned().Subtract(m.imported(state)).Subtract(m.labels.transit)
@@ -280,74 +280,4 @@ func (m *mover) abandon(cause error, stopped bool) {
 	for len(m.giving.gifts) > 0 {
 		m.finishGift(m.giving.gifts[0], outcome(nil, cause))
 	}
-}
-
-// dropStale drops the copies that the configuration does not list.
-func (m *mover) dropStale() {
-	set := m.slotsForChore(&m.dropping, m.holdings.stale.Subtract(m.holdings.owned))
-	if set.Empty() {
-		return
-	}
-	work := func(t *task) error { return t.callEach("Drop", m.service.Drop) }
-	m.startChore(&m.dropping, set, work, func() {
-		m.label(set, nil)
-		m.endTransit(set)
-	})
-}
-
-// startEmpty prepares the slots that the member has got without their state.
-func (m *mover) startEmpty() {
-	missing := m.holdings.owned.Subtract(m.holdings.current)
-	// StartEmpty may load what the last holder has written elsewhere, so it waits for that lease.
-	set := m.slotsForChore(&m.emptying, missing.Subtract(m.lease.gaining(m.now())))
-	if set.Empty() {
-		return
-	}
-	work := func(t *task) error {
-		if err := t.callEach("Drop", m.service.Drop); err != nil || m.service.StartEmpty == nil {
-			return err
-		}
-		return t.callEach("StartEmpty", m.service.StartEmpty)
-	}
-	homes := m.holdings.homes
-	m.startChore(&m.emptying, set, work, func() {
-		m.label(set, homes)
-		m.p.stats.SlotsStartedEmpty += uint64(set.Len())
-		m.p.logger.Warn("slots start empty, without the state of their last owner", "slots", set.String())
-	})
-}
-
-// slotsForChore returns those of the wanted slots for which a chore may start now. It gives up on a
-// task that hangs, whose slots stay busy.
-func (m *mover) slotsForChore(c *chore, wanted slots.Set) (set slots.Set) {
-	if c.task != nil && m.hangs(c.task) {
-		err := m.errHangs(c.task)
-		c.task.cancel(err)
-		m.choreFailed(c, err)
-	}
-	if c.task != nil || m.now() < c.retryAt || wanted.Empty() {
-		return set
-	}
-	wanted = wanted.Subtract(m.busy)
-	return lowest(wanted.Subtract(m.gate.inUse(wanted)), maxChoreSlots)
-}
-
-func (m *mover) startChore(c *chore, set slots.Set, work func(*task) error, succeeded func()) {
-	var t *task
-	t = m.startTask(set, work, func(err error) {
-		switch {
-		case c.task != t: // it has been given up
-		case err != nil:
-			m.choreFailed(c, err)
-		default:
-			c.task = nil
-			succeeded()
-		}
-	})
-	c.task = t
-}
-
-func (m *mover) choreFailed(c *chore, err error) {
-	c.task, c.retryAt = nil, m.now()+choreRetry
-	m.p.recordFailure("a function of the service has failed", err)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog" //nolint:depguard // it logs only to Options.Logger
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
@@ -45,14 +46,24 @@ type Options struct {
 	Dir string
 	// Metadata is shown to all members, for example the address of your service.
 	Metadata string
+	// Zone names the member's failure domain, such as a cloud zone or a rack. The cluster spreads its
+	// voters over the zones, so that with three or more it survives the loss of any one. A zone has at
+	// most 64 letters, digits and characters of ".-_:/". By default each IP address is a domain.
+	Zone string
+	// Weight is the member's share of the slots under Balance and Leave, relative to the others. It
+	// is between 0 and 10,000, and nil stands for 1. With new(0) the member is a gateway: it gets no
+	// slots, never forms a cluster, and can call [Member.Acquire] without State to find a key's owner.
+	// While a live member runs release 0.6.0 or earlier, all weights above 0 count as 1.
+	Weight *int
 	// FailureTimeout is roughly how long a member must be silent to be declared failed. The default
 	// is 6 seconds.
 	FailureTimeout time.Duration
 	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Without one,
 	// any host that can reach Address can change the cluster. Boot ignores it.
 	Secret string
-	// Balance makes the member claim an equal share of the slots, including those of failed
-	// members. Set it on all members. It undoes the effect of Claim and HandOver on the shares.
+	// Balance makes the member claim its share of the slots, including those of failed members. The
+	// shares are equal unless Weight is set. Set it on all members. It undoes the effect of Claim and
+	// HandOver on the shares.
 	Balance bool
 	// Lease enables [Member.Holds]. It is how long an owner that is cut off goes on holding its
 	// slots, so a slot that moves has no holder for a little longer than that. Each owner commits a
@@ -79,6 +90,8 @@ func encodeMetadata(metadata string) (string, error) {
 	}
 	return metadataEncoding.EncodeToString([]byte(metadata)), nil
 }
+
+const zoneCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_:/"
 
 // cluster returns Cluster, or zero if that is empty.
 func (o *Options) cluster() (id wire.ClusterID, err error) {
@@ -135,6 +148,9 @@ func (o *Options) settings() (s settings.Settings, err error) {
 	if o.ForgetAfter < 0 {
 		return s, fmt.Errorf("member: ForgetAfter %v is negative", o.ForgetAfter)
 	}
+	if len(o.Zone) > topology.MaxZone || strings.Trim(o.Zone, zoneCharacters) != "" {
+		return s, fmt.Errorf("member: Zone %q may have only %d letters, digits and characters of %q", o.Zone, topology.MaxZone, ".-_:/")
+	}
 	advertised, err := o.advertised()
 	if err != nil {
 		return s, err
@@ -151,7 +167,7 @@ const listenTime = 1500 * time.Millisecond
 // membership returns the options for a member that is reached at an address.
 func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.Stream) (membership.Options, error) {
 	options := membership.Options{
-		Announce: membership.Announce{Host: hostOf(at), ClientPort: at.Port(), BusPort: at.Port()},
+		Announce: membership.Announce{Host: hostOf(at), Zone: o.Zone, ClientPort: at.Port(), BusPort: at.Port()},
 		Gossip:   gossip.DefaultConfig(), Consensus: membership.DefaultConsensus(), MaxDatagram: maxDatagram,
 		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
 		ClusterInit: &membership.ClusterInit{Delay: listenTime},

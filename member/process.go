@@ -41,6 +41,8 @@ type Process struct {
 	toBus  map[step.StreamID]transport.StreamID
 	toNode map[transport.StreamID]step.StreamID
 
+	// weight is Options.Weight, or its default.
+	weight int
 	// required is Options.Cluster, or zero.
 	required wire.ClusterID
 	last     lastCluster
@@ -74,6 +76,8 @@ type Process struct {
 	// the configuration is the same.
 	view          *View
 	healthChanged bool
+	// lastView is the latest view that has a cluster.
+	lastView *View
 	// outcomes are the callbacks that are due. They run after the step, so that they can call the
 	// Process.
 	outcomes []func()
@@ -99,6 +103,9 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	if p.required, err = options.cluster(); err != nil {
 		return nil, err
 	}
+	if p.weight, err = options.weight(); err != nil {
+		return nil, err
+	}
 	if p.last, err = readLastCluster(h.Disk()); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
@@ -121,6 +128,7 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 		return nil, err
 	}
 	o.Ignores = p.ignores
+	o.Announce.TLSPort = encodeWeight(p.weight)
 	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
 	p.seeds = seeds{fixed: o.SeedPeers, named: named}
 	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {
@@ -157,6 +165,9 @@ func (p *Process) initSharding(options *Options, x executor) (err error) {
 // View returns what the member knows, or nil until it has joined a cluster and that cluster has
 // committed its start. It returns the same pointer until something changes.
 func (p *Process) View() *View { return p.view }
+
+// LastView is [Member.LastView]. It returns nil as long as View does.
+func (p *Process) LastView() *View { return p.lastView }
 
 // NextDeadline implements [sim.Process].
 func (p *Process) NextDeadline() time.Duration {
@@ -316,6 +327,9 @@ func (p *Process) updateView() error {
 	p.healthChanged = false
 	if view := p.newView(); p.view == nil || view.state != p.view.state || !slices.Equal(view.Members, p.view.Members) {
 		p.view = view
+	}
+	if isFormed(state) {
+		p.lastView = p.view
 	}
 	return nil
 }

@@ -68,6 +68,17 @@ type cluster struct {
 	plant func(*member.Process)
 	// options are those of each member at its next boot.
 	options member.Options
+	// configure, if not nil, changes them for one member.
+	configure func(name string, o *member.Options)
+}
+
+func (c *cluster) optionsOf(h *sim.Host) member.Options {
+	options := c.options
+	options.Metadata = h.Name()
+	if c.configure != nil {
+		c.configure(h.Name(), &options)
+	}
+	return options
 }
 
 // newCluster adds the hosts m1, m2 and so on. The first three are the seeds.
@@ -83,9 +94,7 @@ func newCluster(seed uint64, size int) *cluster {
 func (c *cluster) addHost(name string) {
 	c.names = append(c.names, name)
 	c.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
-		options := c.options
-		options.Metadata = h.Name()
-		p, err := member.Boot(h, options)
+		p, err := member.Boot(h, c.optionsOf(h))
 		if err != nil {
 			h.Crash(err.Error())
 			return idle{}

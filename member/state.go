@@ -19,8 +19,9 @@ import (
 // returns an error or exceeds Timeout, the member cancels its context, logs the cause and tries
 // again later. The slot's owner then serves it again without waiting for an Export that hangs.
 //
-// If the state is on disk, Import, Drop and StartEmpty must have synced their changes when they
-// return. A crash may interrupt them anywhere, because the member drops a slot before it tries again.
+// If the state is on disk, set Sync. Otherwise Import, Drop and StartEmpty must have synced their
+// changes when they return. A crash may interrupt them anywhere, because the member drops a slot
+// before it tries again.
 //
 // Under [Boot], the functions run within the calls of the [Process] and must not block, so the
 // member holds the slots of a move in memory.
@@ -32,13 +33,23 @@ type State struct {
 	Import func(ctx context.Context, slot int, r io.Reader) error
 	// Drop deletes a slot's state. It must succeed for an empty slot.
 	Drop func(ctx context.Context, slot int) error
+	// Sync, if not nil, makes durable the changes of all calls of Import, Drop and StartEmpty that
+	// have returned, so that those need not sync. Each end of a move calls it once, for up to 256
+	// slots, and the slots' requests wait for the call at the new owner. It may run beside requests,
+	// the other functions and another Sync.
+	Sync func(ctx context.Context) error
 	// StartEmpty chooses what happens to the slots of a failed member. If it is nil, they wait until
 	// that member returns or another calls Claim. If it is set, Balance gives them to other members,
 	// and their state is lost even if the failed member returns.
 	//
 	// It is called for each slot that this member gets without its state, after Drop and before the
-	// first request. It may load the slot from elsewhere.
+	// first request. It may load the slot from elsewhere. A slot for which a request waits is loaded
+	// at once, beside the others.
 	StartEmpty func(ctx context.Context, slot int) error
+	// InMemory says that the state does not survive a restart. A member that starts with slots then
+	// has got them without their state: it calls StartEmpty, and counts them in
+	// [Stats.SlotsStartedEmpty]. The member that forms a cluster calls StartEmpty for all slots.
+	InMemory bool
 	// Timeout is how long a move waits for the requests of its slots, and how long a function may
 	// run without reading or writing. The default is 10 seconds.
 	Timeout time.Duration

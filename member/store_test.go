@@ -44,6 +44,8 @@ type stores struct {
 	history history.History[operation, string]
 	// startsEmpty sets State.StartEmpty, and skipsSync plants a bug in Import.
 	startsEmpty, skipsSync bool
+	// syncsOnce sets State.Sync, and leaves the sync of the directory to it.
+	syncsOnce bool
 	// fail, if not nil, is called first by each function of a store. Its error is the result.
 	fail func(host, function string) error
 	// answered and asked count the clients' operations, and emptied the keys that have started empty.
@@ -88,11 +90,13 @@ type request struct {
 
 func (s *stores) bootStore(h *sim.Host) sim.Process {
 	st := &store{all: s, lines: map[transport.StreamID]string{}, running: map[string]int{}}
-	options := s.options
-	options.Metadata = h.Name()
+	options := s.optionsOf(h)
 	options.State = &member.State{Export: st.export, Import: st.load, Drop: st.drop, Timeout: 2 * time.Second}
 	if s.startsEmpty {
 		options.State.StartEmpty = st.startEmpty
+	}
+	if s.syncsOnce {
+		options.State.Sync = st.sync
 	}
 	p, err := member.Boot(h, options)
 	if err := errors.Join(err, h.Disk().Sync()); err != nil { // an earlier boot may have renamed a file
@@ -189,6 +193,14 @@ func (st *store) read(key string) (string, error) {
 }
 
 func (st *store) write(key, value string, syncs bool) error {
+	if err := st.replace(key, value, syncs); err != nil {
+		return err
+	}
+	return st.host.Disk().Sync()
+}
+
+// replace replaces a key's file, without a sync of the directory.
+func (st *store) replace(key, value string, syncs bool) error {
 	disk := st.host.Disk()
 	if err := disk.Remove("new"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -204,10 +216,13 @@ func (st *store) write(key, value string, syncs bool) error {
 	if err == nil {
 		err = disk.Rename("new", "key-"+key)
 	}
-	if st.host.CrashPoint("store"); err != nil {
-		return err
-	}
-	return disk.Sync()
+	st.host.CrashPoint("store")
+	return err
+}
+
+func (st *store) sync(context.Context) error {
+	st.host.CrashPoint("store")
+	return st.host.Disk().Sync()
 }
 
 // enter begins a function of State. It returns the key of the slot, or "" if there is nothing to do.
@@ -247,10 +262,13 @@ func (st *store) load(_ context.Context, slot int, r io.Reader) error {
 	if err != nil {
 		return err
 	}
+	if st.all.syncsOnce {
+		return st.replace(key, string(value), !st.all.skipsSync)
+	}
 	return st.write(key, string(value), !st.all.skipsSync)
 }
 
-func (st *store) drop(_ context.Context, slot int) error {
+func (st *store) drop(ctx context.Context, slot int) error {
 	key, err := st.enter("Drop", slot)
 	if key == "" {
 		return err
@@ -258,8 +276,10 @@ func (st *store) drop(_ context.Context, slot int) error {
 	if err := st.host.Disk().Remove("key-" + key); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	st.host.CrashPoint("store")
-	return st.host.Disk().Sync()
+	if st.all.syncsOnce {
+		return nil
+	}
+	return st.sync(ctx)
 }
 
 // startEmpty enters the loss of a key into the history, so that no other loss is excused.

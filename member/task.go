@@ -1,8 +1,11 @@
 package member
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,7 +14,7 @@ import (
 )
 
 // A task calls the service's functions for some slots. It runs outside the member's steps, because
-// those functions may block. No slot is in two tasks.
+// those functions may block. No two tasks hold the same slot.
 type task struct {
 	slots slots.Set
 	// done is called in a step after the task has ended.
@@ -23,36 +26,61 @@ type task struct {
 	woken chan struct{}
 	// progress counts the service's calls, reads and writes.
 	progress atomic.Uint64
+
+	// mutex guards calling and cut.
+	mutex sync.Mutex
 	// calling is the latest call of the service.
-	calling atomic.Pointer[serviceCall]
+	calling serviceCall
+	// cut is set if the task must not begin another slot.
+	cut bool
+
+	// err and syncTime, which is how long Sync took, may be read once ended is set.
+	ended    atomic.Bool
+	err      error
+	syncTime time.Duration
 
 	// The remaining fields belong to the steps.
 
+	// held are the slots for which the task may still call the service.
+	held  slots.Set
 	watch stallWatch
-	ended bool
-	err   error
 }
 
 // A serviceCall names a call of a function of State.
 type serviceCall struct {
+	// function is empty before the task's first call.
 	function string
 	slot     slots.Slot
 }
 
-func (c *serviceCall) String() string {
-	if c == nil {
-		return "the service"
+// noSlot is the slot of a call that has none.
+const noSlot slots.Slot = Slots
+
+func (c serviceCall) hasSlot() bool { return c.slot != noSlot }
+
+// slots returns the call's slot as a set, which is empty if it has none.
+func (c serviceCall) slots() (set slots.Set) {
+	if c.hasSlot() {
+		set.Add(c.slot)
+	}
+	return set
+}
+
+func (c serviceCall) String() string {
+	if !c.hasSlot() {
+		return cmp.Or(c.function, "the service")
 	}
 	return fmt.Sprintf("%s of slot %d", c.function, c.slot)
 }
 
-// call calls one of the service's functions, unless the task is cancelled.
+var errCutShort = errors.New("the task has been cut short")
+
+// call calls one of the service's functions, unless the task is cancelled or cut short.
 func (t *task) call(name string, slot slots.Slot, function func(context.Context, int) error) error {
-	if err := context.Cause(t.ctx); err != nil {
+	call := serviceCall{name, slot}
+	if err := t.begin(call); err != nil {
 		return err
 	}
-	call := &serviceCall{name, slot}
-	t.calling.Store(call)
 	if err := function(t.ctx, int(slot)); err != nil {
 		return fmt.Errorf("%v: %w", call, err)
 	}
@@ -60,14 +88,50 @@ func (t *task) call(name string, slot slots.Slot, function func(context.Context,
 	return nil
 }
 
-// callEach calls a function for each slot of the task, up to the first error.
-func (t *task) callEach(name string, function func(context.Context, int) error) error {
+func (t *task) begin(call serviceCall) error {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	if err := context.Cause(t.ctx); err != nil {
+		return err
+	}
+	if t.cut && call.slot != t.calling.slot {
+		return errCutShort
+	}
+	t.calling = call
+	return nil
+}
+
+func (t *task) latestCall() serviceCall {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	return t.calling
+}
+
+// forEach does some work for each slot of the task in ascending order, up to the first error.
+func (t *task) forEach(work func(*task, slots.Slot) error) error {
 	for slot, ok := t.slots.Next(0); ok; slot, ok = t.slots.Next(slot + 1) {
-		if err := t.call(name, slot, function); err != nil {
+		if err := work(t, slot); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// callEach calls a function for each slot of the task, up to the first error.
+func (t *task) callEach(name string, function func(context.Context, int) error) error {
+	return t.forEach(func(t *task, slot slots.Slot) error { return t.call(name, slot, function) })
+}
+
+// sync calls the service's Sync within a task, if it has one.
+func (m *mover) sync(t *task) error {
+	if m.service.Sync == nil {
+		return nil
+	}
+	began, _ := m.gate.clock()
+	err := t.call("Sync", noSlot, func(ctx context.Context, _ int) error { return m.service.Sync(ctx) })
+	now, _ := m.gate.clock()
+	t.syncTime = now - began
+	return err
 }
 
 // await blocks the task until a step calls wake, or the task is cancelled.
@@ -164,15 +228,37 @@ func (m *mover) startTask(set slots.Set, work func(*task) error, done func(error
 	if set.Overlaps(m.busy) {
 		panic("member: a slot is in two tasks")
 	}
-	t := &task{slots: set, done: done, woken: make(chan struct{}, 1), watch: stallWatch{changedAt: m.now()}}
+	t := &task{
+		slots: set, held: set, done: done, woken: make(chan struct{}, 1),
+		calling: serviceCall{slot: noSlot}, watch: stallWatch{changedAt: m.now()},
+	}
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
 	m.tasks = append(m.tasks, t)
 	m.busy = m.busy.Union(set)
 	m.executor.start(func() {
-		err := work(t)
-		m.executor.update(func() { t.ended, t.err = true, err })
+		t.err = work(t)
+		t.ended.Store(true) // so that one step collects all tasks that have ended, and saves the labels once
+		m.executor.update(func() {})
 	})
 	return t
+}
+
+// cutShort lets a task finish the slot of its latest call, which it returns, and frees its other
+// slots at once.
+func (m *mover) cutShort(t *task) serviceCall {
+	t.mutex.Lock()
+	t.cut = true
+	call := t.calling
+	t.mutex.Unlock()
+	m.busy = m.busy.Subtract(t.held.Subtract(call.slots()))
+	t.held = t.held.Intersect(call.slots())
+	return call
+}
+
+// abort cancels a task. If its function ignores that, only the slot of that call stays busy.
+func (m *mover) abort(t *task, cause error) {
+	t.cancel(cause)
+	m.cutShort(t)
 }
 
 // collectTasks reports the outcomes of the tasks that have ended.
@@ -180,11 +266,11 @@ func (m *mover) collectTasks() {
 	all := m.tasks
 	m.tasks = nil
 	for _, t := range all {
-		if !t.ended {
+		if !t.ended.Load() {
 			m.tasks = append(m.tasks, t)
 			continue
 		}
-		m.busy = m.busy.Subtract(t.slots)
+		m.busy, t.held = m.busy.Subtract(t.held), slots.Set{}
 		t.cancel(nil)
 		t.done(t.err)
 	}
@@ -197,5 +283,5 @@ func (m *mover) hangs(t *task) bool {
 
 // errHangs returns the error for a task that hangs.
 func (m *mover) errHangs(t *task) error {
-	return fmt.Errorf("%v has made no progress for %v", t.calling.Load(), m.service.Timeout)
+	return fmt.Errorf("%v has made no progress for %v", t.latestCall(), m.service.Timeout)
 }

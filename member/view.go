@@ -37,6 +37,9 @@ type Info struct {
 	Address  netip.AddrPort
 	Metadata string
 	Health   Health
+	// Zone and Weight are the member's [Options.Zone] and [Options.Weight].
+	Zone   string
+	Weight int
 }
 
 // Owner describes the member that owns a slot.
@@ -72,6 +75,7 @@ func (p *Process) newView() *View {
 		metadata, _ := metadataEncoding.DecodeString(n.Hostname)
 		v.Members = append(v.Members, Info{
 			ID: ID(n.ID.String()), Address: addressOf(&n), Metadata: string(metadata), Health: healths[p.health(n.ID)],
+			Zone: n.Zone, Weight: weightOf(n),
 		})
 	}
 	return v
