@@ -8,14 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
-	"net/http/httputil"
-	"net/url"
+	"slices"
 	"strconv"
-	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/ember-cluster/ember/member"
@@ -28,12 +24,15 @@ import (
 // The Handler itself replies with 503 if the request has had no effect, because no member has
 // admitted it in time. It replies with 502 if the connection to the owner broke, so that the outcome
 // is unknown. The body of either names the cause.
+//
+// After [member.Member.Close] or [member.Member.Leave], keep the server running for a second. The
+// other members learn from the Handler's replies that it has stopped, and hold their requests back.
 type Handler struct {
-	// Member needs [member.Options.State].
+	// Member needs [member.Options.State], unless its weight is 0.
 	Member *member.Member
 	// Key returns a request's key. It must not read the body.
 	Key func(*http.Request) string
-	// Next serves the requests for this member's keys.
+	// Next serves the requests for this member's keys. A member of weight 0 without State has none.
 	Next http.Handler
 
 	// Address returns where a member serves HTTP, as "host:port", "http://host:port" or
@@ -42,14 +41,13 @@ type Handler struct {
 	// Transport forwards the requests. The default is like [http.DefaultTransport], but uses no proxy
 	// and keeps more connections.
 	Transport http.RoundTripper
-	// Timeout is how long a request may wait for its slot, or for a connection to the owner. The
-	// default is 15 seconds.
+	// Timeout is how long a request may wait for its slot, or for an owner that restarts. The default
+	// is 15 seconds.
 	Timeout time.Duration
-}
 
-// epochHeader carries the epoch of the owner to which a request is forwarded. A member forwards it
-// again only to an owner with a higher epoch, so no request can go in a circle.
-const epochHeader = "Ember-Owner-Epoch"
+	// stopped has the IDs of the members whose last reply was that they have stopped.
+	stopped sync.Map
+}
 
 const (
 	defaultTimeout = 15 * time.Second
@@ -57,38 +55,42 @@ const (
 	firstPause, longestPause = time.Millisecond, 100 * time.Millisecond
 )
 
-var defaultTransport = &http.Transport{
-	DialContext:         (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
-	MaxIdleConnsPerHost: 256,
-	IdleConnTimeout:     90 * time.Second,
-	TLSHandshakeTimeout: 10 * time.Second,
-	DisableCompression:  true,
+// An exchange is a request on its way through a Handler.
+type exchange struct {
+	*Handler
+	w   http.ResponseWriter
+	r   *http.Request
+	key string
+	// body is nil if the request has none, or until it has to wait or is forwarded.
+	body *keptBody
+	// prepared is set once the body is ready for a wait.
+	prepared bool
+	// forwards counts the attempts to forward the request.
+	forwards int
 }
 
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), cmp.Or(h.Timeout, defaultTimeout))
+	x := exchange{Handler: h, w: w, r: r}
+	if r.Method == http.MethodOptions && r.Header.Get(probeHeader) != "" {
+		if h.hasStopped() {
+			x.replyStopped()
+		}
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), h.timeout())
 	defer cancel()
-	key := h.Key(r)
-	sentIn, _ := strconv.ParseUint(r.Header.Get(epochHeader), 10, 64) // 0 for a client's request
+	x.key = h.Key(r)
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		release, err := h.Member.Acquire(ctx, key)
+		err := x.attempt(ctx)
 		if err == nil {
-			h.serve(w, r, release)
 			return
 		}
-		other, elsewhere := errors.AsType[*member.NotOwnerError](err)
-		switch {
-		case !elsewhere:
+		if !x.body.canRepeat() {
 			unavailable(w, err)
 			return
-		case other.Owner.Epoch <= sentIn:
-			err = fmt.Errorf("the request was forwarded here, so this member's view is old or the owner's address is wrong: %w", err)
-		default:
-			if err = h.forward(w, r, &other.Owner); err == nil {
-				return
-			}
 		}
+		x.prepareToWait()
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -98,77 +100,111 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (h *Handler) serve(w http.ResponseWriter, r *http.Request, release func()) {
-	defer release()
-	if r.Header.Get(epochHeader) != "" { // Next may copy the headers into a request for another key
-		r = r.Clone(r.Context())
-		r.Header.Del(epochHeader)
+func (h *Handler) timeout() time.Duration { return cmp.Or(h.Timeout, defaultTimeout) }
+
+func (h *Handler) hasStopped() bool {
+	select {
+	case <-h.Member.Done():
+		return true
+	default:
+		return false
 	}
-	h.Next.ServeHTTP(w, r)
+}
+
+// attempt replies to the request, or returns the reason for another attempt.
+func (x *exchange) attempt(ctx context.Context) error {
+	if x.r.ContentLength != 0 && x.waitsForSlot() {
+		x.prepareToWait()
+	}
+	release, err := x.Member.Acquire(ctx, x.key)
+	if err == nil {
+		x.serve(release)
+		return nil
+	}
+	epoch := x.r.Header.Get(epochHeader)
+	sentIn, _ := strconv.ParseUint(epoch, 10, 64) // 0 for a client's request
+	senderRetries := epoch != "" && x.r.Header.Get(retryHeader) == epoch
+	other, elsewhere := errors.AsType[*member.NotOwnerError](err)
+	switch {
+	case senderRetries && (errors.Is(err, member.ErrNotRunning) || x.hasStopped()):
+		x.replyStopped() // the sender's view is newer than this one
+		return nil
+	case !elsewhere:
+		unavailable(x.w, err)
+		return nil
+	case other.Owner.Epoch <= sentIn:
+		return fmt.Errorf("the request was forwarded here, so this member's view is old or the owner's address is wrong: %w", err)
+	}
+	next := other.Owner
+	if epoch == "" && x.hasStopped() {
+		next = x.detour(next)
+	}
+	x.forwards++
+	x.keepBody()
+	return x.forward(ctx, x.w, x.body.attempt(x.r), &next)
+}
+
+// waitsForSlot reports whether Acquire is likely to wait.
+func (x *exchange) waitsForSlot() bool {
+	if _, held := x.Member.Holds(x.key); held {
+		return false
+	}
+	view := x.Member.View()
+	return view.Owner(x.key).ID == view.Self
+}
+
+// detour returns where a member that has stopped sends a client's request. Its view no longer
+// changes, so the owner may be gone. It tries the other members in turn, which know the current one.
+func (x *exchange) detour(owner member.Owner) member.Owner {
+	view := x.Member.LastView()
+	others := slices.DeleteFunc(slices.Clone(view.Members), func(m member.Info) bool { return m.ID == view.Self })
+	first := slices.IndexFunc(others, func(m member.Info) bool { return m.ID == owner.ID })
+	if first < 0 || x.forwards == 0 {
+		return owner
+	}
+	// The lower epoch lets that member forward to the same owner.
+	return member.Owner{Info: others[(first+x.forwards)%len(others)], Slot: owner.Slot, Epoch: owner.Epoch - 1}
+}
+
+func (x *exchange) keepBody() {
+	if x.body == nil {
+		x.body = keepBody(x.r)
+	}
+}
+
+func (x *exchange) prepareToWait() {
+	if !x.prepared {
+		x.prepared = true
+		x.keepBody()
+		x.body.prepareToWait(x.w, x.timeout())
+	}
+}
+
+func (x *exchange) serve(release func()) {
+	defer release()
+	r := x.r
+	if forwarded := r.Header.Get(epochHeader) != ""; forwarded || x.body != nil {
+		r = x.body.attempt(r)
+		// Next may copy the headers into a request for another key.
+		r.Header = r.Header.Clone()
+		r.Header.Del(epochHeader)
+		r.Header.Del(retryHeader)
+	}
+	x.Next.ServeHTTP(x.w, r)
+}
+
+// replyStopped tells the member that has sent the request to try again, on another connection.
+func (x *exchange) replyStopped() {
+	// Closing a connection with unread bytes resets it, which could destroy the reply.
+	if x.r.ContentLength > 0 {
+		_, _ = io.CopyN(io.Discard, x.r.Body, maxKept) // after an error, the sender has gone
+	}
+	x.w.Header().Set(stoppedHeader, "1")
+	x.w.Header().Set("Connection", "close")
+	unavailable(x.w, member.ErrNotRunning)
 }
 
 func unavailable(w http.ResponseWriter, cause error) {
 	w.Header().Set("Retry-After", "1")
 	http.Error(w, cause.Error(), http.StatusServiceUnavailable)
-}
-
-// forward relays a request and its reply. After an error it has sent neither, so the caller may try again.
-func (h *Handler) forward(w http.ResponseWriter, r *http.Request, owner *member.Owner) (unsent error) {
-	target, err := h.urlOf(r, owner.Info)
-	if err != nil {
-		return err
-	}
-	// The transport may send a request, lose the connection, and dial again.
-	var connected atomic.Bool
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
-	proxy := httputil.ReverseProxy{
-		Transport: cmp.Or[http.RoundTripper](h.Transport, defaultTransport),
-		Rewrite: func(p *httputil.ProxyRequest) {
-			p.Out.URL = target
-			p.Out.Header["X-Forwarded-For"] = p.In.Header["X-Forwarded-For"]
-			p.SetXForwarded()
-			for _, name := range []string{"Forwarded", "X-Forwarded-Host", "X-Forwarded-Proto"} {
-				if values := p.In.Header[name]; values != nil { // they are from the service's own proxy
-					p.Out.Header[name] = values
-				}
-			}
-			p.Out.Header.Set(epochHeader, strconv.FormatUint(owner.Epoch, 10))
-		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			err = fmt.Errorf("forwarding to the owner of slot %d: %w", owner.Slot, err)
-			if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" && !connected.Load() {
-				unsent = err
-				return
-			}
-			http.Error(w, err.Error(), http.StatusBadGateway)
-		},
-	}
-	attempt := r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
-	if r.Body != nil {
-		attempt.Body = io.NopCloser(r.Body) // the next attempt needs it
-	}
-	proxy.ServeHTTP(w, attempt)
-	return unsent
-}
-
-// urlOf returns the URL of a request at another member.
-func (h *Handler) urlOf(r *http.Request, owner member.Info) (*url.URL, error) {
-	address := owner.Metadata
-	if h.Address != nil {
-		address = h.Address(owner)
-	}
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	server, err := url.Parse(address)
-	if err != nil || server.Host == "" {
-		return nil, fmt.Errorf("member %s has the HTTP address %q, which names no host", owner.ID, address)
-	}
-	// An outer handler, such as http.StripPrefix, may have changed r.URL.
-	target, err := url.ParseRequestURI(cmp.Or(r.RequestURI, r.URL.RequestURI()))
-	if err != nil {
-		return nil, err
-	}
-	target.Scheme, target.Host = server.Scheme, server.Host
-	return target, nil
 }
