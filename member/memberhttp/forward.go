@@ -57,7 +57,7 @@ func (h *Handler) forward(ctx context.Context, w http.ResponseWriter, r *http.Re
 	if err != nil {
 		return err
 	}
-	if err := h.probe(ctx, r, to.ID, target); err != nil {
+	if err := h.probe(ctx, r, to.Info, target); err != nil {
 		return describe(err)
 	}
 	// The transport may send a request, lose the connection, and dial again.
@@ -124,12 +124,13 @@ func removeRepeated(own, owners http.Header) {
 	}
 }
 
-// probe returns an error while a member that has reported that it has stopped is not back.
+// probe returns an error while a member that has stopped is not back. The view shows that it has
+// stopped, or else its last reply did.
 //
 // Such a member is about to shut its server down, which breaks the connections that are just being
 // opened or reused. A request on one of them would have an unknown outcome, but a probe can be repeated.
-func (h *Handler) probe(ctx context.Context, r *http.Request, id member.ID, target *url.URL) error {
-	if _, stopped := h.stopped.Load(id); !stopped {
+func (h *Handler) probe(ctx context.Context, r *http.Request, to member.Info, target *url.URL) error {
+	if _, stopped := h.stopped.Load(to.ID); !stopped && to.Health != member.Failed {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -148,7 +149,7 @@ func (h *Handler) probe(ctx context.Context, r *http.Request, id member.ID, targ
 	if reply.Header.Get(stoppedHeader) != "" {
 		return errStopped
 	}
-	h.stopped.Delete(id)
+	h.stopped.Delete(to.ID)
 	return nil
 }
 

@@ -26,7 +26,7 @@ import (
 // is unknown. The body of either names the cause.
 //
 // After [member.Member.Close] or [member.Member.Leave], keep the server running for a second. The
-// other members learn from the Handler's replies that it has stopped, and hold their requests back.
+// other members learn meanwhile that it has stopped, and hold their requests back.
 type Handler struct {
 	// Member needs [member.Options.State], unless its weight is 0.
 	Member *member.Member

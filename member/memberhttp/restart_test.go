@@ -30,6 +30,12 @@ type pod struct {
 }
 
 func startPod(t *testing.T, name string, weight int, seeds ...*pod) *pod {
+	p := newPod(t, name, weight, seeds...)
+	p.start(t)
+	return p
+}
+
+func newPod(t *testing.T, name string, weight int, seeds ...*pod) *pod {
 	p := &pod{name: name}
 	p.server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodOptions {
@@ -57,7 +63,6 @@ func startPod(t *testing.T, name string, weight int, seeds ...*pod) *pod {
 	for _, seed := range seeds {
 		p.options.Seeds = append(p.options.Seeds, seed.options.Address)
 	}
-	p.start(t)
 	return p
 }
 
@@ -119,7 +124,10 @@ func TestGatewayPassesTrailersAndRepeatsNoHeader(t *testing.T) {
 
 // The owner's server outlives its member, and the restart takes longer than the servers' ReadTimeout.
 func TestRaceRequestsWaitForAnOwnerThatHasClosed(t *testing.T) {
-	owner := startPod(t, "owner", 1)
+	owner := newPod(t, "owner", 1)
+	// With StartEmpty, Close announces nothing, so only the owner's reply shows that it has stopped.
+	owner.options.State.StartEmpty = owner.options.State.Drop
+	owner.start(t)
 	other := startPod(t, "other", 1, owner)
 	if err := owner.member().Close(); err != nil {
 		t.Fatal(err)
@@ -137,6 +145,24 @@ func TestRaceRequestsWaitForAnOwnerThatHasClosed(t *testing.T) {
 	for range 3 {
 		<-finished
 	}
+}
+
+func TestNoRequestIsSentToAnOwnerThatHasAnnouncedItsStop(t *testing.T) {
+	owner := startPod(t, "owner", 1)
+	other := startPod(t, "other", 1, owner)
+	await(t, func() bool { return len(owner.member().View().Members) == 2 })
+	if err := owner.member().Close(); err != nil {
+		t.Fatal(err)
+	}
+	await(t, func() bool { return other.member().View().Owner("key").Health == member.Failed })
+	finished := make(chan http.Header)
+	go func() { finished <- other.post(t, 3<<20, "", "owner") }()
+	await(t, func() bool { return owner.probes.Load()+owner.posts.Load() > 0 })
+	if owner.posts.Load() > 0 {
+		t.Error("a request was sent to a server that is about to shut down")
+	}
+	owner.start(t)
+	<-finished
 }
 
 func TestMemberThatHasLeftFindsTheOwnerThroughAnother(t *testing.T) {
