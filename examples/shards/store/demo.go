@@ -41,7 +41,9 @@ type demo struct {
 
 type process struct {
 	http, member, dir string
-	command           *exec.Cmd
+	// flags are added to the command line.
+	flags   []string
+	command *exec.Cmd
 }
 
 // runDemo grows a cluster from three members to six, replaces each, and shrinks it to three again.
@@ -93,8 +95,18 @@ func runDemo(out io.Writer, program string) error {
 	return os.RemoveAll(dir)
 }
 
-// start starts some processes together, and sends them requests once they answer.
+// start starts some new processes.
 func (d *demo) start(count int) {
+	var fresh []*process
+	for range count {
+		fresh = append(fresh, &process{})
+	}
+	d.startAll(fresh...)
+}
+
+// startAll starts some processes together at new addresses, and sends them requests once they are ready.
+func (d *demo) startAll(started ...*process) {
+	count := len(started)
 	addresses, err := freeAddresses(2 * count)
 	if err != nil {
 		d.fail(err)
@@ -107,17 +119,15 @@ func (d *demo) start(count int) {
 			seeds = append(seeds, p.member)
 		}
 	}
-	var started []*process
-	for i := range count {
-		p := &process{http: addresses[i], member: addresses[count+i]}
+	for i, p := range started {
+		p.http, p.member = addresses[i], addresses[count+i]
 		if err := d.launch(p, seeds); err != nil {
 			d.fail(err)
 			return
 		}
-		started = append(started, p)
 	}
 	for _, p := range started {
-		d.await(p.http+" to answer", func() bool { _, err := d.request(http.MethodGet, p.http, "ready", ""); return err == nil })
+		d.await(p.http+" to answer", func() bool { _, err := d.request(http.MethodGet, p.http, readyPath[1:], ""); return err == nil })
 	}
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
@@ -125,16 +135,18 @@ func (d *demo) start(count int) {
 }
 
 func (d *demo) launch(p *process, seeds []string) (err error) {
-	if p.dir, err = os.MkdirTemp(d.dir, "member"); err != nil {
-		return err
+	if p.dir == "" {
+		if p.dir, err = os.MkdirTemp(d.dir, "member"); err != nil {
+			return err
+		}
 	}
-	log, err := os.Create(filepath.Join(p.dir, "log"))
+	log, err := os.OpenFile(filepath.Join(p.dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
 	args := []string{"-http", p.http, "-member", p.member, "-seeds", strings.Join(seeds, ","), "-dir", p.dir}
-	p.command = exec.CommandContext(d.ctx, d.program, args...)
+	p.command = exec.CommandContext(d.ctx, d.program, append(args, p.flags...)...)
 	p.command.Stderr = log
 	return p.command.Start()
 }

@@ -54,7 +54,10 @@ func TestSimulation(t *testing.T) {
 	hosts := []string{"a", "b", "c"}
 	test := goroutines.Test{Every: 50 * time.Millisecond, Duration: 12 * time.Second, Faults: faults()}
 	for _, name := range hosts {
-		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946"}
+		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946", "-zone", name}
+		if name == "c" { // it closes at SIGTERM, and the others leave
+			args = append(args, "-restarts")
+		}
 		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
 	}
 	history := goroutines.NewHistory(checker.Model[string, []string, string]{
@@ -100,5 +103,8 @@ func TestSimulation(t *testing.T) {
 	}
 	test.Recovered = func() error { return sendForAll("GET", "") }
 	test.Options.Seeds.First, test.Options.Seeds.Last = 1, 3
+	if directory := os.Getenv("STORE_FAILURES"); directory != "" {
+		test.Options.Directory, test.Options.ShrinkFor = directory, time.Second
+	}
 	goroutines.Run(t, test)
 }

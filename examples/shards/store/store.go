@@ -11,18 +11,24 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ember-cluster/ember/member"
 )
 
 // A store keeps the keys of each slot in memory, and in a file that it replaces at each change.
+// A move changes only the memory, until sync writes all of its files together.
 // After an error of the disk it exits, because it no longer knows what the file has.
 type store struct {
 	dir   string
 	slots [member.Slots]struct {
 		sync.Mutex
 		values map[string][]byte
+		// unsaved is set if a move has changed values since the file was written.
+		unsaved atomic.Bool
 	}
+	// syncing makes a call of sync wait for another that has taken its slots.
+	syncing sync.Mutex
 }
 
 func openStore(dir string) (*store, error) {
@@ -96,6 +102,7 @@ func (s *store) put(key string, value []byte) {
 	}
 	slot.values[key] = value
 	s.save(number)
+	must(syncDir(s.dir))
 }
 
 func (s *store) export(_ context.Context, slot int, w io.Writer) error {
@@ -108,12 +115,14 @@ func (s *store) export(_ context.Context, slot int, w io.Writer) error {
 }
 
 func (s *store) load(_ context.Context, slot int, r io.Reader) error {
-	s.slots[slot].Lock()
-	defer s.slots[slot].Unlock()
-	if err := gob.NewDecoder(r).Decode(&s.slots[slot].values); err != nil {
+	var values map[string][]byte
+	if err := gob.NewDecoder(r).Decode(&values); err != nil { // without the lock, for which sync may wait
 		return err
 	}
-	s.save(slot) // the old owner drops its copy next
+	s.slots[slot].Lock()
+	defer s.slots[slot].Unlock()
+	s.slots[slot].values = values
+	s.slots[slot].unsaved.Store(true)
 	return nil
 }
 
@@ -122,7 +131,34 @@ func (s *store) drop(_ context.Context, slot int) error {
 	defer s.slots[slot].Unlock()
 	if s.slots[slot].values != nil {
 		s.slots[slot].values = nil
-		must(os.RemoveAll(s.path(slot)))
+		s.slots[slot].unsaved.Store(true)
+	}
+	return nil
+}
+
+// sync saves the slots that moves have changed. It syncs many files at once, so that the file system
+// can commit them together.
+func (s *store) sync(context.Context) error {
+	s.syncing.Lock()
+	defer s.syncing.Unlock()
+	var group sync.WaitGroup
+	open, changed := make(chan struct{}, 128), false
+	for number := range s.slots {
+		slot := &s.slots[number]
+		if !slot.unsaved.Load() {
+			continue
+		}
+		changed = true
+		open <- struct{}{}
+		group.Go(func() {
+			slot.Lock()
+			defer slot.Unlock()
+			slot.unsaved.Store(false)
+			s.save(number)
+			<-open
+		})
+	}
+	if group.Wait(); changed {
 		must(syncDir(s.dir))
 	}
 	return nil
@@ -130,15 +166,18 @@ func (s *store) drop(_ context.Context, slot int) error {
 
 func (s *store) path(slot int) string { return filepath.Join(s.dir, strconv.Itoa(slot)) }
 
-// save replaces a slot's file, atomically and durably.
+// save replaces or removes a slot's file atomically. That is durable after a sync of the directory.
 func (s *store) save(slot int) {
+	if s.slots[slot].values == nil {
+		must(os.RemoveAll(s.path(slot)))
+		return
+	}
 	file, err := os.Create(s.path(slot) + ".new")
 	must(err)
 	must(gob.NewEncoder(file).Encode(s.slots[slot].values))
 	must(file.Sync())
 	must(file.Close())
 	must(os.Rename(file.Name(), s.path(slot)))
-	must(syncDir(s.dir))
 }
 
 func syncDir(path string) error {
