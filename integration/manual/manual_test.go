@@ -17,6 +17,7 @@ import (
 
 var pages = []string{
 	"README.md", "docs/store/connecting.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md",
+	"docs/store/member-kubernetes.md",
 	"docs/simulator/your-program.md", "docs/simulator/workloads.md", "docs/simulator/postgres-tutorial.md",
 }
 
