@@ -174,7 +174,10 @@ func TestMovesAreLinearizableUnderFaults(t *testing.T) {
 }
 
 func TestSweepFindsPlantedBugsOfMoves(t *testing.T) {
-	bugs := map[string]func(*stores){"Import does not sync": func(s *stores) { s.skipsSync = true }}
+	bugs := map[string]func(*stores){
+		"Import does not sync": func(s *stores) { s.skipsSync = true },
+		"Sync is omitted":      func(s *stores) { s.syncsOnce, s.omitsSync = true, true },
+	}
 	for name, plant := range member.PlantedMoveBugs {
 		bugs[name] = func(s *stores) { s.plant = plant }
 	}

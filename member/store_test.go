@@ -44,8 +44,8 @@ type stores struct {
 	history history.History[operation, string]
 	// startsEmpty sets State.StartEmpty, and skipsSync plants a bug in Import.
 	startsEmpty, skipsSync bool
-	// syncsOnce sets State.Sync, and leaves the sync of the directory to it.
-	syncsOnce bool
+	// syncsOnce leaves the sync of the directory to State.Sync, and omitsSync plants a bug by not setting that.
+	syncsOnce, omitsSync bool
 	// fail, if not nil, is called first by each function of a store. Its error is the result.
 	fail func(host, function string) error
 	// answered and asked count the clients' operations, and emptied the keys that have started empty.
@@ -95,7 +95,7 @@ func (s *stores) bootStore(h *sim.Host) sim.Process {
 	if s.startsEmpty {
 		options.State.StartEmpty = st.startEmpty
 	}
-	if s.syncsOnce {
+	if s.syncsOnce && !s.omitsSync {
 		options.State.Sync = st.sync
 	}
 	p, err := member.Boot(h, options)
