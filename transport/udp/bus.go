@@ -89,6 +89,7 @@ type Bus struct {
 	security atomic.Pointer[security]
 	// plainTunnels is nil without Options.Tunnels.
 	plainTunnels atomic.Pointer[Tunnels]
+	paths        udpPaths
 
 	// queues recycles the streams' send queues.
 	queues queues

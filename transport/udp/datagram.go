@@ -51,6 +51,12 @@ func (b *Bus) writeDatagram(datagram outgoing) {
 		}
 		return
 	}
+	if b.mayFallBack() && b.paths.seemsBlocked(unmap(datagram.to)) {
+		// The peer may be of a release without tunnels, or may just have started.
+		if works := b.hasWorkingTunnel(datagram.to); b.tunnelDatagram(datagram) && works {
+			return
+		}
+	}
 	if _, err := b.packets.WriteToUDPAddrPort(datagram.data, datagram.to); err != nil {
 		b.datagramsDropped.Add(1)
 	}
@@ -71,6 +77,9 @@ func (b *Bus) readDatagrams() {
 		if security := b.security.Load(); !security.acceptsPlain() {
 			security.report(unmap(from), errPlain)
 			continue
+		}
+		if b.mayFallBack() {
+			b.paths.onDatagram(unmap(from))
 		}
 		b.deliver(func(r transport.Receiver) { r.Datagram(unmap(from), buffer[:n]) })
 	}

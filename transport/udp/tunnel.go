@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ember-cluster/ember/transport"
@@ -20,6 +21,9 @@ type Tunnels struct {
 	// Send makes the bus send its own datagrams so, instead of over UDP. Every peer must then have
 	// Options.Tunnels. It has no effect while the bus sends with TLS.
 	Send bool
+	// Fallback makes it do so for each peer from which nothing has ever arrived over UDP, soon
+	// after the first attempt. A few datagrams may then arrive twice.
+	Fallback bool
 	// SourcePort is like TLS.SourcePort.
 	SourcePort uint16
 }
@@ -77,6 +81,8 @@ type tunnel struct {
 	mutex sync.Mutex
 	// waiting is set while an acknowledgement is due.
 	waiting bool
+	// acknowledged is set once the peer has confirmed a datagram.
+	acknowledged atomic.Bool
 }
 
 const (
@@ -231,13 +237,14 @@ func (t *tunnel) expectAcknowledgement() {
 // readAcknowledgements reads until the connection ends. It returns the cause if nothing arrived.
 func (t *tunnel) readAcknowledgements() error {
 	buffer := make([]byte, tunnelQueue)
-	for acknowledged := false; ; acknowledged = true {
+	for {
 		if _, err := t.socket.Read(buffer); err != nil {
-			if acknowledged {
+			if t.acknowledged.Load() {
 				return nil
 			}
 			return err
 		}
+		t.acknowledged.Store(true)
 		t.mutex.Lock()
 		t.waiting = false
 		t.socket.expireAt(time.Time{})
@@ -262,6 +269,9 @@ func (b *Bus) receiveTunnel(socket tunnelSocket, host netip.Addr) {
 		return
 	}
 	from := netip.AddrPortFrom(host, port)
+	if b.mayFallBack() {
+		b.paths.onTunnel(from)
+	}
 	for {
 		length, err := readNumber()
 		if err != nil {

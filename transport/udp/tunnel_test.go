@@ -61,3 +61,27 @@ func TestTunnelWithAnOversizedDatagramIsClosed(t *testing.T) {
 		t.Errorf("read %d bytes and %v, and the counters are %+v", n, err, receiver.Counters())
 	}
 }
+
+// Only the first bus has the fallback, and the second stands for a peer that is never heard over UDP.
+func TestFallbackLastsUntilThePeerIsHeardOverUDP(t *testing.T) {
+	const forwarded = 7
+	h := newHarness(t, "127.0.0.1")
+	h.options.Tunnels = &udp.Tunnels{}
+	var got, answers sources
+	sender, receiver := h.listen(&answers), h.listen(&got)
+	sender.SetTunnels(udp.Tunnels{Fallback: true, SourcePort: forwarded})
+	lastIsTunneled := func() bool { return len(got.from) > 0 && got.from[len(got.from)-1].Port() == forwarded }
+	h.Run(func() bool {
+		sender.SendDatagram(receiver.LocalAddress(), []byte("hello"))
+		return lastIsTunneled()
+	})
+	if got.from[0].Port() == forwarded {
+		t.Error("the first datagram has not tried UDP")
+	}
+	receiver.SendDatagram(sender.LocalAddress(), []byte("hello"))
+	h.Run(func() bool { return len(answers.from) > 0 })
+	h.Run(func() bool {
+		sender.SendDatagram(receiver.LocalAddress(), []byte("hello"))
+		return !lastIsTunneled()
+	})
+}
