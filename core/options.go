@@ -125,11 +125,16 @@ type Options struct {
 	// Redis's replicaof. It takes over only when a client tells it to, or when the primary has lost
 	// writes. In the second case it hands back as soon as it can.
 	Standby bool
+	// RedirectsScripts makes a replica answer MOVED instead of READONLY to a script that declares no
+	// flags, and fails because it writes.
+	RedirectsScripts bool
 	// AwaitsReplicas is for a node whose host is still topology.UnknownHost. While it returns true,
 	// the node does not register its address, and so does not serve. Optional.
 	AwaitsReplicas func() bool
+	// Listed are the nodes without slots that such a node adds to the configuration first. Optional.
+	Listed []membership.Listed
 	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
-	// It tells the user how to get a cluster, and must be one line.
+	// It tells the user how to get a cluster, and must be one line. A Standby appends it to LOADING.
 	NoClusterHint string
 	// Elapsed reads a clock that advances during a step. It is used only for the durations in the
 	// slow log, LATENCY and INFO. Optional: all durations are 0, as in a simulation.

@@ -66,9 +66,11 @@ func (n *Node) connectParts() {
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump, o.SaveAtStop)
 	n.exports = export.NewList(e, &n.clients, n.store.Log(), n.memory.ForSnapshots)
 	n.publisher = publish.New(e, n.store.Log(), o.Limits.ParkedPushes)
-	n.scripts = scripting.New(e, scriptHost{n}, &n.store, &n.clients, scripting.Options{
-		Slice: o.ScriptSlice, Pause: o.ScriptPause, Resolve: n.batch.Resolve,
-	})
+	scripts := scripting.Options{Slice: o.ScriptSlice, Pause: o.ScriptPause, Resolve: n.batch.Resolve}
+	if o.RedirectsScripts {
+		scripts.Redirect = n.redirectScript
+	}
+	n.scripts = scripting.New(e, scriptHost{n}, &n.store, &n.clients, scripts)
 	clientPort := o.Announce.ClientPort
 	if o.NoClientPort {
 		clientPort = 0

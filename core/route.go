@@ -24,6 +24,9 @@ func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
 	if !assigned {
 		n.counters.Unserved++
 		if n.space.Standalone() { // the node is starting, and clients retry after this error
+			if hint := n.options.NoClusterHint; hint != "" && n.options.Standby {
+				return command.ErrLoading + ": " + command.Error(hint)
+			}
 			return command.ErrLoading
 		}
 		inNoCluster := len(n.State().Nodes()) == 1 && n.State().AssignedSlots() == 0

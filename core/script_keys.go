@@ -57,6 +57,17 @@ func (h scriptHost) AdmitKeys(p *clients.Request) error {
 	return nil
 }
 
+// redirectScript implements scripting.Options.Redirect.
+func (n *Node) redirectScript(c *clients.Client, slot slots.Slot) error {
+	owner, assigned := n.State().PrimaryOf(slot)
+	if !assigned {
+		return redirect.SlotNotServed
+	}
+	return n.redirectTo(c, &clients.Request{Spec: evalSpec, Slot: slot}, &owner)
+}
+
+var evalSpec = command.Lookup([]byte("eval"))
+
 // routeUndeclared routes a script's command on keys that the script has not been admitted to. Where
 // a client would wait, it returns an error.
 func (n *Node) routeUndeclared(p *clients.Request) error {

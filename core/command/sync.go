@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // Ember's replicas do not use Redis's replication protocol. Tools such as redis-cli --rdb use its
@@ -38,6 +39,8 @@ var syncSpecs = []*Spec{
 const (
 	errReplicaOf           Error = "ERR REPLICAOF not allowed in cluster mode."
 	errReplicaOfStandalone Error = "ERR Only REPLICAOF NO ONE is supported: start a new node with replicaof, or send it CLUSTER MEET"
+	errPrimaryRuns         Error = "ERR REPLICAOF NO ONE would demote the running primary, and replicaof-demotes-primary is no. " +
+		"To switch roles, send CLUSTER FAILOVER. For a detached copy, start a new node on a dump"
 )
 
 // replicaOfSpec returns REPLICAOF or its alias.
@@ -64,6 +67,8 @@ func replicaOf(c *Context) {
 	case own.Primary == view.Self:
 		_ = c.node().FailOver(Forced) // it keeps a standby from handing back
 		c.ok()
+	case !c.Settings.DemotesPrimary && view.Health(own.Primary) != topology.Failed:
+		c.fail(errPrimaryRuns)
 	default:
 		failOver(c, Forced)
 	}

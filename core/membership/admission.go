@@ -270,7 +270,7 @@ func (n *Node) handleProof(m *meetMessage) {
 	c := a.challenges[i]
 	a.challenges = slices.Delete(a.challenges, i, i+1)
 	if !c.isProved(n.options.Passwords.Keys(), m.proofs) {
-		n.logRefusal(c.from, "that node has none of this node's passwords")
+		n.logRefusal(c.from, "that node has none of this node's passwords, or only one of a user who lacks the right +cluster|meet")
 		return
 	}
 	a.add(n.at.Now, c.held.Sender, c.from.Addr())

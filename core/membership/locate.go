@@ -35,7 +35,7 @@ func (l Locator) Reply(datagram []byte) (addresses []netip.AddrPort, ok bool) {
 	kind, _ := discoveryKind(r.Uint8()), r.Prefixed(16)
 	known, _ := l.State.Node(l.Member)
 	for _, reported := range readObserved(&r) {
-		if reported.node == l.Member && reported.boot >= known.Boot {
+		if reported.node == l.Member && reported.boot >= max(known.Boot, 1) { // boot 0 is a Locator
 			addresses = append(addresses, reported.at)
 		}
 	}

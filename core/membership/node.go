@@ -75,6 +75,8 @@ type Options struct {
 	Ignores func(other topology.Party, from netip.AddrPort) bool
 	// Loading reports whether the node is loading its keys. Optional.
 	Loading func() bool
+	// Listed are the nodes that a founder from a Redis Cluster adds. Optional.
+	Listed []Listed
 	// Passwords keeps unknown nodes out. Optional.
 	Passwords Passwords
 	// ReleasingChanged is called when Node.Releasing may have changed, except with a new

@@ -14,7 +14,8 @@ import (
 // reports whether the node should stay and call it again.
 //
 // The node proposes the voters that the leader would choose after that delay. It keeps its vote if
-// it would be among them, as one of the last three.
+// it would be among them, as one of the last three. A sole voter also keeps it if it is still the
+// primary of all slots: no other node can serve meanwhile, and this one must start without them.
 func (n *Node) PassVote() (waits bool) {
 	voters := n.state.Voters()
 	live := func(id wire.NodeID) bool { return n.Health(id) != topology.Failed }
@@ -25,6 +26,8 @@ func (n *Node) PassVote() (waits bool) {
 		return true
 	case !slices.Contains(voters, n.self):
 		return n.awaitsRemovalFromRaft()
+	case len(voters) == 1 && n.ownsAllSlots():
+		return false
 	}
 	choice := topology.ChooseVoters(n.state, n.fitnessWithoutSelf)
 	unwilling := func(id wire.NodeID) bool {
@@ -37,6 +40,13 @@ func (n *Node) PassVote() (waits bool) {
 	n.options.Marks.Hit(marks.VotePassed)
 	n.proposeVoters(choice)
 	return n.voting.proposing
+}
+
+// ownsAllSlots reports whether this node is the only primary with slots.
+func (n *Node) ownsAllSlots() bool {
+	shard, _ := n.state.ShardOf(n.self)
+	owned := n.state.SlotsOf(shard.ID)
+	return n.ownsSlots(n.self) && owned.Len() == n.state.AssignedSlots()
 }
 
 // awaitsRemovalFromRaft reports whether raft still counts this node, and the new voters can catch

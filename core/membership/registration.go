@@ -47,10 +47,13 @@ func (n *Node) register() {
 	if !n.identityVerified() {
 		return // the node at the recorded address may be the original
 	}
-	if n.withholdsAddress() {
-		return
+	changes := n.foundingChanges()
+	if len(changes) == 0 {
+		if n.withholdsAddress() {
+			return
+		}
+		changes = n.registrationChanges()
 	}
-	changes := n.registrationChanges()
 	if len(changes) == 0 {
 		n.registration.accurateIn = n.state
 		n.registration.accurateFor = n.registration.observedHost
@@ -66,7 +69,7 @@ func (n *Node) register() {
 		if err != nil || !result.Changed {
 			n.registration.nextAt += registerInterval
 		}
-		if err == nil && n.raft.restored && n.BootRegistered() {
+		if known, _ := n.state.Node(n.self); err == nil && n.raft.restored && known.Boot >= n.boot {
 			n.readmit()
 		}
 	}

@@ -16,6 +16,8 @@ type Settings struct {
 	SentinelPass string // sentinel-requirepass
 	SentinelAuth bool   // sentinel-auth
 	IgnoreShared bool   // ignore-shared-settings
+	// DemotesPrimary is replicaof-demotes-primary.
+	DemotesPrimary bool
 	// SentinelName is the name of the primary for the SENTINEL commands.
 	SentinelName          string
 	Endpoint              string // cluster-preferred-endpoint-type

@@ -43,7 +43,8 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.BusUDP }),
 		Help: `Whether the node sends its datagrams over UDP. With no, it sends them over TCP, as it always does with
 			tls-cluster. Set it on all nodes if a firewall opens the cluster port only for TCP. Nodes of 0.5.0 and
-			earlier cannot receive them.`,
+			earlier cannot receive them. With Redis's name and command line, a node uses TCP by itself for a peer
+			that never answers over UDP.`,
 	}, {
 		Name: "cluster-announce-ip", Common: true,
 		kind: checked("ADDRESS", announcedIP, func(s *Settings) *string { return &s.AnnounceIP }),
@@ -158,6 +159,11 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.IgnoreShared }),
 		Help: `Use this node's own users and settings instead of those that clients have set for all members,
 			for example to regain access.`,
+	}, {
+		Name: "replicaof-demotes-primary", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.DemotesPrimary }),
+		Help: `Whether REPLICAOF NO ONE on this replica makes a running primary its replica. Redis detaches a copy
+			instead. With no, the command is refused until the primary is flagged as failed.`,
 	}, {
 		Name: "sentinel-master-name", Shared: true, Default: "mymaster",
 		kind: checked("NAME", humanName, func(s *Settings) *string { return &s.SentinelName }),
@@ -305,8 +311,8 @@ var table = []struct {
 		Name: "save", List: true,
 		kind: checked("SECONDS CHANGES ...", savePoints, func(s *Settings) *string { return &s.Save }),
 		Help: `Write a snapshot after SECONDS if there have been CHANGES writes, and at shutdown. Repeated
-			directives add up, and "" clears them. With appendonly no, a configuration file without this directive
-			gets Redis's default, 3600 1 300 100 60 10000.`,
+			directives add up, and "" clears them. Under Redis's name, and with appendonly no in a configuration
+			file, the default is Redis's, 3600 1 300 100 60 10000.`,
 	}, {
 		Name: "stop-writes-on-bgsave-error", Default: "yes",
 		kind: yesNo(func(s *Settings) *bool { return &s.StopWrites }),

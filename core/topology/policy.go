@@ -138,7 +138,7 @@ func (d Domain) String() string {
 // false.
 func (s *State) Successor(id NodeID, health func(NodeID) Health) (successor NodeID, ok bool) {
 	failed, member := s.Node(id)
-	if !member || health(id) != Failed {
+	if !member || health(id) != Failed || failed.Host == UnknownHost {
 		return successor, false
 	}
 	var namesakes, atAddress []NodeID

@@ -107,6 +107,8 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		if misrouted && p.Keys != clients.Keyless {
 			return ErrKeyElsewhere
 		}
+		// A client cannot follow a redirect from within the reply to EXEC.
+		run.needsPrimary = sr.store.Status.Replica() && !standalone && run.keyed && !sr.context.InTransaction
 		if err := sr.writesRefused(); err != nil {
 			return err
 		}

@@ -48,6 +48,9 @@ type Options struct {
 	Pause time.Duration
 	// Resolve finds the spec of a command, or returns nil.
 	Resolve func(args [][]byte) *command.Spec
+	// Redirect returns the redirect of a client to a slot's primary. If it is nil, a script that
+	// writes at a replica fails with READONLY.
+	Redirect func(*clients.Client, slots.Slot) error
 }
 
 // Runner owns the Lua engines and the running script.
@@ -121,6 +124,9 @@ type Run struct {
 	keyed bool
 	// database is the script's own selection.
 	database int
+	// needsPrimary is set once a replica has refused the script a write. The script then belongs at
+	// the primary of slot.
+	needsPrimary bool
 	// published is set once the script has sent a message.
 	published bool
 	keys      admittedKeys

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"bytes"
 	"cmp"
 	"time"
 
@@ -98,9 +99,24 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 func (sr *Runner) runSlice(run *Run, reply *resp.Writer) (done bool) {
 	done = run.engine.Run(sr.sliceSize())
 	if done {
+		start := reply.Len()
 		run.engine.Reply(reply)
+		if run.needsPrimary {
+			sr.redirectRefusal(run, reply, start)
+		}
 	}
 	return done
+}
+
+// redirectRefusal replaces the READONLY error that begins at start with a redirect. After a failover,
+// only that makes a client look for the new primary. The client runs the script again there, so it
+// must have had no effect.
+func (sr *Runner) redirectRefusal(run *Run, reply *resp.Writer, start int) {
+	hasFailed := bytes.HasPrefix(reply.Buf[start:], []byte("-READONLY "))
+	if sr.options.Redirect != nil && hasFailed && !run.published {
+		reply.Truncate(start)
+		reply.Error(sr.options.Redirect(run.Client, run.slot).Error())
+	}
 }
 
 // Suspended reports whether a script is suspended. The data must not change until it ends.
