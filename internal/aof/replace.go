@@ -63,6 +63,12 @@ func (l Location) FindAddition() string {
 	return ""
 }
 
+// IsOnlyMoved reports whether Redis has moved the single file into the subdirectory, and has added
+// nothing.
+func (l Location) IsOnlyMoved() bool {
+	return strings.HasSuffix(l.Find(), manifestSuffix) && l.FindAddition() == ""
+}
+
 // Fence replaces the AOF with one that Redis refuses. It sets aside what Redis has written, and
 // returns the new paths. The caller syncs the directory.
 func (l Location) Fence(dump string) (kept []string, err error) {

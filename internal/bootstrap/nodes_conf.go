@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -18,17 +19,23 @@ import (
 
 // Layout is what the nodes.conf of Redis or Valkey says about a cluster.
 //
-// Each node of that cluster derives the same first configuration from its own file, so they need no
-// protocol to agree on one. The cluster ID is a hash of the nodes, their roles and their slots, so
-// nodes whose files disagree on those are in different clusters and ignore each other. Addresses,
-// epochs and health stay out, because they differ between the files of a sound cluster.
+// Each owner of slots derives the same first configuration from its own file, so they need no
+// protocol to agree on one. It has only those owners. The cluster ID is a hash of their IDs and
+// slots, so nodes whose files disagree on those are in different clusters and ignore each other.
+// Addresses, epochs, health and the nodes without slots stay out, because they differ between the
+// files of a sound cluster. The owners add those nodes later; see membership.Listed.
 //
 // Nodes of different releases must derive the same bytes. A change of State therefore needs a new
 // layoutVersion.
 type Layout struct {
-	// State is the first configuration. Only the primaries are in sync.
+	// State is the first configuration. A node without slots has a stand-in for it, which also has
+	// that node, and is older than any configuration of the cluster.
 	State *topology.State
 	Self  wire.NodeID
+	// Fingerprint is a hash of all nodes with their roles and slots. 0.6.0 used it as the cluster ID.
+	Fingerprint wire.ClusterID
+	// Slotless are the nodes without slots.
+	Slotless []membership.Listed
 	// Peers are the addresses that the file has for the other nodes.
 	Peers map[wire.NodeID]Peer
 	// Witnesses are the replicas whose files must agree before this node serves. Only a primary that
@@ -44,7 +51,11 @@ type Peer struct {
 	BusPort uint16
 }
 
-const layoutVersion = "nodes.conf 1\n"
+// The hashes begin with these versions.
+const (
+	layoutVersion      = "nodes.conf 2\n"
+	fingerprintVersion = "nodes.conf 1\n"
+)
 
 // ErrNoSlots reports the file of a node whose cluster was never created.
 var ErrNoSlots = errors.New("no node has slots")
@@ -77,7 +88,7 @@ func ParseLayout(text string) (*Layout, error) {
 	if layout.Self.IsZero() {
 		return nil, errors.New("no line has the flag myself. Repair the file, so that Redis would start with it")
 	}
-	if layout.State, err = firstConfiguration(nodes); err != nil {
+	if err = layout.derive(nodes); err != nil {
 		return nil, fmt.Errorf("%w. Repair the file, so that Redis would start with it", err)
 	}
 	layout.Witnesses = layout.witnesses(nodes)
@@ -88,10 +99,9 @@ func (l *Layout) witnesses(nodes []fileNode) (ids []wire.NodeID) {
 	if !l.IsSolePrimary() {
 		return nil
 	}
-	for _, n := range nodes {
-		shard, _ := l.State.ShardOf(n.id)
+	for i, n := range nodes {
 		hasFailed := n.Has("fail") || n.Has("fail?")
-		if shard.Primary == l.Self && n.id != l.Self && !hasFailed {
+		if nodes[primaryOf(nodes, i)].id == l.Self && n.id != l.Self && !hasFailed {
 			ids = append(ids, n.id)
 		}
 	}
@@ -183,36 +193,69 @@ func primaryOf(nodes []fileNode, i int) int {
 	return i
 }
 
-func firstConfiguration(nodes []fileNode) (*topology.State, error) {
-	specs := make([]topology.ShardSpec, len(nodes))
-	primaries := make([]int, len(nodes))
-	var voters []wire.NodeID
-	hash := sha256.New()
-	fmt.Fprint(hash, layoutVersion)
+// derive sets State, Fingerprint and Slotless.
+func (l *Layout) derive(nodes []fileNode) error {
+	var specs []topology.ShardSpec
+	var owners []wire.NodeID
+	cluster, fingerprint := sha256.New(), sha256.New()
+	fmt.Fprint(cluster, layoutVersion)
+	fmt.Fprint(fingerprint, fingerprintVersion)
+	ownPrimary := l.Self
 	for i, n := range nodes {
-		primaries[i] = primaryOf(nodes, i)
-		fmt.Fprintln(hash, n.ID, nodes[primaries[i]].ID, n.Slots.String())
-		// The ports differ, so that no node counts as the successor of another.
-		node := topology.Node{ID: n.id, Host: topology.UnknownHost, ClientPort: uint16(i + 1), BusPort: uint16(i + 1)}
-		if len(nodes) == 1 {
-			node.Host = "" // no peer will report it
+		primary := nodes[primaryOf(nodes, i)]
+		fmt.Fprintln(fingerprint, n.ID, primary.ID, n.Slots.String())
+		switch {
+		case i > 0 && n.id == nodes[i-1].id:
+			return fmt.Errorf("two lines have the node %s", n.ID)
+		case hasSlots(n):
+			fmt.Fprintln(cluster, n.ID, n.Slots.String())
+			specs, owners = append(specs, shardOfOne(n.id, len(specs), n.Slots)), append(owners, n.id)
+		default:
+			l.Slotless = append(l.Slotless, membership.Listed{Node: n.id, Primary: primary.id})
 		}
-		shard := sha256.Sum256(n.id[:])
-		specs[i] = topology.ShardSpec{
-			ID: topology.ShardID(shard[:]), Epoch: uint64(i + 1), Nodes: []topology.Node{node}, Slots: n.Slots,
-		}
-		if hasSlots(n) {
-			voters = append(voters, n.id)
+		if n.id == l.Self {
+			ownPrimary = primary.id
 		}
 	}
-	state, err := topology.Build(wire.ClusterID(hash.Sum(nil)), specs...)
+	l.Fingerprint = wire.ClusterID(fingerprint.Sum(nil))
+	if len(nodes) == 1 {
+		specs[0].Nodes[0].Host = "" // no peer will report it
+	}
+	for _, id := range slices.Compact([]wire.NodeID{ownPrimary, l.Self}) {
+		if !slices.Contains(owners, id) {
+			specs = append(specs, shardOfOne(id, len(specs), slots.Set{}))
+		}
+	}
+	primaries := make([]int, len(specs))
+	indexOf := func(id wire.NodeID) int {
+		return slices.IndexFunc(specs, func(spec topology.ShardSpec) bool { return spec.Nodes[0].ID == id })
+	}
+	for i := range primaries {
+		primaries[i] = i
+	}
+	primaries[indexOf(l.Self)] = indexOf(ownPrimary)
+	state, err := topology.Build(wire.ClusterID(cluster.Sum(nil)), specs...)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if state, err = addReplicas(state.WithFormat(topology.Format8), specs, primaries); err != nil {
-		return nil, err
+		return err
 	}
-	// Only the primaries are sure to start. The leader soon makes a better choice.
-	state, result := state.Apply(topology.SetVoters{Voters: voters[:topology.VoterCount(len(voters))]})
-	return state, result.Err
+	// Only the owners are sure to start. The leader soon makes a better choice.
+	state, result := state.Apply(topology.SetVoters{Voters: owners[:topology.VoterCount(len(owners))]})
+	if len(specs) > len(owners) {
+		state.Version = StandInVersion
+	}
+	l.State = state
+	return result.Err
+}
+
+// StandInVersion is the version of the configuration with which a node without slots waits for the
+// owners to add it.
+const StandInVersion = 1
+
+// shardOfOne returns the i'th shard of the first configuration.
+func shardOfOne(id wire.NodeID, i int, owned slots.Set) topology.ShardSpec {
+	node := membership.Listed{Node: id}.Describe()
+	return topology.ShardSpec{ID: node.Shard, Epoch: uint64(i + 1), Nodes: []topology.Node{node}, Slots: owned}
 }

@@ -46,19 +46,30 @@ func TestFilesOfOneClusterGiveOneConfiguration(t *testing.T) {
 	if primary.IsReplica() || !replica.IsReplica() || replica.Slots().String() != "0-99 200-16383" {
 		t.Errorf("wrong roles or slots in\n%v", replica.State)
 	}
+	other := mustParse(t, "<b> :6379@16379 myself,master - 0 0 3 connected 100-199\n<c> :0@0 slave,fail - 0 17 1 disconnected\n"+
+		"<a> 10.0.0.1:6379@16379 master - 0 0 7 connected 200-16383 0-99\n")
+	for _, layout := range []*Layout{primary, other} {
+		// Every release must derive these bytes, or change layoutVersion.
+		if got := fmt.Sprintf("%.8x", sha256.Sum256(layout.State.Append(nil))); got != "39d71e160a7dd6a2" {
+			t.Errorf("the configuration has the hash %s:\n%v", got, layout.State)
+		}
+	}
 	for _, layout := range []*Layout{primary, replica} {
 		if err := layout.State.Check(); err != nil {
 			t.Error(err)
 		}
-		// Every release must derive these bytes, or change layoutVersion.
-		if got := fmt.Sprintf("%.8x", sha256.Sum256(layout.State.Append(nil))); got != "02f8613c0f8fd8d1" {
-			t.Errorf("the configuration has the hash %s:\n%v", got, layout.State)
+		// A node that has taken over with 0.6.0 has recorded this.
+		if got := layout.Fingerprint.String(); got != "a6635754ed960621d54d34fcfdf6e3ad" {
+			t.Errorf("the fingerprint is %s", got)
 		}
 	}
-	nodes := primary.State.Nodes()
+	if replica.State.Cluster != primary.State.Cluster || !primary.State.Stamp().Newer(replica.State.Stamp()) {
+		t.Errorf("the replica would not take its primary's configuration:\n%v", replica.State)
+	}
+	ids := []topology.NodeID{primary.State.Nodes()[1].ID, primary.Slotless[0].Node, primary.Slotless[1].Node}
 	want := []Peer{{[]string{"10.0.0.2", "two.example"}, 16379}, {[]string{"fd00::3"}, 26379}, {[]string{"four"}, 16379}}
 	for i, peer := range want {
-		if got := primary.Peers[nodes[i+1].ID]; !reflect.DeepEqual(got, peer) {
+		if got := primary.Peers[ids[i]]; !reflect.DeepEqual(got, peer) {
 			t.Errorf("got %v, want %v", got, peer)
 		}
 	}
@@ -69,7 +80,6 @@ func TestFilesThatDisagreeGiveOtherClusters(t *testing.T) {
 		"resharding": strings.NewReplacer("0-99 ", "0-98 ", "100-199", "99-199"),
 		"failover": strings.NewReplacer("master - 0 0 7 connected 0-99 200-16383", "slave <d> 0 0 7 connected",
 			"16379 slave <a> 0 17 7 connected", "16379 master - 0 17 8 connected 0-99 200-16383"),
-		"moved replica": strings.NewReplacer("16379 slave <a>", "16379 slave <b>"),
 	} {
 		if mustParse(t, edit.Replace(fileOfPrimary)).State.Cluster == mustParse(t, fileOfPrimary).State.Cluster {
 			t.Errorf("a %s does not change the cluster", name)

@@ -24,6 +24,8 @@ type Converter struct {
 	Node  topology.NodeID
 	// Databases is the number of databases, if the node is about to raise that of State.
 	Databases int
+	// Foreign makes the dump count as foreign, whatever it says about its origin.
+	Foreign bool
 	// Write is called with each record, which is borrowed for the call.
 	Write func(position uint64, record []byte) error
 
@@ -81,7 +83,7 @@ func (c *Converter) slotsForKeys() (wanted slots.Set) {
 // setOrigin logs what the node's own dump says about its keys.
 func (c *Converter) setOrigin(origin rdb.Origin) {
 	own, _ := c.State.ShardOf(c.Node)
-	c.Own = origin.Cluster == c.State.Cluster && (origin.Shard == own.ID || origin.Node == c.Node)
+	c.Own = !c.Foreign && origin.Cluster == c.State.Cluster && (origin.Shard == own.ID || origin.Node == c.Node)
 	if !c.Own {
 		return
 	}

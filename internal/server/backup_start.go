@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -40,10 +41,10 @@ const (
 // checkOriginalStopped returns an error if the directory is a backup whose original may be running.
 func (s *Server) checkOriginalStopped(recovered core.Recovered) error {
 	locator, isBackup := unusedBackup(recovered)
-	if !isBackup || s.config.ReplaceOriginal == "yes" || len(locator.State.Nodes()) == 1 && len(s.config.SeedPeers) == 0 {
+	if !isBackup || s.takeOver.waits || s.config.ReplaceOriginal == "yes" || len(locator.State.Nodes()) == 1 && len(s.config.SeedPeers) == 0 {
 		return nil // a node without peers has no cluster to join
 	}
-	addresses, err := s.locateOriginal(locator)
+	addresses, err := s.locateOriginal(locator, s.config.SeedPeers)
 	if err != nil {
 		return err
 	}
@@ -55,6 +56,25 @@ func (s *Server) checkOriginalStopped(recovered core.Recovered) error {
 	}
 	return nil
 }
+
+// checkNotTakenOver returns an error if a running node has taken over from a copy of this
+// nodes.conf. A new take-over would displace it, as a backup would.
+func (s *Server) checkNotTakenOver() error {
+	layout := s.takeOver.layout
+	if len(layout.Peers) == 0 || s.config.ReplaceOriginal == "yes" {
+		return nil
+	}
+	addresses, err := s.locateOriginal(membership.Locator{State: layout.State, Member: layout.Self}, s.takeOver.peers())
+	for _, at := range addresses {
+		if probe(at) == acceptsDoubt {
+			return fmt.Errorf("node %v has already taken over from a copy of %s, and runs with the cluster port %v. Stop that node first. "+
+				"If another program has that port now, start with --replace-original yes", layout.Self, s.config.NodesFile, at)
+		}
+	}
+	return err
+}
+
+const acceptsDoubt = "accepts connections"
 
 // unusedBackup reports whether a node log is that of a backup that has not registered with its
 // cluster yet, which its boot number shows.
@@ -83,7 +103,7 @@ func unusedBackup(recovered core.Recovered) (_ membership.Locator, isBackup bool
 }
 
 // locateOriginal returns the bus addresses at which the original would be if it were running.
-func (s *Server) locateOriginal(locator membership.Locator) ([]netip.AddrPort, error) {
+func (s *Server) locateOriginal(locator membership.Locator, seeds []config.SeedPeer) ([]netip.AddrPort, error) {
 	secrets, err := clusterSecrets(&s.settings)
 	if err != nil {
 		return nil, err
@@ -93,7 +113,7 @@ func (s *Server) locateOriginal(locator membership.Locator) ([]netip.AddrPort, e
 		return nil, err
 	}
 	peers, inbox := newBus(), make(datagramInbox, 256)
-	peers.tunnels.Send = !s.settings.BusUDP
+	peers.tunnels.Send, peers.tunnels.Fallback = !s.settings.BusUDP, s.config.HasRedisCommandLine()
 	if nodeTLS != nil {
 		nodeTLS.SourcePort = 0 // the replies must not go to the original
 		peers.setTLS(nodeTLS)
@@ -103,12 +123,8 @@ func (s *Server) locateOriginal(locator membership.Locator) ([]netip.AddrPort, e
 		// An address that cannot be used is reported when the real ports are opened.
 		_, _ = peers.listen(netip.AddrPortFrom(bind.Address, 0), inbox, secrets, sealModes[s.settings.ClusterSecretMode])
 	}
-	asked := s.config.SeedPeers.Addresses()
-	ctx, cancel := context.WithTimeout(context.Background(), reachTime)
-	defer cancel()
-	for _, peer := range s.config.SeedPeers.Hostnames() {
-		asked = append(asked, (&seedResolver{server: s}).lookUp(ctx, peer)...)
-	}
+	resolver := &seedResolver{server: s, bound: []netip.Addr{netip.IPv6Unspecified()}}
+	asked := resolver.lookUpMembers(context.Background(), seeds)
 	var recorded, reported, others []netip.AddrPort
 	for _, node := range locator.State.Nodes() {
 		if asked = append(asked, busAddressOf(&node)...); node.ID == locator.Member {
@@ -161,7 +177,7 @@ func probe(at netip.AddrPort) (doubt string) {
 		_, err = conn.Read(make([]byte, 1))
 	}
 	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		return "accepts connections"
+		return acceptsDoubt
 	}
 	return ""
 }

@@ -52,6 +52,35 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 	return port, nil
 }
 
+// chooseClusterPort gives a node in cluster mode the port that Redis would take under tls-cluster,
+// unless the node has registered the other one. It returns a second port to open, or 0. Peers derive
+// the cluster port from whichever client port they are given, as in replicaof and CLUSTER MEET.
+func (s *Server) chooseClusterPort(recovered core.Recovered) (second uint16) {
+	plain, secure := s.config.ClusterPortsByDefault()
+	if secure == 0 || s.config.Standalone {
+		return secure
+	}
+	if state, _ := newestConfiguration(recovered); state != nil && !s.takeOver.waits {
+		if own, _ := state.Node(lastRecord(recovered).Node); own.BusPort == plain {
+			return secure
+		}
+	}
+	moved := *s.config
+	moved.ClusterPort = config.PortNumber(secure)
+	s.config = &moved
+	return plain
+}
+
+// openSecondPort makes the bus listen on another port too. It sends nothing from there.
+func (l *loop) openSecondPort(port uint16, secrets *seal.Ring, mode seal.Mode) {
+	for _, first := range slices.Clone(l.bus.ports) {
+		at := netip.AddrPortFrom(first.LocalAddress().Addr(), port)
+		if _, err := l.bus.listen(at, busReceiver{port: len(l.bus.ports), loop: l}, secrets, mode); err != nil {
+			l.log.Warn("cannot open the second cluster port, so peers must be given the first", "port", port, "error", err)
+		}
+	}
+}
+
 // listen opens one port, and seals it if there are secrets.
 func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
 	var socket *udp.Bus
@@ -85,7 +114,7 @@ func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets 
 
 // configureTunnels applies cluster-bus-udp and cluster-announce-bus-port.
 func (b *bus) configureTunnels(s *settings.Settings) {
-	b.tunnels = udp.Tunnels{Send: !s.BusUDP, SourcePort: uint16(s.AnnounceBusPort)}
+	b.tunnels = udp.Tunnels{Send: !s.BusUDP, Fallback: b.tunnels.Fallback, SourcePort: uint16(s.AnnounceBusPort)}
 	for _, socket := range b.sockets {
 		socket.SetTunnels(b.tunnels)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
 )
 
 // measureInterval is how often the node learns the free space of its disk. In between it counts
@@ -90,6 +92,37 @@ func (s *Server) reportDiskSpace(wasReached bool, reserve *reserveState) bool {
 	})
 	return true
 }
+
+// reportDiskNeed says how much disk a node needs that has just loaded Redis's files into a data log.
+// A volume that was large enough for Redis often is not.
+func (s *Server) reportDiskNeed() {
+	loaded := s.loop.loader
+	fromRedis := s.plan.action == loadAOF || isDumpOfRedis(loaded.dump)
+	if !fromRedis || !s.settings.AppendOnly {
+		return
+	}
+	space, ok := s.measureDisk(s.config.Dir)
+	if !ok {
+		return
+	}
+	logSize, _ := storage.LogSize(s.directory, wal.DataLogName) // the node has just written it
+	others := space.Total - space.Free - logSize - ballast{s.config.Dir}.held()
+	needed := others + logsPerData*max(s.loop.node.Space().Bytes(), logSize) + dumpsPerSave*max(loaded.size, logSize)
+	details := []any{"needed_bytes", needed, "disk_total_bytes", space.Total}
+	const rule = "three times the data, two more dumps, and the files that it has now"
+	if needed > space.Total {
+		s.log.Warn("the disk is too small, so this node may refuse writes: enlarge it, or set appendonly no. It needs room for "+rule, details...)
+	} else {
+		s.log.Info("the disk needs room for "+rule, details...)
+	}
+}
+
+const (
+	// logsPerData is the size of a disk on which a node refuses no write, in multiples of its data.
+	logsPerData = 3
+	// dumpsPerSave counts the node's last dump and the one that it is writing.
+	dumpsPerSave = 2
+)
 
 // diskFields returns the latest measurement for INFO persistence, if there is one.
 func (s *Server) diskFields() []command.Field {

@@ -65,6 +65,7 @@ func (ld *loader) findDump() *dumpLoad {
 	ld.dump, ld.mayFound = path, node.State().AssignedSlots() == 0
 	d := &dumpLoad{loader: ld, path: path}
 	d.converter = dumplog.Converter{State: node.State(), Node: node.ID(), Databases: ld.databases, Write: d.write}
+	d.converter.Foreign = ld.plan.predatesCluster
 	if ld.unlogged = !ld.appendOnly; ld.appendOnly {
 		d.written = ld.loop.logs[core.DataLog].Log
 	}

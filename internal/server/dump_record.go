@@ -63,6 +63,11 @@ type cleanStop struct {
 	ID   dumpID `json:"id,omitempty"`
 	// Current is set if that file had all keys.
 	Current bool `json:"current,omitempty"`
+	// LogReplaced is set if that file also continues from the data log, which this boot had used
+	// until CONFIG SET turned it off.
+	LogReplaced bool `json:"log_replaced,omitempty"`
+	// AOF identifies the AOF. It is "" if that is unknown, as after a stop of 0.6.0.
+	AOF dumpID `json:"aof,omitempty"`
 	// Keys is the number of keys that the node had, and Time is in Unix seconds.
 	Keys int   `json:"keys,omitempty"`
 	Time int64 `json:"time,omitempty"`
@@ -187,6 +192,8 @@ func (r *dumpRecord) stateOf(name string, id dumpID) dumpState {
 		return dumpUnknown
 	case isOwn && !own.Logged && seenAtStop && !r.Diverged:
 		return dumpAhead
+	case isOwn && !own.Logged && seenAtStop:
+		return dumpDiverged
 	case isOwn && !own.Logged:
 		return dumpUnlogged
 	case isOwn && seenAtStop && r.Stop.ID == id && r.Stop.Current:
@@ -231,7 +238,8 @@ func (s *Server) recordCleanStop() {
 	s.dumps.OldLog = ""
 	s.dumps.Stop = &cleanStop{
 		Node: node.ID().String(), Boot: node.Boot(), Name: name, ID: id, Current: s.savedAllKeys(),
-		Keys: node.Space().Len(), Time: time.Now().Unix(),
+		LogReplaced: s.plan.facts.appendOnly && !s.settings.AppendOnly && s.savedAllKeys(),
+		AOF:         s.redis.aofID(), Keys: node.Space().Len(), Time: time.Now().Unix(),
 	}
 	s.writeDumpRecord()
 }

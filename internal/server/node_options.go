@@ -28,7 +28,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 		options.Announce.Host = s.takeOver.localAddress()
 	}
 	if s.takeOver.waits {
-		options.AwaitsReplicas = s.takeOver.awaitsReplicas
+		options.AwaitsReplicas, options.Listed = s.takeOver.awaitsReplicas, s.takeOver.layout.Slotless
 	}
 	options.NoClientPort, options.NoBus = clientPort == 0, busPort == 0
 	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), s.clusterInit()
@@ -41,6 +41,10 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	if s.hasFounderFile {
 		options.NoClusterHint = "" // the node is about to take the slots
 	}
+	if c.IsStandby() {
+		options.NoClusterHint = s.standbyHint()
+	}
+	options.RedirectsScripts = c.HasRedisName()
 	options.Settings = &s.settings
 	if c.Names.Any() {
 		options.Names = &c.Names

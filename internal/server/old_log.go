@@ -10,6 +10,8 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/dumplog"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
@@ -51,6 +53,7 @@ func (s *Server) prepareRestore(recovered core.Recovered) error {
 			return fmt.Errorf("cannot move the data log to %s, in order to load %s: %w", target, dump, err)
 		}
 	}
+	isReplaced := record.Stop != nil && record.Stop.LogReplaced && s.plan.facts.dump == dumpAhead
 	if s.redis.isMarked() {
 		if err := s.redis.mark(redisDumpID(dump)); err != nil {
 			return err
@@ -60,8 +63,24 @@ func (s *Server) prepareRestore(recovered core.Recovered) error {
 	if err := record.write(); err != nil {
 		return wal.DescribeError(s.config.Dir, err)
 	}
-	s.logOldLog("restoring the dump, as Redis would", target)
+	if isReplaced {
+		s.plan.replacedLog = target
+	} else {
+		s.logOldLog("restoring the dump, as Redis would", target)
+	}
 	return nil
+}
+
+// removeReplacedLog is called when the node has loaded its keys. Without it, a job that turns
+// appendonly off after each start would leave a log for each.
+func (s *Server) removeReplacedLog() {
+	if target := s.plan.replacedLog; target != "" {
+		s.saving.Go(func() {
+			if err := os.RemoveAll(target); err != nil {
+				s.log.Warn("cannot remove a data log that the dump has replaced", "old_log", target, "error", err)
+			}
+		})
+	}
 }
 
 // checkDump reads the whole dump, so that a damaged one changes nothing, and counts its keys.
@@ -77,6 +96,10 @@ func (s *Server) checkDump(recovered core.Recovered) (keys int, err error) {
 		return 0, loadError(path, err)
 	}
 	last := lastRecord(recovered)
+	if last.State == nil { // a new node takes the keys of all slots
+		node := topology.Node{ID: wire.NodeID{1}, ClientPort: noPort, BusPort: noPort}
+		last.State = topology.Solo(wire.ClusterID{1}, node, topology.ShardID{1})
+	}
 	converter := dumplog.Converter{
 		Reader: rdb.NewFileReader(file, info.Size()), State: last.State, Node: last.Node, Databases: s.config.Databases(),
 		Write: func(uint64, []byte) error { return nil },

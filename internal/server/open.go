@@ -98,6 +98,7 @@ func (s *Server) openNode(directory nodeDirectory) error {
 }
 
 func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (err error) {
+	secondBusPort := s.chooseClusterPort(recovered)
 	c, log := s.config, s.log
 	hasBus := !s.inMemory && needsBus(c, recovered)
 	loaded, err := checkPorts(c, &s.settings, hasBus)
@@ -128,6 +129,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	}
 	undo = append(undo, func() { l.clients.Shutdown(0) })
 	l.bus.setTLS(loaded.nodeTLS)
+	l.bus.tunnels.Fallback = c.HasRedisCommandLine()
 	l.bus.configureTunnels(&s.settings)
 	s.reloadSeconds.Store(s.settings.ReloadInterval)
 	l.bus.poller, _ = l.clients.(clientio.StreamPoller)
@@ -155,6 +157,9 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		if busPort, err = l.openBus(&c.Flags, loaded.secrets, sealModes[s.settings.ClusterSecretMode]); err != nil {
 			return err
 		}
+	}
+	if secondBusPort != 0 {
+		l.openSecondPort(secondBusPort, loaded.secrets, sealModes[s.settings.ClusterSecretMode])
 	}
 	undo = append(undo, func() {
 		l.mail.close()

@@ -30,6 +30,9 @@ func (s *Server) logIdentity(stage string) {
 func (s *Server) announceListening() {
 	s.logIdentity("listening")
 	s.reportUnloadedDump()
+	s.removeReplacedLog()
+	s.reportDiskNeed()
+	s.warnOfReplicaOfNoOne()
 	s.warnIfBusExposed()
 	s.warnIfClientPortExposed()
 	s.warnIfNoCipher(s.settings.Ciphers)

@@ -155,15 +155,40 @@ func (r *redisFiles) isNewDump(dump string) bool {
 // hasNewAOF reports whether Redis has added to the AOF since the directory was marked.
 func (r *redisFiles) hasNewAOF() bool { return r.isMarked() && r.aof.FindAddition() != "" }
 
+// aofID identifies the AOF by the file that Redis writes last. It is noAOF if there is none.
+func (r *redisFiles) aofID() dumpID {
+	path := cmp.Or(r.aof.FindAddition(), r.aof.Find())
+	if path == "" {
+		return noAOF
+	}
+	id, _ := identifyDump(path) // "" stands for an unknown file
+	return id
+}
+
+const noAOF dumpID = "none"
+
+// isPlacedAOF reports whether an AOF with new content has appeared since a stop.
+func (r *redisFiles) isPlacedAOF(stop *cleanStop, dump string) bool {
+	hasContent := r.aof.Find() != "" && !r.aof.IsOwn(dump) && !r.aof.IsOnlyMoved()
+	return hasContent && stop.AOF != "" && stop.AOF != r.aofID()
+}
+
+// movingOwnLogs says how to make a lone node a new one.
+const movingOwnLogs = "move data-0*, data.end, ember-0* and ember.end out of the directory"
+
 // refusal is the error for logs that lack what Redis has written since. Only the operator can
 // choose, because Redis may in turn have started without the logs' keys.
-func (r *redisFiles) refusal(dump string, tookOver bool) error {
-	remedy := "move data-0*, data.end, ember-0* and ember.end out of the directory"
+func (r *redisFiles) refusal(dump string, tookOver, placedAOF bool) error {
+	remedy := movingOwnLogs
 	if tookOver {
 		remedy = movingLogs + " on every node"
 	}
+	written, obstacle := cmp.Or(r.aof.FindAddition(), dump), r.marker()
+	if placedAOF {
+		written, obstacle = r.aof.Find(), r.aof.Find()
+	}
 	return fmt.Errorf("another server has written %s since this node last ran. To load that server's keys, "+
-		"%s. To keep this node's keys instead, remove %s", cmp.Or(r.aof.FindAddition(), dump), remedy, r.marker())
+		"%s. To keep this node's keys instead, remove %s", written, remedy, obstacle)
 }
 
 // replacesRedisFiles reports whether the directory comes from Redis, and the data log takes the
@@ -183,16 +208,14 @@ func (s *Server) adoptsAtStart() bool {
 // keepsWayBackToCluster reports whether the node has taken over from a nodes.conf that is still there.
 func (s *Server) keepsWayBackToCluster() bool { return s.takeOver.applies && s.takeOver.layout != nil }
 
-// applyRedisSavePoints gives Redis's default for save to a node that is about to adopt the files,
-// because jobs that copy the dump rely on it. A node that has taken over from nodes.conf with
-// appendonly no gets it too, because each start would otherwise load the dump that Redis left.
+// applyRedisSavePoints gives Redis's default for save to a node that has Redis's name or is about
+// to adopt its files.
 func (s *Server) applyRedisSavePoints() {
-	if !s.firstBoot || s.config.HasSavePointsGiven() {
+	if !s.firstBoot || s.config.HasSavePointsGiven() || s.inMemory {
 		return
 	}
 	adopts := s.adoptsAtStart() && s.replacesRedisFiles()
-	hasOnlyDump := s.takeOver.applies && !s.settings.AppendOnly
-	if (adopts || hasOnlyDump) && !s.redis.inUse(s.dumpPath()) {
+	if (adopts || s.config.TakesRedisSavePoints()) && !s.redis.inUse(s.dumpPath()) {
 		s.settings.Save = settings.UsualSavePoints
 	}
 }

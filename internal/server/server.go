@@ -169,6 +169,9 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 		if s.takeOver.waits {
 			background.Go(func() { s.watchTakeOver(ctx, resolver) })
 		}
+		if s.mayUseReplicaOf() {
+			background.Go(func() { s.watchReplicaOf(ctx, resolver) })
+		}
 	})
 	s.loop.checkStart = func() bool {
 		listening()

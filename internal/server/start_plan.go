@@ -27,8 +27,13 @@ type startPlan struct {
 	dumpID dumpID
 	// wroteDump is set if the node has written dump itself.
 	wroteDump bool
+	// predatesCluster is set if dump is the one with which the node has taken over from nodes.conf.
+	predatesCluster bool
 	// checked is set once checkDump has read all of dump.
 	checked bool
+	// replacedLog is the directory to which a restore has moved a data log that has no keys of its
+	// own, or "". It is removed once the new log is complete.
+	replacedLog string
 	// ignoresLog is set if the data log has keys that this boot does not load.
 	ignoresLog bool
 }
@@ -47,12 +52,13 @@ func (s *Server) planStart(logs storage.Directory, recovered core.Recovered) (er
 	p := &s.plan
 	p.dump, p.aof = s.dumpToLoad(), s.redis.aof.Find()
 	p.dumpID, _ = identifyDump(p.dump) // loading reports an unreadable file
+	p.predatesCluster = s.takeOver.applies && s.dumps.TakeOver.Dump == p.dumpID
 	if p.facts, err = s.findStartFacts(logs, recovered); err != nil {
 		return err
 	}
 	switch p.action = p.facts.action(); p.action {
 	case refuseStart:
-		return s.redis.refusal(p.dump, s.takeOver.applies)
+		return s.redis.refusal(p.dump, s.takeOver.applies, p.facts.placedAOF && !p.facts.redisAppended)
 	case restoreDump:
 		p.file = p.dump
 		if err := s.prepareRestore(recovered); err != nil {
@@ -113,19 +119,15 @@ func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered
 	if p.dump != "" {
 		f.dump = s.dumps.stateOf(s.settings.DumpFile, p.dumpID)
 	}
-	if stoppedCleanly && s.config.PrefersDump() && len(s.config.SeedPeers) == 0 {
+	if stoppedCleanly && s.config.HasRedisName() && len(s.config.SeedPeers) == 0 {
 		state, hasPeers := newestConfiguration(recovered)
-		f.standsIn = state != nil && !hasPeers
+		isAlone := state != nil && !hasPeers
+		f.standsIn = isAlone && s.config.PrefersDump()
+		f.placedAOF = isAlone && !f.standsIn && s.redis.isPlacedAOF(s.dumps.Stop, p.dump) && !s.redis.inUse(p.dump)
 	}
 	f.restoring = s.dumps.OldLog != "" && recovered.Position > 0 && (stoppedCleanly || size == 0)
-	if f.standsIn && f.hasLog && f.dump == dumpPlaced && !f.restoring {
-		keys, err := s.checkDump(recovered)
-		if err != nil {
-			return f, err
-		}
-		if s.dumps.Stop.mayBeAccident(p.dump, keys) {
-			f.dump = dumpStray
-		}
+	if err := s.inspectDump(&f, recovered); err != nil {
+		return f, err
 	}
 	if !s.firstBoot {
 		return f, nil
@@ -138,6 +140,32 @@ func (s *Server) findStartFacts(logs storage.Directory, recovered core.Recovered
 	return f, nil
 }
 
+// inspectDump adds the facts that depend on the dump's keys, if they matter. Redis would load even
+// an empty dump, but a node that has other keys must not come up without any.
+func (s *Server) inspectDump(f *startFacts, recovered core.Recovered) error {
+	rivalsLog := f.standsIn && f.hasLog && (f.dump == dumpPlaced || f.dump == dumpDiverged && f.appendOnly)
+	rivalsAOF := s.config.PrefersDump() && f.appendOnly && f.hasAOF && !f.hasLog && f.dump != dumpNone
+	if f.restoring || f.newReplica || !(rivalsLog || rivalsAOF) {
+		return nil
+	}
+	keys, err := s.checkDump(recovered)
+	switch {
+	case err != nil:
+		return err
+	case rivalsAOF && keys == 0 && !s.redis.aof.IsOwn(s.plan.dump):
+		return fmt.Errorf("%s has no keys, and Redis would load it instead of %s. Add --appendonly yes to load the AOF, "+
+			"or move the AOF away", s.plan.dump, s.plan.aof)
+	case rivalsAOF:
+		f.dumpBeatsAOF = true
+	case f.dump == dumpDiverged && keys > 0:
+		return fmt.Errorf("%s and the data log may each have writes that the other lacks. To load the dump, as Redis would, %s. "+
+			"To load the data log, move the dump away", s.plan.dump, movingOwnLogs)
+	case f.dump == dumpPlaced && s.dumps.Stop.mayBeAccident(s.plan.dump, keys):
+		f.dump = dumpStray
+	}
+	return nil
+}
+
 // warnOfIgnoredFiles warns of the data log and the AOF if the boot leaves them out, because they
 // may have the keys that the operator expects. reportUnloadedDump does that for the dump.
 func (s *Server) warnOfIgnoredFiles() {
@@ -148,6 +176,8 @@ func (s *Server) warnOfIgnoredFiles() {
 	}
 	switch {
 	case p.aof == "" || p.action == loadAOF || p.action == syncFromPrimary || s.redis.aof.IsOwn(p.dump):
+	case p.facts.dumpBeatsAOF:
+		s.warnOfFile(p.aof, "Redis would load the dump: to load the AOF, start a new node on these files with appendonly yes")
 	case p.facts.hasLog:
 		s.warnOfFile(p.aof, "this node has a data log, which replaces the file: "+
 			"remove the file, or load it by starting a node in a new directory that has only the file")

@@ -86,6 +86,10 @@ var startRule = []struct {
 		func(f startFacts) bool { return f.redisAppended },
 		refuseStart,
 	}, {
+		"The node would stand in for Redis but for `appendonly yes`, and an AOF was put there after the stop.",
+		func(f startFacts) bool { return f.placedAOF },
+		refuseStart,
+	}, {
 		"`appendonly` is `no`, and the node's own dump has its latest keys.",
 		func(f startFacts) bool { return !f.appendOnly && (f.dump.isUnlogged() || f.dump == dumpCurrent) },
 		loadDump,
@@ -102,8 +106,8 @@ var startRule = []struct {
 		func(f startFacts) bool { return f.redisSaved },
 		refuseStart,
 	}, {
-		"There is an AOF but no data log, and `appendonly` is `yes`.",
-		func(f startFacts) bool { return f.hasAOF && !f.hasLog && f.appendOnly },
+		"There is an AOF but no data log, `appendonly` is `yes`, and the node prefers no dump.",
+		func(f startFacts) bool { return f.hasAOF && !f.hasLog && f.appendOnly && !f.dumpBeatsAOF },
 		loadAOF,
 	}, {
 		"There is a dump but no data log.",
@@ -132,6 +136,10 @@ type startFacts struct {
 	standsIn bool
 	// redisAppended and redisSaved are set if Redis has written those files since redisFiles.adopt.
 	redisAppended, redisSaved bool
+	// placedAOF is set if Redis would load an AOF that has appeared since a lone node's clean stop.
+	placedAOF bool
+	// dumpBeatsAOF is set if there are both, and Redis would load the dump.
+	dumpBeatsAOF bool
 	// newReplica is set if the node is to be a replica, and has never followed its primary.
 	newReplica bool
 	// restoring is set if an earlier start has chosen restoreDump and not finished it.
@@ -151,6 +159,8 @@ const (
 	dumpUnlogged
 	// dumpAhead is a dumpUnlogged that is known to continue from the data log's keys.
 	dumpAhead
+	// dumpDiverged is a dumpUnlogged from a clean stop that may lack writes of the data log.
+	dumpDiverged
 	// dumpPlaced is a user's dump that was not there when the node stopped cleanly.
 	dumpPlaced
 	// dumpStray is a dumpPlaced that may be there by accident; see cleanStop.mayBeAccident.
@@ -159,7 +169,7 @@ const (
 	dumpUnknown
 )
 
-func (d dumpState) isUnlogged() bool { return d == dumpUnlogged || d == dumpAhead }
+func (d dumpState) isUnlogged() bool { return d == dumpUnlogged || d == dumpAhead || d == dumpDiverged }
 
 // startAction is an outcome of the startRule, in the words of the manual.
 type startAction string

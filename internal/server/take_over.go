@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
+	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
@@ -25,15 +28,23 @@ import (
 //
 // A node waits until all primaries have started with the same layout (core/membership/founders.go).
 // Until then it changes none of Redis's files, so the operator can start Redis again.
+//
+// Redis's files may be a copy from before an earlier take-over, which derived the same IDs. So each
+// take-over begins with a boot number of its own, as high as that of a restored backup. The node
+// then serves nothing before the voters have registered it, does not count as the member that was
+// in sync, and does not vote on the strength of an empty raft log.
 
 // takeOverRecord is the part of the dumpRecord that is about nodes.conf.
 type takeOverRecord struct {
 	Stage takeOverStage `json:"stage"`
-	// Cluster is the cluster ID that the file has led to.
+	// Cluster is the file's bootstrap.Layout.Fingerprint.
 	Cluster string `json:"cluster,omitempty"`
 	// Boot is the last boot that has waited. A later one was of a release that ignores this record,
 	// and may have served.
 	Boot uint64 `json:"boot,omitempty"`
+	// Dump identifies the dump of that boot. An earlier take-over may have saved it, under the same
+	// cluster ID but with positions and slot epochs that mean nothing now.
+	Dump dumpID `json:"dump,omitempty"`
 }
 
 type takeOverStage string
@@ -137,7 +148,7 @@ func (s *Server) findClusterFacts(recovered core.Recovered) clusterFacts {
 	if record == nil {
 		return f
 	}
-	f.sameLayout = t.layout != nil && t.layout.State.Cluster.String() == record.Cluster
+	f.sameLayout = t.layout != nil && t.layout.Fingerprint.String() == record.Cluster
 	f.waits = record.waits(recovered)
 	f.tookOver = !f.waits
 	if f.waits && f.sameLayout && f.hasNodeLog {
@@ -148,7 +159,9 @@ func (s *Server) findClusterFacts(recovered core.Recovered) clusterFacts {
 
 // waits reports whether the node has certainly never served.
 func (r *takeOverRecord) waits(recovered core.Recovered) bool {
-	return r.Stage != takeOverDone && lastRecord(recovered).Boot <= r.Boot
+	last := lastRecord(recovered).Boot
+	hasSkipped := last >= r.Boot+wal.BootSkip/4 // the waiting boot itself has logged that number
+	return r.Stage != takeOverDone && (last <= r.Boot || hasSkipped)
 }
 
 // movingLogs says how to make a node a new one without touching the files of Redis.
@@ -174,10 +187,13 @@ func (s *Server) beginTakeOver(logs storage.Directory) error {
 		return fmt.Errorf("cannot take over from %s, because there is a data log with keys but no node log: "+
 			"move either that file, or data-0* and data.end, out of the directory", path)
 	}
+	if err := s.checkNotTakenOver(); err != nil {
+		return err
+	}
 	if err := s.writeFoundingLog(logs); err != nil {
 		return wal.DescribeError(s.config.Dir, err)
 	}
-	s.log.Info("taking over from a Redis Cluster", "file", path, "nodes", len(layout.State.Nodes()),
+	s.log.Info("taking over from a Redis Cluster", "file", path, "nodes", len(layout.Peers)+1,
 		"replica", layout.IsReplica(), "slots", layout.Slots().Len(), "cluster", layout.State.Cluster)
 	return nil
 }
@@ -190,11 +206,16 @@ func (s *Server) writeFoundingLog(logs storage.Directory) error {
 	if err := os.Remove(s.redis.marker()); err != nil && !errors.Is(err, fs.ErrNotExist) { // an earlier node has left it
 		return err
 	}
-	if err := bootstrap.WriteLog(logs, s.config.Dir, core.FoundingLog(layout.Self, 0, layout.State)); err != nil {
+	boot := wal.BootSkip + uint64(time.Now().Unix())%foundingBoots
+	if err := bootstrap.WriteLog(logs, s.config.Dir, core.FoundingLog(layout.Self, boot, layout.State)); err != nil {
 		return err
 	}
-	return s.recordTakeOver(&takeOverRecord{Stage: takeOverWaiting, Cluster: layout.State.Cluster.String()})
+	return s.recordTakeOver(&takeOverRecord{Stage: takeOverWaiting, Cluster: layout.Fingerprint.String(), Boot: boot})
 }
+
+// foundingBoots is half of the boot numbers that fit into an incarnation. A take-over whose number
+// is lower than an earlier one's is treated like an older copy of a directory.
+const foundingBoots = 1 << 30
 
 // abandonTakeOver sets the logs aside, so that the node is a new one.
 func (s *Server) abandonTakeOver(logs storage.Directory) error {
@@ -229,6 +250,7 @@ func (s *Server) resumeTakeOver(recovered core.Recovered) error {
 	}
 	t.agrees = map[wire.NodeID]bool{}
 	record.Boot = lastRecord(recovered).Boot + 1
+	record.Dump, _ = identifyDump(s.dumpToLoad()) // loading reports an unreadable file
 	return s.dumps.write()
 }
 
@@ -237,7 +259,7 @@ func (s *Server) resumeTakeOver(recovered core.Recovered) error {
 func (s *Server) advanceTakeOver(event core.Event) (proceed bool) {
 	l := s.loop
 	if datagram, ok := event.(*core.Datagram); ok {
-		s.takeOver.recordSender(datagram.Bytes)
+		s.takeOver.recordSender(datagram.Bytes, l.node.State().Cluster)
 	}
 	if !l.node.Ready() {
 		return true
@@ -313,11 +335,15 @@ func (t *takeOver) localAddress() string {
 	if !t.layout.IsSolePrimary() {
 		return ""
 	}
-	var peers []config.SeedPeer
-	for _, node := range t.layout.State.Nodes() {
-		for _, host := range t.layout.Peers[node.ID].Hosts {
-			peers = append(peers, config.SeedPeer{Host: host, BusPort: t.layout.Peers[node.ID].BusPort})
+	return config.LocalAddress(t.peers())
+}
+
+// peers returns the addresses that nodes.conf has for the other nodes.
+func (t *takeOver) peers() (peers []config.SeedPeer) {
+	for _, id := range slices.SortedFunc(maps.Keys(t.layout.Peers), wire.NodeID.Compare) {
+		for _, host := range t.layout.Peers[id].Hosts {
+			peers = append(peers, config.SeedPeer{Host: host, BusPort: t.layout.Peers[id].BusPort})
 		}
 	}
-	return config.LocalAddress(peers)
+	return peers
 }

@@ -31,13 +31,15 @@ type awaitedNode struct {
 	peer bootstrap.Peer
 	// disagrees is set if it has been heard in another cluster.
 	disagrees bool
+	// mayIgnore is set while it has no reason to answer, because no primary has added this node.
+	mayIgnore bool
 }
 
 // recordSender notes whether the sender of a datagram has derived the same cluster.
-func (t *takeOver) recordSender(datagram []byte) {
+func (t *takeOver) recordSender(datagram []byte, own wire.ClusterID) {
 	envelope, err := wire.OpenDatagram(datagram)
 	if _, listed := t.layout.Peers[envelope.Sender]; err == nil && listed {
-		t.agrees[envelope.Sender] = envelope.Cluster == t.layout.State.Cluster
+		t.agrees[envelope.Sender] = envelope.Cluster == own
 	}
 }
 
@@ -60,7 +62,9 @@ func (t *takeOver) awaited(self *core.Node) (nodes []awaitedNode) {
 		agrees, heard := t.agrees[node.ID]
 		isStarting := agrees && self.Health(node.ID) != topology.Failed
 		if isPeer && !isStarting && node.Host == topology.UnknownHost && !state.SlotsOf(shard.ID).Empty() {
-			nodes = append(nodes, awaitedNode{role: "primary", id: node.ID, peer: peer, disagrees: heard && !agrees})
+			nodes = append(nodes, awaitedNode{
+				role: "primary", id: node.ID, peer: peer, disagrees: heard && !agrees, mayIgnore: state.Version == bootstrap.StandInVersion,
+			})
 		}
 	}
 	return nodes[:min(len(nodes), maxAwaited)]
@@ -97,8 +101,10 @@ func (s *Server) watchTakeOver(ctx context.Context, resolver *seedResolver) {
 const (
 	remedyDisagrees = "Start Redis on all nodes again, wait until its redis-cli --cluster check passes, and stop them together. " +
 		"If the other nodes serve already, only this node's file is outdated: empty its directory, and add it as a replica"
-	remedyRedis   = "Ember cannot join nodes of Redis: stop all of them, and start Ember on each"
-	remedyStopped = "Start it, or see its log if it has exited. If it has a new address, send this node CLUSTER MEET with that"
+	remedyRedis    = "Ember cannot join nodes of Redis: stop all of them, and start Ember on each"
+	remedyStopped  = "Start it, or see its log if it has exited. If it has a new address, send this node CLUSTER MEET with that"
+	remedyNotAdded = "Start all primaries with Ember, and see their logs. If they serve already, their files do not fit this node's: " +
+		"empty its directory, and add it as a replica"
 	// remedyLostReplica follows remedyStopped for a witness.
 	remedyLostReplica = ". If it is gone for good, remove its line from the cluster file of every node, and restart them"
 )
@@ -112,8 +118,14 @@ func describeAwaited(ctx context.Context, resolver *seedResolver, nodes []awaite
 		switch {
 		case p.disagrees:
 			finding, remedy = "has a cluster file with other nodes, roles or slots", remedyDisagrees
-		case acceptsConnections(ctx, resolver, p.peer):
-			finding = "answers only on TCP, so it is still Redis, lacks its cluster file, or is behind a firewall for UDP"
+		case !acceptsConnections(ctx, resolver, p.peer):
+		case p.mayIgnore:
+			finding = "runs, but is still Redis or has not added this node"
+			if remedy == remedyStopped {
+				remedy = remedyNotAdded
+			}
+		default:
+			finding = "accepts connections but does not answer, so it is still Redis, or lacks its cluster file"
 			if remedy == remedyStopped {
 				remedy = remedyRedis
 			}

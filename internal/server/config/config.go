@@ -221,19 +221,18 @@ func (c *Config) PrefersDump() bool {
 	return c.namedRedis && (!c.given["appendonly"] || !c.Settings.AppendOnly)
 }
 
-// warnOfPersistence warns if Redis, whose defaults differ, would do the opposite with the keys.
+// TakesRedisSavePoints reports whether the node has Redis's default for save because of its name.
+// The image also gives that name to nodes that Ember's own settings form into a cluster. They need
+// no dumps while they have a data log.
+func (c *Config) TakesRedisSavePoints() bool {
+	return c.HasRedisCommandLine() || (c.namedRedis && !c.Settings.AppendOnly)
+}
+
+// warnOfPersistence warns if Redis, whose default differs, would keep no keys on disk.
 func (c *Config) warnOfPersistence() {
-	storesNothing := !c.Settings.AppendOnly && c.Settings.Save == ""
-	switch {
-	case c.SavesNever() && !c.given["appendonly"]:
+	if c.SavesNever() && !c.given["appendonly"] {
 		c.warnings = append(c.warnings,
 			warning{"save", "every change is still logged to disk: for keys in memory only, add --appendonly no"})
-	case c.namedRedis && storesNothing && !c.given["save"]:
-		text := "a restart loses all changes, because there are no save points: add --save 60 1"
-		if c.MayTakeOverCluster() {
-			text += ". Only a node that takes over from a Redis Cluster gets Redis's default save points"
-		}
-		c.warnings = append(c.warnings, warning{"appendonly", text})
 	}
 }
 
@@ -250,6 +249,17 @@ func (c *Config) defaultClusterPort() int {
 		return int(port) + BusPortOffset
 	}
 	return 0
+}
+
+// ClusterPortsByDefault returns the cluster ports that follow from port and from tls-port, if peers
+// that are set up for Redis would look for the second. Otherwise it returns zeros.
+func (c *Config) ClusterPortsByDefault() (plain, secure uint16) {
+	usesTLS := c.Settings.BusTLS || (bool(c.Standalone) && c.Settings.ReplicationTLS)
+	hasBoth := c.Port != 0 && c.TLSPort != 0 && int(max(c.Port, c.TLSPort))+BusPortOffset <= math.MaxUint16
+	if !c.HasRedisCommandLine() || !usesTLS || !hasBoth || c.given["cluster-port"] {
+		return 0, 0
+	}
+	return uint16(c.Port) + BusPortOffset, uint16(c.TLSPort) + BusPortOffset
 }
 
 // CheckClusterPort returns an error if the node cannot have a cluster bus.

@@ -23,8 +23,14 @@ func (c *Config) nodesFile() string {
 // MayTakeOverCluster reports whether a new node takes its cluster from NodesFile: it runs under
 // Redis's name in cluster mode, and is not told how to get a cluster.
 func (c *Config) MayTakeOverCluster() bool {
-	hasInstruction := bool(c.ClusterInit) || len(c.SeedPeers) > 0 || c.Placement() != topology.Policy{}
-	return c.namedRedis && !bool(c.Standalone) && !hasInstruction
+	return c.HasRedisCommandLine() && !bool(c.Standalone)
+}
+
+// HasRedisCommandLine reports whether the node runs under Redis's name, and without the settings by
+// which Ember's own nodes form a cluster.
+func (c *Config) HasRedisCommandLine() bool {
+	hasSeedPeers := len(c.SeedPeers) > 0 && !c.IsStandby()
+	return c.namedRedis && !bool(c.ClusterInit) && !hasSeedPeers && c.Placement() == topology.Policy{}
 }
 
 // SubdirectorySuffix follows the name of cluster-config-file in that of a node's subdirectory.

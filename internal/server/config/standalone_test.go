@@ -68,7 +68,7 @@ func TestWarningsWhereRedisDiffers(t *testing.T) {
 		`--save ""`:                 "add --appendonly no",
 		`--save '' --appendonly no`: "",
 		`--save= --appendonly yes`:  "",
-		`--appendonly no`:           "no save points",
+		`--appendonly no`:           "",
 		`--databases 1025`:          "only the first 1024",
 		`--port 60000`:              "",
 	} {

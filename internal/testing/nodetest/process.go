@@ -123,14 +123,22 @@ var listening = regexp.MustCompile(`msg=(?:listening|serving) .*client_port=(\d+
 // Start starts a node, by default on a free loopback port, and waits until it listens.
 func Start(t *testing.T, dir string, args ...string) *Process {
 	t.Helper()
-	p := launchSelf(t, dir, args)
-	servertest.Await(t, "the node listens", func() bool { return p.hasExited() || listening.MatchString(p.Log.String()) })
-	ports := listening.FindStringSubmatch(p.Log.String())
-	if ports == nil {
+	p := TryStart(t, dir, args...)
+	if !listening.MatchString(p.Log.String()) {
 		t.Fatalf("the process exited before it listened:\n%s", p.Log)
 	}
-	p.Port, _ = strconv.Atoi(ports[1])
-	p.BusPort, _ = strconv.Atoi(ports[2])
+	return p
+}
+
+// TryStart is Start for a node that may exit instead. Its ports are then 0.
+func TryStart(t *testing.T, dir string, args ...string) *Process {
+	t.Helper()
+	p := launchSelf(t, dir, args)
+	servertest.Await(t, "the node listens", func() bool { return p.hasExited() || listening.MatchString(p.Log.String()) })
+	if ports := listening.FindStringSubmatch(p.Log.String()); ports != nil {
+		p.Port, _ = strconv.Atoi(ports[1])
+		p.BusPort, _ = strconv.Atoi(ports[2])
+	}
 	return p
 }
 

@@ -5,11 +5,13 @@ package realnodetest
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
@@ -105,4 +107,108 @@ func TestSentinelProcessIsRefused(t *testing.T) {
 func TestReadyLineOfRedis(t *testing.T) {
 	t.Parallel()
 	nodetest.Start(t, t.TempDir(), "redis-server").AwaitLog("* Ready to accept connections")
+}
+
+// startWithReplicas starts a primary that has k, and waits for its replicas and their votes.
+func startWithReplicas(t *testing.T, count int, args ...string) (primary *nodetest.Process, replicas []*nodetest.Process) {
+	port := strconv.Itoa(servertest.FreePorts(t, 1)[0])
+	primary, c := startAndDial(t, t.TempDir(), "redis-server", "--port", port)
+	c.Expect("OK", "SET", "k", "v")
+	for range count {
+		replicas = append(replicas, startReplicaOf(t, primary, args...))
+	}
+	servertest.Await(t, "the replicas are in sync", func() bool {
+		hasVoters := strings.Contains(c.Call("INFO", "cluster"), fmt.Sprint("cluster_voters:", topology.VoterCount(count+1)))
+		return hasVoters && primary.ReplicationField("ember_in_sync_replicas") == strconv.Itoa(count)
+	})
+	return primary, replicas
+}
+
+func awaitKey(t *testing.T, p *nodetest.Process) {
+	t.Helper()
+	servertest.Await(t, "the node serves k", func() bool {
+		c := servertest.Dial(t, p.Address())
+		defer c.Close()
+		c.Command("GET", "k")
+		value, _ := c.Reply() // a change of role closes the connection
+		return string(value.Str) == "v"
+	})
+}
+
+func startReplicaOf(t *testing.T, primary *nodetest.Process, args ...string) *nodetest.Process {
+	return nodetest.Start(t, t.TempDir(), append([]string{"redis-server", "--replicaof", "127.0.0.1", portOf(primary)}, args...)...)
+}
+
+func TestReplicaOfNoOneCanBeRefused(t *testing.T) {
+	t.Parallel()
+	primary, replicas := startWithReplicas(t, 2)
+	replicas[0].AwaitLog("Set replicaof-demotes-primary no")
+	c := servertest.Dial(t, replicas[0].Address())
+	c.Expect("OK", "CONFIG", "SET", "replicaof-demotes-primary", "no")
+	if reply := c.Call("REPLICAOF", "NO", "ONE"); !strings.Contains(reply, "send CLUSTER FAILOVER") {
+		t.Errorf("REPLICAOF NO ONE: %s", reply)
+	}
+	servertest.Dial(t, primary.Address()).Expect("OK", "SET", "k", "later")
+	primary.Stop(syscall.SIGTERM)
+	servertest.Await(t, "the replica is promoted", func() bool { return c.Call("REPLICAOF", "NO", "ONE") == "OK" })
+}
+
+func TestPrimaryStartsWithoutItsOnlyReplica(t *testing.T) {
+	t.Parallel()
+	primary, replicas := startWithReplicas(t, 1)
+	primary.Stop(syscall.SIGTERM)
+	replicas[0].Stop(syscall.SIGTERM)
+	awaitKey(t, nodetest.Start(t, primary.Dir, "redis-server", "--port", portOf(primary)))
+}
+
+func TestLogsNameTheCommandForReplicasWithoutVolumes(t *testing.T) {
+	t.Parallel()
+	primary, replicas := startWithReplicas(t, 2)
+	stopAll(t, replicas)
+	primary.Stop(syscall.SIGTERM)
+	args := []string{"redis-server", "--port", portOf(primary)}
+	primary = nodetest.Start(t, primary.Dir, args...)
+	replica := startReplicaOf(t, primary)
+	primary.AwaitLog("embernode recover --yes " + primary.Dir)
+	replica.AwaitLog("embernode recover --yes")
+	primary.Stop(syscall.SIGTERM)
+	subcommandOutput(t, "recover", "--yes", primary.Dir)
+	nodetest.Start(t, primary.Dir, args...)
+	awaitKey(t, replica)
+}
+
+func TestReplicaNamesTheClosedPort(t *testing.T) {
+	t.Parallel()
+	primary := newVolumes(t, 1)[0]
+	replica := nodetest.Start(t, t.TempDir(), "redis-server", "--replicaof", "127.0.0.1", strconv.Itoa(primary.port))
+	closed := fmt.Sprint("127.0.0.1:", primary.busPort)
+	if reply := servertest.Dial(t, replica.Address()).Call("GET", "k"); !strings.HasPrefix(reply, "LOADING ") || !strings.Contains(reply, closed) {
+		t.Errorf("GET: %s", reply)
+	}
+	replica.AwaitLog("cluster_port=" + closed)
+}
+
+func TestReplicaNamesTheMissingRight(t *testing.T) {
+	t.Parallel()
+	port := strconv.Itoa(servertest.FreePorts(t, 1)[0])
+	file := servertest.WriteConfig(t, "requirepass admin", "user copier on >secret +psync +replconf +ping")
+	primary := nodetest.Start(t, t.TempDir(), file, "--standalone", "--port", port)
+	replica := startReplicaOf(t, primary, "--masteruser", "copier", "--masterauth", "secret")
+	primary.AwaitLog("+cluster|meet")
+	replica.AwaitLog("+cluster|meet")
+	callAll(t, servertest.Dial(t, primary.Address()), "AUTH admin", "ACL SETUSER copier +cluster|meet")
+	replica.AwaitLog("msg=serving")
+}
+
+// Redis's replicas name the TLS port, and those that were set up for Ember the other one.
+func TestReplicaOfEitherPortWithTLS(t *testing.T) {
+	t.Parallel()
+	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+	flags := append([]string{"redis-server", "--tls-replication", "yes"}, nodeTLS(a.Path)[2:]...)
+	_, c := startAndDial(t, t.TempDir(), append(slices.Clone(flags), "--port", strconv.Itoa(ports[0]), "--tls-port", strconv.Itoa(ports[1]))...)
+	c.Expect("OK", "SET", "k", "v")
+	for _, port := range ports {
+		replica := nodetest.Start(t, t.TempDir(), append(slices.Clone(flags), "--replicaof", "127.0.0.1", strconv.Itoa(port))...)
+		awaitKey(t, replica)
+	}
 }

@@ -171,7 +171,7 @@ func TestDumpOfAStrayRedisIsNoRestore(t *testing.T) {
 // A copy of the directory has new inodes and times, but the dump is still the node's own.
 func TestOwnDumpIsNoRestore(t *testing.T) {
 	t.Parallel()
-	p, c := startAndDial(t, t.TempDir(), "redis-server")
+	p, c := startAndDial(t, t.TempDir(), "redis-server", "--save", "")
 	callAll(t, c, "SET k old", "SAVE", "SET k new")
 	p.Stop(syscall.SIGTERM)
 	p, c = startAndDial(t, copyOf(t, p.Dir), "redis-server")
@@ -233,7 +233,7 @@ func TestDumpThatIsNewerThanTheLogSurvives(t *testing.T) {
 // A dump from a time with appendonly no does not displace a data log whose writes it lacks.
 func TestDumpThatLacksTheLogsWritesIsNoRestore(t *testing.T) {
 	t.Parallel()
-	p, c := startAndDial(t, t.TempDir(), "redis-server")
+	p, c := startAndDial(t, t.TempDir(), "redis-server", "--save", "")
 	callAll(t, c, "SET k logged")
 	p.Stop(syscall.SIGTERM)
 	for range 2 {
@@ -241,9 +241,10 @@ func TestDumpThatLacksTheLogsWritesIsNoRestore(t *testing.T) {
 		callAll(t, c, "INCR visits")
 		p.Stop(syscall.SIGTERM)
 	}
-	p, c = startAndDial(t, p.Dir, "redis-server")
+	expectError(t, lastLine(nodetest.StartFails(t, p.Dir, "redis-server")), "writes that the other lacks", "move the dump away")
+	os.Remove(filepath.Join(p.Dir, "dump.rdb"))
+	_, c = startAndDial(t, p.Dir, "redis-server")
 	c.Expect("logged", "GET", "k")
-	p.AwaitLog("not loading dump.rdb")
 
 	for _, last := range []string{"CONFIG SET dbfilename other.rdb", "CONFIG SET appendonly no"} {
 		p, c = startAndDial(t, t.TempDir(), "redis-server", "--appendonly", "no")

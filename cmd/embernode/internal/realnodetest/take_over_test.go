@@ -131,18 +131,9 @@ func TestTakeOverWaitsForUnreadableKeys(t *testing.T) {
 func TestSolePrimaryWaitsForItsReplica(t *testing.T) {
 	t.Parallel()
 	volumes := newVolumes(t, 2)
-	writeRoles := func(self int, roles ...string) {
-		var text strings.Builder
-		roles[self] = "myself," + roles[self]
-		for i, v := range volumes {
-			fmt.Fprintf(&text, "%s %s@%d %s\n", nodetest.NodeID(i), v.address(), v.busPort, roles[i])
-		}
-		writeFile(t, filepath.Join(volumes[self].dir, "nodes.conf"), []byte(text.String()))
-	}
-	const primary = "master - 0 0 1 connected 0-16383"
-	replica := fmt.Sprintf("slave %s 0 0 1 connected", nodetest.NodeID(0))
-	writeRoles(0, primary, replica)
-	writeRoles(1, "slave,fail "+nodetest.NodeID(1).String()+" 0 0 1 connected", primary)
+	const primary, replica = "master - 0-16383", "slave 0"
+	writeRoles(t, volumes, 0, primary, replica)
+	writeRoles(t, volumes, 1, "slave,fail 1", primary)
 	writeFile(t, filepath.Join(volumes[0].dir, "dump.rdb"), []byte(dumpOfRedis))
 	first, second := volumes[0].start(t, "--bind", "127.0.0.1"), volumes[1].start(t)
 	awaitValue(t, second.Address(), "k", "(nil)")
@@ -151,7 +142,7 @@ func TestSolePrimaryWaitsForItsReplica(t *testing.T) {
 
 	second.Kill()
 	volumes[1].dir = t.TempDir()
-	writeRoles(1, primary, replica)
+	writeRoles(t, volumes, 1, primary, replica)
 	awaitValue(t, volumes[1].start(t).Address(), "k", "v")
 }
 
