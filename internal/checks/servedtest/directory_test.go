@@ -72,6 +72,8 @@ type operator struct {
 	names   int
 	// logs is set while appendonly is yes.
 	logs bool
+	// startedWithoutLog is set once a start has had appendonly no. Only then can the files diverge.
+	startedWithoutLog bool
 	// stopped is set from a clean stop to the next start.
 	stopped bool
 
@@ -131,11 +133,13 @@ func (o *operator) runNode() error {
 	if !c.PrefersDump() {
 		o.restored = ""
 	}
-	o.stopped = false
+	o.stopped, o.startedWithoutLog = false, o.startedWithoutLog || !o.logs
 	serving, ended := make(chan server.Status, 1), make(chan error, 1)
 	hooks := server.Hooks{Serving: func(status server.Status) { serving <- status }}
 	node, err := server.Open(c, server.Options{Log: slog.New(slog.NewTextHandler(os.Stderr, nil)), Hooks: hooks})
-	if err != nil {
+	if err != nil && o.startedWithoutLog && strings.Contains(err.Error(), "may each have writes that the other lacks") {
+		return o.chooseLog()
+	} else if err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -159,6 +163,12 @@ func (o *operator) runNode() error {
 	}
 	o.stopped = true
 	return nil
+}
+
+// chooseLog follows the advice of a node whose dump and data log have diverged.
+func (o *operator) chooseLog() error {
+	o.changes++
+	return cmp.Or(os.Rename(nodeDump, fmt.Sprint(nodeDump, ".moved-", o.changes)), syncPath(nodeDir))
 }
 
 func (o *operator) drawConfig() (*config.Config, error) {
