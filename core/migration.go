@@ -47,6 +47,10 @@ func (h migrationHost) Changed() {
 	h.node.blockedSlots.changes++
 }
 
+// ImportStopped implements reshard.Host. The clients that are blocked on the slot's keys must go to
+// the source, which may serve those keys before this node learns that the slot is closed.
+func (h migrationHost) ImportStopped() { h.node.blocking.Recheck = h.node.blocking.Count > 0 }
+
 // Imports reports whether this node accepts keys of a slot after ASKING.
 func (n *Node) Imports(slot slots.Slot) bool { return n.reshard.Imports(slot) }
 

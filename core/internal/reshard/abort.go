@@ -28,6 +28,7 @@ func (r *Resharder) abortImport(open topology.OpenSlot, done membership.Outcome)
 	attempt, _ := r.begin(open)
 	// The source may learn before this node that the slot is closed, and change its keys.
 	r.sessions.Relinquished(func(key string) bool { return slots.Of([]byte(key)) == open.Slot })
+	r.host.ImportStopped()
 	// Keys without the label of this import are orphans, which the source must not get.
 	orphaned := r.store.Copies.Unusable().Contains(open.Slot)
 	mayHaveKeys := r.space.Count(open.Slot) > 0 || r.machine.Unresolved(open.Slot)

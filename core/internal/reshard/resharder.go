@@ -34,6 +34,8 @@ type Host interface {
 	// Changed is called when the slots on which commands wait may have changed, or whether the
 	// machine must see each mutation.
 	Changed()
+	// ImportStopped is called when the node ceases to accept the keys of an open slot.
+	ImportStopped()
 }
 
 // Clocks compares the wall clocks of the two ends of a migration. placement.Clocks implements it.

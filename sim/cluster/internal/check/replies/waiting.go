@@ -98,6 +98,9 @@ func (b *boot) whyMisrouted(r *request) string {
 	if !inShard || writesAtReplica {
 		return "the node no longer serves the slot"
 	}
+	if isOpen && open.Target == own.ID && own.Primary == b.ID() && !b.Imports(r.slot) {
+		return "the node has stopped importing the slot"
+	}
 	present := func(key string) bool {
 		_, found := b.Space().Peek(r.slot, []byte(key))
 		return found
