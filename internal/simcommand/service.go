@@ -63,7 +63,7 @@ func printService(s *Session, t *sweep.Tally) {
 		line := fmt.Sprintf(layout, "  "+row.name, percentile(50), percentile(90), percentile(99), percentile(100), strings.Join(seeds, ", "))
 		fmt.Fprintln(s.Out, strings.TrimRight(line, " "))
 	}
-	if worst := byOutage[0]; worst.LongestOutage > 0 {
+	if worst := byOutage[0]; worst.Service.LongestOutage > 0 {
 		fmt.Fprintln(s.Out, "  the longest outage:", search.Reproduce(&t.Plan, worst.Seed, worst.Mix))
 	}
 }

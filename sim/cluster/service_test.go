@@ -35,6 +35,9 @@ func TestProbeShowsAFailover(t *testing.T) {
 	if !onTime || outage.Shard != "shard 2" || outage.Fault.String() != crash.String() {
 		t.Errorf("got %+v", outage)
 	}
+	if page, err := r.ViewMeta(); err != nil || len(page.Milestones) != 1 || page.Milestones[0].End != outage.Start+outage.Length {
+		t.Errorf("the page has %+v, %v", page.Milestones, err)
+	}
 }
 
 // judgedCases returns how many cases a check has judged.

@@ -17,16 +17,10 @@ type Service struct {
 	PrimaryChanges int           `json:"primary_changes"`
 }
 
-// Served is the Service of one seed.
-type Served struct {
-	Seed uint64
-	Mix  Mix
-	Service
-}
-
 // WorstServed returns the runs that have measured their service, in descending order of a figure.
-func (t *Tally) WorstServed(figure func(*Service) int64) []Served {
-	return slices.SortedFunc(slices.Values(t.served), func(a, b Served) int {
+// They have only Seed, Mix and Service.
+func (t *Tally) WorstServed(figure func(*Service) int64) []Run {
+	return slices.SortedFunc(slices.Values(t.served), func(a, b Run) int {
 		return cmp.Or(cmp.Compare(figure(&b.Service), figure(&a.Service)), cmp.Compare(a.Seed, b.Seed))
 	})
 }

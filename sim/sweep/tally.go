@@ -26,7 +26,7 @@ type Tally struct {
 	marks    map[string]MarkCount
 	features featureRuns
 	shares   map[string]shareSum
-	served   []Served
+	served   []Run
 }
 
 // A seedSet has a bit for each seed, because a small protocol runs millions of them in a minute.
@@ -85,7 +85,7 @@ func (t *Tally) Add(r Run) {
 	t.features.add(r.Features)
 	t.addCases(r.Checks)
 	if r.Service != (Service{}) {
-		t.served = append(t.served, Served{r.Seed, r.Mix, r.Service})
+		t.served = append(t.served, Run{Seed: r.Seed, Mix: r.Mix, Service: r.Service})
 	}
 	//unordered: sums do not depend on the order
 	for name, hits := range r.Marks {
