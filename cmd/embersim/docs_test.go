@@ -160,3 +160,26 @@ func TestTheReadmeNeedsNoSidewaysScrolling(t *testing.T) {
 		}
 	}
 }
+
+func TestTheTutorialShowsWhatItsFilesPrint(t *testing.T) {
+	path, err := filepath.Abs("../../docs/store/what-if.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks := regexp.MustCompile("(?s)```text\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	writeFiles(t, map[string]string{
+		"ember.conf": blocks[0][1], "zone.sim": blocks[1][1],
+		"fast.sim": strings.Replace(blocks[1][1], "nodes 9", "nodes 9 lease=400 grace=600", 1),
+	})
+	const run, compare = "run zone.sim --seed 1", "compare zone.sim fast.sim --seeds 1..3"
+	checkSamples(t, outputs{}, path, []shown{
+		{command: run, before: run + "\n", after: "```", lines: []string{
+			`verdict +ok`, `setting .*`, ` +shard 1: .*`, ` +shard 2: .*`, ` +shard 3: .*`, `service .*`, `outages .*(?:\n .*)*`, `writes .*`,
+		}},
+		{command: compare, before: compare + "\n", after: "```", lines: []string{`seeds .*`, `outage .*`, `failed .*`, `p99 .*`}},
+	})
+}

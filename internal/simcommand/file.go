@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/internal/search"
@@ -46,6 +47,10 @@ type FileParser interface {
 // scenario that the file names.
 func (s *Session) ReadFile(path string) (*File, error) {
 	lines, err := readLines(path)
+	isScenario := func(scenario Scenario) bool { return scenario.Name == path }
+	if errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(s.simulator.Protocol.Scenarios(), isScenario) {
+		return nil, fmt.Errorf("there is no file %s: for the scenario of that name, use --scenario %[1]s", path)
+	}
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {
 		err = cause.Err
 	}

@@ -102,14 +102,14 @@ func TestErrorsNameTheLineAndTheCure(t *testing.T) {
 		savedHeader + "1s crash hosts=node-2":         `line 8: there is no host "node-2"`,
 
 		// Too large to run.
-		"nodes 100000":                                          "not a number from 1 to 1000",
-		"nodes 1000\nduration 10h":                              "line 2: 10h0m0s is too long to simulate",
-		six + "clients 9 rate=900000/s":                         "line 2: 9000000 requests",
-		six + "clients 9 value=8MB":                             "MB of writes",
-		six + "6s pause all every=1ms times=99999":              "more than 100000 faults",
-		six + "6s pause node-1 every=24h times=100000":          "too long to simulate",
-		savedHeader + "set run chaos=100000h":                   "line 8: 100000h0m0s is too long",
-		six + "clients 1 rate=1000000/s value=8MB\nduration 1h": "too many to simulate",
+		"nodes 100000":                                         "not a number from 1 to 1000",
+		"nodes 1000\nduration 10h":                             "line 2: 10h0m0s is too long to simulate",
+		six + "clients 9 rate=400000/s":                        "line 2: 4000000 requests",
+		six + "clients 9 value=8MB":                            "MB of writes",
+		six + "6s pause all every=1ms times=99999":             "more than 100000 faults",
+		six + "6s pause node-1 every=24h times=100000":         "too long to simulate",
+		savedHeader + "set run chaos=100000h":                  "line 8: 100000h0m0s is too long",
+		six + "clients 1 rate=500000/s value=8MB\nduration 1h": "too many to simulate",
 	} {
 		if _, err := Parse("a.sim", strings.Split(text, "\n")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
@@ -310,4 +310,28 @@ func FuzzParse(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+func TestTheManualHasEverySettingAndMeasure(t *testing.T) {
+	text, err := os.ReadFile("../../docs/store/what-if.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := string(text)
+	ownSettings := append(cluster.NodeSettings(), "appendfsync", "cluster-voter")
+	for scope, names := range map[string][]string{"All nodes": clusterSettings, "Each line of nodes": ownSettings} {
+		if row := fmt.Sprintf("| %s | `%s` |", scope, strings.Join(slices.Sorted(slices.Values(names)), "`, `")); !strings.Contains(page, row) {
+			t.Errorf("the page lacks the row %s", row)
+		}
+	}
+	for _, m := range new(cluster.Result).Measures() {
+		if !strings.Contains(page, "`"+m.Name+"`") {
+			t.Errorf("the page lacks the measure %s", m.Name)
+		}
+	}
+	_, events, _ := strings.Cut(page, "ready by `5s`.\n\n```text\n")
+	events, _, _ = strings.Cut(events, "```")
+	if f := mustParse(t, "a.sim", "nodes 6 zones=a,b,c\n"+events); len(f.events) == 0 {
+		t.Error("the page has no examples of events")
+	}
 }

@@ -16,9 +16,9 @@ const (
 	maxDuration = 24 * time.Hour
 	maxNodeTime = 500 * time.Hour // the duration times the nodes
 	maxEvents   = 100_000
-	maxRequests = 1_000_000
+	maxRequests = 500_000
 	maxValue    = 8 << 20
-	maxWritten  = 1 << 30 // bytes
+	maxCopies   = 1 << 30 // bytes written, times the members of a shard plus one for the history
 )
 
 // finishRun decides when the run ends, and checks that it plays every line and is not too large.
@@ -33,6 +33,7 @@ func (f *File) finishRun() error {
 		return err
 	}
 	var events, requests, written int64
+	maxWritten := maxCopies / int64(f.shape.members+1)
 	for i := range f.events {
 		e := &f.events[i]
 		f.line = e.line

@@ -165,6 +165,7 @@ func (f *File) formShards() error {
 	if err != nil {
 		return err
 	}
+	f.shape = s
 	nodes, free := f.config.Nodes, slices.Clone(f.placeable[s.shards:])
 	for _, primary := range f.placeable[:s.shards] {
 		nodes[primary].Share = 1
