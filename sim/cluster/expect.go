@@ -93,7 +93,8 @@ func parseCondition(text string) (c condition, err error) {
 	case c.isShare:
 		whole, fraction, _ := strings.Cut(percent, ".")
 		c.limit, err = strconv.ParseInt(whole+(fraction + "0000")[:4], 10, 64)
-		if err != nil || percent == "" || len(fraction) > 4 || c.limit < 0 || c.limit > random.Million {
+		isNumber := err == nil && percent != "" && len(fraction) <= 4
+		if !isNumber || c.limit < 0 || c.limit > random.Million {
 			return c, fmt.Errorf("%s: the limit must be from 0%% to 100%%, with at most four decimals", text)
 		}
 	default:
