@@ -24,7 +24,7 @@ func (m *Machine) Acks(number uint64) (have, synced int) {
 		return 0, 0
 	}
 	for _, f := range m.primary.others {
-		if f.has(number) && f.fullSync == nil && !f.needsFullSync {
+		if f.hasSameHistory() && f.has(number) && !f.lacksEntries() {
 			if f.applied >= number {
 				have++
 			}
@@ -110,10 +110,9 @@ func (m *Machine) announceCommit() {
 	p := m.primary
 	for _, f := range p.others {
 		applicable := min(m.commitNotice(), f.match)
-		follows := f.matched && f.fullSync == nil
 		needsAnswer := p.applyWanted && !f.silent() && !p.yielded
 		switch {
-		case !follows || applicable <= f.applied:
+		case !f.hasSameHistory() || applicable <= f.applied:
 		case needsAnswer && f.prompted < applicable:
 			f.announced = m.commitNotice()
 			f.prompted = applicable

@@ -42,7 +42,7 @@ func (m *Machine) assertSend(to wire.NodeID, sent *message) {
 	}
 	switch sent.kind {
 	case messageEntries, messagePage:
-		m.assert(f.probed && !f.silent() && !p.aside.active(), "data go only to a member that is probed and answers")
+		m.assert(f.getsEntries() && !f.silent() && !p.aside.active(), "data go only to a member that is probed and answers")
 		m.assert(sent.stamp == p.stamp && sent.syncID == f.syncID, "data carry the latest stamp and the member's full sync, not %d",
 			sent.syncID)
 		m.assert(f.sent <= m.logFor(f).last().Number, "entry %d, which was sent, is in the log", f.sent)
@@ -78,7 +78,7 @@ func (m *Machine) assertReplicaSends(sent *message) {
 
 // assertAck asserts that an acknowledgement may count. (R7)
 func (m *Machine) assertAck(f *follower, ack *message) {
-	m.assert(m.primary.owned && f.probed, "an acknowledgement counts only from a member that this boot has probed")
+	m.assert(m.primary.owned && f.getsEntries(), "an acknowledgement counts only from a member that this boot has probed")
 	m.assert(ack.matched && ack.moves == f.moves && ack.syncID == f.syncID, "an acknowledgement is of the member's present data")
 	m.assert(ack.match >= f.match && ack.match <= m.logFor(f).last().Number, "entry %d is acknowledged in order, and exists", ack.match)
 }
@@ -182,7 +182,7 @@ func (m *Machine) assertMembership(f *follower, set []topology.InSyncReplica) {
 	case i >= 0:
 		p := m.primary
 		m.assert(slices.Contains(p.adding, set[i]) && set[i].Boot == f.boot, "a joining member counts from the moment it is proposed (R2)")
-		m.assert(f.matched && f.fullSync == nil && f.confirmed > p.revised,
+		m.assert(f.hasSameHistory() && f.confirmed > p.revised,
 			"a joining member has matched, and answered in this revision (R7)")
 		m.assert(f.durable >= max(m.committed, p.tail, p.soleUntil),
 			"a joining member has stored (%d) all that a client may have seen (R7)",
@@ -191,7 +191,7 @@ func (m *Machine) assertMembership(f *follower, set []topology.InSyncReplica) {
 			"a joining member has synced the migrated keys up to %d (R7)", p.secureWanted)
 		m.assert(!m.acksSuspended, "no member joins while a restart of the primary could lose entries unnoticed")
 	case wasInSync:
-		lacksEntries := f.needsFullSync || listed.Boot < f.since
+		lacksEntries := f.lacksEntries() || listed.Boot < f.since
 		holdsUp := f.stalled() || f.heard.leaves() || m.lags(f) || f.health.slow
 		m.assert(lacksEntries || holdsUp, "a member leaves the set only if it lacks entries or holds up writes (R5)")
 		m.assert(lacksEntries || len(set) >= m.options.Minimum, "an intact member stays in a set that would be too small without it (R2)")

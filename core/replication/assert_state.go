@@ -68,7 +68,7 @@ func (m *Machine) assertPrimary() {
 	m.assert(wakeAt <= p.from || m.now >= p.from, "the node wakes when it may serve")
 	for _, f := range p.others {
 		m.assertFollower(f)
-		lacksNotice := f.matched && f.fullSync == nil && max(f.applied, f.announced) < min(m.commitNotice(), f.match)
+		lacksNotice := f.hasSameHistory() && max(f.applied, f.announced) < min(m.commitNotice(), f.match)
 		m.assert(!lacksNotice || wakeAt <= m.now+nearby, "a replica that has committed entries soon learns that it may apply them")
 		if leased && slices.Contains(m.shard.InSync, f.id) {
 			m.assert(f.confirmed > p.leaseFloor && m.now < f.confirmed+m.options.Lease, "each in-sync replica has granted the lease")
@@ -80,22 +80,21 @@ func (m *Machine) assertPrimary() {
 }
 
 func (m *Machine) assertFollower(f *follower) {
-	m.assert(!f.probed || (m.primary.owned && f.boot > 0), "only a member that has answered the epoch's own boot is probed")
+	m.assert(!f.getsEntries() || (m.primary.owned && f.boot > 0), "only a member that has answered the epoch's own boot is probed")
 	m.assert(f.durable <= f.match && f.match <= f.sent, "a member has stored (%d) what it has (%d), and has what was sent (%d)",
 		f.durable, f.match, f.sent)
 	m.assert(f.announced <= m.committed, "the announced commit point %d is committed", f.announced)
-	m.assert(f.parted == nil || f.probed, "parts go only to a probed member")
+	m.assert(f.parted == nil || f.getsEntries(), "parts go only to a probed member")
 	m.assert(f.heard.age <= beats || f.heard.fitness == Fit, "a member's fitness is forgotten after a lease")
 	m.assert(f.heard.answers <= beats, "its rank is forgotten after a lease of answers")
 	if f.awaited {
 		m.assert(f.matched && !f.heard.leaves(), "commits wait only for a member that has matched and stays (R7)")
 	}
-	if f.catchUp != nil {
-		m.assert(f.fullSync == nil && f.probed != f.needsFullSync, "a catch-up replaces a full sync from its first entry on")
-	}
+	readsDataLog := f.phase == followerSearching || f.phase == followerCatchingUp
+	m.assert((f.catchUp != nil) == readsDataLog && (f.fullSync != nil) == (f.phase == followerSyncing), "a member has the state of its phase")
 	if c := f.fullSync; c != nil {
 		made := c.first + uint64(len(c.pages))
-		m.assert(f.probed && !f.needsFullSync && !f.awaited, "a member in a full sync needs no other, and delays no commit")
+		m.assert(!f.awaited, "a member in a full sync delays no commit")
 		m.assert(f.syncID > 0 && f.syncID <= m.primary.fullSyncs, "full sync %d is one of this epoch", f.syncID)
 		m.assert(c.first <= f.pages && f.pages <= made,
 			"pages are made (%d), sent (%d) and acknowledged (%d) in order", made, f.pages, c.first)
@@ -111,11 +110,11 @@ func (m *Machine) assertServed(f *follower, wakeAt time.Duration) {
 		m.assert(f.fullSync == nil && f.parted == nil, "nothing is kept for a silent member")
 		return
 	}
-	if f.needsFullSync && f.catchUp == nil {
+	if f.awaitsFullSync() {
 		_, counts := m.counted(f.id)
 		m.assert(counts, "a full sync begins as soon as the member has left the set")
 	}
-	if !f.probed {
+	if !f.getsEntries() {
 		return
 	}
 	m.assert(f.resend.stamp <= m.primary.stamp, "the answer to the next beacon shows a loss")

@@ -30,7 +30,7 @@ func (m *Machine) trim() {
 // reports false while the replica gets its entries from the data log, or none at all.
 func (m *Machine) neededAfter(f *follower) (number uint64, ok bool) {
 	switch {
-	case !f.probed || f.silent():
+	case !f.getsEntries() || f.silent():
 		return 0, false
 	case f.catchUp != nil:
 		last := f.catchUp.log.last()

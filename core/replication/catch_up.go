@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/step"
 )
 
 // A replica that needs older entries than the backlog has catches up from the primary's data log.
@@ -27,8 +26,7 @@ type EntryCursor interface {
 	Next() (e Entry, ok bool, err error)
 }
 
-// catchUp is the primary's state while it sends a replica entries from the data log. The follower
-// counts as probed once the first entry is read.
+// catchUp is the primary's state while it sends a replica entries from the data log.
 type catchUp struct {
 	// cursor is nil until the replica has left the in-sync set.
 	cursor EntryCursor
@@ -40,14 +38,10 @@ type catchUp struct {
 	syncAt, unsynced uint64
 }
 
-// newCatchUp returns a catch-up for a replica whose data are at a position, or nil if the data log
-// cannot help it.
-func (m *Machine) newCatchUp(applied Position) *catchUp {
+// mayCatchUpFrom reports whether the data log may help a replica whose data are at a position.
+func (m *Machine) mayCatchUpFrom(applied Position) bool {
 	beforeHistory := m.coverage.began && applied.Epoch < m.coverage.sinceEpoch
-	if m.start.ReadLog == nil || applied.Epoch == 0 || beforeHistory || applied.Number > m.log.base.Number {
-		return nil
-	}
-	return &catchUp{log: history{base: applied, owns: true, scale: m.log.scale}}
+	return m.start.ReadLog != nil && applied.Epoch > 0 && !beforeHistory && applied.Number <= m.log.base.Number
 }
 
 // longestAbsence is how long a primary expects a silent member to return and catch up.
@@ -60,7 +54,7 @@ func (m *Machine) ExpectsCatchUp() bool {
 		return false
 	}
 	return slices.ContainsFunc(m.primary.others, func(f *follower) bool {
-		away := f.silent() && !f.needsFullSync
+		away := f.silent() && !f.lacksEntries()
 		expected := time.Duration(f.missed)*m.options.beat() < longestAbsence
 		return expected && (away || f.catchUp != nil)
 	})
@@ -85,23 +79,21 @@ func (m *Machine) advanceCatchUp(f *follower) {
 	if c.cursor == nil {
 		c.cursor = m.start.ReadLog(c.log.base)
 	}
-	if f.probed {
+	if f.phase == followerCatchingUp {
 		c.log.trim(f.match, 0)
 	}
 	err := m.readAhead(f)
 	switch last := c.log.last(); {
 	case err != nil:
 		m.Marks.Hit(marks.CatchUpFailed)
-		f.dropCatchUp()
-		f.needsFullSync = true
+		m.setPhase(f, followerDiverged)
 		f.unreadable = err.Error()
-	case !f.probed && len(c.log.entries) > 0:
+	case f.phase == followerSearching && len(c.log.entries) > 0:
 		m.Marks.Hit(marks.CatchUpBegun)
-		f.needsFullSync = false
-		m.sendFrom(f, c.log.base.Number, "data log")
-	case f.probed && f.match == last.Number && m.log.has(last):
+		m.sendFrom(f, followerCatchingUp, c.log.base.Number)
+	case f.phase == followerCatchingUp && f.match == last.Number && m.log.has(last):
 		m.Marks.Hit(marks.CatchUpEnded)
-		f.catchUp = nil
+		m.setPhase(f, followerStreaming)
 	}
 }
 
@@ -127,25 +119,4 @@ func (m *Machine) readAhead(f *follower) error {
 		c.unsynced += uint64(len(e.Data)) + entryCost
 	}
 	return nil
-}
-
-// dropCatchUp abandons a catch-up, if any. The replica's next answer is probed again.
-func (f *follower) dropCatchUp() {
-	if f.catchUp != nil {
-		f.catchUp = nil
-		f.probed = false
-		f.parted = nil
-	}
-}
-
-// sendFrom makes the primary send a replica the entries after a number. source names where they
-// come from, unless that is the backlog.
-func (m *Machine) sendFrom(f *follower, number uint64, source string) {
-	f.probed = true
-	f.sent = number
-	f.match = number
-	f.durable = min(f.durable, number)
-	f.resend = resend{stamp: longAgo, slowLink: true} // send at once, to learn whether its log matches
-	m.report(step.PartialSync, f.id, numberField("replica_offset", number), numberField("offset", m.log.last().Number),
-		step.LogField{Name: "source", Value: source})
 }

@@ -43,7 +43,7 @@ func (m *Machine) CheckStep() error {
 		if _, counts := m.counted(f.id); counts && f.fullSync != nil {
 			return fmt.Errorf("replication: member %v gets a full sync, but counts as in sync", f.id)
 		}
-		if _, counts := m.counted(f.id); counts && f.catchUp != nil && f.probed {
+		if _, counts := m.counted(f.id); counts && f.phase == followerCatchingUp {
 			return fmt.Errorf("replication: member %v catches up from the data log, but counts as in sync", f.id)
 		}
 		if f.matched && (f.durable > f.match || f.match > f.sent || f.sent > last.Number) {
@@ -113,9 +113,8 @@ func (m *Machine) String() string {
 		m.Serves(), p.owned, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
 		p.proposing, m.WritesPaused())
 	for _, f := range p.others {
-		fmt.Fprintf(&b, "  member %s boot %d: probed %t, matched %t, match %d, durable %d, sent %d, "+
-			"in full sync %t, needs full sync %t, missed %d\n", short(f.id), f.boot, f.probed, f.matched,
-			f.match, f.durable, f.sent, f.fullSync != nil, f.needsFullSync, f.missed)
+		fmt.Fprintf(&b, "  member %s boot %d: %v, matched %t, match %d, durable %d, sent %d, missed %d\n",
+			short(f.id), f.boot, f.phase, f.matched, f.match, f.durable, f.sent, f.missed)
 	}
 	return b.String()
 }

@@ -29,6 +29,33 @@
 // during a full sync, and it applies its whole log when it becomes the primary. While a script
 // reads its data, it applies nothing ([Machine.DeferApply]).
 //
+// # A follower's phases
+//
+// The primary keeps a follower for each other member, as raft's leader keeps a Progress. Its phase says
+// what the member is sent (follower_phase.go):
+//
+//	          ┌───────────┐     ┌─────────────┐
+//	     ┌───►│ searching ├────►│ catching up ├────┐
+//	     │    └───────────┘     └─────────────┘    ▼
+//	┌────┴────┐                              ┌───────────┐
+//	│ probing │◄────────────────────────────►│ streaming │
+//	└────┬────┘                              └───────┬───┘
+//	     │    ┌──────────┐      ┌─────────┐    ▲     │
+//	     └───►│ diverged │◄────►│ syncing ├────┘     │
+//	          └──────────┘      └─────────┘          │
+//	               ▲   ┌─────────┐   ▲               │
+//	               └──►│ leaving ├───┘               │
+//	                   └─────────┘◄──────────────────┘
+//
+// The member's first answer chooses the way: the backlog has its position, the data log may have it, or
+// neither. A streaming member is probed again if the backlog drops its position, and is leaving if it
+// asks for a full sync. Diverged and leaving differ only in whether the backlog has the position. Both
+// begin a full sync once the member is outside the in-sync set, and a failed one begins again.
+//
+// Three rare transitions are not drawn. A search or a catch-up ends in diverged if it fails, or if the
+// member asks for a full sync. A catch-up returns to probing if late messages have taken the member
+// further. And a member that restarts returns to probing from any phase.
+//
 // # Rules
 //
 // The code cites these rules by number. controls_test.go breaks them one at a time and shows that
@@ -117,6 +144,7 @@
 //	replica.go            a replica: append, apply, take over
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
+//	follower_phase.go     the phases of that progress
 //	in_sync.go            changes to the in-sync set
 //	health.go             the rule of health; a member that stalls or is slow
 //	dispute.go            the voters' verdict on whose fault a wait is

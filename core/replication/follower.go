@@ -30,9 +30,11 @@ type follower struct {
 	// node. After either, it is not set before excusedUntil.
 	timed        bool
 	excusedUntil time.Duration
-	// probed is set once the primary has chosen a position to send from; matched, once the member
-	// confirms that its log matches up to it.
-	probed, matched bool
+	// phase changes only in setPhase.
+	phase followerPhase
+	// matched is set once the member has confirmed that its log matches up to a position from which the
+	// primary sends. Only a restart or a full sync clears it.
+	matched bool
 	// match is the match index: the last entry known to be in the member's log. durable is the last
 	// one that it has stored as its appendfsync policy requires.
 	match, durable uint64
@@ -59,14 +61,11 @@ type follower struct {
 	parted *partedMessage
 	// bursts are the stamps of the beacons that followed the last two bursts of parts, or 0.
 	bursts [2]time.Duration
-	// needsFullSync is set if its log has diverged or is older than the backlog, until a catch-up
-	// has found its position in the data log.
-	needsFullSync bool
-	// catchUp is the catch-up that is about to begin or in progress, if any. unreadable says why
-	// the last one has failed.
+	// catchUp is set in followerSearching and followerCatchingUp. unreadable says why the last one
+	// has failed.
 	catchUp    *catchUp
 	unreadable string
-	// fullSync is the full sync in progress, if any.
+	// fullSync is set in followerSyncing.
 	fullSync *fullSync
 	throttle throttle
 	// syncID identifies the latest full sync, and pages counts the pages sent in it.
@@ -91,7 +90,7 @@ func (f *follower) has(number uint64) bool { return f.matched && f.match >= numb
 // waits reports whether an acknowledgement is outstanding.
 func (f *follower) waits() bool {
 	pagesInFlight := f.fullSync != nil && f.pages > f.fullSync.first
-	return f.probed && (!f.matched || f.sent > f.match || pagesInFlight)
+	return f.getsEntries() && (!f.matched || f.sent > f.match || pagesInFlight)
 }
 
 // followerDeadline returns when the primary next has something to send to a member.
@@ -144,8 +143,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 		// The answer predates this full sync, or the member has part of a full sync that was meant
 		// for an earlier boot.
 		if f.syncID == 0 {
-			f.needsFullSync = true
-			f.dropCatchUp()
+			m.requireFullSync(f)
 		}
 		return
 	}
@@ -153,10 +151,10 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	if f.fullSync == nil || answer.applied.Epoch == 0 {
 		f.reported = answer.applied
 	}
-	if c := f.catchUp; c != nil && f.probed && answer.matched && answer.match > c.log.last().Number {
-		f.dropCatchUp() // late messages have taken the member further
+	if f.phase == followerCatchingUp && answer.matched && answer.match > f.catchUp.log.last().Number {
+		m.setPhase(f, followerProbing) // late messages have taken the member further
 	}
-	if !f.probed && f.fullSync == nil {
+	if !f.getsEntries() {
 		m.probe(f, answer)
 		return
 	}
@@ -193,14 +191,14 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	f.durable = max(f.durable, answer.durable)
 	f.sent = max(f.sent, f.match)
 	f.applied = max(f.applied, answer.applied.Number)
-	sending := f.fullSync
 	pageBytes := f.received(answer.pages, m.log.largeBytes())
+	if f.phase == followerSyncing && f.fullSync.isAcknowledged() {
+		m.reportFullSyncSent(f)
+		m.setPhase(f, followerStreaming)
+		f.resend.slowLink = true // pages are not timed
+	}
 	if f.throttle.on && m.mayThrottle(f) {
 		m.relaxThrottle(f, pageBytes+m.log.since(matchBefore)-m.log.since(f.match))
-	}
-	if f.fullSync != sending {
-		m.reportFullSyncSent(f, sending)
-		f.resend.slowLink = true // pages are not timed
 	}
 	m.commit()
 }
@@ -212,16 +210,33 @@ func (m *Machine) probe(f *follower, answer *message) {
 	if _, inSync := m.shard.InSyncReplica(f.id); inSync && answer.end.Number < m.committed {
 		f.since = f.boot // R8: it has lost committed entries, whatever it claims
 	}
-	switch {
-	case f.catchUp != nil: // the data log is being searched
-	case m.log.has(answer.end):
-		m.sendFrom(f, answer.end.Number, "")
-	case m.log.has(answer.applied):
-		m.sendFrom(f, answer.applied.Number, "")
-	case !f.needsFullSync:
-		f.needsFullSync = true
-		f.catchUp = m.newCatchUp(answer.applied)
+	sending := followerStreaming
+	if f.phase == followerDiverged {
+		sending = followerLeaving
 	}
+	switch {
+	case f.phase == followerSearching:
+	case m.log.has(answer.end):
+		m.sendFrom(f, sending, answer.end.Number)
+	case m.log.has(answer.applied):
+		m.sendFrom(f, sending, answer.applied.Number)
+	case f.phase == followerDiverged:
+	case m.mayCatchUpFrom(answer.applied):
+		m.setPhase(f, followerSearching)
+		f.catchUp = &catchUp{log: history{base: answer.applied, owns: true, scale: m.log.scale}}
+	default:
+		m.setPhase(f, followerDiverged)
+	}
+}
+
+// sendFrom makes the primary send a replica the entries after a number, in a phase.
+func (m *Machine) sendFrom(f *follower, phase followerPhase, number uint64) {
+	m.setPhase(f, phase)
+	f.sent = number
+	f.match = number
+	f.durable = min(f.durable, number)
+	f.resend = resend{stamp: longAgo, slowLink: true} // send at once, to learn whether its log matches
+	m.reportPartialSync(f)
 }
 
 // replicateTo sends a replica the entries and pages that it lacks. A silent replica gets only
@@ -234,18 +249,15 @@ func (m *Machine) replicateTo(f *follower) {
 		f.sent = f.match
 	}
 	_, inBacklog := m.logFor(f).at(f.match)
-	leftBehind := f.probed && !inBacklog
-	syncStalled := f.fullSync != nil && f.silent()
-	if leftBehind || syncStalled {
-		m.Marks.HitIf(f.fullSync != nil, marks.FullSyncAbandoned)
-		if f.fullSync != nil {
-			m.reportFullSyncAbandoned(f)
-		}
-		// Any other replica is probed again, because the data log may have what it lacks.
-		f.needsFullSync = f.needsFullSync || f.fullSync != nil
-		f.stopFullSync()
-		f.probed = false
-		f.parted = nil
+	switch leftBehind := f.getsEntries() && !inBacklog; {
+	case f.phase == followerSyncing && (leftBehind || f.silent()):
+		m.Marks.Hit(marks.FullSyncAbandoned)
+		m.reportFullSyncAbandoned(f)
+		m.setPhase(f, followerDiverged)
+	case leftBehind && f.phase == followerLeaving:
+		m.setPhase(f, followerDiverged)
+	case leftBehind:
+		m.setPhase(f, followerProbing) // the data log may have what it lacks
 	}
 	if f.silent() {
 		f.parted = nil
@@ -254,10 +266,10 @@ func (m *Machine) replicateTo(f *follower) {
 	if f.catchUp != nil {
 		m.advanceCatchUp(f)
 	}
-	if f.needsFullSync && f.catchUp == nil {
+	if f.awaitsFullSync() {
 		m.beginFullSync(f)
 	}
-	if !f.probed {
+	if !f.getsEntries() {
 		return
 	}
 	m.resendIfLost(f)
@@ -335,9 +347,8 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 
 // keepsUp reports whether a replica's log has matched in this epoch and lags only a little. (R7)
 func (m *Machine) keepsUp(f *follower) bool {
-	follows := f.probed && f.matched && f.fullSync == nil && f.catchUp == nil
 	fit := !f.stalled() && !f.heard.leaves()
-	return follows && fit && m.log.since(f.match) <= m.options.Lag/8
+	return f.matched && f.streams() && fit && m.log.since(f.match) <= m.options.Lag/8
 }
 
 const (

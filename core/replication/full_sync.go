@@ -55,9 +55,7 @@ func (m *Machine) beginFullSync(f *follower) {
 	if _, counts := m.counted(f.id); counts {
 		return
 	}
-	if f.fullSync != nil || f.catchUp != nil {
-		m.panicf("member %s already gets a full sync, or entries from the data log", short(f.id))
-	}
+	m.setPhase(f, followerSyncing)
 	m.Marks.Hit(marks.FullSyncBegun)
 	m.reportFullSync(f)
 	m.primary.fullSyncs++
@@ -65,7 +63,7 @@ func (m *Machine) beginFullSync(f *follower) {
 	last := m.log.last().Number
 	*f = follower{
 		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed,
-		heard: f.heard, reported: f.reported, probed: true, match: last, sent: last,
+		heard: f.heard, reported: f.reported, phase: f.phase, match: last, sent: last,
 		syncID: m.primary.fullSyncs, fullSync: &fullSync{pace: step.Pace{Pause: pagePause}, began: m.now},
 		throttle: throttle{notBefore: f.throttle.notBefore},
 	}
@@ -198,8 +196,8 @@ func (f *follower) received(pages uint64, largeBytes int) (bytes uint64) {
 		c.first++
 	}
 	f.pages = max(f.pages, c.first)
-	if c.done && len(c.pages) == 0 {
-		f.fullSync = nil
-	}
 	return bytes
 }
+
+// isAcknowledged reports whether the replica has acknowledged the last page.
+func (c *fullSync) isAcknowledged() bool { return c.done && len(c.pages) == 0 }

@@ -188,9 +188,9 @@ func (m *Machine) measurePrimary() {
 
 // measureReplica updates the health of a replica at each beat.
 func (m *Machine) measureReplica(f *follower) {
-	h, follows := &f.health, f.matched && f.fullSync == nil
-	m.measureDisk(f, follows)
-	streams := follows && f.catchUp == nil
+	h := &f.health
+	m.measureDisk(f)
+	streams := f.hasSameHistory() && f.catchUp == nil
 	isLarge := m.log.since(f.match) > maxPromptBytes || m.syncBeats(m.log.since(f.durable)) > beats
 	if isLarge {
 		f.excusedUntil = m.now + m.options.Lease
@@ -224,10 +224,10 @@ func (m *Machine) measureReplica(f *follower) {
 
 // measureDisk counts a beat against a replica's disk only if a new answer shows the wait. Otherwise
 // the acknowledgement may be stuck in the network.
-func (m *Machine) measureDisk(f *follower, follows bool) {
+func (m *Machine) measureDisk(f *follower) {
 	d := &f.health.disk
 	switch {
-	case !follows || f.durable == f.match:
+	case !f.hasSameHistory() || f.durable == f.match:
 		d.wait = 0
 	case f.confirmed >= f.measuredAt:
 		d.wait++
@@ -235,7 +235,7 @@ func (m *Machine) measureDisk(f *follower, follows bool) {
 	}
 	d.onBeat(f.heard.fitness == Impaired)
 	limit := m.syncBeats(m.log.since(f.durable) - m.log.since(f.match))
-	isBehind := follows && f.durable < m.acknowledged(f.match)
+	isBehind := f.hasSameHistory() && f.durable < m.acknowledged(f.match)
 	if isBehind && !m.hasSubstitute(f) {
 		limit += patienceBeats - beats
 	}

@@ -62,7 +62,7 @@ func primaryWithReplicas(t *testing.T, count int) (*Machine, []*follower) {
 		primary: &primaryState{owned: true},
 	}
 	for _, id := range ids[1 : count+1] {
-		m.primary.others = append(m.primary.others, &follower{id: id, boot: 1, probed: true, matched: true, confirmed: 1})
+		m.primary.others = append(m.primary.others, &follower{id: id, boot: 1, phase: followerStreaming, matched: true, confirmed: 1})
 	}
 	return m, m.primary.others
 }
@@ -195,7 +195,7 @@ func TestProbationEndsWhenTheReplicaIsNeeded(t *testing.T) {
 }
 
 func primaryWithOneReplica(inSync bool) (*Machine, *follower) {
-	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, probed: true, matched: true, confirmed: 1}
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, confirmed: 1}
 	m := &Machine{
 		start: Start{Self: self}, options: DefaultOptions(),
 		shard:   topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},

@@ -65,7 +65,7 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 				next = append(next, listed)
 			}
 		// R8: it lacks entries that it should have, so it leaves the set however few remain.
-		case f.needsFullSync || (f.boot > 0 && listed.Boot < f.since):
+		case f.lacksEntries() || (f.boot > 0 && listed.Boot < f.since):
 		case m.releases(f), f.stalled(), m.lags(f) && (m.async || m.hasSubstitute(f)):
 			lagging = append(lagging, f.renew(listed))
 		case m.slowsShard(f):
@@ -103,7 +103,7 @@ func (m *Machine) hasPromptSubstitute(f *follower) bool {
 // substitutes reports whether another replica could replace f, and stays in sync.
 func (m *Machine) substitutes(other, f *follower) bool {
 	keepsUp := other.missed <= 1 && !other.stalled() && !m.lags(other)
-	stays := keepsUp && !other.heard.leaves() && !other.needsFullSync
+	stays := keepsUp && !other.heard.leaves() && !other.lacksEntries()
 	return stays && m.couldReplace(other, f)
 }
 

@@ -43,7 +43,7 @@ func TestAMemberJoinsOnlyAfterAnsweringInTheCurrentRevision(t *testing.T) {
 // A sole member below the minimum commits nothing, but tells a migration that its entries are
 // durable. A failover to a member that has joined without them would lose the migrated keys.
 func TestAMemberJoinsOnlyWithTheEntriesOfASoleMember(t *testing.T) {
-	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, probed: true, matched: true, steady: steadyBeats, confirmed: 1}
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, steady: steadyBeats, confirmed: 1}
 	m := &Machine{
 		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}},
 		primary: &primaryState{owned: true, others: []*follower{f}},
@@ -87,7 +87,7 @@ func TestAReadDoesNotWaitForAMemberThatHasLeft(t *testing.T) {
 // The answer of a member that cannot join must not commit a write that the primary has not logged,
 // because the primary would restart without it and claim to have lost nothing.
 func TestAMemberThatCannotJoinCommitsNothing(t *testing.T) {
-	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, probed: true, matched: true, steady: steadyBeats, awaited: true}
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, steady: steadyBeats, awaited: true}
 	m := &Machine{
 		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}},
 		primary: &primaryState{owned: true, others: []*follower{f}},

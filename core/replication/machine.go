@@ -502,9 +502,8 @@ func (m *Machine) Followers() (followers []Follower) {
 		if f.boot > 0 && !f.silent() {
 			// confirmed is longAgo before the first answer, and a stamp may be ahead of the clock.
 			heardAt := min(max(f.confirmed, m.start.Now), m.now)
-			follows := f.matched && f.fullSync == nil
 			followers = append(followers, Follower{
-				Node: f.id, Has: f.match, Follows: follows, Silence: m.now - heardAt,
+				Node: f.id, Has: f.match, Follows: f.hasSameHistory(), Silence: m.now - heardAt,
 			})
 		}
 	}

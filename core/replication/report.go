@@ -95,7 +95,7 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 			" in which it is not"
 	case f.catchUp != nil:
 		return "the backlog no longer has the writes that it missed"
-	case f.needsFullSync:
+	case f.lacksEntries():
 		return "it needs a full sync"
 	}
 	return "it lags by " + strconv.FormatUint(m.log.lag(f.match), 10) + " bytes"
@@ -190,6 +190,15 @@ func (m *Machine) reportInSync(before *topology.Shard) {
 	}
 }
 
+// reportPartialSync reports the position from which a replica continues.
+func (m *Machine) reportPartialSync(f *follower) {
+	source := step.LogField{Name: "source"}
+	if f.phase == followerCatchingUp {
+		source.Value = "data log"
+	}
+	m.report(step.PartialSync, f.id, numberField("replica_offset", f.match), numberField("offset", m.log.last().Number), source)
+}
+
 // reportFullSync reports why a replica cannot continue from the log.
 func (m *Machine) reportFullSync(f *follower) {
 	kind, why := step.FullSyncReplaces, "its log has diverged from the primary's"
@@ -209,9 +218,9 @@ func (m *Machine) reportFullSync(f *follower) {
 }
 
 // reportFullSyncSent reports that a replica has acknowledged the last page of a full sync.
-func (m *Machine) reportFullSyncSent(f *follower, sent *fullSync) {
+func (m *Machine) reportFullSyncSent(f *follower) {
 	m.report(step.FullSyncSent, f.id, step.LogField{
-		Name: "took", Value: (m.now - sent.began).Round(time.Millisecond).String(),
+		Name: "took", Value: (m.now - f.fullSync.began).Round(time.Millisecond).String(),
 	})
 }
 

@@ -24,7 +24,8 @@ func primaryWithLink(t *testing.T) (*Machine, *follower, *partCounter) {
 	m.node = node
 	m.now = time.Minute
 	m.primary.stamp = m.now
-	m.sendFrom(replicas[0], 0, "")
+	replicas[0].phase = followerProbing
+	m.sendFrom(replicas[0], followerStreaming, 0)
 	return m, replicas[0], node
 }
 

@@ -108,7 +108,7 @@ func (m *Machine) changeHoldsUpSuccessor() bool {
 // blocksCommits reports whether nothing commits until the in-sync set has changed for a member.
 func (m *Machine) blocksCommits(f *follower) bool {
 	listed, counts := m.counted(f.id)
-	storesNothing := f.stalled() || f.needsFullSync || f.heard.fitness == Stalled
+	storesNothing := f.stalled() || f.lacksEntries() || f.heard.fitness == Stalled
 	return counts && (storesNothing || listed.Boot < f.boot)
 }
 

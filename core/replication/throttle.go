@@ -74,8 +74,8 @@ func (m *Machine) SlowsWritesFor(member wire.NodeID) bool {
 func (m *Machine) mayThrottle(f *follower) bool {
 	_, inSync := m.shard.InSyncReplica(f.id)
 	_, inBacklog := m.log.at(f.match)
-	follows := f.probed && inBacklog && f.catchUp == nil && !f.stalled()
-	return follows && !inSync && !m.async && !m.hasSubstitute(f)
+	usesBacklog := inBacklog && (f.streams() || f.phase == followerSyncing)
+	return usesBacklog && !f.stalled() && !inSync && !m.async && !m.hasSubstitute(f)
 }
 
 // isNearlyInSync reports whether a replica lacks so little that commits can wait for it (see await).
