@@ -38,7 +38,7 @@ func TestSuccessorLearnsOfCommitsButGrantsNoLease(t *testing.T) {
 		m, _ := replicaOfOnePrimary(true)
 		m.now = time.Minute
 		m.replica.match = m.log.last().Number
-		m.replica.proposing = true
+		m.replica.takeover = takeoverAutomatic
 		m.handlePrimary(1, &message{kind: messageBeacon, stamp: stamp, committed: m.replica.match})
 		if m.committed != m.replica.match {
 			t.Errorf("stamp %v: the commit point is %d, want %d", stamp, m.committed, m.replica.match)
@@ -59,7 +59,7 @@ func TestSuccessorLimitsWhatItTakesAsCommitted(t *testing.T) {
 		m, _ := replicaOfOnePrimary(true)
 		m.replica.match = matched
 		m.replica.primaryBoot = c.latestBoot
-		m.replica.proposing = true
+		m.replica.takeover = takeoverAutomatic
 		m.handlePrimary(c.boot, &message{kind: messageBeacon, committed: matched + 1})
 		if m.committed != c.want {
 			t.Errorf("after a notice from %s, the commit point is %d, want %d", name, m.committed, c.want)

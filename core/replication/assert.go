@@ -113,7 +113,7 @@ func (m *Machine) assertFollowsPrimary() {
 	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
 	m.assert(m.replica.primaryBoot == serving.Boot,
 		"the log changes only while the epoch's boot %d is the primary's latest (R9)", serving.Boot)
-	m.assert(!m.replica.proposing, "a replica that proposes itself ignores the old primary (R6)")
+	m.assert(!m.replica.proposes(), "a replica that proposes itself ignores the old primary (R6)")
 	m.assert(m.promised == m.now && m.replica.ackDue, "a message with data is answered, and begins a grace period (R6)")
 }
 
@@ -137,15 +137,16 @@ func (m *Machine) assertProposal(change *topology.Reconfigure) {
 
 func (m *Machine) assertTakeover(change *topology.Reconfigure) {
 	r := &m.replica
-	m.assert(r.proposing && change.Primary == m.start.Self, "a replica proposes only itself, and then ignores the old primary (R6)")
+	m.assert(r.proposes() && change.Primary == m.start.Self, "a replica proposes only itself, and then ignores the old primary (R6)")
 	if change.Unclean {
 		m.assert(!m.incomplete, "incomplete data never replace a shard's")
 		return
 	}
 	graceIsOver := !m.passive && m.now >= m.promised+m.options.Grace
-	m.assert(graceIsOver || r.yielded || r.forcing, "a replica takes over unasked only after the grace period (R5)")
+	m.assert(graceIsOver || r.yield != notYielded || r.takeover == takeoverForced,
+		"a replica takes over unasked only after the grace period (R5)")
 	keepsMinimum := len(change.InSync) >= min(m.options.Minimum, len(m.shard.InSync))
-	m.assert(keepsMinimum || r.primaryLostLog, "the old primary stays in a set that would be too small without it (R2)")
+	m.assert(keepsMinimum || r.yield == yieldedShortLog, "the old primary stays in a set that would be too small without it (R2)")
 	for _, next := range change.InSync {
 		listed, inSync := m.shard.InSyncReplica(next.Node)
 		renews := next == m.self() && m.complete()
@@ -216,7 +217,7 @@ func (m *Machine) assertFollowed(before beforeFollow) {
 	}
 	if p == nil {
 		r := &m.replica
-		m.assert(!newEpoch || (!r.matched && !r.proposing && !r.yielded), "a replica begins each epoch unmatched (R1)")
+		m.assert(!newEpoch || (!r.matched && !r.proposes() && r.yield == notYielded), "a replica begins each epoch unmatched (R1)")
 		return
 	}
 	for _, f := range p.others {

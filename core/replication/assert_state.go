@@ -32,8 +32,8 @@ func (m *Machine) assertReplica() {
 	m.assert(m.overdue.after <= last, "an overdue sync covers only entries of the log, not %d", m.overdue.after)
 	m.assert(r.ackedPages <= r.pages && (r.syncID > 0) == (r.pages > 0), "the %d acknowledged pages belong to a full sync", r.ackedPages)
 	m.assert(r.syncID == 0 || r.matched, "a full sync makes the log match")
-	m.assert(r.stamp == 0 || r.yielded || m.promised >= m.announcedAt, "each beacon begins a grace period, which only a yield ends (R6)")
-	m.assert(!r.forcing && !r.offered, "a takeover is forced or offered only while it is proposed")
+	m.assert(r.stamp == 0 || r.yield != notYielded || m.promised >= m.announcedAt,
+		"each beacon begins a grace period, which only a yield ends (R6)")
 	m.assert(!r.unwritten || r.ackDue, "an answer that waits for the data log is still due")
 	if r.ackDue && !r.unwritten {
 		m.assert(!m.mayAnswer() || m.fitness == Stalled, "an answer that is due is sent in the same step")

@@ -65,7 +65,7 @@ func (m *Machine) AwaitsProposal() bool {
 	if m.primary != nil {
 		return m.primary.proposing
 	}
-	return (m.replica.proposing && !m.bootReused) || m.migration.proposing
+	return (m.replica.proposes() && !m.bootReused) || m.migration.proposing
 }
 
 // Shard returns the node's shard in the last configuration given to Follow. The caller must not
@@ -106,7 +106,7 @@ func (m *Machine) String() string {
 		r := &m.replica
 		fmt.Fprintf(&b, "  replica of %s: matched %t up to %d, full sync %d page %d, quiet for %d beats, "+
 			"yielded %t, proposing itself %t\n", short(m.shard.Primary), r.matched, r.match,
-			r.syncID, r.pages, r.quiet, r.yielded, r.proposing)
+			r.syncID, r.pages, r.quiet, r.yield != notYielded, r.proposes())
 		return b.String()
 	}
 	fmt.Fprintf(&b, "  primary: serves %t, owns its epoch %t, in sync %s, joining %s, proposing %t, writes paused %t\n",

@@ -29,6 +29,14 @@
 // during a full sync, and it applies its whole log when it becomes the primary. While a script
 // reads its data, it applies nothing ([Machine.DeferApply]).
 //
+// # A replica's states
+//
+// A replica follows its primary, or has proposed to take over for one of five reasons (takeover.go):
+//
+//	┌───────────┐ the primary is silent, yields or offers its ┌───────────┐ committed ┌─────────┐
+//	│ following ├── role; an operator asks; see give_up.go ──►│ proposing ├──────────►│ primary │
+//	└───────────┘◄────── refused, lost or superseded ─────────┴───────────┘           └─────────┘
+//
 // # A follower's phases
 //
 // The primary keeps a follower for each other member, as raft's leader keeps a Progress. Its phase says
@@ -141,7 +149,8 @@
 //
 //	node.go               the interface to the node
 //	machine.go            the state common to both roles
-//	replica.go            a replica: append, apply, take over
+//	replica.go            a replica: append, apply, and count the primary's silence
+//	takeover.go           why and how a replica proposes itself
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
 //	follower_phase.go     the phases of that progress

@@ -34,11 +34,7 @@ func (m *Machine) replaceLostPrimary() {
 	if !restarted || !m.givesUp(m.shard.Primary) {
 		return
 	}
-	r := &m.replica
-	r.proposing = true
-	if !m.propose(listed, m.inSyncSet(), false, func(bool) { r.proposing = false }) {
-		r.proposing = false
-	}
+	m.proposeTakeover(takeoverAfterRestart, listed, m.inSyncSet(), nil)
 }
 
 // reportGivenUp names the members without which a restarted primary chooses the longest log.

@@ -181,11 +181,9 @@ func (m *Machine) Force() error {
 		return ErrIsPrimary
 	case !m.complete():
 		return ErrNotInSync
-	case !r.proposing:
+	case !r.proposes():
 		m.Marks.Hit(marks.FailoverForced)
-		r.forcing = true
-		m.takeOver()
-		r.forcing = false
+		m.takeOver(takeoverForced)
 	}
 	return nil
 }
@@ -203,19 +201,8 @@ func (m *Machine) TakeOver() error {
 		return ErrIncomplete
 	}
 	m.estimateLoss()
-	if !m.proposeAlone() {
+	if !m.proposeAlone(takeoverUnclean) {
 		return ErrNotDecidable
 	}
 	return nil
-}
-
-// proposeAlone proposes a replica as the primary and the whole in-sync set, and reports whether it
-// could.
-func (m *Machine) proposeAlone() bool {
-	m.replica.proposing = true
-	proposed := m.propose(m.self(), []topology.InSyncReplica{m.self()}, true, func(bool) { m.replica.proposing = false })
-	if !proposed {
-		m.replica.proposing = false
-	}
-	return proposed
 }

@@ -233,7 +233,7 @@ func (m *Machine) forget() {
 func (m *Machine) onRevised(before uint64) {
 	if m.shard.Revision != before {
 		m.proposal++ // a proposal for another revision can no longer succeed
-		m.replica.proposing = false
+		m.replica.takeover = noTakeover
 		m.Marks.HitIf(m.primary != nil, marks.InSyncChanged)
 		if m.primary != nil {
 			m.primary.proposing = false
@@ -478,7 +478,7 @@ func (m *Machine) KnownEnd() uint64 { return max(m.announced, m.log.last().Numbe
 // TakesOver reports whether a takeover is pending: the primary has yielded to this node, or the
 // node has proposed itself.
 func (m *Machine) TakesOver() bool {
-	return m.primary == nil && (m.replica.yielded || m.replica.proposing)
+	return m.primary == nil && (m.replica.yield != notYielded || m.replica.proposes())
 }
 
 // Follower is the primary's view of another member.
@@ -531,7 +531,7 @@ const maxKept = 1 << 20
 func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSyncReplica, unclean bool, done func(committed bool)) bool {
 	m.proposal++
 	m.spoke = true
-	m.recordReasons(inSync, unclean)
+	m.recordReasons(inSync)
 	number := m.proposal
 	change := topology.Reconfigure{
 		Shard: m.shard.ID, Epoch: m.shard.Epoch, Revision: m.shard.Revision, Primary: primary.Node,

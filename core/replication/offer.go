@@ -67,7 +67,5 @@ func (m *Machine) handleOffer(offer *message) {
 	if m.start.SyncLog != nil && !m.start.SyncLog() {
 		return
 	}
-	r.offered = true
-	m.proposeAlone()
-	r.offered = false
+	m.proposeAlone(takeoverOffered)
 }

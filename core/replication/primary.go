@@ -112,6 +112,7 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 	}
 	m.updateFollowers()
 	m.commit()
+	m.limitUncommitted()
 }
 
 // keepServing begins the next epoch of a boot that is serving. No other member can have served in
@@ -305,6 +306,7 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 	if m.alone() {
 		m.commit()
 	}
+	m.limitUncommitted()
 	return p
 }
 
@@ -348,6 +350,7 @@ func (m *Machine) commit() {
 		}
 		m.committed = to
 		p.committedAt = m.now
+		m.limitUncommitted()
 		m.trim()
 	}
 }
@@ -435,18 +438,15 @@ func (m *Machine) WritesPaused() bool {
 	if p == nil {
 		return false
 	}
-	switch uncommitted := m.log.since(m.committed); {
-	case uncommitted > 2*m.options.Lag:
-		p.paused = true
-	case uncommitted <= m.options.Lag:
-		p.paused = false
-	}
-	for _, f := range p.others {
-		if f.throttle.debt > 0 {
-			return true
-		}
-	}
-	return p.paused || !p.successor.IsZero() || p.aside.active()
+	isThrottled := slices.ContainsFunc(p.others, func(f *follower) bool { return f.throttle.debt > 0 })
+	return p.paused || isThrottled || !p.successor.IsZero() || p.aside.active()
+}
+
+// limitUncommitted is called when the log or the commit point has advanced. It pauses writes from twice
+// Options.Lag until half of that is left.
+func (m *Machine) limitUncommitted() {
+	p, uncommitted := m.primary, m.log.since(m.committed)
+	p.paused = uncommitted > 2*m.options.Lag || (p.paused && uncommitted > m.options.Lag)
 }
 
 // Enough reports whether the in-sync members that can store entries number at least wanted and at

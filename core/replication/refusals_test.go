@@ -155,7 +155,7 @@ func TestMessagesOfAnEarlierBootAreIgnored(t *testing.T) {
 	replica, node := replicaOfOnePrimary(true)
 	replica.shard.Starts[0] = 2
 	replica.handleYield(1, &message{kind: messageYield, stamp: 1})
-	if replica.replica.yielded || node.proposals > 0 {
+	if replica.replica.yield != notYielded || node.proposals > 0 {
 		t.Error("the replica heeds an earlier boot of its primary")
 	}
 }

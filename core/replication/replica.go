@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/topology"
 )
 
 // replica is a replica's state. It is reset in each epoch, except for what Follow keeps.
@@ -51,15 +50,9 @@ type replica struct {
 	abandoned bool
 	// beatAt is the time of the next beat.
 	beatAt time.Duration
-	// yielded is set if the primary has given up its role and its lease. primaryLostLog is set if
-	// it did so because it may have lost entries.
-	yielded, primaryLostLog bool
-	// proposing is set while the node's proposal to take over is pending.
-	proposing bool
-	// forcing is set while Force makes that proposal.
-	forcing bool
-	// offered is set while handleOffer makes it.
-	offered bool
+	// yield lasts until the primary's next beacon.
+	yield    yield
+	takeover takeover
 	// told is the standing that the primary is assumed to have.
 	told standing
 	// primaryBoot is the latest boot of the primary that has sent a message.
@@ -73,7 +66,7 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r := &m.replica
 	r.primaryBoot = max(r.primaryBoot, boot)
 	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
-	if r.proposing {
+	if r.proposes() {
 		// R6: ignore the old primary until the outcome is known or cannot be learned. Its commit
 		// point holds whatever the outcome, and this node's readers need it.
 		if boot == serving.Boot && boot == r.primaryBoot {
@@ -115,7 +108,7 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r.stamp = max(r.stamp, message.stamp)
 	r.ackDue = true
 	m.hearPrimary()
-	r.yielded = false
+	r.yield = notYielded
 	r.abandoned = false
 	if m.announcements > 0 && m.Silence() > m.options.Lease {
 		r.resumedUntil = m.now + m.options.beat()
@@ -344,9 +337,11 @@ func (m *Machine) advanceReplica() {
 	// removed it from the set by now.
 	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
 	isDue := !waiting && !m.awaitsRestart() && m.votersBlame(m.shard.Primary, m.waitForPrimary())
-	if !r.proposing && m.complete() && (r.yielded || isDue) {
-		m.takeOver()
-	} else if !r.proposing && !waiting {
+	switch {
+	case r.proposes():
+	case m.complete() && (r.yield != notYielded || isDue):
+		m.takeOver(takeoverAutomatic)
+	case !waiting:
 		m.replaceLostPrimary()
 	}
 }
@@ -403,72 +398,4 @@ func (m *Machine) answer() {
 		m.reportUnsynced(&answer)
 	}
 	m.send(m.shard.Primary, &answer)
-}
-
-// handleYield processes a primary's offer to step down. The primary has given up the lease that
-// this node's answers granted, so there is usually no grace period to wait for.
-func (m *Machine) handleYield(boot uint64, message *message) {
-	r := &m.replica
-	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
-	if boot < serving.Boot || (boot == serving.Boot && message.stamp < r.stamp) {
-		return // stale: this node has answered a later beacon
-	}
-	if m.revert("the primary has restarted, and may have lost writes") {
-		return // an answer would let it choose a shorter log
-	}
-	if !m.complete() {
-		r.ackDue = true // the primary compares the logs of all members
-		if !m.inSync() {
-			m.estimateLoss() // this one may be the longest
-		}
-		return
-	}
-	// R6: a primary that restarted before it committed anything may not have waited for the lease
-	// of its predecessor to end.
-	if boot == serving.Boot || m.CommittedAt().Epoch == m.shard.Epoch {
-		m.promised = longAgo
-	}
-	r.yielded = true
-	r.primaryLostLog = message.since > serving.Boot
-	r.beatAt = m.now
-	m.Marks.HitIf(r.primaryLostLog, marks.RestartYielded)
-}
-
-// takeOver proposes this node as the primary. The old primary stays in the set if it yielded with
-// its log intact, or if too few members would remain. Commits then wait for it as for any in-sync
-// replica. (R2, R6)
-func (m *Machine) takeOver() {
-	if !m.complete() {
-		m.panicf("a replica that may lack acknowledged writes takes over")
-	}
-	r := &m.replica
-	var rest []topology.InSyncReplica
-	all := m.inSyncSet()
-	for i := range all {
-		if all[i].Node == m.start.Self {
-			all[i] = m.self()
-		}
-		if all[i].Node != m.shard.Primary {
-			rest = append(rest, all[i])
-		}
-	}
-	if r.primaryLostLog || (!r.yielded && len(rest) >= m.options.Minimum) {
-		all = rest
-	}
-	m.Marks.HitIf(!r.forcing, marks.TakeoverProposed)
-	r.abandoned = r.abandoned || r.quiet > beats
-	r.quiet = 0
-	r.proposing = true
-	m.estimateLoss()
-	proposed := m.propose(m.self(), all, false, func(committed bool) {
-		r.proposing = false
-		if !committed {
-			m.Marks.Hit(marks.TakeoverFailed)
-			// Retry soon, but leave a whole beat to hear the primary.
-			r.quiet = m.options.quietBeats() + m.delayBeats() - 2
-		}
-	})
-	if !proposed {
-		r.proposing = false
-	}
 }

@@ -41,9 +41,9 @@ func numberField(name string, value uint64) step.LogField {
 }
 
 // recordReasons notes why the node proposes an in-sync set.
-func (m *Machine) recordReasons(inSync []topology.InSyncReplica, unclean bool) {
+func (m *Machine) recordReasons(inSync []topology.InSyncReplica) {
 	if m.primary == nil {
-		m.reasons.takeover = m.whyTakeOver(unclean)
+		m.reasons.takeover = m.whyTakeOver()
 		return
 	}
 	for _, f := range m.primary.others {
@@ -62,17 +62,17 @@ func (r *reasons) removal(member wire.NodeID) string {
 	return ""
 }
 
-func (m *Machine) whyTakeOver(unclean bool) string {
+func (m *Machine) whyTakeOver() string {
 	switch r := &m.replica; {
-	case r.offered:
+	case r.takeover == takeoverOffered:
 		return "the primary's disk has failed, and it handed over"
-	case unclean:
+	case r.takeover == takeoverUnclean:
 		return "an operator ran CLUSTER FAILOVER TAKEOVER"
-	case r.yielded && r.primaryLostLog:
+	case r.yield == yieldedShortLog:
 		return "the primary restarted and may have lost writes"
-	case r.yielded:
+	case r.yield == yieldedIntact:
 		return "the primary handed over"
-	case r.forcing:
+	case r.takeover == takeoverForced:
 		return "an operator ran CLUSTER FAILOVER FORCE"
 	}
 	return "the primary was silent for " + m.Silence().Round(10*time.Millisecond).String()
