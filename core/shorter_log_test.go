@@ -84,7 +84,7 @@ func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
 				records, data := slices.Clone(g.nodes[0].records), slices.Clone(g.nodes[0].data)
 				for range restarts {
 					g.kill(0)
-					g.pass(5)
+					g.pass(12) // restarts in quick succession would cost it its role
 				}
 				g.writeKeys("v")
 				if !inSync {
@@ -114,7 +114,7 @@ func TestOldCopyIsNotIntactAfterIdleBoots(t *testing.T) {
 				records, data := slices.Clone(g.nodes[node].records), slices.Clone(g.nodes[node].data)
 				for range 2 {
 					g.kill(node)
-					g.pass(3)
+					g.pass(12) // restarts in quick succession would cost a primary its role
 				}
 				g.must(0, "SET a 1", replyOK)
 				g.mute[0], g.mute[1] = true, true

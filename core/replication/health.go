@@ -21,7 +21,7 @@ import (
 //	a replica          leaves the in-sync set                 leaves if a prompt one remains
 //	the primary        stands aside (stand_aside.go)          hands over if it has two replicas
 //
-// A replica also counts the time in which its primary does not serve. If that makes the primary slow, it
+// A replica also counts the time for which its primary does not serve after a start. If that makes the primary slow, it
 // loses its role at its next restart (restart.go).
 //
 // A stall counts as a wait of one lease, so a second one makes the replica slow. It then rejoins only
@@ -174,17 +174,19 @@ func (m *Machine) measureSelf() {
 	}
 }
 
-// measurePrimary updates a replica's record of its primary at each beat. A primary announces no commit
-// point until it serves.
+// measurePrimary updates a replica's record of its primary at each beat. The silence of one that has
+// served does not count, because a failover ends that.
 func (m *Machine) measurePrimary() {
-	r := &m.replica
-	// The beats of two nodes are not aligned.
-	if serves := r.unheard <= 2 && m.announced > 0; serves {
-		r.primaryHealth.record(1, 0)
-	} else {
-		r.primaryHealth.record(1, 1)
+	waited := 0
+	if m.awaitsService() {
+		waited = 1
 	}
+	m.replica.primaryHealth.record(1, waited)
 }
+
+// awaitsService reports whether a replica's primary did not serve yet when it last spoke. It announces no
+// commit point until then.
+func (m *Machine) awaitsService() bool { return m.announcements > 0 && m.announced == 0 }
 
 // measureReplica updates the health of a replica at each beat.
 func (m *Machine) measureReplica(f *follower) {

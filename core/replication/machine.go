@@ -198,8 +198,10 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	// before, so do not wait for its next beat.
 	next := replica{beatAt: now + m.options.beat(), ackDue: shard.ID == before.ID && m.inSync()}
 	if shard.ID == before.ID && shard.Primary == before.Primary {
-		next.beatAt = m.replica.beatAt
 		next.primaryHealth = m.replica.primaryHealth
+		if m.awaitsService() {
+			next.beatAt = m.replica.beatAt // or restarts within a beat would never be counted
+		}
 	}
 	m.replica = next
 }
