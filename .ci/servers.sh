@@ -38,25 +38,26 @@ upgrade_from() {
 # tests cannot show a broken program, because a change adapts them.
 check_compatible() {
   local old=$scratch/last-release binary=$scratch/bin/embernode cli=cmd/embernode/internal/cli
+  local tests=cmd/embernode/internal/realnodetest
   local skipped=$other_tests name reason failed=0
   need_redis
   need_namespaces
   mkdir "$old"
   git archive "$last_release" | tar -x -C "$old"
   while read -r name reason; do
-    if [[ -z $reason ]] || ! grep -rqF "func ${name%%/*}(" "$old/$cli" "$old/integration/e2e"; then
+    if [[ -z $reason ]] || ! grep -rqF "func ${name%%/*}(" "$old/$tests" "$old/integration/e2e"; then
       echo "may-fail.txt: $name lacks a reason, or is no test of $last_release"
       return 1
     fi
     skipped+="|^$name\$"
   done < <(grep -vE '^(#|$)' .ci/last-release/may-fail.txt)
   go build -o "$binary" ./cmd/embernode
-  sed -i 's/^func run(/func replacedRun(/' "$old/$cli/cli.go"
+  sed -i 's/^func Run(/func replacedRun(/' "$old/$cli/cli.go"
   cp core/version.go "$old/core" # the tests compare the binary's version with it
   cp .ci/last-release/new_binary.go "$old/$cli"
   # With the flags of the section upgrade, the build cache applies although the directory is new.
   local flags=(-trimpath "-gcflags=$(go list -m)/...=-dwarf=false -l" -count=1 -timeout 20m -skip "$skipped")
-  go test -C "$old" "${flags[@]}" -ldflags "-X $(go list -m)/$cli.newBinary=$binary" "./$cli" || failed=1
+  go test -C "$old" "${flags[@]}" -ldflags "-X $(go list -m)/$cli.newBinary=$binary" "./$tests" || failed=1
   EMBER_E2E_BINARY=$binary go test -C "$old/integration" "${flags[@]}" ./e2e || failed=1
   return $failed
 }

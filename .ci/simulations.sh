@@ -89,14 +89,15 @@ sweep_and_save() {
 }
 
 # check_mutants checks that the simulator catches a few planted bugs that almost any seed shows, so
-# that chance cannot fail a change, and the four that porcupine must catch alone. With CI_ALL it hunts all
-# bugs, and replays the saved runs with those that they name. It also tries many variants of each saved run,
+# that chance cannot fail a change, the four that porcupine must catch alone, and the wrong
+# redirects. With CI_ALL it hunts all bugs, and replays the saved runs with those that they name. It also tries many variants of each saved run,
 # because bugs lie close together.
 check_mutants() {
   use_only_go
   if [[ -z ${CI_ALL:-} ]]; then
     go run ./sim/mutants --only "$common_bugs,$porcupine_bugs" --seeds "$hunted_seeds"
     go run ./sim/mutants --only replica-serves-stale-read --seeds "$stale_read_seeds"
+    go run ./sim/mutants --only 'redirect-*' --seeds 3..3 # the README's run
     return
   fi
   run_tests -count=1 -timeout 30m ./sim/scenarios -run TestSavedRuns -variants 100

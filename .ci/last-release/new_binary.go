@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// check_compatible copies this file into the last release's package cli, whose tests then run the
-// new binary wherever they would run their own code.
+// check_compatible copies this file into the last release's package cli. The tests of real nodes then
+// run the new binary wherever they would run their own code.
 
 // newBinary is set by the linker, because some tests clear the environment.
 var newBinary string
@@ -21,8 +21,8 @@ func init() {
 	}
 }
 
-// run replaces the function with which the tests run a command line in their own process.
-func run(args []string, stdout, stderr io.Writer) int {
+// Run replaces the function with which the tests run a command line in their own process.
+func Run(args []string, stdout, stderr io.Writer) int {
 	command := exec.Command(newBinary, args...)
 	command.Stdout, command.Stderr = stdout, stderr
 	err := command.Run()
