@@ -20,12 +20,11 @@ type kind struct {
 	duration time.Duration
 }
 
-// kinds has the kinds of run. Those after the first three lines reach code that a mix rarely or never
+// kinds has the kinds of run. Those after the first two lines reach code that a mix rarely or never
 // does, and are cut short so that they cost less than one.
 var kinds = []kind{
-	{299, "", 0}, {20, "one-fault", 0}, {15, "refusals", 0}, {20, "sessions", 0}, {20, "old-copy", 0}, {20, "failed-disk", 0},
-	{231, "trials", 0}, {20, "one-fault", 0},
-	{100, "drills", 0}, {15, "lifetime", shortLifetime}, {20, "long-faults", 0}, {40, "unusual-states", 0},
+	{299, "", 0}, {40, "one-fault", 0}, {15, "refusals", 0}, {20, "sessions", 0}, {20, "old-copy", 0}, {20, "failed-disk", 0},
+	{231, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime}, {20, "long-faults", 0}, {40, "unusual-states", 0},
 
 	{12, "meetings", 10 * sec}, {9, "formation", 20 * sec}, {3, "bootstrap", 10 * sec}, {6, "config-race", 15 * sec},
 	{3, "returns", 8 * sec}, {3, "moving", 15 * sec}, {15, "rumours", 15 * sec},
