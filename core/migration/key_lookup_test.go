@@ -123,28 +123,26 @@ func TestKeyInTransitIsNotAbsent(test *testing.T) {
 }
 
 // A target keeps a bounded number of lookups, and a command that finds no room retries.
-func TestLookupsAreBounded(test *testing.T) {
-	rapid.Check(test, func(t *rapid.T) {
-		w := newWorld(t)
-		w.toggle()
-		to := w.nodes[wire.NodeID(target)]
-		for i := range maxLookups + 10 {
-			if until, waits := to.Locate(Clock{Now: w.now}, testSlot, fmt.Appendf(nil, "{k}%d", i)); !waits || until <= w.now {
-				t.Fatalf("lookup %d: waits %t until %v", i, waits, until)
-			}
+func TestLookupsAreBounded(t *testing.T) {
+	w := newWorld(t)
+	w.toggle()
+	to := w.nodes[wire.NodeID(target)]
+	for i := range maxLookups + 10 {
+		if until, waits := to.Locate(Clock{Now: w.now}, testSlot, fmt.Appendf(nil, "{k}%d", i)); !waits || until <= w.now {
+			t.Fatalf("lookup %d: waits %t until %v", i, waits, until)
 		}
-		if len(to.lookups) != maxLookups || len(w.mail) != maxLookups {
-			t.Fatalf("%d lookups, %d messages", len(to.lookups), len(w.mail))
-		}
-		w.now += 3 * lastWait // no command waits for them any more
-		if to.Locate(Clock{Now: w.now}, testSlot, []byte("{k}new")); len(w.mail) != maxLookups+1 {
-			t.Fatal("there is no room for another lookup")
-		}
-	})
+	}
+	if len(to.lookups) != maxLookups || len(w.mail) != maxLookups {
+		t.Fatalf("%d lookups, %d messages", len(to.lookups), len(w.mail))
+	}
+	w.now += 3 * lastWait // no command waits for them any more
+	if to.Locate(Clock{Now: w.now}, testSlot, []byte("{k}new")); len(w.mail) != maxLookups+1 {
+		t.Fatal("there is no room for another lookup")
+	}
 }
 
 // newReturnedWorld returns a world whose target has returned a key. The slot is still open.
-func newReturnedWorld(t *rapid.T) (w *world, from, to *end, key []byte) {
+func newReturnedWorld(t *testing.T) (w *world, from, to *end, key []byte) {
 	w = newWorld(t)
 	w.toggle()
 	from, to, key = w.nodes[wire.NodeID(source)], w.nodes[wire.NodeID(target)], []byte("{k}a")
@@ -172,34 +170,30 @@ func newReturnedWorld(t *rapid.T) (w *world, from, to *end, key []byte) {
 
 // TestKeysDroppedAtTheSourceAreGone restarts a target while it returns its keys. The source deletes
 // those that it received, and redirects no client before that is durable.
-func TestKeysDroppedAtTheSourceAreGone(test *testing.T) {
-	rapid.Check(test, func(t *rapid.T) {
-		w, from, to, key := newReturnedWorld(t)
-		w.start(target, to.space)
-		if from.has(string(key)) || !from.Waits(testSlot, key, false, false) {
-			t.Fatal("clients are sent to the target, and the key may come back")
-		}
-		from.sync()
-		from.Advance(Clock{Now: w.now})
-		if from.Waits(testSlot, key, false, false) {
-			t.Fatal("clients wait for ever")
-		}
-	})
+func TestKeysDroppedAtTheSourceAreGone(t *testing.T) {
+	w, from, to, key := newReturnedWorld(t)
+	w.start(target, to.space)
+	if from.has(string(key)) || !from.Waits(testSlot, key, false, false) {
+		t.Fatal("clients are sent to the target, and the key may come back")
+	}
+	from.sync()
+	from.Advance(Clock{Now: w.now})
+	if from.Waits(testSlot, key, false, false) {
+		t.Fatal("clients wait for ever")
+	}
 }
 
 // TestReturnedKeysOutliveAMessageOfTheNextBoot delivers a transfer of the restarted target before
 // the configuration has its boot. The earlier boot's proposal to close the slot then commits.
-func TestReturnedKeysOutliveAMessageOfTheNextBoot(test *testing.T) {
-	rapid.Check(test, func(t *rapid.T) {
-		w, from, to, key := newReturnedWorld(t)
-		number := wire.RequestIDBase(to.boot+1) + 1
-		probe := keysMessage{number: number, floor: number, boot: from.boot, version: w.state.Version, kind: purging, slot: testSlot + 1}
-		if err := from.Receive(Clock{Now: w.now}, to.id, to.boot+1, probe.append(nil)); err != nil {
-			t.Fatal(err)
-		}
-		w.toggle()
-		if !from.has(string(key)) || from.Waits(testSlot, key, true, true) {
-			t.Fatal("the source does not serve the only copy of the key")
-		}
-	})
+func TestReturnedKeysOutliveAMessageOfTheNextBoot(t *testing.T) {
+	w, from, to, key := newReturnedWorld(t)
+	number := wire.RequestIDBase(to.boot+1) + 1
+	probe := keysMessage{number: number, floor: number, boot: from.boot, version: w.state.Version, kind: purging, slot: testSlot + 1}
+	if err := from.Receive(Clock{Now: w.now}, to.id, to.boot+1, probe.append(nil)); err != nil {
+		t.Fatal(err)
+	}
+	w.toggle()
+	if !from.has(string(key)) || from.Waits(testSlot, key, true, true) {
+		t.Fatal("the source does not serve the only copy of the key")
+	}
 }
