@@ -259,6 +259,8 @@ func TestVerdicts(t *testing.T) {
 		"6s kill primary\nexpect failed<=0%":                                    "violation: expect failed<=0%",
 		"6s partition primary peers=replica\nexpect outage>500ms":               "",
 		"network between-zones=20ms\nexpect p99>40ms p99<1s":                    "",
+		"6s crash all for=1s\nexpect lost=0":                                    "violation: expect lost=0",
+		"6s kill node-1,node-2\nexpect outage<1m":                               "unknown: unfinished outage",
 		"6s command node-2 CLUSTER FAILOVR":                                     "unknown: unplayed",
 		"6s input operator-1 after migration-frozen 0s node-1 PING":             "unknown: unplayed",
 		"6s kill all for=1s\n6500ms pause leader for=1s":                        "unknown: unplayed",

@@ -208,7 +208,7 @@ type Config struct {
 	// Result.Measures has the names.
 	Expect []string
 	// Strict gives the verdict sim.Unknown to a run in which an operator's input had no effect, for
-	// example because a node refused the command.
+	// example because a node refused the command, or whose longest outage lasts until the heal.
 	Strict bool
 }
 

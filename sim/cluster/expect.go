@@ -171,3 +171,20 @@ func (c *Cluster) checkPlayed() {
 		c.World.Fail(sim.Unknown, "unplayed", "not played: "+strings.Join(unplayed, "; "))
 	}
 }
+
+// checkOutageEnded withholds the verdict of a strict run whose longest outage was ended by the heal,
+// because the measured length then says only when the run stopped.
+func (c *Cluster) checkOutageEnded(r *Result) {
+	if !c.Config.Strict || c.World.Ended() {
+		return
+	}
+	for _, o := range r.Service.Outages {
+		spansHeal := o.Start < c.Config.Chaos && c.Config.Chaos < o.Start+o.Length
+		isEndless := o.Fault != nil && o.Fault.For == 0 && !o.Fault.Kind.Instant()
+		if spansHeal && isEndless && o.Length == r.Service.LongestOutage {
+			c.World.Fail(sim.Unknown, "unfinished outage", fmt.Sprintf(
+				"%s still accepted no write when the run ended its faults at %v, so the outage may never end by itself: "+
+					"give the fault an end with for=, or the run a longer duration", o.Shard, c.Config.Chaos))
+		}
+	}
+}

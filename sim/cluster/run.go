@@ -223,6 +223,7 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Redirects.Moved, r.Redirects.Ask = c.clients.Redirects()
 	c.checkPlayed()
 	c.checkExpectations(r)
+	c.checkOutageEnded(r)
 	r.Report = c.World.Report(scenario)
 	return r
 }
