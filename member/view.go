@@ -37,9 +37,8 @@ type Info struct {
 	Address  netip.AddrPort
 	Metadata string
 	Health   Health
-	// Zone and Weight are the member's [Options.Zone] and [Options.Weight].
-	Zone   string
-	Weight int
+	// Zone is the member's [Options.Zone].
+	Zone string
 }
 
 // Owner describes the member that owns a slot.
@@ -75,7 +74,7 @@ func (p *Process) newView() *View {
 		metadata, _ := metadataEncoding.DecodeString(n.Hostname)
 		v.Members = append(v.Members, Info{
 			ID: ID(n.ID.String()), Address: addressOf(&n), Metadata: string(metadata), Health: healths[p.health(n.ID)],
-			Zone: n.Zone, Weight: weightOf(n),
+			Zone: n.Zone,
 		})
 	}
 	return v

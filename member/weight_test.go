@@ -66,7 +66,7 @@ func TestGatewayRoutesAndOwnsNothing(t *testing.T) {
 		s.expectSlots(t, member.Slots, 0, 0)
 		owner, gateway := s.member("m1"), s.member("m2")
 		_, err := gateway.Acquire("a")
-		if other, ok := errors.AsType[*member.NotOwnerError](err); !ok || other.Owner.ID != owner.View().Self || other.Owner.Weight != 1 {
+		if other, ok := errors.AsType[*member.NotOwnerError](err); !ok || other.Owner.ID != owner.View().Self {
 			t.Errorf("Acquire at the gateway gave %v", err)
 		}
 		for _, change := range []func(done func(error)){
