@@ -33,7 +33,7 @@ func TestMissingSyncIsFound(t *testing.T) {
 	sweep := exec.Command("go", "test", "-vet=off", "-run=^TestSimulation$")
 	sweep.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay, "SIM_SEEDS=1..50", "STORE_FAILURES="+dir)
 	output, err := sweep.CombinedOutput()
-	if t.Logf("%s", output); err == nil || !strings.Contains(string(output), "linearizab") {
+	if t.Logf("%s", output); err == nil || !strings.Contains(string(output), "violation: linearizability") {
 		t.Error("the sweep has not found the bug: ", err)
 	}
 }
