@@ -72,10 +72,16 @@ func (m *Machine) SlowsWritesFor(member wire.NodeID) bool {
 }
 
 func (m *Machine) mayThrottle(f *follower) bool {
-	_, inSync := m.shard.InSyncReplica(f.id)
 	_, inBacklog := m.log.at(f.match)
 	usesBacklog := inBacklog && (f.streams() || f.phase == followerSyncing)
-	return usesBacklog && !f.stalled() && !inSync && !m.async && !m.hasSubstitute(f)
+	return usesBacklog && !f.stalled() && m.needsInSync(f)
+}
+
+// needsInSync reports whether a replica is outside the in-sync set, and writes would wait for it there
+// however far it lagged.
+func (m *Machine) needsInSync(f *follower) bool {
+	_, inSync := m.shard.InSyncReplica(f.id)
+	return !inSync && !m.async && !m.hasSubstitute(f)
 }
 
 // isNearlyInSync reports whether a replica lacks so little that commits can wait for it (see await).
@@ -124,9 +130,8 @@ func (m *Machine) reviewThrottle(f *follower) {
 	if !t.on {
 		return
 	}
-	_, inSync := m.shard.InSyncReplica(f.id)
 	switch {
-	case inSync || m.async || m.hasSubstitute(f):
+	case !m.needsInSync(f):
 		m.endThrottle(f, "the shard has a replica in sync, or replies wait for none")
 		return
 	case !m.mayThrottle(f), t.trial >= throttleTrialBeats && t.gain <= 0:

@@ -53,7 +53,7 @@ func TestBusIsReadBetweenTheStepsOfASlowBatch(t *testing.T) {
 		if _, isBatch := event.(*core.ClientBatch); isBatch {
 			order <- "client"
 			l.mail.post(func() { order <- "bus" })
-			time.Sleep(2 * slowIteration)
+			time.Sleep(2 * slowIteration) //nolint:forbidigo // it stands for a slow command
 		}
 		return true
 	}

@@ -426,10 +426,7 @@ func (d *driver) step(event core.Event) {
 	if d.node == nil {
 		return
 	}
-	if d.busySignalSent {
-		d.busySignalSent = false
-		d.node.BusySignalSent()
-	}
+	d.reportBusySignal()
 	step := d.beginStep(event)
 	d.data.annotate(event)
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
@@ -576,24 +573,6 @@ func (d *driver) closeStreams() {
 		}
 	}
 	d.closing = d.closing[:0]
-}
-
-// Busy implements sim.BusyProcess. It sends the node's core.BusySignal as embernode does.
-func (d *driver) Busy(took time.Duration) (again time.Duration) {
-	if d.node == nil {
-		return 0
-	}
-	signal := d.node.BusySignal()
-	if signal == nil || took > signal.Limit {
-		return 0
-	}
-	if took > 0 {
-		d.busySignalSent = true
-		for i := range signal.Datagrams {
-			d.carryOut(&signal.Datagrams[i])
-		}
-	}
-	return signal.Interval
 }
 
 // Facts implements view.Subject.
