@@ -2,6 +2,7 @@ package clientio
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -11,7 +12,7 @@ import (
 // methods, and they never block.
 type Pipe interface {
 	// Read consumes up to most bytes of input, and returns the state after that. The bytes are
-	// valid until the loop has handled the current Events.
+	// valid until more input arrives.
 	Read(most int) (input []byte, state PipeState)
 	// Write copies as much output as the pipe has room for, and returns that amount.
 	Write(output []byte) int
@@ -53,6 +54,9 @@ type PipeDriver struct {
 	drained, lost []*pipeConnection
 	// leaving lists the connections in the current Events.Closed, to release after this iteration.
 	leaving []*pipeConnection
+	// input holds the pipes' bytes in the current Events. A pipe may receive more before the loop has
+	// handled them, because the loop reads the bus between its steps.
+	input []byte
 }
 
 // pipeConnection is the connection of one client. Its states are those of epollConnection, but it
@@ -154,12 +158,13 @@ func (d *PipeDriver) admit(c *pipeConnection, events *Events) {
 
 // serveReady reads once from each ready connection, until the iteration has enough input.
 func (d *PipeDriver) serveReady(events *Events) {
-	served, used, most := 0, 0, d.options.readSize()
-	for waiting := len(d.ready); served < waiting && used <= iterationSpace; served++ {
+	served, most := 0, d.options.readSize()
+	d.input = d.input[:0]
+	for waiting := len(d.ready); served < waiting && len(d.input) <= iterationSpace; served++ {
 		c := d.ready[served]
 		c.isReady = false
 		if !c.closed {
-			used += d.serve(c, most, events)
+			d.serve(c, most, events)
 		}
 	}
 	rest := copy(d.ready, d.ready[served:])
@@ -167,8 +172,8 @@ func (d *PipeDriver) serveReady(events *Events) {
 	d.ready = d.ready[:rest]
 }
 
-// serve resumes a connection's output, and returns how many bytes of input it has read.
-func (d *PipeDriver) serve(c *pipeConnection, most int, events *Events) int {
+// serve resumes a connection's output, and reads its input.
+func (d *PipeDriver) serve(c *pipeConnection, most int, events *Events) {
 	if c.blocked {
 		d.touch(c)
 	}
@@ -180,7 +185,9 @@ func (d *PipeDriver) serve(c *pipeConnection, most int, events *Events) int {
 	input, state := c.pipe.Read(most)
 	if len(input) > 0 {
 		c.active = d.now
-		events.Batch.Inputs = append(events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: input})
+		start := len(d.input)
+		d.input = append(d.input, input...)
+		events.Batch.Inputs = append(events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: slices.Clip(d.input[start:])})
 	}
 	switch {
 	case state == PipeBroken:
@@ -192,7 +199,6 @@ func (d *PipeDriver) serve(c *pipeConnection, most int, events *Events) int {
 		events.Ended = append(events.Ended, c.id)
 		d.touch(c) // it may have been recalled
 	}
-	return len(input)
 }
 
 // reportLeftOver adds the drained and the lost connections to the events.

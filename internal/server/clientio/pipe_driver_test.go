@@ -1,7 +1,9 @@
 package clientio
 
 import (
+	"bytes"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/settings"
@@ -28,5 +30,27 @@ func TestPipeWhoseLastReplyOverrunsIsReleasedOnce(t *testing.T) {
 	d.Flush()
 	if pipe.closes != 1 || d.OpenSockets() != 0 {
 		t.Errorf("the pipe was closed %d times, and %d clients are counted", pipe.closes, d.OpenSockets())
+	}
+}
+
+// bufferPipe lends the bytes of its buffer, as the relay does.
+type bufferPipe struct {
+	fullPipe
+	input bytes.Buffer
+}
+
+func (p *bufferPipe) Read(most int) ([]byte, PipeState) { return p.input.Next(most), PipeEmpty }
+
+// The loop reads the bus between the steps of a batch, and the relay's input arrives on the bus.
+func TestPipeInputSurvivesTheArrivalOfMore(t *testing.T) {
+	h := newDriverHarness(t, "net")
+	d, pipe := WithPipes(h.Driver, h.options, slog.New(slog.DiscardHandler)), &bufferPipe{}
+	first := strings.Repeat("1", 100)
+	pipe.input.WriteString(first)
+	d.Open(pipe, Origin{})
+	events := d.Wait(0)
+	pipe.input.WriteString(strings.Repeat("2", 100))
+	if got := string(events.Batch.Inputs[0].Bytes); got != first {
+		t.Errorf("the batch has %q, want %q", got, first)
 	}
 }
