@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// The limits of a file. They keep a run within a few gigabytes of memory and an hour of CPU time.
+// The limits of a file. They keep a run within a few gigabytes of memory, and within hours of CPU time.
 const (
 	maxHosts    = 1000 // nodes, and likewise clients
 	maxZones    = 64

@@ -3,6 +3,8 @@ package cluster
 import (
 	"errors"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
@@ -24,7 +26,7 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	limits := []limit{(*Config).toleratesAll, (*Config).canRediscover, (*Config).lowersMinimum}
 	limits = slices.DeleteFunc(limits, func(holds limit) bool { return !holds(&config, plan) })
 	if len(config.Expect) > 0 {
-		limits = append(limits, sameCluster(&config))
+		limits = append(limits, sameCluster(&config), notEarlier(plan))
 	}
 	options.Reductions = Reductions()
 	options.Defaults = Defaults
@@ -44,6 +46,25 @@ func sameCluster(original *Config) limit {
 	}
 	want := describe(*original)
 	return func(config *Config, _ sim.Plan) bool { return describe(*config) == want }
+}
+
+// notEarlier returns the limit that the first fault or command comes no earlier than it does. A
+// cluster that is still starting would miss other expectations than a running one.
+func notEarlier(original sim.Plan) limit {
+	first := func(plan sim.Plan) time.Duration {
+		at := sim.Never
+		for _, f := range plan.Faults {
+			at = min(at, f.At)
+		}
+		for _, in := range plan.Inputs {
+			if strings.HasPrefix(in.Host, "operator-") {
+				at = min(at, in.At)
+			}
+		}
+		return at
+	}
+	earliest := first(original)
+	return func(_ *Config, plan sim.Plan) bool { return first(plan) >= earliest }
 }
 
 // runUntil runs a Script, and stops without the final checks after most events, unless most is 0.
