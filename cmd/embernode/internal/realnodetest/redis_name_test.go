@@ -42,6 +42,20 @@ func TestLatestBackupIsRestored(t *testing.T) {
 	c.Expect("saved", "GET", "k")
 }
 
+func TestOwnDumpThatReturnsAfterTheStopIsRestored(t *testing.T) {
+	t.Parallel()
+	args := []string{"redis-server", "--save", ""}
+	p, c := startAndDial(t, t.TempDir(), args...)
+	callAll(t, c, "SET k saved", "SAVE", "SET k later")
+	dump := filepath.Join(p.Dir, "dump.rdb")
+	backup := readFile(t, dump)
+	os.Remove(dump)
+	p.Stop(syscall.SIGTERM)
+	writeFile(t, dump, backup)
+	_, c = startAndDial(t, p.Dir, args...)
+	c.Expect("saved", "GET", "k")
+}
+
 func TestRedisNameChoosesTheFileAsRedisDoes(t *testing.T) {
 	t.Parallel()
 	withFiles := func(dump string) string {

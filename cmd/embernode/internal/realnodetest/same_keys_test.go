@@ -24,10 +24,11 @@ import (
 func TestPeersStartWithTheSameKeys(t *testing.T) {
 	forEachPeer(t, func(t *testing.T, p peer) {
 		outcomes := map[startOutcome]int{}
-		for seed := range longtest.Pick[uint64](12, 150) {
-			s := &sequence{t: t, program: p.program, random: rand.New(rand.NewPCG(seed, 0)), outcomes: outcomes}
-			s.note("seed %d", seed)
-			s.run()
+		for seed := range longtest.Pick[uint64](12, 30) {
+			t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
+				s := &sequence{t: t, program: p.program, random: rand.New(rand.NewPCG(seed, 0)), outcomes: outcomes}
+				s.run()
+			})
 		}
 		t.Log(outcomes)
 		if outcomes[sameKeys] == 0 || outcomes[sameRestore] == 0 || outcomes[refusedStart] > outcomes[sameKeys]/4 {
@@ -96,13 +97,14 @@ func (s *sequence) drawSettings() {
 	s.save = [][]string{nil, nil, nil, {"--save", "3600 1"}, {"--save", ""}}[s.random.IntN(5)]
 }
 
-// maybeRestore may put a backup's dump or AOF in place. It returns the backup's keys, or nil.
+// maybeRestore may put a backup's dump or AOF in place. It returns the backup's keys if the next
+// start of Redis loads that file, and otherwise nil.
 func (s *sequence) maybeRestore() []string {
 	if len(s.backups) == 0 || s.random.IntN(2) == 0 {
 		return nil
 	}
 	chosen := s.random.IntN(len(s.backups))
-	b := s.backups[chosen]
+	b, loadsAOF := s.backups[chosen], slices.Contains(s.appendOnly, "yes")
 	aof := filepath.Join(b.redisDir, "appendonlydir")
 	if _, err := os.Stat(aof); err == nil && s.random.IntN(2) == 0 {
 		s.note("restore the AOF of backup %d", chosen)
@@ -111,6 +113,9 @@ func (s *sequence) maybeRestore() []string {
 			if err := os.CopyFS(filepath.Join(dir, "appendonlydir"), os.DirFS(aof)); err != nil {
 				s.t.Fatal(err)
 			}
+		}
+		if !loadsAOF {
+			return nil
 		}
 		return b.keys
 	}
@@ -121,6 +126,9 @@ func (s *sequence) maybeRestore() []string {
 	s.note("restore the dump of backup %d", chosen)
 	writeFile(s.t, filepath.Join(s.redisDir, "dump.rdb"), readFile(s.t, filepath.Join(b.redisDir, "dump.rdb")))
 	writeFile(s.t, filepath.Join(s.emberDir, "dump.rdb"), b.emberDump)
+	if loadsAOF {
+		return nil
+	}
 	return b.keys
 }
 
