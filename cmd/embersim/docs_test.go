@@ -67,7 +67,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 			`verdict +ok`,
 			`faults .* × kill, .* × crash .power loss., (.*)`,
 			`cluster +[1-9]\d* failovers, \d+ slots? moved in [1-9]\d* migrations?`,
-			`redirects +[1-9]\d* MOVED, [1-9]\d* ASK .* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT`,
+			`redirects +[1-9]\d* MOVED, [1-9]\d* ASK .* judged in \d+ MOVED, (.* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT)`,
 			`writes +[1-9]\d* acknowledged, 0 lost`,
 			`porcupine +linearizable`,
 		}},

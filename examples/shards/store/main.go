@@ -65,8 +65,10 @@ func serve(c config) error {
 	m, err := member.Start(ctx, member.Options{
 		Address: c.member, Seeds: seeds, Dir: memberDir, Metadata: c.http, Zone: c.zone,
 		Balance: true, // each member takes an equal share of the slots
-		State:   &member.State{Export: data.export, Import: data.load, Drop: data.drop, Sync: data.sync},
-		Secret:  os.Getenv("STORE_SECRET"), Logger: slog.Default(),
+		State: &member.State{
+			Export: data.export, Import: data.load, Drop: data.drop, Sync: data.sync,
+		},
+		Secret: os.Getenv("STORE_SECRET"), Logger: slog.Default(),
 	})
 	if err != nil {
 		return err
