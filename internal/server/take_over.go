@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -42,6 +43,8 @@ type takeOverRecord struct {
 	// Boot is the last boot that has waited. A later one was of a release that ignores this record,
 	// and may have served.
 	Boot uint64 `json:"boot,omitempty"`
+	// Founded is the boot number after which this take-over has begun.
+	Founded uint64 `json:"founded,omitempty"`
 	// Dump identifies the dump of that boot. An earlier take-over may have saved it, under the same
 	// cluster ID but with positions and slot epochs that mean nothing now.
 	Dump dumpID `json:"dump,omitempty"`
@@ -210,7 +213,7 @@ func (s *Server) writeFoundingLog(logs storage.Directory) error {
 	if err := bootstrap.WriteLog(logs, s.config.Dir, core.FoundingLog(layout.Self, boot, layout.State)); err != nil {
 		return err
 	}
-	return s.recordTakeOver(&takeOverRecord{Stage: takeOverWaiting, Cluster: layout.Fingerprint.String(), Boot: boot})
+	return s.recordTakeOver(&takeOverRecord{Stage: takeOverWaiting, Cluster: layout.Fingerprint.String(), Boot: boot, Founded: boot})
 }
 
 // foundingBoots is half of the boot numbers that fit into an incarnation. A take-over whose number
@@ -259,7 +262,11 @@ func (s *Server) resumeTakeOver(recovered core.Recovered) error {
 func (s *Server) advanceTakeOver(event core.Event) (proceed bool) {
 	l := s.loop
 	if datagram, ok := event.(*core.Datagram); ok {
-		s.takeOver.recordSender(datagram.Bytes, l.node.State().Cluster)
+		s.takeOver.recordSender(datagram.Bytes, l.node.State())
+	}
+	if err := s.checkSoleFounder(); err != nil {
+		l.fatal, l.stopping = cmp.Or(l.fatal, err), true
+		return false
 	}
 	if !l.node.Ready() {
 		return true
@@ -274,6 +281,21 @@ func (s *Server) advanceTakeOver(event core.Event) (proceed bool) {
 	}
 	l.beforeEffects = nil
 	return true
+}
+
+// checkSoleFounder returns an error if the node is the only voter of the first configuration, and
+// has learned of an earlier take-over. It has then committed a second history of the cluster, which
+// raft cannot reconcile with the first.
+func (s *Server) checkSoleFounder() error {
+	node := s.loop.node
+	known, _ := node.State().Node(node.ID())
+	isOwnBoot := known.Boot >= s.dumps.TakeOver.Founded && known.Boot <= node.Boot()
+	if known.Boot == 0 || isOwnBoot || !slices.Equal(s.takeOver.layout.State.Voters(), []wire.NodeID{node.ID()}) {
+		return nil
+	}
+	return fmt.Errorf("%s is from before the switch from Redis, and the other nodes have newer keys. Empty the directory, "+
+		"and add this node as a replica. If the others do not serve without this node's vote, first run embernode recover on them. "+
+		"To go back to these keys instead, put back the volumes of all nodes", s.config.Dir)
 }
 
 func (s *Server) finishTakeOver() error {

@@ -35,11 +35,14 @@ type awaitedNode struct {
 	mayIgnore bool
 }
 
-// recordSender notes whether the sender of a datagram has derived the same cluster.
-func (t *takeOver) recordSender(datagram []byte, own wire.ClusterID) {
+// recordSender notes whether the sender of a datagram has derived the same cluster. One with a newer
+// configuration counts only once this node has that, because it may show an earlier take-over.
+func (t *takeOver) recordSender(datagram []byte, own *topology.State) {
 	envelope, err := wire.OpenDatagram(datagram)
-	if _, listed := t.layout.Peers[envelope.Sender]; err == nil && listed {
-		t.agrees[envelope.Sender] = envelope.Cluster == own
+	agrees := envelope.Cluster == own.Cluster
+	isAhead := agrees && envelope.Stamp.Newer(wire.Stamp{Generation: own.Generation, Version: own.Version})
+	if _, listed := t.layout.Peers[envelope.Sender]; err == nil && listed && !isAhead {
+		t.agrees[envelope.Sender] = agrees
 	}
 }
 

@@ -36,12 +36,14 @@ func writeRoles(t *testing.T, volumes []volume, self int, roles ...string) {
 	writeFile(t, filepath.Join(volumes[self].dir, "nodes.conf"), []byte(text.String()))
 }
 
-// startTakeOver starts two primaries and a replica of the first, whose dump has k. It returns when
-// the replica is in sync, with a copy of the first volume from before the start.
-func startTakeOver(t *testing.T) (volumes []volume, nodes []*nodetest.Process, before string) {
-	volumes = newVolumes(t, 3)
+var threeShards = []string{"master - 0-9999", "master - 10000-11999", "master - 12000-16383", "slave 0"}
+
+// startTakeOver starts a cluster whose first node has k and one replica. It returns when that is in
+// sync, with a copy of the first volume from before the start.
+func startTakeOver(t *testing.T, roles ...string) (volumes []volume, nodes []*nodetest.Process, before string) {
+	volumes = newVolumes(t, len(roles))
 	for i := range volumes {
-		writeRoles(t, volumes, i, "master - 0-9999", "master - 10000-16383", "slave 0")
+		writeRoles(t, volumes, i, roles...)
 	}
 	writeFile(t, filepath.Join(volumes[0].dir, "dump.rdb"), []byte(dumpOfRedis))
 	before = copyOf(t, volumes[0].dir)
@@ -55,7 +57,7 @@ func startTakeOver(t *testing.T) (volumes []volume, nodes []*nodetest.Process, b
 
 func TestVolumeFromBeforeTheSwitchLosesToItsReplica(t *testing.T) {
 	t.Parallel()
-	volumes, nodes, before := startTakeOver(t)
+	volumes, nodes, before := startTakeOver(t, threeShards...)
 	servertest.Dial(t, nodes[0].Address()).Expect("OK", "SET", "k", "newer")
 	for _, p := range nodes {
 		p.Signal(syscall.SIGKILL)
@@ -75,9 +77,27 @@ func TestVolumeFromBeforeTheSwitchLosesToItsReplica(t *testing.T) {
 	})
 }
 
+// The node is the only voter of its first configuration, so no other keeps it from serving.
+func TestVolumeOfASolePrimaryFromBeforeTheSwitchIsRefused(t *testing.T) {
+	t.Parallel()
+	volumes, nodes, before := startTakeOver(t, "master - 0-16383", "slave 0")
+	for _, p := range nodes {
+		p.Kill()
+	}
+	volumes[0].dir = before
+	volumes[1].start(t)
+	for range 2 {
+		log := nodetest.StartFails(t, before, volumes[0].args()...)
+		expectError(t, lastLine(log), "from before the switch")
+		if strings.Contains(log, "msg=serving") {
+			t.Errorf("the node has served:\n%s", log)
+		}
+	}
+}
+
 func TestCopyOfAVolumeDoesNotDisplaceItsRunningNode(t *testing.T) {
 	t.Parallel()
-	_, nodes, before := startTakeOver(t)
+	_, nodes, before := startTakeOver(t, threeShards...)
 	expectError(t, lastLine(nodetest.StartFails(t, before, newVolumes(t, 1)[0].args()...)), "has already taken over")
 	expectFiles(t, before, "data*", 0)
 	awaitValue(t, nodes[0].Address(), "k", "v")
