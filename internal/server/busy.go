@@ -12,7 +12,7 @@ import (
 // busySender sends the node's core.BusySignal from a goroutine of its own while the loop is in a
 // long step. A process that has crashed or was stopped sends nothing, so its failover is not
 // delayed. Nor does one that is blocked in a write to its disk, because the shard is better off
-// without it. All methods but run belong to the loop.
+// without it. The methods run, tick and due belong to that goroutine, and the others to the loop.
 type busySender struct {
 	// signal is what to send, or nil if the shard has no other member.
 	signal atomic.Pointer[core.BusySignal]
@@ -20,9 +20,11 @@ type busySender struct {
 	began atomic.Int64
 	// writeDue is when the current write to the disk counts as blocked, or 0 between writes.
 	writeDue atomic.Int64
-	// sent is set when the signal has been sent, until the loop has told the node.
+	// sent is set when the signal has been sent for a long step, until the loop has told the node.
 	sent   atomic.Bool
 	origin time.Time
+	// tickedAt is the goroutine's last tick, and resumedAt the last one that followed a missed tick.
+	tickedAt, resumedAt time.Duration
 	// done ends the goroutine. It is nil until the goroutine is started by the first signal.
 	done    chan struct{}
 	running sync.WaitGroup
@@ -68,6 +70,22 @@ func (b *busySender) due(now time.Duration, signal *core.BusySignal) bool {
 	return took >= signal.Interval && took <= signal.Limit && !blocked
 }
 
+// tick reports whether the signal must be sent. A short step also seems long if the whole process has
+// stood still. The goroutine has then missed ticks, and the node must count the time as a pause.
+func (b *busySender) tick(now time.Duration, signal *core.BusySignal) bool {
+	if signal != nil && now-b.tickedAt > 2*signal.Interval {
+		b.resumedAt = now
+	}
+	b.tickedAt = now
+	if !b.due(now, signal) {
+		return false
+	}
+	if now-b.resumedAt >= signal.Interval {
+		b.sent.Store(true)
+	}
+	return true
+}
+
 // endStep records that the step has ended, and takes the node's signal for the next one.
 func (b *busySender) endStep(node *core.Node, out *bus) {
 	if b.done != nil {
@@ -98,10 +116,9 @@ func (b *busySender) run(interval time.Duration, out *bus) {
 		case <-ticker.C:
 		}
 		signal := b.signal.Load()
-		if !b.due(time.Since(b.origin), signal) {
+		if !b.tick(time.Since(b.origin), signal) {
 			continue
 		}
-		b.sent.Store(true)
 		for i := range signal.Datagrams {
 			out.sendDatagram(signal.Datagrams[i].To, signal.Datagrams[i].Bytes)
 		}
