@@ -50,17 +50,22 @@ func splitLines(texts []string) (lines []line) {
 func (l *line) isTimed() bool { return strings.ContainsRune("0123456789.-", rune(l.text[0])) }
 
 // checkCharacters returns an error for a character that cannot be seen, or that a word processor
-// has put in place of a plain one.
+// has put in place of a plain one. It also refuses quotes that would become part of a name.
 func (l *line) checkCharacters() error {
 	if len(l.words) > 1 && l.words[1] == "input" {
 		return nil
 	}
+	isCommand := len(l.words) > 1 && l.words[1] == "command"
 	for _, c := range l.text {
 		switch {
 		case unicode.Is(unicode.Cf, c):
 			return fmt.Errorf("the line has the invisible character U+%04X: delete it", c)
 		case strings.ContainsRune("‐‑–—−", c):
 			return fmt.Errorf("the line has the dash %c: use the hyphen -", c)
+		case isCommand && strings.ContainsRune("“”„", c):
+			return fmt.Errorf(`the line has the quote %c: use the plain quote "`, c)
+		case !isCommand && strings.ContainsRune(`"'“”„‘’`, c):
+			return fmt.Errorf("the line has the quote %c: write the value without quotes or spaces", c)
 		case c == unicode.ReplacementChar:
 			return errors.New("the line is not in UTF-8: save the file in UTF-8")
 		}

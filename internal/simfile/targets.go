@@ -53,18 +53,22 @@ func (f *File) parseHosts(text string) (t target, err error) {
 	for i, name := range names {
 		if name == "primary" || name == "replica" {
 			name += "-1"
-			names[i] = name
 		}
 		kind, number, _ := strings.Cut(name, "-")
 		isRole := slices.Contains([]string{"primary", "replica", "shard"}, kind)
+		if isRole {
+			primary, exists := f.firstPrimaryOf(number)
+			if !exists {
+				return t, fmt.Errorf("there is no shard %s", number)
+			}
+			names[i] = kind + "-" + strconv.Itoa(primary)
+		}
 		switch {
-		case slices.Contains(names[:i], name):
+		case slices.Contains(names[:i], names[i]):
 			return t, fmt.Errorf("%s is named twice", name)
 		case slices.Contains(nodes, name), slices.Contains(clients, name):
-		case name == "leader", isRole && f.hasShard(number):
+		case isRole, name == "leader":
 			t.hasRole = true
-		case isRole:
-			return t, fmt.Errorf("there is no shard %s", number)
 		case kind == "node" || kind == "client":
 			return t, fmt.Errorf("there is no %s: the run has %d nodes and %d clients", name, len(nodes), len(clients))
 		case slices.Contains(f.zones, name):
@@ -77,15 +81,20 @@ func (f *File) parseHosts(text string) (t target, err error) {
 	return t, nil
 }
 
-// hasShard reports whether the node with a number is a primary at the start. Its shard has that
-// number in roles.
-func (f *File) hasShard(number string) bool {
-	for _, node := range f.config.Nodes {
-		if strconv.Itoa(node.Number) == number {
-			return node.Share > 0
+// firstPrimaryOf returns the number of the node that is a shard's primary at the start. A file
+// numbers the shards as the report does, but the roles of a saved run name a shard by a member.
+func (f *File) firstPrimaryOf(shard string) (node int, exists bool) {
+	shards := 0
+	for _, n := range f.config.Nodes {
+		if n.Share == 0 {
+			continue
+		}
+		shards++
+		if strconv.Itoa(shards) == shard {
+			return n.Number, true
 		}
 	}
-	return false
+	return 0, false
 }
 
 // parseZones parses a list of zones, or "any". A network fault also includes the zones' clients.

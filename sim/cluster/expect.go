@@ -15,14 +15,14 @@ import (
 // A Measure is one figure of a run, which Config.Expect can name.
 type Measure struct {
 	Name string
-	// Value is in nanoseconds if IsTime is set, and otherwise a count.
+	// Value is a count, or a time in nanoseconds.
 	Value  int64
-	IsTime bool
+	isTime bool
 }
 
 // String returns the value, rounded to three digits if it is a time.
 func (m Measure) String() string {
-	if !m.IsTime {
+	if !m.isTime {
 		return strconv.FormatInt(m.Value, 10)
 	}
 	unit := time.Duration(1)
@@ -84,7 +84,7 @@ func parseCondition(text string) (c condition, err error) {
 	percent, hasPercent := strings.CutSuffix(limit, "%")
 	c.isShare = hasPercent && (name == "failed" || name == "redirects" || name == "lost")
 	switch {
-	case measures[c.measure].IsTime:
+	case measures[c.measure].isTime:
 		span, err := time.ParseDuration(limit)
 		if err != nil || span < 0 {
 			return c, fmt.Errorf("%s: the limit must be a time, such as 3s or 20ms", text)
@@ -172,19 +172,31 @@ func (c *Cluster) checkPlayed() {
 	}
 }
 
-// checkOutageEnded withholds the verdict of a strict run whose longest outage was ended by the heal,
-// because the measured length then says only when the run stopped.
+// checkOutageEnded withholds the verdict of a strict run whose longest outage was ended by the heal
+// or has not ended at all, because the measured length then says only when the run stopped.
 func (c *Cluster) checkOutageEnded(r *Result) {
 	if !c.Config.Strict || c.World.Ended() {
 		return
 	}
-	for _, o := range r.Service.Outages {
+	at := slices.IndexFunc(r.Service.Outages, func(o Outage) bool {
 		spansHeal := o.Start < c.Config.Chaos && c.Config.Chaos < o.Start+o.Length
-		isEndless := o.Fault != nil && o.Fault.For == 0 && !o.Fault.Kind.Instant()
-		if spansHeal && isEndless && o.Length == r.Service.LongestOutage {
-			c.World.Fail(sim.Unknown, "unfinished outage", fmt.Sprintf(
-				"%s still accepted no write when the run ended its faults at %v, so the outage may never end by itself: "+
-					"give the fault an end with for=, or the run a longer duration", o.Shard, c.Config.Chaos))
-		}
+		return spansHeal && o.Length == r.Service.LongestOutage
+	})
+	if at < 0 {
+		return
 	}
+	// Any fault may prolong the outage, not only the one that has begun it.
+	isEndless := func(f sim.Fault) bool { return f.For == 0 && !f.Kind.Instant() }
+	var advice string
+	switch {
+	case slices.ContainsFunc(c.facts.Plan.Faults, isEndless):
+		advice = "give each fault an end with for=, or the run a longer duration"
+	case c.facts.PartlyHealed:
+		advice = "the shard may have lost its data, and need an operator"
+	default:
+		return
+	}
+	c.World.Fail(sim.Unknown, "unfinished outage", fmt.Sprintf(
+		"%s still accepted no write when the run ended its faults at %v, so the outage may never end by itself: %s",
+		r.Service.Outages[at].Shard, c.Config.Chaos, advice))
 }
