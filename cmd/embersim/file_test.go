@@ -46,6 +46,7 @@ func TestCommandsTakeAScenarioFile(t *testing.T) {
 		{"sweep ok.sim --seeds 1..2 --explore", simcommand.ExitUsage, `need a named scenario`},
 		{"run ok.sim --save ok.sim", simcommand.ExitUsage, `would overwrite`},
 		{"shrink missed.sim --seed 1 -o missed.sim", simcommand.ExitUsage, `would overwrite`},
+		{"view ok.sim -o ok.sim", simcommand.ExitUsage, `would overwrite`},
 		{"replay ok.sim", simcommand.ExitUsage, `has no seed`},
 		{"run failover", simcommand.ExitUsage, `use --scenario failover`},
 	} {

@@ -25,6 +25,9 @@ type viewCommand struct {
 
 // Run executes the command.
 func (c *viewCommand) Run(s *Session) error {
+	if isSameFile(c.Output, c.File) {
+		return fmt.Errorf("-o would overwrite %s with its page", c.File)
+	}
 	run, err := c.execute(s)
 	if err != nil {
 		return err
