@@ -35,7 +35,8 @@ type throttle struct {
 	waited int
 	// granted is the share that clients have got in this beat.
 	granted int64
-	// trial counts the beats in which the replica has received gain bytes more than clients have written.
+	// trial counts the beats since gain was last judged. gain is how many bytes more the replica has
+	// received than clients have written. Earlier trials contribute at most Options.Window to it.
 	trial int
 	gain  int64
 	// notBefore keeps a replica that is too slow from slowing the writes in each new full sync.
@@ -139,7 +140,7 @@ func (m *Machine) reviewThrottle(f *follower) {
 		return
 	case t.trial >= throttleTrialBeats || m.isNearlyInSync(f):
 		t.trial = 0
-		t.gain = 0
+		t.gain = min(t.gain, int64(m.options.Window)) // a short dip of the link must not undo a long sync
 	}
 	t.trial++
 	t.onBeat(int64(m.options.Scale.Of(throttleFloor)) * m.options.beat().Milliseconds() / 1000)

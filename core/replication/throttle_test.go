@@ -17,8 +17,8 @@ type throttleRun struct {
 }
 
 // runThrottle lets clients write bursts as fast as they may, until the throttle ends or for ten seconds.
-// The replica receives a rate in bytes per second.
-func runThrottle(t *testing.T, rate, burst int) (run throttleRun) {
+// The replica has received a number of bytes after each time.
+func runThrottle(t *testing.T, received func(time.Duration) int, burst int) (run throttleRun) {
 	const tick, size = 10 * time.Millisecond, 10_000
 	m, f, _ := primaryWithLink(t)
 	m.shard.InSync = m.shard.InSync[:1]
@@ -31,7 +31,7 @@ func runThrottle(t *testing.T, rate, burst int) (run throttleRun) {
 	for wroteAt := m.now; m.SlowsWritesFor(f.id) && run.slowed < 10*time.Second; {
 		m.now += tick
 		run.slowed += tick
-		acknowledge(m, f, uint64(run.slowed.Milliseconds())*uint64(rate)/1000/size)
+		acknowledge(m, f, uint64(received(run.slowed)/size))
 		if run.slowed%m.options.beat() == 0 {
 			m.reviewThrottle(f)
 		}
@@ -47,6 +47,8 @@ func runThrottle(t *testing.T, rate, burst int) (run throttleRun) {
 	return run
 }
 
+func bytesIn(d time.Duration, rate int) int { return int(d.Milliseconds() * int64(rate) / 1000) }
+
 func TestThrottleIsASteadyRateWithAFloor(t *testing.T) {
 	for name, test := range map[string]struct {
 		// The replica receives rate, and clients get want, in bytes per second.
@@ -60,7 +62,7 @@ func TestThrottleIsASteadyRateWithAFloor(t *testing.T) {
 		"a replica that receives nothing":   {0, 10_000, throttleFloor, 200 * time.Millisecond, true},
 		"bursts that the link cannot carry": {2_000_000, 4_000_000, 4_000_000, time.Second, true},
 	} {
-		run := runThrottle(t, test.rate, test.burst)
+		run := runThrottle(t, func(after time.Duration) int { return bytesIn(after, test.rate) }, test.burst)
 		got := int(float64(run.written) / run.slowed.Seconds())
 		if got < test.want*8/10 || got > test.want*15/10 || run.longest > test.longest {
 			t.Errorf("%s: clients write %d bytes per second, and wait up to %v", name, got, run.longest)
@@ -69,5 +71,17 @@ func TestThrottleIsASteadyRateWithAFloor(t *testing.T) {
 		if gaveUp != test.givesUp || run.events[0] != step.WritesSlowed {
 			t.Errorf("%s: writes are slowed for %v, and the log has %v", name, run.slowed, run.events)
 		}
+	}
+}
+
+// Giving up would make the full sync begin again, so a long one might never end.
+func TestThrottleOutlastsAShortDipOfTheLink(t *testing.T) {
+	const before, dip = 3 * time.Second, 4 * time.Second
+	run := runThrottle(t, func(after time.Duration) int {
+		inDip := min(max(after-before, 0), dip)
+		return bytesIn(after-inDip, 4_000_000) + bytesIn(inDip, throttleFloor/2)
+	}, 10_000)
+	if run.slowed < 10*time.Second {
+		t.Errorf("the primary gives the throttle up after %v", run.slowed)
 	}
 }
