@@ -118,8 +118,7 @@ func (b *boot) recordSettings(changed *settings.Settings) {
 		b.trail.committed = b.Ledger.Len()
 	}
 	if !changed.AppendOnly {
-		b.trail.offAt = b.Ledger.Len()
-		b.trail.hasBeenOff = true
+		b.trail.turnOff()
 		b.logged = false
 	}
 }
@@ -143,6 +142,9 @@ func (b *boot) recordStepEnd() {
 	b.logged = b.LogHasData() && !b.Disk.Log.Written.Gap
 	b.trail.truncate(asked) // a log that is turned off drops the records of that step
 	b.trail.add(asked, b.logged)
+	if b.logged {
+		b.trail.resume(asked)
+	}
 	if b.Driver.Fsync() != settings.FsyncAlways { // replies do not wait for the log
 		b.trail.committed = b.Ledger.Len()
 	}
@@ -228,7 +230,7 @@ func (b *boot) checkLoaded() {
 		return
 	case from.trail != before:
 		loaded.Damage = spec.LostDisk
-	case before.wasOff(from.offset):
+	case before.wasOff(last, from.offset):
 		loaded.Damage = spec.LostMemory
 	}
 	b.Loaded.Emit(loaded)

@@ -37,6 +37,8 @@ type trail struct {
 	// offAt is the offset at which the log was last turned off, if hasBeenOff is set.
 	offAt      int
 	hasBeenOff bool
+	// resumedAt is the first record since then with which the log had all data again, or 0.
+	resumedAt uint64
 }
 
 // checkpoint says that the log up to a record holds no mutation from an offset on. If exact is set,
@@ -97,8 +99,22 @@ func (t *trail) commit(record uint64) {
 	}
 }
 
-// wasOff reports whether the log was off at any time since the given offset.
-func (t *trail) wasOff(offset int) bool { return t.hasBeenOff && t.offAt >= offset }
+// turnOff records that the log is turned off.
+func (t *trail) turnOff() {
+	t.offAt = t.Len()
+	t.hasBeenOff = true
+	t.resumedAt = 0
+}
+
+// resume records that the log has all data if it ends with a record.
+func (t *trail) resume(record uint64) { t.resumedAt = cmp.Or(t.resumedAt, record) }
+
+// wasOff reports whether a log that ends with the record last, and has the data up to an offset, lacks
+// a time in which it was off. The offset alone does not show that if nothing was written since.
+func (t *trail) wasOff(last uint64, offset int) bool {
+	hasResumed := t.resumedAt > 0 && last >= t.resumedAt
+	return t.hasBeenOff && t.offAt >= offset && !hasResumed
+}
 
 // candidates returns the offsets whose data a restart may recover if the log ends with a record.
 // There is one if the record has an exact checkpoint, and none if the log never reached it.

@@ -141,3 +141,19 @@ func TestALogCanEndInAnEarlierBoot(t *testing.T) {
 	second.step("4", true, whole)
 	newBoot(t, &second.trail, 3, "4").expect("1", "2", "4", "")
 }
+
+// An intact replica takes over without a comparison of logs, which the check of losses demands only of
+// members that are all damaged.
+func TestALogThatHasResumedHasLostNothing(t *testing.T) {
+	trail := &trail{Ledger: &facts.Ledger{}}
+	trail.resume(3)
+	trail.turnOff()
+	if !trail.wasOff(8, 0) {
+		t.Error("a log that is off has lost nothing")
+	}
+	trail.resume(15)
+	trail.resume(16)
+	if !trail.wasOff(14, 0) || trail.wasOff(15, 0) {
+		t.Error("the log does not have all data from record 15 on")
+	}
+}
