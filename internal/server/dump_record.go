@@ -227,13 +227,14 @@ func (s *Server) recordCleanStop() {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return // the next start must not take the file for a new one
 	}
-	// A dump that is no longer in place is the user's if it returns.
-	s.dumps.Own = slices.DeleteFunc(s.dumps.Own, func(own ownDump) bool { return own.Name == name && own.ID != id })
 	for i := range s.dumps.Own {
 		if own := &s.dumps.Own[i]; own.Name == name {
 			own.Logged = own.Logged || (s.settings.AppendOnly && !node.Outdated())
 		}
 	}
+	// A copy of the log that is no longer in place is the user's if it returns. Any other dump stays
+	// the node's own, because it still has the latest keys.
+	s.dumps.Own = slices.DeleteFunc(s.dumps.Own, func(own ownDump) bool { return own.Name == name && own.ID != id && own.Logged })
 	if s.loop.loader.turnedOn && !s.savedAllKeys() {
 		s.dumps.Diverged = true
 	}

@@ -56,6 +56,23 @@ func TestOwnDumpThatReturnsAfterTheStopIsRestored(t *testing.T) {
 	c.Expect("saved", "GET", "k")
 }
 
+func TestOwnDumpThatReturnsIsLoadedBesideAnOlderLog(t *testing.T) {
+	t.Parallel()
+	p, c := startAndDial(t, t.TempDir(), "--standalone")
+	callAll(t, c, "SET k logged")
+	p.Stop(syscall.SIGTERM)
+	args := []string{"--standalone", "--appendonly", "no"}
+	p, c = startAndDial(t, p.Dir, args...)
+	callAll(t, c, "SET k saved", "SAVE")
+	dump := filepath.Join(p.Dir, "dump.rdb")
+	backup := readFile(t, dump)
+	os.Remove(dump)
+	p.Stop(syscall.SIGTERM)
+	writeFile(t, dump, backup)
+	_, c = startAndDial(t, p.Dir, args...)
+	c.Expect("saved", "GET", "k")
+}
+
 func TestRedisNameChoosesTheFileAsRedisDoes(t *testing.T) {
 	t.Parallel()
 	withFiles := func(dump string) string {
