@@ -125,6 +125,9 @@ type Options struct {
 	// Redis's replicaof. It takes over only when a client tells it to, or when the primary has lost
 	// writes. In the second case it hands back as soon as it can.
 	Standby bool
+	// KeepsSoleVote makes the only voter keep its vote if it stops as the primary of all slots. It
+	// can then start without its replica, but that replica cannot be promoted meanwhile.
+	KeepsSoleVote bool
 	// RedirectsScripts makes a replica answer MOVED instead of READONLY to a script that declares no
 	// flags, and fails because it writes.
 	RedirectsScripts bool

@@ -77,6 +77,8 @@ type Options struct {
 	Loading func() bool
 	// Listed are the nodes that a founder from a Redis Cluster adds. Optional.
 	Listed []Listed
+	// KeepsSoleVote makes the only voter keep its vote if it stops as the primary of all slots.
+	KeepsSoleVote bool
 	// Passwords keeps unknown nodes out. Optional.
 	Passwords Passwords
 	// ReleasingChanged is called when Node.Releasing may have changed, except with a new

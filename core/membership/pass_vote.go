@@ -14,8 +14,7 @@ import (
 // reports whether the node should stay and call it again.
 //
 // The node proposes the voters that the leader would choose after that delay. It keeps its vote if
-// it would be among them, as one of the last three. A sole voter also keeps it if it is still the
-// primary of all slots: no other node can serve meanwhile, and this one must start without them.
+// it would be among them, as one of the last three, or if Options.KeepsSoleVote applies.
 func (n *Node) PassVote() (waits bool) {
 	voters := n.state.Voters()
 	live := func(id wire.NodeID) bool { return n.Health(id) != topology.Failed }
@@ -26,7 +25,7 @@ func (n *Node) PassVote() (waits bool) {
 		return true
 	case !slices.Contains(voters, n.self):
 		return n.awaitsRemovalFromRaft()
-	case len(voters) == 1 && n.ownsAllSlots():
+	case n.options.KeepsSoleVote && len(voters) == 1 && n.ownsAllSlots():
 		return false
 	}
 	choice := topology.ChooseVoters(n.state, n.fitnessWithoutSelf)
