@@ -2,7 +2,6 @@ package memberhttp
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -27,13 +26,9 @@ const (
 	// retryHeader says that the sender tries again after a reply with stoppedHeader. It repeats the
 	// epoch, because release 0.6.0 passes it on although it does not try again.
 	retryHeader = "Ember-Retry"
-	// probeHeader marks a request that only asks whether the member has stopped.
-	probeHeader = "Ember-Probe"
 	// stoppedHeader marks the reply of a member that has stopped. The request has had no effect.
 	stoppedHeader = "Ember-Stopped"
 )
-
-const probeTimeout = 2 * time.Second
 
 var errStopped = errors.New("the member has stopped")
 
@@ -50,15 +45,15 @@ func (h *Handler) transport() http.RoundTripper {
 }
 
 // forward relays a request and its reply. After an error the request has had no effect and the client
-// has no reply, so the caller may try again. ctx limits only the probe.
-func (h *Handler) forward(ctx context.Context, w http.ResponseWriter, r *http.Request, to *member.Owner) (unserved error) {
+// has no reply, so the caller may try again.
+func (h *Handler) forward(w http.ResponseWriter, r *http.Request, to *member.Owner) (unserved error) {
 	describe := func(err error) error { return fmt.Errorf("forwarding to the owner of slot %d: %w", to.Slot, err) }
 	target, err := h.urlOf(r, to.Info)
 	if err != nil {
 		return err
 	}
-	if err := h.probe(ctx, r, to.Info, target); err != nil {
-		return describe(err)
+	if h.isShuttingDown(to.Info) {
+		return describe(errStopped)
 	}
 	// The transport may send a request, lose the connection, and dial again.
 	var connected atomic.Bool
@@ -74,7 +69,7 @@ func (h *Handler) forward(ctx context.Context, w http.ResponseWriter, r *http.Re
 		},
 		ModifyResponse: func(reply *http.Response) error {
 			if reply.Header.Get(stoppedHeader) != "" {
-				h.stopped.Store(to.ID, true)
+				h.stoppedAt.Store(to.ID, time.Now())
 				return errStopped
 			}
 			removeRepeated(w.Header(), reply.Header)
@@ -124,33 +119,30 @@ func removeRepeated(own, owners http.Header) {
 	}
 }
 
-// probe returns an error while a member that has stopped is not back. The view shows that it has
-// stopped, or else its last reply did.
+// shutdownTime is how long a member that has stopped gets no requests. It is longer than its server
+// should keep running, and shorter than the default lease makes it wait after a restart.
+const shutdownTime = 2500 * time.Millisecond
+
+// isShuttingDown reports whether a member has just stopped, as its reply or the view shows.
 //
 // Such a member is about to shut its server down, which breaks the connections that are just being
-// opened or reused. A request on one of them would have an unknown outcome, but a probe can be repeated.
-func (h *Handler) probe(ctx context.Context, r *http.Request, to member.Info, target *url.URL) error {
-	if _, stopped := h.stopped.Load(to.ID); !stopped && to.Health != member.Failed {
-		return nil
+// opened or reused. A request on one of them would have an unknown outcome. No probe can ask whether
+// the member is back, because it would reach the service's own handlers.
+func (h *Handler) isShuttingDown(to member.Info) bool {
+	// A member may serve although it seems to have failed, so the request needs time for an attempt.
+	limit := min(shutdownTime, h.timeout()/2)
+	if at, stopped := h.stoppedAt.Load(to.ID); stopped {
+		if time.Since(at.(time.Time)) < limit {
+			return true
+		}
+		h.stoppedAt.CompareAndDelete(to.ID, at)
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	// The request's headers let it pass an outer handler that checks credentials.
-	probe := &http.Request{Method: http.MethodOptions, URL: target, Host: r.Host, Header: r.Header.Clone()}
-	probe.Header.Set(probeHeader, "1")
-	for _, name := range []string{"Connection", "Expect", "Upgrade"} {
-		probe.Header.Del(name)
+	if to.Health != member.Failed {
+		h.failedAt.Delete(to.ID)
+		return false
 	}
-	reply, err := h.transport().RoundTrip(probe.WithContext(ctx))
-	if err != nil {
-		return err
-	}
-	_ = reply.Body.Close() // only the header matters
-	if reply.Header.Get(stoppedHeader) != "" {
-		return errStopped
-	}
-	h.stopped.Delete(to.ID)
-	return nil
+	at, _ := h.failedAt.LoadOrStore(to.ID, time.Now())
+	return time.Since(at.(time.Time)) < limit
 }
 
 // urlOf returns the URL of a request at another member.

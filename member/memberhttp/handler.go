@@ -45,8 +45,9 @@ type Handler struct {
 	// is 15 seconds.
 	Timeout time.Duration
 
-	// stopped has the IDs of the members whose last reply was that they have stopped.
-	stopped sync.Map
+	// stoppedAt maps a member's ID to the time of its last reply that it has stopped, and failedAt to
+	// the time at which a request first found it failed.
+	stoppedAt, failedAt sync.Map
 }
 
 const (
@@ -72,12 +73,6 @@ type exchange struct {
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := exchange{Handler: h, w: w, r: r}
-	if r.Method == http.MethodOptions && r.Header.Get(probeHeader) != "" {
-		if h.hasStopped() {
-			x.replyStopped()
-		}
-		return
-	}
 	ctx, cancel := context.WithTimeout(r.Context(), h.timeout())
 	defer cancel()
 	x.key = h.Key(r)
@@ -141,7 +136,7 @@ func (x *exchange) attempt(ctx context.Context) error {
 	}
 	x.forwards++
 	x.keepBody()
-	return x.forward(ctx, x.w, x.body.attempt(x.r), &next)
+	return x.forward(x.w, x.body.attempt(x.r), &next)
 }
 
 // waitsForSlot reports whether Acquire is likely to wait.

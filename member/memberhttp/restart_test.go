@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,8 +27,8 @@ type pod struct {
 	options member.Options
 	server  *httptest.Server
 	handler atomic.Pointer[memberhttp.Handler]
-	// posts and probes count the requests that have arrived.
-	posts, probes atomic.Int32
+	// arrivals gets the time of a request, unless it still has that of an earlier one.
+	arrivals chan time.Time
 }
 
 func startPod(t *testing.T, name string, weight int, seeds ...*pod) *pod {
@@ -36,12 +38,14 @@ func startPod(t *testing.T, name string, weight int, seeds ...*pod) *pod {
 }
 
 func newPod(t *testing.T, name string, weight int, seeds ...*pod) *pod {
-	p := &pod{name: name}
+	p := &pod{name: name, arrivals: make(chan time.Time, 1)}
 	p.server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodOptions {
-			p.probes.Add(1)
-		} else {
-			p.posts.Add(1)
+		if r.Method != http.MethodPost {
+			t.Errorf("the middleware of %s got a request that no client has sent: %s", name, r.Method)
+		}
+		select {
+		case p.arrivals <- time.Now():
+		default:
 		}
 		w.Header().Set("X-Outer", name)
 		w.Header().Add("Vary", "Origin")
@@ -122,8 +126,12 @@ func TestGatewayPassesTrailersAndRepeatsNoHeader(t *testing.T) {
 	}
 }
 
-// The owner's server outlives its member, and the restart takes longer than the servers' ReadTimeout.
-func TestRaceRequestsWaitForAnOwnerThatHasClosed(t *testing.T) {
+// quietTime is how long an owner that has stopped may take to shut its server down.
+const quietTime = 2 * time.Second
+
+// The owner's server outlives its member.
+func TestRaceRequestWaitsForAnOwnerThatHasClosed(t *testing.T) {
+	t.Parallel()
 	owner := newPod(t, "owner", 1)
 	// With StartEmpty, Close announces nothing, so only the owner's reply shows that it has stopped.
 	owner.options.State.StartEmpty = owner.options.State.Drop
@@ -133,21 +141,17 @@ func TestRaceRequestsWaitForAnOwnerThatHasClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	finished := make(chan http.Header)
-	go func() { finished <- other.post(t, 64<<10, "", "owner") }()
-	await(t, func() bool { return owner.probes.Load() > 0 })
 	go func() { finished <- other.post(t, 64<<10, "abc", "owner") }()
-	go func() { finished <- other.post(t, 3<<20, "", "owner") }()
-	<-time.After(readTimeout * 3 / 2)
-	if posts := owner.posts.Load(); posts != 1 {
-		t.Errorf("%d requests were sent to a server that is about to shut down", posts)
+	first := <-owner.arrivals
+	if second := <-owner.arrivals; second.Sub(first) < quietTime {
+		t.Errorf("after %v, a request was sent to a server that is about to shut down", second.Sub(first))
 	}
 	owner.start(t)
-	for range 3 {
-		<-finished
-	}
+	<-finished
 }
 
 func TestNoRequestIsSentToAnOwnerThatHasAnnouncedItsStop(t *testing.T) {
+	t.Parallel()
 	owner := startPod(t, "owner", 1)
 	other := startPod(t, "other", 1, owner)
 	await(t, func() bool { return len(owner.member().View().Members) == 2 })
@@ -155,14 +159,33 @@ func TestNoRequestIsSentToAnOwnerThatHasAnnouncedItsStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, func() bool { return other.member().View().Owner("key").Health == member.Failed })
-	finished := make(chan http.Header)
-	go func() { finished <- other.post(t, 3<<20, "", "owner") }()
-	await(t, func() bool { return owner.probes.Load()+owner.posts.Load() > 0 })
-	if owner.posts.Load() > 0 {
-		t.Error("a request was sent to a server that is about to shut down")
+	began, finished := time.Now(), make(chan http.Header)
+	go func() { finished <- other.post(t, 10, "", "owner") }()
+	if waited := (<-owner.arrivals).Sub(began); waited < quietTime {
+		t.Errorf("after %v, a request was sent to a server that is about to shut down", waited)
 	}
 	owner.start(t)
 	<-finished
+}
+
+func TestWaitForAnOwnerDoesNotUseUpTheReadTimeout(t *testing.T) {
+	t.Parallel()
+	owner := startPod(t, "owner", 1)
+	other := startPod(t, "other", 1, owner)
+	backAt := time.Now().Add(2 * readTimeout)
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if time.Now().Before(backAt) {
+			return nil, &net.OpError{Op: "dial", Err: io.ErrClosedPipe}
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}}
+	defer transport.CloseIdleConnections()
+	other.handler.Load().Transport = transport
+	var posts sync.WaitGroup
+	posts.Go(func() { other.post(t, 64<<10, "", "owner") })
+	posts.Go(func() { other.post(t, 64<<10, "abc", "owner") })
+	posts.Go(func() { other.post(t, 3<<20, "", "owner") })
+	posts.Wait()
 }
 
 func TestMemberThatHasLeftFindsTheOwnerThroughAnother(t *testing.T) {
