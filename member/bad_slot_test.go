@@ -127,6 +127,43 @@ func TestSlotsMoveAlthoughAllRequestsAreSlow(t *testing.T) {
 	}
 }
 
+// Giving way helps only against a few slow requests. With many, it must not take the place of moving.
+func TestSlotsMoveAlthoughThousandsOfRequestsAreSlow(t *testing.T) {
+	c, owner := withState(t, 3, func(string, *member.State) {})
+	leaver, result := c.member(owner), errors.New("no outcome")
+	leaver.HandOver(c.member(map[bool]string{false: "m1", true: "m2"}[owner == "m1"]).View().Self,
+		[]member.Range{{First: 0, Last: 2999}}, func(err error) { result = err })
+	// Each request lasts 3 s, and a third of them end in each second. The 17 moves take under a minute.
+	releases := map[int]func(){}
+	for second := 0; result != nil && second < 90; second++ {
+		for slot := second % 3; slot < 3000; slot += 3 {
+			if release := releases[slot]; release != nil {
+				release()
+			}
+			releases[slot], _ = leaver.AcquireSlot(slot) // nil if the slot is moving
+		}
+		c.Run(c.Now() + time.Second)
+	}
+	if result != nil {
+		t.Errorf("HandOver gave %v", result)
+	}
+}
+
+func TestThousandsOfLongPollsHoldUpNoOtherSlot(t *testing.T) {
+	const polls = 1500
+	c, owner := withState(t, 3, func(string, *member.State) {})
+	leaver := c.member(owner)
+	for slot := member.Slots - polls; slot < member.Slots; slot++ { // these would move first
+		if _, err := leaver.AcquireSlot(slot); err != nil {
+			t.Fatal(err)
+		}
+	}
+	leaver.Leave(func(error) {})
+	if c.Run(c.Now() + 2*time.Minute); leaver.Stats().Slots != polls {
+		t.Errorf("%d slots are left, of which %d have a request", leaver.Stats().Slots, polls)
+	}
+}
+
 func TestSlotsThatFailToStartHoldUpNoOther(t *testing.T) {
 	load, calls := fail, 0
 	c, _ := withState(t, 3, func(_ string, s *member.State) {

@@ -61,6 +61,8 @@ const (
 	// firstDrain is how long a move of untried slots waits for their requests, and secondDrain how
 	// long one of delayed slots does. New requests for all of the move's slots wait meanwhile.
 	firstDrain, secondDrain = 200 * time.Millisecond, 800 * time.Millisecond
+	// manySuspects is the number of suspects from which slow requests count as common.
+	manySuspects = 128
 	// firstBatch and maxBatch bound the slots in a move.
 	firstBatch, maxBatch = 4, 256
 	// copyTime is how long the copying in a move should take, in addition to outgoing.overhead.
@@ -174,6 +176,11 @@ func (m *mover) tryMove(g *gift, target topology.Node, wanted slots.Set, count i
 	// The next slots may still be in the migration of a move that has ended early. They are waited
 	// for, because a move of suspects could take the whole timeout.
 	next, drainLimit := m.giving.nextInLine(movable)
+	// If slow requests are common, nearly every move would give way. So the moves wait for them,
+	// unless one has waited in vain.
+	if movable.Intersect(m.giving.suspects).Len() >= manySuspects && len(g.setbacks) == 0 {
+		next, drainLimit = movable, 0
+	}
 	for _, migration := range m.view.state.Migrations() {
 		next = next.Subtract(migration.Slots)
 	}
@@ -222,6 +229,7 @@ func (m *mover) onMoveEnded(o *outgoing, err error) {
 		// whose requests are all slow.
 		giving.suspects = giving.suspects.Union(o.culprits).Union(giving.delayed.Intersect(o.slots))
 		giving.delayed = giving.delayed.Union(o.slots)
+		g.giveUpAt = 0 // each slot gives way at most twice, so this is progress
 		m.p.logger.Debug("slots with slow requests will move last", "slots", o.culprits)
 	case errors.Is(err, ErrUnknown):
 		m.finishGift(g, err)
