@@ -39,7 +39,8 @@ type Handler struct {
 	// "https://host:port". The default returns the member's metadata.
 	Address func(member.Info) string
 	// Transport forwards the requests. The default is like [http.DefaultTransport], but uses no proxy
-	// and keeps more connections.
+	// and keeps more connections. It closes them after 90 idle seconds. The servers' IdleTimeout, which
+	// defaults to their ReadTimeout, must be longer, or a request may meet a closing connection.
 	Transport http.RoundTripper
 	// Timeout is how long a request may wait for its slot, or for an owner that restarts. The default
 	// is 15 seconds.

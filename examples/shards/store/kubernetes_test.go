@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -216,6 +217,24 @@ func readAtOnce(p *process, key string) (value string, ok bool) {
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
 	return string(body), err == nil && reply.StatusCode == http.StatusOK
+}
+
+// A forwarded PUT fails if the owner closes its connection just then, so only the sender may close it.
+func TestIdleConnectionOutlastsTheReadTimeout(t *testing.T) {
+	s := newStatefulSet(t, 1)
+	s.create(s.pods...)
+	connection, err := net.Dial("tcp", s.pods[0].http)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer connection.Close()
+	fmt.Fprintf(connection, "GET %s HTTP/1.1\r\nHost: store\r\n\r\n", readyPath)
+	if err := connection.SetReadDeadline(time.Now().Add(6 * time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	if reply, err := io.ReadAll(connection); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("the server has closed the connection after %q: %v", reply, err)
+	}
 }
 
 // The store follows docs/store/member-kubernetes.md.

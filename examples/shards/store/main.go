@@ -77,6 +77,7 @@ func serve(c config) error {
 	handler := &memberhttp.Handler{Member: m, Key: keyOf, Next: data}
 	handler.Timeout = time.Minute // longer than a restart
 	server := &http.Server{Addr: c.http, Handler: withReadiness(m, handler), ReadTimeout: 5 * time.Second}
+	server.IdleTimeout = 2 * time.Minute // longer than the other members keep a connection
 	failed := make(chan error, 3)
 	go func() { failed <- server.ListenAndServe() }()
 	if c.admin != "" {
