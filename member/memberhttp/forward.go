@@ -69,7 +69,7 @@ func (h *Handler) forward(w http.ResponseWriter, r *http.Request, to *member.Own
 		},
 		ModifyResponse: func(reply *http.Response) error {
 			if reply.Header.Get(stoppedHeader) != "" {
-				h.stoppedAt.Store(to.ID, time.Now())
+				h.stopped.Store(to.ID, newStop())
 				return errStopped
 			}
 			removeRepeated(w.Header(), reply.Header)
@@ -117,32 +117,6 @@ func removeRepeated(own, owners http.Header) {
 			delete(own, name)
 		}
 	}
-}
-
-// shutdownTime is how long a member that has stopped gets no requests. It is longer than its server
-// should keep running, and shorter than the default lease makes it wait after a restart.
-const shutdownTime = 2500 * time.Millisecond
-
-// isShuttingDown reports whether a member has just stopped, as its reply or the view shows.
-//
-// Such a member is about to shut its server down, which breaks the connections that are just being
-// opened or reused. A request on one of them would have an unknown outcome. No probe can ask whether
-// the member is back, because it would reach the service's own handlers.
-func (h *Handler) isShuttingDown(to member.Info) bool {
-	// A member may serve although it seems to have failed, so the request needs time for an attempt.
-	limit := min(shutdownTime, h.timeout()/2)
-	if at, stopped := h.stoppedAt.Load(to.ID); stopped {
-		if time.Since(at.(time.Time)) < limit {
-			return true
-		}
-		h.stoppedAt.CompareAndDelete(to.ID, at)
-	}
-	if to.Health != member.Failed {
-		h.failedAt.Delete(to.ID)
-		return false
-	}
-	at, _ := h.failedAt.LoadOrStore(to.ID, time.Now())
-	return time.Since(at.(time.Time)) < limit
 }
 
 // urlOf returns the URL of a request at another member.

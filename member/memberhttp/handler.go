@@ -40,15 +40,16 @@ type Handler struct {
 	Address func(member.Info) string
 	// Transport forwards the requests. The default is like [http.DefaultTransport], but uses no proxy
 	// and keeps more connections. It closes them after 90 idle seconds. The servers' IdleTimeout, which
-	// defaults to their ReadTimeout, must be longer, or a request may meet a closing connection.
+	// defaults to their ReadTimeout, must be longer, or a request may meet a closing connection. For the
+	// same reason, your own Transport should have the method CloseIdleConnections.
 	Transport http.RoundTripper
 	// Timeout is how long a request may wait for its slot, or for an owner that restarts. The default
 	// is 15 seconds.
 	Timeout time.Duration
 
-	// stoppedAt maps a member's ID to the time of its last reply that it has stopped, and failedAt to
-	// the time at which a request first found it failed.
-	stoppedAt, failedAt sync.Map
+	// stopped and failed map a member's ID to a *stop: that of its last reply that it has stopped, and
+	// that of the first request that found it failed.
+	stopped, failed sync.Map
 }
 
 const (

@@ -168,6 +168,44 @@ func TestNoRequestIsSentToAnOwnerThatHasAnnouncedItsStop(t *testing.T) {
 	<-finished
 }
 
+// Shutdown leaves a connection open for 5 s if it has had no request yet, but drops a request on it.
+func TestUnusedConnectionToAStoppedOwnerIsNotUsed(t *testing.T) {
+	t.Parallel()
+	owner := startPod(t, "owner", 1)
+	other := startPod(t, "other", 1, owner)
+	await(t, func() bool { return len(owner.member().View().Members) == 2 })
+	// The transport keeps a connection whose request has ended during the dial.
+	abandoned, cancel := context.WithCancel(t.Context())
+	ended, dialed := make(chan struct{}), make(chan struct{})
+	onDialed := sync.OnceFunc(func() { close(dialed) })
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+		defer onDialed()
+		cancel()
+		<-ended
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}}
+	defer transport.CloseIdleConnections()
+	server := httptest.NewServer(owner.server.Config.Handler) // without a ReadTimeout
+	defer server.Close()
+	handler := other.handler.Load()
+	handler.Address = func(member.Info) string { return server.URL }
+	handler.Transport, handler.Timeout = transport, 2*time.Second
+	handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(abandoned, http.MethodPost, "/", nil))
+	close(ended)
+	<-dialed
+
+	if err := owner.member().Close(); err != nil {
+		t.Fatal(err)
+	}
+	await(t, func() bool { return other.member().View().Owner("key").Health == member.Failed })
+	_ = server.Config.Shutdown(abandoned) // it does not wait for the connection
+	reply := httptest.NewRecorder()
+	handler.ServeHTTP(reply, httptest.NewRequest(http.MethodPost, "/", strings.NewReader("x")))
+	if reply.Code != http.StatusServiceUnavailable {
+		t.Errorf("got %d %q", reply.Code, reply.Body)
+	}
+}
+
 func TestWaitForAnOwnerDoesNotUseUpTheReadTimeout(t *testing.T) {
 	t.Parallel()
 	owner := startPod(t, "owner", 1)

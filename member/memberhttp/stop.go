@@ -1,0 +1,53 @@
+package memberhttp
+
+import (
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/ember-cluster/ember/member"
+)
+
+// shutdownTime is how long a member that has stopped gets no requests. It is longer than its server
+// should keep running, and shorter than the default lease makes it wait after a restart.
+const shutdownTime = 2500 * time.Millisecond
+
+// A stop records when this member learned that another has stopped.
+type stop struct {
+	at         time.Time
+	disconnect sync.Once
+}
+
+func newStop() *stop { return &stop{at: time.Now()} }
+
+// isShuttingDown reports whether a member has just stopped, as its reply or the view shows.
+//
+// Such a member is about to shut its server down, which breaks the connections that are just being
+// opened or reused. A request on one of them would have an unknown outcome. No probe can ask whether
+// the member is back, because it would reach the service's own handlers.
+func (h *Handler) isShuttingDown(to member.Info) bool {
+	if known, stopped := h.stopped.Load(to.ID); stopped {
+		if !h.finishShutdown(known.(*stop)) {
+			return true
+		}
+		h.stopped.CompareAndDelete(to.ID, known)
+	}
+	if to.Health != member.Failed {
+		h.failed.Delete(to.ID)
+		return false
+	}
+	known, _ := h.failed.LoadOrStore(to.ID, newStop())
+	return !h.finishShutdown(known.(*stop))
+}
+
+// finishShutdown reports whether a server has had the time to shut down, and then closes the idle
+// connections. [http.Server.Shutdown] leaves one open that has had no request yet, but drops a request
+// that arrives on it.
+func (h *Handler) finishShutdown(s *stop) (finished bool) {
+	// A member may serve although it seems to have failed, so the request needs time for an attempt.
+	if time.Since(s.at) < min(shutdownTime, h.timeout()/2) {
+		return false
+	}
+	s.disconnect.Do((&http.Client{Transport: h.transport()}).CloseIdleConnections)
+	return true
+}
