@@ -53,7 +53,7 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 }
 
 // chooseClusterPort gives a node in cluster mode the port that Redis would take under tls-cluster,
-// unless the node has registered the other one. It returns a second port to open, or 0. Peers derive
+// unless the node has registered another one. It returns a second port to open, or 0. Peers derive
 // the cluster port from whichever client port they are given, as in replicaof and CLUSTER MEET.
 func (s *Server) chooseClusterPort(recovered core.Recovered) (second uint16) {
 	plain, secure := s.config.ClusterPortsByDefault()
@@ -61,7 +61,7 @@ func (s *Server) chooseClusterPort(recovered core.Recovered) (second uint16) {
 		return secure
 	}
 	if state, _ := newestConfiguration(recovered); state != nil && !s.takeOver.waits {
-		if own, _ := state.Node(lastRecord(recovered).Node); own.BusPort == plain {
+		if own, _ := state.Node(lastRecord(recovered).Node); own.BusPort != secure {
 			return secure
 		}
 	}
