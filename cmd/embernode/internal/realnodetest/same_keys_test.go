@@ -162,14 +162,13 @@ func (s *sequence) runBoth(restored []string, isSwitch bool) (same bool) {
 	want, got := s.keysOf(r), s.keysOf(e)
 	hasRestored := restored != nil && slices.Equal(want, restored)
 	hasDropped := !hasRestored && !slices.Equal(want, s.keys)
-	hasMore := !slices.ContainsFunc(want, func(key string) bool { return !slices.Contains(got, key) })
 	same = slices.Equal(got, want)
 	switch {
 	case same && hasRestored:
 		s.outcomes[sameRestore]++
 	case same:
 		s.outcomes[sameKeys]++
-	case len(want) == 0, hasDropped && !isSwitch && (hasMore || slices.Equal(got, s.keys)):
+	case len(want) == 0, hasDropped && !isSwitch && slices.Equal(got, s.keys):
 		s.outcomes[keptKeys]++
 	default:
 		s.t.Fatalf("%s\nRedis has %v, Ember has %v, and both had %v\n%s", strings.Join(s.history, "\n"), want, got, s.keys, ember.Log)
