@@ -165,6 +165,10 @@ var table = []struct {
 		Help: `Whether REPLICAOF NO ONE on this replica makes a running primary its replica. Redis detaches a copy
 			instead. With no, the command is refused until the primary is flagged as failed.`,
 	}, {
+		Name: "shutdown-keeps-sole-vote", Default: "no", kind: startOnly("yes|no"),
+		Help: `Whether a primary that is the only voter keeps its vote when it stops. With yes, it can start again without its
+			replicaof replica. With no, that replica can be promoted while the primary is down.`,
+	}, {
 		Name: "sentinel-master-name", Shared: true, Default: "mymaster",
 		kind: checked("NAME", humanName, func(s *Settings) *string { return &s.SentinelName }),
 		Help: `Name under which the SENTINEL commands know the primary. Give all nodes the same.`,

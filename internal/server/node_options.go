@@ -45,7 +45,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 		options.NoClusterHint = s.standbyHint()
 	}
 	options.RedirectsScripts = c.HasRedisName()
-	options.KeepsSoleVote = c.HasRedisCommandLine()
+	options.KeepsSoleVote = c.KeepsSoleVote == "yes"
 	options.Settings = &s.settings
 	if c.Names.Any() {
 		options.Names = &c.Names

@@ -24,6 +24,7 @@ type Flags struct {
 
 	ClusterPort      PortNumber   `setting:"cluster-port"`
 	ClusterInit      toggle       `setting:"cluster-init"`
+	KeepsSoleVote    yesNo        `setting:"shutdown-keeps-sole-vote"`
 	SeedPeers        seedPeers    `setting:"seed-peers"`
 	AvailabilityZone zoneName     `setting:"availability-zone"`
 	Shards           shardCount   `setting:"cluster-shards"`

@@ -155,22 +155,23 @@ func TestReplicaOfNoOneCanBeRefused(t *testing.T) {
 
 func TestPrimaryStartsWithoutItsOnlyReplica(t *testing.T) {
 	t.Parallel()
-	primary, replicas := startWithReplicas(t, 1)
-	primary.Stop(syscall.SIGTERM)
-	replicas[0].Stop(syscall.SIGTERM)
-	awaitKey(t, nodetest.Start(t, primary.Dir, "redis-server", "--port", portOf(primary)))
-}
-
-// Without Redis's name, a stopping primary passes the only vote to its replica.
-func TestOnlyReplicaIsPromotedAfterACleanStop(t *testing.T) {
-	t.Parallel()
 	port := strconv.Itoa(servertest.FreePorts(t, 1)[0])
-	primary, c := startAndDial(t, t.TempDir(), "--standalone", "--port", port)
+	primary, c := startAndDial(t, t.TempDir(), "redis-server", "--port", port, "--shutdown-keeps-sole-vote", "yes")
 	c.Expect("OK", "SET", "k", "v")
 	replica := startReplicaOf(t, primary)
 	servertest.Await(t, "the replica is in sync", func() bool { return primary.ReplicationField("ember_in_sync_replicas") == "1" })
 	primary.Stop(syscall.SIGTERM)
-	c = servertest.Dial(t, replica.Address())
+	replica.Stop(syscall.SIGTERM)
+	awaitKey(t, nodetest.Start(t, primary.Dir, "redis-server", "--port", port))
+}
+
+// By default, a stopping primary passes the only vote to its replica.
+func TestOnlyReplicaIsPromotedAfterACleanStop(t *testing.T) {
+	t.Parallel()
+	primary, replicas := startWithReplicas(t, 1)
+	primary.Stop(syscall.SIGTERM)
+	replica := replicas[0]
+	c := servertest.Dial(t, replica.Address())
 	servertest.Await(t, "the replica is promoted", func() bool { return c.Call("REPLICAOF", "NO", "ONE") == "OK" })
 	awaitKey(t, replica)
 }
