@@ -77,7 +77,7 @@ var roleNames = [...]string{
 
 // Judge returns an error unless a node may refuse the request with the given redirect, or execute
 // it if that is empty. opened has the slots that were open when the run began, or that any client
-// has asked to set to MIGRATING.
+// has asked to open, with SETSLOT MIGRATING or NODE.
 //
 // It first judges what the clients' requests alone can show, which holds in every view.
 func (r *Request) Judge(redirect string, opened *slots.Set, view *View) error {
@@ -128,7 +128,7 @@ func (r *Request) judgeByHistory(outcome Outcome, slot string, opened *slots.Set
 	case (outcome == Moved || outcome == Ask) && slot != strconv.Itoa(int(own)):
 		return fmt.Errorf("the keys are in slot %d", own)
 	case (outcome == Ask || outcome == TryAgain) && !opened.Contains(own):
-		return fmt.Errorf("no client has set slot %d to MIGRATING", own)
+		return fmt.Errorf("no client has opened slot %d", own)
 	case outcome == TryAgain && !r.hasSeveralKeys() && r.Kind != ScansSlot:
 		return errors.New("a single key cannot be on two nodes")
 	}

@@ -111,9 +111,13 @@ func mayGiveUp(name string) bool {
 	return strings.HasPrefix(name, "eval") || strings.HasPrefix(name, "fcall")
 }
 
-// slotOpenedBy returns the slot of a CLUSTER SETSLOT slot MIGRATING node.
+// slotOpenedBy returns the slot of a CLUSTER SETSLOT slot MIGRATING node. SETSLOT slot NODE also
+// opens a slot that is not open, until it has changed the owner.
 func slotOpenedBy(args [][]byte) (slots.Slot, bool) {
-	if len(args) < 5 || !bytes.EqualFold(args[1], []byte("setslot")) || !bytes.EqualFold(args[3], []byte("migrating")) {
+	if len(args) < 5 || !bytes.EqualFold(args[1], []byte("setslot")) {
+		return 0, false
+	}
+	if action := args[3]; !bytes.EqualFold(action, []byte("migrating")) && !bytes.EqualFold(action, []byte("node")) {
 		return 0, false
 	}
 	number, err := strconv.ParseUint(string(args[2]), 10, 16)

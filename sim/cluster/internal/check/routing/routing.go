@@ -39,7 +39,7 @@ func Watch(cluster *monitor.Cluster) {
 // boot checks the routing of one boot.
 type boot struct {
 	*monitor.Monitor
-	// opened has the slots that were open at first, or that a client has asked to set to MIGRATING.
+	// opened has the slots that were open at first, or that a client has asked to open.
 	opened      *slots.Set
 	connections map[core.ClientID]*connection
 	handovers   handovers

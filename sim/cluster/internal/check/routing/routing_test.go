@@ -115,3 +115,12 @@ func TestStandaloneNodeDoesNotRedirect(t *testing.T) {
 	cluster.Monitors[0].Redirects.Emit(monitor.Redirect{Command: "eval", Text: movedTo2})
 	run.Expect(check, "standalone")
 }
+
+func TestWhichCommandsOpenASlot(t *testing.T) {
+	for action, want := range map[string]bool{"MIGRATING": true, "node": true, "IMPORTING": false} {
+		args := [][]byte{[]byte("CLUSTER"), []byte("SETSLOT"), []byte("7"), []byte(action), []byte("id")}
+		if slot, opens := slotOpenedBy(args); opens != want || (opens && slot != 7) {
+			t.Errorf("%s opens slot %d: %t", action, slot, opens)
+		}
+	}
+}
