@@ -37,7 +37,8 @@ func TestDirectoriesOfRelease060OpenWhole(t *testing.T) {
 	s.settle(t) // m1 has dropped its copy of "a"
 	for name, want := range want {
 		view, stats := s.member(name).View(), s.member(name).Stats()
-		if view.Self != want.id || view.Cluster != "a274931422f8ce95c4e7cd246b9e163f" || stats.Slots != want.slots || stats.SlotsStartedEmpty > 0 {
+		if view.Self != want.id || view.Cluster != "a274931422f8ce95c4e7cd246b9e163f" ||
+			stats.Slots != want.slots || stats.SlotsStartedEmpty > 0 {
 			t.Errorf("%s is %s in cluster %s, with %+v", name, view.Self, view.Cluster, stats)
 		}
 		for _, letter := range want.keys {

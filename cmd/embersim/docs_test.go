@@ -87,7 +87,9 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 		{command: "demo", before: prompt + "demo\n", after: "```"},
 		{command: "run --seed 42 --json", before: "```json\n", after: "```"},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
-		{command: serviceSweep, before: prompt + serviceSweep + "\n", after: "...\n", lines: []string{`one-fault: (.*)`, `service(?s:.*)changes of primary.*`}},
+		{command: serviceSweep, before: prompt + serviceSweep + "\n", after: "...\n", lines: []string{
+			`one-fault: (.*)`, `service(?s:.*)changes of primary.*`,
+		}},
 	})
 }
 
@@ -178,7 +180,8 @@ func TestTheTutorialShowsWhatItsFilesPrint(t *testing.T) {
 	const run, compare = "run zone.sim --seed 1", "compare zone.sim fast.sim --seeds 1..3"
 	checkSamples(t, outputs{}, path, []shown{
 		{command: run, before: run + "\n", after: "```", lines: []string{
-			`verdict +ok`, `setting .*`, ` +shard 1: .*`, ` +shard 2: .*`, ` +shard 3: .*`, `service .*`, `outages .*(?:\n .*)*`, `writes .*`,
+			`verdict +ok`, `setting .*`, ` +shard 1: .*`, ` +shard 2: .*`, ` +shard 3: .*`,
+			`service .*`, `outages .*(?:\n .*)*`, `writes .*`,
 		}},
 		{command: compare, before: compare + "\n", after: "```", lines: []string{`seeds .*`, `outage .*`, `failed .*`, `p99 .*`}},
 	})

@@ -31,7 +31,8 @@ func TestCommandsTakeAScenarioFile(t *testing.T) {
 		code    int
 		prints  string
 	}{
-		{"run ok.sim", simcommand.ExitOK, `(?s)shard 1: node-1, node-2, node-3.*run --seed \d+ ok.sim.*does not model these settings: port`},
+		{"run ok.sim", simcommand.ExitOK,
+			`(?s)shard 1: node-1, node-2, node-3.*run --seed \d+ ok.sim.*does not model these settings: port`},
 		{"run missed.sim --seed 1 --save one.sim", simcommand.ExitViolation, `expected outage<1s, but measured 1\.\d+s`},
 		{"replay one.sim", simcommand.ExitViolation, `expected outage<1s`},
 		{"run one.sim --seed 2", simcommand.ExitViolation, `seed +2\n`},

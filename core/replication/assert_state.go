@@ -91,7 +91,8 @@ func (m *Machine) assertFollower(f *follower) {
 		m.assert(f.matched && !f.heard.leaves(), "commits wait only for a member that has matched and stays (R7)")
 	}
 	readsDataLog := f.phase == followerSearching || f.phase == followerCatchingUp
-	m.assert((f.catchUp != nil) == readsDataLog && (f.fullSync != nil) == (f.phase == followerSyncing), "a member has the state of its phase")
+	m.assert((f.catchUp != nil) == readsDataLog && (f.fullSync != nil) == (f.phase == followerSyncing),
+		"a member has the state of its phase")
 	if c := f.fullSync; c != nil {
 		made := c.first + uint64(len(c.pages))
 		m.assert(!f.awaited, "a member in a full sync delays no commit")

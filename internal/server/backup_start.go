@@ -41,7 +41,10 @@ const (
 // checkOriginalStopped returns an error if the directory is a backup whose original may be running.
 func (s *Server) checkOriginalStopped(recovered core.Recovered) error {
 	locator, isBackup := unusedBackup(recovered)
-	if !isBackup || s.takeOver.waits || s.config.ReplaceOriginal == "yes" || len(locator.State.Nodes()) == 1 && len(s.config.SeedPeers) == 0 {
+	if !isBackup || s.takeOver.waits || s.config.ReplaceOriginal == "yes" {
+		return nil
+	}
+	if len(locator.State.Nodes()) == 1 && len(s.config.SeedPeers) == 0 {
 		return nil // a node without peers has no cluster to join
 	}
 	addresses, err := s.locateOriginal(locator, s.config.SeedPeers)

@@ -111,7 +111,8 @@ func (s *Server) reportDiskNeed() {
 	details := []any{"needed_bytes", needed, "disk_total_bytes", space.Total}
 	const rule = "three times the data, two more dumps, and the files that it has now"
 	if needed > space.Total {
-		s.log.Warn("the disk is too small, so this node may refuse writes: enlarge it, or set appendonly no. It needs room for "+rule, details...)
+		s.log.Warn("the disk is too small, so this node may refuse writes: enlarge it, or set appendonly no. It needs room for "+rule,
+			details...)
 	} else {
 		s.log.Info("the disk needs room for "+rule, details...)
 	}

@@ -60,7 +60,8 @@ func printService(s *Session, t *sweep.Tally) {
 				seeds = append(seeds, fmt.Sprint(run.Seed))
 			}
 		}
-		line := fmt.Sprintf(layout, "  "+row.name, percentile(50), percentile(90), percentile(99), percentile(100), strings.Join(seeds, ", "))
+		line := fmt.Sprintf(layout, "  "+row.name, percentile(50), percentile(90), percentile(99), percentile(100),
+			strings.Join(seeds, ", "))
 		fmt.Fprintln(s.Out, strings.TrimRight(line, " "))
 	}
 	if worst := byOutage[0]; worst.Service.LongestOutage > 0 {

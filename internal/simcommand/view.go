@@ -70,7 +70,9 @@ func (c *viewCommand) execute(s *Session) (describedRun, error) {
 		}
 		seed, trace := file.chooseSeed(c.Seed), story.NewTrace()
 		outcome, err := file.Run(seed, Watch{Observe: trace.Observe})
-		return describedRun{outcome: outcome, summary: file.Summary, reproduce: file.reproduce(seed), chunk: trace.Chunk(), trace: trace}, err
+		return describedRun{
+			outcome: outcome, summary: file.Summary, reproduce: file.reproduce(seed), chunk: trace.Chunk(), trace: trace,
+		}, err
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {

@@ -147,7 +147,8 @@ func TestShardsAreSpreadOverZones(t *testing.T) {
 
 func TestSettingsComeFromAConfigurationFile(t *testing.T) {
 	dir := t.TempDir()
-	const conf = "\ufeffport 7000\r\nmin-in-sync 2\r\nlease 400\r\ngrace 700\r\nslave-priority 50\r\ncluster-node-timeout 3000\r\nuser bob on\r\n"
+	const conf = "\ufeffport 7000\r\nmin-in-sync 2\r\nlease 400\r\ngrace 700\r\n" +
+		"slave-priority 50\r\ncluster-node-timeout 3000\r\nuser bob on\r\n"
 	if err := os.WriteFile(filepath.Join(dir, "ember.conf"), []byte(conf), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -167,8 +168,9 @@ func TestSettingsComeFromAConfigurationFile(t *testing.T) {
 // A setting that is listed as modelled, but not applied, would be ignored in silence.
 func TestEveryModelledSettingChangesTheRun(t *testing.T) {
 	values := map[string]string{
-		"appendfsync": "always", "cluster-enabled": "no", "cluster-replicas": "1", "cluster-shards": "1 cluster-replicas=2", "cluster-voters": "1",
-		"databases": "4", "grace": "2000", "lease": "500", "maxmemory-policy": "allkeys-lru", "read-consistency": "quorum",
+		"appendfsync": "always", "cluster-enabled": "no", "cluster-replicas": "1", "cluster-shards": "1 cluster-replicas=2",
+		"cluster-voters": "1", "databases": "4",
+		"grace": "2000", "lease": "500", "maxmemory-policy": "allkeys-lru", "read-consistency": "quorum",
 		"replication-ack": "async", "min-in-sync": "2", "min-replicas-to-write": "1", "maxmemory-eviction-tenacity": "50",
 	}
 	text := func(line string) string {
@@ -212,8 +214,9 @@ func TestTimedLines(t *testing.T) {
 		"10s partition leader for=1s":                     "10s input operator-1 leader FAULT partition peers=all for=1s",
 		"10s shutdown zone=b one-by-one=3s":               "10s input operator-1 node-2 SHUTDOWN|13s input operator-1 node-5 SHUTDOWN",
 		"10s command replica CLUSTER FORGET #node-3 # no": "10s input operator-1 replica-1 CLUSTER FORGET #node-3",
-		"10s migrate slots=5-9 to=primary-2":              "10s input operator-1 owner-5 CLUSTER MIGRATESLOTS SLOTSRANGE 5 9 NODE #primary-2",
-		"10s add-nodes 1":                                 "10s input operator-1 node-7 CLUSTER MEET @primary-1 7000",
+		"10s migrate slots=5-9 to=primary-2": "10s input operator-1 owner-5 " +
+			"CLUSTER MIGRATESLOTS SLOTSRANGE 5 9 NODE #primary-2",
+		"10s add-nodes 1": "10s input operator-1 node-7 CLUSTER MEET @primary-1 7000",
 	} {
 		plan := mustParse(t, "a.sim", line+"\nclients 1 zone=a\nnodes 6 zones=a,b,c").drawEvents(1)
 		if got := strings.ReplaceAll(strings.TrimSpace(plan.String()), "\n", "|"); got != want {
@@ -334,7 +337,8 @@ func TestTheManualHasEverySettingAndMeasure(t *testing.T) {
 	page := string(text)
 	ownSettings := append(cluster.NodeSettings(), "appendfsync", "cluster-voter")
 	for scope, names := range map[string][]string{"All nodes": clusterSettings, "Each line of nodes": ownSettings} {
-		if row := fmt.Sprintf("| %s | `%s` |", scope, strings.Join(slices.Sorted(slices.Values(names)), "`, `")); !strings.Contains(page, row) {
+		row := fmt.Sprintf("| %s | `%s` |", scope, strings.Join(slices.Sorted(slices.Values(names)), "`, `"))
+		if !strings.Contains(page, row) {
 			t.Errorf("the page lacks the row %s", row)
 		}
 	}

@@ -104,7 +104,8 @@ func (f *File) chooseEnd() (time.Duration, error) {
 
 func checkNodeTime(config *cluster.Config) error {
 	if most := maxNodeTime / time.Duration(len(config.Nodes)); config.Chaos > most {
-		return fmt.Errorf("%v is too long to simulate: the limit for %d nodes is %v", config.Chaos, len(config.Nodes), most.Round(time.Minute))
+		return fmt.Errorf("%v is too long to simulate: the limit for %d nodes is %v", config.Chaos, len(config.Nodes),
+			most.Round(time.Minute))
 	}
 	return nil
 }

@@ -74,7 +74,8 @@ func (f *File) parseHosts(text string) (t target, err error) {
 		case slices.Contains(f.zones, name):
 			return t, fmt.Errorf("%s is a zone: write zone=%[1]s", name)
 		default:
-			return t, unknown("host", name, []string{"node-1", "primary", "replica", "primary-1", "replica-1", "shard-1", "leader", "all", anyOne})
+			known := []string{"node-1", "primary", "replica", "primary-1", "replica-1", "shard-1", "leader", "all", anyOne}
+			return t, unknown("host", name, known)
 		}
 	}
 	t.choices = [][]string{names}

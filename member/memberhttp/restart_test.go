@@ -121,7 +121,8 @@ func TestGatewayPassesTrailersAndRepeatsNoHeader(t *testing.T) {
 	gateway := startPod(t, "gateway", 0, owner)
 	owner.post(t, 0, "", "owner")
 	header := gateway.post(t, 64<<10, "abc", "owner")
-	if got, want := fmt.Sprint(header["X-Outer"], header["Vary"], header["Set-Cookie"]), "[owner] [Origin] [gateway=1 owner=1]"; got != want {
+	got, want := fmt.Sprint(header["X-Outer"], header["Vary"], header["Set-Cookie"]), "[owner] [Origin] [gateway=1 owner=1]"
+	if got != want {
 		t.Errorf("the headers are %s, want %s", got, want)
 	}
 }

@@ -296,7 +296,8 @@ var dependencies = []row{
 
 	// Commands and tools.
 	{packages: "internal/simfile", ours: []string{
-		"sim", "sim/cluster", "internal/spelling", "internal/server/config", "core/random", "core/settings", "core/slots", "core/topology"}},
+		"sim", "sim/cluster", "internal/spelling", "internal/server/config", "core/random", "core/settings", "core/slots",
+		"core/topology"}},
 	{packages: "sim/scenarios/record"},
 	{packages: "cmd/embersim", ours: []string{
 		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",

@@ -137,7 +137,9 @@ func TestWritingScriptAtAReplicaIsRedirected(t *testing.T) {
 	volumes[0].start(t)
 	c := servertest.Dial(t, volumes[1].start(t).Address())
 	c.Expect("OK", "READONLY")
-	servertest.Await(t, "the replica runs a script", func() bool { return c.Call("EVAL", "return redis.call('EXISTS', KEYS[1])", "1", "k") == "0" })
+	servertest.Await(t, "the replica runs a script", func() bool {
+		return c.Call("EVAL", "return redis.call('EXISTS', KEYS[1])", "1", "k") == "0"
+	})
 	const write = "redis.call('SET', KEYS[1], 1)"
 	c.Expect("MOVED 7629 "+volumes[0].address(), "EVAL", write, "1", "k")
 	c.Expect("handled", "EVAL", "redis.pcall('SET', KEYS[1], 1) return 'handled'", "1", "k")

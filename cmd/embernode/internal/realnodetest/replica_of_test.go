@@ -197,7 +197,8 @@ func TestReplicaNamesTheClosedPort(t *testing.T) {
 	primary := newVolumes(t, 1)[0]
 	replica := nodetest.Start(t, t.TempDir(), "redis-server", "--replicaof", "127.0.0.1", strconv.Itoa(primary.port))
 	closed := fmt.Sprint("127.0.0.1:", primary.busPort)
-	if reply := servertest.Dial(t, replica.Address()).Call("GET", "k"); !strings.HasPrefix(reply, "LOADING ") || !strings.Contains(reply, closed) {
+	reply := servertest.Dial(t, replica.Address()).Call("GET", "k")
+	if !strings.HasPrefix(reply, "LOADING ") || !strings.Contains(reply, closed) {
 		t.Errorf("GET: %s", reply)
 	}
 	replica.AwaitLog("cluster_port=" + closed)
@@ -220,7 +221,8 @@ func TestReplicaOfEitherPortWithTLS(t *testing.T) {
 	t.Parallel()
 	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
 	flags := append([]string{"redis-server", "--tls-replication", "yes"}, nodeTLS(a.Path)[2:]...)
-	_, c := startAndDial(t, t.TempDir(), append(slices.Clone(flags), "--port", strconv.Itoa(ports[0]), "--tls-port", strconv.Itoa(ports[1]))...)
+	bothPorts := []string{"--port", strconv.Itoa(ports[0]), "--tls-port", strconv.Itoa(ports[1])}
+	_, c := startAndDial(t, t.TempDir(), slices.Concat(flags, bothPorts)...)
 	c.Expect("OK", "SET", "k", "v")
 	for _, port := range ports {
 		replica := nodetest.Start(t, t.TempDir(), append(slices.Clone(flags), "--replicaof", "127.0.0.1", strconv.Itoa(port))...)

@@ -35,12 +35,13 @@ func TestOutages(t *testing.T) {
 		operations []facts.Operation
 		want       string
 	}{
-		"idle clients":       {[]facts.Operation{write(9000, 9001, true)}, ""},
-		"a short wait":       {[]facts.Operation{write(1000, 1099, true)}, ""},
-		"a long wait":        {[]facts.Operation{write(1000, 2500, true)}, "1s+1.5s "},
-		"no write waits":     {[]facts.Operation{read, blocked}, ""},
-		"no reply yet":       {[]facts.Operation{write(50_000, 0, false)}, "50s+10s "},
-		"refused and again":  {[]facts.Operation{write(1000, 1001, false), write(1500, 1501, false), write(2000, 2001, true)}, "1s+1.001s "},
+		"idle clients":   {[]facts.Operation{write(9000, 9001, true)}, ""},
+		"a short wait":   {[]facts.Operation{write(1000, 1099, true)}, ""},
+		"a long wait":    {[]facts.Operation{write(1000, 2500, true)}, "1s+1.5s "},
+		"no write waits": {[]facts.Operation{read, blocked}, ""},
+		"no reply yet":   {[]facts.Operation{write(50_000, 0, false)}, "50s+10s "},
+		"refused and again": {[]facts.Operation{write(1000, 1001, false), write(1500, 1501, false), write(2000, 2001, true)},
+			"1s+1.001s "},
 		"refused, then idle": {[]facts.Operation{write(1000, 1001, false), write(9000, 9001, true)}, ""},
 		"one client hangs":   {[]facts.Operation{write(1000, 1150, false), write(1080, 1081, true)}, ""},
 		"a trickle":          {[]facts.Operation{write(1000, 4000, true), write(1001, 7000, true)}, "1s+3s 4s+3s "},
@@ -88,7 +89,8 @@ func TestRequests(t *testing.T) {
 		operations = append(operations, write(0, 1+latency, true))
 	}
 	s := measure(t, nil, operations...)
-	if got := fmt.Sprint(s.Requests, s.Failed, s.Redirects, s.MedianLatency, s.P99Latency, s.MaxLatency); got != "201 1 2 100ms 198ms 200ms" {
+	got := fmt.Sprint(s.Requests, s.Failed, s.Redirects, s.MedianLatency, s.P99Latency, s.MaxLatency)
+	if got != "201 1 2 100ms 198ms 200ms" {
 		t.Errorf("got %s", got)
 	}
 }

@@ -224,7 +224,8 @@ func (in *incident) judge(end *facts.End) {
 				limit += returns - from
 			}
 			if to-from > limit {
-				run.Failf("outage", "the shard of %s accepted no write for %v from %v, although the timeouts and round trips allow only %v after the fault %q",
+				run.Failf("outage", "the shard of %s accepted no write for %v from %v, "+
+					"although the timeouts and round trips allow only %v after the fault %q",
 					run.NameOf(shard.Primary), rounded(to-from), rounded(from), rounded(limit), fault)
 				return
 			}

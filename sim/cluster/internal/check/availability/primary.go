@@ -26,7 +26,8 @@ func watchPrimaries(run *facts.Run) {
 	}
 	run.Committed.Subscribe(func(change *facts.Change) {
 		if change.ChangesPrimary() && run.Now() < calmUntil() {
-			run.Failf("needless failover", "a shard got another primary, although there has been no fault and no operator has asked for it: %v",
+			run.Failf("needless failover",
+				"a shard got another primary, although there has been no fault and no operator has asked for it: %v",
 				change.Command)
 		}
 	})

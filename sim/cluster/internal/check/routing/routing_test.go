@@ -76,7 +76,8 @@ func TestAskEndsWhenTheNewOwnerKnowsOfItsSlot(t *testing.T) {
 	old := source.Config
 	from, to := old.Shards()[0], old.Shards()[1]
 	run.Decide(topology.TransferSlots{
-		Source: from.ID, SourceEpoch: from.Epoch, Target: to.ID, TargetEpoch: to.Epoch, Version: old.Version, Slots: factstest.SlotSet(slot),
+		Source: from.ID, SourceEpoch: from.Epoch, Target: to.ID, TargetEpoch: to.Epoch, Version: old.Version,
+		Slots: factstest.SlotSet(slot),
 	})
 	source.Tick()
 	hear(old)
