@@ -50,6 +50,13 @@ func (h storeHost) Apply(mutation *keyspace.Mutation) {
 func (h storeHost) StatusChanged(old store.Status) {
 	n, status := h.node, h.node.store.Status
 	n.updateGates()
+	if old.Loading && !status.Loading {
+		// WATCH has taken the keys that were not loaded yet for absent, and would miss their deletion.
+		n.sessions.Disowned(func(name string) bool {
+			_, exists := n.space.Peek(n.space.Locate(name))
+			return exists
+		})
+	}
 	if old.Recovering && !status.Recovering {
 		n.scripts.ReceiveDeferredLibraries()
 		n.reshard.Follow()
