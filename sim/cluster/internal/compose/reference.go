@@ -90,7 +90,7 @@ func (r *Reference) Judge(o *Operation, e *Execution) error {
 		if isUndefined(o, args, before) {
 			return nil
 		}
-		if err := r.compare(args, e.Results[i].Reply); err != nil {
+		if err := r.compare(o, args, e.Results[i].Reply); err != nil {
 			return err
 		}
 		r.Judged++
@@ -265,13 +265,16 @@ var (
 )
 
 // compare executes a command, and returns an error unless its reply is as good as the node's.
-func (r *Reference) compare(args []string, got linearizability.Reply) error {
+func (r *Reference) compare(o *Operation, args []string, got linearizability.Reply) error {
 	spec := specOf(args)
 	if spec.Name == "spop" && (got.Kind == linearizability.Bulk || len(got.Items) > 0) {
 		return r.pop(args, got)
 	}
 	combined := r.combined(args)
 	want := r.run(args...)
+	if o.Script != NoScript {
+		want = roundLargest(want)
+	}
 	same := got.Equal(want)
 	switch {
 	case spec.Name == "object|freq" || spec.Name == "object|idletime":

@@ -176,3 +176,17 @@ func undoOverflow(reply linearizability.Reply) linearizability.Reply {
 	}
 	return reply
 }
+
+// roundLargest returns a reply as undoOverflow restores it. A count that XNACK SILENT has lowered from the
+// largest integer is the same double, and so overflows too.
+func roundLargest(reply linearizability.Reply) linearizability.Reply {
+	const halfOfTheLastDigit = 512
+	if reply.Int > math.MaxInt64-halfOfTheLastDigit {
+		reply.Int = math.MaxInt64
+	}
+	reply.Items = slices.Clone(reply.Items)
+	for i, item := range reply.Items {
+		reply.Items[i] = roundLargest(item)
+	}
+	return reply
+}
