@@ -53,7 +53,6 @@ func (m *Machine) assertSend(to wire.NodeID, sent *message) {
 		m.assert(m.committed == f.match || m.fitness == Stalled, "a primary that can write commits its log before it yields")
 	}
 	_, counts := m.counted(to)
-	m.assert(sent.kind != messagePage || !counts, "a full sync erases no member that may be in sync (R7)")
 	isHeir := counts && f.durable == m.log.last().Number && len(m.shard.InSync) == 1
 	m.assert(sent.kind != messageOffer || isHeir, "a sole primary offers its role to a counted member with its whole log (R2)")
 }

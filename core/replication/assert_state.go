@@ -83,6 +83,11 @@ func (m *Machine) assertFollower(f *follower) {
 	m.assert(!f.getsEntries() || (m.primary.owned && f.boot > 0), "only a member that has answered the epoch's own boot is probed")
 	m.assert(f.durable <= f.match && f.match <= f.sent, "a member has stored (%d) what it has (%d), and has what was sent (%d)",
 		f.durable, f.match, f.sent)
+	m.assert(!f.matched || f.sent <= m.log.last().Number, "a member that has matched was sent nothing after the log's end, not %d", f.sent)
+	if _, counts := m.counted(f.id); counts {
+		m.assert(f.phase != followerSyncing, "a full sync erases no member that may be in sync (R7)")
+		m.assert(f.phase != followerCatchingUp, "a member that may be in sync does not catch up from the data log")
+	}
 	m.assert(f.announced <= m.committed, "the announced commit point %d is committed", f.announced)
 	m.assert(f.parted == nil || f.getsEntries(), "parts go only to a probed member")
 	m.assert(f.heard.age <= beats || f.heard.fitness == Fit, "a member's fitness is forgotten after a lease")

@@ -15,7 +15,8 @@ func (m *Machine) Check() error {
 	return m.CheckStep()
 }
 
-// CheckStep is the part of Check that is cheap enough to run after every step.
+// CheckStep is the part of Check that is cheap enough to run after every step. The invariants of
+// each follower are in assertFollower.
 func (m *Machine) CheckStep() error {
 	last := m.log.last()
 	if at, ok := m.log.at(m.applied.Number); !ok || at != m.applied {
@@ -38,18 +39,6 @@ func (m *Machine) CheckStep() error {
 	if len(p.others) != len(m.shard.Members)-1 {
 		return fmt.Errorf("replication: the primary follows %d of %d other members",
 			len(p.others), len(m.shard.Members)-1)
-	}
-	for _, f := range p.others {
-		if _, counts := m.counted(f.id); counts && f.fullSync != nil {
-			return fmt.Errorf("replication: member %v gets a full sync, but counts as in sync", f.id)
-		}
-		if _, counts := m.counted(f.id); counts && f.phase == followerCatchingUp {
-			return fmt.Errorf("replication: member %v catches up from the data log, but counts as in sync", f.id)
-		}
-		if f.matched && (f.durable > f.match || f.match > f.sent || f.sent > last.Number) {
-			return fmt.Errorf("replication: member %v has durable %d, match %d, sent %d of %v",
-				f.id, f.durable, f.match, f.sent, last)
-		}
 	}
 	return nil
 }
