@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/planner"
 )
 
 // A key expires at a wall time, so it expires early at a node whose clock is ahead. From Format7
@@ -170,24 +171,24 @@ func (c *Clocks) Refusal(to wire.NodeID) string {
 }
 
 // warnings names the live members whose clocks differ from this node's.
-func (c *Clocks) warnings(l *layout) (all []string) {
+func (c *Clocks) warnings(l *planner.Layout) (all []string) {
 	var ahead, behind []string
-	for _, n := range l.nodes {
-		switch peer := c.peers[n.ID]; {
-		case !n.up:
+	for _, id := range c.cluster.MemberIDs() {
+		switch peer := c.peers[id]; {
+		case !l.Up(id):
 		case peer.lead >= warnedLead:
-			ahead = append(ahead, n.String())
+			ahead = append(ahead, l.Address(id))
 		case peer.lag >= warnedLead:
-			behind = append(behind, n.String())
+			behind = append(behind, l.Address(id))
 		}
 	}
 	const format = "The clocks of these nodes are over %v %s that of %v, so keys expire early after a failover or " +
 		"a migration, and no slot with TTLs moves to a node that is %v ahead: %s."
 	if len(ahead) > 0 {
-		all = append(all, fmt.Sprintf(format, warnedLead, "ahead of", l.node(c.cluster.ID()), refusedLead, list(ahead)))
+		all = append(all, fmt.Sprintf(format, warnedLead, "ahead of", l.Address(c.cluster.ID()), refusedLead, planner.List(ahead)))
 	}
 	if len(behind) > 0 {
-		all = append(all, fmt.Sprintf(format, warnedLead, "behind", l.node(c.cluster.ID()), refusedLead, list(behind)))
+		all = append(all, fmt.Sprintf(format, warnedLead, "behind", l.Address(c.cluster.ID()), refusedLead, planner.List(behind)))
 	}
 	return all
 }

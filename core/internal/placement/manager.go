@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/planner"
 )
 
 // Options are what a Manager must know of core.Options.
@@ -168,25 +170,39 @@ func (m *Manager) health(id topology.NodeID) topology.Health {
 	return health
 }
 
-func (m *Manager) condition(id topology.NodeID) Condition {
+func (m *Manager) condition(id topology.NodeID) planner.Condition {
 	since, down := m.downSince[id]
-	c := Condition{Health: m.health(id), Pinned: m.at.Now < m.repair.pins[id].until}
+	c := planner.Condition{Health: m.health(id), Pinned: m.at.Now < m.repair.pins[id].until}
 	c.Lost = down && c.Health != topology.Alive && since+m.settings.ReplacementDelay <= m.at.Now
 	if slices.Contains(m.drainingIDs, id) {
-		c.vote = m.raftVoteOf(id)
+		c.Vote = m.raftVoteOf(id)
 	}
 	return c
 }
 
-func (m *Manager) layout() *layout { return newLayout(m.cluster.State(), m.condition) }
+func (m *Manager) layout() *planner.Layout { return planner.NewLayout(m.cluster.State(), m.condition) }
 
-func (m *Manager) warnings(l *layout) []string {
-	all := append(l.warnings(), m.Clocks.warnings(l)...)
-	if len(l.active) > 0 { // until then the flags may still apply
-		all = append(all, flagWarnings(m.options.Flags, l.policy)...)
+func (m *Manager) warnings(l *planner.Layout) []string {
+	all := append(l.Warnings(), m.Clocks.warnings(l)...)
+	if l.HasActiveShards() { // until then the flags may still apply
+		all = append(all, flagWarnings(m.options.Flags, l.State().Policy())...)
 	}
-	if !m.settings.Voter && !l.state.Labeled() {
+	if !m.settings.Voter && !l.State().Labeled() {
 		all = append(all, "This node has cluster-voter no, which has no effect until the cluster's upgrade is complete.")
+	}
+	return all
+}
+
+// flagWarnings describes the flags that ask for other counts than the cluster has.
+func flagWarnings(flags, policy topology.Policy) (all []string) {
+	unset, actual := topology.Policy{}.Settings(), policy.Settings()
+	for i, flag := range flags.Settings() {
+		if flag != unset[i] && flag != actual[i] {
+			word := strings.ToUpper(strings.TrimPrefix(flag.Name, "cluster-"))
+			all = append(all, fmt.Sprintf("This node has %s %s, but the cluster has %s, which applies: "+
+				"change the flag, or send CLUSTER PLACEMENT %s %s.",
+				flag.Name, flag.Value, actual[i].Value, word, flag.Value))
+		}
 	}
 	return all
 }
@@ -206,7 +222,7 @@ func (m *Manager) logWarnings() {
 	}
 	m.logAt = step.Never
 	m.logged = warnings
-	if slices.ContainsFunc(m.drainingIDs, func(id topology.NodeID) bool { return m.raftVoteOf(id) == stillVotes }) {
+	if slices.ContainsFunc(m.drainingIDs, func(id topology.NodeID) bool { return m.raftVoteOf(id) == planner.StillVotes }) {
 		m.logAt = m.at.Now + logDelay // raft removes it without a new configuration
 	}
 }
@@ -219,7 +235,7 @@ type description struct {
 	// clocks is Clocks.changes.
 	clocks uint64
 	// conditions are those of the state's nodes.
-	conditions []Condition
+	conditions []planner.Condition
 }
 
 // Info returns the fields for INFO cluster, which the caller must not modify. It keeps them while
@@ -228,7 +244,7 @@ func (m *Manager) Info() []command.Field {
 	d, state := &m.described, m.cluster.State()
 	current := d.state == state && d.voter == m.settings.Voter && d.clocks == m.Clocks.changes
 	if !current {
-		*d = description{state: state, voter: m.settings.Voter, clocks: m.Clocks.changes, conditions: make([]Condition, len(state.Nodes()))}
+		*d = description{state: state, voter: m.settings.Voter, clocks: m.Clocks.changes, conditions: make([]planner.Condition, len(state.Nodes()))}
 	}
 	for i := range d.conditions {
 		condition := m.condition(state.Nodes()[i].ID)
@@ -250,16 +266,16 @@ func (m *Manager) describe() []command.Field {
 	add := func(name, value string) {
 		fields = append(fields, command.Field{Name: name, Value: value})
 	}
-	for _, set := range l.policy.Settings() {
+	for _, set := range l.State().Policy().Settings() {
 		add("cluster_placement_"+strings.TrimPrefix(set.Name, "cluster-"), set.Value)
 	}
 	var voters []string
-	for _, id := range l.state.Voters() {
+	for _, id := range l.State().Voters() {
 		voters = append(voters, id.String())
 	}
 	add("cluster_placement_voter_ids", strings.Join(voters, ","))
 	warnings := m.warnings(l)
-	add("cluster_placement_state", l.status())
+	add("cluster_placement_state", l.Status())
 	add("cluster_placement_warnings", strconv.Itoa(len(warnings)))
 	for i, text := range warnings {
 		add("cluster_placement_warning_"+strconv.Itoa(i), text)

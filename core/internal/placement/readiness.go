@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/planner"
 )
 
 // A node is not ready while the cluster is about to become safer by using it, so that a rolling
@@ -55,31 +56,29 @@ func (m *Manager) unconfirmed(id topology.NodeID) bool {
 // or "".
 func (m *Manager) WhyNotReady() string {
 	l := m.layout()
-	self := l.node(m.cluster.ID())
+	self := m.cluster.ID()
 	if reason := m.whyVotersNotReady(l, self); reason != "" {
 		return reason
 	}
-	if len(self.shard.Members) == 1 && !self.shard.active {
+	if shard, _ := l.State().ShardOf(self); len(shard.Members) == 1 && !l.InActiveShard(self) {
 		if reason := m.whySpareNotReady(l, self); reason != "" {
 			return reason
 		}
 	}
-	if l.policy.Members > 0 && l.state.Labeled() {
-		if change := l.fill(); change != nil && change.Subject == self.ID {
-			return "the node is about to become a replica of a shard that needs it"
-		}
+	if l.State().Policy().Members > 0 && l.State().Labeled() && l.FillsWith(self) {
+		return "the node is about to become a replica of a shard that needs it"
 	}
 	return ""
 }
 
-func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
-	voters := l.state.Voters()
-	votes := slices.Contains(voters, self.ID)
-	choice := l.chooseVoters(func(id topology.NodeID) bool {
+func (m *Manager) whyVotersNotReady(l *planner.Layout, self topology.NodeID) string {
+	voters := l.State().Voters()
+	votes := slices.Contains(voters, self)
+	choice := l.ChooseVoters(func(id topology.NodeID) bool {
 		return !m.cluster.HasHeard(id) && !slices.Contains(voters, id)
 	})
 	yieldsToSelf := func(id topology.NodeID) bool {
-		return l.node(id).successor == self && !slices.Contains(choice, id)
+		return l.Succeeds(self, id) && !slices.Contains(choice, id)
 	}
 	switch {
 	case slices.ContainsFunc(voters, yieldsToSelf):
@@ -88,9 +87,9 @@ func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
 		return "the node is new, and has not heard from every voter yet"
 	case m.readiness.joined && m.replacesDeadVoter(l), m.at.Now < m.readiness.votersSettleAt:
 		return "the node is new, and a voter that is down has not been replaced yet"
-	case !votes && slices.Contains(choice, self.ID) && l.safer(choice):
+	case !votes && slices.Contains(choice, self) && l.Safer(choice):
 		return "the cluster needs the node as a voter, and has not chosen it yet"
-	case votes && l.tolerates(voters) > noMajority && !m.votesInRaft():
+	case votes && l.HasMajority() && !m.votesInRaft():
 		return "the node is becoming a voter"
 	}
 	return ""
@@ -98,12 +97,12 @@ func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
 
 // replacesDeadVoter reports whether the cluster will be safer once it has replaced the voters that
 // have been down since before this node joined.
-func (m *Manager) replacesDeadVoter(l *layout) bool {
-	voters := l.state.Voters()
+func (m *Manager) replacesDeadVoter(l *planner.Layout) bool {
+	voters := l.State().Voters()
 	dead := func(id topology.NodeID) bool {
-		return !m.cluster.HasHeard(id) && (!l.node(id).up || !slices.Contains(voters, id))
+		return !m.cluster.HasHeard(id) && (!l.Up(id) || !slices.Contains(voters, id))
 	}
-	return slices.ContainsFunc(voters, dead) && l.safer(l.chooseVoters(dead))
+	return slices.ContainsFunc(voters, dead) && l.Safer(l.ChooseVoters(dead))
 }
 
 // votesInRaft reports whether raft has finished adding this node to its voters.
@@ -115,18 +114,19 @@ func (m *Manager) votesInRaft() bool {
 // whySpareNotReady holds back a node without slots while it may have to become a replica. It may be
 // a node that has lost its disk, and the next one to stop may have the last copy of its data. A
 // spare stays ready when another node fails later.
-func (m *Manager) whySpareNotReady(l *layout, self *node) string {
-	if l.tolerates(l.state.Voters()) == noMajority {
+func (m *Manager) whySpareNotReady(l *planner.Layout, self topology.NodeID) string {
+	if !l.HasMajority() {
 		return "the node does not reach a majority of the voters"
 	}
-	if l.policy.Members == 0 {
-		if slices.ContainsFunc(l.nodes, func(n *node) bool { return n.shard.active && m.succeeds(l, self, n) }) {
+	if l.State().Policy().Members == 0 {
+		leftGap := func(id topology.NodeID) bool { return l.InActiveShard(id) && m.succeeds(l, self, id) }
+		if slices.ContainsFunc(m.cluster.MemberIDs(), leftGap) {
 			return "the node is empty, and its predecessor's shard lacks a copy: send CLUSTER REPLICATE or CLUSTER FORGET"
 		}
 		return ""
 	}
 	if !m.readiness.spare {
-		m.readiness.spare = !slices.ContainsFunc(m.cluster.MemberIDs(), m.unconfirmed) && m.layout().status() == settled
+		m.readiness.spare = !slices.ContainsFunc(m.cluster.MemberIDs(), m.unconfirmed) && m.layout().Status() == planner.Settled
 	}
 	if !m.readiness.spare {
 		return "the node is empty, and the cluster may need it for a shard that is incomplete"
@@ -135,12 +135,12 @@ func (m *Manager) whySpareNotReady(l *layout, self *node) string {
 }
 
 // succeeds reports whether this node is the successor of another, or will be if that is dead.
-func (m *Manager) succeeds(l *layout, self, other *node) bool {
-	successor, ok := l.state.Successor(other.ID, func(id topology.NodeID) topology.Health {
+func (m *Manager) succeeds(l *planner.Layout, self, other topology.NodeID) bool {
+	successor, ok := l.State().Successor(other, func(id topology.NodeID) topology.Health {
 		if m.unconfirmed(id) {
 			return topology.Failed
 		}
 		return m.health(id)
 	})
-	return ok && successor == self.ID
+	return ok && successor == self
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/planner"
 )
 
 // repair is the raft leader's state. None of it matters for safety.
@@ -24,7 +25,7 @@ type repair struct {
 	// sick are the replicas that are out of sync and have reported that they cannot catch up.
 	sick []topology.NodeID
 	// migration is the latest change that began a migration, until that has ended.
-	migration *Change
+	migration *planner.Change
 }
 
 // pin keeps the planner from choosing a node.
@@ -60,14 +61,9 @@ func (m *Manager) advanceRepair() {
 	m.probe()
 	l := m.layout()
 	r.planAt = m.at.Now + retryInterval
-	waiting := func(n *node) bool {
-		syncing := n.up && !n.synced
-		mayReturn := !n.up && !n.lost
-		return n.pinned || syncing || mayReturn || slices.Contains(r.sick, n.ID)
-	}
-	if change := l.next(); change != nil {
-		m.begin(l.state, change)
-	} else if !slices.ContainsFunc(l.nodes, waiting) && r.migration == nil {
+	if change := l.Next(); change != nil {
+		m.begin(l.State(), change)
+	} else if !l.Waits() && len(r.sick) == 0 && r.migration == nil {
 		// No timeout can make a change due, so wait for a new configuration or change of health.
 		r.planAt = step.Never
 		r.pins = nil
@@ -75,7 +71,7 @@ func (m *Manager) advanceRepair() {
 }
 
 // begin asks for consent to a change, and then proposes it.
-func (m *Manager) begin(state *topology.State, change *Change) {
+func (m *Manager) begin(state *topology.State, change *planner.Change) {
 	r, guarded := &m.repair, state.Guard(change.Command)
 	done := func(result topology.Result, err error) {
 		r.busy = false
@@ -127,7 +123,7 @@ func (m *Manager) ask(id topology.NodeID, guarded topology.Batch, done func(erro
 
 // pin makes the planner leave a node alone, for longer each time. It logs an obstacle once it has
 // lasted for two attempts, because most end at once.
-func (m *Manager) pin(id topology.NodeID, change *Change, reason string) {
+func (m *Manager) pin(id topology.NodeID, change *planner.Change, reason string) {
 	r := &m.repair
 	if r.pins == nil {
 		r.pins = map[topology.NodeID]pin{}

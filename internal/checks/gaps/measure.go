@@ -31,7 +31,8 @@ func measure(seeds, profile string, jobs int) (*measurement, error) {
 	defer os.RemoveAll(directory)
 	program := filepath.Join(directory, "embersim")
 	// A program writes its counters only if its main package has some.
-	if err := command(directory, "go", "build", "-cover", "-coverpkg=./core/...,./cmd/embersim", "-o", program, "./cmd/embersim").Run(); err != nil {
+	const covered = "-coverpkg=./core/...,./internal/planner,./cmd/embersim"
+	if err := command(directory, "go", "build", "-cover", covered, "-o", program, "./cmd/embersim").Run(); err != nil {
 		return nil, fmt.Errorf("building embersim: %w", err)
 	}
 	m := &measurement{blocks: blocks{}}

@@ -36,6 +36,7 @@ var dependencies = []row{
 	// State.
 	{packages: "core/internal/slotmap", ours: []string{"core/slots", "core/wire"}},
 	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
+	{packages: "internal/planner", ours: []string{"core/slots", "core/topology", "core/wire"}},
 	{packages: "core/internal/library", ours: []string{"core/resp"}},
 	{packages: "core/internal/decimal"},
 	{packages: "core/internal/listpack"},
@@ -97,7 +98,7 @@ var dependencies = []row{
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
 	{packages: "core/internal/scripting", ours: component("env", "clients", "library", "store")},
-	{packages: "core/internal/placement", ours: component("env", "store", "eviction")},
+	{packages: "core/internal/placement", ours: append(component("env", "store", "eviction"), "internal/planner")},
 	{packages: "core/internal/info", ours: component(
 		"env", "batch", "blocking", "clients", "eviction", "export", "placement", "save", "scripting", "slotlock", "store", "waits")},
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},
@@ -377,6 +378,7 @@ var deterministic = []scope{
 	{packages: "core/**"},
 	{packages: "internal/assert"},
 	{packages: "internal/logdriver"},
+	{packages: "internal/planner"},
 	{packages: "internal/ratelimit"},
 	{packages: "sim/**"},
 	{packages: "storage", also: []string{"sync"}}, // a real node syncs the log in another goroutine

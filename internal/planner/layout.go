@@ -1,4 +1,4 @@
-package placement
+package planner
 
 import (
 	"cmp"
@@ -16,12 +16,12 @@ type Condition struct {
 	Lost bool
 	// Pinned is set if the node has objected to a change, and must stay as it is for now.
 	Pinned bool
-	// vote says whether raft still counts on a draining node.
-	vote raftVote
+	// Vote says whether raft still counts on a draining node.
+	Vote RaftVote
 }
 
-// layout is the configuration and the nodes' conditions, arranged for planning.
-type layout struct {
+// Layout is the configuration and the nodes' conditions, arranged for planning.
+type Layout struct {
 	state      *topology.State
 	policy     topology.Policy
 	conditions func(topology.NodeID) Condition
@@ -68,8 +68,9 @@ type shard struct {
 	active, forming bool
 }
 
-func newLayout(state *topology.State, conditions func(topology.NodeID) Condition) *layout {
-	l := &layout{
+// NewLayout arranges a configuration for planning.
+func NewLayout(state *topology.State, conditions func(topology.NodeID) Condition) *Layout {
+	l := &Layout{
 		state: state, policy: state.Policy(), conditions: conditions,
 		sparesIn: map[topology.Domain]int{}, primariesIn: map[topology.Domain]int{},
 	}
@@ -126,7 +127,7 @@ func newLayout(state *topology.State, conditions func(topology.NodeID) Condition
 }
 
 // findHeirs sets heirOf.
-func (l *layout) findHeirs() {
+func (l *Layout) findHeirs() {
 	for _, old := range l.nodes {
 		if old.up {
 			continue
@@ -145,7 +146,7 @@ func (l *layout) findHeirs() {
 }
 
 // classify finds the active and the forming shards, and the spares.
-func (l *layout) classify() {
+func (l *Layout) classify() {
 	for _, s := range l.shards {
 		switch {
 		case s.active:
@@ -169,10 +170,10 @@ func (l *layout) classify() {
 }
 
 // kept returns the shards that should have the policy's number of members.
-func (l *layout) kept() []*shard { return slices.Concat(l.active, l.forming) }
+func (l *Layout) kept() []*shard { return slices.Concat(l.active, l.forming) }
 
 // shard returns the shard with an ID, or nil.
-func (l *layout) shard(id topology.ShardID) *shard {
+func (l *Layout) shard(id topology.ShardID) *shard {
 	if i, ok := slices.BinarySearchFunc(l.shards, id,
 		func(s *shard, id topology.ShardID) int { return s.ID.Compare(id) }); ok {
 		return l.shards[i]
@@ -181,9 +182,39 @@ func (l *layout) shard(id topology.ShardID) *shard {
 }
 
 // node returns a member of the cluster.
-func (l *layout) node(id topology.NodeID) *node {
+func (l *Layout) node(id topology.NodeID) *node {
 	i, _ := slices.BinarySearchFunc(l.nodes, id, func(n *node, id topology.NodeID) int { return n.ID.Compare(id) })
 	return l.nodes[i]
+}
+
+// State returns the configuration.
+func (l *Layout) State() *topology.State { return l.state }
+
+// Up reports whether a member is alive, and not lost.
+func (l *Layout) Up(id topology.NodeID) bool { return l.node(id).up }
+
+// Address returns the address by which an operator knows a member.
+func (l *Layout) Address(id topology.NodeID) string { return l.node(id).String() }
+
+// InActiveShard reports whether a member's shard has a copy of a slot.
+func (l *Layout) InActiveShard(id topology.NodeID) bool { return l.node(id).shard.active }
+
+// HasActiveShards reports whether any shard has a copy of a slot.
+func (l *Layout) HasActiveShards() bool { return len(l.active) > 0 }
+
+// Succeeds reports whether a member has taken the place of another, which is down.
+func (l *Layout) Succeeds(heir, old topology.NodeID) bool {
+	return l.node(old).successor == l.node(heir)
+}
+
+// Waits reports whether time alone may make a change due, because a node is pinned, is syncing or
+// may return.
+func (l *Layout) Waits() bool {
+	return slices.ContainsFunc(l.nodes, func(n *node) bool {
+		syncing := n.up && !n.synced
+		mayReturn := !n.up && !n.lost
+		return n.pinned || syncing || mayReturn
+	})
 }
 
 func (n *node) movable() bool { return n.up && !n.pinned && !n.draining }

@@ -1,4 +1,4 @@
-package placement
+package planner
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 )
 
 // fill gives a replica to the shard that needs one most.
-func (l *layout) fill() *Change {
+func (l *Layout) fill() *Change {
 	var needy []*shard
 	for _, s := range l.kept() {
 		if s.primary.up && (l.short(s) || spread(s.staying) < min(l.policy.Members, l.domains)) {
@@ -27,11 +27,17 @@ func (l *layout) fill() *Change {
 	return nil
 }
 
-func (l *layout) short(s *shard) bool { return len(s.staying) < l.policy.Members }
+// FillsWith reports whether a node is the next one to become a replica of a shard that needs it.
+func (l *Layout) FillsWith(id topology.NodeID) bool {
+	change := l.fill()
+	return change != nil && change.Subject == id
+}
+
+func (l *Layout) short(s *shard) bool { return len(s.staying) < l.policy.Members }
 
 // fillShard gives a shard a replica, in a new domain if possible. It returns nil if there is none,
 // or if the best one cannot leave its own shard yet.
-func (l *layout) fillShard(s *shard) *Change {
+func (l *Layout) fillShard(s *shard) *Change {
 	urgent := s.active && len(s.members) < l.policy.Members // any copy now is better than the best one later
 	var free []*node
 	for _, n := range l.nodes {
@@ -96,7 +102,7 @@ func neededAtHome(n *node, s *shard) (needed bool) {
 }
 
 // available reports whether a node could become a replica of another shard.
-func (l *layout) available(n *node, to *shard) bool {
+func (l *Layout) available(n *node, to *shard) bool {
 	switch from := n.shard; {
 	case !n.movable():
 		return false
@@ -109,7 +115,7 @@ func (l *layout) available(n *node, to *shard) bool {
 }
 
 // surplus reports whether members meet the policy as well without one of them.
-func (l *layout) surplus(members []*node, n *node) bool {
+func (l *Layout) surplus(members []*node, n *node) bool {
 	if len(members) <= l.policy.Members {
 		return false
 	}
@@ -123,7 +129,7 @@ func mayLeaveNow(n *node) bool { return !n.shard.active || n.shard.stable() }
 // exchange handles a shard that needs a domain in which there is no spare. It gives a spare to
 // another shard that has a replica in such a domain. That replica is available once the spare is in
 // sync.
-func (l *layout) exchange(needy *shard) *Change {
+func (l *Layout) exchange(needy *shard) *Change {
 	for _, other := range l.active {
 		if other == needy || len(other.staying) != l.policy.Members || !other.stable() {
 			continue
@@ -148,7 +154,7 @@ func replicate(n *node, s *shard) *Change {
 }
 
 // release makes a spare of a replica that no shard needs. It prefers a domain with few spares.
-func (l *layout) release() *Change {
+func (l *Layout) release() *Change {
 	var unneeded []*node
 	for _, n := range l.nodes {
 		switch s := n.shard; {

@@ -1,4 +1,4 @@
-package placement
+package planner
 
 import (
 	"crypto/sha1"
@@ -23,10 +23,11 @@ type Change struct {
 
 // Next returns the next change towards the cluster's policy, or nil if there is none for now.
 func Next(state *topology.State, conditions func(topology.NodeID) Condition) *Change {
-	return newLayout(state, conditions).next()
+	return NewLayout(state, conditions).Next()
 }
 
-func (l *layout) next() *Change {
+// Next returns the next change, or nil. It may change the layout's spares, so call it once.
+func (l *Layout) Next() *Change {
 	if l.policy.Members == 0 || !l.state.Labeled() || l.state.AssignedSlots() == 0 {
 		return nil
 	}
@@ -59,14 +60,14 @@ func change(command topology.Command, subject *node, text string, shards ...*sha
 
 // freshID returns an ID for a shard or a migration. It is unique, because only one change is
 // committed for each version.
-func (l *layout) freshID() [20]byte {
+func (l *Layout) freshID() [20]byte {
 	return sha1.Sum(wire.AppendUint64(wire.AppendUint64(slices.Clone(l.state.Cluster[:]), l.state.Generation),
 		l.state.Version))
 }
 
 // forget removes a node that has a successor, or that is drained and stays down. No other failed
 // node is forgotten, because it may return. The raft leader replaces a voter first (topology.Replaced).
-func (l *layout) forget() *Change {
+func (l *Layout) forget() *Change {
 	for _, n := range l.nodes {
 		var why string
 		switch {
@@ -87,7 +88,7 @@ func (l *layout) forget() *Change {
 
 // dispensable reports whether a failed node certainly has no data that the cluster lacks. A
 // successor is no proof that the node's disk is gone, because addresses are reused.
-func (l *layout) dispensable(n *node) bool {
+func (l *Layout) dispensable(n *node) bool {
 	s := n.shard
 	if !s.active { // after `recover`, a shard may have orphans that the configuration does not show
 		return l.state.Generation == 1 && (n != s.primary || len(s.Members) == 1)

@@ -1,4 +1,4 @@
-package placement
+package planner
 
 import (
 	"cmp"
@@ -11,7 +11,7 @@ import (
 
 // form begins a new shard by giving a spare its first replica, if there are spares for a whole
 // shard and no existing shard is waiting for one.
-func (l *layout) form() *Change {
+func (l *Layout) form() *Change {
 	waits := func(s *shard) bool { return (s.primary.up || s.forming) && l.short(s) }
 	if kept := l.kept(); l.policy.Members == 1 || len(kept) >= l.wanted || len(l.spares) < l.policy.Members ||
 		slices.ContainsFunc(kept, waits) {
@@ -22,7 +22,7 @@ func (l *layout) form() *Change {
 
 // takePrimary chooses the primary of a new shard, removes it from the spares, and returns its
 // shard.
-func (l *layout) takePrimary() *shard {
+func (l *Layout) takePrimary() *shard {
 	n := best(l.spares, func(n *node) []int {
 		if l.policy.Members == 1 {
 			return []int{l.primariesIn[n.domain]}
@@ -45,7 +45,7 @@ const smallMove = slots.Count / 16
 // balance moves slots from a shard that is to be dissolved, or from the one that has the most, to
 // the one that has the fewest. It runs one migration at a time, and none while a member is
 // restarting or syncing.
-func (l *layout) balance() *Change {
+func (l *Layout) balance() *Change {
 	unstable := func(s *shard) bool { return !s.stable() }
 	if l.wanted == 0 || l.state.Migrating() || l.state.AssignedSlots() < slots.Count ||
 		slices.ContainsFunc(l.kept(), unstable) {

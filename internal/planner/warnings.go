@@ -1,4 +1,4 @@
-package placement
+package planner
 
 import (
 	"fmt"
@@ -12,20 +12,20 @@ import (
 const (
 	// manual: the cluster has no replica count.
 	manual = "manual"
-	// settled: the cluster meets its policy.
-	settled = "settled"
+	// Settled: the cluster meets its policy.
+	Settled = "settled"
 	// repairing: it will come closer by itself.
 	repairing = "repairing"
 	// degraded: it needs more nodes, or failed ones to return.
 	degraded = "degraded"
 )
 
-// status returns the value of cluster_placement_state. Like next, it may change the layout's
+// Status returns the value of cluster_placement_state. Like Next, it may change the layout's
 // spares, so the caller must not plan with the layout afterwards.
-func (l *layout) status() string {
+func (l *Layout) Status() string {
 	for _, n := range l.nodes {
 		if n.pinned { // a change that the leader has put off is still to be made
-			return l.withoutPins().status()
+			return l.withoutPins().Status()
 		}
 	}
 	syncing := func(n *node) bool { return n.up && !n.synced && n.shard.primary.up }
@@ -34,17 +34,17 @@ func (l *layout) status() string {
 		return manual
 	case slices.ContainsFunc(l.nodes, l.handsOver):
 		return repairing
-	case l.state.Migrating() || slices.ContainsFunc(l.nodes, syncing) || l.votersPending() || l.next() != nil:
+	case l.state.Migrating() || slices.ContainsFunc(l.nodes, syncing) || l.votersPending() || l.Next() != nil:
 		return repairing
 	case len(l.lackingReplicas()) > 0 || l.lacksShards() || l.hasExtraShards() || slices.ContainsFunc(l.nodes, l.undrained):
 		return degraded
 	}
-	return settled
+	return Settled
 }
 
 // withoutPins returns the layout as the nodes other than the leader see it.
-func (l *layout) withoutPins() *layout {
-	return newLayout(l.state, func(id topology.NodeID) Condition {
+func (l *Layout) withoutPins() *Layout {
+	return NewLayout(l.state, func(id topology.NodeID) Condition {
 		c := l.conditions(id)
 		c.Pinned = false
 		return c
@@ -52,7 +52,7 @@ func (l *layout) withoutPins() *layout {
 }
 
 // criticalDomains returns the domains without which the live voters are no majority.
-func (l *layout) criticalDomains(voters []topology.NodeID) (critical []string) {
+func (l *Layout) criticalDomains(voters []topology.NodeID) (critical []string) {
 	live := l.live(voters)
 	for i, n := range live {
 		others := slices.DeleteFunc(slices.Clone(live), func(other *node) bool { return other.domain == n.domain })
@@ -64,7 +64,7 @@ func (l *layout) criticalDomains(voters []topology.NodeID) (critical []string) {
 	return critical
 }
 
-func (l *layout) live(ids []topology.NodeID) (live []*node) {
+func (l *Layout) live(ids []topology.NodeID) (live []*node) {
 	for _, id := range ids {
 		if n := l.node(id); n.up {
 			live = append(live, n)
@@ -74,7 +74,7 @@ func (l *layout) live(ids []topology.NodeID) (live []*node) {
 }
 
 // lackingReplicas names the active shards that have fewer copies than the policy asks for.
-func (l *layout) lackingReplicas() (names []string) {
+func (l *Layout) lackingReplicas() (names []string) {
 	for _, s := range l.active {
 		if len(s.copies()) < l.policy.Members {
 			names = append(names, s.primary.String())
@@ -83,21 +83,21 @@ func (l *layout) lackingReplicas() (names []string) {
 	return names
 }
 
-func (l *layout) lacksShards() bool {
+func (l *Layout) lacksShards() bool {
 	return len(l.active) == 0 || (l.policy.Shards != topology.AutoShards && len(l.active) < l.policy.Shards)
 }
 
-func (l *layout) hasExtraShards() bool { return l.wanted > 0 && len(l.active) > l.wanted }
+func (l *Layout) hasExtraShards() bool { return l.wanted > 0 && len(l.active) > l.wanted }
 
-// warnings returns at most one sentence of each kind. A single node without a policy has none,
+// Warnings returns at most one sentence of each kind. A single node without a policy has none,
 // because its operator knows what it can survive.
-func (l *layout) warnings() (all []string) {
+func (l *Layout) Warnings() (all []string) {
 	if len(l.active) == 0 || (len(l.nodes) == 1 && l.policy.Members <= 1 && l.policy.Shards <= 1) {
 		return nil
 	}
 	warn := func(items []string, format string) {
 		if len(items) > 0 {
-			all = append(all, fmt.Sprintf(format, list(items)))
+			all = append(all, fmt.Sprintf(format, List(items)))
 		}
 	}
 	var down, alone, confined, failed, excluded, undrained, drained []string
@@ -115,9 +115,9 @@ func (l *layout) warnings() (all []string) {
 		if !n.up && l.policy.Members > 0 {
 			failed = append(failed, fmt.Sprintf("%v (%v)", n, n.ID))
 		}
-		if vote := l.conditions(n.ID).vote; l.undrained(n) || vote == stillVotes {
+		if vote := l.conditions(n.ID).Vote; l.undrained(n) || vote == StillVotes {
 			undrained = append(undrained, n.String())
-		} else if n.draining && n.up && vote == removed {
+		} else if n.draining && n.up && vote == Removed {
 			drained = append(drained, n.String())
 		}
 		if l.state.Excluded(n.ID) && slices.Contains(l.state.Voters(), n.ID) {
@@ -159,25 +159,11 @@ func (l *layout) warnings() (all []string) {
 	return all
 }
 
-// list joins the first few items.
-func list(items []string) string {
+// List joins the first few items.
+func List(items []string) string {
 	const most = 5
 	if len(items) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(items[:most], ", "), len(items)-most)
 	}
 	return strings.Join(items, ", ")
-}
-
-// flagWarnings describes the flags that ask for other counts than the cluster has.
-func flagWarnings(flags, policy topology.Policy) (all []string) {
-	unset, actual := topology.Policy{}.Settings(), policy.Settings()
-	for i, flag := range flags.Settings() {
-		if flag != unset[i] && flag != actual[i] {
-			word := strings.ToUpper(strings.TrimPrefix(flag.Name, "cluster-"))
-			all = append(all, fmt.Sprintf("This node has %s %s, but the cluster has %s, which applies: "+
-				"change the flag, or send CLUSTER PLACEMENT %s %s.",
-				flag.Name, flag.Value, actual[i].Value, word, flag.Value))
-		}
-	}
-	return all
 }

@@ -1,4 +1,4 @@
-package placement
+package planner
 
 import (
 	"slices"
@@ -18,7 +18,7 @@ const (
 )
 
 // tolerates returns the largest loss after which a majority of the voters is still up.
-func (l *layout) tolerates(voters []topology.NodeID) tolerated {
+func (l *Layout) tolerates(voters []topology.NodeID) tolerated {
 	live := l.live(voters)
 	survives := func(lost int) bool { return 2*(len(live)-lost) > len(voters) }
 	onHost, inDomain := map[string]int{}, map[topology.Domain]int{}
@@ -43,9 +43,12 @@ func (l *layout) tolerates(voters []topology.NodeID) tolerated {
 	return anyDomain
 }
 
-// chooseVoters predicts the raft leader's choice. Voters that are down keep their votes, unless
+// HasMajority reports whether a majority of the voters is up.
+func (l *Layout) HasMajority() bool { return l.tolerates(l.state.Voters()) > noMajority }
+
+// ChooseVoters predicts the raft leader's choice. Voters that are down keep their votes, unless
 // they have a successor. Nodes for which gone is true count as unfit. gone may be nil.
-func (l *layout) chooseVoters(gone func(topology.NodeID) bool) []topology.NodeID {
+func (l *Layout) ChooseVoters(gone func(topology.NodeID) bool) []topology.NodeID {
 	return topology.ChooseVoters(l.state, func(id topology.NodeID) topology.Fitness {
 		switch n := l.node(id); {
 		case n.successor != nil:
@@ -59,19 +62,19 @@ func (l *layout) chooseVoters(gone func(topology.NodeID) bool) []topology.NodeID
 	})
 }
 
-// safer reports whether a choice of voters survives more than the current ones, and these can still
+// Safer reports whether a choice of voters survives more than the current ones, and these can still
 // commit it.
-func (l *layout) safer(choice []topology.NodeID) bool {
+func (l *Layout) Safer(choice []topology.NodeID) bool {
 	now := l.tolerates(l.state.Voters())
 	return now > noMajority && l.tolerates(choice) > now
 }
 
 // votersPending reports whether the raft leader is about to choose voters that make a difference.
-func (l *layout) votersPending() bool {
-	voters, choice := l.state.Voters(), l.chooseVoters(nil)
+func (l *Layout) votersPending() bool {
+	voters, choice := l.state.Voters(), l.ChooseVoters(nil)
 	replaced := func(id topology.NodeID) bool {
 		n := l.node(id)
 		return (n.successor != nil || n.draining) && !slices.Contains(choice, id)
 	}
-	return len(choice) != len(voters) || slices.ContainsFunc(voters, replaced) || l.safer(choice)
+	return len(choice) != len(voters) || slices.ContainsFunc(voters, replaced) || l.Safer(choice)
 }

@@ -1,4 +1,4 @@
-package core
+package planner
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -16,7 +15,7 @@ import (
 type planModel struct {
 	t          rapid.TB
 	state      *topology.State
-	conditions map[topology.NodeID]placement.Condition
+	conditions map[topology.NodeID]Condition
 }
 
 // newPlanModel returns a cluster of nodes in the given zones. The first node has all slots.
@@ -31,7 +30,7 @@ func newPlanModel(t rapid.TB, policy topology.Policy, nodes []topology.Node) *pl
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &planModel{t: t, state: state.WithFormat(topology.NewestFormat()), conditions: map[topology.NodeID]placement.Condition{}}
+	m := &planModel{t: t, state: state.WithFormat(topology.NewestFormat()), conditions: map[topology.NodeID]Condition{}}
 	m.setPolicy(policy)
 	return m
 }
@@ -50,7 +49,7 @@ func (m *planModel) apply(change topology.Command) {
 	m.state = next
 }
 
-func (m *planModel) condition(id topology.NodeID) placement.Condition { return m.conditions[id] }
+func (m *planModel) condition(id topology.NodeID) Condition { return m.conditions[id] }
 
 func (m *planModel) up(id topology.NodeID) bool { return m.conditions[id].Health == topology.Alive }
 
@@ -74,7 +73,7 @@ func (m *planModel) safety(state *topology.State, id topology.ShardID) (copies, 
 // plan applies the planner's next change, checks that it is safe, and reports whether there was
 // one.
 func (m *planModel) plan() bool {
-	change := placement.Next(m.state, m.condition)
+	change := Next(m.state, m.condition)
 	if change == nil {
 		return false
 	}
@@ -163,7 +162,7 @@ func (m *planModel) converge(eager bool) {
 			return
 		}
 	}
-	m.t.Fatalf("the planner does not converge: %+v\n%v", placement.Next(m.state, m.condition), m.state)
+	m.t.Fatalf("the planner does not converge: %+v\n%v", Next(m.state, m.condition), m.state)
 }
 
 // expectPolicy checks that a cluster whose nodes are all up is as close to its policy as it can be.
@@ -224,7 +223,7 @@ func TestPlannerIsSafeAndConverges(t *testing.T) {
 			case 2:
 				m.apply(topology.SetDraining(id, !m.draining(id)))
 			default:
-				m.conditions[id] = rapid.SampledFrom([]placement.Condition{
+				m.conditions[id] = rapid.SampledFrom([]Condition{
 					{Health: topology.Failed}, {Health: topology.Failed, Lost: true}, {}, {Health: topology.Suspected}, {Pinned: true},
 				}).Draw(t, "condition")
 			}
@@ -293,9 +292,9 @@ func TestPlannerKeepsASuccessorForItsShard(t *testing.T) {
 		m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
 		m.apply(topology.AddMember{Shard: topology.ShardID{3}, Epoch: 3, Node: topology.NodeID{4}, NodeEpoch: 4})
 		m.converge(false)
-		m.conditions[topology.NodeID{2}] = placement.Condition{Health: topology.Failed, Lost: true}
+		m.conditions[topology.NodeID{2}] = Condition{Health: topology.Failed, Lost: true}
 		for _, health := range []topology.Health{health, topology.Failed} {
-			m.conditions[topology.NodeID{4}] = placement.Condition{Health: health}
+			m.conditions[topology.NodeID{4}] = Condition{Health: health}
 			m.converge(false)
 		}
 		if shard, _ := m.state.ShardOf(topology.NodeID{5}); shard.ID != (topology.ShardID{3}) {
@@ -315,8 +314,8 @@ func TestPlannerUsesASuccessorOfTwoNodes(t *testing.T) {
 	m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
 	m.apply(topology.AddMember{Shard: topology.ShardID{3}, Epoch: 3, Node: topology.NodeID{4}, NodeEpoch: 4})
 	m.converge(false)
-	m.conditions[topology.NodeID{2}] = placement.Condition{Health: topology.Failed}
-	m.conditions[topology.NodeID{4}] = placement.Condition{Health: topology.Failed}
+	m.conditions[topology.NodeID{2}] = Condition{Health: topology.Failed}
+	m.conditions[topology.NodeID{4}] = Condition{Health: topology.Failed}
 	m.converge(false)
 	if shard, _ := m.state.ShardOf(topology.NodeID{5}); !m.state.HasCopies(shard.ID) {
 		t.Errorf("the successor is still a spare\n%v", m.state)
@@ -335,8 +334,8 @@ func TestPlannerCountsALostMemberThatIsInSync(t *testing.T) {
 	m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
 	for m.react() {
 	}
-	m.conditions[topology.NodeID{2}] = placement.Condition{Health: topology.Suspected, Lost: true}
-	if change := placement.Next(m.state, m.condition); change != nil {
+	m.conditions[topology.NodeID{2}] = Condition{Health: topology.Suspected, Lost: true}
+	if change := Next(m.state, m.condition); change != nil {
 		t.Errorf("%s\n%v", change.Text, m.state)
 	}
 }
