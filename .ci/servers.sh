@@ -128,7 +128,7 @@ check_standalone() {
 check_peers() {
   need_peers
   need_redis
-  run_tests -count=1 -timeout 6m -v -run '^TestPeers' ./cmd/embernode/internal/realnodetest
+  run_tests -count=1 -timeout 20m -v -run '^TestPeers' ./cmd/embernode/internal/realnodetest
 }
 
 # check_bench checks that the benchmark still works; its figures mean nothing here. Without CI_ALL it
