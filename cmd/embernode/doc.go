@@ -16,5 +16,5 @@
 // flags override the file.
 //
 // Package cli dispatches the command line: internal/daemon runs a node as a process, and
-// internal/tools implements the subcommands.
+// the packages below internal/tools implement the subcommands.
 package main

@@ -22,7 +22,7 @@ import (
 	"github.com/ember-cluster/ember/embertest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
-	"github.com/ember-cluster/ember/internal/tools"
+	"github.com/ember-cluster/ember/internal/tools/backup"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disk"
 )
@@ -123,14 +123,14 @@ func forReleasesWithBackups(t *testing.T, test func(*testing.T, release)) {
 	}
 }
 
-func restore(t *testing.T, backup, address string) {
+func restore(t *testing.T, dir, address string) {
 	t.Helper()
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var output bytes.Buffer
-	if status := tools.RestoreCluster([]string{"--host", host, "--port", port, backup}, &output, &output); status != 0 {
+	if status := backup.Restore([]string{"--host", host, "--port", port, dir}, &output, &output); status != 0 {
 		t.Fatalf("restore-cluster exits with %d:\n%s", status, &output)
 	}
 }

@@ -1,8 +1,12 @@
-// Package tools implements the subcommands of embernode.
+// Package tools holds the subcommands of embernode, in a package for each job:
 //
-// Dev runs a cluster of child processes on this host. Backup, ExportRDB and Recover work on a
-// node's directory. Rebalance and Drain are clients of a running cluster and migrate its slots.
-// BackupCluster and RestoreCluster are clients too, and copy all its keys out and in.
-// Client sends any command; package client implements it, and package connect has the shared flags.
-// Each takes its arguments and returns the exit status.
+//   - backup: backup-cluster and restore-cluster
+//   - dev: dev
+//   - directory: init, backup, export-rdb and recover, which work on a node's directory
+//   - rediscli and client: cli
+//   - reshard: rebalance and drain
+//   - status: status
+//
+// Each takes its arguments and returns the exit status. They share subcommand, which parses the
+// flags; connect and remote, which reach the nodes; survey, which asks them all; and progress.
 package tools

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/tools"
+	"github.com/ember-cluster/ember/internal/tools/backup"
 	"github.com/ember-cluster/ember/linearizability/redis"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
@@ -92,7 +92,7 @@ func (o *backupOperator) backUp() {
 	for _, key := range keys {
 		reads = append(reads, o.workload.history.Call([]string{"GET", key}))
 	}
-	if tools.BackupCluster(o.arguments(o.workload.cluster), os.Stderr, os.Stderr) != 0 {
+	if backup.Take(o.arguments(o.workload.cluster), os.Stderr, os.Stderr) != 0 {
 		goroutines.Mark(markBackupFailed)
 		return
 	}
@@ -103,7 +103,7 @@ func (o *backupOperator) backUp() {
 }
 
 func (o *backupOperator) restore() {
-	if tools.RestoreCluster(append(o.arguments(o.target), "--flush"), os.Stderr, os.Stderr) != 0 {
+	if backup.Restore(append(o.arguments(o.target), "--flush"), os.Stderr, os.Stderr) != 0 {
 		goroutines.Mark(markRestoreFailed)
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/respclient"
-	"github.com/ember-cluster/ember/internal/tools"
+	"github.com/ember-cluster/ember/internal/tools/directory"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
@@ -76,7 +76,7 @@ func (d *disaster) survivor() {
 		d.stopped.Wait()
 		var output strings.Builder
 		out := io.MultiWriter(&output, os.Stderr)
-		if tools.Recover([]string{"--yes", "data"}, out, out) == 0 {
+		if directory.Recover([]string{"--yes", "data"}, out, out) == 0 {
 			goroutines.Mark(markRecovered)
 		} else if !strings.Contains(output.String(), "no recovery is needed") {
 			return // only an interrupted attempt that has taken effect is as good as a success

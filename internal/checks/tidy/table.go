@@ -290,10 +290,31 @@ var dependencies = []row{
 	{packages: "internal/tools/client", ours: []string{
 		"core/command", "core/redirect", "core/resp", "internal/oserror", "internal/respclient", "internal/tools/connect"},
 		others: []string{"golang.org/x/term"}},
-	{packages: "internal/tools", ours: []string{
-		"internal/tools/client", "internal/tools/connect", "internal/version",
-		"core/**", "storage", "storage/disk", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/logging", "internal/server/wal"},
-		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
+	{packages: "internal/tools/subcommand", ours: []string{"internal/server/logging"}, others: []string{"github.com/alecthomas/kong"}},
+	{packages: "internal/tools/progress", others: []string{"github.com/schollz/progressbar", "golang.org/x/term"}},
+	{packages: "internal/tools/remote", ours: []string{"core/resp", "core/slots", "internal/respclient", "internal/tools/connect"}},
+	{packages: "internal/tools/survey", ours: []string{
+		"core/resp", "core/settings", "core/slots", "core/topology", "internal/respclient", "internal/tools/remote"}},
+	{packages: "internal/tools/survey/surveytest", ours: []string{"internal/tools/survey"}},
+	{packages: "internal/tools/status", ours: []string{
+		"core/command", "core/slots", "core/topology", "internal/tools/progress", "internal/tools/remote", "internal/tools/subcommand",
+		"internal/tools/survey"}},
+	{packages: "internal/tools/directory", ours: []string{
+		"core/**", "storage", "storage/disk", "internal/server/wal", "internal/tools/progress", "internal/tools/subcommand"}},
+	{packages: "internal/tools/backup", ours: []string{
+		"core/**", "internal/respclient", "internal/tools/directory", "internal/tools/progress", "internal/tools/remote",
+		"internal/tools/subcommand", "internal/tools/survey"}},
+	{packages: "internal/tools/reshard", ours: []string{
+		"core/resp", "core/slots", "core/topology", "internal/respclient", "internal/tools/remote", "internal/tools/subcommand"},
+		others: []string{"github.com/schollz/progressbar", "golang.org/x/term"}},
+	{packages: "internal/tools/rediscli", ours: []string{
+		"core", "core/slots", "internal/respclient", "internal/server/logging", "internal/version", "internal/tools/client",
+		"internal/tools/remote", "internal/tools/subcommand"},
+		others: []string{"github.com/alecthomas/kong"}},
+	{packages: "internal/tools/dev", ours: []string{
+		"core/settings", "core/topology", "internal/bootstrap", "internal/respclient", "internal/server/config",
+		"internal/tools/subcommand"}},
+	{packages: "internal/tools"}, // tests
 
 	// Commands and tools.
 	{packages: "internal/simfile", ours: []string{
@@ -304,7 +325,7 @@ var dependencies = []row{
 		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",
 		"sim/parallel", "internal/simfile",
 		"internal/search", "internal/simcommand", "internal/story", "linearizability"}},
-	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
+	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools/**"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/internal/realnodetest"}, // tests
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},

@@ -8,7 +8,13 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/internal/daemon"
-	"github.com/ember-cluster/ember/internal/tools"
+	"github.com/ember-cluster/ember/internal/tools/backup"
+	"github.com/ember-cluster/ember/internal/tools/dev"
+	"github.com/ember-cluster/ember/internal/tools/directory"
+	"github.com/ember-cluster/ember/internal/tools/rediscli"
+	"github.com/ember-cluster/ember/internal/tools/reshard"
+	"github.com/ember-cluster/ember/internal/tools/status"
+	"github.com/ember-cluster/ember/internal/tools/subcommand"
 )
 
 // Main runs embernode with the arguments of the process, and exits.
@@ -28,24 +34,24 @@ func Main() {
 func isClientName(name string) bool { return name == "redis-cli" || name == "valkey-cli" }
 
 // subcommands maps each subcommand to its function, which returns the exit status.
-var subcommands = map[string]tools.Command{
-	"cli":        tools.Client,
-	"dev":        tools.Dev,
-	"init":       tools.Init,
-	"recover":    tools.Recover,
-	"backup":     tools.Backup,
-	"export-rdb": tools.ExportRDB,
-	"rebalance":  tools.Rebalance,
-	"drain":      tools.Drain,
-	"status":     tools.Status,
+var subcommands = map[string]subcommand.Func{
+	"cli":        rediscli.Run,
+	"dev":        dev.Run,
+	"init":       directory.Init,
+	"recover":    directory.Recover,
+	"backup":     directory.Backup,
+	"export-rdb": directory.ExportRDB,
+	"rebalance":  reshard.Rebalance,
+	"drain":      reshard.Drain,
+	"status":     status.Run,
 
-	"backup-cluster":  tools.BackupCluster,
-	"restore-cluster": tools.RestoreCluster,
+	"backup-cluster":  backup.Take,
+	"restore-cluster": backup.Restore,
 	"check-config":    daemon.CheckConfig,
 	"completion":      nil, // set by init, because it depends on this table
 }
 
-func init() { subcommands["completion"] = tools.Completion(Run, Subcommands()) }
+func init() { subcommands["completion"] = subcommand.Completion(Run, Subcommands()) }
 
 // Subcommands returns the names of the subcommands, sorted.
 func Subcommands() []string { return slices.Sorted(maps.Keys(subcommands)) }
@@ -53,8 +59,8 @@ func Subcommands() []string { return slices.Sorted(maps.Keys(subcommands)) }
 // Run runs a subcommand or a node, and returns the exit status.
 func Run(args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 {
-		if subcommand := subcommands[args[0]]; subcommand != nil {
-			return subcommand(args[1:], stdout, stderr)
+		if run := subcommands[args[0]]; run != nil {
+			return run(args[1:], stdout, stderr)
 		}
 	}
 	switch {

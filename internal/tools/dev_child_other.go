@@ -1,8 +1,0 @@
-//go:build unix && !linux
-
-package tools
-
-import "syscall"
-
-// childAttributes shields a child from terminal signals.
-func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

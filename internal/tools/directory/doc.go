@@ -1,0 +1,3 @@
+// Package directory implements the subcommands that work on the directory of a node: init, backup,
+// export-rdb and recover.
+package directory
