@@ -9,6 +9,10 @@ import "time"
 // the close after it. Reading on would take unbounded memory, and would not tell a client that has
 // gone from one that has only closed its sending side. But only the first answers a reply with a
 // reset. So after a long pause the input stays unread until a reply has had time to cause that.
+// The replies are those to the commands that the node has read already, at most a few hundred kB.
+//
+// CLIENT PAUSE does not pause the input. The node goes on reading, and closes a client whose input
+// does not fit in the cgroup.
 type inputPause struct {
 	// paused is set by Driver.PauseInput, since pausedAt.
 	paused bool
