@@ -237,8 +237,14 @@ func (w *Writer) BigNumber(text string) {
 	w.endLine()
 }
 
-// Raw appends already encoded replies or elements.
-func (w *Writer) Raw(reply []byte) { w.Buf = append(w.Buf, reply...) }
+// Raw appends already encoded replies or elements. PieceSize and Limit treat them as one string.
+func (w *Writer) Raw(reply []byte) {
+	if w.lacks(len(reply)) && !w.grow(len(reply)) {
+		w.Overflowed = true
+		return
+	}
+	w.Buf = append(w.Buf, reply...)
+}
 
 func (w *Writer) resp3() bool { return w.Protocol == 3 }
 

@@ -1,10 +1,6 @@
 package topology
 
-import (
-	"slices"
-
-	"github.com/ember-cluster/ember/core/resp"
-)
+import "github.com/ember-cluster/ember/core/resp"
 
 // WriteSlots writes the reply to CLUSTER SLOTS. For each run of slots with the same owner, in
 // ascending order, it writes
@@ -14,16 +10,34 @@ import (
 // Failed and loading replicas are omitted, so that clients do not read from them.
 func (v *View) WriteSlots(w *resp.Writer) {
 	s := v.State
-	assigned := slices.DeleteFunc(slices.Clone(s.runs), func(r run) bool { return r.shard < 0 })
-	w.Array(len(assigned))
-	for _, run := range assigned {
-		nodes := v.availableNodes(&s.shards[run.shard])
-		w.Array(2 + len(nodes))
+	assigned := 0
+	for i := range s.runs {
+		if s.runs[i].shard >= 0 {
+			assigned++
+		}
+	}
+	w.Array(assigned)
+	// A shard may have thousands of runs, so its nodes are encoded only once.
+	type encodedNodes struct{ count, from, to int }
+	encoded := make([]encodedNodes, len(s.shards))
+	text := resp.Writer{Protocol: w.Protocol}
+	for _, run := range s.runs {
+		if run.shard < 0 {
+			continue
+		}
+		nodes := &encoded[run.shard]
+		if nodes.count == 0 {
+			nodes.from = text.Len()
+			for _, node := range v.availableNodes(&s.shards[run.shard]) {
+				v.writeEndpoint(&text, node)
+				nodes.count++
+			}
+			nodes.to = text.Len()
+		}
+		w.Array(2 + nodes.count)
 		w.Int(int64(run.First))
 		w.Int(int64(run.Last))
-		for _, node := range nodes {
-			v.writeEndpoint(w, node)
-		}
+		w.Raw(text.Buf[nodes.from:nodes.to])
 	}
 }
 
