@@ -15,6 +15,7 @@ var clusterPlacementSpecs = []*Spec{{
 		{Name: "shards", Type: StringArgument, Token: "SHARDS", Optional: true},
 		{Name: "replicas", Type: StringArgument, Token: "REPLICAS", Optional: true},
 		{Name: "voters", Type: StringArgument, Token: "VOTERS", Optional: true},
+		{Name: "slots", Type: OneOf, Token: "SLOTS", Optional: true, Arguments: []Argument{token("EVEN", ""), token("MANUAL", "")}},
 		{Name: "node-id", Type: StringArgument, Token: "DRAIN", Optional: true},
 		{Name: "node-id", Type: StringArgument, Token: "KEEP", Optional: true},
 	},
@@ -24,6 +25,7 @@ var clusterPlacementSpecs = []*Spec{{
 const (
 	errPlacementUpgrading  Error = "ERR The placement cannot be changed until the cluster's upgrade is complete"
 	errPlacementStandalone Error = "ERR Standalone mode has one shard"
+	errPlacementSlots      Error = "ERR SLOTS: argument must be 'even' or 'manual'"
 	errDrainNeedsCounts    Error = "ERR Only a cluster with counts of shards and replicas drains nodes by itself"
 )
 
@@ -35,10 +37,16 @@ func clusterPlacement(c *Context) {
 	policy := state.Policy()
 	current := policy.Settings()
 	if len(c.Args) == 2 {
-		c.Reply.Map(len(current))
+		c.Reply.Map(len(current) + 1)
 		for _, set := range current {
 			c.Reply.BulkString(strings.TrimPrefix(set.Name, settingPrefix))
 			c.Reply.BulkString(set.Value)
+		}
+		c.Reply.BulkString("slots")
+		if state.ManualSlots() {
+			c.Reply.BulkString("manual")
+		} else {
+			c.Reply.BulkString("even")
 		}
 		return
 	}
@@ -57,6 +65,15 @@ func clusterPlacement(c *Context) {
 			}
 			drains = drains || drain
 			batch.Commands = append(batch.Commands, topology.SetDraining(node.ID, drain))
+			continue
+		}
+		if isWord(pair[0], "slots") {
+			manual := isWord(pair[1], "manual")
+			if !manual && !isWord(pair[1], "even") {
+				c.fail(errPlacementSlots)
+				return
+			}
+			batch.Commands = append(batch.Commands, topology.SetManualSlots(manual))
 			continue
 		}
 		counts++

@@ -44,6 +44,24 @@ func (s *State) Policy() (p Policy) {
 	return p
 }
 
+// slotsSetting is "manual" under ManualSlots. Releases before 0.7.0 keep it, and ignore it.
+const slotsSetting = "cluster-slots"
+
+// ManualSlots reports whether the operator decides how many slots each shard has. Self-repair then
+// migrates slots only to fill a new shard or to dissolve one.
+func (s *State) ManualSlots() bool {
+	value, _ := s.Setting(slotsSetting)
+	return value == "manual"
+}
+
+// SetManualSlots returns the command that changes ManualSlots.
+func SetManualSlots(manual bool) SetSetting {
+	if manual {
+		return SetSetting{Name: slotsSetting, Value: "manual"}
+	}
+	return SetSetting{Name: slotsSetting}
+}
+
 var errNotInPolicy = errors.New("no such count")
 
 // Set parses the value of cluster-shards, cluster-replicas or cluster-voters. It leaves the policy
