@@ -83,6 +83,21 @@ func TestClusterFormsRepairsAndRescalesItself(t *testing.T) {
 	}
 }
 
+// A raft leader before 0.7.0 does not know SLOTS manual, so the primaries refuse to even their shares.
+func TestPrimariesObjectToEveningManualSlots(t *testing.T) {
+	t.Parallel()
+	g := newPlacedGroup(t, 2, Policy{Shards: 2, Members: 1})
+	node := g.nodes[0].node
+	shards := node.State().Shards()
+	move := topology.BeginMigration{Source: shards[0].ID, Target: shards[1].ID}
+	for _, slots := range []string{"manual", "even"} {
+		g.awaitOK(0, "CLUSTER PLACEMENT SLOTS "+slots)
+		if err := node.placement.Objection(node.State().Guard(move)); (err != nil) != (slots == "manual") {
+			t.Errorf("SLOTS %s: the objection is %v", slots, err)
+		}
+	}
+}
+
 // The primaries of both shards are drained. Their replicas form one shard, and forget them once they
 // have stopped.
 func TestDrainedNodesLoseTheirPlaces(t *testing.T) {

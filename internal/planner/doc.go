@@ -6,11 +6,11 @@
 //
 // Next tries these rules in order:
 //
-//	forget   a failed node that has a successor, once its shard does not need it   plan.go
-//	fill     a shard that has too few members, or has them in too few domains      replicas.go
-//	release  a replica that its shard does not need; it becomes a spare            replicas.go
-//	form     a new shard from spares                                               shards.go
-//	balance  the slots, by one atomic migration                                    shards.go
+//	forget   a failed node that has a successor, once its shard does not need it    plan.go
+//	fill     a shard that has too few members, or has them in too few domains       replicas.go
+//	release  a replica that its shard does not need; it becomes a spare             replicas.go
+//	form     a new shard from spares                                                shards.go
+//	balance  the slots, by an atomic migration between two shards that are in none  balance.go
 //
 // The same rules empty a node that the operator drains (drain.go).
 //

@@ -63,9 +63,12 @@ type shard struct {
 	primary *node
 	// members are those that are not lost, and staying those of them that are not draining.
 	members, staying []*node
-	// slots is the number of slots whose home is this shard.
-	slots           int
+	// slots is the number of slots whose home is this shard once the running migrations have ended.
+	// excess is how many more than its share those are; see setExcess.
+	slots, excess   int
 	active, forming bool
+	// migrating is set if the shard is the source or the target of an atomic migration.
+	migrating bool
 }
 
 // NewLayout arranges a configuration for planning.
@@ -85,6 +88,14 @@ func NewLayout(state *topology.State, conditions func(topology.NodeID) Condition
 		if target := l.shard(p.Incoming.Shard); target != nil {
 			target.active = true
 		}
+	}
+	for i := range state.Migrations() {
+		move := &state.Migrations()[i]
+		source, target := l.shard(move.Source), l.shard(move.Target)
+		source.slots -= move.Slots.Len()
+		target.slots += move.Slots.Len()
+		source.migrating = true
+		target.migrating = true
 	}
 	draining := state.Draining()
 	for i := range state.Nodes() {

@@ -97,6 +97,14 @@ func (m *planModel) plan() bool {
 			m.t.Fatalf("%s: it may have the only copy\n%v", change.Text, before)
 		}
 	case topology.BeginMigration:
+		for _, other := range before.Migrations() {
+			if other.Source == c.Source || other.Source == c.Target || other.Target == c.Source || other.Target == c.Target {
+				m.t.Fatalf("%s: one of the shards is in another migration\n%v", change.Text, before)
+			}
+		}
+		if before.ManualSlots() && NewLayout(before, m.condition).Evens(&c) {
+			m.t.Fatalf("%s: the operator has assigned these slots\n%v", change.Text, before)
+		}
 		from, _ := m.safety(before, c.Source)
 		if to, _ := m.safety(before, c.Target); to < min(from, members) {
 			m.t.Fatalf("%s: from %d copies to %d\n%v", change.Text, from, to, before)
@@ -215,13 +223,15 @@ func TestPlannerIsSafeAndConverges(t *testing.T) {
 					m.react()
 				}
 			}
-			switch id := rapid.SampledFrom(m.state.Nodes()).Draw(t, "node").ID; rapid.IntRange(0, 6).Draw(t, "event") {
+			switch id := rapid.SampledFrom(m.state.Nodes()).Draw(t, "node").ID; rapid.IntRange(0, 7).Draw(t, "event") {
 			case 0:
 				m.setPolicy(drawPolicy(t))
 			case 1:
 				m.converge(true)
 			case 2:
 				m.apply(topology.SetDraining(id, !m.draining(id)))
+			case 3:
+				m.apply(topology.SetManualSlots(!m.state.ManualSlots()))
 			default:
 				m.conditions[id] = rapid.SampledFrom([]Condition{
 					{Health: topology.Failed}, {Health: topology.Failed, Lost: true}, {}, {Health: topology.Suspected}, {Pinned: true},
@@ -232,6 +242,7 @@ func TestPlannerIsSafeAndConverges(t *testing.T) {
 		clear(m.conditions)
 		m.converge(rapid.Bool().Draw(t, "eager"))
 		m.expectDrained()
+		m.apply(topology.SetManualSlots(false))
 		for _, id := range m.state.Draining() {
 			m.apply(topology.SetDraining(id, false))
 		}

@@ -395,6 +395,10 @@ func (m *mix) place(e *episode) {
 	if source.Chance(400_000) {
 		drainNodes(e)
 	}
+	if source.Chance(250_000) {
+		e.at = e.between(0, e.options.Duration/2)
+		e.send(e.any("node"), "CLUSTER", "PLACEMENT", "SLOTS", "manual")
+	}
 }
 
 // drainNodes asks self-repair to empty one or two nodes. Sometimes the operator keeps one after all.

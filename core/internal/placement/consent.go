@@ -16,6 +16,7 @@ const (
 	errNotServing  command.Error = "ERR the shard's primary does not serve"
 	errBelowMin    command.Error = "ERR min-in-sync or min-replicas-to-write needs the replica"
 	errNeedsRepair command.Error = "ERR the node has orphaned or missing slots"
+	errManualSlots command.Error = "ERR the cluster has CLUSTER PLACEMENT SLOTS manual, which the raft leader's release does not know"
 	errNoMemory    command.Error = "ERR the keys of the slots would probably exceed the node's memory limit"
 )
 
@@ -42,6 +43,9 @@ func (m *Manager) Objection(change topology.Command) error {
 	case topology.BeginMigration:
 		if !m.store.Copies.Orphans().Empty() || !m.store.Copies.Missing().Empty() {
 			return errNeedsRepair
+		}
+		if m.cluster.State().ManualSlots() && m.layout().Evens(&c) {
+			return errManualSlots
 		}
 		if m.lacksMemoryFor(&c) {
 			return errNoMemory

@@ -104,6 +104,9 @@ func (m *Manager) Advance() {
 		} else if m.seen != nil {
 			m.recordVoters(m.seen.Voters(), state.Voters())
 		}
+		if m.seen != nil && len(state.Nodes()) > len(m.seen.Nodes()) {
+			m.repair.joinPauseEnd = m.at.Now + joinPause
+		}
 		m.seen = state
 		m.healthChanged = false
 		m.onChanged()
@@ -261,13 +264,18 @@ func (m *Manager) Info() []command.Field {
 }
 
 func (m *Manager) describe() []command.Field {
-	const usualFields = 10
+	const usualFields = 11
 	l, fields := m.layout(), make([]command.Field, 0, usualFields)
 	add := func(name, value string) {
 		fields = append(fields, command.Field{Name: name, Value: value})
 	}
 	for _, set := range l.State().Policy().Settings() {
 		add("cluster_placement_"+strings.TrimPrefix(set.Name, "cluster-"), set.Value)
+	}
+	if l.State().ManualSlots() {
+		add("cluster_placement_slots", "manual")
+	} else {
+		add("cluster_placement_slots", "even")
 	}
 	var voters []string
 	for _, id := range l.State().Voters() {

@@ -20,12 +20,14 @@ type repair struct {
 	busy bool
 	// planAt is when to plan again, and probeAt when to ask for sick replicas.
 	planAt, probeAt time.Duration
+	// joinPauseEnd is joinPause after the latest node has joined.
+	joinPauseEnd time.Duration
 	// pins has the nodes that were left alone since the last time that nothing was left to do.
 	pins map[topology.NodeID]pin
 	// sick are the replicas that are out of sync and have reported that they cannot catch up.
 	sick []topology.NodeID
-	// migration is the latest change that began a migration, until that has ended.
-	migration *planner.Change
+	// migrations are the changes that began a migration, until that has ended.
+	migrations []*planner.Change
 }
 
 // pin keeps the planner from choosing a node.
@@ -39,6 +41,8 @@ const (
 	shortestPin, longestPin = time.Second, 5 * time.Minute
 	// probeInterval is the time between two questions to a replica that is not in sync.
 	probeInterval = 5 * time.Second
+	// joinPause is the time after a node has joined in which some changes wait; see awaitsJoins.
+	joinPause = time.Second
 )
 
 func (m *Manager) repairDeadline() time.Duration {
@@ -57,17 +61,30 @@ func (m *Manager) advanceRepair() {
 	if m.repairDeadline() > m.at.Now {
 		return
 	}
-	m.checkMigration()
+	r.migrations = slices.DeleteFunc(r.migrations, m.checkMigration)
 	m.probe()
 	l := m.layout()
 	r.planAt = m.at.Now + retryInterval
 	if change := l.Next(); change != nil {
+		if m.awaitsJoins(change) {
+			r.planAt = m.at.Now + joinPause/10
+			return
+		}
 		m.begin(l.State(), change)
-	} else if !l.Waits() && len(r.sick) == 0 && r.migration == nil {
+	} else if !l.Waits() && len(r.sick) == 0 && len(r.migrations) == 0 {
 		// No timeout can make a change due, so wait for a new configuration or change of health.
 		r.planAt = step.Never
 		r.pins = nil
 	}
+}
+
+// awaitsJoins reports whether a change must wait because a node has just joined. More nodes usually
+// follow, so a migration would move slots twice and cut their ranges. And a node drops questions
+// until it knows that it has joined, which would stop self-repair until they time out.
+func (m *Manager) awaitsJoins(change *planner.Change) bool {
+	_, migrates := change.Command.(topology.BeginMigration)
+	unheard := func(id topology.NodeID) bool { return !m.cluster.HasHeard(id) }
+	return m.at.Now < m.repair.joinPauseEnd && (migrates || slices.ContainsFunc(change.Ask, unheard))
 }
 
 // begin asks for consent to a change, and then proposes it.
@@ -82,7 +99,7 @@ func (m *Manager) begin(state *topology.State, change *planner.Change) {
 			Event: step.RepairCommitted, Details: []step.LogField{{Name: "change", Value: change.Text}},
 		})
 		if _, migrates := change.Command.(topology.BeginMigration); migrates {
-			r.migration = change
+			r.migrations = append(r.migrations, change)
 		}
 	}
 	missing, objected := len(change.Ask)+1, false
@@ -142,21 +159,17 @@ func (m *Manager) pin(id topology.NodeID, change *planner.Change, reason string)
 	r.pins[id] = p
 }
 
-// checkMigration delays the next attempt after a migration that has not moved its slots, for
-// example because the target has too little memory.
-func (m *Manager) checkMigration() {
-	change, state := m.repair.migration, m.cluster.State()
-	if change == nil {
-		return
-	}
-	move := change.Command.(topology.BeginMigration)
+// checkMigration reports whether a migration has ended. It delays the next attempt after one that
+// has not moved its slots, for example because the target has too little memory.
+func (m *Manager) checkMigration(change *planner.Change) (ended bool) {
+	move, state := change.Command.(topology.BeginMigration), m.cluster.State()
 	if _, running := state.MigrationNamed(move.Name); running {
-		return
+		return false
 	}
-	m.repair.migration = nil
 	if !move.Slots.Overlaps(state.SlotsOf(move.Target)) {
 		m.pin(change.Subject, change, "the migration has failed or was cancelled; see CLUSTER GETSLOTMIGRATIONS at the source")
 	}
+	return true
 }
 
 // probe asks the live replicas that are not in sync whether their disks work. The failure detector

@@ -84,6 +84,14 @@ func checkRepair(change topology.Command, before, after *topology.State) error {
 	}
 	switch step := batch.Commands[len(batch.Commands)-1].(type) {
 	case topology.BeginMigration:
+		for _, other := range before.Migrations() {
+			if ends := []topology.ShardID{other.Source, other.Target}; slices.Contains(ends, step.Source) || slices.Contains(ends, step.Target) {
+				return fmt.Errorf("%v involves a shard of the running migration %v", change, other.Name)
+			}
+		}
+		if before.ManualSlots() && before.HasCopies(step.Target) && !mayDissolve(before) {
+			return fmt.Errorf("%v moves slots that the operator has assigned, and neither fills nor dissolves a shard", change)
+		}
 		source, _ := before.Shard(step.Source)
 		if target, _ := before.Shard(step.Target); len(target.InSync) < min(len(source.InSync), members) {
 			return fmt.Errorf("%v moves slots from a shard with %d copies to one with %d", change, len(source.InSync), len(target.InSync))
@@ -98,6 +106,20 @@ func checkRepair(change topology.Command, before, after *topology.State) error {
 		}
 	}
 	return nil
+}
+
+// mayDissolve reports whether the cluster may have more shards with slots than its policy allows.
+func mayDissolve(state *topology.State) bool {
+	wanted := state.Policy().Shards
+	if wanted == topology.AutoShards {
+		return len(state.Draining()) > 0
+	}
+	for _, shard := range state.Shards() {
+		if state.HasCopies(shard.ID) {
+			wanted--
+		}
+	}
+	return wanted < 0
 }
 
 // checkLateCommits checks that no migration can be committed once its source has restarted, because

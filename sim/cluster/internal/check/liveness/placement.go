@@ -185,8 +185,8 @@ func (p *healedPlacement) slots() string {
 		}
 		shares = append(shares, p.state.SlotsOf(shard.ID).Len())
 	}
-	if len(shares) > p.policy.Shards || (len(shares) < p.policy.Shards && len(p.spares()) >= p.policy.Members) ||
-		50*(slices.Max(shares)-slices.Min(shares)) > slots.Count/len(shares) {
+	uneven := !p.state.ManualSlots() && 50*(slices.Max(shares)-slices.Min(shares)) > slots.Count/len(shares)
+	if len(shares) > p.policy.Shards || (len(shares) < p.policy.Shards && len(p.spares()) >= p.policy.Members) || uneven {
 		return fmt.Sprintf("sees shards with %v slots and %d spares, but the cluster asks for %d shards of %d",
 			shares, len(p.spares()), p.policy.Shards, p.policy.Members)
 	}
