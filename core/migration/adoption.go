@@ -28,8 +28,8 @@ import (
 //
 // The list is logged with the keys, as a staged set. Claims need format level 6.
 type adoption struct {
-	openSlot topology.OpenSlot
-	// members has the result of keyPrefix.member for each key, or wholeSlot.
+	// members has the result of keyPrefix.member for each key, or wholeSlot. It is nil if the node
+	// has never adopted a key.
 	members map[string]bool
 	// unlogged are the members that the staged set lacks.
 	unlogged []string
@@ -44,20 +44,9 @@ func (p keyPrefix) member() string { return string(wire.AppendUvarint(nil, p.siz
 // claimsKeys reports whether all members can read claims.
 func (m *Machine) claimsKeys() bool { return m.state.Format() >= topology.Format6 }
 
-// adoptionOf returns the adoption of a slot, or nil if the node has adopted none of its keys.
-func (m *Machine) adoptionOf(slot slotset.Slot) *adoption {
-	if i := slices.IndexFunc(m.adoptions, func(a *adoption) bool { return a.openSlot.Slot == slot }); i >= 0 {
-		return m.adoptions[i]
-	}
-	return nil
-}
-
-// adopt adds a member to the adoption of a slot.
-func (m *Machine) adopt(openSlot topology.OpenSlot, member string) {
-	a := m.adoptionOf(openSlot.Slot)
-	if a == nil {
-		a = &adoption{openSlot: openSlot, members: map[string]bool{}}
-		m.adoptions = append(m.adoptions, a)
+func (a *adoption) add(member string) {
+	if a.members == nil {
+		a.members = map[string]bool{}
 	}
 	if !a.members[member] && !a.members[wholeSlot] {
 		a.members[member] = true
@@ -66,26 +55,25 @@ func (m *Machine) adopt(openSlot topology.OpenSlot, member string) {
 }
 
 // loadAdoption reads, once, the adoption that an earlier boot or primary has logged.
-func (m *Machine) loadAdoption(openSlot topology.OpenSlot) {
-	if m.adoptionOf(openSlot.Slot) != nil {
+func (m *Machine) loadAdoption(t *targetSlot) {
+	if t.adoption.members != nil {
 		return
 	}
-	for _, member := range readList(m.space, listName(adoptedPrefix, openSlot)) {
-		m.adopt(openSlot, member)
+	for _, member := range readList(m.space, listName(adoptedPrefix, t.openSlot)) {
+		t.adoption.add(member)
 	}
-	if a := m.adoptionOf(openSlot.Slot); a != nil {
-		a.unlogged = nil
-	}
+	t.adoption.unlogged = nil
 }
 
 // logAdoptions logs the new members, and all members of a list that FLUSHALL has deleted. It runs
 // before the commands that have waited for those keys.
 func (m *Machine) logAdoptions() {
-	for _, a := range m.adoptions {
-		if !m.claimsKeys() {
-			return
+	for _, t := range m.targets {
+		a := &t.adoption
+		if a.members == nil || !m.claimsKeys() {
+			continue
 		}
-		name := listName(adoptedPrefix, a.openSlot)
+		name := listName(adoptedPrefix, t.openSlot)
 		if _, exists := m.space.Staged(name); !exists {
 			a.unlogged = slices.Sorted(maps.Keys(a.members))
 		}
@@ -96,14 +84,15 @@ func (m *Machine) logAdoptions() {
 
 // claims reports whether this node keeps a key that the source wants purged.
 func (m *Machine) claims(slot slotset.Slot, key []byte) bool {
-	a := m.adoptionOf(slot)
-	return a != nil && m.claimsKeys() && (a.members[wholeSlot] || a.members[prefixOf(key).member()])
+	a := &m.targetOf(slot).adoption
+	return m.claimsKeys() && (a.members[wholeSlot] || a.members[prefixOf(key).member()])
 }
 
 // forgetAdopted is called when a purge deletes a key. Below format level 6 that can be an adopted
 // one. The source serves it from then on, so a claim after the upgrade would delete the only copy.
 func (m *Machine) forgetAdopted(slot slotset.Slot, key []byte) {
-	if a := m.adoptionOf(slot); a != nil && !m.claimsKeys() {
+	if !m.claimsKeys() {
+		a := &m.targetOf(slot).adoption
 		delete(a.members, prefixOf(key).member())
 		delete(a.members, wholeSlot)
 	}
@@ -113,7 +102,7 @@ func (m *Machine) forgetAdopted(slot slotset.Slot, key []byte) {
 // node has returned keys that it would otherwise claim.
 func (m *Machine) defersPurge(slot slotset.Slot) bool {
 	hasReturned := func(t *transfer) bool { return t.openSlot.Slot == slot && t.phase == transferReturned }
-	return m.adoptionOf(slot) != nil && m.claimsKeys() && slices.ContainsFunc(m.transfers, hasReturned)
+	return m.targetOf(slot).adoption.members != nil && m.claimsKeys() && slices.ContainsFunc(m.transfers, hasReturned)
 }
 
 // claimSet has a bit for each key of a purge, in order, that is set if the target claims the key.

@@ -208,11 +208,14 @@ func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bo
 // isOutdated reports whether returned keys were sent before a purge that this node requested.
 // Accepting them could revive keys that clients have deleted here since.
 func (m *Machine) isOutdated(from wire.NodeID, boot uint64, keys *keysMessage) bool {
-	return keys.kind == returning && slices.ContainsFunc(m.outdated, func(o outdated) bool {
-		sameOpenSlot := o.openSlot.Slot == keys.slot && o.openSlot.Version == keys.openVersion
-		sameSender := o.node == from && o.boot == boot
-		return sameOpenSlot && sameSender && keys.number < o.number
-	})
+	if keys.kind != returning {
+		return false
+	}
+	s := m.sourceOf(keys.slot)
+	if s.purged == nil || s.openSlot.Version != keys.openVersion {
+		return false
+	}
+	return s.purged.node == from && s.purged.boot == boot && keys.number < s.purged.number
 }
 
 // admitKeys returns a reason to refuse a transfer, or reports that the decision must wait.
@@ -231,11 +234,11 @@ func (m *Machine) admitKeys(from wire.NodeID, boot uint64, keys *keysMessage) (r
 		return "ERR The slot is no longer being migrated", false
 	case starting, keys.kind == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
 		return "", true
-	case keys.kind == returning && m.mayHaveLostPurge(keys.slot, from, boot):
+	case keys.kind == returning && m.sourceOf(keys.slot).mayHaveLostPurge(from, boot):
 		return "", true
 	case m.Unusable.Contains(keys.slot):
 		return "ERR The slot has orphaned keys here, or its keys are missing", false
-	case keys.kind == returning && !m.ensureFenced(openSlot):
+	case keys.kind == returning && !m.ensureFenced(m.sourceOf(keys.slot)):
 		return "", true
 	case keys.kind == purging:
 		return "", m.defersPurge(keys.slot)

@@ -61,7 +61,7 @@ func (m *Machine) assertImportPhase(i *incoming, to importPhase) {
 
 // assertKeysSent asserts that a transfer may send a message.
 func (m *Machine) assertKeysSent(t *transfer, data []byte) {
-	m.assert(!t.unfenced && !t.isTaken(), "transfer %d sends only after its fence, and until it is taken", t.number)
+	m.assert(!m.awaitsFence(t) && !t.isTaken(), "transfer %d sends only after its fence, and until it is taken", t.number)
 	m.assert(t.to == m.receiverOf(t).ID, "transfer %d goes to the primary at the other end", t.number)
 	if len(data) > 0 {
 		m.assert(t.phase != transferProbing && t.copied, "transfer %d sends keys only to a node that has answered", t.number)
@@ -84,20 +84,11 @@ func (m *Machine) assertFollowed() {
 	isOpen := func(openSlot topology.OpenSlot, source bool) {
 		m.assert(m.isOpen(openSlot, source), "slot %d, opened in version %d, is still open here", uint64(openSlot.Slot), openSlot.Version)
 	}
-	for _, openSlot := range m.checked {
-		isOpen(openSlot, true)
-	}
-	for _, o := range m.outdated {
-		isOpen(o.openSlot, true)
-	}
-	for _, f := range m.fences {
-		isOpen(f.openSlot, true)
-	}
-	for _, s := range m.suspects {
+	for _, s := range m.sources {
 		isOpen(s.openSlot, true)
 	}
-	for _, a := range m.adoptions {
-		isOpen(a.openSlot, false)
+	for _, t := range m.targets {
+		isOpen(t.openSlot, false)
 	}
 	for _, w := range m.withheld {
 		isOpen(w.openSlot, false)
@@ -163,10 +154,10 @@ func (m *Machine) assertTransfer(t *transfer, durable uint64) {
 	m.assert(t.number <= m.lastTransfer, "transfer %d has a number of this boot", t.number)
 	m.assert(t.phase != transferProbing || len(t.out.bytes) == 0, "transfer %d has no keys in its stream while it probes", t.number)
 	m.assert(t.phase != transferSent || !t.out.writing, "the stream of transfer %d ends with a whole item", t.number)
-	m.assert(!t.unfenced || (t.kind == purging && !t.copied), "a purge that waits for its fence has sent nothing")
+	m.assert(!m.awaitsFence(t) || !t.copied, "a purge that waits for its fence has sent nothing")
 	m.assert(!t.isTaken() || t.done == nil, "the caller knows that transfer %d is taken", t.number)
 	if t.kind == purging && !t.isBarrier() {
-		m.assert(m.suspectsOf(t.openSlot.Slot) != nil, "the keys of purge %d are suspects", t.number)
+		m.assert(m.sourceOf(t.openSlot.Slot).suspects.keys != nil, "the keys of purge %d are suspects", t.number)
 	}
 	if t.phase == transferDeleted {
 		m.assert(t.deletion > durable, "commands wait only until the deletion, record %d, is durable", t.deletion)

@@ -54,17 +54,21 @@ func (m *Machine) checkAtomic() error {
 // checkOpenSlots checks what the machine remembers about open slots against the configuration.
 func (m *Machine) checkOpenSlots() error {
 	for _, open := range m.state.OpenSlots() {
-		empty := slices.ContainsFunc(m.emptySources, func(o origin) bool { return o.openSlot == open })
 		switch source, target := m.isOpen(open, true), m.isOpen(open, false); {
-		case source != m.leaving.Contains(open.Slot) || (source && !slices.Contains(m.checked, open)):
+		case source != m.leaving.Contains(open.Slot) || (source && m.sourceOf(open.Slot).phase == sourceWaiting):
 			return fmt.Errorf("migration: the source of slot %d is this node: %t, but the machine has missed that",
 				open.Slot, source)
-		case target && !empty && !m.Unsure.Contains(open.Slot):
+		case target && m.targetOf(open.Slot).emptySource == nil && !m.Unsure.Contains(open.Slot):
 			return fmt.Errorf("migration: the source of slot %d may have keys, but would not be asked", open.Slot)
 		}
 	}
-	for _, o := range m.emptySources {
-		if !m.isCurrentOrigin(o) {
+	for _, s := range m.sources {
+		if s.phase != sourceServing && !m.purges(s.openSlot.Slot) {
+			return fmt.Errorf("migration: the source of slot %d neither serves nor purges", s.openSlot.Slot)
+		}
+	}
+	for _, t := range m.targets {
+		if o := t.emptySource; o != nil && !m.isCurrentOrigin(*o) {
 			return fmt.Errorf("migration: slot %d counts as empty on the word of a former source", o.openSlot.Slot)
 		}
 	}
@@ -159,5 +163,5 @@ func (m *Machine) checkHeld() error {
 func (m *Machine) AwaitsProposal() bool {
 	return slices.ContainsFunc(m.exports, func(e *export) bool { return e.proposing }) ||
 		slices.ContainsFunc(m.imports, func(i *incoming) bool { return i.proposing }) ||
-		slices.ContainsFunc(m.fences, func(f fence) bool { return !f.done })
+		slices.ContainsFunc(m.sources, func(s *sourceSlot) bool { return s.fence.state == fenceProposed })
 }

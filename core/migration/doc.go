@@ -91,7 +91,19 @@
 // A command on several keys gets TRYAGAIN, unless one node serves them all or the source, having
 // none, replies ASK. A command on a missing key waits at the source until the deletions in its slot
 // are durable, and at either node while it takes part in a purge or a return. All writes at the
-// source wait for a purge, and reads may too if the source has restarted or failed over.
+// source wait for a purge.
+//
+// Each end has one record of the open slot (open_slot.go). A source that has restarted or failed
+// over does not know which keys the target has, so its record begins with a purge of all of them:
+//
+//	           ┌── this boot has begun the shard's epoch ──┐
+//	           │                                           ▼
+//	source  waiting ─► fencing ── an epoch has changed ─► purging ── taken ─► serving
+//	           │                                                                 ▲
+//	           └──── the node has seen the slot being opened, or has no keys ────┘
+//
+// It is waiting until the keys are loaded and no script runs. Reads wait too in fencing (fence.go),
+// and in purging if the target may claim keys (adoption.go).
 //
 // In both kinds, the receiver builds a large key out of sight (staging.go), and no key expires
 // while it is handed over (pin.go, withheld.go).

@@ -1,7 +1,7 @@
 package migration
 
 import (
-	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
@@ -12,25 +12,34 @@ import (
 // returned or purged its keys in the meantime, both nodes would consider their copies stale. The
 // proposal names the epochs of both shards, so the fence bumps one of them.
 type fence struct {
-	openSlot topology.OpenSlot
-	// done is set once the epoch has changed.
-	done bool
+	state fenceState
+	// proposeAt is when a source in sourceFencing may propose it again.
+	proposeAt time.Duration
 }
+
+type fenceState uint8
+
+const (
+	fenceNone     fenceState = iota // was never proposed, or the outcome is unknown
+	fenceProposed                   // waits for the outcome
+	fenceDone                       // the epoch has changed
+)
 
 // ensureFenced reports whether an outgoing open slot is safe from proposals of earlier boots. If it
 // is not, it proposes the fence.
-func (m *Machine) ensureFenced(openSlot topology.OpenSlot) bool {
+func (m *Machine) ensureFenced(s *sourceSlot) bool {
+	openSlot := s.openSlot
 	if openSlot.Version > m.known { // no earlier boot knew that the slot is open
 		return true
 	}
-	if i := slices.IndexFunc(m.fences, func(r fence) bool { return r.openSlot == openSlot }); i >= 0 {
-		return m.fences[i].done
+	if s.fence.state != fenceNone {
+		return s.fence.state == fenceDone
 	}
 	shard, _ := m.state.Shard(openSlot.Source)
 	if target, _ := m.state.Shard(openSlot.Target); target.Epoch < shard.Epoch {
 		shard = target // a bump leaves the cluster's highest epoch unchanged
 	}
-	m.fences = append(m.fences, fence{openSlot: openSlot})
+	s.fence.state = fenceProposed
 	err := m.node.Propose(topology.BumpEpoch{Shard: shard.ID, Epoch: shard.Epoch}, func(_ topology.Result, err error) {
 		m.onFenceDone(openSlot, err)
 	})
@@ -48,35 +57,38 @@ func (m *Machine) hasOwnEpoch() bool {
 	return own.Revision > 0 && listed.Boot == m.boot
 }
 
-// awaitsFence reports whether a restarted source's purge must still wait. The source may have lost
-// the end of its log, and with it the deletions that let an earlier boot give the slot away. The
-// fence needs a configuration with this boot, because the earlier one may have known later epochs.
+// awaitsFence reports whether a transfer is a purge that must not be sent yet.
 func (m *Machine) awaitsFence(t *transfer) bool {
-	if !t.unfenced {
-		return false
+	return t.kind == purging && m.sourceOf(t.openSlot.Slot).phase == sourceFencing
+}
+
+// advanceFence is Advance in sourceFencing. The source may have lost the end of its log, and with it
+// the deletions that let an earlier boot give the slot away. The fence needs a configuration with
+// this boot, because the earlier one may have known later epochs.
+func (m *Machine) advanceFence(s *sourceSlot) {
+	if m.known == 0 {
+		return
 	}
-	if m.known > 0 {
-		fenced := m.hasOwnEpoch() || slices.Contains(m.fences, fence{openSlot: t.openSlot, done: true})
-		if !fenced && t.fenceAt <= m.at.Now {
-			fenced = m.ensureFenced(t.openSlot)
-			t.fenceAt = m.at.Now + proposePause
-		}
-		t.unfenced = !fenced
-		m.released = m.released || fenced
+	fenced := m.hasOwnEpoch() || s.fence.state == fenceDone
+	if !fenced && s.fence.proposeAt <= m.at.Now {
+		fenced = m.ensureFenced(s)
+		s.fence.proposeAt = m.at.Now + proposePause
 	}
-	return t.unfenced
+	if fenced {
+		s.setPhase(sourcePurging)
+		m.released = true
+	}
 }
 
 // onFenceDone records the outcome. A rejection also fences, because it means that the epoch has
 // already changed. If the outcome is unknown, the next ensureFenced proposes again.
 func (m *Machine) onFenceDone(openSlot topology.OpenSlot, err error) {
-	i := slices.IndexFunc(m.fences, func(r fence) bool { return r.openSlot == openSlot })
-	switch {
-	case i < 0: // the slot is no longer open
+	switch s := m.sourceOf(openSlot.Slot); {
+	case s.openSlot != openSlot || s.fence.state == fenceNone: // the record that proposed it is gone
 	case err != nil:
-		m.fences = slices.Delete(m.fences, i, i+1)
+		s.fence.state = fenceNone
 	default:
 		m.marks.Hit(marks.AssignmentRevoked)
-		m.fences[i].done = true
+		s.fence.state = fenceDone
 	}
 }

@@ -191,6 +191,7 @@ var (
 	exportNames   = []string{"restarting", "copying", "following", "sealed", "committing", "ending"}
 	importNames   = []string{"waiting", "copying", "following", "sealed", "ready"}
 	transferNames = []string{"probing", "sending", "sent", "deleted", "returned"}
+	sourceNames   = []string{"waiting", "fencing", "purging", "serving"}
 	arrivalNames  = []string{"receiving", "syncing", "taken", "broken"}
 )
 

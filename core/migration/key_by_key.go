@@ -37,6 +37,11 @@ import (
 //   - The source serves returned keys once the slot is closed. That succeeds only if the target has
 //     not restarted since it stopped accepting keys.
 type keyByKey struct {
+	// sources and targets are the records of the open slots at which this node is that end, sorted
+	// by slot.
+	sources []*sourceSlot
+	targets []*targetSlot
+
 	transfers []*transfer
 	arrivals  []*arrival
 	declined  []declined
@@ -48,14 +53,6 @@ type keyByKey struct {
 	responders []wire.NodeID
 	// floors hold each sender's lowest live transfer number.
 	floors []floor
-	// outdated holds further floors for returned keys.
-	outdated []outdated
-	// suspects has at most one element for each outgoing open slot.
-	suspects []*suspects
-	// adoptions has at most one element for each incoming open slot.
-	adoptions []*adoption
-	// primaries holds, for each open slot, the oldest configuration that a transfer may begin in.
-	primaries []primaries
 	// held is the set of keys on which commands wait.
 	held map[heldKey]bool
 	// pinned are those of them that must not expire (pin.go).
@@ -79,10 +76,6 @@ type keyByKey struct {
 	known uint64
 	// isPrimary is set while the node is the primary of its shard.
 	isPrimary bool
-	// checked are the outgoing open slots for which a purge has been started or found unnecessary.
-	checked []topology.OpenSlot
-	// fences are for slots that an earlier boot may have known to be open.
-	fences []fence
 	// leaving are the slots that this node is migrating away key by key. A client that misses a key
 	// there is redirected and may create the key at the target, so the key's removal must be
 	// durable first.
@@ -103,15 +96,6 @@ type removal struct {
 type floor struct {
 	node         wire.NodeID
 	boot, number uint64
-}
-
-// outdated is the floor for keys that a slot's target returns: lower numbers predate the purge.
-type outdated struct {
-	openSlot topology.OpenSlot
-	floor
-	// adopts is set if the target has confirmed the purge at format level 6, and so logs its
-	// adoption. This node's own level does not show that, because the target's may lag.
-	adopts bool
 }
 
 // Errors with which a transfer can end, besides a *RefusedError.
@@ -273,7 +257,7 @@ func (m *Machine) updateKeyGates() {
 		case purging:
 			m.Doubtful.Add(t.openSlot.Slot)
 			m.Copied.Add(t.openSlot.Slot)
-			if (t.unfenced || t.awaitsClaims) && m.known > 0 { // earlier, the node serves no keys
+			if m.sourceOf(t.openSlot.Slot).isUnverified() && m.known > 0 { // earlier, the node serves no keys
 				m.unverified.Add(t.openSlot.Slot)
 			}
 		default:
@@ -322,12 +306,7 @@ func (m *Machine) updateOpenSlots() {
 		}
 	}
 	m.updateOrigins()
-	m.updatePrimaries()
-	m.checked = slices.DeleteFunc(m.checked, func(openSlot topology.OpenSlot) bool { return !m.isOpen(openSlot, true) })
-	m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return !m.isOpen(o.openSlot, true) })
-	m.suspects = slices.DeleteFunc(m.suspects, func(s *suspects) bool { return !m.isOpen(s.openSlot, true) })
-	m.adoptions = slices.DeleteFunc(m.adoptions, func(a *adoption) bool { return !m.isOpen(a.openSlot, false) })
-	m.fences = slices.DeleteFunc(m.fences, func(r fence) bool { return !m.isOpen(r.openSlot, true) })
+	m.updateRecords()
 	wasPrimary := m.isPrimary
 	m.isPrimary = own.Primary == m.self
 	if self, _ := m.state.Node(m.self); self.Boot == m.boot && (m.known == 0 || (m.isPrimary && !wasPrimary)) {
@@ -335,10 +314,8 @@ func (m *Machine) updateOpenSlots() {
 	}
 	before := m.leaving
 	m.leaving = slotset.Set{}
-	for _, openSlot := range m.state.OpenSlots() {
-		if m.isOpen(openSlot, true) {
-			m.leaving.Add(openSlot.Slot)
-		}
+	for _, s := range m.sources {
+		m.leaving.Add(s.openSlot.Slot)
 	}
 	m.removals = slices.DeleteFunc(m.removals, func(r removal) bool { return !m.leaving.Contains(r.slot) })
 	m.recordEarlierRemovals(m.leaving.Subtract(before))
@@ -347,15 +324,17 @@ func (m *Machine) updateOpenSlots() {
 	if m.node.Loading() || m.ScriptSuspended {
 		return
 	}
-	for _, openSlot := range m.state.OpenSlots() {
-		if m.isOpen(openSlot, true) && !slices.Contains(m.checked, openSlot) {
-			m.checkOpenSlot(openSlot)
-		}
-		if m.isOpen(openSlot, false) {
-			m.loadAdoption(openSlot)
+	for _, s := range m.sources {
+		if s.phase == sourceWaiting {
+			m.beginSource(s)
 		}
 	}
-	m.repeatPurges()
+	for _, s := range m.sources {
+		m.repeatPurge(s)
+	}
+	for _, t := range m.targets {
+		m.loadAdoption(t)
+	}
 }
 
 // abandon drops an arrival whose sender is gone. A suspended script must not see keys disappear, so
@@ -377,32 +356,6 @@ func (m *Machine) isOpen(openSlot topology.OpenSlot, source bool) bool {
 		side = openSlot.Source
 	}
 	return open && now == openSlot && side == own.ID && own.Primary == m.self
-}
-
-// checkOpenSlot makes the target purge its copies of local keys, if an earlier boot or primary may
-// have sent some.
-func (m *Machine) checkOpenSlot(openSlot topology.OpenSlot) {
-	m.checked = append(m.checked, openSlot)
-	if m.known > 0 && openSlot.Version > m.known {
-		return
-	}
-	m.loadSuspects(openSlot)
-	for _, t := range m.purge(openSlot, m.keysAndSuspects(openSlot.Slot), !m.hasOwnEpoch()) {
-		// Before its boot is registered, the node may not know the format level.
-		t.awaitsClaims = m.claimsKeys() || (m.known == 0 && m.stagesKeys())
-	}
-}
-
-// repeatPurges purges again where the target has restarted or failed over since it confirmed a
-// purge. Its stale copy would otherwise revive a key that a client deletes here.
-func (m *Machine) repeatPurges() {
-	for i := range m.outdated {
-		o := &m.outdated[i]
-		if target := m.primaryOf(o.openSlot.Target); target.ID != o.node || target.Boot > o.boot {
-			o.floor = floor{node: target.ID, boot: target.Boot}
-			m.purge(o.openSlot, m.keysAndSuspects(o.openSlot.Slot), false)
-		}
-	}
 }
 
 // advanceKeys is Advance for key-by-key migration.
@@ -449,7 +402,8 @@ func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	}
 	switch {
 	case mutation.Kind == keyspace.FlushAll:
-		forwarded = forwarded || len(m.suspects) > 0 // they must be logged again in this step
+		hasSuspects := func(s *sourceSlot) bool { return s.suspects.keys != nil }
+		forwarded = forwarded || slices.ContainsFunc(m.sources, hasSuspects) // they must be logged again in this step
 		for slot, ok := m.leaving.Next(0); ok; slot, ok = m.leaving.Next(slot + 1) {
 			m.recordRemoval(slot)
 		}

@@ -30,8 +30,6 @@ type keyLookups struct {
 	// lookups are the requests sent to sources, oldest first. Invariant: their slots are open, and
 	// this node is the primary of their target.
 	lookups []lookup
-	// emptySources are the sources that have answered slotEmpty. The same invariant holds.
-	emptySources []origin
 	// lastLookup is the number of this boot's newest lookup.
 	lastLookup uint64
 	// owed are this node's replies, as a source, that wait for the disk. Invariant: their slots are
@@ -153,12 +151,9 @@ func (m *Machine) updateOrigins() {
 	m.updateWithheld()
 	m.Unsure = slotset.Set{}
 	for _, openSlot := range m.state.OpenSlots() {
-		if m.isOpen(openSlot, false) {
+		if m.isOpen(openSlot, false) && m.targetOf(openSlot.Slot).emptySource == nil {
 			m.Unsure.Add(openSlot.Slot)
 		}
-	}
-	for _, o := range m.emptySources {
-		m.Unsure.Remove(o.openSlot.Slot)
 	}
 }
 
@@ -167,13 +162,13 @@ func (m *Machine) updateOrigins() {
 // purged here. Its purge can arrive before the configuration that has its new boot.
 func (m *Machine) forgetOrigins(over func(origin) bool) {
 	m.lookups = slices.DeleteFunc(m.lookups, func(q lookup) bool { return over(q.origin) })
-	for _, o := range m.emptySources {
-		if over(o) {
-			m.Unsure.Add(o.openSlot.Slot)
+	for _, t := range m.targets {
+		if t.emptySource != nil && over(*t.emptySource) {
+			t.emptySource = nil
+			m.Unsure.Add(t.openSlot.Slot)
 			m.released = true // so that the node learns that commands may have to wait
 		}
 	}
-	m.emptySources = slices.DeleteFunc(m.emptySources, over)
 }
 
 // handleLookupReply processes a reply from the given boot of a source.
@@ -185,11 +180,12 @@ func (m *Machine) handleLookupReply(from wire.NodeID, boot uint64, answer *looku
 		return
 	}
 	m.released = true
-	switch q := &m.lookups[i]; answer.result {
+	target := m.targetOf(m.lookups[i].openSlot.Slot)
+	switch answer.result {
 	case absent:
-		m.adopt(q.openSlot, q.member())
+		target.adoption.add(m.lookups[i].member())
 	case slotEmpty:
-		m.adopt(q.openSlot, wholeSlot)
+		target.adoption.add(wholeSlot)
 	}
 	m.publishAbsent(&m.lookups[i], answer.result)
 	if answer.result != slotEmpty {
@@ -199,7 +195,7 @@ func (m *Machine) handleLookupReply(from wire.NodeID, boot uint64, answer *looku
 		return
 	}
 	source := m.lookups[i].origin
-	m.emptySources = append(m.emptySources, source)
+	target.emptySource = &source
 	m.Unsure.Remove(source.openSlot.Slot)
 	m.lookups = slices.DeleteFunc(m.lookups, func(q lookup) bool { return q.origin == source })
 }
@@ -221,10 +217,11 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 		},
 	}
 	if answer.result != here {
-		if m.purges(request.slot) || m.mayHaveLostPurge(request.slot, from, boot) {
+		s := m.sourceOf(request.slot)
+		if m.purges(request.slot) || s.mayHaveLostPurge(from, boot) {
 			return // the target may have a stale copy
 		}
-		if !m.targetAdopts(request.slot) && m.clearSuspects(request.slot, m.suspectsMatching(request)) {
+		if !s.targetAdopts() && m.clearSuspects(request.slot, s.suspects.matching(request)) {
 			m.recordRemoval(request.slot)
 			m.released = true // so that the node learns that commands may have to wait
 		}

@@ -38,6 +38,7 @@ func TestNoMessageCausesAnIllegalTransition(t *testing.T) {
 	}
 	for kind, names := range map[string][]string{
 		"export": exportNames, "import": importNames, "transfer": transferNames, "arrival": arrivalNames,
+		"source": sourceNames[sourceFencing:], // these nodes never load, so no source is seen waiting
 	} {
 		for _, name := range names {
 			if !reached[namedPhase{kind, name}] {
@@ -57,7 +58,7 @@ type randomRun struct {
 
 func pick[T any](r *randomRun, choices ...T) T { return choices[r.random.IntN(len(choices))] }
 
-// namedPhase is a phase of an export, import, transfer or arrival.
+// namedPhase is a phase of an export, import, transfer, arrival or source.
 type namedPhase struct{ kind, name string }
 
 func (r *randomRun) record(e *end, reached map[namedPhase]bool) {
@@ -72,6 +73,9 @@ func (r *randomRun) record(e *end, reached map[namedPhase]bool) {
 	}
 	for _, arrival := range e.arrivals {
 		reached[namedPhase{"arrival", arrivalNames[arrival.phase]}] = true
+	}
+	for _, s := range e.sources {
+		reached[namedPhase{"source", sourceNames[s.phase]}] = true
 	}
 }
 

@@ -28,11 +28,6 @@ type transfer struct {
 	keys []string
 	// deletions are the encoded mutations of a purge.
 	deletions []byte
-	// unfenced is set while a purge waits for the fence, and fenceAt is when to propose that again.
-	unfenced bool
-	fenceAt  time.Duration
-	// awaitsClaims is set for the first purge of a boot or primary, whose keys may be outdated.
-	awaitsClaims bool
 	// claimable is set for a purge that is sent at format level 6. The target takes no message
 	// before it has the sender's configuration, so it then has that level too.
 	claimable bool
@@ -226,9 +221,9 @@ func (m *Machine) restartReturn(slot slotset.Slot) {
 func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 	switch t.kind {
 	case purging:
-		m.raiseReturnFloor(outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}, t.claimable})
 		m.yieldClaimed(t, claimSet(answer.claims))
 		m.end(t, nil)
+		m.onPurgeTaken(t, answer.received+1)
 		return
 	case returning:
 		m.stopCopy(t)
@@ -244,22 +239,11 @@ func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 	t.complete(nil)
 }
 
-// raiseReturnFloor replaces the floor for the keys that a slot's target returns. It keeps the
-// number of the same boot if that is higher, because purges may be answered out of order.
-func (m *Machine) raiseReturnFloor(next outdated) {
-	i := slices.IndexFunc(m.outdated, func(o outdated) bool { return o.openSlot == next.openSlot })
-	if i < 0 {
-		m.outdated = append(m.outdated, next)
-		return
-	}
-	if last := m.outdated[i]; last.node == next.node && last.boot == next.boot {
-		next.number = max(next.number, last.number)
-	}
-	m.outdated[i] = next
-}
-
 // advanceTransfer is Advance for one transfer.
 func (m *Machine) advanceTransfer(t *transfer) {
+	if m.awaitsFence(t) {
+		m.advanceFence(m.sourceOf(t.openSlot.Slot))
+	}
 	if t.phase == transferReturned || m.awaitsFence(t) {
 		return
 	}
@@ -434,7 +418,7 @@ func (m *Machine) keysRefused(t *transfer, reason string) {
 		return
 	}
 	if t.kind == migrating && t.copied {
-		m.purge(t.openSlot, m.keysHere(t), false)
+		m.purge(m.sourceOf(t.openSlot.Slot), m.keysHere(t))
 	}
 	m.end(t, &RefusedError{reason})
 }
@@ -451,23 +435,22 @@ func (m *Machine) keysHere(t *transfer) iter.Seq[[]byte] {
 	}
 }
 
-// purge makes a slot's target delete its copies of some keys, which become suspects. If unfenced
-// is set, it begins only after the fence. It returns the transfers that it has begun.
-func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte], unfenced bool) (begun []*transfer) {
+// purge makes a slot's target delete its copies of some keys, which become suspects.
+func (m *Machine) purge(s *sourceSlot, keys iter.Seq[[]byte]) {
+	var begun []*transfer
 	count := 0
 	for key := range keys {
 		if count%maxPurged == 0 {
-			begun = append(begun, &transfer{kind: purging, openSlot: openSlot, unfenced: unfenced})
+			begun = append(begun, &transfer{kind: purging, openSlot: s.openSlot})
 		}
 		count++
-		m.addSuspect(openSlot, key)
-		t, deletion := begun[len(begun)-1], keyspace.Mutation{Kind: keyspace.Delete, Slot: openSlot.Slot, Key: key}
+		s.suspects.add(string(key))
+		t, deletion := begun[len(begun)-1], keyspace.Mutation{Kind: keyspace.Delete, Slot: s.openSlot.Slot, Key: key}
 		t.deletions = deletion.Append(t.deletions)
 	}
 	for _, t := range begun {
 		m.begin(t)
 	}
-	return begun
 }
 
 // purges reports whether a purge of the slot is pending. No key may be migrated until it ends,
@@ -496,10 +479,10 @@ func (m *Machine) keysDeadline(t *transfer) time.Duration {
 // transferDeadline returns when advanceTransfer must be called next.
 func (m *Machine) transferDeadline(t *transfer) time.Duration {
 	switch {
-	case t.isTaken() || (t.unfenced && m.known == 0):
+	case t.isTaken() || (m.awaitsFence(t) && m.known == 0):
 		return Never
-	case t.unfenced:
-		return t.fenceAt
+	case m.awaitsFence(t):
+		return m.sourceOf(t.openSlot.Slot).fence.proposeAt
 	}
 	deadline := min(m.keysDeadline(t), t.resendAt)
 	if t.timeout > 0 && t.done != nil {

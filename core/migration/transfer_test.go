@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -46,13 +45,13 @@ func TestTransferOfALaterBootVoidsTheEarlierAnswers(test *testing.T) {
 		from, to := w.nodes[wire.NodeID(source)], w.nodes[wire.NodeID(target)]
 		open, _ := w.state.OpenSlotOf(testSlot)
 		answered := origin{open, from.id, from.boot}
-		to.emptySources = []origin{answered}
+		to.targetOf(testSlot).emptySource = &answered
 		later := rapid.Uint64Range(0, 2).Draw(t, "boots since")
 		purge := &keysMessage{number: 1, boot: to.boot, version: w.state.Version, openVersion: open.Version, kind: purging, slot: testSlot}
 		if err := to.receiveKeys(from.id, from.boot+later, purge); err != nil {
 			t.Fatal(err)
 		}
-		if kept := slices.Contains(to.emptySources, answered); kept != (later == 0) {
+		if kept := to.targetOf(testSlot).emptySource != nil; kept != (later == 0) {
 			t.Fatalf("the target relies on the answer: %t", kept)
 		}
 	})
