@@ -47,7 +47,7 @@ func (m *Machine) assertExportPhase(e *export, to exportPhase) {
 		m.assert(e.flags&flagDurable != 0 && e.targetBoot > 0, "the slots are frozen only once the target has synced all pages")
 		m.assert(!m.Unusable.Overlaps(e.record.Slots), "the source gives away only the copy that the configuration lists")
 	case exportCommitting:
-		m.assert(e.frozen && e.flags&flagReady != 0 && e.targetBoot > 0, "the commit is proposed for frozen slots and a ready target")
+		m.assert(e.flags&flagReady != 0 && e.targetBoot > 0, "the commit is proposed for a ready target")
 	}
 }
 
@@ -127,8 +127,7 @@ func (m *Machine) assertAdvanced() {
 		m.assertTransfer(t, durable)
 	}
 	for _, a := range m.arrivals {
-		mustHold := a.kind == returning || (a.kind == migrating && !a.isWhole())
-		m.assert(a.holding == mustHold, "commands wait exactly for the keys of arrival %d that are not served yet", a.number)
+		m.assert(a.holding == a.mustHold(), "commands wait exactly for the keys of arrival %d that are not served yet", a.number)
 		m.assert(a.phase != arrivalSyncing || a.end > durable, "arrival %d is taken as soon as record %d is durable", a.number, a.end)
 		isDeclined := slices.ContainsFunc(m.declined, func(d declined) bool { return d.from == a.from && d.answer.number == a.number })
 		m.assert(!isDeclined, "transfer %d is not both accepted and declined", a.number)

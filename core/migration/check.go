@@ -122,19 +122,23 @@ func (m *Machine) checkTransfers() error {
 func (m *Machine) checkArrivals() error {
 	for _, a := range m.arrivals {
 		slot, sender := a.openSlot.Slot, m.senderOf(a)
-		mustHold := a.kind == returning || (a.kind == migrating && !a.isWhole())
 		switch {
 		case !m.isOpen(a.openSlot, a.kind == returning) || sender.ID != a.from || sender.Boot > a.boot:
 			return fmt.Errorf("migration: an arrival in slot %d has outlived the open slot or its sender", slot)
 		case a.end > m.node.Logged().Newest:
 			return fmt.Errorf("migration: an arrival in slot %d waits for a position after the end of the data log",
 				slot)
-		case mustHold && !(m.holdsAll(slot, a.keys) && m.HeldKeys.Contains(slot)),
+		case a.mustHold() && !(m.holdsAll(slot, a.keys) && m.HeldKeys.Contains(slot)),
 			a.kind == returning && !m.Doubtful.Contains(slot):
 			return fmt.Errorf("migration: commands on the keys that arrive in slot %d do not wait", slot)
 		}
 	}
 	return nil
+}
+
+// mustHold reports whether commands must wait for the keys that have arrived.
+func (a *arrival) mustHold() bool {
+	return a.kind == returning || (a.kind == migrating && !a.isWhole())
 }
 
 func (m *Machine) holdsAll(slot slots.Slot, keys []string) bool {
