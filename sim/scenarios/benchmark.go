@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/scenarios/internal/detection"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -44,8 +44,7 @@ type benchmarkFunc = func(unchecked bool) (uint64, time.Duration, error)
 // so that there is something to disseminate.
 func gossipBenchmark(members int, duration time.Duration) benchmarkFunc {
 	return func(bool) (uint64, time.Duration, error) {
-		silent := cell{experiment: threshold, seed: 1, members: members, anomalous: 1, length: duration}
-		return runWorld(newTrial(silent, newVariant(gossip.Lifeguard), cluster.Watch{}).world, duration)
+		return runWorld(detection.OneSilentMember(members, duration), duration)
 	}
 }
 

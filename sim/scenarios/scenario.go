@@ -98,7 +98,7 @@ func All() []Scenario {
 	for _, r := range table {
 		all = append(all, r.scenario())
 	}
-	return append(all, scale, detection)
+	return append(all, scale, detectionScenario)
 }
 
 // beyondSwarm lists the marks that the swarm scenario hits in fewer than one run in a hundred, with

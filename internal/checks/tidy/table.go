@@ -222,9 +222,10 @@ var dependencies = []row{
 		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client/**",
 		"sim/cluster/internal/operator", "sim/cluster/internal/drill", "sim/cluster/internal/service",
 		"internal/spelling", "internal/story", "sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
+	{packages: "sim/scenarios/internal/detection", ours: []string{"sim", "core/gossip", "core/random", "core/wire", "transport"}},
 	{packages: "sim/scenarios", ours: []string{
-		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",
-		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
+		"sim", "sim/cluster", "sim/internal/spec", "sim/scenarios/internal/detection", "internal/spelling",
+		"core/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
 
 	// Shared by all programs.
 	{packages: "internal/version"},

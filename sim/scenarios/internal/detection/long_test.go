@@ -1,4 +1,4 @@
-package scenarios
+package detection
 
 import (
 	"errors"
@@ -10,16 +10,15 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // A sample passes, is deterministic, and reports measurements for each variant.
-func TestDetectionRepeats(t *testing.T) {
-	var outcomes []*Outcome
+func TestRepeats(t *testing.T) {
+	var outcomes []*Result
 	divergence := sim.Twice(func(journal *sim.Journal) {
 		options := smallSample(1)
 		options.Journal = journal
-		outcome, err := detection.Run(options)
+		outcome, err := Run(options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,13 +39,13 @@ func TestDetectionRepeats(t *testing.T) {
 			t.Errorf("%v is not in all three tables:\n%s", v, text)
 		}
 	}
-	if other, err := detection.Run(smallSample(2)); err != nil || other.Hash == first.Hash {
+	if other, err := Run(smallSample(2)); err != nil || other.Hash == first.Hash {
 		t.Errorf("another seed gives the same history, or %v", err)
 	}
 }
 
 // Each of the scenario's checks catches the bug that it is meant for.
-func TestDetectionCatchesPlantedBugs(t *testing.T) {
+func TestCatchesPlantedBugs(t *testing.T) {
 	swim, lifeguard := newVariant(gossip.SWIM), newVariant(gossip.Lifeguard)
 	impatient, patient, unconfirmed, plainSWIM := lifeguard, swim, lifeguard, lifeguard
 	impatient.config.Alpha, impatient.config.Beta = 1, 1
@@ -115,13 +114,13 @@ func TestDetectionCatchesPlantedBugs(t *testing.T) {
 
 // The accuracy check relies on the contrast experiment, in which SWIM has false positives and
 // Lifeguard almost none, for any seed and size.
-func TestDetectionContrast(t *testing.T) {
+func TestContrast(t *testing.T) {
 	for _, members := range []int{minMembers, 16, 32} {
 		for seed := uint64(1); seed <= 3; seed++ {
 			cells := drawCells(seed, members, 1)
 			c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.experiment == contrast })]
-			swim := newTrial(c, newVariant(gossip.SWIM), cluster.Watch{}).run(nil)
-			lifeguard := newTrial(c, newVariant(gossip.Lifeguard), cluster.Watch{}).run(nil)
+			swim := newTrial(c, newVariant(gossip.SWIM), Watch{}).run(nil)
+			lifeguard := newTrial(c, newVariant(gossip.Lifeguard), Watch{}).run(nil)
 			if swim.falsePositives < 2 || lifeguard.falsePositives > swim.falsePositives/4 {
 				t.Errorf("%v: SWIM has %d false positives, Lifeguard %d", c, swim.falsePositives, lifeguard.falsePositives)
 			}

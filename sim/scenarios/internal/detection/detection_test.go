@@ -1,4 +1,4 @@
-package scenarios
+package detection
 
 import (
 	"bytes"
@@ -13,7 +13,6 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // smallSample returns options for a detection run that takes about a second.
@@ -21,9 +20,9 @@ func smallSample(seed uint64) Options {
 	return Options{Seed: seed, Nodes: 16, Duration: 4 * time.Minute}
 }
 
-func TestDetectionOptions(t *testing.T) {
+func TestOptions(t *testing.T) {
 	for _, nodes := range []int{1, minMembers - 1, maxMembers + 1} {
-		if _, err := detection.Run(Options{Nodes: nodes}); err == nil {
+		if _, err := Run(Options{Nodes: nodes}); err == nil {
 			t.Errorf("%d nodes are accepted", nodes)
 		}
 	}
@@ -84,10 +83,10 @@ func (i ignored) Receive(now time.Duration, from wire.NodeID, payload []byte, re
 
 // A blocked member sends nothing, and its queued messages are sent and handled when the anomaly
 // ends.
-func TestDetectionBlocks(t *testing.T) {
+func TestBlocks(t *testing.T) {
 	var trace bytes.Buffer
 	c := cell{experiment: interval, seed: 1, members: minMembers, anomalous: 2, length: 8192 * time.Millisecond, gap: 1024 * time.Millisecond}
-	trial := newTrial(c, newVariant(gossip.SWIM), cluster.Watch{Trace: &trace})
+	trial := newTrial(c, newVariant(gossip.SWIM), Watch{Trace: &trace})
 	trial.run(nil)
 	sent, received := 0, 0
 	for line := range strings.Lines(trace.String()) {
@@ -120,7 +119,7 @@ func TestDetectionBlocks(t *testing.T) {
 }
 
 // The closed-form anomaly times match an enumeration.
-func TestDetectionAnomalies(t *testing.T) {
+func TestAnomalies(t *testing.T) {
 	for _, length := range anomalyLengths {
 		for _, gap := range anomalyGaps {
 			c := cell{experiment: interval, length: length, gap: gap}
@@ -142,7 +141,7 @@ func TestDetectionAnomalies(t *testing.T) {
 }
 
 // Each value of a parameter occurs equally often, and so does each jointly drawn pair.
-func TestDetectionSampleIsStratified(t *testing.T) {
+func TestSampleIsStratified(t *testing.T) {
 	counts := map[string]int{}
 	for _, c := range drawCells(1, publishedMembers, 144) {
 		if c.experiment == interval {
@@ -164,7 +163,7 @@ func TestDetectionSampleIsStratified(t *testing.T) {
 }
 
 // leastSuspicion is at least the paper's formula and not much more.
-func TestDetectionSuspicionBound(t *testing.T) {
+func TestSuspicionBound(t *testing.T) {
 	for _, members := range []int{8, 10, 11, 100, 128, 500, 1000} {
 		want := 5 * max(math.Log10(float64(members)), 1)
 		if got := leastSuspicion(members).Seconds(); got < want || got > want+5.0/6 {
@@ -173,7 +172,7 @@ func TestDetectionSuspicionBound(t *testing.T) {
 	}
 }
 
-func TestDetectionPercentiles(t *testing.T) {
+func TestPercentiles(t *testing.T) {
 	var sample []time.Duration
 	for i := range 1000 {
 		sample = append(sample, time.Duration(1000-i))
@@ -202,7 +201,7 @@ func BenchmarkDetection(b *testing.B) {
 	}
 	messages := int64(0)
 	for range b.N {
-		m := newTrial(c, newVariant(gossip.Lifeguard), cluster.Watch{}).run(nil)
+		m := newTrial(c, newVariant(gossip.Lifeguard), Watch{}).run(nil)
 		messages += m.messages
 	}
 	b.ReportMetric(float64(messages)/b.Elapsed().Seconds(), "messages/s")

@@ -1,4 +1,4 @@
-package scenarios
+package detection
 
 import (
 	"fmt"
@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 const (
@@ -72,7 +71,7 @@ type measurement struct {
 }
 
 // newTrial creates the world for a variant and a cell.
-func newTrial(c cell, v variant, watch cluster.Watch) *trial {
+func newTrial(c cell, v variant, watch Watch) *trial {
 	t := &trial{
 		cell: c, variant: v, members: make([]*member, c.members), isAnomalous: make([]bool, c.members),
 		healthy: c.members - c.anomalous, detected: make([]bool, c.members), known: make([]bool, c.members),
