@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -22,77 +23,60 @@ const timelineLength = 20
 // slowRequest is the duration from which a request is worth showing.
 const slowRequest = 200 * time.Millisecond
 
-// interest ranks the events of a run for its timeline.
-type interest uint8
-
+// The ranks of events. None is timeline.Essential, because a run that is not shrunk can have any
+// number of faults.
 const (
-	routine    interest = iota
-	errorReply          // includes redirects
-	unanswered          // or slow
-	fault               // also a lost reply, and the retry of a command with an unknown outcome
+	routine    = timeline.Unlinked - 1
+	errorReply = timeline.Unlinked // includes redirects
+	unanswered = timeline.Indirect // or slow
+	fault      = timeline.Direct   // also a lost reply, and the retry of a command with an unknown outcome
 )
-
-type event struct {
-	note
-	interest interest
-	// number counts the requests before the event.
-	number    int
-	isRequest bool
-}
 
 // timeline formats the most interesting events of a run, preferring the latest.
 func (w *world) timeline() string {
-	events := w.events()
-	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
-	requests := 0
-	for i := range events {
-		if events[i].number = requests; events[i].isRequest {
-			requests++
-		}
-	}
-	order := make([]int, len(events))
-	for i := range order {
-		order[i] = len(events) - 1 - i
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(events[b].interest, events[a].interest) })
-	order = order[:min(len(order), timelineLength)]
-	if len(order) < len(events) {
-		// Keep only the last few routine commands, which usually show the state that was checked.
-		if first := slices.IndexFunc(order, func(i int) bool { return events[i].interest == routine }); first >= 0 {
-			order = order[:min(len(order), first+3)]
-		}
-	}
-	slices.Sort(order)
-
-	var lines []string
-	shown := 0
-	skipTo := func(number int) {
-		if number > shown {
-			lines = append(lines, fmt.Sprintf("%10s  (%d more)", "", number-shown))
-		}
-		shown = number
-	}
-	for _, i := range order {
-		e := &events[i]
-		skipTo(e.number)
-		lines = append(lines, fmt.Sprintf("%9.3fs  %s", e.at.Seconds(), e.text))
-		if e.isRequest {
-			shown++
-		}
-	}
-	skipTo(requests)
+	lines := excerpt(w.events())
 	if w.oneShard && slices.ContainsFunc(w.requests, func(r *request) bool { return r.failedWith("CROSSSLOT") }) {
 		lines = append(lines, "hint: "+crossSlotHint)
 	}
 	return strings.Join(lines, "\n")
 }
 
-// events returns the notes and the application's own requests.
-func (w *world) events() []event {
-	var events []event
+// excerpt formats the chosen events, and counts the requests between them.
+func excerpt(events []timeline.Line) (lines []string) {
+	slices.SortStableFunc(events, func(a, b timeline.Line) int { return cmp.Compare(a.At, b.At) })
+	isShown, routines := make([]bool, len(events)), 0
+	for _, i := range slices.Backward(timeline.Choose(events, timelineLength)) {
+		isShown[i] = true
+		// Keep only the last few routine commands, which usually show the state that was checked.
+		if events[i].Link == routine && len(events) > timelineLength {
+			routines++
+			isShown[i] = routines <= 3
+		}
+	}
+	skipped := 0
+	endGap := func() {
+		if skipped > 0 {
+			lines = append(lines, fmt.Sprintf("%10s  (%d more)", "", skipped))
+		}
+		skipped = 0
+	}
+	for i, e := range events {
+		if isShown[i] {
+			endGap()
+			lines = append(lines, fmt.Sprintf("%9.3fs  %s", e.At.Seconds(), e.Text))
+		} else if !e.IsFault {
+			skipped++
+		}
+	}
+	endGap()
+	return lines
+}
+
+// events returns the notes, which have IsFault set, and the application's own requests.
+func (w *world) events() (events []timeline.Line) {
 	for _, n := range w.notes {
 		if n.at <= w.Now() {
-			events = append(events, event{note: n, interest: fault})
+			events = append(events, timeline.Line{At: n.at, Text: n.text, IsFault: true, Link: fault})
 		}
 	}
 	type command struct{ host, text string }
@@ -102,19 +86,19 @@ func (w *world) events() []event {
 		if r.housekeeping() && !r.lost || r.failedWith("NOSCRIPT") {
 			continue
 		}
-		e := event{note: note{r.Call, fmt.Sprintf("%s → %s  %s: %s", r.host, r.node, r.Request, r.Reply)}, isRequest: true}
+		e := timeline.Line{At: r.Call, Text: fmt.Sprintf("%s → %s  %s: %s", r.host, r.node, r.Request, r.Reply), Link: routine}
 		slow := r.Return-r.Call >= slowRequest
 		if slow {
-			e.text += fmt.Sprintf(" (after %v)", (r.Return - r.Call).Round(time.Millisecond))
+			e.Text += fmt.Sprintf(" (after %v)", (r.Return - r.Call).Round(time.Millisecond))
 		}
 		same, succeeded := command{r.host, r.Request}, r.Outcome == view.Answered && !r.failed
 		switch {
 		case r.lost || succeeded && inDoubt[same]:
-			e.interest = fault
+			e.Link = fault
 		case r.Outcome != view.Answered || slow:
-			e.interest = unanswered
+			e.Link = unanswered
 		case r.failed:
-			e.interest = errorReply
+			e.Link = errorReply
 		}
 		if !r.failed {
 			inDoubt[same] = !succeeded

@@ -283,7 +283,8 @@ var dependencies = []row{
 	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
 	{packages: "embertest", ours: []string{
 		"core/**", "sim", "sim/cluster/bare", "sim/goroutines", "sim/shrink", "sim/sweep", "sim/view", "transport", "transport/netsim",
-		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/search/**", "internal/server/config"}},
+		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/search/**", "internal/server/config",
+		"internal/story/timeline"}},
 	{packages: "internal/daemon", ours: []string{
 		"core", "core/command", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
 		others: []string{"github.com/prometheus/client_golang", "golang.org/x/sys"}},
