@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -41,7 +42,7 @@ const (
 // checkOriginalStopped returns an error if the directory is a backup whose original may be running.
 func (s *Server) checkOriginalStopped(recovered core.Recovered) error {
 	locator, isBackup := unusedBackup(recovered)
-	if !isBackup || s.takeOver.waits || s.config.ReplaceOriginal == "yes" {
+	if !isBackup || s.takeOver.Waits || s.config.ReplaceOriginal == "yes" {
 		return nil
 	}
 	if len(locator.State.Nodes()) == 1 && len(s.config.SeedPeers) == 0 {
@@ -63,11 +64,11 @@ func (s *Server) checkOriginalStopped(recovered core.Recovered) error {
 // checkNotTakenOver returns an error if a running node has taken over from a copy of this
 // nodes.conf. A new take-over would displace it, as a backup would.
 func (s *Server) checkNotTakenOver() error {
-	layout := s.takeOver.layout
+	layout := s.takeOver.Layout
 	if len(layout.Peers) == 0 || s.config.ReplaceOriginal == "yes" {
 		return nil
 	}
-	addresses, err := s.locateOriginal(membership.Locator{State: layout.State, Member: layout.Self}, s.takeOver.peers())
+	addresses, err := s.locateOriginal(membership.Locator{State: layout.State, Member: layout.Self}, s.takeOver.Peers())
 	for _, at := range addresses {
 		if probe(at) == acceptsDoubt {
 			return fmt.Errorf("node %v has already taken over from a copy of %s, and runs with the cluster port %v. Stop that node first. "+
@@ -95,7 +96,7 @@ func unusedBackup(recovered core.Recovered) (_ membership.Locator, isBackup bool
 			break
 		}
 		// The raft records may have a newer configuration.
-		node, err := previewNode(recovered, record.State.Databases(), nil)
+		node, err := nodedir.PreviewNode(recovered, record.State.Databases(), nil)
 		if err != nil {
 			break // the real start reports it
 		}

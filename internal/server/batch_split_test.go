@@ -36,7 +36,7 @@ func TestBusIsReadBetweenTheStepsOfASlowBatch(t *testing.T) {
 	dir, port := t.TempDir(), fmt.Sprint(servertest.FreePorts(t, 1)[0])
 	c := parse(t, "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--standalone")
 	s := newServer(c, Options{Log: slog.New(slog.DiscardHandler)})
-	if err := s.openNode(servertest.OpenFaultyDisk(t, dir)); err != nil {
+	if err := s.openOn(servertest.OpenFaultyDisk(t, dir)); err != nil {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/seal"
 	"github.com/ember-cluster/ember/transport/udp"
@@ -22,7 +23,7 @@ func needsBus(c *config.Config, recovered core.Recovered) bool {
 	if !optional || c.ClusterPort != 0 || len(c.SeedPeers) > 0 {
 		return true
 	}
-	_, hasPeers := newestConfiguration(recovered)
+	_, hasPeers := nodedir.NewestConfiguration(recovered)
 	return hasPeers
 }
 
@@ -60,8 +61,8 @@ func (s *Server) chooseClusterPort(recovered core.Recovered) (second uint16) {
 	if secure == 0 || s.config.Standalone {
 		return secure
 	}
-	if state, _ := newestConfiguration(recovered); state != nil && !s.takeOver.waits {
-		if own, _ := state.Node(lastRecord(recovered).Node); own.BusPort != secure {
+	if state, _ := nodedir.NewestConfiguration(recovered); state != nil && !s.takeOver.Waits {
+		if own, _ := state.Node(nodedir.LastRecord(recovered).Node); own.BusPort != secure {
 			return secure
 		}
 	}

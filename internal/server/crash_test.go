@@ -37,7 +37,7 @@ func newSimulatedServer(t *testing.T, disk *servertest.SimulatedDisk, args ...st
 // start runs the server, and waits until it has loaded its keys.
 func (s *simulatedServer) start() *simulatedServer {
 	s.t.Helper()
-	if err := s.openNode(s.disk); err != nil {
+	if err := s.openOn(s.disk); err != nil {
 		s.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -82,7 +82,7 @@ func (s *Server) openDataLog(directory storage.Directory) (*wal.Log, error) {
 		dataLog.SyncAfter(int64(queue / 8)) // the node takes its disk for slow at a quarter
 	}
 	size, err := storage.LogSize(directory, wal.DataLogName)
-	if err == nil && size == 0 && s.settings.AppendOnly && s.plan.dump == "" {
+	if err == nil && size == 0 && s.settings.AppendOnly && s.directory.Plan.Dump == "" {
 		err = dataLog.Open(nil)
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 )
 
 // Before the node deletes all its keys although they may be the last copy, it saves them in its
@@ -20,7 +21,7 @@ const (
 
 // saveDiscarded implements core.Options.SaveDiscarded.
 func (s *Server) saveDiscarded() {
-	name := discardedPrefix + timeInName() + ".rdb"
+	name := discardedPrefix + nodedir.TimeInName() + ".rdb"
 	path := filepath.Join(s.config.Dir, name)
 	s.saving.Go(func() {
 		size, err := s.writeDump(path, func(temporary string) error { return cmp.Or(os.Rename(temporary, path), s.directory.Sync()) })

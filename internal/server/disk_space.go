@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -43,7 +44,7 @@ func (s *Server) watchDiskSpace(ctx context.Context) {
 		}
 		if wait == measureInterval {
 			s.tendBallast(!reserve.off.Load())
-			s.forgetUnloadedDump("")
+			s.directory.ForgetUnloadedDump("")
 		}
 		switch now := reserve.reached.Load(); {
 		case now && !marked:
@@ -97,7 +98,7 @@ func (s *Server) reportDiskSpace(wasReached bool, reserve *reserveState) bool {
 // A volume that was large enough for Redis often is not.
 func (s *Server) reportDiskNeed() {
 	loaded := s.loop.loader
-	fromRedis := s.plan.action == loadAOF || isDumpOfRedis(loaded.dump)
+	fromRedis := s.directory.Plan.LoadsAOF() || nodedir.IsDumpOfRedis(loaded.dump)
 	if !fromRedis || !s.settings.AppendOnly {
 		return
 	}

@@ -76,7 +76,7 @@ func TestIOErrorIsNotReportedAsDamage(t *testing.T) {
 	d := servertest.OpenFaultyDisk(t, c.Dir)
 	defer d.Close()
 	d.Fail(wal.DataLogName, syscall.EACCES)
-	err := newServer(c, Options{Log: slog.New(slog.DiscardHandler)}).openNode(d)
+	err := newServer(c, Options{Log: slog.New(slog.DiscardHandler)}).openOn(d)
 	if err == nil || !strings.HasPrefix(err.Error(), "cannot load the keys in "+c.Dir+": ") || strings.Contains(err.Error(), "recover") {
 		t.Errorf("the error is %v", err)
 	}

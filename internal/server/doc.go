@@ -3,7 +3,7 @@
 // ports, and Run serves until its context ends. Packages daemon and ember are its two callers.
 //
 // Its parts are config (start-up settings), clientio (client connections), relay (the primary
-// port), wal (the two logs on disk) and logging.
+// port), wal (the two logs on disk), nodedir (the rules of the directory) and logging.
 //
 // # The event loop
 //
@@ -34,11 +34,7 @@
 // and the data log has the keys. Records reach the page cache before the replies of their step are
 // sent, so only a machine crash can lose them. appendfsync decides when they are synced (package
 // wal). At start-up a goroutine reads the keys while the loop already takes part in the cluster
-// (loading.go).
-//
-// One table decides whether they come from the log, a dump or an AOF of Redis (start_rule.go). The
-// node replaces only the dumps that it has recorded as its own (dump_record.go). Another table
-// there decides whether a new node takes its cluster from the nodes.conf of Redis (take_over.go).
+// (loading.go). Package nodedir decides whether they come from the log, a dump or an AOF of Redis.
 //
 // If a log fails, the node rejects the commands that need it and keeps serving the others. The
 // syncer reopens the log as soon as the disk allows.
@@ -49,8 +45,8 @@
 // transport/seal wraps each port, which reduces the datagram size available to the node. INFO stats
 // counts rejected and dropped messages (cluster_bus_*), and rejections are logged periodically.
 //
-// A goroutine resolves the seed peers that are given by host name (formation.go), and the names that
-// missing members announce (member_names.go).
+// A goroutine resolves the seed peers that are given by host name (formation.go), and the names
+// that missing members announce (member_names.go).
 //
 // # Limits
 //

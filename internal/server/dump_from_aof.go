@@ -52,7 +52,7 @@ func (ld *loader) convertAOF() (path string, keys int, err error) {
 	if err != nil {
 		return path, 0, err
 	}
-	conversion := aof.Conversion{Path: ld.plan.aof, Wall: time.Now().UnixMilli(), AllowTruncated: ld.options.allowTruncated}
+	conversion := aof.Conversion{Path: ld.plan.AOF, Wall: time.Now().UnixMilli(), AllowTruncated: ld.options.allowTruncated}
 	conversion.MaxDamaged = ld.options.maxDamaged
 	conversion.OnModuleKey = ld.options.onModuleKey
 	conversion.Progress = func(read, size int64) error {
@@ -66,6 +66,6 @@ func (ld *loader) convertAOF() (path string, keys int, err error) {
 	if conversion.Ignored > 0 {
 		ld.log.Warn("ignoring an incomplete command or transaction at the end of the AOF", "bytes", conversion.Ignored)
 	}
-	ld.log.Info("AOF replayed", "file", ld.plan.aof, "commands", conversion.Commands)
+	ld.log.Info("AOF replayed", "file", ld.plan.AOF, "commands", conversion.Commands)
 	return path, conversion.Keys, nil
 }

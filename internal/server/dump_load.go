@@ -3,10 +3,7 @@ package server
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -15,10 +12,11 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/dumplog"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
-// This file loads the dump that the startRule has chosen, whether from Redis, Valkey or SAVE. The
+// This file loads the dump that package nodedir has chosen, whether from Redis, Valkey or SAVE. The
 // dump is converted to records, which become the start of the data log and reach the node as if
 // they had been read from it:
 //
@@ -36,7 +34,7 @@ type dumpLoad struct {
 	// path is that of the dump or the AOF.
 	path string
 	// id is that of the file that is read.
-	id        dumpID
+	id        nodedir.DumpID
 	converter dumplog.Converter
 	// written is the log that receives the records, or nil with appendonly no.
 	written *wal.Log
@@ -53,7 +51,7 @@ type dumpLoad struct {
 
 // findDump returns the load of the file that the node should load, or nil if there is none.
 func (ld *loader) findDump() *dumpLoad {
-	node, path := ld.loop.node, ld.plan.file
+	node, path := ld.loop.node, ld.plan.File
 	if path == "" {
 		return nil
 	}
@@ -65,7 +63,7 @@ func (ld *loader) findDump() *dumpLoad {
 	ld.dump, ld.mayFound = path, node.State().AssignedSlots() == 0
 	d := &dumpLoad{loader: ld, path: path}
 	d.converter = dumplog.Converter{State: node.State(), Node: node.ID(), Databases: ld.databases, Write: d.write}
-	d.converter.Foreign = ld.plan.predatesCluster
+	d.converter.Foreign = ld.plan.PredatesCluster
 	if ld.unlogged = !ld.appendOnly; ld.appendOnly {
 		d.written = ld.loop.logs[core.DataLog].Log
 	}
@@ -75,7 +73,7 @@ func (ld *loader) findDump() *dumpLoad {
 // loadFile opens the dump, or the conversion of the AOF, and loads it.
 func (d *dumpLoad) loadFile() (err error) {
 	ld, path := d.loader, d.path
-	if path == ld.plan.aof {
+	if path == ld.plan.AOF {
 		path, d.converted, err = ld.convertAOF()
 		defer func() { _ = os.Remove(path) }() // a leftover file does no harm
 		if err != nil {
@@ -91,7 +89,7 @@ func (d *dumpLoad) loadFile() (err error) {
 	if err != nil {
 		return err
 	}
-	if d.id, err = identifyOpenDump(file, info.Size()); err != nil {
+	if d.id, err = nodedir.IdentifyOpenDump(file, info.Size()); err != nil {
 		return err
 	}
 	d.converter.Reader, ld.size = rdb.NewFileReader(file, info.Size()), info.Size()
@@ -129,31 +127,10 @@ func (d *dumpLoad) read() {
 	case errors.Is(err, errStopped):
 	default:
 		ld.loop.mail.post(func() {
-			ld.loop.fatal = loadError(d.path, err)
-			if ld.plan.action == restoreDump {
-				ld.loop.fatal = fmt.Errorf("cannot load %s: %w. Put another dump there, or move the data log back from the newest %s*",
-					d.path, err, oldLogPrefix)
-			}
+			ld.loop.fatal = ld.plan.ExplainLoadError(err)
 			ld.loop.stopping = true
 		})
 	}
-}
-
-func loadError(path string, err error) error {
-	return fmt.Errorf("cannot load %s: %w. Nothing was changed; to start without its keys, move the file away", path, err)
-}
-
-// recordLoadedDump implements loader.onDumpLoaded. An AOF of Redis also stands for its dump.
-func (s *Server) recordLoadedDump(id dumpID, logged bool) {
-	p := &s.plan
-	if p.action == loadAOF {
-		if !isDumpOfRedis(p.dump) {
-			return
-		}
-		id = p.dumpID
-	}
-	wrote := p.wroteDump && id == p.dumpID
-	s.recordDump(ownDump{Name: filepath.Base(p.dump), ID: id, Loaded: !wrote, Logged: logged})
 }
 
 // load converts the whole dump but leaves the last batch to read. On error it removes the log.
@@ -269,21 +246,4 @@ func (s *Server) warnIfDumpUnused() {
 		s.log.Warn("not using the keys of the dump, because this node has joined a cluster whose slots belong to other nodes: "+
 			"load the file into a new cluster", "file", ld.dump)
 	}
-}
-
-// dumpPath returns the path of the dump file, or "" if dbfilename is empty.
-func (s *Server) dumpPath() string {
-	if s.settings.DumpFile == "" {
-		return ""
-	}
-	return filepath.Join(s.config.Dir, s.settings.DumpFile)
-}
-
-// dumpToLoad returns the path of the dump if it exists and may be loaded, and "" otherwise.
-func (s *Server) dumpToLoad() string {
-	path := s.dumpPath()
-	if _, err := os.Stat(path); path == "" || errors.Is(err, fs.ErrNotExist) || wal.IsReservedName(filepath.Base(path)) {
-		return ""
-	}
-	return path
 }

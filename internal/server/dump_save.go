@@ -3,15 +3,11 @@ package server
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -25,17 +21,20 @@ import (
 // saveDump starts a goroutine that writes the dump and reports the result to the node. The loop
 // calls it.
 func (s *Server) saveDump() {
-	if s.takeOver.waits {
+	if s.takeOver.Waits {
 		s.log.Info("not saving a dump, because this node has never served, and the files of Redis have its keys")
 		s.loop.mail.post(func() { s.loop.step(&core.DumpSaved{}) })
 		return
 	}
-	path := s.dumpPath()
+	path := s.directory.DumpPath()
 	// A log that was turned on may have a gap until it is synced, which a clean stop ensures.
 	logged := s.settings.AppendOnly && !s.loop.node.Outdated() && !s.loop.loader.turnedOn
+	onKept := func(kept string) {
+		s.loop.mail.post(func() { s.directory.ReportKeptDump(kept, s.loadCommand(kept)) })
+	}
 	s.saving.Go(func() {
 		began, reason := time.Now(), ""
-		size, err := s.writeDump(path, func(temporary string) error { return s.replaceDump(temporary, path, logged) })
+		size, err := s.writeDump(path, func(temporary string) error { return s.directory.ReplaceDump(temporary, path, logged, onKept) })
 		if err != nil {
 			reason = fmt.Sprintf("cannot save the dump: %s", oserror.Reason(err))
 			s.log.Error("cannot save the dump", "file", path, "error", err)
@@ -59,8 +58,8 @@ func (s *Server) saveDump() {
 
 // savedAllKeys reports whether the stop has left a dump with all keys.
 func (s *Server) savedAllKeys() bool {
-	savesAtStop := s.settings.Save != "" || s.savesForRedis()
-	return savesAtStop && s.saved != "" && s.saved == s.dumpPath() && !s.loop.node.SavesAtEnd()
+	savesAtStop := s.settings.Save != "" || s.directory.SavesForRedis()
+	return savesAtStop && s.saved != "" && s.saved == s.directory.DumpPath() && !s.loop.node.SavesAtEnd()
 }
 
 // writeDump writes all keys to a temporary file and syncs it. install then moves that to path.
@@ -105,107 +104,6 @@ func createLike(path, model string) (*os.File, error) {
 		_ = file.Chmod(old.Mode().Perm()) // some file systems have no permissions
 	}
 	return file, nil
-}
-
-// replaceDump durably renames a new dump to path. Whenever the node crashes, the record has the
-// dump that is there. Afterwards it has only the new one, because the user may bring the old back.
-func (s *Server) replaceDump(temporary, path string, logged bool) error {
-	id, err := identifyDump(temporary)
-	if err != nil {
-		return err
-	}
-	saved := ownDump{Name: filepath.Base(path), ID: id, Logged: logged}
-	s.dumps.OldLog = ""
-	before := s.dumps.Own
-	both := append(slices.Clone(before), saved)
-	s.dumps.Own = both
-	s.writeDumpRecord()
-	s.dumps.Own = before
-	if err := s.keepOthersDump(path); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, path); err != nil {
-		return err
-	}
-	s.forgetUnloadedDump(path)
-	if err := s.directory.Sync(); err != nil {
-		s.dumps.Own = both
-		return err
-	}
-	s.recordDump(saved)
-	return nil
-}
-
-var errRedisRuns = errors.New("another server still runs in this directory, and may use the dump: " +
-	"stop that server, choose another dbfilename, or move the file away if it is not that server's")
-
-// keepOthersDump renames the file at path, unless the node may replace it. It may replace what it
-// has written, and what it has loaded in order to run without a data log, as Redis does.
-func (s *Server) keepOthersDump(path string) (err error) {
-	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) || (err == nil && info.IsDir()) {
-		return nil // renaming the new dump reports a directory
-	}
-	id, _ := identifyDump(path) // an unreadable file is not known to be the node's own
-	own, isOwn := s.dumps.find(filepath.Base(path), id)
-	switch {
-	case isOwn && !own.Loaded:
-		return nil
-	case s.redis.inUse(path):
-		return errRedisRuns
-	case isOwn && !own.Logged:
-		return nil
-	}
-	infix := keptInfix
-	if isOwn && isDumpOfRedis(path) {
-		infix = redisInfix
-	} else if isOwn {
-		infix = ".loaded-"
-	}
-	if hasCopy(path, infix, id) { // a job that brings one file again and again must not fill the disk
-		return nil
-	}
-	kept := path + infix + timeInName()
-	if err := os.Rename(path, kept); err != nil {
-		return err
-	}
-	if isOwn {
-		s.log.Info("renamed the dump from which this node has started", "file", kept)
-	} else {
-		s.loop.mail.post(func() { s.reportKeptDump(kept) })
-	}
-	return s.directory.Sync() // otherwise a power loss may keep only the next rename
-}
-
-// hasCopy reports whether an earlier save has kept the content of a dump under a name with infix.
-func hasCopy(path, infix string, id dumpID) bool {
-	dir, prefix := filepath.Dir(path), filepath.Base(path)+infix
-	entries, _ := os.ReadDir(dir) // without them, the file is kept
-	return id != "" && slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
-		if !entry.Type().IsRegular() || !strings.HasPrefix(entry.Name(), prefix) {
-			return false
-		}
-		kept := filepath.Join(dir, entry.Name())
-		if keptID, _ := identifyDump(kept); keptID != id {
-			return false
-		}
-		sum := hashFile(path) // the ID covers only the ends
-		return sum != nil && bytes.Equal(sum, hashFile(kept))
-	})
-}
-
-// hashFile returns the SHA-256 of a file, or nil if it cannot be read.
-func hashFile(path string) []byte {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-	hash := sha256.New()
-	if _, err := io.Copy(hash, file); err != nil {
-		return nil
-	}
-	return hash.Sum(nil)
 }
 
 // errDumpAborted means that the node closed the connection before the dump was complete.

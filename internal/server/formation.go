@@ -20,12 +20,12 @@ const clusterInitDelay = 1500 * time.Millisecond
 
 // mayFound reports whether the node takes all slots if it finds no cluster that has any.
 func (s *Server) mayFound() bool {
-	return !s.config.IsStandby() && (s.hasFounderFile || bool(s.config.ClusterInit || s.config.Standalone))
+	return !s.config.IsStandby() && (s.directory.HasFounderFile || bool(s.config.ClusterInit || s.config.Standalone))
 }
 
 // removeFounderFile is called once the node has founded a cluster, or has joined one instead.
 func (s *Server) removeFounderFile() {
-	if !s.hasFounderFile {
+	if !s.directory.HasFounderFile {
 		return
 	}
 	if err := cmp.Or(s.directory.Remove(wal.FounderFile), s.directory.Sync()); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -30,11 +31,11 @@ type loader struct {
 	appendOnly bool
 	// turnedOn is set once CONFIG SET has turned appendonly on.
 	turnedOn bool
-	plan     *startPlan
+	plan     *nodedir.Plan
 	options  loadOptions
-	// onDumpLoaded is called by the reader goroutine when it has read all of plan.file. id is that
+	// onDumpLoaded is called by the reader goroutine when it has read all of plan.File. id is that
 	// of the dump, and logged says whether the keys went to the data log.
-	onDumpLoaded func(id dumpID, logged bool)
+	onDumpLoaded func(id nodedir.DumpID, logged bool)
 	// keepLog, if not nil, must succeed before the data log is overwritten.
 	keepLog func() error
 	// databases is the configured number of databases.
@@ -86,8 +87,8 @@ const (
 	// batchSize is the minimum size of any batch but the last. Applying it takes up to 4 ms.
 	// With large values it takes a tenth of that, and smaller batches would mostly cost wake-ups.
 	batchSize = 512 << 10
-	// batchesAhead is the number of batches in circulation. Both the disk and the loop's page faults
-	// cause pauses of some milliseconds, during which the other side should go on.
+	// batchesAhead is the number of batches in circulation. Both the disk and the loop's page
+	// faults cause pauses of some milliseconds, during which the other side should go on.
 	batchesAhead = 16
 	// ProgressInterval is how often the progress of loading is reported.
 	ProgressInterval = 3 * time.Second
@@ -124,7 +125,7 @@ func (ld *loader) begin() {
 		return
 	}
 	ld.size = size
-	state, hasFile := ld.loop.node.State(), ld.plan.dump != "" || ld.plan.aof != ""
+	state, hasFile := ld.loop.node.State(), ld.plan.Dump != "" || ld.plan.AOF != ""
 	ld.cluster = state.Cluster
 	ld.onlyDump.Store(hasFile && state.AssignedSlots() == 0)
 	ld.startReading(ld.readLog)

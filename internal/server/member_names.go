@@ -59,7 +59,7 @@ func loggedState(node *core.Node) *topology.State {
 
 func (r *seedResolver) placesOf(member *topology.Node) (places []config.SeedPeer) {
 	hosts, port := []string{member.Clients.Name, member.Hostname}, member.BusPort
-	if layout := r.server.takeOver.layout; layout != nil && member.Host == topology.UnknownHost {
+	if layout := r.server.takeOver.Layout; layout != nil && member.Host == topology.UnknownHost {
 		hosts, port = layout.Peers[member.ID].Hosts, layout.Peers[member.ID].BusPort
 	}
 	for _, host := range hosts {

@@ -24,11 +24,11 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	c, host := s.config, &s.options.Host
 	options := core.DefaultOptions()
 	options.Announce = c.Announce(cmp.Or(clientPort, noPort), cmp.Or(busPort, noPort))
-	if options.Announce.Host == "" && s.takeOver.waits {
-		options.Announce.Host = s.takeOver.localAddress()
+	if options.Announce.Host == "" && s.takeOver.Waits {
+		options.Announce.Host = s.takeOver.LocalAddress()
 	}
-	if s.takeOver.waits {
-		options.AwaitsReplicas, options.Listed = s.takeOver.awaitsReplicas, s.takeOver.layout.Slotless
+	if s.takeOver.Waits {
+		options.AwaitsReplicas, options.Listed = s.takeOver.awaitsReplicas, s.takeOver.Layout.Slotless
 	}
 	options.NoClientPort, options.NoBus = clientPort == 0, busPort == 0
 	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), s.clusterInit()
@@ -37,8 +37,8 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	}
 	options.Databases, options.Standby = c.Databases(), c.IsStandby()
 	options.SentinelPort, options.TLSSentinelPort = uint16(c.SentinelPort), uint16(c.TLSSentinelPort)
-	options.Placement, options.NoClusterHint = c.Placement(), s.noClusterHint()
-	if s.hasFounderFile {
+	options.Placement, options.NoClusterHint = c.Placement(), s.directory.NoClusterHint(s.options.NoClusterHint)
+	if s.directory.HasFounderFile {
 		options.NoClusterHint = "" // the node is about to take the slots
 	}
 	if c.IsStandby() {

@@ -3,24 +3,22 @@ package server
 import (
 	"cmp"
 	"errors"
-	"io/fs"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/aof"
+	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/server/clientio"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/internal/server/wal"
-	"github.com/ember-cluster/ember/storage"
 )
 
 // open locks the node's directory and opens the node in it.
 func (s *Server) open() error {
-	directory, err := s.openDirectory()
+	directory, err := nodedir.Open(s.directoryOptions())
 	if err != nil {
 		return err
 	}
@@ -31,60 +29,37 @@ func (s *Server) open() error {
 	return nil
 }
 
-// openDirectory locks the node's directory. A lone node that stores no keys makes do without a
-// writable one, unless that belongs to an earlier node. It is then a new node at each start.
-func (s *Server) openDirectory() (nodeDirectory, error) {
-	directory, err := s.lockDirectory()
-	if err == nil {
-		return directory, nil
+func (s *Server) directoryOptions() nodedir.Options {
+	return nodedir.Options{
+		Config: s.config, Settings: &s.settings, Log: s.log, FirstBoot: s.firstBoot, Unsynced: s.options.Unsynced,
+		AOFDirectory: s.foreignValue("appenddirname"), AOFName: s.foreignValue("appendfilename"),
 	}
-	readOnly := errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)
-	storesKeys := s.settings.AppendOnly || s.settings.Save != ""
-	if !readOnly || storesKeys || !s.config.StartsAlone() || wal.MayHaveLogs(s.config.Dir) {
-		return nil, err
-	}
-	s.log.Info("running without files and without a cluster bus", "reason", err)
-	s.inMemory = true
-	return wal.NewMemoryDirectory(), nil
 }
 
-// nodeDirectory is the locked directory of the node's logs. It is usually a disk.Directory.
-type nodeDirectory interface {
-	storage.Directory
-	UsedBefore() bool
-	Close() error
+func (s *Server) useDirectory(directory *nodedir.Directory) {
+	s.directory, s.config = directory, directory.Config
+	s.takeOver = takeOver{TakeOver: &directory.TakeOver, agrees: map[wire.NodeID]bool{}}
 }
 
-func (s *Server) openNode(directory nodeDirectory) error {
-	var logs storage.Directory = directory
-	if s.options.Unsynced {
-		logs = wal.Unsynced(directory)
-	}
-	s.redis = redisFiles{log: s.log, aof: aof.Location{
-		Dir: s.config.Dir, Subdirectory: s.foreignValue("appenddirname"), Name: s.foreignValue("appendfilename"),
-	}}
+func (s *Server) openNode(directory *nodedir.Directory) error {
+	s.useDirectory(directory)
 	s.dropBallastIfFull()
-	names, err := directory.List()
-	if err != nil {
-		return wal.DescribeError(s.config.Dir, err)
-	}
-	s.hasFounderFile = slices.Contains(names, wal.FounderFile)
-	nodeWAL, recovered, err := s.openMembership(logs, directory.UsedBefore() && !s.hasFounderFile)
+	nodeWAL, recovered, err := s.directory.OpenNodeLog(s.checkNotTakenOver)
 	if err != nil {
 		return err
 	}
+	s.config = s.directory.Config
 	if s.firstBoot {
 		if err := s.checkOriginalStopped(recovered); err != nil {
 			_ = nodeWAL.Close() // nothing was appended
 			return err
 		}
 	}
-	if err := s.planStart(logs, recovered); err != nil {
+	if err := s.directory.PlanStart(recovered); err != nil {
 		_ = nodeWAL.Close()
 		return err
 	}
-	s.applyRedisSavePoints()
-	data, err := s.openDataLog(logs)
+	data, err := s.openDataLog(s.directory.Logs)
 	if err != nil {
 		_ = nodeWAL.Close()
 		return err
@@ -93,14 +68,13 @@ func (s *Server) openNode(directory nodeDirectory) error {
 		_ = errors.Join(nodeWAL.Close(), data.Close()) // nothing was appended
 		return err
 	}
-	s.directory = directory
 	return nil
 }
 
 func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (err error) {
 	secondBusPort := s.chooseClusterPort(recovered)
 	c, log := s.config, s.log
-	hasBus := !s.inMemory && needsBus(c, recovered)
+	hasBus := !s.directory.InMemory && needsBus(c, recovered)
 	loaded, err := checkPorts(c, &s.settings, hasBus)
 	if err != nil {
 		return err
@@ -136,13 +110,13 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
-	l.loader.plan, l.loader.options, l.loader.joins = &s.plan, s.loadOptions(), len(c.SeedPeers) > 0 && !s.mayFound()
-	l.loader.onDumpLoaded = s.recordLoadedDump
-	if s.takeOver.waits {
+	l.loader.plan, l.loader.options, l.loader.joins = &s.directory.Plan, s.loadOptions(), len(c.SeedPeers) > 0 && !s.mayFound()
+	l.loader.onDumpLoaded = s.directory.RecordLoadedDump
+	if s.takeOver.Waits {
 		l.beforeEffects = s.advanceTakeOver
 	}
-	if s.plan.ignoresLog {
-		l.loader.keepLog = s.copyIgnoredLog
+	if s.directory.Plan.IgnoresLog {
+		l.loader.keepLog = func() error { return s.directory.CopyIgnoredLog(l.loader.skip) }
 	}
 	l.loader.databases = c.Databases()
 	if loaded.clientTLS != nil {
@@ -196,7 +170,7 @@ func (s *Server) connect(options *core.Options) {
 	}
 	options.Sleep = time.Sleep //nolint:forbidigo // for DEBUG SLEEP
 	options.SaveDump, options.SaveDiscarded = s.saveDump, s.saveDiscarded
-	options.SaveAtStop = s.savesForRedis
+	options.SaveAtStop = s.directory.SavesForRedis
 	options.ReadLog, options.Restart = s.readDataLog, s.loop.restart
 	options.MeasureLog = s.loop.logs[core.DataLog].Measure
 	options.Queued = func(client core.ClientID) int { return s.loop.clients.Queued(client) }

@@ -29,7 +29,7 @@ func TestLongPipelinesInAStall(t *testing.T) {
 			c := parse(t, append(args, a.Flags(port)...)...)
 			s := newServer(c, Options{Log: slog.New(slog.DiscardHandler), Host: Host{QueueLimit: queueLimit}})
 			disk := servertest.OpenFaultyDisk(t, c.Dir)
-			if err := s.openNode(disk); err != nil {
+			if err := s.openOn(disk); err != nil {
 				t.Fatal(err)
 			}
 			options := s.driverOptions()

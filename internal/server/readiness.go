@@ -29,8 +29,8 @@ func (s *Server) logIdentity(stage string) {
 // announceListening reports the first stage.
 func (s *Server) announceListening() {
 	s.logIdentity("listening")
-	s.reportUnloadedDump()
-	s.removeReplacedLog()
+	s.directory.ReportUnloadedDump(s.loadCommand)
+	s.saving.Go(s.directory.RemoveReplacedLog)
 	s.reportDiskNeed()
 	s.warnOfReplicaOfNoOne()
 	s.warnIfBusExposed()
@@ -45,10 +45,10 @@ func (s *Server) announceListening() {
 func (s *Server) announceServing() {
 	s.removeFounderFile()
 	s.warnIfDumpUnused()
-	if s.adoptsAtStart() {
+	if s.directory.AdoptsAtStart() {
 		s.adoptRedisFiles()
 	}
-	if err := s.retireReplicaDump(); err != nil {
+	if err := s.directory.RetireReplicaDump(); err != nil {
 		s.log.Warn("cannot rename the dump, which this replica has not loaded", "error", err)
 	}
 	s.logIdentity("serving")
@@ -68,6 +68,6 @@ func (s *Server) status() Status {
 		HasPeers:   len(s.config.SeedPeers) > 0 || len(s.loop.node.State().Nodes()) > 1,
 		HasSlots:   s.loop.node.State().AssignedSlots() > 0,
 
-		NoClusterHint: s.noClusterHint(),
+		NoClusterHint: s.directory.NoClusterHint(s.options.NoClusterHint),
 	}
 }

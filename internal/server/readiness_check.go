@@ -26,7 +26,7 @@ func (s *Server) whyNotReady() string {
 	case node.Loading():
 	case s.loop.logs[core.NodeLog].failure != nil || s.loop.logs[core.DataLog].failure != nil || node.DataLog().Failure() != "":
 		return "the disk has failed"
-	case s.takeOver.waits && s.takeOver.obstacle != "":
+	case s.takeOver.Waits && s.takeOver.obstacle != "":
 		return s.takeOver.obstacle
 	case node.Ready() && !s.ready():
 		return "the node has not joined a cluster that has slots"

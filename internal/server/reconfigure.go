@@ -23,9 +23,9 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most))
 	}
 	if loader := s.loop.loader; changed.AppendOnly && loader.unlogged && !loader.done {
-		return command.SettingRefused("appendonly", loader.plan.dump+" is still being loaded, try again later")
+		return command.SettingRefused("appendonly", loader.plan.Dump+" is still being loaded, try again later")
 	}
-	if changed.AppendOnly && s.inMemory {
+	if changed.AppendOnly && s.directory.InMemory {
 		return command.SettingRefused("appendonly", "this node has started without a writable directory")
 	}
 	if s.config.HasPrimaryPort() && !busAuthenticated(s.config.Bind, changed) {
@@ -60,7 +60,7 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	s.loop.bus.configureTunnels(changed)
 	turnedOn := changed.AppendOnly && !s.settings.AppendOnly
 	s.settings = *changed
-	if turnedOn && s.loop.loader.done && s.redis.isMarked() {
+	if turnedOn && s.loop.loader.done && s.directory.CameFromRedis() {
 		s.adoptRedisFiles() // Redis's manual ends a restore with this setting
 	}
 	for _, name := range []string{"appendonly", "save"} {

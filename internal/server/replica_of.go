@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 )
 
 // This file tells the operator of a primary and its replicaof replicas where they differ from
@@ -79,7 +80,7 @@ func (s *Server) watchReplicaOf(ctx context.Context, resolver *seedResolver) {
 func (s *Server) explainWait(ctx context.Context, resolver *seedResolver, alone, hasLeader bool) (reason string, details []any) {
 	directory := "DIRECTORY"
 	if !s.config.IsStandby() {
-		directory = shellWord(absolute(s.config.Dir))
+		directory = nodedir.ShellPath(s.config.Dir)
 	}
 	command := []any{"command", "embernode recover --yes " + directory}
 	switch {

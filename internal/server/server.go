@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/logging"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 )
 
 // Server is a node with its disk and its ports.
@@ -34,8 +35,6 @@ type Server struct {
 
 	// firstBoot is set unless the node has restarted within the process.
 	firstBoot bool
-	// hasFounderFile is set if the directory had wal.FounderFile at the start.
-	hasFounderFile bool
 	// bootIDFile identifies the boot of the operating system. Tests replace it.
 	bootIDFile string
 	// measureDisk is the function of that name. Tests replace it.
@@ -52,15 +51,8 @@ type Server struct {
 	certificates  certificateWatch
 	// clientPort and busPort are the ports that the server listens on.
 	clientPort, busPort uint16
-	directory           nodeDirectory
-	// inMemory is set if the directory exists only in memory.
-	inMemory bool
-	redis    redisFiles
-	plan     startPlan
-	dumps    dumpRecord
-	takeOver takeOver
-	// unloaded is the path of a dump that the node has not loaded and does not own, or nil.
-	unloaded atomic.Pointer[string]
+	directory           *nodedir.Directory
+	takeOver            takeOver
 	// saved is the path of this boot's last dump, or "". saveErr is the error of its last attempt.
 	// Both belong to the loop.
 	saved   string
@@ -166,7 +158,7 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 		s.announceListening()
 		resolver := s.newSeedResolver()
 		background.Go(func() { resolver.run(ctx) })
-		if s.takeOver.waits {
+		if s.takeOver.Waits {
 			background.Go(func() { s.watchTakeOver(ctx, resolver) })
 		}
 		if s.mayUseReplicaOf() {
@@ -200,7 +192,11 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 	if !restarts {
 		err = cmp.Or(err, s.returnRedisFiles())
 		if err == nil && s.loop.bootDurable && s.loop.loader.done {
-			s.recordCleanStop()
+			node := s.loop.node
+			s.directory.RecordStop(nodedir.Stop{
+				Node: node.ID(), Boot: node.Boot(), Keys: node.Space().Len(),
+				LogOutdated: node.Outdated(), LogTurnedOn: s.loop.loader.turnedOn, SavedAll: s.savedAllKeys(),
+			})
 		}
 		s.saveCounters()
 		s.announceStopped()

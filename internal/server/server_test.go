@@ -13,6 +13,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/server/clientio"
+	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
@@ -45,7 +46,7 @@ func openOnFaultyDisk(t *testing.T, args ...string) (*Server, *servertest.Faulty
 	c := parse(t, append([]string{"--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir()}, args...)...)
 	d := servertest.OpenFaultyDisk(t, c.Dir)
 	s := newServer(c, Options{Log: slog.New(slog.DiscardHandler)})
-	if err := s.openNode(d); err != nil {
+	if err := s.openOn(d); err != nil {
 		t.Fatal(err)
 	}
 	return s, d
@@ -265,4 +266,9 @@ func TestLogFailsAtStart(t *testing.T) {
 			t.Errorf("the server ended with %v", err)
 		}
 	})
+}
+
+// openOn is open for a disk that the test controls.
+func (s *Server) openOn(files nodedir.Files) error {
+	return s.openNode(nodedir.On(files, s.directoryOptions()))
 }

@@ -41,7 +41,7 @@ func startFaultyShard(t *testing.T, args ...string) []faultyMember {
 		own := []string{"--port", fmt.Sprint(port), "--bind", "127.0.0.1", "--dir", dirs[i], "--shutdown-timeout", "0"}
 		c := parse(t, append(own, args...)...)
 		s, disk := newServer(c, Options{Log: slog.New(slog.DiscardHandler)}), servertest.OpenFaultyDisk(t, dirs[i])
-		if err := s.openNode(disk); err != nil {
+		if err := s.openOn(disk); err != nil {
 			t.Fatal(err)
 		}
 		var running sync.WaitGroup
@@ -129,7 +129,7 @@ func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
 		c := parse(t, "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--standalone", "--loop", loop)
 		s := newServer(c, Options{Log: slog.New(slog.DiscardHandler), Host: Host{QueueLimit: 1 << 20}})
 		disk := servertest.OpenFaultyDisk(t, dir)
-		if err := s.openNode(disk); err != nil {
+		if err := s.openOn(disk); err != nil {
 			t.Fatal(err)
 		}
 		var running sync.WaitGroup

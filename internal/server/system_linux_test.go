@@ -6,6 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/nodedir"
+	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
 // Linux lets a program write to /dev/null, but not sync it.
@@ -34,6 +37,7 @@ func TestServerReadsTheBootIDOfLinux(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := newServer(parse(t, "--dir", t.TempDir()), Options{Log: slog.New(slog.DiscardHandler)})
+	s.useDirectory(nodedir.On(wal.NewMemoryDirectory(), s.directoryOptions()))
 	if got, want := s.nodeOptions(1, 1).System, systemBootID(writeBootID(t, string(id))); got != want || got == 0 {
 		t.Errorf("the node gets the boot ID %d, want %d", got, want)
 	}

@@ -41,27 +41,27 @@ func (t *takeOver) recordSender(datagram []byte, own *topology.State) {
 	envelope, err := wire.OpenDatagram(datagram)
 	agrees := envelope.Cluster == own.Cluster
 	isAhead := agrees && envelope.Stamp.Newer(wire.Stamp{Generation: own.Generation, Version: own.Version})
-	if _, listed := t.layout.Peers[envelope.Sender]; err == nil && listed && !isAhead {
+	if _, listed := t.Layout.Peers[envelope.Sender]; err == nil && listed && !isAhead {
 		t.agrees[envelope.Sender] = agrees
 	}
 }
 
 // awaitsReplicas implements core.Options.AwaitsReplicas.
 func (t *takeOver) awaitsReplicas() bool {
-	return slices.ContainsFunc(t.layout.Witnesses, func(id wire.NodeID) bool { return !t.agrees[id] })
+	return slices.ContainsFunc(t.Layout.Witnesses, func(id wire.NodeID) bool { return !t.agrees[id] })
 }
 
 // awaited returns the first nodes for which this one waits.
 func (t *takeOver) awaited(self *core.Node) (nodes []awaitedNode) {
-	for _, id := range t.layout.Witnesses {
+	for _, id := range t.Layout.Witnesses {
 		if agrees, heard := t.agrees[id]; !agrees {
-			nodes = append(nodes, awaitedNode{role: "replica", id: id, peer: t.layout.Peers[id], disagrees: heard})
+			nodes = append(nodes, awaitedNode{role: "replica", id: id, peer: t.Layout.Peers[id], disagrees: heard})
 		}
 	}
 	state := self.State()
 	for _, shard := range state.Shards() {
 		node, _ := state.Node(shard.Primary)
-		peer, isPeer := t.layout.Peers[node.ID]
+		peer, isPeer := t.Layout.Peers[node.ID]
 		agrees, heard := t.agrees[node.ID]
 		isStarting := agrees && self.Health(node.ID) != topology.Failed
 		if isPeer && !isStarting && node.Host == topology.UnknownHost && !state.SlotsOf(shard.ID).Empty() {
@@ -86,13 +86,13 @@ func (s *Server) watchTakeOver(ctx context.Context, resolver *seedResolver) {
 			return
 		case <-time.After(takeOverInterval):
 		}
-		now, ok := askLoop(ctx, s.loop, func() progress { return progress{t.waits, t.awaited(s.loop.node)} })
+		now, ok := askLoop(ctx, s.loop, func() progress { return progress{t.Waits, t.awaited(s.loop.node)} })
 		if !ok || !now.waits {
 			return
 		}
 		obstacle := describeAwaited(ctx, resolver, now.awaited)
 		s.loop.mail.post(func() {
-			if t.waits && obstacle != "" && obstacle != t.obstacle {
+			if t.Waits && obstacle != "" && obstacle != t.obstacle {
 				s.log.Warn("waiting to take over from a Redis Cluster, whose files are unchanged", "reason", obstacle)
 			}
 			t.obstacle = obstacle

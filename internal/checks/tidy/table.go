@@ -271,10 +271,13 @@ var dependencies = []row{
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/server/relay", ours: []string{"core/wire", "internal/server/clientio"}},
 	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/respclient", "internal/server/wal"}},
+	{packages: "internal/server/nodedir", ours: []string{
+		"core/**", "storage", "storage/disk", "internal/aof", "internal/bootstrap", "internal/dumplog",
+		"internal/server/config", "internal/server/wal"}},
 	{packages: "internal/server", ours: []string{
-		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
+		"core/**", "storage", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
 		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
-		"internal/bootstrap", "internal/logdriver", "internal/server/wal"},
+		"internal/bootstrap", "internal/logdriver", "internal/server/nodedir", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/testing/nodetest", ours: []string{
 		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest",

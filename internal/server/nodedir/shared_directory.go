@@ -1,4 +1,4 @@
-package server
+package nodedir
 
 import (
 	"errors"
@@ -28,14 +28,14 @@ const ownerFile = wal.NodeLogName + ".owner"
 const ownerTimeout = time.Second
 
 // lockDirectory locks the configured directory, or changes the configuration to a subdirectory.
-func (s *Server) lockDirectory() (*disk.Directory, error) {
-	moved := s.config.InSubdirectory()
+func (d *Directory) lockDirectory() (*disk.Directory, error) {
+	moved := d.Config.InSubdirectory()
 	if moved == nil {
-		return disk.Open(s.config.Dir)
+		return disk.Open(d.Config.Dir)
 	}
-	path, name := filepath.Join(s.config.Dir, ownerFile), filepath.Base(s.config.NodesFile)
-	if !exists(moved.Dir) && !s.belongsToStoppedNode(readOwner(path)) {
-		directory, err := disk.Open(s.config.Dir)
+	path, name := filepath.Join(d.Config.Dir, ownerFile), filepath.Base(d.Config.NodesFile)
+	if !exists(moved.Dir) && !d.belongsToStoppedNode(readOwner(path)) {
+		directory, err := disk.Open(d.Config.Dir)
 		if err == nil {
 			_ = os.WriteFile(path, []byte(name+"\n"), 0o666) // without it, the others report the lock
 		}
@@ -43,8 +43,8 @@ func (s *Server) lockDirectory() (*disk.Directory, error) {
 			return directory, err
 		}
 	}
-	s.log.Info("using a subdirectory, because several nodes share this directory", "dir", moved.Dir)
-	s.config = moved
+	d.log.Info("using a subdirectory, because several nodes share this directory", "dir", moved.Dir)
+	d.Config = moved
 	return disk.Open(moved.Dir)
 }
 
@@ -69,13 +69,13 @@ func readOwner(path string) string {
 // belongsToStoppedNode reports whether the directory has the logs of another node, even if that
 // holds no lock. Another name alone does not show that, because the operator may have changed
 // cluster-config-file. The owner's file of Redis, or the subdirectory of a third node, does.
-func (s *Server) belongsToStoppedNode(owner string) bool {
-	if owner == "" || owner == filepath.Base(s.config.NodesFile) {
+func (d *Directory) belongsToStoppedNode(owner string) bool {
+	if owner == "" || owner == filepath.Base(d.Config.NodesFile) {
 		return false
 	}
-	entries, _ := os.ReadDir(s.config.Dir) // disk.Open reports an unreadable directory
+	entries, _ := os.ReadDir(d.Config.Dir) // disk.Open reports an unreadable directory
 	isSubdirectory := func(e os.DirEntry) bool { return e.IsDir() && strings.HasSuffix(e.Name(), config.SubdirectorySuffix) }
-	return exists(filepath.Join(filepath.Dir(s.config.NodesFile), owner)) || slices.ContainsFunc(entries, isSubdirectory)
+	return exists(filepath.Join(filepath.Dir(d.Config.NodesFile), owner)) || slices.ContainsFunc(entries, isSubdirectory)
 }
 
 func exists(path string) bool {
@@ -84,10 +84,10 @@ func exists(path string) bool {
 }
 
 // linkSharedDump gives a primary that takes over in a subdirectory the dump that Redis would load.
-func (s *Server) linkSharedDump() error {
-	own, shared := s.dumpPath(), filepath.Join(s.config.SharedDir(), s.settings.DumpFile)
-	loadsKeysOfRedis := s.takeOver.waits && !s.takeOver.layout.IsReplica()
-	if s.config.SharedDir() == "" || !loadsKeysOfRedis || !isDumpOfRedis(shared) {
+func (d *Directory) linkSharedDump() error {
+	own, shared := d.DumpPath(), filepath.Join(d.Config.SharedDir(), d.settings.DumpFile)
+	loadsKeysOfRedis := d.TakeOver.Waits && !d.TakeOver.Layout.IsReplica()
+	if d.Config.SharedDir() == "" || !loadsKeysOfRedis || !IsDumpOfRedis(shared) {
 		return nil
 	}
 	ownInfo, err := os.Stat(own)

@@ -1,4 +1,4 @@
-package server
+package nodedir
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -47,7 +48,7 @@ type dumpRecord struct {
 
 type ownDump struct {
 	Name string `json:"name"`
-	ID   dumpID `json:"id"`
+	ID   DumpID `json:"id"`
 	// Loaded is set if the node did not write the file.
 	Loaded bool `json:"loaded,omitempty"`
 	// Logged is set if the data log continues from the dump's keys.
@@ -60,14 +61,14 @@ type cleanStop struct {
 	Boot uint64 `json:"boot"`
 	// Name is the value of dbfilename, and ID identifies the file that had that name, if any did.
 	Name string `json:"name"`
-	ID   dumpID `json:"id,omitempty"`
+	ID   DumpID `json:"id,omitempty"`
 	// Current is set if that file had all keys.
 	Current bool `json:"current,omitempty"`
 	// LogReplaced is set if that file also continues from the data log, which this boot had used
 	// until CONFIG SET turned it off.
 	LogReplaced bool `json:"log_replaced,omitempty"`
 	// AOF identifies the AOF. It is "" if that is unknown, as after a stop of 0.6.0.
-	AOF dumpID `json:"aof,omitempty"`
+	AOF DumpID `json:"aof,omitempty"`
 	// Keys is the number of keys that the node had, and Time is in Unix seconds.
 	Keys int   `json:"keys,omitempty"`
 	Time int64 `json:"time,omitempty"`
@@ -83,15 +84,15 @@ func (stop *cleanStop) mayBeAccident(path string, keys int) bool {
 	return keys == 0 || (!stop.Current && redisSaveTime(path) > stop.Time)
 }
 
-// dumpID identifies a dump by its content, so that it survives a copy of the directory.
-type dumpID string
+// DumpID identifies a dump by its content, so that it survives a copy of the directory.
+type DumpID string
 
 // dumpSample is how many bytes of each end of a dump its ID covers. The first bytes have the time
 // of the dump, and the last ones a checksum of the whole file.
 const dumpSample = 4 << 10
 
 // identifyDump returns the ID of a regular file, or "" and an error.
-func identifyDump(path string) (dumpID, error) {
+func identifyDump(path string) (DumpID, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return "", err
@@ -104,17 +105,18 @@ func identifyDump(path string) (dumpID, error) {
 		return "", err
 	}
 	defer file.Close()
-	return identifyOpenDump(file, info.Size())
+	return IdentifyOpenDump(file, info.Size())
 }
 
-func identifyOpenDump(file io.ReaderAt, size int64) (dumpID, error) {
+// IdentifyOpenDump returns the ID of a dump of the given size.
+func IdentifyOpenDump(file io.ReaderAt, size int64) (DumpID, error) {
 	hash := sha256.New()
 	for _, offset := range []int64{0, max(size-dumpSample, 0)} {
 		if _, err := io.Copy(hash, io.NewSectionReader(file, offset, dumpSample)); err != nil {
 			return "", err
 		}
 	}
-	return dumpID(fmt.Sprintf("%d-%x", size, hash.Sum(nil)[:16])), nil
+	return DumpID(fmt.Sprintf("%d-%x", size, hash.Sum(nil)[:16])), nil
 }
 
 // readDumpRecord returns an empty record if the file is missing or malformed.
@@ -160,13 +162,13 @@ func (r *dumpRecord) write() error {
 
 // dropOutdatedStop clears Stop unless it is about the last boot in the node log.
 func (r *dumpRecord) dropOutdatedStop(recovered core.Recovered) {
-	last := lastRecord(recovered)
+	last := LastRecord(recovered)
 	if r.Stop != nil && (r.Stop.Node != last.Node.String() || r.Stop.Boot != last.Boot) {
 		r.Stop = nil
 	}
 }
 
-func (r *dumpRecord) find(name string, id dumpID) (own ownDump, found bool) {
+func (r *dumpRecord) find(name string, id DumpID) (own ownDump, found bool) {
 	for _, own := range r.Own {
 		if own.Name == name && own.ID == id {
 			return own, true
@@ -184,7 +186,7 @@ func (r *dumpRecord) forget(name string) {
 }
 
 // stateOf classifies a file that exists. Its ID is "" if it cannot be read.
-func (r *dumpRecord) stateOf(name string, id dumpID) dumpState {
+func (r *dumpRecord) stateOf(name string, id DumpID) dumpState {
 	own, isOwn := r.find(name, id)
 	seenAtStop := r.Stop != nil && r.Stop.Name == name
 	switch {
@@ -207,42 +209,69 @@ func (r *dumpRecord) stateOf(name string, id dumpID) dumpState {
 }
 
 // recordDump makes a dump the only one of its name that is the node's own.
-func (s *Server) recordDump(own ownDump) {
-	s.dumps.forget(own.Name)
-	s.dumps.Own = append(s.dumps.Own, own)
-	s.writeDumpRecord()
+func (d *Directory) recordDump(own ownDump) {
+	d.dumps.forget(own.Name)
+	d.dumps.Own = append(d.dumps.Own, own)
+	d.writeDumpRecord()
 }
 
 // writeDumpRecord only warns of a failure, which loses no file.
-func (s *Server) writeDumpRecord() {
-	if err := s.dumps.write(); err != nil {
-		s.log.Warn("cannot record which dump is this node's own, so the next start may keep it as a user's", "error", err)
+func (d *Directory) writeDumpRecord() {
+	if err := d.dumps.write(); err != nil {
+		d.log.Warn("cannot record which dump is this node's own, so the next start may keep it as a user's", "error", err)
 	}
 }
 
-// recordCleanStop runs after the loop has ended and the logs are synced.
-func (s *Server) recordCleanStop() {
-	node, name := s.loop.node, s.settings.DumpFile
-	id, err := identifyDump(s.dumpPath())
+// Stop is the state in which a boot has stopped cleanly.
+type Stop struct {
+	Node wire.NodeID
+	Boot uint64
+	Keys int
+	// LogOutdated is core.Node.Outdated.
+	LogOutdated bool
+	// LogTurnedOn is set if CONFIG SET has turned appendonly on in this boot.
+	LogTurnedOn bool
+	// SavedAll is set if the stop has left a dump with all keys.
+	SavedAll bool
+}
+
+// RecordStop runs after the loop has ended and the logs are synced.
+func (d *Directory) RecordStop(stop Stop) {
+	name := d.settings.DumpFile
+	id, err := identifyDump(d.DumpPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return // the next start must not take the file for a new one
 	}
-	for i := range s.dumps.Own {
-		if own := &s.dumps.Own[i]; own.Name == name {
-			own.Logged = own.Logged || (s.settings.AppendOnly && !node.Outdated())
+	for i := range d.dumps.Own {
+		if own := &d.dumps.Own[i]; own.Name == name {
+			own.Logged = own.Logged || (d.settings.AppendOnly && !stop.LogOutdated)
 		}
 	}
-	// A copy of the log that is no longer in place is the user's if it returns. Any other dump stays
-	// the node's own, because it still has the latest keys.
-	s.dumps.Own = slices.DeleteFunc(s.dumps.Own, func(own ownDump) bool { return own.Name == name && own.ID != id && own.Logged })
-	if s.loop.loader.turnedOn && !s.savedAllKeys() {
-		s.dumps.Diverged = true
+	// A copy of the log that is no longer in place is the user's if it returns. Any other dump
+	// stays the node's own, because it still has the latest keys.
+	d.dumps.Own = slices.DeleteFunc(d.dumps.Own, func(own ownDump) bool { return own.Name == name && own.ID != id && own.Logged })
+	if stop.LogTurnedOn && !stop.SavedAll {
+		d.dumps.Diverged = true
 	}
-	s.dumps.OldLog = ""
-	s.dumps.Stop = &cleanStop{
-		Node: node.ID().String(), Boot: node.Boot(), Name: name, ID: id, Current: s.savedAllKeys(),
-		LogReplaced: s.plan.facts.appendOnly && !s.settings.AppendOnly && s.savedAllKeys(),
-		AOF:         s.redis.aofID(), Keys: node.Space().Len(), Time: time.Now().Unix(),
+	d.dumps.OldLog = ""
+	d.dumps.Stop = &cleanStop{
+		Node: stop.Node.String(), Boot: stop.Boot, Name: name, ID: id, Current: stop.SavedAll,
+		LogReplaced: d.Plan.facts.appendOnly && !d.settings.AppendOnly && stop.SavedAll,
+		AOF:         d.redis.aofID(), Keys: stop.Keys, Time: time.Now().Unix(),
 	}
-	s.writeDumpRecord()
+	d.writeDumpRecord()
+}
+
+// RecordLoadedDump is called once the loader has read all of Plan.File. logged says whether the
+// keys went to the data log. An AOF of Redis also stands for its dump.
+func (d *Directory) RecordLoadedDump(id DumpID, logged bool) {
+	p := &d.Plan
+	if p.action == loadAOF {
+		if !IsDumpOfRedis(p.Dump) {
+			return
+		}
+		id = p.dumpID
+	}
+	wrote := p.wroteDump && id == p.dumpID
+	d.recordDump(ownDump{Name: filepath.Base(p.Dump), ID: id, Loaded: !wrote, Logged: logged})
 }

@@ -1,4 +1,4 @@
-package server
+package nodedir
 
 import (
 	"cmp"
@@ -30,62 +30,60 @@ import (
 
 const oldLogPrefix = "old-log-"
 
-// timeInName returns the present time for the name of a file.
-func timeInName() string { return time.Now().UTC().Format("20060102T150405.000Z") }
+// TimeInName returns the present time for the name of a file.
+func TimeInName() string { return time.Now().UTC().Format("20060102T150405.000Z") }
 
 // prepareRestore makes room for the data log that the loader makes from the dump.
-func (s *Server) prepareRestore(recovered core.Recovered) error {
-	record, dump := &s.dumps, s.plan.dump
-	if !s.plan.facts.restoring {
-		if !s.plan.checked {
-			if _, err := s.checkDump(recovered); err != nil {
+func (d *Directory) prepareRestore(recovered core.Recovered) error {
+	record, dump := &d.dumps, d.Plan.Dump
+	if !d.Plan.facts.restoring {
+		if !d.Plan.checked {
+			if _, err := d.checkDump(recovered); err != nil {
 				return err
 			}
 		}
-		record.OldLog = oldLogPrefix + timeInName()
+		record.OldLog = oldLogPrefix + TimeInName()
 		if err := record.write(); err != nil {
-			return wal.DescribeError(s.config.Dir, err)
+			return wal.DescribeError(d.Config.Dir, err)
 		}
 	}
-	target := filepath.Join(s.config.Dir, record.OldLog)
+	target := filepath.Join(d.Config.Dir, record.OldLog)
 	if record.Stop != nil {
-		if err := s.moveDataLog(target); err != nil {
+		if err := d.moveDataLog(target); err != nil {
 			return fmt.Errorf("cannot move the data log to %s, in order to load %s: %w", target, dump, err)
 		}
 	}
-	isReplaced := record.Stop != nil && record.Stop.LogReplaced && s.plan.facts.dump == dumpAhead
-	if s.redis.isMarked() {
-		if err := s.redis.mark(redisDumpID(dump)); err != nil {
+	isReplaced := record.Stop != nil && record.Stop.LogReplaced && d.Plan.facts.dump == dumpAhead
+	if d.redis.isMarked() {
+		if err := d.redis.mark(redisDumpID(dump)); err != nil {
 			return err
 		}
 	}
 	record.Stop = nil
 	if err := record.write(); err != nil {
-		return wal.DescribeError(s.config.Dir, err)
+		return wal.DescribeError(d.Config.Dir, err)
 	}
 	if isReplaced {
-		s.plan.replacedLog = target
+		d.Plan.replacedLog = target
 	} else {
-		s.logOldLog("restoring the dump, as Redis would", target)
+		d.logOldLog("restoring the dump, as Redis would", target)
 	}
 	return nil
 }
 
-// removeReplacedLog is called when the node has loaded its keys. Without it, a job that turns
+// RemoveReplacedLog is called when the node has loaded its keys. Without it, a job that turns
 // appendonly off after each start would leave a log for each.
-func (s *Server) removeReplacedLog() {
-	if target := s.plan.replacedLog; target != "" {
-		s.saving.Go(func() {
-			if err := os.RemoveAll(target); err != nil {
-				s.log.Warn("cannot remove a data log that the dump has replaced", "old_log", target, "error", err)
-			}
-		})
+func (d *Directory) RemoveReplacedLog() {
+	if target := d.Plan.replacedLog; target != "" {
+		if err := os.RemoveAll(target); err != nil {
+			d.log.Warn("cannot remove a data log that the dump has replaced", "old_log", target, "error", err)
+		}
 	}
 }
 
 // checkDump reads the whole dump, so that a damaged one changes nothing, and counts its keys.
-func (s *Server) checkDump(recovered core.Recovered) (keys int, err error) {
-	path := s.plan.dump
+func (d *Directory) checkDump(recovered core.Recovered) (keys int, err error) {
+	path := d.Plan.Dump
 	file, err := os.Open(path)
 	if err != nil {
 		return 0, loadError(path, err)
@@ -95,28 +93,28 @@ func (s *Server) checkDump(recovered core.Recovered) (keys int, err error) {
 	if err != nil {
 		return 0, loadError(path, err)
 	}
-	last := lastRecord(recovered)
+	last := LastRecord(recovered)
 	if last.State == nil { // a new node takes the keys of all slots
-		node := topology.Node{ID: wire.NodeID{1}, ClientPort: noPort, BusPort: noPort}
+		node := topology.Node{ID: wire.NodeID{1}, ClientPort: anyPort, BusPort: anyPort}
 		last.State = topology.Solo(wire.ClusterID{1}, node, topology.ShardID{1})
 	}
 	converter := dumplog.Converter{
-		Reader: rdb.NewFileReader(file, info.Size()), State: last.State, Node: last.Node, Databases: s.config.Databases(),
+		Reader: rdb.NewFileReader(file, info.Size()), State: last.State, Node: last.Node, Databases: d.Config.Databases(),
 		Write: func(uint64, []byte) error { return nil },
 	}
-	if s.config.SkipModuleKeys == "yes" {
+	if d.Config.SkipModuleKeys == "yes" {
 		converter.Reader.OnModuleKey = func([]byte, string) {}
 	}
 	if err := converter.Convert(time.Now().UnixMilli()); err != nil {
 		return 0, loadError(path, err)
 	}
-	s.plan.checked = true
+	d.Plan.checked = true
 	return converter.Reader.Survey.Keys, nil
 }
 
 // moveDataLog moves what is left of the data log into a directory, which may exist.
-func (s *Server) moveDataLog(target string) error {
-	names, err := s.dumps.directory.List()
+func (d *Directory) moveDataLog(target string) error {
+	names, err := d.dumps.directory.List()
 	if err != nil {
 		return err
 	}
@@ -126,31 +124,32 @@ func (s *Server) moveDataLog(target string) error {
 	}
 	for _, name := range names {
 		if err == nil && wal.IsDataLogFile(name) {
-			err = os.Rename(filepath.Join(s.config.Dir, name), filepath.Join(target, name))
+			err = os.Rename(filepath.Join(d.Config.Dir, name), filepath.Join(target, name))
 		}
 	}
-	return cmp.Or(err, kept.Sync(), s.dumps.directory.Sync(), kept.Close())
+	return cmp.Or(err, kept.Sync(), d.dumps.directory.Sync(), kept.Close())
 }
 
-// copyIgnoredLog keeps the data log before CONFIG SET appendonly yes overwrites it. It copies the
-// files, so that a crash leaves the log whole. It does not run on the loop.
-func (s *Server) copyIgnoredLog() error {
-	target := filepath.Join(s.config.Dir, oldLogPrefix+timeInName())
+// CopyIgnoredLog keeps the data log before CONFIG SET appendonly yes overwrites it. It copies the
+// files, so that a crash leaves the log whole. It does not run on the loop. visit is called for
+// each record, and can abort the copy.
+func (d *Directory) CopyIgnoredLog(visit func(position uint64, record []byte) error) error {
+	target := filepath.Join(d.Config.Dir, oldLogPrefix+TimeInName())
 	kept, err := disk.Open(target)
 	if err != nil {
 		return err
 	}
 	options := wal.DataLogOptions()
-	options.Recover = s.loop.loader.skip
-	_, err = storage.CopyLog(s.loop.logs[core.DataLog].Directory, kept, options, func() {})
+	options.Recover = visit
+	_, err = storage.CopyLog(d.Logs, kept, options, func() {})
 	if err := cmp.Or(err, kept.Close()); err != nil {
 		return fmt.Errorf("cannot keep its old keys in %s: %w", target, errors.Join(err, os.RemoveAll(target)))
 	}
-	s.logOldLog("replacing the data log, because appendonly was turned on", target)
+	d.logOldLog("replacing the data log, because appendonly was turned on", target)
 	return nil
 }
 
-func (s *Server) logOldLog(event, target string) {
-	s.log.Warn(event+": the earlier keys stay in old_log until you remove it, and the command turns them into a dump",
-		"old_log", target, "command", "embernode export-rdb --dir "+shellWord(absolute(target))+" old.rdb")
+func (d *Directory) logOldLog(event, target string) {
+	d.log.Warn(event+": the earlier keys stay in old_log until you remove it, and the command turns them into a dump",
+		"old_log", target, "command", "embernode export-rdb --dir "+ShellPath(target)+" old.rdb")
 }

@@ -1,4 +1,4 @@
-package server
+package nodedir
 
 // clusterRule decides where a starting node takes its identity and its cluster from, before the
 // startRule decides about its keys. The first row that applies counts. docs/store/migrating.md has

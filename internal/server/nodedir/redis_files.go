@@ -1,10 +1,9 @@
-package server
+package nodedir
 
 import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -44,7 +43,8 @@ const (
 		"To end that, stop the node, and remove this file and the AOF.\n"
 )
 
-// redisInfix comes between the name of a dump of Redis and the time at which the node has renamed it.
+// redisInfix comes between the name of a dump of Redis and the time at which the node has renamed
+// it.
 const redisInfix = ".redis-"
 
 // redisDumpID identifies a dump by its first bytes, which have the time, and by its checksum. It
@@ -76,7 +76,8 @@ func readRedisHeader(file io.Reader) []byte {
 	return header
 }
 
-// redisSaveTime returns when Redis or Valkey saved a dump, in Unix seconds, or 0 for any other file.
+// redisSaveTime returns when Redis or Valkey saved a dump, in Unix seconds, or 0 for any other
+// file.
 func redisSaveTime(path string) (seconds int64) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -93,7 +94,11 @@ func redisSaveTime(path string) (seconds int64) {
 	return seconds
 }
 
-func isDumpOfRedis(path string) bool { return redisDumpID(path) != "" }
+// IsDumpOfRedis reports whether Redis or Valkey has written a file.
+func IsDumpOfRedis(path string) bool { return redisDumpID(path) != "" }
+
+// CameFromRedis reports whether a node has adopted files of Redis here.
+func (d *Directory) CameFromRedis() bool { return d.redis.isMarked() }
 
 func (r *redisFiles) marker() string { return filepath.Join(r.aof.Dir, redisMarker) }
 
@@ -105,7 +110,7 @@ func (r *redisFiles) isMarked() bool {
 // inUse reports whether a running Redis may use the dump or the AOF. Several servers can share a
 // directory under different file names, so the node's own files do not count.
 func (r *redisFiles) inUse(dump string) bool {
-	hasFilesOfRedis := isDumpOfRedis(dump) || (r.aof.Find() != "" && !r.aof.IsOwn(dump))
+	hasFilesOfRedis := IsDumpOfRedis(dump) || (r.aof.Find() != "" && !r.aof.IsOwn(dump))
 	return hasFilesOfRedis && r.aof.InUse()
 }
 
@@ -156,7 +161,7 @@ func (r *redisFiles) isNewDump(dump string) bool {
 func (r *redisFiles) hasNewAOF() bool { return r.isMarked() && r.aof.FindAddition() != "" }
 
 // aofID identifies the AOF by the file that Redis writes last. It is noAOF if there is none.
-func (r *redisFiles) aofID() dumpID {
+func (r *redisFiles) aofID() DumpID {
 	path := cmp.Or(r.aof.FindAddition(), r.aof.Find())
 	if path == "" {
 		return noAOF
@@ -165,7 +170,7 @@ func (r *redisFiles) aofID() dumpID {
 	return id
 }
 
-const noAOF dumpID = "none"
+const noAOF DumpID = "none"
 
 // isPlacedAOF reports whether an AOF with new content has appeared since a stop.
 func (r *redisFiles) isPlacedAOF(stop *cleanStop, dump string) bool {
@@ -193,88 +198,69 @@ func (r *redisFiles) refusal(dump string, tookOver, placedAOF bool) error {
 
 // replacesRedisFiles reports whether the directory comes from Redis, and the data log takes the
 // place of its files.
-func (s *Server) replacesRedisFiles() bool {
-	r := &s.redis
-	hadDump := bool(s.config.Standalone) && (r.isMarked() || isDumpOfRedis(s.dumpPath()))
-	usedDump := (hadDump || s.keepsWayBackToCluster()) && !s.config.SavesNever()
-	return s.settings.AppendOnly && (usedDump || r.aof.Find() != "")
+func (d *Directory) replacesRedisFiles() bool {
+	r := &d.redis
+	hadDump := bool(d.Config.Standalone) && (r.isMarked() || IsDumpOfRedis(d.DumpPath()))
+	usedDump := (hadDump || d.KeepsWayBackToCluster()) && !d.Config.SavesNever()
+	return d.settings.AppendOnly && (usedDump || r.aof.Find() != "")
 }
 
-// adoptsAtStart reports whether the node adopts the files without waiting for a save.
-func (s *Server) adoptsAtStart() bool {
-	return bool(s.config.Standalone) || s.keepsWayBackToCluster() || s.redis.isMarked()
+// AdoptsAtStart reports whether the node adopts the files without waiting for a save.
+func (d *Directory) AdoptsAtStart() bool {
+	return bool(d.Config.Standalone) || d.KeepsWayBackToCluster() || d.redis.isMarked()
 }
 
-// keepsWayBackToCluster reports whether the node has taken over from a nodes.conf that is still there.
-func (s *Server) keepsWayBackToCluster() bool { return s.takeOver.applies && s.takeOver.layout != nil }
+// KeepsWayBackToCluster reports whether the node has taken over from a nodes.conf that is still
+// there.
+func (d *Directory) KeepsWayBackToCluster() bool {
+	return d.TakeOver.applies && d.TakeOver.Layout != nil
+}
 
 // applyRedisSavePoints gives Redis's default for save to a node that has Redis's name or is about
 // to adopt its files.
-func (s *Server) applyRedisSavePoints() {
-	if !s.firstBoot || s.config.HasSavePointsGiven() || s.inMemory {
+func (d *Directory) applyRedisSavePoints() {
+	if !d.firstBoot || d.Config.HasSavePointsGiven() || d.InMemory {
 		return
 	}
-	adopts := s.adoptsAtStart() && s.replacesRedisFiles()
-	if (adopts || s.config.TakesRedisSavePoints()) && !s.redis.inUse(s.dumpPath()) {
-		s.settings.Save = settings.UsualSavePoints
+	adopts := d.AdoptsAtStart() && d.replacesRedisFiles()
+	if (adopts || d.Config.TakesRedisSavePoints()) && !d.redis.inUse(d.DumpPath()) {
+		d.settings.Save = settings.UsualSavePoints
 	}
 }
 
-// adoptRedisFiles adopts the files, if the node replaces them. It runs before the first write, so
-// this once the loop waits for the disk.
-func (s *Server) adoptRedisFiles() {
-	r := &s.redis
-	if r.adopted || s.loop.node.State().AssignedSlots() == 0 || !s.replacesRedisFiles() {
+// AdoptRedisFiles adopts the files, if the node replaces them.
+func (d *Directory) AdoptRedisFiles() {
+	r := &d.redis
+	if r.adopted || !d.replacesRedisFiles() {
 		return
 	}
-	if r.inUse(s.dumpPath()) {
-		s.log.Warn("another server still runs in this directory: this node leaves its files alone, and does not get its later writes",
-			"dir", s.config.Dir)
+	if r.inUse(d.DumpPath()) {
+		d.log.Warn("another server still runs in this directory: this node leaves its files alone, and does not get its later writes",
+			"dir", d.Config.Dir)
 		return
 	}
-	if err := cmp.Or(r.adopt(s.dumpPath()), s.directory.Sync()); err != nil {
-		s.log.Error("cannot replace the files of Redis, which would start here with outdated keys", "error", err)
+	if err := cmp.Or(r.adopt(d.DumpPath()), d.Sync()); err != nil {
+		d.log.Error("cannot replace the files of Redis, which would start here with outdated keys", "error", err)
 	}
 }
 
-// savesForRedis implements core.Options.SaveAtStop.
-func (s *Server) savesForRedis() bool { return s.redis.adopted && s.settings.AppendOnly }
+// SavesForRedis implements core.Options.SaveAtStop.
+func (d *Directory) SavesForRedis() bool { return d.redis.adopted && d.settings.AppendOnly }
 
-const wayBackAdvice = "before you go back to Redis, start this node again and stop it cleanly"
+// WayBackAdvice ends the message of a stop after which Redis would lack keys.
+const WayBackAdvice = "before you go back to Redis, start this node again and stop it cleanly"
 
-// returnRedisFiles gives Redis an AOF with all keys, after the loop has ended. It returns an error
-// if Redis would not find the keys, unless the operator has asked for no dump.
-func (s *Server) returnRedisFiles() error {
-	if s.hasOtherSlotsThanLayout() {
-		s.log.Warn("this node has other slots than the cluster file of Redis gives it, so Redis would lose keys: "+
-			"before you go back, restore that layout. To stay with Ember, remove the file", "file", s.config.NodesFile)
-		return nil // Redis refuses the AOF
-	}
-	if !s.savesForRedis() {
-		return nil
-	}
-	if !s.savedAllKeys() {
-		unwanted := s.loop.noSave || s.dumpPath() == ""
-		// The writes of another member go on during this node's last save.
-		overtaken := s.saveErr == nil && len(s.loop.node.State().Nodes()) > 1
-		if unwanted || overtaken {
-			s.log.Warn("stopping without a current dump: " + wayBackAdvice)
-			return nil
-		}
-		return fmt.Errorf("the keys are in the data log, but not in the dump: %w. Remove that cause, and %s",
-			cmp.Or(s.saveErr, errNoLastSave), wayBackAdvice)
-	}
-	r := &s.redis
+// LinkAOF makes the AOF, if there is one, a link to a dump that has all keys.
+func (d *Directory) LinkAOF(dump string) error {
+	r := &d.redis
 	if r.aof.Find() == "" {
 		return nil
 	}
-	if _, err := r.aof.Fence(s.saved); err != nil { // a Redis that has refused the fence has also moved it
-		return fmt.Errorf("cannot replace the outdated AOF: %w. Remove that cause, and %s", err, wayBackAdvice)
+	if _, err := r.aof.Fence(dump); err != nil { // a Redis that has refused the fence has also moved it
+		return fmt.Errorf("cannot replace the outdated AOF: %w. Remove that cause, and %s", err, WayBackAdvice)
 	}
-	if err := cmp.Or(r.aof.Link(s.saved), s.directory.Sync()); err != nil { // Redis refuses the fence
-		s.log.Warn("cannot link the AOF to the dump: before you go back to Redis, replace the AOF with a copy of the dump", "error", err)
+	if err := cmp.Or(r.aof.Link(dump), d.Sync()); err != nil { // Redis refuses the fence
+		d.log.Warn("cannot link the AOF to the dump: before you go back to Redis, replace the AOF with a copy of the dump", "error", err)
 	}
 	return nil
 }
-
-var errNoLastSave = errors.New("no save could begin, because a script was running or the data log had failed")

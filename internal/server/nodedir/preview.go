@@ -1,4 +1,4 @@
-package server
+package nodedir
 
 import (
 	"slices"
@@ -12,8 +12,11 @@ import (
 
 // This file reads a node log for the decisions that the server makes before the node starts.
 
-// lastRecord returns the last node record, which is zero if there is none.
-func lastRecord(recovered core.Recovered) membership.Record {
+// anyPort is the port of a node that is never started.
+const anyPort = 1
+
+// LastRecord returns the last node record, which is zero if there is none.
+func LastRecord(recovered core.Recovered) membership.Record {
 	for _, data := range slices.Backward(recovered.Records) {
 		if record, err := core.DecodeRecord(data); err == nil {
 			return record
@@ -23,7 +26,7 @@ func lastRecord(recovered core.Recovered) membership.Record {
 }
 
 // lastConfiguration returns the configuration in the last node record, or nil if there is none.
-func lastConfiguration(recovered core.Recovered) *topology.State { return lastRecord(recovered).State }
+func lastConfiguration(recovered core.Recovered) *topology.State { return LastRecord(recovered).State }
 
 // hasHadDataLog is core.Node.HasHadDataLog. It is true for an unusable log, which the real start
 // reports.
@@ -32,15 +35,15 @@ func hasHadDataLog(recovered core.Recovered) bool {
 	if state == nil {
 		return false
 	}
-	node, err := previewNode(recovered, state.Databases(), nil)
+	node, err := PreviewNode(recovered, state.Databases(), nil)
 	return err != nil || node.HasHadDataLog()
 }
 
-// previewNode starts a node without a driver, to see what its log contains. observer may be nil.
-func previewNode(recovered core.Recovered, databases int, observer core.Observer) (*core.Node, error) {
+// PreviewNode starts a node without a driver, to see what its log contains. observer may be nil.
+func PreviewNode(recovered core.Recovered, databases int, observer core.Observer) (*core.Node, error) {
 	options := core.DefaultOptions()
-	options.Announce = core.Announce{ClientPort: noPort, BusPort: noPort}
-	options.Random = random.New(entropy())
+	options.Announce = core.Announce{ClientPort: anyPort, BusPort: anyPort}
+	options.Random = random.New(1) // nothing that the node draws is used
 	options.Databases = databases
 	options.Observer = observer
 	node, err := core.New(options, recovered)
@@ -51,16 +54,16 @@ func previewNode(recovered core.Recovered, databases int, observer core.Observer
 	return node, nil
 }
 
-// newestConfiguration is lastConfiguration with all raft entries applied, because the log need not
+// NewestConfiguration is lastConfiguration with all raft entries applied, because the log need not
 // say which have committed. hasPeers is set if the node has other members or is joining some. The
 // state is nil if the log is new or unusable, which the real start reports.
-func newestConfiguration(recovered core.Recovered) (state *topology.State, hasPeers bool) {
+func NewestConfiguration(recovered core.Recovered) (state *topology.State, hasPeers bool) {
 	recorded := lastConfiguration(recovered)
 	if recorded == nil {
 		return nil, false
 	}
 	var last lastDecision
-	node, err := previewNode(recovered, recorded.Databases(), &last)
+	node, err := PreviewNode(recovered, recorded.Databases(), &last)
 	if err != nil {
 		return nil, false
 	}
