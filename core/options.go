@@ -207,6 +207,9 @@ type Options struct {
 	// Marks counts the rare paths that the node takes. A node that has it also asserts its
 	// invariants, and panics if one is broken. Optional; simulations and tests set it.
 	Marks *marks.Set
+	// Pool lets nodes that step in the same goroutine share their configurations, which saves time
+	// and memory in a simulation. Optional.
+	Pool *topology.Pool
 	// Statistics is where the node counts its commands, for a driver that reads the counts.
 	// Optional.
 	Statistics *command.Statistics

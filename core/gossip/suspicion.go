@@ -175,6 +175,9 @@ func (m *Machine) startGrace() {
 // Suspects reports whether any member is suspected.
 func (m *Machine) Suspects() bool { return len(m.suspicions.heap) > 0 }
 
+// AllAlive reports whether every other member is Alive.
+func (m *Machine) AllAlive() bool { return !m.Suspects() && len(m.members.absent) == 0 }
+
 // Woken reports to the machine that the node woke at now when it had asked to wake at wanted. The
 // machine's own deadlines can be seconds apart, so without Woken it would miss a pause that falls
 // between two of them.

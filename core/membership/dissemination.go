@@ -223,7 +223,7 @@ func (n *Node) receivePart(from wire.NodeID, chunk topology.Chunk) error {
 // receiveUpdate adopts the configuration that an update produces, if it is newer.
 func (n *Node) receiveUpdate(update []byte) error {
 	base, _ := n.updateBase()
-	state, err := topology.ReadUpdate(base, update)
+	state, err := n.options.Pool.ReadUpdate(base, update)
 	if errors.Is(err, topology.ErrWrongBase) {
 		return nil // the node's configuration has changed since the request
 	}

@@ -11,6 +11,9 @@ import (
 // Memory replays the durable records of a node log and shows what a node restarted from them would
 // know. Checkers use it to compare a node's promises with its disk.
 type Memory struct {
+	// Pool decodes the configurations. It may be nil.
+	Pool *topology.Pool
+
 	// node is the last node record.
 	node []byte
 	// record is its decoded form, or nil until State is called.
@@ -50,7 +53,7 @@ func (m *Memory) State() (*topology.State, error) {
 		return nil, nil
 	}
 	if m.record == nil {
-		record, err := DecodeRecord(m.node)
+		record, err := decodeRecord(m.node, m.Pool)
 		if err != nil {
 			return nil, err
 		}

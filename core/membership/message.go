@@ -150,9 +150,15 @@ func (n *Node) drainGossip() {
 			n.sendDatagram(send.To, wire.KindGossip, send.Payload)
 		}
 	}
+	reacted := false
 	for i := range changes {
-		if changes[i].Kind == gossip.HealthChanged {
-			n.monitor.watchHealth(n.view(), &changes[i])
+		if changes[i].Kind != gossip.HealthChanged {
+			continue
+		}
+		n.monitor.watchHealth(n.view(), &changes[i])
+		// These visit every member, and the view has all of the changes already.
+		if !reacted {
+			reacted = true
 			n.host.ServingChanged()
 			n.conflict.scheduleNotices(n.at.Now, n.view())
 			n.voting.reviewAt = n.at.Now

@@ -53,6 +53,7 @@ type Options struct {
 	SeedPeers        []netip.AddrPort
 	Random           *random.Stream
 	Marks            *marks.Set
+	Pool             *topology.Pool
 	Points           points.Buggify
 	News             bool
 	// Streams is the most bus streams that may be open.
@@ -181,7 +182,7 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	n.updates = updateSource{archive: topology.NewArchive(at.Scale.Of(archiveSize))}
 	n.meetings = meetings{at: at, options: &n.options, settings: n.settings}
 
-	last, records, err := log.load()
+	last, records, err := log.load(options.Pool)
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +260,7 @@ func (n *Node) Check() error {
 		return err
 	}
 	if n.checked != n.state {
-		if err := n.state.Check(); err != nil {
+		if err := n.options.Pool.Check(n.state); err != nil {
 			return err
 		}
 		n.checked = n.state

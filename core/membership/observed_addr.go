@@ -99,11 +99,21 @@ func (o *observedAddrs) prune(view clusterView) {
 
 // closeMoved closes the stale streams of members whose address has changed since before.
 func (t *streamTable) closeMoved(view clusterView, before *topology.State) {
-	nodes := view.state.Nodes()
+	nodes, old := view.state.Nodes(), before.Nodes()
 	for i := range nodes {
-		at, ok := listensAt(&nodes[i])
-		if member, known := before.Node(nodes[i].ID); known && ok && nodes[i].ID != view.self {
-			if was, _ := listensAt(&member); was != at {
+		for len(old) > 0 && old[0].ID != nodes[i].ID && old[0].ID.Compare(nodes[i].ID) < 0 {
+			old = old[1:]
+		}
+		if len(old) == 0 || old[0].ID != nodes[i].ID {
+			continue
+		}
+		member := &old[0]
+		old = old[1:]
+		if member.Host == nodes[i].Host && member.BusPort == nodes[i].BusPort {
+			continue
+		}
+		if at, ok := listensAt(&nodes[i]); ok && member.ID != view.self {
+			if was, _ := listensAt(member); was != at {
 				t.closeStale(member.ID, nodes[i].Boot, at)
 			}
 		}
@@ -160,9 +170,10 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 		return true
 	}
 	_, left := n.recordedAddr() // this node may have moved, and the member may have its old address
-	nodes := n.state.Nodes()
+	nodes, host := n.state.Nodes(), at.Addr().String()
 	for i := range nodes {
-		if nodes[i].BusPort != at.Port() || nodes[i].ID == by || (left && nodes[i].ID == n.self) {
+		otherHost := at.Addr().Is4() && nodes[i].Host != host // only IPv6 has several spellings
+		if otherHost || nodes[i].BusPort != at.Port() || nodes[i].ID == by || (left && nodes[i].ID == n.self) {
 			continue
 		}
 		if _, elsewhere := n.observed.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {

@@ -90,7 +90,7 @@ func FoundingLog(node wire.NodeID, boot uint64, state *topology.State) [][]byte 
 }
 
 // load returns the last node record, or nil for a new log, and the raft records of its cluster.
-func (r Recovered) load() (last *Record, group [][]byte, err error) {
+func (r Recovered) load(pool *topology.Pool) (last *Record, group [][]byte, err error) {
 	newest := -1
 	for i, data := range r.Records {
 		kind, err := recordKind(data)
@@ -107,7 +107,7 @@ func (r Recovered) load() (last *Record, group [][]byte, err error) {
 	case newest < 0:
 		return nil, nil, ErrIdentityLost
 	}
-	record, err := DecodeRecord(r.Records[newest])
+	record, err := decodeRecord(r.Records[newest], pool)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -168,7 +168,9 @@ func appendConsensusRecord(dst []byte, cluster wire.ClusterID, record []byte) []
 
 // DecodeRecord decodes a node record. The log's checksums catch corruption, so an error usually
 // means that the record is of another version or kind.
-func DecodeRecord(data []byte) (Record, error) {
+func DecodeRecord(data []byte) (Record, error) { return decodeRecord(data, nil) }
+
+func decodeRecord(data []byte, pool *topology.Pool) (Record, error) {
 	kind, err := recordKind(data)
 	if err != nil {
 		return Record{}, err
@@ -198,7 +200,7 @@ func DecodeRecord(data []byte) (Record, error) {
 	if err := reader.Finish(); err != nil {
 		return Record{}, fmt.Errorf("membership: log record: %w", err)
 	}
-	state, err := topology.Decode(encoded)
+	state, err := pool.Decode(encoded)
 	if err != nil {
 		return Record{}, fmt.Errorf("membership: configuration in the log: %w", err)
 	}

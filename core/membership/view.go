@@ -19,7 +19,7 @@ func (n *Node) view() clusterView { return clusterView{self: n.self, state: n.st
 
 // health translates the failure detector's view of a member.
 func (v clusterView) health(id wire.NodeID) topology.Health {
-	if v.gossip == nil || id == v.self {
+	if v.gossip == nil || v.gossip.AllAlive() || id == v.self {
 		return topology.Alive
 	}
 	switch v.gossip.Health(id) {

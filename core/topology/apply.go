@@ -54,7 +54,7 @@ func (Batch) apply(*State) (*State, *Refusal) { return nil, &Refusal{Reason: Nes
 // copy returns a shallow copy of s. To change a slice or table in it, replace it with a new one.
 func (s *State) copy() *State {
 	next := *s
-	next.hashed = false
+	next.sections = nil
 	return &next
 }
 

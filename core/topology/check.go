@@ -153,18 +153,18 @@ func (s *State) CheckSuccessor(before *State) error {
 	case s.Generation == before.Generation && s.Version == before.Version && s.Hash() != before.Hash():
 		return broken("version %d.%d has two contents", s.Generation, s.Version)
 	}
-	for i := range before.shards {
-		old := &before.shards[i]
-		shard, ok := s.Shard(old.ID)
+	for old, shard := range pairShards(before, s) {
+		if old == nil || shard == nil {
+			continue
+		}
 		changedInEpoch := shard.Epoch == old.Epoch && (shard.Primary != old.Primary || shard.Revision < old.Revision)
-		if ok && (shard.Epoch < old.Epoch || changedInEpoch) {
+		if shard.Epoch < old.Epoch || changedInEpoch {
 			return broken("shard %v went from %v at epoch %d to %v at epoch %d",
 				old.ID, old.Primary, old.Epoch, shard.Primary, shard.Epoch)
 		}
 	}
-	for i := range before.nodes {
-		old := &before.nodes[i]
-		if node, ok := s.Node(old.ID); ok && node.Boot < old.Boot {
+	for old, node := range pairNodes(before, s) {
+		if old != nil && node != nil && node.Boot < old.Boot {
 			return broken("the boot of node %v fell from %d to %d", old.ID, old.Boot, node.Boot)
 		}
 	}

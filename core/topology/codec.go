@@ -1,8 +1,10 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/internal/slotmap"
 	"github.com/ember-cluster/ember/core/slots"
@@ -89,23 +91,31 @@ const (
 	minTombstoneBytes, maxTombstoneBytes = 20 + 1, 20 + 10
 
 	// MaxStateBytes is the maximum size of an encoded state.
-	MaxStateBytes = 1 + 16 + 8 + 8 + 8 + (int(sectionEnd)+4)*(2+5) + 3*3 + MaxNodes*2 +
+	MaxStateBytes = headerBytes + (int(sectionEnd)+4)*(2+5) + 3*3 + MaxNodes*2 +
 		MaxNodes*(maxNodeBytes+maxMemberBytes) + MaxShards*maxShardBytes + slots.Count*(2+2) +
 		slots.Count*maxOpenSlotBytes + 10 + MaxVoters*2 + MaxSettings*(1+MaxSettingName+2+MaxSettingValue) +
 		MaxJoins*maxJoinBytes + MaxTombstones*maxTombstoneBytes + 4*3 + maxMigrationsBytes + maxRevisionsBytes + maxPlacementsBytes
 )
 
-// smallState is the first capacity of a buffer for an encoding. It suffices for about ten nodes.
-const smallState = 1024
+const (
+	// headerBytes is the size of what precedes the sections.
+	headerBytes = 1 + 16 + 8 + 8 + 8
+	// usualNodeBytes estimates what a node adds to an encoding, for the capacity of buffers.
+	usualNodeBytes = 96
+)
 
 // Append appends the state's encoding, which is canonical.
 func (s *State) Append(dst []byte) []byte {
+	dst = slices.Grow(dst, headerBytes+cmp.Or(len(s.sections), (2+len(s.nodes))*usualNodeBytes))
 	dst = append(dst, stateFormat)
 	dst = append(dst, s.Cluster[:]...)
 	dst = wire.AppendUint64(dst, s.Generation)
 	dst = wire.AppendUint64(dst, s.Version)
 	dst = wire.AppendUint64(dst, s.epoch)
-	body := make([]byte, 0, smallState)
+	if s.sections != nil {
+		return append(dst, s.sections...)
+	}
+	body := make([]byte, 0, (2+len(s.nodes))*usualNodeBytes/2)
 	for number := sectionNodes; number <= sectionLevel; number++ {
 		if s.omits(number) {
 			continue

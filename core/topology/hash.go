@@ -6,11 +6,12 @@ import "hash/fnv"
 // and version must have the same hash. The first call takes time proportional to the state's size;
 // the result is cached.
 func (s *State) Hash() uint64 {
-	if !s.hashed {
+	if s.sections == nil {
+		encoding := s.Append(nil)
 		h := fnv.New64a()
-		_, _ = h.Write(s.Append(make([]byte, 0, smallState))) // writing to a hash never fails
+		_, _ = h.Write(encoding) // writing to a hash never fails
 		s.hash = h.Sum64()
-		s.hashed = true
+		s.sections = encoding[headerBytes:]
 	}
 	return s.hash
 }

@@ -73,9 +73,10 @@ type State struct {
 	runsOf *[slots.Count]uint16
 	// owned holds the number of slots of each shard.
 	owned []uint16
-	// hash caches the result of Hash if hashed is set.
-	hash   uint64
-	hashed bool
+	// sections is nil until Hash has encoded the state. It then holds the encoding after the header,
+	// which a node also needs for its log and for its peers, and hash holds the result.
+	sections []byte
+	hash     uint64
 }
 
 // Nodes returns the members of the cluster, sorted by ID.

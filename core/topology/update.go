@@ -82,11 +82,11 @@ func (a *Archive) AppendUpdate(dst []byte, has Stamp, s *State) []byte {
 	if i >= 0 && a.kept[i].state.Cluster == s.Cluster && a.kept[i].state.format == s.format {
 		dst = s.appendDelta(dst, a.kept[i].state)
 	}
-	whole := s.Append([]byte{updateFull})
-	if length := len(dst) - start; length > 0 && length < len(whole) {
+	// appendDelta has hashed s, so its sections are encoded.
+	if length := len(dst) - start; length > 0 && length < 1+headerBytes+len(s.sections) {
 		return dst
 	}
-	return append(dst[:start], whole...)
+	return s.Append(append(dst[:start], updateFull))
 }
 
 func (s *State) appendDelta(dst []byte, base *State) []byte {
@@ -124,20 +124,18 @@ func (s *State) appendDelta(dst []byte, base *State) []byte {
 
 func (s *State) appendNodeDelta(dst []byte, base *State) []byte {
 	var removed []NodeID
-	for i := range base.nodes {
-		if _, ok := s.nodeIndex(base.nodes[i].ID); !ok {
-			removed = append(removed, base.nodes[i].ID)
+	var changed []Node
+	for before, now := range pairNodes(base, s) {
+		switch {
+		case now == nil:
+			removed = append(removed, before.ID)
+		case before == nil || *before != *now:
+			changed = append(changed, *now)
 		}
 	}
 	dst = wire.AppendUvarint(dst, uint64(len(removed)))
 	for _, id := range removed {
 		dst = append(dst, id[:]...)
-	}
-	var changed []Node
-	for i := range s.nodes {
-		if before, ok := base.Node(s.nodes[i].ID); !ok || before != s.nodes[i] {
-			changed = append(changed, s.nodes[i])
-		}
 	}
 	dst = wire.AppendUvarint(dst, uint64(len(changed)))
 	for i := range changed {
@@ -149,22 +147,18 @@ func (s *State) appendNodeDelta(dst []byte, base *State) []byte {
 
 func (s *State) appendShardDelta(dst []byte, base *State) []byte {
 	var removed []ShardID
-	for i := range base.shards {
-		if _, ok := s.shardIndex(base.shards[i].ID); !ok {
-			removed = append(removed, base.shards[i].ID)
+	var changed []Shard
+	for before, now := range pairShards(base, s) {
+		switch {
+		case now == nil:
+			removed = append(removed, before.ID)
+		case before == nil || now.differs(before):
+			changed = append(changed, *now)
 		}
 	}
 	dst = wire.AppendUvarint(dst, uint64(len(removed)))
 	for _, id := range removed {
 		dst = append(dst, id[:]...)
-	}
-	var changed []Shard
-	for i := range s.shards {
-		shard := &s.shards[i]
-		before, ok := base.Shard(shard.ID)
-		if !ok || shard.differs(&before) {
-			changed = append(changed, *shard)
-		}
 	}
 	dst = wire.AppendUvarint(dst, uint64(len(changed)))
 	for i := range changed {
