@@ -47,6 +47,7 @@ func (c *Checks) misplacement(e *expectation.Goal) string {
 		}
 		p.live[id] = n
 	}
+	p.spares = p.findSpares()
 	if problem := p.voters(); problem != "" || p.policy.Members == 0 {
 		return problem
 	}
@@ -77,6 +78,7 @@ type healedPlacement struct {
 	state  *topology.State
 	policy topology.Policy
 	live   map[topology.NodeID]*facts.Node
+	spares []topology.NodeID
 }
 
 func (p *healedPlacement) liveOf(ids []topology.NodeID) []topology.NodeID {
@@ -117,8 +119,8 @@ func (p *healedPlacement) drains() string {
 // fewestCopies returns how many in-sync members a primary's settings require.
 func fewestCopies(n *facts.Node) int { return int(max(n.Settings.MinInSync, n.Settings.MinReplicas+1)) }
 
-// spares returns the healthy nodes that no shard with slots has, and that self-repair may use.
-func (p *healedPlacement) spares() (ids []topology.NodeID) {
+// findSpares returns the healthy nodes that no shard with slots has, and that self-repair may use.
+func (p *healedPlacement) findSpares() (ids []topology.NodeID) {
 	for _, shard := range p.state.Shards() {
 		if !p.state.HasCopies(shard.ID) && (len(shard.Members) == 1 || p.policy.Shards > 0) {
 			ids = append(ids, p.stayingOf(shard.Members)...)
@@ -160,7 +162,7 @@ func (p *healedPlacement) replicas(shard *topology.Shard, primary *facts.Node) s
 		return ""
 	}
 	domains := facts.DomainsOf(p.state, live)
-	for _, spare := range p.spares() {
+	for _, spare := range p.spares {
 		node, _ := p.state.Node(spare)
 		if len(live) < want || (len(domains) < want && !slices.Contains(domains, node.Domain())) {
 			return fmt.Sprintf("sees shard %v with %d of %d members, in %v, although %s is a spare",
@@ -185,10 +187,12 @@ func (p *healedPlacement) slots() string {
 		}
 		shares = append(shares, p.state.SlotsOf(shard.ID).Len())
 	}
-	uneven := !p.state.ManualSlots() && 50*(slices.Max(shares)-slices.Min(shares)) > slots.Count/len(shares)
-	if len(shares) > p.policy.Shards || (len(shares) < p.policy.Shards && len(p.spares()) >= p.policy.Members) || uneven {
+	// Few numbers of shards divide the slots, so a difference of one slot is even, however small the shares.
+	tolerated := max(1, slots.Count/len(shares)/50)
+	uneven := !p.state.ManualSlots() && slices.Max(shares)-slices.Min(shares) > tolerated
+	if len(shares) > p.policy.Shards || (len(shares) < p.policy.Shards && len(p.spares) >= p.policy.Members) || uneven {
 		return fmt.Sprintf("sees shards with %v slots and %d spares, but the cluster asks for %d shards of %d",
-			shares, len(p.spares()), p.policy.Shards, p.policy.Members)
+			shares, len(p.spares), p.policy.Shards, p.policy.Members)
 	}
 	return ""
 }
