@@ -43,8 +43,10 @@ type Cluster struct {
 	probe *drill.Probe
 	meter *service.Meter
 	// heldFor is how long the prober has delayed the heal.
-	heldFor  time.Duration
-	features features
+	heldFor time.Duration
+	// progressAt is when Config.Progress is due.
+	progressAt time.Duration
+	features   features
 
 	// Customize, if not nil, changes the options of each node when it boots. The checks know only
 	// what Config says, so it needs Config.Unchecked.

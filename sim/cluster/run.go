@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -99,10 +98,16 @@ func (c *Cluster) chaos() {
 		c.Config.Chaos = c.env.Chaos
 	}
 	for c.World.Now() < c.env.Chaos && !c.World.Ended() {
-		if c.Config.Progress != nil {
-			c.Config.Progress(c.World.Now())
-		}
+		c.reportProgress()
 		c.World.Run(min(c.World.Now()+time.Second, c.env.Chaos))
+	}
+}
+
+// reportProgress calls Config.Progress, at most once in a second of virtual time.
+func (c *Cluster) reportProgress() {
+	if now := c.World.Now(); c.Config.Progress != nil && now >= c.progressAt {
+		c.progressAt = now.Truncate(time.Second) + time.Second
+		c.Config.Progress(now)
 	}
 }
 
@@ -167,17 +172,9 @@ func (c *Cluster) idle() bool { return c.clients.Idle() && c.operators.Idle() }
 
 // converged reports whether the cluster is idle and meets the expectation.
 func (c *Cluster) converged() bool {
-	c.facts.PartlyHealed = c.facts.PartlyHealed || slices.ContainsFunc(c.facts.Nodes, c.env.Goals.NeedsTakeover)
-	if !c.idle() {
-		return false
-	}
-	e := c.env.Goals.Goal()
-	for i := range c.facts.Nodes {
-		if c.liveness.WhyNotConverged(e, i) != "" {
-			return false
-		}
-	}
-	return true
+	c.reportProgress()
+	c.facts.PartlyHealed = c.facts.PartlyHealed || c.liveness.AnyNeedsTakeover()
+	return c.idle() && c.liveness.Converged()
 }
 
 // describeStall returns the check and the detail to report for a stall.

@@ -58,6 +58,7 @@ func (c *Cluster) quiesce() {
 	limit := from + expectation.RestTime
 	awaitedAt := from
 	atRest := func() bool {
+		c.reportProgress()
 		if c.World.Now() > limit-voterChangeTime && c.liveness.AwaitsVoters() {
 			awaitedAt = c.World.Now()
 		}

@@ -175,12 +175,12 @@ type Oracle struct {
 	// faults are in the order of their beginnings.
 	faults []sim.Fault
 	counts [checks]Count
-	// polled has the nodes about which each check has called Poll.
-	polled [checks][]polledNode
+	// polled has a case for each node about which a check has called Poll: the first reason that has
+	// excused it, or "".
+	polled [checks][]string
+	// polledAt has the index of each node in polled. It is never iterated.
+	polledAt [checks]map[string]int
 }
-
-// polledNode is one case of a polled check, with the first reason that has excused it.
-type polledNode struct{ node, reason string }
 
 // New returns the oracle of a run.
 func New(setup Setup) *Oracle {
@@ -213,14 +213,18 @@ func (o *Oracle) Excuses(check Check, c Case) bool {
 // Poll is Excuses for a check that asks again after each event. All its questions about one node,
 // or about the whole cluster, count as one case, which is excused if any answer was.
 func (o *Oracle) Poll(check Check, c Case) bool {
-	at := slices.IndexFunc(o.polled[check], func(p polledNode) bool { return p.node == c.Node })
-	if at < 0 {
+	at, known := o.polledAt[check][c.Node]
+	if !known {
+		if o.polledAt[check] == nil {
+			o.polledAt[check] = map[string]int{}
+		}
 		at = len(o.polled[check])
-		o.polled[check] = append(o.polled[check], polledNode{node: c.Node})
+		o.polledAt[check][c.Node] = at
+		o.polled[check] = append(o.polled[check], "")
 	}
 	reason := o.reason(check, &c)
-	if p := &o.polled[check][at]; p.reason == "" {
-		p.reason = reason
+	if o.polled[check][at] == "" {
+		o.polled[check][at] = reason
 	}
 	return reason != ""
 }
@@ -288,8 +292,8 @@ func (count *Count) add(reason string) {
 func (o *Oracle) Counts() (counts []Count) {
 	for check, count := range o.counts {
 		count.Excused = slices.Clone(count.Excused)
-		for _, p := range o.polled[check] {
-			count.add(p.reason)
+		for _, reason := range o.polled[check] {
+			count.add(reason)
 		}
 		if count.Judged > 0 || len(count.Excused) > 0 {
 			count.Check = excusable[check].name

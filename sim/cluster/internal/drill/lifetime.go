@@ -140,7 +140,7 @@ func (r *Runner) replace(s *lifetimeStep) {
 		renames = false
 	}
 	if renames {
-		placement.Name = layout.MaxHosts + len(r.Facts.Plan.Faults) + 1 // each replacement adds a fault
+		placement.Name = max(layout.MaxHosts, len(r.Planned)) + len(r.Facts.Plan.Faults) + 1 // each replacement adds a fault
 	}
 	back := r.Now() + s.length
 	r.wipe(index, s.length)

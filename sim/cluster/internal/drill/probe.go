@@ -42,15 +42,20 @@ type Probe struct {
 	// next is when the next writes are due, by the host's clock.
 	next        time.Duration
 	connections []*probeConnection
-	// targets is never iterated.
-	targets map[topology.ShardID]*target
+	// byStream has the same connections, and byAddress has them in the same order. None of the maps
+	// is iterated.
+	byStream  map[transport.StreamID]*probeConnection
+	byAddress map[transport.Address][]*probeConnection
+	targets   map[topology.ShardID]*target
 }
 
 // target is what the probe remembers of a shard.
 type target struct {
-	// key is in a slot that the shard has in state, or is empty if all its slots are migrating.
-	key   string
-	state *topology.State
+	// key is in one of the stable slots, which the shard has in state and which are not migrating.
+	// It is empty if there are none.
+	key    string
+	stable slots.Set
+	state  *topology.State
 	// servedAt is the time of the latest acknowledgement.
 	servedAt time.Duration
 }
@@ -65,7 +70,10 @@ type probeConnection struct {
 
 // NewProbe adds the probe's host to the world.
 func NewProbe(e *env.Env, interval time.Duration) *Probe {
-	p := &Probe{env: e, interval: interval, targets: map[topology.ShardID]*target{}}
+	p := &Probe{
+		env: e, interval: interval, targets: map[topology.ShardID]*target{},
+		byStream: map[transport.StreamID]*probeConnection{}, byAddress: map[transport.Address][]*probeConnection{},
+	}
 	boot := func(h *sim.Host) sim.Process {
 		p.bus = h.Listen(1)
 		return p
@@ -83,13 +91,12 @@ func (p *Probe) Handle(e sim.Event) {
 		p.writeAll()
 		return
 	}
-	at := slices.IndexFunc(p.connections, func(c *probeConnection) bool { return c.Stream == e.Stream })
-	switch {
-	case at < 0:
+	switch c := p.byStream[e.Stream]; {
+	case c == nil:
 	case e.Kind == sim.EventStreamData:
-		p.receive(p.connections[at], e.Data)
+		p.receive(c, e.Data)
 	case e.Kind == sim.EventStreamClosed:
-		p.drop(p.connections[at])
+		p.drop(c)
 	}
 }
 
@@ -104,7 +111,7 @@ func (p *Probe) writeAll() {
 		state := p.env.NewestState()
 		for _, shard := range state.Shards() {
 			t := p.targetOf(state, shard.ID)
-			primary := slices.Index(p.env.IDs, shard.Primary)
+			primary := p.env.Facts.IndexOf(shard.Primary)
 			if t.key != "" && primary >= 0 && t.servedAt < p.env.Chaos {
 				p.write(t, layout.Route(p.env.Addresses[primary]))
 				goesOn = true
@@ -125,23 +132,35 @@ func (p *Probe) targetOf(state *topology.State, shard topology.ShardID) *target 
 	}
 	if t.state != state {
 		t.state = state
-		t.key = probeKey(state, shard)
+		if stable := stableSlots(state, shard); stable != t.stable {
+			t.stable = stable
+			t.key = keyIn(&stable)
+		}
 	}
 	return t
 }
 
 func (p *Probe) write(t *target, to transport.Address) {
-	at := slices.IndexFunc(p.connections, func(c *probeConnection) bool { return c.to == to && c.target == nil })
-	if at < 0 {
-		at = len(p.connections)
-		p.connections = append(p.connections, &probeConnection{to: to})
-		p.connections[at].Open(p.bus, to)
-	}
-	c := p.connections[at]
+	c := p.idleConnection(to)
 	c.target = t
 	c.write = len(p.Writes)
 	p.Writes = append(p.Writes, facts.Write{Slot: slots.Of([]byte(t.key)), Call: p.env.Now()})
 	c.Send(resp.AppendCommand(nil, "SET", t.key, "1"))
+}
+
+// idleConnection returns the oldest connection to an address on which nothing waits, or a new one.
+func (p *Probe) idleConnection(to transport.Address) *probeConnection {
+	for _, c := range p.byAddress[to] {
+		if c.target == nil {
+			return c
+		}
+	}
+	c := &probeConnection{to: to}
+	c.Open(p.bus, to)
+	p.connections = append(p.connections, c)
+	p.byAddress[to] = append(p.byAddress[to], c)
+	p.byStream[c.Stream] = c
+	return c
 }
 
 func (p *Probe) receive(c *probeConnection, data []byte) {
@@ -180,23 +199,35 @@ func (p *Probe) drop(c *probeConnection) {
 	if c.target != nil {
 		p.finish(c, false)
 	}
-	p.connections = slices.DeleteFunc(p.connections, func(other *probeConnection) bool { return other == c })
+	isDropped := func(other *probeConnection) bool { return other == c }
+	p.connections = slices.DeleteFunc(p.connections, isDropped)
+	p.byAddress[c.to] = slices.DeleteFunc(p.byAddress[c.to], isDropped)
+	delete(p.byStream, c.Stream)
 }
 
-// probeKey returns a key in a slot of a shard that is not migrating, or "".
-func probeKey(state *topology.State, shard topology.ShardID) string {
+// stableSlots returns the slots of a shard that are not migrating.
+func stableSlots(state *topology.State, shard topology.ShardID) slots.Set {
 	stable := state.SlotsOf(shard)
 	for _, migration := range state.Migrations() {
-		stable = stable.Subtract(migration.Slots)
+		if migration.Source == shard || migration.Target == shard {
+			stable = stable.Subtract(migration.Slots)
+		}
 	}
 	for _, open := range state.OpenSlots() {
 		stable.Remove(open.Slot)
 	}
+	return stable
+}
+
+// keyIn returns a key in one of some slots, or "" if there are none.
+func keyIn(set *slots.Set) string {
+	if set.Empty() {
+		return ""
+	}
 	key := append(make([]byte, 0, 16), "probe"...)
-	for i := int64(0); !stable.Empty(); i++ {
-		if numbered := strconv.AppendInt(key, i, 10); stable.Contains(slots.Of(numbered)) {
+	for i := int64(0); ; i++ {
+		if numbered := strconv.AppendInt(key, i, 10); set.Contains(slots.Of(numbered)) {
 			return string(numbered)
 		}
 	}
-	return ""
 }

@@ -127,7 +127,7 @@ func (r *Runner) awaitService(shard topology.ShardID, since time.Duration) spec.
 // probe sends a write to a shard's primary, unless the shard may be down.
 func (r *Runner) probe(id topology.ShardID) (served bool, excuse spec.Condition, reply string) {
 	state := r.NewestState()
-	key := probeKey(state, id)
+	key := keyIn(new(stableSlots(state, id)))
 	if key == "" {
 		return false, spec.Migrating, ""
 	}

@@ -23,6 +23,14 @@ type Tracker struct {
 	*facts.Run
 	// expected caches the result of Goal.
 	expected *Goal
+	// steady is valid if only a change that Run.Changes counts, or the end of one boot, can outdate
+	// expected. That is the usual case, and saves a visit to every node after each event.
+	steady struct {
+		valid   bool
+		changes int
+		// source is the boot whose configuration is expected.State, or nil.
+		source *facts.Node
+	}
 }
 
 // Invalidate makes the next call of Goal derive it again, because the members have changed.
@@ -50,10 +58,41 @@ type Goal struct {
 // Goal returns the current goal. It is cached, because it is called often and rarely
 // changes.
 func (t *Tracker) Goal() *Goal {
+	s := &t.steady
+	unchanged := s.valid && s.changes == t.Changes && !t.PartlyHealed && (s.source == nil || s.source.IsUp())
+	if t.expected != nil && unchanged {
+		return t.expected
+	}
 	if t.expected == nil || !t.expected.holds(t) {
 		t.expected = t.newGoal()
 	}
+	s.changes = t.Changes
+	s.source, s.valid = t.expected.steadySource(t)
 	return t.expected
+}
+
+// steadySource returns the first boot that has the goal's configuration. It returns false if the
+// goal also depends on the time or on the state of a log.
+func (e *Goal) steadySource(t *Tracker) (source *facts.Node, steady bool) {
+	if t.PartlyHealed || e.State == nil {
+		return nil, false
+	}
+	for i, n := range t.Nodes {
+		mayBeGone := t.StartErrors[i] != nil || (n != nil && n.ID() != t.IDs[i])
+		if mayBeGone || (e.Together[i] && t.hasYetToJoin(i, e.State)) {
+			return nil, false
+		}
+		if !n.IsUp() || !t.Healed(i) || t.Leaving[i] {
+			continue
+		}
+		if n.State().Cluster != e.State.Cluster {
+			return nil, false
+		}
+		if source == nil && n.State() == e.State {
+			source = n
+		}
+	}
+	return source, true
 }
 
 func (e *Goal) holds(t *Tracker) bool {
@@ -65,12 +104,13 @@ func (e *Goal) holds(t *Tracker) bool {
 			return false
 		}
 	}
+	hasQuorum := t.PartlyHealed && t.HasQuorum(e)
 	for i, expected := range e.Nodes {
 		if expected != (t.Healed(i) && !t.Gone(i)) {
 			return false
 		}
 		if t.PartlyHealed && e.Together[i] && e.State != nil {
-			if shard, _ := e.State.ShardOf(t.IDs[i]); e.Stuck[i] == t.CanServe(e, shard) {
+			if shard, _ := e.State.ShardOf(t.IDs[i]); e.Stuck[i] == t.canServe(e, shard, hasQuorum) {
 				return false
 			}
 		}
@@ -87,12 +127,14 @@ func (t *Tracker) newGoal() *Goal {
 		e.Nodes[i] = t.Healed(i) && !t.Gone(i)
 		e.Together[i] = e.Nodes[i] && !t.Leaving[i] && !t.leftOut(i, e.State)
 	}
+	allHealed := t.allHealed()
+	hasQuorum := !allHealed && t.HasQuorum(e)
 	for i := range t.Nodes {
 		if !e.Together[i] || e.State == nil {
 			continue
 		}
 		shard, _ := e.State.ShardOf(t.IDs[i])
-		e.Stuck[i] = !t.CanServe(e, shard)
+		e.Stuck[i] = !allHealed && !t.canServe(e, shard, hasQuorum)
 		if !e.Stuck[i] {
 			e.Served = e.Served.Union(e.State.SlotsOf(shard.ID))
 		}
@@ -113,11 +155,17 @@ func (t *Tracker) newGoal() *Goal {
 // Without a quorum the configuration cannot change. No member may then be missing, have restarted,
 // or wait for the outcome of its proposal to take over.
 func (t *Tracker) CanServe(e *Goal, shard topology.Shard) bool {
-	if !t.PartlyHealed && !slices.ContainsFunc(t.Members, func(n facts.Member) bool { return n.Unhealed }) {
-		return true
-	}
+	return t.allHealed() || t.canServe(e, shard, t.HasQuorum(e))
+}
+
+func (t *Tracker) allHealed() bool {
+	return !t.PartlyHealed && !slices.ContainsFunc(t.Members, func(n facts.Member) bool { return n.Unhealed })
+}
+
+// canServe is CanServe for a run in which some node is not healed.
+func (t *Tracker) canServe(e *Goal, shard topology.Shard, hasQuorum bool) bool {
 	missing := func(id topology.NodeID) bool {
-		i := slices.Index(t.IDs, id)
+		i := t.IndexOf(id)
 		return i < 0 || !e.Together[i]
 	}
 	unchanged := func(id topology.NodeID) bool {
@@ -140,7 +188,7 @@ func (t *Tracker) CanServe(e *Goal, shard topology.Shard) bool {
 			return false
 		}
 	}
-	if t.HasQuorum(e) {
+	if hasQuorum {
 		return !slices.ContainsFunc(shard.InSync, missing) ||
 			slices.ContainsFunc(shard.InSync, func(id topology.NodeID) bool {
 				return unchanged(id) && (!missing(shard.Primary) || t.Running(id).MayTakeOver())
@@ -184,11 +232,16 @@ func mayHaveLog(n *facts.Node) bool {
 // leftOut reports whether a new node is excused from joining, because its log has failed, it was
 // never told to join, or the node that it was told to meet has left the cluster.
 func (t *Tracker) leftOut(index int, state *topology.State) bool {
+	return t.hasYetToJoin(index, state) && (t.LogFailed(index) || t.Abandoned[index] || t.joinedFormerMember(index, state))
+}
+
+// hasYetToJoin reports whether a node has begun outside the cluster, and is not a member.
+func (t *Tracker) hasYetToJoin(index int, state *topology.State) bool {
 	if !t.Members[index].Empty || state == nil {
 		return false
 	}
 	_, member := state.Node(t.IDs[index])
-	return !member && (t.LogFailed(index) || t.Abandoned[index] || t.joinedFormerMember(index, state))
+	return !member
 }
 
 // joinedFormerMember reports whether a node has formed a separate cluster with a node that was
@@ -233,7 +286,7 @@ func (t *Tracker) Gone(index int) bool {
 
 // IsGone is like Gone, but takes a node's ID.
 func (t *Tracker) IsGone(id topology.NodeID) bool {
-	index := slices.Index(t.IDs, id)
+	index := t.IndexOf(id)
 	return index >= 0 && t.Gone(index)
 }
 
@@ -269,7 +322,7 @@ func (t *Tracker) StuckOpen(slot slots.Slot) bool {
 		return false
 	}
 	shard, _ := e.State.Shard(open.Target)
-	target := slices.Index(t.IDs, shard.Primary)
+	target := t.IndexOf(shard.Primary)
 	present := target >= 0 && e.Together[target]
 	if !t.CanServe(e, shard) || (!present && len(shard.Members) == 1) {
 		return true
@@ -288,7 +341,7 @@ func (t *Tracker) AnyStuckOpen() bool {
 // HasQuorum reports whether a quorum of the raft voters is healthy.
 func (t *Tracker) HasQuorum(e *Goal) bool {
 	well := func(voter topology.NodeID) bool {
-		j := slices.Index(t.IDs, voter)
+		j := t.IndexOf(voter)
 		return j >= 0 && e.Nodes[j] && !t.LogFailed(j) && !t.mayAbstain(e, j)
 	}
 	// A voter that has learned of its removal no longer votes, even if the others still count it.

@@ -26,6 +26,9 @@ func (n *Node) BeginStep(step *Step) {
 
 // Returned emits StepReturns.
 func (n *Node) Returned(step *Step) {
+	if n.cache.state != n.State() || n.cache.id != n.ID() {
+		n.Run.Changes++
+	}
 	n.cache = viewCache{
 		valid: true, loading: n.Loading(), suspended: n.ScriptSuspended(), registered: n.BootRegistered(),
 		id: n.ID(), state: n.State(), space: n.Space(), repl: n.Replication(), term: n.PrimaryTerm(),

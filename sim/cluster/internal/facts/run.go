@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -64,6 +65,11 @@ type Run struct {
 	// Announced returns the address at which others reach a node, and whether the node must learn
 	// it from them.
 	Announced func(index int) (address netip.Addr, learned bool)
+	// Changes counts the boots, the failed starts, and the steps that have changed a node's
+	// configuration or ID.
+	Changes int
+	// indexes has the earlier results of IndexOf, by the first bytes of the ID. They may be outdated.
+	indexes map[uint64]int
 	// instant is the last result of Instant.
 	instant time.Duration
 	// committed has the newest configuration that each raft group has committed.
@@ -241,7 +247,14 @@ func (r *Run) Failf(check, format string, args ...any) {
 // Add makes a boot the latest of its node.
 func (r *Run) Add(n *Node) {
 	r.Nodes[n.Index] = n
+	r.Changes++
 	r.Booted.Emit(n)
+}
+
+// SetStartError records why a node's start has failed, or with nil that it has not.
+func (r *Run) SetStartError(index int, err error) {
+	r.StartErrors[index] = err
+	r.Changes++
 }
 
 // Started iterates over the latest boots, including those that have ended.
@@ -264,12 +277,26 @@ func (r *Run) Up(yield func(*Node) bool) {
 
 // Latest returns the latest boot of the node with an ID, even if it has ended, or nil.
 func (r *Run) Latest(id topology.NodeID) *Node {
-	for i := range r.IDs {
-		if r.IDs[i][0] == id[0] && r.IDs[i] == id { // the first byte saves most calls of memequal
-			return r.Nodes[i]
-		}
+	if i := r.IndexOf(id); i >= 0 {
+		return r.Nodes[i]
 	}
 	return nil
+}
+
+// IndexOf returns the index of the node with an ID, or -1.
+func (r *Run) IndexOf(id topology.NodeID) int {
+	prefix := binary.BigEndian.Uint64(id[:])
+	if i, found := r.indexes[prefix]; found && r.IDs[i] == id {
+		return i
+	}
+	i := slices.Index(r.IDs, id)
+	if i >= 0 && !id.IsZero() {
+		if r.indexes == nil {
+			r.indexes = map[uint64]int{}
+		}
+		r.indexes[prefix] = i
+	}
+	return i
 }
 
 // Running returns the node with an ID, or nil if it is down.
@@ -282,7 +309,7 @@ func (r *Run) Running(id topology.NodeID) *Node {
 
 // NameOf returns the name of the host of the node with an ID.
 func (r *Run) NameOf(id topology.NodeID) string {
-	if i := slices.Index(r.IDs, id); i >= 0 {
+	if i := r.IndexOf(id); i >= 0 {
 		return r.Hosts[i].Name()
 	}
 	return id.String()

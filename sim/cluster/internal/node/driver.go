@@ -145,7 +145,7 @@ func (g *Group) bootNode(index int) sim.Program {
 		if g.settings.Sealed {
 			d.sealPort()
 		}
-		g.env.Facts.StartErrors[index] = d.open()
+		g.env.Facts.SetStartError(index, d.open())
 		if err := g.env.Facts.StartErrors[index]; err != nil {
 			h.Crash(err.Error())
 			return d
@@ -205,6 +205,7 @@ func (d *driver) open() error {
 	}
 	options.Random = random.New(d.host.Moments("node").At(d.env.Now()).Uint64())
 	options.News = true
+	options.Pool = &d.group.configurations
 	options.Reconfigure = d.configureData
 	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
 	options.ReadLog = d.readLog

@@ -63,6 +63,9 @@ type Hooks struct {
 
 // Group is the nodes of a run. Its slices are indexed by node.
 type Group struct {
+	// configurations has those that any node has decoded.
+	configurations topology.Pool
+
 	// Milestones are the failovers and migrations so far. An unchecked run has none.
 	Milestones *report.Milestones
 

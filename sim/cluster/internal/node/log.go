@@ -46,6 +46,7 @@ func (d *driver) reopenNodeLog() (last uint64, err error) {
 
 // openLog opens the node log on the host's disk, and also returns what its records hold.
 func (d *driver) openLog() (recovered core.Recovered, memory core.Memory, log *storage.Log, err error) {
+	memory.Pool = &d.group.configurations
 	salt := d.host.Moments("log").At(d.env.Now()).Uint64()
 	d.nodeLog.disk = &slowDisk{Directory: d.host.Disk()}
 	recovered, log, err = recoverLog(d.nodeLog.disk, d.storage.Segment, salt)

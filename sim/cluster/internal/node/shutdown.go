@@ -13,7 +13,7 @@ import (
 func (d *driver) stop(reason error) {
 	switch {
 	case reason != nil && !errors.Is(reason, core.ErrBootReused):
-		d.env.Facts.StartErrors[d.index] = facts.BadDataError{Reason: reason}
+		d.env.Facts.SetStartError(d.index, facts.BadDataError{Reason: reason})
 		d.host.Crash(reason.Error())
 	case !d.stopping:
 		d.stopping = true

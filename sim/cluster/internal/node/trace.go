@@ -1,11 +1,13 @@
 package node
 
 import (
+	"encoding/hex"
 	"strings"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // This file adds to the text trace what happens inside a node's step. The pages leave it out,
@@ -42,11 +44,21 @@ func (d *driver) traceLog(event *core.LogEvent) {
 	if !d.host.Tracing() {
 		return
 	}
-	line := event.String()
-	for i, id := range d.env.IDs {
-		if !id.IsZero() {
-			line = strings.ReplaceAll(line, id.String(), d.env.Hosts[i].Name())
+	d.host.Tracef("log: %s %s", event.Event.Level(), d.nameNodes(event.String()))
+}
+
+// nameNodes replaces the IDs of the run's nodes in a text by the names of their hosts.
+func (d *driver) nameNodes(text string) string {
+	var id topology.NodeID
+	isNotHex := func(r rune) bool { return (r < '0' || r > '9') && (r < 'a' || r > 'f') }
+	for word := range strings.FieldsFuncSeq(text, isNotHex) {
+		if len(word) != hex.EncodedLen(len(id)) {
+			continue
+		}
+		_, _ = hex.Decode(id[:], []byte(word)) // it has only hexadecimal digits
+		if i := d.env.Facts.IndexOf(id); i >= 0 && !id.IsZero() {
+			text = strings.ReplaceAll(text, word, d.env.Hosts[i].Name())
 		}
 	}
-	d.host.Tracef("log: %s %s", event.Event.Level(), line)
+	return text
 }

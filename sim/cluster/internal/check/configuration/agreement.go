@@ -96,7 +96,11 @@ func watchRaft(run *facts.Run) {
 			}
 			n.Report("consensus", raft.Check())
 			n.Report("consensus", ids.check(group, raft.ID()))
-			n.Report("consensus", groups[group].Observe(raft, witnesses(run, group)))
+			var up []*consensus.Machine
+			if raft.Role() == consensus.Leader { // only its commits are compared with the disks
+				up = witnesses(run, group)
+			}
+			n.Report("consensus", groups[group].Observe(raft, up))
 		})
 	})
 }

@@ -27,12 +27,28 @@ type Checks struct {
 	// busy is the index of the node that AtRest has last found to have work, and work is that work.
 	busy int
 	work string
+	// lagging is the index of the node that Converged has last found wanting, and peer that of the
+	// node about which one was last wrong.
+	lagging, peer int
+	// incomplete has the boots that have been a primary with only part of a full sync.
+	incomplete []*facts.Node
 }
 
 // New returns the checks of a run.
 func New(goals *expectation.Tracker) *Checks {
-	return &Checks{Tracker: goals}
+	c := &Checks{Tracker: goals}
+	goals.Booted.Subscribe(func(n *facts.Node) {
+		n.StepReturns.Subscribe(func(*facts.Step) {
+			if n.PrimaryTerm() > 0 && n.Replication().Incomplete() && !slices.Contains(c.incomplete, n) {
+				c.incomplete = append(c.incomplete, n)
+			}
+		})
+	})
+	return c
 }
+
+// AnyNeedsTakeover reports whether NeedsTakeover holds for some node.
+func (c *Checks) AnyNeedsTakeover() bool { return slices.ContainsFunc(c.incomplete, c.NeedsTakeover) }
 
 // excuses reports whether a check must let the cluster pass under a condition, which may be 0.
 func (c *Checks) excuses(check spec.Check, under spec.Condition) bool {
@@ -49,6 +65,24 @@ func (c *Checks) excusesNode(check spec.Check, index int, under spec.Condition) 
 // noQuorum returns the condition under which the configuration cannot change, if it holds.
 func (c *Checks) noQuorum(e *expectation.Goal) spec.Condition {
 	return spec.NoMajority.If(!c.HasQuorum(e))
+}
+
+// Converged reports whether WhyNotConverged finds nothing. A run asks after each event, so it
+// begins with the reason that it found last, which probably still holds.
+func (c *Checks) Converged() bool {
+	e := c.Goal()
+	if n, peer := c.Nodes[c.lagging], c.Nodes[c.peer]; e.Together[c.lagging] && e.Together[c.peer] && n.IsUp() && peer.IsUp() {
+		if n.State().Stamp() != peer.State().Stamp() || n.Health(c.IDs[c.peer]) != topology.Alive {
+			return false
+		}
+	}
+	for range c.Nodes {
+		if c.WhyNotConverged(e, c.lagging) != "" {
+			return false
+		}
+		c.lagging = (c.lagging + 1) % len(c.Nodes)
+	}
+	return true
 }
 
 // WhyNotConverged describes how a node falls short of the expectation, or returns "".
@@ -77,6 +111,7 @@ func (c *Checks) WhyNotConverged(e *expectation.Goal, index int) string {
 			return "is in a cluster without " + c.Hosts[i].Name()
 		}
 		if e.Together[i] && n.Health(id) != topology.Alive {
+			c.peer = i
 			return fmt.Sprintf("sees %s as %v", c.Hosts[i].Name(), n.Health(id))
 		}
 	}
@@ -133,6 +168,7 @@ func (c *Checks) canFindMember(e *expectation.Goal, index int) bool {
 func (c *Checks) disagreement(e *expectation.Goal, n *facts.Node) string {
 	for i, other := range c.Nodes {
 		if e.Together[i] && other != nil && other.State().Stamp() != n.State().Stamp() {
+			c.peer = i
 			return fmt.Sprintf("has configuration version %d, but %s has %d",
 				n.State().Version, other.Name, other.State().Version)
 		}
@@ -188,7 +224,7 @@ func (c *Checks) DivergedReplica() string {
 			continue
 		}
 		own, _ := n.State().ShardOf(n.ID())
-		at := slices.Index(c.IDs, own.Primary)
+		at := c.IndexOf(own.Primary)
 		if at < 0 || at == i || !e.Together[at] {
 			continue
 		}

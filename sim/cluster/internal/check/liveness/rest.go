@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -28,9 +29,10 @@ const briefExpiryWait = time.Second
 // the node that was busy last time, because that probably still is.
 func (c *Checks) AtRest(left time.Duration) bool {
 	e := c.Goal()
+	misplacement := sync.OnceValue(func() string { return c.misplacement(e) })
 	for range c.Nodes {
 		if e.Together[c.busy] {
-			c.work = c.pendingWorkOf(e, c.Nodes[c.busy], left)
+			c.work = c.pendingWorkOf(e, c.Nodes[c.busy], left, misplacement)
 			if c.work != "" {
 				return false
 			}
@@ -50,7 +52,7 @@ func (c *Checks) AwaitsVoters() bool {
 
 // pendingWorkOf describes what a converged node still has to do in the remaining time, or returns
 // "".
-func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Duration) string {
+func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Duration, misplacement func() string) string {
 	partlyHealed := slices.Contains(e.Nodes, false) // unhealthy nodes cause gossip forever
 	if !c.excuses(spec.Rest, spec.PartlyHealed.If(partlyHealed)) && !n.Quiet() {
 		return "is still gossiping updates"
@@ -64,7 +66,7 @@ func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Dur
 	if problem := cmp.Or(c.disagreement(e, n), c.zoneImbalance(e)); problem != "" {
 		return problem
 	}
-	if problem := cmp.Or(c.badVoter(e, n), c.staleKeys(n), c.misplacement(e)); problem != "" {
+	if problem := cmp.Or(c.badVoter(e, n), c.staleKeys(n), misplacement()); problem != "" {
 		return problem
 	}
 	if end, any := n.Space().NextExpiry(); any && !n.IsReplica() && !stuck {

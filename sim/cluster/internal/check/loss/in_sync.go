@@ -21,40 +21,60 @@ import (
 // Clients would notice a violation only if that member took over and they then read the affected
 // key.
 
-// checkInSync checks a node after its step, and all nodes if the step advanced the commit position.
-// It uses the newest committed configuration, even if the nodes do not know it yet.
+// checkInSync checks a node after its step, and the nodes that are compared with it if it is a
+// primary. It uses the newest committed configuration, even if the nodes do not know it yet.
 func (c *cluster) checkInSync(b *boot) error {
 	repl := b.Replication()
 	if repl == nil || repl.PrimaryTerm() == 0 {
 		return c.checkInSyncNode(b)
 	}
+	// A change of the configuration can concern any shard. After `recover`, so can a node's step,
+	// because the nodes may be in different generations.
+	if c.recordAcknowledged(b) && (c.reconfigured || c.generation > 1) {
+		c.reconfigured = false
+		for _, other := range c.boots {
+			if err := c.checkInSyncNode(other); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	// The primary may have left its shard without knowing it.
+	shard, _ := b.Newest().Shard(b.Shard().ID)
+	for _, id := range shard.InSync {
+		if other := c.latest(id); other != b {
+			if err := c.checkInSyncNode(other); err != nil {
+				return err
+			}
+		}
+	}
+	return c.checkInSyncNode(b)
+}
+
+// recordAcknowledged records a primary's commit position, and reports whether it has advanced.
+func (c *cluster) recordAcknowledged(b *boot) bool {
 	own := b.Shard()
-	at, losses := repl.CommittedAt(), c.shard(own.ID)
+	at, losses := b.Replication().CommittedAt(), c.shard(own.ID)
 	// A shard that was never replicated has no positions. Its primary may still have one from the
 	// shard that it has left.
 	if own.Revision == 0 || at.Epoch <= losses.lostEpoch || at.Number <= losses.acknowledged.Number {
-		return c.checkInSyncNode(b)
+		return false
 	}
 	// A sole member's commit point may pass entries that its failed log has rejected. No client
 	// gets a reply for those, so they do not count as acknowledged.
 	if b.Driver.LogFailed(core.DataLog) && len(own.InSync) == 1 {
-		return c.checkInSyncNode(b)
+		return false
 	}
 	losses.acknowledged = at
-	for _, other := range c.boots {
-		if other == nil || !other.Host.Up() {
-			continue
-		}
-		if err := c.checkInSyncNode(other); err != nil {
-			return err
-		}
-	}
-	return nil
+	return true
 }
 
 // checkInSyncNode checks a node that is in the in-sync set and claims to have lost nothing since it
-// was added.
+// was added. It passes a node that is nil or down.
 func (c *cluster) checkInSyncNode(b *boot) error {
+	if b == nil || !b.Host.Up() {
+		return nil
+	}
 	repl := b.Replication()
 	if repl == nil || b.Driver.Loads() {
 		return nil

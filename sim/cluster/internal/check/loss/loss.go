@@ -30,6 +30,8 @@ type cluster struct {
 	shards map[topology.ShardID]*shardLosses
 	// generation is the highest that any node has had at the end of a step.
 	generation uint64
+	// reconfigured is set from a change of the configuration until checkInSync has checked all nodes.
+	reconfigured bool
 	// oldFormatAt is when a node last applied a mutation below format level 4, or 0.
 	oldFormatAt time.Duration
 	// copiedInParts has the keys that a migration or a full sync has copied below format level 4.
@@ -57,6 +59,7 @@ func Watch(monitors *monitor.Cluster) {
 	}
 	c.Watched.Subscribe(c.watch)
 	c.Committed.Subscribe(func(change *facts.Change) {
+		c.reconfigured = true
 		c.onInSyncChanged(change.Command, change.Before)
 		c.recordUnaskedKeys(change.Before, change.After)
 		c.recordForgottenKeys(change.Before, change.After)

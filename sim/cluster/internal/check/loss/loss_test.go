@@ -39,6 +39,16 @@ func TestInSyncReplicaHasNothingThatThePrimaryLacks(t *testing.T) {
 	run.Expect("copies in sync", "the serving primary node-1 lacks")
 }
 
+func TestPrimarysStepComparesItsReplicas(t *testing.T) {
+	run, _ := start(factstest.New(t, 2).Replicate())
+	run.Fakes[1].Repl.Tail = 1
+	run.Fakes[1].Tick()
+	run.ExpectOK()
+	run.Fakes[0].Lease = true
+	run.Fakes[0].Tick()
+	run.Expect("copies in sync", "the serving primary node-1 lacks")
+}
+
 func TestRestartAllowsALossOnlyWithoutAnotherCopy(t *testing.T) {
 	for name, test := range map[string]struct {
 		run    *factstest.Run

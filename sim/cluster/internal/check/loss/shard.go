@@ -87,7 +87,7 @@ func (c *cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 func (c *cluster) describeRecovery(change *topology.Reconfigure, shard *topology.Shard) spec.Recovery {
 	r := spec.Recovery{Shard: shard.ID}
 	for _, id := range shard.Members {
-		i := slices.Index(c.IDs, id)
+		i := c.IndexOf(id)
 		switch listed, inSync := shard.InSyncReplica(id); {
 		case !inSync:
 		case change.Unclean && id != change.Primary && c.latest(shard.Primary).mayGiveUp(id):
@@ -117,7 +117,7 @@ func (c *cluster) describeRecovery(change *topology.Reconfigure, shard *topology
 // recordInSync forgets the damage of the members that a change lists as in sync.
 func (c *cluster) recordInSync(change *topology.Reconfigure, shard *topology.Shard) {
 	for _, joined := range change.InSync {
-		i := slices.Index(c.IDs, joined.Node)
+		i := c.IndexOf(joined.Node)
 		if i < 0 {
 			continue
 		}
@@ -139,7 +139,7 @@ func (c *cluster) recordInSync(change *topology.Reconfigure, shard *topology.Sha
 // isUnaware reports whether a member has lost records since it was listed as in sync, and cannot
 // know that. Such a member takes its log for intact, and does not look for a longer one.
 func (c *cluster) isUnaware(shard *topology.Shard, id topology.NodeID) bool {
-	i := slices.Index(c.IDs, id)
+	i := c.IndexOf(id)
 	return i >= 0 && c.nodes[i].unaware > facts.ListedBoot(shard, id)
 }
 

@@ -14,16 +14,16 @@ import (
 
 // Watch subscribes the package's checks to a run.
 func Watch(run *facts.Run) {
-	claims := make([]claim, len(run.IDs))
-	run.Retired.Subscribe(func(index int) { claims[index] = claim{} })
+	all := &claims{of: make([]claim, len(run.IDs)), blocks: make([]uint64, len(run.IDs))}
+	run.Retired.Subscribe(func(index int) { all.of[index] = claim{} })
 	run.Booted.Subscribe(func(n *facts.Node) {
 		n.Executes.Subscribe(func(*facts.Execution) {
-			if n.State() != claims[n.Index].state {
-				checkClaim(n, claims)
+			if n.State() != all.of[n.Index].state {
+				all.check(n)
 			}
 		})
 		n.StepEnds.Subscribe(func(*facts.Step) {
-			checkClaim(n, claims)
+			all.check(n)
 			// A digest that differs only makes the migration start again, so no client would notice
 			// the bug behind it. It must fail the run, because the digest covers the values only in
 			// slots as small as the simulator's, and would miss the same bug in a large slot.
@@ -34,6 +34,22 @@ func Watch(run *facts.Run) {
 		n.Applies.Subscribe(func(m *facts.Mutation) { checkWritten(n, m) })
 		n.Reconfigured.Subscribe(func(*topology.State) { checkImports(n) })
 	})
+}
+
+// claims has each node's claim.
+type claims struct {
+	of []claim
+	// blocks has a bit for each 64th of the slots in which a node serves some. Claims without a
+	// common bit cannot overlap, which saves comparing most of them in a large cluster.
+	blocks []uint64
+}
+
+func blocksOf(set *slots.Set) (bits uint64) {
+	const size = slots.Count / 64
+	for slot, ok := set.Next(0); ok; slot, ok = set.Next((slot/size + 1) * size) {
+		bits |= 1 << (slot / size)
+	}
+	return bits
 }
 
 // claim is the slots on which a node executes any command.
@@ -55,9 +71,9 @@ type standing struct {
 	joining, registered, executes bool
 }
 
-// checkClaim checks that no other node serves the node's slots, if they may have changed.
-func checkClaim(n *facts.Node, claims []claim) {
-	mine := &claims[n.Index]
+// check checks that no other node serves the node's slots, if they may have changed.
+func (c *claims) check(n *facts.Node) {
+	mine := &c.of[n.Index]
 	now := standing{n, n.State(), n.Replication(), n.Joining(), n.BootRegistered(), n.MayExecute()}
 	sameUndecided := mine.undecided == nil || *mine.undecided == n.Undecided()
 	if mine.standing == now && sameUndecided && mine.releasing == *n.Releasing() {
@@ -65,13 +81,17 @@ func checkClaim(n *facts.Node, claims []claim) {
 	}
 	mine.standing = now
 	mine.update()
+	c.blocks[n.Index] = blocksOf(&mine.serves)
 	if !now.executes {
 		return
 	}
-	for i := range claims {
-		other := &claims[i]
+	for i, blocks := range c.blocks {
+		if blocks&c.blocks[n.Index] == 0 {
+			continue
+		}
+		other := &c.of[i]
 		isRival := i != n.Index && other.node != nil && other.node.Host.Up() && other.state.Cluster == now.state.Cluster
-		if isRival && other.node.MayExecute() && other.serves.Overlaps(mine.serves) {
+		if isRival && other.serves.Overlaps(mine.serves) && other.node.MayExecute() {
 			n.Failf("one server per slot", "and %s both serve the slots %v, under configuration versions %d and %d",
 				other.node.Name, other.serves.Intersect(mine.serves), now.state.Version, other.state.Version)
 		}
