@@ -68,6 +68,7 @@ func (protocol) ParseFile(path string, lines []string) (*simcommand.File, error)
 	}
 	return &simcommand.File{
 		Name: f.Name, Summary: f.Summary, Seed: f.Seed, Version: f.Version, Warnings: f.Warnings, Setting: f.Setting(), Draw: f.Script,
+		Duration: f.Duration(),
 	}, nil
 }
 

@@ -52,10 +52,16 @@ func (s *settings) Switched(faults []sim.FaultSwitch) simcommand.Settings {
 	return &more
 }
 
+// maxNodes bounds --nodes.
+const maxNodes = 1000
+
 // Resolve implements simcommand.Settings.
 func (s *settings) Resolve() (simcommand.Scenario, error) {
 	if s.Nodes < 0 || s.Duration < 0 {
 		return simcommand.Scenario{}, fmt.Errorf("--nodes and --duration cannot be negative")
+	}
+	if s.Nodes > maxNodes {
+		return simcommand.Scenario{}, fmt.Errorf("--nodes must be from 1 to %d; a .sim file can describe a larger cluster", maxNodes)
 	}
 	if s.OnlyCheck != "" && s.OnlyCheck != "porcupine" {
 		return simcommand.Scenario{}, fmt.Errorf("--only-check %q: only porcupine can run alone", s.OnlyCheck)

@@ -48,6 +48,13 @@ func (b Bar) Step() {
 	}
 }
 
+// Set moves the bar to a step.
+func (b Bar) Set(step int64) {
+	if b.shown != nil {
+		_ = b.shown.Set64(step)
+	}
+}
+
 // Finish removes the bar.
 func (b Bar) Finish() {
 	if b.shown != nil {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/textfile"
@@ -32,6 +33,8 @@ type File struct {
 	Setting []string
 	// Draw returns the Script for a seed.
 	Draw func(seed uint64) (sim.Script, error)
+	// Duration is the virtual time at which the faults end, or 0 if that is not known.
+	Duration time.Duration
 
 	path    string
 	session *Session

@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"sync"
 )
 
@@ -11,7 +12,8 @@ import (
 // protocol on a real network keep Go's defaults.
 type Simulating struct{}
 
-// memoryLimit is the memory use, in bytes, near which garbage is collected more often.
+// memoryLimit is the memory use, in bytes, near which garbage is collected more often, unless the
+// live heap needs more.
 const memoryLimit = 2 << 30
 
 // AfterApply is called by Kong before the command runs.
@@ -24,9 +26,21 @@ func (Simulating) AfterApply() error {
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memoryLimit)
-		heapPrepared.Do(prepareHeap)
+		heapPrepared.Do(func() {
+			prepareHeap()
+			followLiveHeap(struct{}{})
+		})
 	}
 	return nil
+}
+
+// followLiveHeap keeps the limit half as high again as the live heap, after every collection. A run
+// that needs more than a fixed limit would spend most of its time collecting.
+func followLiveHeap(struct{}) {
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	debug.SetMemoryLimit(max(memoryLimit, int64(live[0].Value.Uint64()/2*3)))
+	runtime.AddCleanup(new([64]byte), followLiveHeap, struct{}{})
 }
 
 var (

@@ -44,6 +44,7 @@ func (c *runCommand) Run(s *Session) error {
 			return err
 		}
 		c.Settings, c.Seed = file, new(file.chooseSeed(c.Seed))
+		c.duration = file.Duration
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {

@@ -20,6 +20,8 @@ type runOptions struct {
 	Hashes  bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
 	JSON    bool   `help:"Print one JSON object instead of text." name:"json"`
 	Verbose bool   `help:"Also print every outage, and how many cases each check has judged or excused, if the run counts them."`
+	// duration is the virtual time at which the run's faults end, or 0 if that is not known.
+	duration time.Duration
 }
 
 // runFunc executes a run. Every call executes the same run.
@@ -34,12 +36,12 @@ func (o *runOptions) execute(s *Session, run runFunc) (outcome *Outcome, err err
 	if err != nil {
 		return nil, err
 	}
-	var bar Bar
+	var bar runBar
 	if o.Trace != "-" { // on a terminal, the bar would overwrite lines of the trace
-		bar = s.NewBar("running", 0)
+		bar = newRunBar(s, o.duration)
 	}
 	watch := o.watch(trace)
-	watch.Progress = func(virtual time.Duration) { bar.Describe(fmt.Sprintf("virtual time %v", virtual)) }
+	watch.Progress = bar.progress
 	begun := time.Now()
 	divergence := o.repeat(watch, func(watch Watch) {
 		if err == nil {

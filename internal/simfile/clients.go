@@ -29,12 +29,12 @@ func (f *File) parseClients(words []string) error {
 	if len(words) == 0 {
 		return errors.New("the number of clients must come first, as in: clients 10 rate=1000/s")
 	}
-	count, err := between(1, maxHosts)(words[0])
+	count, err := between(1, maxClients)(words[0])
 	if err != nil {
 		return err
 	}
-	if len(f.config.Clients)+count > maxHosts {
-		return fmt.Errorf("a run can have at most %d clients", maxHosts)
+	if len(f.config.Clients)+count > maxClients {
+		return fmt.Errorf("a run can have at most %d clients", maxClients)
 	}
 	l := load{line: f.line, rate: 200, writes: 500_000, value: 100, keys: 1000, from: warmUp}
 	client := cluster.ClientConfig{Depth: 1000, Cache: cluster.CacheRight}

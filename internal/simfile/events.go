@@ -15,8 +15,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// operator sends the commands, one after another, and injects the faults that name a role.
-const operator = "operator-1"
+// maxOperators is how many operators may share the commands of a line.
+const maxOperators = 250
 
 // An event is a line that begins with a time.
 type event struct {
@@ -33,6 +33,9 @@ type event struct {
 	fault sim.Fault
 	// command returns what the operator sends for a host: a node, and a command to it.
 	command func(host string) []string
+	// operators is how many operators take its hosts in turn. Each sends its commands one after
+	// another. The first also injects the faults that name a role.
+	operators int
 	// input is set if the line is an input, as in a saved run.
 	input *sim.Input
 }
@@ -60,7 +63,7 @@ func verbs() []string {
 
 // parseEvent parses a line that begins with a time.
 func (f *File) parseEvent(l *line) (err error) {
-	e := event{line: l.number, times: 1}
+	e := event{line: l.number, times: 1, operators: 1}
 	if e.earliest, e.latest, err = parseStart(l.words[0]); err != nil {
 		return err
 	}
@@ -79,6 +82,9 @@ func (f *File) parseEvent(l *line) (err error) {
 		err = f.parseMigrate(&e, words)
 	case "add-nodes":
 		e.hosts.choices = [][]string{l.added}
+		if l.together {
+			e.operators = min(len(l.added), maxOperators)
+		}
 		e.command = func(host string) []string {
 			return []string{host, "CLUSTER", "MEET", "@primary-1", strconv.Itoa(cluster.ClientPort)}
 		}
@@ -260,7 +266,7 @@ func (f *File) parseMigrate(e *event, words []string) error {
 // parseCommand parses "10s command replica-1 CLUSTER FAILOVER", whose words may be quoted.
 func (f *File) parseCommand(e *event, text string) error {
 	_, rest, _ := strings.Cut(text, "command")
-	in, err := sim.ParseInput("0s input " + operator + " " + rest)
+	in, err := sim.ParseInput("0s input operator-1 " + rest)
 	if err != nil {
 		return errors.Unwrap(err)
 	}
@@ -331,8 +337,8 @@ func (e *event) play(plan *sim.Plan, at time.Duration, hosts, peers []string) {
 	if fault.Kind.Network() && len(peers) == 0 {
 		fault.Peers = []string{"all"}
 	}
-	for _, host := range hosts {
-		in := sim.Input{At: at, Host: operator}
+	for i, host := range hosts {
+		in := sim.Input{At: at, Host: "operator-" + strconv.Itoa(1+i%e.operators)}
 		if e.command != nil {
 			in.Args = e.command(host)
 		} else {

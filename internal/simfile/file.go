@@ -285,7 +285,7 @@ func (f *File) finishNodes(lines []line) error {
 		if f.server == nil {
 			return errors.New("add-nodes needs a line of nodes")
 		}
-		l.added, err = f.addNodes(l.words[2:], true)
+		l.added, err = f.addNodes(l.words[2:], true, option{"together", into(&l.together, parseYesNo)})
 		return err
 	})
 }
@@ -345,6 +345,14 @@ func override(lines, explicit []sim.Setting) []sim.Setting {
 		}
 	}
 	return lines
+}
+
+// Duration returns the virtual time at which the faults end. It is 0 for a saved run.
+func (f *File) Duration() time.Duration {
+	if f.saved != nil {
+		return 0
+	}
+	return f.config.Chaos
 }
 
 // Script returns the saved run of a seed.

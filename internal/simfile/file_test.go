@@ -57,7 +57,7 @@ func TestErrorsNameTheLineAndTheCure(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                              "a.sim: the file has no nodes",
 		"node 6":                                        `line 1: there is no kind of line "node": did you mean "nodes"?`,
-		"nodes six":                                     `line 1: "six" is not a number from 1 to 1000`,
+		"nodes six":                                     `line 1: "six" is not a number from 1 to 2500`,
 		"nodes 6 zonse=a":                               `did you mean "zones"?`,
 		"nodes 6 min-in-snyc=2":                         `did you mean "min-in-sync"?`,
 		"nodes 6 min-in-sync=x":                         "line 1: min-in-sync: ",
@@ -105,7 +105,7 @@ func TestErrorsNameTheLineAndTheCure(t *testing.T) {
 		savedHeader + "1s crash hosts=node-2":           `line 8: there is no host "node-2"`,
 
 		// Too large to run.
-		"nodes 100000":                                         "not a number from 1 to 1000",
+		"nodes 100000":                                         "not a number from 1 to 2500",
 		"nodes 1000\nduration 10h":                             "line 2: 10h0m0s is too long to simulate",
 		six + "clients 9 rate=400000/s":                        "line 2: 4000000 requests",
 		six + "clients 9 value=8MB":                            "MB of writes",
@@ -217,6 +217,8 @@ func TestTimedLines(t *testing.T) {
 		"10s migrate slots=5-9 to=primary-2": "10s input operator-1 owner-5 " +
 			"CLUSTER MIGRATESLOTS SLOTSRANGE 5 9 NODE #primary-2",
 		"10s add-nodes 1": "10s input operator-1 node-7 CLUSTER MEET @primary-1 7000",
+		"10s add-nodes 2 together=yes": "10s input operator-1 node-7 CLUSTER MEET @primary-1 7000|" +
+			"10s input operator-2 node-8 CLUSTER MEET @primary-1 7000",
 	} {
 		plan := mustParse(t, "a.sim", line+"\nclients 1 zone=a\nnodes 6 zones=a,b,c").drawEvents(1)
 		if got := strings.ReplaceAll(strings.TrimSpace(plan.String()), "\n", "|"); got != want {

@@ -9,9 +9,10 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// The limits of a file. They keep a run within a few gigabytes of memory, and within hours of CPU time.
+// The limits of a file. They keep a run within the memory of a workstation, and within hours of CPU time.
 const (
-	maxHosts    = 1000 // nodes, and likewise clients
+	maxNodes    = 2500
+	maxClients  = 1000
 	maxZones    = 64
 	maxDuration = 24 * time.Hour
 	maxNodeTime = 500 * time.Hour // the duration times the nodes
@@ -41,7 +42,7 @@ func (f *File) finishRun() error {
 			return fmt.Errorf("the run would have more than %d faults and commands", maxEvents)
 		}
 		if e.needsOperator() {
-			f.config.Operators = max(f.config.Operators, 1)
+			f.config.Operators = max(f.config.Operators, e.operators)
 		}
 		if e.earliest < warmUp && e.input == nil && f.server != nil {
 			f.warn(e.line, "the cluster is still starting before %v, so its replicas may not be in sync yet", warmUp)

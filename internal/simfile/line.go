@@ -16,6 +16,8 @@ type line struct {
 	words  []string
 	// added has the names of the nodes that an add-nodes line adds.
 	added []string
+	// together is set if they join at the same time.
+	together bool
 }
 
 // trailingComment matches a # that stands alone, because #node-1 is a node's ID in a command.

@@ -26,16 +26,16 @@ func (f *File) parseNodes(words []string) error {
 }
 
 // addNodes adds nodes, which are members from the start unless they join later, and returns their names.
-func (f *File) addNodes(words []string, joinLater bool) (names []string, err error) {
+func (f *File) addNodes(words []string, joinLater bool, more ...option) (names []string, err error) {
 	if len(words) == 0 {
 		return nil, errors.New("the number of nodes must come first, as in: nodes 6")
 	}
-	count, err := between(1, maxHosts)(words[0])
+	count, err := between(1, maxNodes)(words[0])
 	if err != nil {
 		return nil, err
 	}
-	if len(f.config.Nodes)+count > maxHosts {
-		return nil, fmt.Errorf("a run can have at most %d nodes", maxHosts)
+	if len(f.config.Nodes)+count > maxNodes {
+		return nil, fmt.Errorf("a run can have at most %d nodes", maxNodes)
 	}
 	var zones []string
 	var files, directives []config.Directive
@@ -49,11 +49,11 @@ func (f *File) addNodes(words []string, joinLater bool) (names []string, err err
 	}
 	if !joinLater {
 		options = append(options,
-			option{"shards", into(&f.shape.shards, between(1, maxHosts))},
+			option{"shards", into(&f.shape.shards, between(1, maxNodes))},
 			option{"replicas", f.setReplicas},
 			option{"spare", into(&spare, parseYesNo)})
 	}
-	err = parseOptions(words[1:], options, settingNames(), func(key, value string) bool {
+	err = parseOptions(words[1:], append(options, more...), settingNames(), func(key, value string) bool {
 		directives = append(directives, config.Directive{Name: key, Args: []string{value}})
 		return isSetting(key)
 	})

@@ -244,7 +244,7 @@ type Watch struct {
 // NodeConfig describes one node.
 type NodeConfig struct {
 	// Number determines the host's name, address and random streams, so that these stay the same
-	// when shrinking removes other nodes. It ranges from 1 to 1000; 0 means one more than the
+	// when shrinking removes other nodes. It ranges from 1 to 2500; 0 means one more than the
 	// previous node.
 	Number int
 	// Share is the node's share of the slots, relative to the other nodes. With 0 it owns none.
@@ -412,12 +412,12 @@ func (c *Config) validate() error {
 		}
 		shares += node.Share
 	}
-	numbered := ascending(c.Nodes, func(n NodeConfig) int { return n.Number }) &&
-		ascending(c.Clients, func(c ClientConfig) int { return c.Number })
+	numbered := ascending(c.Nodes, func(n NodeConfig) int { return n.Number }, layout.MaxNodes) &&
+		ascending(c.Clients, func(c ClientConfig) int { return c.Number }, layout.MaxHosts)
 	switch {
 	case len(c.Nodes) == 0 || !numbered:
-		return fmt.Errorf("cluster: a run needs at least one node, and node and client numbers must be in ascending order, from 1 to %d",
-			layout.MaxHosts)
+		return fmt.Errorf("cluster: a run needs at least one node, and numbers must be in ascending order, from 1 to %d for nodes "+
+			"and from 1 to %d for clients", layout.MaxNodes, layout.MaxHosts)
 	case healed == 0:
 		return errors.New("cluster: at least one node must be healed")
 	case c.Operators < 0 || c.Operators > layout.MaxHosts || c.VoterReplacement < 0:
@@ -504,11 +504,11 @@ func validatePlan(plan sim.Plan) error {
 // much.
 const maxDrift = 100_000
 
-// ascending reports whether the numbers are from 1 to layout.MaxHosts and in order.
-func ascending[T any](hosts []T, number func(T) int) bool {
+// ascending reports whether the numbers are from 1 to most and in order.
+func ascending[T any](hosts []T, number func(T) int, most int) bool {
 	last := 0
 	for _, host := range hosts {
-		if number(host) <= last || number(host) > layout.MaxHosts {
+		if number(host) <= last || number(host) > most {
 			return false
 		}
 		last = number(host)

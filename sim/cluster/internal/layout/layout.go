@@ -21,7 +21,10 @@ const (
 const (
 	// RestartDelay is how soon a node that has exited is restarted, as by a service manager.
 	RestartDelay = time.Second
-	// MaxHosts bounds the numbers of nodes and of clients.
+	// MaxNodes bounds the numbers of nodes. Each node knows of every other, so the time and the
+	// memory of a run grow with the square of their count.
+	MaxNodes = 2500
+	// MaxHosts bounds the numbers of clients and of operators.
 	MaxHosts = 1000
 )
 
