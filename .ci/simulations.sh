@@ -17,6 +17,12 @@ check_pinned() {
   return $failed
 }
 
+# check_large runs a cluster of 1,000 nodes. The tests run the same file with 10.
+check_large() {
+  go build -o "$scratch/bin/" ./cmd/embersim
+  timeout "$swept_limit" "$scratch/bin/embersim" run sim/scenarios/record/large/thousand-nodes.sim --seed 1
+}
+
 # scenarios prints the name of each scenario.
 scenarios() {
   "$scratch/bin/embersim" list | awk '$1 ~ /^[a-z][a-z0-9-]*$/ { print $1 }'
