@@ -134,7 +134,7 @@ var table = []recipe{
 	clusterScenario("quorum-reads", "clocks drift far beyond the lease's bound, and replicas confirm reads (read-consistency quorum)",
 		shape{nodes: 6, clients: 6, members: 2, duration: time.Minute}, readHeavy, driftBeyondBound),
 	clusterScenario("one-fault", "a healthy cluster meets one fault or none; no outage is longer than the timeouts and round trips imply",
-		shape{clients: 2}, drawOneFault),
+		shape{clients: 2}, severalNodes(drawOneFault)),
 	clusterScenario("sick-machine", "one machine has a bad network card, disk, CPU or clock, and then dies; no shard stops for long",
 		shape{clients: 4}, sickenOneMachine),
 	clusterScenario("rolling-restart", "every node is shut down and restarted in turn; no write fails or takes more than 100 ms",
@@ -194,7 +194,7 @@ var table = []recipe{
 		shape{nodes: 4, clients: 2, duration: 12 * time.Second}, returnPrivateSlot,
 	).requiring(marks.MigrationCommitted),
 	clusterScenario("recovered", "the configuration is recovered from a voter that has missed a migration",
-		shape{nodes: 4, clients: 2, duration: 20 * time.Second}, recoverFromStaleVoter,
+		shape{nodes: 4, clients: 2, duration: 20 * time.Second}, severalNodes(recoverFromStaleVoter),
 	).requiring(marks.MigrationCommitted),
 
 	// The voters.
@@ -250,6 +250,17 @@ var table = []recipe{
 // asyncFailover demonstrates a failure, so the table does not list it.
 var asyncFailover = clusterScenario("async-failover", "failover under asynchronous replication, as in Redis: acknowledged writes are lost",
 	shape{nodes: 3, clients: 2, duration: 10 * time.Second}, replicateAsynchronously)
+
+// severalNodes makes a single node an error, for a scenario that parts some nodes from the others.
+func severalNodes(draw episodeFunc) episodeFunc {
+	return func(e *episode) {
+		if e.options.Nodes == 1 {
+			e.err = errors.New("this scenario needs at least two nodes")
+			return
+		}
+		draw(e)
+	}
+}
 
 // ownSize makes the option Nodes an error.
 func ownSize(draw episodeFunc) episodeFunc {
