@@ -172,8 +172,10 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 	_, left := n.recordedAddr() // this node may have moved, and the member may have its old address
 	nodes, host := n.state.Nodes(), at.Addr().String()
 	for i := range nodes {
-		otherHost := at.Addr().Is4() && nodes[i].Host != host // only IPv6 has several spellings
-		if otherHost || nodes[i].BusPort != at.Port() || nodes[i].ID == by || (left && nodes[i].ID == n.self) {
+		if at.Addr().Is4() && nodes[i].Host != host { // only IPv6 has several spellings
+			continue
+		}
+		if nodes[i].BusPort != at.Port() || nodes[i].ID == by || (left && nodes[i].ID == n.self) {
 			continue
 		}
 		if _, elsewhere := n.observed.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {

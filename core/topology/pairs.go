@@ -22,7 +22,8 @@ func pairs[T any](a, b []T, id func(*T) *[20]byte) iter.Seq2[*T, *T] {
 			hasA, hasB := i < len(a), j < len(b)
 			if hasA && hasB {
 				x, y := firstDifference(id(&a[i]), id(&b[j]))
-				hasA, hasB = x <= y, y <= x
+				hasA = x <= y
+				hasB = y <= x
 			}
 			var first, second *T
 			if hasA {

@@ -59,8 +59,9 @@ type Goal struct {
 // changes.
 func (t *Tracker) Goal() *Goal {
 	s := &t.steady
-	unchanged := s.valid && s.changes == t.Changes && !t.PartlyHealed && (s.source == nil || s.source.IsUp())
-	if t.expected != nil && unchanged {
+	unchanged := s.valid && s.changes == t.Changes && !t.PartlyHealed
+	sourceRuns := s.source == nil || s.source.IsUp()
+	if t.expected != nil && unchanged && sourceRuns {
 		return t.expected
 	}
 	if t.expected == nil || !t.expected.holds(t) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -29,7 +28,13 @@ const briefExpiryWait = time.Second
 // the node that was busy last time, because that probably still is.
 func (c *Checks) AtRest(left time.Duration) bool {
 	e := c.Goal()
-	misplacement := sync.OnceValue(func() string { return c.misplacement(e) })
+	var found *string
+	misplacement := func() string { // it is the same for all nodes
+		if found == nil {
+			found = new(c.misplacement(e))
+		}
+		return *found
+	}
 	for range c.Nodes {
 		if e.Together[c.busy] {
 			c.work = c.pendingWorkOf(e, c.Nodes[c.busy], left, misplacement)
