@@ -21,18 +21,36 @@ type baseline struct {
 // An entry is a line of the baseline, without the package that begins it.
 type entry struct {
 	finding
-	// isFlaky is set if the line ends with someSeeds. It then does not allow a test to fail with every
-	// seed, because that is a new bug.
-	isFlaky bool
+	// ending is someSeeds, everySeed or empty.
+	ending string
 }
 
-const someSeeds = " with some seeds"
+const (
+	// someSeeds ends the line of a flaky test. It does not allow the test to fail with every seed, or
+	// in every plain run, because that is a new bug.
+	someSeeds = " with some seeds"
+	// everySeed ends a line of the kind kindFailure that allows nothing in a plain run. Up to release
+	// 0.6.0 that line had no ending, and was also the only one for a test that fails in both.
+	everySeed = " with every seed"
+)
 
-func (e entry) String() string {
-	if e.isFlaky {
-		return e.test + " " + e.kind + someSeeds
+func (e entry) String() string { return e.test + " " + e.kind + e.ending }
+
+func parseEntry(test, rest string) entry {
+	for _, ending := range []string{someSeeds, everySeed} {
+		if kind, found := strings.CutSuffix(rest, ending); found {
+			return entry{finding{test, kind}, ending}
+		}
 	}
-	return e.test + " " + e.kind
+	return entry{finding: finding{test, rest}}
+}
+
+// allows reports whether the line is one for a finding.
+func (e entry) allows(f finding) bool {
+	if f.kind == kindPlainFailure && e.kind == kindFailure && e.ending != everySeed {
+		return e.test == f.test
+	}
+	return e.covers(f)
 }
 
 const baselineHeader = "# Known failures for embersim test -baseline: package, test, kind. Delete a line once it is fixed.\n"
@@ -59,8 +77,7 @@ func (b *baseline) read() error {
 		case 1, 2:
 			return fmt.Errorf("%s:%d: want a package, a test and a kind of failure", b.path, i+1)
 		default:
-			kind, isFlaky := strings.CutSuffix(strings.Join(words[2:], " "), someSeeds)
-			b.entries[words[0]] = append(b.entries[words[0]], entry{finding{words[1], kind}, isFlaky})
+			b.entries[words[0]] = append(b.entries[words[0]], parseEntry(words[1], strings.Join(words[2:], " ")))
 		}
 	}
 	if b.grows { // a wrong path must not waste a search
@@ -79,8 +96,8 @@ func (b *baseline) has(p *testPackage, f finding) bool {
 // it will in the next command.
 func (t *test) isKnown(f finding, isConstant func(finding) bool) bool {
 	entries := slices.Concat(t.command.baseline.entries[t.pkg.ImportPath], t.inherited, t.addedEntries())
-	entries = slices.DeleteFunc(entries, func(e entry) bool { return !e.covers(f) })
-	allowsAlways := slices.ContainsFunc(entries, func(e entry) bool { return !e.isFlaky })
+	entries = slices.DeleteFunc(entries, func(e entry) bool { return !e.allows(f) })
+	allowsAlways := slices.ContainsFunc(entries, func(e entry) bool { return e.ending != someSeeds })
 	if len(entries) == 0 || !allowsAlways && isConstant(f) {
 		return false
 	}
@@ -104,7 +121,13 @@ type addition struct {
 func (t *test) addToBaseline(r report, isConstant func(finding) bool) {
 	a := addition{report: append(quoteOutput(r.output), r.lines...)}
 	for _, f := range r.findings {
-		a.entries = append(a.entries, entry{f, !isConstant(f)})
+		e := entry{finding: f}
+		if !isConstant(f) {
+			e.ending = someSeeds
+		} else if f.kind == kindFailure {
+			e.ending = everySeed
+		}
+		a.entries = append(a.entries, e)
 		t.recordKnown(f)
 	}
 	t.additions = append(t.additions, a)
@@ -145,13 +168,23 @@ func (b *baseline) write(lines []string) error {
 	return os.WriteFile(b.path, []byte(strings.TrimSuffix(b.text, "\n")+"\n"+strings.Join(lines, "")), 0o644)
 }
 
+// noteWideLines points out the lines that allow a plain run to fail, although that passes.
+func (t *test) noteWideLines(plain *plainRun) {
+	for _, e := range t.command.baseline.entries[t.pkg.ImportPath] {
+		isWide := e.kind == kindFailure && e.ending == "" && isWithin(e.test, t.name)
+		if isWide && !plain.fails(e.test) {
+			t.addSharedNote(e.test, "passes in the plain run, where the baseline would hide a failure: add \""+everySeed[1:]+"\" to its line")
+		}
+	}
+}
+
 // describe says for each of a test's known failures whether it has happened.
 func (b *baseline) describe(t *test) (notes []string) {
 	for _, f := range t.known {
 		notes = append(notes, fmt.Sprintf("%s fails as the baseline allows (%s)", f.test, f.kind))
 	}
 	for _, e := range b.entries[t.pkg.ImportPath] {
-		if isWithin(e.test, t.name) && !isCovered(e.finding, t.known) && !isCovered(e.finding, t.findings) {
+		if isWithin(e.test, t.name) && !isCovered(e.finding, t.known) && !slices.ContainsFunc(t.known, e.allows) && !isCovered(e.finding, t.findings) {
 			notes = append(notes, fmt.Sprintf("%s is in the baseline (%s), but these seeds do not show that", e.test, e.kind))
 		}
 	}

@@ -47,6 +47,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -68,8 +69,9 @@ func Main(args []string, stdout, stderr io.Writer, terminal bool) int {
 
 func (c *command) main(args []string) int {
 	stdout, stderr := c.stdout, c.stderr
-	goFlags, _ := exec.Command("go", "env", "GOFLAGS").Output() // the toolchain's errors are reported later
-	args = slices.Concat(testFlagsOf(string(goFlags)), args)
+	values, _ := exec.Command("go", "env", "GOROOT", "GOFLAGS").Output() // the toolchain's errors are reported later
+	c.goRoot, c.goFlags, _ = strings.Cut(string(values), "\n")
+	args = slices.Concat(testFlagsOf(c.goFlags), args)
 	o, err := parseFlags(args, yieldingFlags...)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(stdout, usage)
@@ -80,7 +82,7 @@ func (c *command) main(args []string) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
 	defer stop()
-	c.options, c.args, c.goFlags = o, args, string(goFlags)
+	c.options, c.args = o, args
 	passed, err := c.run(ctx)
 	c.debugger.Wait()
 	c.progress.close()
@@ -104,18 +106,21 @@ func rejectUsage(stderr io.Writer, err error) int {
 // A command is one execution of embersim test.
 type command struct {
 	*options
-	args           []string
-	goFlags        string // the value of GOFLAGS
-	stdout, stderr io.Writer
-	progress       *progress
+	args            []string
+	goRoot, goFlags string // the values of GOROOT and GOFLAGS
+	stdout, stderr  io.Writer
+	progress        *progress
 
-	toolchain *overlay.Toolchain
-	scratch   string // a directory for the binaries and the coverage counters
-	binaries  *binaries
-	debugger  sync.WaitGroup
-	clock     clock
-	tests     int // counts those that have been listed
-	printed   []*test
+	// toolchain is nil if Ember cannot patch the user's Go, for the reason toolchainErr.
+	toolchain    *overlay.Toolchain
+	toolchainErr error
+
+	scratch  string // a directory for the binaries and the coverage counters
+	binaries *binaries
+	debugger sync.WaitGroup
+	clock    clock
+	tests    int // counts those that have been listed
+	printed  []*test
 }
 
 func (c *command) run(ctx context.Context) (passed bool, err error) {
@@ -126,9 +131,7 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 		}
 	}
 	if c.toolchain == nil { // tests share one
-		if c.toolchain, err = overlay.Prepare(); err != nil {
-			return false, err
-		}
+		c.toolchain, c.toolchainErr = overlay.Prepare()
 	}
 	var removeScratch func()
 	if c.scratch, removeScratch, err = kernel.NewScratch(os.TempDir(), "embersim-test"); err != nil {
@@ -140,6 +143,12 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	}
 	if err := c.claimFlags(ctx); err != nil {
 		return false, err
+	}
+	if c.toolchainErr != nil {
+		if !c.runsPlain() {
+			return false, fmt.Errorf("%w\nWith -plain, all tests run on the real machine instead", c.toolchainErr)
+		}
+		c.note("all tests run plain: " + c.toolchainErr.Error())
 	}
 	if err := c.baseline.read(); err != nil {
 		return false, err

@@ -86,7 +86,7 @@ func TestSoundTestsPass(t *testing.T) {
 		`short: true word: given variable: set year: 2031\n--- PASS: TestSetup`,
 		`--- PASS: TestParallel .*\n(    --- (PASS|SKIP): TestParallel/\w+ .*\n){3}`,
 		`not today\n--- SKIP: TestSkip`, `--- PASS: ExampleSign`,
-		`\nPASS\nok  \texample.com/sample/sound\t\S+ \[10 tests, 20\d runs, 2 skipped\]\n`,
+		`\nPASS\nok  \texample.com/sample/sound\t\S+ \[10 tests, \d+ runs, 2 skipped\]\n`,
 		`\]\n\?   \texample.com/sample/empty\t\[no test files\]\n$`)
 	if _, err := os.Stat("sound/testdata/greeting.txt"); err != nil {
 		t.Error("a test has changed the real module:", err)
@@ -95,7 +95,7 @@ func TestSoundTestsPass(t *testing.T) {
 
 func TestFailuresAreExplained(t *testing.T) {
 	// A test that fails with every seed needs few of them.
-	const constant = "Hang|Timeout|Exit|LatePanic|BeforeProcess|Listener|Lookup"
+	const constant = "Hang|Timeout|Exit|LatePanic|BeforeProcess|Listener|Lookup|Bubble"
 	output := execute(t, sample, exitFailed, "./flaky", "-run="+constant, "-seeds=3")
 	output += execute(t, ".", exitFailed, "./flaky", "-skip="+constant+"|TwoWays", "-seeds=30")
 	const ordering = `This one needs no delay, only this order:`
@@ -109,6 +109,7 @@ func TestFailuresAreExplained(t *testing.T) {
 		"TestHangBesideTicker":     `(?s)go:\d+: waiting.*hangs: nothing can ever wake it.*BesideTicker.func1.*3 of 3 seeds fail`,
 		"TestTimeout":              `has not ended after 10m0s of virtual time`,
 		"TestLockOrder":            `(?s)cycle of locks:.*for the lock that goroutine \d has taken at.*` + ordering,
+		"TestBubble":               `panic: deadlock: .*\n(.*\n)*.*\[chan receive.*\n.*flaky.forgottenWorker`,
 		"TestExitZero":             `unexpected call to os.Exit\(0\)`,
 		"TestLatePanic":            `after the test has ended: panic: too late`,
 		"TestFailureBeforeProcess": `go:\d+: wrong\n.*the test has failed, and the rest is not simulated`,

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
 func reject(t *testing.T, output, pattern string) {
@@ -121,6 +123,62 @@ func TestFlakyLineAllowsNoBrokenTest(t *testing.T) {
 	os.WriteFile(path, []byte(strings.ReplaceAll(string(text), someSeeds, "")), 0o644)
 	t.Setenv("SAMPLE", "regression")
 	gate(t, exitPassed, "Rare", flags...)
+}
+
+func TestLineFromSeedsAllowsNoPlainFailure(t *testing.T) {
+	t.Chdir(sample)
+	const tests = "Override|NeedsOverride"
+	path := filepath.Join(t.TempDir(), "known")
+	expect(t, gate(t, exitPassed, tests, "-plain=false", "-write-baseline="+path), `TestNeedsOverride failure with every seed\n`)
+	reject(t, gate(t, exitPassed, tests, "-baseline="+path), `baseline would hide`)
+	t.Setenv("SAMPLE", "regression")
+	expect(t, gate(t, exitFailed, tests, "-baseline="+path), `go:\d+: new\n`)
+
+	// Release 0.6.0 wrote only this line for a test that fails in both.
+	older := filepath.Join(t.TempDir(), "older")
+	os.WriteFile(older, []byte("example.com/sample/suites TestNeedsOverride failure\n"), 0o644)
+	expect(t, gate(t, exitPassed, tests, "-baseline="+older), `1 known failure\]`)
+	expect(t, gate(t, exitPassed, tests, "-write-baseline="+path), `TestNeedsOverride failure in a plain run\n`, `1 known failure\]`)
+	t.Setenv("SAMPLE", "")
+	expect(t, gate(t, exitPassed, tests, "-baseline="+older), `note: TestNeedsOverride .* baseline would hide`)
+}
+
+func TestWhatCannotStartRunsPlain(t *testing.T) {
+	t.Chdir(sample)
+	service, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer service.Close()
+	t.Setenv("DATABASE", service.Addr().String())
+	t.Setenv("SAMPLE", "socket")
+	expect(t, gate(t, exitFailed, "Override", "-plain=false"), `before any test has run`)
+	expect(t, gate(t, exitPassed, "Override", "-plain"), `note: .* run plain:\n.*dial unix`, `all run plain\]`)
+	expect(t, gate(t, exitFailed, "Override|Default"), `the default has changed`)
+}
+
+func TestAnotherReleaseOfGoRunsPlain(t *testing.T) {
+	t.Chdir(sample)
+	for flags, want := range map[string]string{
+		"-run=TestOverride":                   `^1 .*GOTOOLCHAIN=go1.*With -plain`,
+		"-run=TestOverride -plain":            `^0 .*GOTOOLCHAIN=go1.*ok .*all run plain\]`,
+		"-run=TestNeedsOverride$ -plain=true": `^1 .*no override`,
+	} {
+		var output strings.Builder
+		c := newCommand(t, &output, &output)
+		c.toolchainErr = overlay.Supported("go1.99", "linux", "amd64")
+		status := c.main(strings.Fields(flags + " ./suites"))
+		expect(t, fmt.Sprint(status, " ", &output), "(?s)"+want)
+	}
+}
+
+func TestSeedsGoWhereTheyCanMatter(t *testing.T) {
+	t.Chdir(sample)
+	run := func(test string) string { return gate(t, exitPassed, "Chooses"+test, "-plain=false", "-seeds=5") }
+	expect(t, run("Nothing"), ` 3 runs\]`)
+	expect(t, run("(Number|Time|Key|Case|Collection)"), `5 tests, 25 runs\]`)
+	t.Setenv("SAMPLE", "random")
+	expect(t, run("Nothing"), ` 5 runs\]`)
 }
 
 func TestLineForARarePlainFailure(t *testing.T) {

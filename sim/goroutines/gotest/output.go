@@ -7,6 +7,7 @@ import (
 	"io"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
@@ -86,10 +87,13 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 	case !p.hasTests():
 		fmt.Fprintf(out, "?   \t%s\t[no test files]\n", p.ImportPath)
 		return true, nil
+	case p.whyNotSimulated() != "" && c.runsPlain(), c.toolchainErr != nil:
+		return c.printPlain(ctx, out, p, profile)
+	case p.listing.verdict != sim.OK && c.runsPlain():
+		cause := strings.ReplaceAll(strings.TrimSpace(p.listing.output+p.listing.detail), "\n", "\n    ")
+		fmt.Fprintf(out, "note: the simulator cannot start the tests, so they run plain:\n    %s\n", cause)
+		return c.printPlain(ctx, out, p, profile)
 	case p.whyNotSimulated() != "":
-		if c.plain && c.list == nil && c.replay == nil {
-			return c.printPlain(ctx, out, p, profile)
-		}
 		r := notSimulated("before the tests, " + p.whyNotSimulated())
 		if p.listing.verdict != kernel.Unsupported {
 			r.output = p.listing.output

@@ -82,11 +82,12 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 	if ctx.Err() != nil {
 		return
 	}
-	if err := c.build(p); err != nil {
-		p.buildError = err.Error()
+	unbuilt := c.build(p)
+	if unbuilt != nil && !c.runsPlain() {
+		p.buildError = unbuilt.Error()
 		return
 	}
-	if c.plainAll { // go test vets a package without tests too
+	if c.plainAll || unbuilt != nil { // go test vets a package without tests too
 		if _, err := c.buildPlain(p); err != nil {
 			p.buildError = err.Error()
 			return
@@ -101,6 +102,10 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 	}
 	if c.plainAll { // before the seeds, because they would see the files that it changes
 		p.plainRuns[0]()
+	}
+	if unbuilt != nil {
+		p.listing = &result{verdict: sim.Crashed, check: checkSetup, detail: unbuilt.Error()}
+		return
 	}
 	p.listing = c.perform(p, attempt{})
 	if p.listing.verdict != sim.OK || c.list != nil {
@@ -136,6 +141,9 @@ const slowBuild = 10 * time.Second
 func (c *command) build(p *testPackage) (err error) {
 	if p.counters, err = os.MkdirTemp(c.scratch, ""); err != nil {
 		return err
+	}
+	if c.toolchainErr != nil {
+		return c.toolchainErr
 	}
 	var flags []string
 	if !c.debug && !strings.Contains(c.goFlags, "-ldflags") { // the linker is much faster without debug information

@@ -11,6 +11,9 @@ import (
 // plainAttempts is how often a test must fail in a plain run, if the baseline allows it to be flaky.
 const plainAttempts = 3
 
+// runsPlain reports whether the real machine takes the packages that the simulator cannot start.
+func (o *options) runsPlain() bool { return o.plain && o.list == nil && o.replay == nil }
+
 // plainRun returns the nth run of the test on the real machine. Under -plain=all that is its share of a
 // run of the package, unless another test has ended that early. It always has the whole test, because
 // a subtest may need the others.
@@ -68,6 +71,7 @@ func (t *test) judgePlain(ctx context.Context) {
 		}
 	}
 	run := t.plainRun(ctx, 0)
+	t.noteWideLines(run)
 	switch failure := t.plainFailure(ctx, run.findings); {
 	case failure.status != statusFail:
 		if t.ranPlain && run.err == nil && r.status != statusFail {
@@ -113,15 +117,11 @@ func (t *test) plainCommandLine() string {
 	return t.whole.commandLine("-plain", "-seeds=1")
 }
 
-// isKnownPlain reports whether the baseline allows a finding of a plain run. A line for a failure with
-// seeds counts too. If that says "with some seeds", the test must pass in another plain run.
+// isKnownPlain reports whether the baseline allows a finding of a plain run.
 func (t *test) isKnownPlain(ctx context.Context, f finding) bool {
 	isConstant := func(finding) bool { return t.failsEveryPlainRun(ctx, f) }
-	switch {
-	case t.isKnown(f, isConstant):
+	if t.isKnown(f, isConstant) {
 		return true
-	case f.kind == kindPlainFailure:
-		return t.isKnown(finding{f.test, kindFailure}, isConstant)
 	}
 	// Release 0.5.0 wrote this line for any crash of a package that cannot be simulated.
 	return t.isPackage && t.isKnown(finding{testMain, kindPlainCrash}, isConstant)
@@ -161,7 +161,7 @@ func (c *command) printPlainRest(ctx context.Context, out *output, p *testPackag
 	return t
 }
 
-// printPlain runs a package whose TestMain cannot be simulated, and reports whether it has passed.
+// printPlain runs a package that the simulator cannot start, and reports whether it has passed.
 func (c *command) printPlain(ctx context.Context, out *output, p *testPackage, profile *coverProfile) (passed bool, err error) {
 	run := p.plainRuns[0]()
 	if ctx.Err() != nil {

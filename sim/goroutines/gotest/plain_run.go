@@ -69,8 +69,7 @@ func (c *command) buildPlain(p *testPackage) (binary string, err error) {
 
 // plainPath returns the PATH that go test gives a test, which begins with the toolchain's own programs.
 func (c *command) plainPath() string {
-	tools := filepath.Dir(c.toolchain.Command("test").Path)
-	return tools + string(filepath.ListSeparator) + os.Getenv("PATH")
+	return filepath.Join(c.goRoot, "bin") + string(filepath.ListSeparator) + os.Getenv("PATH")
 }
 
 // plainOvertime is how long after its timeout a plain run is ended, as under go test. The binary's own

@@ -87,6 +87,8 @@ type result struct {
 	orders   string
 	places   uint64
 	competed bool
+	// hadNoChoice is set if every other seed would give the same run.
+	hadNoChoice bool
 
 	cpu time.Duration
 }
@@ -296,7 +298,7 @@ func (r *run) describe(outcome *result) {
 	outcome.switches, outcome.events, outcome.cpu = r.kernel.Switches(), r.world.Events(), r.kernel.ChildrenCPUTime()
 	outcome.places, outcome.competed, outcome.began = r.tests.Places, r.tests.Competed, r.tests.Began != 0
 	outcome.virtual, outcome.states, outcome.orders, outcome.leaks = r.world.Now(), r.tests.States, r.tests.Orders, r.leaked
-	outcome.skippedFor = r.skippedFor()
+	outcome.skippedFor, outcome.hadNoChoice = r.skippedFor(), r.tests.HadNoChoice && !r.tests.Competed
 	failure := r.world.Failure()
 	if failure == nil {
 		return

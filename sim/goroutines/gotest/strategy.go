@@ -14,6 +14,9 @@ const (
 	defaultFailures = 20 // which tell the rate well enough
 	// sequentialSeeds is for a test in which no goroutine competes with another or with a timer.
 	sequentialSeeds = 50
+	// choicelessSeeds is for such a test that also leaves the seed nothing else to choose. The
+	// initializers of its dependencies may still differ.
+	choicelessSeeds = 3
 )
 
 // zeroFirst is the strategy for a part. Seed 0 runs first and alone, in every shard. It has the
@@ -66,6 +69,8 @@ func (p *part) hasEnough(started int) bool {
 	case p.clock.searchIsOver(), p.controls.For > 0 && p.cpu >= limit, p.alarms > 0 && !p.controls.KeepGoing:
 		return true
 	case !p.first.competed && !p.isWhole() && p.first.completed(): // the seeds of the whole test cover it
+		return true
+	case p.first.hadNoChoice && started >= choicelessSeeds && p.completed == p.runs && !p.isHunted():
 		return true
 	case !p.isDefault:
 		return false

@@ -123,11 +123,14 @@ func sumOf(count func(*test) int) func([]*test) int {
 	}
 }
 
-// countKnown counts a failure once, although ParallelTests may show it again.
+// countKnown counts a failure once, although ParallelTests or a plain run may show it again.
 func countKnown(tests []*test) int {
 	var known []finding
 	for _, t := range tests {
 		for _, f := range t.known {
+			if f.kind == kindPlainFailure {
+				f.kind = kindFailure
+			}
 			if !isCovered(f, known) {
 				known = append(known, f)
 			}

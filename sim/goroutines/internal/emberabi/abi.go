@@ -56,6 +56,8 @@ const (
 	// ReadStatistics tells the kernel that a child reads the runtime's figures. If the result is
 	// nil, it gets constants.
 	ReadStatistics
+	// ReportNoChoice follows the tests if the seed has chosen nothing for them but switches.
+	ReportNoChoice
 )
 
 // ListTests is the result of SelectTest that asks for the names of the tests, and runs none.

@@ -33,8 +33,16 @@ func (p *process) panicked(value any) {
 		return
 	}
 	stack := stacks.FromFirstPanic(p.callers())
-	p.fail(sim.Crashed, stacks.Culprit(stack), fmt.Sprint("panic: ", value), stack)
+	detail := fmt.Sprint("panic: ", value)
+	if strings.HasPrefix(detail, bubbleDeadlock) && p.child != nil && p.child.calling {
+		all := stacks.Parse(p.child.link.Goroutines(false))
+		detail += "\n" + strings.TrimRight(new(all.Without("testing.(*M).Run")).String(), "\n")
+	}
+	p.fail(sim.Crashed, stacks.Culprit(stack), detail, stack)
 }
+
+// bubbleDeadlock begins the panics of package synctest, whose own stack does not show who waits.
+const bubbleDeadlock = "panic: deadlock: "
 
 // givesUp reports whether a panic is the program's answer to an error of the disk or of DNS. An
 // error of the runtime, such as a nil pointer, is never deliberate. A child sends only the text of

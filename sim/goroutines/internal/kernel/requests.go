@@ -85,7 +85,7 @@ func (p *process) request(request emberabi.Request, argument any) any {
 	case emberabi.EnableSignal, emberabi.DisableSignal, emberabi.IgnoreSignal, emberabi.AwaitSignal:
 		return p.childSignalRequest(request, argument)
 	case emberabi.SelectTest, emberabi.ListTest, emberabi.BeginTest, emberabi.PauseTest, emberabi.ResumeTest, emberabi.EndTest,
-		emberabi.FailTest, emberabi.Compete, emberabi.ReportOrders, emberabi.LogInTest, emberabi.ReadStatistics:
+		emberabi.FailTest, emberabi.Compete, emberabi.ReportOrders, emberabi.ReportNoChoice, emberabi.LogInTest, emberabi.ReadStatistics:
 		return p.testRequest(request, argument)
 	case emberabi.Address:
 		return p.host.Address().String()

@@ -43,6 +43,8 @@ type Tests struct {
 	// Places and Competed are as in caller.Turn.
 	Places   uint64
 	Competed bool
+	// HadNoChoice is set once the tests have ended, if the seed has chosen nothing for them but switches.
+	HadNoChoice bool
 
 	byName   map[string]*TestState
 	running  []*TestState
@@ -112,6 +114,8 @@ func (t *Tests) answer(request emberabi.Request, argument any) any {
 		t.noteCompetition()
 	case emberabi.ReportOrders:
 		t.Orders = argument.(string)
+	case emberabi.ReportNoChoice:
+		t.HadNoChoice = true
 	case emberabi.LogInTest:
 		t.Log.add([]byte(argument.(string)))
 	case emberabi.ReadStatistics:

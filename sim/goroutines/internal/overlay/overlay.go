@@ -27,6 +27,9 @@ import (
 // edit can match and still be incomplete.
 var releases = []string{"go1.26", "go1.27"}
 
+// useTested is the advice for a Go that the overlay does not fit.
+const useTested = "choose a release that it was tested with:\n\texport GOTOOLCHAIN=go1.27.3"
+
 // Supported returns an error, with advice, unless the overlay works for the given Go version,
 // operating system and architecture.
 func Supported(goVersion, system, architecture string) error {
@@ -36,8 +39,7 @@ func Supported(goVersion, system, architecture string) error {
 	}
 	goVersion, _, _ = strings.Cut(goVersion, " ") // experiments follow
 	if !slices.Contains(releases, version.Lang(goVersion)) {
-		return fmt.Errorf("simulated goroutines need %s, not %s. Update Ember, or choose a toolchain:\n"+
-			"\tGOTOOLCHAIN=go1.27.3 go test ./...", strings.Join(releases, " or "), goVersion)
+		return fmt.Errorf("simulated goroutines need %s, not %s. Update Ember, or %s", strings.Join(releases, " or "), goVersion, useTested)
 	}
 	return nil
 }
@@ -80,7 +82,7 @@ func (env *environment) prepare() (*Toolchain, error) {
 	root := env.GOROOT
 	files, err := patch(os.DirFS(filepath.Join(root, "src")))
 	if err != nil {
-		return nil, fmt.Errorf("cannot patch the Go in %s:\n%w", root, err)
+		return nil, fmt.Errorf("cannot patch the %s in %s:\n%w\nUpdate Ember, or %s", env.GOVERSION, root, err, useTested)
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {

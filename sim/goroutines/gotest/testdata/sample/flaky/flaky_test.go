@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -142,4 +143,10 @@ func TestTwoWays(t *testing.T) {
 		os.Exit(3)
 	}
 	t.Error("overtaken")
+}
+
+func forgottenWorker(jobs chan int) { <-jobs }
+
+func TestBubble(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { go forgottenWorker(make(chan int)) })
 }

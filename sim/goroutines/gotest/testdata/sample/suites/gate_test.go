@@ -27,6 +27,7 @@ func TestNeedsOverride(t *testing.T) {
 	if currency != "CHF" {
 		t.Error("no override")
 	}
+	regress(t)
 }
 
 func TestYear(t *testing.T) {

@@ -147,6 +147,11 @@ func TestMain(m *testing.M) {
 			return
 		}
 	}
+	if os.Getenv("SAMPLE") == "socket" {
+		if _, err := net.Dial("unix", os.Getenv("DATABASE")); err != nil {
+			panic(err)
+		}
+	}
 	m.Run()
 }
 

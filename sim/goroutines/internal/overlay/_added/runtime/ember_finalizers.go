@@ -47,6 +47,7 @@ var emberFinalized struct {
 func emberNewFinalizer() *emberFinalizer {
 	p := emberOf(getg())
 	p.finalizers++
+	emberNoteChoice()
 	return &emberFinalizer{process: p, serial: EmberSerial()}
 }
 

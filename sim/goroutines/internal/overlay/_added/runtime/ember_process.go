@@ -27,7 +27,11 @@ func init() {
 		emberAddStack = (*emberLines).addStack
 		hooks := new(maps.EmberHookSet)
 		hooks.Records = func() bool { return EmberSimulated() || emberInSetup() }
-		hooks.Orders, hooks.Assigned, hooks.Rank = EmberSimulated, emberRanks.renumber, emberRanks.number
+		hooks.Orders = func() bool { // it is asked for each iteration over several keys
+			emberNoteChoice()
+			return EmberSimulated()
+		}
+		hooks.Assigned, hooks.Rank = emberRanks.renumber, emberRanks.number
 		maps.EmberHooks = hooks
 	}
 }
@@ -229,6 +233,7 @@ func emberNow() (sec int64, nsec int32, mono int64) {
 	if p == nil {
 		return 1_767_225_600, 0, 0
 	}
+	emberNoteChoice()
 	emberWorkUnseen(emberClockWork)
 	if emberChild != nil {
 		p.Advance(1) // on a real machine, two readings differ

@@ -50,6 +50,7 @@ func (p *emberProcess) draw(stream uint) uint64 {
 
 func emberRandn(stream uint, n uint32) uint32 {
 	if p := emberOf(getg()); p != nil {
+		emberNoteChoice()
 		return uint32(p.draw(stream) % uint64(n))
 	}
 	return cheaprandn(n)
@@ -84,6 +85,7 @@ var emberSetupStream atomic.Uint64
 func emberUserRand() uint64 {
 	switch {
 	case EmberSimulated():
+		emberNoteChoice()
 		return getg().bubble.ember.draw(emberUsers)
 	case emberWorker:
 		return emberMix(emberSetupStream.Add(1) * emberIncrement)

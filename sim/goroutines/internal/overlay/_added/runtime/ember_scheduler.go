@@ -72,6 +72,7 @@ var emberLastID uint64 = emberabi.FirstGoroutine
 // EmberBeginTests returns the ID of the latest simulated goroutine.
 func EmberBeginTests() int {
 	getg().ember.teardown = false
+	emberTestsHaveBegun = true
 	return int(emberLastID)
 }
 

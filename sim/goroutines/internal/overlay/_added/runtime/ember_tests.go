@@ -1,6 +1,9 @@
 package runtime
 
-import "internal/emberabi"
+import (
+	"internal/emberabi"
+	"internal/stringslite"
+)
 
 // EmberOmitGoroutine gives the caller's later goroutines the names that they would have if it had
 // started one now. So a subtest keeps its switches and random numbers when others are left out.
@@ -30,3 +33,37 @@ func emberNoteOrder(gp *g, site uint16) {
 
 // EmberOrders returns the argument of emberabi.ReportOrders.
 func EmberOrders() string { return string(emberOrders.pairs[:]) }
+
+// emberHasChosen is set once the seed has chosen something for the tests, other than a switch.
+var emberTestsHaveBegun, emberHasChosen bool
+
+// EmberHasChosen reports whether another seed could change the tests even if no goroutines compete.
+func EmberHasChosen() bool { return emberHasChosen }
+
+// emberNoteChoice is called when the seed chooses a case of a select, the order of a map, a random
+// number, the time of day or when a finalizer runs. Before the tests, only the choices for the tested
+// package count, because nearly every binary has an initializer that makes one.
+func emberNoteChoice() {
+	if emberHasChosen || emberTested == "" || !emberCanStop(getg()) {
+		return
+	}
+	tested := emberTested
+	for i := len(tested) - 1; i >= 0 && tested[i] != '/'; i-- {
+		if tested[i] == '.' { // the linker escapes it
+			tested = tested[:i]
+		}
+	}
+	var stack [emberStackDepth]uintptr
+	for _, pc := range stack[:callers(1, stack[:])] {
+		function := funcname(findfunc(pc - 1))
+		isIn := func(prefix string) bool { return stringslite.HasPrefix(function, prefix) }
+		switch {
+		case isIn("runtime."), isIn("time."):
+		case isIn("testing."): // it reads the clock for each test
+			return
+		case emberTestsHaveBegun, isIn(tested):
+			emberHasChosen = true
+			return
+		}
+	}
+}

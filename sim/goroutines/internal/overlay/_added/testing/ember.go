@@ -44,8 +44,12 @@ func (m *M) emberSelect() {
 
 func emberEndTests() {
 	runtime.EmberEndTests()
-	if emberSelected {
-		runtime.EmberCall(emberabi.ReportOrders, runtime.EmberOrders())
+	if !emberSelected {
+		return
+	}
+	runtime.EmberCall(emberabi.ReportOrders, runtime.EmberOrders())
+	if !runtime.EmberHasChosen() {
+		runtime.EmberCall(emberabi.ReportNoChoice, nil)
 	}
 }
 

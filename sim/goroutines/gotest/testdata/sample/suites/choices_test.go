@@ -1,0 +1,41 @@
+package suites
+
+import (
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"testing"
+	"time"
+)
+
+// No goroutines compete in these tests.
+
+func init() {
+	if os.Getenv("SAMPLE") == "random" {
+		rand.Int()
+	}
+}
+
+func TestChoosesNothing(t *testing.T) {
+	t.Run("inner", func(t *testing.T) { t.Log(map[int]bool{1: true, 2: true}[1]) })
+}
+
+func TestChoosesNumber(t *testing.T) { rand.Int() }
+
+func TestChoosesTime(t *testing.T) { t.Log(time.Now()) }
+
+func TestChoosesKey(t *testing.T) {
+	for key := range map[int]bool{1: true, 2: true} {
+		t.Log(key)
+	}
+}
+
+func TestChoosesCase(t *testing.T) {
+	both := make(chan int, 2)
+	select {
+	case both <- 1:
+	case both <- 2:
+	}
+}
+
+func TestChoosesCollection(t *testing.T) { runtime.SetFinalizer(new([64]byte), func(*[64]byte) {}) }
