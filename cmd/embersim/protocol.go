@@ -167,7 +167,15 @@ type size struct {
 
 // Size implements simcommand.Protocol.
 func (protocol) Size(script *sim.Script) any {
-	s := size{Faults: len(script.Plan.Faults), Operations: len(script.Plan.Inputs)}
+	s := size{Faults: len(script.Plan.Faults)}
+	for _, in := range script.Plan.Inputs {
+		isAimedFault := strings.HasPrefix(in.Host, "operator-") && slices.Contains(in.Args, "FAULT")
+		if isAimedFault {
+			s.Faults++
+		} else {
+			s.Operations++
+		}
+	}
 	for _, host := range script.Hosts {
 		if strings.HasPrefix(host.Name, "node-") {
 			s.Nodes++

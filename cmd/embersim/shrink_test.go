@@ -44,8 +44,8 @@ func TestShrinkSavesMinimalRun(t *testing.T) {
 			t.Errorf("the output lacks %q:\n%s", words, out)
 		}
 	}
-	if code, replay, _ := execute("replay", output); code != simcommand.ExitViolation {
-		t.Errorf("the smaller run: exit %d\n%s", code, replay)
+	if code, replay, warnings := execute("replay", output); code != simcommand.ExitViolation || warnings != "" {
+		t.Errorf("the smaller run: exit %d\n%s%s", code, warnings, replay)
 	}
 	if story := pageMeta(t, output).Story; !strings.Contains(story, "crash hosts=") {
 		t.Errorf("the page of the smaller run does not open with the fault: %q", story)
@@ -72,7 +72,8 @@ func TestShrinkUsageErrors(t *testing.T) {
 
 func TestScriptSize(t *testing.T) {
 	script := sim.Script{Hosts: []sim.Setting{{Name: "node-1"}, {Name: "client-1"}, {Name: "node-2"}}}
-	if got := fmt.Sprint(protocol{}.Size(&script)); got != "0 faults, 0 operations, 2 nodes, 1 client" {
+	script.Plan.Inputs = []sim.Input{{Host: "operator-1", Args: []string{"primary-1", "FAULT", "crash"}}}
+	if got := fmt.Sprint(protocol{}.Size(&script)); got != "1 fault, 0 operations, 2 nodes, 1 client" {
 		t.Error(got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
@@ -16,8 +17,8 @@ var errOutsideModel = errors.New("cluster: the smaller plan is outside the fault
 // A limit is a property of a Script that shrinking must preserve.
 type limit = func(*Config, sim.Plan) bool
 
-// Shrink reduces a failing run. It overrides the options Run, Same, Reductions and Defaults. If the
-// Script is within the fault model, so is the result.
+// Shrink reduces a failing run. It overrides the options Run, Same, Reductions, IsFault, Retime and
+// Defaults. If the Script is within the fault model, so is the result.
 func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	config, plan, err := FromScript(script)
 	if err != nil {
@@ -29,10 +30,26 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 		limits = append(limits, sameCluster(&config), notEarlier(plan))
 	}
 	options.Reductions = Reductions()
+	options.IsFault, options.Retime = injectsFault, retime
 	options.Defaults = Defaults
 	options.Same = sameFailure
-	options.Run = func(script sim.Script, most uint64) (sim.Report, error) { return runUntil(script, most, limits) }
+	failsInChaos := false
+	options.Run = func(script sim.Script, most uint64) (sim.Report, error) {
+		report, err := runUntil(script, most, limits, failsInChaos && len(script.Plan.Inputs) > manyInputs)
+		if most == 0 { // the original, which runs before all others
+			failsInChaos = report.VirtualTime < config.Chaos
+		}
+		return report, err
+	}
 	return shrink.Shrink(script, options)
+}
+
+// manyInputs is the size of a plan from which the final checks are too costly for a failure that has
+// not needed them.
+const manyInputs = 100
+
+func injectsFault(in sim.Input) bool {
+	return strings.HasPrefix(in.Host, "operator-") && slices.Contains(in.Args, aim.Fault)
 }
 
 // sameCluster returns the limit that the nodes, their settings and the network stay as they are. An
@@ -67,9 +84,9 @@ func notEarlier(original sim.Plan) limit {
 	return func(_ *Config, plan sim.Plan) bool { return first(plan) >= earliest }
 }
 
-// runUntil runs a Script, and stops without the final checks after most events, unless most is 0.
-// It returns an error if the Script exceeds one of the limits.
-func runUntil(script sim.Script, most uint64, limits []limit) (sim.Report, error) {
+// runUntil runs a Script, and stops without the final checks after most events, unless most is 0,
+// or after the chaos phase if that is all that matters. It returns an error if the Script exceeds one of the limits.
+func runUntil(script sim.Script, most uint64, limits []limit, onlyChaos bool) (sim.Report, error) {
 	config, plan, err := FromScript(script)
 	if err == nil && slices.ContainsFunc(limits, func(holds limit) bool { return !holds(&config, plan) }) {
 		err = errOutsideModel
@@ -78,6 +95,15 @@ func runUntil(script sim.Script, most uint64, limits []limit) (sim.Report, error
 		return sim.Report{}, err
 	}
 	config.Until = most
+	if onlyChaos {
+		c, err := New(config, plan)
+		if err != nil {
+			return sim.Report{}, err
+		}
+		defer c.End()
+		c.chaos()
+		return c.World.Report(script.Scenario), nil
+	}
 	result, err := Run(script.Scenario, config, plan)
 	if err != nil {
 		return sim.Report{}, err

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -19,6 +20,7 @@ func Reductions() []shrink.Reduction {
 			return shrink.Groups(script, func(in sim.Input) []string { return keysOf(in.Args) })
 		}},
 		{Name: "simpler operations", Edits: simplerOperations},
+		{Name: "plain values", Edits: plainValues},
 	}
 }
 
@@ -62,40 +64,48 @@ func keysOf(args []string) []string {
 	return keys
 }
 
-// shorterRun returns edits that shorten the chaos phase. The time to settle is only a limit, and a
-// saved run needs it when its timing changes.
-func shorterRun(script *sim.Script, _ *sim.Report) []shrink.Edit {
-	var edits []shrink.Edit
-	last := time.Duration(0)
+// changeChaos changes the length of the chaos phase, if the Script has one.
+func changeChaos(script *sim.Script, change func(time.Duration) time.Duration) {
+	for _, setting := range script.Settings {
+		for i, value := range setting.Values {
+			if span, err := time.ParseDuration(value.Text); err == nil && setting.Name == runGroup && value.Key == "chaos" {
+				setting.Values[i].Text = change(span).String()
+			}
+		}
+	}
+}
+
+// retime implements shrink.Options.Retime.
+func retime(script *sim.Script, move func(time.Duration) time.Duration) { changeChaos(script, move) }
+
+// shorterRun returns edits that shorten the chaos phase, but not so far that a line comes after it. If
+// one does already, the edit makes the phase include it. The time to settle is only a limit, and a saved
+// run needs it when its timing changes.
+func shorterRun(script *sim.Script, _ *sim.Report) (edits []shrink.Edit) {
+	var last, span time.Duration
 	for _, f := range script.Plan.Faults {
 		last = max(last, f.At)
 	}
 	for _, in := range script.Plan.Inputs {
 		last = max(last, in.At)
 	}
-	for at := range script.Settings {
-		if script.Settings[at].Name != runGroup {
-			continue
-		}
-		for number, value := range script.Settings[at].Values {
-			span, err := time.ParseDuration(value.Text)
-			if err != nil || value.Key != "chaos" {
-				continue
-			}
-			shorter := []time.Duration{20 * time.Second, 10 * time.Second, 5 * time.Second, 2 * time.Second, time.Second}
-			for part := span / 2; part >= time.Second; part /= 2 {
-				shorter = append(shorter, part)
-			}
-			shorter = append(shorter, last+time.Second, last+time.Millisecond)
-			slices.SortFunc(shorter, func(a, b time.Duration) int { return cmp.Compare(b, a) })
-			for _, to := range shorter {
-				edits = append(edits, func(script *sim.Script) {
-					text := &script.Settings[at].Values[number].Text
-					if current, err := time.ParseDuration(*text); err == nil && to < current {
-						*text = to.String()
-					}
-				})
-			}
+	if config, _, err := FromScript(*script); err == nil {
+		span = config.Chaos
+	}
+	if span <= last {
+		include := func(time.Duration) time.Duration { return last + time.Millisecond }
+		return []shrink.Edit{func(script *sim.Script) { changeChaos(script, include) }}
+	}
+	shorter := []time.Duration{20 * time.Second, 10 * time.Second, 5 * time.Second, 2 * time.Second, time.Second}
+	for part := span / 2; part >= time.Second; part /= 2 {
+		shorter = append(shorter, part)
+	}
+	shorter = append(shorter, last+time.Second, last+time.Millisecond)
+	slices.SortFunc(shorter, func(a, b time.Duration) int { return cmp.Compare(b, a) })
+	for _, to := range shorter {
+		if last < to && to < span {
+			lower := func(current time.Duration) time.Duration { return min(current, to) }
+			edits = append(edits, func(script *sim.Script) { changeChaos(script, lower) })
 		}
 	}
 	return edits
@@ -114,6 +124,28 @@ func simplerOperations(script *sim.Script, _ *sim.Report) []shrink.Edit {
 				input := &script.Plan.Inputs[i]
 				input.Args = slices.Clone(input.Args[:least])
 			})
+		}
+	}
+	return edits
+}
+
+// plainValues returns edits that give the SETs of a short plan the values v1, v2 and so on. The checks
+// tell writes apart by their values, so it leaves out those in use.
+func plainValues(script *sim.Script, _ *sim.Report) (edits []shrink.Edit) {
+	const shortPlan = 20
+	inputs := script.Plan.Inputs
+	if len(inputs) > shortPlan {
+		return nil
+	}
+	number := 0
+	for i, in := range inputs {
+		if len(in.Args) != 3 || in.Args[0] != "SET" {
+			continue
+		}
+		number++
+		value := fmt.Sprint("v", number)
+		if !slices.ContainsFunc(inputs, func(other sim.Input) bool { return slices.Contains(other.Args, value) }) {
+			edits = append(edits, func(script *sim.Script) { script.Plan.Inputs[i].Args = []string{"SET", in.Args[1], value} })
 		}
 	}
 	return edits

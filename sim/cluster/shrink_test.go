@@ -64,11 +64,11 @@ func TestTheTimelineShowsReplicas(t *testing.T) {
 
 // A run that reaches the event limit stops without a verdict.
 func TestARunWithTooManyEventsIsNotChecked(t *testing.T) {
-	whole, err := runUntil(lossyScript(t), 0, nil)
+	whole, err := runUntil(lossyScript(t), 0, nil, false)
 	if err != nil || whole.Check != "acknowledged write" {
 		t.Fatalf("%v, %q", err, whole.Signature())
 	}
-	if part, err := runUntil(lossyScript(t), whole.Events/2, nil); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
+	if part, err := runUntil(lossyScript(t), whole.Events/2, nil, false); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
 		t.Errorf("%v, %q after %d events of %d", err, part.Signature(), part.Events, whole.Events)
 	}
 }
@@ -107,5 +107,21 @@ func TestDefaultsAreKnownForEverySetting(t *testing.T) {
 	}
 	if Defaults("nothing") != nil || Defaults("node-01") != nil || Defaults(runGroup) != nil {
 		t.Error("unknown settings have defaults")
+	}
+}
+
+// A saved run warns of lines after the chaos phase.
+func TestNoLineEndsUpAfterTheChaosPhase(t *testing.T) {
+	for _, chaos := range []time.Duration{2 * time.Second, time.Minute} {
+		script := lossyScript(t)
+		changeChaos(&script, func(time.Duration) time.Duration { return chaos })
+		for _, edit := range shorterRun(&script, nil) {
+			edit(&script)
+		}
+		config, plan, err := FromScript(script)
+		last := max(plan.Faults[len(plan.Faults)-1].At, plan.Inputs[len(plan.Inputs)-1].At)
+		if err != nil || config.Chaos != last+time.Millisecond {
+			t.Errorf("%v: a chaos phase of %v becomes %v, and the last line is at %v", err, chaos, config.Chaos, last)
+		}
 	}
 }

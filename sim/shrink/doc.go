@@ -14,7 +14,8 @@
 //	             ▲                                                  │
 //	             └────────── while any pass makes progress ─────────┘
 //
-// Hosts and faults are removed first, while there are still many inputs: a long run has many
+// A long plan first loses whole stretches of time, all inputs of a host, and other large parts.
+// Then hosts and faults are removed first, while there are still many inputs: a long run has many
 // chances to fail, so it depends less on any one of them. A candidate that runs for many more
 // events than the best run so far is abandoned.
 //

@@ -12,7 +12,7 @@ func (s *search) passes() []Reduction {
 	passes := []Reduction{
 		{"items after the failure", afterFailure},
 		{"hosts", hosts},
-		{"faults", faults},
+		{"faults", s.faults},
 		{"inputs by kind", func(script *sim.Script, _ *sim.Report) []Edit {
 			return Groups(script, func(in sim.Input) []string { return in.Args[:min(1, len(in.Args))] })
 		}},
@@ -66,8 +66,14 @@ func hosts(script *sim.Script, _ *sim.Report) []Edit {
 	return each(len(script.Hosts), RemoveHost)
 }
 
-func faults(script *sim.Script, _ *sim.Report) []Edit {
-	return each(len(script.Plan.Faults), RemoveFault)
+func (s *search) faults(script *sim.Script, _ *sim.Report) []Edit {
+	edits := each(len(script.Plan.Faults), RemoveFault)
+	for i, in := range slices.Backward(script.Plan.Inputs) {
+		if s.options.IsFault(in) {
+			edits = append(edits, func(script *sim.Script) { RemoveInput(script, i) })
+		}
+	}
+	return edits
 }
 
 func inputs(script *sim.Script, _ *sim.Report) []Edit {

@@ -65,12 +65,12 @@ func edited(base *sim.Script, edits []Edit) sim.Script {
 }
 
 // reduce applies as many of the edits as preserve the failure, and reports whether it applied any.
-// It tries all of them at once, then chunks of half the size, and so on down to single edits.
-func (s *search) reduce(edits []Edit) bool {
+// It tries all of them at once, then chunks of half the size, and so on down to the smallest size.
+func (s *search) reduce(edits []Edit, smallest int) bool {
 	base := s.best
 	var applied []Edit
 	left := edits
-	for size := len(edits); size >= 1; size /= 2 {
+	for size := len(edits); size >= smallest; size /= 2 {
 		for at := 0; at < len(left) && !s.stopped(); {
 			chunk := func(i int) (from, to int) { return at + i*size, min(at+(i+1)*size, len(left)) }
 			found := s.first((len(left)-at+size-1)/size, func(i int) sim.Script {

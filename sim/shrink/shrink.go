@@ -24,6 +24,11 @@ type Options struct {
 	// Defaults returns the default values of the setting or host with the given name. The search
 	// tries to reset values to them.
 	Defaults func(name string) []sim.Value
+	// IsFault reports whether an input injects a fault. The search removes and counts it as one.
+	IsFault func(in sim.Input) bool
+	// Retime is called when a stretch of time is removed from a Script. It should apply move to the
+	// settings that are times, such as the end of the run.
+	Retime func(script *sim.Script, move func(time.Duration) time.Duration)
 	// First returns the lowest i below n for which holds(i) is true, or -1. It may call holds
 	// concurrently, which runs candidates in parallel. The default is a sequential loop.
 	First func(n int, holds func(i int) bool) int
@@ -80,6 +85,9 @@ func Shrink(script sim.Script, options Options) (Result, error) {
 	if options.Same == nil {
 		options.Same = func(original, smaller *sim.Report) bool { return original.Signature() == smaller.Signature() }
 	}
+	if options.IsFault == nil {
+		options.IsFault = func(sim.Input) bool { return false }
+	}
 	s := &search{
 		options: options, original: report, rejected: map[[sha256.Size]byte]bool{},
 		best: script.Clone(), report: report, digest: sha256.Sum256([]byte(script.String())), runs: 1,
@@ -119,22 +127,28 @@ func (s *search) stopped() bool {
 
 func (s *search) progress() {
 	if s.options.Progress != nil {
+		plan := &s.best.Plan
+		faults := len(s.faults(&s.best, nil))
 		s.options.Progress(Progress{
-			Pass: s.pass, Runs: s.runs,
-			Faults: len(s.best.Plan.Faults), Inputs: len(s.best.Plan.Inputs), Hosts: len(s.best.Hosts),
+			Pass: s.pass, Runs: s.runs, Faults: faults, Inputs: len(plan.Faults) + len(plan.Inputs) - faults, Hosts: len(s.best.Hosts),
 		})
 	}
 }
 
+func (s *search) begin(pass string) {
+	s.pass = pass
+	s.progress()
+}
+
 // search repeats all passes until none makes progress.
 func (s *search) search() {
+	s.cutDown()
 	passes := s.passes()
 	for range maxRounds {
 		found := false
 		for _, pass := range passes {
-			s.pass = pass.Name
-			s.progress()
-			if s.reduce(pass.Edits(&s.best, &s.report)) {
+			s.begin(pass.Name)
+			if s.reduce(pass.Edits(&s.best, &s.report), 1) {
 				found = true
 			}
 			if s.stopped() {

@@ -256,7 +256,7 @@ func TestBudgetGivesTheSameResultAtAnySpeed(t *testing.T) {
 	shrinkWith := func(first func(int, func(int) bool) int) Result {
 		result, err := Shrink(large(50, 200), Options{
 			Run: needs("3", "77", "150", "151", "199"), First: first,
-			Budget: 40 * time.Second, Cost: func(*sim.Report) time.Duration { return time.Second },
+			Budget: 90 * time.Second, Cost: func(*sim.Report) time.Duration { return time.Second },
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -264,7 +264,7 @@ func TestBudgetGivesTheSameResultAtAnySpeed(t *testing.T) {
 		return result
 	}
 	sequential, concurrent := shrinkWith(nil), shrinkWith(atOnce)
-	if sequential.Complete || sequential.Runs < 40 || sequential.Runs > 42 || len(sequential.Script.Plan.Inputs) == 200 {
+	if sequential.Complete || sequential.Runs < 90 || sequential.Runs > 92 || len(sequential.Script.Plan.Inputs) == 200 {
 		t.Errorf("complete %t after %d runs, with %d inputs", sequential.Complete, sequential.Runs, len(sequential.Script.Plan.Inputs))
 	}
 	if !reflect.DeepEqual(sequential, concurrent) {
