@@ -153,7 +153,7 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simcommand.Outcome, error
 // operations and notes stand for the inputs.
 func narrate(o *scenarios.Outcome) story.Run {
 	run := story.RunOf(o.Result.Cluster.World, &sim.Script{})
-	run.Report, run.Notes = o.Report, story.NotesOf(o.Result.Notes())
+	run.Report, run.Notes, run.IsLogged = o.Report, story.NotesOf(o.Result.Notes()), true
 	return run
 }
 

@@ -2,54 +2,41 @@ package story
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/view"
 )
 
-// A choice has the messages of a trace that are linked to the failure.
+// A choice links the messages and the events of a trace to the failure.
 type choice struct {
 	*Story
-	format   payloadFormat
-	messages map[*message]*reason
+	format payloadFormat
+	// messages has those that are directly linked, each with the operation for which it was sent, or nil.
+	messages map[*message]*operation
+	// events has those that have sent or received such a message.
+	events map[*event]bool
 	// followed has the operations with a label.
 	followed []*operation
-	// events has those that have sent or received such a message, with its link.
-	events map[*event]timeline.Link
+	// past has, for each host, the last of its events that precedes the failure.
+	past map[string]*event
 	// reporting has the hosts that report their attempts, which then stand for their messages.
 	reporting map[string]bool
 	clients   map[string]bool
-	// begin is the time of the first fault or input. Until then, the hosts start up.
-	begin time.Duration
+	// prompt is the longest that a message takes without being late.
+	prompt time.Duration
 }
 
-// A reason says why a message is shown.
-type reason struct {
-	link timeline.Link
-	// operation is the one for which it was sent, or nil.
-	operation *operation
-	remark    string
-}
-
-// addTrace adds the rows for the messages and the events that are linked to the failure.
+// addTrace adds the rows for the messages and the events.
 func (s *Story) addTrace() {
 	s.Trace.Chunk()
 	c := &choice{
-		Story: s, format: guessFormat(s.Trace.messages), messages: map[*message]*reason{}, events: map[*event]timeline.Link{},
-		reporting: map[string]bool{}, clients: map[string]bool{},
+		Story: s, format: guessFormat(s.Trace.messages), messages: map[*message]*operation{}, events: map[*event]bool{},
+		past: map[string]*event{}, reporting: map[string]bool{}, clients: map[string]bool{}, prompt: s.Trace.promptness(),
 	}
 	for _, o := range s.operations {
 		c.clients[o.Host] = true
 		c.reporting[o.Host] = c.reporting[o.Host] || len(o.Attempts) > 0
-	}
-	isBegin := func(e *event) bool { return e.action == sim.ActionFault || e.action == sim.Action(sim.EventInput) }
-	if i := slices.IndexFunc(s.Trace.events, isBegin); i >= 0 {
-		c.begin = s.Trace.events[i].at
 	}
 	c.followed = s.operationsThat(func(o *operation) bool { return o.label != "" })
 	for _, o := range c.followed {
@@ -62,32 +49,61 @@ func (s *Story) addTrace() {
 		c.followReplies(o)
 	}
 	c.followEvents()
-	if !slices.ContainsFunc(c.followed, func(o *operation) bool { return o.conflicts }) {
-		c.followNamedHosts()
-	}
-	if s.Report.Verdict == sim.Stalled {
-		c.followLastWords()
-	}
+	c.findPast()
 	c.addRows()
 }
 
-// choose shows a message, for an operation that may be nil. The first reason with the closest link
-// stays.
-func (c *choice) choose(m *message, link timeline.Link, o *operation) {
+// findPast finds the events that have happened before the failure, in Lamport's sense. The failure
+// shows in the host that has panicked, or in the operations that a checker blames. Any other check
+// may have looked at every host.
+func (c *choice) findPast() {
+	blamed := c.operationsThat(func(o *operation) bool { return o.conflicts && slices.Contains(c.Unexplained, o.ID) })
+	showsFailure := func(e *event) bool {
+		if c.Failure != nil && c.Failure.Verdict == sim.Crashed && c.Failure.Host != "" {
+			return e.host == c.Failure.Host
+		}
+		return len(blamed) == 0 || slices.ContainsFunc(blamed, func(o *operation) bool { return o.isOpen(e.host, e.at) })
+	}
+	include := func(e *event) {
+		if e != nil && !c.isPast(e) {
+			c.past[e.host] = e
+		}
+	}
+	for _, e := range slices.Backward(c.Trace.events) {
+		if e.at <= c.horizon && showsFailure(e) {
+			include(e)
+		}
+		if c.isPast(e) {
+			include(e.cause)
+			for _, m := range e.received {
+				include(m.sender)
+			}
+		}
+	}
+}
+
+func (c *choice) isPast(e *event) bool {
+	return c.past[e.host] != nil && e.index <= c.past[e.host].index
+}
+
+// precedes reports whether a message, or its absence, can have led to the failure.
+func (c *choice) precedes(m *message) bool {
+	last := c.past[m.to]
+	return c.isPast(m.sender) || last != nil && m.sender.index < last.index
+}
+
+// choose links a message directly, for an operation that may be nil. The first operation stays.
+func (c *choice) choose(m *message, o *operation) {
 	for _, e := range append([]*event{m.sender}, m.receivers...) {
-		c.events[e] = max(c.events[e], link)
+		c.events[e] = true
 	}
-	if c.reporting[m.sender.host] || c.reporting[m.to] {
-		return
+	if _, isChosen := c.messages[m]; !isChosen {
+		c.messages[m] = o
 	}
-	if c.messages[m] == nil {
-		c.messages[m] = &reason{operation: o}
-	}
-	c.messages[m].link = max(c.messages[m].link, link)
 }
 
 // followBack chooses the chain of messages that has led to an event since a time.
-func (c *choice) followBack(e *event, since time.Duration, link timeline.Link, o *operation) {
+func (c *choice) followBack(e *event, since time.Duration, o *operation) {
 	const longest = 6
 	for length := 0; e != nil && e.at >= since && length < longest; {
 		if len(e.received) == 0 {
@@ -98,7 +114,7 @@ func (c *choice) followBack(e *event, since time.Duration, link timeline.Link, o
 		if o != nil && c.clients[m.sender.host] && m.sender.host != o.Host {
 			o = nil // the request of another client has moved this one on
 		}
-		c.choose(m, link, o)
+		c.choose(m, o)
 		e = m.sender
 		length++
 	}
@@ -131,7 +147,7 @@ func (c *choice) followRequests(o *operation) {
 			o.payload = lastFrame(m.data)
 		}
 		if hasArguments || isAlone {
-			c.choose(m, timeline.Direct, o)
+			c.choose(m, o)
 		}
 	}
 }
@@ -141,7 +157,7 @@ func (c *choice) followContent(o *operation) {
 	for _, m := range c.Trace.messages {
 		isBetweenServers := !c.clients[m.sender.host] && !c.clients[m.to]
 		if at := m.sender.at; isBetweenServers && o.Call <= at && at <= c.horizon && o.isIn(m.data) {
-			c.choose(m, timeline.Direct, o)
+			c.choose(m, o)
 		}
 	}
 }
@@ -180,8 +196,8 @@ func (c *choice) followReplies(o *operation) {
 		isLast := o.hasReturned() && slices.ContainsFunc(m.receivers, func(e *event) bool { return e.at == o.Return })
 		isEarlier := !c.reporting[o.Host] && o.isOpen(m.to, m.sender.at) && m.sender.at <= c.horizon && c.answers(m, o)
 		if isLast || isEarlier {
-			c.choose(m, timeline.Direct, o)
-			c.followBack(m.sender, o.Call, timeline.Direct, o)
+			c.choose(m, o)
+			c.followBack(m.sender, o.Call, o)
 		}
 	}
 }
@@ -190,177 +206,24 @@ func (c *choice) followReplies(o *operation) {
 // whose request it answers at once.
 func (c *choice) answers(m *message, o *operation) bool {
 	isOther := func(other *operation) bool { return other != o && other.isOpen(m.to, m.sender.at) }
-	isRequest := func(request *message) bool { return c.messages[request] != nil && c.messages[request].operation == o }
+	isRequest := func(request *message) bool { return c.messages[request] == o }
 	return !slices.ContainsFunc(c.operations, isOther) || slices.ContainsFunc(m.sender.received, isRequest)
 }
 
-// followEvents chooses the messages around the event that has failed, around each event in which a
-// host has gone down, and after each input that is no operation.
+// followEvents chooses the messages around the event that has failed, and around each event in which
+// a host has gone down.
 func (c *choice) followEvents() {
-	hasInputs := map[string]bool{}
-	for _, in := range c.inputs {
-		hasInputs[in.Host] = true
-	}
 	for _, e := range c.Trace.events {
 		switch {
 		case e.hasFailed && e.host != "":
-			c.events[e] = timeline.Direct
-			c.followBack(e, 0, timeline.Direct, nil)
-		case e.at > c.horizon:
-		case e.fate != "" && e.action.IsEvent():
+			c.events[e] = true
+			c.followBack(e, 0, nil)
+		case e.at <= c.horizon && e.fate != "" && e.action.IsEvent():
 			var o *operation
 			for _, m := range slices.Concat(e.received, e.sent) {
-				c.choose(m, timeline.Direct, o)
-				if why := c.messages[m]; why != nil {
-					o = why.operation
-				}
+				c.choose(m, o)
+				o = c.messages[m]
 			}
-		case e.action == sim.Action(sim.EventInput) && hasInputs[e.host]:
-			c.followForward(e)
 		}
 	}
-}
-
-// followForward chooses the first messages that an event has led to.
-func (c *choice) followForward(e *event) {
-	const most = 6
-	queue := slices.Clone(e.sent)
-	for i := 0; i < len(queue) && i < most; i++ {
-		c.choose(queue[i], timeline.Indirect, nil)
-		for _, receiver := range queue[i].receivers {
-			queue = append(queue, receiver.sent...)
-		}
-	}
-}
-
-// followNamedHosts chooses what has led to the last change of each host that the failure names.
-func (c *choice) followNamedHosts() {
-	seen := map[string]bool{}
-	for _, e := range slices.Backward(c.Trace.events) {
-		if len(e.changes) > 0 && e.at >= c.begin && !seen[e.host] && hasWord(c.failure, e.host) {
-			seen[e.host] = true
-			c.followBack(e, c.begin, timeline.Direct, nil)
-		}
-	}
-}
-
-// followLastWords chooses the last message of each kind between any two servers, because a stall
-// shows in which messages go on and which have ceased. If the failure names hosts, it takes only
-// theirs.
-func (c *choice) followLastWords() {
-	type series struct{ from, to, kind string }
-	namesHosts := slices.ContainsFunc(c.Trace.chunk.Hosts, func(host string) bool { return hasWord(c.failure, host) })
-	counts, last := map[series]int{}, map[series]*message{}
-	for _, m := range c.Trace.messages {
-		from := m.sender.host
-		isNamed := !namesHosts || hasWord(c.failure, from) || hasWord(c.failure, m.to)
-		if isNamed && !c.clients[from] && !c.clients[m.to] && (m.sender.at < c.horizon || len(m.receivers) > 0) {
-			key := series{from, m.to, c.format.kind(m)}
-			counts[key]++
-			last[key] = m
-		}
-	}
-	for key, m := range last {
-		if len(c.faults) > 0 && m.sender.at < slices.Min(c.faults) {
-			continue
-		}
-		link := timeline.Indirect
-		if len(m.receivers) == 0 {
-			link = timeline.Direct
-		}
-		c.choose(m, link, nil)
-		c.messages[m].remark = "the only one of its kind"
-		if counts[key] > 1 {
-			c.messages[m].remark = fmt.Sprintf("the last of %d of its kind", counts[key])
-		}
-	}
-}
-
-// addMessage adds the row for a message that was chosen.
-func (c *choice) addMessage(m *message, why *reason) {
-	step := view.Step{Time: m.sender.at, From: m.sender.host, To: m.to, IsReply: c.clients[m.to] && !c.clients[m.sender.host]}
-	step.Text = c.describe(m, why.operation)
-	if why.operation != nil {
-		step.Request = why.operation.label
-	}
-	if m.to == "" {
-		step.To = "nobody"
-	}
-	step.IsLost = len(m.receivers) == 0 && m.sender.at < c.Report.VirtualTime
-	series := fmt.Sprintln(step.From, step.To, step.Text, step.IsLost)
-	if c.clients[step.From] && !slices.ContainsFunc(m.receivers, func(e *event) bool { return len(e.sent) > 0 }) {
-		series = fmt.Sprintln(step.From, step.Request, "gets no answer")
-	}
-	if remarks := m.remarks(step.IsLost, why.remark); len(remarks) > 0 {
-		step.Text += " (" + strings.Join(remarks, "; ") + ")"
-	}
-	r := messageRow(step, why.link)
-	if !m.isPassedOn() {
-		r.Series = series
-	}
-	c.rows = append(c.rows, r)
-}
-
-// describe formats a message. It abbreviates the requests that the story has shown before.
-func (c *choice) describe(m *message, sentFor *operation) string {
-	text := c.format.text(m)
-	if m.description == "" && c.format.isProtobuf && !isText(lastFrame(m.data)) {
-		c.explain("{1:3 2:1} is a message in protobuf, by the numbers of its fields. " +
-			"A Program that implements sim.Describer can name them.")
-	}
-	for _, o := range c.followed {
-		name := "‹" + o.label + "›"
-		switch {
-		case o == sentFor && m.sender.host == o.Host && !o.isShown:
-			o.isShown = hasAll(m.data, o.arguments)
-			continue
-		case !o.isIn(m.data) || m.sender.at < o.Call:
-			continue
-		case o.payload != nil && strings.Contains(text, c.format.value(o.payload)):
-			text = strings.ReplaceAll(text, c.format.value(o.payload), name)
-		case !hasAll([]byte(text), o.arguments):
-			text += ", with " + name
-		default:
-			continue
-		}
-		c.explain("A letter names an operation and its messages. ‹A› stands for the content of A's request.")
-	}
-	return Shorten(c.nameAddresses(text), width)
-}
-
-func (c *choice) explain(line string) {
-	if !slices.Contains(c.legend, line) {
-		c.legend = append(c.legend, line)
-	}
-}
-
-// remarks says what is unusual about a message's way, and whether a sync has preceded it.
-func (m *message) remarks(isLost bool, other string) (remarks []string) {
-	const prompt = 20 * time.Millisecond
-	switch {
-	case m.afterSync:
-		remarks = append(remarks, "after a sync")
-	case m.sender.syncs > 0:
-		remarks = append(remarks, "before a sync")
-	}
-	if isLost {
-		remarks = append(remarks, "never arrives")
-	}
-	for i, e := range m.receivers {
-		if i > 0 {
-			remarks = append(remarks, fmt.Sprint("arrives again at ", e.at))
-		} else if e.at-m.sender.at > prompt {
-			remarks = append(remarks, fmt.Sprint("arrives at ", e.at))
-		}
-	}
-	if other != "" {
-		remarks = append(remarks, other)
-	}
-	return remarks
-}
-
-// isPassedOn reports whether a message has made its receiver write to its disk, or send to several
-// hosts. Otherwise it may be one of many retries.
-func (m *message) isPassedOn() bool {
-	return slices.ContainsFunc(m.receivers, func(e *event) bool { return e.disk != "" || len(e.sent) > 1 })
 }

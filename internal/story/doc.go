@@ -23,6 +23,8 @@
 //
 //	trace.go       the events and messages of step functions
 //	causes.go      follows the messages back from the failure
+//	repeats.go     folds heartbeats and retries
+//	messages.go    the rows of the messages
 //	hosts.go       what the hosts have done and reported
 //	payload.go     formats a message that no sim.Describer knows
 package story

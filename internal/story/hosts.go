@@ -1,6 +1,7 @@
 package story
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -39,13 +40,18 @@ func (t *Trace) observeFate(e *event, r *sim.Record) {
 		if r.Action == sim.ActionFault {
 			f.At = r.Time
 			t.faults = append(t.faults, f)
-		} else if !f.Kind.Down() && r.Time-f.At > brief {
+			return
+		}
+		t.shorten(f, r.Time)
+		if !f.Kind.Down() && r.Time-f.At > brief {
 			e.fate = strings.TrimSpace(fmt.Sprint(f.Kind, " ", strings.Join(f.Hosts, ","))) + " ends"
 		}
 	case sim.ActionBoot:
 		if r.Host.Boots() > 1 {
 			e.fate = "boots"
 		}
+	case sim.ActionLostInput:
+		e.fate = "is down, and misses the input " + r.Text
 	case sim.ActionExit:
 		if e.action == sim.ActionBoot {
 			e.fate = "boots, and exits: " + r.Text
@@ -63,6 +69,16 @@ func (t *Trace) observeFate(e *event, r *sim.Record) {
 	}
 }
 
+// shorten gives a fault its real length, if a heal or a restart has ended it early.
+func (t *Trace) shorten(ended sim.Fault, now time.Duration) {
+	if now-ended.At >= ended.For {
+		return
+	}
+	if i := slices.IndexFunc(t.faults, func(f sim.Fault) bool { return f.At == ended.At && f.String() == ended.String() }); i >= 0 {
+		t.faults[i].For = cmp.Or((now - ended.At).Round(time.Millisecond), now-ended.At)
+	}
+}
+
 func (t *Trace) describeUnsynced(host string) (text string) {
 	files := t.unsynced[host]
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -71,21 +87,35 @@ func (t *Trace) describeUnsynced(host string) (text string) {
 	return text
 }
 
-// addRows adds the chosen messages in their order, with what the hosts report about their state.
+// addRows adds the messages up to the horizon, and what the hosts report about their state.
 func (c *choice) addRows() {
-	c.addStartUp()
-	c.omitEchoes()
-	repeats, isActedOn := c.findRepeats(), c.findStatesActedOn()
-	for _, e := range c.Trace.events {
-		if r, hasReport := repeats[e]; hasReport {
-			c.addReport(e, r, isActedOn[e])
+	items := c.collectItems()
+	foldRepeats(items)
+	demoteRoutine(items)
+	itemsOf, told := map[*event][]*item{}, map[*event]bool{}
+	for _, it := range items {
+		if !it.isFolded {
+			itemsOf[it.event] = append(itemsOf[it.event], it)
+			told[it.event] = told[it.event] || it.link >= c.weakestLink()
 		}
-		for _, m := range e.sent {
-			if why := c.messages[m]; why != nil {
-				c.addMessage(m, why)
+	}
+	arrivals := map[*event][]row{}
+	for _, e := range c.Trace.events {
+		if e.at > c.horizon {
+			c.addNote(Note{At: c.horizon, Text: "the later messages are left out, because the checker blames no later reply", Link: timeline.Direct})
+			break
+		}
+		c.rows = append(c.rows, arrivals[e]...)
+		for _, it := range itemsOf[e] {
+			if it.message == nil {
+				c.addReport(it)
+				continue
+			}
+			for receiver, r := range c.addMessage(it, told) {
+				arrivals[receiver] = append(arrivals[receiver], r)
 			}
 		}
-		if e.fate != "" && e.action != sim.ActionBoot && e.at <= c.horizon {
+		if e.fate != "" && e.action != sim.ActionBoot {
 			c.addFate(e)
 		}
 	}
@@ -96,24 +126,47 @@ func (c *choice) addRows() {
 	}
 }
 
+// collectItems returns the reports and the messages up to the horizon, in their order.
+func (c *choice) collectItems() (items []*item) {
+	isActedOn := c.findStatesActedOn()
+	phase, hasBegun := 0, false
+	reporters := map[string]string{} // the first host that has made each report in this phase
+	for _, e := range c.Trace.events {
+		if e.at > c.horizon {
+			break
+		}
+		if e.action == sim.ActionFault || e.action == sim.ActionFaultEnd {
+			phase++
+			clear(reporters)
+		}
+		hasBegun = hasBegun || phase > 0 || e.action == sim.Action(sim.EventInput)
+		if text := c.describeState(e); text != "" {
+			reporters[text] = cmp.Or(reporters[text], e.host)
+			isNews := len(e.changes) > 0 || len(e.notes) > 0 && reporters[text] == e.host
+			it := &item{event: e, series: e.host, phase: phase, content: text}
+			switch {
+			case c.events[e], isActedOn[e], e.action == sim.ActionBoot && e.fate != "":
+				it.link = timeline.Direct
+			case c.isPast(e) && isNews && hasBegun:
+				it.link = timeline.Indirect
+			case c.isPast(e):
+				it.link = timeline.Earlier
+			}
+			items = append(items, it)
+		}
+		for _, m := range e.sent {
+			if !c.reporting[e.host] && !c.reporting[m.to] {
+				series := fmt.Sprintf("%s %s %s %p", e.host, m.to, c.format.kind(m), c.messages[m])
+				items = append(items, &item{event: e, message: m, link: c.linkOf(m), series: series, phase: phase, content: c.contentOf(m)})
+			}
+		}
+	}
+	return items
+}
+
 func (c *choice) addEvent(e *event, text string, link timeline.Link) *row {
 	text = Shorten(c.nameAddresses(strings.TrimPrefix(e.host+": "+text, ": ")), 2*width)
 	return c.addNote(Note{At: e.at, To: e.host, Text: text, Link: link})
-}
-
-// omitEchoes removes each long note that another host has just made too, such as of a new leader.
-func (c *choice) omitEchoes() {
-	const long = 40 // a shorter one may be about the host itself
-	latest := map[string]*event{}
-	for _, e := range c.Trace.events {
-		e.notes = slices.DeleteFunc(e.notes, func(note string) bool {
-			if before := latest[note]; before != nil && before.host != e.host && e.at-before.at < time.Second {
-				return len(note) > long
-			}
-			latest[note] = e
-			return false
-		})
-	}
 }
 
 // findStatesActedOn returns the events whose changes are still in force when their host next sends
@@ -121,7 +174,7 @@ func (c *choice) omitEchoes() {
 func (c *choice) findStatesActedOn() map[*event]bool {
 	isActedOn, isSuperseded := map[*event]bool{}, map[string]bool{}
 	for _, e := range slices.Backward(c.Trace.events) {
-		if c.events[e] >= timeline.Direct {
+		if c.events[e] {
 			isSuperseded[e.host] = false
 		}
 		if len(e.changes) > 0 && e.at <= c.horizon {
@@ -132,15 +185,12 @@ func (c *choice) findStatesActedOn() map[*event]bool {
 }
 
 // addReport adds the row for what a host has reported in an event.
-func (c *choice) addReport(e *event, r repeat, isActedOn bool) {
-	text, link := c.describeState(e), max(c.events[e], timeline.Indirect)
-	if isActedOn || e.action == sim.ActionBoot {
-		link = timeline.Direct
+func (c *choice) addReport(it *item) {
+	text := it.content
+	if it.remark != "" {
+		text += " (" + it.remark + ")"
 	}
-	if r.count > 1 {
-		text += fmt.Sprintf(" (%d such lines since %v)", r.count, r.since)
-	}
-	c.addEvent(e, text, link)
+	c.addEvent(it.event, text, it.link).Kind = "report of a host"
 }
 
 // addFate adds the end of a fault or of a process. It follows the event's messages, because those
@@ -156,80 +206,25 @@ func (c *choice) addFate(e *event) {
 	c.addEvent(e, e.fate, timeline.Essential).step.Tone = view.Wrong
 }
 
-// addStartUp adds a row with each host's facts after the start-up, unless all hosts are alike.
-func (c *choice) addStartUp() {
-	states := map[string]*event{} // by host, with the latest value of each fact
-	for _, e := range c.Trace.events {
-		if !c.isStartUp(e) || len(e.changes) == 0 {
-			continue
-		}
-		state := &event{at: e.at, host: e.host}
-		if old := states[e.host]; old != nil {
-			state.changes = slices.DeleteFunc(old.changes, func(c change) bool { return e.hasChanged(c.name) })
-		}
-		state.changes = slices.Concat(e.changes, state.changes)
-		states[e.host] = state
+// describeState returns what a host has reported in an event, and whether it has booted again or lost
+// a connection.
+func (c *choice) describeState(e *event) string {
+	var texts []string
+	switch {
+	case e.action == sim.ActionBoot && e.fate != "":
+		texts = append(texts, e.fate)
+	case e.action == sim.Action(sim.EventStreamClosed) && e.cause != nil:
+		texts = append(texts, e.cause.host+" has closed a connection")
+	case e.action == sim.Action(sim.EventStreamClosed):
+		texts = append(texts, "a connection fails")
 	}
-	texts := map[string]bool{}
-	for _, state := range states {
-		texts[fmt.Sprint(state.changes)] = true
-	}
-	for _, host := range c.Trace.chunk.Hosts {
-		if state := states[host]; state != nil && len(texts) > 1 {
-			c.addEvent(state, strings.Join(describeChanges(state.changes), "; "), timeline.Indirect)
+	for _, note := range e.notes {
+		if isInOperation := c.clients[e.host] && strings.HasPrefix(note, `reply "`); !isInOperation {
+			texts = append(texts, note)
 		}
 	}
-}
-
-func (c *choice) isStartUp(e *event) bool {
-	isFirstBoot := e.action == sim.ActionBoot && e.fate == ""
-	return e.at < c.begin || isFirstBoot
-}
-
-func describeChanges(changes []change) (texts []string) {
-	for _, changed := range changes {
+	for _, changed := range e.changes {
 		texts = append(texts, changed.name+" = "+changed.value)
 	}
-	return texts
-}
-
-// describeState returns what a host has reported in an event between the start-up and the horizon.
-func (c *choice) describeState(e *event) string {
-	if c.isStartUp(e) || e.at > c.horizon {
-		return ""
-	}
-	notes := slices.DeleteFunc(slices.Clone(e.notes), func(note string) bool {
-		return c.clients[e.host] && strings.HasPrefix(note, `reply "`) // the operation has it
-	})
-	if e.action == sim.ActionBoot {
-		notes = slices.Insert(notes, 0, e.fate)
-	}
-	return strings.Join(append(notes, describeChanges(e.changes)...), "; ")
-}
-
-// A repeat is a series of a host's reports that differ only in numbers, such as lost elections.
-type repeat struct {
-	count int
-	since time.Duration
-}
-
-// findRepeats returns the series by their last events. An event with a chosen message ends one.
-func (c *choice) findRepeats() map[*event]repeat {
-	repeats := map[*event]repeat{}
-	latest, gists := map[string]*event{}, map[string]string{} // by host
-	for _, e := range c.Trace.events {
-		text := c.describeState(e)
-		if text == "" {
-			continue
-		}
-		before, gist := latest[e.host], withoutNumbers(text)
-		r := repeat{since: e.at}
-		if before != nil && gists[e.host] == gist && c.events[before] == timeline.Unlinked {
-			r = repeats[before]
-			delete(repeats, before)
-		}
-		repeats[e] = repeat{r.count + 1, r.since}
-		latest[e.host], gists[e.host] = e, gist
-	}
-	return repeats
+	return strings.Join(texts, "; ")
 }

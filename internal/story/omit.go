@@ -39,17 +39,18 @@ func (c *Call) transaction() unit {
 	return unit{server: c.To, connection: c.Connection, transaction: c.Transaction}
 }
 
-// groupBy returns the calls of each key, in the order of their first calls.
-func groupBy[K comparable](calls []*Call, key func(*Call) K) (groups [][]*Call) {
+// groupBy returns the elements of each key, in the order of their first elements.
+func groupBy[E any, K comparable](elements []E, key func(E) K) (groups [][]E) {
 	indexes := map[K]int{}
-	for _, c := range calls {
-		i, exists := indexes[key(c)]
+	for _, element := range elements {
+		own := key(element)
+		i, exists := indexes[own]
 		if !exists {
 			i = len(groups)
-			indexes[key(c)] = i
+			indexes[own] = i
 			groups = append(groups, nil)
 		}
-		groups[i] = append(groups[i], c)
+		groups[i] = append(groups[i], element)
 	}
 	return groups
 }

@@ -201,13 +201,13 @@ func (s *Story) addOperations() {
 		switch {
 		case o.conflicts:
 			r.Link, r.step.Tone = timeline.Essential, view.Worried
-		case o.label != "":
+		case o.label != "", s.Trace != nil && len(s.operations) <= manyOperations:
 			r.Link = timeline.Direct
 		case o.Host == s.Checker:
 			r.Series = withoutNumbers(r.Gist)
 		case keys[o.key()] && o.Call <= s.horizon:
 			r.Link = timeline.Indirect
-		case s.Trace != nil && len(s.operations) > manyOperations:
+		case s.Trace != nil:
 			r.Series = "other operations"
 		}
 		if o.label != "" {

@@ -60,13 +60,16 @@ func (f payloadFormat) kind(m *message) string {
 	switch {
 	case m.description != "":
 		second, _, _ := strings.Cut(rest, " ")
+		if strings.Contains(second, "=") { // a field
+			second = ""
+		}
 		return withoutNumbers(first + " " + second)
 	case isText(data):
 		return withoutNumbers(first)
 	case f.isProtobuf:
 		return first
 	}
-	return string(data[:1])
+	return fmt.Sprintf("%.1q…", data)
 }
 
 // lastFrame returns the message in a write of package sim/message, which may follow the opener's

@@ -25,6 +25,9 @@ type Run struct {
 	// Trace has the messages of step functions, and Calls the calls of services.
 	Trace *Trace
 	Calls *Log
+	// IsLogged is set if the hosts report all their decisions. A report that cannot have all messages
+	// then has only those that are directly linked to the failure.
+	IsLogged bool
 	// These name the hosts of a service test's own functions.
 	Clients           []string
 	Preparer, Checker string
@@ -49,11 +52,14 @@ type Note struct {
 	IsFault bool
 }
 
-// NotesOf converts steps to notes. The tone view.Leading marks a change of leader or owner.
+// NotesOf converts steps to notes. The tone view.Leading marks a change of leader or owner. A step
+// with a sender is an operator's command, which can be a cause just like a fault.
 func NotesOf(steps []view.Step) (notes []Note) {
 	for _, step := range steps {
 		note := Note{At: step.Time, From: step.From, To: step.To, Text: step.Text, Link: timeline.Indirect}
-		if step.Tone == view.Leading {
+		if step.From != "" {
+			note.Link = timeline.Essential
+		} else if step.Tone == view.Leading {
 			note.Link = timeline.Direct
 		}
 		notes = append(notes, note)
@@ -171,31 +177,40 @@ func (s *Story) addInputs() {
 	for _, o := range s.operations {
 		byHost[o.Host] = append(byHost[o.Host], o)
 	}
+	link := timeline.Indirect
+	if len(s.Plan.Inputs) <= room/2 { // shrinking has left only those that the failure needs
+		link = timeline.Essential
+	}
 	for _, in := range s.Plan.Inputs {
 		isSent := len(s.Requests) == 0 && unsent[in.Host] <= 0
 		isLate := s.Failure != nil && in.At > s.Failure.Time
 		if !isSent && !isLate && !isPerformed(in, byHost[in.Host]) {
 			s.inputs = append(s.inputs, in)
-			s.addNote(Note{At: in.At, To: in.Host, Text: withoutTime(in.String()), Link: timeline.Indirect})
+			s.addNote(Note{At: in.At, To: in.Host, Text: withoutTime(in.String()), Link: link})
 		}
 	}
 }
 
-// room is the number of lines that a report should not exceed.
-const room = 60
+const (
+	// room is the number of lines that a report should not exceed.
+	room = 60
+	// traceRoom is that of a run whose messages must explain it.
+	traceRoom = 2 * room
+)
 
 // Text returns the report: the lines that are most closely linked to the failure, and the verdict.
 func (s *Story) Text() string {
 	all := timeline.Fold(s.lines())
+	chosen, omitted := s.choose(all, room)
 	var lines []timeline.Line
-	for _, i := range timeline.Choose(all, room) {
+	for _, i := range chosen {
 		lines = append(lines, all[i])
 	}
-	text := timeline.Format(lines)
-	if len(lines) < len(all) {
-		text = fmt.Sprintf("%12s  %s\n%s", "", describeOmitted(len(all)-len(lines)), text)
+	var text string
+	for line := range strings.Lines(omitted) {
+		text += fmt.Sprintf("%12s  %s\n", "", strings.TrimSpace(line))
 	}
-	text += s.Report.Ending()
+	text += timeline.Format(append(lines, s.ending()))
 	if len(s.legend) > 0 {
 		text += "\n" + strings.Join(s.legend, "\n") + "\n"
 	}
@@ -204,7 +219,45 @@ func (s *Story) Text() string {
 
 // FullText is like Text, but leaves out only repetitions.
 func (s *Story) FullText() string {
-	return timeline.Format(timeline.Fold(s.lines())) + s.Report.Ending()
+	return timeline.Format(append(timeline.Fold(s.lines()), s.ending()))
+}
+
+// ending returns the verdict as a line, so that its times are rounded like the others.
+func (s *Story) ending() timeline.Line {
+	return timeline.Line{At: s.Report.VirtualTime, Text: strings.TrimSpace(withoutTime(strings.TrimSpace(s.Report.Ending())))}
+}
+
+// choose returns the indexes of the lines to show, and says what it has left out, if anything.
+func (s *Story) choose(lines []timeline.Line, most int) (chosen []int, omitted string) {
+	switch {
+	case s.Trace != nil && len(lines) <= traceRoom:
+		for i := range lines {
+			chosen = append(chosen, i)
+		}
+	case s.Trace != nil && !s.IsLogged:
+		chosen = timeline.Choose(lines, traceRoom)
+	default:
+		chosen = timeline.Choose(lines, most)
+		chosen = slices.DeleteFunc(chosen, func(i int) bool { return lines[i].Link < s.weakestLink() })
+	}
+	if len(chosen) == len(lines) {
+		return chosen, ""
+	}
+	var rest []timeline.Line
+	for i, line := range lines {
+		if _, isChosen := slices.BinarySearch(chosen, i); !isChosen {
+			rest = append(rest, line)
+		}
+	}
+	return chosen, describeOmitted(rest)
+}
+
+// weakestLink returns the link that a line needs, unless the report has room for all.
+func (s *Story) weakestLink() timeline.Link {
+	if s.IsLogged {
+		return timeline.Indirect
+	}
+	return timeline.Unlinked
 }
 
 func (s *Story) lines() (lines []timeline.Line) {
@@ -216,11 +269,22 @@ func (s *Story) lines() (lines []timeline.Line) {
 	return append(lines, s.CallLines(serviceLines-len(s.Notes)-len(s.inputs)-linesOfFault*len(s.Plan.Faults))...)
 }
 
-func describeOmitted(count int) string {
-	if count == 1 {
-		return "1 line is left out, as a retry or as less closely linked to the failure"
+// describeOmitted counts some lines, names their most frequent kinds, and says where to find them.
+func describeOmitted(lines []timeline.Line) string {
+	const mostKinds = 4
+	text := fmt.Sprint(len(lines), " lines are left out")
+	if len(lines) == 1 {
+		text = "1 line is left out"
 	}
-	return fmt.Sprint(count, " lines are left out, as retries or as less closely linked to the failure")
+	kinds := groupBy(lines, func(line timeline.Line) string { return line.Kind })
+	kinds = slices.DeleteFunc(kinds, func(same []timeline.Line) bool { return same[0].Kind == "" })
+	slices.SortStableFunc(kinds, func(a, b []timeline.Line) int { return len(b) - len(a) })
+	separator := ", among them "
+	for _, same := range kinds[:min(len(kinds), mostKinds)] {
+		text += fmt.Sprintf("%s%d × %s", separator, len(same), strings.TrimSpace(Shorten(same[0].Kind, width/5)))
+		separator = ", "
+	}
+	return text + ".\nThe timeline on the run's page has every event. A test saves that page, and the command view writes it."
 }
 
 // Steps returns the sequence diagram. It ends with the failure.
@@ -239,9 +303,9 @@ func (s *Story) Steps() (steps []view.Step) {
 	if len(s.calls) > 0 {
 		most = stepsOfService
 	}
-	chosen := timeline.Choose(lines, most)
-	if len(chosen) < len(rows) {
-		steps = append(steps, view.Step{Text: describeOmitted(len(rows) - len(chosen))})
+	chosen, omitted := s.choose(lines, most)
+	if omitted != "" {
+		steps = append(steps, view.Step{Text: omitted})
 	}
 	for _, i := range chosen {
 		steps = append(steps, rows[i].step)
@@ -253,7 +317,20 @@ func (s *Story) Steps() (steps []view.Step) {
 	for _, line := range s.legend {
 		steps = append(steps, view.Step{Time: s.Report.VirtualTime, Text: line})
 	}
+	roundTimes(steps)
 	return steps
+}
+
+// roundTimes rounds the times in the texts of some steps as the report does.
+func roundTimes(steps []view.Step) {
+	var lines []timeline.Line
+	for _, step := range steps {
+		lines = append(lines, timeline.Line{At: step.Time, Text: step.Text}, timeline.Line{At: step.Time, Text: step.Result})
+	}
+	lines = timeline.Round(lines)
+	for i := range steps {
+		steps[i].Text, steps[i].Result = lines[2*i].Text, lines[2*i+1].Text
+	}
 }
 
 // withoutTime removes the leading time from a line of a plan.

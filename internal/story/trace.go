@@ -43,6 +43,7 @@ type timer struct {
 type event struct {
 	at     time.Duration
 	number uint64
+	index  int // in Trace.events
 	host   string
 	action sim.Action // of its first record
 	// cause is the event that has set the timer or opened the stream, if that is how this one began.
@@ -129,7 +130,7 @@ func (t *Trace) eventFor(r *sim.Record) *event {
 		}
 		t.collectMarks(last)
 	}
-	t.events = append(t.events, &event{at: r.Time, number: r.Event, host: host, action: r.Action})
+	t.events = append(t.events, &event{at: r.Time, number: r.Event, index: len(t.events), host: host, action: r.Action})
 	return t.events[len(t.events)-1]
 }
 
@@ -209,6 +210,7 @@ func (t *Trace) deliverMessages() {
 	for i, from := range pairs.From {
 		receiver := t.eventOf[pairs.To[i]]
 		switch m := t.messageOf[from]; {
+		case receiver.index >= len(t.events): // it follows the failure
 		case m == nil:
 			receiver.cause = t.eventOf[from]
 		case m.stream != 0: // it may arrive in parts

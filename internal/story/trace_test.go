@@ -147,6 +147,7 @@ const lostWrite = `
 func TestALostWriteIsToldWithItsMessages(t *testing.T) {
 	const want = `a: role = primary
 b: role = backup
+a → b: beat
 A c put k 11 → done
 A   c → b: put k 11
 A   b → c: ask a
@@ -154,7 +155,14 @@ A   c → a: ‹A›
 A   a → b: copy ‹A›
 A   a → c: done
 c put other 5 → done
+c → b: put other 5
+b → c: ask a
+c → a: put other 5
+a → b: copy put other 5
+a → c: done
+a → b: beat (the last of 30 alike since 0s)
 partition hosts=a peers=b for=10s
+a → b: beat (never arrives)
 B c put k 22 → done
 B   c → b: put k 22
 B   b → c: ask a
@@ -167,7 +175,9 @@ C c get k → 11
 C   c → b: get k (never arrives)
 partition c ends
 C   c → b: get k
+a → b: beat (never arrives; the last of 41 alike since 3s)
 C   b → c: is 11
+the later messages are left out, because the checker blames no later reply
 `
 	if report := tell(t, lostWrite).Text(); withoutTimes(report) != want {
 		t.Errorf("the report is:\n%s", report)
@@ -190,15 +200,15 @@ func TestTheDiagramHasTheLinesOfTheReport(t *testing.T) {
 			lost = append(lost, s.From+s.To)
 		}
 	}
-	if !slices.Equal(stressed, []string{"c put k 11", "c put k 22", "c get k"}) || !slices.Equal(lost, []string{"ab", "cb"}) {
+	if !slices.Equal(stressed, []string{"c put k 11", "c put k 22", "c get k"}) || !slices.Equal(lost, []string{"ab", "ab", "cb", "ab"}) {
 		t.Errorf("the diagram stresses %q, and loses %q", stressed, lost)
 	}
 }
 
 func TestAStallIsToldWithTheLastMessages(t *testing.T) {
 	report := tell(t, "1s partition hosts=b for=1m").Text()
-	const last = "19.9s  a → b: beat (never arrives; the last of 200 of its kind)\n"
-	if !strings.Contains(report, last) || strings.Count(report, "beat") != 1 {
+	const last = "20s  a → b: beat (has not arrived; the last of 191 alike since 1s)\n"
+	if !strings.Contains(report, last) || strings.Count(report, "beat") != 4 {
 		t.Errorf("the report is:\n%s", report)
 	}
 }
@@ -211,11 +221,11 @@ func TestTheOperationsOfAClientThatIsDownAreTold(t *testing.T) {
 
 func TestLaterFaultsDoNotCrowdOutTheMessages(t *testing.T) {
 	plan := lostWrite
-	for i := range 100 {
+	for i := range 200 {
 		plan += fmt.Sprintf("\n%dms clog hosts=a for=%dus", 10000+10*i, 1+i)
 	}
 	report := tell(t, plan).Text()
-	if !strings.Contains(report, "a → b: copy ‹B› (never arrives)") || strings.Count(withoutTimes(report), "\n") > 61 {
+	if !strings.Contains(report, "a → b: copy ‹B› (never arrives)") || strings.Count(withoutTimes(report), "\n") > 122 {
 		t.Errorf("the report is:\n%s", report)
 	}
 }
@@ -224,5 +234,31 @@ func TestAStallIsToldWithItsLastOperation(t *testing.T) {
 	report := tell(t, "1s input c put k 11\n2s input c put k 22\n3s input c put k 33\n4s input c put k 44").Text()
 	if !strings.Contains(report, "A c put k 44") || !strings.Contains(report, "A   a → b: copy ‹A›") {
 		t.Errorf("the report is:\n%s", report)
+	}
+}
+
+func TestALongRunKeepsWhatIsRareAndSaysWhatItLeavesOut(t *testing.T) {
+	plan := "500ms input c rare k\n"
+	for i := range 100 {
+		plan += fmt.Sprintf("%dms input c put k %d\n", 1000+100*i, i)
+	}
+	report := tell(t, plan).Text()
+	for _, want := range []string{"c → a: rare k\n", " × copy", "the command view writes it"} {
+		if !strings.Contains(report, want) {
+			t.Errorf("the report lacks %q:\n%s", want, report)
+		}
+	}
+}
+
+func TestALateMessageHasARowForItsArrival(t *testing.T) {
+	told := tell(t, "1s delay hosts=a peers=b amount=500ms for=50ms\n1010ms input c put k 11\n1200ms input c get k")
+	var copies []view.Step
+	for _, s := range told.Steps() {
+		if strings.HasPrefix(s.Text, "copy") {
+			copies = append(copies, s)
+		}
+	}
+	if len(copies) != 2 || !copies[0].IsInFlight || copies[1].IsInFlight || !strings.Contains(copies[1].Text, "arrives now") {
+		t.Errorf("the diagram has %+v, and the report is:\n%s", copies, told.Text())
 	}
 }

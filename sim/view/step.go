@@ -14,6 +14,8 @@ type Step struct {
 	IsReply bool   `json:"isReply,omitempty"`
 	// IsLost is set for a message that never arrives.
 	IsLost bool `json:"isLost,omitempty"`
+	// IsInFlight is set for one that arrives only in a later step, or after the last.
+	IsInFlight bool `json:"isInFlight,omitempty"`
 	// Request is a short name of the request that has caused the step, and determines its colour.
 	Request string `json:"request,omitempty"`
 	// Connection names the caller's connection, or the two ends of a message.

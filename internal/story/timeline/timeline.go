@@ -15,6 +15,8 @@ type Link int
 // The links, from the weakest to the strongest.
 const (
 	Unlinked  Link = iota
+	Routine        // it is Earlier, but one of many that differ only in numbers
+	Earlier        // it precedes the failure in the order of cause and effect
 	Indirect       // it concerns the same keys or hosts
 	Direct         // it has led to the failure, or to a reply that conflicts
 	Essential      // a fault, its effect, or an operation that conflicts
@@ -30,6 +32,8 @@ type Line struct {
 	Link    Link
 	// Series, if not empty, is the same for all tries of one thing.
 	Series string
+	// Kind, if not empty, names the line in a count of those that are left out.
+	Kind string
 }
 
 // Fold sorts lines by time. It replaces a series of repetitions of one line, or a loop of several,
@@ -117,10 +121,10 @@ func Choose(lines []Line, room int) (chosen []int) {
 	return chosen
 }
 
-// Format returns the lines, each after its time.
+// Format returns the lines, each after its time, as [Round] shortens it.
 func Format(lines []Line) string {
 	var text strings.Builder
-	for _, line := range lines {
+	for _, line := range Round(lines) {
 		fmt.Fprintf(&text, "%12v  %s\n", line.At, line.Text)
 	}
 	return text.String()

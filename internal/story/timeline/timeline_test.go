@@ -42,3 +42,15 @@ func TestOnlyAShortRoundIsALoop(t *testing.T) {
 		}
 	}
 }
+
+func TestATimeHasOnlyTheDigitsThatTellItApart(t *testing.T) {
+	got := Format([]Line{
+		{At: 609375000, Text: "pause for=1.2345ms"},
+		{At: 610000000, Text: "put, at 611.349161ms"},
+		{At: 610909943, Text: "copy (arrives at 1m3.611134292s)"},
+	})
+	const want = "       609ms  pause for=1.2345ms\n       610ms  put, at 611ms\n     610.9ms  copy (arrives at 1m3.611s)\n"
+	if got != want {
+		t.Errorf("the lines are:\n%s", got)
+	}
+}

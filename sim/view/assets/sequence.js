@@ -84,8 +84,9 @@ class Sequence {
     }
     const from = this.x(step.from), to = this.bars.get(step.transaction)?.x ?? this.x(step.to);
     if (step.from && step.from !== step.to) {
-      const className = `arrow ${to < from ? "left" : "right"}${step.isReply ? " reply" : ""}${step.isLost ? " lost" : ""}`;
-      const end = step.isLost ? to + Math.sign(from - to) * Sequence.column / 3 : to;
+      const fate = step.isLost ? " lost" : step.isInFlight ? " in-flight" : "";
+      const className = `arrow ${to < from ? "left" : "right"}${step.isReply ? " reply" : ""}${fate}`;
+      const end = fate ? to + Math.sign(from - to) * Sequence.column / 3 : to;
       add(className, Math.min(from, end) + 3, {width: Math.abs(end - from) - 6 + "px"});
     } else if (step.to) {
       add("spot", to);
