@@ -114,6 +114,9 @@ func (c *choice) followBack(e *event, since time.Duration, o *operation) {
 		if o != nil && c.clients[m.sender.host] && m.sender.host != o.Host {
 			o = nil // the request of another client has moved this one on
 		}
+		if o != nil && m.sender.at < o.Call {
+			o = nil // the message is left over from an earlier operation
+		}
 		c.choose(m, o)
 		e = m.sender
 		length++

@@ -92,6 +92,9 @@ func (c *choice) addRows() {
 	items := c.collectItems()
 	foldRepeats(items)
 	demoteRoutine(items)
+	if !c.IsLogged {
+		promoteLatest(items)
+	}
 	itemsOf, told := map[*event][]*item{}, map[*event]bool{}
 	for _, it := range items {
 		if !it.isFolded {
@@ -197,7 +200,7 @@ func (c *choice) addReport(it *item) {
 // have left before.
 func (c *choice) addFate(e *event) {
 	if e.host == "" {
-		c.addEvent(e, e.fate, timeline.Direct)
+		c.addEvent(e, e.fate, timeline.Indirect)
 		return
 	}
 	if e.disk != "" && e.action.IsEvent() {

@@ -2,6 +2,7 @@ package story
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,6 +59,18 @@ func demoteRoutine(items []*item) {
 			if it.link < timeline.Direct && it.remark == "" {
 				it.link = min(it.link, timeline.Routine)
 			}
+		}
+	}
+}
+
+// promoteLatest strengthens the link of the last items that precede the failure, so that the end of a
+// long story has no gaps.
+func promoteLatest(items []*item) {
+	left := traceRoom / 2
+	for _, it := range slices.Backward(items) {
+		if left > 0 && !it.isFolded && it.link > timeline.Unlinked {
+			it.link = max(it.link, timeline.Indirect)
+			left--
 		}
 	}
 }

@@ -85,7 +85,8 @@ func notEarlier(original sim.Plan) limit {
 }
 
 // runUntil runs a Script, and stops without the final checks after most events, unless most is 0,
-// or after the chaos phase if that is all that matters. It returns an error if the Script exceeds one of the limits.
+// or after the chaos phase if that is all that matters. It returns an error if the Script exceeds one of
+// the limits.
 func runUntil(script sim.Script, most uint64, limits []limit, onlyChaos bool) (sim.Report, error) {
 	config, plan, err := FromScript(script)
 	if err == nil && slices.ContainsFunc(limits, func(holds limit) bool { return !holds(&config, plan) }) {

@@ -155,6 +155,9 @@ func (s *search) search() {
 				return
 			}
 		}
+		if s.hasManyFaults() && s.cutStretches() {
+			found = true
+		}
 		if !found {
 			return
 		}

@@ -24,7 +24,7 @@ func (s *search) cutDown() {
 	const parts = 8 // a run is too costly for a smaller gain
 	passes := []Reduction{{"episodes", episodes}, {"faults", s.faults}, {"hosts", hosts}, {"inputs", inputs}}
 	for found := true; found; {
-		found = s.cutStretches()
+		found = isLong(&s.best) && s.cutStretches()
 		for _, pass := range passes {
 			if !isLong(&s.best) || s.stopped() {
 				return
@@ -45,9 +45,16 @@ func episodes(script *sim.Script, _ *sim.Report) []Edit {
 // A stretch is the time from one instant up to another.
 type stretch struct{ from, to time.Duration }
 
-// cutStretches removes stretches of time from a long plan, and reports whether it has removed any.
+// hasManyFaults reports whether the best run is still too hard to read. If no single fault can go, many
+// of them may only bring about some luck, which a shorter run can have without them.
+func (s *search) hasManyFaults() bool {
+	const many = 10
+	return len(s.faults(&s.best, nil)) >= many
+}
+
+// cutStretches removes stretches of time from a large plan, and reports whether it has removed any.
 func (s *search) cutStretches() (found bool) {
-	for isLong(&s.best) {
+	for isLong(&s.best) || s.hasManyFaults() {
 		s.begin("stretches of time")
 		base, cuts := s.best, candidateCuts(&s.best.Plan, s.report.VirtualTime)
 		if s.first(len(cuts), func(i int) sim.Script { return s.without(&base, cuts[i]) }) < 0 {
