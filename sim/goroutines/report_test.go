@@ -231,7 +231,7 @@ func TestReports(t *testing.T) {
 	for _, c := range []struct{ subject, variable, want string }{
 		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +
 			`.*a has a cycle of locks:.* waits at sync.\(\*(RW)?Mutex\).Lock in ` + here + `\s+for the lock that [^\n]* has taken at sync`},
-		{"long", "", `\d+ lines are left out[^\n]*(\n[^\n]+){61}\n\s+crashed at [^\n]*at last`},
+		{"long", "", `\d+ lines are left out[^\n]*(\n[^\n]+){62}\n\s+crashed at [^\n]*at last`},
 		{"delays", "", `Only the trace has the \d+ earlier switches and disk errors.*is delayed.*panic: at last`},
 		{"stuck", "", `nothing can wake the first goroutine of a.*\[chan receive\]\s+goroutines_test.waitForNobody`},
 		{"holders", "", `and 11 more \[chan send\]\s+goroutines_test.sendUnderLock.*and 11 more \[sync.Mutex.Lock\]`},

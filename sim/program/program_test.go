@@ -90,8 +90,8 @@ func TestCommands(t *testing.T) {
 		{"run --seed 5 --scenario dry", 0, "\nreproduce   go run ./sim/program run --seed 5 --scenario dry\n"},
 		{"sweep --seeds 1..4", 2, "seed 1: violation\n  violation at 2m0s, event 4: the lamp is on\n"},
 		{"run --seed 5 --save " + saved, 2, "verdict     violation\n"},
-		{"shrink " + saved + " -o " + small, 0, "0s  input lamp on\n          0s  lamp: reaches the mark \"lit\"; light = on\n" +
-			"        2m0s  violation: rain\n"},
+		{"shrink " + saved + " -o " + small, 0, "0s  input lamp on\n          0s  lamp: light = off\n" +
+			"          0s  lamp: reaches the mark \"lit\"; light = on\n        2m0s  violation: rain\n"},
 		{"replay " + small, 2, "seed        5\n"},
 		{"replay " + small + " --scenario dry", 0, "verdict     ok\n"},
 		{"shrink " + saved + " --scenario dry -o " + page, 1, ""}, // it does not fail there
