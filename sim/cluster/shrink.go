@@ -26,6 +26,7 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 	}
 	limits := []limit{(*Config).toleratesAll, (*Config).canRediscover, (*Config).lowersMinimum}
 	limits = slices.DeleteFunc(limits, func(holds limit) bool { return !holds(&config, plan) })
+	limits = append(limits, noNewLateLines(&config, plan))
 	if len(config.Expect) > 0 {
 		limits = append(limits, sameCluster(&config), notEarlier(plan))
 	}
@@ -50,6 +51,28 @@ const manyInputs = 100
 
 func injectsFault(in sim.Input) bool {
 	return strings.HasPrefix(in.Host, "operator-") && slices.Contains(in.Args, aim.Fault)
+}
+
+// noNewLateLines returns the limit that no further line comes after the chaos phase, because the replay
+// of a saved run warns of those.
+func noNewLateLines(original *Config, plan sim.Plan) limit {
+	lateLines := func(config *Config, plan sim.Plan) (lines []string) {
+		for _, f := range plan.Faults {
+			if f.At >= config.Chaos {
+				lines = append(lines, f.Kind.String())
+			}
+		}
+		for _, in := range plan.Inputs {
+			if in.At >= config.Chaos {
+				lines = append(lines, in.Host+" "+strings.Join(in.Args, " "))
+			}
+		}
+		return lines
+	}
+	known := lateLines(original, plan)
+	return func(config *Config, plan sim.Plan) bool {
+		return !slices.ContainsFunc(lateLines(config, plan), func(line string) bool { return !slices.Contains(known, line) })
+	}
 }
 
 // sameCluster returns the limit that the nodes, their settings and the network stay as they are. An

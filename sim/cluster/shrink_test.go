@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -119,7 +121,7 @@ func TestNoLineEndsUpAfterTheChaosPhase(t *testing.T) {
 			edit(&script)
 		}
 		config, plan, err := FromScript(script)
-		last := max(plan.Faults[len(plan.Faults)-1].At, plan.Inputs[len(plan.Inputs)-1].At)
+		last := slices.MaxFunc(plan.Inputs, func(a, b sim.Input) int { return cmp.Compare(a.At, b.At) }).At
 		if err != nil || config.Chaos != last+time.Millisecond {
 			t.Errorf("%v: a chaos phase of %v becomes %v, and the last line is at %v", err, chaos, config.Chaos, last)
 		}
