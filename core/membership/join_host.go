@@ -23,7 +23,11 @@ func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) e
 		return err
 	}
 	join, ok := change.(topology.Join)
-	switch misfit := refuseJoin(n.state, &join); {
+	misfit := refuseJoin(n.state, &join)
+	if misfit == nil && n.options.RefusesJoin != nil {
+		misfit = n.options.RefusesJoin(join.Node)
+	}
+	switch {
 	case !ok || join.Node.ID != from:
 		return &wire.Error{Kind: wire.Malformed}
 	case n.sendJoinOutcome(join.Token, at):

@@ -74,6 +74,8 @@ type Options struct {
 	Recruits bool
 	// Ignores reports whether to drop a hello, an answer to one or an invitation. Optional.
 	Ignores func(other topology.Party, from netip.AddrPort) bool
+	// RefusesJoin returns why a node must not join through this one, or nil. Optional.
+	RefusesJoin func(joining topology.Node) error
 	// Loading reports whether the node is loading its keys. Optional.
 	Loading func() bool
 	// Listed are the nodes that a founder from a Redis Cluster adds. Optional.

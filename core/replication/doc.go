@@ -196,6 +196,8 @@
 //   - A configuration that changes the node's shard must be on disk before Follow is called. Under
 //     appendfsync always, the node reports its syncs with Persisted. Under every policy, it
 //     reports a sync that takes too long with SetSyncOverdue.
+//   - The node calls AnswerUrgentSync in each step, even if it has no data log. A replica could
+//     otherwise never rejoin the in-sync set after a failover.
 //   - Recovery applies the entries up to the last shard.AppliedPosition and passes the rest in
 //     Start.Log. It derives Start.Since from the last shard.BootRecord.
 //   - Only the primary expires keys, evicts keys and purges the slots that the shard has lost. Its

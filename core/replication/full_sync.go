@@ -84,6 +84,9 @@ func (m *Machine) pageDue(f *follower) time.Duration {
 	if m.withholds || c == nil || c.done {
 		return Never
 	}
+	if cursor, mayWait := c.cursor.(interface{ Ready() bool }); mayWait && !cursor.Ready() {
+		return Never
+	}
 	pagesWait := f.pages < c.first+uint64(len(c.pages)) || c.full(m.options.Window/2)
 	entriesWait := f.sent < m.log.last().Number || m.log.since(f.match) > uint64(m.options.Window)
 	if pagesWait || entriesWait {

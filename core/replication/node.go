@@ -40,6 +40,9 @@ type Page struct {
 // Cursor copies the dataset a page at a time while it keeps changing, as keyspace.CopyCursor does.
 // A receiver that applies the pages and the entries in their original order ends up with the same
 // data.
+//
+// A cursor whose data are produced elsewhere may also have the method Ready() bool. After the first
+// page, the full sync then waits while that returns false.
 type Cursor interface {
 	// Page appends a page of about the given size to dst.
 	Page(dst []byte, bytes int) []byte
@@ -65,6 +68,9 @@ type Start struct {
 	Dumped Position
 	// Void is set if the data are incomplete, because a full sync did not finish.
 	Void bool
+	// Appointable is set if another node may make this one the primary before it has sent anything.
+	// Only its first configuration can then show that an earlier run had its boot number.
+	Appointable bool
 	// Base is the position before Log. It is ignored if Log is empty.
 	Base Position
 	// Log is as much of the end of the node's log as fits in memory. Entries after Applied are not

@@ -240,7 +240,8 @@ func (m *Machine) checkBoot(state *topology.State) {
 	node, _ := state.Node(m.start.Self)
 	shard, _ := state.ShardOf(m.start.Self)
 	own, _ := shard.InSyncReplica(m.start.Self)
-	listedBeforeSpeaking := !m.spoke && m.start.Boot > 1 && own.Boot >= m.start.Boot
+	mayBeListed := m.spoke || (m.start.Appointable && m.config != nil)
+	listedBeforeSpeaking := !mayBeListed && m.start.Boot > 1 && own.Boot >= m.start.Boot
 	if node.Boot > m.start.Boot || listedBeforeSpeaking {
 		m.bootReused = true
 	}
