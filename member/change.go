@@ -16,8 +16,8 @@ var (
 	// ErrConflict means that a slot does not have the owner that the caller has seen, because
 	// another change came first. The slots of other owners may have moved. Look at the view again.
 	ErrConflict = errors.New("member: a slot has another owner by now")
-	// ErrUnknown means that no majority of the voters has answered in time. The change may still be
-	// committed.
+	// ErrUnknown means that no majority of the voters has answered in time or, for Write, that the
+	// replicas have not. The change may still take effect.
 	ErrUnknown = errors.New("member: the outcome is unknown")
 	// ErrNotRunning means that the member has not joined a cluster yet, or has stopped.
 	ErrNotRunning = errors.New("member: not running")
@@ -36,6 +36,9 @@ func (p *Process) Claim(ranges []Range, done func(error)) {
 
 // mayClaim returns an error if a claim would discard the state of a member that has not failed.
 func (p *Process) mayClaim(ranges []Range) error {
+	if p.placer != nil {
+		return errors.New("member: with Options.Replicas, no member claims slots; to give up a lost shard, call Remove for its members")
+	}
 	set, err := toSet(ranges)
 	if err != nil || p.mover == nil {
 		return err
@@ -52,6 +55,10 @@ func (p *Process) mayClaim(ranges []Range) error {
 // HandOver is [Member.HandOver] with a callback.
 func (p *Process) HandOver(to ID, ranges []Range, done func(error)) {
 	p.change(done, func(finish func(error)) {
+		if p.placer != nil {
+			finish(errors.New("member: with Options.Replicas, the cluster chooses the owners; to empty a member, call Leave"))
+			return
+		}
 		if set, err := toSet(ranges); err == nil && !set.Subtract(p.owned()).Empty() {
 			finish(ErrConflict)
 			return
@@ -68,6 +75,8 @@ func (p *Process) Remove(id ID, done func(error)) {
 			finish(fmt.Errorf("member: there is no member %q", id))
 		case id == p.view.Self:
 			finish(errors.New("member: a member cannot remove itself; use Leave"))
+		case p.placer != nil:
+			p.placer.remove(p.view.nodeOf(id), finish)
 		case len(p.view.SlotsOf(id)) > 0:
 			finish(fmt.Errorf("member: %s still owns slots; claim them first", id))
 		default:
@@ -102,6 +111,9 @@ func (p *Process) change(done func(error), begin func(finish func(error))) {
 
 func (p *Process) owned() slots.Set {
 	own, _ := p.node.State().ShardOf(p.node.ID())
+	if own.Primary != p.node.ID() {
+		return slots.Set{}
+	}
 	return p.node.State().SlotsOf(own.ID)
 }
 

@@ -68,7 +68,7 @@ func (m *mover) startEmpty() {
 		if err := t.call("Drop", slot, m.service.Drop); err != nil || m.service.StartEmpty == nil {
 			return err
 		}
-		return t.call("StartEmpty", slot, m.service.StartEmpty)
+		return m.callStartEmpty(t, slot)
 	}
 	// StartEmpty may load what the last holder has written elsewhere, so it waits for that lease.
 	wanted, homes := missing.Subtract(m.lease.gaining(m.now())), m.holdings.homes
@@ -90,6 +90,7 @@ func (m *mover) startRuns(c *chore, wanted, urgent slots.Set, work func(*task, s
 	wanted = wanted.Subtract(m.gate.inUse(wanted))
 	start := func(set slots.Set, cutAt time.Duration) {
 		wanted = wanted.Subtract(set)
+		m.appendDrops(set)
 		r := &run{rest: set, cutAt: cutAt, finish: finish}
 		m.startRun(c, r, func(t *task) error { return t.forEach(work) }, func(done slots.Set) { m.syncRun(c, done, finish) })
 	}

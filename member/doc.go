@@ -1,6 +1,6 @@
 // Package member gives your own service Ember's coordination: a list of members with their health,
 // as hashicorp/memberlist does, and an owner for each of 16,384 hash slots, decided by raft. It can
-// move your service's state with the slots. It is part of Ember's supported API.
+// move your service's state with the slots, and replicate it. It is part of Ember's supported API.
 //
 // [Start] runs a member on real sockets. [Boot] runs the same member inside your own process under
 // package sim. Both wrap the membership code of Ember's nodes.
@@ -13,7 +13,11 @@
 //
 // With [Options.State], those calls move the slots' state too, and your service brackets each request
 // with [Member.Acquire]. At most one member then serves a slot, and a move loses no acknowledged
-// write, whichever end crashes when. Ember does not replicate that state.
+// write, whichever end crashes when.
+//
+// With [Options.Replicas], the members keep copies of that state in memory, and your service calls
+// [Member.Write] and [Member.Read] instead. No acknowledged write is lost and no read is stale while one
+// in-sync member of each shard survives.
 //
 // A change needs a majority of the voters, which are up to five members that the cluster chooses,
 // across the zones of [Options.Zone].

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
@@ -24,7 +25,7 @@ func (p *Process) forgetDeadline() time.Duration {
 	return p.forgetter.nextAt
 }
 
-// forgetFailed removes a member that has been failed for long enough and owns no slots.
+// forgetFailed removes a member that has been failed for long enough and has no state that counts.
 func (p *Process) forgetFailed() {
 	f, state, now := &p.forgetter, p.node.State(), p.at.Now
 	if now < p.forgetDeadline() {
@@ -45,7 +46,9 @@ func (p *Process) forgetFailed() {
 			since = now
 		}
 		f.failedAt[n.ID] = since
-		if now-since >= f.after && state.SlotsOf(n.Shard).Empty() && !f.forgetting {
+		shard, _ := state.Shard(n.Shard)
+		mayHaveState := !state.SlotsOf(n.Shard).Empty() && slices.Contains(shard.InSync, n.ID)
+		if now-since >= f.after && !mayHaveState && !f.forgetting {
 			f.forgetting = true
 			// After a failure, the next round tries again.
 			p.node.ForgetNode(n.ID, func(topology.Result, error) { f.forgetting = false })

@@ -34,6 +34,8 @@ var errNoState = errors.New("member: Acquire needs Options.State")
 //
 // A request that holds a slot should not wait in a second Acquire, because a move of both slots then
 // blocks it until [State.Timeout]. Give keys that belong together the same {tag}.
+//
+// With [Options.Replicas], Acquire admits nothing. For this member's keys, its error is [errors.ErrUnsupported].
 func (m *Member) Acquire(ctx context.Context, key string) (release func(), err error) {
 	return m.acquire(ctx, slotOf(key))
 }
@@ -71,6 +73,9 @@ func refusalWithoutState(view *View, weight int, slot slots.Slot) error {
 func (m *Member) acquire(ctx context.Context, slot slots.Slot) (release func(), err error) {
 	if m.gate == nil {
 		return nil, refusalWithoutState(m.LastView(), m.process.weight, slot) // the weight never changes
+	}
+	if m.gate.replicated {
+		return nil, m.gate.rules.Load().refusalOfAcquire(slot)
 	}
 	for waited := false; ; waited = true {
 		release, refused := m.gate.enter(slot)
@@ -115,6 +120,9 @@ func (p *Process) acquire(slot slots.Slot) (release func(), err error) {
 	if p.mover == nil {
 		return nil, refusalWithoutState(p.lastView, p.weight, slot)
 	}
+	if p.replicator != nil {
+		return nil, p.mover.gate.rules.Load().refusalOfAcquire(slot)
+	}
 	release, refused := p.mover.gate.enter(slot)
 	if refused == nil {
 		return release, nil
@@ -143,6 +151,8 @@ type gate struct {
 	}
 	// prepared are the slots that have a release. It belongs to publish.
 	prepared slots.Set
+	// replicated is set with Options.Replicas. The gate then admits nothing, and Write and Read use its rules.
+	replicated bool
 
 	// awaited are the slots for which a request has waited since they were last ready. The mover
 	// starts them empty before the others.
@@ -184,7 +194,10 @@ func (g *gate) publish(next *rules) {
 	if next.replaced = old.replaced; *next == *old {
 		return
 	}
-	unprepared := next.open.Subtract(g.prepared)
+	var unprepared slots.Set
+	if !g.replicated {
+		unprepared = next.open.Subtract(g.prepared)
+	}
 	for slot, ok := unprepared.Next(0); ok; slot, ok = unprepared.Next(slot + 1) {
 		g.slots[slot].release = g.releaseOf(slot)
 	}
@@ -252,6 +265,9 @@ func (g *gate) inUse(set slots.Set) (used slots.Set) {
 
 // holds implements Holds for a member with State.
 func (g *gate) holds(key string) (epoch uint64, ok bool) {
+	if g.replicated {
+		return 0, false
+	}
 	r := g.rules.Load()
 	// The rules are read again, because a whole move may have passed before the clock was read.
 	if slot := slotOf(key); !r.open.Contains(slot) || !r.lease.validAt(g.clock()) || !g.rules.Load().open.Contains(slot) {
@@ -286,5 +302,5 @@ func (r *rules) waitError(slot slots.Slot) error {
 	case r.gaining.Contains(slot):
 		cause = "the lease of its last holder to end"
 	}
-	return fmt.Errorf("member: slot %d waits for %s", slot, cause)
+	return &waitError{slot, cause}
 }

@@ -99,7 +99,7 @@ func (m *mover) beginMove() {
 	case m.outgoing != nil:
 	case len(m.giving.gifts) > 0:
 		m.advanceGift(m.giving.gifts[0])
-	case (m.p.balancer.enabled || m.p.weight == 0) && m.p.leaving == 0:
+	case m.replicator != nil, (m.p.balancer.enabled || m.p.weight == 0) && m.p.leaving == 0:
 		m.advanceBalancing(&m.giving.balancing)
 	}
 }
@@ -271,6 +271,9 @@ func (m *mover) slotsOf(id topology.NodeID) slots.Set {
 // surplus returns to which member this one should give slots next, and how many. Members that are
 // not alive or are avoided keep what they have.
 func (m *mover) surplus(avoided []topology.NodeID) (target topology.Node, count int) {
+	if m.replicator != nil {
+		return m.p.placer.surplus(avoided)
+	}
 	state, self := m.view.state, m.p.node.ID()
 	leaving := state.Draining()
 	var members []topology.Node

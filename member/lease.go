@@ -72,8 +72,11 @@ func (l *lease) holds(key string, h *sim.Host) (epoch uint64, ok bool) {
 // validAt reports whether the last renewal still lasts.
 func (l *lease) validAt(now time.Duration, wall int64) bool { return now < l.end && wall < l.wallEnd }
 
-// gaining returns the slots that an earlier owner may still hold.
+// gaining returns the slots that an earlier owner may still hold. l may be nil.
 func (l *lease) gaining(now time.Duration) (set slots.Set) {
+	if l == nil {
+		return set
+	}
 	for i := range l.gains {
 		if g := &l.gains[i]; now < g.from {
 			set = set.Union(g.slots)

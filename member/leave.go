@@ -55,6 +55,16 @@ func (p *Process) leave(retryUntil time.Duration, finish func(error)) {
 		finish(errors.New("member: the last member cannot leave"))
 		return
 	}
+	if p.placer != nil && !p.placer.isSpare() {
+		p.placer.drain(func(err error) {
+			if err != nil {
+				finish(err)
+				return
+			}
+			p.leave(p.at.Now+retryTime, finish)
+		})
+		return
+	}
 	if !p.owned().Empty() {
 		p.giveAllAway(func(err error) {
 			if err != nil && !errors.Is(err, ErrConflict) {

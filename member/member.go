@@ -160,7 +160,8 @@ func (m *Member) View() *View { return m.latest.Load().view }
 func (m *Member) LastView() *View { return m.latest.Load().lastView }
 
 // Holds reports whether this member owns a key's slot and has a lease on it, and returns its epoch.
-// It needs no message and does not block. It always returns false without a lease.
+// It needs no message and does not block. It always returns false without a lease, and with
+// [Options.Replicas], where only [Member.Read] is safe.
 //
 // No two members hold a slot at the same instant, as long as no member's monotonic clock runs more
 // than 10% faster than another's. If two calls return the same epoch, no other member has held the
@@ -193,7 +194,8 @@ func (m *Member) Watch(ctx context.Context) iter.Seq[*View] {
 // returns [ErrConflict] if another change has moved one of the slots first, so of two members that
 // claim from the same view, one wins.
 //
-// With [Options.State], the slots start empty, so Claim takes only those of failed members.
+// With [Options.State], the slots start empty, so Claim takes only those of failed members. With
+// [Options.Replicas], it returns an error, as does HandOver.
 func (m *Member) Claim(ctx context.Context, ranges ...Range) error {
 	return m.change(ctx, func(p *Process, done func(error)) { p.Claim(ranges, done) })
 }
@@ -209,6 +211,9 @@ func (m *Member) HandOver(ctx context.Context, to ID, ranges ...Range) error {
 
 // Remove removes a member that is gone for good. It must own no slots. If it is still running, it
 // joins again.
+//
+// With [Options.Replicas], it removes any member that has failed. Removing a shard's last in-sync member gives
+// up the shard's state, and its slots start empty. That member must never run again without a restart.
 func (m *Member) Remove(ctx context.Context, id ID) error {
 	return m.change(ctx, func(p *Process, done func(error)) { p.Remove(id, done) })
 }
@@ -219,6 +224,9 @@ func (m *Member) Remove(ctx context.Context, id ID) error {
 //
 // With [Options.State], it spreads the slots and their state over the live members. If some slots
 // cannot move, it moves the others before it returns the error.
+//
+// With [Options.Replicas], it waits until a spare is in sync in the member's place, or its shard has given
+// its slots to the others. It fails if too few members would stay for one shard.
 func (m *Member) Leave(ctx context.Context) error {
 	if err := m.change(ctx, (*Process).Leave); err != nil {
 		return err
@@ -259,7 +267,13 @@ func (m *Member) Done() <-chan struct{} { return m.runner.Done() }
 // failed until it starts again. Close returns the error that has stopped the member, if any.
 //
 // With [Options.State], it cancels the calls of the service and waits for them, up to their timeout.
+//
+// With [Options.Replicas], a primary first hands over, and the member leaves the in-sync set. That takes
+// a fraction of a second, and at most three.
 func (m *Member) Close() error {
+	if m.gate != nil && m.gate.replicated {
+		m.stepAside()
+	}
 	_ = m.do((*Process).close) // it may have stopped
 	err := m.runner.Stop()
 	if m.gate != nil {
@@ -269,6 +283,18 @@ func (m *Member) Close() error {
 		return errors.New(crash.Reason)
 	}
 	return err
+}
+
+// stepAside waits until the member's shard goes on without it.
+func (m *Member) stepAside() {
+	const interval, limit = 5 * time.Millisecond, 3 * time.Second
+	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(interval) {
+		needed := false
+		_ = m.do(func(p *Process) { p.step(func() { needed = p.replicator.prepareToStop() }) }) // it may have stopped
+		if !needed {
+			return
+		}
+	}
 }
 
 func (m *Member) awaitTasks(timeout time.Duration) {

@@ -18,16 +18,18 @@ func TestStartNamesTheMistake(t *testing.T) {
 	defer running.Close()
 	taken := running.View().Members[0].Address.String()
 	for want, o := range map[string]member.Options{
-		"invalid port":    {Address: "127.0.0.1:70000", Dir: t.TempDir()},
-		"Advertise":       {Address: "127.0.0.1:0", Dir: t.TempDir(), Advertise: "127.0.0.1"},
-		"Lease":           {Address: "127.0.0.1:0", Dir: t.TempDir(), Lease: 2},
-		"ID of a cluster": {Address: "127.0.0.1:0", Dir: t.TempDir(), Cluster: "production"},
-		"Dir is required": {Address: "127.0.0.1:0"},
-		"missing port":    {Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{"127.0.0.1"}},
-		"metadata":        {Address: "127.0.0.1:0", Dir: t.TempDir(), Metadata: strings.Repeat("x", 1000)},
-		"Secret":          {Address: "127.0.0.1:0", Dir: t.TempDir(), Secret: "short"},
-		"in use":          {Address: taken, Dir: t.TempDir()},
-		"no cluster":      {Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{taken}, Secret: strings.Repeat("b", 16)},
+		"invalid port":     {Address: "127.0.0.1:70000", Dir: t.TempDir()},
+		"Advertise":        {Address: "127.0.0.1:0", Dir: t.TempDir(), Advertise: "127.0.0.1"},
+		"Lease":            {Address: "127.0.0.1:0", Dir: t.TempDir(), Lease: 2},
+		"ID of a cluster":  {Address: "127.0.0.1:0", Dir: t.TempDir(), Cluster: "production"},
+		"Dir is required":  {Address: "127.0.0.1:0"},
+		"missing port":     {Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{"127.0.0.1"}},
+		"metadata":         {Address: "127.0.0.1:0", Dir: t.TempDir(), Metadata: strings.Repeat("x", 1000)},
+		"Secret":           {Address: "127.0.0.1:0", Dir: t.TempDir(), Secret: "short"},
+		"State with Apply": {Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 2},
+		"Replicas 16":      {Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 16},
+		"in use":           {Address: taken, Dir: t.TempDir()},
+		"no cluster":       {Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{taken}, Secret: strings.Repeat("b", 16)},
 	} {
 		limit := time.Minute
 		if want == "no cluster" {

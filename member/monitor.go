@@ -22,6 +22,10 @@ type Stats struct {
 	// count those with a wrong Secret.
 	DroppedMessages uint64
 
+	// InSync is the number of live in-sync members of this member's shard, which should be Options.Replicas
+	// plus 1. It is 0 without Replicas, and in a shard without slots.
+	InSync int
+
 	// The remaining fields need Options.State.
 
 	// SlotsSent and SlotsReceived count the slots that have moved with their state, and
@@ -33,7 +37,7 @@ type Stats struct {
 	// LastFailure is the cause of the latest, or nil.
 	Failures    uint64
 	LastFailure error
-	// Waits counts the calls of Member.Acquire that had to wait, and WaitTime is the sum of their waits.
+	// Waits counts the calls of Member.Acquire, Write and Read that had to wait, and WaitTime is the sum of their waits.
 	Waits    uint64
 	WaitTime time.Duration
 }
@@ -53,6 +57,9 @@ func (p *Process) Stats() Stats {
 	stats.HasLease, stats.DroppedMessages = lease != nil && lease.validAt(p.host.Now(), p.host.Wall()), p.counters.Dropped()
 	if p.mover != nil {
 		stats.Waits, stats.WaitTime = uint64(p.mover.gate.waits.Load()), time.Duration(p.mover.gate.waitTime.Load())
+	}
+	if r := p.replicator; r != nil && p.node.State().HasCopies(r.shard.ID) {
+		stats.InSync, stats.HasLease = p.placer.liveCopies(&r.shard), r.serving && r.isLeased()
 	}
 	return stats
 }

@@ -172,6 +172,8 @@ func (p *Process) receiveMove(envelope *wire.Envelope) error {
 			return err
 		case p.mover == nil:
 			p.refuseMove(envelope.Sender, d.name, "it has no Options.State")
+		case !p.mover.isActive():
+			p.refuseMove(envelope.Sender, d.name, errNotServing.Error())
 		case p.view != nil:
 			p.mover.onDelivery(envelope, &d)
 		}

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -193,7 +194,7 @@ func (m *mover) onReport(envelope *wire.Envelope, news *report) {
 	known := &o.report
 	o.heardAt = m.now()
 	for number := known.received; number < news.received; number++ {
-		m.pace.onReceived(o.queue[number-o.queued], m.now()-o.sentAt[number%window], m.p.leasing.duration)
+		m.pace.onReceived(o.queue[number-o.queued], m.now()-o.sentAt[number%window], cmp.Or(m.p.leasing.duration, defaultStateLease))
 	}
 	known.phase, known.progress = max(known.phase, news.phase), max(known.progress, news.progress)
 	known.received, known.consumed = max(known.received, news.received), max(known.consumed, news.consumed)

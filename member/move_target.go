@@ -28,6 +28,8 @@ type incoming struct {
 	// arrived.
 	queue    []*chunk
 	complete bool
+	// replicating is set once all is imported here, while the replicas may still lack it.
+	replicating bool
 	// reported is the last report that was sent. asked is set if the source awaits another.
 	reported report
 	asked    bool
@@ -115,6 +117,9 @@ func (m *mover) advanceImport(in *incoming, migration *topology.Migration) {
 		m.refuse(in, errLeaving)
 	case m.p.weight == 0:
 		m.refuse(in, errWeightless)
+	case m.replicator != nil && !m.replicator.machine.Enough(1):
+		m.refuse(in, errFewInSync)
+	case in.replicating:
 	case in.phase == offered:
 		occupied := migration.Slots.Intersect(m.busy).Union(m.gate.inUse(migration.Slots))
 		if slot, found := occupied.Next(0); found {
@@ -135,6 +140,7 @@ func (m *mover) advanceImport(in *incoming, migration *topology.Migration) {
 func (m *mover) prepare(in *incoming, set slots.Set) {
 	in.phase, in.slots = preparing, set
 	listed := m.holdings.incoming
+	m.appendDrops(set)
 	m.startImportTask(in, func(t *task) error { return t.callEach("Drop", m.service.Drop) }, func() {
 		m.label(set, listed)
 		m.beginTransit(set)
@@ -150,7 +156,10 @@ func (m *mover) startImport(in *incoming) {
 		}
 		return m.sync(t)
 	}
-	m.startImportTask(in, work, func() { in.phase, in.detail.syncTime = imported, in.task.syncTime })
+	m.startImportTask(in, work, func() {
+		in.detail.syncTime = in.task.syncTime
+		m.onImported(in)
+	})
 }
 
 func (m *mover) startImportTask(in *incoming, work func(*task) error, succeeded func()) {
@@ -207,12 +216,7 @@ func (m *mover) importSlots(in *incoming, t *task) error {
 			return fmt.Errorf("the source has sent slot %d out of turn", next.slot)
 		}
 		r.slot = next.slot
-		err = t.call("Import", r.slot, func(ctx context.Context, slot int) error { return m.service.Import(ctx, slot, r) })
-		if err != nil {
-			return err
-		}
-		// A decoder may leave its last delimiter unread.
-		if _, err := io.Copy(io.Discard, r); err != nil {
+		if err := m.callImport(t, r.slot, r); err != nil {
 			return err
 		}
 	}

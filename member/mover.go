@@ -35,6 +35,8 @@ type mover struct {
 	service  State
 	executor executor
 	gate     *gate
+	// replicator is nil without Options.Replicas.
+	replicator *replicator
 	// chunkSize is the most bytes of state in one message.
 	chunkSize int
 
@@ -130,14 +132,15 @@ func (m *mover) advance() error {
 		m.abandon(errNoCluster, false)
 		return nil
 	}
+	if !m.isActive() {
+		m.gate.publish(&rules{view: m.view})
+		return nil
+	}
 	m.watchRuns(&m.dropping)
 	m.watchRuns(&m.emptying)
 	m.compareLabels()
-	if idle := len(m.tasks) == 0 && m.outgoing == nil; m.mustSave || m.maySave && idle {
-		if err := m.labels.save(m.p.host.Disk()); err != nil {
-			return err
-		}
-		m.mustSave, m.maySave = false, false
+	if err := m.saveLabels(); err != nil {
+		return err
 	}
 	m.publishRules() // what follows relies on the slots that it closes
 	m.advanceIncoming()
@@ -151,6 +154,16 @@ func (m *mover) advance() error {
 		m.nextAt = m.now() + moveInterval
 	}
 	return nil
+}
+
+// saveLabels saves the labels if that is due. Replicated labels are part of the state, and need no file.
+func (m *mover) saveLabels() error {
+	idle := len(m.tasks) == 0 && m.outgoing == nil
+	if isDue := m.mustSave || m.maySave && idle; !isDue || m.replicator != nil {
+		return nil
+	}
+	m.mustSave, m.maySave = false, false
+	return m.labels.save(m.p.host.Disk())
 }
 
 // compareLabels brings the holdings up to date.
@@ -190,7 +203,7 @@ func (m *mover) compareLabels() {
 func (m *mover) keepTakenSlots() {
 	h := &m.holdings
 	taken := h.stale.Subtract(m.labels.transit).Subtract(h.owned)
-	if taken.Empty() || m.service.StartEmpty != nil {
+	if taken.Empty() || m.service.StartEmpty != nil || m.replicator != nil {
 		return
 	}
 	m.labels.copies.replace(taken, nil)
@@ -235,6 +248,14 @@ func (m *mover) checkLabels(state *topology.State) error {
 
 // label records which copies of some slots the service has from now on, or with nil that it has none.
 func (m *mover) label(set slots.Set, from copies) {
+	if m.replicator != nil {
+		m.replicator.append(newLabelRecord(set, from))
+	}
+	m.relabel(set, from)
+}
+
+// relabel is label for this member alone.
+func (m *mover) relabel(set slots.Set, from copies) {
 	m.labels.copies.replace(set, from)
 	m.holdings.state = nil
 	m.maySave = true

@@ -72,8 +72,16 @@ type Options struct {
 	// State enables [Member.Acquire], and makes Balance, HandOver and Leave move your service's state
 	// with its slots. Set it on all members, because one without it takes slots without their state.
 	State *State
+	// Replicas, from 1 to 15, makes that many other members keep a copy of each slot's state, and enables
+	// [Member.Write] and [Member.Read]. It needs [State.Apply], and implies Balance. The members form shards
+	// of a primary and its replicas, and the rest are spares. The state is in memory: it is lost if all
+	// in-sync members of a shard stop.
+	//
+	// A write needs two members of its shard, unless Replicas is 1. All members must have the same number,
+	// and a cluster cannot change it.
+	Replicas int
 	// ForgetAfter makes the member remove others that have been failed for this long and own no
-	// slots. The default of 0 leaves that to [Member.Remove].
+	// slots or, with Replicas, are out of sync. The default of 0 leaves that to [Member.Remove].
 	ForgetAfter time.Duration
 	// Logger receives changes of the members and their health, failed moves, and what the member
 	// waits for. Its handler must not call the member. The default logs nothing.
@@ -170,7 +178,7 @@ func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.
 		Announce: membership.Announce{Host: hostOf(at), Zone: o.Zone, ClientPort: at.Port(), BusPort: at.Port()},
 		Gossip:   gossip.DefaultConfig(), Consensus: membership.DefaultConsensus(), MaxDatagram: maxDatagram,
 		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
-		ClusterInit: &membership.ClusterInit{Delay: listenTime},
+		ClusterInit: &membership.ClusterInit{Delay: listenTime, Settings: policySettings(o.Replicas)},
 		Recruits:    true,
 		News:        o.Logger != nil,
 	}

@@ -65,6 +65,9 @@ type Process struct {
 	forgetter forgetter
 	// mover is nil without Options.State.
 	mover *mover
+	// placer is nil without Options.Replicas. So is replicator, also at a gateway without State.
+	placer     *placer
+	replicator *replicator
 
 	logger *slog.Logger
 	// stats has the counters of Stats.
@@ -106,6 +109,9 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	if p.weight, err = options.weight(); err != nil {
 		return nil, err
 	}
+	if err := options.checkReplicas(); err != nil {
+		return nil, err
+	}
 	if p.last, err = readLastCluster(h.Disk()); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
@@ -128,6 +134,7 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 		return nil, err
 	}
 	o.Ignores = p.ignores
+	o.RefusesJoin = p.refusesJoin
 	o.Announce.TLSPort = encodeWeight(p.weight)
 	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
 	p.seeds = seeds{fixed: o.SeedPeers, named: named}
@@ -143,9 +150,13 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	return p, nil
 }
 
-// initSharding sets up the balancer, the lease and the mover.
+// initSharding sets up the balancer, the lease, the mover and the replication.
 func (p *Process) initSharding(options *Options, x executor) (err error) {
 	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
+	if options.Replicas > 0 {
+		p.placer = &placer{p: p, replicas: options.Replicas}
+		p.balancer.enabled = false // the planner decides which slots move
+	}
 	if options.State == nil {
 		if err := errors.Join(removeLabels(p.host.Disk()), p.balancer.load(p.host.Disk())); err != nil {
 			return fmt.Errorf("member: %w", err)
@@ -155,10 +166,17 @@ func (p *Process) initSharding(options *Options, x executor) (err error) {
 	if x == nil {
 		x = inline{p}
 	}
-	p.leasing.duration = cmp.Or(options.Lease, defaultStateLease)
 	if p.mover, err = newMover(p, options.State, x); err != nil {
 		return fmt.Errorf("member: %w", err)
 	}
+	if options.Replicas == 0 {
+		p.leasing.duration = cmp.Or(options.Lease, defaultStateLease)
+		return nil
+	}
+	p.replicator = newReplicator(p, options.Replicas)
+	p.mover.replicator = p.replicator
+	p.mover.service.InMemory = true
+	p.mover.gate.replicated = true
 	return nil
 }
 
@@ -175,7 +193,7 @@ func (p *Process) NextDeadline() time.Duration {
 		return sim.Never
 	}
 	own := min(p.seeds.nextAt, p.balanceDeadline(), p.renewalDeadline(), p.stallDeadline(), p.forgetDeadline(), p.mover.deadline())
-	return max(min(p.node.NextDeadline(), own), p.at.Now)
+	return max(min(p.node.NextDeadline(), own, p.placer.deadline(), p.replicator.deadline()), p.at.Now)
 }
 
 // Handle implements [sim.Process]. It ignores the events that are not meant for the member.
@@ -233,7 +251,7 @@ func (p *Process) step(act func()) {
 			p.host.Crash("member: " + err.Error())
 			return
 		}
-		again = appended || p.mover.deadline() <= p.at.Now
+		again = appended || p.mover.deadline() <= p.at.Now || p.replicator != nil && p.replicator.dirty
 	}
 	for len(p.outcomes) > 0 {
 		next := p.outcomes[0]
@@ -249,12 +267,15 @@ func (p *Process) advance() error {
 	p.checkStalls()
 	p.forgetFailed()
 	p.unmarkLeaving()
+	p.stopOnDisagreement()
 	if err := errors.Join(p.fatal, p.balance(), p.mover.advance()); err != nil {
 		return err
 	}
+	p.placer.advance()
+	p.replicator.advance()
 	p.node.Advance()
 	p.node.Watch(true, "")
-	return nil
+	return p.fatal
 }
 
 func (p *Process) carryOut() (err error) {
@@ -307,6 +328,9 @@ func (p *Process) updateView() error {
 	if p.view != nil && p.view.state == state && !p.healthChanged {
 		return nil
 	}
+	if p.disagreement() != nil {
+		return nil
+	}
 	if isFormed(state) && state != p.stored {
 		if err := p.last.update(p.host.Disk(), state, p.node.ID()); err != nil {
 			return err
@@ -337,7 +361,7 @@ func (p *Process) updateView() error {
 // close announces that the member stops, so that the others need not wait for a timeout.
 func (p *Process) close() {
 	// With StartEmpty, the others would discard the state of a member that only restarts.
-	if p.mover == nil || p.mover.service.StartEmpty == nil {
+	if p.mover == nil || p.mover.service.StartEmpty == nil || p.replicator != nil {
 		p.step(p.node.Leave)
 	}
 	p.stop()
@@ -345,6 +369,9 @@ func (p *Process) close() {
 
 func (p *Process) stop() {
 	p.stopped = true
+	if p.replicator != nil {
+		p.replicator.endTerm(fmt.Errorf("%w: the member has stopped", ErrUnknown))
+	}
 	if p.mover != nil {
 		p.mover.abandon(ErrNotRunning, true)
 	}
@@ -354,7 +381,7 @@ func (p *Process) stop() {
 type nodeHost struct{ p *Process }
 
 func (h nodeHost) ServingChanged()                   { h.p.healthChanged = true }
-func (nodeHost) Installed(*topology.State)           {}
+func (h nodeHost) Installed(*topology.State)         { h.p.replicator.follow() }
 func (nodeHost) Release()                            {}
 func (nodeHost) Heard(wire.NodeID, topology.Stamp)   {}
 func (nodeHost) Held() (held slots.Set, loaded bool) { return held, true }
@@ -364,6 +391,8 @@ func (h nodeHost) Receive(envelope *wire.Envelope, reliable bool) (known bool, e
 	switch {
 	case envelope.Kind == wire.KindMigration && reliable:
 		return true, h.p.receiveMove(envelope)
+	case envelope.Kind == wire.KindReplication && reliable && h.p.replicator != nil:
+		return true, h.p.replicator.receive(envelope)
 	case envelope.Kind == stallKind && !reliable:
 		h.p.onStallNotice(envelope.Sender)
 		return true, nil

@@ -11,8 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// State is how a member moves your service's state together with its slots. Ember does not
-// replicate that state: a slot's only copy is at its owner.
+// State is how a member moves your service's state together with its slots. A slot's only copy is
+// at its owner, unless you set [Options.Replicas].
 //
 // The member calls a function for a slot only when every [Member.Acquire] of that slot has been
 // released, and never two at once. Calls for different slots may be concurrent. If a function
@@ -22,6 +22,10 @@ import (
 // If the state is on disk, set Sync. Otherwise Import, Drop and StartEmpty must have synced their
 // changes when they return. A crash may interrupt them anywhere, because the member drops a slot
 // before it tries again.
+//
+// With Replicas, the state must be in memory and change only through these functions. They and the
+// function of [Member.Read] then need no locks if the slots share nothing: only Export may run beside a read of
+// the same slot. The member holds a slot's whole export in memory while it copies the slot to a replica.
 //
 // Under [Boot], the functions run within the calls of the [Process] and must not block, so the
 // member holds the slots of a move in memory.
@@ -33,6 +37,14 @@ type State struct {
 	Import func(ctx context.Context, slot int, r io.Reader) error
 	// Drop deletes a slot's state. It must succeed for an empty slot.
 	Drop func(ctx context.Context, slot int) error
+	// Apply changes a slot's state by an entry of [Member.Write], and returns the result of that call. It
+	// needs [Options.Replicas]. It runs at the primary and at each replica, and must do the same everywhere,
+	// so put the time and any random choice into the entry. It may keep the entry, but not change a result later.
+	//
+	// Apply must be brief and not call the member, which does nothing else meanwhile. It cannot fail: report
+	// a refusal in the result. A replica whose result differs from the primary's logs an error, and fails
+	// a simulated run.
+	Apply func(slot int, entry []byte) (result []byte)
 	// Sync, if not nil, makes durable the changes of all calls of Import, Drop and StartEmpty that
 	// have returned, so that those need not sync. Each end of a move calls it once, for up to 256
 	// slots, and the slots' requests wait for the call at the new owner. It may run beside requests,
@@ -45,10 +57,14 @@ type State struct {
 	// It is called for each slot that this member gets without its state, after Drop and before the
 	// first request. It may load the slot from elsewhere. A slot for which a request waits is loaded
 	// at once, beside the others.
+	//
+	// With Replicas, slots never leave a failed member. StartEmpty is called at a primary whose cluster is
+	// new, or whose shard has lost its state. The replicas get what it has loaded.
 	StartEmpty func(ctx context.Context, slot int) error
 	// InMemory says that the state does not survive a restart. A member that starts with slots then
 	// has got them without their state: it calls StartEmpty, and counts them in
 	// [Stats.SlotsStartedEmpty]. The member that forms a cluster calls StartEmpty for all slots.
+	// Replicas implies it.
 	InMemory bool
 	// Timeout is how long a move waits for the requests of its slots, and how long a function may
 	// run without reading or writing. The default is 10 seconds.

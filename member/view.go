@@ -41,7 +41,7 @@ type Info struct {
 	Zone string
 }
 
-// Owner describes the member that owns a slot.
+// Owner describes the member that owns a slot. With [Options.Replicas], that is the primary of its shard.
 type Owner struct {
 	Info
 	Slot int
@@ -97,10 +97,10 @@ func (v *View) ownerOf(slot slots.Slot) Owner {
 	return Owner{Info: v.Members[v.index(ID(shard.Primary.String()))], Slot: int(slot), Epoch: shard.Epoch}
 }
 
-// SlotsOf returns the slots that a member owns, in ascending order.
+// SlotsOf returns the slots that a member owns, in ascending order. A replica owns none.
 func (v *View) SlotsOf(id ID) (ranges []Range) {
 	shard, known := v.shardOf(id)
-	if !known {
+	if !known || shard.Primary != v.nodeOf(id) {
 		return nil
 	}
 	for _, r := range v.state.SlotsOf(shard.ID).Ranges() {
@@ -113,7 +113,10 @@ func (v *View) index(id ID) int {
 	return slices.IndexFunc(v.Members, func(m Info) bool { return m.ID == id })
 }
 
-// shardOf returns a member's shard, of which it is the only node.
+// nodeOf returns the node of a member that is in the view.
+func (v *View) nodeOf(id ID) topology.NodeID { return v.state.Nodes()[v.index(id)].ID }
+
+// shardOf returns a member's shard. Without Replicas, it is the only node there.
 func (v *View) shardOf(id ID) (topology.Shard, bool) {
 	i := v.index(id)
 	if i < 0 {

@@ -245,8 +245,8 @@ var dependencies = []row{
 	// Membership and slot ownership for other services. It needs neither the commands nor the
 	// simulator's tools. It imports sim because a member is a sim.Process, on real sockets too.
 	{packages: "member", ours: []string{
-		"core/gossip", "core/membership", "core/random", "core/settings", "core/slots", "core/step", "core/topology", "core/wire",
-		"process", "sim", "storage", "transport", "transport/seal", "transport/udp",
+		"core/gossip", "core/membership", "core/random", "core/replication", "core/settings", "core/slots", "core/step",
+		"core/topology", "core/wire", "internal/planner", "process", "sim", "storage", "transport", "transport/seal", "transport/udp",
 	}},
 	{packages: "member/memberhttp", ours: []string{"member"}},
 

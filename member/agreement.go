@@ -1,0 +1,76 @@
+package member
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// The member that forms a cluster commits Options.Replicas together with the slots, and the number
+// never changes. A member with another number gets no view, so it never calls its service.
+
+// checkReplicas returns an error if the options do not go with Replicas.
+func (o *Options) checkReplicas() error {
+	isGateway := o.Weight != nil && *o.Weight == 0
+	switch s := o.State; {
+	case o.Replicas < 0 || o.Replicas > maxReplicas:
+		return fmt.Errorf("member: Replicas %d is not between 0 and %d", o.Replicas, maxReplicas)
+	case o.Replicas == 0 && s != nil && s.Apply != nil:
+		return errors.New("member: State.Apply needs Replicas")
+	case o.Replicas == 0:
+	case s == nil && !isGateway, s != nil && s.Apply == nil:
+		return errors.New("member: Replicas needs State with Apply")
+	case s != nil && s.Sync != nil:
+		return errors.New("member: with Replicas the state is in memory, so State.Sync must be nil")
+	case o.Lease != 0:
+		return errors.New("member: with Replicas, Read has a lease of its own, so Lease must be 0")
+	case o.Weight != nil && *o.Weight > 1:
+		return errors.New("member: with Replicas the shards have equal shares, so Weight must be 0 or 1")
+	}
+	return nil
+}
+
+func (p *Process) replicas() int {
+	if p.placer == nil {
+		return 0
+	}
+	return p.placer.replicas
+}
+
+// disagreement returns an error if the member is in a cluster with another number of replicas.
+func (p *Process) disagreement() error {
+	state := p.node.State()
+	if !isFormed(state) {
+		return nil
+	}
+	if replicas := max(state.Policy().Members-1, 0); replicas != p.replicas() {
+		return fmt.Errorf("Replicas is %d here, but %d in cluster %v, which cannot change it", p.replicas(), replicas, state.Cluster)
+	}
+	return nil
+}
+
+// stopOnDisagreement stops a member that has a disagreement. One that has only just joined leaves
+// first, so that the cluster does not wait for it.
+func (p *Process) stopOnDisagreement() {
+	if p.view != nil && p.view.state == p.node.State() {
+		return
+	}
+	err := p.disagreement()
+	switch {
+	case err == nil:
+	case p.last.id == p.node.State().Cluster:
+		p.fatal = err
+	case p.node.Ready() && p.node.MayReset() == nil:
+		p.node.Reset(false, func(error) { p.fatal = err })
+	}
+}
+
+// refusesJoin implements membership.Options.RefusesJoin. A member of release 0.6.0 or earlier does
+// not know of Replicas, and would take slots without their state.
+func (p *Process) refusesJoin(joining topology.Node) error {
+	if p.placer != nil && !knowsWeights(joining) {
+		return errors.New("the cluster has Options.Replicas, which needs release 0.7.0 or later")
+	}
+	return nil
+}

@@ -1,0 +1,232 @@
+package member
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// An applier gives a replica's records to the service, in their order. It applies a write at once
+// if nothing is before it. Import and Drop may block, so they run in a task, and later records
+// queue. The replica goes on acknowledging entries meanwhile. If it is promoted, it serves once the
+// queue is empty.
+//
+// A function that fails is called again until it succeeds, because the queue may by then be the
+// only copy of a write.
+type applier struct {
+	mover *mover
+	// parts has the exports that are arriving.
+	parts map[slots.Slot][][]byte
+	queue []change
+	// size is about the number of bytes in queue.
+	size int
+	// attempt works on the first changes of the queue, or is nil.
+	attempt *attempt
+	// failing is set from a failure until an attempt succeeds, and retryAt is when the next may
+	// begin.
+	failing bool
+	retryAt time.Duration
+}
+
+// A change is a write, a drop or an import that waits for the service.
+type change struct {
+	record
+	// parts is the export of an import.
+	parts [][]byte
+}
+
+// changeOverhead is about the size of a change without its data.
+const changeOverhead = 64
+
+func (c *change) size() int {
+	size := changeOverhead + len(c.data)
+	for _, part := range c.parts {
+		size += len(part)
+	}
+	return size
+}
+
+// An attempt is a task of an applier.
+type attempt struct {
+	*task
+	beganAt time.Duration
+	// obsolete is set if the queue has been replaced.
+	obsolete bool
+	// done counts the changes that have succeeded, and diverged has the slots of the writes among
+	// them with an unexpected result. Both belong to the task until it has ended.
+	done     int
+	diverged []slots.Slot
+}
+
+// maxAttempt bounds the changes of an attempt, so that the queue shrinks while it is worked off.
+const maxAttempt = 4096
+
+var errReplaced = errors.New("the member's state is being replaced")
+
+// idle reports whether the service has been given all records.
+func (a *applier) idle() bool { return len(a.queue) == 0 }
+
+// lags reports whether the service has been working on the same changes for a while.
+func (a *applier) lags() bool {
+	return a.attempt != nil && a.mover.now() >= a.attempt.beganAt+moveInterval
+}
+
+// reset replaces whatever waits by a drop of all slots.
+func (a *applier) reset() {
+	if a.attempt != nil {
+		a.attempt.obsolete = true
+		a.mover.abort(a.attempt.task, errReplaced)
+	}
+	a.parts, a.queue, a.size = map[slots.Slot][][]byte{}, nil, 0
+	a.enqueue(change{record: record{kind: dropRecord, slot: noSlot}})
+}
+
+// add takes a record of a slot, whose data are borrowed.
+func (a *applier) add(r record) {
+	r.data = bytes.Clone(r.data)
+	switch {
+	case r.kind == partRecord:
+		a.parts[r.slot] = append(a.parts[r.slot], r.data)
+	case r.kind != writeRecord:
+		a.enqueue(change{r, a.parts[r.slot]})
+		delete(a.parts, r.slot)
+	case !a.idle() || len(a.mover.tasks) > 0:
+		a.enqueue(change{record: r})
+	case !a.write(&r):
+		a.mover.p.reportDivergence(r.slot)
+	}
+}
+
+func (a *applier) enqueue(c change) {
+	a.queue = append(a.queue, c)
+	a.size += c.size()
+}
+
+// write applies a write, and reports whether the primary has had the same result.
+func (a *applier) write(r *record) (same bool) {
+	return checksumOf(a.mover.service.Apply(int(r.slot), r.data)) == r.checksum
+}
+
+// advance ends the attempt, gives up on it, or begins the next.
+func (a *applier) advance() {
+	m := a.mover
+	switch t := a.attempt; {
+	case t == nil:
+	case t.ended.Load():
+		a.finish(t)
+	case t.ctx.Err() == nil && m.hangs(t.task):
+		err := m.errHangs(t.task)
+		m.abort(t.task, err)
+		a.fail(err)
+	}
+	// The tasks of a former primary must end first.
+	if a.attempt != nil || a.idle() || len(m.tasks) > 0 || m.now() < a.retryAt {
+		return
+	}
+	next, changes := &attempt{beganAt: m.now()}, a.queue[:min(len(a.queue), maxAttempt)]
+	a.attempt = next
+	next.task = m.startTask(slots.All(), func(t *task) error { return a.work(t, next, changes) }, func(error) {})
+}
+
+func (a *applier) finish(t *attempt) {
+	a.attempt = nil
+	if t.obsolete {
+		return
+	}
+	for i := range t.done {
+		a.size -= a.queue[i].size()
+		a.queue[i] = change{}
+	}
+	a.queue = a.queue[t.done:]
+	for _, slot := range t.diverged {
+		a.mover.p.reportDivergence(slot)
+	}
+	if t.err != nil {
+		a.fail(t.err)
+	} else if a.failing {
+		a.failing = false
+		a.mover.p.logger.Info("the service takes the shard's changes again")
+	}
+}
+
+func (a *applier) fail(cause error) {
+	a.failing = true
+	a.retryAt = a.mover.now() + choreRetry
+	a.mover.p.recordFailure("a function of the service has failed, so the member leaves the in-sync set", cause)
+}
+
+// work is the task of an attempt.
+func (a *applier) work(t *task, progress *attempt, changes []change) error {
+	service := &a.mover.service
+	for i := range changes {
+		var err error
+		switch c := &changes[i]; {
+		case c.kind == writeRecord:
+			err = t.call("Apply", c.slot, func(context.Context, int) error {
+				if !a.write(&c.record) {
+					progress.diverged = append(progress.diverged, c.slot)
+				}
+				return nil
+			})
+		case c.slot == noSlot:
+			err = t.callEach("Drop", service.Drop)
+		case c.kind == dropRecord:
+			err = t.call("Drop", c.slot, service.Drop)
+		default:
+			err = a.replace(t, c)
+		}
+		if err != nil {
+			return err
+		}
+		progress.done++
+	}
+	return nil
+}
+
+// replace imports a slot. It drops the slot first, because an earlier attempt may have left a part.
+func (a *applier) replace(t *task, c *change) error {
+	service := &a.mover.service
+	if err := t.call("Drop", c.slot, service.Drop); err != nil {
+		return err
+	}
+	export := &partReader{task: t, parts: slices.Clone(c.parts)}
+	return t.call("Import", c.slot, func(ctx context.Context, slot int) error { return service.Import(ctx, slot, export) })
+}
+
+// A partReader is the io.Reader of Import at a replica.
+type partReader struct {
+	task  *task
+	parts [][]byte
+}
+
+func (r *partReader) Read(buffer []byte) (int, error) {
+	for len(r.parts) > 0 && len(r.parts[0]) == 0 {
+		r.parts = r.parts[1:]
+	}
+	if len(r.parts) == 0 {
+		return 0, io.EOF
+	}
+	count := copy(buffer, r.parts[0])
+	r.parts[0] = r.parts[0][count:]
+	r.task.progress.Add(1)
+	return count, nil
+}
+
+// reportDivergence reports that Apply has had another result here than at the primary. That fails a
+// simulated run. A real member goes on, because the cause would stop all replicas at once.
+func (p *Process) reportDivergence(slot slots.Slot) {
+	err := fmt.Errorf("Apply is not deterministic: in slot %d, its result at a replica differs from that at the primary", slot)
+	p.failSimulation("deterministic Apply", err)
+	p.stats.Failures++
+	p.stats.LastFailure = err
+	if r := p.replicator; !r.diverged.Contains(slot) {
+		r.diverged.Add(slot)
+		p.logger.Error("the member's state may differ from its primary's", "cause", err)
+	}
+}

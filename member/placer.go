@@ -1,0 +1,360 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/planner"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// A placer groups the members into shards by the planner of Ember's store. Each member asks the
+// planner, and does its own part of the answer:
+//
+//	raft's leader        adds a replica to a shard, makes a spare of one, or forgets a replaced member
+//	a shard's primary    moves slots to another shard (gift.go), or hands over to a replica
+//
+// The leader's proposals apply only to the version for which they were planned.
+type placer struct {
+	p *Process
+	// replicas is Options.Replicas.
+	replicas int
+	// downSince has the time since which each member that is not alive has been so.
+	downSince map[topology.NodeID]time.Duration
+	// The placer advances when the configuration is no longer seen, and at nextAt.
+	seen      *topology.State
+	nextAt    time.Duration
+	proposing bool
+	// spreadAt is the earliest time of the next handover that spreads the primaries.
+	spreadAt time.Duration
+	// leavers are the calls of Leave that wait for the member to become a spare.
+	leavers []func(error)
+}
+
+const (
+	// maxReplicas is the limit of topology.Policy.
+	maxReplicas = 15
+	// lostTimeouts is the number of failure timeouts after which a spare replaces a member that is
+	// down.
+	lostTimeouts = 2
+	// leastNoticeTime is enough for a shard to go on without a member that has crashed.
+	leastNoticeTime = 3 * time.Second
+	// spreadInterval is the least time between two handovers of a member that spread the primaries.
+	spreadInterval = 5 * time.Second
+)
+
+func (pl *placer) deadline() time.Duration {
+	switch {
+	case pl == nil || pl.p.view == nil:
+		return sim.Never
+	case pl.seen != pl.p.node.State():
+		return pl.p.at.Now
+	}
+	return pl.nextAt
+}
+
+func (pl *placer) advance() {
+	if pl == nil || pl.p.at.Now < pl.deadline() {
+		return
+	}
+	p := pl.p
+	pl.seen, pl.nextAt = p.node.State(), p.at.Now+balanceInterval
+	pl.recordHealth()
+	pl.advanceLeavers()
+	if p.node.Consensus().Leader() == p.node.ID() && !pl.proposing {
+		pl.repair()
+	}
+	if r := p.replicator; r != nil && r.serving && len(r.shard.Members) > 1 {
+		pl.handOver(r)
+	}
+}
+
+func (pl *placer) recordHealth() {
+	earlier := pl.downSince
+	pl.downSince = map[topology.NodeID]time.Duration{}
+	for _, id := range pl.p.node.MemberIDs() {
+		if pl.p.node.Health(id) == topology.Alive {
+			continue
+		}
+		since, known := earlier[id]
+		if !known {
+			since = pl.p.at.Now
+		}
+		pl.downSince[id] = since
+	}
+}
+
+func (pl *placer) condition(id topology.NodeID) planner.Condition {
+	p, state := pl.p, pl.p.node.State()
+	c := planner.Condition{Health: p.node.Health(id), Pinned: isWeightless(state, id)}
+	if since, down := pl.downSince[id]; down && c.Health != topology.Alive {
+		c.Lost = p.at.Now >= since+lostTimeouts*p.failureTimeout()
+	}
+	// The planner would count on the state of an in-sync member that has restarted.
+	shard, _ := state.ShardOf(id)
+	if c.Health == topology.Alive && slices.Contains(shard.InSync, id) && !hasCopy(state, &shard, id) {
+		c.Health = topology.Suspected
+	}
+	c.Pinned = c.Pinned && len(shard.Members) == 1 && !state.HasCopies(shard.ID)
+	return c
+}
+
+// layout returns the cluster as the planner should see it. Gateways are draining, so they get no
+// state.
+func (pl *placer) layout() *planner.Layout {
+	state := pl.p.node.State()
+	for _, n := range state.Nodes() {
+		if weightOf(n) == 0 {
+			state, _ = state.Apply(topology.SetDraining(n.ID, true))
+		}
+	}
+	return planner.NewLayout(state, pl.condition)
+}
+
+// repair proposes the planner's next change of the shards' members.
+func (pl *placer) repair() {
+	change := pl.layout().Next()
+	if change == nil || change.Command.Kind() == topology.KindBeginMigration {
+		return
+	}
+	pl.proposing = pl.p.node.Propose(pl.seen.Guard(change.Command), func(result topology.Result, err error) {
+		pl.proposing = false
+		if err == nil && result.Changed {
+			pl.p.logger.Info("the shards have changed", "change", change.Text)
+		}
+	}) == nil
+}
+
+// surplus returns to which primary the planner would move slots of this member's shard, and how
+// many.
+func (pl *placer) surplus(avoided []topology.NodeID) (target topology.Node, count int) {
+	state := pl.p.node.State()
+	own, _ := state.ShardOf(pl.p.node.ID())
+	change := pl.layout().Next()
+	if change == nil || pl.p.replicator.stopping {
+		return target, 0
+	}
+	move, migrates := change.Command.(topology.BeginMigration)
+	to, _ := state.Shard(move.Target)
+	if !migrates || move.Source != own.ID || slices.Contains(avoided, to.Primary) {
+		return target, 0
+	}
+	target, _ = state.Node(to.Primary)
+	return target, move.Slots.Len()
+}
+
+// handOver gives up the role of a primary that is leaving, or whose machine has too many primaries.
+func (pl *placer) handOver(r *replicator) {
+	p, self := pl.p, pl.p.node.ID()
+	if p.leaving > 0 || p.weight == 0 {
+		if pl.layout().HandsOver(self) {
+			_ = r.machine.Resign(p.at.Now, "it is leaving") // the next round tries again
+		}
+		return
+	}
+	if p.at.Now < pl.spreadAt || pl.seen.Migrating() {
+		return
+	}
+	if primary, successor := pl.nextSpread(); primary == self && r.machine.HandOver(successor) == nil {
+		pl.spreadAt = p.at.Now + spreadInterval
+	}
+}
+
+// nextSpread returns the first primary that has an in-sync replica on a machine with at least two
+// primaries fewer. All members find the same one, and each such handover makes the counts more
+// even.
+func (pl *placer) nextSpread() (primary, successor topology.NodeID) {
+	state, draining := pl.seen, pl.seen.Draining()
+	machineOf := func(id topology.NodeID) topology.Domain {
+		n, _ := state.Node(id)
+		return topology.Domain{Zone: n.Zone, Host: n.Host}
+	}
+	active := slices.DeleteFunc(slices.Clone(state.Shards()), func(s topology.Shard) bool { return !state.HasCopies(s.ID) })
+	primaries := map[topology.Domain]int{}
+	for _, s := range active {
+		primaries[machineOf(s.Primary)]++
+	}
+	for _, s := range active {
+		for _, id := range s.InSync {
+			stays := !slices.Contains(draining, id) && !isWeightless(state, id)
+			if stays && primaries[machineOf(id)]+2 <= primaries[machineOf(s.Primary)] && pl.isComplete(&s) {
+				return s.Primary, id
+			}
+		}
+	}
+	return primary, successor
+}
+
+// liveCopies counts the members of a shard that are alive and have its state.
+func (pl *placer) liveCopies(shard *topology.Shard) (count int) {
+	for _, id := range shard.InSync {
+		if hasCopy(pl.p.node.State(), shard, id) && pl.p.node.Health(id) == topology.Alive {
+			count++
+		}
+	}
+	return count
+}
+
+func (pl *placer) isComplete(shard *topology.Shard) bool { return pl.liveCopies(shard) > pl.replicas }
+
+// WaitInSync waits until another member may be stopped without a risk to the state: this one is in
+// sync in a shard, or no shard needs it. Report that your service is ready only then, because a
+// rolling restart would otherwise stop the last member that has the state. It needs
+// [Options.Replicas].
+func (m *Member) WaitInSync(ctx context.Context) error {
+	const interval = 20 * time.Millisecond
+	for {
+		var err error
+		if m.do(func(p *Process) { err = p.CheckInSync() }) != nil {
+			return ErrNotRunning
+		}
+		if err == nil || errors.Is(err, errNoReplicas) {
+			return err
+		}
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", err, ctx.Err())
+		}
+	}
+}
+
+// CheckInSync returns nil if [Member.WaitInSync] would return now, and otherwise says what that
+// waits for.
+func (p *Process) CheckInSync() error {
+	r, state := p.replicator, p.node.State()
+	own, _ := state.ShardOf(p.node.ID())
+	isShort := func(s topology.Shard) bool { return state.HasCopies(s.ID) && !p.placer.isComplete(&s) }
+	// It may be the replacement of a member whose failure nobody has noticed yet.
+	isNew := p.host.Now() < p.bootedAt+max(p.failureTimeout(), leastNoticeTime)
+	switch {
+	case p.placer == nil:
+		return errNoReplicas
+	case p.stopped || p.view == nil || !isFormed(state):
+		return ErrNotRunning
+	case p.weight == 0:
+		return nil
+	case !state.HasCopies(own.ID) && (isNew || slices.ContainsFunc(state.Shards(), isShort)):
+		return errors.New("member: the member has no state yet, and a shard may need it")
+	case !isListed(&own, p.node.ID(), p.node.Boot()):
+		return errors.New("member: the member is not in its shard's in-sync set yet")
+	case r.machine == nil || !r.applier.idle():
+		return errors.New("member: the service has yet to import the shard's state")
+	}
+	return nil
+}
+
+// isSpare reports whether no shard has or needs the member.
+func (pl *placer) isSpare() bool {
+	state := pl.p.node.State()
+	own, _ := state.ShardOf(pl.p.node.ID())
+	return len(own.Members) == 1 && !state.HasCopies(own.ID)
+}
+
+// drain calls done once others have taken the place of this member, which is marked as draining.
+func (pl *placer) drain(done func(error)) {
+	pl.leavers = append(pl.leavers, done)
+	pl.nextAt = pl.p.at.Now
+}
+
+func (pl *placer) advanceLeavers() {
+	if len(pl.leavers) == 0 {
+		return
+	}
+	draining, staying := pl.seen.Draining(), 0
+	for _, n := range pl.seen.Nodes() {
+		if weightOf(n) > 0 && !slices.Contains(draining, n.ID) {
+			staying++
+		}
+	}
+	var err error
+	switch {
+	case pl.isSpare():
+	case !slices.Contains(draining, pl.p.node.ID()):
+		err = errors.New("member: too many members are leaving at once")
+	case staying <= pl.replicas:
+		err = fmt.Errorf("member: a shard needs %d members, and only %d would stay: start another first", pl.replicas+1, staying)
+	default:
+		return
+	}
+	leavers := pl.leavers
+	pl.leavers = nil
+	for _, done := range leavers {
+		done(err)
+	}
+}
+
+// remove removes a member that is gone for good. If it had the last copy of its shard's state,
+// another member takes its place first, and starts the slots empty.
+func (pl *placer) remove(id topology.NodeID, finish func(error)) {
+	node, state := pl.p.node, pl.p.node.State()
+	done := func(result topology.Result, err error) { finish(outcome(result.Err, err)) }
+	shard, _ := state.ShardOf(id)
+	if node.Health(id) != topology.Failed {
+		finish(fmt.Errorf("member: %v has not failed; call Leave there", id))
+		return
+	}
+	if shard.Primary != id || !state.HasCopies(shard.ID) {
+		node.ForgetNode(id, done)
+		return
+	}
+	change, err := pl.replacement(&shard)
+	if err != nil {
+		finish(err)
+		return
+	}
+	if err := node.Propose(change, func(result topology.Result, err error) {
+		if err != nil || result.Err != nil {
+			done(result, err)
+			return
+		}
+		node.ForgetNode(id, done)
+	}); err != nil {
+		finish(outcome(err, nil))
+	}
+}
+
+// replacement returns the change that gives up a shard's state, and makes a live member or a spare
+// its primary.
+func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
+	state := pl.p.node.State()
+	for _, id := range shard.InSync {
+		if id != shard.Primary && hasCopy(state, shard, id) {
+			return nil, fmt.Errorf("member: %v has the shard's state, and takes over if it runs; if it is gone too, remove it first", id)
+		}
+	}
+	var heirs []topology.Node
+	for _, n := range state.Nodes() {
+		isFit := pl.p.node.Health(n.ID) == topology.Alive && weightOf(n) > 0
+		if isFit && n.Shard == shard.ID {
+			heirs = slices.Insert(heirs, 0, n)
+		} else if own, _ := state.Shard(n.Shard); isFit && len(own.Members) == 1 && !state.HasCopies(own.ID) {
+			heirs = append(heirs, n)
+		}
+	}
+	if len(heirs) == 0 {
+		return nil, errors.New("member: no spare can take the shard's slots; start a member first")
+	}
+	heir := heirs[0]
+	own, _ := state.Shard(heir.Shard)
+	join := topology.AddMember{Shard: shard.ID, Epoch: shard.Epoch, Node: heir.ID, NodeEpoch: own.Epoch}
+	joined, _ := state.Apply(join)
+	after, _ := joined.Shard(shard.ID)
+	return state.Guard(join, topology.Reconfigure{
+		Shard: shard.ID, Epoch: after.Epoch, Revision: after.Revision, Primary: heir.ID, Since: heir.Boot,
+		InSync: []topology.InSyncReplica{{Node: heir.ID, Boot: heir.Boot}}, Unclean: true,
+	}), nil
+}
+
+// policySettings returns the settings with which a member forms a cluster.
+func policySettings(replicas int) []topology.Setting {
+	if replicas == 0 {
+		return nil
+	}
+	return []topology.Setting{{Name: "cluster-shards", Value: "auto"}, {Name: "cluster-replicas", Value: strconv.Itoa(replicas)}}
+}

@@ -1,0 +1,409 @@
+package member
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// A replicator keeps the service's state identical within a shard. It runs the protocol of Ember's
+// store, a replication.Machine, as a node that has no disk:
+//
+//	primary   Write (write.go), moves (replicated_move.go) ─► records ─► entries ─► committed: reply
+//	          cursor (full_sync.go) ─────────────────────────► records ─► pages
+//	replica   committed entries, and pages ─► records ─► applier (applier.go) ─► the service
+//
+// The labels are part of that state. A shard that has lost it has no labels, so the mover starts
+// its slots empty.
+type replicator struct {
+	p       *Process
+	mover   *mover
+	options replication.Options
+	// machine is nil until the member has a view.
+	machine *replication.Machine
+	// shard is the member's own in the configuration that the machine follows.
+	shard topology.Shard
+	// dirty is set if the replicator must advance in this step.
+	dirty bool
+	// stopping is set once Close has been called.
+	stopping bool
+	// used are the slots that the records may have given a state.
+	used slots.Set
+
+	applier applier
+	// awaited are the slots that a full sync has yet to bring.
+	awaited slots.Set
+	// diverged are the slots for which reportDivergence has logged.
+	diverged slots.Set
+
+	// term is the machine's PrimaryTerm. serving is set for the rest of a term once the machine
+	// serves and the applier is idle.
+	term    uint64
+	serving bool
+	// lastChange has the number of each slot's last entry in this term.
+	lastChange [Slots]uint64
+	waiters    []waiter
+	cursors    []*cursor
+	// entry is reused for each entry.
+	entry []byte
+	// writes counts the writes, and unpaced the bytes that appendFromTask has not waited for.
+	writes  uint64
+	unpaced int
+	// heardAt is when each member was last heard or dialed again.
+	heardAt map[wire.NodeID]time.Duration
+	// wallAhead is how far the wall clock was ahead of the monotonic one at the last look.
+	wallAhead time.Duration
+	retry     retry
+}
+
+// A waiter waits until an entry is committed. It gets an error if the term ends first.
+type waiter struct {
+	until uint64
+	// acknowledges makes it wait until enough members are in sync too, because a sole one commits
+	// alone.
+	acknowledges bool
+	done         func(error)
+}
+
+const (
+	// congestedBytes is the size of the applier's queue from which a full sync waits for it, and
+	// fullBytes that from which the replica takes no more entries.
+	congestedBytes, fullBytes = 4 << 20, 64 << 20
+	// maxClockJump is the largest jump of the wall clock that keeps the lease.
+	maxClockJump = 100 * time.Millisecond
+)
+
+var errTermEnded = fmt.Errorf("%w: the member is no longer the primary", ErrUnknown)
+
+func newReplicator(p *Process, replicas int) *replicator {
+	r := &replicator{p: p, mover: p.mover, options: replication.DefaultOptions(), heardAt: map[wire.NodeID]time.Duration{}}
+	r.options.Minimum = min(replicas, 2) // so a shard takes writes while one member is down
+	r.applier.mover = p.mover
+	return r
+}
+
+// follow gives the machine the current configuration, and handles a change of shard or of term.
+func (r *replicator) follow() {
+	if r == nil || r.machine == nil {
+		return
+	}
+	node, before := r.p.node, r.shard
+	r.dirty = true
+	r.shard, _ = node.State().ShardOf(node.ID())
+	r.machine.Follow(r.p.at.Now, node.State())
+	if r.machine.BootReused() {
+		r.p.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")
+	}
+	if r.machine.PrimaryTerm() != 0 && (r.machine.Incomplete() || hasLostAllCopies(node.State(), &r.shard)) {
+		_ = r.machine.TakeOver() // no other member has anything to wait for
+	}
+	term := r.machine.PrimaryTerm()
+	beginsTerm := term != 0 && term != r.term
+	if term != r.term && r.term != 0 {
+		r.endTerm(errTermEnded)
+	}
+	r.term = term
+	// A member that was not in sync may lack any write. The service must learn of such a loss.
+	inheritsLoss := beginsTerm && r.machine.Epoch() != 0 && !isListed(&before, node.ID(), node.Boot())
+	if r.shard.ID != before.ID || inheritsLoss {
+		r.discard()
+	}
+}
+
+// isListed reports whether a boot of a member is in a shard's in-sync set.
+func isListed(shard *topology.Shard, id topology.NodeID, boot uint64) bool {
+	listed, ok := shard.InSyncReplica(id)
+	return ok && (listed.Boot == boot || shard.Revision == 0)
+}
+
+// hasCopy reports whether a member is in sync, and has not restarted since.
+func hasCopy(state *topology.State, shard *topology.Shard, id topology.NodeID) bool {
+	n, _ := state.Node(id)
+	return isListed(shard, id, n.Boot)
+}
+
+func hasLostAllCopies(state *topology.State, shard *topology.Shard) bool {
+	return !slices.ContainsFunc(shard.InSync, func(id topology.NodeID) bool { return hasCopy(state, shard, id) })
+}
+
+func (r *replicator) endTerm(cause error) {
+	r.serving = false
+	r.mover.endTerm()
+	clear(r.lastChange[:])
+	waiters := r.waiters
+	r.waiters = nil
+	for _, w := range waiters {
+		w.done(cause)
+	}
+}
+
+// discard forgets the whole state.
+func (r *replicator) discard() {
+	r.used, r.awaited = slots.Set{}, slots.Set{}
+	r.mover.labels = labels{cluster: r.p.node.State().Cluster, copies: copies{}}
+	r.mover.holdings.state = nil
+	r.applier.reset()
+}
+
+func (r *replicator) deadline() time.Duration {
+	switch {
+	case r == nil || r.p.view == nil:
+		return sim.Never
+	case r.dirty || r.machine == nil:
+		return r.p.at.Now
+	case !r.applier.idle() || len(r.cursors) > 0:
+		return min(r.machine.NextDeadline(), r.p.at.Now+moveInterval)
+	}
+	return r.machine.NextDeadline()
+}
+
+// advance does the work that is due. It runs in every step.
+func (r *replicator) advance() {
+	if r == nil || r.p.view == nil {
+		return
+	}
+	if r.machine == nil {
+		r.start()
+	}
+	r.dirty = false
+	r.applier.advance()
+	for _, c := range r.cursors {
+		c.advance()
+	}
+	r.reportFitness()
+	r.watchClock(r.p.at.Now, r.p.at.Wall)
+	r.machine.AnswerUrgentSync(false)
+	r.machine.Executed(r.writes)
+	r.machine.Advance(r.p.at.Now)
+	if !r.serving && r.machine.Serves() && r.applier.idle() {
+		r.serving = true
+		clear(r.applier.parts) // of the imports that the last primary has not finished
+		r.mover.touch()
+	}
+	r.releaseWaiters()
+	r.wakeRetries()
+}
+
+// start creates the machine. The member's view shows that the configuration has this boot.
+func (r *replicator) start() {
+	node := r.p.node
+	report := func(event step.LogEvent) { r.p.logEvent(&event) }
+	start := replication.Start{
+		Now: r.p.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report,
+		Since:       node.Boot(), // a restart loses everything
+		Appointable: true,        // by Remove
+	}
+	var err error
+	if r.machine, err = replication.New(r, r.options, start); err != nil {
+		panic("member: " + err.Error())
+	}
+	r.follow()
+}
+
+// reportFitness tells the machine whether the service keeps up, and hands over if the member should
+// not be the primary.
+func (r *replicator) reportFitness() {
+	a, isPrimary := &r.applier, r.term != 0
+	switch {
+	case r.stopping:
+		r.machine.SetFitness(replication.Stopping)
+	case !a.failing:
+		r.machine.SetFitness(replication.Fit)
+	case isPrimary:
+		r.machine.SetFitness(replication.Impaired)
+		_ = r.machine.Resign(r.p.at.Now, "its service has failed") // the next step tries again
+	default:
+		r.machine.SetFitness(replication.Stalled)
+	}
+	delay := 0
+	if a.lags() {
+		delay = 1 // another replica would serve sooner
+	}
+	r.machine.SetTakeover(delay, true)
+	isFull := a.size >= fullBytes && !isPrimary && !r.machine.Incomplete()
+	r.machine.SetSyncOverdue(isFull, 0, isFull)
+	r.machine.Congest(a.size >= congestedBytes)
+}
+
+// watchClock gives up the lease if the wall clock has jumped ahead, because the monotonic clock may
+// have stopped while the machine was suspended.
+func (r *replicator) watchClock(now time.Duration, wall int64) {
+	ahead := time.Duration(wall)*time.Millisecond - now
+	if ahead-r.wallAhead > maxClockJump {
+		r.machine.ExpireLease(now)
+		r.dirty = true
+	}
+	r.wallAhead = ahead
+}
+
+// isLeased reports whether the member serves, and no other member of its shard has done so until
+// now.
+func (r *replicator) isLeased() bool {
+	if !r.serving {
+		return false
+	}
+	now, wall := r.mover.gate.clock()
+	r.watchClock(now, wall)
+	return r.machine.Leased(r.p.host.Now())
+}
+
+// append adds an entry to the log. The primary has applied its records, or is about to drop their
+// slots.
+func (r *replicator) append(records ...record) {
+	r.entry = r.entry[:0]
+	for i := range records {
+		r.entry = records[i].append(r.entry)
+	}
+	number := r.machine.Append(r.p.host.Now(), r.entry, 1).Number
+	r.dirty = true
+	for _, next := range records {
+		if next.kind == labelRecord {
+			continue
+		}
+		r.lastChange[next.slot] = number
+		r.trackUse(&next)
+		for _, c := range r.cursors {
+			c.onAppended(next)
+		}
+	}
+}
+
+func (r *replicator) trackUse(next *record) {
+	if next.kind == dropRecord {
+		r.used.Remove(next.slot)
+	} else {
+		r.used.Add(next.slot)
+	}
+}
+
+func (r *replicator) await(w waiter) {
+	r.waiters = append(r.waiters, w)
+	r.dirty = true
+}
+
+func (r *replicator) releaseWaiters() {
+	if len(r.waiters) == 0 {
+		return
+	}
+	committed, enough := r.machine.Committed(), r.machine.Enough(1)
+	r.waiters = slices.DeleteFunc(r.waiters, func(w waiter) bool {
+		ends := w.until <= committed && (enough || !w.acknowledges)
+		if ends {
+			w.done(nil)
+		}
+		return ends
+	})
+}
+
+// prepareToStop takes the next step of a planned stop, and reports whether the shard still needs
+// the member: to hand over, to acknowledge entries until it has left the in-sync set, or to pass on
+// raft's leadership.
+func (r *replicator) prepareToStop() (needed bool) {
+	if r.machine == nil {
+		return false
+	}
+	r.stopping = true
+	r.reportFitness()
+	err := r.machine.Resign(r.p.at.Now, "it is stopping")
+	handsOver := err == nil || errors.Is(err, replication.ErrNotInSync)
+	isLive := func(id wire.NodeID) bool { return r.p.node.Health(id) != topology.Failed }
+	return handsOver || r.machine.AwaitsRemoval() || r.p.node.Consensus().Resign(r.p.at.Now, isLive)
+}
+
+// receive handles a message of the protocol. The error is a *wire.Error.
+func (r *replicator) receive(envelope *wire.Envelope) error {
+	if r.machine == nil || !slices.Contains(r.shard.Members, envelope.Sender) {
+		return nil // one of the two has an older configuration
+	}
+	if r.term != 0 {
+		r.heardAt[envelope.Sender] = r.p.at.Now
+	}
+	return r.machine.Receive(r.p.at.Now, envelope.Sender, envelope.Boot, envelope.Payload)
+}
+
+// Send implements replication.Node. A primary that gets no answer opens another stream, because one
+// that the network has cut takes long to recover.
+func (r *replicator) Send(to wire.NodeID, payload []byte) {
+	if r.term == 0 {
+		r.p.node.SendBack(to, wire.KindReplication, payload)
+		return
+	}
+	if at, known := r.heardAt[to]; !known {
+		r.heardAt[to] = r.p.at.Now
+	} else if r.p.at.Now >= at+r.options.Lease {
+		r.heardAt[to] = r.p.at.Now
+		r.p.node.Redial(to)
+	}
+	r.p.node.Send(to, wire.KindReplication, payload)
+}
+
+// Propose implements replication.Node.
+func (r *replicator) Propose(change topology.Command, done func(topology.Result, error)) error {
+	return r.p.node.ProposeOwn(change, done)
+}
+
+// Keep implements replication.Node. There is no disk.
+func (*replicator) Keep(replication.Position, replication.Entry) {}
+
+// Apply implements replication.Node.
+func (r *replicator) Apply(e replication.Entry) { r.takeRecords(e.Data, &r.awaited) }
+
+// Copy implements replication.Node.
+func (r *replicator) Copy() replication.Cursor {
+	c := newCursor(r)
+	r.cursors = append(r.cursors, c)
+	return c
+}
+
+// Load implements replication.Node.
+func (r *replicator) Load(page replication.Page) {
+	if page.First {
+		r.discard()
+		r.awaited = slots.All()
+	}
+	r.takeRecords(page.Data, &noSlots)
+}
+
+var noSlots slots.Set
+
+// takeRecords applies the records of an entry or a page, except those of the ignored slots. A
+// member that cannot read them stops, because it would otherwise count as in sync without them.
+func (r *replicator) takeRecords(data []byte, ignored *slots.Set) {
+	for in := wire.NewReader(data); in.Len() > 0; {
+		next, err := readRecord(&in)
+		if err == nil {
+			err = r.takeRecord(&next, ignored)
+		}
+		if err != nil {
+			r.p.fatal = fmt.Errorf("the primary has sent a record that this member cannot read: %w", err)
+			return
+		}
+	}
+}
+
+func (r *replicator) takeRecord(next *record, ignored *slots.Set) error {
+	switch {
+	case next.kind == labelRecord:
+		set, from, err := readLabelRecord(next.data)
+		if err == nil {
+			r.mover.relabel(set, from)
+		}
+		return err
+	case next.kind == arrivedRecord:
+		in := wire.NewReader(next.data)
+		r.awaited = r.awaited.Subtract(readSet(&in))
+		return in.Finish()
+	case !ignored.Contains(next.slot):
+		r.trackUse(next)
+		r.applier.add(*next)
+	}
+	return nil
+}

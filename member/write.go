@@ -1,0 +1,280 @@
+package member
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// MaxEntry is the size limit of an entry of [Member.Write], in bytes.
+const MaxEntry = 512 << 10
+
+var (
+	errNoReplicas = errors.New("member: Write, Read and WaitInSync need Options.Replicas; without it, call Acquire")
+	errReplicated = fmt.Errorf("member: with Options.Replicas, call Write or Read instead of Acquire: %w", errors.ErrUnsupported)
+)
+
+// Write applies an entry to a key's slot with [State.Apply], and returns the result once every
+// in-sync member of the shard has the entry. It needs [Options.Replicas].
+//
+// Write waits while the slot moves and while its shard fails over. If the error is [ErrUnknown],
+// the entry may or may not take effect. After any other error it has had none: for another member's
+// key that is a [*NotOwnerError], and if the context ends first, the error says what Write has
+// waited for.
+func (m *Member) Write(ctx context.Context, key string, entry []byte) (result []byte, err error) {
+	type reply struct {
+		result []byte
+		err    error
+	}
+	replies := make(chan reply, 1)
+	done := func(result []byte, err error) { replies <- reply{result, err} }
+	if err := m.admit(ctx, key, func(p *Process) error { return p.Write(key, entry, done) }); err != nil {
+		return nil, err
+	}
+	select {
+	case r := <-replies:
+		return r.result, r.err
+	case <-ctx.Done():
+		// It does not wrap the context's error, which stands for a call without effect.
+		return nil, fmt.Errorf("%w: the replicas have not answered in time: %s", ErrUnknown, ctx.Err().Error())
+	case <-m.runner.Done():
+		return nil, fmt.Errorf("%w: the member has stopped", ErrUnknown)
+	}
+}
+
+// Read calls read, which may look at the state of a key's slot. If Read returns nil, that state has
+// had every write that was acknowledged before the call, and none that a failover can undo. It
+// needs [Options.Replicas]. It sends no message, but waits for the slot's writes that are in
+// progress.
+//
+// The member does nothing else while read runs, so read needs no lock. It must be brief, change
+// nothing, copy what it needs, and not call the member. Read may call it several times, of which
+// the last counts. The errors are those of [Member.Write], except for ErrUnknown.
+func (m *Member) Read(ctx context.Context, key string, read func()) error {
+	replies := make(chan error, 1)
+	done := func(err error) { replies <- err }
+	for {
+		if err := m.admit(ctx, key, func(p *Process) error { return p.Read(key, read, done) }); err != nil {
+			return err
+		}
+		select {
+		case err := <-replies:
+			if err == nil {
+				return nil
+			}
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", &waitError{slotOf(key), "the replicas to acknowledge its last write"}, ctx.Err())
+		case <-m.runner.Done():
+		}
+	}
+}
+
+// admit calls begin until that need not wait any more.
+func (m *Member) admit(ctx context.Context, key string, begin func(*Process) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	for attempt := 0; ; attempt++ {
+		var err error
+		var changed <-chan struct{}
+		if m.do(func(p *Process) {
+			err = begin(p)
+			if _, waits := errors.AsType[*waitError](err); waits {
+				changed = p.replicator.nextChange()
+			}
+		}) != nil {
+			return m.process.refusal(slotOf(key)) // it no longer changes
+		}
+		if changed == nil {
+			return err
+		}
+		if attempt == 0 {
+			m.gate.waits.Add(1)
+		}
+		began := time.Now()
+		select {
+		case <-changed:
+		case <-m.runner.Done():
+		case <-ctx.Done():
+		}
+		m.gate.waitTime.Add(int64(time.Since(began)))
+		if ctx.Err() != nil {
+			return fmt.Errorf("%w: %w", err, ctx.Err())
+		}
+	}
+}
+
+// Write is [Member.Write], but does not wait for the slot. It returns an error that says what it
+// would wait for, and you may call it again after the next event. If it returns nil, it calls done
+// once, unless the host goes down first.
+func (p *Process) Write(key string, entry []byte, done func(result []byte, err error)) error {
+	if len(entry) > MaxEntry {
+		return fmt.Errorf("member: an entry of %d bytes exceeds the limit of %d", len(entry), MaxEntry)
+	}
+	r, slot := p.replicator, slotOf(key)
+	if err := p.admission(slot); err != nil {
+		return err
+	}
+	switch {
+	case !r.machine.Enough(1):
+		return &waitError{slot, "a second member of its shard to be in sync"}
+	case r.machine.WritesPaused():
+		return &waitError{slot, "a handover to end, or a replica to catch up"}
+	case r.mover.busy.Contains(slot):
+		return &waitError{slot, "Export"}
+	}
+	result := p.applyOrStop(slot, bytes.Clone(entry))
+	r.writes++
+	r.append(record{kind: writeRecord, slot: slot, data: entry, checksum: checksumOf(result)})
+	r.await(waiter{until: r.lastChange[slot], acknowledges: true, done: func(err error) {
+		if err != nil {
+			result = nil
+		}
+		p.outcomes = append(p.outcomes, func() { done(result, err) })
+	}})
+	p.step(func() {})
+	return nil
+}
+
+// applyOrStop stops the member if Apply panics. A server may recover from that panic, and the state
+// would then have a part of a write that the replicas lack.
+func (p *Process) applyOrStop(slot slots.Slot, entry []byte) (result []byte) {
+	returned := false
+	defer func() {
+		if !returned {
+			p.fatal = fmt.Errorf("Apply has panicked in slot %d", slot)
+			p.replicator.dirty = true
+			p.step(func() {})
+		}
+	}()
+	result = p.mover.service.Apply(int(slot), entry)
+	returned = true
+	return result
+}
+
+// Read is [Member.Read], but does not wait for the slot, like [Process.Write]. If it returns nil,
+// it has called read, and calls done once. What read has seen counts only if done gets nil.
+func (p *Process) Read(key string, read func(), done func(error)) error {
+	r, slot := p.replicator, slotOf(key)
+	if err := p.admission(slot); err != nil {
+		return err
+	}
+	read()
+	if !r.isLeased() { // the process may have been paused
+		return &waitError{slot, awaitsLease}
+	}
+	if r.lastChange[slot] <= r.machine.Committed() {
+		done(nil)
+		return nil
+	}
+	r.waiters = append(r.waiters, waiter{until: r.lastChange[slot], done: func(err error) {
+		p.outcomes = append(p.outcomes, func() { done(err) })
+	}})
+	return nil
+}
+
+// A waitError says what a request for a slot waits for.
+type waitError struct {
+	slot  slots.Slot
+	cause string
+}
+
+func (e *waitError) Error() string {
+	return fmt.Sprintf("member: slot %d waits for %s", e.slot, e.cause)
+}
+
+const awaitsLease = "the replicas to renew the primary's lease"
+
+// admission returns nil if the member serves a slot now.
+func (p *Process) admission(slot slots.Slot) error {
+	r := p.replicator
+	if r == nil || p.stopped || p.view == nil {
+		return p.refusal(slot)
+	}
+	rules := r.mover.gate.rules.Load()
+	if r.serving && rules.open.Contains(slot) {
+		if !r.isLeased() {
+			return &waitError{slot, awaitsLease}
+		}
+		return nil
+	}
+	if err := rules.finalError(slot); err != nil {
+		return err
+	}
+	switch {
+	case rules.moving.Contains(slot):
+		return &waitError{slot, "its move to end"}
+	case r.serving:
+		r.mover.gate.await(slot)
+		return &waitError{slot, "the service to drop it and start it empty"}
+	case !r.applier.idle():
+		return &waitError{slot, "the service to import the shard's state"}
+	}
+	return &waitError{slot, "the other members of its shard"}
+}
+
+// refusal returns the error of Write and Read at a member that has no replicator, or is not
+// running.
+func (p *Process) refusal(slot slots.Slot) error {
+	if p.placer == nil {
+		return errNoReplicas
+	}
+	if view := p.lastView; view != nil && view.ownerOf(slot).ID != view.Self {
+		return &NotOwnerError{view.ownerOf(slot)}
+	}
+	if p.replicator == nil && !p.stopped && p.view != nil {
+		return errNoState
+	}
+	return ErrNotRunning
+}
+
+// refusalOfAcquire returns the error of Acquire with Replicas.
+func (r *rules) refusalOfAcquire(slot slots.Slot) error {
+	if err := r.finalError(slot); err != nil {
+		return err
+	}
+	return errReplicated
+}
+
+// A retry wakes the calls of a Member that wait, when what they wait for may have changed.
+type retry struct {
+	// changed is nil if no call waits. It is closed once the conditions differ from seen.
+	changed chan struct{}
+	seen    conditions
+}
+
+// conditions is all that the admission of a request depends on.
+type conditions struct {
+	rules                          *rules
+	busy                           slots.Set
+	serving, leased, enough, pause bool
+}
+
+func (r *replicator) conditions() conditions {
+	c := conditions{rules: r.mover.gate.rules.Load(), busy: r.mover.busy, serving: r.serving}
+	if r.serving {
+		c.leased, c.enough, c.pause = r.isLeased(), r.machine.Enough(1), r.machine.WritesPaused()
+	}
+	return c
+}
+
+// nextChange returns a channel that is closed when a request that was just refused should try
+// again.
+func (r *replicator) nextChange() <-chan struct{} {
+	r.wakeRetries()
+	if r.retry.changed == nil {
+		r.retry = retry{make(chan struct{}), r.conditions()}
+	}
+	return r.retry.changed
+}
+
+func (r *replicator) wakeRetries() {
+	if r.retry.changed != nil && r.retry.seen != r.conditions() {
+		close(r.retry.changed)
+		r.retry.changed = nil
+	}
+}
