@@ -25,6 +25,9 @@ import (
 // admitted it in time. It replies with 502 if the connection to the owner broke, so that the outcome
 // is unknown. The body of either names the cause.
 //
+// With [member.Options.Replicas], the owner is the primary, and the Handler holds no slot. Next calls Write
+// or Read with the request's context, which ends after Timeout, and passes their errors to [Error].
+//
 // After [member.Member.Close] or [member.Member.Leave], keep the server running for a second. The
 // other members learn meanwhile that it has stopped, and hold their requests back.
 type Handler struct {
@@ -70,6 +73,8 @@ type exchange struct {
 	prepared bool
 	// forwards counts the attempts to forward the request.
 	forwards int
+	// refusal is the error without effect that Next has passed to Error in this attempt, or nil.
+	refusal error
 }
 
 // ServeHTTP implements [http.Handler].
@@ -118,6 +123,11 @@ func (x *exchange) attempt(ctx context.Context) error {
 		x.serve(release)
 		return nil
 	}
+	if errors.Is(err, errors.ErrUnsupported) { // the member is the primary
+		if err = x.serveReplicated(ctx); err == nil {
+			return nil
+		}
+	}
 	epoch := x.r.Header.Get(epochHeader)
 	sentIn, _ := strconv.ParseUint(epoch, 10, 64) // 0 for a client's request
 	senderRetries := epoch != "" && x.r.Header.Get(retryHeader) == epoch
@@ -126,7 +136,7 @@ func (x *exchange) attempt(ctx context.Context) error {
 	case senderRetries && (errors.Is(err, member.ErrNotRunning) || x.hasStopped()):
 		x.replyStopped() // the sender's view is newer than this one
 		return nil
-	case !elsewhere:
+	case !elsewhere, x.refusal != nil && !x.body.canRepeat():
 		unavailable(x.w, err)
 		return nil
 	case other.Owner.Epoch <= sentIn:
@@ -179,6 +189,10 @@ func (x *exchange) prepareToWait() {
 
 func (x *exchange) serve(release func()) {
 	defer release()
+	x.Next.ServeHTTP(x.w, x.requestForNext())
+}
+
+func (x *exchange) requestForNext() *http.Request {
 	r := x.r
 	if forwarded := r.Header.Get(epochHeader) != ""; forwarded || x.body != nil {
 		r = x.body.attempt(r)
@@ -187,7 +201,7 @@ func (x *exchange) serve(release func()) {
 		r.Header.Del(epochHeader)
 		r.Header.Del(retryHeader)
 	}
-	x.Next.ServeHTTP(x.w, r)
+	return r
 }
 
 // replyStopped tells the member that has sent the request to try again, on another connection.
