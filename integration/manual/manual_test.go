@@ -17,7 +17,7 @@ import (
 
 var pages = []string{
 	"README.md", "docs/store/connecting.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md",
-	"docs/store/member-kubernetes.md",
+	"docs/store/member-kubernetes.md", "docs/store/member-replicas.md",
 	"docs/simulator/your-program.md", "docs/simulator/workloads.md", "docs/simulator/postgres-tutorial.md",
 }
 
