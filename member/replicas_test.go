@@ -109,13 +109,14 @@ type counter struct {
 	service
 	all    *counters
 	values map[string]int
-	// pending counts the writes of each key that wait for their outcome.
-	pending map[string]int
-	timers  []func()
+	// pending and reading count the writes and the reads of each key that wait for their outcome. Many
+	// would make the history too hard to check.
+	pending, reading map[string]int
+	timers           []func()
 }
 
 func (c *counters) boot(h *sim.Host) sim.Process {
-	s := &counter{all: c, values: map[string]int{}, pending: map[string]int{}}
+	s := &counter{all: c, values: map[string]int{}, pending: map[string]int{}, reading: map[string]int{}}
 	options := c.options
 	options.State = &member.State{Apply: s.apply, Export: s.export, Import: s.load, Drop: s.drop, Timeout: 2 * time.Second}
 	if c.loads {
@@ -180,7 +181,7 @@ func slotOf(key string) slots.Slot { return slots.Slot(member.SlotOf(key)) }
 
 func (s *counter) add(key string) {
 	c := s.all
-	if s.pending[key] == 2 || c.unanswered[key] == 7 { // more would make the history too hard to check
+	if s.pending[key] == 2 || c.unanswered[key] == 7 {
 		return
 	}
 	s.pending[key]++
@@ -204,15 +205,21 @@ func (s *counter) add(key string) {
 }
 
 func (s *counter) read(key string) {
+	if s.reading[key] == 3 && !s.all.quiet {
+		return
+	}
+	s.reading[key]++
 	var value int
 	operation := s.all.history.Client(s.host).Call(count{key: key})
 	if s.Read(key, func() { value = s.values[key] }, func(err error) {
+		s.reading[key]--
 		if err == nil {
 			operation.Return(value)
 		} else {
 			operation.Refuse()
 		}
 	}) != nil {
+		s.reading[key]--
 		operation.Refuse()
 	}
 }
