@@ -23,6 +23,7 @@ var (
 	ErrIsPrimary    = errors.New("replication: this node is the primary")
 	ErrNotDecidable = errors.New("replication: the configuration cannot be changed now")
 	ErrNoSuccessor  = errors.New("replication: no replica can take over")
+	ErrPriority     = errors.New("replication: that replica never takes over, or has a worse priority than this node")
 )
 
 // HandOver begins a coordinated failover (CLUSTER FAILOVER). The primary pauses writes until the
@@ -93,6 +94,28 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 		return err
 	}
 	m.beginHandOver(best.id, why)
+	return nil
+}
+
+// Cede begins a handover that nobody needs urgently. It does so only if the successor is as good a
+// primary as this node: it is fit and prompt, and its priority is no worse.
+func (m *Machine) Cede(now time.Duration, successor wire.NodeID, why string) error {
+	m.now = now
+	if !m.Serves() || !m.primary.owned {
+		return ErrNotPrimary
+	}
+	f := m.primary.follower(successor)
+	switch {
+	case !m.primary.successor.IsZero(), now < m.primary.resignAt:
+		return ErrBusy
+	case f == nil || !m.isIntact(f):
+		return ErrNotInSync
+	case f.heard.rank == unranked, f.heard.rank != lastResort && f.heard.rank > m.standing().rank:
+		return ErrPriority
+	case !m.isWilling(f) || f.health.slow || f.heard.rank == lastResort:
+		return ErrNoSuccessor
+	}
+	m.beginHandOver(successor, why)
 	return nil
 }
 

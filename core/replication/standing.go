@@ -70,14 +70,20 @@ func (m *Machine) delayBeats() int {
 	return m.takeoverDelay
 }
 
-// sendStanding sends the replica's standing if it has changed or must be repeated.
-func (m *Machine) sendStanding() {
-	r, own := &m.replica, standing{m.fitness, uint8(min(m.takeoverDelay, lastResort-1))}
+// standing returns this node's own standing.
+func (m *Machine) standing() standing {
+	own := standing{m.fitness, uint8(min(m.takeoverDelay, lastResort-1))}
 	if m.passive {
 		own.rank = unranked
 	} else if m.expiresEarly {
 		own.rank = lastResort
 	}
+	return own
+}
+
+// sendStanding sends the replica's standing if it has changed or must be repeated.
+func (m *Machine) sendStanding() {
+	r, own := &m.replica, m.standing()
 	if m.labeled && (own != r.told || (own != standing{} && m.now >= r.beatAt)) {
 		r.told = own
 		m.send(m.shard.Primary, &message{kind: messageStanding, standing: own})

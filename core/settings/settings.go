@@ -111,6 +111,7 @@ type ReplicationSettings struct {
 	MigrationBarrier int64  // cluster-migration-barrier
 	HoldUpgrade      bool   // cluster-hold-upgrade
 	Voter            bool   // cluster-voter
+	SpreadPrimaries  bool   // cluster-spread-primaries
 	ShutdownTimeout  int64  // shutdown-timeout, in seconds
 
 	ReplacementDelay  time.Duration // cluster-replacement-delay

@@ -118,6 +118,11 @@ var table = []struct {
 			one week. Unless it is set, a voter is replaced at once if one more failure would end the majority; auto unsets it.
 			The raft leader's value applies, so give all nodes the same.`,
 	}, {
+		Name: "cluster-spread-primaries", Default: "no",
+		kind: yesNo(func(s *Settings) *bool { return &s.SpreadPrimaries }),
+		Help: `Spread the primaries over the failure domains by handovers, between nodes that have been healthy for
+			cluster-replacement-delay. The raft leader's value applies, so give all nodes the same.`,
+	}, {
 		Name: "cluster-node-timeout", Default: formatInt(DefaultNodeTimeout),
 		kind: between("MILLISECONDS", 60, 60*60*1000, func(s *Settings) *int64 { return &s.NodeTimeout }),
 		Help: `Approximate time for which a node of a small cluster must be unreachable to be declared failed, from

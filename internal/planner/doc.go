@@ -12,7 +12,8 @@
 //	form     a new shard from spares                                                shards.go
 //	balance  the slots, by an atomic migration between two shards that are in none  balance.go
 //
-// The same rules empty a node that the operator drains (drain.go).
+// The same rules empty a node that the operator drains (drain.go). [Layout.Handovers] plans apart
+// from them, because nodes and not raft begin a handover (primaries.go).
 //
 // A shard is active if the configuration lists a copy of a slot there, and otherwise idle. A spare
 // is the only member of an idle shard. An idle shard that is to get slots is forming.

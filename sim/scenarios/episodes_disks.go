@@ -185,7 +185,7 @@ func changeSetting(e *episode) {
 		choices = append(choices,
 			[]string{"min-replicas-to-write", "0", "0", "1"}, []string{"repl-backlog-size", "1", "1kb", "16mb"},
 			[]string{"replica-priority", "0", "1", "100", "200"}, []string{"cluster-migration-barrier", "0", "1"},
-			[]string{"replica-serve-stale-data", "yes", "no"})
+			[]string{"replica-serve-stale-data", "yes", "no"}, []string{"cluster-spread-primaries", "yes", "no"})
 		if e.config.Async {
 			choices = append(choices, []string{"replication-ack", "in-sync", "async"})
 		}

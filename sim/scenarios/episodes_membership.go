@@ -399,6 +399,11 @@ func (m *mix) place(e *episode) {
 		e.at = e.between(0, e.options.Duration/2)
 		e.send(e.any("node"), "CLUSTER", "PLACEMENT", "SLOTS", "manual")
 	}
+	if source.Chance(500_000) {
+		for i := range config.Nodes {
+			config.Nodes[i].Settings = append(config.Nodes[i].Settings, "cluster-spread-primaries=yes")
+		}
+	}
 }
 
 // drainNodes asks self-repair to empty one or two nodes. Sometimes the operator keeps one after all.

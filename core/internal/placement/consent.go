@@ -21,7 +21,8 @@ const (
 )
 
 // Objection returns why this node objects to a change of the planner, or nil. A guarded batch
-// without a change asks only whether the node's disk works.
+// without a change asks only whether the node's disk works. A primary that consents to a Promote
+// begins that handover.
 func (m *Manager) Objection(change topology.Command) error {
 	batch, _ := change.(topology.Batch)
 	// The planner guards one change at most. A longer batch is a client's transaction.
@@ -31,6 +32,8 @@ func (m *Manager) Objection(change topology.Command) error {
 	failed := m.store.Status.LogFailed || m.cluster.MayReset() != nil
 	var leaver topology.NodeID
 	switch c := batch.Commands[len(batch.Commands)-1].(type) {
+	case topology.Promote:
+		return m.handOverTo(c)
 	case topology.AddMember:
 		failed = failed && c.Node == m.cluster.ID()
 		leaver = c.Node

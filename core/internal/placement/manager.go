@@ -30,7 +30,8 @@ type Options struct {
 }
 
 // Manager is one node's part in placement. Every node reports warnings, registers whether it may
-// vote, and answers the leader's questions. The raft leader also repairs the cluster (repair.go).
+// vote, and answers the leader's questions. The raft leader also repairs the cluster (repair.go)
+// and spreads its primaries (primaries.go).
 type Manager struct {
 	Clocks Clocks
 	// clocksSeen is Clocks.changes at the last Advance.
@@ -52,6 +53,7 @@ type Manager struct {
 	draining   bool
 	handOverAt time.Duration
 	repair     repair
+	spreading  spreading
 	readiness  readiness
 	described  description
 
@@ -90,7 +92,7 @@ func (m *Manager) Deadline() time.Duration {
 	if !m.cluster.BootDurable() {
 		return step.Never
 	}
-	return min(m.logAt, m.registerDeadline(), m.repairDeadline(), m.handOverDeadline())
+	return min(m.logAt, m.registerDeadline(), m.repairDeadline(), m.spreadingDeadline(), m.handOverDeadline())
 }
 
 // Advance does the work that is due.
@@ -127,6 +129,7 @@ func (m *Manager) Advance() {
 		m.handOver()
 	}
 	m.advanceRepair()
+	m.advanceSpreading()
 }
 
 func (m *Manager) onChanged() {
@@ -138,6 +141,9 @@ func (m *Manager) onChanged() {
 	m.draining = slices.Contains(m.drainingIDs, m.cluster.ID())
 	m.handOverAt = m.at.Now
 	m.recordHealth()
+	if m.spreading.nodes != nil {
+		m.recordSteadiness()
+	}
 	m.Clocks.forgetOthers()
 	if len(m.seen.Nodes()) > 1 || len(m.logged) > 0 || m.repair.enabled || m.options.Flags != (topology.Policy{}) {
 		m.logAt = min(m.logAt, m.at.Now+logDelay)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // This file takes a node out of its shard's way when it shuts down or its disk fails:
@@ -50,6 +51,15 @@ func (f *Failovers) Resign(why string) error {
 		return replication.ErrNotDecidable
 	}
 	return f.machine.Resign(f.at.Now, why)
+}
+
+// Cede makes a primary hand over to a replica that is as good; see replication.Machine.Cede.
+func (f *Failovers) Cede(successor wire.NodeID, why string) error {
+	if f.machine == nil || !f.HasQuorum() {
+		return replication.ErrNotDecidable
+	}
+	f.dirty.Cluster = true
+	return f.machine.Cede(f.at.Now, successor, why)
 }
 
 // SetLeaving sets whether the node is about to shut down.

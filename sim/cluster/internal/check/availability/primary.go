@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
-// Invariant: until the first fault, no shard gets another primary, unless an operator or
-// self-repair may have asked for that. Load, scripts and migrations are no reason.
+// Invariant: until the first fault, no shard gets another primary, unless an operator,
+// self-repair or cluster-spread-primaries may have asked for that. Load, scripts and migrations are no reason.
 
 func watchPrimaries(run *facts.Run) {
 	if run.Repairs {
@@ -18,7 +18,7 @@ func watchPrimaries(run *facts.Run) {
 	asked := firstInput(run, mayChangePrimary)
 	calmUntil := func() time.Duration {
 		for n := range run.Started {
-			if !isPrompt(n) {
+			if !isPrompt(n) || n.Settings.SpreadPrimaries {
 				return 0
 			}
 		}
