@@ -18,6 +18,7 @@ import (
 // primaries' weights.
 type RebalanceCommand struct {
 	resharding `embed:""`
+	Primaries  bool `name:"primaries" help:"Move no slots, but spread the primaries over the zones or hosts by handovers."`
 }
 
 // DrainCommand is `embernode drain`, which migrates all slots away from some primaries.
@@ -48,6 +49,9 @@ func Drain(args []string, stdout, stderr io.Writer) int {
 
 // Run returns once the cluster is balanced.
 func (c *RebalanceCommand) Run(out io.Writer) error {
+	if c.Primaries {
+		return c.spreadPrimaries(out)
+	}
 	cluster := selfRepair{Connections: remote.NewConnections(&c.Dialer)}
 	defer cluster.Close()
 	if err := cluster.read(); err != nil {
