@@ -22,7 +22,8 @@ func TestEveryHandoverSpreadsThePrimaries(t *testing.T) {
 			from := domain.Draw(t, "primary")
 			primaries[from]++
 			for replica, to := range rapid.SliceOfN(domain, 0, 2).Draw(t, "replicas") {
-				candidates = append(candidates, Handover{topology.NodeID{byte(shard)}, topology.NodeID{byte(shard), byte(replica + 1)}, from, to})
+				primary, successor := topology.NodeID{byte(shard)}, topology.NodeID{byte(shard), byte(replica + 1)}
+				candidates = append(candidates, Handover{primary, successor, from, to})
 			}
 		}
 		helps := func(h Handover) bool { return primaries[h.From] >= primaries[h.To]+2 }

@@ -85,7 +85,8 @@ func checkRepair(change topology.Command, before, after *topology.State) error {
 	switch step := batch.Commands[len(batch.Commands)-1].(type) {
 	case topology.BeginMigration:
 		for _, other := range before.Migrations() {
-			if ends := []topology.ShardID{other.Source, other.Target}; slices.Contains(ends, step.Source) || slices.Contains(ends, step.Target) {
+			ends := []topology.ShardID{other.Source, other.Target}
+			if slices.Contains(ends, step.Source) || slices.Contains(ends, step.Target) {
 				return fmt.Errorf("%v involves a shard of the running migration %v", change, other.Name)
 			}
 		}
