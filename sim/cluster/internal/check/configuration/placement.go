@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -14,17 +15,24 @@ func checkPlacements(change topology.Command, before, after *topology.State) err
 	if !before.Labeled() {
 		return nil
 	}
-	for a, now := range after.Placements() {
-		for b, was := range before.Placements() {
-			if b.First > a.Last {
-				break
-			}
-			if a.First > b.Last || now == was {
-				continue
-			}
-			if err := checkPlacement(change, &was, &now); err != nil {
-				return fmt.Errorf("slot %d: %w", max(a.First, b.First), err)
-			}
+	// Two ranges overlap exactly if one of them has the first slot of the other.
+	compare := func(slot slots.Slot, was, now topology.Placement) error {
+		if now == was {
+			return nil
+		}
+		if err := checkPlacement(change, &was, &now); err != nil {
+			return fmt.Errorf("slot %d: %w", slot, err)
+		}
+		return nil
+	}
+	for r, now := range after.Placements() {
+		if err := compare(r.First, before.Placement(r.First), now); err != nil {
+			return err
+		}
+	}
+	for r, was := range before.Placements() {
+		if err := compare(r.First, was, after.Placement(r.First)); err != nil {
+			return err
 		}
 	}
 	return checkLateCommits(after)
