@@ -34,7 +34,6 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	// If the replica is not in sync, commits stop waiting for it at the next beat.
 	f.missed = 0
 	f.stuck = 0
-	f.excusedUntil = now + m.options.Lease
 	f.steady = 0
 	f.health.disk.onProgress()
 	return true

@@ -26,7 +26,7 @@ type follower struct {
 	missed, stuck int
 	// roundTrip is how long its latest answer since the last beat took, or 0.
 	roundTrip time.Duration
-	// timed is set while nothing excuses a late answer, such as a large entry or a long step of either
+	// timed is set while nothing excuses a late answer, such as a large entry or a pause of this
 	// node. After either, it is not set before excusedUntil.
 	timed        bool
 	excusedUntil time.Duration
@@ -78,8 +78,6 @@ type follower struct {
 	// heard is what the member last said about itself.
 	heard  heardStanding
 	health health
-	// measuredAt is the stamp of the last beat that counted against its disk.
-	measuredAt time.Duration
 }
 
 func (f *follower) silent() bool { return f.missed > beats }

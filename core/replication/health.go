@@ -24,8 +24,10 @@ import (
 // A replica also counts the time for which its primary does not serve after a start. If that makes the primary slow, it
 // loses its role at its next restart (restart.go).
 //
-// A stall counts as a wait of one lease, so a second one makes the replica slow. It then rejoins only
-// when it is no longer slow, or the shard needs it. Safety does not depend on any of this.
+// Only the first lease of a stall counts as a wait, so it takes a second one to make the replica slow. It
+// then rejoins only when it is no longer slow, or the shard needs it. Safety does not depend on any of this.
+//
+// Each rule is there for a situation in sim/scenarios/record, whose file names it. Do not add one without.
 
 const (
 	// A delay counts from a lease divided by lateShare. A member in another region takes less.
@@ -80,11 +82,11 @@ type diskHealth struct {
 	wait, overdue int
 	// recent has the longer of the two for each beat of the window, the latest first.
 	recent [windowBeats]uint8
-	// hangs is set once the disk stalls and is at fault.
+	// hangs is set while the disk stalls and is at fault.
 	hangs bool
 }
 
-// record moves the window on by some beats, and marks that many of the latest as waited.
+// record moves the window on by some beats, and marks the latest ones as waited.
 func (h *health) record(elapsed, waited int) {
 	const window = 1<<windowBeats - 1
 	h.waited = (h.waited<<elapsed | (1<<waited - 1)) & window
@@ -111,9 +113,6 @@ func (d *diskHealth) onBeat(overdue bool) {
 	d.recent[0] = uint8(min(longest, 255))
 }
 
-// onOverdue records an overdue sync, which may end before the next beat.
-func (d *diskHealth) onOverdue() { d.recent[0] = max(d.recent[0], beats+1) }
-
 // onProgress records that the member has stored more entries, or is too busy to say so.
 func (d *diskHealth) onProgress() {
 	d.wait = 0
@@ -131,7 +130,7 @@ func (m *Machine) isDiskAtFault(h, other *health) bool {
 
 // stallsBeside reports whether a disk's running wait exceeds a limit, and is at fault.
 func (m *Machine) stallsBeside(d *diskHealth, limit int, other *health) bool {
-	return d.hangs || (d.wait > limit && m.isAtFault(m.lasted(d.wait), m.diskDelay(other)))
+	return d.wait > limit && m.isAtFault(m.lasted(d.wait), m.diskDelay(other))
 }
 
 func countWhile(holds bool, count int) int {
@@ -206,9 +205,6 @@ func (m *Machine) measureReplica(f *follower) {
 	f.roundTrip = 0
 	if f.stalled() {
 		// The window stands still, so that a long stall is not forgotten before it ends.
-		if f.unreachable() {
-			h.record(0, beats)
-		}
 		m.Marks.HitIf(h.slow && h.probation < lastProbationBeats, marks.ReplicaOnProbation)
 		h.probation = lastProbationBeats
 		return
@@ -224,17 +220,10 @@ func (m *Machine) measureReplica(f *follower) {
 	h.record(1, waited)
 }
 
-// measureDisk counts a beat against a replica's disk only if a new answer shows the wait. Otherwise
-// the acknowledgement may be stuck in the network.
+// measureDisk updates the health of a replica's disk at each beat.
 func (m *Machine) measureDisk(f *follower) {
 	d := &f.health.disk
-	switch {
-	case !f.hasSameHistory() || f.durable == f.match:
-		d.wait = 0
-	case f.confirmed >= f.measuredAt:
-		d.wait++
-		f.measuredAt = m.primary.stamp
-	}
+	d.wait = countWhile(f.hasSameHistory() && f.durable < f.match, d.wait)
 	d.onBeat(f.heard.fitness == Impaired)
 	limit := m.syncBeats(m.log.since(f.durable) - m.log.since(f.match))
 	isBehind := f.hasSameHistory() && f.durable < m.acknowledged(f.match)
@@ -295,8 +284,7 @@ func (m *Machine) canSpareMember() bool { return len(m.shard.InSync) > max(m.few
 
 // slowsShard reports whether writes would wait much less without a replica, and the shard can spare it.
 func (m *Machine) slowsShard(f *follower) bool {
-	needsSuccessor := m.fitness >= Stopping
-	if !f.health.slow || m.async || needsSuccessor {
+	if !f.health.slow || m.async {
 		return false
 	}
 	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {

@@ -28,9 +28,6 @@ func (m *Machine) SetSyncOverdue(overdue bool, bytes uint64, full bool) {
 	case !overdue && o.is:
 		m.replica.ackDue = true
 	}
-	if overdue && m.primary != nil {
-		m.primary.health.disk.onOverdue()
-	}
 	o.is = overdue
 	o.bytes = bytes
 	o.full = full

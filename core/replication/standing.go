@@ -41,10 +41,6 @@ type standing struct {
 // unranked is the rank of a replica that never takes over automatically.
 const unranked = 255
 
-// impairedDelay is the number of extra beats that an unfit replica waits before an automatic
-// takeover, so that a fit one wins.
-const impairedDelay = 2
-
 func (s standing) leaves() bool { return s.fitness >= Stopping }
 
 // heardStanding is the primary's record of a member's standing.
@@ -61,11 +57,8 @@ func (m *Machine) SetFitness(fitness Fitness) { m.fitness = fitness }
 
 // delayBeats returns the number of extra beats that the node waits before an automatic takeover.
 func (m *Machine) delayBeats() int {
-	switch {
-	case m.expiresEarly:
+	if m.expiresEarly {
 		return max(m.takeoverDelay, lastResortDelay)
-	case m.fitness != Fit:
-		return m.takeoverDelay + impairedDelay
 	}
 	return m.takeoverDelay
 }
@@ -105,9 +98,6 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 	}
 	if told.fitness == Stalled && f.heard.fitness == Stopping {
 		m.primary.reviewDue = true
-	}
-	if told.fitness == Impaired {
-		f.health.disk.onOverdue() // or its disk has other trouble, which makes it no better a successor
 	}
 	f.heard = heardStanding{standing: told, boot: boot}
 }
