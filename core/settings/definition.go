@@ -86,7 +86,6 @@ var defaults = func() (s Settings) {
 		}
 	}
 	s.ProtectedModeGiven = false
-	s.ReplacementDelayGiven = false
 	return s
 }()
 

@@ -112,10 +112,10 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.Voter }),
 		Help: `Whether the cluster may choose this node as a raft voter.`,
 	}, {
-		Name: "cluster-replacement-delay", Default: defaultReplacementDelay,
+		Name: "cluster-replacement-delay", Default: "auto",
 		kind: replacementDelay(),
 		Help: `How long a voter or a replica must be down before another node takes its place, from one second to
-			one week. Unless it is set, a voter is replaced at once if one more failure would end the majority; auto unsets it.
+			one week. auto means a minute, but replaces a voter at once if one more failure would end the majority.
 			The raft leader's value applies, so give all nodes the same.`,
 	}, {
 		Name: "cluster-spread-primaries", Default: "no",

@@ -147,7 +147,6 @@ func newConfig() *Config {
 		c.reset(&d)
 	}
 	c.Settings.ProtectedModeGiven = false
-	c.Settings.ReplacementDelayGiven = false
 	return c
 }
 
