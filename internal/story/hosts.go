@@ -105,7 +105,8 @@ func (c *choice) addRows() {
 	arrivals := map[*event][]row{}
 	for _, e := range c.Trace.events {
 		if e.at > c.horizon {
-			c.addNote(Note{At: c.horizon, Text: "the later messages are left out, because the checker blames no later reply", Link: timeline.Direct})
+			const text = "the later messages are left out, because the checker blames no later reply"
+			c.addNote(Note{At: c.horizon, Text: text, Link: timeline.Direct})
 			break
 		}
 		c.rows = append(c.rows, arrivals[e]...)

@@ -57,12 +57,25 @@ type Note struct {
 func NotesOf(steps []view.Step) (notes []Note) {
 	for _, step := range steps {
 		note := Note{At: step.Time, From: step.From, To: step.To, Text: step.Text, Link: timeline.Indirect}
-		if step.From != "" {
-			note.Link = timeline.Essential
-		} else if step.Tone == view.Leading {
+		if step.Tone == view.Leading {
 			note.Link = timeline.Direct
 		}
 		notes = append(notes, note)
+	}
+	var commands []*Note
+	for i, note := range notes {
+		if note.From != "" {
+			commands = append(commands, &notes[i])
+		}
+	}
+	// A run that has not shrunk can have thousands, most of them retries.
+	for _, alike := range groupBy(commands, func(n *Note) string { return withoutNumbers(n.Text) }) {
+		if len(commands) > room/2 {
+			alike = alike[max(len(alike)-fewRepeats, 0):]
+		}
+		for _, command := range alike {
+			command.Link = timeline.Essential
+		}
 	}
 	return notes
 }

@@ -262,3 +262,14 @@ func TestALateMessageHasARowForItsArrival(t *testing.T) {
 		t.Errorf("the diagram has %+v, and the report is:\n%s", copies, told.Text())
 	}
 }
+
+func TestARareCommandOutlastsManyRetries(t *testing.T) {
+	steps := []view.Step{{From: "operator", Text: "FORGET → OK"}}
+	for i := range 500 {
+		steps = append(steps, view.Step{Time: time.Duration(i) * time.Second, From: "operator", Text: fmt.Sprint("SETSLOT → ERR ", i)})
+	}
+	report := story.Tell(story.Run{Notes: story.NotesOf(steps)}).Text()
+	if !strings.Contains(report, "FORGET → OK") || strings.Count(report, "SETSLOT") > 60 {
+		t.Errorf("the report is:\n%s", report)
+	}
+}

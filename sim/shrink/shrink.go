@@ -155,9 +155,6 @@ func (s *search) search() {
 				return
 			}
 		}
-		if s.hasManyFaults() && s.cutStretches() {
-			found = true
-		}
 		if !found {
 			return
 		}

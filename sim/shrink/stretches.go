@@ -45,8 +45,7 @@ func episodes(script *sim.Script, _ *sim.Report) []Edit {
 // A stretch is the time from one instant up to another.
 type stretch struct{ from, to time.Duration }
 
-// hasManyFaults reports whether the best run is still too hard to read. If no single fault can go, many
-// of them may only bring about some luck, which a shorter run can have without them.
+// hasManyFaults reports whether the best run is still too hard to read.
 func (s *search) hasManyFaults() bool {
 	const many = 10
 	return len(s.faults(&s.best, nil)) >= many

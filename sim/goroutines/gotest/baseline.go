@@ -173,7 +173,7 @@ func (t *test) noteWideLines(plain *plainRun) {
 	for _, e := range t.command.baseline.entries[t.pkg.ImportPath] {
 		isWide := e.kind == kindFailure && e.ending == "" && isWithin(e.test, t.name)
 		if isWide && !plain.fails(e.test) {
-			t.addSharedNote(e.test, "passes in the plain run, where the baseline would hide a failure: add \""+everySeed[1:]+"\" to its line")
+			t.addSharedNote(e.test, `passes in the plain run, where the baseline would hide a failure: add "with every seed" to its line`)
 		}
 	}
 }
@@ -184,7 +184,8 @@ func (b *baseline) describe(t *test) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s fails as the baseline allows (%s)", f.test, f.kind))
 	}
 	for _, e := range b.entries[t.pkg.ImportPath] {
-		if isWithin(e.test, t.name) && !isCovered(e.finding, t.known) && !slices.ContainsFunc(t.known, e.allows) && !isCovered(e.finding, t.findings) {
+		hasHappened := isCovered(e.finding, t.known) || slices.ContainsFunc(t.known, e.allows) || isCovered(e.finding, t.findings)
+		if isWithin(e.test, t.name) && !hasHappened {
 			notes = append(notes, fmt.Sprintf("%s is in the baseline (%s), but these seeds do not show that", e.test, e.kind))
 		}
 	}
