@@ -31,7 +31,8 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 		limits = append(limits, sameCluster(&config), notEarlier(plan))
 	}
 	options.Reductions = Reductions()
-	options.IsFault, options.Retime = injectsFault, retime
+	options.IsFault = injectsFault
+	options.Retime = retime
 	options.Defaults = Defaults
 	options.Same = sameFailure
 	failsInChaos := false
