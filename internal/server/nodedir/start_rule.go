@@ -1,7 +1,7 @@
 package nodedir
 
 // clusterRule decides where a starting node takes its identity and its cluster from, before the
-// startRule decides about its keys. The first row that applies counts. docs/store/migrating.md has
+// startRule decides about its keys. The first row that applies counts. docs/store/directory.md has
 // the same table, and a test compares the two.
 var clusterRule = []struct {
 	when    string
@@ -64,7 +64,7 @@ func (f clusterFacts) action() clusterAction {
 }
 
 // startRule decides where a starting node takes its keys from. The first row that applies counts.
-// docs/store/persistence.md has the same table, and a test compares the two.
+// docs/store/directory.md has the same table, and a test compares the two.
 //
 // No row deletes a key. A dump that its row does not load, and that is no copy of the log that
 // it loads, is the user's from then on: the next save renames it instead of replacing it.

@@ -23,7 +23,7 @@ func TestManualHasTheStartRule(t *testing.T) {
 	for _, row := range startRule {
 		rows += fmt.Sprintf("| %s | %s |\n", row.when, row.then)
 	}
-	expectTable(t, "persistence.md", rows)
+	expectTable(t, "directory.md", rows)
 }
 
 func TestManualHasTheClusterRule(t *testing.T) {
@@ -31,7 +31,7 @@ func TestManualHasTheClusterRule(t *testing.T) {
 	for _, row := range clusterRule {
 		rows += fmt.Sprintf("| %s | %s |\n", row.when, row.then)
 	}
-	expectTable(t, "migrating.md", rows)
+	expectTable(t, "directory.md", rows)
 }
 
 // With appendonly yes, no combination of facts makes a node pass over its data log. A restore keeps
