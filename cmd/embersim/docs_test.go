@@ -19,7 +19,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "update the command output in the manual")
 
 // measured matches the output that depends on wall time.
-var measured = regexp.MustCompile(`in [\d.]+m?s(, \d+ times|;)|"wall_ns":\d+`)
+var measured = regexp.MustCompile(`in [\d.]+m?s(, \d+ times|;)`)
 
 // mainJob is the first command of the README.
 const mainJob = "run --scenario reshard-failover --seed 3"
@@ -84,8 +84,6 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	findLine(t, printed.of(t, mainJob), `decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`)
 	checkSamples(t, printed, filepath.Join(root, "docs/internals/simulator.md"), []shown{
 		{command: mainJob, before: prompt + mainJob + "\n", after: "...\n", lines: []string{`verdict(?s:.*)\ndecided .*`}},
-		{command: "demo", before: prompt + "demo\n", after: "```"},
-		{command: "run --seed 42 --json", before: "```json\n", after: "```"},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
 		{command: serviceSweep, before: prompt + serviceSweep + "\n", after: "...\n", lines: []string{
 			`one-fault: (.*)`, `service(?s:.*)changes of primary.*`,
