@@ -16,6 +16,6 @@
 // A node is named by its address for clients, as in [Cluster.Addrs]. Methods report errors with
 // t.Fatal, so call them from the test's goroutine. Only dialing is safe from any goroutine.
 //
-// docs/store/embertest.md in Ember's repository is the guide, with the client options that a bubble
+// docs/library/embertest.md in Ember's repository is the guide, with the client options that a bubble
 // needs.
 package embertest

@@ -16,8 +16,8 @@ import (
 )
 
 var pages = []string{
-	"README.md", "docs/store/connecting.md", "docs/store/embedding.md", "docs/store/embertest.md", "docs/store/member.md",
-	"docs/store/member-kubernetes.md", "docs/store/member-replicas.md",
+	"README.md", "docs/store/connecting.md", "docs/library/embedding.md", "docs/library/embertest.md", "docs/library/member.md",
+	"docs/library/member-kubernetes.md", "docs/library/member-replicas.md",
 	"docs/simulator/your-program.md", "docs/simulator/workloads.md", "docs/simulator/postgres-tutorial.md",
 }
 

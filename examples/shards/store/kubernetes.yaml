@@ -1,4 +1,4 @@
-# Runs the store in Kubernetes 1.30 or later. docs/store/member-kubernetes.md explains the choices.
+# Runs the store in Kubernetes 1.30 or later. docs/library/member-kubernetes.md explains the choices.
 apiVersion: v1
 kind: Service
 metadata:

@@ -237,7 +237,7 @@ func TestIdleConnectionOutlastsTheReadTimeout(t *testing.T) {
 	}
 }
 
-// The store follows docs/store/member-kubernetes.md.
+// The store follows docs/library/member-kubernetes.md.
 func TestKubernetes(t *testing.T) {
 	s := newStatefulSet(t, 6)
 	s.create(s.pods[:3]...)
