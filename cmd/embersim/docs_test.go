@@ -24,6 +24,9 @@ var measured = regexp.MustCompile(`in [\d.]+m?s(, \d+ times|;)`)
 // mainJob is the first command of the README.
 const mainJob = "run --scenario reshard-failover --seed 3"
 
+// zoneJob runs the file that the README shows.
+const zoneJob = "run zone.sim --seed 1"
+
 // serviceSweep shows the table of service.
 const serviceSweep = "sweep --scenario one-fault --seeds 1..20"
 
@@ -57,7 +60,16 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	t.Chdir(t.TempDir()) // view writes its page here
+	_, zoneFile, _ := strings.Cut(string(readme), "$ cat zone.sim\n")
+	zoneFile, _, _ = strings.Cut(zoneFile, "$ ")
+	if err := os.WriteFile("zone.sim", []byte(zoneFile), 0o644); err != nil {
+		t.Fatal(err)
+	}
 	const prompt = "$ go run ./cmd/embersim "
 	printed := outputs{}
 	// The README's runs demonstrate the promise and its check. The patterns keep -rewrite from
@@ -70,6 +82,9 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 			`redirects +[1-9]\d* MOVED, [1-9]\d* ASK .* judged in \d+ MOVED, (.* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT)`,
 			`writes +[1-9]\d* acknowledged, 0 lost`,
 			`porcupine +linearizable`,
+		}},
+		{command: zoneJob, before: prompt + zoneJob + "\n", after: "```", lines: []string{
+			`outages +\d+, up to [\d.]+s in all for a shard; (.*)`, `writes +[1-9]\d* acknowledged, 0 lost`,
 		}},
 		{command: "demo", before: prompt + "demo\n", after: "```", lines: []string{
 			`.*  partition hosts=.*`,
