@@ -52,7 +52,14 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 			ctx.Row = p.Spec
 			ctx.Slot = p.Slot
 			start := ctx.Reply.Len()
-			n.runTimed(p.Spec, p.Args)
+			if n.load.On() {
+				n.endEarlierGroup()
+				before := n.readMeters()
+				n.runTimed(p.Spec, p.Args)
+				n.chargeSlot(p.Slot, 0, before) // the request was counted when it blocked
+			} else {
+				n.runTimed(p.Spec, p.Args)
+			}
 			if ctx.Events != nil {
 				ctx.Events.Publish()
 			}

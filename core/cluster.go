@@ -55,6 +55,9 @@ func (h clusterHost) Installed(before *topology.State) {
 	}
 	n.store.OnConfig()
 	n.updateView()
+	if n.load.On() {
+		n.resetMovedSlots(before)
+	}
 	if left := creatable.Subtract(n.slots.Creatable()); !left.Empty() {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
 	}

@@ -5,7 +5,9 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // continued is a long-running command. It runs one piece at the end of each step while other
@@ -16,6 +18,9 @@ type continued struct {
 	next   command.Continuation
 	// execution is the command's slow log entry, with its duration so far.
 	execution command.Execution
+	// metered is set if the command counts for the load of slot.
+	metered bool
+	slot    slots.Slot
 }
 
 // Continue implements command.Server.
@@ -41,7 +46,7 @@ func (n *Node) continueCommands() {
 	var parts [][]byte
 	if !n.continued[at].client.Closed || script {
 		var done bool
-		parts, done = n.stopwatch.TimePiece(n.continued[at].next, &n.continued[at].execution)
+		parts, done = n.runPiece(at)
 		if !done {
 			return
 		}
@@ -59,6 +64,20 @@ func (n *Node) continueCommands() {
 	if !ended.client.Closed || script {
 		n.clients.ReleaseReplies()
 	}
+}
+
+// runPiece runs the next piece of a long-running command, and accounts for its time.
+func (n *Node) runPiece(at int) (parts [][]byte, done bool) {
+	before := n.continued[at].execution.Duration
+	parts, done = n.stopwatch.TimePiece(n.continued[at].next, &n.continued[at].execution)
+	if running := &n.continued[at]; running.metered {
+		load := slotload.Load{Time: running.execution.Duration - before}
+		for _, part := range parts {
+			load.Out += int64(len(part))
+		}
+		n.load.Add(running.slot, load)
+	}
+	return parts, done
 }
 
 // refuseContinued ends the long-running commands on a node whose data may no longer be shown.

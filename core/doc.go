@@ -94,6 +94,7 @@
 //	eviction   maxmemory                                     eviction.go
 //	publish    published messages between nodes
 //	stopwatch  the durations of commands
+//	slotload   the time and traffic of each slot
 //	waits      how long clients wait, and for what
 //	info       INFO
 //	roles      what the node is for each slot

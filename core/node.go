@@ -21,6 +21,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/internal/shared"
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/internal/waits"
@@ -73,6 +74,7 @@ type Node struct {
 	blocking  blocking.Table
 	scripts   scripting.Runner
 	stopwatch stopwatch.Stopwatch
+	load      slotload.Meter
 	waits     waits.Meter
 	info      info.Reporter
 

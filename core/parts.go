@@ -51,7 +51,7 @@ func (n *Node) connectParts() {
 		SentinelPorts: [2]uint16{o.SentinelPort, o.TLSSentinelPort},
 	})
 	n.batch = batch.New(e, &n.clients, &n.slots.Owned, o.Names)
-	n.stopwatch = stopwatch.New(e, o.Elapsed)
+	n.stopwatch = stopwatch.New(e, o.Elapsed, &n.load)
 	n.blocking = blocking.NewTable(e, blockingHost{n}, &n.clients, &n.stopwatch, n.migration, &n.slots.Migrating)
 	n.expiry = activeExpiry{pinned: n.migration.Pins, at: &n.at, options: &n.options, space: n.space}
 	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit, o.Process.SystemMemory)

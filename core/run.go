@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/redirect"
@@ -40,11 +41,18 @@ func (n *Node) execute(c *clients.Client, p *clients.Request) {
 	case c.Session.Transaction.Open && !p.Spec.Immediate:
 		n.context.Reply.Simple("QUEUED")
 		n.clients.Enqueue(c, p, n.batch.DroppedInput(c))
+		if n.load.On() && p.Keys == clients.OneSlot {
+			n.load.Add(p.Slot, slotload.Load{In: int64(n.requestSize(p)), Out: int64(len("+QUEUED\r\n"))})
+		}
 	default:
 		if n.options.Observer != nil {
 			n.options.Observer.Executed(c.ID, c.Ordinal)
 		}
-		n.run(p.Spec, p.Args, p.Slot)
+		if n.load.On() {
+			n.runMetered(c, p)
+		} else {
+			n.run(p.Spec, p.Args, p.Slot)
+		}
 	}
 	n.endCommand(c, p)
 	n.afterCommand(c)
@@ -165,7 +173,7 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 		if size := n.replyEnd(reply) - start; size > command.SmallCommand {
 			n.stopwatch.MeasureReply(spec, args, size)
 		}
-		n.stopwatch.AddToGroup(spec, args, 1)
+		n.stopwatch.AddToGroup(spec, args)
 		return
 	}
 	if n.stopwatch.Grouped() > 0 {
@@ -209,8 +217,11 @@ const leastMaxString = 2 << 20
 // proto-max-bulk-len allows. The payload of RESTORE is not stored, and its parser limits each
 // string.
 func writesOversized(spec *command.Spec, args [][]byte, scale points.Scale) bool {
+	if !spec.Flags.Has(command.Write) {
+		return false
+	}
 	for i, arg := range args {
-		if len(arg) > leastMaxString && len(arg) > scale.Of(keyspace.MaxStringLength) && spec.Flags.Has(command.Write) {
+		if len(arg) > leastMaxString && len(arg) > scale.Of(keyspace.MaxStringLength) {
 			if isPayload := i == 3 && (spec.Name == "restore" || spec.Name == "restore-asking"); !isPayload {
 				return true
 			}

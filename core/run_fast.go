@@ -36,7 +36,12 @@ func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
 	n.hidesExpired = false
 	for {
 		series, brief := n.nextSeries(r, index, n.batch.Window[first+executed:])
-		done := n.executeSeries(r, series, brief)
+		var done int
+		if n.load.On() {
+			done = n.executeMetered(r, series, brief)
+		} else {
+			done = n.executeSeries(r, series, brief)
+		}
 		executed += done
 		if done == 0 || n.interrupts(c) {
 			break
@@ -80,8 +85,7 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 	if len(series) == 0 {
 		return 0
 	}
-	spec := series[0].Spec
-	n.context.Row = spec
+	n.context.Row = series[0].Spec
 	for executed < len(series) && (executed == 0 || !n.interrupts(r.Client)) {
 		p := &series[executed]
 		n.clients.Current.Ordinal++
@@ -99,18 +103,21 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 		} else {
 			n.runTimed(p.Spec, p.Args)
 		}
+		size := n.out.Writer.Len() - start + n.out.Attached() - attached
+		p.ReplySize = uint32(size)
 		if n.out.Writer.EndsInError(start) {
 			n.countCall(p.Spec, start)
 			n.context.Statistics.Postponed(p.Spec) // undo the call count, which is added below
-		} else if size := n.out.Writer.Len() - start + n.out.Attached() - attached; size > command.SmallCommand && brief {
+		} else if size > command.SmallCommand && brief {
 			n.stopwatch.MeasureReply(p.Spec, p.Args, size)
 		}
 		executed++
 	}
+	first := &series[0]
 	r.Executed = series[executed-1].End
-	n.context.Statistics.ExecutedTimes(spec, executed)
+	n.context.Statistics.ExecutedTimes(first.Spec, executed)
 	if brief {
-		n.stopwatch.AddToGroup(spec, series[0].Args, executed)
+		n.stopwatch.AddSeries(first.Spec, first.Args, executed)
 	}
 	return executed
 }

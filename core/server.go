@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
@@ -18,6 +19,7 @@ func (h commandHost) Scripts() command.Scripts     { return h.Node }
 func (h commandHost) Functions() command.Functions { return h.Node }
 func (h commandHost) Debugger() command.Debugger   { return h.Node }
 func (h commandHost) Format() topology.Format      { return h.State().Format() }
+func (h commandHost) SlotLoads() *slotload.Meter   { return &h.load }
 func (h commandHost) ReplaysAOF() bool             { return false }
 
 // MustHideExpired is false for a write, which would otherwise change the expired value and be lost

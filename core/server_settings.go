@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // settings returns the initial settings.
@@ -47,6 +48,8 @@ func (n *Node) SettingsChanged() {
 	eviction.Samples = min(eviction.Samples, settings.MaxSamples)
 	n.space.SetEviction(eviction)
 	n.context.Listen(n.settings.KeyspaceEvents)
+	metrics := n.settings.SlotMetrics
+	n.load.Switch((metrics.CPU || metrics.Network) && n.options.Databases == 0)
 	n.memory.SettingsChanged()
 	n.updateObserved()
 	n.store.SettingsChanged()
@@ -74,8 +77,11 @@ func (n *Node) RewriteParameters() error {
 	return nil
 }
 
-// ResetCounters implements command.Server. It resets only what INFO shows; Counters keep rising.
-func (n *Node) ResetCounters() { n.info.ResetCounters() }
+// ResetCounters implements command.Server. It resets only what commands show; Counters keep rising.
+func (n *Node) ResetCounters() {
+	n.info.ResetCounters()
+	n.load.Reset(slots.All())
+}
 
 // SetActiveExpiry implements command.Server. Turning it on runs a cycle at once, because the wall
 // clock may have jumped since the next one was scheduled.

@@ -222,3 +222,33 @@ func TestSmallCommandsAreTimedTogether(t *testing.T) {
 	}
 	h.expect(0, "SLOWLOG LEN", ":3\r\n")
 }
+
+// The time of each slot is that of its commands in INFO commandstats. What a transaction or a script
+// runs is not counted twice.
+func TestSlotsGetTheTimeOfTheirCommands(t *testing.T) {
+	t.Parallel()
+	for _, limit := range []string{"0", "1gb"} { // a limit closes the fast path
+		options := testOptions()
+		var stopwatch time.Duration
+		options.Elapsed = func() time.Duration { stopwatch += 600 * time.Microsecond; return stopwatch }
+		h := openHarness(t, options)
+		h.do(0, "CONFIG SET cluster-slot-stats-enabled cpu maxmemory "+limit)
+		for requests, counted := range map[string]string{
+			"GET a\r\nGET a\r\nINCR b\r\nPING\r\n":                      "get",
+			"INCR b\r\nLRANGE a 0 -1\r\nINCR b\r\n":                     "lrange",
+			"INCR b\r\nMULTI\r\nGET a\r\nLRANGE a 0 -1\r\nEXEC\r\n":     "exec",
+			"EVAL \"return redis.call('get',KEYS[1])\" 1 a\r\nPING\r\n": "eval",
+		} {
+			h.do(0, "CONFIG RESETSTAT")
+			h.send(0, requests)
+			h.take(0)
+			_, line, _ := strings.Cut(h.do(0, "INFO commandstats"), "cmdstat_"+counted+":")
+			var calls, micros int
+			fmt.Sscanf(line, "calls=%d,usec=%d,", &calls, &micros)
+			got := h.do(0, "CLUSTER SLOT-STATS SLOTSRANGE 15495 15495")
+			if micros == 0 || !strings.HasSuffix(got, fmt.Sprintf("cpu-usec\r\n:%d\r\n", micros)) {
+				t.Errorf("maxmemory %s: %s took %d µs, and its slot has %q", limit, counted, micros, got)
+			}
+		}
+	}
+}

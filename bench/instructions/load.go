@@ -47,6 +47,9 @@ var commands = []workload{
 	{name: "ZRANGE", command: "ZRANGE BIG 0 9", fill: "ZADD BIG NUMBER KEY"},
 	{name: "ZADD, large set", command: "ZADD BIG NUMBER KEY"},
 	{name: "XADD", command: "XADD STREAM * field VALUE", fill: "XADD STREAM * field VALUE"},
+	// These are the last, because the setting stays. The other workloads have made the keyspace larger.
+	{name: "GET, many keys", command: "GET KEY"},
+	{name: "GET, slot stats", command: "GET KEY", fill: "CONFIG SET cluster-slot-stats-enabled yes"},
 }
 
 // wordFor expands a placeholder for the given number. Collections have ten elements each.

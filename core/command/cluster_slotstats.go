@@ -60,7 +60,9 @@ func (c *Context) slotStatsOfRange() {
 
 // orderedSlotStats implements ORDERBY. Ties are in slot order.
 func (c *Context) orderedSlotStats() {
-	if !isWord(c.Args[3], "key-count") {
+	metrics := c.slotMetrics()
+	at := slices.IndexFunc(metrics, func(m slotMetric) bool { return isWord(c.Args[3], m.name) })
+	if at < 0 {
 		c.fail(errUnknownMetric)
 		return
 	}
@@ -74,7 +76,7 @@ func (c *Context) orderedSlotStats() {
 		if ascending {
 			a, b = b, a
 		}
-		return cmp.Compare(c.Space.Count(b), c.Space.Count(a))
+		return cmp.Compare(metrics[at].of(b), metrics[at].of(a))
 	})
 	c.writeSlotStats(all[:min(limit, len(all))])
 }
@@ -117,15 +119,40 @@ func (c *Context) ownSlots() (list []slots.Slot) {
 	return list
 }
 
-// writeSlotStats writes the statistics of slots. Only keys are counted, which is Valkey's default.
+// slotMetric is a field in the reply of CLUSTER SLOT-STATS.
+type slotMetric struct {
+	name string
+	of   func(slots.Slot) int64
+}
+
+// slotMetrics returns the metrics that cluster-slot-stats-enabled selects, in Redis's order.
+func (c *Context) slotMetrics() []slotMetric {
+	enabled, loads := c.Settings.SlotMetrics, c.node().SlotLoads()
+	metrics := []slotMetric{{"key-count", func(slot slots.Slot) int64 { return int64(c.Space.Count(slot)) }}}
+	if enabled.Memory {
+		metrics = append(metrics, slotMetric{"memory-bytes", c.Space.SlotBytes})
+	}
+	if enabled.CPU && loads.On() {
+		metrics = append(metrics, slotMetric{"cpu-usec", func(slot slots.Slot) int64 { return loads.Of(slot).Time.Microseconds() }})
+	}
+	if enabled.Network && loads.On() {
+		metrics = append(metrics,
+			slotMetric{"network-bytes-in", func(slot slots.Slot) int64 { return loads.Of(slot).In }},
+			slotMetric{"network-bytes-out", func(slot slots.Slot) int64 { return loads.Of(slot).Out }})
+	}
+	return metrics
+}
+
 func (c *Context) writeSlotStats(list []slots.Slot) {
-	w := c.Reply
+	w, metrics := c.Reply, c.slotMetrics()
 	w.Array(len(list))
 	for _, slot := range list {
 		w.Array(2)
 		w.Int(int64(slot))
-		w.Map(1)
-		w.BulkString("key-count")
-		w.Int(int64(c.Space.Count(slot)))
+		w.Map(len(metrics))
+		for _, m := range metrics {
+			w.BulkString(m.name)
+			w.Int(m.of(slot))
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
@@ -198,3 +199,5 @@ func (a *serverAdapter) Share(*Context) bool { return false }
 func (a *serverAdapter) SlotLocksChanged() {}
 
 func (a *serverAdapter) SlotsAssigned() bool { return a.View().State.AssignedSlots() > 0 }
+
+func (a *serverAdapter) SlotLoads() *slotload.Meter { return &slotload.Meter{} }

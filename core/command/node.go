@@ -1,6 +1,9 @@
 package command
 
-import "github.com/ember-cluster/ember/core/topology"
+import (
+	"github.com/ember-cluster/ember/core/internal/slotload"
+	"github.com/ember-cluster/ember/core/topology"
+)
 
 // node is everything that commands need from the node that runs them. Unlike Server it is not
 // exported, so it may change: add a method here, to core's commandHost and to serverAdapter.
@@ -35,6 +38,8 @@ type node interface {
 	// Share takes over a command that changes users or settings for all members, and reports
 	// whether it has.
 	Share(ctx *Context) bool
+	// SlotLoads returns the time and the traffic of the commands on each slot.
+	SlotLoads() *slotload.Meter
 	// SlotLocksChanged is called after a command has locked or unlocked slots.
 	SlotLocksChanged()
 	// SlotsAssigned reports whether the configuration assigns any slot.

@@ -227,9 +227,6 @@ var foreignTable = []struct {
 		{"lua-enable-insecure-api", "no", yesOrNo},
 		{"lua-replicate-commands", "yes", yesOrNo},
 	}},
-	{ownStatistics, ignored, []foreignRow{
-		{"cluster-slot-stats-enabled", "no", someWords("yes", "no", "cpu", "net", "mem")},
-	}},
 	{ownStatistics, unlisted, []foreignRow{
 		{"key-memory-histograms", "no", yesOrNo},
 	}},
@@ -293,8 +290,7 @@ var foreignSecrets = []string{"masterauth", "masteruser", "tls-client-key-file-p
 
 // foreignLists take several arguments.
 var foreignLists = []string{
-	"cluster-slot-stats-enabled", latencyPercentiles, "oom-score-adj-values", "rdma-bind", "shutdown-on-sigint",
-	"shutdown-on-sigterm",
+	latencyPercentiles, "oom-score-adj-values", "rdma-bind", "shutdown-on-sigint", "shutdown-on-sigterm",
 }
 
 // foreignStartOnly are immutable in Redis, so CONFIG SET refuses to change them.

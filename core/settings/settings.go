@@ -41,6 +41,7 @@ type Settings struct {
 	BusyReplyThreshold int64             // busy-reply-threshold, in milliseconds
 	ScriptMemory       int64             // lua-memory-limit
 	LatencyThreshold   int64             // latency-monitor-threshold, in milliseconds
+	SlotMetrics        SlotMetrics       // cluster-slot-stats-enabled
 	MaxBulk            int64             // proto-max-bulk-len
 	QueryBuffer        int64             // client-query-buffer-limit
 	AppendSettings

@@ -557,6 +557,10 @@ var table = []struct {
 		Name: "latency-monitor-threshold", Shared: true, Default: "0",
 		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.LatencyThreshold }),
 		Help: `Record events that take at least this long for LATENCY. 0 disables the monitor.`,
+	}, {
+		Name: "cluster-slot-stats-enabled", Default: "no", List: true, kind: slotMetrics,
+		Help: `Metrics that CLUSTER SLOT-STATS reports besides the number of keys: any of cpu, net and mem, or yes for
+			all. embernode rebalance --by needs them.`,
 	}}},
 	{"Process", []Definition{{
 		Name: "daemonize", Default: "no", ProcessWide: true, kind: startOnly("yes|no"),

@@ -85,6 +85,17 @@ func (m *mix) drawBounds(source *random.Stream) {
 	config.SmallCollections = m.stream("collections").Chance(500_000)
 }
 
+// drawSlotMetrics makes the nodes of some runs count the load of each slot.
+func (m *mix) drawSlotMetrics() {
+	if !m.stream("slot metrics").Chance(150_000) {
+		return
+	}
+	for i := range m.config.Nodes {
+		node := &m.config.Nodes[i]
+		node.Settings = append(node.Settings, "cluster-slot-stats-enabled=yes")
+	}
+}
+
 // drawUpgrade draws the settings that change in an upgrade.
 func drawUpgrade(upgrade *cluster.Upgrade, source *random.Stream) {
 	maybeSet(source, 500_000, &upgrade.ReplyBurst, 1, 2000)

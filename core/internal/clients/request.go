@@ -19,6 +19,8 @@ type Request struct {
 	Spec *command.Spec
 	Slot slots.Slot
 	Keys KeyState
+	// ReplySize is set once the fast path has executed the command.
+	ReplySize uint32
 	// Refusal is set if the command was found to be refused while it was checked for waiting.
 	Refusal error
 }

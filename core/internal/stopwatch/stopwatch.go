@@ -1,10 +1,12 @@
 package stopwatch
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 )
@@ -22,11 +24,12 @@ type Stopwatch struct {
 	at       *step.Current
 	context  *command.Context
 	settings *settings.Settings
+	load     *slotload.Meter
 }
 
 // New returns a stopwatch that reads elapsed. If that is nil, all durations are 0.
-func New(e *env.Env, elapsed func() time.Duration) Stopwatch {
-	return Stopwatch{elapsed: elapsed, at: e.At, context: e.Context, settings: e.Settings}
+func New(e *env.Env, elapsed func() time.Duration, load *slotload.Meter) Stopwatch {
+	return Stopwatch{elapsed: elapsed, at: e.At, context: e.Context, settings: e.Settings, load: load}
 }
 
 // Last returns the latest reading of the clock.
@@ -63,16 +66,23 @@ func (sw *Stopwatch) TimesEach() bool {
 	return (threshold >= 0 && threshold < exactTimingBelow) || sw.context.Statistics.MeasuresAll(sw.settings)
 }
 
-// AddToGroup records that a command has run several times, the first time with these arguments.
-func (sw *Stopwatch) AddToGroup(spec *command.Spec, args [][]byte, times int) {
+// AddToGroup records that a command has run.
+func (sw *Stopwatch) AddToGroup(spec *command.Spec, args [][]byte) {
 	if len(sw.group) == 0 {
 		sw.first = command.Execution{Row: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}
 	}
-	group := sw.group // a local variable saves a load and a store per command
-	for range times {
-		group = append(group, spec)
+	sw.group = append(sw.group, spec)
+}
+
+// AddSeries records that a command has run several times, the first time with these arguments.
+func (sw *Stopwatch) AddSeries(spec *command.Spec, args [][]byte, times int) {
+	sw.AddToGroup(spec, args)
+	start := len(sw.group)
+	sw.group = slices.Grow(sw.group, times-1)[:start+times-1]
+	repeats := sw.group[start:]
+	for i := range repeats {
+		repeats[i] = spec
 	}
-	sw.group = group
 }
 
 // MeasureReply records the size of a large reply to a command that is timed in a group.
@@ -101,12 +111,16 @@ func (sw *Stopwatch) EndPieces(execution *command.Execution) {
 func (sw *Stopwatch) EndGroup() {
 	if sw.elapsed == nil {
 		sw.group = sw.group[:0]
+		sw.load.EndGroup(0)
 		return
 	}
 	now := sw.elapsed()
 	if len(sw.group) > 0 {
 		sw.first.Duration = now - sw.last
 		sw.context.Statistics.TookTogether(sw.group, &sw.first, sw.settings)
+		if len(sw.load.Untimed) > 0 {
+			sw.load.EndGroup(sw.first.Duration / time.Duration(len(sw.group)))
+		}
 		sw.group = sw.group[:0]
 		sw.first = command.Execution{}
 	}

@@ -51,10 +51,11 @@ var dependencies = []row{
 	}},
 	{packages: "core/acl"},
 	{packages: "core/internal/ordered"},
+	{packages: "core/internal/slotload", ours: []string{"core/slots"}},
 	{packages: "core/session", ours: []string{"core/internal/ordered", "core/resp", "core/acl", "core/slots"}},
 	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},
 	{packages: "core/command", ours: []string{
-		"core/internal/errorreply", "core/internal/slotlock",
+		"core/internal/errorreply", "core/internal/slotload", "core/internal/slotlock",
 		"core/acl", "core/keyspace", "core/rdb", "core/topology", "core/session", "core/settings", "core/slots", "core/resp", "core/redirect", "core/step",
 		"core/wire", "core/random", "core/marks"}, others: []string{"github.com/zeebo/xxh3"}},
 
@@ -92,7 +93,7 @@ var dependencies = []row{
 	{packages: "core/internal/ownership", ours: component("env")},
 	{packages: "core/internal/publish", ours: component("env")},
 	{packages: "core/internal/roles", ours: component("env")},
-	{packages: "core/internal/stopwatch", ours: component("env")},
+	{packages: "core/internal/stopwatch", ours: component("env", "slotload")},
 	{packages: "core/internal/store", ours: append(component("env", "fragments", "hearing", "ownership"), "internal/assert")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
