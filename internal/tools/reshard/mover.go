@@ -110,7 +110,8 @@ func (m *mover) partSize(move transfer) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%s does not report used_memory_dataset: %w", move.from, err)
 	}
-	return max(partBytes(string(target.Str))/max(bytes/move.from.Slots.Len(), 1), 1), nil
+	slotBytes := int(max(move.density, 1) * float64(bytes/move.from.Slots.Len()))
+	return max(partBytes(string(target.Str))/max(slotBytes, 1), 1), nil
 }
 
 // partBytes returns the size of one migration to a node that has returned this INFO memory.
@@ -257,6 +258,11 @@ func stateOf(jobs *resp.Value, moving slots.Set) (state, message string) {
 		}
 	}
 	return "", ""
+}
+
+// abandon cancels the running migrations after a failure, and returns the error to report.
+func (m *mover) abandon(failure error) error {
+	return errors.Join(fmt.Errorf("%w; %d slots were moved; run the command again to resume", failure, m.moved), m.cancel())
 }
 
 // cancel cancels the running migrations. The error names the unreachable nodes, whose migrations

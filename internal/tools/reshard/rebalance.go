@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/internal/tools/remote"
 	"github.com/ember-cluster/ember/internal/tools/subcommand"
@@ -17,6 +18,8 @@ import (
 // RebalanceCommand is `embernode rebalance`, which distributes the slots in proportion to the
 // primaries' weights.
 type RebalanceCommand struct {
+	By         string        `name:"by" enum:"slots,keys,memory,load,traffic" default:"slots" placeholder:"WHAT" help:"What to balance: ${enum}."`
+	Sample     time.Duration `name:"sample" default:"10s" help:"How long --by measures load or traffic."`
 	resharding `embed:""`
 	Primaries  bool `name:"primaries" help:"Move no slots, but spread the primaries over the zones or hosts by handovers."`
 }
@@ -35,6 +38,7 @@ func Rebalance(args []string, stdout, stderr io.Writer) int {
 	var c RebalanceCommand
 	return subcommand.Run("rebalance", &c, args, stdout, stderr,
 		"Distribute the slots of a running cluster among its primaries by weight, without downtime. Moves as few slots as possible. "+
+			"With --by, it balances the keys, memory, CPU time (load) or traffic of the slots instead of their number. "+
 			"Ctrl-C cancels the running migrations; run the command again to resume.")
 }
 
@@ -56,6 +60,9 @@ func (c *RebalanceCommand) Run(out io.Writer) error {
 	defer cluster.Close()
 	if err := cluster.read(); err != nil {
 		return err
+	}
+	if by := findMetric(c.By); by != nil {
+		return c.balanceBy(out, &cluster, by)
 	}
 	if cluster.placesNodes() {
 		return cluster.rebalance(out, &c.resharding)

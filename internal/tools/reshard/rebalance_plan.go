@@ -11,6 +11,8 @@ import (
 type transfer struct {
 	from, to *member
 	slots    slots.Set
+	// density is the mean size of the slots relative to that of all the source's, or 0 if unknown.
+	density float64
 }
 
 // weightUnit is the default weight. Weights are integers in thousandths, so that shares are exact.

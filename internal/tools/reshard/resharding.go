@@ -26,12 +26,20 @@ type resharding struct {
 // maxPlans limits how often the command plans again because slots did not end up as planned.
 const maxPlans = 5
 
+var errKeepsChanging = errors.New("the slot assignment keeps changing: another client may be migrating slots")
+
+// interruptible returns a context that SIGINT or SIGTERM cancels. A second signal ends the process.
+func interruptible() (context.Context, context.CancelFunc) {
+	ctx, release := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	context.AfterFunc(ctx, release)
+	return ctx, release
+}
+
 // reshard migrates slots until each node has the number that share returns. Each pass starts from
 // the cluster's current state, including running migrations.
 func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)) error {
-	ctx, release := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	ctx, release := interruptible()
 	defer release()
-	context.AfterFunc(ctx, release) // a second signal ends the process
 	m := newMover(&c.Dialer)
 	defer m.Close()
 	began := time.Now()
@@ -54,10 +62,10 @@ func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)
 			plan = nil // wait for them first, because their slots may have to move again
 		}
 		if err := c.execute(ctx, out, m, plan); err != nil {
-			return errors.Join(fmt.Errorf("%w; %d slots were moved; run the command again to resume", err, m.moved), m.cancel())
+			return m.abandon(err)
 		}
 	}
-	return errors.New("the slot assignment keeps changing: another client may be migrating slots")
+	return errKeepsChanging
 }
 
 // readMembers returns the primaries known to the first node.
@@ -106,11 +114,7 @@ func (c *resharding) plan(out io.Writer, members []*member, underway []transfer,
 	if len(underway) > 0 {
 		fmt.Fprintf(out, "%s already migrating.\n", countSlots(underway))
 	}
-	for _, m := range c.failed {
-		if !m.Slots.Empty() {
-			fmt.Fprintf(out, "%s has failed: its %d slots stay where they are.\n", m, m.Slots.Len())
-		}
-	}
+	c.reportFailed(out)
 	plan := transfers(members, want)
 	if len(plan) == 0 || len(underway) > 0 && !c.DryRun {
 		return plan, nil
@@ -122,6 +126,14 @@ func (c *resharding) plan(out io.Writer, members []*member, underway []transfer,
 	}
 	fmt.Fprintln(table)
 	return plan, table.Flush()
+}
+
+func (c *resharding) reportFailed(out io.Writer) {
+	for _, m := range c.failed {
+		if !m.Slots.Empty() {
+			fmt.Fprintf(out, "%s has failed: its %d slots stay where they are.\n", m, m.Slots.Len())
+		}
+	}
 }
 
 func countSlots(moves []transfer) string {

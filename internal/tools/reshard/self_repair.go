@@ -150,6 +150,9 @@ func (r *selfRepair) rebalance(out io.Writer, c *resharding) error {
 	if len(c.Weights) > 0 {
 		return errWeightsUndone
 	}
+	if err := r.restoreEvenShares(out, c.DryRun); err != nil {
+		return err
+	}
 	progress := func() (string, bool) {
 		return fmt.Sprintf("Self-repair balances the slots. The shards have %v.", r.shares()), r.balanced()
 	}

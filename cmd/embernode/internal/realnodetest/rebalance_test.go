@@ -69,3 +69,35 @@ func TestDrainAsksSelfRepair(t *testing.T) {
 		t.Errorf("after --cancel the node has the slots %s", got)
 	}
 }
+
+// rebalance --by needs the statistics, and stops self-repair from undoing its work until a plain
+// rebalance.
+func TestRebalanceByMemoryOutlastsSelfRepair(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t, 2, "--cluster-shards", "2", "--cluster-replicas", "0")
+	full, port := f.shard(0)[0], fmt.Sprint(f.ports[0])
+	for i := range 200 {
+		if key := fmt.Sprint("key", i); slots.Of([]byte(key)) < slots.Count/4 {
+			f.call(full, "SET", key, "value")
+		}
+	}
+	byMemory := []string{"rebalance", "-p", port, "--by", "memory"}
+	subcommandFails(t, "config set cluster-slot-stats-enabled yes", byMemory...)
+	for node := range 2 {
+		f.call(node, "CONFIG", "SET", "cluster-slot-stats-enabled", "mem")
+	}
+	if plan := subcommandOutput(t, append(byMemory, "--dry-run")...); !strings.Contains(plan, "100% above its share now, and ") ||
+		f.slotsOf(full) != "0-8191" {
+		t.Fatalf("a dry run: %s", plan)
+	}
+	output := subcommandOutput(t, byMemory...)
+	if !strings.Contains(output, "Moved ") || !strings.Contains(f.call(full, "INFO", "cluster"), "cluster_placement_slots:manual") {
+		t.Errorf("rebalance --by memory: %s", output)
+	}
+	if output = subcommandOutput(t, byMemory...); !strings.Contains(output, "No slots need to move.") {
+		t.Errorf("for the second time: %s", output)
+	}
+	if output = subcommandOutput(t, "rebalance", "-p", port); !strings.Contains(output, "evens out the slots again") {
+		t.Errorf("a plain rebalance: %s", output)
+	}
+}
