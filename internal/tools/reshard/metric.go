@@ -60,7 +60,9 @@ var errShardsChanged = errors.New("a failover, a restart or another client's mig
 
 // measure returns the usage of the members' slots. A cumulative metric takes two readings, sample
 // apart.
-func (m *metric) measure(ctx context.Context, out io.Writer, nodes *remote.Connections, members []*member, sample time.Duration) (*usage, error) {
+func (m *metric) measure(
+	ctx context.Context, out io.Writer, nodes *remote.Connections, members []*member, sample time.Duration,
+) (*usage, error) {
 	first, err := m.read(nodes, members)
 	if err != nil || !m.cumulative {
 		return first, err

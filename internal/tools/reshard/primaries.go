@@ -38,6 +38,9 @@ func (c *RebalanceCommand) spreadPrimaries(out io.Writer) error {
 	if len(c.Weights) > 0 {
 		return errors.New("--primaries moves no slots, so --weight has no effect")
 	}
+	if findMetric(c.By) != nil {
+		return errors.New("--primaries moves no slots, so --by has no effect")
+	}
 	s := spreader{
 		Connections: remote.NewConnections(&c.Dialer), primaries: map[topology.Domain]int{}, addresses: map[topology.NodeID]string{},
 	}

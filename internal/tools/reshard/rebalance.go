@@ -18,7 +18,7 @@ import (
 // RebalanceCommand is `embernode rebalance`, which distributes the slots in proportion to the
 // primaries' weights.
 type RebalanceCommand struct {
-	By         string        `name:"by" enum:"slots,keys,memory,load,traffic" default:"slots" placeholder:"WHAT" help:"What to balance: ${enum}."`
+	By         string        `name:"by" enum:"slots,keys,memory,load,traffic" default:"slots" help:"What to balance: ${enum}."`
 	Sample     time.Duration `name:"sample" default:"10s" help:"How long --by measures load or traffic."`
 	resharding `embed:""`
 	Primaries  bool `name:"primaries" help:"Move no slots, but spread the primaries over the zones or hosts by handovers."`
