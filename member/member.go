@@ -288,7 +288,9 @@ func (m *Member) Close() error {
 // stepAside waits until the member's shard goes on without it.
 func (m *Member) stepAside() {
 	const interval, limit = 5 * time.Millisecond, 3 * time.Second
-	for end := time.Now().Add(limit); time.Now().Before(end); time.Sleep(interval) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for end := time.Now().Add(limit); time.Now().Before(end); <-ticker.C {
 		needed := false
 		_ = m.do(func(p *Process) { p.step(func() { needed = p.replicator.prepareToStop() }) }) // it may have stopped
 		if !needed {

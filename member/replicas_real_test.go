@@ -44,7 +44,7 @@ func (s *tally) apply(slot int, entry []byte) []byte {
 
 func (s *tally) slowDown(slot int) {
 	if slot == member.SlotOf(slowKey) {
-		time.Sleep(s.delay)
+		time.Sleep(s.delay) //nolint:forbidigo // a real timeout must pass
 	}
 }
 
@@ -131,7 +131,7 @@ func keepWriting(t testing.TB, s *tally, keys ...string) (stop func() []uint64) 
 	counts := make([]uint64, len(keys))
 	for i, key := range keys {
 		writers.Go(func() {
-			for ; !stopped.Load(); time.Sleep(2 * time.Millisecond) {
+			for ; !stopped.Load(); time.Sleep(2 * time.Millisecond) { //nolint:forbidigo // it sets the rate
 				var err error
 				if counts[i], err = s.add(t.Context(), key); err != nil {
 					t.Error(err)
@@ -207,7 +207,7 @@ func TestPrimariesSpreadOverTheMachinesAgain(t *testing.T) {
 		members = append(members, startTally(t, 1, zone, 0, members[0]))
 	}
 	awaitSpread := func() {
-		for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { //nolint:forbidigo // it polls
 			owned := map[string]int{}
 			for _, m := range members {
 				if stats := m.Stats(); stats.InSync == 2 {
@@ -294,7 +294,7 @@ func BenchmarkFullSync(b *testing.B) {
 		b.StartTimer()
 		replica := startTally(b, 1, "", 0, primary)
 		var most int64
-		for ; replica.Stats().InSync < 2; time.Sleep(50 * time.Millisecond) {
+		for ; replica.Stats().InSync < 2; time.Sleep(50 * time.Millisecond) { //nolint:forbidigo // it samples
 			state := replica.imports.Load() * slotSize // it is read first, so the result errs upward
 			most = max(most, liveBytes()-before-state)
 		}

@@ -425,7 +425,7 @@ func (c *counters) mustPass(t *testing.T) {
 func (c *counters) close(t *testing.T, name string, down time.Duration) {
 	t.Helper()
 	m := c.member(name)
-	for end := c.Now() + 3*time.Second; c.Now() < end && c.member(name) == m && m.StepAside(); {
+	for end := c.Now() + 3*time.Second; c.Now() < end && !c.Ended() && c.member(name) == m && m.StepAside(); {
 		c.Run(c.Now() + 5*time.Millisecond)
 	}
 	c.fault(t, sim.FaultKill, down, name)
