@@ -69,8 +69,13 @@ func (p *Process) stopOnDisagreement() {
 // refusesJoin implements membership.Options.RefusesJoin. A member of release 0.6.0 or earlier does
 // not know of Replicas, and would take slots without their state.
 func (p *Process) refusesJoin(joining topology.Node) error {
-	if p.placer != nil && !knowsWeights(joining) {
-		return errors.New("the cluster has Options.Replicas, which needs release 0.7.0 or later")
+	if p.placer == nil || knowsWeights(joining) {
+		return nil
 	}
-	return nil
+	err := errors.New("the cluster has Options.Replicas, which needs release 0.7.0 or later")
+	if p.placer.refused != joining.ID { // it keeps asking
+		p.placer.refused = joining.ID
+		p.logger.Error("another member cannot join", "address", addressOf(&joining), "cause", err)
+	}
+	return err
 }

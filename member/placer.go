@@ -34,6 +34,8 @@ type placer struct {
 	spreadAt time.Duration
 	// leavers are the calls of Leave that wait for the member to become a spare.
 	leavers []func(error)
+	// refused is the last member that refusesJoin has logged.
+	refused topology.NodeID
 }
 
 const (
