@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/simfile"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -29,8 +30,8 @@ const (
 	// ruleHeader is that of the second table, and rulePrefix begins a file's comment for it.
 	ruleHeader = "| Situation | Longest outage | All outages | Failovers | The rule that it needs |\n|---|--:|--:|--:|---|\n"
 	rulePrefix = "# Rule: "
-	// seeds is how many seeds each file runs with. Its expectations should hold for any seed.
-	seeds = 3
+	// tableSeeds is how many seeds a figure of the tables is from. A file's expectations should hold for any seed.
+	tableSeeds = 3
 )
 
 // worst has the highest value of each measure over the seeds.
@@ -41,22 +42,30 @@ func TestRecord(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatal("there are no files: ", err)
 	}
+	// At the small size, a file with a rule runs once. That checks its expectations, but not its row.
+	ruleSeeds := longtest.Pick[uint64](1, tableSeeds)
+	if *rewrite {
+		ruleSeeds = tableSeeds
+	}
 	table, ruleTable, rows := header, ruleHeader, 0
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(path, ".sim"), func(t *testing.T) {
 			file := read(t, path)
-			measured, expected := run(t, file)
-			checkTight(t, measured, expected)
 			if rule := ruleOf(t, path); rule == "" {
+				measured := run(t, file, tableSeeds)
 				table += row(path, file.Summary, measured, measured.failed()+" | "+measured.span("slowest"))
 			} else {
-				ruleTable += row(path, file.Summary, measured, rule)
+				ruleTable += row(path, file.Summary, run(t, file, ruleSeeds), rule)
 			}
 			rows++
 		})
 	}
-	if rows == len(paths) && !t.Failed() {
-		checkTables(t, table, ruleTable)
+	if rows < len(paths) || t.Failed() {
+		return
+	}
+	checkTable(t, 1, table)
+	if ruleSeeds == tableSeeds {
+		checkTable(t, 2, ruleTable)
 	}
 }
 
@@ -83,9 +92,10 @@ func read(t *testing.T, path string) *simfile.File {
 	return file
 }
 
-// run runs a file with each seed, and returns its measures and expectations.
-func run(t *testing.T, file *simfile.File) (measured worst, expected []string) {
-	measured = worst{}
+// run holds a file to its expectations with the first seeds, and returns its measures.
+func run(t *testing.T, file *simfile.File, seeds uint64) worst {
+	measured := worst{}
+	var expected []string
 	for seed := uint64(1); seed <= seeds; seed++ {
 		script, err := file.Script(seed)
 		if err != nil {
@@ -107,7 +117,10 @@ func run(t *testing.T, file *simfile.File) (measured worst, expected []string) {
 		}
 		expected = config.Expect
 	}
-	return measured, expected
+	if seeds == tableSeeds {
+		checkTight(t, measured, expected)
+	}
+	return measured
 }
 
 // checkTight fails if a file would let the service become much worse, for example after an improvement.
@@ -155,24 +168,23 @@ func (w worst) failed() string {
 	return fmt.Sprintf("%d%%", (100*count+requests-1)/requests)
 }
 
-// checkTables compares the tables in the manual, or rewrites them. Each reaches from a marker to the next heading.
-func checkTables(t *testing.T, tables ...string) {
+// checkTable compares the nth table in the manual, or rewrites it. It reaches from a marker to the next heading.
+func checkTable(t *testing.T, nth int, table string) {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	parts := strings.Split(string(text), marker)
-	if len(parts) != len(tables)+1 {
-		t.Fatalf("%s has %d places for %d tables", page, len(parts)-1, len(tables))
+	if len(parts) <= nth {
+		t.Fatalf("%s has no place for table %d", page, nth)
 	}
-	for i, table := range tables {
-		shown, after, _ := strings.Cut(parts[i+1], "\n## ")
-		if shown != table && !*rewrite {
-			t.Errorf("%s is out of date. Run the test with -rewrite, and read the difference. The table is now:\n%s", page, table)
-		}
-		parts[i+1] = table + "\n## " + after
-	}
-	if *rewrite {
+	shown, after, _ := strings.Cut(parts[nth], "\n## ")
+	switch {
+	case shown == table:
+	case !*rewrite:
+		t.Errorf("%s is out of date. Run the test with -rewrite, and read the difference. The table is now:\n%s", page, table)
+	default:
+		parts[nth] = table + "\n## " + after
 		if err := os.WriteFile(page, []byte(strings.Join(parts, marker)), 0o644); err != nil {
 			t.Fatal(err)
 		}
