@@ -24,8 +24,8 @@ type applier struct {
 	// parts has the exports that are arriving.
 	parts map[slots.Slot][][]byte
 	queue []change
-	// size is about the number of bytes in queue.
-	size int
+	// size is about the number of bytes in queue, and exportSize those of them that are exports.
+	size, exportSize int
 	// attempt works on the first changes of the queue, or is nil.
 	attempt *attempt
 	// failing is set from a failure until an attempt succeeds, and retryAt is when the next may
@@ -44,8 +44,9 @@ type change struct {
 // changeOverhead is about the size of a change without its data.
 const changeOverhead = 64
 
-func (c *change) size() int {
-	size := changeOverhead + len(c.data)
+func (c *change) size() int { return changeOverhead + len(c.data) + c.exportSize() }
+
+func (c *change) exportSize() (size int) {
 	for _, part := range c.parts {
 		size += len(part)
 	}
@@ -83,7 +84,8 @@ func (a *applier) reset() {
 		a.attempt.obsolete = true
 		a.mover.abort(a.attempt.task, errReplaced)
 	}
-	a.parts, a.queue, a.size = map[slots.Slot][][]byte{}, nil, 0
+	a.parts, a.queue = map[slots.Slot][][]byte{}, nil
+	a.size, a.exportSize = 0, 0
 	a.enqueue(change{record: record{kind: dropRecord, slot: noSlot}})
 }
 
@@ -106,6 +108,7 @@ func (a *applier) add(r record) {
 func (a *applier) enqueue(c change) {
 	a.queue = append(a.queue, c)
 	a.size += c.size()
+	a.exportSize += c.exportSize()
 }
 
 // write applies a write, and reports whether the primary has had the same result.
@@ -141,6 +144,7 @@ func (a *applier) finish(t *attempt) {
 	}
 	for i := range t.done {
 		a.size -= a.queue[i].size()
+		a.exportSize -= a.queue[i].exportSize()
 		a.queue[i] = change{}
 	}
 	a.queue = a.queue[t.done:]

@@ -22,12 +22,16 @@ import (
 // The page that empties the queue ends with an arrivedRecord. The replica gets pages and entries in
 // their original order, so it applies each write exactly once. The labels are in the first page,
 // and the replica applies all later ones from the entries.
+//
+// If the replica takes no pages while the writes go on, the captured slots return to remaining.
 type cursor struct {
 	replicator *replicator
 	// remaining includes the slots that are being exported.
 	remaining, captured slots.Set
 	// queue has the records for the next pages.
 	queue []record
+	// surplus is by how many bytes the writes to the captured slots exceed their exports.
+	surplus int
 	// task calls Export, or is nil. retryAt is when the next may begin.
 	task    *task
 	retryAt time.Duration
@@ -58,7 +62,7 @@ func (c *cursor) Page(dst []byte, size int) []byte {
 		return dst
 	}
 	arrived := record{kind: arrivedRecord, data: appendSet(nil, c.captured)}
-	c.captured = slots.Set{}
+	c.captured, c.surplus = slots.Set{}, 0
 	c.replicator.dirty = true // for the next export
 	return arrived.append(dst)
 }
@@ -78,10 +82,24 @@ func (c *cursor) stopExport(cause error) {
 
 // onAppended is called for each record of a slot that the primary appends. Its data are borrowed.
 func (c *cursor) onAppended(r record) {
-	if c.captured.Contains(r.slot) {
-		r.data = slices.Clone(r.data)
-		c.queue = append(c.queue, r)
+	if !c.captured.Contains(r.slot) {
+		return
 	}
+	r.data = slices.Clone(r.data)
+	c.queue = append(c.queue, r)
+	if c.surplus += changeOverhead + len(r.data); c.surplus > c.replicator.fullBytes {
+		c.release()
+	}
+}
+
+// release gives up the captured slots, which are exported again later. The replica drops what it
+// has got of them.
+func (c *cursor) release() {
+	c.replicator.p.host.Mark("member: a full sync releases its captured slots")
+	c.queue = slices.DeleteFunc(c.queue, func(r record) bool { return c.captured.Contains(r.slot) })
+	c.queue = append(c.queue, newDropRecords(c.captured)...)
+	c.remaining = c.remaining.Union(c.captured)
+	c.captured, c.surplus = slots.Set{}, 0
 }
 
 // advance captures the next slots once the last have arrived.
@@ -123,6 +141,7 @@ func (c *cursor) startExport(batch slots.Set) {
 			return
 		}
 		c.capture(result.slots, result.records)
+		c.surplus -= result.size
 	})
 	c.task = started
 }

@@ -61,6 +61,13 @@ func readRecord(in *wire.Reader) (r record, err error) {
 	return r, in.Err()
 }
 
+func newDropRecords(set slots.Set) (drops []record) {
+	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
+		drops = append(drops, record{kind: dropRecord, slot: slot})
+	}
+	return drops
+}
+
 // newLabelRecord returns the record for a call of copies.replace.
 func newLabelRecord(set slots.Set, from copies) record {
 	var encoded [][]byte

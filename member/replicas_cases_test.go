@@ -180,6 +180,38 @@ func TestReplicaWhoseImportFailsIsOutOfSyncUntilItSucceeds(t *testing.T) {
 	c.expectNoLoss(t)
 }
 
+func TestFullSyncThatStallsQueuesFewWrites(t *testing.T) {
+	c := newCounters(1, 2, 3)
+	c.quiet, c.queueLimit = true, 1000
+	c.until(t, "the first shard", c.isWhole)
+	// The other keys have no state, so they arrive first, and their writes queue at the replica.
+	for _, key := range counterKeys[:20] {
+		c.counter(c.primary()).add(key)
+	}
+	victim := c.shardOf("k0")[1]
+	c.fail = func(host, _ string) error {
+		if host == victim {
+			return errors.New("unknown format")
+		}
+		return nil
+	}
+	c.fault(t, sim.FaultKill, time.Millisecond, victim)
+	c.Run(c.Now() + 5*time.Second)
+	if !c.member(victim).InSyncPhase("loading") || !c.member(c.primary()).InSyncPhase("captured") {
+		t.Fatal("the full sync has not stalled")
+	}
+	c.quiet, c.pause = false, 3*time.Millisecond
+	c.Run(c.Now() + 5*time.Second)
+	for role, name := range map[string]string{"primary": c.primary(), "replica": victim} {
+		if queued := c.member(name).QueuedWrites(); queued > 100 || c.writes < 800 {
+			t.Errorf("the %s has queued %d of %d writes", role, queued, c.writes)
+		}
+	}
+	c.fail = nil
+	c.until(t, "the full sync's end", c.isWhole)
+	c.expectNoLoss(t)
+}
+
 func TestApplyThatIsNotDeterministicFailsTheRun(t *testing.T) {
 	c := runningCounters(t, 3, nil)
 	c.quiet = true

@@ -16,6 +16,28 @@ func (p *Process) Self() topology.InSyncReplica {
 // SetFrame sets the size of the messages of replication.
 func (p *Process) SetFrame(bytes int) { p.replicator.options.Frame = bytes }
 
+// SetQueueLimit lowers the limits of the applier's queue and of the cursors'.
+func (p *Process) SetQueueLimit(bytes int) {
+	p.replicator.congestedBytes, p.replicator.fullBytes = bytes/4, bytes
+}
+
+// QueuedWrites counts the writes in those queues.
+func (p *Process) QueuedWrites() (count int) {
+	for _, c := range p.replicator.applier.queue {
+		if c.kind == writeRecord {
+			count++
+		}
+	}
+	for _, c := range p.replicator.cursors {
+		for _, r := range c.queue {
+			if r.kind == writeRecord {
+				count++
+			}
+		}
+	}
+	return count
+}
+
 // EnableAssertions turns on those of the replication machine, once there is one.
 func (p *Process) EnableAssertions() {
 	if r := p.replicator; r != nil && r.machine != nil && r.machine.Marks == nil {

@@ -105,6 +105,9 @@ func sweepReplicas(t *testing.T, seed uint64, reached map[string]int, plant func
 	replicas := []int{1, 2, 2}[source.IntN(3)]
 	c := newCounters(seed, replicas, 3)
 	c.loads, c.plant, c.pause = true, plant, calmPause
+	if seed%3 == 2 {
+		c.queueLimit = 500
+	}
 	c.until(t, "the first shard", c.isWhole)
 	c.grow(2*(replicas+1) - 3 + source.IntN(2))
 	if source.IntN(4) == 0 {

@@ -64,6 +64,8 @@ type counters struct {
 	loaded int
 	// fail, if not nil, is called first by Export and Import. Its error is the result.
 	fail func(host, function string) error
+	// queueLimit, if not 0, is passed to SetQueueLimit.
+	queueLimit int
 	// skew is added to the results of Apply at a host.
 	skew map[string]int
 
@@ -134,6 +136,9 @@ func (c *counters) boot(h *sim.Host) sim.Process {
 	if options.Replicas > 0 && options.State != nil {
 		p.SlowDown(100, func(task func()) { s.after(3*time.Millisecond, task) })
 		p.SetFrame(100)
+		if c.queueLimit > 0 {
+			p.SetQueueLimit(c.queueLimit)
+		}
 		s.after(c.pause, s.request)
 	}
 	return s

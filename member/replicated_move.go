@@ -54,14 +54,9 @@ func (m *mover) endTerm() {
 
 // appendDrops makes the replicas drop some slots that a task is about to drop here.
 func (m *mover) appendDrops(set slots.Set) {
-	if m.replicator == nil {
-		return
+	if m.replicator != nil {
+		m.replicator.append(newDropRecords(set)...)
 	}
-	var drops []record
-	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
-		drops = append(drops, record{kind: dropRecord, slot: slot})
-	}
-	m.replicator.append(drops...)
 }
 
 // callImport calls Import within a task, and gives the replicas the same bytes.

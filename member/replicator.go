@@ -27,6 +27,9 @@ type replicator struct {
 	p       *Process
 	mover   *mover
 	options replication.Options
+	// congestedBytes is the size of the applier's queue from which a full sync waits for it. fullBytes
+	// bounds that queue and a cursor's. Tests lower both.
+	congestedBytes, fullBytes int
 	// machine is nil until the member has a view.
 	machine *replication.Machine
 	// shard is the member's own in the configuration that the machine follows.
@@ -73,19 +76,15 @@ type waiter struct {
 	done         func(error)
 }
 
-const (
-	// congestedBytes is the size of the applier's queue from which a full sync waits for it, and
-	// fullBytes that from which the replica takes no more entries.
-	congestedBytes, fullBytes = 4 << 20, 64 << 20
-	// maxClockJump is the largest jump of the wall clock that keeps the lease.
-	maxClockJump = 100 * time.Millisecond
-)
+// maxClockJump is the largest jump of the wall clock that keeps the lease.
+const maxClockJump = 100 * time.Millisecond
 
 var errTermEnded = fmt.Errorf("%w: the member is no longer the primary", ErrUnknown)
 
 func newReplicator(p *Process, replicas int) *replicator {
 	r := &replicator{p: p, mover: p.mover, options: replication.DefaultOptions(), heardAt: map[wire.NodeID]time.Duration{}}
 	r.options.Minimum = min(replicas, 2) // so a shard takes writes while one member is down
+	r.congestedBytes, r.fullBytes = 4<<20, 64<<20
 	r.applier.mover = p.mover
 	return r
 }
@@ -228,9 +227,13 @@ func (r *replicator) reportFitness() {
 		delay = 1 // another replica would serve sooner
 	}
 	r.machine.SetTakeover(delay, true)
-	isFull := a.size >= fullBytes && !isPrimary && !r.machine.Incomplete()
+	queued := a.size
+	if r.machine.Incomplete() {
+		queued -= a.exportSize // Congest bounds the exports, of which one may exceed fullBytes
+	}
+	isFull := queued >= r.fullBytes && !isPrimary
 	r.machine.SetSyncOverdue(isFull, 0, isFull)
-	r.machine.Congest(a.size >= congestedBytes)
+	r.machine.Congest(a.size >= r.congestedBytes)
 }
 
 // watchClock gives up the lease if the wall clock has jumped ahead, because the monotonic clock may
