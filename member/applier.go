@@ -119,14 +119,11 @@ func (a *applier) write(r *record) (same bool) {
 // advance ends the attempt, gives up on it, or begins the next.
 func (a *applier) advance() {
 	m := a.mover
-	switch t := a.attempt; {
-	case t == nil:
-	case t.ended.Load():
-		a.finish(t)
-	case t.ctx.Err() == nil && m.hangs(t.task):
-		err := m.errHangs(t.task)
-		m.abort(t.task, err)
-		a.fail(err)
+	if a.attempt != nil && a.attempt.ended.Load() {
+		a.finish(a.attempt)
+	}
+	if !a.idle() {
+		a.watchTasks()
 	}
 	// The tasks of a former primary must end first.
 	if a.attempt != nil || a.idle() || len(m.tasks) > 0 || m.now() < a.retryAt {
@@ -135,6 +132,20 @@ func (a *applier) advance() {
 	next, changes := &attempt{beganAt: m.now()}, a.queue[:min(len(a.queue), maxAttempt)]
 	a.attempt = next
 	next.task = m.startTask(slots.All(), func(t *task) error { return a.work(t, next, changes) }, func(error) {})
+}
+
+// watchTasks fails if the queue waits for a task that hangs: the attempt, or a task that was
+// cancelled and ignores that.
+func (a *applier) watchTasks() {
+	m := a.mover
+	for _, t := range m.tasks {
+		isReported := a.failing && t.ctx.Err() != nil
+		if !isReported && !t.ended.Load() && m.hangs(t) {
+			err := m.errHangs(t)
+			m.abort(t, err)
+			a.fail(err)
+		}
+	}
 }
 
 func (a *applier) finish(t *attempt) {

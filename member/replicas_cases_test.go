@@ -212,6 +212,24 @@ func TestFullSyncThatStallsQueuesFewWrites(t *testing.T) {
 	c.expectNoLoss(t)
 }
 
+// Such a member can apply nothing, so the shard would stop serving if it took over.
+func TestFormerPrimaryWhoseExportHangsIsOutOfSync(t *testing.T) {
+	c := runningCounters(t, 3, nil)
+	shard := c.shardOf("k0")
+	former := shard[0]
+	c.stuck = former
+	c.fault(t, sim.FaultKill, time.Millisecond, shard[1])
+	c.until(t, "an export", func() bool { return len(c.stuckTasks) > 0 })
+	c.fault(t, sim.FaultPause, 4*time.Second, former)
+	c.Run(c.Now() + 20*time.Second)
+	if now := c.shardOf("k0"); len(now) != 2 || slices.Contains(now, former) {
+		t.Errorf("%v are in sync, and %s was the primary", now, former)
+	}
+	expectError(t, c.member(former).Stats().LastFailure, "no progress")
+	c.resumeTasks()
+	c.expectNoLoss(t)
+}
+
 func TestApplyThatIsNotDeterministicFailsTheRun(t *testing.T) {
 	c := runningCounters(t, 3, nil)
 	c.quiet = true

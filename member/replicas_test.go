@@ -64,6 +64,9 @@ type counters struct {
 	loaded int
 	// fail, if not nil, is called first by Export and Import. Its error is the result.
 	fail func(host, function string) error
+	// The tasks that the host stuck begins do not run, but are added to stuckTasks.
+	stuck      string
+	stuckTasks []func()
 	// queueLimit, if not 0, is passed to SetQueueLimit.
 	queueLimit int
 	// skew is added to the results of Apply at a host.
@@ -134,7 +137,7 @@ func (c *counters) boot(h *sim.Host) sim.Process {
 	}
 	s.service = service{p, h, c.cluster}
 	if options.Replicas > 0 && options.State != nil {
-		p.SlowDown(100, func(task func()) { s.after(3*time.Millisecond, task) })
+		p.SlowDown(100, s.startTask)
 		p.SetFrame(100)
 		if c.queueLimit > 0 {
 			p.SetQueueLimit(c.queueLimit)
@@ -142,6 +145,22 @@ func (c *counters) boot(h *sim.Host) sim.Process {
 		s.after(c.pause, s.request)
 	}
 	return s
+}
+
+func (s *counter) startTask(task func()) {
+	begin := func() { s.after(3*time.Millisecond, task) }
+	if c := s.all; c.stuck == s.host.Name() {
+		c.stuckTasks = append(c.stuckTasks, begin)
+	} else {
+		begin()
+	}
+}
+
+func (c *counters) resumeTasks() {
+	for _, begin := range c.stuckTasks {
+		begin()
+	}
+	c.stuck, c.stuckTasks = "", nil
 }
 
 // after calls f after a random time with the given mean.

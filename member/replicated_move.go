@@ -47,6 +47,7 @@ func (m *mover) endTerm() {
 	m.abandon(errNotServing, false)
 	for _, t := range m.tasks {
 		t.done = func(error) {}
+		t.watch = stallWatch{t.progress.Load(), m.now()} // the applier watches it from now on
 	}
 	m.dropping, m.emptying = chore{}, chore{}
 	m.touch()
