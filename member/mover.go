@@ -249,7 +249,7 @@ func (m *mover) checkLabels(state *topology.State) error {
 // label records which copies of some slots the service has from now on, or with nil that it has none.
 func (m *mover) label(set slots.Set, from copies) {
 	if m.replicator != nil {
-		m.replicator.append(newLabelRecord(set, from))
+		m.replicator.appendLabels(set, from)
 	}
 	m.relabel(set, from)
 }

@@ -230,6 +230,38 @@ func TestFormerPrimaryWhoseExportHangsIsOutOfSync(t *testing.T) {
 	c.expectNoLoss(t)
 }
 
+// After a failover, StartEmpty would run again and might load something else.
+func TestReadWaitsUntilTheReplicasKnowThatASlotHasStartedEmpty(t *testing.T) {
+	failing := true
+	c := newCounters(1, 2, 3)
+	c.quiet = true
+	c.configure = func(_ string, o *member.Options) {
+		o.State.StartEmpty = func(_ context.Context, slot int) error {
+			if failing && slot == member.SlotOf("k0") {
+				return errors.New("the database is down")
+			}
+			return nil
+		}
+	}
+	c.until(t, "the other slots", func() bool {
+		return c.newest != nil && len(c.shardOf("k0")) == 3 && c.member(c.primary()).Stats().SlotsStartedEmpty == member.Slots-1
+	})
+	c.stuck = c.primary()
+	c.until(t, "another attempt", func() bool { return len(c.stuckTasks) > 0 })
+	c.Run(c.Now() + 100*time.Millisecond)
+	failing = false
+	c.resumeTasks()
+	answered := false
+	done := func(err error) { answered = err == nil }
+	isAdmitted := func() bool { return c.member(c.primary()).Read("k0", func() {}, done) == nil }
+	if !c.RunUntil(c.Now()+time.Second, isAdmitted) || answered {
+		t.Fatalf("the read is not admitted, or is answered at once: %t", answered)
+	}
+	if c.Run(c.Now() + time.Second); !answered {
+		t.Error("the read is not answered")
+	}
+}
+
 func TestApplyThatIsNotDeterministicFailsTheRun(t *testing.T) {
 	c := runningCounters(t, 3, nil)
 	c.quiet = true

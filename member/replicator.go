@@ -279,6 +279,16 @@ func (r *replicator) append(records ...record) {
 	}
 }
 
+// appendLabels adds an entry with new labels. A read of their slots waits for it, because another
+// primary would start a slot without a label empty again.
+func (r *replicator) appendLabels(set slots.Set, from copies) {
+	r.append(newLabelRecord(set, from))
+	number := r.machine.End().Number
+	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
+		r.lastChange[slot] = number
+	}
+}
+
 func (r *replicator) trackUse(next *record) {
 	if next.kind == dropRecord {
 		r.used.Remove(next.slot)
