@@ -11,7 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A NotOwnerError is the error of Acquire for a key that belongs to another member.
+// A NotOwnerError is the error of Acquire, Write and Read for a key that belongs to another member.
 type NotOwnerError struct {
 	// Owner is the key's owner, as far as this member knows.
 	Owner Owner

@@ -204,10 +204,12 @@ func (pl *placer) liveCopies(shard *topology.Shard) (count int) {
 
 func (pl *placer) isComplete(shard *topology.Shard) bool { return pl.liveCopies(shard) > pl.replicas }
 
-// WaitInSync waits until another member may be stopped without a risk to the state: this one is in
-// sync in a shard, or no shard needs it. Report that your service is ready only then, because a
-// rolling restart would otherwise stop the last member that has the state. It needs
-// [Options.Replicas].
+// WaitInSync waits until this member is in sync in a shard, or no shard needs it. Report that your
+// service is ready only then, because a rolling restart would otherwise stop the last member that
+// has the state. It needs [Options.Replicas].
+//
+// It says nothing about the other members, of which one may be down. A spare waits at least for
+// [Options.FailureTimeout] after its start, in case it replaces a member whose failure is not known yet.
 func (m *Member) WaitInSync(ctx context.Context) error {
 	const interval = 20 * time.Millisecond
 	for {
