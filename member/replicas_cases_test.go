@@ -65,6 +65,26 @@ func TestWritesPauseBrieflyWhenAMemberStops(t *testing.T) {
 	c.expectNoLoss(t)
 }
 
+// The sweep rarely gets there, because a primary's own writes hold up its reads once it is cut off.
+func TestPrimaryThatIsCutOffAnswersNoStaleRead(t *testing.T) {
+	c := runningCounters(t, 3, nil)
+	c.quiet = true
+	c.Run(c.Now() + time.Second)
+	former, writes := c.primary(), c.writes
+	c.fault(t, sim.FaultPartition, 0, former)
+	c.RunUntil(c.Now()+time.Minute, func() bool {
+		if next := c.primary(); next != former {
+			c.counter(next).add("k0")
+		}
+		return c.writes > writes
+	})
+	if c.writes == writes {
+		t.Fatal("no other member has taken over")
+	}
+	c.counter(former).read("k0")
+	c.expectNoLoss(t)
+}
+
 func TestRollThatWaitsForTheInSyncSetLosesNothing(t *testing.T) {
 	for _, kind := range []sim.FaultKind{sim.FaultKill, sim.FaultWipe} {
 		c := runningCounters(t, 3, nil)
