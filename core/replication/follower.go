@@ -78,6 +78,8 @@ type follower struct {
 	// heard is what the member last said about itself.
 	heard  heardStanding
 	health health
+	// measuredAt is the stamp of the last beat that counted against its disk.
+	measuredAt time.Duration
 }
 
 func (f *follower) silent() bool { return f.missed > beats }

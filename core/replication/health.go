@@ -220,10 +220,17 @@ func (m *Machine) measureReplica(f *follower) {
 	h.record(1, waited)
 }
 
-// measureDisk updates the health of a replica's disk at each beat.
+// measureDisk counts a beat against a replica's disk only if a new answer shows the wait. Otherwise
+// the acknowledgement may be stuck in the network.
 func (m *Machine) measureDisk(f *follower) {
 	d := &f.health.disk
-	d.wait = countWhile(f.hasSameHistory() && f.durable < f.match, d.wait)
+	switch {
+	case !f.hasSameHistory() || f.durable == f.match:
+		d.wait = 0
+	case f.confirmed >= f.measuredAt:
+		d.wait++
+		f.measuredAt = m.primary.stamp
+	}
 	d.onBeat(f.heard.fitness == Impaired)
 	limit := m.syncBeats(m.log.since(f.durable) - m.log.since(f.match))
 	isBehind := f.hasSameHistory() && f.durable < m.acknowledged(f.match)

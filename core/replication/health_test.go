@@ -120,6 +120,21 @@ func TestLagRemovesAnyReplicaButTheLast(t *testing.T) {
 	}
 }
 
+// The acknowledgement of the sync may be stuck in the primary's own network.
+func TestOnlyNewAnswersShowThatADiskHangs(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 1)
+	f := replicas[0]
+	f.match = m.Append(0, []byte("x"), 1).Number
+	for range 5 * beats {
+		m.primary.stamp += m.options.beat()
+		f.missed = 0
+		m.beat()
+	}
+	if f.stalled() {
+		t.Error("the replica stalls")
+	}
+}
+
 func TestReplicaThatSyncsNothingLeavesTheSet(t *testing.T) {
 	for name, c := range map[string]struct {
 		replicas, size int
