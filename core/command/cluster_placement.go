@@ -37,16 +37,14 @@ func clusterPlacement(c *Context) {
 	policy := state.Policy()
 	current := policy.Settings()
 	if len(c.Args) == 2 {
-		c.Reply.Map(len(current) + 1)
+		// Programs for releases before 0.7.0 get the reply that they know, unless the option is in use.
+		if state.ManualSlots() {
+			current = append(current, topology.Setting{Name: "slots", Value: "manual"})
+		}
+		c.Reply.Map(len(current))
 		for _, set := range current {
 			c.Reply.BulkString(strings.TrimPrefix(set.Name, settingPrefix))
 			c.Reply.BulkString(set.Value)
-		}
-		c.Reply.BulkString("slots")
-		if state.ManualSlots() {
-			c.Reply.BulkString("manual")
-		} else {
-			c.Reply.BulkString("even")
 		}
 		return
 	}
