@@ -21,7 +21,9 @@ const multiBytes = len("*1\r\n$5\r\nMULTI\r\n")
 func (n *Node) runMetered(c *clients.Client, p *clients.Request) {
 	keys, slot, request := p.Keys, p.Slot, n.requestSize(p)
 	if p.Spec == execSpec {
-		keys, slot, request = c.QueueKeys, c.QueueSlot, request+multiBytes
+		keys = c.QueueKeys
+		slot = c.QueueSlot
+		request += multiBytes
 	}
 	if keys != clients.OneSlot {
 		n.run(p.Spec, p.Args, p.Slot)
