@@ -174,11 +174,15 @@ func TestAnotherReleaseOfGoRunsPlain(t *testing.T) {
 
 func TestSeedsGoWhereTheyCanMatter(t *testing.T) {
 	t.Chdir(sample)
-	run := func(test string) string { return gate(t, exitPassed, "Chooses"+test, "-plain=false", "-seeds=5") }
-	expect(t, run("Nothing"), ` 3 runs\]`)
-	expect(t, run("(Number|Time|Key|Case|Collection)"), `5 tests, 25 runs\]`)
-	t.Setenv("SAMPLE", "random")
-	expect(t, run("Nothing"), ` 5 runs\]`)
+	run := func(selection string) string { return execute(t, ".", exitPassed, "./choices", "-seeds=5", selection) }
+	const onlyNothing = "-skip=Number|From|Time|Key|Case|Collection"
+	expect(t, run(onlyNothing), `1 test, 3 runs\]`)
+	expect(t, run("-run=Nothing"), `1 test, 5 runs\]`)
+	expect(t, run("-skip=Nothing"), `8 tests, 40 runs\]`)
+	for _, initializer := range []string{"random", "registry"} {
+		t.Setenv("SAMPLE", initializer)
+		expect(t, run(onlyNothing), `1 test, 5 runs\]`)
+	}
 }
 
 func TestLineForARarePlainFailure(t *testing.T) {

@@ -41,13 +41,9 @@ func (p *part) stress(seed uint64) *result {
 	return nil
 }
 
-// isHunted reports whether the user has selected the test for a search, and not for a range of seeds.
-func (p *part) isHunted() bool {
-	return p.given["run"] && p.replay == nil && (p.isDefault || p.controls.For > 0)
-}
-
 func (p *part) wantsStress() bool {
-	if !p.isHunted() || p.scope.mode == modeParallel || p.clock.searchIsOver() {
+	isSearch := p.replay == nil && (p.isDefault || p.controls.For > 0) // and not only a range of seeds
+	if !p.given["run"] || !isSearch || p.scope.mode == modeParallel || p.clock.searchIsOver() {
 		return false
 	}
 	p.mutex.Lock()

@@ -84,6 +84,9 @@ func (s *source) editRandomness() {
 	for _, file := range s.containing(linkname+"rand", "math/rand/*.go", "math/rand/v2/*.go", "hash/maphash/*.go") {
 		s.replaceAll(file, linkname+"rand", linkname+"emberUserRand")
 	}
+	s.prepend("math/rand/rng.go", "(rng *rngSource) Uint64(", "runtime.EmberUseGenerator()")
+	s.prepend("math/rand/v2/pcg.go", "(p *PCG) Uint64(", "runtime.EmberUseGenerator()")
+	s.prepend("math/rand/v2/chacha8.go", "(c *ChaCha8) Uint64(", "runtime.EmberUseGenerator()")
 	s.prepend("crypto/internal/sysrand/rand.go", "Read(", "if runtime.EmberFill(b) { return }")
 	s.replace("os/tempfile.go", "func nextRandom(", "runtime_rand()", "runtime.EmberTemporaryName()")
 }

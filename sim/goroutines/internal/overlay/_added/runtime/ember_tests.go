@@ -40,19 +40,33 @@ var emberTestsHaveBegun, emberHasChosen bool
 // EmberHasChosen reports whether another seed could change the tests even if no goroutines compete.
 func EmberHasChosen() bool { return emberHasChosen }
 
+// EmberUseGenerator is called for each number from a generator of math/rand. That counts as a choice,
+// because the initializer of any module may have seeded the generator.
+func EmberUseGenerator() { emberNoteChoice() }
+
+// emberOwnPrefix returns a prefix of the names of all functions in the tested package's module.
+func emberOwnPrefix() string {
+	prefix := emberTested
+	_, line, _ := stringslite.Cut(modinfo, "\nmod\t")
+	if module, _, _ := stringslite.Cut(line, "\t"); module != "" && stringslite.HasPrefix(prefix, module) {
+		prefix = module
+	}
+	for i := len(prefix) - 1; i >= 0 && prefix[i] != '/'; i-- {
+		if prefix[i] == '.' { // the linker escapes it
+			prefix = prefix[:i]
+		}
+	}
+	return prefix
+}
+
 // emberNoteChoice is called when the seed chooses a case of a select, the order of a map, a random
 // number, the time of day or when a finalizer runs. Before the tests, only the choices for the tested
-// package count, because nearly every binary has an initializer that makes one.
+// package's module count, because nearly every binary has an initializer that makes one.
 func emberNoteChoice() {
 	if emberHasChosen || emberTested == "" || !emberCanStop(getg()) {
 		return
 	}
-	tested := emberTested
-	for i := len(tested) - 1; i >= 0 && tested[i] != '/'; i-- {
-		if tested[i] == '.' { // the linker escapes it
-			tested = tested[:i]
-		}
-	}
+	own := emberOwnPrefix()
 	var stack [emberStackDepth]uintptr
 	for _, pc := range stack[:callers(1, stack[:])] {
 		function := funcname(findfunc(pc - 1))
@@ -61,7 +75,7 @@ func emberNoteChoice() {
 		case isIn("runtime."), isIn("time."):
 		case isIn("testing."): // it reads the clock for each test
 			return
-		case emberTestsHaveBegun, isIn(tested):
+		case emberTestsHaveBegun, isIn(own):
 			emberHasChosen = true
 			return
 		}

@@ -1,11 +1,14 @@
-package suites
+package choices
 
 import (
+	oldrand "math/rand"
 	"math/rand/v2"
 	"os"
 	"runtime"
 	"testing"
 	"time"
+
+	_ "example.com/sample/choices/registry"
 )
 
 // No goroutines compete in these tests.
@@ -21,6 +24,13 @@ func TestChoosesNothing(t *testing.T) {
 }
 
 func TestChoosesNumber(t *testing.T) { rand.Int() }
+
+// A library such as a faker seeds its generator in an initializer.
+func TestChoosesFromSource(t *testing.T) { oldrand.New(oldrand.NewSource(1)).Int() }
+
+func TestChoosesFromPCG(t *testing.T) { rand.New(rand.NewPCG(1, 2)).Int() }
+
+func TestChoosesFromChaCha8(t *testing.T) { rand.New(rand.NewChaCha8([32]byte{})).Int() }
 
 func TestChoosesTime(t *testing.T) { t.Log(time.Now()) }
 
