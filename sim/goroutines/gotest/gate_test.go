@@ -162,6 +162,7 @@ func TestAnotherReleaseOfGoRunsPlain(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-run=TestOverride":                   `^1 .*GOTOOLCHAIN=go1.*With -plain`,
 		"-run=TestOverride -plain":            `^0 .*GOTOOLCHAIN=go1.*ok .*all run plain\]`,
+		"-run=TestOverride -plain -shard=1/2": `^0 .*-shard goes to this command`,
 		"-run=TestNeedsOverride$ -plain=true": `^1 .*no override`,
 	} {
 		var output strings.Builder

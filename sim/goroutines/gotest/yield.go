@@ -33,10 +33,17 @@ func (c *command) claimFlags(ctx context.Context) error {
 			return err
 		}
 	}
-	// No test will run. If the flags are not valid controls, they were meant for the tests.
-	if o, err := parseFlags(c.args); err == nil {
-		c.options = o
+	// No test will be simulated. If the flags are not valid controls, they were meant for the tests.
+	o, err := parseFlags(c.args)
+	if err != nil {
+		return nil
 	}
+	if o.runsPlain() {
+		for _, control := range c.yielded {
+			c.note(fmt.Sprintf("-%s goes to this command; if the tests define it, put it after -args", control.Flag))
+		}
+	}
+	c.options = o
 	return nil
 }
 
