@@ -38,7 +38,7 @@ func TestCommandsTakeAScenarioFile(t *testing.T) {
 		{"run one.sim --seed 2", simcommand.ExitViolation, `seed +2\n`},
 		{"sweep missed.sim --seeds 1..2", simcommand.ExitViolation, `(?s)expect outage<1s.*run --seed \w+ missed.sim`},
 		{"view ok.sim --seed 1", simcommand.ExitOK, `run.html: ok, seed 1`},
-		{"shrink missed.sim --seed 1 -o small.sim", simcommand.ExitOK, `to 0 faults, \d operations?, 3 nodes, 1 client`},
+		{"shrink missed.sim --seed 1 -o small.sim", simcommand.ExitOK, `to 1 fault, \d operations?, 3 nodes, 1 client`},
 		{"replay small.sim", simcommand.ExitViolation, `(?s)expected outage<1s.* from 6(\.\d+)?s, after kill`},
 		{"compare ok.sim faster.sim --seeds 1..3", simcommand.ExitOK, `(?s)3 of 3 seeds pass.*\noutage +1\.\d+s [^\n]* 3, 0\n`},
 		{"compare ok.sim missed.sim --seeds 1..1", simcommand.ExitViolation, `missed.sim: 0 of 1 seeds pass`},
