@@ -17,10 +17,9 @@ check_pinned() {
   return $failed
 }
 
-# check_large runs a cluster of 1,000 nodes. The tests run the same file with 10.
+# check_large runs the file for 1,000 nodes with 300, which take a tenth of the memory. The tests run it with 10.
 check_large() {
-  go build -o "$scratch/bin/" ./cmd/embersim
-  timeout "$swept_limit" "$scratch/bin/embersim" run sim/scenarios/record/large/thousand-nodes.sim --seed 1
+  run_tests -count=1 -timeout 30m -v -run Large ./sim/scenarios/record -nodes 300
 }
 
 # scenarios prints the name of each scenario.
