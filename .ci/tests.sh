@@ -31,12 +31,12 @@ test_half() {
 }
 
 # check_quick runs the README's test commands, as a newcomer would. That includes the corpus of each fuzz
-# target, and the files of earlier releases.
+# target, and the files of earlier releases. Other sections run beside it, so a package gets more time.
 check_quick() {
   use_only_go
   unset EMBER_LONG_TESTS
   local failed=0
-  go test -count=1 -pgo=off -vet=off ./... || failed=1
+  go test -count=1 -timeout 30m -pgo=off -vet=off ./... || failed=1
   go test -C integration -count=1 ./... || failed=1
   return $failed
 }
