@@ -40,7 +40,7 @@ func followLiveHeap(struct{}) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
 	debug.SetMemoryLimit(max(memoryLimit, int64(live[0].Value.Uint64()/2*3)))
-	runtime.AddCleanup(new([64]byte), followLiveHeap, struct{}{})
+	runtime.AddCleanup(new([64]byte), followLiveHeap, struct{}{}) //nolint:forbidigo // it only signals a collection
 }
 
 var (

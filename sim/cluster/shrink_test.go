@@ -70,7 +70,8 @@ func TestARunWithTooManyEventsIsNotChecked(t *testing.T) {
 	if err != nil || whole.Check != "acknowledged write" {
 		t.Fatalf("%v, %q", err, whole.Signature())
 	}
-	if part, err := runUntil(lossyScript(t), whole.Events/2, nil, false); err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
+	part, err := runUntil(lossyScript(t), whole.Events/2, nil, false)
+	if err != nil || part.Events != whole.Events/2 || part.Signature() != "" {
 		t.Errorf("%v, %q after %d events of %d", err, part.Signature(), part.Events, whole.Events)
 	}
 }

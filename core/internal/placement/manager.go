@@ -253,7 +253,8 @@ func (m *Manager) Info() []command.Field {
 	d, state := &m.described, m.cluster.State()
 	current := d.state == state && d.voter == m.settings.Voter && d.clocks == m.Clocks.changes
 	if !current {
-		*d = description{state: state, voter: m.settings.Voter, clocks: m.Clocks.changes, conditions: make([]planner.Condition, len(state.Nodes()))}
+		conditions := make([]planner.Condition, len(state.Nodes()))
+		*d = description{state: state, voter: m.settings.Voter, clocks: m.Clocks.changes, conditions: conditions}
 	}
 	for i := range d.conditions {
 		condition := m.condition(state.Nodes()[i].ID)

@@ -25,15 +25,16 @@ import (
 type RestoreCommand struct {
 	Source          string `arg:"" name:"backup" help:"Directory written by embernode backup-cluster, or an RDB file."`
 	remote.Contacts `embed:""`
-	Slots           *string       `name:"slots" placeholder:"RANGES" help:"Only these slots, such as \"0-99 200\", even of a lost shard."`
-	Match           *string       `name:"match" placeholder:"PATTERN" help:"Only the keys that match, as for KEYS. The cluster stays in use."`
-	Replace         bool          `name:"replace" help:"With --match, also replace the keys that exist."`
-	Lost            lostNodes     `name:"lost" placeholder:"ID" help:"Failed nodes that are lost for good, if no new nodes have their names."`
-	Foreign         bool          `name:"other-cluster" help:"With --slots, accept the backup of another cluster."`
-	Shared          bool          `name:"shared" help:"Also replace the shared users and settings with those of the backup."`
-	Check           bool          `name:"check" help:"Only verify the backup. No cluster is needed."`
-	Flush           bool          `name:"flush" help:"First delete all keys and functions, or with --slots the keys of those slots."`
-	Timeout         time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for a shard. Default: 1m."`
+
+	Slots   *string       `name:"slots" placeholder:"RANGES" help:"Only these slots, such as \"0-99 200\", even of a lost shard."`
+	Match   *string       `name:"match" placeholder:"PATTERN" help:"Only the keys that match, as for KEYS. The cluster stays in use."`
+	Replace bool          `name:"replace" help:"With --match, also replace the keys that exist."`
+	Lost    lostNodes     `name:"lost" placeholder:"ID" help:"Failed nodes that are lost for good, if no new nodes have their names."`
+	Foreign bool          `name:"other-cluster" help:"With --slots, accept the backup of another cluster."`
+	Shared  bool          `name:"shared" help:"Also replace the shared users and settings with those of the backup."`
+	Check   bool          `name:"check" help:"Only verify the backup. No cluster is needed."`
+	Flush   bool          `name:"flush" help:"First delete all keys and functions, or with --slots the keys of those slots."`
+	Timeout time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for a shard. Default: 1m."`
 }
 
 // Restore runs `embernode restore-cluster` and returns the exit status.

@@ -24,10 +24,11 @@ import (
 type TakeCommand struct {
 	Target          string `arg:"" name:"target" help:"New or empty directory for the backup."`
 	remote.Contacts `embed:""`
-	Slots           string        `name:"slots" default:"0-16383" placeholder:"RANGES" help:"Only these slots, as in \"0-99 200\". Default: all."`
-	Timeout         time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for unserved slots. Default: 1m."`
-	Partial         bool          `name:"partial" help:"After --timeout, leave out the slots that no node serves. The exit status is then 2."`
-	Keep            uint          `name:"keep" placeholder:"COUNT" help:"Add the backup to a series in the target, and keep this many."`
+
+	Slots   string        `name:"slots" default:"0-16383" placeholder:"RANGES" help:"Only these slots, as in \"0-99 200\". Default: all."`
+	Timeout time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for unserved slots. Default: 1m."`
+	Partial bool          `name:"partial" help:"After --timeout, leave out the slots that no node serves. The exit status is then 2."`
+	Keep    uint          `name:"keep" placeholder:"COUNT" help:"Add the backup to a series in the target, and keep this many."`
 	// leftOut are the slots that Partial has left out.
 	leftOut slots.Set
 }

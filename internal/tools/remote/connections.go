@@ -121,5 +121,6 @@ func ErrorCode(err error) string {
 // IsOutage reports whether an error of a node can end by itself, as after a restart, a failover or
 // a migration.
 func IsOutage(err error) bool {
-	return slices.Contains([]string{"", "LOADING", "CLUSTERDOWN", "TRYAGAIN", "MOVED", "ASK", "READONLY", "NOREPLICAS", "BUSY"}, ErrorCode(err))
+	passing := []string{"", "LOADING", "CLUSTERDOWN", "TRYAGAIN", "MOVED", "ASK", "READONLY", "NOREPLICAS", "BUSY"}
+	return slices.Contains(passing, ErrorCode(err))
 }

@@ -17,8 +17,9 @@ import (
 // resharding holds the flags and logic that rebalance and drain share.
 type resharding struct {
 	remote.Dialer `embed:""`
-	Weights       map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"Relative share of the slots for a node. 0 means no slots. Default: 1 for every node."`
-	DryRun        bool               `name:"dry-run" help:"Print the plan without migrating anything."`
+
+	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"A node's relative share of the slots, or 0. Default: 1."`
+	DryRun  bool               `name:"dry-run" help:"Print the plan without migrating anything."`
 	// failed lists the failed primaries, which are left alone.
 	failed []*member
 }

@@ -17,12 +17,13 @@ import (
 // Command is `embernode status`.
 type Command struct {
 	remote.Contacts `embed:""`
-	Timeout         time.Duration `name:"timeout" default:"2s" placeholder:"DURATION" help:"How long a node may take to answer. Default: 2s."`
-	Wait            time.Duration `name:"wait" placeholder:"DURATION" help:"Wait up to this long for the exit status 0 or 1, such as 5m."`
-	All             bool          `name:"all" help:"In a large cluster, also list the shards that have no problem."`
-	Ready           bool          `name:"ready" help:"Only ask whether the given node is ready, as a health check. The exit status is 0 or 1."`
-	JSON            bool          `name:"json" help:"Print one line of JSON, with all shards."`
-	Watch           bool          `name:"watch" help:"Print the status every second, until Ctrl-C."`
+
+	Timeout time.Duration `name:"timeout" default:"2s" placeholder:"DURATION" help:"How long a node may take to answer. Default: 2s."`
+	Wait    time.Duration `name:"wait" placeholder:"DURATION" help:"Wait up to this long for the exit status 0 or 1, such as 5m."`
+	All     bool          `name:"all" help:"In a large cluster, also list the shards that have no problem."`
+	Ready   bool          `name:"ready" help:"Only ask whether the given node is ready, as a health check. The exit status is 0 or 1."`
+	JSON    bool          `name:"json" help:"Print one line of JSON, with all shards."`
+	Watch   bool          `name:"watch" help:"Print the status every second, until Ctrl-C."`
 	// verdict is the outcome of run.
 	verdict verdict
 }

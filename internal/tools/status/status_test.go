@@ -67,12 +67,15 @@ func TestStatusFindsProblems(t *testing.T) {
 		{func(c surveytest.Cluster) { delete(c, "b:1") }, down, "The primary of the slots 100-16383, b:1, cannot be reached."},
 		{func(c surveytest.Cluster) { c.Fail("b") }, down, `run: embernode restore-cluster --slots "100-16383" BACKUP a:1`},
 		{func(c surveytest.Cluster) { delete(c, "c:1") }, degraded, "Only 2 of 3 voters can be reached. If one more"},
-		{func(c surveytest.Cluster) { c.Set("a", "ember_loop_recent_delay_percent:60") }, atRisk, "event loop of a:1 is late 60% of the time"},
-		{func(c surveytest.Cluster) { c.Set("a", "ember_loop_recent_delay_percent:30") }, healthy, "event loop of a:1 is late 30% of the time"},
+		{func(c surveytest.Cluster) { c.Set("a", "ember_loop_recent_delay_percent:60") },
+			atRisk, "event loop of a:1 is late 60% of the time"},
+		{func(c surveytest.Cluster) { c.Set("a", "ember_loop_recent_delay_percent:30") },
+			healthy, "event loop of a:1 is late 30% of the time"},
 		{func(c surveytest.Cluster) {
 			c.Set("a", "ember_loop_recent_delay_percent:30", "ember_member1:id=cc,slow=1")
 		}, atRisk, "is late 30%"},
-		{func(c surveytest.Cluster) { c.Set("b", "cluster_udp_problem:blocked") }, atRisk, "b:1 gets answers from other nodes only over TCP"},
+		{func(c surveytest.Cluster) { c.Set("b", "cluster_udp_problem:blocked") },
+			atRisk, "b:1 gets answers from other nodes only over TCP"},
 		{func(c surveytest.Cluster) { c.Set("b", "cluster_udp_problem:unanswered") }, healthy, "so UDP may be blocked"},
 		{func(c surveytest.Cluster) { c.Set("b", "cluster_voters:1") }, degraded, "still adding voters: raft has 1 of 3"},
 		{func(c surveytest.Cluster) { c.Set("c", "run_id:dd") }, degraded, "another node, dd, answers at c:1 and has 7 keys"},
@@ -161,7 +164,8 @@ func TestStatusDoesNotCountARestoredVoter(t *testing.T) {
 	c := surveytest.New()
 	c.Fail("c")
 	c.Set("b", "cluster_fail_reason:this node is restored from a backup, and waits")
-	if _, got := statusOf(t, c, "a:1"); !strings.Contains(got, "Only 1 of 3 voters can vote") || !strings.Contains(got, "embernode recover") {
+	if _, got := statusOf(t, c, "a:1"); !strings.Contains(got, "Only 1 of 3 voters can vote") ||
+		!strings.Contains(got, "embernode recover") {
 		t.Error(got)
 	}
 }
