@@ -7,6 +7,7 @@ import (
 )
 
 func TestCanary(t *testing.T) {
+	go func() {}() // a test with nothing to choose gets only three seeds
 	for os.Getenv("CANARY") == "hangs" {
 		time.Sleep(time.Nanosecond)
 	}
