@@ -157,10 +157,13 @@ func (m *Machine) handleCommitted(p *packet) {
 
 // sendGone notifies a node that its raft ID has been removed.
 func (m *Machine) sendGone(to wire.NodeID, id uint64) {
+	m.send(to, packet{kind: packetGone, to: id, index: m.applied, nodes: m.allVoters()}, false)
+}
+
+// allVoters returns the voters of both sets of a joint configuration.
+func (m *Machine) allVoters() []wire.NodeID {
 	voters := slices.Concat(m.nodesOf(m.group.conf.GetVoters()), m.nodesOf(m.group.conf.GetVotersOutgoing()))
-	m.send(to, packet{
-		kind: packetGone, to: id, index: m.applied, nodes: voters[:min(len(voters), maxVotersToAsk)],
-	}, false)
+	return voters[:min(len(voters), maxVotersToAsk)]
 }
 
 // stepDown deposes a leader that learns of its removal before it learns of its successor, because a

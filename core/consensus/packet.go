@@ -24,6 +24,8 @@ const (
 	packetRead                             // asks the leader for a read index
 	packetReadAnswer                       // the read index
 	packetCommitted                        // the commit index, from a removed member
+	packetAskVoters                        // asks for the voters, from a restored member
+	packetVoters                           // names the voters
 )
 
 // packet is a message between two nodes. It starts with its kind (1 byte) and the generation.
@@ -43,6 +45,8 @@ const (
 //	read        number
 //	read answer number, index
 //	committed   from, term and index of the entry
+//	ask voters
+//	voters      as gone; to is 0
 type packet struct {
 	kind       packetKind
 	generation uint64
@@ -78,7 +82,7 @@ func (p *packet) append(dst []byte) []byte {
 		numbers(p.from, p.to, p.index, p.offset)
 	case packetLeaving:
 		numbers(p.from)
-	case packetGone:
+	case packetGone, packetVoters:
 		numbers(p.to, p.index, uint64(len(p.nodes)))
 		for _, node := range p.nodes {
 			dst = append(dst, node[:]...)
@@ -128,7 +132,7 @@ func decodePacket(data []byte) (*packet, error) {
 		p.offset = readBounded(&r)
 	case packetLeaving:
 		p.from = readBounded(&r)
-	case packetGone:
+	case packetGone, packetVoters:
 		p.to = readBounded(&r)
 		p.index = readBounded(&r)
 		for range r.Count(maxVotersToAsk, len(wire.NodeID{})) {
@@ -142,7 +146,7 @@ func decodePacket(data []byte) (*packet, error) {
 		copy(p.id[:], r.Bytes(len(p.id)))
 		p.index = readBounded(&r)
 		p.data = slices.Clone(r.Prefixed(MaxResult))
-	case packetAsk:
+	case packetAsk, packetAskVoters:
 	case packetHint:
 		p.node = r.NodeID()
 		p.index = readBounded(&r)

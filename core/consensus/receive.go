@@ -33,7 +33,7 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, payload []byte) e
 		return nil
 	}
 	if m.abstains() && p.raft.GetType() == pb.MsgPreVote {
-		m.recordCandidate(p.raft)
+		m.recordCandidate(from, p.raft)
 	}
 	if !m.mustIgnore(p) {
 		m.dispatch(from, p)
@@ -69,6 +69,10 @@ func (m *Machine) dispatch(from wire.NodeID, p *packet) {
 		m.handleReadAnswer(p)
 	case packetCommitted:
 		m.handleCommitted(p)
+	case packetAskVoters:
+		m.sendVoters(from)
+	case packetVoters:
+		m.handleVoters(from, p)
 	}
 }
 

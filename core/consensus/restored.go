@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // A node that is restored from a backup has forgotten votes and entries on which the group relies.
@@ -17,17 +19,30 @@ import (
 // The others cannot do that if too many of them are restored too. They then have no leader, so each
 // keeps asking for pre-votes, which shows its term and the end of its log. A restored voter that has
 // heard all others knows the best log that is left, and takes part in electing a node that has it.
+//
+// The voters may have changed since the backup. A removed one never asks for a pre-vote, and a new
+// one may have the best log. The restored node therefore asks the others who the voters are now.
 
 // readmission is the state of a restored node until the group has committed one of its proposals.
 type readmission struct {
-	// heard has the raft IDs of the voters that have asked for a pre-vote.
-	heard []uint64
+	// voters are the newest that another node has named, as of the index votersAt, or nil.
+	voters   []wire.NodeID
+	votersAt uint64
+	// answered are the nodes that have named the voters.
+	answered []wire.NodeID
+	// candidates are the nodes that have asked for a pre-vote.
+	candidates []candidate
 	// heardAll is set once every other voter has.
 	heardAll bool
-	// best is the most recent of their logs.
+	// best is then the most recent of their logs.
 	best logEnd
-	// term is above all their terms, and so above any in which this node may have voted.
-	term uint64
+}
+
+// candidate is what a node's latest request for a pre-vote has shown.
+type candidate struct {
+	node wire.NodeID
+	end  logEnd
+	term uint64 // one above its own
 }
 
 // logEnd identifies the last entry of a log.
@@ -51,27 +66,92 @@ func (m *Machine) SetRestored(restored bool) {
 // abstains reports whether a restored node takes no part in raft yet.
 func (m *Machine) abstains() bool { return m.readmission != nil && !m.readmission.heardAll }
 
-// recordCandidate notes a pre-vote request that reaches an abstaining voter.
-func (m *Machine) recordCandidate(request *pb.Message) {
-	r, from := m.readmission, request.GetFrom()
-	if !m.group.votes(from) || !m.group.votes(m.durable.id) {
+// recordCandidate notes a pre-vote request that reaches an abstaining member.
+func (m *Machine) recordCandidate(from wire.NodeID, request *pb.Message) {
+	r := m.readmission
+	r.candidates = slices.DeleteFunc(r.candidates, func(c candidate) bool { return c.node == from })
+	if len(r.candidates) == MaxMembers {
+		r.candidates = slices.Delete(r.candidates, 0, 1)
+	}
+	r.candidates = append(r.candidates, candidate{from, logEnd{request.GetLogTerm(), request.GetIndex()}, request.GetTerm()})
+	m.endAbstention()
+	if !m.abstains() {
 		return
 	}
-	if !slices.Contains(r.heard, from) {
-		r.heard = append(r.heard, from)
+	voters := m.newestVoters()
+	if !slices.Contains(voters, from) {
+		voters = append(voters, from)
 	}
-	if end := (logEnd{request.GetLogTerm(), request.GetIndex()}); r.best.before(end) {
-		r.best = end
+	for _, node := range voters {
+		if node != m.self {
+			m.send(node, packet{kind: packetAskVoters}, false)
+		}
 	}
-	r.term = max(r.term, request.GetTerm())
-	r.heardAll = !slices.ContainsFunc(m.group.members, func(member Member) bool {
-		return member.ID != m.durable.id && m.group.votes(member.ID) && !slices.Contains(r.heard, member.ID)
-	})
-	if !r.heardAll {
+}
+
+// sendVoters answers a restored node. A member that is leaving answers too, because it may be the
+// only one that knows of its removal.
+func (m *Machine) sendVoters(to wire.NodeID) {
+	if voters := m.allVoters(); len(voters) > 0 {
+		m.send(to, packet{kind: packetVoters, index: m.applied, nodes: voters}, false)
+	}
+}
+
+// handleVoters notes another node's answer.
+func (m *Machine) handleVoters(from wire.NodeID, p *packet) {
+	if !m.abstains() {
 		return
 	}
+	r := m.readmission
+	if !slices.Contains(r.answered, from) && len(r.answered) < MaxMembers {
+		r.answered = append(r.answered, from)
+	}
+	if p.index > max(r.votersAt, m.applied) {
+		r.voters = p.nodes
+		r.votersAt = p.index
+	}
+	m.endAbstention()
+}
+
+// newestVoters returns the voters, as far as a restored node knows them.
+func (m *Machine) newestVoters() []wire.NodeID {
+	if named := m.readmission.voters; named != nil {
+		return slices.Clone(named)
+	}
+	return m.allVoters()
+}
+
+// endAbstention lets a restored voter take part in elections if it has heard all other voters.
+func (m *Machine) endAbstention() {
+	r, voters := m.readmission, m.newestVoters()
+	if !slices.Contains(voters, m.self) || !m.group.isMember(m.durable.id) {
+		return
+	}
+	// Nodes before release 0.7 do not answer, so an answer is needed only after a sign of new voters.
+	logged := m.allVoters()
+	outdated := slices.ContainsFunc(slices.Concat(voters, m.peers), func(node wire.NodeID) bool { return !slices.Contains(logged, node) })
+	var best logEnd
+	var term uint64 // above the terms of all voters, and so above any in which this node may have voted
+	for _, node := range voters {
+		if node == m.self {
+			continue
+		}
+		i := slices.IndexFunc(r.candidates, func(c candidate) bool { return c.node == node })
+		if i < 0 || (outdated && !slices.Contains(r.answered, node)) {
+			return
+		}
+		if end := r.candidates[i].end; best.before(end) {
+			best = end
+		}
+		term = max(term, r.candidates[i].term)
+	}
+	if term == 0 {
+		return // it is the only voter now, and nobody has the entries that made it so
+	}
+	r.heardAll = true
+	r.best = best
 	// Raft has no call that raises the term, but adopts that of a rejection.
-	m.must(m.raft.Step(&pb.Message{Type: pb.MsgPreVoteResp.Enum(), From: &from, To: &m.durable.id, Term: &r.term, Reject: new(true)}))
+	m.must(m.raft.Step(&pb.Message{Type: pb.MsgPreVoteResp.Enum(), From: &m.durable.id, To: &m.durable.id, Term: &term, Reject: new(true)}))
 	m.syncRaftState()
 }
 

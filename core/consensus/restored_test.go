@@ -102,3 +102,59 @@ func TestRestoredVotersElectOnlyTheBestLog(t *testing.T) {
 		}
 	}
 }
+
+// The other voter cannot elect a leader alone, and the removed one never asks for a pre-vote.
+func TestARestoredVoterDoesNotAwaitARemovedOne(t *testing.T) {
+	g := newTestGroup(3, 1, DefaultConfig(), nil)
+	g.run(3*time.Second, nil)
+	restored, intact := g.hosts[0], g.hosts[1]
+	backup := slices.Clone(restored.synced)
+	g.setVoters([]wire.NodeID{restored.id, intact.id})
+	g.run(g.now+5*time.Second, nil)
+	g.crash(restored)
+	g.run(g.now+5*time.Second, nil)
+	restored.synced = backup
+	g.restart(restored)
+	restored.machine.SetRestored(true)
+	g.run(g.now+10*time.Second, nil)
+	if g.failure != nil || g.leader() != intact {
+		t.Errorf("%v leads: %v", g.leader(), g.failure)
+	}
+}
+
+// The voters that the backup knows have missed an entry, which only the two new ones still have.
+func TestARestoredVoterAwaitsNewOnes(t *testing.T) {
+	g := newTestGroup(5, 1, DefaultConfig(), nil)
+	all := []wire.NodeID{nodeID(0), nodeID(1), nodeID(2), nodeID(3), nodeID(4)}
+	restored, outdated, added := g.hosts[0], g.hosts[1:3], g.hosts[3:]
+	g.setVoters(all[:3])
+	g.run(5*time.Second, nil)
+	backup := slices.Clone(restored.synced)
+	g.setVoters(all)
+	g.run(g.now+5*time.Second, nil)
+	for _, h := range outdated {
+		g.crash(h)
+	}
+	g.run(g.now+5*time.Second, nil)
+	if err := g.propose(restored, proposalID(1), "p"); err != nil {
+		t.Fatal(err)
+	}
+	g.run(g.now+time.Second, nil)
+	for _, h := range append([]*host{restored}, added...) {
+		g.crash(h)
+	}
+	restored.synced = backup
+	for _, h := range g.hosts[:3] {
+		g.restart(h)
+	}
+	restored.machine.SetRestored(true)
+	restored.machine.SetPeers(all)
+	g.run(g.now+10*time.Second, nil)
+	for _, h := range added {
+		g.restart(h)
+	}
+	g.run(g.now+10*time.Second, nil)
+	if g.failure != nil || !slices.Contains(added, g.leader()) {
+		t.Errorf("%v leads: %v", g.leader(), g.failure)
+	}
+}

@@ -110,6 +110,10 @@ func Describe(payload []byte) string {
 		return fmt.Sprintf("hint leader=%s index=%d", shortOrNone(p.node), p.index)
 	case packetRead:
 		return fmt.Sprintf("read %d", p.number)
+	case packetAskVoters:
+		return "ask-voters"
+	case packetVoters:
+		return fmt.Sprintf("voters index=%d voters=%d", p.index, len(p.nodes))
 	case packetCommitted:
 		return fmt.Sprintf("committed %d index=%d/%d", p.from, p.index, p.term)
 	}
