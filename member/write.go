@@ -13,6 +13,9 @@ import (
 // MaxEntry is the size limit of an entry of [Member.Write], in bytes.
 const MaxEntry = 512 << 10
 
+// ErrEntryTooLarge means that an entry has more than [MaxEntry] bytes. The write has had no effect.
+var ErrEntryTooLarge = errors.New("member: the entry is too large")
+
 var (
 	errNoReplicas = errors.New("member: Write, Read and WaitInSync need Options.Replicas; without it, call Acquire")
 	errReplicated = fmt.Errorf("member: with Options.Replicas, call Write or Read instead of Acquire: %w", errors.ErrUnsupported)
@@ -113,7 +116,7 @@ func (m *Member) admit(ctx context.Context, key string, begin func(*Process) err
 // once, unless the host goes down first.
 func (p *Process) Write(key string, entry []byte, done func(result []byte, err error)) error {
 	if len(entry) > MaxEntry {
-		return fmt.Errorf("member: an entry of %d bytes exceeds the limit of %d", len(entry), MaxEntry)
+		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrEntryTooLarge, len(entry), MaxEntry)
 	}
 	r, slot := p.replicator, slotOf(key)
 	if err := p.admission(slot); err != nil {

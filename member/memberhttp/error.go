@@ -11,15 +11,18 @@ import (
 // Error replies to a request whose call of [member.Member.Write] or [member.Member.Read] has
 // failed. The caller must have written nothing to w, and must return next.
 //
-// The reply is 502 if the outcome is unknown, and otherwise 503. But if the key has got another
-// owner meanwhile, the [Handler] forwards the whole request there. So do not call Error after an
-// earlier Write of the same request has succeeded, unless that may be repeated.
+// The reply is 502 if the outcome is unknown, 413 if the entry is too large, and otherwise 503. But
+// if the key has got another owner meanwhile, the [Handler] forwards the whole request there. So do
+// not call Error after an earlier Write of the same request has succeeded, unless that may be
+// repeated.
 func Error(w http.ResponseWriter, r *http.Request, err error) {
 	x, inHandler := r.Context().Value(exchangeKey{}).(*exchange)
 	_, elsewhere := errors.AsType[*member.NotOwnerError](err)
 	switch {
 	case errors.Is(err, member.ErrUnknown):
 		http.Error(w, err.Error(), http.StatusBadGateway)
+	case errors.Is(err, member.ErrEntryTooLarge):
+		http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
 	case inHandler && (elsewhere || errors.Is(err, member.ErrNotRunning)):
 		x.refusal = err
 	default:

@@ -66,6 +66,7 @@ func TestRequestFollowsAHandoverThatOvertakesIt(t *testing.T) {
 func TestErrorTellsAnUnknownOutcomeFromARefusal(t *testing.T) {
 	for err, want := range map[error]int{
 		member.ErrUnknown:        http.StatusBadGateway,
+		member.ErrEntryTooLarge:  http.StatusRequestEntityTooLarge,
 		context.DeadlineExceeded: http.StatusServiceUnavailable,
 		&member.NotOwnerError{}:  http.StatusServiceUnavailable, // there is no Handler
 	} {
