@@ -52,7 +52,7 @@ func (h *Handler) forward(w http.ResponseWriter, r *http.Request, to *member.Own
 	if err != nil {
 		return err
 	}
-	if h.isShuttingDown(to.Info) {
+	if h.isShuttingDown(to) {
 		return describe(errStopped)
 	}
 	// The transport may send a request, lose the connection, and dial again.
@@ -69,7 +69,7 @@ func (h *Handler) forward(w http.ResponseWriter, r *http.Request, to *member.Own
 		},
 		ModifyResponse: func(reply *http.Response) error {
 			if reply.Header.Get(stoppedHeader) != "" {
-				h.stopped.Store(to.ID, newStop())
+				h.stopped.Store(to.ID, newStop(to))
 				return errStopped
 			}
 			removeRepeated(w.Header(), reply.Header)

@@ -14,20 +14,22 @@ const shutdownTime = 2500 * time.Millisecond
 
 // A stop records when this member learned that another has stopped.
 type stop struct {
-	at         time.Time
+	at time.Time
+	// epoch is that in which the stopped member was the owner.
+	epoch      uint64
 	disconnect sync.Once
 }
 
-func newStop() *stop { return &stop{at: time.Now()} }
+func newStop(owner *member.Owner) *stop { return &stop{at: time.Now(), epoch: owner.Epoch} }
 
 // isShuttingDown reports whether a member has just stopped, as its reply or the view shows.
 //
 // Such a member is about to shut its server down, which breaks the connections that are just being
 // opened or reused. A request on one of them would have an unknown outcome. No probe can ask whether
 // the member is back, because it would reach the service's own handlers.
-func (h *Handler) isShuttingDown(to member.Info) bool {
+func (h *Handler) isShuttingDown(to *member.Owner) bool {
 	if known, stopped := h.stopped.Load(to.ID); stopped {
-		if !h.finishShutdown(known.(*stop)) {
+		if !h.finishShutdown(known.(*stop), to) {
 			return true
 		}
 		h.stopped.CompareAndDelete(to.ID, known)
@@ -36,16 +38,19 @@ func (h *Handler) isShuttingDown(to member.Info) bool {
 		h.failed.Delete(to.ID)
 		return false
 	}
-	known, _ := h.failed.LoadOrStore(to.ID, newStop())
-	return !h.finishShutdown(known.(*stop))
+	known, _ := h.failed.LoadOrStore(to.ID, newStop(to))
+	return !h.finishShutdown(known.(*stop), to)
 }
 
 // finishShutdown reports whether a server has had the time to shut down, and then closes the idle
 // connections. [http.Server.Shutdown] leaves one open that has had no request yet, but drops a request
 // that arrives on it.
-func (h *Handler) finishShutdown(s *stop) (finished bool) {
+func (h *Handler) finishShutdown(s *stop, to *member.Owner) (finished bool) {
+	// With Replicas, a member can restart and become the primary again well within shutdownTime.
+	hasRestarted := to.Epoch > s.epoch && to.Health == member.Alive
 	// A member may serve although it seems to have failed, so the request needs time for an attempt.
-	if time.Since(s.at) < min(shutdownTime, h.timeout()/2) {
+	isOverdue := time.Since(s.at) >= min(shutdownTime, h.timeout()/2)
+	if !hasRestarted && !isOverdue {
 		return false
 	}
 	s.disconnect.Do((&http.Client{Transport: h.transport()}).CloseIdleConnections)
