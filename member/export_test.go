@@ -63,6 +63,9 @@ func WeightsBesideEarlierRelease(weights ...int) []int {
 	return weightsOf(members)
 }
 
+// PoseAsRelease060 makes a member that has not joined yet announce no weight, as that release does.
+func (p *Process) PoseAsRelease060() { p.settings.AnnounceTLSPort = 0 }
+
 // MovePhases are the phases of the source, those of the target, and the Drop after a move.
 var MovePhases = []string{"beginning", "offering", "draining", "copying", "committing", "preparing", "ready", "imported", "dropping"}
 

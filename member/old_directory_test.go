@@ -2,8 +2,10 @@ package member_test
 
 import (
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +16,41 @@ import (
 // The directories in testdata/a87aa0d9 are the disks of three stores of release 0.6.0, with Balance.
 // They were copied during a move of the key "a" from m2 to m1, which m1 had imported and m2 had not
 // committed.
+func storesOfRelease060(t *testing.T) *stores {
+	s := newStores(2, 0)
+	for _, name := range []string{"m1", "m2", "m3"} {
+		s.names = append(s.names, name)
+		copied := false
+		s.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
+			if !copied {
+				copyToDisk(t, h, filepath.Join("testdata", "a87aa0d9", name))
+				copied = true
+			}
+			return s.bootStore(h)
+		}), sim.HostOptions{RestartDelay: 300 * time.Millisecond})
+	}
+	return s
+}
+
 func TestDirectoriesOfRelease060OpenWhole(t *testing.T) {
+	expectDataOfRelease060(t, storesOfRelease060(t))
+}
+
+func TestMembersThatGetReplicasByMistakeKeepTheirData(t *testing.T) {
+	s := storesOfRelease060(t)
+	correct := s.options
+	var log strings.Builder
+	s.options.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	s.options.Replicas, s.options.Lease = 2, 0
+	s.Run(5 * time.Second)
+	if !strings.Contains(log.String(), "Replicas is 2 here, but 0 in cluster") {
+		t.Errorf("the log does not name the mistake:\n%s", &log)
+	}
+	s.options = correct
+	expectDataOfRelease060(t, s)
+}
+
+func expectDataOfRelease060(t *testing.T, s *stores) {
 	want := map[string]struct {
 		id    member.ID
 		slots int
@@ -23,14 +59,6 @@ func TestDirectoriesOfRelease060OpenWhole(t *testing.T) {
 		"m1": {"c8cb4bea0b76998e7576aa245caa31088865b519", 5461, "cgk"},
 		"m2": {"ac731c34d10b6a6c905a04abd1feb1d3749006e5", 5461, "adehil"},
 		"m3": {"ead1547b470934139e28a479edbf10963dd6c1d3", 5462, "bfj"},
-	}
-	s := newStores(2, 0)
-	for _, name := range []string{"m1", "m2", "m3"} {
-		s.names = append(s.names, name)
-		s.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
-			copyToDisk(t, h, filepath.Join("testdata", "a87aa0d9", name))
-			return s.bootStore(h)
-		}), sim.HostOptions{})
 	}
 	s.await(t, s.names...)
 	s.Run(s.Now() + 5*time.Second)

@@ -135,7 +135,7 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	}
 	o.Ignores = p.ignores
 	o.RefusesJoin = p.refusesJoin
-	o.Announce.TLSPort = encodeWeight(p.weight)
+	p.settings.AnnounceTLSPort = int64(encodeWeight(p.weight))
 	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
 	p.seeds = seeds{fixed: o.SeedPeers, named: named}
 	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {

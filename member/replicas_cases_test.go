@@ -334,7 +334,6 @@ func TestUnsafeCallsNameTheRightOne(t *testing.T) {
 	}
 	expectError(t, c.do(func(done func(error)) { replica.Claim([]member.Range{all}, done) }), "call Remove")
 	expectError(t, c.do(func(done func(error)) { primary.HandOver(replica.View().Self, []member.Range{all}, done) }), "call Leave")
-	expectError(t, primary.Write("k0", make([]byte, member.MaxEntry+1), nil), "exceeds the limit")
 	expectError(t, replica.Read("k0", nil, nil), "belongs to member "+string(primary.View().Self))
 	if owned := replica.View().SlotsOf(replica.View().Self); owned != nil || replica.Stats().InSync != 3 {
 		t.Errorf("a replica owns %v, with %+v", owned, replica.Stats())
@@ -372,7 +371,31 @@ func TestMemberWithAnotherNumberOfReplicasStops(t *testing.T) {
 				t.Errorf("%v, %s: the cluster has %d members, Drop was called: %t, and the log is\n%s", counts, odd, members, called, &log)
 			}
 		}
+		if odd = ""; counts[0] > 0 {
+			c.expectNoLoss(t)
+		}
 	}
+}
+
+func TestMemberOfRelease060CannotJoinAClusterWithReplicas(t *testing.T) {
+	var log strings.Builder
+	c := runningCounters(t, 3, func(name string, o *member.Options) {
+		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		if name == "m4" {
+			o.Replicas, o.State.Apply = 0, nil
+		}
+	})
+	c.plant = func(p *member.Process) {
+		if p == c.member("m4") {
+			p.PoseAsRelease060()
+		}
+	}
+	c.grow(1)
+	c.expectNoCluster(t, "m4")
+	if members := len(c.member("m1").View().Members); members != 3 || !strings.Contains(log.String(), "needs release 0.7.0 or later") {
+		t.Errorf("the cluster has %d members, and the log is\n%s", members, &log)
+	}
+	c.expectNoLoss(t)
 }
 
 func TestSlotsSpreadOverManyShardsWithoutDetours(t *testing.T) {

@@ -98,6 +98,9 @@ func (s *stores) bootStore(h *sim.Host) sim.Process {
 	if s.syncsOnce && !s.omitsSync {
 		options.State.Sync = st.sync
 	}
+	if options.Replicas > 0 { // only by mistake, so there are no entries
+		options.State.Apply = func(int, []byte) []byte { return nil }
+	}
 	p, err := member.Boot(h, options)
 	if err := errors.Join(err, h.Disk().Sync()); err != nil { // an earlier boot may have renamed a file
 		h.Crash(err.Error())
