@@ -14,7 +14,7 @@ import (
 type contender struct {
 	nodes []*server.Server // the primary first
 	shard *server.Shard    // nil without a replica, and for the floor
-	wait  bool             // each write is followed by WAIT 1
+	wait  bool             // each pipeline of writes is followed by WAIT
 }
 
 func (b *bench) startContenders(ctx context.Context, setup server.Setup) ([]contender, error) {
@@ -75,9 +75,6 @@ func (c contender) run(ctx context.Context, l load.Load) (load.Sample, error) {
 	after, err := c.processorTime()
 	if err != nil {
 		return load.Sample{}, err
-	}
-	if c.wait { // the client counts SET and WAIT as two requests
-		sample.Rate, sample.Requests = sample.Rate/2, sample.Requests/2
 	}
 	sample.Processor = (after - before) / time.Duration(max(sample.Requests, 1))
 	return sample, nil

@@ -9,10 +9,11 @@ import (
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// The two halves of the headline suite, which --rows accepts like the name of a row.
+// The parts of the headline suite, which --rows accepts like the name of a row.
 const (
 	plainRows      = "plain"
 	productionRows = "production"
+	zonesRows      = "zones"
 )
 
 // small returns a row of the headline suite with values of the usual size.
@@ -89,10 +90,19 @@ func (o *options) production() []workload {
 		withSetup("everything on", everything, o.small("everything", "set", 1), o.small("everything-p16", "set", 16)))
 }
 
+// zones returns the workloads with the replica in another zone.
+func (o *options) zones() []workload {
+	many := o.small("zones-500", "set", 1)
+	many.title += ", 500 clients"
+	many.connections = 500
+	return withSetup("distant replica", server.Setup{Replica: true, Distant: true},
+		oneClient(o.small("zones-one", "set", 1)), o.small("zones-50", "set", 1), many, o.small("zones-p16", "set", 16))
+}
+
 // headlineNames returns what --rows accepts.
 func headlineNames() []string {
-	o, names := new(options), []string{plainRows, productionRows}
-	for _, w := range slices.Concat(o.plain(), o.production()) {
+	o, names := new(options), []string{plainRows, productionRows, zonesRows}
+	for _, w := range slices.Concat(o.plain(), o.production(), o.zones()) {
 		names = append(names, w.name)
 	}
 	return names
@@ -100,11 +110,11 @@ func headlineNames() []string {
 
 // chosenHeadline returns the headline's workloads that --rows names, or all if it names none.
 func (o *options) chosenHeadline() []workload {
-	chosen := func(half string, workloads []workload) []workload {
-		if o.rows == nil || slices.Contains(o.rows, half) {
+	chosen := func(part string, workloads []workload) []workload {
+		if o.rows == nil || slices.Contains(o.rows, part) {
 			return workloads
 		}
 		return slices.DeleteFunc(workloads, func(w workload) bool { return !slices.Contains(o.rows, w.name) })
 	}
-	return slices.Concat(chosen(plainRows, o.plain()), chosen(productionRows, o.production()))
+	return slices.Concat(chosen(plainRows, o.plain()), chosen(productionRows, o.production()), chosen(zonesRows, o.zones()))
 }

@@ -32,6 +32,12 @@ func TestEmbernode(t *testing.T) {
 			t.Errorf("the rates are %+v", measured)
 		}
 	})
+	t.Run("zones", func(t *testing.T) {
+		r := runSuites(t, binary, "headline", "0.1", "--servers", "ember", "--client", "generator", "--rows", "zones-one")
+		if perSecond := r.Rows[0].Values[0].Median; perSecond <= 0 || perSecond > 500 || r.Rows[0].Limit.Median > 500 {
+			t.Errorf("%v writes a second and a limit of %v, although each must cross a link of 2 ms", perSecond, r.Rows[0].Limit)
+		}
+	})
 	t.Run("soak", func(t *testing.T) {
 		checkSoak(t, runSuites(t, binary, "soak", "0.3", "--servers", "ember", "--rate", "500"))
 	})

@@ -61,10 +61,14 @@ func (r result) writeRows(text *strings.Builder) {
 		}
 		last := row.Values[len(row.Values)-1]
 		fmt.Fprintf(text, "| %s | %s | %s | %s |\n", row.Test, row.Figure, strings.Join(cells, " | "), ratioCell(last, row.bestOfOthers()))
-		if row.Floor != nil {
-			fmt.Fprintf(text, "| the same, against the floor of %s | %s |%s %s | %s |\n",
-				row.Floor, row.Figure, strings.Repeat(" "+none+" |", len(names)-1), last, ratioCell(last, row.Floor))
+		against := func(name string, bound *value) {
+			if bound != nil {
+				fmt.Fprintf(text, "| the same, against the %s of %s | %s |%s %s | %s |\n",
+					name, bound, row.Figure, strings.Repeat(" "+none+" |", len(names)-1), last, ratioCell(last, bound))
+			}
 		}
+		against("floor", row.Floor)
+		against("round trip's limit", row.Limit)
 	}
 }
 

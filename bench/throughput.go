@@ -5,14 +5,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/bench/load"
 	"github.com/ember-cluster/ember/bench/server"
 )
-
-// testWait is the one-client load in which the peers wait for their replica, as Ember always does.
-const testWait = "the same, peers with `WAIT 1`"
 
 // selection returns a suite that measures some workloads.
 func selection(workloads func(*options) []workload) func(*bench, context.Context) ([]row, error) {
@@ -36,11 +34,7 @@ func (b *bench) throughput(ctx context.Context, workloads []workload) ([]row, er
 			}
 		}
 		fmt.Fprintln(b.log, r.title)
-		compare := b.compare
-		if w.connections == 1 && w.setup.Replica {
-			compare = b.compareOneClient
-		}
-		more, err := compare(ctx, r, contenders)
+		more, err := b.compare(ctx, r, contenders)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", r.title, err)
 		}
@@ -95,7 +89,7 @@ func (b *bench) newRun(ctx context.Context, w workload) (r workloadRun, err erro
 }
 
 // load returns a load of the given number of requests. The generator runs for the duration instead.
-// If wait is set, each request is followed by WAIT 1.
+// If wait is set, each pipeline ends with waitCommand.
 func (r workloadRun) load(requests int, duration time.Duration, wait bool) load.Load {
 	if r.client.program == generatorName {
 		return load.Generator{
@@ -111,47 +105,53 @@ func (r workloadRun) load(requests int, duration time.Duration, wait bool) load.
 		benchmark.Total, benchmark.Requests = 0, r.requests
 	}
 	if wait {
-		benchmark.Command = slices.Concat(r.words, []string{";", "WAIT", "1", "0"})
-		benchmark.Total *= 2
-		benchmark.Requests *= 2
+		benchmark.Then = r.waitCommand()
+		benchmark.Command = r.words
 	}
 	return benchmark
 }
 
-// compare returns the rows of one load.
-func (b *bench) compare(ctx context.Context, r workloadRun, contenders []contender) ([]row, error) {
-	samples, err := b.sample(ctx, r, contenders, nil)
-	if err != nil {
-		return nil, err
+// waitCommand returns the command with which a peer's client gets what Ember's reply promises.
+func (r workloadRun) waitCommand() []string {
+	if r.setup.FsyncAlways {
+		return []string{"WAITAOF", "1", "1", "0"}
 	}
-	return sampleRows(r.title, samples), nil
+	return []string{"WAIT", "1", "0"}
 }
 
-// compareOneClient is like compare, but also measures the floor, and the peers with WAIT 1.
-func (b *bench) compareOneClient(ctx context.Context, r workloadRun, contenders []contender) ([]row, error) {
-	primary, replica, err := b.fleet.StartFloor(ctx)
-	if err != nil {
-		return nil, err
-	}
-	extras := []contender{{nodes: []*server.Server{primary, replica}}}
-	defer stopContenders(extras[:1])
-	for _, c := range contenders {
-		if c.nodes[0].Kind != server.Ember && r.client.sequences {
-			c.wait = true
-			extras = append(extras, c)
+// compare returns the rows of one load. A write with a replica has a second set, in which the peers
+// wait for their replica as Ember always does.
+func (b *bench) compare(ctx context.Context, r workloadRun, contenders []contender) ([]row, error) {
+	extras := b.waitingPeers(r, contenders)
+	hasFloor := r.connections == 1 && r.setup.Replica && !r.setup.Distant
+	if hasFloor {
+		primary, replica, err := b.fleet.StartFloor(ctx)
+		if err != nil {
+			return nil, err
 		}
+		floor := contender{nodes: []*server.Server{primary, replica}}
+		defer server.StopAll(floor.nodes)
+		extras = append(extras, floor)
 	}
 	samples, err := b.sample(ctx, r, contenders, extras)
 	if err != nil {
 		return nil, err
 	}
-	plain, floor, waiting := samples[:len(contenders)], samples[len(contenders)], samples[len(contenders)+1:]
+	plain, waiting := samples[:len(contenders)], samples[len(contenders):]
 	rows := sampleRows(r.title, plain)
-	for i, figure := range sampleRows("", [][]load.Sample{floor}) {
-		rows[i].Floor = figure.Values[0]
+	if hasFloor {
+		for i, figure := range sampleRows("", waiting[len(waiting)-1:]) {
+			rows[i].Floor = figure.Values[0]
+		}
+		waiting = waiting[:len(waiting)-1]
 	}
-	if !r.client.sequences {
-		fmt.Fprintln(b.log, "skipping the row with WAIT 1, which needs valkey-benchmark 9 or later")
+	if r.setup.Distant {
+		roundTrip, err := contenders[0].nodes[0].RoundTrip(ctx)
+		if err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(b.log, "round trip: %v\n", roundTrip)
+		rows[0].Limit = summarize([]float64{float64(r.connections*r.pipeline) / roundTrip.Seconds()})
 	}
 	if len(waiting) == 0 {
 		return rows, nil
@@ -161,7 +161,26 @@ func (b *bench) compareOneClient(ctx context.Context, r workloadRun, contenders 
 			plain[i], waiting = waiting[0], waiting[1:]
 		}
 	}
-	return append(rows, sampleRows(testWait, plain)...), nil
+	return append(rows, sampleRows("the same, peers with `"+strings.Join(r.waitCommand(), " ")+"`", plain)...), nil
+}
+
+// waitingPeers returns the contenders other than Ember with wait set, if the load writes to a shard
+// with a replica.
+func (b *bench) waitingPeers(r workloadRun, contenders []contender) (peers []contender) {
+	if !r.setup.Replica || r.words[0] != "SET" {
+		return nil
+	}
+	if !r.client.sequences {
+		fmt.Fprintln(b.log, "skipping the row with WAIT, which needs valkey-benchmark 9 or later")
+		return nil
+	}
+	for _, c := range contenders {
+		if c.nodes[0].Kind != server.Ember {
+			c.wait = true
+			peers = append(peers, c)
+		}
+	}
+	return peers
 }
 
 // sample fills the contenders, and then runs the load on them and on the extras in turn. The result

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,6 +34,9 @@ type Benchmark struct {
 	Program string
 	// Reconnect opens a new connection for each request.
 	Reconnect bool
+	// Then is a command that ends each pipeline, such as WAIT, and does not count as a request. It
+	// needs valkey-benchmark 9, and a Command with its arguments.
+	Then []string
 }
 
 // count returns the number of requests in a run. Pipelined runs have more, because they are faster.
@@ -42,10 +46,16 @@ func (b Benchmark) count() int {
 }
 
 func (b Benchmark) arguments(port int) []string {
+	count, pipeline, command := b.count(), b.Pipeline, b.Command
+	if b.Then != nil {
+		// The program counts commands, and sends one sequence at a time.
+		count, pipeline = count+count/b.Pipeline, 1
+		command = slices.Concat([]string{"--", strconv.Itoa(b.Pipeline)}, command, []string{";"}, b.Then)
+	}
 	arguments := []string{
-		"-h", "127.0.0.1", "-p", strconv.Itoa(port), "-n", strconv.Itoa(b.count()),
+		"-h", "127.0.0.1", "-p", strconv.Itoa(port), "-n", strconv.Itoa(count),
 		"-r", strconv.Itoa(b.Keys), "-d", strconv.Itoa(b.ValueSize), "-c", strconv.Itoa(b.Connections),
-		"-P", strconv.Itoa(b.Pipeline), "--csv",
+		"-P", strconv.Itoa(pipeline), "--csv",
 	}
 	if b.Threads > 0 {
 		arguments = append(arguments, "--threads", strconv.Itoa(b.Threads))
@@ -53,10 +63,10 @@ func (b Benchmark) arguments(port int) []string {
 	if b.Reconnect {
 		arguments = append(arguments, "-k", "0")
 	}
-	if len(b.Command) == 1 {
+	if len(command) == 1 {
 		arguments = append(arguments, "-t")
 	}
-	return append(arguments, b.Command...)
+	return append(arguments, command...)
 }
 
 // access returns the arguments for a server's TLS and password.
@@ -83,6 +93,9 @@ func (b Benchmark) Run(ctx context.Context, s *server.Server) (Sample, error) {
 				stderr.String())
 		}
 		result, err := parseCSV(string(output))
+		if b.Then != nil {
+			result.Rate *= float64(b.Pipeline) / float64(b.Pipeline+1)
+		}
 		return result, b.count(), err
 	})
 }

@@ -50,3 +50,28 @@ func (p process) runnable() bool {
 	}
 	return false
 }
+
+// alarm sleeps for short times. Go's timers round them up to a millisecond.
+type alarm struct {
+	descriptor int
+	file       *os.File
+}
+
+func newAlarm() (alarm, error) {
+	descriptor, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
+	return alarm{descriptor, os.NewFile(uintptr(descriptor), "timer")}, err
+}
+
+func (a alarm) sleep(d time.Duration) error {
+	if d <= 0 {
+		return nil
+	}
+	if err := unix.TimerfdSettime(a.descriptor, 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(d))}, nil); err != nil {
+		return err
+	}
+	var expirations [8]byte
+	_, err := a.file.Read(expirations[:])
+	return err
+}
+
+func (a alarm) close() { _ = a.file.Close() } // it holds no data

@@ -13,3 +13,10 @@ func (s *Server) Clock() (time.Duration, error) { return 0, errors.ErrUnsupporte
 
 // IdleClock needs Linux.
 func (s *Server) IdleClock(context.Context) (time.Duration, error) { return s.Clock() }
+
+// alarm needs Linux.
+type alarm struct{}
+
+func newAlarm() (alarm, error)          { return alarm{}, errors.ErrUnsupported }
+func (alarm) sleep(time.Duration) error { return errors.ErrUnsupported }
+func (alarm) close()                    {}

@@ -58,6 +58,7 @@ type Fleet struct {
 	log       io.Writer
 	servers   []*Server
 	releases  []func() // of the reserved ports
+	link      link
 }
 
 // NewFleet returns a fleet whose servers work under directory. Ember servers run the binary ember
@@ -140,6 +141,7 @@ func (f *Fleet) StartAll(ctx context.Context, kinds []string, filling Filling, s
 // Stop stops every server that the fleet started.
 func (f *Fleet) Stop() {
 	StopAll(f.servers)
+	f.link.close()
 	for _, release := range f.releases {
 		release()
 	}

@@ -24,6 +24,7 @@ type Server struct {
 	TLSPort  int    // 0 if clients have no TLS
 	Password string // of the default user, if it has one
 
+	host     string // at which other servers reach it
 	process  process
 	profiles int // the pprof port, or 0
 	command  *exec.Cmd
@@ -39,8 +40,14 @@ func (f *Fleet) start(kind, binary string, arguments []string, directory string)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Kind: kind, Port: port, output: &bytes.Buffer{}, ended: make(chan struct{})}
-	own := []string{"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", directory}
+	s := &Server{Kind: kind, Port: port, host: nearHost, output: &bytes.Buffer{}, ended: make(chan struct{})}
+	own := []string{"--port", strconv.Itoa(port), "--bind", nearHost, "--dir", directory}
+	if slices.Contains(arguments, farHost) {
+		s.host = farHost
+		if err := f.link.attach(port); err != nil {
+			return nil, err
+		}
+	}
 	if kind == Ember {
 		if s.profiles, err = f.freePort(); err != nil {
 			return nil, err
@@ -113,7 +120,7 @@ func (s *Server) Call(ctx context.Context, arguments ...string) (string, error) 
 }
 
 // address returns the loopback address for a port.
-func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+func address(port int) string { return net.JoinHostPort(nearHost, strconv.Itoa(port)) }
 
 // freePort returns a free port whose bus port is free too. It stays reserved until the fleet stops.
 func (f *Fleet) freePort() (int, error) {

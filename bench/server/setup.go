@@ -17,12 +17,14 @@ type Setup struct {
 	TLS bool
 	// Password protects the default user.
 	Password bool
-	// Replica adds a replica, and turns on the log of both nodes. The other two fields need it.
+	// Replica adds a replica, and turns on the log of both nodes. The other fields need it.
 	Replica bool
 	// FsyncAlways replaces appendfsync everysec.
 	FsyncAlways bool
 	// NodeTLS turns on TLS between the nodes. It needs TLS.
 	NodeTLS bool
+	// Distant puts a round trip of 2 ms between the nodes. The clients stay beside the primary.
+	Distant bool
 }
 
 // StartSetup starts an empty primary. The shard has no replica unless the setup asks for one.
@@ -44,6 +46,9 @@ func (f *Fleet) StartSetup(ctx context.Context, kind string, setup Setup) (*Shar
 	}
 	if setup.FsyncAlways {
 		settings = append(settings, "--appendfsync", "always")
+	}
+	if setup.Distant {
+		settings = append(settings, "--cluster-announce-ip", farHost)
 	}
 	if setup.Replica {
 		return f.startLoggedShard(ctx, kind, settings)

@@ -105,7 +105,7 @@ func (s *Shard) join(ctx context.Context, slot int) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.call("CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(s.Primary.Port)); err != nil {
+	if _, err := c.call("CLUSTER", "MEET", s.Primary.host, strconv.Itoa(s.Primary.Port)); err != nil {
 		return nil, err
 	}
 	return joiner, joiner.await(ctx, "joined the cluster", startLimit, func() bool {
