@@ -83,7 +83,7 @@ var consulted = []struct{ name, syntax, help string }{
 	{"masterauth", "PASSWORD", "A password that the node proves to the nodes that it joins. It gives no access to this one."},
 	{"replicaof", "HOST PORT", "Makes a new node a replica of that Ember node, in standalone mode. It takes over only when told."},
 	{"slaveof", "HOST PORT", "The former name of replicaof."},
-	{"cluster-config-file", "FILE", "File of a Redis Cluster from which a new node under Redis's name takes over. It is never written."},
+	{"cluster-config-file", "FILE", "File of a Redis Cluster that a new node under Redis's name adopts. It is never written."},
 	{"appenddirname", "NAME", "Directory in which a new node looks for an AOF of Redis to import."},
 	{"appendfilename", "NAME", "Name of that AOF."},
 	{"aof-load-truncated", "yes|no", "Whether an AOF that ends inside a command is imported up to there."},

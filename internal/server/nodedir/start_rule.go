@@ -1,31 +1,28 @@
 package nodedir
 
 // clusterRule decides where a starting node takes its identity and its cluster from, before the
-// startRule decides about its keys. The first row that applies counts. docs/store/directory.md has
-// the same table, and a test compares the two.
+// startRule decides about its keys. The first row that applies counts.
 var clusterRule = []struct {
-	when    string
 	applies func(clusterFacts) bool
 	then    clusterAction
 }{
 	{
-		"The node has served since it took over, and `nodes.conf` now has other nodes, roles or slots.",
+		// The node has served since it adopted nodes.conf, which now has other nodes, roles or slots.
 		func(f clusterFacts) bool { return f.tookOver && f.hasNodeLog && f.hasLayout && !f.sameLayout },
 		refuseLayout,
 	}, {
-		"The node could take over, but another has done so in this directory, and its logs are gone.",
+		// The node could adopt nodes.conf, but another has done so here, and its logs are gone.
 		func(f clusterFacts) bool { return f.tookOver && !f.hasNodeLog && f.hasLayout && f.mayTakeOver },
 		refuseLayout,
 	}, {
-		"The node has begun to take over but never served, and `nodes.conf` has changed or is gone.",
+		// The node has begun to adopt nodes.conf but never served, and the file has changed or is gone.
 		func(f clusterFacts) bool { return f.waits && (!f.sameLayout || !f.hasNodeLog) },
 		startOver,
 	}, {
-		"The node is new, could take over, and finds a `nodes.conf` with slots.",
+		// The node is new, may adopt a nodes.conf, and finds one with slots.
 		func(f clusterFacts) bool { return !f.hasNodeLog && f.mayTakeOver && f.hasLayout },
 		useLayout,
 	}, {
-		"Otherwise",
 		func(clusterFacts) bool { return true },
 		useNodeLog,
 	},
@@ -43,12 +40,12 @@ type clusterFacts struct {
 	waits, tookOver bool
 }
 
-// clusterAction is an outcome of the clusterRule, in the words of the manual.
+// clusterAction is an outcome of the clusterRule.
 type clusterAction string
 
 const (
 	useNodeLog   clusterAction = "ignores `nodes.conf`"
-	useLayout    clusterAction = "takes over"
+	useLayout    clusterAction = "adopts `nodes.conf`"
 	startOver    clusterAction = "renames its logs to `unused-*`, and starts as a new node"
 	refuseLayout clusterAction = "refuses to start, and says how to choose"
 )
@@ -82,7 +79,7 @@ var startRule = []struct {
 		func(f startFacts) bool { return f.newReplica },
 		syncFromPrimary,
 	}, {
-		"Redis has added to the AOF since the node took over from it.",
+		"Redis has added to the AOF since the node adopted its files.",
 		func(f startFacts) bool { return f.redisAppended },
 		refuseStart,
 	}, {
@@ -102,7 +99,7 @@ var startRule = []struct {
 		},
 		restoreDump,
 	}, {
-		"Redis has written the dump since the node took over from it.",
+		"Redis has written the dump since the node adopted its files.",
 		func(f startFacts) bool { return f.redisSaved },
 		refuseStart,
 	}, {

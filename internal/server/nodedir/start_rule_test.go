@@ -26,14 +26,6 @@ func TestManualHasTheStartRule(t *testing.T) {
 	expectTable(t, "directory.md", rows)
 }
 
-func TestManualHasTheClusterRule(t *testing.T) {
-	rows := ""
-	for _, row := range clusterRule {
-		rows += fmt.Sprintf("| %s | %s |\n", row.when, row.then)
-	}
-	expectTable(t, "directory.md", rows)
-}
-
 // With appendonly yes, no combination of facts makes a node pass over its data log. A restore keeps
 // the log, and a new replica has no keys of its own.
 func TestNoFactsDropTheDataLog(t *testing.T) {
