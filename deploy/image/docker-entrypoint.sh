@@ -1,6 +1,16 @@
 #!/bin/sh
 # Runs the arguments if they begin with a program or a script. Any others are for the server: flags,
-# a configuration file or a subcommand. docs/store/deployment.md compares this with Redis's image.
+# a configuration file or a subcommand. The words of VALKEY_EXTRA_FLAGS are appended to any command
+# but the client and the tools, so a script must pass its arguments on to the server.
+#
+# Like the official entry points, ember:drop-in changes a umask of 022 to 077, stays root with
+# SKIP_DROP_PRIVS, and changes no owner with SKIP_FIX_PERMS. It differs from them in these ways:
+#
+# - A server that a script or `sh -c` starts stays root only if its user could not open the directory,
+#   the socket, the log file or a TLS file. It logs that path.
+# - Without the capability to change the user, it refuses to start, and names the user to set.
+# - It reads the configuration file as root, and changes no file's mode.
+# - It loads no modules, and warns of those in /usr/local/lib/redis/modules.
 
 # is_program does not trust the mode alone, because some hosts mount every file as executable.
 is_program() {
