@@ -17,7 +17,7 @@ import (
 
 var pages = []string{
 	"README.md", "docs/store/connecting.md", "docs/library/embedding.md", "docs/library/embertest.md", "docs/library/member.md",
-	"docs/library/member-kubernetes.md", "docs/library/member-replicas.md",
+	"docs/library/member-replicas.md",
 	"docs/simulator/your-program.md", "docs/simulator/workloads.md", "docs/simulator/postgres-tutorial.md",
 }
 
