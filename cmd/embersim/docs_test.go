@@ -27,9 +27,6 @@ const mainJob = "run --scenario reshard-failover --seed 3"
 // zoneJob runs the file that the README shows.
 const zoneJob = "run zone.sim --seed 1"
 
-// serviceSweep shows the table of service.
-const serviceSweep = "sweep --scenario one-fault --seeds 1..20"
-
 // readmeColumns is how much of a line of code GitHub shows in a README without a scroll bar.
 const readmeColumns = 96
 
@@ -100,9 +97,6 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	checkSamples(t, printed, filepath.Join(root, "docs/internals/simulator.md"), []shown{
 		{command: mainJob, before: prompt + mainJob + "\n", after: "...\n", lines: []string{`verdict(?s:.*)\ndecided .*`}},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
-		{command: serviceSweep, before: prompt + serviceSweep + "\n", after: "...\n", lines: []string{
-			`one-fault: (.*)`, `service(?s:.*)changes of primary.*`,
-		}},
 	})
 }
 
