@@ -95,7 +95,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	// The README credits porcupine, so it must have decided most operations without help.
 	findLine(t, printed.of(t, mainJob), `decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`)
 	checkSamples(t, printed, filepath.Join(root, "docs/internals/simulator.md"), []shown{
-		{command: mainJob, before: prompt + mainJob + "\n", after: "...\n", lines: []string{`verdict(?s:.*)\ndecided .*`}},
+		{command: mainJob, before: prompt + mainJob + "\n", after: "...\n", lines: []string{`verdict(?s:.*)\ndecided [^(]*\((.*)\)`}},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
 	})
 }
