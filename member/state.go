@@ -23,6 +23,8 @@ import (
 // changes when they return. A crash may interrupt them anywhere, because the member drops a slot
 // before it tries again.
 //
+// A move streams the state, and holds about 1 MiB of it at each end, however large the slot is.
+//
 // With Replicas, the state must be in memory and change only through these functions. They and the
 // function of [Member.Read] then need no locks if the slots share nothing: only Export may run beside a read of
 // the same slot. The member holds a slot's whole export in memory while it copies the slot to a replica.

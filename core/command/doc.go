@@ -25,6 +25,53 @@
 // example to key_examples_test.go. If it can do more work than its arguments and reply show, charge
 // for that work (work.go). If it needs more of the node, extend the interface in node.go.
 //
+// # Minor differences from Redis
+//
+// docs/store/compatibility.md has the others.
+//
+//   - After COPY of a collection or a long string, the two keys share their memory until one of
+//     them changes. Both count in full towards used_memory.
+//   - OBJECT ENCODING of a list depends only on its current length.
+//   - HyperLogLogs and geo indexes have Redis's representation, but a distance that STOREDIST
+//     stores may differ in the last bit.
+//   - XINFO STREAM shows the fields of XNACK and XADD IDMP only once they are used, because older
+//     clients fail on unknown fields. entries-read and lag are those of Redis 8.
+//   - A stream frees its expired idempotency IDs only when it gets another XADD IDMP. XIDMPRECORD
+//     refuses to record a second ID of the same producer for one entry.
+//   - XREADGROUP CLAIM occasionally examines all pending entries of its group.
+//   - A new entry wakes only as many of a group's blocked readers as it can serve, unless they use
+//     CLAIM. For the others, idle in XINFO CONSUMERS keeps counting from when they blocked.
+//   - COMMANDLOG omits the size of replies that are built in several parts, such as that of KEYS.
+//     HOTKEYS omits the process's CPU times, and SAMPLE n takes every nth command.
+//   - CLUSTER SLOT-STATS counts a script for the slot of its declared keys, and the replies inside
+//     a transaction once. network-bytes-out omits replication and published messages. mem can be
+//     turned on at any time.
+//   - rdb_changes_since_last_save counts each changed value, so LMOVE counts twice.
+//   - When a hash's last field expires, hexpired always precedes del.
+//   - A replica judges by its own clock whether a deletion is an expiry, so one whose clock is
+//     behind publishes del for expired, and hdel for hexpired.
+//   - In a transaction, FLUSHALL and commands on the migrated keys are refused after a MIGRATE. In
+//     standalone mode, so is a COPY or MOVE of a key with the same name in any database.
+//   - A transaction with CLUSTER DELSLOTS and then CLUSTER ADDSLOTS of another node's slot migrates
+//     that slot with its keys.
+//   - Numbers of 16 or 17 digits that a script passes to a command may have other last digits than
+//     in Redis, but the same value. Trigonometric and hyperbolic functions may differ in the 17th
+//     digit.
+//   - string.dump returns Lua's header followed by Ember's own bytecode. As in Redis, no script can
+//     load it.
+//   - The #!lua line may have an empty flag, as in "flags=no-writes,", which Redis refuses.
+//   - On a node whose writes wait for neither a replica nor an fsync, the keyspace notifications of
+//     a long script may arrive while it still runs.
+//   - A script waits while MIGRATE sends another server a key that it could change, which in
+//     standalone mode is any key.
+//   - Under Redis's name, a replica answers MOVED to a script that fails because it writes, so that
+//     a client with READONLY connections finds the new primary after a failover.
+//   - ACL LOAD also closes the clients of a user that the file turns off, except for default and
+//     for shared users.
+//   - A client that has not authenticated is closed once it has 64 KiB of unread replies.
+//   - CLUSTER SHARED DROP cannot be part of a transaction. A client of the primary port that
+//     creates a user and logs in as that user in one transaction is disconnected after the reply.
+//
 // Sources: the Redis command reference and, where that is silent, the behaviour of Redis 7.0.15 and
 // 7.2.
 package command

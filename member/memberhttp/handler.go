@@ -25,6 +25,12 @@ import (
 // admitted it in time. It replies with 502 if the connection to the owner broke, so that the outcome
 // is unknown. The body of either names the cause.
 //
+// The Handler keeps up to 1 MiB of a body to send it again. A larger request gets 503 if it reaches
+// an owner that has stopped. A wait counts toward the server's WriteTimeout, but not its
+// ReadTimeout. For a body that is chunked or over 1 MiB, a middleware's ResponseWriter needs an
+// Unwrap method for that. If a middleware sets a header on both members, the client gets the
+// owner's value, but both values of Set-Cookie and Vary.
+//
 // With [member.Options.Replicas], the owner is the primary, and the Handler holds no slot. Next calls Write
 // or Read with the request's context, which ends after Timeout, and passes their errors to [Error].
 //

@@ -45,6 +45,11 @@ type Host struct {
 	//
 	// Otherwise Main runs in the process of the test. That is faster, but all such hosts and their
 	// boots share package variables, which survive a crash.
+	//
+	// Each such boot has its own os.Args, flags of basic types, default loggers,
+	// http.DefaultTransport, http.DefaultServeMux and part of each sync.Pool. The race detector
+	// reports hosts that share a variable without a lock, unless Main sets it before it first
+	// blocks. The clock stands still between events, except during a large write.
 	Isolated bool
 
 	// InMemory marks a host that keeps its data in memory, such as a stand-in for a message broker.

@@ -49,6 +49,10 @@
 // bug. If that run fails too, the failure is not due to the bug, so the command reports the seed
 // and goes on to the next.
 //
+// If another check than the named one fails first, the report names both, and the bug still counts
+// as caught. The core's assertions would often be first, so they are off for a bug that names a
+// check other than assert.Fail.
+//
 // With --shrink it also minimizes the failing run. The goal is at most ten faults and twenty
 // operations within two minutes.
 //

@@ -18,6 +18,23 @@
 //	trials.go       one episode in a quiet cluster
 //	drills.go       drills, which wait for the cluster between their steps; also lifetime.go
 //	hard_cases*.go  episodes and drills that lead to one rare situation
+//
+// # Blind spots
+//
+//   - No run has a BUSY reply or recover --damaged. Only the scenarios sessions and refusals log in
+//     as a user, and only in lifetime do nodes share a machine.
+//   - Only sick-machine and one-fault send datagrams through tunnels, as tls-cluster does. Package
+//     netsim lists how the simulated network differs from the real one.
+//   - No node has a wrong cluster secret or certificate, and no fault strikes while a node with a
+//     wrong password tries to join.
+//   - An operator restores a plain copy of a voter's directory, or the backup of a second voter,
+//     only while all voters have the same raft log.
+//   - Only the scenario recovered runs embernode recover from an outdated configuration.
+//   - A node with --cluster-init that has lost its disk never gets as far as founding a second
+//     cluster.
+//   - The check replica lag judges only in-sync replicas under synchronous replication, and only in
+//     the epoch of the write. The other reads do not count among its excused cases.
+//   - MIGRATE to an outside server moves only a key that no client uses.
 package scenarios
 
 import (

@@ -10,6 +10,24 @@
 // A test has parts, each with its own seeds and verdict: the whole test, and each subtest that has
 // more than one order or does not pass.
 //
+// A subtest runs alone, or after the earlier subtests if it needs them. It runs only as part of its
+// whole test if it needs later subtests too, has a random name, or is one of more than 1,000. If a
+// subtest fails alone, the command tries that failure again with its siblings. If a subtest cannot
+// be simulated, a leak that every seed shows in its test is only a note, because that subtest may
+// be the one that stops the goroutine.
+//
+// Under -plain=all, the seeds and the plain run of the package may disagree. The command then also
+// runs the test alone on the real machine:
+//
+//	seeds              package  alone   verdict
+//	pass               fails    passes  failed: another test may break it
+//	pass               fails    fails   failed
+//	all fail           passes   fails   run plain: it needs an earlier test
+//	all fail           passes   passes  failed as flaky if one of 50 seeds passes, or else run plain
+//	fail in many ways  passes   passes  failed: the order matters
+//
+// The files are:
+//
 //	flags.go      the command line
 //	controls.go   the flags that are variables too
 //	yield.go      leaves such a flag to tests that define it

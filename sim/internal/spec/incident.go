@@ -23,8 +23,7 @@ type Incident struct {
 	ElectionRounds int
 }
 
-// Limit returns the longest outage that the shard may have. The manual explains each term under
-// "One fault".
+// Limit returns the longest outage that the shard may have.
 func (i *Incident) Limit() time.Duration {
 	beat := i.Lease / 5
 	// A timeout runs from the last message, and is noticed at a beat.

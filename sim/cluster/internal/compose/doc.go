@@ -16,4 +16,7 @@
 // The operations have keys of their own, in the slots of the other keys. The simulator's check of
 // acknowledged writes shows that each operation found its keys in their latest versions. Together
 // with the judgement here, that makes the operations linearizable.
+//
+// The model lacks geo commands, HyperLogLogs, floats, encodings and large collections. It judges
+// neither errors nor an MGET of a collection.
 package compose

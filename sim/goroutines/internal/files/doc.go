@@ -19,5 +19,34 @@
 // A file that has been mapped has a [Cache] in real memory. The kernel makes the real mappings of
 // it, and the cache finds their stores and writes them to the disk. See cache.go.
 //
+// # System files
+//
+// These are generated. Other paths below their directories do not exist.
+//
+//	/dev        null, zero, random, urandom, stdin, stdout, stderr
+//	/etc        passwd, group, hosts, hostname, machine-id, os-release, resolv.conf
+//	/proc       cpuinfo, loadavg, meminfo, mounts, stat, uptime, version
+//	/proc/self  cgroup, cmdline, comm, exe, fd, io, limits, mountinfo, mounts, net/netstat, stat,
+//	            statm, status
+//	/proc/sys   kernel/hostname, kernel/osrelease, kernel/random/boot_id, net/core/somaxconn,
+//	            vm/max_map_count, vm/overcommit_memory
+//	/sys        the online CPUs, a cgroup v2 without limits, transparent huge pages set to never
+//
+// # Minor differences from Linux
+//
+// docs/simulator/simulated-linux.md has those that can hide a bug.
+//
+//   - A page beyond the end of a file raises SIGSEGV, not SIGBUS. Go treats both as a fault.
+//   - A mapping always moves when mremap makes it larger, so that call needs MREMAP_MAYMOVE.
+//   - fallocate reserves no space, and mincore reports each page as resident.
+//   - A directory lists its names in reverse order, without . and .., and has one link.
+//   - A file's three times are equal.
+//   - The path that os.Executable returns names no file.
+//   - dup2 onto a standard stream succeeds, but the output still goes to the trace, which notes
+//     that.
+//   - A bad address in a system call ends the run instead of returning EFAULT.
+//   - Editing /etc/hosts or /etc/resolv.conf does not change how names resolve.
+//   - Syncing a large mapping is slower if the real machine swaps or runs a Linux before 6.7.
+//
 // Nothing here is safe for concurrent use: the kernel's lock covers it.
 package files

@@ -10,6 +10,18 @@
 //     expired.
 //   - A FLUSHALL may delete each key once, at any later time, because it reaches only one shard,
 //     and only one end of a migration.
+//
+// The check applies to runs that may lose no write. It skips a run that begins below format level
+// 4, where an expired key may return, and one in which an operator can change keys without naming
+// them, as with FLUSHALL or a script. In other runs, it leaves a key to package history if an
+// operator's command names it, or if it is a stream whose XADD * got no reply. The same goes for
+// every key that shares a command with such a key.
+//
+// Finding a valid order is usually quick, but to prove that there is none, porcupine must rule out
+// every order of the earlier operations. On a busy key, or after several writes without a reply, it
+// often reaches its limit of steps first, and leaves the key to package history too. If no other
+// check runs, the key goes to Ember's own search instead, which follows all orders at once until it
+// meets a reply that none explains.
 package blackbox
 
 import (

@@ -5,6 +5,10 @@
 // The requests come from the bytes of the clients' connections. The view is the node's own, which
 // may be out of date. Package configuration checks that raft has committed it, and package clients
 // that it does not send a client in circles.
+//
+// Three facts are the node's own word: whether a target is importing, what the source has told it
+// about a key, and whether a replica can serve reads. For the TRYAGAIN of a script, a flush or a
+// snapshot, the check knows only that such a command may get one.
 package routing
 
 import (
