@@ -1,6 +1,11 @@
 package topology
 
-import "github.com/ember-cluster/ember/core/resp"
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/resp"
+)
 
 // WriteSlots writes the reply to CLUSTER SLOTS. For each run of slots with the same owner, in
 // ascending order, it writes
@@ -9,35 +14,83 @@ import "github.com/ember-cluster/ember/core/resp"
 //
 // Failed and loading replicas are omitted, so that clients do not read from them.
 func (v *View) WriteSlots(w *resp.Writer) {
+	reply := v.newSlotsReply(w.Protocol)
+	if len(reply.runs) < minCachedRuns {
+		v.lastSlots = nil
+		reply.write(w)
+		return
+	}
+	if v.lastSlots == nil || !v.lastSlots.equal(&reply) {
+		var whole resp.Writer
+		reply.write(&whole)
+		reply.encoded = whole.Buf
+		v.lastSlots = new(reply)
+	}
+	for piece := range slices.Chunk(v.lastSlots.encoded, slotsPiece) {
+		w.Raw(piece)
+	}
+}
+
+const (
+	// minCachedRuns is the number of runs from which a view keeps its last reply. Every client asks
+	// for it after a failover.
+	minCachedRuns = 256
+	// slotsPiece is how much of that reply is written at once, so that the writer can begin new pieces.
+	slotsPiece = 8 << 10
+)
+
+// slotsReply is all that a reply to CLUSTER SLOTS depends on.
+type slotsReply struct {
+	runs []run
+	// nodes says, for each shard, where text has its nodes. A shard may have thousands of runs, so
+	// its nodes are encoded only once.
+	nodes []encodedNodes
+	text  []byte
+	// encoded is the whole reply, if the view keeps it.
+	encoded []byte
+}
+
+type encodedNodes struct{ count, from, to int }
+
+func (v *View) newSlotsReply(protocol int) slotsReply {
 	s := v.State
+	nodes, text := make([]encodedNodes, len(s.shards)), resp.Writer{Protocol: protocol}
+	for i := range s.shards {
+		if s.owned[i] == 0 {
+			continue
+		}
+		from, available := text.Len(), v.availableNodes(&s.shards[i])
+		for _, node := range available {
+			v.writeEndpoint(&text, node)
+		}
+		nodes[i] = encodedNodes{len(available), from, text.Len()}
+	}
+	return slotsReply{runs: s.runs, nodes: nodes, text: text.Buf}
+}
+
+// equal reports whether two replies are known to be the same. Versions with the same slot table
+// share their runs.
+func (r *slotsReply) equal(other *slotsReply) bool {
+	return &r.runs[0] == &other.runs[0] && slices.Equal(r.nodes, other.nodes) && bytes.Equal(r.text, other.text)
+}
+
+func (r *slotsReply) write(w *resp.Writer) {
 	assigned := 0
-	for i := range s.runs {
-		if s.runs[i].shard >= 0 {
+	for i := range r.runs {
+		if r.runs[i].shard >= 0 {
 			assigned++
 		}
 	}
 	w.Array(assigned)
-	// A shard may have thousands of runs, so its nodes are encoded only once.
-	type encodedNodes struct{ count, from, to int }
-	encoded := make([]encodedNodes, len(s.shards))
-	text := resp.Writer{Protocol: w.Protocol}
-	for _, run := range s.runs {
+	for _, run := range r.runs {
 		if run.shard < 0 {
 			continue
 		}
-		nodes := &encoded[run.shard]
-		if nodes.count == 0 {
-			nodes.from = text.Len()
-			for _, node := range v.availableNodes(&s.shards[run.shard]) {
-				v.writeEndpoint(&text, node)
-				nodes.count++
-			}
-			nodes.to = text.Len()
-		}
+		nodes := r.nodes[run.shard]
 		w.Array(2 + nodes.count)
 		w.Int(int64(run.First))
 		w.Int(int64(run.Last))
-		w.Raw(text.Buf[nodes.from:nodes.to])
+		w.Raw(r.text[nodes.from:nodes.to])
 	}
 }
 

@@ -54,6 +54,34 @@ func TestLongSlotsReplyObeysTheWriter(t *testing.T) {
 	}
 }
 
+// A view that keeps its last reply gives the same replies as a new one, whatever has changed.
+func TestLongSlotsReplyIsNeverOutdated(t *testing.T) {
+	v, protocol := scatteredView(t, 1000), 2
+	var previous []byte
+	for _, c := range []struct {
+		name   string
+		change func()
+	}{
+		{"first", func() {}},
+		{"protocol", func() { protocol = 3 }},
+		{"endpoint", func() { v.Endpoint = EndpointUnknown }},
+		{"health", func() { v.Health = func(NodeID) Health { return Failed } }},
+		{"owners", func() { v.State = scatteredView(t, 1001).State }},
+	} {
+		c.change()
+		reply, want := v.newSlotsReply(protocol), &resp.Writer{Protocol: protocol}
+		reply.write(want)
+		for range 2 {
+			got := &resp.Writer{Protocol: protocol}
+			v.WriteSlots(got)
+			if !bytes.Equal(got.Buf, want.Buf) || bytes.Equal(got.Buf, previous) {
+				t.Errorf("%s: the reply is outdated", c.name)
+			}
+		}
+		previous = want.Buf
+	}
+}
+
 func BenchmarkWriteSlots(b *testing.B) {
 	for _, ranges := range []int{24, 12000} {
 		b.Run(fmt.Sprint(ranges, " ranges"), func(b *testing.B) {
