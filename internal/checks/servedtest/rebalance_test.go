@@ -68,7 +68,8 @@ func (o *rebalanceOperator) fillOneShard() error {
 func (o *rebalanceOperator) main() {
 	for !closed(o.ending) {
 		<-time.After(500 * time.Millisecond)
-		switch output, ok := o.rebalance("--by", []string{"memory", "traffic"}[o.runs%2], "--sample", "2s"); {
+		by := [][]string{{"--by", "memory"}, {"--by", "traffic", "--sample", "2s"}}[o.runs%2]
+		switch output, ok := o.rebalance(by...); {
 		case !ok:
 			goroutines.Mark(markRebalanceFailed)
 		case strings.Contains(output, "Moved "):

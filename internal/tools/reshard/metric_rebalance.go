@@ -27,12 +27,20 @@ type metricRebalance struct {
 	rounds int
 }
 
+// sample returns how long to measure a cumulative metric.
+func (c *RebalanceCommand) sample() time.Duration {
+	if c.Sample == nil {
+		return 10 * time.Second
+	}
+	return *c.Sample
+}
+
 // balanceBy migrates slots until each primary has its share of a metric.
 func (c *RebalanceCommand) balanceBy(out io.Writer, cluster *selfRepair, by *metric) error {
 	switch {
 	case cluster.standalone():
 		return errors.New("a standalone group has one shard, so there is nothing to balance")
-	case c.Sample <= 0:
+	case c.sample() <= 0:
 		return errors.New("--sample must be positive")
 	}
 	ctx, release := interruptible()
@@ -76,7 +84,7 @@ func (r *metricRebalance) round(ctx context.Context) (done bool, err error) {
 	if members, err = r.takingPart(members); err != nil {
 		return false, err
 	}
-	measured, err := r.metric.measure(ctx, r.out, r.mover.Connections, members, r.Sample)
+	measured, err := r.metric.measure(ctx, r.out, r.mover.Connections, members, r.sample())
 	if err != nil {
 		return false, err
 	}

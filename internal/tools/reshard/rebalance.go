@@ -18,8 +18,8 @@ import (
 // RebalanceCommand is `embernode rebalance`, which distributes the slots in proportion to the
 // primaries' weights.
 type RebalanceCommand struct {
-	By         string        `name:"by" enum:"slots,keys,memory,load,traffic" default:"slots" help:"What to balance: ${enum}."`
-	Sample     time.Duration `name:"sample" default:"10s" help:"How long --by measures load or traffic."`
+	By         string         `name:"by" enum:"slots,keys,memory,load,traffic" default:"slots" help:"What to balance: ${enum}."`
+	Sample     *time.Duration `name:"sample" placeholder:"10s" help:"How long --by measures load or traffic."`
 	resharding `embed:""`
 	Primaries  bool `name:"primaries" help:"Move no slots, but spread the primaries over the zones or hosts by handovers."`
 }
@@ -53,6 +53,9 @@ func Drain(args []string, stdout, stderr io.Writer) int {
 
 // Run returns once the cluster is balanced.
 func (c *RebalanceCommand) Run(out io.Writer) error {
+	if by := findMetric(c.By); c.Sample != nil && (by == nil || !by.cumulative) {
+		return errors.New("--sample has no effect without --by load or --by traffic")
+	}
 	if c.Primaries {
 		return c.spreadPrimaries(out)
 	}

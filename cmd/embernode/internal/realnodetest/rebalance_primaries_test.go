@@ -44,5 +44,6 @@ func TestRebalanceSpreadsThePrimaries(t *testing.T) {
 	if out := subcommandOutput(t, "rebalance", "--primaries", "-p", port); out != want {
 		t.Errorf("the second run: %s", out)
 	}
+	subcommandFails(t, "--sample has no effect", "rebalance", "--primaries", "--sample", "10s", "-p", port)
 	subcommandFails(t, "--weight has no effect", "rebalance", "--primaries", "--weight", "a=2", "-p", port)
 }
