@@ -135,6 +135,7 @@ func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 		s.partial = append(s.partial, bytes...)
 		buffer = s.partial
 	}
+	var last wire.Kind
 	for {
 		envelope, size, err := wire.Open(buffer, wire.MaxFrame-wire.Overhead)
 		if err != nil {
@@ -154,9 +155,17 @@ func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 			return
 		}
 		buffer = buffer[size:]
+		last = envelope.Kind
+	}
+	// A node pulls configurations from any member, so each stream would keep room for a whole one.
+	if last == wire.KindConfiguration && cap(s.partial) > maxIdleBuffer {
+		s.partial = nil
 	}
 	s.partial = append(s.partial[:0], buffer...)
 }
+
+// maxIdleBuffer is the largest buffer that a stream keeps after a configuration message.
+const maxIdleBuffer = 4 << 10
 
 // receiveFrame handles one message from a stream and reports whether the stream may stay open.
 func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {

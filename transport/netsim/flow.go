@@ -86,6 +86,8 @@ func (f *flow) consume(length int) {
 	f.head += length
 	f.admitted -= length
 	switch {
+	case f.head == len(f.buffer) && cap(f.buffer) > maxIdleBuffer:
+		f.buffer, f.head = nil, 0
 	case f.head == len(f.buffer):
 		f.buffer, f.head = f.buffer[:0], 0
 	case f.head > 4096 && f.head > len(f.buffer)/2:
@@ -139,3 +141,7 @@ func (f *flow) reset() {
 		f.buffer = nil
 	}
 }
+
+// maxIdleBuffer is the largest buffer that an empty flow keeps. A large cluster has very many
+// streams that carry one long message and then stay idle.
+const maxIdleBuffer = 4 << 10

@@ -130,7 +130,10 @@ func consume(pending, data []byte, next func(rest []byte) (size int)) []byte {
 		}
 		rest = rest[size:]
 	}
-	if len(rest) == len(pending) && len(pending) > 0 {
+	if len(rest) == 0 {
+		return nil // most streams of a large cluster are idle, and need no buffer
+	}
+	if len(rest) == len(pending) {
 		return pending
 	}
 	return append(pending[:0], rest...)
