@@ -23,6 +23,7 @@ type Machine struct {
 	now    time.Duration
 
 	members      memberTable
+	listed       []wire.NodeID // the argument of the last SetMembers
 	order        probeOrder
 	probe        probe
 	sequence     uint32 // of the latest probe

@@ -13,10 +13,14 @@ import (
 func (m *Machine) SetMembers(now time.Duration, ids []wire.NodeID) {
 	m.beginCall(now)
 	wasAlone := m.alone()
-	m.removeAllBut(ids)
+	added, keepsAll := additions(m.listed, ids)
+	if !keepsAll {
+		m.removeAllBut(ids)
+	}
+	m.listed = append(m.listed[:0], ids...)
 	m.members.reserve(len(ids))
 	m.order.list = slices.Grow(m.order.list, max(len(ids)-len(m.order.list), 0))
-	for _, id := range ids {
+	for _, id := range added {
 		if _, known := m.members.lookup(id); !known {
 			m.order.insert(m.members.add(id, m.now), m.source)
 		}
@@ -30,6 +34,19 @@ func (m *Machine) SetMembers(now time.Duration, ids []wire.NodeID) {
 	case m.hasNews():
 		m.scheduleGossip() // there may have been no live member to send to
 	}
+}
+
+// additions reports whether ids has all of before, in the same order, and returns the IDs that may
+// be new. Most configurations change few members or none, so this saves a lookup for each member.
+func additions(before, ids []wire.NodeID) (added []wire.NodeID, keepsAll bool) {
+	for i := range ids {
+		if len(before) > 0 && ids[i] == before[0] {
+			before = before[1:]
+		} else {
+			added = append(added, ids[i])
+		}
+	}
+	return added, len(before) == 0
 }
 
 // removeAllBut removes the members that are not in ids, in one pass over each structure that refers

@@ -106,9 +106,13 @@ func (n *Node) assertInstalled() {
 	isMember := func(id wire.NodeID) bool { _, ok := n.state.Node(id); return ok }
 	n.assert(n.stamp == n.state.Stamp() && n.updates.archive.Has(n.stamp), "peers learn of the new version, and get deltas from it")
 	n.assert(!n.bootstrap.pending || n.state.AssignedSlots() == 0, "the node does not take the slots of a cluster that has some")
-	for i := range n.peerVersions.members {
-		n.assert(isMember(n.peerVersions.members[i].node), "only the versions of members are remembered")
+	peers, nodes := n.peerVersions.members, n.state.Nodes() // both are sorted
+	for i := 0; i < len(nodes) && len(peers) > 0; i++ {
+		if nodes[i].ID == peers[0].node {
+			peers = peers[1:]
+		}
 	}
+	n.assert(len(peers) == 0, "only the versions of members are remembered")
 	for _, late := range n.propagation.late {
 		n.assert(isMember(late.node), "only a member counts as late")
 	}

@@ -57,7 +57,9 @@ func (n *Node) install(state *topology.State) {
 	n.observed.prune(n.view())
 	n.streams.closeMoved(n.view(), before)
 	n.archiveState()
-	n.peerVersions.prune(n.state)
+	if !keepsMembers(before, state) {
+		n.peerVersions.prune(n.state)
+	}
 	n.propagation.prune(n.state)
 	n.releases.onInstalled()
 	n.voting.reviewAt = n.at.Now
@@ -86,6 +88,17 @@ func (n *Node) install(state *topology.State) {
 		n.conflict.scheduleNotices(n.at.Now, n.view())
 	}
 	n.raft.syncVoters(n.state)
+}
+
+// keepsMembers reports whether after has all the nodes of before.
+func keepsMembers(before, after *topology.State) bool {
+	old, nodes := before.Nodes(), after.Nodes()
+	for i := 0; i < len(nodes) && len(old) > 0; i++ {
+		if nodes[i].ID == old[0].ID {
+			old = old[1:]
+		}
+	}
+	return len(old) == 0
 }
 
 // archiveState records the current configuration's stamp, and keeps it as a base for deltas.

@@ -139,11 +139,6 @@ func (m *monitor) watchMembers(view clusterView) {
 		m.linkedAt = map[wire.NodeID]int64{}
 		m.unhealthy = map[wire.NodeID]gossip.Health{}
 	}
-	for i := range view.state.Nodes() {
-		if id := view.state.Nodes()[i].ID; m.linkedAt[id] == 0 && view.health(id) != topology.Failed {
-			m.linkedAt[id] = m.at.Wall
-		}
-	}
 	switch {
 	case before == nil:
 		m.ledAt = m.at.Now // the clock need not have started at 0
@@ -161,12 +156,25 @@ func (m *monitor) watchMembers(view clusterView) {
 	default:
 		m.compareMembers(view.self, before.Nodes(), view.state.Nodes())
 	}
+	m.linkMembers(view)
+}
+
+// linkMembers adds the reachable members that linkedAt lacks. Forgotten nodes must have left it.
+func (m *monitor) linkMembers(view clusterView) {
+	nodes := view.state.Nodes()
+	for i := 0; i < len(nodes) && len(m.linkedAt) < len(nodes); i++ {
+		if id := nodes[i].ID; m.linkedAt[id] == 0 && view.health(id) != topology.Failed {
+			m.linkedAt[id] = m.at.Wall
+		}
+	}
 }
 
 // compareMembers logs the nodes that have joined, left or moved. Both lists are sorted by ID.
 func (m *monitor) compareMembers(self wire.NodeID, before, after []topology.Node) {
 	for len(before)+len(after) > 0 {
 		switch {
+		case len(before) > 0 && len(after) > 0 && &before[0] == &after[0]: // the versions share their nodes
+			return
 		case len(after) == 0 || (len(before) > 0 && before[0].ID.Compare(after[0].ID) < 0):
 			delete(m.unhealthy, before[0].ID)
 			delete(m.linkedAt, before[0].ID)

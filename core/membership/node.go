@@ -181,7 +181,7 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	n.monitor = monitor{at: at}
 	n.raft = raftGroup{at: at, options: &n.options}
 	n.pull = pull{deadline: step.Never}
-	n.updates = updateSource{archive: topology.NewArchive(at.Scale.Of(archiveSize))}
+	n.updates = updateSource{archive: n.options.Pool.NewArchive(at.Scale.Of(archiveSize))}
 	n.meetings = meetings{at: at, options: &n.options, settings: n.settings}
 
 	last, records, err := log.load(options.Pool)

@@ -3,6 +3,7 @@ package membership
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
@@ -152,7 +153,10 @@ func (r *Record) Append(dst []byte) []byte {
 		dst = append(dst, noAttempt)
 	}
 	dst = appendRetired(dst, r.retired)
-	dst = wire.AppendPrefixed(dst, r.State.Append(nil))
+	// This equals wire.AppendPrefixed, but needs no temporary copy of a large configuration.
+	start := len(dst)
+	dst = r.State.Append(dst)
+	dst = slices.Insert(dst, start, wire.AppendUvarint(nil, uint64(len(dst)-start))...)
 	if r.dataLog.ID != [16]byte{} {
 		dst = r.dataLog.append(dst, r.State.Format())
 	}

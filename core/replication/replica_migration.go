@@ -82,7 +82,7 @@ func orphanOf(state *topology.State, healths Healths) topology.Shard {
 		for _, id := range shard.Members {
 			alone = alone && (id == shard.Primary || healths.Health(id) == topology.Failed)
 		}
-		if owned := state.SlotsOf(shard.ID); alone && !owned.Empty() {
+		if alone && !state.SlotsOf(shard.ID).Empty() {
 			return shard
 		}
 	}

@@ -11,6 +11,8 @@ type Pool struct {
 	byEncoding map[string]*State
 	byUpdate   map[pooledUpdate]*State
 	checked    map[*State]bool
+	// deltas has the deltas that the pool's archives have made, by their base and result.
+	deltas map[[2]Stamp][]byte
 }
 
 type pooledUpdate struct {
@@ -67,6 +69,22 @@ func (p *Pool) Check(s *State) error {
 	return err
 }
 
+// NewArchive is like the function NewArchive. The pool's archives make each delta only once.
+func (p *Pool) NewArchive(limit int) *Archive { return &Archive{limit: limit, pool: p} }
+
+// appendDelta is like State.appendDelta.
+func (p *Pool) appendDelta(dst []byte, s, base *State) []byte {
+	if p == nil {
+		return s.appendDelta(dst, base)
+	}
+	p.init()
+	key := [2]Stamp{base.Stamp(), s.Stamp()}
+	if p.deltas[key] == nil {
+		p.deltas[key] = s.appendDelta(nil, base)
+	}
+	return append(dst, p.deltas[key]...)
+}
+
 // intern returns the pool's State with an encoding. If it has none, that becomes s.
 func (p *Pool) intern(s *State, encoding []byte) *State {
 	p.init()
@@ -79,6 +97,9 @@ func (p *Pool) intern(s *State, encoding []byte) *State {
 
 func (p *Pool) init() {
 	if p.byEncoding == nil {
-		*p = Pool{byEncoding: map[string]*State{}, byUpdate: map[pooledUpdate]*State{}, checked: map[*State]bool{}}
+		*p = Pool{
+			byEncoding: map[string]*State{}, byUpdate: map[pooledUpdate]*State{}, checked: map[*State]bool{},
+			deltas: map[[2]Stamp][]byte{},
+		}
 	}
 }

@@ -50,6 +50,8 @@ type Archive struct {
 	// kept is in insertion order. Invariant: at most limit entries.
 	kept  []archived
 	limit int
+	// pool shares the deltas with other archives, or is nil.
+	pool *Pool
 }
 
 type archived struct {
@@ -80,7 +82,7 @@ func (a *Archive) AppendUpdate(dst []byte, has Stamp, s *State) []byte {
 	start := len(dst)
 	i := slices.IndexFunc(a.kept, func(k archived) bool { return k.stamp == has })
 	if i >= 0 && a.kept[i].state.Cluster == s.Cluster && a.kept[i].state.format == s.format {
-		dst = s.appendDelta(dst, a.kept[i].state)
+		dst = a.pool.appendDelta(dst, s, a.kept[i].state)
 	}
 	// appendDelta has hashed s, so its sections are encoded.
 	if length := len(dst) - start; length > 0 && length < 1+headerBytes+len(s.sections) {

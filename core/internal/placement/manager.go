@@ -157,8 +157,10 @@ func (m *Manager) recordHealth() {
 	if !m.repair.enabled {
 		return
 	}
-	m.downSince = map[topology.NodeID]time.Duration{}
-	for _, id := range m.cluster.MemberIDs() {
+	m.downSince = make(map[topology.NodeID]time.Duration, len(before))
+	nodes := m.cluster.State().Nodes()
+	for i := range nodes {
+		id := nodes[i].ID
 		if m.health(id) == topology.Alive {
 			continue
 		}
