@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/internal/simfile"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
@@ -27,6 +28,10 @@ const (
 // TestLargeCluster runs the file for 1,000 nodes at another size, with the same load on each node.
 // It logs a row for the manual's table of large clusters.
 func TestLargeCluster(t *testing.T) {
+	// Tune the garbage collector as embersim does. Go's default would need a third more memory.
+	if err := (simcommand.Simulating{}).AfterApply(); err != nil {
+		t.Fatal(err)
+	}
 	script, err := resized(t, *nodes).Script(1)
 	if err != nil {
 		t.Fatal(err)

@@ -24,6 +24,7 @@ type Checks struct {
 	// checkedZones is the configuration that zoneImbalance examined last, and crowded its result.
 	checkedZones *topology.State
 	crowded      string
+	misplaced    misplaced
 	// busy is the index of the node that AtRest has last found to have work, and work is that work.
 	busy int
 	work string

@@ -16,8 +16,28 @@ import (
 // Invariant (liveness): after the heal, the cluster comes as close to its policy as its healthy
 // nodes allow.
 
-// misplacement describes what the healed cluster has yet to do for its policy, or returns "".
+// misplaced is the last problem that findMisplacement has found.
+type misplaced struct {
+	problem string
+	// state is the configuration that had it, and repeats says how often it may yet be returned.
+	state   *topology.State
+	repeats int
+}
+
+// misplacement describes what the healed cluster has yet to do for its policy, or returns "". A run
+// asks after each event, and the search takes time quadratic in the number of nodes. From 32 nodes
+// on, it therefore repeats a problem for a while unless the configuration changes.
 func (c *Checks) misplacement(e *expectation.Goal) string {
+	last := &c.misplaced
+	if last.problem == "" || last.state != e.State || last.repeats == 0 {
+		*last = misplaced{problem: c.findMisplacement(e), state: e.State, repeats: len(c.Nodes) * len(c.Nodes) / (32 * 32)}
+	} else {
+		last.repeats--
+	}
+	return last.problem
+}
+
+func (c *Checks) findMisplacement(e *expectation.Goal) string {
 	if e.State == nil || !e.State.Labeled() || e.State.AssignedSlots() == 0 {
 		return ""
 	}

@@ -114,7 +114,10 @@ func (b *labelCheck) checkHidden() {
 // firstLabeled returns the first slot of a set whose label has a state.
 func firstLabeled(labels keyspace.Labels, state keyspace.LabelState, among slots.Set) (slots.Slot, bool) {
 	for r, label := range labels.In(facts.AllSlots) {
-		if slot, ok := among.Next(r.First); label.State == state && ok && slot <= r.Last {
+		if label.State != state {
+			continue
+		}
+		if slot, ok := among.Next(r.First); ok && slot <= r.Last {
 			return slot, true
 		}
 	}

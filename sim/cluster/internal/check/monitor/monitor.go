@@ -9,6 +9,7 @@
 package monitor
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -30,6 +31,8 @@ type Cluster struct {
 	// ready has the attempts at atomic migrations whose target has said that it has all keys.
 	ready     []readyAttempt
 	histories map[historyName]*ShardHistory
+	// lastHostAt has the earlier results of hostAt. A host may have moved since.
+	lastHostAt map[netip.Addr]int
 
 	// Watched reports the monitor of a new boot. Checks subscribe to its topics and to those of its
 	// node then. They get StepBegins after the monitor, and StepReturns before it.
@@ -40,7 +43,10 @@ type Cluster struct {
 
 // Watch gives each boot of a run a monitor.
 func Watch(run *facts.Run) *Cluster {
-	c := &Cluster{Run: run, Monitors: make([]*Monitor, len(run.Hosts)), histories: map[historyName]*ShardHistory{}}
+	c := &Cluster{
+		Run: run, Monitors: make([]*Monitor, len(run.Hosts)),
+		histories: map[historyName]*ShardHistory{}, lastHostAt: map[netip.Addr]int{},
+	}
 	run.Booted.Subscribe(c.watch)
 	run.Committed.Subscribe(c.recordChange)
 	run.Retired.Subscribe(func(index int) { c.Monitors[index] = nil })
@@ -61,6 +67,17 @@ func (c *Cluster) Running(id topology.NodeID) *Monitor {
 		return m
 	}
 	return nil
+}
+
+// hostAt returns the index of the host that has an address, or -1.
+func (c *Cluster) hostAt(address netip.Addr) int {
+	hasAddress := func(h facts.Host) bool { return h.Address() == address }
+	i, found := c.lastHostAt[address]
+	if !found || i < 0 || !hasAddress(c.Hosts[i]) {
+		i = slices.IndexFunc(c.Hosts, hasAddress)
+		c.lastHostAt[address] = i
+	}
+	return i
 }
 
 // Monitor is the account of one boot of a node. Checks may keep the pointer.
@@ -217,8 +234,7 @@ func (m *Monitor) recordEffect(effect *core.Effect) {
 	m.Effect.Emit(effect)
 	switch effect.Kind {
 	case core.OpenStream:
-		address := m.Driver.Route(effect.To)
-		if i := slices.IndexFunc(m.Run.Hosts, func(h facts.Host) bool { return h.Address() == address }); i >= 0 {
+		if i := m.Cluster.hostAt(m.Driver.Route(effect.To)); i >= 0 {
 			m.stream(effect.Stream).to = m.Run.IDs[i]
 		}
 	case core.SendStream:

@@ -41,7 +41,7 @@ func (l *NodeLog) sync(position uint64) error {
 		if err := l.Add(l.pending[0].bytes); err != nil {
 			return err
 		}
-		l.pending = l.pending[1:]
+		l.pending = slices.Delete(l.pending, 0, 1) // which also frees the record
 	}
 	_, err := l.State()
 	return err
