@@ -105,7 +105,7 @@ func TestErrorsNameTheLineAndTheCure(t *testing.T) {
 		savedHeader + "1s crash hosts=node-2":           `line 8: there is no host "node-2"`,
 
 		// Too large to run.
-		"nodes 100000":                                         "not a number from 1 to 2500",
+		"nodes 100000":                                         "not a number from 1 to 1100",
 		"nodes 1000\nduration 10h":                             "line 2: 10h0m0s is too long to simulate",
 		six + "clients 9 rate=400000/s":                        "line 2: 4000000 requests",
 		six + "clients 9 value=8MB":                            "MB of writes",

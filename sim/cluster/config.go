@@ -244,7 +244,7 @@ type Watch struct {
 // NodeConfig describes one node.
 type NodeConfig struct {
 	// Number determines the host's name, address and random streams, so that these stay the same
-	// when shrinking removes other nodes. It ranges from 1 to 2500; 0 means one more than the
+	// when shrinking removes other nodes. It ranges from 1 to 1100; 0 means one more than the
 	// previous node.
 	Number int
 	// Share is the node's share of the slots, relative to the other nodes. With 0 it owns none.

@@ -22,8 +22,9 @@ const (
 	// RestartDelay is how soon a node that has exited is restarted, as by a service manager.
 	RestartDelay = time.Second
 	// MaxNodes bounds the numbers of nodes. Each node knows of every other, so the time and the
-	// memory of a run grow with the square of their count.
-	MaxNodes = 2500
+	// memory of a run grow with the square of their count. The limit is the largest size that is
+	// known to run: 1,000 nodes that grow by a tenth.
+	MaxNodes = 1100
 	// MaxHosts bounds the numbers of clients and of operators.
 	MaxHosts = 1000
 )
