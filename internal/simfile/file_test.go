@@ -57,7 +57,7 @@ func TestErrorsNameTheLineAndTheCure(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                              "a.sim: the file has no nodes",
 		"node 6":                                        `line 1: there is no kind of line "node": did you mean "nodes"?`,
-		"nodes six":                                     `line 1: "six" is not a number from 1 to 2500`,
+		"nodes six":                                     `line 1: "six" is not a number from 1 to 1100`,
 		"nodes 6 zonse=a":                               `did you mean "zones"?`,
 		"nodes 6 min-in-snyc=2":                         `did you mean "min-in-sync"?`,
 		"nodes 6 min-in-sync=x":                         "line 1: min-in-sync: ",

@@ -11,7 +11,7 @@ import (
 
 // The limits of a file. They keep a run within the memory of a workstation, and within hours of CPU time.
 const (
-	maxNodes    = 2500
+	maxNodes    = 1100
 	maxClients  = 1000
 	maxZones    = 64
 	maxDuration = 24 * time.Hour
