@@ -19,6 +19,9 @@
 // chances to fail, so it depends less on any one of them. A candidate that runs for many more
 // events than the best run so far is abandoned.
 //
+// A failure that needs a rare coincidence late in a long run may not shrink, because any removal
+// before it changes the timing.
+//
 // By default, a smaller run must fail with the same verdict and check ([sim.Report.Signature]).
 //
 // The search knows nothing about the protocol. Options.Defaults and Options.Reductions supply

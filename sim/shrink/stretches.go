@@ -64,8 +64,8 @@ func (s *search) cutStretches() (found bool) {
 	return found
 }
 
-// candidateCuts returns lists of stretches to remove, each latest first. The lists that leave the
-// least come first.
+// candidateCuts returns lists of stretches to remove, each latest first. Of each kind, the lists
+// that leave the least come first.
 func candidateCuts(plan *sim.Plan, failure time.Duration) (cuts [][]stretch) {
 	var end time.Duration
 	for _, f := range plan.Faults {
@@ -84,6 +84,12 @@ func candidateCuts(plan *sim.Plan, failure time.Duration) (cuts [][]stretch) {
 	if end > failure+2*part {
 		tail.from = failure + part
 	}
+	// If the failure shows only after the plan, its cause can be anywhere. A beginning of the plan
+	// needs no luck to fail again, because its run is the same up to the cut.
+	showsLate := failure > end
+	for width := part; width <= 8*part && showsLate; width *= 2 {
+		cuts = append(cuts, []stretch{{width, sim.Never}})
+	}
 	end = min(end, failure)
 	// The length of the start-up shifts the rest against the hosts' timers, so each gives the failure
 	// another chance.
@@ -92,9 +98,8 @@ func candidateCuts(plan *sim.Plan, failure time.Duration) (cuts [][]stretch) {
 			cuts = append(cuts, []stretch{tail, {startUp, end - width}})
 		}
 	}
-	// If the failure shows only after the plan, its cause can be anywhere.
-	for width := 2 * part; width <= 8*part && failure > end; width *= 2 {
-		for from := finest*part - width - width/2; from >= 0; from -= width / 2 {
+	for width := 2 * part; width <= 8*part && showsLate; width *= 2 {
+		for from := finest*part - width - width/2; from > 0; from -= width / 2 {
 			cuts = append(cuts, []stretch{{from + width, sim.Never}, {min(part/2, from), from}})
 		}
 	}

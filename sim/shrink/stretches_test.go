@@ -38,6 +38,22 @@ func TestALongPlanIsFirstCutByTime(t *testing.T) {
 	}
 }
 
+func TestAStallIsFirstSoughtInTheBeginningOfThePlan(t *testing.T) {
+	script := large(200, 0)
+	needed, runs := script.Plan.Faults[20], 0
+	run := func(script sim.Script, _ uint64) (sim.Report, error) {
+		runs++
+		if faults := script.Plan.Faults; len(faults) > 20 && faults[20].Amount == needed.Amount {
+			return sim.Report{Verdict: sim.Stalled, VirtualTime: time.Hour}, nil
+		}
+		return sim.Report{Verdict: sim.OK}, nil
+	}
+	result, err := Shrink(script, Options{Run: run, Stop: func() bool { return runs >= 3 }})
+	if faults := len(result.Script.Plan.Faults); err != nil || faults > 30 {
+		t.Errorf("%d faults are left, with %v", faults, err)
+	}
+}
+
 func TestAFaultLosesTheTimeThatIsRemoved(t *testing.T) {
 	plan, _ := sim.ParsePlan("1s pause hosts=a for=2s\n3s pause hosts=b for=1s\n4s pause hosts=c for=3s\n4s input a x\n6s input a y")
 	got := new(search).without(&sim.Script{Plan: plan}, []stretch{{2 * time.Second, 5 * time.Second}}).Plan.String()
