@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,30 +19,31 @@ func sameFailure(original, smaller *sim.Report) bool {
 	if original.Check == "linearizability" || original.Verdict == sim.Crashed {
 		return true
 	}
-	known := messageShapes(original.Detail)
-	return !slices.ContainsFunc(messageShapes(smaller.Detail), func(c string) bool {
-		return !slices.Contains(known, c)
+	known, shapes := messageShapes(original.Detail), messageShapes(smaller.Detail)
+	if !slices.ContainsFunc(shapes, func(shape string) bool { return slices.Contains(known, shape) }) {
+		return false
+	}
+	return !slices.ContainsFunc(shapes, func(shape string) bool {
+		return !slices.Contains(known, shape) && shape != sideEffectOfStall
 	})
 }
+
+// sideEffectOfStall is a message that can accompany any other, depending on the last writes.
+const sideEffectOfStall = "has different data than its primary"
+
+// quotedText may have semicolons, as a transaction does. It may have been cut before its end.
+var quotedText = regexp.MustCompile(`"([^"\\]|\\.)*"?`)
 
 // messageShapes splits a detail at semicolons, and removes names, numbers and quoted text from each
 // part.
 func messageShapes(detail string) []string {
 	var all []string
-	for _, part := range strings.Split(detail, ";") {
+	for _, part := range strings.Split(quotedText.ReplaceAllString(detail, `""`), ";") {
 		if _, told, counts := strings.Cut(part, "after the world healed: "); counts {
 			part = told
 		}
-		var words []string
-		quoted := false
-		for _, word := range strings.Fields(part) {
-			quotes := strings.Count(word, `"`) % 2
-			if !quoted && quotes == 0 && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz,.:'") == "" {
-				words = append(words, word)
-			}
-			quoted = quoted != (quotes == 1)
-		}
-		all = append(all, strings.Join(words, " "))
+		isName := func(word string) bool { return strings.Trim(word, "abcdefghijklmnopqrstuvwxyz,.:'") != "" }
+		all = append(all, strings.Join(slices.DeleteFunc(strings.Fields(part), isName), " "))
 	}
 	return all
 }

@@ -19,6 +19,8 @@ func TestAFailureIsTheSameOnlyWithoutNewMessages(t *testing.T) {
 		"client-4 has 1 unfinished operations":                            true,
 		"node-1 sees node-2 as failed; node-4 is in a cluster without it": false,
 		"node-4 is down": false,
+		"node-2 has different data than its primary":                               false,
+		"node-2 has different data than its primary; node-1 sees node-2 as failed": true,
 	} {
 		if got := sameFailure(original, stall(detail)); got != same {
 			t.Errorf("%q: %v", detail, got)
@@ -30,8 +32,10 @@ func TestAFailureIsTheSameOnlyWithoutNewMessages(t *testing.T) {
 	refused := func(words string) *sim.Report {
 		return &sim.Report{Verdict: sim.Violation, Check: "harmless refusal", Detail: `operation 12 ["SET" "a` + words + `" "b c"] was redirected or refused on client-1/2, but was also executed there`}
 	}
-	if !sameFailure(refused(""), refused(" from elsewhere with other words")) {
-		t.Error("quoted text distinguishes two failures")
+	for _, words := range []string{" from elsewhere with other words", `" ";" "GET" "a`, `\" and more`} {
+		if !sameFailure(refused(""), refused(words)) || !sameFailure(refused(words), refused("")) {
+			t.Errorf("the quoted text %s distinguishes two failures", words)
+		}
 	}
 }
 
@@ -86,5 +90,26 @@ func TestAVerySlowLinkIsNotTolerated(t *testing.T) {
 	config.Network.Bandwidth = 1
 	if config.toleratesAll(sim.Plan{}) {
 		t.Error("links of one byte per second are tolerated")
+	}
+}
+
+func TestTheTimelineShowsWhatOperatorsDoToDirectories(t *testing.T) {
+	config := DefaultConfig(1, 3, 0)
+	config.Operators, config.Chaos, config.AppendFsync = 1, 3*time.Second, "always"
+	plan, err := sim.ParsePlan(`1s input operator-1 node-1 RESTORE 10ms
+1.5s input operator-1 node-2 BACKUP ANY
+2s input operator-1 node-2 RESTORE 20ms`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	timeline := mustRun(t, config, plan).Timeline()
+	for text, want := range map[string]bool{
+		"operator-1 to node-1: RESTORE":      false, // there is no copy
+		"operator-1 to node-2: BACKUP ANY":   true,
+		"operator-1 to node-2: RESTORE 20ms": true,
+	} {
+		if strings.Contains(timeline, text) != want {
+			t.Errorf("%q should be shown: %t. The timeline is:\n%s", text, want, timeline)
+		}
 	}
 }
