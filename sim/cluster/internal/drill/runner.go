@@ -18,7 +18,7 @@ type Nodes interface {
 	Options(index int) core.Options
 	TornBoot(index int) uint64
 	Retire(index int)
-	Recover(index int, voters bool)
+	Recover(index int, voters bool) bool
 	RecoverableVersion(index int) (uint64, error)
 }
 

@@ -34,47 +34,50 @@ type backup struct {
 
 // BackUp copies a node's directory, as cp -r does if plain is set, and otherwise as embernode
 // backup does. Unless anyNode is set, it does nothing for a raft member.
-func (g *Group) BackUp(index int, plain, anyNode bool) {
+func (g *Group) BackUp(index int, plain, anyNode bool) (done bool) {
 	d := g.restorable(index, anyNode)
 	if d == nil || (d.inRaft() && !g.raftAtRest(d)) {
-		return
+		return false
 	}
 	if d.node.Outdated() || d.nodeLog.failure != nil || d.data.failure != nil {
-		return
+		return false
 	}
 	saved := &backup{disk: d.host.SimulatedDisk().Clone(), anyNode: anyNode, raftID: d.node.Consensus().ID()}
 	saved.disk.SetFaults(disksim.Faults{})
 	if plain {
 		saved.boot = d.node.Boot()
 	} else if err := skipBoots(saved.disk); err != nil {
-		return // a fault has damaged the directory
+		return false // a fault has damaged the directory
 	}
 	g.backups[d.index] = saved
 	g.env.Facts.Copied.Emit(d.index)
+	return true
 }
 
 // Restore stops a node for a time, and replaces its directory by the latest copy. It does nothing
 // where the guarantees do not cover that.
-func (g *Group) Restore(index int, down time.Duration) {
+func (g *Group) Restore(index int, down time.Duration) (done bool) {
 	saved := g.backups[index]
 	if saved == nil {
-		return
+		return false
 	}
 	d := g.restorable(index, saved.anyNode)
 	if d == nil || (saved.anyNode && saved.raftID != d.node.Consensus().ID()) {
-		return
+		return false
 	}
 	// A backup abstains until the others readmit it, which protects raft if they have lost nothing.
 	abstains := saved.boot == 0 && len(d.node.Consensus().Status().Voters) >= 3 && !slices.Contains(g.env.Facts.RestoredVoters, true)
 	if d.inRaft() && !abstains && !g.raftAtRest(d) {
-		return
+		return false
 	}
 	own, _ := d.node.State().ShardOf(d.node.ID())
 	detectable := saved.boot+1 < d.node.Boot() || (saved.anyNode && saved.boot == d.node.Boot())
-	if saved.boot == 0 || (len(own.Members) > 1 && detectable) {
-		g.env.Facts.RestoredVoters[index] = d.inRaft()
-		saved.restoring = g.env.Inject(sim.Fault{At: g.env.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
+	if saved.boot != 0 && (len(own.Members) <= 1 || !detectable) {
+		return false
 	}
+	g.env.Facts.RestoredVoters[index] = d.inRaft()
+	saved.restoring = g.env.Inject(sim.Fault{At: g.env.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
+	return saved.restoring
 }
 
 // restorable returns a node if its directory may be copied or replaced now, and otherwise nil.

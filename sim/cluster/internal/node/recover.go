@@ -14,19 +14,19 @@ import (
 // Recover kills a node and runs `embernode recover` on its directory. It does nothing unless the
 // node is up. With voters it also stops the other voters, and recovers their directories too, but
 // only if that loses no change of the configuration.
-func (g *Group) Recover(i int, voters bool) {
+func (g *Group) Recover(i int, voters bool) (done bool) {
 	if !g.nodes[i].isUp() || !g.env.InChaos() {
-		return
+		return false
 	}
 	state, stopped := g.nodes[i].node.State(), []*driver{g.nodes[i]}
 	if voters {
 		if state.Stamp() != g.nodes[i].facts.Newest().Stamp() || state.Migrating() || !state.Labeled() ||
 			state.Generation > 1 {
-			return
+			return false
 		}
 		for _, d := range g.nodes {
 			if !d.isUp() || d.node.State().Stamp() != state.Stamp() || d.host.Paused() {
-				return // it may be a voter that nobody else takes for one
+				return false // it may be a voter that nobody else takes for one
 			}
 			if d != g.nodes[i] && d.node.Consensus().Role() != consensus.Observer {
 				stopped = append(stopped, d)
@@ -42,6 +42,7 @@ func (g *Group) Recover(i int, voters bool) {
 		}
 		g.env.Load(sim.Plan{Faults: []sim.Fault{f}})
 	}
+	return true
 }
 
 // writeRecovery appends the records of a pending RECOVER to the node log, before the node starts.

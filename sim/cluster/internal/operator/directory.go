@@ -51,16 +51,29 @@ func parseDirectoryInput(args []string) (time.Duration, error) {
 	return down, nil
 }
 
-// changeDirectory carries out an input for which isDirectoryInput is true.
-func (g *Group) changeDirectory(args []string) {
+// changeDirectory carries out RECOVER, or an input for which isDirectoryInput is true. It records
+// the input for the report, which would otherwise show only that the node was killed.
+func (g *Group) changeDirectory(operator string, args []string) {
 	index := g.env.IndexOf(args[0])
 	if index < 0 {
 		return
 	}
-	if args[1] != restoreCommand {
-		g.directories.BackUp(index, args[1] == copyCommand, args[len(args)-1] == "ANY")
-		return
+	var done bool
+	var effect string
+	switch args[1] {
+	case recoverCommand:
+		done = g.directories.Recover(index, len(args) > 2 && args[2] == "VOTERS")
+		effect = "the cluster continues from this node's configuration"
+	case restoreCommand:
+		down, _ := parseDirectoryInput(args) // ValidateInput has checked it
+		done = g.directories.Restore(index, down)
+		effect = "the node stops, and boots from the last copy of its directory"
+	default:
+		done = g.directories.BackUp(index, args[1] == copyCommand, args[len(args)-1] == "ANY")
+		effect = "the node's directory is copied"
 	}
-	down, _ := parseDirectoryInput(args) // ValidateInput has checked it
-	g.directories.Restore(index, down)
+	if done {
+		change := sentCommand{at: g.env.Now(), from: operator, to: g.env.Hosts[index].Name(), args: args[1:], reply: effect}
+		g.directoryChanges = append(g.directoryChanges, change)
+	}
 }

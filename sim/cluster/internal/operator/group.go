@@ -17,11 +17,12 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// Directories is what an operator can do to a node's directory; see node.Group.
+// Directories is what an operator can do to a node's directory; see node.Group. Each method reports
+// whether it has had an effect.
 type Directories interface {
-	BackUp(index int, plain, anyNode bool)
-	Restore(index int, down time.Duration)
-	Recover(index int, voters bool)
+	BackUp(index int, plain, anyNode bool) bool
+	Restore(index int, down time.Duration) bool
+	Recover(index int, voters bool) bool
 }
 
 // Group is the operators of a run.
@@ -36,6 +37,8 @@ type Group struct {
 	operators []*operator
 	// commands are the attempts of all operators, in order.
 	commands []sentCommand
+	// directoryChanges are the inputs that have copied, restored or recovered a directory.
+	directoryChanges []sentCommand
 }
 
 // Name returns the name of an operator's host. The first has the number 1.
@@ -82,7 +85,7 @@ func (g *Group) Shutdowns() (times []time.Duration) {
 
 // Notes returns the operators' part of a story.
 func (g *Group) Notes() (notes []view.Step) {
-	for _, sent := range g.commands {
+	for _, sent := range slices.Concat(g.commands, g.directoryChanges) {
 		text := fmt.Sprintf("%s to %s: %s → %s", sent.from, sent.to, strings.Join(sent.args, " "), sent.reply)
 		notes = append(notes, view.Step{Time: sent.at, From: sent.from, To: sent.to, Text: text})
 	}

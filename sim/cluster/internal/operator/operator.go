@@ -92,12 +92,8 @@ func (o *operator) Handle(e sim.Event) {
 			o.group.aims.Add(o.host.Name(), e.Args)
 		case e.Args[1] == aim.Fault:
 			o.group.aims.Inject(e.Args, 0)
-		case e.Args[1] == recoverCommand:
-			if i := o.env.IndexOf(e.Args[0]); i >= 0 {
-				o.group.directories.Recover(i, len(e.Args) > 2 && e.Args[2] == "VOTERS")
-			}
-		case isDirectoryInput(e.Args):
-			o.group.changeDirectory(e.Args)
+		case e.Args[1] == recoverCommand, isDirectoryInput(e.Args):
+			o.group.changeDirectory(o.host.Name(), e.Args)
 		default:
 			o.queue = append(o.queue, &command{host: e.Args[0], args: e.Args[1:]})
 		}
