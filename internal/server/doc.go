@@ -22,7 +22,7 @@
 // to the node as one batch. Under load, iterations become larger rather than more frequent, so more
 // commands share the fixed costs: waking up, reading the clock, and the memory latency that the
 // node hides by prefetching. There is no batching delay: an idle loop handles the first command
-// immediately.
+// immediately. Only published messages may wait briefly for others (publish_batch.go).
 //
 // The loop reads the clock for each step, after it has received the step's input. It never waits
 // for a disk, a client or a peer: each log syncs in its own goroutine, the driver queues what a

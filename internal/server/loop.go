@@ -25,7 +25,8 @@ type loop struct {
 	clients clientio.Driver
 	// splitter divides a batch whose replies are large.
 	splitter batchSplitter
-	joiner   streamJoiner
+	// published sends the node's messages on the streams, and may delay those of PUBLISH.
+	published publishBatch
 	// paused are the clients whose input is left unread.
 	paused []core.ClientID
 	// tlsPorts accepts TLS clients. It is nil without a TLS port.
@@ -111,7 +112,7 @@ func (l *loop) run() error {
 	l.loader.begin()
 	var yieldAt time.Duration
 	for left := false; !l.stopping || l.primary.delaysExit(); {
-		deadline := min(l.node.NextDeadline(), l.primary.deadline)
+		deadline := min(l.node.NextDeadline(), l.primary.deadline, l.published.deadline())
 		if left {
 			deadline = 0
 		}
@@ -122,6 +123,7 @@ func (l *loop) run() error {
 		polled := l.clock.now()
 		l.delay.runs(polled)
 		l.busReadAt = polled
+		l.published.sendDue(polled, l.bus.sendStream)
 		l.handleClients(events)
 		if len(events.Batch.Inputs) > 0 {
 			l.splitter.took = l.clock.now() - polled
@@ -177,6 +179,7 @@ func (l *loop) replacingStaleLog() bool {
 func (l *loop) end() error {
 	l.loader.end()
 	l.step(&core.Shutdown{})
+	l.published.flush(l.bus.sendStream)
 	for i := range l.logs {
 		l.logs[i].Finish()
 	}
@@ -255,12 +258,13 @@ func (l *loop) step(event core.Event) {
 		case core.Append:
 			effects = l.appendLeading(effects)
 		case core.SendStream:
-			effects = l.joiner.sendLeading(effects, l.bus.sendStream)
+			effects = l.published.sendLeading(effects, l.bus.sendStream)
 		default:
 			l.execute(&effects[0])
 			effects = effects[1:]
 		}
 	}
+	l.published.sendDue(at.Now, l.bus.sendStream)
 	l.replies.EndStep()
 	l.clients.Flush()
 	l.busy.endStep(l.node, l.bus)
@@ -325,6 +329,7 @@ func (l *loop) execute(effect *core.Effect) {
 	case core.OpenStream:
 		l.bus.openStream(effect.Stream, effect.To)
 	case core.CloseStream:
+		l.published.flush(l.bus.sendStream)
 		l.bus.closeStream(effect.Stream)
 	case core.Release:
 		l.logs[effect.Log].ReleaseBefore(effect.Position)
