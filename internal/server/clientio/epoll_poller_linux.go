@@ -91,20 +91,22 @@ func (p *poller) wake() {
 // wait blocks until there are events or timeout has passed. The events are valid until the next
 // call.
 func (p *poller) wait(timeout time.Duration) []unix.EpollEvent {
+	netpoll := p.recordWait(time.Now())
+	if !netpoll {
+		p.leaveNetpoll()
+	}
 	n := 0
 	switch {
 	case timeout > 0 && timeout < time.Millisecond:
 		n = p.waitBriefly(timeout)
-	case timeout > 0 && p.useNetpoll():
-		if n = p.epollWait(0); n == 0 {
-			n = p.park(timeout)
-		}
+	case timeout > 0 && netpoll && p.enterNetpoll():
+		n = p.park(timeout)
 	default:
 		n = p.epollWait(milliseconds(timeout))
 	}
 	// A later wake writes again. The work of an earlier one is seen after this call returns.
 	if p.wakePending.Swap(false) {
-		p.recordWake()
+		p.recordWake(time.Now())
 	}
 	return p.events[:n]
 }
