@@ -156,8 +156,9 @@ func advisedMaxMemory(limit uint64) int64 {
 func readMemoryLimits(root fs.FS) memoryLimits {
 	var r memoryLimits
 	eachLine(root, "proc/meminfo", func(line string) {
-		var kilobytes uint64
-		if n, _ := fmt.Sscanf(line, "MemTotal: %d kB", &kilobytes); n == 1 {
+		if rest, ok := strings.CutPrefix(line, "MemTotal:"); ok { // Sscanf is too slow for every line
+			var kilobytes uint64
+			_, _ = fmt.Sscanf(rest, "%d kB", &kilobytes) // on error the size stays unknown
 			r.system = kilobytes << 10
 		}
 	})
@@ -194,7 +195,9 @@ func hierarchicalLimit(root fs.FS, mount, group string) uint64 {
 	for group = path.Clean("/" + group); ; group = path.Dir(group) {
 		eachLine(root, path.Join(mount, group, "memory.stat"), func(line string) {
 			found = true
-			_, _ = fmt.Sscanf(line, "hierarchical_memory_limit %d", &limit) // other lines do not match
+			if rest, ok := strings.CutPrefix(line, "hierarchical_memory_limit "); ok {
+				_, _ = fmt.Sscanf(rest, "%d", &limit) // on error there is no limit
+			}
 		})
 		if found || group == "/" {
 			return limit
