@@ -58,7 +58,7 @@ func seeds(f *testing.F, all [][]byte) {
 func FuzzPacket(f *testing.F) {
 	messages, _, _ := samples(f)
 	seeds(f, messages)
-	f.Add((&packet{kind: packetVoters, index: 9, nodes: []wire.NodeID{nodeID(1)}}).append(nil))
+	f.Add((&packet{kind: packetVoters, end: logEnd{2, 10}, index: 9, nodes: []wire.NodeID{nodeID(1)}}).append(nil))
 	f.Add((&packet{kind: packetCommitted, from: 3, term: 2, index: 9}).append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := decodePacket(data)

@@ -46,7 +46,7 @@ const (
 //	read answer number, index
 //	committed   from, term and index of the entry
 //	ask voters
-//	voters      as gone; to is 0
+//	voters      term and index of the last entry, applied index, voters (as in gone)
 type packet struct {
 	kind       packetKind
 	generation uint64
@@ -58,6 +58,7 @@ type packet struct {
 	base, number               uint64
 	node                       wire.NodeID
 	nodes                      []wire.NodeID
+	end                        logEnd
 	data                       []byte
 }
 
@@ -82,11 +83,12 @@ func (p *packet) append(dst []byte) []byte {
 		numbers(p.from, p.to, p.index, p.offset)
 	case packetLeaving:
 		numbers(p.from)
-	case packetGone, packetVoters:
-		numbers(p.to, p.index, uint64(len(p.nodes)))
-		for _, node := range p.nodes {
-			dst = append(dst, node[:]...)
-		}
+	case packetGone:
+		numbers(p.to, p.index)
+		dst = appendVoters(dst, p.nodes)
+	case packetVoters:
+		numbers(p.end.term, p.end.index, p.index)
+		dst = appendVoters(dst, p.nodes)
 	case packetPropose:
 		dst = append(dst, p.id[:]...)
 		numbers(p.base)
@@ -132,12 +134,15 @@ func decodePacket(data []byte) (*packet, error) {
 		p.offset = readBounded(&r)
 	case packetLeaving:
 		p.from = readBounded(&r)
-	case packetGone, packetVoters:
+	case packetGone:
 		p.to = readBounded(&r)
 		p.index = readBounded(&r)
-		for range r.Count(maxVotersToAsk, len(wire.NodeID{})) {
-			p.nodes = append(p.nodes, r.NodeID())
-		}
+		p.nodes = readVoters(&r)
+	case packetVoters:
+		p.end.term = readBounded(&r)
+		p.end.index = readBounded(&r)
+		p.index = readBounded(&r)
+		p.nodes = readVoters(&r)
 	case packetPropose:
 		copy(p.id[:], r.Bytes(len(p.id)))
 		p.base = readBounded(&r)
@@ -166,6 +171,21 @@ func decodePacket(data []byte) (*packet, error) {
 		return nil, err
 	}
 	return p, nil
+}
+
+func appendVoters(dst []byte, voters []wire.NodeID) []byte {
+	dst = wire.AppendUvarint(dst, uint64(len(voters)))
+	for _, node := range voters {
+		dst = append(dst, node[:]...)
+	}
+	return dst
+}
+
+func readVoters(r *wire.Reader) (voters []wire.NodeID) {
+	for range r.Count(maxVotersToAsk, len(wire.NodeID{})) {
+		voters = append(voters, r.NodeID())
+	}
+	return voters
 }
 
 func appendRaftMessage(dst []byte, message *pb.Message) []byte {

@@ -21,7 +21,9 @@ import (
 // heard all others knows the best log that is left, and takes part in electing a node that has it.
 //
 // The voters may have changed since the backup. A removed one never asks for a pre-vote, and a new
-// one may have the best log. The restored node therefore asks the others who the voters are now.
+// one may have the best log. The restored node therefore asks the others who the voters are now. An
+// answer shows its sender's log too, because the old voters have committed a removal, and the
+// removed one may be the only node that still has the entries up to it.
 
 // readmission is the state of a restored node until the group has committed one of its proposals.
 type readmission struct {
@@ -34,7 +36,8 @@ type readmission struct {
 	candidates []candidate
 	// heardAll is set once every other voter has.
 	heardAll bool
-	// best is then the most recent of their logs.
+	// best is the most recent log of the removed nodes that have answered and, once heardAll is set,
+	// of the voters.
 	best logEnd
 }
 
@@ -50,6 +53,13 @@ type logEnd struct{ term, index uint64 }
 
 func (e logEnd) before(other logEnd) bool {
 	return e.term < other.term || (e.term == other.term && e.index < other.index)
+}
+
+// logEnd returns the end of this node's log.
+func (m *Machine) logEnd() logEnd {
+	last := m.durable.log.last()
+	term, _ := m.durable.log.term(last)
+	return logEnd{term, last}
 }
 
 // SetRestored sets whether the node's log may be an older copy. The caller sets it before the first
@@ -93,7 +103,7 @@ func (m *Machine) recordCandidate(from wire.NodeID, request *pb.Message) {
 // only one that knows of its removal.
 func (m *Machine) sendVoters(to wire.NodeID) {
 	if voters := m.allVoters(); len(voters) > 0 {
-		m.send(to, packet{kind: packetVoters, index: m.applied, nodes: voters}, false)
+		m.send(to, packet{kind: packetVoters, end: m.logEnd(), index: m.applied, nodes: voters}, false)
 	}
 }
 
@@ -105,6 +115,10 @@ func (m *Machine) handleVoters(from wire.NodeID, p *packet) {
 	r := m.readmission
 	if !slices.Contains(r.answered, from) && len(r.answered) < MaxMembers {
 		r.answered = append(r.answered, from)
+	}
+	removed := !slices.Contains(p.nodes, from)
+	if removed && r.best.before(p.end) {
+		r.best = p.end
 	}
 	if p.index > max(r.votersAt, m.applied) {
 		r.voters = p.nodes
@@ -130,7 +144,7 @@ func (m *Machine) endAbstention() {
 	// Nodes before release 0.7 do not answer, so an answer is needed only after a sign of new voters.
 	logged := m.allVoters()
 	outdated := slices.ContainsFunc(slices.Concat(voters, m.peers), func(node wire.NodeID) bool { return !slices.Contains(logged, node) })
-	var best logEnd
+	best := r.best
 	var term uint64 // above the terms of all voters, and so above any in which this node may have voted
 	for _, node := range voters {
 		if node == m.self {
@@ -167,9 +181,7 @@ func (m *Machine) mustIgnore(p *packet) bool {
 	case pb.MsgPreVote, pb.MsgVote:
 		return logEnd{p.raft.GetLogTerm(), p.raft.GetIndex()}.before(m.readmission.best)
 	case pb.MsgPreVoteResp, pb.MsgTimeoutNow: // they would make this node vote for itself
-		last := m.durable.log.last()
-		term, _ := m.durable.log.term(last)
-		return logEnd{term, last}.before(m.readmission.best)
+		return m.logEnd().before(m.readmission.best)
 	}
 	return false
 }

@@ -158,3 +158,26 @@ func TestARestoredVoterAwaitsNewOnes(t *testing.T) {
 		t.Errorf("%v leads: %v", g.leader(), g.failure)
 	}
 }
+
+// The restored voter and the removed one have committed an entry and the removal without the third.
+func TestARestoredVoterRefusesALogThatLacksARemoval(t *testing.T) {
+	g := newTestGroup(3, 1, DefaultConfig(), nil)
+	g.run(3*time.Second, nil)
+	restored, outdated := g.hosts[0], g.hosts[1]
+	backup := slices.Clone(restored.synced)
+	g.crash(outdated)
+	if err := g.propose(restored, proposalID(1), "p"); err != nil {
+		t.Fatal(err)
+	}
+	g.setVoters([]wire.NodeID{restored.id, outdated.id})
+	g.run(g.now+time.Second, nil)
+	g.crash(restored)
+	restored.synced = backup
+	g.restart(outdated)
+	g.restart(restored)
+	restored.machine.SetRestored(true)
+	g.run(g.now+20*time.Second, nil)
+	if g.failure != nil || g.leader() != nil || len(g.answers[proposalID(1)]) != 1 {
+		t.Errorf("%v leads, after the answers %v: %v", g.leader(), g.answers, g.failure)
+	}
+}
