@@ -320,7 +320,7 @@ func (n *Node) sendRaftMessage(send *consensus.Send) {
 // and its backlog of records would only grow. So does a node that is founding a new cluster,
 // because its record already lists the raft IDs under which it has made promises.
 func (n *Node) receiveRaft(from wire.NodeID, payload []byte) error {
-	if n.log.err != nil || n.adoption.founding {
+	if n.log.err != nil || n.adoption.founding || n.awaitsConfigurationOf(from, payload) {
 		return nil
 	}
 	err := n.raft.machine.Receive(n.at.Now, from, payload)

@@ -1,5 +1,10 @@
 package membership
 
+import (
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
 // A backup skips a thousand boot numbers. That gap shows that the node's raft log is old, through
 // any number of restarts, until the cluster has committed a registration that this process has
 // proposed. That commit readmits the node to raft; see consensus.Machine.SetRestored.
@@ -17,6 +22,18 @@ func (n *Node) detectRestore() {
 	known, _ := n.state.Node(n.self)
 	n.raft.restored = n.boot >= known.Boot+restoredGap
 	n.raft.machine.SetRestored(n.raft.restored)
+}
+
+// awaitsConfigurationOf reports whether a restored node must drop a raft message, because its sender
+// has a newer configuration. That may name new voters, and the node would otherwise end its
+// abstention without them. It pulls the configuration, and raft repeats the message.
+func (n *Node) awaitsConfigurationOf(from wire.NodeID, payload []byte) bool {
+	if !n.raft.restored {
+		return false
+	}
+	_, _, betweenMembers := consensus.RaftIDsOf(payload)
+	i, known := n.peerVersions.find(from)
+	return betweenMembers && known && n.peerVersions.members[i].has.Newer(n.stamp)
 }
 
 // keepGap raises the boot number in a restored node's record, if the configuration that the node
