@@ -17,7 +17,7 @@ check_pinned() {
   return $failed
 }
 
-# check_large runs the file for 1,000 nodes with 300, which take a tenth of the memory. The tests run it with 10.
+# check_large runs the file for 1,000 nodes with 300, which take a tenth of the time. The tests run it with 10.
 check_large() {
   run_tests -count=1 -timeout 30m -v -run Large ./sim/scenarios/record -nodes 300
 }
