@@ -58,7 +58,7 @@ type Link struct {
 
 // View is the configuration as one node shows it to clients: the replicated state plus local
 // knowledge. A nil function gives the same default for every node: alive, connected, no pending
-// ping, never heard from, offset 0. A View is not safe for concurrent use.
+// ping, never heard from, offset 0.
 type View struct {
 	State *State
 	// Self is the node that shows the view. Invariant: a node of State.
@@ -109,8 +109,10 @@ type View struct {
 	Messages []MessageCount
 	// LinksOverLimit counts the links dropped for exceeding cluster-link-sendbuf-limit.
 	LinksOverLimit uint64
+	// CachesSlots lets WriteSlots keep a long reply. The View is then not safe for concurrent use.
+	CachesSlots bool
 
-	// lastSlots is the last reply of WriteSlots if that was long, and otherwise nil.
+	// lastSlots is the last long reply of WriteSlots, or nil.
 	lastSlots *slotsReply
 }
 

@@ -15,8 +15,7 @@ import (
 // Failed and loading replicas are omitted, so that clients do not read from them.
 func (v *View) WriteSlots(w *resp.Writer) {
 	reply := v.newSlotsReply(w.Protocol)
-	if len(reply.runs) < minCachedRuns {
-		v.lastSlots = nil
+	if !v.CachesSlots || len(reply.runs) < minCachedRuns {
 		reply.write(w)
 		return
 	}

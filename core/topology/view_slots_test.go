@@ -27,7 +27,7 @@ func scatteredView(t testing.TB, ranges int) *View {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &View{State: state, Self: specs[0].Nodes[0].ID, Offset: func(NodeID) int64 { return 1 }}
+	return &View{State: state, Self: specs[0].Nodes[0].ID, CachesSlots: true, Offset: func(NodeID) int64 { return 1 }}
 }
 
 // A long reply to CLUSTER SLOTS continues in new pieces, and overflows the writer's limit.
