@@ -155,7 +155,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	}
 	n.sessions = session.NewRegistry(n)
 	n.connectParts()
-	n.view = topology.View{Self: n.ID()}
+	n.view = topology.View{Self: n.ID(), CachesSlots: true}
 	n.connectView()
 	n.updateView()
 	n.context = command.Context{
@@ -340,6 +340,7 @@ func (n *Node) advance() {
 		n.clients.Retest()
 	}
 	n.releaseCommitted() // resumed clients may have changed what others wait for
+	n.sessions.End()     // they may also have evicted keys without running a command
 	if n.clients.HasLeavers() && !n.scripts.Suspended() {
 		n.clients.CloseAnswered()
 	}

@@ -173,6 +173,9 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	}
 	b.waiters[w.Client.ID] = w
 	b.clients.SetBlocked(w.Client, w.size)
+	if b.migrating.Contains(ctx.Slot) {
+		b.Recheck = true // eviction may have deleted the keys since the command was routed
+	}
 }
 
 // newWaiter returns the waiter of a command that blocks for the first time.
