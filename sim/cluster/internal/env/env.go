@@ -50,7 +50,7 @@ func New(world *sim.World, nodes []layout.Node, setup facts.Setup, oracle *spec.
 		Setup: setup, World: world, Oracle: oracle, Plan: &plan, Marks: &marks.Set{}, IDs: e.IDs,
 		Nodes: make([]*facts.Node, count), UsedBoots: make([]uint64, count), StartErrors: make([]error, count),
 		Leaving: make([]bool, count), Abandoned: make([]bool, count), RestoredVoters: make([]bool, count),
-		Reference: e.Reference, PrimaryOf: e.PrimaryOf,
+		Reference: e.Reference,
 	}
 	e.Facts.Announced = func(index int) (netip.Addr, bool) {
 		return e.Announced(index, layout.BusPort).Addr(), e.MustLearnAddress(index)

@@ -58,9 +58,9 @@ type Run struct {
 	RedirectsJudged [len(spec.RedirectKinds)]int
 	// HighestWall is the highest wall time that any node has had.
 	HighestWall int64
-	// PrimaryOf returns the latest boot of a shard's primary in the dominant cluster, or nil.
-	PrimaryOf func(topology.ShardID) *Node
-	// Reference returns the configuration that the nodes should converge to, or nil.
+	// Reference returns the configuration that the nodes should converge to, or nil. It ignores nodes
+	// that are down or leaving, so it can be old or of another cluster. Checks of safety use
+	// Node.Newest.
 	Reference func() *topology.State
 	// Announced returns the address at which others reach a node, and whether the node must learn
 	// it from them.

@@ -244,6 +244,37 @@ func TestLossesAtBothEndsMustBeOfOneMigration(t *testing.T) {
 	}
 }
 
+// A flush at the target of an open slot deletes a key for good only if the source lacks it. The
+// source has failed over, which neither the target nor its old primary has learned.
+func TestFlushAtTheTargetSparesTheKeysOfTheSource(t *testing.T) {
+	for sourceHasKey, check := range map[bool]string{true: "", false: "acknowledged write"} {
+		run := factstest.New(t, 2, 1).Replicate()
+		run.Start(func(run *facts.Run) { run.Ended.Subscribe(Record(run).Judge) })
+		deposed, source, target := run.Fakes[0], run.Fakes[1], run.Fakes[2]
+		key := factstest.Set("k", "1")
+		run.Open(key.Slot)
+		old := target.Config
+		run.Decide(factstest.InSync(old, source.ID()))
+		deposed.Config, target.Config = old, old
+		run.Reference = func() *topology.State { return old }
+		deposed.Repl.Serving, source.Repl.Serving = true, true
+		source.Repl.Term = 1
+
+		set(source, "1")
+		target.Facts.Ledger.Base = model.Contents{}
+		target.Facts.Ledger.Base.Apply(key)
+		target.Data.Apply(*key)
+		if !sourceHasKey {
+			source.Data.Apply(*factstest.Delete("k"))
+		}
+		flush := target.Execute(target.Connect(), &keyspace.Mutation{Kind: keyspace.FlushAll})
+		run.End.Singles = []*facts.SingleCommand{{Sent: flush, Args: []string{"FLUSHALL"}, End: run.Clock}}
+		source.Answer("GET k", "1")
+		run.Finish()
+		run.Expect(check, "")
+	}
+}
+
 func TestHashExpiresWithItsLastField(t *testing.T) {
 	for fields, check := range map[string]string{"\x01f\x01v": "", "\x01f\x01v\x01g\x01v": "deletion"} {
 		run, n := start(t)

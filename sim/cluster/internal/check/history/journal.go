@@ -253,6 +253,7 @@ func (e *Event) extend(m *facts.Mutation) {
 
 // servesKey reports whether a node's version of a key is the one that clients get: it is not
 // sending the key away, and its shard owns the slot, or imports it and the source lacks the key.
+// The source is the primary that the node's own cluster has committed, even if it is down.
 func servesKey(n *facts.Node, slot slots.Slot, key []byte) bool {
 	if n.Sends(slot, key) {
 		return false
@@ -261,7 +262,11 @@ func servesKey(n *facts.Node, slot slots.Slot, key []byte) bool {
 	if !isOpen || open.Target != n.Shard().ID || !n.IsPrimary() {
 		return n.State().IsPrimaryOf(slot, n.ID())
 	}
-	source := n.Run.PrimaryOf(open.Source)
+	shard, exists := n.Newest().Shard(open.Source)
+	if !exists {
+		return false
+	}
+	source := n.Run.Latest(shard.Primary)
 	if source == nil || !source.HasShardsKeys() {
 		return false
 	}

@@ -37,6 +37,7 @@ func (idle) MayBeDeparting() bool                    { return false }
 func (idle) MovesKeys() bool                         { return false }
 func (idle) Positions() migration.Positions          { return migration.Positions{} }
 func (idle) Releasing() *slots.Set                   { return &slots.Set{} }
+func (idle) ReturnsKeys(slots.Slot) bool             { return false }
 func (idle) Route(to netip.AddrPort) netip.Addr      { return to.Addr() }
 func (idle) ScriptSuspended() bool                   { return false }
 func (idle) Serving() bool                           { return true }
