@@ -145,6 +145,9 @@ type SealedDatagram struct {
 type Dump struct {
 	Shard    topology.ShardID
 	Position replication.Position
+	// Foreign is set if the dump names no origin, like any that was saved before the cluster had
+	// labels.
+	Foreign bool
 }
 
 // Revival is a node that has started on a copy of a running node's disk, after a power loss.

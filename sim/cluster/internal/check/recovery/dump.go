@@ -65,7 +65,7 @@ func (b *boot) watchDumps() {
 		b.loadedDump = f
 		f.loadedAt = b.Host.Wall()
 		f.taken = f.slotsTaken(b.State())
-		*b.Dump = facts.Dump{Shard: f.shard, Position: f.position}
+		*b.Dump = facts.Dump{Shard: f.shard, Position: f.position, Foreign: !f.labeled}
 	}
 	b.Recorded.Subscribe(b.recordChange)
 	b.DumpBegins.Call(b.recordDump)
