@@ -67,7 +67,9 @@ func watchLabels(m *monitor.Monitor) {
 	m.StepEnds.Subscribe(func(*facts.Step) {
 		m.Violates("labels", b.checkLabels())
 		b.checkHidden()
-		b.foreign = b.foreign && b.labels.IsZero() && !b.Hit(marks.FullSyncErased) && !b.servesKeys()
+		if b.foreign {
+			b.foreign = b.labels.IsZero() && !b.Hit(marks.FullSyncErased) && !b.servesKeys()
+		}
 		b.offset = m.Ledger.Len()
 	})
 }
@@ -75,7 +77,8 @@ func watchLabels(m *monitor.Monitor) {
 // servesKeys reports whether the node serves as its shard's primary.
 func (b *labelCheck) servesKeys() bool {
 	repl := b.Replication()
-	return b.Serving() && !b.Loading() && !b.IsReplica() && (repl == nil || repl.Serves())
+	leads := repl == nil || (!b.IsReplica() && repl.Serves())
+	return leads && b.Serving() && !b.Loading()
 }
 
 // checkLabels checks a node after its step.
