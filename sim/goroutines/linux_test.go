@@ -23,8 +23,8 @@ import (
 // and uses no network but the loopback interface.
 type probe struct {
 	run func() string
-	// differs, if not empty, is the result or the verdict in the simulator. The manual must list
-	// the difference.
+	// differs, if not empty, is the result or the verdict in the simulator. The manual, or the
+	// documentation of package files or sockets, must list the difference.
 	differs string
 	// shared is like differs, for a host that is not isolated.
 	shared string
