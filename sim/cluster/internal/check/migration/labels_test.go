@@ -41,7 +41,8 @@ func TestOnlyKeysOfAForeignDumpJoinALaterCopy(t *testing.T) {
 			}
 			transfer := func(from, to topology.Shard) {
 				run.Initial = run.Apply(run.Initial, topology.TransferSlots{
-					Source: from.ID, SourceEpoch: from.Epoch, Target: to.ID, TargetEpoch: to.Epoch, Version: run.Initial.Version, Slots: slot,
+					Source: from.ID, SourceEpoch: from.Epoch, Target: to.ID, TargetEpoch: to.Epoch,
+					Version: run.Initial.Version, Slots: slot,
 				})
 			}
 			open(own, other)
