@@ -1,7 +1,7 @@
 // Command bench runs the same load against embernode and the installed Redis and Valkey. By default
 // it prints the headline table of docs/store/performance.md, which also describes the method:
 //
-//	go run ./bench                        # the headline suite, about seven minutes
+//	go run ./bench                        # the headline suite, about ten minutes
 //	go run ./bench --peers ~/peers        # with ~/peers/redis/bin and ~/peers/valkey/bin
 //	go run ./bench --rows production      # only its rows with TLS, fsync and PUBLISH
 //	go run ./bench --rows zones           # only those with the replica 2 ms away
