@@ -73,6 +73,11 @@ func TestOnlyOneFaultOnAHealthyClusterIsJudged(t *testing.T) {
 	}
 }
 
+// seemsHealed hides the active faults of a world from the checks.
+type seemsHealed struct{ *sim.World }
+
+func (seemsHealed) Healed() bool { return true }
+
 // runWithHiddenFault runs a plan, and one more fault that the checks know nothing of.
 func runWithHiddenFault(t *testing.T, plan sim.Plan, hidden sim.Fault) *Result {
 	t.Helper()
@@ -80,6 +85,7 @@ func runWithHiddenFault(t *testing.T, plan sim.Plan, hidden sim.Fault) *Result {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.facts.World = seemsHealed{c.World}
 	c.env.Load(sim.Plan{Faults: []sim.Fault{hidden}})
 	c.chaos()
 	if !c.World.Ended() {

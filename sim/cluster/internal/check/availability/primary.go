@@ -50,14 +50,10 @@ func mayChangePrimary(in *sim.Input) bool {
 // not begin with. The user of the live page injects faults there, and the plan does not have them.
 func watchUnplannedFaults(run *facts.Run) (struck *time.Duration) {
 	struck = new(sim.Never)
-	world, isReal := run.World.(*sim.World)
-	if !isReal {
-		return struck
-	}
 	wasHealed := false
 	run.Booted.Subscribe(func(n *facts.Node) {
 		n.StepBegins.Call(func() {
-			if world.Healed() {
+			if run.World.Healed() {
 				wasHealed = true
 			} else if wasHealed {
 				*struck = min(*struck, run.Now())
