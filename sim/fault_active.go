@@ -39,6 +39,7 @@ func (w *World) Load(plan Plan) error {
 	for i := range faults {
 		w.schedule(itemFaultBegin, faults[i].At, len(w.faults))
 		w.faults = append(w.faults, faults[i])
+		w.reportFault(plan.Faults[i], false)
 	}
 	w.addInputs(inputs)
 	return nil
@@ -53,6 +54,8 @@ func (w *World) Apply(f Fault) error {
 	}
 	number := len(w.faults)
 	w.faults = append(w.faults, resolved)
+	f.At = w.Now()
+	w.reportFault(f, false)
 	if w.running != nil {
 		w.schedule(itemFaultBegin, w.Now(), number)
 	} else {
@@ -74,7 +77,20 @@ func (w *World) Lift(f Fault) error {
 			w.schedule(itemFaultEnd, w.Now(), number)
 		}
 	}
+	w.reportFault(f, true)
 	return nil
+}
+
+// OnFault adds a function that is called for each fault that Load, Apply or Lift accepts, before that
+// takes effect. A check can use it to allow for faults that it did not plan, such as those of the live page.
+func (w *World) OnFault(observe func(f Fault, lifted bool)) {
+	w.faultObservers = append(w.faultObservers, observe)
+}
+
+func (w *World) reportFault(f Fault, lifted bool) {
+	for _, observe := range w.faultObservers {
+		observe(f, lifted)
+	}
 }
 
 func (w *World) schedule(kind itemKind, at time.Duration, number int) {

@@ -63,6 +63,8 @@ type World struct {
 	protected []*Host
 	begun     [faultKinds]int64 // number of faults that began, by kind
 	moves     int64             // number of fresh addresses that FaultMove has allocated
+	// faultObservers are the arguments of OnFault.
+	faultObservers []func(f Fault, lifted bool)
 
 	hash    rollingHash
 	events  uint64

@@ -132,6 +132,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	if err := c.World.Load(plan); err != nil {
 		return nil, err
 	}
+	c.env.WatchOutsideFaults()
 	return c, nil
 }
 

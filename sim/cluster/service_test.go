@@ -73,11 +73,6 @@ func TestOnlyOneFaultOnAHealthyClusterIsJudged(t *testing.T) {
 	}
 }
 
-// seemsHealed hides the active faults of a world from the checks.
-type seemsHealed struct{ *sim.World }
-
-func (seemsHealed) Healed() bool { return true }
-
 // runWithHiddenFault runs a plan, and one more fault that the checks know nothing of.
 func runWithHiddenFault(t *testing.T, plan sim.Plan, hidden sim.Fault) *Result {
 	t.Helper()
@@ -85,7 +80,6 @@ func runWithHiddenFault(t *testing.T, plan sim.Plan, hidden sim.Fault) *Result {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.facts.World = seemsHealed{c.World}
 	c.env.Load(sim.Plan{Faults: []sim.Fault{hidden}})
 	c.chaos()
 	if !c.World.Ended() {
@@ -107,5 +101,32 @@ func TestFailoverWithoutAFaultIsFound(t *testing.T) {
 	pause := sim.Fault{At: 4 * time.Second, For: 4 * time.Second, Kind: sim.FaultPause, Hosts: []string{"node-2"}}
 	if r := runWithHiddenFault(t, sim.Plan{}, pause); r.Check != "needless failover" {
 		t.Errorf("got %s %s", r.Verdict, r.Detail)
+	}
+}
+
+// The faults are those of the two tests above, but reach the world as they do from the live page.
+func TestChecksAllowForFaultsFromOutside(t *testing.T) {
+	const at = 4 * time.Second
+	crash := sim.Fault{At: at, Kind: sim.FaultCrash, Hosts: []string{"node-2"}}
+	for paused, planned := range map[string][]sim.Fault{"node-2": nil, "node-4": {crash}} {
+		c, err := New(probedPairs(1), sim.Plan{Faults: planned})
+		if err != nil {
+			t.Fatal(err)
+		}
+		pause := sim.Fault{At: at, Kind: sim.FaultPause, Hosts: []string{paused}}
+		c.World.Run(at)
+		if err := c.World.Load(sim.Plan{Faults: []sim.Fault{pause}}); err != nil {
+			t.Fatal(err)
+		}
+		c.World.Run(2 * at)
+		if err := c.World.Lift(pause); err != nil {
+			t.Fatal(err)
+		}
+		if r := finish(c); r.Verdict != sim.OK {
+			t.Errorf("with %s paused: got %s %s", paused, r.Verdict, r.Detail)
+		}
+		if got := c.Plan().Faults[len(planned)]; got.At != at || got.For != at {
+			t.Errorf("the plan has %q", got)
+		}
 	}
 }

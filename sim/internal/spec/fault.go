@@ -36,9 +36,12 @@ func (o *Oracle) Heal(now time.Duration) {
 }
 
 // Lift records that the faults with the kind, the hosts and the peers of f end now.
-func (o *Oracle) Lift(f sim.Fault, now time.Duration) {
-	for i := range o.faults {
-		other := &o.faults[i]
+func (o *Oracle) Lift(f sim.Fault, now time.Duration) { EndFaults(o.faults, f, now) }
+
+// EndFaults shortens the faults that sim.World.Lift ends now if it is given f.
+func EndFaults(faults []sim.Fault, f sim.Fault, now time.Duration) {
+	for i := range faults {
+		other := &faults[i]
 		same := other.Kind == f.Kind && slices.Equal(other.Hosts, f.Hosts) && slices.Equal(other.Peers, f.Peers)
 		if same && other.At <= now && now < end(other) {
 			other.For = max(now-other.At, 1)

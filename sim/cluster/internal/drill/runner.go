@@ -142,9 +142,7 @@ func (r *Runner) apply(f sim.Fault, nodes ...int) sim.Fault {
 	for _, i := range nodes {
 		f.Hosts = append(f.Hosts, r.Hosts[i].Name())
 	}
-	if err := r.World.Apply(f); err != nil {
-		panic("cluster: " + err.Error())
-	}
+	r.Apply(f)
 	return f
 }
 

@@ -29,6 +29,9 @@ type Env struct {
 	// SyncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
 	SyncsEnd time.Duration
 
+	// ownFaults counts the faults that the run itself is passing to the world, until the world has reported them.
+	ownFaults int
+
 	// Unplayed has a sentence for each input of an operator that has had no effect.
 	Unplayed []string
 

@@ -8,15 +8,42 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // This file changes the plan of a run that is under way.
 
 // Load schedules a plan that the run has made itself, and that is therefore valid.
 func (e *Env) Load(plan sim.Plan) {
+	e.ownFaults += len(plan.Faults)
 	if err := e.World.Load(plan); err != nil {
 		panic("cluster: " + err.Error())
 	}
+}
+
+// Apply starts a fault that the run has made itself.
+func (e *Env) Apply(f sim.Fault) {
+	e.ownFaults++
+	if err := e.World.Apply(f); err != nil {
+		panic("cluster: " + err.Error())
+	}
+}
+
+// WatchOutsideFaults tells the checks about the faults that others start or end in the world from
+// now on, such as the user of the live page.
+func (e *Env) WatchOutsideFaults() {
+	e.World.OnFault(func(f sim.Fault, lifted bool) {
+		switch {
+		case e.ownFaults > 0:
+			e.ownFaults--
+		case lifted:
+			e.Facts.Oracle.Lift(f, e.Now())
+			spec.EndFaults(e.Facts.Plan.Faults, f, e.Now())
+		default:
+			f.At = max(f.At, e.Now())
+			e.AddFault(f)
+		}
+	})
 }
 
 // Inject schedules a fault if it is within the fault model, and reports whether it did.
@@ -44,6 +71,7 @@ func (e *Env) AddFault(f sim.Fault) {
 // Lift ends a fault.
 func (e *Env) Lift(f sim.Fault) {
 	e.Facts.Oracle.Lift(f, e.World.Now())
+	e.ownFaults++
 	if err := e.World.Lift(f); err != nil {
 		panic("cluster: " + err.Error())
 	}

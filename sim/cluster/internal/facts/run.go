@@ -177,8 +177,6 @@ type World interface {
 	Epoch() int64
 	Fail(verdict sim.Verdict, check, detail string)
 	Ended() bool
-	// Healed reports whether no fault is active.
-	Healed() bool
 }
 
 // Host is the machine of a node.

@@ -16,14 +16,13 @@ func watchPrimaries(run *facts.Run) {
 		return
 	}
 	asked := firstInput(run, mayChangePrimary)
-	struck := watchUnplannedFaults(run)
 	calmUntil := func() time.Duration {
 		for n := range run.Started {
 			if !isPrompt(n) || n.Settings.SpreadPrimaries {
 				return 0
 			}
 		}
-		return min(asked, *struck, firstFault(run, noFault))
+		return min(asked, firstFault(run, noFault))
 	}
 	run.Committed.Subscribe(func(change *facts.Change) {
 		if change.ChangesPrimary() && run.Now() < calmUntil() {
@@ -44,21 +43,4 @@ func watchPrimaries(run *facts.Run) {
 // but a migration.
 func mayChangePrimary(in *sim.Input) bool {
 	return isCommand(in) && !hasWord(in, "MIGRATESLOTS", "SETSLOT", "MOVEKEYS")
-}
-
-// watchUnplannedFaults keeps the time at which a node first runs under a fault that the world did
-// not begin with. The user of the live page injects faults there, and the plan does not have them.
-func watchUnplannedFaults(run *facts.Run) (struck *time.Duration) {
-	struck = new(sim.Never)
-	wasHealed := false
-	run.Booted.Subscribe(func(n *facts.Node) {
-		n.StepBegins.Call(func() {
-			if run.World.Healed() {
-				wasHealed = true
-			} else if wasHealed {
-				*struck = min(*struck, run.Now())
-			}
-		})
-	})
-	return struck
 }

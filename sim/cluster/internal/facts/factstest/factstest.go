@@ -207,7 +207,6 @@ type world struct{ run *Run }
 
 func (w world) Now() time.Duration { return w.run.Clock }
 func (w world) Epoch() int64       { return Epoch }
-func (w world) Healed() bool       { return true }
 func (w world) Ended() bool        { return w.run.check != "" }
 
 func (w world) Fail(_ sim.Verdict, check, detail string) {
