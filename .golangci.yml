@@ -4,6 +4,7 @@ version: "2"
 
 run:
   timeout: 120m # .ci/run gives the linter only idle time
+  allow-parallel-runners: true # or an editor that lints at the same time makes .ci/run fail
   tests: true
   build-tags: [external]
 
