@@ -169,6 +169,31 @@ func TestNoRequestIsSentToAnOwnerThatHasAnnouncedItsStop(t *testing.T) {
 	<-finished
 }
 
+func TestShortTimeoutSendsNoRequestToAStoppingOwner(t *testing.T) {
+	t.Parallel()
+	owner := startPod(t, "owner", 1)
+	other := startPod(t, "other", 1, owner)
+	await(t, func() bool { return len(owner.member().View().Members) == 2 })
+	if err := owner.member().Close(); err != nil {
+		t.Fatal(err)
+	}
+	await(t, func() bool { return other.member().View().Owner("key").Health == member.Failed })
+	handler := other.handler.Load()
+	handler.Timeout = quietTime / 4
+	began, reply := time.Now(), httptest.NewRecorder()
+	handler.ServeHTTP(reply, httptest.NewRequest(http.MethodPost, "/", nil))
+	if reply.Code != http.StatusServiceUnavailable {
+		t.Errorf("got %d %q", reply.Code, reply.Body)
+	}
+	select {
+	case arrival := <-owner.arrivals:
+		if waited := arrival.Sub(began); waited < quietTime {
+			t.Errorf("after %v, a request was sent to a server that is about to shut down", waited)
+		}
+	default:
+	}
+}
+
 // Shutdown leaves a connection open for 5 s if it has had no request yet, but drops a request on it.
 func TestUnusedConnectionToAStoppedOwnerIsNotUsed(t *testing.T) {
 	t.Parallel()
@@ -190,7 +215,7 @@ func TestUnusedConnectionToAStoppedOwnerIsNotUsed(t *testing.T) {
 	defer server.Close()
 	handler := other.handler.Load()
 	handler.Address = func(member.Info) string { return server.URL }
-	handler.Transport, handler.Timeout = transport, 2*time.Second
+	handler.Transport, handler.Timeout = transport, 3*time.Second // long enough for an attempt
 	handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(abandoned, http.MethodPost, "/", nil))
 	close(ended)
 	<-dialed

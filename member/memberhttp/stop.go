@@ -9,7 +9,8 @@ import (
 )
 
 // shutdownTime is how long a member that has stopped gets no requests. It is longer than its server
-// should keep running, and shorter than the default lease makes it wait after a restart.
+// should keep running, and shorter than the default lease makes it wait after a restart. A
+// short Handler.Timeout must not shorten it, because the server shuts down no sooner for that.
 const shutdownTime = 2500 * time.Millisecond
 
 // A stop records when this member learned that another has stopped.
@@ -48,9 +49,7 @@ func (h *Handler) isShuttingDown(to *member.Owner) bool {
 func (h *Handler) finishShutdown(s *stop, to *member.Owner) (finished bool) {
 	// With Replicas, a member can restart and become the primary again well within shutdownTime.
 	hasRestarted := to.Epoch > s.epoch && to.Health == member.Alive
-	// A member may serve although it seems to have failed, so the request needs time for an attempt.
-	isOverdue := time.Since(s.at) >= min(shutdownTime, h.timeout()/2)
-	if !hasRestarted && !isOverdue {
+	if !hasRestarted && time.Since(s.at) < shutdownTime {
 		return false
 	}
 	s.disconnect.Do((&http.Client{Transport: h.transport()}).CloseIdleConnections)
