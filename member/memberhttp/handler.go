@@ -53,8 +53,8 @@ type Handler struct {
 	// same reason, your own Transport should have the method CloseIdleConnections.
 	Transport http.RoundTripper
 	// Timeout is how long a request may wait for its slot, or for an owner that restarts. The default
-	// is 15 seconds. An owner that has stopped or seems to have failed gets no request for 2.5 seconds,
-	// so with a shorter Timeout some requests get 503 without an attempt.
+	// is 15 seconds. An owner that has replied that it has stopped gets no request for 2.5 seconds,
+	// even if Timeout is shorter.
 	Timeout time.Duration
 
 	// stopped and failed map a member's ID to a *stop: that of its last reply that it has stopped, and

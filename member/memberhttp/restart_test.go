@@ -169,7 +169,8 @@ func TestNoRequestIsSentToAnOwnerThatHasAnnouncedItsStop(t *testing.T) {
 	<-finished
 }
 
-func TestShortTimeoutSendsNoRequestToAStoppingOwner(t *testing.T) {
+// The view cannot tell a stop from a false suspicion, and a short Timeout leaves no time to wait and see.
+func TestShortTimeoutAsksAStoppingOwnerOnlyOnce(t *testing.T) {
 	t.Parallel()
 	owner := startPod(t, "owner", 1)
 	other := startPod(t, "other", 1, owner)
@@ -180,17 +181,22 @@ func TestShortTimeoutSendsNoRequestToAStoppingOwner(t *testing.T) {
 	await(t, func() bool { return other.member().View().Owner("key").Health == member.Failed })
 	handler := other.handler.Load()
 	handler.Timeout = quietTime / 4
-	began, reply := time.Now(), httptest.NewRecorder()
-	handler.ServeHTTP(reply, httptest.NewRequest(http.MethodPost, "/", nil))
-	if reply.Code != http.StatusServiceUnavailable {
-		t.Errorf("got %d %q", reply.Code, reply.Body)
-	}
-	select {
-	case arrival := <-owner.arrivals:
-		if waited := arrival.Sub(began); waited < quietTime {
-			t.Errorf("after %v, a request was sent to a server that is about to shut down", waited)
+	var arrivals []time.Time
+	for range 2 {
+		reply := httptest.NewRecorder()
+		handler.ServeHTTP(reply, httptest.NewRequest(http.MethodPost, "/", nil))
+		if reply.Code != http.StatusServiceUnavailable {
+			t.Errorf("got %d %q", reply.Code, reply.Body)
 		}
-	default:
+		if len(owner.arrivals) > 0 {
+			arrivals = append(arrivals, <-owner.arrivals)
+		}
+		if len(arrivals) == 0 {
+			t.Fatal("the owner was not asked, although it might have served")
+		}
+	}
+	if len(arrivals) == 2 && arrivals[1].Sub(arrivals[0]) < quietTime {
+		t.Errorf("after %v, a request was sent to a server that is about to shut down", arrivals[1].Sub(arrivals[0]))
 	}
 }
 
@@ -215,7 +221,7 @@ func TestUnusedConnectionToAStoppedOwnerIsNotUsed(t *testing.T) {
 	defer server.Close()
 	handler := other.handler.Load()
 	handler.Address = func(member.Info) string { return server.URL }
-	handler.Transport, handler.Timeout = transport, 3*time.Second // long enough for an attempt
+	handler.Transport, handler.Timeout = transport, 2*time.Second
 	handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(abandoned, http.MethodPost, "/", nil))
 	close(ended)
 	<-dialed

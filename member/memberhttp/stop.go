@@ -30,7 +30,7 @@ func newStop(owner *member.Owner) *stop { return &stop{at: time.Now(), epoch: ow
 // the member is back, because it would reach the service's own handlers.
 func (h *Handler) isShuttingDown(to *member.Owner) bool {
 	if known, stopped := h.stopped.Load(to.ID); stopped {
-		if !h.finishShutdown(known.(*stop), to) {
+		if !h.finishShutdown(known.(*stop), to, shutdownTime) {
 			return true
 		}
 		h.stopped.CompareAndDelete(to.ID, known)
@@ -40,16 +40,22 @@ func (h *Handler) isShuttingDown(to *member.Owner) bool {
 		return false
 	}
 	known, _ := h.failed.LoadOrStore(to.ID, newStop(to))
-	return !h.finishShutdown(known.(*stop), to)
+	// A member may serve although it seems to have failed, so the request needs time for an attempt. With a short
+	// Timeout it makes that at once, when a member that has stopped can still say so.
+	pause := shutdownTime
+	if h.timeout() < 2*shutdownTime {
+		pause = 0
+	}
+	return !h.finishShutdown(known.(*stop), to, pause)
 }
 
-// finishShutdown reports whether a server has had the time to shut down, and then closes the idle
+// finishShutdown reports whether the pause for a server to shut down is over, and then closes the idle
 // connections. [http.Server.Shutdown] leaves one open that has had no request yet, but drops a request
 // that arrives on it.
-func (h *Handler) finishShutdown(s *stop, to *member.Owner) (finished bool) {
+func (h *Handler) finishShutdown(s *stop, to *member.Owner, pause time.Duration) (finished bool) {
 	// With Replicas, a member can restart and become the primary again well within shutdownTime.
 	hasRestarted := to.Epoch > s.epoch && to.Health == member.Alive
-	if !hasRestarted && time.Since(s.at) < shutdownTime {
+	if !hasRestarted && time.Since(s.at) < pause {
 		return false
 	}
 	s.disconnect.Do((&http.Client{Transport: h.transport()}).CloseIdleConnections)
