@@ -21,8 +21,8 @@ type Handover struct {
 // SpreadPrimaries chooses a few of the candidates, given the number of primaries in each domain. It
 // prefers those between the domains that differ most, and returns none if no single one helps.
 //
-// Each moves a primary to a domain that has at least two fewer, whichever of the others fail. The sum
-// of the squared counts therefore falls with every handover, and none is ever undone.
+// Each moves a primary to a domain that has at least two fewer, whichever of the others fail or come first.
+// The sum of the squared counts therefore falls with every handover, and none is ever undone.
 func SpreadPrimaries(primaries map[topology.Domain]int, candidates []Handover) (chosen []Handover) {
 	fewest, most := maps.Clone(primaries), map[topology.Domain]int{}
 	maps.Copy(most, primaries)
@@ -33,9 +33,13 @@ func SpreadPrimaries(primaries map[topology.Domain]int, candidates []Handover) (
 		if gap(h) < 2 {
 			break
 		}
-		chosen = append(chosen, h)
 		fewest[h.From]--
 		most[h.To]++
+		// The gap of a chosen handover includes its own effect, which has narrowed it by two.
+		if slices.ContainsFunc(chosen, func(earlier Handover) bool { return gap(earlier) < 0 }) {
+			break // h must wait for the next round
+		}
+		chosen = append(chosen, h)
 		candidates = slices.DeleteFunc(candidates, func(other Handover) bool { return other.Primary == h.Primary })
 	}
 	return chosen

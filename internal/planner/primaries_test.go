@@ -10,6 +10,21 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
+// If the second and third handovers came first, the first would move a primary from 8 to 7.
+func TestAHandoverWaitsIfItCouldSpoilAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	a, b, c, d := topology.Domain{Zone: "a"}, topology.Domain{Zone: "b"}, topology.Domain{Zone: "c"}, topology.Domain{Zone: "d"}
+	candidates := []Handover{
+		{Primary: topology.NodeID{1}, From: a, To: c},
+		{Primary: topology.NodeID{2}, From: b, To: c},
+		{Primary: topology.NodeID{3}, From: a, To: d},
+	}
+	got := SpreadPrimaries(map[topology.Domain]int{a: 9, b: 9, c: 6, d: 6}, candidates)
+	if !slices.Equal(got, candidates[:2]) {
+		t.Errorf("got %v, want the first two", got)
+	}
+}
+
 // Whichever handovers of a round fail, each of the others makes the counts more even. The rounds end
 // only when no candidate would.
 func TestEveryHandoverSpreadsThePrimaries(t *testing.T) {
