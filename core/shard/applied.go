@@ -2,6 +2,7 @@ package shard
 
 import (
 	"slices"
+	"sort"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/wire"
@@ -16,6 +17,11 @@ import (
 //
 // A replica logs an entry when it arrives and applies it only once it is committed. A later
 // AppliedPosition record says which entries recovery must apply.
+//
+// A replica logs its pending entries again when it starts and when it begins a rewrite. A crash can
+// interrupt that repetition, and the replica has acknowledged those entries. If the log ends there,
+// recovery therefore keeps all of them, and Log.Open completes the repetition. If any other record
+// follows, an earlier release has continued without the rest, so recovery drops it too.
 const (
 	// KindEntry is the kind of a record whose body is an Entry.
 	KindEntry Kind = 19
@@ -85,12 +91,15 @@ type RecoveredEntries struct {
 	// Place, which are not applied.
 	Recent, Tail []Entry
 	recentBytes  int
+	// unrepeated counts the entries at the end of Tail that an unfinished repetition has not reached.
+	unrepeated int
 }
 
 // maxRecent bounds the bytes of applied entries that recovery keeps as a backlog for other members.
 const maxRecent = 1 << 20
 
-// readEntry adds an entry to the tail, replacing any entries that do not precede it.
+// readEntry adds an entry to the tail, replacing any entries that do not precede it. An entry that
+// the tail already has replaces nothing.
 func (r *Replay) readEntry(record *Record) error {
 	body, err := r.joinEntry(record)
 	if err != nil || record.GoesOn {
@@ -100,13 +109,32 @@ func (r *Replay) readEntry(record *Record) error {
 	if err != nil {
 		return err
 	}
+	recovered := &r.found.entries
+	tail := recovered.Tail
+	at := sort.Search(len(tail), func(i int) bool { return tail[i].Number > e.After })
+	if repeated := at < len(tail) && tail[at].Epoch == e.Epoch && tail[at].Number == e.Number; repeated {
+		recovered.unrepeated = len(tail) - at - 1
+		return nil
+	}
 	if borrowed := !r.owned && !record.Continues; borrowed || isRecycled(len(e.Data)) {
 		e.Data = r.buffers.join(len(e.Data), e.Data)
 	}
-	recovered := &r.found.entries
-	recovered.Tail = slices.DeleteFunc(recovered.Tail, func(old Entry) bool { return old.Number > e.After })
-	recovered.Tail = append(recovered.Tail, e)
+	recovered.Tail = slices.Replace(tail, at, len(tail), e)
+	recovered.unrepeated = 0
 	return nil
+}
+
+// dropUnrepeated removes the entries that an unfinished repetition has not reached.
+func (p *RecoveredEntries) dropUnrepeated() {
+	p.Tail = slices.Delete(p.Tail, len(p.Tail)-p.unrepeated, len(p.Tail))
+	p.unrepeated = 0
+}
+
+// completeRepetition logs the entries that an unfinished repetition has not reached.
+func (l *Log) completeRepetition(recovered *RecoveredEntries) {
+	for _, e := range recovered.Tail[len(recovered.Tail)-recovered.unrepeated:] {
+		l.AddEntry(&e, nil)
+	}
 }
 
 // readApplied applies the pending entries up to the position in the record.

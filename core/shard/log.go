@@ -75,6 +75,7 @@ func (l *Log) Open(last uint64, numbers Numbers) {
 	if endsInGap := numbers.Void; endsInGap {
 		l.add(KindRewriteAbort, nil)
 	}
+	l.completeRepetition(&numbers.Past)
 }
 
 // Begin opens a log that is missing earlier mutations, after the record at position last. A Rewrite

@@ -117,6 +117,9 @@ func (r *Replay) readRecord(record *Record) error {
 		return fmt.Errorf("it begins with mutation %d, expected %d", record.First, expected)
 	}
 	r.found.epoch = max(r.found.epoch, record.Epoch)
+	if record.Kind != KindEntry && r.found.entries.unrepeated > 0 {
+		r.found.entries.dropUnrepeated()
+	}
 	switch record.Kind {
 	case KindMutations:
 		return r.readMutations(record)
