@@ -8,8 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// This file checks how a log is loaded if it ends within a rewrite with a gap. Real crashes seldom
-// hit that, and a second restart is needed to notice.
+// This file checks how a log is loaded if it ends within a rewrite, or between any two records of
+// one step. Real crashes seldom hit that, and a second restart is needed to notice.
 
 // crashChecks is the state of those checks.
 type crashChecks struct {
@@ -41,6 +41,18 @@ func checkTail(past *shard.RecoveredEntries) error {
 			return fmt.Errorf("entry %d/%d, which follows %d, is recovered after entry %d/%d",
 				e.Epoch, e.Number, e.After, before.Epoch, before.Number)
 		}
+	}
+	return nil
+}
+
+// checkEnd checks that the last record has not shortened the log, because a crash may follow any
+// record. Only an entry of another epoch, a discarded position or a gap may remove entries.
+func (l *Log) checkEnd(before *View) error {
+	after := &l.Written
+	closesGap := l.Whole == after.Record
+	sameHistory := after.Shard == before.Shard && after.End.Epoch == before.End.Epoch && !closesGap
+	if sameHistory && after.End.Number < before.End.Number {
+		return fmt.Errorf("a crash after record %d would lose the entries from %v to %v", after.Record, after.End, before.End)
 	}
 	return nil
 }

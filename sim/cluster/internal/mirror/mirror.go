@@ -136,8 +136,9 @@ func (l *Log) read(record []byte) error {
 	}
 	if !v.Gap { // End would abort the rewrite
 		if numbers, err := l.replay.End(v.Record); err == nil {
+			before := *v
 			*v = viewOf(v.Record, &numbers)
-			if err := checkTail(&numbers.Past); err != nil {
+			if err := cmp.Or(checkTail(&numbers.Past), l.checkEnd(&before)); err != nil {
 				return err
 			}
 		}
