@@ -71,6 +71,18 @@ func TestOpenSlotIsClosedBeforeLabelsAreEnabled(t *testing.T) {
 	}
 }
 
+// The second command sees the slot as open, but only in the transaction's draft.
+func TestRefusedMigrationIsRefusedAgainInOneTransaction(t *testing.T) {
+	g := newUnreplicatedGroup(t, heldOptions)
+	open := "CLUSTER SETSLOT 15495 MIGRATING " + nodeName(2)
+	g.must(0, "MULTI", replyOK)
+	g.must(0, open, "+QUEUED\r\n")
+	g.must(0, open, "+QUEUED\r\n")
+	if got := g.await(0, "EXEC"); strings.Count(got, "No slot migration can begin") != 2 {
+		t.Errorf("EXEC answers %q", got)
+	}
+}
+
 // newGroupAtLevel5 returns an unreplicated group that holds its upgrade at format level 5.
 func newGroupAtLevel5(t *testing.T) *testGroup {
 	g := newUnreplicatedGroup(t, heldOptions)

@@ -69,17 +69,9 @@ func (c *Context) markMigrating(own topology.Shard, slot slots.Slot) {
 		c.fail(&topology.Refusal{Reason: topology.SlotNotOwned, Slot: slot})
 		return
 	}
-	target, ok := c.otherShard(unknownPeer)
-	if !ok {
-		return
+	if target, ok := c.otherShard(unknownPeer); ok {
+		c.Propose(topology.MarkMigrating{Source: own.ID, Epoch: own.Epoch, Target: target.ID, Slots: oneSlotSet(slot)})
 	}
-	// Without labels no slot may be opened, and a repeated proposal would do that if the slot closes first.
-	state := c.node().View().State
-	if open, isOpen := state.OpenSlotOf(slot); isOpen && open.Target == target.ID && !state.Labeled() {
-		c.ok()
-		return
-	}
-	c.Propose(topology.MarkMigrating{Source: own.ID, Epoch: own.Epoch, Target: target.ID, Slots: oneSlotSet(slot)})
 }
 
 func (c *Context) markImporting(own topology.Shard, slot slots.Slot) {

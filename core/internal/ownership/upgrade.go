@@ -217,16 +217,24 @@ func (u *Upgrade) Objection(change topology.Command) error {
 	return nil
 }
 
-// BeginsMigration reports whether a change would create a second copy of a slot.
-func BeginsMigration(state *topology.State, change topology.Command) bool {
+// BeginsMigration reports whether a change may create a second copy of a slot. That includes opening
+// a slot that is open now, because it may close before the change commits.
+func BeginsMigration(change topology.Command) bool {
 	switch c := change.(type) {
-	case topology.BeginMigration:
+	case topology.BeginMigration, topology.MarkMigrating:
 		return true
-	case topology.MarkMigrating:
-		_, result := state.Apply(c)
-		return result.Changed || result.Err != nil // the state may be outdated
 	case topology.Batch:
-		return slices.ContainsFunc(c.Commands, func(one topology.Command) bool { return BeginsMigration(state, one) })
+		return slices.ContainsFunc(c.Commands, BeginsMigration)
 	}
 	return false
+}
+
+// ResumesUnlabeledMigration reports whether a change only repeats the opening of a slot, in a cluster
+// without labels. It cannot be proposed there, but a tool sends it to finish the migration.
+func ResumesUnlabeledMigration(state *topology.State, change topology.Command) bool {
+	if _, opens := change.(topology.MarkMigrating); !opens || state.Labeled() {
+		return false
+	}
+	_, result := state.Apply(change)
+	return !result.Changed && result.Err == nil
 }

@@ -67,6 +67,10 @@ func (p *Proposer) Propose(ctx *command.Context, change topology.Command) {
 	if add, ok := change.(topology.AddSlots); ok {
 		change = add.AsOf(p.cluster.State())
 	}
+	if ownership.ResumesUnlabeledMigration(p.cluster.State(), change) {
+		ctx.Reply.OK()
+		return
+	}
 	if !ctx.InTransaction {
 		p.proposeParts([]proposalPart{{change, p.clients.AnswerLater()}})
 		return
@@ -161,7 +165,7 @@ func (p *Proposer) prepare(change topology.Command, done func(error)) {
 // calls done at once.
 func (p *Proposer) Consult(change topology.Command, done func(error)) {
 	switch labeled := p.cluster.State().Labeled(); {
-	case !labeled && ownership.BeginsMigration(p.cluster.State(), change):
+	case !labeled && ownership.BeginsMigration(change):
 		p.upgrade.Require(func(err error) {
 			if err != nil {
 				done(err)
