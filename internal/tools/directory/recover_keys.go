@@ -27,6 +27,8 @@ type salvage struct {
 	// endsInGap is set if the last records are a full sync, or another rewrite with a gap, that has
 	// not ended. space then has the keys from before it.
 	endsInGap bool
+	// found is the state with which to continue the log, if it is consistent.
+	found shard.Numbers
 	// last is the position of the last readable record.
 	last uint64
 	// lost is the number of bytes after it.
@@ -145,8 +147,8 @@ func readKeys(directory storage.Directory) (*salvage, error) {
 		left.consistent = err == nil
 		return left, nil
 	}
-	numbers, err := replay.End(left.last)
-	left.endsInGap = numbers.Void
+	left.found, err = replay.End(left.last)
+	left.endsInGap = left.found.Void
 	left.consistent, left.loss = err == nil, cmp.Or(left.loss, err)
 	return left, nil
 }
@@ -204,9 +206,11 @@ func (l *salvage) write(directory storage.Directory) (err error) {
 			return err
 		}
 	}
-	if l.endsInGap { // otherwise the node would ignore the next record
-		abort := shard.Record{Kind: shard.KindRewriteAbort}
-		if _, err := log.Append(abort.Append(nil)); err != nil {
+	// The log may end within a sequence of records, which must be closed before any other record.
+	var continued shard.Log
+	continued.Open(l.last, l.found)
+	for _, record, ok := continued.Next(); ok; _, record, ok = continued.Next() {
+		if _, err := log.Append(record); err != nil {
 			return err
 		}
 	}

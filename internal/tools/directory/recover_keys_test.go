@@ -14,6 +14,30 @@ import (
 	"github.com/ember-cluster/ember/storage/disk"
 )
 
+func TestRecoveryKeepsEntriesWhoseRepetitionIsCut(t *testing.T) {
+	applied := shard.AppliedPosition{Epoch: 1, Number: 10}
+	records := [][]byte{(&shard.Record{Kind: shard.KindApplied, Body: applied.Append(nil)}).Append(nil)}
+	for _, number := range []uint64{11, 12, 11} {
+		entry := shard.Entry{Epoch: 1, Number: number, After: number - 1}
+		records = append(records, (&shard.Record{Kind: shard.KindEntry, Body: entry.Append(nil)}).Append(nil))
+	}
+	directory := dataLogOf(t, false, records)
+	left, err := readKeys(directory)
+	if err == nil {
+		err = left.write(directory)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, err := readKeys(directory)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if pending := again.found.Past.Tail; len(pending) != 2 {
+		t.Errorf("the pending entries are %v", pending)
+	}
+}
+
 // The only snapshot in a log is damaged after the earlier records were released. Recovery yields
 // part of the keys, and a log that a node accepts.
 func TestDamagedSnapshotIsPartlyRecovered(t *testing.T) {
