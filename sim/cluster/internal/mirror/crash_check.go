@@ -2,8 +2,10 @@ package mirror
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -17,6 +19,8 @@ type crashChecks struct {
 	begun, finished uint64
 	// gap is the position of the record that began the current gap, until it has been checked.
 	gap uint64
+	// pending has the positions of the entries that the last view has not applied.
+	pending []replication.Position
 }
 
 // checkRewriteBegan checks from which record on the replay considers the log needed.
@@ -46,13 +50,18 @@ func checkTail(past *shard.RecoveredEntries) error {
 }
 
 // checkEnd checks that the last record has not shortened the log, because a crash may follow any
-// record. Only an entry of another epoch, a discarded position or a gap may remove entries.
-func (l *Log) checkEnd(before *View) error {
+// record. Only a new entry of another epoch, a discarded position or a gap may remove entries.
+func (l *Log) checkEnd(before *View, tail []shard.Entry) error {
 	after := &l.Written
 	closesGap := l.Whole == after.Record
-	sameHistory := after.Shard == before.Shard && after.End.Epoch == before.End.Epoch && !closesGap
+	hadEnd := after.End.Epoch == before.End.Epoch || slices.Contains(l.pending, after.End)
+	sameHistory := after.Shard == before.Shard && hadEnd && !closesGap
 	if sameHistory && after.End.Number < before.End.Number {
 		return fmt.Errorf("a crash after record %d would lose the entries from %v to %v", after.Record, after.End, before.End)
+	}
+	l.pending = l.pending[:0]
+	for _, e := range tail {
+		l.pending = append(l.pending, replication.Position{Epoch: e.Epoch, Number: e.Number})
 	}
 	return nil
 }

@@ -66,6 +66,7 @@ func (l *Log) restart() {
 	l.Written = View{Record: l.first - 1}
 	l.begun = 0
 	l.finished = 0
+	l.pending = nil
 	l.Synced = l.Written
 	l.unsynced = nil
 	l.effective = nil
@@ -138,7 +139,7 @@ func (l *Log) read(record []byte) error {
 		if numbers, err := l.replay.End(v.Record); err == nil {
 			before := *v
 			*v = viewOf(v.Record, &numbers)
-			if err := cmp.Or(checkTail(&numbers.Past), l.checkEnd(&before)); err != nil {
+			if err := cmp.Or(checkTail(&numbers.Past), l.checkEnd(&before, numbers.Past.Tail)); err != nil {
 				return err
 			}
 		}

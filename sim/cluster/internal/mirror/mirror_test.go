@@ -72,3 +72,26 @@ func TestAReleaseNeedsAPersistedRewrite(t *testing.T) {
 		t.Error("the start of the rewrite may be released")
 	}
 }
+
+// An entry may replace later ones, but a repeated entry must not, whatever their epochs.
+func TestOnlyANewEntryShortensTheLog(t *testing.T) {
+	for _, c := range []struct {
+		epochs   [3]uint64 // of the entries 11, 12 and 11
+		shortens bool
+	}{
+		{[3]uint64{1, 1, 1}, true},
+		{[3]uint64{1, 2, 1}, true},
+		{[3]uint64{3, 3, 2}, false},
+	} {
+		w := newWriter(t)
+		w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: 1, Number: 10}).Append)
+		for i, number := range []uint64{11, 12, 11} {
+			w.log.AddEntry(&shard.Entry{Epoch: c.epochs[i], Number: number, After: number - 1}, nil)
+		}
+		w.flush()
+		boot := shard.Record{Kind: shard.KindBoot, Body: new(shard.BootRecord).Append(nil)}
+		if err := w.mirror.Append(boot.Append(nil)); (err != nil) != c.shortens {
+			t.Errorf("with the epochs %v, the result is %v", c.epochs, err)
+		}
+	}
+}
