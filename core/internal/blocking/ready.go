@@ -30,15 +30,22 @@ func (b *Table) OnMutation(mutation *keyspace.Mutation) {
 		b.makeReady(b.space.Name(mutation.Destination(), mutation.Value), false)
 	case keyspace.Delete, keyspace.Set:
 		b.onDelete(mutation)
+	default: // it may remove the key's last element
+		b.recheckIfMigrating(mutation)
 	}
 }
 
-// onDelete handles an awaited key that was deleted or became a string. If its slot is migrating
+// recheckIfMigrating handles a mutation that may delete an awaited key. If its slot is migrating
 // away, the key will be created on the target, so its waiters must be redirected.
-func (b *Table) onDelete(mutation *keyspace.Mutation) {
+func (b *Table) recheckIfMigrating(mutation *keyspace.Mutation) {
 	if b.migrating.Contains(mutation.Slot) && b.keys[string(mutation.Key)] != nil {
 		b.Recheck = true
 	}
+}
+
+// onDelete handles an awaited key that was deleted or became a string.
+func (b *Table) onDelete(mutation *keyspace.Mutation) {
+	b.recheckIfMigrating(mutation)
 	if b.gone > 0 {
 		b.makeReady(b.space.Name(mutation.Slot, mutation.Key), true)
 	}
