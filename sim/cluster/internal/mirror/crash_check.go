@@ -54,7 +54,7 @@ func checkTail(past *shard.RecoveredEntries) error {
 func (l *Log) checkEnd(before *View, tail []shard.Entry) error {
 	after := &l.Written
 	closesGap := l.Whole == after.Record
-	hadEnd := after.End.Epoch == before.End.Epoch || slices.Contains(l.pending, after.End)
+	hadEnd := after.End.Epoch == before.End.Epoch || after.End == before.Applied || slices.Contains(l.pending, after.End)
 	sameHistory := after.Shard == before.Shard && hadEnd && !closesGap
 	if sameHistory && after.End.Number < before.End.Number {
 		return fmt.Errorf("a crash after record %d would lose the entries from %v to %v", after.Record, after.End, before.End)

@@ -23,12 +23,20 @@ func newWriter(t *testing.T) *writer {
 }
 
 func (w *writer) flush() {
+	if err := w.tryFlush(); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// tryFlush passes the log's records to the mirror, until the mirror refuses one.
+func (w *writer) tryFlush() error {
 	w.log.Seal()
 	for _, record, ok := w.log.Next(); ok; _, record, ok = w.log.Next() {
 		if err := w.mirror.Append(record); err != nil {
-			w.t.Fatal(err)
+			return err
 		}
 	}
+	return nil
 }
 
 func (w *writer) set(key string) {
@@ -77,21 +85,25 @@ func TestAReleaseNeedsAPersistedRewrite(t *testing.T) {
 func TestOnlyANewEntryShortensTheLog(t *testing.T) {
 	for _, c := range []struct {
 		epochs   [3]uint64 // of the entries 11, 12 and 11
+		applied  bool      // whether the first entry is applied before the second is logged
 		shortens bool
 	}{
-		{[3]uint64{1, 1, 1}, true},
-		{[3]uint64{1, 2, 1}, true},
-		{[3]uint64{3, 3, 2}, false},
+		{[3]uint64{1, 1, 1}, false, true},
+		{[3]uint64{1, 2, 1}, false, true},
+		{[3]uint64{1, 2, 1}, true, true},
+		{[3]uint64{3, 3, 2}, false, false},
 	} {
 		w := newWriter(t)
 		w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: 1, Number: 10}).Append)
 		for i, number := range []uint64{11, 12, 11} {
 			w.log.AddEntry(&shard.Entry{Epoch: c.epochs[i], Number: number, After: number - 1}, nil)
+			if i == 0 && c.applied {
+				w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: c.epochs[0], Number: 11}).Append)
+			}
 		}
-		w.flush()
-		boot := shard.Record{Kind: shard.KindBoot, Body: new(shard.BootRecord).Append(nil)}
-		if err := w.mirror.Append(boot.Append(nil)); (err != nil) != c.shortens {
-			t.Errorf("with the epochs %v, the result is %v", c.epochs, err)
+		w.log.Add(shard.KindBoot, 0, new(shard.BootRecord).Append)
+		if err := w.tryFlush(); (err != nil) != c.shortens {
+			t.Errorf("for %+v, the result is %v", c, err)
 		}
 	}
 }
