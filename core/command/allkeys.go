@@ -2,6 +2,8 @@ package command
 
 import (
 	"bytes"
+
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // allKeySpecs are commands that are not limited to one slot.
@@ -31,18 +33,48 @@ const maxReplicaDraws = 100
 // randomKey implements RANDOMKEY, and deletes the expired keys that it draws. A replica must not
 // delete them, so it returns an expired key if it finds no other.
 func randomKey(c *Context) {
-	for draws := 1; c.keyCount() > 0; draws++ {
-		slot, key := c.drawKey()
-		if c.Space.Hides(slot) {
-			continue
+	for draws := 1; ; draws++ {
+		slot, key, found := c.drawKey()
+		if !found {
+			c.Reply.Null()
+			return
 		}
 		expired := c.Space.Expired(slot, key, c.Wall) && !c.Space.Pinned(slot, key)
-		if expired && !(c.node().MustHideExpired() && draws == maxReplicaDraws) {
-			c.expire(slot, bytes.Clone(key)) // the deletion frees the key's bytes
-			continue
+		givesUp := draws >= maxReplicaDraws && c.node().MustHideExpired()
+		if !expired || givesUp {
+			c.Reply.Bulk(key)
+			return
 		}
-		c.Reply.Bulk(key)
-		return
+		c.expire(slot, bytes.Clone(key)) // the deletion frees the key's bytes
 	}
-	c.Reply.Null()
+}
+
+// drawKey returns a uniformly random key of the client's database that is not hidden, and its slot.
+func (c *Context) drawKey() (slot slots.Slot, key []byte, found bool) {
+	keys := c.keyCount()
+	if keys == 0 {
+		return 0, nil, false
+	}
+	source := c.node().Random()
+	if c.standalone() {
+		return c.Slot, c.Space.RandomKeyIn(c.Slot, source), !c.Space.Hides(c.Slot)
+	}
+	if slot, key = c.Space.RandomKey(source); !c.Space.Hides(slot) {
+		return slot, key, true
+	}
+	// Most keys may be hidden, as on a new node that imports slots, so another such draw could fail too.
+	slot = c.slotOfVisibleKey(source.IntN(keys))
+	return slot, c.Space.RandomKeyIn(slot, source), true
+}
+
+// slotOfVisibleKey returns the slot of key number, counting the keys that are not hidden in slot order.
+func (c *Context) slotOfVisibleKey(number int) slots.Slot {
+	for slot := slots.Slot(0); ; slot++ {
+		if !c.Space.Hides(slot) {
+			number -= c.Space.Count(slot)
+		}
+		if number < 0 {
+			return slot
+		}
+	}
 }

@@ -254,14 +254,6 @@ func (c *Context) keyCount() int {
 	return c.allData().Visible()
 }
 
-// drawKey returns a random key of the client's database, which must not be empty, and its slot.
-func (c *Context) drawKey() (slots.Slot, []byte) {
-	if c.standalone() {
-		return c.Slot, c.Space.RandomKeyIn(c.Slot, c.node().Random())
-	}
-	return c.Space.RandomKey(c.node().Random())
-}
-
 // keySlot returns the slot of a key of the client's database that the command does not declare.
 func (c *Context) keySlot(key []byte) slots.Slot { return c.Space.KeySlot(c.Session.Database, key) }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // The zero Value has no type, so it stands for any type other than string.
@@ -100,6 +101,45 @@ func TestRandomKey(t *testing.T) {
 	if again := draw(); again != first {
 		t.Error("two runs of one seed differ")
 	}
+}
+
+// newNodeWithHiddenKeys returns a node with 1,000 hidden keys, and with four others that expire in 1 ms.
+func newNodeWithHiddenKeys(t *testing.T) *testNode {
+	n := newTestNode()
+	for i := range 1000 {
+		n.expect(t, "SET {c}"+strconv.Itoa(i)+" v", replyOK)
+	}
+	var hidden slots.Set
+	hidden.Add(slots.Of([]byte("c"))) // between the slots of b and a
+	n.context.Space.Hide(hidden)
+	for _, key := range []string{"a", "{b}1", "{b}2", "{b}3"} {
+		n.expect(t, "SET "+key+" v PX 1", replyOK)
+	}
+	return n
+}
+
+func TestRandomKeyIsUniformAmongVisibleKeys(t *testing.T) {
+	n := newNodeWithHiddenKeys(t)
+	drawn := map[string]int{}
+	for range 400 {
+		drawn[n.run("RANDOMKEY")]++
+	}
+	for reply, count := range drawn {
+		if strings.Contains(reply, "{c}") || count < 70 || count > 130 {
+			t.Errorf("%q was drawn %d times of 400", reply, count)
+		}
+	}
+}
+
+func TestRandomKeyEndsIfAllKeysAreHiddenOrExpired(t *testing.T) {
+	n := newNodeWithHiddenKeys(t)
+	n.context.Wall += 2
+	n.context.Replica = true
+	if reply := n.run("RANDOMKEY"); reply == replyNull || strings.Contains(reply, "{c}") {
+		t.Errorf("a replica draws %q", reply)
+	}
+	n.context.Replica = false
+	n.expect(t, "RANDOMKEY", replyNull)
 }
 
 // KEYS hides expired keys. RANDOMKEY deletes them on a primary; a replica returns one if there is
