@@ -49,6 +49,9 @@ func randomKey(c *Context) {
 	}
 }
 
+// maxHiddenDraws limits the draws that meet hidden keys, so that they cost about as much as a walk over all slots.
+const maxHiddenDraws = 512
+
 // drawKey returns a uniformly random key of the client's database that is not hidden, and its slot.
 func (c *Context) drawKey() (slot slots.Slot, key []byte, found bool) {
 	keys := c.keyCount()
@@ -59,10 +62,12 @@ func (c *Context) drawKey() (slot slots.Slot, key []byte, found bool) {
 	if c.standalone() {
 		return c.Slot, c.Space.RandomKeyIn(c.Slot, source), !c.Space.Hides(c.Slot)
 	}
-	if slot, key = c.Space.RandomKey(source); !c.Space.Hides(slot) {
-		return slot, key, true
+	for range maxHiddenDraws {
+		if slot, key = c.Space.RandomKey(source); !c.Space.Hides(slot) {
+			return slot, key, true
+		}
 	}
-	// Most keys may be hidden, as on a new node that imports slots, so another such draw could fail too.
+	// Nearly all keys are hidden, as on a new node that imports slots.
 	slot = c.slotOfVisibleKey(source.IntN(keys))
 	return slot, c.Space.RandomKeyIn(slot, source), true
 }

@@ -103,10 +103,10 @@ func TestRandomKey(t *testing.T) {
 	}
 }
 
-// newNodeWithHiddenKeys returns a node with 1,000 hidden keys, and with four others that expire in 1 ms.
+// newNodeWithHiddenKeys returns a node with 10,000 hidden keys, and with four others that expire in 1 ms.
 func newNodeWithHiddenKeys(t *testing.T) *testNode {
 	n := newTestNode()
-	for i := range 1000 {
+	for i := range 10000 {
 		n.expect(t, "SET {c}"+strconv.Itoa(i)+" v", replyOK)
 	}
 	var hidden slots.Set
