@@ -124,6 +124,7 @@ func TestOtherDumpIsKeptAndNamed(t *testing.T) {
 		}
 		kept := expectFiles(t, dir, "dump.rdb.*", 1)[0]
 		p, client := startAndDial(t, dir, c.args...)
+		p.AwaitLog("keeping a dump")
 		command := regexp.MustCompile(`embernode (restore-cluster .*:\d+)`).FindStringSubmatch(p.Log.String())
 		status := strings.Join(strings.Fields(subcommandOutput(t, "status", p.Address())), " ")
 		if command == nil || !strings.Contains(status, command[0]) {
