@@ -210,6 +210,8 @@ var table = []recipe{
 		shape{}, mixOf(mix{operated: true, anyLength: true, always: "placement"})),
 
 	// The other kinds of run in the swarm.
+	clusterScenario("risky", "only the mixes of swarm that may lose writes: weaker fsync policies, async replicas, eviction, wipes",
+		shape{}, mixOf(mix{operated: true, anyLength: true, probed: true, side: outside})),
 	clusterScenario("lifetime",
 		"dozens of replacements, outages and changes of policy; each loss comes as soon as all nodes are ready, and is survived",
 		shape{clients: 2, duration: 10 * time.Minute}, drawLifetime,
