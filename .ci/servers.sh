@@ -55,8 +55,6 @@ check_compatible() {
   sed -i 's/^func Run(/func replacedRun(/' "$old/$cli/cli.go"
   cp core/version.go "$old/core" # the tests compare the binary's version with it
   cp .ci/last-release/new_binary.go "$old/$cli"
-  # This test reads a log line that may still be in the pipe from the node, so it must wait first.
-  sed -i '/command := regexp.MustCompile(`embernode (restore-cluster/i p.AwaitLog("keeping a dump")' "$old/$tests/restore_dump_test.go"
   # With the flags of the section upgrade, the build cache applies although the directory is new.
   local flags=(-trimpath "-gcflags=$(go list -m)/...=-dwarf=false -l" -count=1 -timeout 20m -skip "$skipped")
   go test -C "$old" "${flags[@]}" -ldflags "-X $(go list -m)/$cli.newBinary=$binary" "./$tests" || failed=1

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	lastRelease = "a87aa0d9"
+	lastRelease = "99bddd8c"
 	command     = "../../../cmd/embernode"
 )
 
