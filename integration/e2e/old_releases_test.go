@@ -48,6 +48,7 @@ var releases = []release{
 	{commit: "df218557", firstHost: 1070, hasData: true, hasBackups: true, rolls: true},
 	{commit: "029bd9a8", firstHost: 1080, hasData: true, hasBackups: true, rolls: true},
 	{commit: "a87aa0d9", firstHost: 1090, hasData: true, hasBackups: true, rolls: true},
+	{commit: "99bddd8c", firstHost: 1100, hasData: true, hasBackups: true, rolls: true},
 }
 
 // nodes returns the size of the release's cluster.
