@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +76,36 @@ func expectDataOfRelease060(t *testing.T, s *stores) {
 				t.Errorf("%s has %q for the key %s, which %q holds", name, value, key, s.holderOf(key))
 			}
 		}
+	}
+}
+
+// The directories in testdata/99bddd8c are the disks of six running members of release 0.7.0, with two
+// replicas and Balance. They hold no state of the service, because that was in memory.
+func TestReplicasOfRelease070KeepTheirShards(t *testing.T) {
+	c := newCounters(2, 2, 0)
+	c.loads, c.options.Balance = true, true
+	shards := map[string][]string{"k0": {"m1", "m2", "m3"}, "k2": {"m4", "m5", "m6"}}
+	for _, name := range slices.Concat(shards["k0"], shards["k2"]) {
+		c.names = append(c.names, name)
+		copied := false
+		c.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
+			if !copied {
+				copyToDisk(t, h, filepath.Join("testdata", "99bddd8c", name))
+				copied = true
+			}
+			return c.boot(h)
+		}), sim.HostOptions{})
+	}
+	c.until(t, "the shards' start", c.isWhole)
+	c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
+	c.mustPass(t)
+	for key, want := range shards {
+		if got := slices.Sorted(slices.Values(c.shardOf(key))); !slices.Equal(got, want) {
+			t.Errorf("the key %s is on %v, want %v", key, got, want)
+		}
+	}
+	if view := c.member("m4").View(); view.Self != "73a8e9ecfe6300b41cfd215a51ad731cb595165b" || len(view.Members) != 6 {
+		t.Errorf("m4 is %s, in a cluster of %d members", view.Self, len(view.Members))
 	}
 }
 
