@@ -89,7 +89,7 @@ sweep_fresh() {
 sweep_and_save() {
   local seconds=$1
   shift
-  # After SIGTERM a sweep waits for its runs, and one of them may hang.
+  # After SIGTERM a sweep waits for its runs, and one of them may hang outside its steps.
   timeout --kill-after 10 $((seconds + run_limit)) "$scratch/bin/embersim" sweep "$@" --seeds fresh --for "${seconds}s" --save failing-runs
 }
 

@@ -194,6 +194,7 @@ func (h *Host) effect(e *effect) {
 		h.fuse.count(e.action)
 	}
 	w := h.world
+	w.pulse.Effect()
 	w.hash.word(uint64(e.port)<<8 | uint64(e.action))
 	switch e.action {
 	case ActionSend, ActionOpen:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
@@ -77,6 +78,8 @@ type World struct {
 	evidence Evidence
 	// running is the host whose process is executing, or nil. A panic is attributed to it.
 	running *Host
+	// pulse lets a front end give up a step that never returns. It is nil if none watches the run.
+	pulse *watchdog.Pulse
 }
 
 // New returns a world with no hosts, at virtual time 0.
@@ -87,7 +90,7 @@ func New(config Config) *World {
 	if config.Window == 0 || config.Journal != nil {
 		config.Window = defaultWindow
 	}
-	w := &World{config: config, hash: hashSeed, streams: map[string]*random.Stream{}}
+	w := &World{config: config, hash: hashSeed, streams: map[string]*random.Stream{}, pulse: watchdog.Current()}
 	w.network = netsim.New(scheduler{w}, config.Seed)
 	if config.Network != (netsim.Profile{}) {
 		w.network.SetProfile(config.Network)
@@ -311,9 +314,12 @@ func (w *World) Step() bool {
 // steps processes items until it reaches limit, condition is true or the world ends. It recovers
 // from panics once per call, which is cheaper than once per step.
 func (w *World) steps(limit int64, condition func() bool) {
+	defer w.pulse.EndSteps()
 	defer w.catch()
 	for !w.Ended() && w.queue.due(limit) {
-		w.step(w.queue.pop())
+		it := w.queue.pop()
+		w.pulse.BeginStep(time.Duration(it.at), w.events)
+		w.step(it)
 		if condition != nil && condition() {
 			return
 		}

@@ -111,9 +111,7 @@ var controlCases = []struct {
 	{"SIM_SHRINK_FOR=1ns CANARY=fails", fails(`Shrinking has stopped`), byFrontEnd{
 		"sweep": fails(`SIM_SHRINK_FOR has no effect`), "embertest": fails(`SIM_SHRINK_FOR has no effect`),
 	}},
-	{"SIM_BUDGET=50ms CANARY=hangs", passes(`SIM_BUDGET has no effect`), byFrontEnd{
-		"goroutines": fails(`50ms of CPU time`), "test": fails(`50ms of CPU time`),
-	}},
+	{"SIM_BUDGET=50ms CANARY=hangs", fails(`50ms of CPU time`), byFrontEnd{"embertest": passes(`SIM_BUDGET has no effect`)}},
 	{"SIM_REPLAY=7", passes(`bird .*gas`), byFrontEnd{
 		"sweep": passes(`SIM_REPLAY has no effect`), "embertest": passes(`seeds 7\.\.7`), "test": passes(`\b2 runs`),
 	}},

@@ -85,7 +85,7 @@ func (l Limits) realTime() time.Duration {
 type Failure struct {
 	shrink.Result
 	Story
-	// Origin says from what the run was shrunk.
+	// Origin says from what the run was shrunk. It is empty if the run was not.
 	Origin string
 }
 
@@ -116,7 +116,11 @@ func Investigate(r Replayer, script sim.Script, limits Limits) (*Failure, error)
 // base+".html".
 func (f *Failure) Save(directory string) (base string, err error) {
 	script := f.Script
-	script.Note = fmt.Sprintf("seed %d, shrunk from %s\nfails: %s\n\n%s", script.Seed, f.Origin, f.Report.Signature(), f.Timeline)
+	origin := "not shrunk"
+	if f.Origin != "" {
+		origin = "shrunk from " + f.Origin
+	}
+	script.Note = fmt.Sprintf("seed %d, %s\nfails: %s\n\n%s", script.Seed, origin, f.Report.Signature(), f.Timeline)
 	base = filepath.Join(directory, fmt.Sprint("seed-", script.Seed))
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return "", err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
@@ -40,6 +41,8 @@ type Result struct {
 	// Faults and MarkHits are sums over all runs.
 	Faults   map[string]int64
 	MarkHits map[string]uint64
+	// Exhausted is set if steps that never return have ended the search.
+	Exhausted bool
 	// Err is the error that has ended the search, if one has.
 	Err error
 }
@@ -105,7 +108,10 @@ func (p *progress) record(trial Trial, outcome *Outcome, err error) {
 	}
 	p.result.Err = cmp.Or(p.result.Err, err)
 	stopsAtFailure := outcome.Failed() && !p.Controls.KeepGoing
-	if err != nil || outcome.Final || stopsAtFailure {
+	if outcome.Check == CheckEndlessStep && watchdog.Abandoned() >= maxAbandoned {
+		p.result.Exhausted = true
+	}
+	if err != nil || outcome.Final || stopsAtFailure || p.result.Exhausted {
 		p.stopped = true
 	}
 }

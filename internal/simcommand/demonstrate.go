@@ -12,7 +12,7 @@ import (
 // Demonstrate runs the seeds of a scenario that has a known bug, from first on until one fails, and
 // shrinks that run into a file.
 func (s *Session) Demonstrate(settings Settings, first uint64, output string) error {
-	subject, err := newSubject(s, settings)
+	subject, err := newSubject(s, settings, search.DefaultStepLimit)
 	if err != nil {
 		return err
 	}

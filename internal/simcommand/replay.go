@@ -33,12 +33,15 @@ func (c *replayCommand) Run(s *Session) error {
 	if file.Seed == nil {
 		return fmt.Errorf("%s has no seed, so there is no run to replay: use the command run", c.File)
 	}
-	outcome, err := c.execute(s, func(watch Watch) (*Outcome, error) {
+	outcome, err := c.execute(s, file.Name, *file.Seed, func(watch Watch) (*Outcome, error) {
 		watch.Until = c.Until
 		return file.Run(*file.Seed, watch)
 	})
 	if err != nil {
 		return err
+	}
+	if outcome.isGivenUp() {
+		return c.report(s, outcome, file.Summary, s.replayLine(c.File))
 	}
 	for _, name := range c.Dump {
 		dump, err := outcome.Dump(name)

@@ -59,9 +59,12 @@ func (c *runCommand) Run(s *Session) error {
 			return err
 		}
 	}
-	outcome, err := c.execute(s, func(watch Watch) (*Outcome, error) { return scenario.Run(*c.Seed, watch) })
+	outcome, err := c.execute(s, scenario.Name, *c.Seed, func(watch Watch) (*Outcome, error) { return scenario.Run(*c.Seed, watch) })
 	if err != nil {
 		return err
+	}
+	if outcome.isGivenUp() {
+		return c.report(s, outcome, scenario.Summary, s.reproduce(c.Settings, *c.Seed))
 	}
 	if outcome.Absent, err = explainAbsentFaults(c.Settings, *c.Seed, outcome.Report); err != nil {
 		return err

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -28,9 +30,14 @@ type runOptions struct {
 type runFunc func(watch Watch) (*Outcome, error)
 
 // execute executes a run with a trace and a progress bar. With --check it executes it twice.
-func (o *runOptions) execute(s *Session, run runFunc) (outcome *Outcome, err error) {
+// The scenario and the seed are for the report of a run that is given up.
+func (o *runOptions) execute(s *Session, scenario string, seed uint64, run runFunc) (*Outcome, error) {
 	if o.Trace == "-" && o.JSON {
 		return nil, errors.New("--trace - and --json both need standard output: write the trace to a file")
+	}
+	stepLimit, err := search.StepLimitFromEnvironment()
+	if err != nil {
+		return nil, err
 	}
 	trace, closeTrace, err := openTrace(o.Trace, s.Out)
 	if err != nil {
@@ -43,11 +50,10 @@ func (o *runOptions) execute(s *Session, run runFunc) (outcome *Outcome, err err
 	watch := o.watch(trace)
 	watch.Progress = bar.progress
 	begun := time.Now()
-	divergence := o.repeat(watch, func(watch Watch) {
-		if err == nil {
-			outcome, err = run(watch)
-		}
-	})
+	outcome, err := watchdog.Run(stepLimit, func() (*Outcome, error) { return o.repeat(watch, run) })
+	if report := search.ReportOfHang(err, scenario, seed); report != nil {
+		outcome, err = &Outcome{Report: report, Object: report}, nil
+	}
 	bar.Finish()
 	if closed := closeTrace(); err == nil {
 		err = closed
@@ -56,10 +62,6 @@ func (o *runOptions) execute(s *Session, run runFunc) (outcome *Outcome, err err
 		return nil, err
 	}
 	outcome.WallTime = time.Since(begun)
-	if divergence != nil {
-		outcome.Verdict, outcome.Check = sim.Nondeterministic, "determinism"
-		outcome.Detail = fmt.Sprintf("event %d differs: %s in one run, %s in the other", divergence.Event, divergence.First, divergence.Second)
-	}
 	return outcome, nil
 }
 
@@ -78,16 +80,22 @@ func (o *runOptions) watch(trace io.Writer) Watch {
 }
 
 // repeat calls run once, or with --check twice, and compares the runs. Only the first is traced.
-func (o *runOptions) repeat(watch Watch, run func(Watch)) *sim.Divergence {
+func (o *runOptions) repeat(watch Watch, run runFunc) (outcome *Outcome, err error) {
 	if !o.Check {
-		run(watch)
-		return nil
+		return run(watch)
 	}
-	return sim.Twice(func(journal *sim.Journal) {
+	divergence := sim.Twice(func(journal *sim.Journal) {
 		watch.Journal = journal
-		run(watch)
+		if err == nil {
+			outcome, err = run(watch)
+		}
 		watch.Trace, watch.Observe = nil, nil
 	})
+	if err == nil && divergence != nil {
+		outcome.Verdict, outcome.Check = sim.Nondeterministic, "determinism"
+		outcome.Detail = fmt.Sprintf("event %d differs: %s in one run, %s in the other", divergence.Event, divergence.First, divergence.Second)
+	}
+	return outcome, err
 }
 
 // report prints the outcome of a run and sets the exit code.
@@ -152,6 +160,10 @@ func (o *runOptions) print(w io.Writer, outcome *Outcome, summary, reproduce str
 	}
 	rows("scenario", outcome.Scenario+": "+summary)
 	rows("seed", fmt.Sprint(outcome.Seed))
+	if outcome.isGivenUp() {
+		rows("reproduce", reproduce)
+		return
+	}
 	rows("setting", outcome.Setting...)
 	rows("faults", describeFaults(outcome.Faults))
 	rows("", outcome.Absent...)

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/parallel"
 	"github.com/ember-cluster/ember/sim/shrink"
@@ -66,6 +68,10 @@ func (c *shrinkCommand) script(s *Session) (sim.Script, error) {
 // shrink searches until the run is minimal, the time is up or the user interrupts, and then saves
 // the smallest run found.
 func (c *shrinkCommand) shrink(s *Session, script sim.Script, interrupts <-chan os.Signal) error {
+	stepLimit, err := search.StepLimitFromEnvironment()
+	if err != nil {
+		return err
+	}
 	begun := time.Now()
 	var stop atomic.Bool
 	done := make(chan struct{})
@@ -80,8 +86,14 @@ func (c *shrinkCommand) shrink(s *Session, script sim.Script, interrupts <-chan 
 		}
 	}()
 	bar := newShrinkBar(s)
-	result, err := s.simulator.Protocol.Shrink(script, shrink.Options{First: bar.counting(firstOf(c.Jobs)), Stop: stop.Load, Progress: bar.progress})
+	options := shrink.Options{First: bar.counting(firstOf(c.Jobs)), Stop: stop.Load, Progress: bar.progress}
+	result, err := watchdog.Run(stepLimit, func() (shrink.Result, error) {
+		return s.simulator.Protocol.Shrink(script, search.RejectHangs(options, stepLimit))
+	})
 	bar.Finish()
+	if _, hangs := errors.AsType[*watchdog.Hang](err); hangs {
+		return fmt.Errorf("a run with an endless step cannot be shrunk: %w", err)
+	}
 	if err != nil {
 		return err
 	}

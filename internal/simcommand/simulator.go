@@ -164,5 +164,9 @@ func (o *Outcome) describeVerdict() string {
 	return string(o.Verdict)
 }
 
+// isGivenUp reports whether a step of the run has not returned. The outcome then has only Report
+// and Object.
+func (o *Outcome) isGivenUp() bool { return o.Check == search.CheckEndlessStep }
+
 // A Count is one line of statistics, such as "operations", "12 ok, 1 failed".
 type Count struct{ Name, Text string }

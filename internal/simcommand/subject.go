@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
@@ -18,11 +19,13 @@ type subject struct {
 	session  *Session
 	settings Settings
 	scenario Scenario
+	// stepLimit is the CPU time after which a step is given up.
+	stepLimit time.Duration
 }
 
-func newSubject(s *Session, settings Settings) (*subject, error) {
+func newSubject(s *Session, settings Settings, stepLimit time.Duration) (*subject, error) {
 	scenario, err := settings.Resolve()
-	return &subject{session: s, settings: settings, scenario: scenario}, err
+	return &subject{session: s, settings: settings, scenario: scenario, stepLimit: stepLimit}, err
 }
 
 // longRun is how long a run may take before the sweep warns about it. A test shortens it.
@@ -33,14 +36,18 @@ func (s *subject) Run(trial search.Trial) (search.Outcome, error) {
 	if err != nil {
 		return search.Outcome{}, err
 	}
-	// The simulator cannot detect an endless loop itself, because it has no control while a process
-	// handles an event.
-	watchdog := time.AfterFunc(longRun, func() {
-		s.session.note(fmt.Sprintf("seed %d has been running for %v: a process may be in an endless loop. SIGQUIT (Ctrl-\\) shows where",
+	// The watchdog sees only the steps, not an endless series of them or a loop in a final check.
+	warning := time.AfterFunc(longRun, func() {
+		s.session.note(fmt.Sprintf("seed %d has been running for %v: it may be in an endless loop. SIGQUIT (Ctrl-\\) shows where",
 			trial.Seed, longRun))
 	})
-	defer watchdog.Stop()
-	run, err := scenario.Run(trial.Seed, Watch{})
+	defer warning.Stop()
+	run, err := watchdog.Run(s.stepLimit, func() (*Outcome, error) { return scenario.Run(trial.Seed, Watch{}) })
+	if report := search.ReportOfHang(err, scenario.Name, trial.Seed); report != nil {
+		// The step may use up the memory before the sweep prints its failures.
+		s.session.note(fmt.Sprintf("seed %d is given up, because a step has not returned", trial.Seed))
+		return search.OutcomeOf(report), nil
+	}
 	if err != nil {
 		return search.Outcome{}, err
 	}
@@ -77,7 +84,6 @@ func (s *subject) saveFailures(ctx context.Context, controls *search.Controls, f
 	limits := search.Limits{Jobs: controls.Jobs, For: controls.ShrinkFor, Cancel: ctx.Done()}
 	for _, group := range search.Groups(failures) {
 		run := &group.Runs[0]
-		s.session.note(fmt.Sprintf("shrinking seed %d (%s)", run.Seed, group.Signature))
 		base, err := s.save(run, limits, controls.Directory(s.scenario.Name))
 		if err != nil { // the sweep still reports the failure
 			s.session.note(fmt.Sprintf("seed %d is not saved: %v", run.Seed, err))
@@ -97,6 +103,10 @@ func (s *subject) save(run *sweep.Run, limits search.Limits, directory string) (
 	if err != nil {
 		return "", err
 	}
+	if run.Check == search.CheckEndlessStep {
+		return search.Unshrunk(script, run).Save(directory)
+	}
+	s.session.note(fmt.Sprintf("shrinking seed %d (%s: %s)", run.Seed, run.Verdict, run.Check))
 	failure, err := search.Investigate(s, script, limits)
 	if err != nil {
 		return "", err
@@ -117,7 +127,8 @@ func (s *subject) CheckDeterminism(script sim.Script) (err error) {
 func (s *subject) Shrink(script sim.Script, limits search.Limits) (shrink.Result, error) {
 	const perRun, perEvent = 2 * time.Millisecond, 10 * time.Microsecond
 	cost := func(report *sim.Report) time.Duration { return perRun + time.Duration(report.Events)*perEvent }
-	return s.session.simulator.Protocol.Shrink(script, limits.Apply(shrink.Options{Cost: cost}))
+	options := limits.Apply(shrink.Options{Cost: cost})
+	return s.session.simulator.Protocol.Shrink(script, search.RejectHangs(options, s.stepLimit))
 }
 
 func (s *subject) Explain(script sim.Script) (search.Story, error) {

@@ -30,6 +30,7 @@ type sweepCommand struct {
 	StopOnFailure bool          `help:"Start no more runs after the first failure." xor:"failure"`
 	Save          controlText   `help:"${save}" placeholder:"DIR"`
 	ShrinkFor     controlText   `help:"${shrink_for}" placeholder:"5m"`
+	Budget        controlText   `help:"Give a run up once one of its steps has used this much CPU time (default: 10s)." placeholder:"10m"`
 	RequireMarks  bool          `help:"Fail unless the sweep hits every mark (rare path) in the ${marked} that the scenario is known to reach."`
 	Explore       bool          `help:"Vary the fault mix between runs, favouring mixes that reached rare paths. To reproduce a run, use the printed command: the seed alone is not enough."`
 	JSON          bool          `help:"Print a line of JSON per run, for report." name:"json"`
@@ -62,7 +63,7 @@ func (c *sweepCommand) Run(s *Session) error {
 			return err
 		}
 	}
-	subject, err := newSubject(s, c.Settings)
+	subject, err := newSubject(s, c.Settings, controls.StepLimit())
 	if err != nil {
 		return err
 	}
@@ -91,6 +92,9 @@ func (c *sweepCommand) Run(s *Session) error {
 	}
 	result := search.Search{Subject: subject, Strategy: strategy, Controls: controls, Plan: plan, Observe: observe}.Run(ctx)
 	bar.Finish()
+	if result.Exhausted {
+		s.note(search.TooManyHangs)
+	}
 
 	summary := &search.Summary{Tally: result.Tally, Saved: subject.saveFailures(ctx, controls, result.Failures)}
 	for seed, path := range summary.Saved {
@@ -116,7 +120,7 @@ func (c *sweepCommand) Run(s *Session) error {
 func (c *sweepCommand) controls() (*search.Controls, error) {
 	flags := search.Texts{
 		search.Seeds: string(c.Seeds), search.Jobs: string(c.Jobs), search.Shard: string(c.Shard),
-		search.Save: string(c.Save), search.ShrinkFor: string(c.ShrinkFor),
+		search.Save: string(c.Save), search.ShrinkFor: string(c.ShrinkFor), search.Budget: string(c.Budget),
 	}
 	if c.For > 0 {
 		flags[search.For] = c.For.String()
@@ -136,7 +140,6 @@ func (c *sweepCommand) controls() (*search.Controls, error) {
 // explainControls says what the user may not expect of the controls.
 func (c *sweepCommand) explainControls(s *Session, controls *search.Controls) {
 	s.note(controls.Refusal(search.Replay, "a sweep replays nothing: use the command run or replay"))
-	s.note(controls.Refusal(search.Budget, "the runs of a sweep share one process"))
 	if controls.Save == "" {
 		s.note(controls.Refusal(search.ShrinkFor, "a sweep shrinks only with --save"))
 	}

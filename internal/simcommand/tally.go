@@ -59,7 +59,11 @@ func (o *summaryOptions) printFailures(s *Session, summary *search.Summary) {
 		for _, run := range shown {
 			command := search.Reproduce(&summary.Plan, run.Seed, run.Mix)
 			fmt.Fprintf(s.Out, "seed %d: %s\n%s\n  %s\n", run.Seed, run.Verdict, indent(run.Detail), command)
-			if path := summary.Saved[run.Seed]; path != "" {
+			switch path := summary.Saved[run.Seed]; {
+			case path == "":
+			case run.Check == search.CheckEndlessStep:
+				fmt.Fprintf(s.Out, "  saved: %s\n", path)
+			default:
 				fmt.Fprintf(s.Out, "  shrunk: %s\n", path)
 			}
 		}

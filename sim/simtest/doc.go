@@ -11,7 +11,8 @@
 //
 // If a seed fails, Run shrinks it and saves the Script in testdata/TestRegister, with an HTML page
 // for stepping through the run. It prints both paths. The saved run makes the test fail until
-// the bug is fixed, and remains as a regression test.
+// the bug is fixed, and remains as a regression test. If a step has not returned after ten seconds
+// of CPU time, Run gives the run up, prints its stack, and saves it without shrinking it.
 //
 // These environment variables override the options of all such tests:
 //
@@ -21,6 +22,7 @@
 //	SIM_SHRINK_FOR=5m go test ./...                  shrink a failure for longer
 //	SIM_KEEP_GOING=1 go test ./...                   sweep on after a failure, and report each kind
 //	SIM_REPLAY=7 go test -run TestRegister           print the events of one seed or saved run
+//	SIM_BUDGET=1m go test ./...                      let a step take that long
 //	SIM_JOBS=2 go test ./...                         perform two runs at once
 //	SIM_SHARD=1/4 SIM_SAVE=$PWD/out go test ./...    run a quarter of the seeds, for embersim report
 //

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/search/searchtest"
+	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
@@ -44,24 +46,23 @@ type Options struct {
 func Run(t *testing.T, s sim.Simulation, options Options) {
 	t.Helper()
 	test := searchtest.New(t, searchtest.Options(options))
-	test.Refuse(search.Budget, "the runs of step functions share one process")
+	r := runner{name: t.Name(), simulation: s, shrinking: options.Shrink, stepLimit: test.Controls.StepLimit()}
 	switch test.Controls.Replay {
 	case "":
-		test.Simulate(runner{name: t.Name(), simulation: s, shrinking: options.Shrink}, searchtest.Traits{})
+		test.Simulate(r, searchtest.Traits{})
 	case search.InWorker: // this process only performs a run of goroutines.Run
 	default:
-		replay(t, s, test.ReplayedScript(s.Draw))
+		r.replay(t, test.ReplayedScript(s.Draw))
 	}
 }
 
 // replay performs one run, and prints its events.
-func replay(t *testing.T, s sim.Simulation, script sim.Script) {
+func (r runner) replay(t *testing.T, script sim.Script) {
 	t.Helper()
-	world, err := s.Perform(sim.Config{Trace: os.Stdout}, script)
+	report, err := r.perform(sim.Config{Trace: os.Stdout}, script)
 	if err != nil {
 		t.Fatal(err)
 	}
-	report := world.Report(script.Scenario)
 	if report.Verdict != sim.OK {
 		t.Errorf("%s\n%s", report.Signature(), report.Detail)
 	}
@@ -73,21 +74,34 @@ type runner struct {
 	name       string // of the test
 	simulation sim.Simulation
 	shrinking  shrink.Options
+	stepLimit  time.Duration
 }
 
 func (r runner) Draw(seed uint64) sim.Script { return r.simulation.Draw(seed) }
 
 func (r runner) Attempt(script sim.Script, most uint64) (sim.Report, error) {
-	return r.simulation.Attempt(script, most)
+	return r.perform(sim.Config{Until: most}, script)
+}
+
+// perform performs a run, and gives it up if a step never returns.
+func (r runner) perform(config sim.Config, script sim.Script) (sim.Report, error) {
+	world, err := watchdog.Run(r.stepLimit, func() (*sim.World, error) { return r.simulation.Perform(config, script) })
+	if report := search.ReportOfHang(err, script.Scenario, script.Seed); report != nil {
+		return *report, nil
+	}
+	if err != nil {
+		return sim.Report{}, err
+	}
+	return world.Report(script.Scenario), nil
 }
 
 func (r runner) Shrink(script sim.Script, limits search.Limits) (shrink.Result, error) {
 	options := r.shrinking
-	options.Run = r.Attempt
+	options.Run = r.simulation.Attempt
 	if options.Cost == nil {
 		options.Cost = estimateCost
 	}
-	return shrink.Shrink(script, limits.Apply(options))
+	return shrink.Shrink(script, search.RejectHangs(limits.Apply(options), r.stepLimit))
 }
 
 // estimateCost returns the CPU time that a run with this report takes for a typical protocol.
@@ -102,19 +116,25 @@ func (r runner) Explain(script sim.Script) (search.Story, error) {
 	})
 }
 
+// CheckDeterminism passes a run with an endless step, which the sweep then reports.
 func (r runner) CheckDeterminism(script sim.Script) error {
-	var failed error
-	difference := sim.Twice(func(j *sim.Journal) {
-		if _, err := r.simulation.Perform(sim.Config{Journal: j}, script); err != nil {
-			failed = err
-		}
-	})
-	if failed != nil {
-		return failed
+	difference, err := watchdog.Run(r.stepLimit, func() (*sim.Divergence, error) { return r.performTwice(script) })
+	if _, hangs := errors.AsType[*watchdog.Hang](err); err != nil && !hangs {
+		return err
 	}
 	if difference != nil {
 		return fmt.Errorf("seed %d is not deterministic: a process depends on something outside its host, "+
 			"such as the real clock or map order.\n%v", script.Seed, difference)
 	}
 	return nil
+}
+
+func (r runner) performTwice(script sim.Script) (*sim.Divergence, error) {
+	var failed error
+	difference := sim.Twice(func(j *sim.Journal) {
+		if _, err := r.simulation.Perform(sim.Config{Journal: j}, script); err != nil {
+			failed = err
+		}
+	})
+	return difference, failed
 }

@@ -21,6 +21,7 @@ type lamp struct {
 	host     *sim.Host
 	on       bool
 	switched int
+	flickers bool
 }
 
 func (l *lamp) NextDeadline() time.Duration { return sim.Never }
@@ -31,10 +32,13 @@ func (l *lamp) Handle(e sim.Event) {
 		l.switched++
 		l.host.Mark("switched")
 	}
+	for l.flickers && l.switched > 2 {
+		l.host.After(time.Second, 0)
+	}
 }
 
-// lamps returns a simulation with an optional bug: "overheats" fails after three inputs, and
-// "wall-clock" reads the real clock.
+// lamps returns a simulation with an optional bug: "overheats" fails after three inputs, "flickers"
+// never returns from the third, and "wall-clock" reads the real clock.
 func lamps(bug string) sim.Simulation {
 	return sim.Simulation{
 		Draw: func(seed uint64) sim.Script {
@@ -52,7 +56,7 @@ func lamps(bug string) sim.Simulation {
 				if bug == "wall-clock" {
 					h.After(time.Duration(time.Now().UnixNano()%1e9), 0)
 				}
-				l := &lamp{host: h}
+				l := &lamp{host: h, flickers: bug == "flickers"}
 				h.OnEvent("heat", func() error {
 					if bug == "overheats" && l.on && l.switched > 2 {
 						return fmt.Errorf("switched %d times", l.switched)
@@ -113,6 +117,16 @@ func TestFailureIsShrunkAndSaved(t *testing.T) {
 	}
 	if passed, output = test(t, "", directory); !passed || !strings.Contains(output, "runs passed") {
 		t.Errorf("without the bug: passed %t\n%s", passed, output)
+	}
+}
+
+func TestEndlessStepIsReportedAndSaved(t *testing.T) {
+	directory := t.TempDir()
+	for _, want := range []string{`(?s)seed \d+ fails: stalled: endless step.*lamp\).Handle.*is saved in`, `\.sim: stalled: endless step`} {
+		passed, output := test(t, "flickers", directory, "SIM_BUDGET=50ms", "SIM_SEEDS=1..9")
+		if passed || !regexp.MustCompile(want).MatchString(output) {
+			t.Errorf("passed %t, want a match of %s\n%s", passed, want, output)
+		}
 	}
 }
 

@@ -124,8 +124,9 @@ var dependencies = []row{
 	{packages: "linearizability/redis", ours: []string{"linearizability/checker"}},
 	{packages: "linearizability", ours: []string{"linearizability/checker", "linearizability/redis"}},
 	{packages: "internal/spelling"},
+	{packages: "internal/watchdog"},
 	{packages: "sim", ours: []string{
-		"internal/spelling", "core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
+		"internal/spelling", "internal/watchdog", "core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
 	{packages: "sim/shrink", ours: []string{"sim"}},
 	{packages: "internal/story/timeline"},
 	{packages: "sim/view", ours: []string{"internal/story/timeline", "sim", "transport", "transport/netsim"}},
@@ -136,11 +137,12 @@ var dependencies = []row{
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
-	{packages: "internal/search", ours: []string{"internal/story", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	{packages: "internal/search", ours: []string{
+		"internal/story", "internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
 	{packages: "internal/search/searchtest", ours: []string{"internal/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
 	// The specification imports no protocol, so that the product cannot excuse itself.
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
-	{packages: "sim/simtest", ours: []string{"sim", "internal/search/**", "sim/shrink", "sim/sweep"}},
+	{packages: "sim/simtest", ours: []string{"sim", "internal/search/**", "internal/watchdog", "sim/shrink", "sim/sweep"}},
 	{packages: "sim/goroutines/internal/emberabi"},
 	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
@@ -235,7 +237,7 @@ var dependencies = []row{
 	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "internal/simcommand", ours: []string{
 		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view",
-		"internal/search", "internal/story", "internal/textfile", "internal/version"},
+		"internal/search", "internal/story", "internal/textfile", "internal/version", "internal/watchdog"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "sim/program", ours: []string{
 		"sim", "sim/shrink", "sim/view", "internal/search", "internal/simcommand", "internal/spelling", "internal/story"}},

@@ -117,11 +117,15 @@ func (s *simulated) sweep() (wall time.Duration, err error) {
 func (s *simulated) reportGroup(group search.Group) error {
 	s.t.Helper()
 	run := group.Runs[0]
-	if run.Check != search.CheckBudget {
-		return s.reportFailure(s.t, s.draw(run.Seed))
+	script := s.draw(run.Seed)
+	switch run.Check {
+	case search.CheckBudget:
+		s.t.Errorf("%v\nSIM_SEEDS=%d repeats the run.", search.Unshrunk(script, &run), run.Seed)
+	case search.CheckEndlessStep:
+		s.saveFailure(s.t, search.Unshrunk(script, &run))
+	default:
+		return s.reportFailure(s.t, script)
 	}
-	report := sim.Report{Verdict: sim.Verdict(run.Verdict), Check: run.Check, Detail: run.Detail, VirtualTime: run.Virtual}
-	s.t.Errorf("seed %d fails: %s\n\n%s\nSIM_SEEDS=%[1]d repeats the run.", run.Seed, group.Signature, report.Ending())
 	return nil
 }
 
@@ -134,12 +138,19 @@ func (s *simulated) reportFailure(t *testing.T, script sim.Script) error {
 	if err != nil {
 		return err
 	}
+	s.saveFailure(t, failure)
+	return nil
+}
+
+// saveFailure saves a failing run, and fails t.
+func (s *simulated) saveFailure(t *testing.T, failure *search.Failure) {
+	t.Helper()
 	base, err := failure.Save(cmp.Or(s.SaveDirectory(), s.options.Directory))
 	if err != nil {
 		t.Errorf("%v\nThe run cannot be saved: %v", failure, err)
-		return nil
+		return
 	}
-	s.recorder.AddSaved(script.Seed, base+".sim")
+	s.recorder.AddSaved(failure.Script.Seed, base+".sim")
 	command := fmt.Sprintf("go test -run '^%s$'", s.t.Name())
 	if s.Controls.Save != "" {
 		command = fmt.Sprintf("%s=%s.sim %s", search.Replay.Variable, base, command)
@@ -149,7 +160,6 @@ func (s *simulated) reportFailure(t *testing.T, script sim.Script) error {
 		advice += fmt.Sprintf("\nOpen %s.html to step through it.", base)
 	}
 	t.Errorf("%v\n%s", failure, advice)
-	return nil
 }
 
 // replaySavedRuns replays each saved run of the test's directory in a subtest.

@@ -135,6 +135,9 @@ func (test *Test) search(subject search.Subject, traits Traits) *search.Result {
 		Plan: test.plan(), AtLeast: traits.FirstSeeds, Observe: test.recorder.Add,
 	}.Run(context.Background())
 	test.hasFailingRun = len(result.Failures) > 0
+	if result.Exhausted {
+		test.print(search.TooManyHangs)
+	}
 	switch {
 	case result.Err != nil:
 	case result.Runs() == 0:

@@ -35,7 +35,12 @@ type bird struct{ world *sim.World }
 func (bird) NextDeadline() time.Duration { return sim.Never }
 
 func (b bird) Handle(e sim.Event) {
-	if e.Kind == sim.EventInput && e.Args[0] == "gas" && os.Getenv("CANARY") == "fails" {
+	if e.Kind != sim.EventInput || e.Args[0] != "gas" {
+		return
+	}
+	for os.Getenv("CANARY") == "hangs" {
+	}
+	if os.Getenv("CANARY") == "fails" {
 		b.world.Fail(sim.Violation, "song", "the canary is silent")
 	}
 }
