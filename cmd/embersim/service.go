@@ -35,6 +35,14 @@ func describeOutages(s *cluster.Service) string {
 	return fmt.Sprintf("%d, up to %s in all for a shard; the longest: %v", len(s.Outages), simcommand.Brief(s.Downtime), s.Outages[longest])
 }
 
+// describeClientOutage returns the report's line about the longest outage of one client.
+func describeClientOutage(s *cluster.Service) string {
+	if s.ClientOutage == nil {
+		return "none saw an outage"
+	}
+	return "at worst, " + s.ClientOutage.String()
+}
+
 // listOutages returns a line for each outage.
 func listOutages(s *cluster.Service) (lines []simcommand.Count) {
 	for _, outage := range s.Outages {

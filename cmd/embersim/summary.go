@@ -23,12 +23,19 @@ func counts(r *cluster.Result) []simcommand.Count {
 		{Name: "redirects", Text: redirects(r)},
 		{Name: "service", Text: describeService(&r.Service)},
 		{Name: "outages", Text: describeOutages(&r.Service)},
+		{Name: "clients", Text: describeClientOutage(&r.Service)},
 		{Name: "promise", Text: promise(r)},
 		{Name: "writes", Text: fmt.Sprintf("%d acknowledged, %d lost%s", audit.Acknowledged, audit.Lost.Total(), reasons(audit.Lost))},
 		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},
 		{Name: "porcupine", Text: linearizabilityVerdict(r)},
 		{Name: "decided", Text: fmt.Sprintf("%d from the clients' history alone, %d with facts from the nodes%s",
 			audit.ByClients, audit.ByNodes.Total(), reasons(audit.ByNodes))},
+	}
+	if !r.Cluster.Config.Strict { // its clients are built to find bugs, and not to resemble an application
+		lines = slices.DeleteFunc(lines, func(c simcommand.Count) bool { return c.Name == "clients" })
+	}
+	for _, expectation := range r.Expectations {
+		lines = append(lines, simcommand.Count{Name: "expected", Text: expectation})
 	}
 	if r.Cluster.Config.PorcupineOnly { // nothing has observed the nodes
 		lines = slices.DeleteFunc(lines, func(c simcommand.Count) bool { return c.Name == "cluster" || c.Name == "writes" })
@@ -150,6 +157,9 @@ func cases(audit *cluster.Audit) map[string]sweep.Cases {
 // passed says what the verdict "ok" means.
 func passed(r *cluster.Result) string {
 	switch {
+	case r.UnservedSlots > 0:
+		return fmt.Sprintf("no check failed, but the faults have left %s unserved, whose keys were not read at the end",
+			search.Plural(r.UnservedSlots, "slot"))
 	case r.Cluster.Config.PorcupineOnly:
 		return "the checked operations are linearizable, and the cluster recovered; all other checks were off"
 	case r.Cluster.Config.Unchecked:

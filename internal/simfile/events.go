@@ -147,7 +147,7 @@ func (f *File) parseFault(e *event, words []string) error {
 	field := func(key string) option {
 		return option{key, func(text string) (err error) {
 			if key == "amount" {
-				text, err = plainAmount(kind, text)
+				text, err = f.plainAmount(kind, text)
 			}
 			fields = append(fields, key+"="+text)
 			return err
@@ -180,19 +180,22 @@ func (f *File) parseFault(e *event, words []string) error {
 		}
 		return errors.Unwrap(err) // without the line, which is not the user's
 	}
+	if fault.Amount == 0 && (kind == sim.FaultDrift || kind == sim.FaultWallJump) {
+		f.warn(e.line, "%v has no effect without an amount", kind)
+	}
 	e.fault = fault
 	e.fault.For = lasts
 	return f.checkFault(e)
 }
 
 // plainAmount converts a percentage or a speed to the unit of a saved run.
-func plainAmount(kind sim.FaultKind, text string) (string, error) {
+func (f *File) plainAmount(kind sim.FaultKind, text string) (string, error) {
 	switch {
 	case kind.Chance():
 		share, err := parseShare(text)
 		return fmt.Sprint(share, "ppm"), err
 	case kind == sim.FaultThrottle:
-		speed, err := parseBandwidth(text)
+		speed, err := f.parseBandwidth(text)
 		return fmt.Sprint(speed, "B/s"), err
 	}
 	return text, nil

@@ -277,13 +277,40 @@ func TestVerdicts(t *testing.T) {
 		"6s crash all for=1s\nexpect lost=0":                                    "violation: expect lost=0",
 		"6s kill node-1,node-2\nexpect outage<1m":                               "unknown: unfinished outage",
 		"6s kill node-2,node-3\n6s pause node-1 for=50ms":                       "unknown: unfinished outage",
-		"6s wipe all for=1s\nexpect lost=0":                                     "unknown: unfinished outage",
+		"6s wipe all for=1s\nexpect lost=0":                                     "violation: expect lost=0",
+		"6s wipe all for=1s\nexpect lost=100%":                                  "unknown: unfinished outage",
+		"6s partition primary peers=clients for=2s\nexpect outage<1s":           "violation: expect outage<1s",
+		"6s partition client-1 for=2s\nexpect outage<1s":                        "violation: expect outage<1s",
+		"1s command all CONFIG SET min-replicas-to-write 3":                     "unknown: unfinished outage",
+		"6s kill replica for=2s\n6200ms kill replica for=2s\nexpect outage>2s":  "",
+		"6s kill primary for=2s\n6200ms kill primary for=2s":                    "unknown: unplayed",
+		"6s kill node-2 for=2s\n6200ms kill node-2 for=1s":                      "unknown: unplayed",
 		"6s command node-2 CLUSTER FAILOVR":                                     "unknown: unplayed",
 		"6s input operator-1 after migration-frozen 0s node-1 PING":             "unknown: unplayed",
 		"6s kill all for=1s\n6500ms pause leader for=1s":                        "unknown: unplayed",
 	} {
 		if r := run(t, small+lines); r.Signature() != want {
 			t.Errorf("%q: got %q, want %q: %s", lines, r.Signature(), want, r.Detail)
+		}
+	}
+}
+
+func TestAShardThatRefusesEveryWriteHasAnOutage(t *testing.T) {
+	r := run(t, "nodes 2 min-replicas-to-write=2\nclients 1 rate=20/s\nduration 8s\nexpect outage<2s")
+	if r.Signature() != "violation: expect outage<2s" {
+		t.Errorf("got %q, with the outages %v", r.Signature(), r.Service.Outages)
+	}
+}
+
+func TestSpeeds(t *testing.T) {
+	for text, want := range map[string]int64{
+		"100Mb/s": 12_500_000, "100Mbps": 12_500_000, "100mbit/s": 12_500_000, "1Gb/s": 125_000_000, "800Kb/s": 100_000,
+		"100MB/s": 100 << 20, "100MiB/s": 100 << 20, "100mb/s": 100 << 20, "100kb/s": 100 << 10, "20000B/s": 20_000,
+	} {
+		f := mustParse(t, "a.sim", "nodes 1\nnetwork bandwidth="+text)
+		isAmbiguous := text == "100mb/s" || text == "100kb/s"
+		if got := f.config.Network.Bandwidth; got != want || (len(f.Warnings) > 0) != isAmbiguous {
+			t.Errorf("%s: got %d, with the warnings %q", text, got, f.Warnings)
 		}
 	}
 }

@@ -201,7 +201,7 @@ func (f *File) parseNetwork(words []string) error {
 		{"latency", into(&p.Latency, parseLatency)},
 		{"jitter", into(&p.Jitter, parseLatency)},
 		{"loss", into(&p.Loss, parseShare)},
-		{"bandwidth", into(&p.Bandwidth, parseBandwidth)},
+		{"bandwidth", into(&p.Bandwidth, f.parseBandwidth)},
 		{"between-zones", func(text string) (err error) {
 			if len(f.zones) < 2 {
 				return errors.New("the nodes are not in several zones: add zones=a,b,c to the line of nodes")
@@ -220,8 +220,8 @@ func parseLatency(text string) (time.Duration, error) {
 	return latency, err
 }
 
-func parseBandwidth(text string) (int64, error) {
-	speed, err := parseSpeed(text)
+func (f *File) parseBandwidth(text string) (int64, error) {
+	speed, err := f.parseSpeed(text)
 	if err == nil && speed < 10_000 {
 		err = errors.New("the slowest link that can be simulated has 80kbit/s")
 	}

@@ -3,6 +3,7 @@ package simfile
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -127,11 +128,28 @@ func quantity(example string, units ...unit) func(string) (int64, error) {
 var (
 	parseSize = quantity("a size such as 100B, 1kB or 2MB", unit{"", 1}, unit{"b", 1}, unit{"kb", 1 << 10}, unit{"mb", 1 << 20},
 		unit{"kib", 1 << 10}, unit{"mib", 1 << 20}, unit{"k", 1e3}, unit{"m", 1e6})
-	parseSpeed = quantity("a speed such as 2Mbit/s or 250kB/s", unit{"b/s", 1}, unit{"kb/s", 1 << 10}, unit{"mb/s", 1 << 20},
-		unit{"gb/s", 1 << 30}, unit{"kbit/s", 1e3 / 8}, unit{"mbit/s", 1e6 / 8}, unit{"gbit/s", 1e9 / 8})
+	parsePlainSpeed = quantity("a speed such as 2Mbit/s or 250kB/s", unit{"b/s", 1}, unit{"kb/s", 1 << 10}, unit{"mb/s", 1 << 20},
+		unit{"gb/s", 1 << 30}, unit{"kib/s", 1 << 10}, unit{"mib/s", 1 << 20}, unit{"gib/s", 1 << 30},
+		unit{"kbit/s", 1e3 / 8}, unit{"mbit/s", 1e6 / 8}, unit{"gbit/s", 1e9 / 8})
 	parseRate = quantity("a rate such as 2000/s", unit{"/s", 1}, unit{"", 1}, unit{"k/s", 1e3})
 	parsePPM  = quantity("a share such as 5% or 0.1%", unit{"%", 1e4}, unit{"ppm", 1})
 )
+
+var (
+	// inBits matches the spellings of data sheets, such as 100Mb/s and 1Gbps.
+	inBits = regexp.MustCompile(`([KMG])b/s$|([kKMG])bps$`)
+	// bitsOrBytes matches a speed such as 100mb/s, which is in bytes as in redis.conf.
+	bitsOrBytes = regexp.MustCompile(`[0-9.][kmg]?b/s$`)
+)
+
+// parseSpeed returns a speed in bytes per second.
+func (f *File) parseSpeed(text string) (int64, error) {
+	speed, err := parsePlainSpeed(inBits.ReplaceAllString(text, "${1}${2}bit/s"))
+	if err == nil && bitsOrBytes.MatchString(text) {
+		f.warn(f.line, "%s is read as %d bytes a second: write B/s for bytes, or bit/s for bits", text, speed)
+	}
+	return speed, err
+}
 
 // parseShare returns a share in parts per million.
 func parseShare(text string) (int, error) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/service"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -31,7 +32,8 @@ type Audit struct {
 	// Acknowledged counts the operations that changed data and were answered.
 	Acknowledged int `json:"acknowledged"`
 	// Lost counts those of them that were rolled back, by reason. Writes that together left a key
-	// as it was, such as a SET and a DEL, cannot be told from none and are not counted.
+	// as it was, such as a SET and a DEL, cannot be told from none and are not counted. A strict run
+	// also counts those in unserved slots that no node has any more.
 	Lost Tally `json:"lost,omitempty"`
 	// Outside says which setting, fault or input lets the run lose acknowledged writes.
 	// If it is empty, nothing may be lost.
@@ -124,6 +126,16 @@ func (c *Cluster) audit(r *Result, end *facts.End) {
 		}
 	}
 	a.Judged = a.ByClients + a.ByNodes.Total()
+}
+
+// countErased counts the lost writes that no final read has shown, because their slots are not served.
+func (c *Cluster) countErased(r *Result, end *facts.End) {
+	if !c.Config.Strict || c.Config.PorcupineOnly || c.unserved.Empty() {
+		return
+	}
+	for range service.CountErased(c.facts, c.env.NewestState(), &c.unserved, end.Operations) {
+		r.Audit.Lost.add("no remaining disk has them, as the guarantees allow")
+	}
 }
 
 // countSent counts the IDs that belong to the clients' operations. The checker also gets operations

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
@@ -39,9 +40,10 @@ type Cluster struct {
 	// drills is nil unless the run is a lifetime, or Config.HoldFaults is set.
 	drills     *drill.Runner
 	isLifetime bool
-	// probe is nil unless Config.ProbeInterval is set.
-	probe *drill.Probe
-	meter *service.Meter
+	probes     probes
+	meter      *service.Meter
+	// unserved has the slots that the final reads leave out, because the cluster cannot serve them.
+	unserved slots.Set
 	// heldFor is how long the prober has delayed the heal.
 	heldFor time.Duration
 	// progressAt is when Config.Progress is due.
@@ -106,20 +108,20 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	})
 	c.env = env.New(c.World, config.layout(), config.setup(plan), newOracle(&config, plan), plan)
 	c.env.Tolerates = c.Config.Tolerates
+	c.env.Strict = config.Strict
 	c.facts = c.env.Facts
 	c.aims = aim.NewList(c.env)
 	c.nodes = c.newNodes()
 	c.clients = c.newClients()
 	c.operators = operator.NewGroup(c.env, c.aims, c.nodes, config.Operators, cmp.Or(config.ElectionTimeout, time.Second)/2)
 	c.addDrills()
-	if config.ProbeInterval > 0 {
-		c.probe = drill.NewProbe(c.env, config.ProbeInterval)
-	}
+	c.addProbes()
 	c.addDistances()
 	if err := c.layOut(); err != nil {
 		return nil, err
 	}
 	c.meter = service.NewMeter(c.facts)
+	c.meter.CountsStart = config.Strict
 	c.liveness = check.Watch(c.facts, c.env.Goals)
 	c.facts.Committed.Subscribe(c.onCommitted)
 	c.facts.Booted.Subscribe(c.features.watch)
@@ -129,7 +131,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	if err := c.nodes.Format(); err != nil {
 		return nil, err
 	}
-	if err := c.World.Load(plan); err != nil {
+	if err := c.World.Load(sim.Plan{Faults: c.env.WithProbes(plan.Faults), Inputs: plan.Inputs}); err != nil {
 		return nil, err
 	}
 	c.env.WatchOutsideFaults()

@@ -207,8 +207,10 @@ type Config struct {
 	// Expect has conditions on the run's measures, such as "outage<3s". Missing one is a violation.
 	// Result.Measures has the names.
 	Expect []string
-	// Strict gives the verdict sim.Unknown to a run in which an operator's input had no effect, for
-	// example because a node refused the command, or whose longest outage lasts until the heal.
+	// Strict makes the run answer a question about a cluster, as that of a scenario file does. It
+	// gives the verdict sim.Unknown if a fault or an operator's input had no effect, or if an outage
+	// does not end by itself. The probe then sees the network that the clients see, and the role
+	// replica stands for one that runs.
 	Strict bool
 }
 

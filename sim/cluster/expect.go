@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/service"
 )
 
 // A Measure is one figure of a run, which Config.Expect can name.
@@ -35,6 +38,10 @@ func (m Measure) String() string {
 // Measures returns the figures of a run, always in the same order.
 func (r *Result) Measures() []Measure {
 	s := &r.Service
+	var clientOutage time.Duration
+	if s.ClientOutage != nil {
+		clientOutage = s.ClientOutage.Length
+	}
 	return []Measure{
 		{"outage", int64(s.LongestOutage), true},
 		{"downtime", int64(s.Downtime), true},
@@ -47,6 +54,7 @@ func (r *Result) Measures() []Measure {
 		{"slowest", int64(s.MaxLatency), true},
 		{"redirects", int64(s.Redirects), false},
 		{"slots-moved", int64(r.Changes.SlotsMoved), false},
+		{"client-outage", int64(clientOutage), true},
 	}
 }
 
@@ -54,7 +62,7 @@ func (r *Result) Measures() []Measure {
 type condition struct {
 	measure  int // index in Result.Measures
 	operator string
-	// limit is in the measure's unit, or in millionths of the requests if isShare is set.
+	// limit is in the measure's unit, or in millionths if isShare is set.
 	limit   int64
 	isShare bool
 }
@@ -112,11 +120,15 @@ func (c condition) judge(r *Result) (measured string, holds bool) {
 	measured = m.String()
 	value, limit := m.Value, c.limit
 	if c.isShare {
-		requests := int64(r.Service.Requests)
-		hundredths := 10_000 * value / requests
-		measured += fmt.Sprintf(" of %d requests (%d.%02d%%)", requests, hundredths/100, hundredths%100)
+		total, what := int64(r.Service.Requests), "requests"
+		if m.Name == "lost" {
+			total = int64(r.Audit.Acknowledged)
+			what = "acknowledged writes"
+		}
+		hundredths := 10_000 * value / max(total, 1)
+		measured += fmt.Sprintf(" of %d %s (%d.%02d%%)", total, what, hundredths/100, hundredths%100)
 		value *= random.Million
-		limit *= requests
+		limit *= max(total, 1)
 	}
 	switch {
 	case value < limit:
@@ -125,6 +137,23 @@ func (c condition) judge(r *Result) (measured string, holds bool) {
 		return measured, strings.Contains(c.operator, ">")
 	}
 	return measured, strings.Contains(c.operator, "=")
+}
+
+// judgeWithFailures is like judge, but failed requests must not help a run to meet an upper limit
+// for a latency. The latencies of withFailed include how long those requests have waited.
+func (c condition) judgeWithFailures(r, withFailed *Result) (measured string, holds bool) {
+	measured, holds = c.judge(r)
+	isLatency := slices.Contains([]string{"median", "p99", "slowest"}, r.Measures()[c.measure].Name)
+	if !holds || !isLatency || strings.Contains(c.operator, ">") {
+		return measured, holds
+	}
+	if r.Service.Failed == r.Service.Requests {
+		return "no reply at all", false
+	}
+	if waited, stillHolds := c.judge(withFailed); !stillHolds {
+		return waited + " with the requests that failed", false
+	}
+	return measured, true
 }
 
 func (c *Config) validateExpectations() error {
@@ -138,7 +167,7 @@ func (c *Config) validateExpectations() error {
 
 // checkExpectations fails a run that has missed an expectation. The check is named after the first
 // one, so that shrinking keeps that. A run that has measured nothing gets no verdict.
-func (c *Cluster) checkExpectations(r *Result) {
+func (c *Cluster) checkExpectations(r *Result, requests []facts.Operation) {
 	if len(c.Config.Expect) == 0 || c.World.Ended() {
 		return
 	}
@@ -148,55 +177,19 @@ func (c *Cluster) checkExpectations(r *Result) {
 	}
 	var check string
 	var missed []string
+	withFailed := Result{Service: service.WithFailedRequests(r.Service, requests)}
 	for _, text := range c.Config.Expect {
 		condition, _ := parseCondition(text) // validate has checked it
-		if measured, holds := condition.judge(r); !holds {
-			if check == "" {
-				check = "expect " + text
-			}
-			missed = append(missed, fmt.Sprintf("expected %s, but measured %s", text, measured))
+		measured, holds := condition.judgeWithFailures(r, &withFailed)
+		if holds {
+			r.Expectations = append(r.Expectations, fmt.Sprintf("%s holds, with %s", text, measured))
+			continue
 		}
+		r.Expectations = append(r.Expectations, fmt.Sprintf("%s is missed, with %s", text, measured))
+		check = cmp.Or(check, "expect "+text)
+		missed = append(missed, fmt.Sprintf("expected %s, but measured %s", text, measured))
 	}
 	if len(missed) > 0 {
 		c.World.Fail(sim.Violation, check, strings.Join(missed, "; "))
 	}
-}
-
-// checkPlayed withholds the verdict of a strict run in which an operator's input had no effect.
-func (c *Cluster) checkPlayed() {
-	if !c.Config.Strict || c.World.Ended() {
-		return
-	}
-	if unplayed := slices.Concat(c.env.Unplayed, c.aims.Waiting()); len(unplayed) > 0 {
-		c.World.Fail(sim.Unknown, "unplayed", "not played: "+strings.Join(unplayed, "; "))
-	}
-}
-
-// checkOutageEnded withholds the verdict of a strict run whose longest outage was ended by the heal
-// or has not ended at all, because the measured length then says only when the run stopped.
-func (c *Cluster) checkOutageEnded(r *Result) {
-	if !c.Config.Strict || c.World.Ended() {
-		return
-	}
-	at := slices.IndexFunc(r.Service.Outages, func(o Outage) bool {
-		spansHeal := o.Start < c.Config.Chaos && c.Config.Chaos < o.Start+o.Length
-		return spansHeal && o.Length == r.Service.LongestOutage
-	})
-	if at < 0 {
-		return
-	}
-	// Any fault may prolong the outage, not only the one that has begun it.
-	isEndless := func(f sim.Fault) bool { return f.For == 0 && !f.Kind.Instant() }
-	var advice string
-	switch {
-	case slices.ContainsFunc(c.facts.Plan.Faults, isEndless):
-		advice = "give each fault an end with for=, or the run a longer duration"
-	case c.facts.PartlyHealed:
-		advice = "the shard may have lost its data, and need an operator"
-	default:
-		return
-	}
-	c.World.Fail(sim.Unknown, "unfinished outage", fmt.Sprintf(
-		"%s still accepted no write when the run ended its faults at %v, so the outage may never end by itself: %s",
-		r.Service.Outages[at].Shard, c.Config.Chaos, advice))
 }

@@ -52,8 +52,8 @@ func (c *Cluster) endFacts(history facts.History) *facts.End {
 	if c.drills != nil {
 		end.Probes = c.drills.Writes
 	}
-	if c.probe != nil {
-		end.Probes = slices.Concat(end.Probes, c.probe.Writes)
+	if len(c.probes.all) > 0 {
+		end.Probes = slices.Concat(end.Probes, c.probes.all[0].Writes)
 	}
 	return end
 }

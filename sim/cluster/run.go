@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,11 @@ type Result struct {
 	Audit   Audit   `json:"audit"`
 	Changes Changes `json:"changes"`
 	Service Service `json:"service"`
+	// UnservedSlots counts the slots that the cluster could not serve after the faults had ended, as
+	// when a shard has lost all its disks.
+	UnservedSlots int `json:"unserved_slots,omitempty"`
+	// Expectations has a sentence for each of Config.Expect that was judged, with what was measured.
+	Expectations []string `json:"expectations,omitempty"`
 	// Marks has the coverage counters that were hit; see package marks.
 	Marks map[string]uint64 `json:"marks,omitempty"`
 	// History is the clients' history.
@@ -57,13 +63,13 @@ type Changes struct {
 }
 
 // Service is what the clients of a run got. It has the fields Outages, LongestOutage, Downtime,
-// Requests, Failed, MedianLatency, P99Latency, MaxLatency, Redirects and PrimaryChanges; see
-// [service.Service].
+// ClientOutage, Requests, Failed, MedianLatency, P99Latency, MaxLatency, Redirects and
+// PrimaryChanges; see [service.Service].
 type Service = service.Service
 
 // Outage is a time in which a shard answered no write, although clients kept trying. It lasts at
 // least 100 ms more than a round trip and the syncs of a write. It has the fields Shard, Start,
-// Length and Fault; see [service.Outage].
+// Length, Unended, Client and Fault; see [service.Outage].
 type Outage = service.Outage
 
 // Run runs a cluster through both phases and checks it. It returns an error if the configuration or
@@ -121,8 +127,10 @@ func (c *Cluster) settle() {
 	if !c.await(limit, c.converged) {
 		return
 	}
+	c.awaitWrites()
 	c.env.Reading = true
 	c.env.Load(c.clients.FinalReads())
+	c.unserved = c.unservedSlots()
 	if e := c.env.Goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
 		// a migration may last longer, or be open at only one end
 		migrates := len(e.State.OpenSlots()) > 0 || len(e.State.Migrations()) > 0
@@ -147,6 +155,18 @@ func (c *Cluster) settle() {
 		}
 	}
 	c.quiesce()
+}
+
+// unservedSlots returns the slots that the converged cluster cannot serve.
+func (c *Cluster) unservedSlots() (unserved slots.Set) {
+	if c.env.Initial == nil {
+		return unserved
+	}
+	unserved.AddRange(slots.Range{Last: slots.Count - 1})
+	if goal := c.env.Goals.Goal(); goal.Serving {
+		return unserved.Subtract(goal.Served)
+	}
+	return unserved
 }
 
 // mayRefuseRead reports whether a final read in a slot may go unanswered.
@@ -209,17 +229,22 @@ func (c *Cluster) result(scenario string) *Result {
 		for _, reason := range end.Lost {
 			r.Audit.Lost.add(reason)
 		}
+		c.countErased(r, end)
 	}
 	r.Operations = countOutcomes(r.History.Operations)
 	c.audit(r, end)
 	r.Marks = c.facts.Marks.ByName()
 	m := c.nodes.Milestones
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
-	load := facts.History{Operations: end.Operations[:c.clients.BeforeFinalReads()], Probes: end.Probes}
+	r.UnservedSlots = c.unserved.Len()
+	load := facts.History{Operations: end.Operations[:c.clients.BeforeFinalReads()], Probes: c.probes.writes()}
+	if c.drills != nil {
+		load.Probes = slices.Concat(c.drills.Writes, load.Probes)
+	}
 	r.Service = c.meter.Measure(&load, m.ShardName)
 	r.Redirects.Moved, r.Redirects.Ask = c.clients.Redirects()
 	c.checkPlayed()
-	c.checkExpectations(r)
+	c.checkExpectations(r, load.Operations)
 	c.checkOutageEnded(r)
 	r.Report = c.World.Report(scenario)
 	return r

@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/drill"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -22,8 +21,8 @@ func (c *Cluster) heal() {
 	if c.drills != nil {
 		core = append(core, c.drills.HostName())
 	}
-	if c.probe != nil {
-		core = append(core, drill.ProbeHost)
+	for _, probe := range c.probes.all {
+		core = append(core, probe.HostName())
 	}
 	for i, h := range c.env.Hosts {
 		if c.env.Goals.Healed(i) {

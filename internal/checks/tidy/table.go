@@ -191,7 +191,7 @@ var dependencies = []row{
 		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model"}},
 	{packages: "sim/cluster/internal/expectation", ours: []string{
 		"core/**", "sim", "sim/internal/spec", "storage", "sim/cluster/internal/facts"}},
-	{packages: "sim/cluster/internal/service", ours: []string{"core/topology", "sim", "sim/cluster/internal/facts"}},
+	{packages: "sim/cluster/internal/service", ours: []string{"core/slots", "core/topology", "sim", "sim/cluster/internal/facts"}},
 	{packages: "sim/cluster/internal/layout", ours: []string{"core/**", "sim", "transport"}},
 	{packages: "sim/cluster/internal/env", ours: []string{
 		"core/**", "sim", "sim/internal/spec",

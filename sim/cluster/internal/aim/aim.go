@@ -142,7 +142,7 @@ func (l *List) Inject(args []string, delay time.Duration) {
 	f.Hosts = nil
 	kind, number := layout.CutNumber(args[0])
 	shard, _ := l.env.ShardOf(number)
-	named := l.env.IndexOf(args[0])
+	named := l.env.IndexPreferring(args[0], func(index int) bool { return l.affects(&f, peers, index) })
 	for i, host := range l.env.Hosts {
 		if i == named || (kind == "shard" && slices.Contains(shard.Members, l.env.IDs[i])) {
 			f.Hosts = append(f.Hosts, host.Name())
@@ -157,9 +157,28 @@ func (l *List) Inject(args []string, delay time.Duration) {
 	switch {
 	case len(f.Hosts) == 0 || lacksPeers:
 		l.env.RecordUnplayed(args[:3], "no node has that role")
+	case l.env.Strict && named >= 0 && stopsProcess(f.Kind) && !l.env.Hosts[named].Up():
+		l.env.RecordUnplayed(args[:3], "no running node has that role")
 	case !l.env.Inject(f):
 		l.env.RecordUnplayed(args[:3], "the fault is too late, or outside the fault model")
 	}
+}
+
+func stopsProcess(kind sim.FaultKind) bool { return kind == sim.FaultKill || kind == sim.FaultCrash }
+
+// affects reports whether a fault would change anything for a node now. It would not if the node
+// is down, or has the same fault already.
+func (l *List) affects(f *sim.Fault, peers []string, index int) bool {
+	host := l.env.Hosts[index]
+	if f.Kind == sim.FaultRestart {
+		return !host.Up()
+	}
+	peers = l.resolvePeers(peers, []string{host.Name()})
+	isSame := func(active sim.Fault) bool {
+		hasSameEffect := active.Kind == f.Kind && active.Amount == f.Amount && slices.Equal(active.Peers, peers)
+		return hasSameEffect && slices.Contains(active.Hosts, host.Name())
+	}
+	return host.Up() && !slices.ContainsFunc(l.env.Facts.Oracle.Active(l.env.Now()), isSame)
 }
 
 // resolvePeers returns the hosts that the names stand for now, apart from the struck ones.

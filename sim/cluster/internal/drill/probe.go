@@ -18,9 +18,6 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// ProbeHost is the name of the probe's host.
-const ProbeHost = "probe"
-
 // probeTimeout is how long the probe waits for a reply.
 const probeTimeout = 3 * time.Second
 
@@ -68,8 +65,8 @@ type probeConnection struct {
 	write  int
 }
 
-// NewProbe adds the probe's host to the world.
-func NewProbe(e *env.Env, interval time.Duration) *Probe {
+// NewProbe adds a probe's host to the world. The probes of a run are numbered from 0.
+func NewProbe(e *env.Env, interval time.Duration, number int) *Probe {
 	p := &Probe{
 		env: e, interval: interval, targets: map[topology.ShardID]*target{},
 		byStream: map[transport.StreamID]*probeConnection{}, byAddress: map[transport.Address][]*probeConnection{},
@@ -78,8 +75,25 @@ func NewProbe(e *env.Env, interval time.Duration) *Probe {
 		p.bus = h.Listen(1)
 		return p
 	}
-	p.host = e.World.AddHost(ProbeHost, report.Program(boot), sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 3})})
+	name, address := "probe", [4]byte{10, 0, 3, 3}
+	if number > 0 {
+		name += "-" + strconv.Itoa(number)
+		address = [4]byte{10, 2, byte(number / 256), byte(number)}
+	}
+	p.host = e.World.AddHost(name, report.Program(boot), sim.HostOptions{Address: netip.AddrFrom4(address)})
 	return p
+}
+
+// HostName returns the name of the probe's host.
+func (p *Probe) HostName() string { return p.host.Name() }
+
+// ServedSince reports whether each shard has acknowledged a write since a time.
+func (p *Probe) ServedSince(since time.Duration) bool {
+	state := p.env.NewestState()
+	return state == nil || !slices.ContainsFunc(state.Shards(), func(shard topology.Shard) bool {
+		t := p.targets[shard.ID]
+		return t != nil && t.key != "" && t.servedAt < since
+	})
 }
 
 // NextDeadline implements sim.Process.
@@ -169,7 +183,7 @@ func (p *Probe) receive(c *probeConnection, data []byte) {
 	complete, err := c.Next(&reply)
 	switch {
 	case err != nil || c.target == nil:
-		p.env.Facts.Unusable.Emit(facts.UnusableBytes(ProbeHost, data))
+		p.env.Facts.Unusable.Emit(facts.UnusableBytes(p.host.Name(), data))
 	case complete:
 		p.finish(c, !reply.IsError())
 	}

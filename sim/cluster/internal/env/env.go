@@ -22,6 +22,12 @@ type Env struct {
 	// Tolerates reports whether a fault is within the fault model. Only Inject needs it.
 	Tolerates func(sim.Fault) bool
 
+	// Strict is set if the run answers a user's question, so that each input must do what it says.
+	Strict bool
+	// Probes has, for some clients, the host of a probe that shares their network faults. It is
+	// never iterated.
+	Probes map[string]string
+
 	// Chaos is the time at which the faults end. A lifetime moves it, unlike Facts.Chaos.
 	Chaos time.Duration
 	// Reading is set once the final reads have begun.

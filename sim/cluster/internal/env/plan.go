@@ -52,8 +52,29 @@ func (e *Env) Inject(f sim.Fault) bool {
 		return false
 	}
 	e.AddFault(f)
-	e.Load(sim.Plan{Faults: BetweenSteps([]sim.Fault{f})})
+	e.Load(sim.Plan{Faults: e.WithProbes(BetweenSteps([]sim.Fault{f}))})
 	return true
+}
+
+// WithProbes returns the faults with each client's probe on the client's side of a network fault.
+func (e *Env) WithProbes(faults []sim.Fault) []sim.Fault {
+	add := func(hosts []string) []string {
+		all := slices.Clip(hosts)
+		for _, host := range hosts {
+			if probe := e.Probes[host]; probe != "" {
+				all = append(all, probe)
+			}
+		}
+		return all
+	}
+	faults = slices.Clone(faults)
+	for i := range faults {
+		if f := &faults[i]; f.Kind.Network() {
+			f.Hosts = add(f.Hosts)
+			f.Peers = add(f.Peers)
+		}
+	}
+	return faults
 }
 
 // RecordUnplayed records that an operator's input has had no effect, and why.

@@ -88,8 +88,29 @@ func IsNodeName(name string) bool {
 //	observer    the first member that takes no part in raft
 //
 // observer-replica is a replica in the observer's shard, as with replica-3. The roles are those of
-// NewestState, because an older configuration may name a node that has left the cluster.
+// NewestState, because an older configuration may name a node that has left the cluster. In a
+// strict run, replica-3 is a running replica if the shard has one.
 func (e *Env) IndexOf(name string) int {
+	return e.IndexPreferring(name, func(index int) bool { return e.Hosts[index].Up() })
+}
+
+// IndexPreferring is like IndexOf, but in a strict run it takes a replica that suits, if there is one.
+func (e *Env) IndexPreferring(name string, suits func(index int) bool) int {
+	index := e.indexOf(name)
+	kind, number := layout.CutNumber(name)
+	if !e.Strict || kind != "replica" || index < 0 || suits(index) {
+		return index
+	}
+	shard, _ := e.ShardOf(number)
+	for i, id := range e.IDs {
+		if id != shard.Primary && slices.Contains(shard.Members, id) && suits(i) {
+			return i
+		}
+	}
+	return index
+}
+
+func (e *Env) indexOf(name string) int {
 	kind, number := layout.CutNumber(name)
 	switch {
 	case kind == "node":

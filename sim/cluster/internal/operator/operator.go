@@ -33,6 +33,7 @@ type operator struct {
 	// deadline is when the current command times out, or when the next attempt starts.
 	deadline   time.Duration
 	connecting bool // the command waits until the stream is open; see needsRightNode
+	opened     bool // a node has accepted the stream
 	asked      bool // the command was sent and is unanswered
 	checking   bool // MEET returned OK, and the operator is verifying the result
 	// tried is set once a command was sent after the heal. Without a quorum, one command must be
@@ -99,6 +100,7 @@ func (o *operator) Handle(e sim.Event) {
 		}
 	case sim.EventStreamOpened:
 		if o.isCurrent(e.Stream) {
+			o.opened = true
 			o.reached(e.From.Addr())
 		}
 	case sim.EventStreamData:
@@ -109,6 +111,8 @@ func (o *operator) Handle(e sim.Event) {
 		if o.isCurrent(e.Stream) {
 			o.conn = nil
 			switch {
+			case o.asked && o.env.Strict && !o.opened: // the node is down
+				o.retry()
 			case o.asked && strings.EqualFold(o.queue[0].args[0], "SHUTDOWN"): // it has no reply
 				o.done()
 			case o.asked || o.connecting:
@@ -152,6 +156,7 @@ func (o *operator) work() {
 	if o.conn == nil {
 		o.conn = &respconn.Conn{}
 		o.conn.Open(o.bus, o.env.Addresses[next.node])
+		o.opened = false
 		o.due = nil
 		if o.needsRightNode(next) {
 			o.connecting = true

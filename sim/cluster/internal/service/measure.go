@@ -20,6 +20,9 @@ type Service struct {
 	LongestOutage time.Duration `json:"longest_outage_ns"`
 	// Downtime is the sum of the outages of the shard for which that is highest.
 	Downtime time.Duration `json:"downtime_ns"`
+	// ClientOutage is the longest time in which one client got no write, or no read, answered by a
+	// shard. It includes the time that the client needs to find a new primary. It is nil if there is none.
+	ClientOutage *Outage `json:"client_outage,omitempty"`
 	// Requests counts the clients' operations before the final reads, and Failed those that were
 	// given up or got no reply.
 	Requests int `json:"requests"`
@@ -42,6 +45,10 @@ type Outage struct {
 	Shard  string        `json:"shard"`
 	Start  time.Duration `json:"start_ns"`
 	Length time.Duration `json:"length_ns"`
+	// Unended is set if the shard still accepted no write when the last one was tried.
+	Unended bool `json:"unended,omitempty"`
+	// Client is the number of the client, in Service.ClientOutage.
+	Client int `json:"client,omitempty"`
 	// Fault is the likeliest cause, or nil if no fault was under way: the latest that struck the
 	// shard's primary, or else another member, or else any host.
 	Fault *sim.Fault `json:"fault,omitempty"`
@@ -56,8 +63,11 @@ func (o Outage) String() string {
 			cause += " from " + strings.Join(o.Fault.Peers, ",")
 		}
 	}
-	return fmt.Sprintf("%s accepts no write for %v from %v, %s",
-		o.Shard, o.Length.Round(10*time.Millisecond), o.Start.Round(10*time.Millisecond), cause)
+	what := o.Shard + " accepts no write"
+	if o.Client > 0 {
+		what = fmt.Sprintf("client-%d is not served by %s", o.Client, o.Shard)
+	}
+	return fmt.Sprintf("%s for %v from %v, %s", what, o.Length.Round(10*time.Millisecond), o.Start.Round(10*time.Millisecond), cause)
 }
 
 // longestPause is how long clients may pause after a failed write, and still keep trying.
@@ -65,6 +75,10 @@ const longestPause = time.Second
 
 // A Meter measures the service of a run.
 type Meter struct {
+	// CountsStart makes a shard that has never answered have an outage from the clients' first
+	// request on. Otherwise it is taken to be still starting.
+	CountsStart bool
+
 	run *facts.Run
 	// shortestOutage is the least wait that counts as an outage. Shorter ones show in the latencies.
 	shortestOutage time.Duration
@@ -83,8 +97,10 @@ func NewMeter(run *facts.Run) *Meter {
 	m := &Meter{run: run, shortestOutage: 100*time.Millisecond + run.Exchange()}
 	m.record(run.Reference())
 	run.Committed.Subscribe(func(change *facts.Change) {
-		if change.ChangesPrimary() {
-			m.primaryChanges++
+		for _, shard := range change.After.Shards() {
+			if old, existed := change.Before.Shard(shard.ID); existed && old.Primary != shard.Primary {
+				m.primaryChanges++
+			}
 		}
 		if reference := run.Reference(); reference != nil {
 			m.record(run.Newest(reference))
@@ -112,15 +128,25 @@ func (m *Meter) stateAt(at time.Duration) *topology.State {
 func (m *Meter) Measure(history *facts.History, name func(topology.ShardID) string) Service {
 	s := Service{PrimaryChanges: m.primaryChanges}
 	s.countRequests(history.Operations)
-	for _, shard := range m.writesByShard(history) {
+	started := m.startOf(history.Operations)
+	describe := func(id topology.ShardID, gap Span) Outage {
+		return Outage{Shard: name(id), Start: gap.From, Length: gap.To - gap.From, Fault: m.cause(id, gap)}
+	}
+	for _, shard := range m.byShard(append(writesOf(history.Operations), history.Probes...)) {
 		var downtime time.Duration
-		for _, gap := range m.outagesOf(shard.writes) {
-			length := gap.To - gap.From
-			s.Outages = append(s.Outages, Outage{Shard: name(shard.id), Start: gap.From, Length: length, Fault: m.cause(shard.id, gap)})
-			s.LongestOutage = max(s.LongestOutage, length)
-			downtime += length
+		answered := lastAnswer(shard.writes)
+		for _, gap := range m.outagesOf(shard.writes, effortsOf(shard.writes), started) {
+			outage := describe(shard.id, gap)
+			outage.Unended = answered < gap.To
+			s.Outages = append(s.Outages, outage)
+			s.LongestOutage = max(s.LongestOutage, outage.Length)
+			downtime += outage.Length
 		}
 		s.Downtime = max(s.Downtime, downtime)
+	}
+	if client, shard, gap := m.longestOfAClient(history.Operations, started); client > 0 {
+		s.ClientOutage = new(describe(shard, gap))
+		s.ClientOutage.Client = client
 	}
 	slices.SortStableFunc(s.Outages, func(a, b Outage) int { return cmp.Compare(a.Start, b.Start) })
 	return s
@@ -138,6 +164,23 @@ func (s *Service) countRequests(operations []facts.Operation) {
 			latencies = append(latencies, op.Return-op.Call)
 		}
 	}
+	s.setLatencies(latencies)
+}
+
+// WithFailedRequests returns the service with latencies that include how long the clients have
+// waited for the requests that failed.
+func WithFailedRequests(s Service, operations []facts.Operation) Service {
+	var waits []time.Duration
+	for i := range operations {
+		if op := &operations[i]; !op.Blocking && op.Return >= op.Call {
+			waits = append(waits, op.Return-op.Call)
+		}
+	}
+	s.setLatencies(waits)
+	return s
+}
+
+func (s *Service) setLatencies(latencies []time.Duration) {
 	if len(latencies) == 0 {
 		return
 	}

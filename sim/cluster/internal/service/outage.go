@@ -23,27 +23,43 @@ type Span struct{ From, To time.Duration }
 
 // Outages returns the outages of a shard that some writes show.
 func (m *Meter) Outages(writes []facts.Write, id topology.ShardID) []Span {
-	for _, shard := range m.writesByShard(&facts.History{Probes: writes}) {
+	for _, shard := range m.byShard(writes) {
 		if shard.id == id {
-			return m.outagesOf(shard.writes)
+			return m.outagesOf(shard.writes, effortsOf(shard.writes), m.startOf(nil))
 		}
 	}
 	return nil
 }
 
-// writesByShard assigns each write to the shard that owned its slot when the write ended.
-func (m *Meter) writesByShard(history *facts.History) (shards []shardWrites) {
-	add := func(w facts.Write) {
+// needsShard reports whether an operation's shard answers it at once if it serves.
+func needsShard(op *facts.Operation) bool { return op.Keyed && !op.Blocking && !op.CrossSlot }
+
+func asWrite(op *facts.Operation) facts.Write {
+	return facts.Write{Slot: op.Slot, Call: op.Call, End: op.Return, Answered: op.Answered}
+}
+
+func writesOf(operations []facts.Operation) (writes []facts.Write) {
+	for i := range operations {
+		if op := &operations[i]; needsShard(op) && !op.ReadOnly {
+			writes = append(writes, asWrite(op))
+		}
+	}
+	return writes
+}
+
+// byShard assigns each write to the shard that owned its slot when the write ended.
+func (m *Meter) byShard(writes []facts.Write) (shards []shardWrites) {
+	for _, w := range writes {
 		if w.End == 0 { // it is still waiting
 			w.End = m.run.Now()
 		}
 		state := m.stateAt(w.End)
 		if state == nil {
-			return
+			continue
 		}
 		owner, owned := state.Owner(w.Slot)
 		if !owned {
-			return
+			continue
 		}
 		at := slices.IndexFunc(shards, func(s shardWrites) bool { return s.id == owner.ID })
 		if at < 0 {
@@ -52,20 +68,35 @@ func (m *Meter) writesByShard(history *facts.History) (shards []shardWrites) {
 		}
 		shards[at].writes = append(shards[at].writes, w)
 	}
-	for i := range history.Operations {
-		if op := &history.Operations[i]; op.Keyed && !op.ReadOnly && !op.Blocking && !op.CrossSlot {
-			add(facts.Write{Slot: op.Slot, Call: op.Call, End: op.Return, Answered: op.Answered})
-		}
-	}
-	for _, w := range history.Probes {
-		add(w)
-	}
 	return shards
 }
 
-// outagesOf returns the outages of one shard. Until its first answer the cluster is still starting,
-// so that time counts only from the first fault on.
-func (m *Meter) outagesOf(writes []facts.Write) (outages []Span) {
+// startOf returns when the cluster no longer counts as starting, even if it has answered nothing.
+func (m *Meter) startOf(operations []facts.Operation) time.Duration {
+	started := sim.Never
+	if m.CountsStart && len(operations) > 0 {
+		started = operations[0].Call
+	}
+	for _, f := range m.run.Plan.Faults {
+		if canStopService(f.Kind) {
+			started = min(started, f.At)
+		}
+	}
+	return started
+}
+
+func lastAnswer(writes []facts.Write) (last time.Duration) {
+	for _, w := range writes {
+		if w.Answered {
+			last = max(last, w.End)
+		}
+	}
+	return last
+}
+
+// outagesOf returns the outages of one shard, which are the parts of the efforts without an answer.
+// The time before the first answer counts only once the cluster has started.
+func (m *Meter) outagesOf(writes []facts.Write, efforts []Span, started time.Duration) (outages []Span) {
 	var answers []time.Duration
 	for _, w := range writes {
 		if w.Answered {
@@ -73,14 +104,8 @@ func (m *Meter) outagesOf(writes []facts.Write) (outages []Span) {
 		}
 	}
 	slices.Sort(answers)
-	started := sim.Never
 	if len(answers) > 0 {
-		started = answers[0]
-	}
-	for _, f := range m.run.Plan.Faults {
-		if canStopService(f.Kind) {
-			started = min(started, f.At)
-		}
+		started = min(started, answers[0])
 	}
 	add := func(from, to time.Duration) {
 		from = max(from, started)
@@ -88,7 +113,7 @@ func (m *Meter) outagesOf(writes []facts.Write) (outages []Span) {
 			outages = append(outages, Span{from, to})
 		}
 	}
-	for _, trying := range effortsOf(writes) {
+	for _, trying := range efforts {
 		for ; len(answers) > 0 && answers[0] <= trying.To; answers = answers[1:] {
 			add(trying.From, answers[0])
 			trying.From = answers[0]
@@ -116,6 +141,60 @@ func effortsOf(writes []facts.Write) (efforts []Span) {
 		}
 	}
 	return efforts
+}
+
+// longestOfAClient returns the longest outage in the reads or the writes of one client, or the
+// client 0 if there is none.
+func (m *Meter) longestOfAClient(operations []facts.Operation, started time.Duration) (client int, id topology.ShardID, longest Span) {
+	type source struct {
+		client int
+		reads  bool
+	}
+	var sources []source
+	requests := map[source][]facts.Write{}
+	for i := range operations {
+		op := &operations[i]
+		if !needsShard(op) {
+			continue
+		}
+		from := source{op.Client, op.ReadOnly}
+		if requests[from] == nil {
+			sources = append(sources, from)
+		}
+		requests[from] = append(requests[from], asWrite(op))
+	}
+	for _, from := range sources {
+		for _, shard := range m.byShard(requests[from]) {
+			for _, gap := range m.outagesOf(shard.writes, joinFailures(effortsOf(shard.writes), shard.writes), started) {
+				if gap.To-gap.From > longest.To-longest.From {
+					client = from.client
+					id = shard.id
+					longest = gap
+				}
+			}
+		}
+	}
+	return client, id, longest
+}
+
+// joinFailures joins an effort that ends with a failure to the next, if that begins with one. One
+// client may send so few requests that its pauses say nothing.
+func joinFailures(efforts []Span, writes []facts.Write) (joined []Span) {
+	calls, ends := map[time.Duration]bool{}, map[time.Duration]bool{} // of the failed writes
+	for _, w := range writes {
+		if !w.Answered {
+			calls[w.Call] = true
+			ends[w.End] = true
+		}
+	}
+	for _, effort := range efforts {
+		if last := len(joined) - 1; last >= 0 && ends[joined[last].To] && calls[effort.From] {
+			joined[last].To = effort.To
+		} else {
+			joined = append(joined, effort)
+		}
+	}
+	return joined
 }
 
 // cause returns the value of Outage.Fault.

@@ -1,0 +1,289 @@
+package simfile
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
+)
+
+// The tests in this file hold a report to what a user means by it. They use only what the clients
+// have sent and received, and share no code with the measures.
+
+const (
+	// The clients of a random file send requests until loadEnds. They give up soon, so that their
+	// history shows each outage to within slack.
+	loadEnds = 14 * time.Second
+	slack    = 400 * time.Millisecond
+	// A random file may migrate the first movedSlots slots.
+	movedSlots = 50
+)
+
+// A question is a random file.
+type question struct {
+	shards int
+	head   string
+	events []string
+}
+
+func (q question) text() string { return q.head + "\n" + strings.Join(q.events, "\n") }
+
+// drawQuestion returns a file with two events. The numbers from 0 take each first event in turn.
+func drawQuestion(number int) question {
+	source := random.New(uint64(number))
+	pick := func(choices ...string) string { return choices[source.IntN(len(choices))] }
+	q := question{shards: 1 + source.IntN(2)}
+	q.head = fmt.Sprintf("nodes %d shards=%d zones=a,b,c cluster-require-full-coverage=%s %s\n", 3*q.shards, q.shards, pick("yes", "no"),
+		pick("", "min-in-sync=2", "replication-ack=async", "appendfsync=always", "appendonly=no"))
+	q.head += fmt.Sprintf("clients 2 rate=%d/s writes=80%% keys=100000 value=8B timeout=150ms %s\nduration %v",
+		80*q.shards, pick("", "zones=a,b"), loadEnds)
+	events := []string{
+		"wipe shard-1 for=1s", "partition primary peers=clients for=3s", "crash shard-1 for=1s", "kill primary for=3s",
+		"partition client-1 for=2s", "command primary CONFIG SET min-replicas-to-write 3", "kill replica for=3s",
+		fmt.Sprintf("migrate slots=0-%d to=primary-%d", movedSlots-1, q.shards), "command replica CLUSTER FAILOVER",
+		"partition zone=a for=3s", "pause any for=2s", "wipe replica for=1s", "shutdown primary", "partition clients for=1s",
+	}
+	q.events = []string{"6s..7s " + events[number%len(events)], "7s..9s " + pick(events...)}
+	return q
+}
+
+// A request is what an application has asked its client for, however often that has sent it.
+type request struct {
+	client     int
+	key, value string // the value is empty for a read
+	call, end  time.Duration
+	answered   bool
+	by         string // the node that has answered
+	redirects  int
+}
+
+// requestsOf returns the requests of a run, and the value that each final read has found.
+func requestsOf(r *cluster.Result) (requests []*request, final map[string]string) {
+	final = map[string]string{}
+	writes := map[string]*request{}
+	for _, op := range r.History.Operations {
+		isWrite := op.Args[0] == "SET"
+		if !isWrite && op.Call >= loadEnds {
+			final[op.Args[1]] = op.Reply.Text
+			continue
+		}
+		q := &request{client: op.Client, key: op.Args[1], call: op.Call}
+		if isWrite {
+			q.value = op.Args[2]
+			q = cmp.Or(writes[q.key+" "+q.value], q)
+			writes[q.key+" "+q.value] = q
+		}
+		if q.end == 0 {
+			requests = append(requests, q)
+		}
+		q.end, q.answered = op.Return, op.Outcome == cluster.Answered
+		for _, attempt := range op.Attempts {
+			q.by = attempt.To().String()
+			if strings.HasPrefix(attempt.Refusal, "MOVED") || strings.HasPrefix(attempt.Refusal, "ASK") {
+				q.redirects++
+			}
+		}
+	}
+	return requests, final
+}
+
+// conditions are expectations that must hold.
+type conditions []string
+
+func (c *conditions) times(measure string, least, most time.Duration) {
+	*c = append(*c, fmt.Sprintf("%s>=%v", measure, max(least, 0)), fmt.Sprintf("%s<=%v", measure, most))
+}
+
+// counts bounds a measure as a count and, unless total is 0, as a share of total.
+func (c *conditions) counts(measure string, least, most, total int) {
+	*c = append(*c, fmt.Sprintf("%s>=%d", measure, least), fmt.Sprintf("%s<=%d", measure, most))
+	if total > 0 && most < total {
+		percent := func(ppm int) string { return fmt.Sprintf("%d.%04d%%", ppm/10_000, ppm%10_000) }
+		*c = append(*c, measure+">="+percent(least*random.Million/total), measure+"<="+percent(most*random.Million/total+1))
+	}
+}
+
+func (c *conditions) addRequests(requests []*request, sent int) {
+	var answered, all []time.Duration
+	redirects := 0
+	for _, q := range requests {
+		redirects += q.redirects
+		all = append(all, q.end-q.call)
+		if q.answered {
+			answered = append(answered, q.end-q.call)
+		}
+	}
+	c.counts("requests", sent, sent, 0)
+	c.counts("failed", sent-len(answered), sent-len(answered), sent)
+	c.counts("redirects", redirects, redirects, sent)
+	slices.Sort(answered)
+	slices.Sort(all)
+	for _, p := range []struct {
+		measure string
+		percent int
+	}{{"median", 50}, {"p99", 99}, {"slowest", 100}} {
+		rank := func(sorted []time.Duration) time.Duration { return sorted[(len(sorted)*p.percent-1)/100] }
+		c.times(p.measure, rank(answered), max(rank(answered), rank(all)))
+	}
+}
+
+// addLosses counts a write as lost if its key has another value at the end, or if all disks of its
+// shard were wiped. It leaves open the writes that another may have replaced, or that nobody has read.
+func (c *conditions) addLosses(q question, requests []*request, final map[string]string) {
+	writers := map[string]int{}
+	for _, w := range requests {
+		if w.value != "" {
+			writers[w.key]++
+		}
+	}
+	var acknowledged, lost, open int
+	for _, w := range requests {
+		if w.value == "" || !w.answered {
+			continue
+		}
+		acknowledged++
+		found, isRead := final[w.key]
+		erased := strings.Contains(q.text(), "wipe shard-1") && q.shardOf(w.key) == 0
+		switch {
+		case isRead && found == w.value:
+		case writers[w.key] == 1 && (isRead || erased):
+			lost++
+		case isRead || q.shardOf(w.key) <= 0 || strings.Contains(q.text(), "zone="):
+			open++
+		}
+	}
+	c.counts("lost", lost, lost+open, acknowledged)
+}
+
+// shardOf returns the index of a key's shard, or -1 if it may migrate.
+func (q question) shardOf(key string) int {
+	slot := int(slots.Of([]byte(key)))
+	if slot < movedSlots {
+		return -1
+	}
+	return slot * q.shards / slots.Count
+}
+
+// silences returns the times between the acknowledgements of the writes that match, if they are
+// longer than least. It also counts how often the acknowledging node has changed.
+func silences(requests []*request, least time.Duration, matches func(*request) bool) (gaps []time.Duration, changes int) {
+	writes := slices.DeleteFunc(slices.Clone(requests), func(w *request) bool { return w.value == "" || !w.answered || !matches(w) })
+	slices.SortFunc(writes, func(a, b *request) int { return cmp.Compare(a.end, b.end) })
+	last := &request{end: warmUp}
+	for _, w := range append(writes, &request{end: loadEnds}) {
+		if gap := w.end - last.end; gap > least {
+			gaps = append(gaps, gap)
+		}
+		if w.by != last.by && w.by != "" && last.by != "" {
+			changes++
+		}
+		last = w
+	}
+	return gaps, changes
+}
+
+func (c *conditions) addOutages(q question, requests []*request, ends bool) {
+	var longest, ofClient, leastSum, mostSum time.Duration
+	failovers := 0
+	for shard := range q.shards {
+		gaps, changes := silences(requests, 100*time.Millisecond, func(w *request) bool { return q.shardOf(w.key) == shard })
+		failovers += changes
+		var least, most time.Duration
+		for _, gap := range gaps {
+			longest = max(longest, gap)
+			least += max(gap-slack, 0)
+			most += gap
+		}
+		leastSum, mostSum = max(leastSum, least), max(mostSum, most)
+		for client := 1; client <= 2; client++ {
+			own, _ := silences(requests, 0, func(w *request) bool { return q.shardOf(w.key) == shard && w.client == client })
+			ofClient = max(ofClient, slices.Max(own))
+		}
+	}
+	margin, unseen := slack, 0
+	if !ends { // the run goes on after the last request
+		margin, unseen = time.Hour, 1
+	}
+	c.times("outage", longest-slack, longest+margin)
+	c.times("downtime", leastSum, mostSum+margin)
+	c.times("client-outage", ofClient-slack, ofClient+5*margin) // a client's reads are rarer than its writes
+	// A primary that is replaced at once may never acknowledge a write.
+	c.counts("failovers", failovers, failovers+unseen+strings.Count(q.text(), "FAILOVER")+strings.Count(q.text(), "shutdown"), 0)
+}
+
+func TestMeasuresAreWhatTheClientsSaw(t *testing.T) {
+	for number := range longtest.Pick(8, 280) {
+		q := drawQuestion(number)
+		r := run(t, q.text())
+		if r.Verdict != sim.OK && r.Verdict != sim.Unknown {
+			t.Errorf("%s\n%s", q.text(), r.Detail)
+			continue
+		}
+		requests, final := requestsOf(r)
+		sent := 80 * q.shards * int((loadEnds-warmUp)/time.Second)
+		servesAgain := r.UnservedSlots == 0 && !strings.Contains(q.text(), "CONFIG")
+		var c conditions
+		c.addRequests(requests, sent)
+		c.addLosses(q, requests, final)
+		c.addOutages(q, requests, servesAgain)
+		if r.Verdict == sim.OK {
+			moved := movedSlots * strings.Count(q.text(), "migrate")
+			c.counts("slots-moved", moved, moved, 0)
+		}
+		isUnread := func(w *request) bool { _, isRead := final[w.key]; return !isRead }
+		if r.Verdict == sim.OK && (!servesAgain || slices.ContainsFunc(requests, isUnread)) {
+			t.Errorf("%s\nthe verdict is ok, but the cluster has not recovered", q.text())
+		}
+		// The conditions are judged only in a run that has played all its lines.
+		if judged := run(t, q.text()+"\nexpect "+strings.Join(c, " ")); judged.Verdict == sim.Violation {
+			t.Errorf("%s\n%s", q.text(), judged.Detail)
+		} else if judged.Check != "unplayed" && len(judged.Expectations) != len(c) {
+			t.Errorf("%s\n%d of %d conditions were judged", q.text(), len(judged.Expectations), len(c))
+		}
+	}
+}
+
+// behaviour describes what the nodes and the clients of a run have done. Unlike the run's hash, it
+// does not include the plan.
+func behaviour(r *cluster.Result) string {
+	var b strings.Builder
+	fmt.Fprintln(&b, r.Cluster.BusBytes())
+	for _, op := range r.History.Operations {
+		fmt.Fprintln(&b, op.Client, op.Args, op.Call, op.Return, op.Outcome, len(op.Attempts))
+	}
+	return b.String()
+}
+
+// changesOrSays reports whether a file's run differs from another, or its report says why not.
+func changesOrSays(t *testing.T, text, other string) bool {
+	r := run(t, text)
+	return behaviour(r) != other || r.Check == "unplayed" || len(mustParse(t, "a.sim", text).Warnings) > 0
+}
+
+// The list lacks the faults that strike only rare operations, such as a read from the disk.
+func TestEachEventChangesTheRunOrIsReported(t *testing.T) {
+	const head = "nodes 3 replicas=1 appendfsync=always\nclients 1 rate=20/s keys=5 value=2kB\nduration 9s\n"
+	events := []string{"shutdown node-2", "add-nodes 1", "migrate slots=0-9 to=primary", "command node-2 CLUSTER FAILOVER", "restart node-2"}
+	for _, fault := range []string{
+		"kill", "crash", "wipe", "pause", "busy", "suspend", "partition", "partition-one-way", "clog", "disk-full", "clock-drift",
+		"loss amount=50%", "delay amount=50ms", "throttle amount=80kbit/s", "mtu amount=1400B", "slow amount=1ms", "disk-slow amount=10x",
+	} {
+		events = append(events, fault+" hosts=node-2 for=1s")
+	}
+	for _, context := range []string{"6s kill node-3 for=2s\n", "6s kill node-2 for=2s\n"} {
+		without := behaviour(run(t, head+context))
+		for _, event := range events {
+			if !changesOrSays(t, head+context+"6500ms "+event, without) {
+				t.Errorf("%q has no effect after %q, and the report does not say so", event, context)
+			}
+		}
+	}
+}
