@@ -49,37 +49,15 @@ func randomKey(c *Context) {
 	}
 }
 
-// maxHiddenDraws limits the draws that meet hidden keys, so that they cost about as much as a walk over all slots.
-const maxHiddenDraws = 512
-
 // drawKey returns a uniformly random key of the client's database that is not hidden, and its slot.
 func (c *Context) drawKey() (slot slots.Slot, key []byte, found bool) {
-	keys := c.keyCount()
-	if keys == 0 {
+	if c.keyCount() == 0 {
 		return 0, nil, false
 	}
 	source := c.node().Random()
 	if c.standalone() {
 		return c.Slot, c.Space.RandomKeyIn(c.Slot, source), !c.Space.Hides(c.Slot)
 	}
-	for range maxHiddenDraws {
-		if slot, key = c.Space.RandomKey(source); !c.Space.Hides(slot) {
-			return slot, key, true
-		}
-	}
-	// Nearly all keys are hidden, as on a new node that imports slots.
-	slot = c.slotOfVisibleKey(source.IntN(keys))
-	return slot, c.Space.RandomKeyIn(slot, source), true
-}
-
-// slotOfVisibleKey returns the slot of key number, counting the keys that are not hidden in slot order.
-func (c *Context) slotOfVisibleKey(number int) slots.Slot {
-	for slot := slots.Slot(0); ; slot++ {
-		if !c.Space.Hides(slot) {
-			number -= c.Space.Count(slot)
-		}
-		if number < 0 {
-			return slot
-		}
-	}
+	slot, key = c.Space.RandomVisibleKey(source)
+	return slot, key, true
 }

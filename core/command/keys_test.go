@@ -131,6 +131,17 @@ func TestRandomKeyIsUniformAmongVisibleKeys(t *testing.T) {
 	}
 }
 
+// Hidden keys cost no draws, so the same seed gives the same keys without them.
+func TestRandomKeyDoesNotDrawHiddenKeys(t *testing.T) {
+	with, without := newNodeWithHiddenKeys(t), newNodeWithHiddenKeys(t)
+	for i := range 10000 {
+		without.expect(t, "DEL {c}"+strconv.Itoa(i), ":1\r\n")
+	}
+	for range 20 {
+		with.expect(t, "RANDOMKEY", without.run("RANDOMKEY"))
+	}
+}
+
 func TestRandomKeyEndsIfAllKeysAreHiddenOrExpired(t *testing.T) {
 	n := newNodeWithHiddenKeys(t)
 	n.context.Wall += 2

@@ -194,7 +194,7 @@ func (s *Space) insert(slot slots.Slot, key []byte, hash uint64, h header, expir
 	t.insert(&s.store, hash, ref)
 	s.tableBytes += t.memory()
 	if slot < stagingSlot {
-		s.population.add(slot, 1)
+		s.count(slot, 1)
 		s.updateDirectory(slot, t)
 	}
 	return ref
@@ -268,7 +268,7 @@ func (s *Space) remove(slot slots.Slot, key []byte) {
 	s.tableBytes += t.memory()
 	if slot < stagingSlot {
 		s.directory.update(slot, t)
-		s.population.add(slot, -1)
+		s.count(slot, -1)
 	}
 	s.forget(ref)
 	if t.count == 0 {
@@ -312,6 +312,7 @@ func (s *Space) reset() {
 	s.store.reset()
 	s.expiry = expiryIndex{store: &s.store}
 	s.population, s.dropped, s.droppedExpiring = population{}, nil, 0
+	s.countVisible()
 	s.candidates.clear()
 	s.oldest = nil
 	s.bytes, s.tableBytes = 0, 0

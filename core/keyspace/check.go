@@ -45,8 +45,13 @@ func (s *Space) Check() error {
 	if !s.candidates.sorted() {
 		return fmt.Errorf("keyspace: eviction candidates are out of order")
 	}
-	if err := s.population.check(s); err != nil {
+	if err := s.population.check(s, s.occupied); err != nil {
 		return err
+	}
+	if !s.hidden.Empty() {
+		if err := s.visible.check(s, s.occupied.Subtract(s.hidden)); err != nil {
+			return err
+		}
 	}
 	if err := s.expiry.check(); err != nil {
 		return err
@@ -127,13 +132,9 @@ func (s *Space) checkDropped(seen *inventory) error {
 	return nil
 }
 
-// check verifies the key counts against the tables.
-func (p *population) check(s *Space) error {
-	var want population
-	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
-		want.add(slot, s.tables[slot].count)
-	}
-	if *p != want {
+// check verifies the key counts against the tables of the counted slots.
+func (p *population) check(s *Space, counted slots.Set) error {
+	if want := s.populationOf(counted); *p != *want {
 		return fmt.Errorf("keyspace: the slot groups hold %d keys, counted as %d", want.keys, p.keys)
 	}
 	return nil

@@ -44,7 +44,7 @@ func (s *Space) flushSlot(slot slots.Slot) {
 	}
 	s.window.onTablesChanged()
 	s.bytes -= t.bytes
-	s.population.add(slot, -t.count)
+	s.count(slot, -t.count)
 	s.droppedExpiring += int(t.expiring)
 	s.expiry.allFieldsOnly -= s.expiry.fieldsOnly[slot]
 	delete(s.expiry.fieldsOnly, slot)

@@ -30,6 +30,23 @@ func (p *population) add(slot slots.Slot, keys int) {
 	p.regions[group/groupsPerRegion] += keys
 }
 
+// count records a change in a slot's number of keys.
+func (s *Space) count(slot slots.Slot, keys int) {
+	s.population.add(slot, keys)
+	if s.visible != nil && !s.hidden.Contains(slot) {
+		s.visible.add(slot, keys)
+	}
+}
+
+// populationOf counts the keys of some slots.
+func (s *Space) populationOf(counted slots.Set) *population {
+	p := new(population)
+	for slot, ok := counted.Next(0); ok; slot, ok = counted.Next(slot + 1) {
+		p.add(slot, s.Count(slot))
+	}
+	return p
+}
+
 // skip returns the index of the count that contains item number, and the item's position within
 // that count.
 func skip(counts []int, number int) (index, left int) {
@@ -40,22 +57,24 @@ func skip(counts []int, number int) (index, left int) {
 	return index, number
 }
 
-// slotOf returns the slot of key number, counting keys in slot order.
-func (s *Space) slotOf(number int) slots.Slot {
-	p := &s.population
+// slotOf returns the slot of key number, counting keys in slot order. countIn returns how many keys
+// of a slot the population has.
+func (p *population) slotOf(number int, countIn func(slots.Slot) int) slots.Slot {
 	region, number := skip(p.regions[:], number)
 	first := region * groupsPerRegion
 	group, number := skip(p.groups[first:first+groupsPerRegion], number)
-	slot := slots.Slot((first + group) * slotsPerGroup)
-	for number >= s.Count(slot) {
-		number -= s.Count(slot)
-		slot++
+	for slot := slots.Slot((first + group) * slotsPerGroup); ; slot++ {
+		number -= countIn(slot)
+		if number < 0 {
+			return slot
+		}
 	}
-	return slot
 }
 
 // drawSlot returns the slot of a uniformly random key. The Space must not be empty.
-func (s *Space) drawSlot(source *random.Stream) slots.Slot { return s.slotOf(source.IntN(s.Len())) }
+func (s *Space) drawSlot(source *random.Stream) slots.Slot {
+	return s.population.slotOf(source.IntN(s.Len()), s.Count)
+}
 
 // RandomKey returns a uniformly random key, which may have expired. The Space must not be empty.
 func (s *Space) RandomKey(source *random.Stream) (slots.Slot, []byte) {

@@ -42,6 +42,8 @@ type Space struct {
 	bytes, tableBytes int64
 	// hidden is the set of slots that clients must not see; see Hide.
 	hidden slots.Set
+	// visible counts the keys of the other slots. It is nil while no slot is hidden.
+	visible *population
 	// pinned selects the keys that must not expire now, or is nil; see Pin.
 	pinned func(slots.Slot, []byte) bool
 	// cursors lists the open copy cursors, which Apply notifies of some mutations.
@@ -282,5 +284,6 @@ func (s *Space) Attach(detached *Space) {
 	*s = *detached
 	s.expiry.store = &s.store
 	s.access, s.eviction, s.hidden, s.cursors = access, eviction, hidden, cursors
+	s.countVisible()
 	s.Pin(pinned)
 }
