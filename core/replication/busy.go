@@ -11,8 +11,8 @@ import (
 // the replica in the in-sync set. Busy promises nothing and extends no lease, so a late or
 // duplicated signal can only delay a failover. It reports whether the signal was accepted.
 //
-// The node also passes its own signals. A primary then does not count itself as slow, because the
-// load would follow the role.
+// The node also passes its own signals. A primary then does not count that step as a pause, because
+// the load would follow the role.
 func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	m.now = now
 	if m.primary == nil {
@@ -24,7 +24,7 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 		return true
 	}
 	if from == m.start.Self {
-		m.primary.pauses = health{}
+		m.primary.longStep = true
 		return true
 	}
 	f := m.primary.follower(from)
@@ -35,7 +35,6 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	f.missed = 0
 	f.stuck = 0
 	f.steady = 0
-	f.health.disk.onProgress()
 	return true
 }
 

@@ -113,7 +113,7 @@ func (d *diskHealth) onBeat(overdue bool) {
 	d.recent[0] = uint8(min(longest, 255))
 }
 
-// onProgress records that the member has stored more entries, or is too busy to say so.
+// onProgress records that the member has stored more entries.
 func (d *diskHealth) onProgress() {
 	d.wait = 0
 	d.hangs = false
@@ -151,7 +151,7 @@ func (m *Machine) measurePause(pause time.Duration) {
 	for _, f := range p.others {
 		f.excusedUntil = m.now + m.options.Lease
 	}
-	if m.isLate(pause) {
+	if m.isLate(pause) && !p.longStep {
 		skipped := int(min(pause/m.options.beat(), beats))
 		p.pauses.record(skipped, skipped)
 	}

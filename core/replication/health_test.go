@@ -221,18 +221,35 @@ func TestAnswersThatNeverRenewTheLeaseCountAsSilence(t *testing.T) {
 	}
 }
 
-func TestOnlyPausesWithoutABusySignalMakeAPrimarySlow(t *testing.T) {
-	for _, busy := range []bool{false, true} {
+func TestBusySignalExcusesOnlyItsOwnStep(t *testing.T) {
+	// Each character is a late beat, after a long step (b) or a pause of the process (p).
+	for late, slow := range map[string]bool{"bbbbbbbbbb": false, "pppppppppp": true, "ppbppbppb": true} {
 		m, _ := primaryWithReplicas(t, 2)
-		for range slowBeats {
-			if busy {
+		m.node, m.shard.ID = silentNode{}, topology.ShardID{1}
+		for _, cause := range late {
+			if cause == 'b' {
 				m.Busy(m.now, m.start.Self, m.start.Boot)
 			}
-			m.measurePause(m.options.Lease / 2)
+			m.Advance(m.primary.beatAt + m.options.Lease/2)
+			for _, f := range m.primary.others {
+				f.missed = 0
+			}
 		}
-		beatWithReport(m, time.Second, 0, 0)
-		if handsOver := !m.primary.successor.IsZero() || m.isBlamed(); handsOver == busy {
-			t.Errorf("busy: %t, hands over: %t", busy, handsOver)
+		if m.primary.pauses.slow != slow {
+			t.Errorf("after %s, slow is %t", late, m.primary.pauses.slow)
 		}
+	}
+}
+
+func TestBusySignalDoesNotExcuseAHungDisk(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 1)
+	f := replicas[0]
+	f.match = 1
+	for range patienceBeats + 1 {
+		m.Busy(m.now, f.id, f.boot)
+		m.measureDisk(f)
+	}
+	if !f.stalled() {
+		t.Errorf("the disk has waited for %d beats", f.health.disk.wait)
 	}
 }

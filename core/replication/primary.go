@@ -78,6 +78,8 @@ type primaryState struct {
 	stranded int
 	// health measures this node's own disk, and pauses the beats that it did not run.
 	health, pauses health
+	// longStep is set from the node's own busy signal until the next Advance.
+	longStep bool
 	// blamed is set once the node has begun a handover because the voters find it slow.
 	blamed bool
 }
@@ -487,6 +489,7 @@ func (m *Machine) advancePrimary() {
 		}
 	}
 	p.reviewDue = false
+	p.longStep = false
 	if p.owned && !p.aside.active() {
 		for _, f := range p.others {
 			m.replicateTo(f)
