@@ -53,14 +53,25 @@ func InputEnded(connection syscall.Conn) (ended bool) {
 	if err != nil {
 		return true
 	}
-	err = raw.Control(func(fd uintptr) {
-		watched := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN | pollHangUp}}
-		for _, err := unix.Poll(watched, 0); err == unix.EINTR; {
-			_, err = unix.Poll(watched, 0)
-		}
-		ended = watched[0].Revents&(pollHangUp|unix.POLLHUP|unix.POLLERR) != 0
-	})
+	err = raw.Control(func(fd uintptr) { ended = hasHungUp(fd) })
 	return ended || err != nil
+}
+
+// awaitInputEnd waits until InputEnded is true, or until the connection's read deadline.
+func awaitInputEnd(connection syscall.Conn) error {
+	raw, err := connection.SyscallConn()
+	if err != nil {
+		return err
+	}
+	return raw.Read(hasHungUp) // Go's poller is edge-triggered, so unread input does not wake it again
+}
+
+func hasHungUp(fd uintptr) bool {
+	watched := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN | pollHangUp}}
+	for _, err := unix.Poll(watched, 0); err == unix.EINTR; {
+		_, err = unix.Poll(watched, 0)
+	}
+	return watched[0].Revents&(pollHangUp|unix.POLLHUP|unix.POLLERR) != 0
 }
 
 // HasUnread reports whether a connection has at least that many unread bytes.

@@ -19,6 +19,8 @@ func hasInput(uintptr) bool { return false }
 // awaitInput returns at once on Windows.
 func awaitInput(syscall.Conn) error { return nil }
 
+func awaitInputEnd(syscall.Conn) error { return errors.ErrUnsupported }
+
 // InputEnded always reports false on Windows.
 func InputEnded(syscall.Conn) bool { return false }
 

@@ -421,6 +421,61 @@ func TestHandshakesOfABurstTakeTurns(t *testing.T) {
 	}
 }
 
+// While the only processor is taken, clients that leave are dropped. Of the others, the newest goes first.
+func TestRaceQueuedHandshakesOfClientsThatLeaveCostNothing(t *testing.T) {
+	handshaker := NewHandshaker(time.Hour)
+	handshaker.computing = make(chan struct{}, 1)
+	serverConfig, clientConfig := tlsConfigs(tls.VersionTLS13)
+	var answered []string
+	serverConfig.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		answered = append(answered, hello.Conn.RemoteAddr().String())
+		return nil, errors.New("the test needs no more")
+	}
+	hello := &tlsWire{inLoop: true}
+	_ = tls.Client(hello, clientConfig).Handshake() // it gets no answer
+	queued := func() int {
+		handshaker.queue.mutex.Lock()
+		defer handshaker.queue.mutex.Unlock()
+		if !handshaker.queue.taken {
+			return 0
+		}
+		return 1 + handshaker.queue.waiting.Len()
+	}
+
+	handshaker.computing <- struct{}{}
+	var clients []net.Conn
+	ended := make(chan error)
+	for i := range 5 {
+		accepted, dialed := tcpPair(t)
+		check(dialed.Write(hello.out))
+		clients = append(clients, dialed)
+		go func() {
+			_, err := handshaker.Handshake(t.Context(), accepted, serverConfig)
+			accepted.Close()
+			ended <- err
+		}()
+		for queued() <= i {
+			runtime.Gosched()
+		}
+	}
+	want := []string{clients[3].LocalAddr().String(), clients[1].LocalAddr().String()}
+	for _, i := range []int{0, 2, 4} { // the first one has its turn already
+		clients[i].Close()
+	}
+	for range 2 {
+		if err := <-ended; !errors.Is(err, io.EOF) {
+			t.Errorf("a client that has left: %v", err)
+		}
+	}
+	<-handshaker.computing
+	for range 3 {
+		<-ended
+	}
+	if !slices.Equal(answered, want) {
+		t.Errorf("the hellos of %v were answered, want %v", answered, want)
+	}
+}
+
 func TestStalledHandshakeTimesOut(t *testing.T) {
 	serverConfig, _ := tlsConfigs(tls.VersionTLS13)
 	for _, sent := range []string{"", "\x16\x03\x01"} {
