@@ -98,6 +98,40 @@ func TestOnlyAFinishedDumpSetsLastSave(t *testing.T) {
 	h.expectInfo("rdb_changes_since_last_save:1")
 }
 
+func TestFailedSaveStopsOnlyWhatTheUserHasAskedFor(t *testing.T) {
+	refused := "-" + command.SaveFailed().Error() + "\r\n"
+	for _, test := range []struct {
+		setting         []string
+		shutdown, write string
+		stops           bool
+	}{
+		{[]string{"maxmemory", "0"}, "SHUTDOWN", replyOK, true},
+		{[]string{"maxmemory", "0"}, "SHUTDOWN SAVE", replyOK, false},
+		{[]string{"stop-writes-on-bgsave-error", "no"}, "SHUTDOWN", replyOK, true},
+		{[]string{"stop-writes-on-bgsave-error", "yes"}, "SHUTDOWN", refused, false},
+		{[]string{"save", settings.UsualSavePoints}, "SHUTDOWN", refused, false},
+	} {
+		options, defaults, saves := testOptions(), settings.Default(), 0
+		defaults.Save, defaults.OptionalSaves, defaults.AppendOnly = settings.UsualSavePoints, true, false
+		options.Settings, options.SaveDump = &defaults, func() { saves++ }
+		h, stopped := openHarness(t, options), false
+		h.stopped = func(command.StopOptions) { stopped = true }
+		h.open(9)
+		h.send(9, request("CONFIG", "SET", test.setting[0], test.setting[1]))
+		h.expect(9, "SET a 1", replyOK+replyOK)
+		h.clock.Now += time.Hour
+		h.step(&DeadlineReached{})
+		h.step(&DumpSaved{Reason: "no room"})
+		h.expect(0, "SET a 2", test.write)
+		h.expectInfo("rdb_last_bgsave_status:err")
+		h.do(0, test.shutdown)
+		h.step(&DumpSaved{Reason: "no room"})
+		if stopped != test.stops || saves != 2 {
+			t.Errorf("%s after setting %q: stopped is %t after %d saves", test.shutdown, test.setting, stopped, saves)
+		}
+	}
+}
+
 // A node without a data log saves when a save point is due, soon again after a failure, and before
 // it stops.
 func TestSavePoints(t *testing.T) {

@@ -42,6 +42,19 @@ func parsed[T any](syntax string, f field[T], format func(T) string, parse func(
 	}
 }
 
+// then returns a kind that also calls changed after each successful change.
+func (k kind) then(changed func(*Settings)) kind {
+	set := k.set
+	k.set = func(s *Settings, text string) error {
+		err := set(s, text)
+		if err == nil {
+			changed(s)
+		}
+		return err
+	}
+	return k
+}
+
 // checked is a string that v accepts.
 func checked(syntax string, v validator, f field[string]) kind {
 	return parsed(syntax, f, func(value string) string { return value }, v)
@@ -196,4 +209,14 @@ func replacementDelay() kind {
 		return nil
 	}
 	return k
+}
+
+func saveSetting() kind {
+	points := checked("SECONDS CHANGES ...", savePoints, func(s *Settings) *string { return &s.Save })
+	return points.then(func(s *Settings) { s.OptionalSaves = false })
+}
+
+func stopWritesSetting() kind {
+	stops := yesNo(func(s *Settings) *bool { return &s.StopWrites })
+	return stops.then(func(s *Settings) { s.OptionalSaves = s.OptionalSaves && !s.StopWrites })
 }

@@ -318,14 +318,15 @@ var table = []struct {
 			valkey-9 for hashes with expiring fields.`,
 	}, {
 		Name: "save", List: true,
-		kind: checked("SECONDS CHANGES ...", savePoints, func(s *Settings) *string { return &s.Save }),
+		kind: saveSetting(),
 		Help: `Write a snapshot after SECONDS if there have been CHANGES writes, and at shutdown. Repeated
 			directives add up, and "" clears them. Under Redis's name, and with appendonly no in a configuration
 			file, the default is Redis's, 3600 1 300 100 60 10000.`,
 	}, {
 		Name: "stop-writes-on-bgsave-error", Default: "yes",
-		kind: yesNo(func(s *Settings) *bool { return &s.StopWrites }),
-		Help: `With appendonly no, reject writes after a snapshot for a save point has failed, until one succeeds.`,
+		kind: stopWritesSetting(),
+		Help: `With appendonly no, reject writes after a snapshot for a save point has failed, until one succeeds.
+			With the default save points, this applies only if you set it.`,
 	}}},
 	{"Memory", []Definition{{
 		Name: "maxmemory", Shared: true, Default: "0", Common: true,

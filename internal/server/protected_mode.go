@@ -35,5 +35,8 @@ func (s *Server) rewriteConfig(current []settings.Parameter) error {
 	if s.settings.ReplacementDelayGiven {
 		explicit = append(explicit, "cluster-replacement-delay")
 	}
+	if !s.settings.OptionalSaves && !s.settings.AppendOnly {
+		explicit = append(explicit, "save")
+	}
 	return s.config.Rewrite(current, explicit...)
 }

@@ -65,8 +65,7 @@ func (s *Saver) DumpSaved(reason string) {
 	case reason != "":
 		s.Fail(command.Error("ERR " + reason))
 		s.endSave(true)
-		losesKeys := !s.settings.AppendOnly && s.store.Dumps.Possible()
-		if s.stop != nil && s.stop.saving && !s.stop.options.Force && losesKeys {
+		if s.stop != nil && s.stop.saving && s.stopNeedsDump() {
 			s.cancelStop()
 		}
 	case s.store.Log().IsOpen() && s.store.Synced() < s.point.position:

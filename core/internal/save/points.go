@@ -7,8 +7,8 @@ import (
 )
 
 // This file saves the keys as the save setting asks: when enough changes have accumulated for long
-// enough. Beside a data log the dump is only a copy, so its failure stops neither writes nor a
-// shutdown.
+// enough. A failed save stops writes and a shutdown only if the user relies on the dump: the node has
+// no data log, and its save points are not a default.
 
 const (
 	// savePointInterval is the time between two checks of the save points.
@@ -29,8 +29,10 @@ func (s *Saver) SettingsChanged() {
 
 // RefusesWrites reports whether the last save failed and stop-writes-on-bgsave-error applies.
 func (s *Saver) RefusesWrites() bool {
-	return s.failed && s.NextCheck != step.Never && s.settings.StopWrites && !s.settings.AppendOnly
+	return s.failed && s.NextCheck != step.Never && s.settings.StopWrites && s.reliesOnDump()
 }
+
+func (s *Saver) reliesOnDump() bool { return !s.settings.AppendOnly && !s.settings.OptionalSaves }
 
 // unsaved returns the number of changes since the last save.
 func (s *Saver) unsaved() uint64 { return s.counters.Changes - s.savedChanges + s.loaded }
@@ -39,7 +41,7 @@ func (s *Saver) unsaved() uint64 { return s.counters.Changes - s.savedChanges + 
 func (s *Saver) CheckPoints() {
 	s.NextCheck = s.at.Now + savePointInterval
 	since := s.at.Now - s.began
-	again := s.failed && since >= saveRetry && !s.settings.AppendOnly
+	again := s.failed && since >= saveRetry && s.reliesOnDump()
 	for _, point := range s.points {
 		due := (again || int64(since/time.Second) >= point.Seconds) && s.unsaved() >= max(uint64(point.Changes), 1)
 		if (due || (again && s.RefusesWrites())) && !s.dumping {

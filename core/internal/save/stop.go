@@ -147,7 +147,8 @@ func (s *Saver) continueStop() {
 		}
 	case s.unsaved() == 0, s.failed && s.stop.options.Force, !s.store.Dumps.Possible():
 		s.emitStop()
-	case s.stop.lastBegun && s.store.Status.Replica(): // its primary's writes are not paused
+	// A replica's keys go on changing, because its primary's writes are not paused.
+	case s.stop.lastBegun && (s.failed || s.store.Status.Replica()):
 		s.emitStop()
 	default:
 		s.stop.lastBegun = true
@@ -155,6 +156,12 @@ func (s *Saver) continueStop() {
 			s.cancelStop()
 		}
 	}
+}
+
+// stopNeedsDump reports whether a failed save cancels the shutdown that waits.
+func (s *Saver) stopNeedsDump() bool {
+	isAskedFor := s.reliesOnDump() || (s.stop.options.Save && !s.settings.AppendOnly)
+	return isAskedFor && !s.stop.options.Force && s.store.Dumps.Possible()
 }
 
 // tryLastDump begins the one dump that a node with a data log attempts before it stops, and reports

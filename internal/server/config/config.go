@@ -187,7 +187,7 @@ func (c *Config) complete() error {
 		return fmt.Errorf("cluster-shards: %w", err)
 	}
 	if !c.Settings.AppendOnly && c.ConfigFile != "" && !c.given["save"] {
-		c.Settings.Save = settings.UsualSavePoints // Redis would take snapshots with this file
+		c.ApplyRedisSavePoints(&c.Settings) // Redis would take snapshots with this file
 	}
 	c.warnOfPersistence()
 	if c.Settings.Eviction.Samples > settings.MaxSamples {
@@ -213,6 +213,13 @@ func (c *Config) SavesNever() bool { return c.given["save"] && c.Settings.Save =
 
 // HasSavePointsGiven reports whether save was set explicitly, to any value.
 func (c *Config) HasSavePointsGiven() bool { return c.given["save"] }
+
+// ApplyRedisSavePoints gives settings Redis's default for save.
+func (c *Config) ApplyRedisSavePoints(s *settings.Settings) {
+	asksToStop := c.given["stop-writes-on-bgsave-error"] && s.StopWrites
+	s.Save = settings.UsualSavePoints
+	s.OptionalSaves = !asksToStop
+}
 
 // PrefersDump reports whether the node runs under Redis's name with settings under which Redis
 // would load its dump. Redis's default for appendonly is no.

@@ -60,7 +60,7 @@ func (c *Config) entries(current []settings.Parameter, explicit []string) (all [
 		value := values[d.Name]
 		isDefault := value == defaultValues[d.Name] && !slices.Contains(explicit, d.Name)
 		if d.Name == "save" && values["appendonly"] == "no" {
-			isDefault = value == settings.UsualSavePoints // see complete
+			isDefault = value == settings.UsualSavePoints && !slices.Contains(explicit, d.Name) // see complete
 		}
 		if d.Name == "cluster-replacement-delay" && isDefault {
 			value = "auto" // a number would count as set

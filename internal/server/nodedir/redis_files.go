@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/aof"
 )
 
@@ -224,7 +223,7 @@ func (d *Directory) applyRedisSavePoints() {
 	}
 	adopts := d.AdoptsAtStart() && d.replacesRedisFiles()
 	if (adopts || d.Config.TakesRedisSavePoints()) && !d.redis.inUse(d.DumpPath()) {
-		d.settings.Save = settings.UsualSavePoints
+		d.Config.ApplyRedisSavePoints(d.settings)
 	}
 }
 

@@ -30,6 +30,23 @@ func TestRedisNameSavesAtAStop(t *testing.T) {
 	}
 }
 
+func TestFailedDefaultSaveStopsNeitherWritesNorTheExit(t *testing.T) {
+	t.Parallel()
+	p, c := startAndDial(t, t.TempDir(), "redis-server", "--appendonly", "no")
+	if err := os.Mkdir(filepath.Join(p.Dir, "dump.rdb.saving"), 0o700); err != nil { // no dump can be written
+		t.Fatal(err)
+	}
+	c.Expect("OK", "SET", "k", "v")
+	c.Command("SAVE")
+	if reply := c.Text(); !strings.Contains(reply, "cannot save the dump") {
+		t.Fatalf("SAVE replies %q", reply)
+	}
+	c.Expect("OK", "SET", "k", "later")
+	if status := p.Stop(syscall.SIGTERM); status != 0 {
+		t.Errorf("the exit status is %d", status)
+	}
+}
+
 func TestLatestBackupIsRestored(t *testing.T) {
 	t.Parallel()
 	p, c := startAndDial(t, t.TempDir(), "redis-server")
