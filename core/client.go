@@ -45,6 +45,9 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 			n.counters.Inputs++
 			n.counters.InputBytes += uint64(len(input.Bytes))
 			c.Session.Received += uint64(len(input.Bytes))
+			if !n.budget.IsOpen() && !c.Waits() {
+				n.clients.Yield(c)
+			}
 			n.receive(c, input.Bytes)
 		}
 	}
@@ -61,6 +64,10 @@ func (n *Node) clientDrained(e *ClientDrained) {
 // resume executes the input that arrived while the client was held.
 func (n *Node) resume(c *clients.Client) {
 	if c.Waits() || c.Closed || len(c.Pending) == 0 {
+		return
+	}
+	if n.budget.IsSpent() {
+		n.clients.Yield(c)
 		return
 	}
 	n.options.Marks.Hit(marks.HeldClientResumed)

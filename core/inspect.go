@@ -162,3 +162,6 @@ func (i Inspector) InputWaits(id ClientID) bool {
 	c := i.node.clients.Get(id)
 	return c != nil && c.InputWaits() && i.node.pause.mode == notPaused
 }
+
+// OutOfTime reports whether commands wait because a step has used up Options.StepBudget.
+func (i Inspector) OutOfTime() bool { return i.node.budget.IsSpent() }

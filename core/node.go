@@ -74,6 +74,7 @@ type Node struct {
 	blocking  blocking.Table
 	scripts   scripting.Runner
 	stopwatch stopwatch.Stopwatch
+	budget    stopwatch.Budget
 	load      slotload.Meter
 	waits     waits.Meter
 	info      info.Reporter
@@ -216,6 +217,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *ClientBatch:
 	case *DeadlineReached:
 		n.dirty.Cluster = n.dirty.Cluster || n.dirty.WakeNow || !n.store.OwesAck()
+		n.budget.OnDeadline()
 	default:
 		n.dirty.Cluster = true
 	}
@@ -336,7 +338,7 @@ func (n *Node) advance() {
 	}
 	// After a script, held clients resume in the next step. One of them may begin the next script,
 	// and expiry, eviction, migrations and rewrites would then never run.
-	if n.clients.AnyHeld() && !scriptEnded {
+	if n.clients.AnyHeld() && !scriptEnded && !n.budget.IsSpent() {
 		n.clients.Retest()
 	}
 	n.releaseCommitted() // resumed clients may have changed what others wait for
@@ -382,7 +384,7 @@ func (n *Node) clusterDeadline() time.Duration {
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
 // past.
 func (n *Node) NextDeadline() time.Duration {
-	if n.dirty.WakeNow || n.hasBackgroundWork() {
+	if n.dirty.WakeNow || n.hasBackgroundWork() || n.budget.IsSpent() {
 		return n.at.Now
 	}
 	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout,
@@ -422,6 +424,7 @@ func (n *Node) beginStep(at Clock) {
 	}
 	n.at.Begin(at)
 	n.expiry.watchClock()
+	n.budget.BeginStep()
 	n.clients.BeginStep()
 	n.out.Begin()
 }

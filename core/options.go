@@ -139,9 +139,13 @@ type Options struct {
 	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
 	// It tells the user how to get a cluster, and must be one line. A Standby appends it to LOADING.
 	NoClusterHint string
-	// Elapsed reads a clock that advances during a step. It is used only for the durations in the
-	// slow log, LATENCY and INFO. Optional: all durations are 0, as in a simulation.
+	// Elapsed reads a clock that advances during a step. It is used only for StepBudget, and for the
+	// durations in the slow log, LATENCY and INFO. Optional: all durations are 0, as in a simulation.
 	Elapsed func() time.Duration
+	// StepBudget is for how long, by Elapsed, a step goes on executing commands. The others wait
+	// until after the next DeadlineReached, which the driver should report only after the messages
+	// that have arrived. Optional: there is no limit.
+	StepBudget time.Duration
 	// DelaySince returns for how long the driver has kept events waiting since a time of Clock.Now.
 	// It is used only to name the cause of a client's wait in INFO. Optional.
 	DelaySince func(time.Duration) time.Duration

@@ -52,6 +52,7 @@ func (n *Node) connectParts() {
 	})
 	n.batch = batch.New(e, &n.clients, &n.slots.Owned, o.Names)
 	n.stopwatch = stopwatch.New(e, o.Elapsed, &n.load)
+	n.budget = stopwatch.NewBudget(o.StepBudget)
 	n.blocking = blocking.NewTable(e, blockingHost{n}, &n.clients, &n.stopwatch, n.migration, &n.slots.Migrating)
 	n.expiry = activeExpiry{pinned: n.migration.Pins, at: &n.at, options: &n.options, space: n.space}
 	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit, o.Process.SystemMemory)

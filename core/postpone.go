@@ -40,6 +40,9 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 	panic(fmt.Sprintf("core: hold %b has no condition", reason))
 }
 
+// IsOutOfTime implements clients.Host.
+func (h clientHost) IsOutOfTime() bool { return h.node.budget.IsSpent() }
+
 // pauseCause returns which of the reasons for clients.HeldByPause applies.
 func (h clientHost) pauseCause() waits.Cause {
 	switch status := &h.node.store.Status; {

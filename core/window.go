@@ -70,6 +70,7 @@ func (n *Node) finishInputs() {
 // executeWindow executes the parsed commands in order, skipping those of held clients.
 func (n *Node) executeWindow() {
 	n.stopwatch.EndGroup() // start timing here
+	n.budget.BeginCommands(n.stopwatch.Last())
 	n.space.Prefetch()
 	for i := 0; i < len(n.batch.Window); i++ {
 		p := &n.batch.Window[i]
@@ -92,7 +93,26 @@ func (n *Node) executeWindow() {
 		n.execute(r.Client, p)
 		r.Executed = p.End
 		r.Stopped = r.Client.Waits() || r.Client.Closed
+		if n.budget.IsExceeded(n.stopwatch.Last()) {
+			n.yieldInputs()
+		}
 	}
 	n.stopwatch.EndGroup()
+	if len(n.batch.Window) > 0 && (n.budget.IsExceeded(n.stopwatch.Last()) || n.options.Points.Take(points.ShortWindow)) {
+		n.yieldInputs()
+	}
 	n.batch.EndWindow()
+}
+
+// yieldInputs leaves the commands that the batch has not executed to later steps, because this one
+// has used up its time.
+func (n *Node) yieldInputs() {
+	n.budget.Spend()
+	for i := range n.batch.Inputs {
+		r := &n.batch.Inputs[i]
+		if !r.Stopped && !r.Client.Closed && r.Executed < len(r.Buf) {
+			r.Stopped = true
+			n.clients.Yield(r.Client)
+		}
+	}
 }

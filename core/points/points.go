@@ -17,7 +17,7 @@ type Point uint8
 
 // The points, each with the behaviour that it forces.
 const (
-	ShortWindow      Point = iota // the commands of a batch are executed a few at a time
+	ShortWindow      Point = iota // the commands of a batch are executed a few at a time, also in several steps
 	ShortScriptSlice              // a script is suspended after a little work
 	EarlyRewrite                  // the data log is rewritten although it is short
 	SmallPage                     // keys move to another node one at a time

@@ -96,8 +96,8 @@ type nodeLog struct {
 // shutdownGrace is how long clients have to read their last replies.
 const shutdownGrace = time.Second
 
-// slowIteration is the duration of client commands after which the loop reads the bus again. The node
-// must see the answers that have arrived meanwhile before it handles its timeouts.
+// slowIteration is the duration of client commands after which a step ends, and the loop reads the
+// bus again. The node must see the answers that have arrived meanwhile before it handles its timeouts.
 const slowIteration = 20 * time.Millisecond
 
 // yieldInterval is how often a busy loop passes through Go's scheduler. The runtime preempts a
@@ -129,6 +129,9 @@ func (l *loop) run() error {
 			l.splitter.took = l.clock.now() - polled
 		}
 		left = l.mail.run()
+		if core.Inspect(l.node).OutOfTime() {
+			left = l.catchUp()
+		}
 		if l.node.NextDeadline() <= l.clock.now() {
 			l.step(&core.DeadlineReached{})
 		}
@@ -227,14 +230,30 @@ func (l *loop) handleClients(r *clientio.Events) {
 // from answering its peers, which would then take it for sick.
 func (l *loop) stepClients(event core.Event) {
 	l.step(event)
-	if l.clock.now()-l.busReadAt <= slowIteration {
-		return
+	if l.clock.now()-l.busReadAt > slowIteration {
+		l.readBus()
 	}
+}
+
+// readBus passes the peers' messages to the node for one time slice, and reports whether any may remain.
+func (l *loop) readBus() (left bool) {
 	if l.bus.poller != nil {
 		l.bus.poller.ReadStreams()
 	}
-	l.mail.run()
+	left = l.mail.run()
 	l.busReadAt = l.clock.now()
+	return left
+}
+
+// catchUp is readBus for all that has arrived during a slow step. With one time slice between two slow
+// commands, the node would fall ever further behind its peers.
+func (l *loop) catchUp() (left bool) {
+	until := l.clock.now() + slowIteration
+	left = l.readBus()
+	for left && l.clock.now() < until {
+		left = l.mail.run()
+	}
+	return left
 }
 
 // step passes one event to the node and executes the effects. It reads the clock after the event's

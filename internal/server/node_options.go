@@ -69,6 +69,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.CollectGarbage, options.MeasureResident = host.CollectGarbage, host.MeasureResident
 	began := time.Now()
 	options.Elapsed = func() time.Duration { return time.Since(began) }
+	options.StepBudget = slowIteration
 	options.DelaySince = func(from time.Duration) time.Duration { return s.loop.delay.since(from) }
 	return options
 }

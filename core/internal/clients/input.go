@@ -96,7 +96,7 @@ func (c *Client) InputWaits() bool {
 		return false
 	}
 	awaitsCommit := c.Out.Holds() && !c.Out.Draining()
-	return awaitsCommit || c.Held&(HeldByPause|HeldByValue|HeldByMigration) != 0
+	return awaitsCommit || c.Held&(HeldByPause|HeldByValue|HeldByMigration|HeldByYield) != 0
 }
 
 // CloseOverrun closes a client that exceeded a query buffer limit.

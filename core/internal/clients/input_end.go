@@ -50,7 +50,7 @@ func (t *Table) closeIfDone(e *endedClient) bool {
 	if c.Closed || c.Held&HeldByMove != 0 {
 		return true
 	}
-	if c.Ordinal != e.executed {
+	if awaitsTurn := c.Held == HeldByYield; awaitsTurn || c.Ordinal != e.executed {
 		e.executed = c.Ordinal
 		e.until = t.at.Now + lastReplyWait
 	}

@@ -23,7 +23,7 @@ const (
 	HeldByProposal  Hold = 1 << iota // its configuration change has no outcome yet
 	HeldByPause                      // CLIENT PAUSE, a lost lease, or backpressure
 	HeldByCommand                    // its command runs in pieces
-	HeldByYield                      // it yielded until the next step
+	HeldByYield                      // it lets other clients or the next step go first
 	HeldByConfig                     // a configuration update is about to arrive
 	HeldByKeys                       // it is blocked on keys, as by BLPOP
 	HeldByMigration                  // its slot or key is changing owner
@@ -110,8 +110,22 @@ func (t *Table) Retest() {
 		return true
 	})
 	for i := range released {
+		if t.host.IsOutOfTime() {
+			t.holdAgain(released[i:])
+			return
+		}
 		t.resume(&released[i])
 	}
+}
+
+// holdAgain puts back the waits that a step had no time to end. They come before those of the
+// clients that have just had their turn.
+func (t *Table) holdAgain(released []wait) {
+	released = slices.DeleteFunc(released, func(w wait) bool { return w.client.Closed || w.client.Held&w.reason != 0 })
+	for _, w := range released {
+		w.client.Held |= w.reason
+	}
+	t.waits = append(released, t.waits...)
 }
 
 // resume resumes a released client, and records its wait. If the same command is held again for the

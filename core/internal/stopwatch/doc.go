@@ -1,6 +1,6 @@
-// Package stopwatch times commands, for the slow log and INFO. Reading the clock takes about as
-// long as a small command, so consecutive brief commands are timed as a group and share its time
-// equally:
+// Package stopwatch times commands, for the slow log, INFO and the Budget of a step. Reading the
+// clock takes about as long as a small command, so consecutive brief commands are timed as a group
+// and share its time equally:
 //
 //	SET GET GET INCR     KEYS       GET GET
 //	└─── a group ───┘ └─ alone ─┘ └─ a group ─┘     one reading at each boundary

@@ -28,6 +28,20 @@ func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
 	}
 }
 
+// Together the commands outlast cluster-node-timeout, after which one step would cause a failover.
+func TestQueuedSlowCommandsCauseNoFailover(t *testing.T) {
+	t.Parallel()
+	s := startReplicatedShard(t, "--enable-debug-command", "yes", "--cluster-node-timeout", "1000")
+	c := servertest.Dial(t, s.primary.Address())
+	const commands = 20
+	c.Send(strings.Repeat("DEBUG SLEEP 0.2\r\n", commands))
+	for range commands {
+		c.Text()
+	}
+	c.Expect("1", "INCR", "b")
+	s.expectUnchanged()
+}
+
 // A primary sends no busy signals once it is suspended during a long step, and a primary that hangs
 // stops sending them after cluster-node-timeout.
 func TestStuckPrimaryIsReplaced(t *testing.T) {
