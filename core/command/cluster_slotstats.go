@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -18,6 +19,7 @@ var clusterSlotStatsSpecs = []*Spec{{
 	Arguments: []Argument{{Name: "filter", Type: OneOf, Arguments: []Argument{
 		{Name: "slotsrange", Type: Block, Token: "SLOTSRANGE", Arguments: []Argument{
 			{Name: "start-slot", Type: IntegerArgument}, {Name: "end-slot", Type: IntegerArgument},
+			{Name: "withmemory", Type: TokenArgument, Token: "WITHMEMORY", Optional: true},
 		}},
 		{Name: "orderby", Type: Block, Token: "ORDERBY", Arguments: []Argument{
 			{Name: "metric", Type: StringArgument}, {Name: "limit", Type: IntegerArgument, Token: "LIMIT", Optional: true},
@@ -36,7 +38,11 @@ const (
 func clusterSlotStats(c *Context) {
 	switch {
 	case len(c.Args) == 5 && isWord(c.Args[2], "slotsrange"):
-		c.slotStatsOfRange()
+		c.slotStatsOfRange(c.Settings.SlotMetrics)
+	case len(c.Args) == 6 && isWord(c.Args[2], "slotsrange") && isWord(c.Args[5], "withmemory"):
+		enabled := c.Settings.SlotMetrics
+		enabled.Memory = true // the keyspace counts it in any case
+		c.slotStatsOfRange(enabled)
 	case isWord(c.Args[2], "orderby"):
 		c.orderedSlotStats()
 	default:
@@ -44,7 +50,7 @@ func clusterSlotStats(c *Context) {
 	}
 }
 
-func (c *Context) slotStatsOfRange() {
+func (c *Context) slotStatsOfRange(enabled settings.SlotMetrics) {
 	first, firstOK := parseSlot(c.Args[3])
 	last, lastOK := parseSlot(c.Args[4])
 	switch {
@@ -55,12 +61,13 @@ func (c *Context) slotStatsOfRange() {
 		c.fail(Error(fmt.Sprintf("ERR Start slot number %d is greater than end slot number %d", first, last)))
 		return
 	}
-	c.writeSlotStats(slices.DeleteFunc(c.ownSlots(), func(slot slots.Slot) bool { return slot < first || slot > last }))
+	inRange := slices.DeleteFunc(c.ownSlots(), func(slot slots.Slot) bool { return slot < first || slot > last })
+	c.writeSlotStats(inRange, c.slotMetrics(enabled))
 }
 
 // orderedSlotStats implements ORDERBY. Ties are in slot order.
 func (c *Context) orderedSlotStats() {
-	metrics := c.slotMetrics()
+	metrics := c.slotMetrics(c.Settings.SlotMetrics)
 	at := slices.IndexFunc(metrics, func(m slotMetric) bool { return isWord(c.Args[3], m.name) })
 	if at < 0 {
 		c.fail(errUnknownMetric)
@@ -78,7 +85,7 @@ func (c *Context) orderedSlotStats() {
 		}
 		return cmp.Compare(metrics[at].of(b), metrics[at].of(a))
 	})
-	c.writeSlotStats(all[:min(limit, len(all))])
+	c.writeSlotStats(all[:min(limit, len(all))], metrics)
 }
 
 // slotStatsFilters parses [LIMIT limit] [ASC | DESC].
@@ -125,9 +132,9 @@ type slotMetric struct {
 	of   func(slots.Slot) int64
 }
 
-// slotMetrics returns the metrics that cluster-slot-stats-enabled selects, in Redis's order.
-func (c *Context) slotMetrics() []slotMetric {
-	enabled, loads := c.Settings.SlotMetrics, c.node().SlotLoads()
+// slotMetrics returns the enabled metrics, in Redis's order.
+func (c *Context) slotMetrics(enabled settings.SlotMetrics) []slotMetric {
+	loads := c.node().SlotLoads()
 	metrics := []slotMetric{{"key-count", func(slot slots.Slot) int64 { return int64(c.Space.Count(slot)) }}}
 	if enabled.Memory {
 		metrics = append(metrics, slotMetric{"memory-bytes", c.Space.SlotBytes})
@@ -143,8 +150,8 @@ func (c *Context) slotMetrics() []slotMetric {
 	return metrics
 }
 
-func (c *Context) writeSlotStats(list []slots.Slot) {
-	w, metrics := c.Reply, c.slotMetrics()
+func (c *Context) writeSlotStats(list []slots.Slot, metrics []slotMetric) {
+	w := c.Reply
 	w.Array(len(list))
 	for _, slot := range list {
 		w.Array(2)
