@@ -314,7 +314,7 @@ var dependencies = []row{
 		"internal/tools/subcommand", "internal/tools/survey"}},
 	{packages: "internal/tools/reshard", ours: []string{
 		"core/resp", "core/slots", "core/topology", "internal/respclient", "internal/tools/remote", "internal/tools/subcommand",
-		"core/settings", "core/wire", "internal/planner", "internal/tools/survey"},
+		"core/command", "core/settings", "core/wire", "internal/planner", "internal/tools/survey"},
 		others: []string{"github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "internal/tools/rediscli", ours: []string{
 		"core", "core/slots", "internal/respclient", "internal/server/logging", "internal/version", "internal/tools/client",

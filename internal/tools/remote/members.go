@@ -16,6 +16,8 @@ type Member struct {
 	Hostname string
 	Failed   bool
 	Replica  bool
+	// Primary is the ID of a replica's primary.
+	Primary string
 	// Disconnected is set if it is suspected or has failed.
 	Disconnected bool
 	Slots        slots.Set
@@ -36,7 +38,7 @@ func ParseMembers(text, asked string) (members []*Member, err error) {
 	nodes, err := respclient.ParseNodes(text)
 	for _, n := range nodes {
 		members = append(members, &Member{
-			ID: n.ID, Address: n.Address(asked), Hostname: n.Hostname, Slots: n.Slots,
+			ID: n.ID, Address: n.Address(asked), Hostname: n.Hostname, Primary: n.Primary, Slots: n.Slots,
 			Failed: n.Has("fail") || n.Has("noaddr"), Replica: !n.Has("master"), Disconnected: !n.Connected,
 		})
 	}

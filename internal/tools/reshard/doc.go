@@ -3,4 +3,5 @@
 //
 // rebalance_plan.go balances the number of slots. For --by, metric.go measures each slot,
 // metric_plan.go chooses those to move, and metric_rebalance.go repeats both until the shares hold.
+// memory.go keeps both kinds of plan within the memory of their targets.
 package reshard

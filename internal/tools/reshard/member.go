@@ -17,6 +17,8 @@ type member struct {
 	weight int
 	// leaving is set if it is being drained.
 	leaving bool
+	// memory is set for a primary by resharding.readMemory.
+	memory shardMemory
 }
 
 // parseMembers returns the nodes in a CLUSTER NODES reply, each with the default weight.
@@ -33,6 +35,8 @@ func parsePrimaries(text, asked string) ([]*member, error) {
 	members, err := parseMembers(text, asked)
 	return slices.DeleteFunc(members, func(m *member) bool { return m.Replica }), err
 }
+
+func (m *member) takesSlots() bool { return !m.leaving && m.weight > 0 }
 
 func (m *member) isSpare() bool { return !m.Replica && m.Slots.Empty() }
 

@@ -30,6 +30,7 @@ const (
 // layout is an assignment of slots to shards while it is being planned.
 type layout struct {
 	*usage
+	memory *memoryMap
 	shards []*plannedShard
 	// owner is nil for a slot that is unassigned, or whose primary takes no part.
 	owner [slots.Count]*plannedShard
@@ -45,6 +46,10 @@ type plannedShard struct {
 	slots slots.Set
 	// cost is the sum over slots, and fair the shard's part of the total by its weight.
 	cost, fair float64
+	// arriving is the memory of the slots that it does not have yet, and full is set once it has
+	// lacked room for a run.
+	arriving float64
+	full     bool
 }
 
 // excess returns by which fraction a cost would exceed the shard's fair share.
@@ -53,8 +58,8 @@ func (s *plannedShard) excess(cost float64) float64 { return cost/s.fair - 1 }
 func byExcess(a, b *plannedShard) int { return cmp.Compare(a.excess(a.cost), b.excess(b.cost)) }
 
 // newLayout returns the present assignment. All members must have a weight above 0.
-func newLayout(members []*member, u *usage) *layout {
-	l := &layout{usage: u}
+func newLayout(members []*member, u *usage, memory *memoryMap) *layout {
+	l := &layout{usage: u, memory: memory}
 	weights, size := 0, 1.0
 	for _, m := range members {
 		shard := &plannedShard{node: m, slots: m.Slots}
@@ -72,6 +77,13 @@ func newLayout(members []*member, u *usage) *layout {
 	}
 	l.slotSize, l.shardSize = size/slots.Count, size/float64(len(members))
 	return l
+}
+
+func (l *layout) members() (members []*member) {
+	for _, shard := range l.shards {
+		members = append(members, shard.node)
+	}
+	return members
 }
 
 // worstExcess returns the excess of the busiest shard.
@@ -97,26 +109,65 @@ func (l *layout) move(run slots.Range, to *plannedShard) {
 		from.cost -= l.cost[slot]
 		to.slots.Add(slot)
 		to.cost += l.cost[slot]
+		from.arriving -= l.bytesFor(from, slot)
+		to.arriving += l.bytesFor(to, slot)
 		l.owner[slot] = to
 	}
 }
 
+// bytesFor returns the memory that a shard needs for a slot, beyond what it uses now.
+func (l *layout) bytesFor(s *plannedShard, slot slots.Slot) float64 {
+	if s.node.Slots.Contains(slot) {
+		return 0
+	}
+	return l.memory.bytes[slot]
+}
+
+// hasRoom reports whether a shard can take more bytes, and records it if not.
+func (l *layout) hasRoom(s *plannedShard, bytes float64) bool {
+	fits := l.memory.fits(s.arriving+bytes, s.node)
+	s.full = s.full || !fits
+	return fits
+}
+
+// fullShards returns the primaries whose lack of memory may be why a shard stays overloaded.
+func (l *layout) fullShards() (full []*member) {
+	for _, shard := range l.shards {
+		if shard.full && shard.cost < shard.fair && l.worstExcess() > tolerated {
+			full = append(full, shard.node)
+		}
+	}
+	return full
+}
+
 // level reassigns slots until no shard exceeds its share by more than aimed, as far as single slots
-// allow. A shard keeps at least one slot.
+// and memory allow. A shard keeps at least one slot.
 func (l *layout) level() {
 	l.placeCostlySlots()
 	open := slices.Clone(l.shards)
 	for len(open) > 0 {
-		from, to := slices.MaxFunc(open, byExcess), slices.MinFunc(l.shards, byExcess)
+		from := slices.MaxFunc(open, byExcess)
 		if from.excess(from.cost) <= aimed {
 			return
 		}
-		if run, found := l.bestRun(from, to); found {
-			l.move(run, to)
-		} else {
+		if !l.moveRun(from) {
 			open = slices.DeleteFunc(open, func(s *plannedShard) bool { return s == from })
 		}
 	}
+}
+
+// moveRun moves a run from a shard to the idlest one that has room, and reports whether that helps.
+func (l *layout) moveRun(from *plannedShard) bool {
+	for _, to := range slices.SortedStableFunc(slices.Values(l.shards), byExcess) {
+		if run, found := l.bestRun(from, to); found {
+			l.move(run, to)
+			return true
+		}
+		if !to.full {
+			break
+		}
+	}
+	return false
 }
 
 // costlySlots returns the slots of a shard that no run can be relied on to move, and their cost.
@@ -153,12 +204,16 @@ func (l *layout) relieve(from *plannedShard) bool {
 	for _, to := range l.shards {
 		taken, toCost := l.costlySlots(to)
 		consider := func(slot slots.Slot, returned ...slots.Slot) {
-			cost, size := l.cost[slot], l.size[slot]+l.slotSize
+			cost, size, returnedBytes := l.cost[slot], l.size[slot]+l.slotSize, 0.0
 			for _, other := range returned {
 				cost, size = cost-l.cost[other], size+l.size[other]+l.slotSize
+				returnedBytes += l.bytesFor(from, other)
 			}
 			excess := max(from.excess(fromCost-cost), to.excess(toCost+cost), aimed)
 			if excess > bestExcess || excess == bestExcess && size >= bestSize {
+				return
+			}
+			if !l.hasRoom(to, l.bytesFor(to, slot)) || !l.hasRoom(from, returnedBytes) {
 				return
 			}
 			bestExcess, bestSize = excess, size
@@ -200,14 +255,18 @@ func (l *layout) bestRun(from, to *plannedShard) (best slots.Range, found bool) 
 	}
 	for _, r := range from.slots.Ranges() {
 		costs, sizes := runningSums(l.cost[r.First:r.Last+1]), runningSums(l.size[r.First:r.Last+1])
-		// The candidates are each single slot, and the two runs from it that cost about what is wanted.
+		bytes := runningSums(l.memory.bytes[r.First : r.Last+1])
+		// The candidates are each single slot, and the two runs from it that cost about what is wanted,
+		// or fill the memory.
 		for first, end := 0, 0; first < r.Len(); first++ {
-			for end < r.Len() && costs[end+1]-costs[first] <= wanted {
+			for end < r.Len() && costs[end+1]-costs[first] <= wanted && l.hasRoom(to, bytes[end+1]-bytes[first]) {
 				end++
 			}
 			for _, end := range [...]int{first + 1, max(end, first+1), min(max(end, first)+1, r.Len())} {
 				run := slots.Range{First: r.First + slots.Slot(first), Last: r.First + slots.Slot(end-1)}
-				consider(run, costs[end]-costs[first], sizes[end]-sizes[first])
+				if l.memory.fits(to.arriving+bytes[end]-bytes[first], to.node) {
+					consider(run, costs[end]-costs[first], sizes[end]-sizes[first])
+				}
 			}
 		}
 	}
@@ -265,7 +324,7 @@ func (l *layout) density(some, all slots.Set) float64 {
 // obstacles returns the slots that keep a shard further above its share than promised.
 func (l *layout) obstacles() (found []slots.Slot) {
 	for _, shard := range l.shards {
-		if costly, _ := l.costlySlots(shard); shard.excess(shard.cost) > promised {
+		if costly, sum := l.costlySlots(shard); shard.excess(shard.cost) > promised && (len(l.fullShards()) == 0 || sum > shard.fair) {
 			found = append(found, costly...)
 		}
 	}

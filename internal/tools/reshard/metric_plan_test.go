@@ -56,7 +56,7 @@ func TestLevelBalancesSkewedLoads(t *testing.T) {
 		for rank := range 30 << r.IntN(10) {
 			u.cost[r.IntN(slots.Count)] += math.Pow(float64(1+rank), -exponent)
 		}
-		l := newLayout(members, u)
+		l := newLayout(members, u, &memoryMap{})
 		l.level()
 		unavoidable := l.shards[1].excess(slices.Max(u.cost[:]))
 		moved, ranges := summarize(l)
@@ -71,8 +71,8 @@ func TestLevelBalancesSkewedLoads(t *testing.T) {
 				t.Fatalf("seed %d: the transfers leave %s with %s", seed, m, remote.Brief(m.Slots))
 			}
 		}
-		again := newLayout(members, u)
-		if again.level(); again.improvesOn(newLayout(members, u)) {
+		again := newLayout(members, u, &memoryMap{})
+		if again.level(); again.improvesOn(newLayout(members, u, &memoryMap{})) {
 			t.Errorf("seed %d: a second run moves slots", seed)
 		}
 	}
@@ -98,7 +98,7 @@ func TestLevelMovesLittleAndKeepsRangesWhole(t *testing.T) {
 		"cold slots make room":            {evenShards(2), usageOf(hotSlots{100: 0.4, 5000: 0.6}), 1 + 1639, 4},
 		"a balanced cluster stays":        {evenShards(3), usageOf(nil), 0, 3},
 	} {
-		l := newLayout(test.members, test.usage)
+		l := newLayout(test.members, test.usage, &memoryMap{})
 		l.level()
 		if moved, ranges := summarize(l); moved > test.moved || ranges > test.ranges || l.worstExcess() > aimed {
 			t.Errorf("%s: %d slots move, to %d ranges and an excess of %.3f", name, moved, ranges, l.worstExcess())
@@ -109,13 +109,23 @@ func TestLevelMovesLittleAndKeepsRangesWhole(t *testing.T) {
 func TestPlanNamesASlotThatIsTooHot(t *testing.T) {
 	var out strings.Builder
 	r := &metricRebalance{metric: findMetric("traffic"), out: &out}
-	r.planFrom(evenShards(3), usageOf(hotSlots{0: 1}))
+	members, memory := evenShards(3), &memoryMap{}
+	for _, m := range members {
+		m.memory = shardMemory{used: 30 << 20, limit: 100 << 20}
+		memory.divide(m, nil)
+	}
+	r.planFrom(members, usageOf(hotSlots{0: 1}), memory)
 	const want = `5460 slots to move.
 
 node    id   slots now  slots after  traffic now  traffic after
 node:0  id0  5461       1            66.7%        50.0%
 node:1  id1  5461       10921        16.7%        33.3%
 node:2  id2  5462       5462         16.7%        16.7%
+
+id   memory now  memory after  maxmemory
+id0  30.00M      5.63K         100.00M
+id1  30.00M      59.99M        100.00M
+id2  30.00M      30.00M        100.00M
 
 The busiest shard is 100% above its share now, and 50% afterwards.
 Slot 0 is too hot to balance: it has 50.0% of the traffic, and a shard's share is 33.3%.
@@ -130,7 +140,7 @@ Slot 0 is too hot to balance: it has 50.0% of the traffic, and a shard's share i
 func TestChangingLoadNamesNoSlot(t *testing.T) {
 	var out strings.Builder
 	r := &metricRebalance{metric: findMetric("traffic"), out: &out, rounds: maxRounds}
-	plan := r.planFrom(evenShards(2), usageOf(hotSlots{1: 0.3, 2: 0.3}))
+	plan := r.planFrom(evenShards(2), usageOf(hotSlots{1: 0.3, 2: 0.3}), &memoryMap{})
 	if plan != nil || strings.Contains(out.String(), "too hot") || !strings.Contains(out.String(), "keeps changing") {
 		t.Errorf("%d migrations after:\n%s", len(plan), &out)
 	}
@@ -140,7 +150,7 @@ func TestIdleClusterIsLeftAlone(t *testing.T) {
 	var out strings.Builder
 	r, u := &metricRebalance{metric: findMetric("load"), out: &out}, &usage{}
 	u.cost[1], u.cost[2] = 50, 50
-	if plan := r.planFrom(evenShards(2), u); plan != nil || !strings.Contains(out.String(), "too little load") {
+	if plan := r.planFrom(evenShards(2), u, &memoryMap{}); plan != nil || !strings.Contains(out.String(), "too little load") {
 		t.Errorf("%d migrations after:\n%s", len(plan), &out)
 	}
 }

@@ -88,7 +88,11 @@ func (r *metricRebalance) round(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	plan := r.planFrom(members, measured)
+	memory, err := r.readMemory(r.out, r.mover.Connections, members)
+	if err != nil {
+		return false, err
+	}
+	plan := r.planFrom(members, measured, memory)
 	if len(plan) == 0 || r.DryRun {
 		return true, nil
 	}
@@ -117,8 +121,8 @@ func (r *metricRebalance) takingPart(members []*member) ([]*member, error) {
 }
 
 // planFrom prints the shares, and returns the migrations that are worth making.
-func (r *metricRebalance) planFrom(members []*member, measured *usage) []transfer {
-	before, after := newLayout(members, measured), newLayout(members, measured)
+func (r *metricRebalance) planFrom(members []*member, measured *usage, memory *memoryMap) []transfer {
+	before, after := newLayout(members, measured, memory), newLayout(members, measured, memory)
 	if before.total < r.metric.least {
 		advice := ""
 		if r.metric.cumulative {
@@ -128,20 +132,20 @@ func (r *metricRebalance) planFrom(members []*member, measured *usage) []transfe
 		return nil
 	}
 	after.level()
-	hot := after.obstacles()
+	hot, full := after.obstacles(), after.fullShards()
 	suffices := r.rounds > 0 && before.worstExcess() <= promised // a correction would chase noise
 	if suffices || r.rounds == maxRounds || !after.improvesOn(before) {
 		after = before
 	}
 	plan := after.transfers()
-	r.printShares(before, after, plan, hot)
+	r.printShares(before, after, plan, hot, full)
 	return plan
 }
 
 // maxObstacles limits the hot slots that are named.
 const maxObstacles = 5
 
-func (r *metricRebalance) printShares(before, after *layout, plan []transfer, hot []slots.Slot) {
+func (r *metricRebalance) printShares(before, after *layout, plan []transfer, hot []slots.Slot, full []*member) {
 	name := r.metric.name
 	share := func(cost float64) string { return fmt.Sprintf("%.1f%%", 100*cost/before.total) }
 	table := tabwriter.NewWriter(r.out, 0, 0, 2, ' ', 0)
@@ -154,7 +158,11 @@ func (r *metricRebalance) printShares(before, after *layout, plan []transfer, ho
 		fmt.Fprintf(table, "%s\t%.8s\t%d\t%d\t%s\t%s\n",
 			now.node, now.node.ID, now.slots.Len(), then.slots.Len(), share(now.cost), share(then.cost))
 	}
-	fmt.Fprintf(table, "\nThe busiest shard is %.0f%% above its share", 100*max(before.worstExcess(), 0))
+	fmt.Fprintln(table)
+	if len(plan) > 0 {
+		before.memory.print(table, before.members(), plan)
+	}
+	fmt.Fprintf(table, "The busiest shard is %.0f%% above its share", 100*max(before.worstExcess(), 0))
 	if len(plan) > 0 {
 		fmt.Fprintf(table, " now, and %.0f%% afterwards", 100*max(after.worstExcess(), 0))
 	}
@@ -165,8 +173,9 @@ func (r *metricRebalance) printShares(before, after *layout, plan []transfer, ho
 		fmt.Fprintf(r.out, "Slot %d is too hot to balance: it has %s of the %s, and a shard's share is %s.\n  %s\n",
 			slot, share(after.cost[slot]), name, share(after.owner[slot].fair), r.findKeysOf(slot))
 	}
+	printFull(r.out, full)
 	switch {
-	case len(plan) > 0:
+	case len(plan) > 0, len(full) > 0:
 	case r.rounds == maxRounds && len(hot) == 0 && after.worstExcess() > promised:
 		fmt.Fprintf(r.out, "The %s keeps changing. A longer --sample may help.\n", name)
 	case r.rounds == 0:

@@ -64,6 +64,7 @@ func (c *RebalanceCommand) Run(out io.Writer) error {
 	if err := cluster.read(); err != nil {
 		return err
 	}
+	defer watchEvictions(out, &cluster)()
 	if by := findMetric(c.By); by != nil {
 		return c.balanceBy(out, &cluster, by)
 	}
@@ -90,9 +91,13 @@ func (c *DrainCommand) Run(out io.Writer) error {
 	}
 	cluster := selfRepair{Connections: remote.NewConnections(&c.Dialer)}
 	defer cluster.Close()
-	switch err := cluster.read(); {
-	case err != nil:
+	if err := cluster.read(); err != nil {
 		return err
+	}
+	defer watchEvictions(out, &cluster)()
+	switch {
+	case c.Evict != nil && cluster.drainsByItself(c.Nodes):
+		return errEvictsByItself
 	case c.Cancel || cluster.drainsByItself(c.Nodes):
 		return cluster.drain(out, c)
 	case c.Shards != "" || c.Replicas != "":
@@ -119,7 +124,7 @@ func (c *DrainCommand) migrate(out io.Writer) error {
 			m.leaving = true
 			drained = append(drained, m)
 		}
-		taker := slices.IndexFunc(members, func(m *member) bool { return !m.leaving && m.weight > 0 })
+		taker := slices.IndexFunc(members, (*member).takesSlots)
 		if taker < 0 {
 			return nil, errors.New("no node is left to take the slots")
 		}

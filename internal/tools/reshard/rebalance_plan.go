@@ -67,16 +67,27 @@ func spread(members []*member) []int {
 			want[i] = m.Slots.Len()
 		}
 	}
-	for range left {
-		least := -1
-		for i, m := range members {
-			if !m.leaving && m.weight > 0 && (least < 0 || (want[i]+1)*members[least].weight < (want[least]+1)*m.weight) {
-				least = i
-			}
+	assign(members, want, left, func(*member) bool { return true })
+	return want
+}
+
+// assign adds a number of slots to want, each for the node that has the fewest for its weight. It
+// considers only the nodes that take slots and have room, and reports whether there are any.
+func assign(members []*member, want []int, count int, hasRoom func(*member) bool) bool {
+	var takers []int
+	for i, m := range members {
+		if m.takesSlots() && hasRoom(m) {
+			takers = append(takers, i)
 		}
+	}
+	if len(takers) == 0 {
+		return false
+	}
+	for range count {
+		least := slices.MinFunc(takers, func(a, b int) int { return cmp.Compare((want[a]+1)*members[b].weight, (want[b]+1)*members[a].weight) })
 		want[least]++
 	}
-	return want
+	return true
 }
 
 // transfers returns the minimal migrations that give each node want[i] slots. A node gives up its

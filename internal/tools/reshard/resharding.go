@@ -20,6 +20,7 @@ type resharding struct {
 
 	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"A node's relative share of the slots, or 0. Default: 1."`
 	DryRun  bool               `name:"dry-run" help:"Print the plan without migrating anything."`
+	Evict   *bool              `name:"evict" negatable:"" help:"Move slots that exceed a target's maxmemory. Default: only to empty a node."`
 	// failed lists the failed primaries, which are left alone.
 	failed []*member
 }
@@ -49,7 +50,11 @@ func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)
 		if err != nil {
 			return err
 		}
-		plan, err := c.plan(out, members, m.underway, share)
+		memory, err := c.readMemory(out, m.Connections, members)
+		if err != nil {
+			return err
+		}
+		plan, err := c.plan(out, members, memory, m.underway, share)
 		switch {
 		case err != nil || c.DryRun:
 			return err
@@ -59,8 +64,6 @@ func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)
 		case len(plan)+len(m.underway) == 0:
 			fmt.Fprintf(out, "Moved %d slots in %.1f s.\n", m.moved, time.Since(began).Seconds())
 			return nil
-		case len(m.underway) > 0:
-			plan = nil // wait for them first, because their slots may have to move again
 		}
 		if err := c.execute(ctx, out, m, plan); err != nil {
 			return m.abandon(err)
@@ -104,7 +107,9 @@ func (c *resharding) survey(ctx context.Context, out io.Writer, m *mover) ([]*me
 }
 
 // plan prints and returns the necessary migrations. Running migrations count as finished.
-func (c *resharding) plan(out io.Writer, members []*member, underway []transfer, share func([]*member) ([]int, error)) ([]transfer, error) {
+func (c *resharding) plan(
+	out io.Writer, members []*member, memory *memoryMap, underway []transfer, share func([]*member) ([]int, error),
+) ([]transfer, error) {
 	for _, move := range underway {
 		move.from.Slots, move.to.Slots = move.from.Slots.Subtract(move.slots), move.to.Slots.Union(move.slots)
 	}
@@ -116,9 +121,18 @@ func (c *resharding) plan(out io.Writer, members []*member, underway []transfer,
 		fmt.Fprintf(out, "%s already migrating.\n", countSlots(underway))
 	}
 	c.reportFailed(out)
+	if len(underway) > 0 && !c.DryRun {
+		return nil, nil // wait for them first, because their slots may have to move again
+	}
+	switch full, homeless := memory.fit(members, want); {
+	case homeless == 0:
+		defer printFull(out, full)
+	case c.Evict != nil:
+		return nil, fmt.Errorf("the other nodes lack memory for %d slots: raise their maxmemory, or add a shard", homeless)
+	}
 	plan := transfers(members, want)
-	if len(plan) == 0 || len(underway) > 0 && !c.DryRun {
-		return plan, nil
+	if len(plan) == 0 {
+		return nil, nil
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "%s to move.\n\nnode\tid\tslots now\tslots after\n", countSlots(plan))
@@ -126,7 +140,9 @@ func (c *resharding) plan(out io.Writer, members []*member, underway []transfer,
 		fmt.Fprintf(table, "%s\t%.8s\t%d\t%d\n", m, m.ID, m.Slots.Len(), want[i])
 	}
 	fmt.Fprintln(table)
-	return plan, table.Flush()
+	err = table.Flush()
+	memory.print(out, members, slices.Concat(underway, plan))
+	return plan, err
 }
 
 func (c *resharding) reportFailed(out io.Writer) {

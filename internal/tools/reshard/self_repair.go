@@ -39,6 +39,8 @@ const (
 var errWeightsUndone = errors.New("self-repair gives each shard an even share, and would undo --weight: " +
 	"use drain to empty a node, or first send CLUSTER PLACEMENT SHARDS manual")
 
+var errEvictsByItself = errors.New("--evict and --no-evict have no effect on self-repair, which moves these slots")
+
 // read asks the first node that answers.
 func (r *selfRepair) read() error {
 	var first error
@@ -149,6 +151,9 @@ func (r *selfRepair) await(out io.Writer, progress func() (text string, done boo
 func (r *selfRepair) rebalance(out io.Writer, c *resharding) error {
 	if len(c.Weights) > 0 {
 		return errWeightsUndone
+	}
+	if c.Evict != nil {
+		return errEvictsByItself
 	}
 	if err := r.restoreEvenShares(out, c.DryRun); err != nil {
 		return err

@@ -47,6 +47,32 @@ func TestDrainAndRebalance(t *testing.T) {
 	subcommandFails(t, "cannot connect to ", "rebalance", "-p", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
 }
 
+// One node has a few large keys, for which the others have no memory.
+func TestRebalanceAndDrainEvictOnlyIfTheyMust(t *testing.T) {
+	t.Parallel()
+	nodes := nodetest.StartSteadyCluster(t, 2)
+	source, target := servertest.Dial(t, nodes[0].Address()), servertest.Dial(t, nodes[1].Address())
+	for i := range 40 {
+		source.Expect("200000", "SETRANGE", fmt.Sprint("{b}", i), "199999", "x")
+		target.Expect("200000", "SETRANGE", fmt.Sprint("{a}", i), "199999", "x")
+	}
+	target.Expect("OK", "CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "12mb")
+	port := fmt.Sprint(nodes[0].Port)
+
+	output := subcommandOutput(t, "rebalance", "-p", port, "--weight", nodes[1].Address()+"=100")
+	if !strings.Contains(output, "memory after") || !strings.Contains(output, nodes[1].Address()+" gets less than its share") {
+		t.Errorf("rebalance: %s", output)
+	}
+	subcommandFails(t, "the other nodes lack memory for", "drain", nodes[0].Address(), "--no-evict")
+	source.Expect("40", "DBSIZE")
+	target.Expect("40", "DBSIZE")
+
+	output = subcommandOutput(t, "drain", nodes[0].Address())
+	if !strings.Contains(output, "will exceed its maxmemory") || !strings.Contains(output, nodes[1].Address()+" has evicted") {
+		t.Errorf("drain: %s", output)
+	}
+}
+
 // Under self-repair, drain and rebalance move no slot themselves, so their result lasts.
 func TestDrainAsksSelfRepair(t *testing.T) {
 	t.Parallel()
