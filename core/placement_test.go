@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -270,6 +271,32 @@ func TestSelfRepairDissolvesAShardOnlyIfItsKeysFit(t *testing.T) {
 			t.Errorf("%s: there are %d shards", policy, shards())
 		}
 	}
+}
+
+// Two caches have uneven shares, and the smaller one has no memory for an even one.
+func TestSelfRepairEvictsNoKeysOnlyToEvenTheShares(t *testing.T) {
+	t.Parallel()
+	g := newPlacedGroup(t, 2, Policy{Shards: 2, Members: 1})
+	g.awaitOK(0, "CLUSTER PLACEMENT SLOTS manual")
+	first, _ := g.nodes[0].node.slots.Owned.Next(0)
+	g.awaitOK(0, fmt.Sprint("CLUSTER MIGRATESLOTS SLOTSRANGE ", first, " ", first+4000, " NODE ", g.nodes[1].node.ID()))
+	small := g.nodes[0].node
+	g.eventually("the shares are uneven", func() bool { return small.slots.Owned.Len() < 5000 && !small.State().Migrating() })
+	for _, h := range g.nodes {
+		h.setUp(func() {
+			for key := range 8000 {
+				h.do(0, fmt.Sprintf("SET key%d %s", key, strings.Repeat("x", 500))) // or a redirect
+			}
+		})
+	}
+	g.await(0, fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", small.memory.Used()*5/4))
+	g.awaitOK(0, "CLUSTER PLACEMENT SLOTS even")
+	g.eventually("it is refused", func() bool { return g.logged(0, "memory limit") || g.logged(1, "memory limit") })
+	if evicted := small.counters.EvictedKeys; evicted > 0 {
+		t.Errorf("%d keys were evicted", evicted)
+	}
+	g.await(0, "CONFIG SET maxmemory 1gb")
+	g.eventually("the shares are even", func() bool { return small.slots.Owned.Len() == slots.Count/2 })
 }
 
 // replicasOf returns a node's replicas as another node sees them.

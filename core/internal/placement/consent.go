@@ -61,12 +61,16 @@ func (m *Manager) Objection(change topology.Command) error {
 }
 
 // lacksMemoryFor reports whether this node is the target of a migration, and would then exceed its
-// limit without a key to evict. The attempt would make it refuse its own clients' writes. It does
-// not know the source's keys, so it assumes that their slots are as large as its own.
+// limit. The attempt would make it refuse its own clients' writes, or evict their keys. A cache accepts
+// that if it evicts anyway, or if the operator has asked for fewer shards. The node does not know the
+// source's keys, so it assumes that their slots are as large as its own.
 func (m *Manager) lacksMemoryFor(move *topology.BeginMigration) bool {
 	state, memory := m.cluster.State(), m.options.Memory
 	own, _ := state.ShardOf(m.cluster.ID())
-	if own.ID != move.Target || memory.Limit == 0 || memory.Evictable() > 0 {
+	if own.ID != move.Target || memory.Limit == 0 {
+		return false
+	}
+	if memory.Evictable() > 0 && (m.counters.EvictedKeys > 0 || !m.layout().Evens(move)) {
 		return false
 	}
 	return memory.Used()+m.usualSlotBytes(state.SlotsOf(own.ID))*int64(move.Slots.Len()) > memory.Limit

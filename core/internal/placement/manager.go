@@ -60,6 +60,7 @@ type Manager struct {
 	options  Options
 	at       *step.Current
 	settings *settings.Settings
+	counters *env.Counters
 	space    *keyspace.Space
 	cluster  *membership.Node
 	store    *store.Store
@@ -77,7 +78,7 @@ const (
 func New(e *env.Env, store *store.Store, options Options) Manager {
 	return Manager{
 		logAt: step.Never, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
-		store: store,
+		counters: e.Counters, store: store,
 		Clocks: Clocks{
 			peers: map[topology.NodeID]peerClock{}, shares: options.ShareClocks, at: e.At, cluster: e.Cluster, counters: e.Counters,
 		},
