@@ -104,8 +104,9 @@ func (m *Machine) assertFollowed() {
 }
 
 // assertAdvanced asserts the invariants of the fields, and that nothing waits for what has happened.
-func (m *Machine) assertAdvanced() {
-	durable := m.node.Logged().Durable
+// durable is the position from before Advance. A node without a data log counts a record as durable
+// once it is sealed, which a mutation of Advance itself can cause.
+func (m *Machine) assertAdvanced(durable uint64) {
 	m.assert(!m.Applying && len(m.pinned) <= len(m.held), "only keys on which commands wait are pinned")
 	m.assert(len(m.early) == 0 || m.early[0].version > m.state.Version, "a message waits only for its configuration")
 	for _, r := range m.removals {

@@ -225,6 +225,10 @@ func (m *Machine) Advance(at Clock) (gated bool) {
 	}
 	m.at = at
 	frozen, awaited, held, doubtful, copied := m.Frozen, m.Awaited, m.HeldKeys, m.Doubtful, m.Copied
+	var durable uint64
+	if m.asserts() {
+		durable = m.node.Logged().Durable
+	}
 	m.advanceKeys()
 	for _, e := range slices.Clone(m.exports) {
 		m.advanceExport(e)
@@ -234,7 +238,7 @@ func (m *Machine) Advance(at Clock) (gated bool) {
 	}
 	m.updateGates()
 	if m.asserts() {
-		m.assertAdvanced()
+		m.assertAdvanced(durable)
 	}
 	released := m.released
 	m.released = false
