@@ -1,8 +1,10 @@
 package availability
 
 import (
+	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -16,13 +18,17 @@ func watchPrimaries(run *facts.Run) {
 		return
 	}
 	asked := firstInput(run, mayChangePrimary)
+	slowDiskAt := sim.Never
+	run.Booted.Subscribe(func(n *facts.Node) {
+		watchDisk(n, func() { slowDiskAt = min(slowDiskAt, run.Now()) })
+	})
 	calmUntil := func() time.Duration {
 		for n := range run.Started {
 			if !isPrompt(n) || n.Settings.SpreadPrimaries {
 				return 0
 			}
 		}
-		return min(asked, firstFault(run, noFault))
+		return min(asked, slowDiskAt, firstFault(run, noFault))
 	}
 	run.Committed.Subscribe(func(change *facts.Change) {
 		if change.ChangesPrimary() && run.Now() < calmUntil() {
@@ -35,6 +41,26 @@ func watchPrimaries(run *facts.Run) {
 	run.Ended.Call(func() {
 		if n := run.Nodes[0]; n != nil && min(calmUntil(), run.Now()) >= 2*n.Options.Replication.Grace {
 			run.Oracle.Record(spec.NeedlessFailover, "")
+		}
+	})
+}
+
+// watchDisk calls late whenever a record of a node's data log has waited for more than a third of the
+// lease, from which on the disk is at fault. A prompt disk can take that long if the log's files are
+// tiny, because each file needs its own syncs.
+func watchDisk(n *facts.Node, late func()) {
+	type record struct {
+		position uint64
+		at       time.Duration
+	}
+	var waiting []record
+	n.DataLogWritten.Subscribe(func(e *core.Effect) { waiting = append(waiting, record{e.Position, n.Run.Now()}) })
+	n.StepBegins.Subscribe(func(step *facts.Step) {
+		if len(waiting) > 0 && n.Run.Now()-waiting[0].at > n.Options.Replication.Lease/3 {
+			late()
+		}
+		if e, ok := step.Event.(*core.Persisted); ok && e.Log == core.DataLog {
+			waiting = slices.DeleteFunc(waiting, func(r record) bool { return r.position <= e.Position })
 		}
 	})
 }
