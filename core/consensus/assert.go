@@ -94,6 +94,21 @@ func (m *Machine) assertSend(p *packet) {
 	m.assert(p.kind != packetCommitted || m.leave.leaving, "only a removed member sends a commit index without being the leader")
 }
 
+// assertEntriesSent asserts that no member gets a longer log than the disk of a leader that is the
+// only voter, or the only outgoing one. After a crash, the group could then elect no leader.
+func (m *Machine) assertEntriesSent(entries []*pb.Entry) {
+	if len(entries) == 0 || m.role != Leader {
+		return
+	}
+	voters := m.group.conf.GetVoters()
+	if m.group.joint() {
+		voters = m.group.conf.GetVotersOutgoing()
+	}
+	isOnlyVoter := len(voters) == 1 && voters[0] == m.durable.id
+	last := entries[len(entries)-1].GetIndex()
+	m.assert(!isOnlyVoter || last <= m.durableTo, "the only voter sends entry %d once it is on its disk", last)
+}
+
 // hasUnappliedChange reports whether the log has a change of the members that is not applied.
 func (m *Machine) hasUnappliedChange() bool {
 	isChange := func(e *pb.Entry) bool { return e.GetType() == pb.EntryConfChangeV2 }

@@ -173,6 +173,9 @@ func (m *Machine) sendRaft(message *pb.Message) {
 			return
 		}
 	}
+	if m.asserts {
+		m.assertEntriesSent(message.GetEntries())
+	}
 	m.sends = m.appendRaftSend(m.sends, message)
 }
 

@@ -19,8 +19,8 @@
 //	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
-//	                open slot, forgotten voter, late change, joined keys, self-repair,
-//	                acknowledged change
+//	                open slot, forgotten voter, removed voter, late change, joined keys,
+//	                self-repair, acknowledged change
 //	ownership       one server per slot, import, slot written, staging
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, deletion, composed operation,
@@ -75,6 +75,10 @@
 //     keys are taken, ready or gone, its durable records and its in-sync replicas back that up. A
 //     node that claims an intact log has lost nothing. A replica that joins the in-sync set has
 //     synced the keys that migrated in earlier.
+//   - A node uses only a raft ID that is on its disk, and no later record of its node log takes back
+//     a vote or an acknowledgement. A removed voter keeps its log while another still counts it.
+//   - A new primary commits inherited entries only together with one of its own. A restarted one
+//     chooses a member for its longest log only if that is synced, or records that it is not.
 //   - Under appendfsync everysec, a node whose oldest unsynced record is two seconds old executes
 //     no write and acknowledges no further entry. On a fast disk, a power loss takes only the
 //     writes of the last two seconds.

@@ -16,6 +16,7 @@ import (
 func Watch(run *facts.Run) {
 	all := watchVersions(run)
 	watchRaft(run)
+	watchRemovals(run)
 	watchChanges(run)
 	if run.Reconfigures {
 		watchReplies(run, all)

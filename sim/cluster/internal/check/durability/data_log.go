@@ -57,6 +57,7 @@ func watchDataLog(m *monitor.Monitor, lastToAcknowledge **dataLog) {
 	m.ReplicationBegins.Call(b.checkRecovered)
 	m.Updated.Call(b.forgetOtherShard)
 	m.Stores.Subscribe(b.checkStored)
+	m.Proposes.Subscribe(b.checkFirstInSyncSet)
 	m.Effect.Subscribe(b.checkRelease)
 	m.ToShard.Subscribe(b.checkOldCopyAnswer)
 	m.Stepped.Subscribe(b.checkStep)

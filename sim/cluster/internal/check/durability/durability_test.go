@@ -139,6 +139,16 @@ func TestAcknowledgedEntryMustBeSyncedUnderAlways(t *testing.T) {
 	}
 }
 
+func TestFirstInSyncSetAwaitsTheBootRecordUnderAlways(t *testing.T) {
+	for policy, want := range map[string]string{settings.FsyncAlways: "intact log", settings.FsyncNever: ""} {
+		run, _ := start(factstest.New(t, 2))
+		run.Policy = policy
+		run.Fakes[0].Load()
+		run.Fakes[0].Facts.Proposes.Emit(factstest.InSync(run.Initial, run.IDs[0]))
+		run.Expect(want, "")
+	}
+}
+
 func TestOnlyADamagedDiskExcusesRefusedData(t *testing.T) {
 	run := factstest.New(t, 1).Start(WatchBoots)
 	refusal := core.Effect{Kind: core.Stop, Err: errors.New("bad record")}

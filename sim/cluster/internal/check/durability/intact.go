@@ -64,6 +64,19 @@ func (b *dataLog) checkStored(stored monitor.StoredEntry) {
 	}
 }
 
+// checkFirstInSyncSet checks a primary that proposes its shard's first in-sync set under appendfsync
+// always. If a power loss made it doubt its log, it would wait for replicas that never had data.
+func (b *dataLog) checkFirstInSyncSet(command topology.Command) {
+	change, ok := command.(topology.Reconfigure)
+	if !ok || change.Revision > 0 || !b.IsPrimary() || b.Takeover {
+		return
+	}
+	undisturbed := b.SyncsAlways() && b.LogWorks() && b.Disk.Reopenings == 0 && b.Changes == 0
+	if undisturbed && !provesIntact(&b.Disk.Log.Synced, b.NodeLog.DataLog(), b.Boot(), false) {
+		b.Failf("intact log", "proposed its shard's first in-sync set, but after a power loss its logs would not prove that it has lost nothing")
+	}
+}
+
 // forgetOtherShard records that a node in another shard discards the position that it has loaded.
 func (b *dataLog) forgetOtherShard() {
 	if *b.lastToAcknowledge == b || b.loaded.Shard == (topology.ShardID{}) {

@@ -17,6 +17,8 @@ import (
 // moment. This treats every such moment as a crash point, without a crash. The node may forget a
 // configuration that it only learned from others, because it can learn it again.
 
+// Invariant: no later record takes a promise back, so a crash after any record keeps it.
+
 // Invariant: a restarted node finds every record that it had synced, and does not start with an
 // older configuration than it had applied.
 
@@ -38,6 +40,10 @@ type nodeLog struct {
 	// unlogged is the configuration that the node applied while its log had failed. It and later
 	// versions of its group are exempt until the next sync.
 	unlogged *topology.State
+	// vote and ack are the latest promises of each kind that the node has sent, or zero. It has sent
+	// them in the raft group promisedIn.
+	vote, ack  consensus.Promise
+	promisedIn facts.Group
 }
 
 // learnedFromPeers is higher than any log index.
@@ -47,6 +53,7 @@ const learnedFromPeers = math.MaxUint64
 func watchNodeLog(m *monitor.Monitor, previous *nodeLog) *nodeLog {
 	b := &nodeLog{Monitor: m, recovered: m.Driver.LastRecord(core.NodeLog)}
 	m.NodeLogSynced.Subscribe(b.recordSynced)
+	m.NodeRecordSynced.Call(b.checkPromisesKept)
 	m.NodeLogRepaired.Call(func() {
 		*b = nodeLog{Monitor: m, recovered: b.recovered, durable: m.Driver.LastRecord(core.NodeLog), unlogged: m.State()}
 	})
@@ -76,13 +83,18 @@ func (b *nodeLog) recordSynced(position uint64) {
 	}
 }
 
-// checkPromise checks that the vote or acknowledgment in an outgoing raft message is durable.
+// checkPromise checks that the raft ID of an outgoing raft message is durable, and so is its vote
+// or acknowledgment.
 func (b *nodeLog) checkPromise(message []byte) error {
 	payload, ofGroup := core.GroupMessage(message)
 	if !ofGroup {
 		return nil
 	}
 	promise, ok := consensus.PromiseOf(payload)
+	if !ok {
+		// The receiver may address the node only by this ID from now on.
+		promise.Member, _, ok = consensus.RaftIDsOf(payload)
+	}
 	if !ok || b.ExcusesUnder(spec.NodeLog, spec.FailedNodeLog.If(b.Driver.LogFailed(core.NodeLog))) {
 		return nil
 	}
@@ -90,7 +102,41 @@ func (b *nodeLog) checkPromise(message []byte) error {
 	if group == nil || !group.Keeps(promise) {
 		return fmt.Errorf("%s sent the raft promise %+v, but its disk has only %v", b.Name, promise, group)
 	}
+	b.recordPromise(promise)
 	return nil
+}
+
+func (b *nodeLog) recordPromise(promise consensus.Promise) {
+	b.forgetOtherGroup()
+	repeats := promise.Member == b.ack.Member && promise.Term == b.ack.Term && promise.Index < b.ack.Index
+	switch {
+	case promise.Vote > 0:
+		b.vote = promise
+	case promise.Index > 0 && !repeats:
+		b.ack = promise
+	}
+}
+
+// forgetOtherGroup forgets the promises of a raft group that the node has left.
+func (b *nodeLog) forgetOtherGroup() {
+	if group := facts.GroupOf(b.State()); group != b.promisedIn {
+		b.promisedIn = group
+		b.vote = consensus.Promise{}
+		b.ack = consensus.Promise{}
+	}
+}
+
+// checkPromisesKept checks the node log as if it ended with the record that was synced last.
+func (b *nodeLog) checkPromisesKept() {
+	b.forgetOtherGroup()
+	for _, promise := range [...]consensus.Promise{b.vote, b.ack} {
+		if promise.Member == 0 {
+			continue
+		}
+		if group := b.NodeLog.Group(b.promisedIn.Cluster); !group.Keeps(promise) {
+			b.Failf("durable promise", "has sent the raft promise %+v, but a later record leaves its disk with only %v", promise, group)
+		}
+	}
 }
 
 // checkConfigDurable checks that a crash cannot revert a newly applied configuration. A raft member

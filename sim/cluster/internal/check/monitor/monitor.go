@@ -119,6 +119,9 @@ type Monitor struct {
 	// LogLoaded reports that Disk.Log has all recovered records, and LogResumes that the data log
 	// continues without some of the node's mutations.
 	LogLoaded, LogResumes facts.Topic[struct{}]
+	// NodeRecordSynced reports each record that NodeLog.Memory has taken, because a crash may keep
+	// that one and lose the next.
+	NodeRecordSynced facts.Topic[struct{}]
 	// During a step, Mutates reports a mutation before it enters Writes, and Swaps a swap of
 	// two databases.
 	Mutates facts.Topic[Write]

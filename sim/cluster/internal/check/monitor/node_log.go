@@ -29,19 +29,21 @@ func (m *Monitor) watchNodeLog() {
 		l.pending = append(l.pending, pendingRecord{effect.Position, bytes.Clone(effect.Bytes)})
 	})
 	m.NodeLogSynced.Subscribe(func(position uint64) {
-		if err := l.sync(position); err != nil {
+		if err := m.syncNodeLog(position); err != nil {
 			m.Failf("log records", "wrote records that it could not recover from: %v", err)
 		}
 	})
 }
 
-// sync adds the pending records up to position.
-func (l *NodeLog) sync(position uint64) error {
+// syncNodeLog adds the pending records up to position.
+func (m *Monitor) syncNodeLog(position uint64) error {
+	l := &m.NodeLog
 	for len(l.pending) > 0 && l.pending[0].position <= position {
 		if err := l.Add(l.pending[0].bytes); err != nil {
 			return err
 		}
 		l.pending = slices.Delete(l.pending, 0, 1) // which also frees the record
+		m.NodeRecordSynced.Emit(struct{}{})
 	}
 	_, err := l.State()
 	return err

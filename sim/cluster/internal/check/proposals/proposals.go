@@ -5,6 +5,7 @@
 //	a new member of the in-sync set   the primary needs it for commits and for the lease
 //	the abort of an import            the target accepts no keys
 //	SETSLOT NODE                      the source has no keys
+//	DELSLOTS                          the owner does not serve the slots
 //
 // And no part of a node goes on waiting for a proposal that has ended.
 package proposals
@@ -22,6 +23,7 @@ import (
 
 // Watch subscribes the package's checks to a run.
 func Watch(cluster *monitor.Cluster) {
+	watchReleases(cluster)
 	proposals := &proposalAccount{}
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		b := &boot{Monitor: m, proposals: proposals}

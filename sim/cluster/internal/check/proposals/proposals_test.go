@@ -37,6 +37,25 @@ func TestSourceHasNoKeysWhileItsTransferCanCommit(t *testing.T) {
 	run.ExpectOK()
 }
 
+func TestOwnerServesNoSlotWhileItsReleaseCanCommit(t *testing.T) {
+	for name, end := range map[string]func(*factstest.Run, topology.Batch){
+		"committed": func(run *factstest.Run, release topology.Batch) { run.Decide(release) },
+		"cancelled": func(run *factstest.Run, _ topology.Batch) { run.Fakes[0].Facts.Proposes.Emit(topology.Batch{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run := factstest.New(t, 1).Start(watch)
+			n, shard := run.Fakes[0], run.Initial.Shards()[0]
+			release := run.Initial.Guard(topology.DeleteSlots{Shard: shard.ID, Epoch: shard.Epoch, Slots: factstest.SlotSet(5)})
+			n.Facts.Proposes.Emit(release)
+			n.Tick()
+			run.Expect("pending proposal", "serves the slots 5")
+			end(run, release)
+			n.Tick()
+			run.ExpectOK()
+		})
+	}
+}
+
 func TestTargetAcceptsNoKeysWhileItsImportCanClose(t *testing.T) {
 	const source, target = 0, 1
 	for _, test := range []struct {

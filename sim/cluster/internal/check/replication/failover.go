@@ -42,9 +42,8 @@ const (
 // checkRestartedPrimary checks a primary that does not own its epoch after each step.
 func (b *restart) checkRestartedPrimary() {
 	now := &b.Now
-	unheard := func(id wire.NodeID) bool { return id != b.ID() && !b.Peer(id, now.Shard.Epoch).Answered }
 	awaited := func(id wire.NodeID) bool {
-		return unheard(id) && b.Health(id) != topology.Failed && slices.Contains(now.Shard.Members, id)
+		return !b.hasHeard(id, now.Shard.Epoch) && b.Health(id) != topology.Failed && slices.Contains(now.Shard.Members, id)
 	}
 	b.asked = b.asked || b.Takeover || b.Clock >= b.began+intactWait*b.Limits.Lease ||
 		!slices.ContainsFunc(b.members, awaited)
@@ -65,13 +64,10 @@ func (b *restart) checkRestartedPrimary() {
 	if !b.Hit(marks.LongestLogChosen) {
 		return
 	}
-	// longest is the longest log that the node has certainly heard of. sawLog is set if it may have
-	// heard of any position that is not just that of a dump.
+	// longest is the longest log that the node has certainly heard of.
 	var longest replication.Position
-	sawLog := false
 	if !now.Incomplete {
 		longest = b.OrDump(now.End)
-		sawLog = now.End.Epoch > 0
 	}
 	for _, id := range now.Shard.Members {
 		p := b.Peer(id, now.Shard.Epoch)
@@ -85,7 +81,6 @@ func (b *restart) checkRestartedPrimary() {
 				longest = dumped
 			}
 		}
-		sawLog = sawLog || p.HasLog
 		if boot := facts.ListedBoot(&now.Shard, id); p.Last.Boot > 0 && boot > 0 && p.Last.Since <= boot {
 			b.Failf("promotion", "chose the longest log, although the in-sync replica %s has lost nothing", b.Run.NameOf(id))
 		}
@@ -94,16 +89,45 @@ func (b *restart) checkRestartedPrimary() {
 		b.chose = true
 		b.longest = longest
 	}
-	restored := b.Boot() >= facts.ListedBoot(&now.Shard, b.ID())+restoredGap
-	for _, id := range now.Shard.Members {
-		mustHear := slices.Contains(now.Shard.InSync, id) || !sawLog || restored
-		timeout := b.Settings.LongestLogTimeout
-		givenUp := timeout > 0 && b.Clock >= b.began+timeout && b.Health(id) == topology.Failed
-		mayGoOn := b.Takeover || givenUp
-		if !mayGoOn && (awaited(id) || (unheard(id) && mustHear)) {
-			b.Failf("promotion", "chose the longest log without having heard %s, which may have a longer one",
-				b.Run.NameOf(id))
+}
+
+func (b *restart) hasHeard(id wire.NodeID, epoch uint64) bool {
+	return id == b.ID() || b.Peer(id, epoch).Answered
+}
+
+// checkChoice checks a restarted primary at the moment when it proposes the member with the longest
+// log. That may be in the step in which replication begins, so Now may be outdated.
+func (b *restart) checkChoice(change *topology.Reconfigure) {
+	repl := b.Replication()
+	if !change.Unclean || b.Takeover || !b.Hit(marks.LongestLogChosen) || repl.Shard().ID != change.Shard {
+		return
+	}
+	shard, began := repl.Shard(), b.began
+	if repl != b.Now.Repl {
+		began = b.Clock
+	}
+	// A dump is no log, because it may be of any age.
+	hasLog := func(id wire.NodeID) bool {
+		if id == b.ID() {
+			return !repl.Incomplete() && repl.End().Epoch > 0
 		}
+		return b.Peer(id, shard.Epoch).HasLog
+	}
+	restored := b.Boot() >= facts.ListedBoot(shard, b.ID())+restoredGap
+	mayBeOld := restored || shard.Unsynced || !slices.ContainsFunc(shard.Members, hasLog)
+	for _, id := range shard.Members {
+		timeout, failed := b.Settings.LongestLogTimeout, b.Health(id) == topology.Failed
+		mustHear := !failed || mayBeOld || slices.Contains(shard.InSync, id)
+		givenUp := failed && timeout > 0 && b.Clock >= began+timeout
+		if mustHear && !givenUp && !b.hasHeard(id, shard.Epoch) {
+			b.Failf("promotion", "chose the longest log without having heard %s, which may have a longer one", b.Run.NameOf(id))
+		}
+	}
+	answer := &b.Peer(change.Primary, shard.Epoch).Last
+	replacesOwnLog := change.Primary != b.ID() && hasLog(b.ID())
+	if replacesOwnLog && answer.Durable < answer.Match && !change.Unsynced {
+		b.Failf("promotion", "chose the log of %s, which a power loss may still shorten, and has not recorded that",
+			b.Run.NameOf(change.Primary))
 	}
 }
 

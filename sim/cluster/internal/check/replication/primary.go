@@ -76,6 +76,10 @@ func (b *primary) checkCommit(at replication.Position) {
 				at, b.Run.NameOf(id), acked)
 		}
 	}
+	// Until the primary's own entry commits, a shorter log of a later epoch can win a restart. (R6)
+	if now.Term == before.Term && at.Number < b.inherited && b.Trusted() {
+		b.Failf("commit point", "committed the inherited entry %v without an entry of its own epoch %d", at, now.Epoch)
+	}
 	members, least := max(len(now.Shard.InSync), len(before.Shard.InSync)), max(int(b.Settings.MinInSync), b.Limits.Minimum)
 	switch {
 	case now.Epoch != before.Epoch || b.checkedChanges != b.Changes:

@@ -142,7 +142,8 @@ func (b *replica) checkAck(ack *tap.Message) {
 		}
 	}
 	end := now.End
-	if restarted := p.boot > facts.ListedBoot(&now.Shard, now.Shard.Primary); restarted && ack.End != end {
+	restarted := p.boot > facts.ListedBoot(&now.Shard, now.Shard.Primary)
+	if restarted && ack.End != end {
 		end = b.OrDump(end)
 	}
 	switch {
@@ -153,6 +154,9 @@ func (b *replica) checkAck(ack *tap.Message) {
 		!now.Repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
 		b.Failf("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start",
 			ack.Since)
+	}
+	if restarted && !ack.Matched {
+		b.checkCompetingLog(ack)
 	}
 	if !ack.Matched || !b.Trusted() {
 		return
@@ -181,6 +185,21 @@ func (b *replica) checkAck(ack *tap.Message) {
 	}
 	if entry, known := h.At(ack.Epoch, ack.Durable); known {
 		b.Stores.Emit(monitor.StoredEntry{Verb: "acknowledged", Entry: entry})
+	}
+}
+
+// checkCompetingLog checks a replica that tells its restarted primary that its whole log is synced.
+// The primary may then make it the only in-sync member. (R9)
+func (b *replica) checkCompetingLog(answer *tap.Message) {
+	now := &b.Now
+	listed, inSync := now.Shard.InSyncReplica(b.ID())
+	competes := !now.Incomplete && now.End.Epoch > 0 && !(inSync && now.Repl.IntactSince(listed))
+	if !competes || answer.Durable < answer.Match || !b.LogOpen() || !b.Trusted() {
+		return
+	}
+	if synced := &b.Disk.Log.Synced; synced.Gap || synced.Boot.Void || facts.Precedes(synced.End, now.End) {
+		b.Failf("stored entry", "told its restarted primary that its log is synced up to %v, but a power loss would leave %v, gap: %t",
+			now.End, synced.End, synced.Gap)
 	}
 }
 

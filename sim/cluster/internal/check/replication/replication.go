@@ -36,6 +36,7 @@ func watchRoles(m *monitor.Monitor) *primary {
 	m.Proposes.Subscribe(func(change topology.Command) {
 		if reconfigure, ok := change.(topology.Reconfigure); ok {
 			p.restart.checkRenewal(&reconfigure)
+			p.restart.checkChoice(&reconfigure)
 		}
 	})
 	m.ReplicationBegins.Call(r.beginReplication)

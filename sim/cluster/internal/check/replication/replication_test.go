@@ -67,6 +67,38 @@ func TestCommitNeedsTheReplica(t *testing.T) {
 	p.Expect("commit point", "node-2 has acknowledged only 1")
 }
 
+func TestInheritedEntryDoesNotCommitAlone(t *testing.T) {
+	p := newPair(t)
+	p.primary.Repl.Term++
+	p.primary.Repl.Inherited = p.first
+	p.primary.Tick()
+	p.ExpectOK()
+	p.commit()
+	p.Expect("commit point", "without an entry of its own epoch")
+}
+
+func TestLongestLogIsChosenOnlyOnceItIsHeardAndSynced(t *testing.T) {
+	p := newPair(t)
+	p.commit()
+	choice := factstest.InSync(p.Initial, p.IDs[1])
+	choice.Unclean = true
+	choose := func() {
+		p.primary.StepWith(&core.DeadlineReached{}, func() {
+			p.Marks.Hit(marks.LongestLogChosen)
+			p.primary.Facts.Proposes.Emit(choice)
+		})
+	}
+	choose()
+	p.Expect("promotion", "without having heard node-2")
+	p.heard.Answered = true
+	p.heard.Last.Match = 2
+	choose()
+	p.Expect("promotion", "which a power loss may still shorten")
+	choice.Unsynced = true
+	choose()
+	p.ExpectOK()
+}
+
 func TestLeaseEndsWithoutAnswers(t *testing.T) {
 	p := newPair(t)
 	p.Clock = time.Minute

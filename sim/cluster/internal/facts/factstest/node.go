@@ -108,7 +108,8 @@ type Replication struct {
 	facts.Replication
 	// Term is 0 for a replica.
 	Term, InEpoch uint64
-	Commit        replication.Position
+	// Inherited is the result of Origin.
+	Commit, Inherited replication.Position
 	// Tail is the number of entries after Commit.
 	Tail       uint64
 	Serving    bool

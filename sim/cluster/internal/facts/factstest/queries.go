@@ -160,7 +160,7 @@ func (n *Node) DataFiles() facts.DataFiles { return n.Files }
 func (r *Replication) Shard() *topology.Shard { return &r.node.Config.Shards()[0] }
 
 // Origin implements facts.Replication.
-func (r *Replication) Origin() replication.Position { return replication.Position{} }
+func (r *Replication) Origin() replication.Position { return r.Inherited }
 
 // Applied implements facts.Replication.
 func (r *Replication) Applied() replication.Position { return r.Commit }
