@@ -2,10 +2,10 @@
 // changes without a cause, and the first fault stops no shard for longer than it must.
 //
 // Neither check applies if the run's settings lose packets, limit the bandwidth or the disks' size,
-// or make an exchange last more than a third of the lease or of the election timeout. A data log that
-// keeps a record waiting for a third of the lease is a cause for another primary. The check of
-// outages covers crash, kill, pause, suspend, partition, partition-one-way and clog, and skips a
-// run with maxmemory.
+// or make an exchange last more than a third of the lease or of the election timeout. Under
+// appendfsync always, a sync that takes a third of the lease is a cause for another primary. The
+// check of outages covers crash, kill, pause, suspend, partition, partition-one-way and clog, and
+// skips a run with maxmemory.
 package availability
 
 import (

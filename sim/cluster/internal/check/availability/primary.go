@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: until the first fault, no shard gets another primary, unless an operator,
-// self-repair or cluster-spread-primaries may have asked for that. Load, scripts and migrations are no reason.
+// self-repair or cluster-spread-primaries may have asked for that. Load, scripts and migrations are
+// no reason.
 
 func watchPrimaries(run *facts.Run) {
 	if run.Repairs {
@@ -45,18 +47,28 @@ func watchPrimaries(run *facts.Run) {
 	})
 }
 
-// watchDisk calls late whenever a record of a node's data log has waited for more than a third of the
-// lease, from which on the disk is at fault. A prompt disk can take that long if the log's files are
-// tiny, because each file needs its own syncs.
+// watchDisk calls late whenever a record has waited for more than a third of the lease under
+// appendfsync always, which puts the disk at fault. A prompt disk can take that long if the log's
+// files are tiny, because each file needs its own syncs.
 func watchDisk(n *facts.Node, late func()) {
 	type record struct {
 		position uint64
 		at       time.Duration
 	}
 	var waiting []record
-	n.DataLogWritten.Subscribe(func(e *core.Effect) { waiting = append(waiting, record{e.Position, n.Run.Now()}) })
+	var steppedAt time.Duration
+	n.DataLogWritten.Subscribe(func(e *core.Effect) {
+		if n.Driver.Fsync() == settings.FsyncAlways {
+			waiting = append(waiting, record{e.Position, n.Run.Now()})
+		}
+	})
 	n.StepBegins.Subscribe(func(step *facts.Step) {
-		if len(waiting) > 0 && n.Run.Now()-waiting[0].at > n.Options.Replication.Lease/3 {
+		now, limit := n.Run.Now(), n.Options.Replication.Lease/3
+		if now-steppedAt > limit {
+			waiting = nil // a primary steps at each beat, so the node was held up and not its disk
+		}
+		steppedAt = now
+		if len(waiting) > 0 && now-waiting[0].at > limit {
 			late()
 		}
 		if e, ok := step.Event.(*core.Persisted); ok && e.Log == core.DataLog {
