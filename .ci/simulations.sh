@@ -68,13 +68,15 @@ check_sweep() {
   ((sweep_seconds == 0)) || sweep_fresh "$sweep_seconds"
 }
 
-# sweep_fresh SECONDS sweeps fresh seeds of the default scenario, and of long lifetimes for a tenth of the
-# time. It goes on after a failure, and saves a shrunk run for each failing check in the directory failing-runs.
+# sweep_fresh SECONDS sweeps fresh seeds: of long lifetimes for a tenth of the time, and for the rest of the default
+# scenario and of its mixes that may lose writes, in equal parts. It goes on after a failure, and saves a
+# shrunk run for each failing check in the directory failing-runs.
 sweep_fresh() {
-  local failed=0
+  local failed=0 half=$((($1 - $1 / 10 + 1) / 2))
   go build -o "$scratch/bin/" ./cmd/embersim
   rm -f failing-runs/failures.txt
-  sweep_and_save $(($1 - $1 / 10)) --scenario swarm || failed=1
+  sweep_and_save "$half" --scenario swarm || failed=1
+  sweep_and_save "$half" --scenario risky || failed=1
   sweep_and_save $(($1 / 10 + 1)) --scenario lifetime --duration 4m || failed=1
   if ((failed)); then
     # A sweep that was killed has printed nothing, but its results have the failures.
