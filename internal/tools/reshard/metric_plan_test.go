@@ -123,7 +123,7 @@ node:1  id1  5461       10921        16.7%        33.3%
 node:2  id2  5462       5462         16.7%        16.7%
 
 id   memory now  memory after  maxmemory
-id0  30.00M      5.63K         100.00M
+id0  30.00M      5.62K         100.00M
 id1  30.00M      59.99M        100.00M
 id2  30.00M      30.00M        100.00M
 
