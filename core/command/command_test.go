@@ -422,7 +422,7 @@ func TestKeysThatOptionsName(t *testing.T) {
 func TestEachWriteHasAnEvent(t *testing.T) {
 	// These call SetEvent for each change, or publish nothing.
 	others := strings.Fields(`blmove blmpop brpoplpush bzmpop delex delifeq flushall flushdb function|delete function|flush
-		function|load function|restore getdel getex hgetex hsetex lmove lmpop migrate move pfdebug rename renamenx restore-asking
+		function|load function|restore getdel getex hgetex hsetex lmove lmpop migrate move pfdebug rename renamenx
 		rpoplpush smove swapdb unlink xack xackdel xautoclaim xcfgset xclaim xdelex xidmprecord xnack xreadgroup zmpop`)
 	for _, spec := range allSpecs() {
 		_, hasClass := traitsOfEvents[spec.Event]

@@ -39,6 +39,7 @@ var dumpSpecs = []*Spec{
 		Group: "server", Since: "3.0.0", Summary: "Like RESTORE, but for a slot that is being imported.",
 		Complexity: "O(N) in the length of the value",
 		Internal:   true,
+		Event:      "restore",
 		Arguments:  restoreArguments,
 		Run:        restore,
 	},
