@@ -11,43 +11,26 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/core/internal/commandtest"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
-// fixture creates a key of one type. Each collection has a single element, so that replies depend
-// on neither iteration order nor chance.
-type fixture struct {
-	kind     string
-	commands []string
-}
-
-var fixtures = []fixture{
-	{"none", nil},
-	{"string", []string{"SET KEY 1"}},
-	{"hll", []string{"PFADD KEY 1"}},
-	{"list", []string{"RPUSH KEY 1"}},
-	{"set", []string{"SADD KEY 1"}},
-	{"hash", []string{"HSET KEY 1 1"}},
-	{"zset", []string{"ZADD KEY 1 1"}},
-	{"stream", []string{"XADD KEY 1-1 f v", "XGROUP CREATE KEY g 0"}},
-}
-
 func TestEveryTypeHasAFixture(t *testing.T) {
 	for kind := keyspace.String; int(kind) < len(redisTypeNumbers); kind++ {
-		if !slices.ContainsFunc(fixtures, func(f fixture) bool { return f.kind == kind.String() }) {
+		if !slices.ContainsFunc(commandtest.Fixtures, func(f commandtest.Fixture) bool { return f.Kind == kind.String() }) {
 			t.Errorf("there is no fixture of type %v", kind)
 		}
 	}
 }
 
 // combinations returns every way to assign a fixture to each of count keys.
-func combinations(count int) (all [][]fixture) {
+func combinations(count int) (all [][]commandtest.Fixture) {
 	if count == 0 {
-		return [][]fixture{nil}
+		return [][]commandtest.Fixture{nil}
 	}
 	for _, rest := range combinations(count - 1) {
-		for _, f := range fixtures {
+		for _, f := range commandtest.Fixtures {
 			all = append(all, append(slices.Clone(rest), f))
 		}
 	}
@@ -55,12 +38,12 @@ func combinations(count int) (all [][]fixture) {
 }
 
 // prepare replaces the data of a server with the keys of an example, and describes them.
-func (e *example) prepare(t *testing.T, server target, values []fixture) (description string) {
+func (e *example) prepare(t *testing.T, server target, values []commandtest.Fixture) (description string) {
 	server.do([]byte("FLUSHALL"))
 	description = e.text + " on"
 	for i, f := range values {
-		description += " " + f.kind
-		for _, line := range f.commands {
+		description += " " + f.Kind
+		for _, line := range f.Commands {
 			server.do(parseLine(t, strings.Replace(line, "KEY", e.keys[i].name, 1))...)
 		}
 	}
@@ -68,18 +51,18 @@ func (e *example) prepare(t *testing.T, server target, values []fixture) (descri
 }
 
 // wantsTypeError reports whether the command reaches a key of a type that it does not accept.
-func (e *example) wantsTypeError(values []fixture) bool {
+func (e *example) wantsTypeError(values []commandtest.Fixture) bool {
 	for i, f := range values {
-		if !e.keys[i].accepts(f.kind) {
+		if !e.keys[i].accepts(f.Kind) {
 			return true
 		}
 		switch e.spec.Name {
 		case "lmove", "blmove", "rpoplpush", "brpoplpush", "smove":
-			if f.kind == "none" {
+			if f.Kind == "none" {
 				return false // without a source, the destination is not checked
 			}
 		case "blpop", "brpop", "lmpop", "blmpop", "bzpopmin", "bzpopmax", "zmpop", "bzmpop":
-			if f.kind != "none" {
+			if f.Kind != "none" {
 				return false // the first existing key is popped
 			}
 		}
@@ -115,7 +98,7 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 	n, digest := newTestNode(), parseLine(t, "DEBUG DIGEST")
 	for _, e := range parseExamples() {
 		// The server is not in cluster mode, so it allows MOVE. MIGRATE needs a second server.
-		if e.spec.Name == "move" || e.spec.Name == "migrate" || strings.Contains(newerOptions, e.text+";") {
+		if e.spec.Name == "move" || e.spec.Name == "migrate" || strings.Contains(commandtest.NewerOptions, e.text+";") {
 			continue
 		}
 		for _, values := range combinations(len(e.keys)) {

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/core/internal/commandtest"
 )
 
 // largeSize is the number of elements in the collections of TestWorkIsCharged.
@@ -38,8 +40,8 @@ var boundedCommands = strings.Fields(`del mset msetex msetnx migrate restore res
 // proportion, through Context.Work or the length of its reply, and a Fast one must stay cheap.
 func TestWorkIsCharged(t *testing.T) {
 	n := newTestNode()
-	for _, f := range fixtures[1:] {
-		n.fillLarge("{k}"+f.kind, f.kind)
+	for _, f := range commandtest.Fixtures[1:] {
+		n.fillLarge("{k}"+f.Kind, f.Kind)
 	}
 	most := map[*Spec]int{}
 	for _, e := range parseExamples() {

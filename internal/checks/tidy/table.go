@@ -21,6 +21,7 @@ var dependencies = []row{
 	{packages: "core/slots", others: []string{"github.com/sigurn/crc16"}},
 	{packages: "core/internal/preempt"},
 	{packages: "core/internal/tally"},
+	{packages: "core/internal/commandtest"},
 	{packages: "core/wire", ours: []string{"core/internal/preempt"}},
 	{packages: "core/resp", ours: []string{"core/internal/preempt"}},
 	{packages: "core/redirect"},
