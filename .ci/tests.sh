@@ -1,5 +1,8 @@
 # The sections that run go test. .ci/run sources this file.
 
+# At its large size this test takes minutes, so only the section pairs runs it at that size.
+readonly pairs_test='^TestPairsOfStates$'
+
 # run_tests runs go test, and fails if -run selects no test, as after a renaming.
 run_tests() {
   local log=$scratch/tests.$BASHPID.log
@@ -62,9 +65,14 @@ check_test() {
   need_32_bits
   if wanted quick; then sized=$(sized_packages); fi
   packages=$(go list -C integration ./... | grep -vE '/(e2e|standalone)$')
-  go test -count=1 -timeout 15m -skip "$other_tests" $sized || failed=1
+  go test -count=1 -timeout 15m -skip "$other_tests|$pairs_test" $sized || failed=1
   go test -C integration -count=1 -timeout 15m -skip "$other_tests" $packages || failed=1
   return $failed
+}
+
+# check_pairs runs every command in every pair of a node's states.
+check_pairs() {
+  run_tests -count=1 -timeout 90m -run "$pairs_test" ./core
 }
 
 # sized_packages prints the packages whose tests have a large size, need other programs or can be skipped.
@@ -100,7 +108,7 @@ check_narrow() {
   if [[ -n ${CI_ALL:-} ]]; then
     packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... | grep -v /sim/scenarios))
   fi
-  GOARCH=386 go test -vet=off -timeout 60m "${packages[@]}"
+  GOARCH=386 go test -vet=off -timeout 60m -skip "$pairs_test" "${packages[@]}"
 }
 
 # check_race runs the packages that have goroutines under the race detector. Of the two with many tests of

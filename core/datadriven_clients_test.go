@@ -144,15 +144,23 @@ var (
 
 // requests encodes commands that are separated by commas.
 func (r *testRunner) requests(commands string) (requests []string) {
-	if commands == "" {
+	for _, words := range r.commands(commands) {
+		requests = append(requests, request(words...))
+	}
+	return requests
+}
+
+// commands returns the arguments of commands that are separated by commas.
+func (r *testRunner) commands(text string) (commands [][]string) {
+	if text == "" {
 		return nil
 	}
 	var words []string
 	previous := ""
-	for _, word := range commandWord.FindAllString(commands+",", -1) {
+	for _, word := range commandWord.FindAllString(text+",", -1) {
 		switch {
 		case word == ",":
-			requests = append(requests, request(words...))
+			commands = append(commands, words)
 			words = nil
 		case word[0] == '"':
 			words = append(words, splitWords(r.t, word)...)
@@ -172,7 +180,7 @@ func (r *testRunner) requests(commands string) (requests []string) {
 		}
 		previous = word
 	}
-	return requests
+	return commands
 }
 
 // address returns where a node has first listened for clients.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/internal/slotlock"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -79,6 +80,7 @@ var nodeStates = map[string]func(stateQuery) any{
 	"serving":          func(q stateQuery) any { return q.Serving() },
 	"boot-registered":  func(q stateQuery) any { return q.BootRegistered() },
 	"may-block":        func(q stateQuery) any { return q.gates.mayBlock },
+	"paused":           func(q stateQuery) any { return q.pause.mode != notPaused },
 	"stopped":          func(q stateQuery) any { return q.r.stopped[q.index] },
 	"script-suspended": func(q stateQuery) any { return q.ScriptSuspended() },
 	"external-calls":   func(q stateQuery) any { return len(q.h.calls) },
@@ -113,9 +115,11 @@ var nodeStates = map[string]func(stateQuery) any{
 	"unsynced": func(q stateQuery) any { return q.shard().Unsynced },
 
 	// Replication.
-	"role":        func(q stateQuery) any { return q.store.Status.Role },
-	"takes-over":  func(q stateQuery) any { return q.Replication().TakesOver() },
-	"replication": func(q stateQuery) any { return q.Replication() },
+	"role":         func(q stateQuery) any { return q.store.Status.Role },
+	"in-full-sync": func(q stateQuery) any { return q.Replication() != nil && q.Replication().Incomplete() },
+	"takes-over":   func(q stateQuery) any { return q.Replication().TakesOver() },
+	"replication":  func(q stateQuery) any { return q.Replication() },
+	"status":       func(q stateQuery) any { return fmt.Sprintf("%+v", q.store.Status) },
 
 	// Slots. Those that ask about one slot take its number.
 	"slots":         func(q stateQuery) any { return cmp.Or(q.slots.Owned.String(), "none") },
@@ -124,6 +128,9 @@ var nodeStates = map[string]func(stateQuery) any{
 	"stable":        func(q stateQuery) any { return q.slots.Stable.Contains(q.slot()) },
 	"frozen":        func(q stateQuery) any { return q.migration.Frozen.Contains(q.slot()) },
 	"awaits-commit": func(q stateQuery) any { return q.migration.Awaited.Contains(q.slot()) },
+	"locked":        func(q stateQuery) any { return slotlock.Has(q.space, q.slot()) },
+	"hidden":        func(q stateQuery) any { return q.space.Hides(q.slot()) },
+	"sends-keys":    func(q stateQuery) any { return q.migration.HeldKeys.Contains(q.slot()) },
 	"owner": func(q stateQuery) any {
 		owner, _ := q.State().Owner(q.slot())
 		return q.names(owner.Primary)
@@ -144,14 +151,17 @@ var nodeStates = map[string]func(stateQuery) any{
 	},
 
 	// Data, including what clients cannot see. keys and digest may take a slot.
-	"bytes":          func(q stateQuery) any { return q.space.Bytes() },
-	"used-memory":    func(q stateQuery) any { return q.memory.Used() },
-	"staged-values":  func(q stateQuery) any { return len(q.space.StagedNames()) },
-	"records":        func(q stateQuery) any { return len(q.h.data) },
-	"sync-requests":  func(q stateQuery) any { return q.h.syncs },
-	"rewriting":      func(q stateQuery) any { return q.store.Rewriter.Progress().Running },
-	"expiry-floor":   func(q stateQuery) any { return q.space.Floor() },
-	"ahead-of-clock": func(q stateQuery) any { return q.Wall() > q.h.clock.Wall },
+	"bytes":           func(q stateQuery) any { return q.space.Bytes() },
+	"used-memory":     func(q stateQuery) any { return q.memory.Used() },
+	"memory-exceeded": func(q stateQuery) any { return q.memory.Exceeded() },
+	"eviction-behind": func(q stateQuery) any { return q.memory.Behind },
+	"snapshots":       func(q stateQuery) any { return q.exports.Len() },
+	"staged-values":   func(q stateQuery) any { return len(q.space.StagedNames()) },
+	"records":         func(q stateQuery) any { return len(q.h.data) },
+	"sync-requests":   func(q stateQuery) any { return q.h.syncs },
+	"rewriting":       func(q stateQuery) any { return q.store.Rewriter.Progress().Running },
+	"expiry-floor":    func(q stateQuery) any { return q.space.Floor() },
+	"ahead-of-clock":  func(q stateQuery) any { return q.Wall() > q.h.clock.Wall },
 	"keys": func(q stateQuery) any {
 		if q.argument == "" {
 			return q.space.Len()

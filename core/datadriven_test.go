@@ -195,11 +195,16 @@ type testRunner struct {
 	saves int
 }
 
-func (s *testSection) run(t testing.TB, shared map[string]*testSection, variant []string) {
-	r := &testRunner{
-		t: t, shared: shared, variant: variant, variables: map[string]string{}, slotKeys: map[string]string{},
+func newTestRunner(t testing.TB) *testRunner {
+	return &testRunner{
+		t: t, variables: map[string]string{}, slotKeys: map[string]string{},
 		clients: map[*harness][]string{}, copies: map[string]diskCopy{}, unloaded: map[int][]string{}, stopped: map[int]bool{},
 	}
+}
+
+func (s *testSection) run(t testing.TB, shared map[string]*testSection, variant []string) {
+	r := newTestRunner(t)
+	r.shared, r.variant = shared, variant
 	for i, name := range s.variables {
 		r.variables[name] = variant[i]
 	}

@@ -100,6 +100,8 @@ func (r *testRunner) affectNode(verb string, i int, argument string) {
 		h.advance(r.duration(argument))
 	case "stall", "resume", "sync", "fail", "reopen":
 		r.affectLog(verb, i, named(r, "log", map[string]LogID{"data-log": DataLog, "node-log": NodeLog}, argument))
+	case "free-disk":
+		h.step(&DiskMeasured{Free: int64(r.number(argument)), Total: 1 << 30})
 	case "end-save":
 		h.step(&DiscardedSaved{Failed: named(r, "outcome", map[string]bool{"ok": false, "failed": true}, argument)})
 	case "answer":

@@ -62,6 +62,13 @@ func emptyShards(size int) []topology.ShardSpec {
 // i+1.
 func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach func() Options) *testGroup {
 	t.Helper()
+	return newGroupOfAge(t, specs, optionsOfEach, 10*time.Second)
+}
+
+// newGroupOfAge is newTestGroupFrom for a cluster that has run for a given time, in which it must
+// have elected a raft leader.
+func newGroupOfAge(t testing.TB, specs []topology.ShardSpec, optionsOfEach func() Options, age time.Duration) *testGroup {
+	t.Helper()
 	state, err := topology.Build(wire.ClusterID{9}, specs...)
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +93,7 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 		h.open(0)
 		g.advance(2 * testOptions().Consensus.HeartbeatInterval)
 	}
-	for range 100 {
+	for range age / (100 * time.Millisecond) {
 		g.advance(100 * time.Millisecond)
 	}
 	for i, h := range g.nodes {

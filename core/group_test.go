@@ -105,7 +105,8 @@ func (g *testGroup) round() (happened bool) {
 			h.persist()
 		}
 		requested := h.syncRequested && !g.slow
-		unasked := g.prompt && !h.node.store.Status.LogFailed && h.node.store.Log().LastPersisted() < uint64(len(h.data))
+		writable := h.node.DataLog().IsOpen() && !h.node.store.Status.LogFailed
+		unasked := g.prompt && writable && h.node.store.Log().LastPersisted() < uint64(len(h.data))
 		if (requested || unasked) && !g.stalled[i] {
 			h.syncRequested, happened = false, true
 			h.persistData()
@@ -409,6 +410,7 @@ func (g *testGroup) restartWith(node int, options Options) *harness {
 	}
 	h := old.restart(options)
 	h.clock.Wall, h.address, h.apart = old.clock.Wall, old.address, true
+	h.wallStopped = old.wallStopped
 	g.nodes[node] = h
 	for end, other := range g.links {
 		if end.node == node {

@@ -66,6 +66,10 @@ type harness struct {
 	mostWork uint64
 	// stopped is called for a Stop without an error.
 	stopped func(command.StopOptions)
+	// stepped, if set, is called after each step.
+	stepped func()
+	// wallStopped keeps the wall clock still while time passes, also after a restart.
+	wallStopped bool
 
 	invariants invariants
 }
@@ -209,6 +213,9 @@ func (h *harness) step(event Event) {
 	if err := h.checkStep(); err != nil {
 		h.t.Errorf("after %T: %v", event, err)
 	}
+	if h.stepped != nil {
+		h.stepped()
+	}
 	for _, claim := range back {
 		h.step(&Datagram{From: netip.MustParseAddrPort("127.0.0.1:17000"), Bytes: claim})
 	}
@@ -314,7 +321,10 @@ func heldOptions() Options {
 
 // tick moves the clocks forward.
 func (h *harness) tick(d time.Duration) {
-	h.clock.Now, h.clock.Wall = h.clock.Now+d, h.clock.Wall+d.Milliseconds()
+	h.clock.Now += d
+	if !h.wallStopped {
+		h.clock.Wall += d.Milliseconds()
+	}
 }
 
 // advance moves the clocks forward, and lets the node do what is due.

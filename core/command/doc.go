@@ -22,7 +22,7 @@
 // (extended.go). DUMP payloads use Redis's RDB format (package rdb).
 //
 // To add a command, add its Spec to one of the lists that table.go names. If it takes keys, add an
-// example to key_examples_test.go. If it can do more work than its arguments and reply show, charge
+// example to package commandtest. If it can do more work than its arguments and reply show, charge
 // for that work (work.go). If it needs more of the node, extend the interface in node.go.
 //
 // # Minor differences from Redis
