@@ -52,15 +52,26 @@ func (h *Host) goDown(silent bool) {
 	w.network.Crash(h.options.Address, silent)
 }
 
-// losePower crashes the host. Unsynced data may be lost and the monotonic clock restarts. A random
-// draw decides whether peers receive a reset, as after a shutdown, or nothing. With the TCP of
-// Linux they always receive nothing.
+// PowerLoss is what the peers of a host notice when it loses power. With the TCP of Linux they
+// always notice nothing.
+type PowerLoss uint8
+
+const (
+	PowerLossDrawn  PowerLoss = iota // one of the others, drawn each time
+	PowerLossSilent                  // nothing answers, so their streams hang
+	PowerLossReset                   // their streams are reset and new ones refused, as after a shutdown
+)
+
+// losePower crashes the host. Unsynced data may be lost and the monotonic clock restarts.
 func (h *Host) losePower() {
 	h.starts++
 	h.starting = false
 	h.lostPower = true
 	h.powerLosses++
-	silent := h.Moments("crash").At(h.world.Now()).Chance(million / 2)
+	silent := h.options.PowerLoss == PowerLossSilent
+	if h.options.PowerLoss == PowerLossDrawn {
+		silent = h.Moments("crash").At(h.world.Now()).Chance(million / 2)
+	}
 	h.goDown(silent || h.world.network.UsesTCP(h.options.Address))
 	h.disk.Crash()
 	h.world.note(h, ActionDown, "crash")

@@ -133,6 +133,8 @@ type HostOptions struct {
 	// all, as many databases assume. By default a power loss or a disk error can end a write at any
 	// byte, and a power loss can garble what the write covered.
 	AtomicSectors bool
+	// PowerLoss says what the host's peers notice when it loses power.
+	PowerLoss PowerLoss
 	// BootDelay is the virtual time from AddHost to the first boot.
 	BootDelay time.Duration
 	// RestartDelay is the virtual time from [Host.Crash] to the next boot. If it is 0, the host

@@ -188,8 +188,8 @@ func TestTheTutorialShowsWhatItsFilesPrint(t *testing.T) {
 	checkSamples(t, outputs{}, path, []shown{
 		{command: run, before: run + "\n", after: "```", lines: []string{
 			`verdict +ok`, `setting .*`, ` +shard 1: .*`, ` +shard 2: .*`, ` +shard 3: .*`,
-			`service .*`, `outages .*(?:\n .*)*`, `writes .*`,
+			`voters .*`, `service .*`, `outages .*(?:\n .*)*`, `clients .*(?:\n .*)*`, `writes .*`,
 		}},
-		{command: compare, before: compare + "\n", after: "```", lines: []string{`seeds .*`, `outage .*`, `failed .*`, `p99 .*`}},
+		{command: compare, before: compare + "\n", after: "```", lines: []string{`seeds .*`, `outage .*`, `p99 .*`, `client-outage .*`}},
 	})
 }

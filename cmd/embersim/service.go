@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/sweep"
@@ -47,6 +49,28 @@ func describeClientOutage(s *cluster.Service) string {
 func listOutages(s *cluster.Service) (lines []simcommand.Count) {
 	for _, outage := range s.Outages {
 		lines = append(lines, simcommand.Count{Name: "outage", Text: outage.String()})
+	}
+	return lines
+}
+
+// listTransfers returns the report's lines about the data that a run models. Of many transfers it
+// lists the longest.
+func listTransfers(r *cluster.Result) (lines []simcommand.Count) {
+	const mostListed = 6
+	data := r.Cluster.Config.Data
+	if data.Bytes == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("%d MB are not simulated, but take time: %s", data.Bytes>>20, search.Plural(len(r.Transfers), "transfer"))
+	listed := slices.Clone(r.Transfers)
+	if len(listed) > mostListed {
+		slices.SortStableFunc(listed, func(a, b cluster.Transfer) int { return cmp.Compare(b.Length, a.Length) })
+		listed = listed[:mostListed]
+		text += ", of which these are the longest"
+	}
+	lines = append(lines, simcommand.Count{Name: "data", Text: text})
+	for _, transfer := range listed {
+		lines = append(lines, simcommand.Count{Name: "transfer", Text: transfer.String()})
 	}
 	return lines
 }

@@ -34,6 +34,10 @@ func counts(r *cluster.Result) []simcommand.Count {
 	if !r.Cluster.Config.Strict { // its clients are built to find bugs, and not to resemble an application
 		lines = slices.DeleteFunc(lines, func(c simcommand.Count) bool { return c.Name == "clients" })
 	}
+	if len(r.Voters) > 0 {
+		lines = slices.Insert(lines, 0, simcommand.Count{Name: "voters", Text: strings.Join(r.Voters, ", ")})
+	}
+	lines = append(lines, listTransfers(r)...)
 	for _, expectation := range r.Expectations {
 		lines = append(lines, simcommand.Count{Name: "expected", Text: expectation})
 	}

@@ -20,6 +20,7 @@
 //	nodes.go     the nodes, their zones and shards, and the network
 //	settings.go  embernode's settings
 //	clients.go   the clients and their requests
+//	data.go      the data with which the cluster begins
 //	events.go    the lines that begin with a time
 //	targets.go   the hosts that such a line names
 package simfile

@@ -31,6 +31,8 @@ type event struct {
 	hosts, peers target
 	// fault has no kind if the line is a command, and no time or hosts.
 	fault sim.Fault
+	// down is how long a shutdown keeps a node down, or 0 for the default.
+	down time.Duration
 	// command returns what the operator sends for a host: a node, and a command to it.
 	command func(host string) []string
 	// operators is how many operators take its hosts in turn. Each sends its commands one after
@@ -76,8 +78,7 @@ func (f *File) parseEvent(l *line) (err error) {
 	case "command":
 		err = f.parseCommand(&e, l.text)
 	case "shutdown":
-		e.command = func(host string) []string { return []string{host, "SHUTDOWN"} }
-		err = f.parseAction(&e, words)
+		err = f.parseShutdown(&e, words)
 	case "migrate":
 		err = f.parseMigrate(&e, words)
 	case "add-nodes":
@@ -183,6 +184,10 @@ func (f *File) parseFault(e *event, words []string) error {
 	if fault.Amount == 0 && (kind == sim.FaultDrift || kind == sim.FaultWallJump) {
 		f.warn(e.line, "%v has no effect without an amount", kind)
 	}
+	if kind == sim.FaultWipe && f.shape.members > 1 && f.config.Placement.Members == 0 {
+		f.warn(e.line, "a wiped node returns as a spare: to get its place back it needs self-repair, such as cluster-shards=%d cluster-replicas=%d",
+			f.shape.shards, f.shape.members-1)
+	}
 	e.fault = fault
 	e.fault.For = lasts
 	return f.checkFault(e)
@@ -241,6 +246,17 @@ func (f *File) checkFault(e *event) error {
 		return errors.New("restart only starts a node that an earlier line has stopped: to restart a running one, use shutdown or kill")
 	}
 	return nil
+}
+
+// parseShutdown parses "shutdown node-2 for=30s".
+func (f *File) parseShutdown(e *event, words []string) error {
+	err := f.parseAction(e, words, option{"for", into(&e.down, parsePositiveTime)})
+	command := []string{"SHUTDOWN"}
+	if e.down > 0 {
+		command = append(command, "for="+e.down.String())
+	}
+	e.command = func(host string) []string { return append([]string{host}, command...) }
+	return err
 }
 
 // parseMigrate parses "migrate slots=0-999 to=primary-2".

@@ -114,7 +114,7 @@ func (f *File) parse(lines []line) error {
 	}
 	nodes := statement{"nodes", f.parseNodes}
 	others := []statement{
-		{"network", f.parseNetwork}, {"clients", f.parseClients}, {"expect", f.parseExpect},
+		{"network", f.parseNetwork}, {"clients", f.parseClients}, {"data", f.parseData}, {"expect", f.parseExpect},
 		{"set", f.explicitLine("set", &explicit.Settings)}, {"host", f.explicitLine("host", &explicit.Hosts)},
 	}
 	steps := []func() error{
@@ -171,7 +171,7 @@ func (f *File) checkWords(lines []line, statements []statement) error {
 		}
 		var keys []string
 		switch {
-		case word == "seed" || word == "duration" || word == "scenario":
+		case word == "seed" || word == "duration" || word == "scenario" || word == "data":
 			keys = []string{word}
 		case word == "network" && !strings.Contains(l.text, "between="):
 			for _, option := range l.words[1:] {
@@ -308,6 +308,8 @@ func (f *File) finishHosts(explicit sim.Script) error {
 		f.config.ProbeInterval = probeInterval
 	}
 	f.config.Strict = true
+	f.config.Rejoins = f.server != nil
+	f.config.ZoneNames = f.zones
 	described := f.config
 	if f.server == nil { // a Script needs a node, and the host lines have them
 		described.Nodes = cluster.DefaultConfig(0, 1, 0).Nodes

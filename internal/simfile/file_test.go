@@ -93,6 +93,13 @@ func TestErrorsNameTheLineAndTheCure(t *testing.T) {
 		six + "10s partition node-1 peers=node-1":       "both sides",
 		six + "10s throttle node-1 amount=1kbit/s":      "the slowest link",
 		six + "10s input client-1 sized 0 SET k v":      "line 2: ",
+		six + "data lots":                               `line 2: "lots" is not a size`,
+		six + "data 1GB\ndata 2GB":                      "line 3: line 2 gives data already",
+		six + "data 900TB":                              "would take too long to transfer",
+		six + "clients 1 retry=3":                       "or a count such as 3x",
+		six + "clients 1 reload=often":                  "an interval such as 30s",
+		six + "clients 1 hot-keys=3":                    "as in: skew=90%",
+		six + "network crash=hang":                      "must be silent, reset or any",
 		six + "expect outgae<3s":                        `line 2: there is no measure "outgae": did you mean "outage"?`,
 		six + "expect outage<3":                         "line 2: outage<3: the limit must be a time",
 		six + "expect lost=>0":                          "line 2: lost=>0: the comparisons are",
@@ -267,7 +274,7 @@ func TestClientsSendTheDeclaredLoad(t *testing.T) {
 }
 
 func TestVerdicts(t *testing.T) {
-	const small = "nodes 3 zones=a,b,c\nclients 1 rate=20/s keys=5\nduration 9s\n"
+	const small = "nodes 3 zones=a,b,c\nclients 1 rate=20/s keys=5 retry=3x\nduration 9s\n"
 	for lines, want := range map[string]string{
 		"6s kill primary\nexpect outage < 3s, outage>1s failovers=1 failed<50%": "",
 		"6s kill primary\nexpect failovers=1 outage<1s":                         "violation: expect outage<1s",

@@ -3,23 +3,29 @@ package simfile
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // The limits of a file. They keep a run within the memory of a workstation, and within hours of CPU time.
 const (
-	maxNodes    = 1100
-	maxClients  = 1000
-	maxZones    = 64
-	maxDuration = 24 * time.Hour
-	maxNodeTime = 500 * time.Hour // the duration times the nodes
-	maxEvents   = 100_000
-	maxRequests = 500_000
-	maxValue    = 8 << 20
-	maxCopies   = 1 << 30 // bytes written, times the members of a shard plus one for the history
+	maxNodes     = 1100
+	maxClients   = 1000
+	maxZones     = 64
+	maxDuration  = 24 * time.Hour
+	maxNodeTime  = 500 * time.Hour // the duration times the nodes
+	maxTransfer  = 6 * time.Hour   // of the data of one shard
+	maxEvents    = 100_000
+	maxRequests  = 500_000
+	maxRetries   = 1000
+	maxRetryTime = 10 * time.Minute
+	maxBackoff   = time.Minute
+	maxValue     = 8 << 20
+	maxCopies    = 1 << 30 // bytes written, times the members of a shard plus one for the history
 )
 
 // finishRun decides when the run ends, and checks that it plays every line and is not too large.
@@ -61,11 +67,27 @@ func (f *File) finishRun() error {
 		}
 	}
 	f.line = 0
+	f.warnOfIdleOptions()
 	if len(f.notModelled) > 0 {
 		f.warn(f.origins["nodes"], "the simulation does not model these settings: %s", strings.Join(f.notModelled, ", "))
 	}
 	_, err = cluster.NewScript(f.Name, f.config, f.drawEvents(0))
 	return err
+}
+
+// warnOfIdleOptions names the options that have an effect only together with lines that the file lacks.
+func (f *File) warnOfIdleOptions() {
+	cutsPower := func(e event) bool {
+		return e.fault.Kind == sim.FaultCrash || e.fault.Kind == sim.FaultWipe || e.input != nil
+	}
+	if f.config.PowerLoss != sim.PowerLossDrawn && !slices.ContainsFunc(f.events, cutsPower) {
+		f.warn(f.origins["network"], "crash has no effect, because no node loses power")
+	}
+	hasZone := func(c cluster.ClientConfig) bool { return c.Zone > 0 }
+	strikesZone := func(e event) bool { return e.fault.Kind.Network() && (e.hosts.isZones || e.peers.isZones) }
+	if slices.ContainsFunc(f.config.Clients, hasZone) && len(f.config.Distances) == 0 && !slices.ContainsFunc(f.events, strikesZone) {
+		f.warn(f.origins["clients"], "the clients' zones have no effect without a latency between zones or a network fault of a zone")
+	}
 }
 
 // chooseEnd returns the file's duration, or else a time after all its lines.
@@ -87,7 +109,7 @@ func (f *File) chooseEnd() (time.Duration, error) {
 		if e.every > maxDuration/time.Duration(e.times) { // lastStart might overflow
 			return 0, reach(e.line, 0, -1)
 		}
-		if err := reach(e.line, e.lastStart(), e.lastStart()+e.fault.For); err != nil {
+		if err := reach(e.line, e.lastStart(), e.lastStart()+e.fault.For+e.down); err != nil {
 			return 0, err
 		}
 	}

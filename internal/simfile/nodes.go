@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
@@ -202,6 +203,7 @@ func (f *File) parseNetwork(words []string) error {
 		{"jitter", into(&p.Jitter, parseLatency)},
 		{"loss", into(&p.Loss, parseShare)},
 		{"bandwidth", into(&p.Bandwidth, f.parseBandwidth)},
+		{"crash", into(&f.config.PowerLoss, parsePowerLoss)},
 		{"between-zones", func(text string) (err error) {
 			if len(f.zones) < 2 {
 				return errors.New("the nodes are not in several zones: add zones=a,b,c to the line of nodes")
@@ -210,6 +212,14 @@ func (f *File) parseNetwork(words []string) error {
 			return err
 		}},
 	}, []string{"between"}, nil)
+}
+
+func parsePowerLoss(text string) (sim.PowerLoss, error) {
+	names := []string{sim.PowerLossDrawn: anyOne, sim.PowerLossSilent: "silent", sim.PowerLossReset: "reset"}
+	if at := slices.Index(names, text); at >= 0 {
+		return sim.PowerLoss(at), nil
+	}
+	return 0, errors.New("the value must be silent, reset or any")
 }
 
 func parseLatency(text string) (time.Duration, error) {

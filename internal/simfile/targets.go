@@ -18,6 +18,8 @@ type target struct {
 	choices [][]string
 	// hasRole is set if a name stands for whichever node has a role when the line is played.
 	hasRole bool
+	// isZones is set if the line names zones.
+	isZones bool
 }
 
 func (t *target) draw(source *random.Stream) []string {
@@ -100,6 +102,7 @@ func (f *File) firstPrimaryOf(shard string) (node int, exists bool) {
 
 // parseZones parses a list of zones, or "any". A network fault also includes the zones' clients.
 func (f *File) parseZones(text string, withClients bool) (t target, err error) {
+	t.isZones = true
 	if text == anyOne && len(f.zones) > 0 {
 		for zone := range f.zones {
 			t.choices = append(t.choices, f.hostsIn(zone+1, withClients))
@@ -121,7 +124,8 @@ func (f *File) parseZones(text string, withClients bool) (t target, err error) {
 		}
 		hosts = append(hosts, f.hostsIn(zone, withClients)...)
 	}
-	return target{choices: [][]string{hosts}}, nil
+	t.choices = [][]string{hosts}
+	return t, nil
 }
 
 func (f *File) hostsIn(zone int, withClients bool) (hosts []string) {

@@ -42,9 +42,9 @@ func drawQuestion(number int) question {
 	pick := func(choices ...string) string { return choices[source.IntN(len(choices))] }
 	q := question{shards: 1 + source.IntN(2)}
 	q.head = fmt.Sprintf("nodes %d shards=%d zones=a,b,c cluster-require-full-coverage=%s %s\n", 3*q.shards, q.shards, pick("yes", "no"),
-		pick("", "min-in-sync=2", "replication-ack=async", "appendfsync=always", "appendonly=no"))
-	q.head += fmt.Sprintf("clients 2 rate=%d/s writes=80%% keys=100000 value=8B timeout=150ms %s\nduration %v",
-		80*q.shards, pick("", "zones=a,b"), loadEnds)
+		pick("", "cluster-shards=auto cluster-replicas=2", "min-in-sync=2", "replication-ack=async", "appendfsync=always", "appendonly=no"))
+	q.head += fmt.Sprintf("clients 2 rate=%d/s writes=80%% keys=100000 value=8B timeout=150ms retry=%s backoff=20ms %s\nduration %v",
+		80*q.shards, pick("0x", "2x", "200ms"), pick("", "zones=a,b"), loadEnds)
 	events := []string{
 		"wipe shard-1 for=1s", "partition primary peers=clients for=3s", "crash shard-1 for=1s", "kill primary for=3s",
 		"partition client-1 for=2s", "command primary CONFIG SET min-replicas-to-write 3", "kill replica for=3s",
@@ -284,6 +284,52 @@ func TestEachEventChangesTheRunOrIsReported(t *testing.T) {
 			if !changesOrSays(t, head+context+"6500ms "+event, without) {
 				t.Errorf("%q has no effect after %q, and the report does not say so", event, context)
 			}
+		}
+	}
+}
+
+func TestEachOptionChangesTheRunOrIsReported(t *testing.T) {
+	const file = `nodes 5 zones=a,b,c NODES
+network NETWORK
+clients 2 rate=10/s keys=5 CLIENTS
+6s kill node-1 for=500ms KILL
+7500ms partition node-2 for=1200ms PARTITION
+9s crash primary for=500ms
+11s shutdown node-3 SHUTDOWN
+duration 14s
+DATA`
+	with := func(place, option string) string {
+		text := strings.Replace(file, place, option, 1)
+		for _, other := range []string{"NODES", "NETWORK", "CLIENTS", "KILL", "PARTITION", "SHUTDOWN", "DATA"} {
+			text = strings.Replace(text, other, "", 1)
+		}
+		return text
+	}
+	// The options of a list must all give different runs.
+	for _, c := range []struct {
+		place   string
+		options []string
+	}{
+		{"NODES", []string{"", "shards=1", "replicas=1", "disk-latency=5ms"}},
+		{"NETWORK", []string{"", "latency=1ms", "jitter=1ms", "loss=1%", "bandwidth=10Mb/s", "between-zones=1ms", "between=a,b latency=2ms"}},
+		{"NETWORK", []string{"crash=silent", "crash=reset"}},
+		{"CLIENTS", []string{
+			"", "writes=10%", "value=1kB", "skew=90%", "skew=90% hot-keys=2", "timeout=200ms", "retry=1x", "retry=100ms", "backoff=10ms",
+			"reload=moved", "reload=100ms", "from=6s", "until=9s", "zones=b", "retry=1x connect-timeout=100us",
+		}},
+		{"KILL", []string{"", "every=4s times=2"}},
+		{"PARTITION", []string{"", "peers=node-3", "peer-zone=a"}},
+		{"SHUTDOWN", []string{"", "for=2s", "for=100ms"}},
+		{"DATA", []string{"", "data 20MB", "data 20MB load=10MB/s"}},
+	} {
+		seen := map[string]string{}
+		for _, option := range c.options {
+			text := with(c.place, option)
+			r, isWarned := run(t, text), len(mustParse(t, "a.sim", text).Warnings) > 0
+			if same, isSame := seen[behaviour(r)]; (isSame && !isWarned) || (r.Verdict != sim.OK && r.Verdict != sim.Unknown) {
+				t.Errorf("%q gives the same run as %q, or fails: %s", option, same, r.Detail)
+			}
+			seen[behaviour(r)] = option
 		}
 	}
 }

@@ -126,8 +126,9 @@ func quantity(example string, units ...unit) func(string) (int64, error) {
 
 // Sizes have the units of redis.conf, in which 1kB is 1024 bytes. Bits are decimal, as in tc.
 var (
-	parseSize = quantity("a size such as 100B, 1kB or 2MB", unit{"", 1}, unit{"b", 1}, unit{"kb", 1 << 10}, unit{"mb", 1 << 20},
-		unit{"kib", 1 << 10}, unit{"mib", 1 << 20}, unit{"k", 1e3}, unit{"m", 1e6})
+	parseSize = quantity("a size such as 100B, 1kB or 2GB", unit{"", 1}, unit{"b", 1}, unit{"kb", 1 << 10}, unit{"mb", 1 << 20},
+		unit{"gb", 1 << 30}, unit{"tb", 1 << 40}, unit{"kib", 1 << 10}, unit{"mib", 1 << 20}, unit{"gib", 1 << 30}, unit{"tib", 1 << 40},
+		unit{"k", 1e3}, unit{"m", 1e6}, unit{"g", 1e9})
 	parsePlainSpeed = quantity("a speed such as 2Mbit/s or 250kB/s", unit{"b/s", 1}, unit{"kb/s", 1 << 10}, unit{"mb/s", 1 << 20},
 		unit{"gb/s", 1 << 30}, unit{"kib/s", 1 << 10}, unit{"mib/s", 1 << 20}, unit{"gib/s", 1 << 30},
 		unit{"kbit/s", 1e3 / 8}, unit{"mbit/s", 1e6 / 8}, unit{"gbit/s", 1e9 / 8})

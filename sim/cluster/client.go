@@ -38,6 +38,11 @@ const (
 	StyleNaive    = client.StyleNaive    // learns nothing: every command goes to the same node first
 )
 
+// ClientPolicy makes a client retry, and reload its slot map, as an application's library does. It
+// has the fields Backoff, RetryFor, Retries, ConnectTimeout, ReloadOnFailure and ReloadEvery; see
+// [client.Policy].
+type ClientPolicy = client.Policy
+
 // CacheStart is a client's initial slot map.
 type CacheStart = client.CacheStart
 

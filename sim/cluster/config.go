@@ -54,6 +54,15 @@ type Config struct {
 	Network netsim.Profile
 	// Distances make the links between zones slower than Network says.
 	Distances []Distance
+	// ZoneNames are the names of the zones from 1 on, for the report.
+	ZoneNames []string
+	// PowerLoss says what a node's peers notice when it loses power.
+	PowerLoss sim.PowerLoss
+	// Rejoins gives a node whose disk was wiped all others as its seed peers, and makes the checks
+	// take it for a new node.
+	Rejoins bool
+	// Data is what the cluster holds besides the clients' keys.
+	Data Data
 	// Operators is the number of hosts that send administrative commands to nodes.
 	Operators int
 	// VoterReplacement is core.Options.VoterReplacement.
@@ -296,7 +305,8 @@ type ClientConfig struct {
 	// PrimaryPort makes the client send its operations to the primary port, in standalone mode.
 	PrimaryPort bool
 	// Zone is the client's zone in Config.Distances. With 0 it is close to all nodes.
-	Zone int
+	Zone   int
+	Policy ClientPolicy
 }
 
 // clientName returns the name of a client's host.
@@ -465,19 +475,26 @@ func (c *Config) validate() error {
 	case c.Chaos <= 0 || c.Settle <= 0:
 		return errors.New("cluster: both phases of a run need a positive duration")
 	}
-	for _, client := range c.Clients {
-		if client.Depth < 1 || client.Timeout < 0 {
-			return errors.New("cluster: a client needs a depth of at least 1, and its timeout cannot be negative")
-		}
-	}
 	for release := range 2 {
 		gossip := c.ofRelease(release).Gossip
 		if err := gossip.Validate(); err != nil {
 			return err
 		}
 	}
-	return cmp.Or(c.Placement.Check(), c.validateMachines(), c.Network.Check(), c.validateDistances(), c.validateNodeSettings(),
-		c.validateExpectations())
+	return cmp.Or(c.validateClients(), c.validateData(), c.Placement.Check(), c.validateMachines(), c.Network.Check(),
+		c.validateDistances(), c.validateNodeSettings(), c.validateExpectations())
+}
+
+func (c *Config) validateClients() error {
+	for _, config := range c.Clients {
+		if config.Depth < 1 || config.Timeout < 0 {
+			return errors.New("cluster: a client needs a depth of at least 1, and its timeout cannot be negative")
+		}
+		if err := client.CheckPolicy(config.Policy); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // validatePlan returns an error if an input is invalid. It does not check that the hosts exist.

@@ -46,6 +46,7 @@ func (c *Config) layout() []layout.Node {
 			Name: n.Placement.Name, Machine: n.Placement.Machine, Seeds: n.Seeds, SeedNames: n.SeedNames,
 			Host: sim.HostOptions{
 				ClockOffset: n.ClockOffset, ClockDrift: n.ClockDrift, WallOffset: n.WallOffset, DiskLatency: n.DiskLatency,
+				PowerLoss: c.PowerLoss,
 			},
 		}
 	}

@@ -28,6 +28,9 @@ func (m Measure) String() string {
 	if !m.isTime {
 		return strconv.FormatInt(m.Value, 10)
 	}
+	if time.Duration(m.Value) == sim.Never {
+		return "no end"
+	}
 	unit := time.Duration(1)
 	for rest := m.Value; rest >= 1000; rest /= 10 {
 		unit *= 10
@@ -42,6 +45,10 @@ func (r *Result) Measures() []Measure {
 	if s.ClientOutage != nil {
 		clientOutage = s.ClientOutage.Length
 	}
+	var transfer time.Duration
+	for _, t := range r.Transfers {
+		transfer = max(transfer, t.Length)
+	}
 	return []Measure{
 		{"outage", int64(s.LongestOutage), true},
 		{"downtime", int64(s.Downtime), true},
@@ -55,6 +62,7 @@ func (r *Result) Measures() []Measure {
 		{"redirects", int64(s.Redirects), false},
 		{"slots-moved", int64(r.Changes.SlotsMoved), false},
 		{"client-outage", int64(clientOutage), true},
+		{"transfer", int64(transfer), true},
 	}
 }
 

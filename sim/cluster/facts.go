@@ -19,9 +19,10 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 		return slices.ContainsFunc(plan.Faults, func(f sim.Fault) bool { return f.Kind == kind })
 	}
 	replicated := c.repairs() || slices.ContainsFunc(c.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
+	rejoins := c.Rejoins && hasFault(sim.FaultWipe)
 	setup := facts.Setup{
 		Unchecked: c.Unchecked, PorcupineOnly: c.PorcupineOnly, Chaos: c.Chaos, Network: c.Network, Gossip: c.Gossip,
-		Replicated: replicated, Reconfigures: replicated || c.Operators > 0, Repairs: c.repairs(),
+		Replicated: replicated, Reconfigures: replicated || rejoins || c.Operators > 0, Repairs: c.repairs(),
 		Suspends: hasFault(sim.FaultSuspend),
 		Async:    c.Async, HeldFormat: c.heldFormat(), SmallTrackingTable: c.TrackedKeys > 0,
 		Drift: driftBound(plan), Scale: points.Scale(c.Scale),

@@ -26,6 +26,7 @@ func (c *Cluster) newNodes() *node.Group {
 		ShutdownTimeout: time.Duration(config.ShutdownTimeout) * time.Second,
 		Repeats:         config.Repeats, RepeatedFrames: config.RepeatedFrames, LostFrames: config.LostFrames,
 		LostPages: config.LostPages, LateFrames: config.LateFrames,
+		Rejoins: config.Rejoins, Data: config.Data,
 	}
 	return node.NewGroup(c.env, settings, node.Hooks{
 		Storage: c.storageOf, Configure: c.configure, BeforeStart: c.beforeStart, AfterStep: c.afterStep,

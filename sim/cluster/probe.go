@@ -80,21 +80,25 @@ func (p *probes) writes() (all []facts.Write) {
 	return all
 }
 
-// recoveryTime is how long a converged cluster has to accept a write to each shard. It is longer
-// than the probe waits for a connection that a fault has left hanging.
-const recoveryTime = 5 * time.Second
+// recoveryTime is how long a converged cluster has to accept a write to each shard. That is
+// enough for a wiped node to join, and to take its old place.
+const recoveryTime = 20 * time.Second
 
 // awaitWrites runs until an outage that has lasted to the heal has ended, or for recoveryTime. A
-// converged cluster may still refuse writes, for example because of min-replicas-to-write.
-func (c *Cluster) awaitWrites() {
+// converged cluster may still refuse writes, for example because of min-replicas-to-write. It
+// reports whether the cluster has converged again.
+func (c *Cluster) awaitWrites() bool {
 	if !c.Config.Strict || len(c.probes.all) == 0 {
-		return
+		return true
 	}
 	since := c.env.Chaos - 2*c.Config.ProbeInterval
 	served := func() bool {
 		return !slices.ContainsFunc(c.probes.ofClients, func(p *drill.Probe) bool { return !p.ServedSince(since) })
 	}
-	if !served() {
-		c.World.RunUntil(c.World.Now()+recoveryTime, served)
+	if served() {
+		return true
 	}
+	c.World.RunUntil(c.World.Now()+recoveryTime, served)
+	c.awaitTransfers()
+	return c.await(c.World.Now()+c.Config.Settle, c.converged)
 }

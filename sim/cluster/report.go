@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
@@ -31,12 +32,57 @@ func (r *Result) Notes() []view.Step {
 	return slices.Concat(report.Notes(c.env, healed, c.nodes.Milestones), c.clients.Notes(), c.operators.Notes())
 }
 
+// zonesByHost returns the name of each host's zone, if it has one.
+func (c *Config) zonesByHost() map[string]string {
+	zones := map[string]string{}
+	add := func(host string, zone int) {
+		if 0 < zone && zone <= len(c.ZoneNames) {
+			zones[host] = c.ZoneNames[zone-1]
+		}
+	}
+	for i, name := range c.NodeNames() {
+		add(name, c.zoneOf(i))
+	}
+	for _, client := range c.Clients {
+		add(clientName(client.Number), client.Zone)
+	}
+	return zones
+}
+
+// describeVoters returns the value of Result.Voters.
+func (c *Cluster) describeVoters() (voters []string) {
+	at := c.Config.Chaos
+	for _, f := range c.facts.Plan.Faults {
+		at = min(at, f.At)
+	}
+	state := c.meter.StateAt(at)
+	if !c.Config.Strict || state == nil {
+		return nil
+	}
+	zones := c.Config.zonesByHost()
+	for _, name := range c.Config.NodeNames() {
+		if !slices.ContainsFunc(state.Voters(), func(id topology.NodeID) bool { return c.facts.NameOf(id) == name }) {
+			continue
+		}
+		if zone := zones[name]; zone != "" {
+			name += " (" + zone + ")"
+		}
+		voters = append(voters, name)
+	}
+	return voters
+}
+
 // Space describes the slot space for the view.
 func Space() view.Space { return view.Space{Name: "slots", Size: slots.Count} }
 
 // ViewMeta returns the run's outcome for the HTML view. The caller adds the title and other lines.
 func (r *Result) ViewMeta() (view.Meta, error) {
 	meta := view.Meta{Verdict: string(r.Verdict), Detail: r.Detail, Space: Space()}
+	meta.Labels = r.Cluster.Config.zonesByHost()
+	for _, t := range r.Transfers {
+		end := t.Start + min(t.Length, r.Cluster.World.Now()-t.Start)
+		meta.Milestones = append(meta.Milestones, view.Milestone{Start: t.Start, End: end, Kind: "data", Label: t.Node, Text: t.String()})
+	}
 	for _, o := range r.Service.Outages {
 		meta.Milestones = append(meta.Milestones, view.Milestone{
 			Start: o.Start, End: o.Start + o.Length, Kind: "outage", Label: o.Shard, Text: o.String(),

@@ -27,6 +27,11 @@ type Result struct {
 	// UnservedSlots counts the slots that the cluster could not serve after the faults had ended, as
 	// when a shard has lost all its disks.
 	UnservedSlots int `json:"unserved_slots,omitempty"`
+	// Transfers are the loads, full syncs and migrations to which Config.Data has given a duration.
+	Transfers []Transfer `json:"transfers,omitempty"`
+	// Voters names raft's voters with their zones, as the first fault has found them. Only a strict
+	// run has them.
+	Voters []string `json:"voters,omitempty"`
 	// Expectations has a sentence for each of Config.Expect that was judged, with what was measured.
 	Expectations []string `json:"expectations,omitempty"`
 	// Marks has the coverage counters that were hit; see package marks.
@@ -120,6 +125,7 @@ func (c *Cluster) reportProgress() {
 // settle runs the second phase. It waits for all operations to finish and the nodes to converge.
 // Then it reads every key, so that the history covers the final data.
 func (c *Cluster) settle() {
+	c.awaitTransfers()
 	limit := max(c.World.Now(), c.env.SyncsEnd) + c.Config.Settle
 	// Deliver the inputs of paused clients first, because those clients look idle until then.
 	c.World.Run(c.World.Now())
@@ -127,7 +133,11 @@ func (c *Cluster) settle() {
 	if !c.await(limit, c.converged) {
 		return
 	}
-	c.awaitWrites()
+	convergedAt := c.World.Now()
+	if !c.awaitWrites() {
+		return
+	}
+	limit += c.World.Now() - convergedAt
 	c.env.Reading = true
 	c.env.Load(c.clients.FinalReads())
 	c.unserved = c.unservedSlots()
@@ -236,8 +246,10 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Marks = c.facts.Marks.ByName()
 	m := c.nodes.Milestones
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
+	r.Transfers = c.nodes.Transfers()
+	r.Voters = c.describeVoters()
 	r.UnservedSlots = c.unserved.Len()
-	load := facts.History{Operations: end.Operations[:c.clients.BeforeFinalReads()], Probes: c.probes.writes()}
+	load := facts.History{Operations: c.clients.Served(end.Operations), Probes: c.probes.writes()}
 	if c.drills != nil {
 		load.Probes = slices.Concat(c.drills.Writes, load.Probes)
 	}
@@ -246,6 +258,7 @@ func (c *Cluster) result(scenario string) *Result {
 	c.checkPlayed()
 	c.checkExpectations(r, load.Operations)
 	c.checkOutageEnded(r)
+	c.checkWritesNotSlowed(r)
 	r.Report = c.World.Report(scenario)
 	return r
 }

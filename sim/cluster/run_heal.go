@@ -32,7 +32,7 @@ func (c *Cluster) heal() {
 	if len(core) == len(c.World.Hosts()) {
 		c.World.Heal()
 		c.facts.Oracle.Heal(c.World.Now())
-		c.facts.PartlyHealed = c.facts.Replicated && c.facts.HasFault(sim.FaultWipe)
+		c.facts.PartlyHealed = (c.facts.Replicated || c.Config.Rejoins) && c.facts.HasFault(sim.FaultWipe)
 		return
 	}
 	c.World.HealAmong(core...)

@@ -147,6 +147,10 @@ func (c *Config) groups() []group {
 			integer("askers", &c.Askers), integer("repeated-frames", &c.RepeatedFrames), integer("lost-frames", &c.LostFrames),
 			integer("lost-pages", &c.LostPages), integer("late-frames", &c.LateFrames),
 			duration("script-pause", &c.ScriptPause), optional(duration("grace", &c.Grace)), optional(distances("distances", &c.Distances)),
+			optional(words("zone-names", &c.ZoneNames)), optional(flag("rejoins", &c.Rejoins)),
+			optional(enumerated("power-loss", &c.PowerLoss, []string{"", "silent", "reset"})),
+			optional(integer("data", &c.Data.Bytes)), optional(integer("load-rate", &c.Data.LoadRate)),
+			optional(integer("sync-rate", &c.Data.SyncRate)), optional(integer("migration-rate", &c.Data.MigrationRate)),
 		}},
 		{"upgrade", []field{
 			integer("reply-burst", &c.Upgrade.ReplyBurst), integer("query-buffer", &c.Upgrade.QueryBuffer),
@@ -176,6 +180,9 @@ func (c *ClientConfig) group() group {
 	return group{clientName(c.Number), []field{
 		integer("depth", &c.Depth), choice("cache", &c.Cache, client.CacheStarts), enumerated("style", &c.Style, client.StyleNames),
 		duration("timeout", &c.Timeout), flag("primary-port", &c.PrimaryPort), optional(integer("zone", &c.Zone)),
+		optional(duration("backoff", &c.Policy.Backoff)), optional(duration("retry-for", &c.Policy.RetryFor)),
+		optional(integer("retries", &c.Policy.Retries)), optional(duration("connect-timeout", &c.Policy.ConnectTimeout)),
+		optional(flag("reload-on-failure", &c.Policy.ReloadOnFailure)), optional(duration("reload-every", &c.Policy.ReloadEvery)),
 	}}
 }
 

@@ -21,6 +21,17 @@ func (c *Cluster) checkPlayed() {
 	}
 }
 
+// checkWritesNotSlowed withholds the verdict on expectations if the clients would have fared worse.
+func (c *Cluster) checkWritesNotSlowed(r *Result) {
+	concernsClients := func(condition string) bool {
+		return !strings.HasPrefix(condition, "transfer") && !strings.HasPrefix(condition, "lost")
+	}
+	at := slices.IndexFunc(r.Transfers, func(t Transfer) bool { return t.SlowsWrites })
+	if at >= 0 && !c.World.Ended() && slices.ContainsFunc(c.Config.Expect, concernsClients) {
+		c.World.Fail(sim.Unknown, "slowed writes", r.Transfers[at].String()+": to simulate it, let the clients write all the data")
+	}
+}
+
 // idleFaults returns a sentence for each fault that has had no effect, because other faults kept
 // all its hosts down while it lasted, or because it restarts hosts that none has stopped.
 func (c *Cluster) idleFaults() (sentences []string) {

@@ -37,6 +37,8 @@ type Meta struct {
 	Explanation string `json:"explanation,omitempty"`
 	// Milestones are those that are known only once the run has ended.
 	Milestones []Milestone `json:"milestones,omitempty"`
+	// Labels has a word for the lanes of some hosts, such as their zone, by the host's name.
+	Labels map[string]string `json:"labels,omitempty"`
 	// Live is set if the page receives its data from a run in progress.
 	Live bool `json:"live,omitempty"`
 }

@@ -202,7 +202,7 @@ var dependencies = []row{
 	// The actors do not import each other.
 	{packages: "sim/cluster/internal/node", ours: actor(
 		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog",
-		"internal/logdriver", "sim/cluster/internal/report")},
+		"internal/logdriver", "sim/cluster/internal/report", "sim/cluster/internal/tap")},
 	{packages: "sim/cluster/internal/client", ours: actor(
 		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/model",
 		"sim/cluster/internal/report", "sim/cluster/internal/workload")},

@@ -138,6 +138,13 @@ class Timeline {
         c.fillRect(gutterWidth - 16, y + 3, 8, laneHeight - 6);
       }
       name(run.hosts[lane.host], y + 13, bold, here ? palette.cursor : palette.text);
+      const labels = run.meta.labels || {};
+      if (Object.hasOwn(labels, run.hosts[lane.host])) {
+        const x = 16 + c.measureText(run.hosts[lane.host]).width;
+        c.font = small;
+        c.fillStyle = palette.quiet;
+        c.fillText(labels[run.hosts[lane.host]], x, y + 13, gutterWidth - 20 - x);
+      }
       lane.tracks.forEach((track, i) => name(track.name, y + laneHeight + (i + 1) * trackHeight - 3.5, small, palette.quiet));
       if (lane.operationRows) name("operations", y + lane.operationsY + 7, small, palette.quiet);
     }

@@ -34,8 +34,8 @@ const (
 )
 
 // client is a cluster-aware client on its own host. It speaks RESP on simulated streams, follows
-// MOVED and ASK according to its Style, and retries commands that certainly had no effect. It never
-// retries a write whose outcome is unknown.
+// MOVED and ASK according to its Style, and retries commands that certainly had no effect. Only with
+// a Policy does it retry a write whose outcome is unknown.
 type client struct {
 	group   *Group
 	env     *env.Env
@@ -46,7 +46,12 @@ type client struct {
 	bus     transport.Bus
 	style   Style
 	timeout time.Duration // for a reply
+	policy  Policy
 	cache   slotCache
+	// loadedAt is when the cache was last loaded, and unreachable has the nodes to which a connection
+	// has failed since. Only a client with a Policy uses them.
+	loadedAt    time.Duration
+	unreachable []transport.Address
 	// home is where a client without a slot map sends commands. It is invalid until chosen.
 	home transport.Address
 	// primaryPort is set if the client sends its operations to the primary port.
@@ -74,6 +79,10 @@ func (c *client) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
 		c.handleInput(e.Args)
+	case sim.EventStreamOpened:
+		if conn := c.byStream(e.Stream); conn != nil {
+			c.onOpened(conn)
+		}
 	case sim.EventStreamData:
 		c.data(e.Stream, e.Data)
 	case sim.EventStreamClosed:
@@ -97,16 +106,18 @@ func (c *client) handleInput(args []string) {
 		c.sendHalf(size)
 		return
 	}
-	c.queue = append(c.queue, c.newTask(args))
+	t := c.newTask(args)
+	if t.op != nil && c.hasPolicy() {
+		t.op.asked = c.env.Now()
+	}
+	c.queue = append(c.queue, t)
 }
 
 // NextDeadline implements sim.Process. It returns the next reply timeout or timer.
 func (c *client) NextDeadline() time.Duration {
 	deadline := sim.Never
 	for _, conn := range c.connections {
-		if len(conn.waiting) > 0 {
-			deadline = min(deadline, conn.waiting[0].deadline)
-		}
+		deadline = min(deadline, conn.deadline())
 	}
 	for i := range c.timers {
 		deadline = min(deadline, c.timers[i].at)
@@ -155,6 +166,9 @@ func (c *client) end(t *task) {
 
 // send sends a task's next command to the right node.
 func (c *client) send(t *task) {
+	if c.hasPolicy() {
+		c.reloadIfOld()
+	}
 	switch {
 	case t.side != nil:
 		t.side.Start()
@@ -272,6 +286,9 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 	}
 	if t.op == nil {
 		c.refreshing = false
+		if !reply.IsError() {
+			c.onReloaded()
+		}
 		if conn.sentinel {
 			c.sentinelAnswered(conn, reply)
 			return
@@ -350,6 +367,11 @@ func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
 		c.finish(t, Refused)
 	case c.env.Standalone():
 		c.findPrimary(conn.address)
+		c.retry(t)
+	case c.hasPolicy():
+		if c.policy.ReloadOnFailure && bytes.HasPrefix(refusal, []byte("CLUSTERDOWN")) {
+			c.reload()
+		}
 		c.retry(t)
 	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")),
 		bytes.HasPrefix(refusal, []byte("CLUSTERDOWN")) && len(t.op.Attempts) > maxRetries/2:
@@ -450,18 +472,22 @@ func (c *client) refresh(address transport.Address) {
 	if c.env.Standalone() {
 		c.connectionTo(address, purpose{sentinel: true}).write(c, &task{}, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
 	} else {
-		c.connectionTo(address, purpose{}).write(c, &task{}, "CLUSTER", "SLOTS")
+		c.connectionTo(address, purpose{reloads: c.hasPolicy()}).write(c, &task{}, "CLUSTER", "SLOTS")
 	}
 }
 
 // retry schedules a retry of the task, or gives it up.
 func (c *client) retry(t *task) { c.retryUpTo(t, maxRetries) }
 
-// retryUpTo is like retry, with the given limit on retries. The task is routed again, because the
-// slot cache may have changed.
+// retryUpTo is like retry, with the given limit on retries unless the client has a Policy. The task
+// is routed again, because the slot cache may have changed.
 func (c *client) retryUpTo(t *task, retries int) {
 	t.retries++
-	if t.retries > retries {
+	allowed := t.retries <= retries
+	if c.hasPolicy() && t.op != nil {
+		allowed = c.policyRetries(t)
+	}
+	if !allowed {
 		c.finish(t, Refused)
 		return
 	}
@@ -472,7 +498,12 @@ func (c *client) retryUpTo(t *task, retries int) {
 
 // backoff draws the time before a task's next retry, which grows exponentially.
 func (c *client) backoff(t *task) time.Duration {
-	return c.random.At(c.env.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
+	source := c.random.At(c.env.Now())
+	if c.hasPolicy() {
+		longest := min(retryBackoff<<min(t.retries-1, 20), c.policy.Backoff)
+		return source.Duration(longest/2, longest)
+	}
+	return source.Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
 }
 
 // sendAfter schedules a call of send.
@@ -492,6 +523,7 @@ func (c *client) replyLost(t *task) {
 		c.refreshing = false
 	case t.op.readOnly || (t.transaction != nil && t.transaction.isAhead):
 		c.retry(t)
+	case c.hasPolicy() && c.resend(t):
 	default:
 		c.finish(t, Unknown)
 	}
@@ -517,7 +549,7 @@ func (c *client) finish(t *task, outcome Outcome) {
 func (c *client) expire() {
 	now := c.host.Now()
 	for _, conn := range slices.Clone(c.connections) {
-		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
+		if conn.deadline() <= now {
 			c.closeConnection(conn)
 		}
 	}

@@ -2,12 +2,14 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
@@ -35,10 +37,13 @@ type connection struct {
 	// inDatabase is set once a command has run in the database of its purpose, so that later ones
 	// need no SELECT.
 	inDatabase bool
-	// unconfirmed is set, in standalone mode, until the node has said what its role is. held has
-	// the commands that wait for that.
+	// unconfirmed is set, in standalone mode, until the node has said what its role is, and
+	// otherwise, with a Policy, until it has accepted the connection. held has the commands that wait
+	// for that.
 	unconfirmed bool
 	held        []byte
+	// connectBy is when the client stops waiting for the node to accept the connection, or 0.
+	connectBy time.Duration
 	// anyRole is set if the node need not be the primary in that mode.
 	anyRole bool
 	// dropped is set once the client has abandoned the connection and ignores further replies.
@@ -59,6 +64,7 @@ type purpose struct {
 	exclusive bool // one task at a time
 	readOnly  bool // the client has sent READONLY
 	sentinel  bool // the client asks for the primary
+	reloads   bool // the client asks for the slot map, which must not wait for a write
 	// database is the one in which a connection to the primary port stays, even when it moves to
 	// another primary.
 	database int
@@ -118,8 +124,20 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 	}
 	c.connections = append(c.connections, conn)
 	conn.write(c, nil, "HELLO", protocol, "SETNAME", conn.name)
-	conn.unconfirmed = c.env.Standalone() && conn.leg == nil
+	conn.unconfirmed = (c.env.Standalone() || c.hasPolicy()) && conn.leg == nil
+	if c.hasPolicy() && c.policy.ConnectTimeout > 0 && conn.leg == nil {
+		conn.connectBy = c.host.Now() + c.policy.ConnectTimeout
+	}
 	return conn
+}
+
+// deadline returns when the connection times out.
+func (conn *connection) deadline() time.Duration {
+	deadline := cmp.Or(conn.connectBy, sim.Never)
+	if len(conn.waiting) > 0 {
+		deadline = min(deadline, conn.waiting[0].deadline)
+	}
+	return deadline
 }
 
 func (c *client) byStream(stream transport.StreamID) *connection {
@@ -131,7 +149,7 @@ func (c *client) byStream(stream transport.StreamID) *connection {
 	return nil
 }
 
-// Send sends encoded commands, or holds them back until the node has said what its role is.
+// Send sends encoded commands, or holds them back while the connection is unconfirmed.
 func (conn *connection) Send(encoded []byte) {
 	if conn.leg != nil {
 		conn.leg.Sent = append(conn.leg.Sent, encoded...)
@@ -284,7 +302,9 @@ func (c *client) drop(conn *connection) {
 	}
 	// there may have been a failover
 	lostRequest := last != nil && (last.op != nil || (last.side != nil && c.env.Standalone()))
-	if lostRequest && c.keepsMap() && c.env.Facts.Replicated {
+	if c.hasPolicy() {
+		c.onConnectionFailed(conn, lostRequest)
+	} else if lostRequest && c.keepsMap() && c.env.Facts.Replicated {
 		c.refresh(c.randomMember())
 	}
 }

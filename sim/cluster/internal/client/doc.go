@@ -3,6 +3,7 @@
 //
 //	group.go                          all clients of a run
 //	client.go, task.go                routing, redirects and retries
+//	policy.go                         retries and reloads as in an application's library
 //	connection.go, slot_cache.go      a connection, and the map from slots to nodes
 //	history.go, facts.go, report.go   the history, for the checks and for people
 //	healed.go                         what changes after the heal, and the final reads

@@ -26,6 +26,7 @@ type Config struct {
 	Timeout     time.Duration
 	PrimaryPort bool
 	Zone        int
+	Policy      Policy
 }
 
 // Settings apply to all clients. They are as in cluster.Config, and the zero value is valid.
@@ -81,7 +82,7 @@ func (g *Group) boot(index int, h *sim.Host) *client {
 	c := &client{
 		group: g, env: g.env, history: g.History, number: config.Number, host: h, random: h.Moments("client"), bus: h.Listen(1),
 		depth: config.Depth, style: config.Style, timeout: cmp.Or(config.Timeout, ReplyTimeout),
-		primaryPort: config.PrimaryPort && g.env.Standalone(),
+		primaryPort: config.PrimaryPort && g.env.Standalone(), policy: config.Policy,
 	}
 	c.cache.fill(config.Cache, g.env.Initial, g.env.InitialMembers)
 	g.clients[index] = c

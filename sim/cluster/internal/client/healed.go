@@ -112,8 +112,8 @@ func (g *Group) StartedFinalReads() []*Operation {
 	return slices.DeleteFunc(slices.Clone(g.History.Operations[g.firstFinal:]), late)
 }
 
-// BeforeFinalReads returns how many operations have begun before the final reads.
-func (g *Group) BeforeFinalReads() int {
+// beforeFinalReads returns how many operations have begun before the final reads.
+func (g *Group) beforeFinalReads() int {
 	if g.finalReads == nil {
 		return len(g.History.Operations)
 	}

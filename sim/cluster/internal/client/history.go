@@ -32,6 +32,10 @@ type Operation struct {
 	Outcome      Outcome
 	// Attempts has an entry for each time that the operation was sent.
 	Attempts []Attempt
+	// asked is when a client with a Policy got the request, or else 0. repeats is the operation whose
+	// lost reply has made it send the request again, or nil.
+	asked   time.Duration
+	repeats *Operation
 	// readOnly is set if the command only reads, or if the transaction only reads or will not run.
 	readOnly bool
 	// timeout is that of a blocking command. 0 means forever.

@@ -22,6 +22,11 @@ func (c *client) confirmRole(conn *connection, hello *resp.Value) {
 		c.closeConnection(conn)
 		return
 	}
+	conn.confirm()
+}
+
+// confirm sends the commands that the connection has held back.
+func (conn *connection) confirm() {
 	conn.unconfirmed = false
 	if len(conn.held) > 0 {
 		conn.Send(conn.held)
@@ -31,7 +36,11 @@ func (c *client) confirmRole(conn *connection, hello *resp.Value) {
 // findPrimary makes the client forget a node that is not the primary, and ask for the one that is.
 func (c *client) findPrimary(not transport.Address) {
 	c.cache.forget(not)
-	c.refresh(c.randomMember())
+	if c.hasPolicy() {
+		c.reload()
+	} else {
+		c.refresh(c.randomMember())
+	}
 }
 
 // sentinelAnswered routes all keys to the node that a Sentinel has named, if it has named one.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -35,6 +36,10 @@ type Env struct {
 	// SyncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
 	SyncsEnd time.Duration
 
+	// Downtimes has how long a node stays down after its next shutdown, by index, if an operator has
+	// said so. It is never iterated.
+	Downtimes map[int]time.Duration
+
 	// ownFaults counts the faults that the run itself is passing to the world, until the world has reported them.
 	ownFaults int
 
@@ -51,6 +56,7 @@ type Env struct {
 // is nil.
 func New(world *sim.World, nodes []layout.Node, setup facts.Setup, oracle *spec.Oracle, plan sim.Plan) *Env {
 	e := &Env{Layout: layout.New(nodes), World: world, Chaos: setup.Chaos, connections: map[string]*facts.Connection{}}
+	e.Downtimes = map[int]time.Duration{}
 	count := len(nodes)
 	if setup.Members == nil {
 		setup.Members = make([]facts.Member, count)
@@ -59,7 +65,7 @@ func New(world *sim.World, nodes []layout.Node, setup facts.Setup, oracle *spec.
 		Setup: setup, World: world, Oracle: oracle, Plan: &plan, Marks: &marks.Set{}, IDs: e.IDs,
 		Nodes: make([]*facts.Node, count), UsedBoots: make([]uint64, count), StartErrors: make([]error, count),
 		Leaving: make([]bool, count), Abandoned: make([]bool, count), RestoredVoters: make([]bool, count),
-		Reference: e.Reference,
+		Reference: e.Reference, FormerIDs: map[topology.NodeID]int{},
 	}
 	e.Facts.Announced = func(index int) (netip.Addr, bool) {
 		return e.Announced(index, layout.BusPort).Addr(), e.MustLearnAddress(index)

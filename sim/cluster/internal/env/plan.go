@@ -1,6 +1,7 @@
 package env
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -101,7 +102,16 @@ func (e *Env) Lift(f sim.Fault) {
 // RecordStop adds a node's stop to the plan's faults, because the checks must allow for it like a
 // kill.
 func (e *Env) RecordStop(index int) {
-	e.AddFault(sim.Fault{At: e.Now(), For: layout.RestartDelay, Kind: sim.FaultKill, Hosts: []string{e.Hosts[index].Name()}})
+	down := min(layout.RestartDelay, cmp.Or(e.Downtimes[index], layout.RestartDelay))
+	e.AddFault(sim.Fault{At: e.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{e.Hosts[index].Name()}})
+}
+
+// KeepDown keeps a node that has just exited down for the time that an operator has asked for.
+func (e *Env) KeepDown(index int) {
+	if down := e.Downtimes[index]; down > 0 {
+		e.Inject(sim.Fault{At: e.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{e.Hosts[index].Name()}})
+		delete(e.Downtimes, index)
+	}
 }
 
 // BetweenSteps returns the faults with each crash at its start time instead of inside a step. A

@@ -163,10 +163,15 @@ func (e *Env) ServesWithout(shard *topology.Shard, replica topology.NodeID) bool
 }
 
 // ShardOf returns the shard and the index of the node with the given number. The index is -1 if
-// the node is not in the cluster.
+// the node is not in the cluster. A strict run names each shard by its first primary, so if that
+// has left the shard, ShardOf returns the present one.
 func (e *Env) ShardOf(number int) (shard topology.Shard, node int) {
 	node = e.Numbered(number)
 	if node >= 0 && e.NewestState() != nil {
+		first, exists := e.NewestState().Shard(e.InitialShards[node])
+		if e.Strict && exists && e.Planned[node].Share > 0 && !slices.Contains(first.Members, e.IDs[node]) {
+			return first, slices.Index(e.IDs, first.Primary)
+		}
 		if shard, ok := e.NewestState().ShardOf(e.IDs[node]); ok {
 			return shard, node
 		}

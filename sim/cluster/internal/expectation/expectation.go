@@ -181,6 +181,12 @@ func (t *Tracker) canServe(e *Goal, shard topology.Shard, hasQuorum bool) bool {
 	if t.NeedsTakeover(t.Running(shard.Primary)) {
 		return false
 	}
+	// A node that a wipe has replaced may never return to its shard.
+	if n := t.Running(shard.Primary); n != nil && len(t.FormerIDs) > 0 {
+		if present := slices.DeleteFunc(slices.Clone(shard.Members), missing); int64(len(present)) < n.Settings.MinInSync {
+			return false
+		}
+	}
 	// A primary with an empty, restored or unsynced log waits for every member, until an operator
 	// steps in.
 	if n := t.Running(shard.Primary); n != nil && n.Replication() != nil {
@@ -277,12 +283,18 @@ func (t *Tracker) AllMembersHave(state *topology.State) bool {
 func (t *Tracker) Healed(index int) bool { return !t.Members[index].Unhealed }
 
 // Gone reports whether a node is permanently lost: a fault destroyed synced data on its disk, and
-// it now refuses to start or has a new identity.
+// it now refuses to start or has a new identity. A node that replaces a wiped one is gone too while
+// it has not joined after the heal.
 func (t *Tracker) Gone(index int) bool {
 	n := t.Nodes[index]
 	refused := t.StartErrors[index] != nil && isDamage(t.StartErrors[index])
 	reborn := n.IsUp() && n.ID() != t.IDs[index]
-	return (refused || reborn) && t.Oracle.Holds(spec.DamagedDisk, t.NodeCase(index))
+	return (refused || reborn || t.failsToRejoin(index)) && t.Oracle.Holds(spec.DamagedDisk, t.NodeCase(index))
+}
+
+func (t *Tracker) failsToRejoin(index int) bool {
+	isReplacement := len(t.FormerIDs) > 0 && t.Members[index].Empty && t.Members[index].HasSeeds
+	return isReplacement && t.PartlyHealed && t.hasYetToJoin(index, t.Reference())
 }
 
 // IsGone is like Gone, but takes a node's ID.

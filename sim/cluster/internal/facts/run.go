@@ -31,6 +31,8 @@ type Run struct {
 	Marks *marks.Set
 	Hosts []Host
 	IDs   []topology.NodeID
+	// FormerIDs has the index of each node that a wipe has replaced, by its ID. It is never iterated.
+	FormerIDs map[topology.NodeID]int
 	// Leaving is set for nodes that were named in CLUSTER RESET or CLUSTER FORGET, or that
 	// self-repair has forgotten.
 	Leaving []bool
@@ -310,6 +312,9 @@ func (r *Run) Running(id topology.NodeID) *Node {
 // NameOf returns the name of the host of the node with an ID.
 func (r *Run) NameOf(id topology.NodeID) string {
 	if i := r.IndexOf(id); i >= 0 {
+		return r.Hosts[i].Name()
+	}
+	if i, wasReplaced := r.FormerIDs[id]; wasReplaced {
 		return r.Hosts[i].Name()
 	}
 	return id.String()

@@ -67,6 +67,10 @@ func (l *Layout) Found(world *sim.World, founding Founding) error {
 		return result.Err
 	}
 	l.Initial = state.WithFormat(founding.Format).WithDatabases(founding.Databases)
+	for i, id := range l.IDs {
+		shard, _ := l.Initial.ShardOf(id)
+		l.InitialShards[i] = shard.ID
+	}
 	return nil
 }
 

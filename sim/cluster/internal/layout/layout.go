@@ -52,13 +52,15 @@ type Layout struct {
 	InitialMembers []transport.Address
 	// Initial is the configuration that the nodes start with, or nil if all of them are empty.
 	Initial *topology.State
+	// InitialShards has the shard of each node in Initial, or the zero ID.
+	InitialShards []topology.ShardID
 	// oldAddresses are the addresses that nodes have left, oldest first.
 	oldAddresses []oldAddress
 }
 
 // New returns a layout that has no hosts yet.
 func New(nodes []Node) *Layout {
-	return &Layout{Planned: nodes, IDs: make([]topology.NodeID, len(nodes))}
+	return &Layout{Planned: nodes, IDs: make([]topology.NodeID, len(nodes)), InitialShards: make([]topology.ShardID, len(nodes))}
 }
 
 // AddHosts adds a host for each node to a world.

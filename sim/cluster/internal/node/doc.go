@@ -13,6 +13,7 @@
 //	directory.go, recover.go     what an operator does to a node's directory
 //	primary_port.go, seal.go     the primary port, and the sealed bus
 //	external.go                  the servers outside the cluster to which MIGRATE sends keys
+//	transfer.go, transfer_hold.go  the time that gigabytes would take to load, sync or migrate
 //	facts.go, observer.go        what the checks get to know
 //
 // The other files each add one kind of fault or rehearsal.

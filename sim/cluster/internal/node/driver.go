@@ -50,7 +50,8 @@ const (
 	tokenRecalled   // end the input of the recalled clients
 	tokenRelayStops // report that a relay is about to stop
 
-	tokenRead // a read of the data log ends
+	tokenRead      // a read of the data log ends
+	tokenTransfers // the transfers of Settings.Data make progress
 )
 
 // saveTime is how long a node takes to save the data that a full sync will erase. No file is
@@ -100,12 +101,13 @@ type driver struct {
 	// hasSent is set once the node has sent a message to a peer.
 	hasSent bool
 	// stopping is set during a clean shutdown.
-	stopping bool
-	nodeLog  syncer
-	data     dataLog
-	replies  logdriver.Replies
-	dump     dumpSaver
-	reads    []logRead
+	stopping  bool
+	nodeLog   syncer
+	data      dataLog
+	replies   logdriver.Replies
+	dump      dumpSaver
+	reads     []logRead
+	transfers transfers
 	// tornBoot is the latest earlier boot that ended while its data log had failed, or 0.
 	tornBoot uint64
 	// recovery are the records that RECOVER appends to the node log before the next boot.
@@ -132,6 +134,7 @@ func (g *Group) bootNode(index int) sim.Program {
 	return report.Program(func(h *sim.Host) sim.Process {
 		g.abandonSyncs(index)
 		g.restoreDirectory(index)
+		g.replaceIfWiped(index)
 		d := &driver{group: g, env: g.env, index: index, host: h, began: g.env.Now(), asleep: true, wakes: h.Moments("wakes")}
 		d.storage = g.hooks.Storage(index)
 		d.deletions = deletions{}
@@ -156,7 +159,7 @@ func (g *Group) bootNode(index int) sim.Program {
 		g.env.UpdateAddress(index)
 		d.step(&core.Start{})
 		if d.data.loading {
-			d.host.After(0, tokenLoad)
+			d.beginLoad()
 		}
 		d.lookUpSeeds()
 		if g.settings.DiskSize > 0 {
@@ -309,6 +312,8 @@ func (d *driver) timer(token uint64) {
 		d.lookUpSeeds()
 	case tokenDiscarded:
 		d.step(&core.DiscardedSaved{Failed: d.data.failure != nil})
+	case tokenTransfers:
+		d.advanceTransfers()
 	case tokenRead:
 		d.endRead()
 	case tokenDump:
@@ -406,6 +411,7 @@ func (d *driver) fromPeer(e *sim.Event) {
 		if e.Inbound {
 			stream := core.StreamID(e.Stream) | core.InboundStream
 			d.streams.pair(stream, e.Stream)
+			d.tapStream(stream, e.From.Addr())
 			d.step(&core.StreamOpened{Stream: stream, Peer: e.From})
 		}
 	case sim.EventStreamData:
@@ -475,6 +481,10 @@ func (d *driver) carryOut(effect *core.Effect) {
 	if d.receiveDump(effect) {
 		return
 	}
+	effect = d.holdForTransfer(effect)
+	if effect == nil {
+		return
+	}
 	if (effect.Kind == core.Reply || effect.Kind == core.ReplyAndDrain) && d.replies.Drop(effect.Client) {
 		return
 	}
@@ -507,6 +517,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 	case core.OpenStream:
 		d.useBootNumber()
 		d.streams.pair(effect.Stream, d.bus.OpenStream(layout.Route(effect.To)))
+		d.tapStream(effect.Stream, layout.Route(effect.To).Addr())
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
 		if !d.loses(effect) {

@@ -20,7 +20,8 @@ import (
 
 // Settings apply to all nodes. They are as in cluster.Config, and the zero value is valid.
 type Settings struct {
-	Sealed, Rehearse bool
+	Sealed, Rehearse, Rejoins bool
+	Data                      Data
 	// Trace adds the marks and mutations of each step to the trace.
 	Trace           bool
 	DiskSize        int64
@@ -80,6 +81,8 @@ type Group struct {
 	dumps        []*dumpFile
 	crashChecks  []crashCheck
 	eavesdropper eavesdropper
+	// transfers has all that have begun, in that order.
+	transfers []*transfer
 	// tracedMarks has the coverage counters as of the last line about them in the trace.
 	tracedMarks marks.Set
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -24,6 +25,40 @@ func (g *Group) seedAddresses(index int) []netip.AddrPort {
 		at = append(at, netip.AddrPortFrom(layout.NodeAddress(seed), layout.BusPort))
 	}
 	return at
+}
+
+// replaceIfWiped makes the next boot of a node whose disk was wiped that of a new node, with all
+// others as its seed peers (Settings.Rejoins). It need not join, because the wipe may have left no
+// quorum to admit it.
+func (g *Group) replaceIfWiped(index int) {
+	if !g.settings.Rejoins {
+		return
+	}
+	var lastBoot time.Duration
+	if d := g.nodes[index]; d != nil {
+		lastBoot = d.began
+	}
+	hasWiped := func(f sim.Fault) bool {
+		sinceLastBoot := lastBoot <= f.At && f.At < g.env.Now()
+		return f.Kind == sim.FaultWipe && sinceLastBoot && slices.Contains(f.Hosts, g.env.Hosts[index].Name())
+	}
+	if !slices.ContainsFunc(g.env.Facts.Plan.Faults, hasWiped) {
+		return
+	}
+	g.env.Facts.FormerIDs[g.env.IDs[index]] = index
+	g.Retire(index)
+	g.env.Facts.Members[index].Empty = true
+	g.env.Facts.Members[index].HasSeeds = true
+	g.env.Facts.Abandoned[index] = true
+	g.env.Facts.Leaving[index] = false
+	node := &g.env.Planned[index]
+	node.SeedNames = true
+	node.Seeds = nil
+	for _, other := range g.env.Planned {
+		if !other.Empty {
+			node.Seeds = append(node.Seeds, other.Number)
+		}
+	}
 }
 
 // lookUpSeeds periodically resolves the names of the seed peers, while the node is looking for a

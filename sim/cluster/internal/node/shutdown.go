@@ -35,6 +35,7 @@ func (d *driver) handleStopping(e *sim.Event) {
 		return
 	}
 	if d.nodeLog.done() && d.data.done() {
+		d.env.KeepDown(d.index)
 		d.host.Crash("stopped")
 	}
 }

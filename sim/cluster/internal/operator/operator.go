@@ -49,6 +49,8 @@ type command struct {
 	node     int // index of the node that it was last sent to
 	args     []string
 	attempts int
+	// down is how long the node stays down after SHUTDOWN, or 0 for the default.
+	down time.Duration
 	// keys are the keys that MOVEKEYS migrates next.
 	keys []string
 	// leaver is the node that the first attempt has marked as leaving, or nil.
@@ -80,7 +82,8 @@ func ValidateInput(args []string) error {
 	if args[1] == moveKeysCommand {
 		return validateMoveKeys(args[1:])
 	}
-	return nil
+	_, _, err = cutDowntime(args[1:])
+	return err
 }
 
 // Handle implements sim.Process.
@@ -96,7 +99,8 @@ func (o *operator) Handle(e sim.Event) {
 		case e.Args[1] == recoverCommand, isDirectoryInput(e.Args):
 			o.group.changeDirectory(o.host.Name(), e.Args)
 		default:
-			o.queue = append(o.queue, &command{host: e.Args[0], args: e.Args[1:]})
+			args, down, _ := cutDowntime(e.Args[1:]) // ValidateInput has checked it
+			o.queue = append(o.queue, &command{host: e.Args[0], args: args, down: down})
 		}
 	case sim.EventStreamOpened:
 		if o.isCurrent(e.Stream) {
@@ -143,6 +147,9 @@ func (o *operator) work() {
 		next.node = o.env.IndexOf(next.host)
 	}
 	if next.node < 0 || o.group.namesUnknownNode(next) || (o.env.DropsBacklog() && next.isOptional()) {
+		if o.env.Strict && next.node >= 0 && isMeet(next.args) { // the node will never join
+			o.group.abandon(next)
+		}
 		o.giveUp("no node has that role")
 		o.work()
 		return
@@ -176,6 +183,9 @@ func (o *operator) work() {
 	o.deadline = o.host.Now() + operatorTimeout
 	if !o.checking {
 		next.attempts++
+		if next.down > 0 {
+			o.env.Downtimes[next.node] = next.down
+		}
 		o.tried = !o.env.InChaos()
 		o.group.onCommandSent(next, words)
 		o.given = len(o.group.commands)

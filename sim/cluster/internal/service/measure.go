@@ -115,8 +115,8 @@ func (m *Meter) record(state *topology.State) {
 	}
 }
 
-// stateAt returns the configuration at a time, or nil if there was no cluster yet.
-func (m *Meter) stateAt(at time.Duration) *topology.State {
+// StateAt returns the configuration at a time, or nil if there was no cluster yet.
+func (m *Meter) StateAt(at time.Duration) *topology.State {
 	next := sort.Search(len(m.configurations), func(i int) bool { return m.configurations[i].since > at })
 	if next == 0 {
 		return nil

@@ -53,7 +53,7 @@ func (m *Meter) byShard(writes []facts.Write) (shards []shardWrites) {
 		if w.End == 0 { // it is still waiting
 			w.End = m.run.Now()
 		}
-		state := m.stateAt(w.End)
+		state := m.StateAt(w.End)
 		if state == nil {
 			continue
 		}
@@ -200,7 +200,7 @@ func joinFailures(efforts []Span, writes []facts.Write) (joined []Span) {
 // cause returns the value of Outage.Fault.
 func (m *Meter) cause(id topology.ShardID, outage Span) (cause *sim.Fault) {
 	var shard topology.Shard
-	if state := m.stateAt(outage.From); state != nil {
+	if state := m.StateAt(outage.From); state != nil {
 		shard, _ = state.Shard(id)
 	}
 	// rank is higher for a fault that is closer to the shard's writes.
