@@ -28,7 +28,9 @@ func CountErased(run *facts.Run, state *topology.State, unserved *slots.Set, ope
 			executed = append(executed, op)
 		}
 	}
-	slices.SortFunc(executed, func(a, b *facts.Operation) int { return cmp.Compare(a.LastExecuted().Executed, b.LastExecuted().Executed) })
+	slices.SortFunc(executed, func(a, b *facts.Operation) int {
+		return cmp.Compare(a.LastExecuted().Executed, b.LastExecuted().Executed)
+	})
 	//unordered: the counts are summed
 	for key, versions := range versionsByKey(executed) {
 		kept := 0
