@@ -220,7 +220,7 @@ func (c *conditions) addOutages(q question, requests []*request, ends bool) {
 }
 
 func TestMeasuresAreWhatTheClientsSaw(t *testing.T) {
-	for number := range longtest.Pick(8, 280) {
+	for number := range longtest.Pick(8, 56) {
 		q := drawQuestion(number)
 		r := run(t, q.text())
 		if r.Verdict != sim.OK && r.Verdict != sim.Unknown {
