@@ -146,7 +146,7 @@ func (m *Machine) askForSync(f *follower) {
 // handleSynced records how far a replica has synced.
 func (m *Machine) handleSynced(from wire.NodeID, boot uint64, answer *message) {
 	p := m.primary
-	if f := p.follower(from); f != nil && p.owned && boot == f.boot && answer.syncID == f.syncID {
+	if f := p.follower(from); f != nil && m.ownsEpoch() && boot == f.boot && answer.syncID == f.syncID {
 		f.synced = max(f.synced, answer.synced)
 		if answer.synced == 0 {
 			f.declined = max(f.declined, m.mustSecure(f))

@@ -34,7 +34,7 @@ func (m *Machine) assertSend(to wire.NodeID, sent *message) {
 	m.assert(sent.committed <= min(m.committed, m.written), "the announced commit point %d is committed and written (%d)",
 		sent.committed, m.written)
 	m.assert(sent.committed == 0 || m.committed >= p.tail, "no commit point is announced before the inherited tail %d commits", p.tail)
-	if !p.owned {
+	if !m.ownsEpoch() {
 		asks := sent.kind == messageYield || (sent.kind == messageBeacon && m.complete())
 		m.assert(asks, "in another boot's epoch the primary only asks for logs, and yields unless it is intact (R8)")
 		m.assert(sent.kind != messageYield || !m.complete(), "a restarted primary with an intact log does not yield")
@@ -77,7 +77,7 @@ func (m *Machine) assertReplicaSends(sent *message) {
 
 // assertAck asserts that an acknowledgement may count. (R7)
 func (m *Machine) assertAck(f *follower, ack *message) {
-	m.assert(m.primary.owned && f.getsEntries(), "an acknowledgement counts only from a member that this boot has probed")
+	m.assert(m.ownsEpoch() && f.getsEntries(), "an acknowledgement counts only from a member that this boot has probed")
 	m.assert(ack.matched && ack.moves == f.moves && ack.syncID == f.syncID, "an acknowledgement is of the member's present data")
 	m.assert(ack.match >= f.match && ack.match <= m.logFor(f).last().Number, "entry %d is acknowledged in order, and exists", ack.match)
 }
@@ -85,7 +85,7 @@ func (m *Machine) assertAck(f *follower, ack *message) {
 // assertCommit asserts that the entries up to a number survive any failover. (R2)
 func (m *Machine) assertCommit(to uint64) {
 	p := m.primary
-	m.assert(m.entitled() && m.now >= m.promised+m.options.Grace, "nothing commits while another primary may serve (R6)")
+	m.assert(m.primary.entitled() && m.now >= m.promised+m.options.Grace, "nothing commits while another primary may serve (R6)")
 	m.assert(to <= m.stored(m.log.last().Number), "the primary has stored entry %d when it commits", to)
 	if m.alone() {
 		return
@@ -159,11 +159,11 @@ func (m *Machine) assertLongestLog(chosen topology.InSyncReplica) {
 	if f := p.follower(chosen.Node); f != nil {
 		end = f.end
 	}
-	m.assert(!p.owned && !m.complete(), "logs are compared only by a restarted primary that may have lost entries")
+	m.assert(!m.ownsEpoch() && !m.complete(), "logs are compared only by a restarted primary that may have lost entries")
 	m.assert(chosen.Boot > 0 && !end.before(m.ownEnd()), "the chosen log, which ends at %d, is no shorter than the primary's", end.Number)
 	for _, f := range p.others {
 		listed, inSync := m.shard.InSyncReplica(f.id)
-		heard := f.boot > 0 || p.forced || m.givesUp(f.id)
+		heard := f.boot > 0 || p.phase == primaryChoosing || m.givesUp(f.id)
 		m.assert(!inSync || heard || m.shard.Revision == 0, "each in-sync member that may have data is heard before a log is chosen")
 		m.assert(!inSync || f.boot == 0 || listed.Boot < f.since, "no log is chosen while an in-sync replica is intact")
 		m.assert(f.end.Epoch == 0 || !end.before(f.end), "the chosen log, which ends at %d, is the longest", end.Number)
@@ -229,7 +229,7 @@ func (m *Machine) assertFollowed(before beforeFollow) {
 	}
 	if before.term == 0 {
 		m.assert(m.term > 0 && m.applied == m.log.last(), "a new primary begins a term with its whole log applied")
-		m.assert(!p.owned || m.log.last().Epoch == m.shard.Epoch, "a new primary begins its epoch with an entry (R6)")
+		m.assert(!m.ownsEpoch() || m.log.last().Epoch == m.shard.Epoch, "a new primary begins its epoch with an entry (R6)")
 		m.assert(m.shard.Revision == 0 || p.tail == m.log.last().Number,
 			"a new primary must commit its whole log, not only %d (R6)", p.tail)
 	}

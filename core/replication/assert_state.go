@@ -56,8 +56,10 @@ func (m *Machine) assertPrimary() {
 	m.assert(p.releaseAt == 0 || p.releaseAt > m.now, "a stopping replica is released on time")
 	m.assert(!p.yielded || !p.successor.IsZero(), "a primary has yielded only during a handover")
 	m.assert(p.successor.IsZero() || m.now < p.giveUpAt, "a handover ends at its timeout")
-	m.assert(p.owned || (len(p.adding) == 0 && p.successor.IsZero()), "only the epoch's own boot adds members or hands over")
-	m.assert(!p.owned || (last.Epoch > 0 && max(p.tail, p.soleUntil) <= last.Number), "the log is replicated, and has the tail %d", p.tail)
+	m.assert(m.ownsEpoch() || (len(p.adding) == 0 && p.successor.IsZero()), "only the epoch's own boot adds members or hands over")
+	m.assert(!m.ownsEpoch() || (last.Epoch > 0 && max(p.tail, p.soleUntil) <= last.Number), "the log is replicated, and has the tail %d", p.tail)
+	isReady := p.entitled() && m.now >= p.from && m.committed >= p.tail
+	m.assert(m.Serves() == isReady, "a primary serves as soon as it waits for nothing, and no sooner (R6)")
 	if m.Serves() {
 		m.assert(m.now >= m.promised+m.options.Grace, "a primary serves only after the grace that it has promised (R6)")
 		m.assert(m.committed >= m.stored(last.Number) || m.NeedsAcks(), "a sole member commits what it has stored")
@@ -73,14 +75,14 @@ func (m *Machine) assertPrimary() {
 		if leased && slices.Contains(m.shard.InSync, f.id) {
 			m.assert(f.confirmed > p.leaseFloor && m.now < f.confirmed+m.options.Lease, "each in-sync replica has granted the lease")
 		}
-		if p.owned && !p.aside.active() {
+		if m.ownsEpoch() && !p.aside.active() {
 			m.assertServed(f, wakeAt)
 		}
 	}
 }
 
 func (m *Machine) assertFollower(f *follower) {
-	m.assert(!f.getsEntries() || (m.primary.owned && f.boot > 0), "only a member that has answered the epoch's own boot is probed")
+	m.assert(!f.getsEntries() || (m.ownsEpoch() && f.boot > 0), "only a member that has answered the epoch's own boot is probed")
 	m.assert(f.durable <= f.match && f.match <= f.sent, "a member has stored (%d) what it has (%d), and has what was sent (%d)",
 		f.durable, f.match, f.sent)
 	m.assert(!f.matched || f.sent <= m.log.last().Number, "a member that has matched was sent nothing after the log's end, not %d", f.sent)

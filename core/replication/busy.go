@@ -14,7 +14,7 @@ import (
 // The node also passes its own signals. A primary then does not count that step as a pause, because
 // the load would follow the role.
 func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
-	m.now = now
+	m.setNow(now)
 	if m.primary == nil {
 		primary, _ := m.shard.InSyncReplica(m.shard.Primary)
 		if from != m.shard.Primary || boot != primary.Boot {

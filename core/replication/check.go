@@ -33,7 +33,7 @@ func (m *Machine) CheckStep() error {
 	switch {
 	case m.shard.Primary != m.start.Self:
 		return fmt.Errorf("replication: %v serves, the primary is %v", m.start.Self, m.shard.Primary)
-	case m.applied != last || (m.incomplete && m.entitled()):
+	case m.applied != last || (m.incomplete && p.entitled()):
 		return fmt.Errorf("replication: the primary has applied %v of %v, incomplete %t", m.applied, last, m.incomplete)
 	}
 	if len(p.others) != len(m.shard.Members)-1 {
@@ -98,8 +98,8 @@ func (m *Machine) String() string {
 			r.syncID, r.pages, r.quiet, r.yield != notYielded, r.proposes())
 		return b.String()
 	}
-	fmt.Fprintf(&b, "  primary: serves %t, owns its epoch %t, in sync %s, joining %s, proposing %t, writes paused %t\n",
-		m.Serves(), p.owned, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
+	fmt.Fprintf(&b, "  primary: %v, in sync %s, joining %s, proposing %t, writes paused %t\n",
+		p.phase, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
 		p.proposing, m.WritesPaused())
 	for _, f := range p.others {
 		fmt.Fprintf(&b, "  member %s boot %d: %v, matched %t, match %d, durable %d, sent %d, missed %d\n",

@@ -48,8 +48,8 @@ func (m *Machine) updateCoverage() {
 // end has only the configuration's word that it missed nothing. That word is wrong if the voters
 // have lost the member's removal from the in-sync set, as after `embernode recover`, or if an
 // earlier boot was chosen with a short log.
-func (m *Machine) limitCoverage() {
-	led := m.primary != nil && m.primary.owned
+func (m *Machine) limitCoverage(before *topology.Shard) {
+	led := m.ownsEpochOf(before)
 	followed := m.announcements > 0 && m.Silence() <= 2*m.options.Grace+witnessLeases*m.options.Lease
 	if m.coverage.sinceEpoch > 0 && !led && !followed {
 		m.coverOwnLog()
@@ -77,7 +77,7 @@ func (m *Machine) sendCovered(f *follower) {
 // without which it was committing entries.
 func (m *Machine) checkSuccessor(before *topology.Shard) {
 	_, wasInSync := before.InSyncReplica(m.shard.Primary)
-	if m.primary == nil || !m.primary.owned || wasInSync {
+	if !m.ownsEpochOf(before) || wasInSync {
 		return
 	}
 	if f := m.primary.follower(m.shard.Primary); f == nil || !f.matched || f.match < m.committed {

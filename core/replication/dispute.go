@@ -85,7 +85,7 @@ func (m *Machine) hearReplicasOut() {
 		}
 	}
 	couldGoOn := slow && m.canSpareMember() && !m.async
-	isOpen := m.primary.owned && (waits || couldGoOn)
+	isOpen := m.ownsEpoch() && (waits || couldGoOn)
 	isOutdated := !waits && m.now >= m.hearing.Began()+windowBeats*m.options.beat()
 	if !isOpen || isOutdated {
 		m.hearing.Close()
@@ -129,7 +129,7 @@ func (m *Machine) AnswersProbes() bool {
 	if m.shard.ID.IsZero() || m.reverts() {
 		return false
 	}
-	return m.primary == nil || (m.primary.owned && !m.primary.givesWay())
+	return m.primary == nil || (m.ownsEpoch() && !m.primary.givesWay())
 }
 
 // IgnoresCalls reports whether this node must not answer a member's calls, because it is a primary

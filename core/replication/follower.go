@@ -113,7 +113,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	if f == nil || boot < f.boot || (boot == f.boot && answer.moves < f.moves) {
 		return
 	}
-	if !m.primary.owned {
+	if !m.ownsEpoch() {
 		m.recordMemberLog(f, boot, answer)
 		return
 	}
@@ -304,7 +304,7 @@ func (m *Machine) sendNext(f *follower) bool {
 // sendEntries sends one message with entries up to the number end. If all were sent already, the
 // message is empty and only asks for an acknowledgement.
 func (m *Machine) sendEntries(f *follower, end uint64) {
-	if !m.primary.owned {
+	if !m.ownsEpoch() {
 		m.panicf("entries are sent in the epoch of another boot")
 	}
 	f.batching.onEntriesSent(m.now, m.primary.committedAt)

@@ -30,7 +30,7 @@ var (
 // successor has every entry, then tells it to take over without waiting for the grace period. After
 // a timeout the primary resumes.
 func (m *Machine) HandOver(successor wire.NodeID) error {
-	if !m.Serves() || !m.primary.owned {
+	if !m.Serves() || !m.ownsEpoch() {
 		return ErrNotPrimary
 	}
 	f := m.primary.follower(successor)
@@ -48,7 +48,7 @@ func (m *Machine) beginHandOver(successor wire.NodeID, why string) {
 	if !m.primary.successor.IsZero() || m.now < m.primary.from {
 		m.panicf("a handover begins during another, or while an earlier primary may hold its lease")
 	}
-	m.assert(m.primary.owned && m.isIntact(m.primary.follower(successor)), "the successor is in sync, and has lost nothing (R8)")
+	m.assert(m.ownsEpoch() && m.isIntact(m.primary.follower(successor)), "the successor is in sync, and has lost nothing (R8)")
 	m.Marks.Hit(marks.HandoverBegun)
 	m.report(step.HandingOver, successor, reasonField(why))
 	m.primary.giveUpAt = m.now + handoverBeats*m.options.beat()
@@ -59,10 +59,10 @@ func (m *Machine) beginHandOver(successor wire.NodeID, why string) {
 // handover is in progress, and ErrNotInSync if one may become possible soon. After a handover has
 // timed out, the primary serves for as long again before it begins another.
 func (m *Machine) Resign(now time.Duration, why string) error {
-	m.now = now
+	m.setNow(now)
 	p := m.primary
 	switch {
-	case p == nil || !p.owned:
+	case !m.ownsEpoch():
 		return ErrNotPrimary
 	case !p.successor.IsZero():
 		return nil
@@ -100,8 +100,8 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 // Cede begins a handover that nobody needs urgently. It does so only if the successor is as good a
 // primary as this node: it is fit and prompt, and its priority is no worse.
 func (m *Machine) Cede(now time.Duration, successor wire.NodeID, why string) error {
-	m.now = now
-	if !m.Serves() || !m.primary.owned {
+	m.setNow(now)
+	if !m.Serves() || !m.ownsEpoch() {
 		return ErrNotPrimary
 	}
 	f := m.primary.follower(successor)

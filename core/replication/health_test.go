@@ -59,7 +59,7 @@ func primaryWithReplicas(t *testing.T, count int) (*Machine, []*follower) {
 		start:   Start{Self: ids[0], Boot: 1, Call: func(wire.NodeID, uint64) {}},
 		options: DefaultOptions(), config: state.WithFormat(topology.Format8), labeled: true,
 		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: ids[:count+1], Starts: slices.Repeat([]uint64{1}, count+1)},
-		primary: &primaryState{owned: true},
+		primary: &primaryState{phase: primaryServing},
 	}
 	for _, id := range ids[1 : count+1] {
 		m.primary.others = append(m.primary.others, &follower{id: id, boot: 1, phase: followerStreaming, matched: true, confirmed: 1})
@@ -198,8 +198,8 @@ func primaryWithOneReplica(inSync bool) (*Machine, *follower) {
 	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, confirmed: 1}
 	m := &Machine{
 		start: Start{Self: self}, options: DefaultOptions(),
-		shard:   topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
-		primary: &primaryState{owned: true, others: []*follower{f}},
+		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+		primary: &primaryState{phase: primaryServing, others: []*follower{f}},
 	}
 	if inSync {
 		m.shard.InSync, m.shard.Starts = append(m.shard.InSync, f.id), append(m.shard.Starts, 1)

@@ -11,10 +11,10 @@ import (
 func (m *Machine) reviewInSync() {
 	p := m.primary
 	handsOver := p.yielded || p.offers()
-	if p.proposing || handsOver || (len(p.others) == 0 && m.entitled()) {
+	if p.proposing || handsOver || (len(p.others) == 0 && p.entitled()) {
 		return
 	}
-	if !p.owned {
+	if !m.ownsEpoch() {
 		m.choosePrimary()
 		return
 	}
@@ -127,7 +127,7 @@ func (m *Machine) sharesMachine(f *follower) bool {
 // fault. (R5)
 func (m *Machine) doubtsRemoval(f *follower) bool {
 	_, inSync := m.shard.InSyncReplica(f.id)
-	if !inSync || !m.primary.owned || !f.unreachable() {
+	if !inSync || !m.ownsEpoch() || !f.unreachable() {
 		return false
 	}
 	if m.hasPromptSubstitute(f) || m.votersBlame(f.id, f.wait()) {

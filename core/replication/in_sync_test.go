@@ -45,8 +45,8 @@ func TestAMemberJoinsOnlyAfterAnsweringInTheCurrentRevision(t *testing.T) {
 func TestAMemberJoinsOnlyWithTheEntriesOfASoleMember(t *testing.T) {
 	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, steady: steadyBeats, confirmed: 1}
 	m := &Machine{
-		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}},
-		primary: &primaryState{owned: true, others: []*follower{f}},
+		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+		primary: &primaryState{phase: primaryServing, others: []*follower{f}},
 	}
 	m.options.Minimum = 2
 	m.Append(0, []byte("migrated"), 1)
@@ -89,8 +89,8 @@ func TestAReadDoesNotWaitForAMemberThatHasLeft(t *testing.T) {
 func TestAMemberThatCannotJoinCommitsNothing(t *testing.T) {
 	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, steady: steadyBeats, awaited: true}
 	m := &Machine{
-		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}},
-		primary: &primaryState{owned: true, others: []*follower{f}},
+		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+		primary: &primaryState{phase: primaryServing, others: []*follower{f}},
 	}
 	m.SetCanAck(false)
 	m.Append(0, []byte("unlogged"), 1)
@@ -123,7 +123,7 @@ func TestAJoinWithAnUnknownOutcomeIsFenced(t *testing.T) {
 		m := &Machine{
 			node: node, start: Start{Self: self, Boot: 1}, options: DefaultOptions(),
 			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
-			primary: &primaryState{owned: true, quorumSeen: true, adding: adding, others: []*follower{{id: absent}}},
+			primary: &primaryState{phase: primaryServing, quorumSeen: true, adding: adding, others: []*follower{{id: absent}}},
 		}
 		if m.reviewInSync(); len(node.changes) != len(adding) {
 			t.Errorf("with %d joins in doubt, the primary proposes %v", len(adding), node.changes)

@@ -150,7 +150,7 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 // Follow applies a new configuration. If that changes the node's shard, it must be on disk first,
 // because after a restart the node must not act on an older one in which it was alone.
 func (m *Machine) Follow(now time.Duration, state *topology.State) {
-	m.now = now
+	m.setNow(now)
 	m.checkBoot(state)
 	if m.bootReused {
 		m.stepDown()
@@ -182,7 +182,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.proposal++
 	m.hearing.Close()
 	m.recordLoss()
-	m.limitCoverage()
+	m.limitCoverage(&before)
 	if shard.ID == before.ID {
 		m.revert("the shard has a new primary, or its primary has restarted")
 	}
@@ -254,7 +254,7 @@ func (m *Machine) onRevised(before uint64) {
 // Advance runs the timers that are due and sends pending messages. The node calls it at the end of
 // each step.
 func (m *Machine) Advance(now time.Duration) {
-	m.now = now
+	m.setNow(now)
 	switch {
 	case m.shard.ID.IsZero(), m.reverts():
 	case m.primary != nil:
@@ -291,7 +291,7 @@ func (m *Machine) OwesAck() bool {
 
 // Receive processes a message from the given boot of another member. The error is a *wire.Error.
 func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payload []byte) error {
-	m.now = now
+	m.setNow(now)
 	message, err := decodeMessage(payload)
 	switch {
 	case err != nil:
@@ -321,7 +321,7 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 // Persisted records that the disk has synced the log up to a position, which is the end of an entry
 // or the position of a page.
 func (m *Machine) Persisted(now time.Duration, p Position) {
-	m.now = now
+	m.setNow(now)
 	known, ok := m.log.at(p.Number)
 	replaced := p.Epoch > 0 && (!ok || known != p)
 	truncated := p.Number > m.log.last().Number || replaced
@@ -375,7 +375,7 @@ func (m *Machine) Origin() Position {
 
 // Epoch returns the epoch that Append gives to entries, or 0 if they are not replicated.
 func (m *Machine) Epoch() uint64 {
-	if m.primary == nil || !m.primary.owned {
+	if !m.ownsEpoch() {
 		return 0
 	}
 	return m.shard.Epoch

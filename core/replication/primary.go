@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -11,9 +12,7 @@ import (
 
 // primaryState is the state of a primary in one epoch.
 type primaryState struct {
-	// owned is set if the epoch was assigned to this boot. Otherwise replicas may have entries of
-	// the epoch that this node has lost, so it sends no entries until it has a new epoch.
-	owned bool
+	phase primaryPhase
 	// from is the earliest time at which the node may serve. (R6)
 	from time.Duration
 	// tail is the last entry that the node inherited. It serves once that is committed. (R6)
@@ -32,8 +31,6 @@ type primaryState struct {
 	adding []topology.InSyncReplica
 	// revised is the latest stamp sent before the current revision was applied.
 	revised time.Duration
-	// forced is set when an operator has told a restarted primary not to wait for other members.
-	forced bool
 	// applyWanted is set while a client waits for replicas to apply entries.
 	applyWanted bool
 	// proposing is set while a proposal is pending.
@@ -104,14 +101,16 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 	if neverReplicated {
 		m.committed = m.log.last().Number // no replica can lack any of it
 	}
+	getsFirstReplica := before.Revision == 0 && m.shard.Revision > 0
 	switch {
-	case m.Serves():
+	case m.Serves() && !getsFirstReplica:
 		m.keepServing(before)
 	case neverReplicated:
 		m.leadFirstEpoch(before)
 	default:
 		m.inheritLog(before)
 	}
+	m.serveIfReady()
 	m.updateFollowers()
 	m.commit()
 	m.limitUncommitted()
@@ -123,7 +122,7 @@ func (m *Machine) keepServing(before *topology.Shard) {
 	p := m.resetPrimary()
 	p.from = longAgo
 	p.tail = m.committed
-	if p.owned && !m.continuesHistory(before) {
+	if m.ownsEpoch() && !m.continuesHistory(before) {
 		m.beginHistory()
 	}
 }
@@ -137,7 +136,7 @@ func (m *Machine) leadFirstEpoch(before *topology.Shard) {
 	}
 	p := m.resetPrimary()
 	p.tail = m.committed
-	if p.owned {
+	if m.ownsEpoch() {
 		m.appendFirstEntry(before)
 		m.Marks.HitIf(wasPrimary, marks.EpochRenewed)
 	}
@@ -150,7 +149,7 @@ func (m *Machine) inheritLog(before *topology.Shard) {
 	wasPrimary := m.primary != nil
 	m.term++
 	p := m.resetPrimary()
-	if p.owned {
+	if m.ownsEpoch() {
 		m.appendFirstEntry(before)
 		m.Marks.HitIf(!wasPrimary, marks.Promoted)
 		m.Marks.HitIf(wasPrimary, marks.EpochRenewed)
@@ -162,10 +161,9 @@ func (m *Machine) inheritLog(before *topology.Shard) {
 // followers, and waits for the grace period that this node has last promised. (R6)
 func (m *Machine) resetPrimary() *primaryState {
 	m.stepDown()
-	own, _ := m.shard.InSyncReplica(m.start.Self)
 	m.primary = &primaryState{
-		owned:  m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.incomplete,
-		origin: m.log.last(), from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: noAnswer,
+		phase: m.firstPhase(), origin: m.log.last(), from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: noAnswer,
+		tail: math.MaxUint64, // so that it cannot serve before the caller has set the tail
 	}
 	return m.primary
 }
@@ -190,7 +188,7 @@ func (m *Machine) appendFirstEntry(before *topology.Shard) {
 // truncated the entries that this node lacks. Otherwise a later primary could revive them after
 // this one had answered reads without them. (R6)
 func (m *Machine) beginEpoch() {
-	if !m.primary.owned {
+	if !m.ownsEpoch() {
 		m.panicf("an entry begins the epoch of another boot")
 	}
 	e := Entry{Position: Position{Epoch: m.shard.Epoch, Number: m.log.last().Number + 1}}
@@ -282,11 +280,6 @@ func (m *Machine) NeedsAcks() bool {
 // acknowledgements are needed.
 func (m *Machine) alone() bool { return len(m.shard.InSync) == 1 && len(m.primary.adding) == 0 }
 
-// entitled reports whether this boot may act as the primary. In an earlier boot's epoch it may not,
-// even if it seems to be alone, because that boot's proposal to add a member may still commit. A
-// shard that was never replicated has no such proposals.
-func (m *Machine) entitled() bool { return m.primary.owned || m.shard.Revision == 0 }
-
 // Append adds an entry with the mutations of one step, which the primary has already applied. It
 // copies data and returns the position after the entry. Replies that show these mutations must wait
 // until that position is committed.
@@ -294,9 +287,9 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 	if m.primary == nil || m.applied.Number != m.log.last().Number {
 		m.panicf("only a primary that has applied its whole log can append")
 	}
-	m.now = now
+	m.setNow(now)
 	p := Position{Number: m.log.last().Number + mutations}
-	if m.primary.owned {
+	if m.ownsEpoch() {
 		p.Epoch = m.shard.Epoch
 		before := m.log.end()
 		m.log.append(Entry{p, data})
@@ -320,7 +313,7 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 // tail, so that the primary can serve reads while the writes wait for another member.
 func (m *Machine) commit() {
 	p := m.primary
-	if m.now < p.from || !m.entitled() || (m.acksSuspended && m.NeedsAcks()) {
+	if m.now < p.from || !p.entitled() || (m.acksSuspended && m.NeedsAcks()) {
 		return
 	}
 	to := m.stored(m.log.last().Number)
@@ -352,6 +345,7 @@ func (m *Machine) commit() {
 		}
 		m.committed = to
 		p.committedAt = m.now
+		m.serveIfReady()
 		m.limitUncommitted()
 		m.trim()
 	}
@@ -369,16 +363,10 @@ func (m *Machine) commitNotice() uint64 {
 	return min(m.committed, m.written)
 }
 
-// Serves reports whether the node may execute commands. Reads also need the lease: see Leased.
-func (m *Machine) Serves() bool {
-	p := m.primary
-	return p != nil && m.now >= p.from && m.committed >= p.tail && m.entitled()
-}
-
 // Leased reports whether the primary holds its lease, so that no other member can have served until
 // now. A read may be answered if this is true after it executed, or in the same step.
 func (m *Machine) Leased(now time.Duration) bool {
-	m.now = now
+	m.setNow(now)
 	return m.Serves() && (m.alone() || now < m.Confirmed()+m.options.Lease)
 }
 
@@ -490,7 +478,7 @@ func (m *Machine) advancePrimary() {
 	}
 	p.reviewDue = false
 	p.longStep = false
-	if p.owned && !p.aside.active() {
+	if m.ownsEpoch() && !p.aside.active() {
 		for _, f := range p.others {
 			m.replicateTo(f)
 		}
@@ -537,7 +525,7 @@ func (m *Machine) beat() {
 // allSilent reports whether the primary would remove replicas although it hears none that is or would
 // be in sync.
 func (m *Machine) allSilent() bool {
-	if m.alone() || !m.primary.owned {
+	if m.alone() || !m.ownsEpoch() {
 		return false
 	}
 	for _, f := range m.primary.others {
@@ -560,7 +548,7 @@ func (m *Machine) sendBeacons() {
 	for _, f := range p.others {
 		switch {
 		case p.yielded, p.aside.active():
-		case p.owned:
+		case m.ownsEpoch():
 			f.announced = m.commitNotice()
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})
 			m.askForSync(f)
@@ -572,7 +560,7 @@ func (m *Machine) sendBeacons() {
 
 func (p *primaryState) deadline(m *Machine) time.Duration {
 	deadline := p.beatAt
-	if len(p.others) == 0 && m.entitled() {
+	if len(p.others) == 0 && p.entitled() {
 		deadline = Never
 	}
 	for _, f := range p.others {

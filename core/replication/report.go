@@ -80,7 +80,7 @@ func (m *Machine) whyTakeOver() string {
 
 func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 	switch {
-	case !m.primary.owned:
+	case !m.ownsEpoch():
 		return "the primary restarted, and no in-sync member is known to have all writes"
 	case f.boot > 0 && listed.Boot < f.since:
 		return "it restarted and may have lost writes"
@@ -137,7 +137,7 @@ func (m *Machine) reportChanges(before *topology.Shard) {
 		}
 		m.report(step.Promoted, before.Primary, epoch, reasonField(why))
 	case before.Primary == self:
-		m.report(step.Demoted, now.Primary, epoch, reasonField(m.whyDemoted()))
+		m.report(step.Demoted, now.Primary, epoch, reasonField(m.whyDemoted(before)))
 	default:
 		m.report(step.Following, now.Primary, epoch)
 	}
@@ -146,7 +146,7 @@ func (m *Machine) reportChanges(before *topology.Shard) {
 	}
 }
 
-func (m *Machine) whyDemoted() string {
+func (m *Machine) whyDemoted(before *topology.Shard) string {
 	switch p := m.primary; {
 	case p != nil && (p.yielded || p.offers()):
 		return "this node handed over"
@@ -154,7 +154,7 @@ func (m *Machine) whyDemoted() string {
 		return "this node's disk hangs"
 	case p != nil && p.aside.reason == uncommittedChange:
 		return "this node could not commit a change of the in-sync set"
-	case p != nil && !p.owned:
+	case p != nil && !m.ownsEpochOf(before):
 		return "this node restarted, and a replica took over"
 	}
 	return "a replica took over, because it did not hear this node or an operator told it to"

@@ -126,7 +126,7 @@ func (m *Machine) awaitsBootRecord() bool {
 // before the shard can serve.
 func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	p := m.primary
-	if p == nil || m.entitled() || p.forced {
+	if p == nil || p.phase != primaryComparing {
 		return id, false
 	}
 	// A dump may be of any age, so only a log shows that a failed member cannot have much more.
@@ -217,10 +217,10 @@ func (m *Machine) ownEnd() Position {
 
 // stopWaiting makes a restarted primary proceed without the members that it has not heard.
 func (m *Machine) stopWaiting() error {
-	if m.entitled() {
+	if m.primary.entitled() {
 		return ErrIsPrimary
 	}
-	m.primary.forced = true
+	m.primary.phase = primaryChoosing
 	m.primary.beatAt = m.now
 	m.estimateLoss()
 	if m.incomplete { // the operator accepts an incomplete dataset, which has no position

@@ -148,7 +148,7 @@ func TestInheritedEntriesCommitOnlyWithTheFirstOfTheEpoch(t *testing.T) {
 		m := &Machine{
 			start: Start{Self: self, Boot: 1, Since: 1}, options: DefaultOptions(), committed: 7, durable: stored,
 			shard:   topology.Shard{Epoch: 3, Revision: 1, Primary: self, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
-			primary: &primaryState{owned: true, tail: 9},
+			primary: &primaryState{phase: primaryWaiting, tail: 9},
 		}
 		m.log.reset(Position{Epoch: 2, Number: 7})
 		m.options.Always = true
@@ -191,7 +191,7 @@ func TestOnlyAWitnessOfAnEpochsEndVouchesForAllOfIt(t *testing.T) {
 		m := &Machine{options: DefaultOptions(), now: test.silence, shard: topology.Shard{Epoch: 4}, coverage: coverage{sinceEpoch: 3}}
 		m.announcements = test.beacons
 		m.log.reset(end)
-		if m.limitCoverage(); !m.coverage.covers(end) || m.coverage.covers(beyond) != test.vouches {
+		if m.limitCoverage(&m.shard); !m.coverage.covers(end) || m.coverage.covers(beyond) != test.vouches {
 			t.Errorf("%s: %+v", name, m.coverage)
 		}
 	}

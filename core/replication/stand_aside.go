@@ -96,7 +96,7 @@ func (m *Machine) wouldNotWait(f *follower) bool {
 func (m *Machine) changeHoldsUpSuccessor() bool {
 	p := m.primary
 	isSuccessor := func(f *follower) bool { return m.canSucceed(f) && !f.stalled() }
-	if !p.owned || !slices.ContainsFunc(p.others, m.blocksCommits) || !slices.ContainsFunc(p.others, isSuccessor) {
+	if !m.ownsEpoch() || !slices.ContainsFunc(p.others, m.blocksCommits) || !slices.ContainsFunc(p.others, isSuccessor) {
 		return false
 	}
 	next, _ := m.wanted()
