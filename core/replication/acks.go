@@ -110,7 +110,7 @@ func (m *Machine) announceCommit() {
 	p := m.primary
 	for _, f := range p.others {
 		applicable := min(m.commitNotice(), f.match)
-		needsAnswer := p.applyWanted && !f.silent() && !p.yielded
+		needsAnswer := p.applyWanted && !f.silent() && !p.hasYielded()
 		switch {
 		case !f.hasSameHistory() || applicable <= f.applied:
 		case needsAnswer && f.prompted < applicable:

@@ -10,7 +10,7 @@ func TestCommitNoticeWaitsOnlyBriefly(t *testing.T) {
 		"the replica counts as silent": func(_ *primaryState, f *follower) { f.missed = beats + 1 },
 		"the replica refuses an entry": func(_ *primaryState, f *follower) { f.sent++ },
 		"the primary stands aside":     func(p *primaryState, _ *follower) { p.aside.reason = hungDisk },
-		"the primary has just yielded": func(p *primaryState, _ *follower) { p.yielded = true },
+		"the primary has just yielded": func(p *primaryState, _ *follower) { p.handover.phase = handoverYielded },
 	} {
 		m, f, _ := primaryWithLink(t)
 		m.written = NoDisk

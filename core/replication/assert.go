@@ -47,7 +47,7 @@ func (m *Machine) assertSend(to wire.NodeID, sent *message) {
 			sent.syncID)
 		m.assert(f.sent <= m.logFor(f).last().Number, "entry %d, which was sent, is in the log", f.sent)
 	case messageYield:
-		m.assert(to == p.successor && p.yielded && m.now >= p.from, "the primary yields only to its successor, after its own grace (R6)")
+		m.assert(to == p.handover.successor && p.hasYielded() && m.now >= p.from, "the primary yields only to its successor, after its own grace (R6)")
 		m.assert(m.Confirmed() == longAgo, "a primary that yields has given up its lease")
 		m.assert(f.match == m.log.last().Number && !m.withholds, "the successor has every write of the primary")
 		m.assert(m.committed == f.match || m.fitness == Stalled, "a primary that can write commits its log before it yields")
@@ -127,7 +127,7 @@ func (m *Machine) assertProposal(change *topology.Reconfigure) {
 	case change.Unclean:
 		m.assertLongestLog(change.InSync[0])
 	default:
-		m.assert(m.complete() && !m.primary.yielded, "only a primary that has lost nothing, and has not yielded, changes the set")
+		m.assert(m.complete() && !m.primary.hasYielded(), "only a primary that has lost nothing, and has not yielded, changes the set")
 		for _, f := range m.primary.others {
 			m.assertMembership(f, change.InSync)
 		}

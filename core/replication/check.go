@@ -98,8 +98,8 @@ func (m *Machine) String() string {
 			r.syncID, r.pages, r.quiet, r.yield != notYielded, r.proposes())
 		return b.String()
 	}
-	fmt.Fprintf(&b, "  primary: %v, in sync %s, joining %s, proposing %t, writes paused %t\n",
-		p.phase, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
+	fmt.Fprintf(&b, "  primary: %v, handover %v, in sync %s, joining %s, proposing %t, writes paused %t\n",
+		p.phase, p.handover.phase, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
 		p.proposing, m.WritesPaused())
 	for _, f := range p.others {
 		fmt.Fprintf(&b, "  member %s boot %d: %v, matched %t, match %d, durable %d, sent %d, missed %d\n",

@@ -139,4 +139,4 @@ func (m *Machine) IgnoresCalls(from wire.NodeID) bool {
 	return p != nil && p.follower(from) != nil && p.givesWay()
 }
 
-func (p *primaryState) givesWay() bool { return p.yielded || p.aside.admitsFault() }
+func (p *primaryState) givesWay() bool { return p.hasYielded() || p.aside.admitsFault() }

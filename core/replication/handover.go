@@ -26,6 +26,32 @@ var (
 	ErrPriority     = errors.New("replication: that replica never takes over, or has a worse priority than this node")
 )
 
+// handover is a primary's attempt to pass its role to a replica. doc.go draws the phases.
+type handover struct {
+	phase handoverPhase
+	// successor is that replica, and giveUpAt the deadline. Neither means anything in noHandover.
+	successor wire.NodeID
+	giveUpAt  time.Duration
+	// notBefore is the earliest time at which Resign or Cede begins a handover.
+	notBefore time.Duration
+}
+
+type handoverPhase uint8
+
+const (
+	noHandover       handoverPhase = iota
+	handoverDraining               // writes are paused until the log is committed and the successor has it
+	handoverYielded                // the primary has given up its lease, and told the successor to take over
+)
+
+var handoverPhaseNames = [...]string{noHandover: "none", handoverDraining: "draining", handoverYielded: "yielded"}
+
+func (p handoverPhase) String() string { return handoverPhaseNames[p] }
+
+func (p *primaryState) handsOver() bool { return p.handover.phase != noHandover }
+
+func (p *primaryState) hasYielded() bool { return p.handover.phase == handoverYielded }
+
 // HandOver begins a coordinated failover (CLUSTER FAILOVER). The primary pauses writes until the
 // successor has every entry, then tells it to take over without waiting for the grace period. After
 // a timeout the primary resumes.
@@ -35,7 +61,7 @@ func (m *Machine) HandOver(successor wire.NodeID) error {
 	}
 	f := m.primary.follower(successor)
 	switch {
-	case !m.primary.successor.IsZero():
+	case m.primary.handsOver():
 		return ErrBusy
 	case f == nil || !m.isIntact(f) || f.heard.leaves():
 		return ErrNotInSync
@@ -45,14 +71,16 @@ func (m *Machine) HandOver(successor wire.NodeID) error {
 }
 
 func (m *Machine) beginHandOver(successor wire.NodeID, why string) {
-	if !m.primary.successor.IsZero() || m.now < m.primary.from {
+	if m.primary.handsOver() || m.now < m.primary.from {
 		m.panicf("a handover begins during another, or while an earlier primary may hold its lease")
 	}
 	m.assert(m.ownsEpoch() && m.isIntact(m.primary.follower(successor)), "the successor is in sync, and has lost nothing (R8)")
 	m.Marks.Hit(marks.HandoverBegun)
 	m.report(step.HandingOver, successor, reasonField(why))
-	m.primary.giveUpAt = m.now + handoverBeats*m.options.beat()
-	m.primary.successor = successor
+	h := &m.primary.handover
+	h.phase = handoverDraining
+	h.successor = successor
+	h.giveUpAt = m.now + handoverBeats*m.options.beat()
 }
 
 // Resign hands over to the best replica, as HandOver does, and logs why. It returns nil if a
@@ -64,9 +92,9 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 	switch {
 	case !m.ownsEpoch():
 		return ErrNotPrimary
-	case !p.successor.IsZero():
+	case p.handsOver():
 		return nil
-	case !m.labeled || now < p.resignAt:
+	case !m.labeled || now < p.handover.notBefore:
 		return ErrNoSuccessor
 	case m.fitness == Stalled && len(m.shard.InSync) <= m.options.Minimum && m.options.Minimum > 1:
 		// This node would have to stay in the set, so its successor could not even serve reads.
@@ -106,7 +134,7 @@ func (m *Machine) Cede(now time.Duration, successor wire.NodeID, why string) err
 	}
 	f := m.primary.follower(successor)
 	switch {
-	case !m.primary.successor.IsZero(), now < m.primary.resignAt:
+	case m.primary.handsOver(), now < m.primary.handover.notBefore:
 		return ErrBusy
 	case f == nil || !m.isIntact(f):
 		return ErrNotInSync
@@ -160,26 +188,25 @@ func (m *Machine) hasQuorum() bool {
 
 // advanceHandOver drives a coordinated failover.
 func (m *Machine) advanceHandOver() {
-	p := m.primary
-	if p.successor.IsZero() {
+	p, h := m.primary, &m.primary.handover
+	if h.phase == noHandover {
 		return
 	}
-	if _, inSync := m.shard.InSyncReplica(p.successor); m.now >= p.giveUpAt || !inSync {
+	if _, inSync := m.shard.InSyncReplica(h.successor); m.now >= h.giveUpAt || !inSync {
 		why := "it timed out"
 		if !inSync {
 			why = "the replica has left the in-sync set"
 		}
-		m.report(step.HandoverFailed, p.successor, reasonField(why))
+		m.report(step.HandoverFailed, h.successor, reasonField(why))
 		// Answers to new beacons renew the lease.
-		p.successor = wire.NodeID{}
-		p.yielded = false
-		p.resignAt = m.now + handoverBeats*m.options.beat()
+		h.phase = noHandover
+		h.notBefore = m.now + handoverBeats*m.options.beat()
 		return
 	}
-	f := p.follower(p.successor)
-	if !p.yielded && (f == nil || f.silent() || f.heard.leaves()) {
-		m.report(step.HandoverFailed, p.successor, reasonField("the replica is silent or leaving"))
-		p.successor = wire.NodeID{}
+	f := p.follower(h.successor)
+	if h.phase == handoverDraining && (f == nil || f.silent() || f.heard.leaves()) {
+		m.report(step.HandoverFailed, h.successor, reasonField("the replica is silent or leaving"))
+		h.phase = noHandover
 		return
 	}
 	// The primary first commits its log, so that every client gets its reply. A stalled one cannot.
@@ -188,10 +215,10 @@ func (m *Machine) advanceHandOver() {
 	if f == nil || f.match < m.log.last().Number || uncommitted {
 		return
 	}
-	m.Marks.HitIf(!p.yielded, marks.HandoverYielded)
+	m.Marks.HitIf(h.phase == handoverDraining, marks.HandoverYielded)
 	// Each yield gives up the lease again, because the answers to an entry that the node itself has
 	// made since the last one, such as a purge, may have renewed it.
-	p.yielded = true
+	h.phase = handoverYielded
 	p.leaseFloor = p.stamp
 	m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
 }

@@ -16,8 +16,7 @@ func (droppingNode) Send(wire.NodeID, []byte) {}
 func TestEachYieldGivesUpTheLease(t *testing.T) {
 	m, successor := primaryWithOneReplica(true)
 	m.node = droppingNode{}
-	m.primary.successor = successor.id
-	m.primary.giveUpAt = time.Second
+	m.primary.handover = handover{phase: handoverDraining, successor: successor.id, giveUpAt: time.Second}
 	for stamp := time.Duration(1); stamp <= 2; stamp++ {
 		m.primary.stamp = stamp
 		successor.confirmed = stamp

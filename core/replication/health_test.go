@@ -99,7 +99,7 @@ func TestWhatAPrimaryDoesAboutSlowReplicas(t *testing.T) {
 		beatWithReport(m, test.delays...)
 		m.resignIfSlow()
 		next, _ := m.wanted()
-		removed, handsOver := len(m.shard.InSync)-len(next), !m.primary.successor.IsZero()
+		removed, handsOver := len(m.shard.InSync)-len(next), m.primary.handsOver()
 		if removed != test.removed || handsOver != test.handsOver {
 			t.Errorf("%s: it removes %d, and hands over: %t", name, removed, handsOver)
 		}

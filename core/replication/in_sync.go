@@ -10,8 +10,8 @@ import (
 // reviewInSync proposes a new in-sync set if one is needed. It runs at each beat.
 func (m *Machine) reviewInSync() {
 	p := m.primary
-	handsOver := p.yielded || p.offers()
-	if p.proposing || handsOver || (len(p.others) == 0 && p.entitled()) {
+	givesUpRole := p.hasYielded() || p.offers()
+	if p.proposing || givesUpRole || (len(p.others) == 0 && p.entitled()) {
 		return
 	}
 	if !m.ownsEpoch() {

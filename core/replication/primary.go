@@ -58,15 +58,8 @@ type primaryState struct {
 	// fullSyncs counts the full syncs begun.
 	fullSyncs uint64
 	// paused is set while writes wait because too many bytes are uncommitted.
-	paused bool
-	// successor is the target of a handover, or zero.
-	successor wire.NodeID
-	// giveUpAt is the deadline of that handover.
-	giveUpAt time.Duration
-	// resignAt is the earliest time at which Resign begins a handover.
-	resignAt time.Duration
-	// yielded is set once the successor has been told to take over.
-	yielded bool
+	paused   bool
+	handover handover
 	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it. It begins at
 	// noAnswer, the stamp with which a replica answers before it has had a beacon.
 	leaseFloor time.Duration
@@ -429,7 +422,7 @@ func (m *Machine) WritesPaused() bool {
 		return false
 	}
 	isThrottled := slices.ContainsFunc(p.others, func(f *follower) bool { return f.throttle.debt > 0 })
-	return p.paused || isThrottled || !p.successor.IsZero() || p.aside.active()
+	return p.paused || isThrottled || p.handsOver() || p.aside.active()
 }
 
 // limitUncommitted is called when the log or the commit point has advanced. It pauses writes from twice
@@ -547,7 +540,7 @@ func (m *Machine) sendBeacons() {
 	p.beaconWanted = false
 	for _, f := range p.others {
 		switch {
-		case p.yielded, p.aside.active():
+		case p.hasYielded(), p.aside.active():
 		case m.ownsEpoch():
 			f.announced = m.commitNotice()
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})

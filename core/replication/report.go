@@ -148,7 +148,7 @@ func (m *Machine) reportChanges(before *topology.Shard) {
 
 func (m *Machine) whyDemoted(before *topology.Shard) string {
 	switch p := m.primary; {
-	case p != nil && (p.yielded || p.offers()):
+	case p != nil && (p.hasYielded() || p.offers()):
 		return "this node handed over"
 	case p != nil && p.aside.reason == hungDisk:
 		return "this node's disk hangs"
