@@ -157,7 +157,7 @@ func (m *Machine) handleSynced(from wire.NodeID, boot uint64, answer *message) {
 // matchesUpTo reports whether the node is a replica with complete data, whose log is known to match
 // the primary's up to a number.
 func (m *Machine) matchesUpTo(number uint64) bool {
-	return m.primary == nil && !m.incomplete && m.replica.matched && m.replica.match >= number
+	return m.primary == nil && !m.Incomplete() && m.replica.matched && m.replica.match >= number
 }
 
 // SyncWanted returns the end of a replica's matching log, if the primary has asked it to sync.

@@ -22,7 +22,7 @@ func (m *Machine) assert(holds bool, invariant string, values ...uint64) {
 
 // assertSend asserts what a message tells its receiver.
 func (m *Machine) assertSend(to wire.NodeID, sent *message) {
-	m.assert(m.revertReason == "" || !m.incomplete, "a machine that waits for its old copy sends nothing")
+	m.assert(m.data != dataReverting, "a machine that waits for its old copy sends nothing")
 	m.assert(sent.kind != messageStanding || m.labeled, "a standing is sent only once all members can decode it")
 	m.assert(!sent.urgent || m.urgentSyncs, "an urgent sync is requested only once all members can decode it")
 	if m.primary == nil {
@@ -61,16 +61,16 @@ func (m *Machine) assertReplicaSends(sent *message) {
 	r := &m.replica
 	switch sent.kind {
 	case messageSynced:
-		m.assert(r.matched && !m.incomplete && sent.synced <= r.match, "entry %d is reported as synced only in a matching log", sent.synced)
+		m.assert(r.matched && !m.Incomplete() && sent.synced <= r.match, "entry %d is reported as synced only in a matching log", sent.synced)
 	case messageState:
 		m.assert(sent.durable <= sent.match, "a replica has stored (%d) no more than it has (%d)", sent.durable, sent.match)
-		m.assert(!m.incomplete || (sent.applied == Position{} && sent.end == Position{}), "incomplete data have no position")
+		m.assert(!m.Incomplete() || (sent.applied == Position{} && sent.end == Position{}), "incomplete data have no position")
 		m.assert(r.primaryBoot > 0 || m.complete(), "a replica that may have lost entries does not speak first")
 		if serving, _ := m.shard.InSyncReplica(m.shard.Primary); r.primaryBoot <= serving.Boot {
 			m.assert(!m.acksSuspended, "nothing is acknowledged while a restart could lose it unnoticed (R8)")
 			m.assert(sent.durable <= min(m.written, m.stored(r.match)),
 				"entry %d is acknowledged only once it is stored (R2)", sent.durable)
-			m.assert(m.incomplete || sent.end == m.log.last(), "a serving primary learns where the log ends, not %d", sent.end.Number)
+			m.assert(m.Incomplete() || sent.end == m.log.last(), "a serving primary learns where the log ends, not %d", sent.end.Number)
 		}
 	}
 }
@@ -102,7 +102,7 @@ func (m *Machine) assertCommit(to uint64) {
 // assertApply asserts that the data may advance to an entry. (R4)
 func (m *Machine) assertApply(number uint64) {
 	if m.shard.Primary != m.start.Self {
-		m.assert(number <= m.committed || m.incomplete, "a replica applies entry %d only once it is committed", number)
+		m.assert(number <= m.committed || m.Incomplete(), "a replica applies entry %d only once it is committed", number)
 		m.assert(!m.deferring, "a replica applies nothing while a script reads its data")
 	}
 }
@@ -138,7 +138,7 @@ func (m *Machine) assertTakeover(change *topology.Reconfigure) {
 	r := &m.replica
 	m.assert(r.proposes() && change.Primary == m.start.Self, "a replica proposes only itself, and then ignores the old primary (R6)")
 	if change.Unclean {
-		m.assert(!m.incomplete, "incomplete data never replace a shard's")
+		m.assert(!m.Incomplete(), "incomplete data never replace a shard's")
 		return
 	}
 	graceIsOver := !m.passive && m.now >= m.promised+m.options.Grace
@@ -212,7 +212,7 @@ func (m *Machine) assertFollowed(before beforeFollow) {
 	m.assert(!sameShard || m.committed >= before.committed, "the commit point does not fall from %d", before.committed)
 	m.assert(m.complete() || m.coverage == coverage{}, "a member that may lack committed entries covers none")
 	if !sameShard && !before.shard.ID.IsZero() {
-		m.assert(m.moves > before.moves && (p != nil || m.incomplete), "a replica of another shard has no data of it, and says so")
+		m.assert(m.moves > before.moves && (p != nil || m.Incomplete()), "a replica of another shard has no data of it, and says so")
 	}
 	if p == nil {
 		r := &m.replica

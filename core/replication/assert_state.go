@@ -15,9 +15,9 @@ func (m *Machine) assertAdvanced() {
 		m.assert(h.large[0].number > h.base.Number && h.large[last].number <= h.last().Number,
 			"the large entries, %d to %d, are in the log", h.large[0].number, h.large[last].number)
 	}
-	m.assert(!m.incomplete || m.committed == 0, "incomplete data have no commit point")
+	m.assert(!m.Incomplete() || m.committed == 0, "incomplete data have no commit point")
 	switch {
-	case m.shard.ID.IsZero(), m.revertReason != "":
+	case m.shard.ID.IsZero(), m.data == dataReverting:
 	case m.primary != nil:
 		m.assertPrimary()
 	default:
@@ -31,6 +31,7 @@ func (m *Machine) assertReplica() {
 	m.assert(r.match <= last && (r.matched || r.match == 0), "the matching entries are in the log")
 	m.assert(m.overdue.after <= last, "an overdue sync covers only entries of the log, not %d", m.overdue.after)
 	m.assert(r.ackedPages <= r.pages && (r.syncID > 0) == (r.pages > 0), "the %d acknowledged pages belong to a full sync", r.ackedPages)
+	m.assert((m.data == dataLoading) == (m.Incomplete() && r.syncID > 0), "data are loading from the first page of a full sync to the last")
 	m.assert(r.syncID == 0 || r.matched, "a full sync makes the log match")
 	m.assert(r.stamp == 0 || r.yield != notYielded || m.promised >= m.announcedAt,
 		"each beacon begins a grace period, which only a yield ends (R6)")
@@ -42,7 +43,7 @@ func (m *Machine) assertReplica() {
 		return
 	}
 	due := m.committed
-	if m.incomplete {
+	if m.Incomplete() {
 		due = r.match
 	}
 	next := m.log.entries[m.log.indexAfter(m.applied.Number)].Number

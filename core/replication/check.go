@@ -33,8 +33,8 @@ func (m *Machine) CheckStep() error {
 	switch {
 	case m.shard.Primary != m.start.Self:
 		return fmt.Errorf("replication: %v serves, the primary is %v", m.start.Self, m.shard.Primary)
-	case m.applied != last || (m.incomplete && p.entitled()):
-		return fmt.Errorf("replication: the primary has applied %v of %v, incomplete %t", m.applied, last, m.incomplete)
+	case m.applied != last || (m.Incomplete() && p.entitled()):
+		return fmt.Errorf("replication: the primary has applied %v of %v, its data are %v", m.applied, last, m.data)
 	}
 	if len(p.others) != len(m.shard.Members)-1 {
 		return fmt.Errorf("replication: the primary follows %d of %d other members",
@@ -73,7 +73,7 @@ func (m *Machine) CommittedAt() Position {
 func (m *Machine) Passed(p Position) bool {
 	base := m.log.base
 	beforeLog := p.Number < base.Number || (p.Number == base.Number && base.Epoch == 0)
-	return !m.incomplete && (beforeLog || m.log.has(p))
+	return !m.Incomplete() && (beforeLog || m.log.has(p))
 }
 
 // IntactSince reports whether this boot still has everything that the node acknowledged in the boot
@@ -87,9 +87,9 @@ func (m *Machine) String() string {
 	var b strings.Builder
 	last := m.log.last()
 	fmt.Fprintf(&b, "member %s boot %d, intact since %d: epoch %d revision %d, log %v to %v, applied %v, "+
-		"committed %d, durable %d, incomplete %t\n", short(m.start.Self), m.start.Boot,
+		"committed %d, durable %d, data %v\n", short(m.start.Self), m.start.Boot,
 		m.start.Since, m.shard.Epoch, m.shard.Revision, m.log.base, last, m.applied, m.committed, m.stored(last.Number),
-		m.incomplete)
+		m.data)
 	p := m.primary
 	if p == nil {
 		r := &m.replica

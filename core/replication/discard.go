@@ -91,7 +91,7 @@ func (m *Machine) mayDiscard(first *message) bool {
 	primaryHasData := m.applied.Epoch == m.shard.Epoch || m.replica.covered == first.syncID || m.replica.asksForFullSync
 	distrusts := m.unshared > 0 && m.unshared == m.committed
 	isAhead := first.after.before(m.applied) || first.after.Number < m.committed
-	if m.incomplete || (primaryHasData && !distrusts && !isAhead) {
+	if m.Incomplete() || (primaryHasData && !distrusts && !isAhead) {
 		return true
 	}
 	return m.start.MayDiscard == nil || m.start.MayDiscard()
@@ -131,7 +131,7 @@ func (m *Machine) AskForFullSync(wanted time.Duration) bool {
 // mayAskForFullSync reports whether the node follows its primary, and the shard can spare it. It
 // cannot while it needs the node to accept writes, or while another live replica is out of sync.
 func (m *Machine) mayAskForFullSync() bool {
-	follows := m.Hears() && m.replica.matched && !m.incomplete
+	follows := m.Hears() && m.replica.matched && !m.Incomplete()
 	if !follows || m.replica.asksForFullSync {
 		return false
 	}

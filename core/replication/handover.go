@@ -247,7 +247,7 @@ func (m *Machine) TakeOver() error {
 		return ErrIncomplete
 	case m.primary != nil:
 		return m.stopWaiting()
-	case m.incomplete:
+	case m.Incomplete():
 		return ErrIncomplete
 	}
 	m.estimateLoss()

@@ -47,9 +47,8 @@ type Machine struct {
 	// promised is when the node last answered a beacon. It must not serve until a grace period
 	// after that. (R6)
 	promised time.Duration
-	// incomplete is set while the data are unusable, until a full sync finishes.
-	incomplete bool
-	// revertReason is not empty once the node needs its old copy. See NeedsOldCopy.
+	data     dataPhase
+	// revertReason tells the operator why the data are in dataReverting.
 	revertReason string
 	// written is the last entry written to the data log, synced or not, or NoDisk.
 	written uint64
@@ -59,9 +58,6 @@ type Machine struct {
 	acksSuspended bool
 	// congested is set while much of a full sync waits for the node's disk.
 	congested bool
-	// lastPageHeld is set from the last page of a full sync until the node may acknowledge it.
-	// Unlike the replica's state, it outlasts the epoch.
-	lastPageHeld bool
 	// withholds is set while the data have mutations that are in no entry yet.
 	withholds bool
 	// deferring is set while a replica must leave its data unchanged. See DeferApply.
@@ -126,8 +122,9 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 	if err := options.Check(); err != nil {
 		return nil, err
 	}
-	m := &Machine{
-		node: node, options: options, now: start.Now, start: start, applied: start.Applied, incomplete: start.Void,
+	m := &Machine{node: node, options: options, now: start.Now, start: start, applied: start.Applied}
+	if start.Void {
+		m.data = dataVoid
 	}
 	m.log.scale = options.Scale
 	m.promised = start.Now // it may have answered a beacon just before the restart (R8)
@@ -183,6 +180,9 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.hearing.Close()
 	m.recordLoss()
 	m.limitCoverage(&before)
+	if m.data == dataLoading { // the primary of the new epoch knows nothing of that full sync
+		m.data = dataVoid
+	}
 	if shard.ID == before.ID {
 		m.revert("the shard has a new primary, or its primary has restarted")
 	}
@@ -211,7 +211,9 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 func (m *Machine) onShardChanged() {
 	m.stepDown()
 	m.moves++
-	m.revertReason = ""
+	if m.data == dataReverting {
+		m.data = dataVoid
+	}
 	m.coverage = coverage{}
 	m.start.Dumped = Position{}
 	if m.shard.Primary != m.start.Self {
@@ -219,9 +221,9 @@ func (m *Machine) onShardChanged() {
 	}
 }
 
-// forget drops the log and marks the data as incomplete.
+// forget drops the log and makes the data void.
 func (m *Machine) forget() {
-	m.incomplete = true
+	m.data = dataVoid
 	m.applied = Position{}
 	m.committed = 0
 	m.unshared = 0
@@ -429,14 +431,11 @@ func (m *Machine) SetCanAck(canAck bool) { m.acksSuspended = !canAck }
 
 // Readable reports whether the data are a committed state of the shard, so that a replica may serve
 // reads. They may be outdated; see Behind.
-func (m *Machine) Readable() bool { return !m.incomplete && m.applied.Number <= m.committed }
+func (m *Machine) Readable() bool { return !m.Incomplete() && m.applied.Number <= m.committed }
 
 // Behind reports whether a replica lacks entries that its primary has announced as committed, as it
 // does while it catches up. An in-sync replica never does.
 func (m *Machine) Behind() bool { return m.primary == nil && m.announced > m.log.last().Number }
-
-// Incomplete reports whether the data are unusable, because a full sync is running or needed.
-func (m *Machine) Incomplete() bool { return m.incomplete }
 
 // Hears reports whether the node is a replica that has recently heard from its primary.
 func (m *Machine) Hears() bool {
@@ -459,7 +458,7 @@ func (m *Machine) Resumes() bool { return m.announcedAt < m.replica.resumedUntil
 // Redundant reports whether the node is a replica whose data are incomplete, or whose primary has
 // them all and was alive a moment ago.
 func (m *Machine) Redundant() bool {
-	return m.primary == nil && (m.incomplete || (m.replica.matched && m.now < m.announcedAt+redundantFor))
+	return m.primary == nil && (m.Incomplete() || (m.replica.matched && m.now < m.announcedAt+redundantFor))
 }
 
 // redundantFor is long enough for a replica to learn that it was forgotten, after which its primary
@@ -573,5 +572,5 @@ func (m *Machine) complete() bool {
 	neverReplicated := len(m.shard.InSync) == 1 && m.shard.Revision == 0
 	lostUnsynced := m.shard.Unsynced && own.Boot != m.start.Boot
 	intact := (m.IntactSince(own) && !lostUnsynced) || neverReplicated
-	return inSync && !m.incomplete && intact
+	return inSync && !m.Incomplete() && intact
 }

@@ -295,7 +295,7 @@ func (p *member) Handle(e sim.Event) {
 		p.look()
 	}
 	p.machine.Advance(p.host.Now())
-	if committed := min(p.machine.Committed(), p.machine.Applied().Number); committed > p.marked && !p.machine.incomplete {
+	if committed := min(p.machine.Committed(), p.machine.Applied().Number); committed > p.marked && !p.machine.Incomplete() {
 		p.marked = committed
 		p.write(say(diskApplied, committed))
 	}

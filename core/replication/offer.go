@@ -59,7 +59,7 @@ func (m *Machine) heir() (best *follower) {
 func (m *Machine) handleOffer(offer *message) {
 	r := &m.replica
 	valid := offer.revision == m.shard.Revision && offer.boot == m.start.Boot
-	hasLog := r.matched && !m.incomplete && m.log.last() == offer.after
+	hasLog := r.matched && !m.Incomplete() && m.log.last() == offer.after
 	if !valid || !hasLog || m.fitness != Fit {
 		return
 	}

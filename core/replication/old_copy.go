@@ -13,25 +13,35 @@ const silentGraces = 4
 // revert gives up an unfinished full sync in favour of the old copy, and reports whether there is
 // one. The reason is for the operator.
 func (m *Machine) revert(reason string) bool {
-	if m.revertReason == "" && m.hasOldCopy() {
+	if m.data != dataReverting && m.hasOldCopy() {
+		m.data = dataReverting
 		m.revertReason = reason
 	}
 	return m.reverts()
 }
 
 func (m *Machine) hasOldCopy() bool {
-	return m.incomplete && m.start.HasOldCopy != nil && m.start.HasOldCopy()
+	return m.Incomplete() && m.start.HasOldCopy != nil && m.start.HasOldCopy()
 }
 
 // reverts reports whether the machine has stopped for the old copy. It resumes if the node loses
 // that.
 func (m *Machine) reverts() bool {
-	if m.revertReason != "" && !m.hasOldCopy() {
-		m.revertReason = ""
+	switch {
+	case m.data != dataReverting || m.hasOldCopy():
+	case m.primary == nil && m.replica.syncID > 0:
+		m.data = dataLoading
+	default:
+		m.data = dataVoid
 	}
-	return m.revertReason != ""
+	return m.data == dataReverting
 }
 
 // NeedsOldCopy reports whether, and why, the node must restart to load the data that it had before
 // its unfinished full sync. The machine neither sends nor receives meanwhile.
-func (m *Machine) NeedsOldCopy() (reason string, ok bool) { return m.revertReason, m.reverts() }
+func (m *Machine) NeedsOldCopy() (reason string, ok bool) {
+	if !m.reverts() {
+		return "", false
+	}
+	return m.revertReason, true
+}

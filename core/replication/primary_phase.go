@@ -32,7 +32,7 @@ func (p primaryPhase) String() string { return primaryPhaseNames[p] }
 // never replicated has no logs to compare.
 func (m *Machine) firstPhase() primaryPhase {
 	own, _ := m.shard.InSyncReplica(m.start.Self)
-	if m.shard.Revision == 0 || (own.Boot == m.start.Boot && !m.incomplete) {
+	if m.shard.Revision == 0 || (own.Boot == m.start.Boot && !m.Incomplete()) {
 		return primaryWaiting
 	}
 	return primaryComparing

@@ -58,7 +58,7 @@ func TestReplicaAcceptsOnlyAnOfferThatLosesNothing(t *testing.T) {
 		"another revision": func(_ *Machine, offer *message) { offer.revision-- },
 		"another boot":     func(_ *Machine, offer *message) { offer.boot++ },
 		"a longer log":     func(_ *Machine, offer *message) { offer.after.Number++ },
-		"incomplete data":  func(m *Machine, _ *message) { m.incomplete = true },
+		"incomplete data":  func(m *Machine, _ *message) { m.data = dataVoid },
 		"a failed disk":    func(m *Machine, _ *message) { m.fitness = Stalled },
 		"an unsynced log":  func(m *Machine, _ *message) { m.start.SyncLog = func() bool { return false } },
 	} {
@@ -76,7 +76,7 @@ func TestFailoversThatAreRefused(t *testing.T) {
 	primary, _ := primaryWithOneReplica(true)
 	outsider, _ := replicaOfOnePrimary(false)
 	incomplete, _ := replicaOfOnePrimary(false)
-	incomplete.incomplete = true
+	incomplete.data = dataVoid
 	cutOff, node := replicaOfOnePrimary(false)
 	node.err = errors.New("no voter is known")
 	for name, test := range map[string][2]error{
@@ -182,7 +182,7 @@ func TestPromptReplicaIsTheBetterSuccessor(t *testing.T) {
 func TestFullSyncResumesIfTheOldCopyIsLost(t *testing.T) {
 	m, _ := replicaOfOnePrimary(false)
 	kept := true
-	m.incomplete = true
+	m.data = dataVoid
 	m.start.HasOldCopy = func() bool { return kept }
 	if !m.revert("the primary is silent") {
 		t.Fatal("the replica does not need its old copy")

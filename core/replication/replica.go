@@ -171,7 +171,7 @@ func (m *Machine) appendEntries(message *message) {
 	r.matched = true
 	r.match = max(r.match, at.Number)
 	r.matchStamp = max(r.matchStamp, message.stamp)
-	if m.incomplete && !m.deferring { // a full sync shows no data, so apply at once
+	if m.Incomplete() && !m.deferring { // a full sync shows no data, so apply at once
 		m.apply(at.Number)
 		m.log.trim(min(m.applied.Number, message.committed), m.options.Backlog)
 	}
@@ -214,6 +214,7 @@ func (m *Machine) loadPage(message *message) {
 		}
 		m.Marks.Hit(marks.FullSyncErased)
 		m.forget()
+		m.data = dataLoading
 		m.applied = message.after
 		m.log.reset(message.after)
 		r.syncID = message.syncID
@@ -222,8 +223,8 @@ func (m *Machine) loadPage(message *message) {
 		r.ackedPages = 0
 		r.matched = true
 		r.match = message.after.Number
-	case !m.incomplete:
-		return // no full sync is under way
+	case m.data != dataLoading:
+		return
 	case r.syncID != message.syncID || r.pages != message.pages || m.log.last() != message.after:
 		return
 	}
@@ -231,8 +232,7 @@ func (m *Machine) loadPage(message *message) {
 	r.pages++
 	m.Marks.HitIf(message.last, marks.FullSyncLoaded)
 	if message.last {
-		m.incomplete = false
-		m.lastPageHeld = true
+		m.data = dataAwaitingDisk
 	}
 }
 
@@ -248,7 +248,7 @@ func (m *Machine) commitTo(committed uint64) {
 	if m.primary != nil {
 		m.panicf("a primary takes its commit point from a message")
 	}
-	if committed <= m.committed || m.incomplete {
+	if committed <= m.committed || m.Incomplete() {
 		return
 	}
 	m.committed = committed
@@ -266,7 +266,7 @@ func (m *Machine) DeferApply(deferring bool) {
 	m.deferring = deferring
 	switch {
 	case !ends:
-	case m.incomplete:
+	case m.Incomplete():
 		m.apply(m.replica.match)
 	default:
 		m.apply(m.committed)
@@ -371,7 +371,9 @@ func (m *Machine) answer() {
 	m.spoke = true
 	if !m.congested {
 		r.ackedPages = r.pages
-		m.lastPageHeld = false
+	}
+	if !m.congested && m.data == dataAwaitingDisk {
+		m.data = dataWhole
 	}
 	if stored := min(m.acknowledged(r.match), m.written); stored < r.durable || !r.delaysCommits {
 		r.durable = stored
@@ -382,13 +384,13 @@ func (m *Machine) answer() {
 	}
 	// R7: the primary of a later epoch knows nothing of the full sync, and would add this node to
 	// the set as soon as its log matched.
-	if m.lastPageHeld && r.syncID == 0 && !m.inSync() {
+	if m.data == dataAwaitingDisk && r.syncID == 0 && !m.inSync() {
 		answer.matched = false
 	}
 	if r.asksForFullSync {
 		answer.syncID = unknownFullSync
 	}
-	if !m.incomplete {
+	if !m.Incomplete() {
 		answer.applied = m.visible()
 		answer.end = m.log.last()
 	}

@@ -86,7 +86,7 @@ func (m *Machine) forgetMemberLog(f *follower) {
 // disk. It uses the fields of an acknowledgement, which earlier releases ignore in such an answer.
 // A complete replica does not compete, because it takes over by itself.
 func (m *Machine) reportUnsynced(answer *message) {
-	if m.complete() || m.incomplete || m.start.SyncLog == nil {
+	if m.complete() || m.Incomplete() || m.start.SyncLog == nil {
 		return
 	}
 	answer.matched = false
@@ -110,7 +110,7 @@ func (m *Machine) choosePrimary() {
 		}
 		return
 	}
-	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.incomplete && longest.Node == m.start.Self) {
+	if longest, _ := m.longestLog(); !m.hasIntactReplica() && !(m.Incomplete() && longest.Node == m.start.Self) {
 		m.Marks.Hit(marks.LongestLogChosen)
 		m.reportGivenUp()
 		p.proposing = m.propose(longest, []topology.InSyncReplica{longest}, true, func(bool) { p.proposing = false })
@@ -131,7 +131,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	}
 	// A dump may be of any age, so only a log shows that a failed member cannot have much more.
 	hasLog := func(f *follower) bool { return f.reported.Epoch > 0 }
-	logKnown := (!m.incomplete && m.log.last().Epoch > 0) || slices.ContainsFunc(p.others, hasLog)
+	logKnown := (!m.Incomplete() && m.log.last().Epoch > 0) || slices.ContainsFunc(p.others, hasLog)
 	own, _ := m.shard.InSyncReplica(m.start.Self)
 	restored := m.start.Boot >= own.Boot+restoredGap
 	mayBeOld := !logKnown || restored || m.shard.Unsynced
@@ -207,7 +207,7 @@ func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
 // ownEnd returns the position with which this node competes for the longest log.
 func (m *Machine) ownEnd() Position {
 	switch {
-	case m.incomplete:
+	case m.Incomplete():
 		return Position{}
 	case m.log.last().Epoch == 0 && m.start.Dumped.Epoch > 0:
 		return m.start.Dumped
@@ -223,9 +223,9 @@ func (m *Machine) stopWaiting() error {
 	m.primary.phase = primaryChoosing
 	m.primary.beatAt = m.now
 	m.estimateLoss()
-	if m.incomplete { // the operator accepts an incomplete dataset, which has no position
+	if m.Incomplete() { // the operator accepts an incomplete dataset, which has no position
 		m.forget()
-		m.incomplete = false
+		m.data = dataWhole
 		m.start.Since = m.start.Boot
 		if own, _ := m.shard.InSyncReplica(m.start.Self); own.Boot == m.start.Boot {
 			m.becomePrimary(&topology.Shard{})

@@ -94,8 +94,8 @@ func (s *simulation) checkCopies(state *topology.State, hosts []*sim.Host) error
 		if !ok || !inSync || listed.Boot < p.start.since || p.machine.shard.ID != shardID {
 			continue
 		}
-		if last := p.machine.log.last().Number; p.machine.incomplete || last < committed {
-			return fmt.Errorf("%d is committed, and member %d is in sync and has %d, incomplete %t", committed, i, last, p.machine.incomplete)
+		if last := p.machine.log.last().Number; p.machine.Incomplete() || last < committed {
+			return fmt.Errorf("%d is committed, and member %d is in sync and has %d, incomplete %t", committed, i, last, p.machine.Incomplete())
 		}
 	}
 	return nil
