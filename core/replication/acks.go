@@ -69,7 +69,7 @@ func (m *Machine) mustSecure(f *follower) uint64 {
 	if f.catchUp != nil {
 		return f.catchUp.syncAt
 	}
-	if _, inSync := m.shard.InSyncReplica(f.id); inSync || f.syncID != 0 || !m.urgentSyncs {
+	if _, inSync := m.shard.InSyncReplica(f.id); inSync || f.syncID != 0 || m.format < urgentSyncFormat {
 		return p.secureWanted
 	}
 	return max(p.secureWanted, p.tail)

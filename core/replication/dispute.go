@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/hearing"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -49,7 +48,7 @@ func (m *Machine) ownStreamsFail(f *follower) bool {
 }
 
 func (m *Machine) holdsHearings() bool {
-	return m.start.Call != nil && m.config.Format() >= topology.Format8
+	return m.start.Call != nil && m.format >= hearingFormat
 }
 
 // callVoters sends the calls of one beat. The members get them too, in case a voter runs 0.5.0.

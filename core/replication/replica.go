@@ -313,7 +313,7 @@ func (m *Machine) advanceReplica() {
 	r := &m.replica
 	m.sendStanding()
 	// A primary that cannot be sent the standing removes a stalled replica for its silence.
-	if r.ackDue && m.mayAnswer() && (m.labeled || m.fitness != Stalled) {
+	if r.ackDue && m.mayAnswer() && (m.format >= standingFormat || m.fitness != Stalled) {
 		waited := r.unwritten
 		// Wait one step at most, so that a steady stream of entries cannot starve the answer.
 		r.unwritten = m.written < r.match && m.fitness != Stalled
@@ -360,7 +360,7 @@ func (m *Machine) mayAnswer() bool {
 		return true
 	}
 	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
-	return m.recordsUnsynced && m.shard.Revision > 0 && m.replica.primaryBoot > serving.Boot && !m.complete()
+	return m.format >= unsyncedFormat && m.shard.Revision > 0 && m.replica.primaryBoot > serving.Boot && !m.complete()
 }
 
 func (m *Machine) answer() {

@@ -148,7 +148,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 			return f.id, true
 		}
 	}
-	if m.complete() || (m.recordsUnsynced && m.now >= m.start.Now+intactWait*m.options.Lease) {
+	if m.complete() || (m.format >= unsyncedFormat && m.now >= m.start.Now+intactWait*m.options.Lease) {
 		return id, false
 	}
 	return m.awaitedSync()
@@ -156,7 +156,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 
 // isUnsyncedChoice reports whether a restarted primary chooses a member without its awaited sync.
 func (m *Machine) isUnsyncedChoice(member wire.NodeID) bool {
-	if m.primary == nil || !m.recordsUnsynced {
+	if m.primary == nil || m.format < unsyncedFormat {
 		return false
 	}
 	winner, unsynced := m.awaitedSync()

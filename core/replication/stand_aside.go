@@ -82,7 +82,7 @@ func isSilentAfter(elapsed int) bool { return elapsed > 0 && elapsed%(2*handover
 func (m *Machine) wouldNotWait(f *follower) bool {
 	// A replica keeps the old primary in the set if too few members would remain.
 	dispensable := len(m.shard.InSync) > m.options.Minimum
-	if m.fitness == Stalled || !m.labeled || !dispensable {
+	if m.fitness == Stalled || m.format < standingFormat || !dispensable {
 		return false
 	}
 	// Entries from before a change of appendfsync may be committed, but not synced.
