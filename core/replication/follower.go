@@ -30,7 +30,7 @@ type follower struct {
 	// node. After either, it is not set before excusedUntil.
 	timed        bool
 	excusedUntil time.Duration
-	// phase changes only in setPhase.
+	// phase changes only in setPhase and restartFollower.
 	phase followerPhase
 	// matched is set once the member has confirmed that its log matches up to a position from which the
 	// primary sends. Only a restart or a full sync clears it.
@@ -121,14 +121,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	// copy of its directory.
 	forgotMatch := f.matched && !answer.matched && answer.stamp > f.confirmed
 	if boot > f.boot || answer.moves > f.moves || forgotMatch {
-		// R7: earlier acknowledgements no longer count.
-		m.Marks.HitIf(f.boot > 0, marks.ReplicaRestarted)
-		f.stopFullSync()
-		m.endThrottle(f, "the replica has restarted")
-		*f = follower{
-			id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed,
-			heard: f.heard.since(boot),
-		}
+		m.restartFollower(f, boot, answer)
 	}
 	if answer.stamp > f.confirmed {
 		f.roundTrip = m.now - answer.stamp

@@ -1,6 +1,10 @@
 package replication
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/marks"
+)
 
 // followerPhase says what the primary sends to a member. doc.go draws the phases.
 type followerPhase uint8
@@ -16,7 +20,7 @@ const (
 )
 
 // followerTransitions lists the phases that may follow each phase. A member also returns to
-// followerProbing from any phase when it restarts, and in each new epoch.
+// followerProbing from any phase when it restarts (restartFollower), and in each new epoch.
 var followerTransitions = [...][]followerPhase{
 	followerProbing:    {followerStreaming, followerSearching, followerDiverged},
 	followerStreaming:  {followerProbing, followerLeaving},
@@ -46,6 +50,18 @@ func (m *Machine) setPhase(f *follower, to followerPhase) {
 	}
 	if !f.getsEntries() {
 		f.parted = nil
+	}
+}
+
+// restartFollower returns a member to followerProbing, for a new boot or new data. Its earlier
+// acknowledgements no longer count. (R7)
+func (m *Machine) restartFollower(f *follower, boot uint64, answer *message) {
+	m.Marks.HitIf(f.boot > 0, marks.ReplicaRestarted)
+	f.stopFullSync()
+	m.endThrottle(f, "the replica has restarted")
+	*f = follower{
+		id: f.id, phase: followerProbing, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed,
+		heard: f.heard.since(boot),
 	}
 }
 
