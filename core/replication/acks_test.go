@@ -43,7 +43,7 @@ func TestSuccessorLearnsOfCommitsButGrantsNoLease(t *testing.T) {
 		if m.committed != m.replica.match {
 			t.Errorf("stamp %v: the commit point is %d, want %d", stamp, m.committed, m.replica.match)
 		}
-		if m.replica.ackDue || m.promised == m.now {
+		if m.replica.ack != ackSent || m.promised == m.now {
 			t.Errorf("stamp %v: the successor answers the old primary", stamp)
 		}
 	}

@@ -113,14 +113,14 @@ func (m *Machine) assertFollowsPrimary() {
 	m.assert(m.replica.primaryBoot == serving.Boot,
 		"the log changes only while the epoch's boot %d is the primary's latest (R9)", serving.Boot)
 	m.assert(!m.replica.proposes(), "a replica that proposes itself ignores the old primary (R6)")
-	m.assert(m.promised == m.now && m.replica.ackDue, "a message with data is answered, and begins a grace period (R6)")
+	m.assert(m.promised == m.now && m.replica.ack != ackSent, "a message with data is answered, and begins a grace period (R6)")
 }
 
 // assertProposal asserts that a change loses no acknowledged write, unless it says that it may.
 func (m *Machine) assertProposal(change *topology.Reconfigure) {
 	isPrimary := func(listed topology.InSyncReplica) bool { return listed.Node == change.Primary }
 	m.assert(slices.ContainsFunc(change.InSync, isPrimary), "the proposed primary is in the proposed set")
-	m.assert(m.spoke, "a boot that proposes counts as having spoken")
+	m.assert(m.boot >= bootSpoke, "a boot that proposes counts as having spoken")
 	switch {
 	case m.primary == nil:
 		m.assertTakeover(change)

@@ -35,8 +35,7 @@ func (m *Machine) assertReplica() {
 	m.assert(r.syncID == 0 || r.matched, "a full sync makes the log match")
 	m.assert(r.stamp == 0 || r.yield != notYielded || m.promised >= m.announcedAt,
 		"each beacon begins a grace period, which only a yield ends (R6)")
-	m.assert(!r.unwritten || r.ackDue, "an answer that waits for the data log is still due")
-	if r.ackDue && !r.unwritten {
+	if r.ack == ackDue {
 		m.assert(!m.mayAnswer() || m.fitness == Stalled, "an answer that is due is sent in the same step")
 	}
 	if m.deferring || m.applied.Number == last {

@@ -54,7 +54,7 @@ func (m *Machine) AwaitsProposal() bool {
 	if m.primary != nil {
 		return m.primary.proposing
 	}
-	return (m.replica.proposes() && !m.bootReused) || m.migration.proposing
+	return (m.replica.proposes() && m.boot != bootReused) || m.migration.proposing
 }
 
 // Shard returns the node's shard in the last configuration given to Follow. The caller must not

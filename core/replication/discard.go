@@ -123,7 +123,7 @@ func (m *Machine) AskForFullSync(wanted time.Duration) bool {
 		return false
 	}
 	m.replica.asksForFullSync = true
-	m.replica.ackDue = true
+	m.replica.oweAck()
 	m.moves++ // the primary forgets an earlier full sync
 	return true
 }

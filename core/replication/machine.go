@@ -86,10 +86,7 @@ type Machine struct {
 	// unshared is the commit point of a former primary whose successor may lack it, or 0. It counts
 	// until the commit point moves on, which shows that the logs have matched.
 	unshared uint64
-	// spoke is set once this boot has proposed a change or answered a primary.
-	spoke bool
-	// bootReused is set once the configuration has shown an earlier run with this boot number.
-	bootReused bool
+	boot     bootPhase
 	losses
 	reasons reasons
 	// takeoverDelay is the number of extra beats that the node waits before an automatic takeover.
@@ -153,7 +150,7 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.setNow(now)
 	m.checkBoot(state)
-	if m.bootReused {
+	if m.boot == bootReused {
 		m.stepDown()
 		m.shard = topology.Shard{}
 		return
@@ -198,7 +195,10 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	// The epoch's first beacon may have arrived before this configuration, and been dropped. Until
 	// the primary has an answer it sends no entry and commits nothing, even if it was the primary
 	// before, so do not wait for its next beat.
-	next := replica{beatAt: now + m.options.beat(), ackDue: shard.ID == before.ID && m.inSync()}
+	next := replica{beatAt: now + m.options.beat()}
+	if shard.ID == before.ID && m.inSync() {
+		next.oweAck()
+	}
 	if shard.ID == before.ID && shard.Primary == before.Primary {
 		next.primaryHealth = m.replica.primaryHealth
 		if m.awaitsService() {
@@ -290,7 +290,7 @@ func (m *Machine) NextDeadline() time.Duration {
 
 // OwesAck reports whether a replica's acknowledgement waits for the next call of Written.
 func (m *Machine) OwesAck() bool {
-	return m.primary == nil && m.replica.unwritten && !m.acksSuspended && m.fitness != Stalled
+	return m.primary == nil && m.replica.ack == ackAwaitsWrite && !m.acksSuspended && m.fitness != Stalled
 }
 
 // Receive processes a message from the given boot of another member. The error is a *wire.Error.
@@ -333,7 +333,7 @@ func (m *Machine) Persisted(now time.Duration, p Position) {
 		return
 	}
 	m.durable = p.Number
-	m.replica.ackDue = true
+	m.replica.oweAck()
 	if m.primary != nil {
 		m.primary.onOwnSync()
 		m.commit()
@@ -418,7 +418,9 @@ func (m *Machine) Written(number uint64) { m.written = number }
 // Congest applies backpressure to a full sync while the disk lags. A congested replica stops
 // acknowledging pages, and the primary sends at most maxPages beyond the acknowledged ones.
 func (m *Machine) Congest(congested bool) {
-	m.replica.ackDue = m.replica.ackDue || (m.congested && !congested && m.replica.ackedPages < m.replica.pages)
+	if m.congested && !congested && m.replica.ackedPages < m.replica.pages {
+		m.replica.oweAck()
+	}
 	m.congested = congested
 }
 
@@ -533,7 +535,7 @@ const maxKept = 1 << 20
 // the outcome unless a later proposal or configuration has superseded it.
 func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSyncReplica, unclean bool, done func(committed bool)) bool {
 	m.proposal++
-	m.spoke = true
+	m.onSpeaking()
 	m.recordReasons(inSync)
 	number := m.proposal
 	change := topology.Reconfigure{

@@ -26,7 +26,7 @@ func (m *Machine) SetSyncOverdue(overdue bool, bytes uint64, full bool) {
 	case !overdue && o.is && m.primary != nil:
 		m.primary.onOwnSync()
 	case !overdue && o.is:
-		m.replica.ackDue = true
+		m.replica.oweAck()
 	}
 	o.is = overdue
 	o.bytes = bytes

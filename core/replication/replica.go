@@ -10,11 +10,7 @@ import (
 type replica struct {
 	// stamp is the stamp of the primary's latest message, which the next answer echoes.
 	stamp time.Duration
-	// ackDue is set if an answer is due.
-	ackDue bool
-	// unwritten delays the answer until the next step, which knows whether the latest entries were
-	// written to the data log.
-	unwritten bool
+	ack   ackPhase
 	// matched is set once the log is known to match the primary's.
 	matched bool
 	// match is the last entry known to match.
@@ -61,6 +57,17 @@ type replica struct {
 	primaryHealth health
 }
 
+// ackPhase says whether a replica owes its primary an answer.
+type ackPhase uint8
+
+const (
+	ackSent ackPhase = iota
+	ackDue
+	ackAwaitsWrite // due in the next step, which knows whether the data log has taken the latest entries
+)
+
+func (r *replica) oweAck() { r.ack = max(r.ack, ackDue) }
+
 // handlePrimary processes a message from the primary.
 func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r := &m.replica
@@ -80,7 +87,9 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	}
 	if serving.Boot != boot {
 		asksForLogEnd := boot > serving.Boot // it has restarted
-		r.ackDue = r.ackDue || (asksForLogEnd && !m.replacesRestartedPrimary())
+		if asksForLogEnd && !m.replacesRestartedPrimary() {
+			r.oweAck()
+		}
 		return
 	}
 	// The restarted primary chooses the longest log by this node's answer, so a late message of
@@ -106,7 +115,7 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 		r.told = standing{} // it may have arrived before the primary knew of this epoch
 	}
 	r.stamp = max(r.stamp, message.stamp)
-	r.ackDue = true
+	r.oweAck()
 	m.hearPrimary()
 	r.yield = notYielded
 	r.abandoned = false
@@ -280,7 +289,7 @@ func (m *Machine) DeferApply(deferring bool) {
 func (m *Machine) DelayCommits(delays bool) {
 	r := &m.replica
 	if r.delaysCommits && !delays && m.primary == nil && r.durable < r.match {
-		r.ackDue = true
+		r.oweAck()
 	}
 	r.delaysCommits = delays
 }
@@ -313,13 +322,15 @@ func (m *Machine) advanceReplica() {
 	r := &m.replica
 	m.sendStanding()
 	// A primary that cannot be sent the standing removes a stalled replica for its silence.
-	if r.ackDue && m.mayAnswer() && (m.format >= standingFormat || m.fitness != Stalled) {
-		waited := r.unwritten
-		// Wait one step at most, so that a steady stream of entries cannot starve the answer.
-		r.unwritten = m.written < r.match && m.fitness != Stalled
-		if !r.unwritten || waited {
-			r.ackDue = r.unwritten
+	if r.ack != ackSent && m.mayAnswer() && (m.format >= standingFormat || m.fitness != Stalled) {
+		switch isWritten := m.written >= r.match || m.fitness == Stalled; {
+		case isWritten:
+			r.ack = ackSent
 			m.answer()
+		case r.ack == ackAwaitsWrite: // a steady stream of entries must not starve the answer
+			m.answer()
+		default:
+			r.ack = ackAwaitsWrite
 		}
 	}
 	if m.now < r.beatAt {
@@ -368,7 +379,7 @@ func (m *Machine) answer() {
 		m.panicf("a replica acknowledges entries that a restart might lose unnoticed")
 	}
 	r := &m.replica
-	m.spoke = true
+	m.onSpeaking()
 	if !m.congested {
 		r.ackedPages = r.pages
 	}

@@ -234,20 +234,31 @@ func (m *Machine) stopWaiting() error {
 	return nil
 }
 
+// bootPhase says what the configuration can know of this boot. It only rises.
+type bootPhase uint8
+
+const (
+	bootSilent bootPhase = iota
+	bootSpoke            // it has proposed a change, or answered a primary
+	bootReused           // the configuration has shown an earlier run with its number
+)
+
+func (m *Machine) onSpeaking() { m.boot = max(m.boot, bootSpoke) }
+
 // checkBoot detects that an earlier run of the node had this boot number, or a higher one. The
 // configuration names a boot as in sync only after that boot has spoken.
 func (m *Machine) checkBoot(state *topology.State) {
 	node, _ := state.Node(m.start.Self)
 	shard, _ := state.ShardOf(m.start.Self)
 	own, _ := shard.InSyncReplica(m.start.Self)
-	mayBeListed := m.spoke || (m.start.Appointable && m.config != nil)
+	mayBeListed := m.boot >= bootSpoke || (m.start.Appointable && m.config != nil)
 	listedBeforeSpeaking := !mayBeListed && m.start.Boot > 1 && own.Boot >= m.start.Boot
 	if node.Boot > m.start.Boot || listedBeforeSpeaking {
-		m.bootReused = true
+		m.boot = bootReused
 	}
 }
 
 // BootReused reports whether the node runs on an older copy of its directory. The machine then
 // follows no configuration, because it could write different entries at positions that other
 // members already hold. The node must restart with a boot number that it has never used.
-func (m *Machine) BootReused() bool { return m.bootReused }
+func (m *Machine) BootReused() bool { return m.boot == bootReused }

@@ -215,7 +215,7 @@ func TestTheFirstAnswerToARestartedPrimaryHasTheDump(t *testing.T) {
 	m := &Machine{
 		node: node, start: Start{Self: self, Boot: 2, Since: 2, Dumped: dumped}, options: DefaultOptions(),
 		shard:   topology.Shard{Epoch: 4, Revision: 1, Primary: primary, InSync: []wire.NodeID{primary, self}, Starts: []uint64{1, 1}},
-		replica: replica{beatAt: Never, ackDue: true}, // as at the start of an epoch
+		replica: replica{beatAt: Never, ack: ackDue}, // as at the start of an epoch
 	}
 	m.advanceReplica()
 	m.handlePrimary(2, &message{kind: messageYield, since: 2})

@@ -66,7 +66,7 @@ func (m *Machine) handleYield(boot uint64, message *message) {
 		return // an answer would let it choose a shorter log
 	}
 	if !m.complete() {
-		r.ackDue = true // the primary compares the logs of all members
+		r.oweAck() // the primary compares the logs of all members
 		if !m.inSync() {
 			m.estimateLoss() // this one may be the longest
 		}
