@@ -3,13 +3,15 @@ package replication
 import (
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core/internal/health"
 )
 
 func TestCommitNoticeWaitsOnlyBriefly(t *testing.T) {
 	for name, change := range map[string]func(*primaryState, *follower){
-		"the replica counts as silent": func(_ *primaryState, f *follower) { f.missed = beats + 1 },
+		"the replica counts as silent": func(_ *primaryState, f *follower) { miss(f, beats+1) },
 		"the replica refuses an entry": func(_ *primaryState, f *follower) { f.sent++ },
-		"the primary stands aside":     func(p *primaryState, _ *follower) { p.aside.reason = hungDisk },
+		"the primary stands aside":     func(p *primaryState, _ *follower) { p.health.Watch(health.HungDisk) },
 		"the primary has just yielded": func(p *primaryState, _ *follower) { p.handover.phase = handoverYielded },
 	} {
 		m, f, _ := primaryWithLink(t)

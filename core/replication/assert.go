@@ -42,7 +42,7 @@ func (m *Machine) assertSend(to wire.NodeID, sent *message) {
 	}
 	switch sent.kind {
 	case messageEntries, messagePage:
-		m.assert(f.getsEntries() && !f.silent() && !p.aside.active(), "data go only to a member that is probed and answers")
+		m.assert(f.getsEntries() && !f.silent() && !p.health.StandsAside(), "data go only to a member that is probed and answers")
 		m.assert(sent.stamp == p.stamp && sent.syncID == f.syncID, "data carry the latest stamp and the member's full sync, not %d",
 			sent.syncID)
 		m.assert(f.sent <= m.logFor(f).last().Number, "entry %d, which was sent, is in the log", f.sent)
@@ -192,7 +192,7 @@ func (m *Machine) assertMembership(f *follower, set []topology.InSyncReplica) {
 		m.assert(!m.acksSuspended, "no member joins while a restart of the primary could lose entries unnoticed")
 	case wasInSync:
 		lacksEntries := f.lacksEntries() || listed.Boot < f.since
-		holdsUp := f.stalled() || f.heard.leaves() || m.lags(f) || f.health.slow
+		holdsUp := f.health.Stalls() || f.heard.leaves() || m.lags(f) || f.health.IsSlow()
 		m.assert(lacksEntries || holdsUp, "a member leaves the set only if it lacks entries or holds up writes (R5)")
 		m.assert(lacksEntries || len(set) >= m.options.Minimum, "an intact member stays in a set that would be too small without it (R2)")
 	}

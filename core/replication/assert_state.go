@@ -74,7 +74,7 @@ func (m *Machine) assertPrimary() {
 		if leased && slices.Contains(m.shard.InSync, f.id) {
 			m.assert(f.confirmed > p.leaseFloor && m.now < f.confirmed+m.options.Lease, "each in-sync replica has granted the lease")
 		}
-		if m.ownsEpoch() && !p.aside.active() {
+		if m.ownsEpoch() && !p.health.StandsAside() {
 			m.assertServed(f, wakeAt)
 		}
 	}

@@ -11,8 +11,7 @@ import (
 // the replica in the in-sync set. Busy promises nothing and extends no lease, so a late or
 // duplicated signal can only delay a failover. It reports whether the signal was accepted.
 //
-// The node also passes its own signals. A primary then does not count that step as a pause, because
-// the load would follow the role.
+// The node also passes its own signals, so that a primary does not count that step as a pause.
 func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	m.setNow(now)
 	if m.primary == nil {
@@ -24,17 +23,15 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 		return true
 	}
 	if from == m.start.Self {
-		m.primary.longStep = true
+		m.primary.health.OnLongStep()
 		return true
 	}
 	f := m.primary.follower(from)
 	if f == nil || boot != f.boot {
 		return false
 	}
-	// If the replica is not in sync, commits stop waiting for it at the next beat.
-	f.missed = 0
-	f.stuck = 0
-	f.steady = 0
+	f.health.OnBusy()
+	f.steady = 0 // if the replica is not in sync, commits stop waiting for it at the next beat
 	return true
 }
 

@@ -55,7 +55,7 @@ func (m *Machine) ExpectsCatchUp() bool {
 	}
 	return slices.ContainsFunc(m.primary.others, func(f *follower) bool {
 		away := f.silent() && !f.lacksEntries()
-		expected := time.Duration(f.missed)*m.options.beat() < longestAbsence
+		expected := time.Duration(f.health.Missed())*m.options.beat() < longestAbsence
 		return expected && (away || f.catchUp != nil)
 	})
 }

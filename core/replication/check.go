@@ -103,7 +103,7 @@ func (m *Machine) String() string {
 		p.proposing, m.WritesPaused())
 	for _, f := range p.others {
 		fmt.Fprintf(&b, "  member %s boot %d: %v, matched %t, match %d, durable %d, sent %d, missed %d\n",
-			short(f.id), f.boot, f.phase, f.matched, f.match, f.durable, f.sent, f.missed)
+			short(f.id), f.boot, f.phase, f.matched, f.match, f.durable, f.sent, f.health.Missed())
 	}
 	return b.String()
 }

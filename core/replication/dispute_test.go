@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -36,16 +37,16 @@ func TestWhenAPrimaryRemovesItsSilentLastReplica(t *testing.T) {
 		"the same, with a distant voter":  {0, false, []time.Duration{distant, distant}, 9},
 		"only the stream between them":    {0, true, []time.Duration{prompt, prompt}, 14},
 		"the primary has lost a packet":   {0, false, []time.Duration{retransmitted, prompt}, 17},
-		"the primary is late":             {0, false, []time.Duration{late, prompt}, windowBeats},
-		"both are late":                   {0, false, []time.Duration{late, 2 * late}, windowBeats},
-		"the primary is cut off":          {0, false, nil, windowBeats},
-		"the primary's network is back":   {10, false, []time.Duration{prompt, prompt}, windowBeats},
-		"the voter does not know of both": {0, false, []time.Duration{prompt}, windowBeats},
+		"the primary is late":             {0, false, []time.Duration{late, prompt}, health.WindowBeats},
+		"both are late":                   {0, false, []time.Duration{late, 2 * late}, health.WindowBeats},
+		"the primary is cut off":          {0, false, nil, health.WindowBeats},
+		"the primary's network is back":   {10, false, []time.Duration{prompt, prompt}, health.WindowBeats},
+		"the voter does not know of both": {0, false, []time.Duration{prompt}, health.WindowBeats},
 	} {
 		m, replicas := primaryWithReplicas(t, 1)
 		f := replicas[0]
-		for f.missed <= windowBeats && (!f.silent() || m.doubtsRemoval(f)) {
-			if f.missed < test.lost {
+		for f.health.Missed() <= health.WindowBeats && (!f.silent() || m.doubtsRemoval(f)) {
+			if f.health.Missed() < test.lost {
 				beatWithReport(m)
 			} else {
 				beatWithReport(m, test.delays...)
@@ -54,8 +55,8 @@ func TestWhenAPrimaryRemovesItsSilentLastReplica(t *testing.T) {
 				m.hearing.Answered(m.now, f.id, 1, m.now, []hearing.Delay{})
 			}
 		}
-		if f.missed != test.removesAt {
-			t.Errorf("%s: it removes the replica at beat %d, want %d", name, f.missed, test.removesAt)
+		if f.health.Missed() != test.removesAt {
+			t.Errorf("%s: it removes the replica at beat %d, want %d", name, f.health.Missed(), test.removesAt)
 		}
 	}
 }
@@ -90,12 +91,12 @@ func TestOneLostCallKeepsThePrimaryInDoubt(t *testing.T) {
 }
 
 func TestPromptReplicaClearsThePrimary(t *testing.T) {
-	for name, waited := range map[string]uint64{"prompt": 0, "late a moment ago": 1} {
+	for name, waited := range map[string]int{"prompt": 0, "late a moment ago": 1} {
 		m, replicas := primaryWithReplicas(t, 2)
 		silent, other := replicas[0], replicas[1]
-		other.health.waited = waited
+		other.health.Record(1, waited)
 		for !silent.silent() {
-			other.missed = 0
+			answer(m, other)
 			beatWithReport(m)
 		}
 		if got, want := m.doubtsRemoval(silent), waited > 0; got != want {
@@ -110,11 +111,11 @@ func TestReplicaThatReceivesOnlyBeaconsStalls(t *testing.T) {
 	f := replicas[0]
 	m.Append(0, []byte("x"), 1)
 	for range beats + 1 {
-		f.missed = 0
+		answer(m, f)
 		beatWithReport(m)
 	}
-	if !f.stalled() || !m.doubtsRemoval(f) {
-		t.Errorf("it stalls: %t; the primary waits for a verdict: %t", f.stalled(), m.doubtsRemoval(f))
+	if !f.health.Stalls() || !m.doubtsRemoval(f) {
+		t.Errorf("it stalls: %t; the primary waits for a verdict: %t", f.health.Stalls(), m.doubtsRemoval(f))
 	}
 }
 
@@ -134,9 +135,9 @@ func TestPrimaryLearnsThatOnlyItsStreamsFail(t *testing.T) {
 		m, replicas := primaryWithReplicas(t, 1)
 		f := replicas[0]
 		report := hearing.AppendReport(nil, []hearing.Delay{{Member: m.start.Self, Worst: test.own}, {Member: f.id, Worst: test.peer}})
-		for !f.unreachable() {
+		for !f.health.IsUnreachable() {
 			beatWithReport(m)
-			if f.missed <= test.lost {
+			if f.health.Missed() <= test.lost {
 				continue
 			}
 			var got bool
@@ -144,8 +145,8 @@ func TestPrimaryLearnsThatOnlyItsStreamsFail(t *testing.T) {
 				_, _ = m.ReceiveReport(m.now, f.id, 1, m.now, report)
 				got, _ = m.ReceiveReport(m.now, wire.NodeID{3}, 1, m.now, report)
 			}
-			if want := test.want && f.unreachable(); got != want {
-				t.Errorf("%s: at beat %d the result is %t, want %t", name, f.missed, got, want)
+			if want := test.want && f.health.IsUnreachable(); got != want {
+				t.Errorf("%s: at beat %d the result is %t, want %t", name, f.health.Missed(), got, want)
 			}
 		}
 	}

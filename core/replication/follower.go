@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -21,15 +22,6 @@ type follower struct {
 	unsynced bool
 	// confirmed is the send time of the latest message that the member answered.
 	confirmed time.Duration
-	// missed counts the beats since its last answer, and stuck those since it last received an entry
-	// that it lacks. Beacons may pass a network that loses the larger messages.
-	missed, stuck int
-	// roundTrip is how long its latest answer since the last beat took, or 0.
-	roundTrip time.Duration
-	// timed is set while nothing excuses a late answer, such as a large entry or a pause of this
-	// node. After either, it is not set before excusedUntil.
-	timed        bool
-	excusedUntil time.Duration
 	// phase changes only in setPhase and restartFollower.
 	phase followerPhase
 	// matched is set once the member has confirmed that its log matches up to a position from which the
@@ -67,7 +59,7 @@ type follower struct {
 	unreadable string
 	// fullSync is set in followerSyncing.
 	fullSync *fullSync
-	throttle throttle
+	throttle health.Throttle
 	// syncID identifies the latest full sync, and pages counts the pages sent in it.
 	syncID, pages uint64
 	// steady counts the consecutive beats in which it has kept up.
@@ -77,12 +69,10 @@ type follower struct {
 	awaited bool
 	// heard is what the member last said about itself.
 	heard  heardStanding
-	health health
-	// measuredAt is the stamp of the last beat that counted against its disk.
-	measuredAt time.Duration
+	health health.Replica
 }
 
-func (f *follower) silent() bool { return f.missed > beats }
+func (f *follower) silent() bool { return f.health.IsSilent() }
 
 // has reports whether the member is known to have the entries up to a number.
 func (f *follower) has(number uint64) bool { return f.matched && f.match >= number }
@@ -97,7 +87,7 @@ func (f *follower) waits() bool {
 func (m *Machine) followerDeadline(f *follower) time.Duration {
 	deadline := cmp.Or(f.batching.noticeAt, Never)
 	// The next answer makes room for more parts.
-	if f.silent() || f.parted != nil || m.primary.aside.active() {
+	if f.silent() || f.parted != nil || m.primary.health.StandsAside() {
 		return deadline
 	}
 	deadline = min(deadline, m.pageDue(f))
@@ -123,15 +113,9 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	if boot > f.boot || answer.moves > f.moves || forgotMatch {
 		m.restartFollower(f, boot, answer)
 	}
-	if answer.stamp > f.confirmed {
-		f.roundTrip = m.now - answer.stamp
-	}
+	f.health.OnAnswer(m.clock(), answer.stamp, f.confirmed)
 	f.confirmed = max(f.confirmed, answer.stamp)
 	m.hearing.Heard(from)
-	// The shard cannot serve by answers that come too late to renew the lease.
-	if !f.timed || m.now < f.confirmed+m.options.Lease {
-		f.missed = 0
-	}
 	if answer.syncID != f.syncID {
 		// The answer predates this full sync, or the member has part of a full sync that was meant
 		// for an earlier boot.
@@ -165,7 +149,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 		m.assertAck(f, answer)
 	}
 	if answer.match > f.match {
-		f.stuck = 0
+		f.health.OnReceived()
 		m.reviewLink(f, answer)
 		f.batching.onAck(max(m.now-answer.stamp, 0))
 	}
@@ -176,7 +160,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 		m.primary.beatAt = m.now // writes wait for its entry, so review the set at once
 	}
 	if answer.durable > f.durable {
-		f.health.disk.onProgress()
+		f.health.OnStored()
 	}
 	matchBefore := f.match
 	f.matched = true
@@ -190,7 +174,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 		m.setPhase(f, followerStreaming)
 		f.resend.slowLink = true // pages are not timed
 	}
-	if f.throttle.on && m.mayThrottle(f) {
+	if f.throttle.IsOn() && m.mayThrottle(f) {
 		m.relaxThrottle(f, pageBytes+m.log.since(matchBefore)-m.log.since(f.match))
 	}
 	m.commit()
@@ -340,7 +324,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 
 // keepsUp reports whether a replica's log has matched in this epoch and lags only a little. (R7)
 func (m *Machine) keepsUp(f *follower) bool {
-	fit := !f.stalled() && !f.heard.leaves()
+	fit := !f.health.Stalls() && !f.heard.leaves()
 	return f.matched && f.streams() && fit && m.log.since(f.match) <= m.options.Lag/8
 }
 
@@ -355,10 +339,10 @@ const (
 // await decides whether commits wait for a replica that is about to join the set. Otherwise, under
 // constant writes, the commit point would always be ahead of its last acknowledgement.
 func (m *Machine) await(f *follower) {
-	steady := f.steady >= steadyBeats && f.missed <= awaitedBeats
+	steady := f.steady >= steadyBeats && f.health.Missed() <= awaitedBeats
 	nearEnd := m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag))
 	mayJoin := len(m.shard.InSync) < topology.MaxInSync && !m.acksSuspended // see canJoin
-	mayStall := m.onProbation(f) || f.awaitsOwnDisk()
+	mayStall := m.onProbation(f) || f.health.AwaitsDisk()
 	f.awaited = steady && nearEnd && mayJoin && !mayStall
 }
 

@@ -62,11 +62,12 @@ func (m *Machine) beginFullSync(f *follower) {
 	m.endThrottle(f, "the replica needs a new full sync")
 	last := m.log.last().Number
 	*f = follower{
-		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed,
+		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, health: f.health,
 		heard: f.heard, reported: f.reported, phase: f.phase, match: last, sent: last,
 		syncID: m.primary.fullSyncs, fullSync: &fullSync{pace: step.Pace{Pause: pagePause}, began: m.now},
-		throttle: throttle{notBefore: f.throttle.notBefore},
+		throttle: f.throttle,
 	}
+	f.health.OnFullSync()
 	m.awaitAck(f)
 }
 

@@ -125,6 +125,16 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 	return nil
 }
 
+// resignIfSlow runs at each beat. Without a majority, the primary would give up its lease in vain.
+func (m *Machine) resignIfSlow() {
+	switch {
+	case m.SlowsShard() && m.hasQuorum():
+		_ = m.Resign(m.now, "its disk is slow, and a replica's is not") // the next beat tries again
+	case m.isBlamed() && m.Resign(m.now, "the voters find its network or CPU slow, and a replica's not") == nil:
+		m.primary.blamed = true
+	}
+}
+
 // Cede begins a handover that nobody needs urgently. It does so only if the successor is as good a
 // primary as this node: it is fit and prompt, and its priority is no worse.
 func (m *Machine) Cede(now time.Duration, successor wire.NodeID, why string) error {
@@ -140,7 +150,7 @@ func (m *Machine) Cede(now time.Duration, successor wire.NodeID, why string) err
 		return ErrNotInSync
 	case f.heard.rank == unranked, f.heard.rank != lastResort && f.heard.rank > m.standing().rank:
 		return ErrPriority
-	case !m.isWilling(f) || f.health.slow || f.heard.rank == lastResort:
+	case !m.isWilling(f) || f.health.IsSlow() || f.heard.rank == lastResort:
 		return ErrNoSuccessor
 	}
 	m.beginHandOver(successor, why)
@@ -165,8 +175,8 @@ func (f *follower) succeedsBefore(other *follower) bool {
 	if f.heard.rank != other.heard.rank {
 		return f.heard.rank < other.heard.rank
 	}
-	if f.health.slow != other.health.slow {
-		return other.health.slow
+	if f.health.IsSlow() != other.health.IsSlow() {
+		return other.health.IsSlow()
 	}
 	return f.confirmed > other.confirmed
 }

@@ -7,9 +7,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
+
+// slowBeats of waits make a member slow.
+const slowBeats = 2 * beats
+
+func makeSlow(f *follower) { f.health.Record(slowBeats, slowBeats) }
+
+// miss lets a replica be silent for some beats.
+func miss(f *follower, count int) {
+	for range count {
+		f.health.BeginBeat(&health.Primary{})
+	}
+}
+
+// answer ends a replica's silence, without a new stamp.
+func answer(m *Machine, f *follower) { f.health.OnAnswer(m.clock(), m.now, m.now) }
 
 func TestWhichWaitsMakeAReplicaSlow(t *testing.T) {
 	// Each character is a beat before which the replica has answered at once (.), after a round trip of
@@ -19,10 +35,10 @@ func TestWhichWaitsMakeAReplicaSlow(t *testing.T) {
 		slow  bool
 	}{
 		"repeated waits":            {strings.Repeat(".www...", 3), true},
-		"waits that have passed":    {strings.Repeat(".www...", 3) + strings.Repeat(".", windowBeats), false},
-		"one outage":                {strings.Repeat("w", windowBeats) + "R.", false},
-		"two outages":               {strings.Repeat(strings.Repeat("w", windowBeats)+"....", 2), true},
-		"another region":            {strings.Repeat("r", windowBeats), false},
+		"waits that have passed":    {strings.Repeat(".www...", 3) + strings.Repeat(".", health.WindowBeats), false},
+		"one outage":                {strings.Repeat("w", health.WindowBeats) + "R.", false},
+		"two outages":               {strings.Repeat(strings.Repeat("w", health.WindowBeats)+"....", 2), true},
+		"another region":            {strings.Repeat("r", health.WindowBeats), false},
 		"a steady delay":            {strings.Repeat("R", slowBeats+1), true},
 		"a short wait now and then": {strings.Repeat(".ww..............", 9), false},
 	} {
@@ -36,8 +52,8 @@ func TestWhichWaitsMakeAReplicaSlow(t *testing.T) {
 			}
 			beatWithReport(m)
 		}
-		if f.health.slow != test.slow {
-			t.Errorf("%s: slow is %t", name, f.health.slow)
+		if f.health.IsSlow() != test.slow {
+			t.Errorf("%s: slow is %t", name, f.health.IsSlow())
 		}
 	}
 }
@@ -68,13 +84,16 @@ func primaryWithReplicas(t *testing.T, count int) (*Machine, []*follower) {
 }
 
 func TestWhatAPrimaryDoesAboutSlowReplicas(t *testing.T) {
-	const waits, late = 1<<slowBeats - 1, time.Second
+	const late = time.Second
 	prompt := func(*follower) {}
-	slow := func(f *follower) { f.health.waited = waits }
+	slow := makeSlow
 	slowDisk := func(f *follower) {
-		f.health = health{waited: waits, disk: diskHealth{recent: [windowBeats]uint8{beats}}}
+		for range beats {
+			f.health.Measure(health.Clock{Lease: time.Second}, health.Sample{Stores: true}, &health.Primary{})
+		}
+		makeSlow(f)
 	}
-	unheard := func(f *follower) { f.missed = 1 }
+	unheard := func(f *follower) { miss(f, 1) }
 	passive := func(f *follower) { f.heard.rank = unranked }
 	healthy, slowPrimary, slowReplica := []time.Duration{0, 0, 0}, []time.Duration{late, 0, 0}, []time.Duration{0, late, 0}
 	for name, test := range map[string]struct {
@@ -127,10 +146,10 @@ func TestOnlyNewAnswersShowThatADiskHangs(t *testing.T) {
 	f.match = m.Append(0, []byte("x"), 1).Number
 	for range 5 * beats {
 		m.primary.stamp += m.options.beat()
-		f.missed = 0
+		answer(m, f)
 		m.beat()
 	}
-	if f.stalled() {
+	if f.health.Stalls() {
 		t.Error("the replica stalls")
 	}
 }
@@ -144,7 +163,7 @@ func TestReplicaThatSyncsNothingLeavesTheSet(t *testing.T) {
 	}{
 		"small entry":              {2, 1, true, beats + 1},
 		"last replica":             {1, 1, true, 3*beats + 1},
-		"large entry":              {2, slowestSync, true, 2*beats + 1},
+		"large entry":              {2, 16 << 20, true, 2*beats + 1},
 		"the primary is no faster": {1, 1, false, 0},
 	} {
 		m, replicas := primaryWithReplicas(t, c.replicas)
@@ -156,9 +175,10 @@ func TestReplicaThatSyncsNothingLeavesTheSet(t *testing.T) {
 		}
 		leftAt := 0
 		for beat := 1; beat < 5*beats && leftAt == 0; beat++ {
-			f.missed = 0
+			answer(m, f)
 			for _, other := range replicas[1:] {
-				other.missed, other.match, other.durable = 0, end.Number, end.Number
+				answer(m, other)
+				other.match, other.durable = end.Number, end.Number
 			}
 			m.beat()
 			if next, _ := m.wanted(); !slices.ContainsFunc(next, func(r topology.InSyncReplica) bool { return r.Node == f.id }) {
@@ -172,17 +192,28 @@ func TestReplicaThatSyncsNothingLeavesTheSet(t *testing.T) {
 }
 
 func TestProbationEndsWhenTheReplicaIsNeeded(t *testing.T) {
+	endProbation := func(m *Machine) {
+		for f := m.primary.others[0]; f.health.IsOnProbation(); {
+			m.measureReplica(f)
+		}
+		if !m.primary.others[0].health.IsSlow() {
+			t.Error("the replica is no longer slow")
+		}
+	}
 	for name, need := range map[string]func(*Machine){
 		"min-in-sync":           func(m *Machine) { m.SetMinimum(2) },
 		"min-replicas-to-write": func(m *Machine) { m.SetRequired(2) },
-		"it is the only one":    func(m *Machine) { m.primary.others[0].health.probation = 0 },
+		"it is the only one":    endProbation,
 		"shutdown":              func(m *Machine) { m.SetFitness(Stopping) },
 		"failed disk":           func(m *Machine) { m.SetFitness(Stalled) },
 	} {
 		m, replicas := primaryWithReplicas(t, 1)
 		f := replicas[0]
 		m.shard.InSync = m.shard.InSync[:1]
-		f.health = health{waited: 1, slow: true, probation: lastProbationBeats}
+		makeSlow(f)
+		miss(f, beats+1)
+		m.measureReplica(f)
+		answer(m, f)
 		f.steady = steadyBeats
 		if m.beat(); m.canJoin(f) {
 			t.Fatal("a replica on probation can join")
@@ -215,8 +246,8 @@ func TestAnswersThatNeverRenewTheLeaseCountAsSilence(t *testing.T) {
 			m.handleState(f.id, f.boot, &message{stamp: m.now - roundTrip, matched: true})
 			m.beat()
 		}
-		if f.stalled() != stalls {
-			t.Errorf("with a round trip of %v, the replica stalls: %t", roundTrip, f.stalled())
+		if f.health.Stalls() != stalls {
+			t.Errorf("with a round trip of %v, the replica stalls: %t", roundTrip, f.health.Stalls())
 		}
 	}
 }
@@ -232,11 +263,11 @@ func TestBusySignalExcusesOnlyItsOwnStep(t *testing.T) {
 			}
 			m.Advance(m.primary.beatAt + m.options.Lease/2)
 			for _, f := range m.primary.others {
-				f.missed = 0
+				answer(m, f)
 			}
 		}
-		if m.primary.pauses.slow != slow {
-			t.Errorf("after %s, slow is %t", late, m.primary.pauses.slow)
+		if m.primary.health.IsStarved() != slow {
+			t.Errorf("after %s, slow is %t", late, m.primary.health.IsStarved())
 		}
 	}
 }
@@ -244,12 +275,12 @@ func TestBusySignalExcusesOnlyItsOwnStep(t *testing.T) {
 func TestBusySignalDoesNotExcuseAHungDisk(t *testing.T) {
 	m, replicas := primaryWithReplicas(t, 1)
 	f := replicas[0]
-	f.match = 1
-	for range patienceBeats + 1 {
+	f.match = m.Append(0, []byte("x"), 1).Number
+	for range health.PatienceBeats + 1 {
 		m.Busy(m.now, f.id, f.boot)
-		m.measureDisk(f)
+		m.measureReplica(f)
 	}
-	if !f.stalled() {
-		t.Errorf("the disk has waited for %d beats", f.health.disk.wait)
+	if !f.health.Stalls() {
+		t.Errorf("the disk has waited for %v", f.health.DiskWait(m.clock()))
 	}
 }

@@ -66,7 +66,7 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 			}
 		// R8: it lacks entries that it should have, so it leaves the set however few remain.
 		case f.lacksEntries() || (f.boot > 0 && listed.Boot < f.since):
-		case m.releases(f), f.stalled(), m.lags(f) && (m.async || m.hasSubstitute(f)):
+		case m.releases(f), f.health.Stalls(), m.lags(f) && (m.async || m.hasSubstitute(f)):
 			lagging = append(lagging, f.renew(listed))
 		case m.slowsShard(f):
 			slow = append(slow, f.renew(listed))
@@ -96,13 +96,13 @@ func (m *Machine) hasSubstitute(f *follower) bool {
 // window. That clears the primary as a verdict would, and the primary does not go on alone.
 func (m *Machine) hasPromptSubstitute(f *follower) bool {
 	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {
-		return other.health.waited == 0 && m.substitutes(other, f)
+		return other.health.IsPrompt() && m.substitutes(other, f)
 	})
 }
 
 // substitutes reports whether another replica could replace f, and stays in sync.
 func (m *Machine) substitutes(other, f *follower) bool {
-	keepsUp := other.missed <= 1 && !other.stalled() && !m.lags(other)
+	keepsUp := other.health.Missed() <= 1 && !other.health.Stalls() && !m.lags(other)
 	stays := keepsUp && !other.heard.leaves() && !other.lacksEntries()
 	return stays && m.couldReplace(other, f)
 }
@@ -127,10 +127,10 @@ func (m *Machine) sharesMachine(f *follower) bool {
 // fault. (R5)
 func (m *Machine) doubtsRemoval(f *follower) bool {
 	_, inSync := m.shard.InSyncReplica(f.id)
-	if !inSync || !m.ownsEpoch() || !f.unreachable() {
+	if !inSync || !m.ownsEpoch() || !f.health.IsUnreachable() {
 		return false
 	}
-	if m.hasPromptSubstitute(f) || m.votersBlame(f.id, f.wait()) {
+	if m.hasPromptSubstitute(f) || m.dispute().Blames(f.id, f.health.Wait()) {
 		return false
 	}
 	next, _ := m.wanted()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -150,7 +151,7 @@ func TestSpareReplacesASilentReplicaThatTheMinimumKeeps(t *testing.T) {
 	m.SetMinimum(2)
 	m.shard.InSync = m.shard.InSync[:2]
 	dead, spare := replicas[0], replicas[1]
-	dead.missed = windowBeats
+	miss(dead, health.WindowBeats)
 	spare.awaited = true
 	m.reviewInSync()
 	want := []topology.InSyncReplica{m.self(), {Node: spare.id, Boot: spare.boot}}

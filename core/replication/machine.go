@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
@@ -246,7 +247,8 @@ func (m *Machine) onRevised(before uint64) {
 			m.primary.quorumSeen = true
 			m.primary.adding = nil
 			m.primary.revised = m.primary.stamp
-			m.primary.onChangeCommitted()
+			m.primary.overcome(health.UnheardReplicas)
+			m.primary.overcome(health.UncommittedChange)
 		}
 	}
 	if m.primary != nil {
@@ -397,6 +399,16 @@ func (m *Machine) EachPending(do func(after Position, e Entry)) {
 
 // SetMinimum sets how many members must have a write before it commits.
 func (m *Machine) SetMinimum(members int) { m.options.Minimum = min(max(members, 1), maxMinimum) }
+
+// SetRequired sets how many in-sync members the node requires to accept a write
+// (min-replicas-to-write, plus one).
+func (m *Machine) SetRequired(members int) { m.required = members }
+
+// fewestMembers returns the size of the smallest in-sync set with which the shard accepts writes.
+func (m *Machine) fewestMembers() int { return max(m.options.Minimum, m.required) }
+
+// SetAsync sets whether replies do not wait for replicas, so that a slow one delays no client.
+func (m *Machine) SetAsync(async bool) { m.async = async }
 
 // SetTakeover sets how many extra beats the node waits before an automatic takeover, and whether it
 // takes over automatically at all.

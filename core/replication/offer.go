@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -17,12 +18,12 @@ import (
 // the replica and one revision of the shard. The primary withdraws it by proposing the same
 // set, once its disk is repaired or the replica is silent.
 
-// offerRole runs at each beat. It leaves patienceBeats to the ordinary way, after which the other
+// offerRole runs at each beat. It leaves health.PatienceBeats to the ordinary way, after which the other
 // members need no full sync.
 func (m *Machine) offerRole() {
 	p := m.primary
 	heir := m.heir()
-	p.stranded = countWhile(heir != nil, p.stranded)
+	p.stranded = health.CountWhile(heir != nil, p.stranded)
 	if !p.offers() {
 		return
 	}
@@ -34,7 +35,7 @@ func (m *Machine) offerRole() {
 	m.send(heir.id, &message{kind: messageOffer, stamp: p.stamp, revision: m.shard.Revision, boot: heir.boot, after: m.log.last()})
 }
 
-func (p *primaryState) offers() bool { return p.stranded > patienceBeats }
+func (p *primaryState) offers() bool { return p.stranded > health.PatienceBeats }
 
 // heir returns the replica to which the primary may offer its role, or nil.
 func (m *Machine) heir() (best *follower) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/points"
 )
 
@@ -76,7 +77,7 @@ const maxMinimum = 16
 
 // beats is the number of beats in a lease. At each beat the primary sends a beacon, and a replica
 // checks whether it has received one.
-const beats = 5
+const beats = health.Beats
 
 func (o Options) beat() time.Duration { return o.Lease / beats }
 

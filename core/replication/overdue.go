@@ -2,7 +2,7 @@ package replication
 
 // Only appendfsync always makes each acknowledgement wait for a sync. Under the other policies a
 // member stops acknowledging entries while its sync is overdue, so that the primary sees a slow
-// disk under every policy (health.go).
+// disk under every policy (package health).
 
 // overdueSync describes the node's own disk while a sync takes too long.
 type overdueSync struct {

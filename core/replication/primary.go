@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -63,13 +64,9 @@ type primaryState struct {
 	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it. It begins at
 	// noAnswer, the stamp with which a replica answers before it has had a beacon.
 	leaseFloor time.Duration
-	aside      standAside
 	// stranded counts the consecutive beats in which the primary has had an heir. See offer.go.
 	stranded int
-	// health measures this node's own disk, and pauses the beats that it did not run.
-	health, pauses health
-	// longStep is set from the node's own busy signal until the next Advance.
-	longStep bool
+	health   health.Primary
 	// blamed is set once the node has begun a handover because the voters find it slow.
 	blamed bool
 }
@@ -80,6 +77,9 @@ const (
 	steadyBeats = 2
 	// handoverBeats is the timeout of a handover.
 	handoverBeats = 5 * beats
+	// blamedLeases is the least time between two handovers of a node that the voters find slow, because
+	// the same load may make each primary slow.
+	blamedLeases = 120
 )
 
 // becomePrimary makes this node the primary of a new epoch. The argument is its shard in the
@@ -421,8 +421,8 @@ func (m *Machine) WritesPaused() bool {
 	if p == nil {
 		return false
 	}
-	isThrottled := slices.ContainsFunc(p.others, func(f *follower) bool { return f.throttle.debt > 0 })
-	return p.paused || isThrottled || p.handsOver() || p.aside.active()
+	isThrottled := slices.ContainsFunc(p.others, func(f *follower) bool { return f.throttle.PausesWrites() })
+	return p.paused || isThrottled || p.handsOver() || p.health.StandsAside()
 }
 
 // limitUncommitted is called when the log or the commit point has advanced. It pauses writes from twice
@@ -470,8 +470,8 @@ func (m *Machine) advancePrimary() {
 		}
 	}
 	p.reviewDue = false
-	p.longStep = false
-	if m.ownsEpoch() && !p.aside.active() {
+	p.health.EndStep()
+	if m.ownsEpoch() && !p.health.StandsAside() {
 		for _, f := range p.others {
 			m.replicateTo(f)
 		}
@@ -481,8 +481,7 @@ func (m *Machine) advancePrimary() {
 	m.advanceHandOver()
 }
 
-// beat updates each follower's liveness. Silence is counted in beats rather than in time, because
-// this node may have been the one that was paused.
+// beat updates the health of each member, and acts on it.
 func (m *Machine) beat() {
 	m.Marks.HitIf(m.Serves() && !m.Leased(m.now), marks.LeaseLost)
 	// This comes before await, which may make commits wait for a replica from now on.
@@ -490,10 +489,8 @@ func (m *Machine) beat() {
 		m.primary.soleUntil = m.log.last().Number
 	}
 	for _, f := range m.primary.others {
-		if !m.primary.aside.active() || f.silent() { // otherwise the member had nothing to answer
-			f.missed++
-		}
-		f.heard.expire(f.roundTrip > 0)
+		answered := f.health.BeginBeat(&m.primary.health)
+		f.heard.expire(answered)
 		f.batching.onBeat()
 	}
 	for _, f := range m.primary.others {
@@ -507,12 +504,23 @@ func (m *Machine) beat() {
 		m.await(f)
 	}
 	m.measureSelf()
-	m.hearReplicasOut()
-	m.watchObstacles()
 	m.resignIfSlow()
 	if !m.allSilent() {
 		m.primary.quorumSeen = false
 	}
+}
+
+// overcome lets a primary that has stood aside go on at once, if that was its obstacle.
+func (p *primaryState) overcome(gone health.Obstacle) {
+	if p.health.Overcome(gone) {
+		p.beaconWanted = true
+	}
+}
+
+// onOwnSync records that the primary's disk has made progress.
+func (p *primaryState) onOwnSync() {
+	p.health.OnStored()
+	p.overcome(health.HungDisk)
 }
 
 // allSilent reports whether the primary would remove replicas although it hears none that is or would
@@ -540,7 +548,7 @@ func (m *Machine) sendBeacons() {
 	p.beaconWanted = false
 	for _, f := range p.others {
 		switch {
-		case p.hasYielded(), p.aside.active():
+		case p.hasYielded(), p.health.StandsAside():
 		case m.ownsEpoch():
 			f.announced = m.commitNotice()
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})

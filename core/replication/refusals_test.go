@@ -173,7 +173,7 @@ func TestStoppingReplicaThatStallsIsReviewedAtOnce(t *testing.T) {
 
 func TestPromptReplicaIsTheBetterSuccessor(t *testing.T) {
 	prompt, late := &follower{confirmed: 1}, &follower{confirmed: 2}
-	late.health.slow = true
+	makeSlow(late)
 	if !prompt.succeedsBefore(late) || late.succeedsBefore(prompt) {
 		t.Error("the slow replica succeeds first")
 	}

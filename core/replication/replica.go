@@ -3,6 +3,7 @@ package replication
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/marks"
 )
 
@@ -54,7 +55,7 @@ type replica struct {
 	// primaryBoot is the latest boot of the primary that has sent a message.
 	primaryBoot uint64
 	// primaryHealth has the beats in which the primary did not serve. It outlasts that node's restarts.
-	primaryHealth health
+	primaryHealth health.Window
 }
 
 // ackPhase says whether a replica owes its primary an answer.
@@ -340,14 +341,13 @@ func (m *Machine) advanceReplica() {
 	r.quiet++
 	r.unheard++
 	m.measurePrimary()
-	m.hearPrimaryOut()
 	if r.quiet >= silentGraces*m.options.quietBeats() {
 		m.revert("the primary is silent")
 	}
 	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has
 	// removed it from the set by now.
 	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
-	isDue := !waiting && !m.awaitsRestart() && m.votersBlame(m.shard.Primary, m.waitForPrimary())
+	isDue := !waiting && !m.awaitsRestart() && m.dispute().Blames(m.shard.Primary, m.waitForPrimary())
 	switch {
 	case r.proposes():
 	case m.complete() && (r.yield != notYielded || isDue):

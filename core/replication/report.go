@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -88,10 +89,10 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 		return "it is shutting down"
 	case f.heard.fitness == Stalled:
 		return "its disk has failed"
-	case f.stalled():
+	case f.health.Stalls():
 		return m.describeStall(f)
 	case m.slowsShard(f):
-		return "it is slow, so that writes kept waiting for it; it rejoins after " + (windowBeats * m.options.beat()).String() +
+		return "it is slow, so that writes kept waiting for it; it rejoins after " + (health.WindowBeats * m.options.beat()).String() +
 			" in which it is not"
 	case f.catchUp != nil:
 		return "the backlog no longer has the writes that it missed"
@@ -105,12 +106,12 @@ func (m *Machine) describeStall(f *follower) string {
 	why := "it did not answer for " + m.options.Lease.String()
 	switch {
 	case f.silent():
-	case f.unreachable():
+	case f.health.IsUnreachable():
 		why = "it received no entry for " + m.options.Lease.String()
 	default:
-		why = "its disk synced nothing for " + m.lasted(f.health.disk.wait).String()
+		why = "its disk synced nothing for " + f.health.DiskWait(m.clock()).String()
 	}
-	if f.health.slow {
+	if f.health.IsSlow() {
 		why += "; it has delayed writes before, and so is on probation"
 	}
 	return why
@@ -150,9 +151,9 @@ func (m *Machine) whyDemoted(before *topology.Shard) string {
 	switch p := m.primary; {
 	case p != nil && (p.hasYielded() || p.offers()):
 		return "this node handed over"
-	case p != nil && p.aside.reason == hungDisk:
+	case p != nil && p.health.AsideFor() == health.HungDisk:
 		return "this node's disk hangs"
-	case p != nil && p.aside.reason == uncommittedChange:
+	case p != nil && p.health.AsideFor() == health.UncommittedChange:
 		return "this node could not commit a change of the in-sync set"
 	case p != nil && !m.ownsEpochOf(before):
 		return "this node restarted, and a replica took over"

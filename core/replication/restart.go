@@ -55,7 +55,7 @@ func (m *Machine) queryMember(f *follower) {
 // never serve. Without the answer it gets no epoch, and the replica takes over as from a silent primary.
 func (m *Machine) replacesRestartedPrimary() bool {
 	canTakeOver := m.complete() && !m.passive && !m.expiresEarly && m.fitness == Fit
-	return m.replica.primaryHealth.slow && canTakeOver
+	return m.replica.primaryHealth.IsSlow() && canTakeOver
 }
 
 // recordMemberLog records a member's answer to queryMember.

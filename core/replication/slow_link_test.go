@@ -88,7 +88,7 @@ func TestRepeatedPartsExcuseAReplicaOnlyIfTheyArrive(t *testing.T) {
 		acknowledge(m, f, 0)
 		m.Append(m.now, make([]byte, test.size), 1)
 		m.replicateTo(f)
-		for beat := 1; beat <= 4*beats && !f.stalled(); beat++ {
+		for beat := 1; beat <= 4*beats && !f.health.Stalls(); beat++ {
 			if stream.stopped && beat%beats == 0 {
 				stream.stopped = false
 				stream.redialed = true
@@ -103,8 +103,8 @@ func TestRepeatedPartsExcuseAReplicaOnlyIfTheyArrive(t *testing.T) {
 			m.primary.stamp++
 			m.replicateTo(f)
 		}
-		if f.stalled() != test.stalls {
-			t.Errorf("with an entry of %d bytes and an MTU of %d, the replica stalls: %t", test.size, test.mtu, f.stalled())
+		if f.health.Stalls() != test.stalls {
+			t.Errorf("with an entry of %d bytes and an MTU of %d, the replica stalls: %t", test.size, test.mtu, f.health.Stalls())
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -57,9 +58,9 @@ func TestThrottleIsASteadyRateWithAFloor(t *testing.T) {
 		givesUp           bool
 	}{
 		"half of what the replica receives": {4_000_000, 100_000, 2_000_000, 100 * time.Millisecond, false},
-		"the floor":                         {800_000, 10_000, throttleFloor, 200 * time.Millisecond, false},
-		"a replica below the floor":         {250_000, 100_000, throttleFloor, 200 * time.Millisecond, true},
-		"a replica that receives nothing":   {0, 10_000, throttleFloor, 200 * time.Millisecond, true},
+		"the floor":                         {800_000, 10_000, health.ThrottleFloor, 200 * time.Millisecond, false},
+		"a replica below the floor":         {250_000, 100_000, health.ThrottleFloor, 200 * time.Millisecond, true},
+		"a replica that receives nothing":   {0, 10_000, health.ThrottleFloor, 200 * time.Millisecond, true},
 		"bursts that the link cannot carry": {2_000_000, 4_000_000, 4_000_000, time.Second, true},
 	} {
 		run := runThrottle(t, func(after time.Duration) int { return bytesIn(after, test.rate) }, test.burst)
@@ -79,7 +80,7 @@ func TestThrottleOutlastsAShortDipOfTheLink(t *testing.T) {
 	const before, dip = 3 * time.Second, 4 * time.Second
 	run := runThrottle(t, func(after time.Duration) int {
 		inDip := min(max(after-before, 0), dip)
-		return bytesIn(after-inDip, 4_000_000) + bytesIn(inDip, throttleFloor/2)
+		return bytesIn(after-inDip, 4_000_000) + bytesIn(inDip, health.ThrottleFloor/2)
 	}, 10_000)
 	if run.slowed < 10*time.Second {
 		t.Errorf("the primary gives the throttle up after %v", run.slowed)

@@ -1,0 +1,173 @@
+package replication
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/internal/health"
+	"github.com/ember-cluster/ember/core/internal/hearing"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// This file tells package health what the machine sees. It changes only the records of that package.
+
+func (m *Machine) clock() health.Clock { return health.Clock{Now: m.now, Lease: m.options.Lease} }
+
+// measurePause runs before each beat, which is overdue by pause.
+func (m *Machine) measurePause(pause time.Duration) {
+	p := m.primary
+	if len(p.others) == 0 {
+		pause = 0 // a sole member does not wake for its beats
+	}
+	if p.health.MeasurePause(m.clock(), pause) {
+		for _, f := range p.others {
+			f.health.Excuse(m.clock())
+		}
+	}
+}
+
+func (m *Machine) measureReplica(f *follower) {
+	sample := health.Sample{
+		Stamp: m.primary.stamp, Answered: f.confirmed,
+		Unreceived: m.log.since(f.match), Unstored: m.log.since(f.durable),
+		Streams:       f.hasSameHistory() && f.catchUp == nil,
+		Lacks:         f.match < m.log.last().Number && !f.receivesParts() && f.durable == f.match,
+		Stores:        f.hasSameHistory() && f.durable != f.match,
+		Trails:        f.hasSameHistory() && f.durable < m.acknowledged(f.match),
+		Overdue:       f.heard.fitness == Impaired,
+		HasSubstitute: m.hasSubstitute(f),
+	}
+	beginsProbation := f.health.Measure(m.clock(), sample, &m.primary.health)
+	m.Marks.HitIf(beginsProbation, marks.ReplicaOnProbation)
+}
+
+// measureSelf runs at each beat of a primary, and decides whether it stands aside.
+func (m *Machine) measureSelf() {
+	p, end := m.primary, m.log.last().Number
+	sample := health.OwnSample{Stores: m.acknowledged(end) < end, Overdue: m.overdue.is, SyncBytes: m.overdue.bytes}
+	if m.options.Always {
+		sample.SyncBytes = max(m.log.since(m.durable), m.overdue.bytes)
+	}
+	for _, f := range p.others {
+		if m.wouldNotWait(f) && m.othersHaveQuorum() { // this node's vote would wait for the same disk
+			sample.Successors = append(sample.Successors, &f.health)
+		}
+	}
+	p.health.Measure(m.clock(), sample)
+	m.probeReplicas()
+	switch obstacle := m.findObstacle(); {
+	case !p.health.Watch(obstacle):
+	case obstacle == health.HungDisk:
+		m.Marks.Hit(marks.PrimaryStandsAside)
+		m.report(step.SyncHangs, wire.NodeID{})
+	case obstacle == health.UncommittedChange:
+		m.Marks.Hit(marks.PrimaryLacksVoters)
+		m.report(step.ChangeUncommitted, wire.NodeID{})
+	}
+}
+
+// wouldNotWait reports whether writes wait for this primary's sync, and would not if a replica took over.
+func (m *Machine) wouldNotWait(f *follower) bool {
+	// A replica keeps the old primary in the set if too few members would remain.
+	dispensable := len(m.shard.InSync) > m.options.Minimum
+	if m.fitness == Stalled || m.format < standingFormat || !dispensable {
+		return false
+	}
+	// Entries from before a change of appendfsync may be committed, but not synced.
+	isAhead := m.options.Always && f.durable > max(m.durable, m.committed)
+	// A replica whose own sync is overdue is Impaired, and so cannot succeed.
+	return (isAhead || m.overdue.is) && m.canSucceed(f)
+}
+
+func (m *Machine) findObstacle() health.Obstacle {
+	switch {
+	case m.primary.health.DiskHangs():
+		return health.HungDisk
+	case m.allSilent(), m.doubtsLastRemoval():
+		return health.UnheardReplicas
+	case m.changeHoldsUpSuccessor():
+		return health.UncommittedChange
+	}
+	return health.NoObstacle
+}
+
+// changeHoldsUpSuccessor reports whether writes wait for a change of the in-sync set while a
+// replica could take over. That replica may reach the voters although this node does not.
+func (m *Machine) changeHoldsUpSuccessor() bool {
+	p := m.primary
+	isSuccessor := func(f *follower) bool { return m.canSucceed(f) && !f.health.Stalls() }
+	if !m.ownsEpoch() || !slices.ContainsFunc(p.others, m.blocksCommits) || !slices.ContainsFunc(p.others, isSuccessor) {
+		return false
+	}
+	next, _ := m.wanted()
+	pending := !slices.Equal(next, m.inSyncSet()) || len(p.adding) > 0
+	// A primary that serves reads does not stop for a takeover that is known to lack a majority.
+	return pending && (!m.Leased(m.now) || m.hasQuorum())
+}
+
+// blocksCommits reports whether nothing commits until the in-sync set has changed for a member.
+func (m *Machine) blocksCommits(f *follower) bool {
+	listed, counts := m.counted(f.id)
+	storesNothing := f.health.Stalls() || f.lacksEntries() || f.heard.fitness == Stalled
+	return counts && (storesNothing || listed.Boot < f.boot)
+}
+
+// measurePrimary runs at each beat of a replica. The silence of a primary that has served does not count
+// against it, because a failover ends that.
+func (m *Machine) measurePrimary() {
+	waited := 0
+	if m.awaitsService() {
+		waited = 1
+	}
+	m.replica.primaryHealth.Record(1, waited)
+	isUnheard := m.replica.unheard > 2 // the beats of two nodes are not aligned
+	m.dispute().Hold(isUnheard && m.waitForPrimary() < health.WindowBeats && m.complete())
+}
+
+// awaitsService reports whether a replica's primary did not serve yet when it last spoke. It announces no
+// commit point until then.
+func (m *Machine) awaitsService() bool { return m.announcements > 0 && m.announced == 0 }
+
+func (m *Machine) dispute() health.Dispute {
+	d := health.Dispute{Clock: m.clock(), Hearing: &m.hearing, Self: m.start.Self, Config: m.config, Shard: &m.shard}
+	if m.format >= hearingFormat {
+		d.Call = m.start.Call
+	}
+	return d
+}
+
+// probeReplicas holds a primary's hearing while it waits for an in-sync replica, or the shard could
+// go on without a member that is slow.
+func (m *Machine) probeReplicas() {
+	waits, slow := false, m.primary.health.IsStarved()
+	for _, f := range m.primary.others {
+		if _, inSync := m.shard.InSyncReplica(f.id); inSync {
+			waits = waits || (f.health.Wait() > 1 && f.health.Wait() < health.WindowBeats)
+			slow = slow || f.health.IsSlow()
+		}
+	}
+	if !waits {
+		m.dispute().CloseIfOutdated()
+	}
+	couldGoOn := slow && m.canSpareMember() && !m.async
+	m.dispute().Hold(m.ownsEpoch() && (waits || couldGoOn))
+}
+
+// HearingBegan returns the time that names the hearing to which a call of Start.Call belongs.
+func (m *Machine) HearingBegan() time.Duration { return m.hearing.Began() }
+
+// ReceiveReport records a boot's answer to Start.Call. The report is encoded by package hearing, and is
+// nil if the node runs release 0.5.0. It reports whether the voters find that this primary's streams
+// fail although its datagrams arrive. The error is a *wire.Error.
+func (m *Machine) ReceiveReport(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []byte) (bool, error) {
+	delays, err := hearing.DecodeReport(report)
+	if err != nil {
+		return false, err
+	}
+	m.hearing.Answered(now, from, boot, stamp, delays)
+	m.hearing.CallAgain(now, from, m.start.Call)
+	showsFailure := func(f *follower) bool { return f.health.IsUnreachable() && m.dispute().OwnStreamsFail(f.id) }
+	return m.primary != nil && slices.ContainsFunc(m.primary.others, showsFailure), nil
+}

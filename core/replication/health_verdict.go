@@ -1,0 +1,95 @@
+package replication
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// This file applies the verdicts of package health to a whole shard. It changes nothing.
+
+// onProbation reports whether a replica must stay out of the in-sync set although it keeps up. It
+// need not if the shard refuses writes without it, or if the primary wants a successor.
+func (m *Machine) onProbation(f *follower) bool {
+	needed := len(m.shard.InSync) < m.fewestMembers() || m.fitness >= Stopping
+	if !f.health.IsSlow() || needed {
+		return false
+	}
+	isBetter := func(other *follower) bool { return !other.health.IsSlow() && m.couldReplace(other, f) }
+	return f.health.IsOnProbation() || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
+}
+
+// canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.
+func (m *Machine) canSpareMember() bool { return len(m.shard.InSync) > max(m.fewestMembers(), 2) }
+
+// slowsShard reports whether writes would wait much less without a replica, and the shard can spare it.
+func (m *Machine) slowsShard(f *follower) bool {
+	if !f.health.IsSlow() || m.async {
+		return false
+	}
+	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {
+		if other.health.IsSlow() || !m.substitutes(other, f) {
+			return false
+		}
+		byDisk := f.health.IsDiskAtFault(m.clock(), &m.primary.health.Member) && f.health.IsDiskAtFault(m.clock(), &other.health.Member)
+		return byDisk || m.dispute().FindsSlow(f.id)
+	})
+}
+
+// SlowsShard reports whether this node is a primary for whose disk writes wait, and would not if it
+// handed over to a replica and left the in-sync set. As the last replica it could not leave.
+func (m *Machine) SlowsShard() bool {
+	p := m.primary
+	if p == nil || !p.health.IsSlow() || !m.canSpareMember() {
+		return false
+	}
+	return slices.ContainsFunc(p.others, func(f *follower) bool {
+		return m.canSucceed(f) && p.health.IsDiskAtFault(m.clock(), &f.health.Member)
+	})
+}
+
+// isBlamed reports whether writes wait, and the voters find this primary at fault.
+func (m *Machine) isBlamed() bool {
+	p := m.primary
+	if m.async || m.now < m.trustedUntil || !m.canSpareMember() {
+		return false
+	}
+	return slices.ContainsFunc(p.others, func(f *follower) bool {
+		return (p.health.IsStarved() || f.health.IsSlow()) && m.canSucceed(f) && m.dispute().Prefers(f.id)
+	})
+}
+
+// waitForPrimary returns for how many beats a replica has waited. It gives the primary the same head start
+// as the grace period does. (R5)
+func (m *Machine) waitForPrimary() int { return m.replica.unheard - (m.options.quietBeats() - beats) }
+
+// AnswersProbes reports whether the node could do its part in a write, as far as it knows.
+func (m *Machine) AnswersProbes() bool {
+	if m.shard.ID.IsZero() || m.reverts() {
+		return false
+	}
+	return m.primary == nil || (m.ownsEpoch() && !m.primary.givesWay())
+}
+
+// IgnoresCalls reports whether this node must not answer a member's calls, because it is a primary
+// that wants to be replaced.
+func (m *Machine) IgnoresCalls(from wire.NodeID) bool {
+	p := m.primary
+	return p != nil && p.follower(from) != nil && p.givesWay()
+}
+
+func (p *primaryState) givesWay() bool { return p.hasYielded() || p.health.AdmitsFault() }
+
+// EachHealth calls do for each member of a primary's shard, with the percentage of the last ten
+// leases that it took to store writes for which the primary had to wait, or would have.
+func (m *Machine) EachHealth(do func(member wire.NodeID, percent int, slow bool)) {
+	if m.primary == nil {
+		return
+	}
+	percent, slow := m.primary.health.Waits()
+	do(m.start.Self, percent, slow)
+	for _, f := range m.primary.others {
+		percent, slow := f.health.Waits()
+		do(f.id, percent, slow)
+	}
+}
