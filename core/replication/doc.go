@@ -6,13 +6,7 @@
 // members, its replicas, as the entries of one log. An entry is committed, and its client gets a
 // reply, when every member of the in-sync set has it. The in-sync set is part of the cluster
 // configuration, which the cluster's raft group commits. Only an in-sync member can take over, so a
-// new primary has every acknowledged write:
-//
-//	┌─────────┐ in sync, no beacon for a grace ┌─────────┐ in-sync set has its tail ┌─────────┐
-//	│ replica ├───────────────────────────────►│ primary ├─────────────────────────►│ serving │
-//	└─────────┘ period: proposes a new epoch   └────┬────┘ and the grace has passed └────┬────┘
-//	     ▲                                          │                                    │
-//	     └──────────────────────────────────────────┴───── another primary's epoch ──────┘
+// new primary has every acknowledged write.
 //
 // The protocol is PacificA (Lin, Yang, Zhang and Zhou, "PacificA: Replication in Log-Based
 // Distributed Storage Systems", 2008), with the raft group as its configuration manager. Diverged
@@ -29,13 +23,69 @@
 // during a full sync, and it applies its whole log when it becomes the primary. While a script
 // reads its data, it applies nothing ([Machine.DeferApply]).
 //
-// # A replica's states
+// # Roles
+//
+// Only the configuration gives a node its role (Follow). Each new epoch discards the role's state and
+// begins it again, so it may lead from any phase below to the first phase of either role.
+//
+// # A primary's phases
+//
+// A primary waits until no earlier one can serve, and until its log is committed (primary_phase.go):
+//
+//	the epoch is this boot's, or the  ┌─────────┐ its grace period is over, ┌─────────┐
+//	shard has never had a replica ───►│ waiting ├── and its tail committed ►│ serving │
+//	                                  └─────────┘                           └─────────┘
+//	the epoch is an earlier boot's,   ┌────────────────┐ CLUSTER FAILOVER ┌────────────────┐
+//	or its data are incomplete ──────►│ comparing logs ├─── TAKEOVER ────►│ choosing a log │
+//	                                  └────────────────┘                  └────────────────┘
+//
+// A primary that was serving in the epoch before has nothing to wait for. The two lower phases propose a
+// new epoch, for this node or for the member with the longest log (restart.go). The first waits for the
+// members' answers before that. If the epoch is this boot's and only its data are incomplete, TAKEOVER
+// accepts those, and the primary begins again with waiting.
+//
+// A primary that is waiting or serving may also hand over, once its grace period is over (handover.go):
+//
+//	┌──────┐ HandOver, Resign or Cede ┌──────────┐ the successor has the ┌─────────┐
+//	│ none ├─────────────────────────►│ draining ├── log, committed ────►│ yielded │
+//	└──────┘◄── the successor is ─────┴────┬─────┘                       └────┬────┘
+//	    ▲       silent or leaving          │                                  │
+//	    └──────────────────────────────────┴── timeout, or it is out of sync ─┘
+//
+// Apart from those phases, a primary stands aside while package health finds an obstacle: it pauses writes
+// and sends no beacons. One whose disk has failed, and that has no in-sync replica, offers its role after
+// a while (offer.go). Both end when their cause does.
+//
+// # A replica's phases
 //
 // A replica follows its primary, or has proposed to take over for one of five reasons (takeover.go):
 //
-//	┌───────────┐ the primary is silent, yields or offers its ┌───────────┐ committed ┌─────────┐
-//	│ following ├── role; an operator asks; see give_up.go ──►│ proposing ├──────────►│ primary │
-//	└───────────┘◄────── refused, lost or superseded ─────────┴───────────┘           └─────────┘
+//	┌───────────┐ the primary is silent, yields or offers its ┌───────────┐
+//	│ following ├── role; an operator asks; see give_up.go ──►│ proposing │
+//	└───────────┘◄── the proposal has ended, or the shard ────┴───────────┘
+//	                 has a new revision
+//
+// A proposal that commits begins a new epoch. In each epoch the replica's log is unmatched until
+// the primary's entries continue it, or a full sync begins. A yield of the primary counts until its next
+// beacon. The replica's answer is sent, due, or awaits the data log for a step (replica.go).
+//
+// # The phases of the data
+//
+// The data outlast epochs and roles. A boot begins with whole or void ones (data_phase.go):
+//
+//	┌───────┐ first page ┌─────────┐ last page ┌───────────────────┐ an answer while the ┌───────┐
+//	│ whole ├───────────►│ loading ├──────────►│ awaiting the disk ├─ disk keeps up ────►│ whole │
+//	└───┬───┘            └─┬─────▲─┘           └───────────────────┘                     └───────┘
+//	    │ another  a new   │     │ first page
+//	    │ shard    epoch ┌─▼─────┴─┐ TAKEOVER at a primary, or a new shard of its own    ┌───────┐
+//	    └───────────────►│  void   ├────────────────────────────────────────────────────►│ whole │
+//	                     └─────────┘                                                     └───────┘
+//
+// Data that await the disk can be used, and a first page or another shard ends them as it does whole
+// ones. A first page also begins loading again. Void or loading data are reverting once the primary may
+// be gone, if the disk has an old copy (old_copy.go). The machine then does nothing until its node
+// restarts. It goes on with void or loading data if the old copy is lost, and with void ones in another
+// shard.
 //
 // # A follower's phases
 //
@@ -67,7 +117,8 @@
 // # Rules
 //
 // The code cites these rules by number. controls_test.go breaks them one at a time and shows that
-// clients notice.
+// clients notice. They hold whatever package health says, so their review can leave out that package,
+// the files health_*.go, throttle.go and standing.go.
 //
 //   - R1. Epoch fencing: a replica accepts entries only from the current epoch, and none after a
 //     gap.
@@ -82,9 +133,9 @@
 //     Only a former primary has applied entries that may never commit. If the new primary lacks
 //     them, the former one needs a full sync.
 //   - R5. A primary removes a replica that has been silent for a lease. A replica proposes itself
-//     only after the grace period, which is longer, so the primary stays if only the link between
-//     the two fails. Neither goes on without the other before the voters have found the other
-//     at fault (dispute.go). If all replicas are silent, the primary also checks that it
+//     only after the grace period, which is longer, so the primary usually stays if only the link
+//     between the two fails. Neither goes on without the other before the voters have found the other
+//     at fault. If all replicas are silent, the primary also checks that it
 //     still receives raft's commits. Until then it leaves the set unchanged, and soon stops sending
 //     beacons, so that a replica can take over. So does any primary that cannot commit a change for
 //     which its writes wait.
@@ -151,14 +202,14 @@
 //	machine.go            the state common to both roles
 //	replica.go            a replica: append, apply, and count the primary's silence
 //	takeover.go           why and how a replica proposes itself
+//	data_phase.go         whether the data can be used
 //	primary.go            the primary: commit point, lease, beacons
+//	primary_phase.go      whether it serves
 //	follower.go           the primary's progress of each replica, and what it sends
 //	follower_phase.go     the phases of that progress
 //	in_sync.go            changes to the in-sync set
-//	health.go             the rule of health; a member that stalls or is slow
-//	dispute.go            the voters' verdict on whose fault a wait is
+//	health_sample.go      what package health is told; health_verdict.go applies its verdicts
 //	overdue.go            what a member acknowledges while its sync is overdue
-//	stand_aside.go        a primary whose disk hangs, or that cannot change the in-sync set
 //	handover.go           manual failover; a primary that stops or cannot write
 //	offer.go              a primary that cannot write, and has no in-sync replica
 //	standing.go           a replica that stops or cannot write
