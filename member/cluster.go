@@ -190,5 +190,9 @@ func (p *Process) obstacle() string {
 	case p.mayForm() != nil:
 		return p.mayForm().Error()
 	}
-	return strings.Replace(p.node.FailReason(), "cluster-init is waiting", "it cannot form one yet", 1)
+	reason, awaitsInit := p.node.Obstacle()
+	if awaitsInit {
+		return "it cannot form one yet: " + reason
+	}
+	return reason
 }

@@ -194,7 +194,8 @@ func (m *Machine) syncRaftState() {
 	if m.leave.leaving {
 		m.role = Leaving
 	}
-	if (m.role == Leader) == (before == Leader) && (m.role != Leader || m.term == beforeTerm) {
+	leads, led := m.role == Leader, before == Leader
+	if sameLeadership := leads == led && (!leads || m.term == beforeTerm); sameLeadership {
 		m.adjustTimers()
 		if m.leader != beforeLeader && m.leader != 0 {
 			m.retryNow()

@@ -2,6 +2,13 @@ package keyspace
 
 import "github.com/ember-cluster/ember/core/slots"
 
+// A key can move against the direction of a copy. Say that the cursor has passed database 0 and is in
+// database 1, when a client moves the key k from database 2 to database 0:
+//
+//	1. The reader gets the MOVE. It has nothing of database 2 yet, so it has no value to move.
+//	2. The cursor reaches database 2, where k no longer is. The reader would thus never get k.
+//	3. So onMove has listed k of database 0, and the cursor returns for it after its last slot.
+
 // revisits lists the keys that a CopyCursor copies again after its last slot, because MOVE or COPY
 // has given them a value that the reader did not have whole.
 //

@@ -20,12 +20,15 @@ func (v Value) Indexes(element []byte, backward bool, among int) iter.Seq[int] {
 			return
 		}
 		t := v.tree()
+		first := 0
 		if backward {
-			for p, _ := t.toRow(s.length-1, s.length); s.inRun(t.leaf(&p), yield) && t.previous(&p); {
-			}
-			return
+			first = s.length - 1
 		}
-		for p, _ := t.toRow(0, s.length); s.inRun(t.leaf(&p), yield) && t.next(&p); {
+		p, _ := t.toRow(first, s.length)
+		for s.inRun(t.leaf(&p), yield) {
+			if hasMore := (backward && t.previous(&p)) || (!backward && t.next(&p)); !hasMore {
+				return
+			}
 		}
 	}
 }

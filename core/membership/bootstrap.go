@@ -86,19 +86,29 @@ func (n *Node) Ready() bool {
 // FailReason returns why the node serves no keys if it cannot join a cluster, or if a restore, a
 // missing founder or ClusterInit is the cause, and otherwise "".
 func (n *Node) FailReason() string {
+	reason, awaitsInit := n.Obstacle()
+	if awaitsInit {
+		return "cluster-init is waiting: " + reason
+	}
+	return reason
+}
+
+// Obstacle is FailReason without the name of the server's setting. awaitsInit is set if the reason is
+// why ClusterInit has not formed a cluster yet.
+func (n *Node) Obstacle() (reason string, awaitsInit bool) {
 	switch obstacle := n.joinObstacle(); {
 	case obstacle != "":
-		return obstacle
+		return obstacle, false
 	case n.conflict.fence != nil:
-		return n.conflict.fence.reason()
+		return n.conflict.fence.reason(), false
 	case n.raft.restored:
-		return restoredReason
+		return restoredReason, false
 	case n.lacksFounder:
-		return lacksFounderReason
+		return lacksFounderReason, false
 	case n.bootstrap.pending:
-		return "cluster-init is waiting: " + n.bootstrap.obstacle
+		return n.bootstrap.obstacle, true
 	}
-	return ""
+	return "", false
 }
 
 // SetUnresolvedSeeds records which of ClusterInit.SeedNames have no address at present.
