@@ -173,7 +173,7 @@ func (p *Process) beginTransfer(to ID, ranges []Range, finish func(error)) {
 	case isWeightless(p.view.state, target.Primary):
 		finish(fmt.Errorf("member: %s takes no slots, because %w", to, errWeightless))
 	case p.mover != nil && to != p.view.Self:
-		p.mover.give(&gift{to: target.Primary, rest: set, finish: finish})
+		p.mover.give(&handover{to: target.Primary, rest: set, finish: finish})
 	default:
 		if err := p.mover.recordClaim(set.Subtract(p.owned())); err != nil {
 			finish(fmt.Errorf("member: %w", err))

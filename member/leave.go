@@ -98,7 +98,7 @@ func (p *Process) leave(retryUntil time.Duration, finish func(error)) {
 
 func (p *Process) giveAllAway(done func(error)) {
 	if p.mover != nil {
-		p.mover.give(&gift{finish: func(err error) {
+		p.mover.give(&handover{finish: func(err error) {
 			if err != nil {
 				done(err)
 				return

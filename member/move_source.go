@@ -26,11 +26,11 @@ const (
 
 // outgoing is a move at its source.
 type outgoing struct {
-	gift   *gift
-	name   topology.MigrationName
-	slots  slots.Set
-	target topology.Node
-	phase  exportPhase
+	handover *handover
+	name     topology.MigrationName
+	slots    slots.Set
+	target   topology.Node
+	phase    exportPhase
 	// phaseAt is when the phase began.
 	phaseAt time.Duration
 	// err ends the move. It is not set in the phase committing.
@@ -109,8 +109,10 @@ var errOvertaken = errors.New("another change came first")
 var errSlowRequest = errors.New("a request is slow")
 
 // startMove proposes the migration of some slots.
-func (m *mover) startMove(g *gift, target topology.Node, set slots.Set, drainLimit time.Duration) {
-	o := &outgoing{gift: g, slots: set, target: target, round: 1, phaseAt: m.now(), drainLimit: drainLimit, detail: detail{slot: noSlot}}
+func (m *mover) startMove(h *handover, target topology.Node, set slots.Set, drainLimit time.Duration) {
+	o := &outgoing{
+		handover: h, slots: set, target: target, round: 1, phaseAt: m.now(), drainLimit: drainLimit, detail: detail{slot: noSlot},
+	}
 	m.p.host.Random("member").Fill(o.name[:])
 	m.outgoing = o
 	if m.pace.target != target.ID {
@@ -349,7 +351,7 @@ func (m *mover) advanceCommit(o *outgoing) {
 		o.commitRefused = o.commitRefused || result.Err != nil
 		if err != nil {
 			m.p.host.Mark("member: the outcome of a commit is unknown")
-			m.finishGift(o.gift, outcome(nil, err))
+			m.finishHandover(o.handover, outcome(nil, err))
 		}
 	}
 	if err := m.p.node.Propose(change, done); err != nil {

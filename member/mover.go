@@ -150,7 +150,7 @@ func (m *mover) advance() error {
 	m.dropStale()
 	m.startEmpty()
 	m.publishRules()
-	if len(m.tasks)+len(m.incoming)+len(m.giving.gifts) > 0 || m.outgoing != nil || m.servable() != m.holdings.owned {
+	if len(m.tasks)+len(m.incoming)+len(m.giving.handovers) > 0 || m.outgoing != nil || m.servable() != m.holdings.owned {
 		m.nextAt = m.now() + moveInterval
 	}
 	return nil
@@ -298,7 +298,7 @@ func (m *mover) abandon(cause error, stopped bool) {
 		t.cancel(cause)
 	}
 	m.outgoing, m.incoming = nil, nil
-	for len(m.giving.gifts) > 0 {
-		m.finishGift(m.giving.gifts[0], outcome(nil, cause))
+	for len(m.giving.handovers) > 0 {
+		m.finishHandover(m.giving.handovers[0], outcome(nil, cause))
 	}
 }

@@ -17,7 +17,7 @@ import (
 // planner, and does its own part of the answer:
 //
 //	raft's leader        adds a replica to a shard, makes a spare of one, or forgets a replaced member
-//	a shard's primary    moves slots to another shard (gift.go), or hands over to a replica
+//	a shard's primary    moves slots to another shard (handover.go), or hands over to a replica
 //
 // The leader's proposals apply only to the version for which they were planned.
 type placer struct {

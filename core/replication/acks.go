@@ -54,25 +54,25 @@ func (m *Machine) Lags(number uint64, disk bool) bool {
 func (m *Machine) Secured(number uint64) bool {
 	return m.primary != nil && !slices.ContainsFunc(m.primary.others, func(f *follower) bool {
 		_, counted := m.counted(f.id)
-		return counted && (!f.has(number) || f.secured() < number)
+		return counted && (!f.has(number) || f.urgentlySynced() < number)
 	})
 }
 
-// secured returns the last entry that the member has synced, or has answered that it cannot.
-func (f *follower) secured() uint64 { return max(f.synced, f.declined) }
+// urgentlySynced returns the last entry that the member has synced, or has answered that it cannot.
+func (f *follower) urgentlySynced() uint64 { return max(f.synced, f.declined) }
 
-// mustSecure returns the entry that a member must sync at once, or 0. A primary does not know which
+// mustSyncUrgently returns the entry that a member must sync at once, or 0. A primary does not know which
 // of the entries that it has inherited brought migrated keys, so a member that is about to join
 // syncs them all. One that is in sync has synced those keys before, and a full sync ends on disk.
-func (m *Machine) mustSecure(f *follower) uint64 {
+func (m *Machine) mustSyncUrgently(f *follower) uint64 {
 	p := m.primary
 	if f.catchUp != nil {
 		return f.catchUp.syncAt
 	}
 	if _, inSync := m.shard.InSyncReplica(f.id); inSync || f.syncID != 0 || m.format < urgentSyncFormat {
-		return p.secureWanted
+		return p.urgentSyncWanted
 	}
-	return max(p.secureWanted, p.tail)
+	return max(p.urgentSyncWanted, p.tail)
 }
 
 // WantSynced makes the primary ask its replicas to sync the mutations up to a number. Zero stops
@@ -89,9 +89,9 @@ func (m *Machine) WantSynced(number uint64) {
 // and keeps all replicas from joining until a later call covers those keys.
 func (m *Machine) WantSecured(number uint64, more bool) {
 	if p := m.primary; p != nil {
-		p.beaconWanted = p.beaconWanted || number > p.secureWanted
-		p.secureWanted = number
-		p.secureMore = more
+		p.beaconWanted = p.beaconWanted || number > p.urgentSyncWanted
+		p.urgentSyncWanted = number
+		p.urgentBeyond = more
 	}
 }
 
@@ -131,13 +131,13 @@ func (m *Machine) announceCommit() {
 
 // askForSync accompanies each beacon, so that a lost request is repeated.
 func (m *Machine) askForSync(f *follower) {
-	switch p, secure := m.primary, m.mustSecure(f); {
+	switch p, urgent := m.primary, m.mustSyncUrgently(f); {
 	case f.catchUp != nil: // it could not answer a request for a later entry
-		if f.secured() < secure {
-			m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: secure, urgent: true})
+		if f.urgentlySynced() < urgent {
+			m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: urgent, urgent: true})
 		}
-	case f.matched && f.secured() < secure:
-		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(secure, p.syncWanted), urgent: true})
+	case f.matched && f.urgentlySynced() < urgent:
+		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(urgent, p.syncWanted), urgent: true})
 	case f.synced < p.syncWanted:
 		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: p.syncWanted})
 	}
@@ -149,7 +149,7 @@ func (m *Machine) handleSynced(from wire.NodeID, boot uint64, answer *message) {
 	if f := p.follower(from); f != nil && m.ownsEpoch() && boot == f.boot && answer.syncID == f.syncID {
 		f.synced = max(f.synced, answer.synced)
 		if answer.synced == 0 {
-			f.declined = max(f.declined, m.mustSecure(f))
+			f.declined = max(f.declined, m.mustSyncUrgently(f))
 		}
 	}
 }

@@ -187,8 +187,8 @@ func (m *Machine) assertMembership(f *follower, set []topology.InSyncReplica) {
 		m.assert(f.durable >= max(m.committed, p.tail, p.soleUntil),
 			"a joining member has stored (%d) all that a client may have seen (R7)",
 			f.durable)
-		m.assert(!p.secureMore && f.secured() >= p.secureWanted,
-			"a joining member has synced the migrated keys up to %d (R7)", p.secureWanted)
+		m.assert(!p.urgentBeyond && f.urgentlySynced() >= p.urgentSyncWanted,
+			"a joining member has synced the migrated keys up to %d (R7)", p.urgentSyncWanted)
 		m.assert(!m.acksSuspended, "no member joins while a restart of the primary could lose entries unnoticed")
 	case wasInSync:
 		lacksEntries := f.lacksEntries() || listed.Boot < f.since

@@ -359,7 +359,7 @@ func (m *Machine) canJoin(f *follower) bool {
 		// node saw as one revision. Only its answer to a later message shows that.
 		return false
 	}
-	if m.primary.secureMore || f.secured() < m.mustSecure(f) {
+	if m.primary.urgentBeyond || f.urgentlySynced() < m.mustSyncUrgently(f) {
 		// Once promoted, it could lose migrated keys of any age in a power loss.
 		return false
 	}

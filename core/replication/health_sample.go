@@ -122,6 +122,11 @@ func (m *Machine) measurePrimary() {
 		waited = 1
 	}
 	m.replica.primaryHealth.Record(1, waited)
+	m.probePrimary()
+}
+
+// probePrimary holds a replica's hearing while it gets no beacon.
+func (m *Machine) probePrimary() {
 	isUnheard := m.replica.unheard > 2 // the beats of two nodes are not aligned
 	m.dispute().Hold(isUnheard && m.waitForPrimary() < health.WindowBeats && m.complete())
 }

@@ -52,10 +52,10 @@ type primaryState struct {
 	stamp time.Duration
 	// syncWanted is the entry that WAITAOF needs the replicas to sync, or 0.
 	syncWanted uint64
-	// secureWanted is the entry that a migration needs them to sync at once, or 0.
-	secureWanted uint64
-	// secureMore is set if migrated keys lie beyond that entry.
-	secureMore bool
+	// urgentSyncWanted is the entry that a migration needs them to sync at once, or 0.
+	urgentSyncWanted uint64
+	// urgentBeyond is set if migrated keys lie beyond that entry.
+	urgentBeyond bool
 	// fullSyncs counts the full syncs begun.
 	fullSyncs uint64
 	// paused is set while writes wait because too many bytes are uncommitted.

@@ -14,10 +14,10 @@ import (
 // giving decides which slots a member with State moves next, and where. Such a member only ever
 // gives slots away, because their state must come from it.
 type giving struct {
-	// gifts are the calls of HandOver and Leave, in their order.
-	gifts []*gift
-	// balancing is the gift of Options.Balance, which never ends and comes after the others.
-	balancing gift
+	// handovers are the calls of HandOver and Leave, in their order.
+	handovers []*handover
+	// balancing is the handover of Options.Balance, which never ends and comes after the others.
+	balancing handover
 	// backoff is how long balancing has last paused after failures.
 	backoff time.Duration
 	// batch is the number of slots in the next move.
@@ -28,20 +28,20 @@ type giving struct {
 	delayed, suspects slots.Set
 }
 
-// A gift gives slots away in a series of moves.
-type gift struct {
+// A handover gives slots away in a series of moves.
+type handover struct {
 	// to is the target of HandOver, and rest are the slots that it has not got yet. Without a
-	// target, the gift follows the plan of surplusOf.
+	// target, the handover follows the plan of surplusOf.
 	to   topology.NodeID
 	rest slots.Set
-	// avoided are the targets that the gift has given up on, and err is the last failure of a move.
+	// avoided are the targets that the handover has given up on, and err is the last failure of a move.
 	avoided []topology.NodeID
 	err     error
 	// setbacks has an entry for each target to which a move has failed because of its slots.
 	setbacks map[topology.NodeID]setback
 	// nextAt is the earliest time of the next move.
 	nextAt time.Duration
-	// giveUpAt is when the gift fails unless a move has succeeded. It is 0 until the gift has its turn.
+	// giveUpAt is when the handover fails unless a move has succeeded. It is 0 until the handover has its turn.
 	giveUpAt time.Duration
 	finish   func(error)
 }
@@ -55,7 +55,7 @@ type setback struct {
 }
 
 const (
-	// maxStrikes is the number of strikes after which a gift avoids a target. A failure by a timeout
+	// maxStrikes is the number of strikes after which a handover avoids a target. A failure by a timeout
 	// counts as timeoutStrikes, because it takes so long.
 	maxStrikes, timeoutStrikes = 8, 4
 	// firstDrain is how long a move of untried slots waits for their requests, and secondDrain how
@@ -78,18 +78,18 @@ func (g *giving) resizeBatch(count int, took, overhead time.Duration) {
 	g.batch = int(max(1, min(fitting, int64(2*g.batch), maxBatch)))
 }
 
-// give begins a gift.
-func (m *mover) give(g *gift) {
-	m.giving.gifts = append(m.giving.gifts, g)
+// give begins a handover.
+func (m *mover) give(h *handover) {
+	m.giving.handovers = append(m.giving.handovers, h)
 	m.touch()
 }
 
-// finishGift reports the outcome of a gift, unless it has one or is that of Balance.
-func (m *mover) finishGift(g *gift, err error) {
-	if i := slices.Index(m.giving.gifts, g); i >= 0 {
-		m.giving.gifts = slices.Delete(m.giving.gifts, i, i+1)
+// finishHandover reports the outcome of a handover, unless it has one or is that of Balance.
+func (m *mover) finishHandover(h *handover, err error) {
+	if i := slices.Index(m.giving.handovers, h); i >= 0 {
+		m.giving.handovers = slices.Delete(m.giving.handovers, i, i+1)
 		m.touch()
-		g.finish(err)
+		h.finish(err)
 	}
 }
 
@@ -97,79 +97,79 @@ func (m *mover) finishGift(g *gift, err error) {
 func (m *mover) beginMove() {
 	switch {
 	case m.outgoing != nil:
-	case len(m.giving.gifts) > 0:
-		m.advanceGift(m.giving.gifts[0])
+	case len(m.giving.handovers) > 0:
+		m.advanceHandover(m.giving.handovers[0])
 	case m.replicator != nil, (m.p.balancer.enabled || m.p.weight == 0) && m.p.leaving == 0:
 		m.advanceBalancing(&m.giving.balancing)
 	}
 }
 
-func (m *mover) advanceGift(g *gift) {
-	if g.giveUpAt == 0 {
+func (m *mover) advanceHandover(h *handover) {
+	if h.giveUpAt == 0 {
 		// After a restart, the member waits for a lease before it may move anything.
-		g.giveUpAt = m.now() + retryTime + 2*longestLeaseIn(m.view.state)
+		h.giveUpAt = m.now() + retryTime + 2*longestLeaseIn(m.view.state)
 	}
-	if g.to.IsZero() {
-		m.advanceLeave(g)
+	if h.to.IsZero() {
+		m.advanceLeave(h)
 		return
 	}
-	g.rest = g.rest.Subtract(m.slotsOf(g.to))
-	target, known := m.view.state.Node(g.to)
+	h.rest = h.rest.Subtract(m.slotsOf(h.to))
+	target, known := m.view.state.Node(h.to)
 	switch {
-	case g.rest.Empty():
-		m.finishGift(g, nil)
-	case len(g.avoided) > 0:
-		m.finishGift(g, g.err)
-	case !known || !g.rest.Subtract(m.holdings.owned).Empty():
-		m.finishGift(g, ErrConflict)
+	case h.rest.Empty():
+		m.finishHandover(h, nil)
+	case len(h.avoided) > 0:
+		m.finishHandover(h, h.err)
+	case !known || !h.rest.Subtract(m.holdings.owned).Empty():
+		m.finishHandover(h, ErrConflict)
 	default:
-		m.tryMove(g, target, g.rest, Slots)
+		m.tryMove(h, target, h.rest, Slots)
 	}
 }
 
-func (m *mover) advanceLeave(g *gift) {
+func (m *mover) advanceLeave(h *handover) {
 	if m.holdings.owned.Empty() {
 		// The next start of the directory drops what is left, if there is one.
 		dropped := m.holdings.stale.Subtract(m.dropping.resting).Empty()
-		if dropped || m.now() < m.dropping.pausedUntil || m.now() >= g.giveUpAt {
-			m.finishGift(g, nil)
+		if dropped || m.now() < m.dropping.pausedUntil || m.now() >= h.giveUpAt {
+			m.finishHandover(h, nil)
 		}
 		return
 	}
-	target, count := m.surplus(g.avoided)
+	target, count := m.surplus(h.avoided)
 	if count == 0 {
-		m.finishGift(g, cmp.Or(g.err, errNoHeir))
+		m.finishHandover(h, cmp.Or(h.err, errNoHeir))
 		return
 	}
-	m.tryMove(g, target, m.holdings.owned, count)
+	m.tryMove(h, target, m.holdings.owned, count)
 }
 
-func (m *mover) advanceBalancing(g *gift) {
-	if m.now() < g.nextAt {
+func (m *mover) advanceBalancing(h *handover) {
+	if m.now() < h.nextAt {
 		return
 	}
-	if target, count := m.surplus(g.avoided); count > 0 {
-		m.tryMove(g, target, m.holdings.owned, count)
+	if target, count := m.surplus(h.avoided); count > 0 {
+		m.tryMove(h, target, m.holdings.owned, count)
 		return
 	}
-	if g.setbacks = nil; len(g.avoided) > 0 {
+	if h.setbacks = nil; len(h.avoided) > 0 {
 		m.giving.backoff = min(max(2*m.giving.backoff, balanceInterval), maxBackoff)
-		g.avoided, g.nextAt = nil, m.now()+m.giving.backoff
+		h.avoided, h.nextAt = nil, m.now()+m.giving.backoff
 	}
 }
 
 // tryMove begins a move of at most count of the wanted slots, if any of them can move now.
-func (m *mover) tryMove(g *gift, target topology.Node, wanted slots.Set, count int) {
-	earlier := g.setbacks[target.ID]
+func (m *mover) tryMove(h *handover, target topology.Node, wanted slots.Set, count int) {
+	earlier := h.setbacks[target.ID]
 	offerable := wanted.Subtract(earlier.slots)
 	movable := offerable.Intersect(m.servable()).Subtract(m.busy)
 	switch {
 	case offerable.Empty() || earlier.strikes >= maxStrikes:
-		g.avoided = append(g.avoided, target.ID)
+		h.avoided = append(h.avoided, target.ID)
 		m.touch()
 		return
-	case g.giveUpAt != 0 && m.now() >= g.giveUpAt:
-		m.finishGift(g, errors.Join(g.err, fmt.Errorf("member: none of the slots %v could move for %v: "+
+	case h.giveUpAt != 0 && m.now() >= h.giveUpAt:
+		m.finishHandover(h, errors.Join(h.err, fmt.Errorf("member: none of the slots %v could move for %v: "+
 			"a function of the service still runs for them, or other changes kept coming first", wanted, retryTime)))
 		return
 	}
@@ -178,13 +178,13 @@ func (m *mover) tryMove(g *gift, target topology.Node, wanted slots.Set, count i
 	next, drainLimit := m.giving.nextInLine(movable)
 	// If slow requests are common, nearly every move would give way. So the moves wait for them,
 	// unless one has waited in vain.
-	if movable.Intersect(m.giving.suspects).Len() >= manySuspects && len(g.setbacks) == 0 {
+	if movable.Intersect(m.giving.suspects).Len() >= manySuspects && len(h.setbacks) == 0 {
 		next, drainLimit = movable, 0
 	}
 	for _, migration := range m.view.state.Migrations() {
 		next = next.Subtract(migration.Slots)
 	}
-	if m.now() < g.nextAt || next.Empty() {
+	if m.now() < h.nextAt || next.Empty() {
 		return
 	}
 	if wanted.Len() == 1 { // there is no other slot to give way to
@@ -194,7 +194,7 @@ func (m *mover) tryMove(g *gift, target topology.Node, wanted slots.Set, count i
 		next = lowest(next, 1+m.p.host.Random("member").IntN(next.Len()))
 	}
 	kept := lowest(next, next.Len()-min(count, m.giving.batch))
-	m.startMove(g, target, next.Subtract(kept), drainLimit)
+	m.startMove(h, target, next.Subtract(kept), drainLimit)
 }
 
 // nextInLine returns those of some slots that should move first, and the drainLimit of their move.
@@ -210,12 +210,12 @@ func (g *giving) nextInLine(set slots.Set) (next slots.Set, drainLimit time.Dura
 }
 
 func (m *mover) onMoveEnded(o *outgoing, err error) {
-	g, giving := o.gift, &m.giving
+	h, giving := o.handover, &m.giving
 	switch {
 	case err == nil:
-		g.rest, g.giveUpAt = g.rest.Subtract(o.slots), 0
-		if earlier, known := g.setbacks[o.target.ID]; known {
-			g.setbacks[o.target.ID] = setback{slots: earlier.slots}
+		h.rest, h.giveUpAt = h.rest.Subtract(o.slots), 0
+		if earlier, known := h.setbacks[o.target.ID]; known {
+			h.setbacks[o.target.ID] = setback{slots: earlier.slots}
 		}
 		giving.backoff = 0
 		giving.delayed, giving.suspects = giving.delayed.Subtract(o.slots), giving.suspects.Subtract(o.slots)
@@ -223,16 +223,16 @@ func (m *mover) onMoveEnded(o *outgoing, err error) {
 		m.p.logger.Debug("slots have moved", "slots", o.slots, "target", o.target.ID)
 	case errors.Is(err, errOvertaken):
 		// Two members that give slots to each other would overtake each other for ever.
-		g.nextAt = m.now() + time.Duration(m.p.host.Random("member").IntN(int(2*moveInterval)))
+		h.nextAt = m.now() + time.Duration(m.p.host.Random("member").IntN(int(2*moveInterval)))
 	case errors.Is(err, errSlowRequest):
 		// A slot that is delayed again becomes a suspect too, or it would never move in a service
 		// whose requests are all slow.
 		giving.suspects = giving.suspects.Union(o.culprits).Union(giving.delayed.Intersect(o.slots))
 		giving.delayed = giving.delayed.Union(o.slots)
-		g.giveUpAt = 0 // each slot gives way at most twice, so this is progress
+		h.giveUpAt = 0 // each slot gives way at most twice, so this is progress
 		m.p.logger.Debug("slots with slow requests will move last", "slots", o.culprits)
 	case errors.Is(err, ErrUnknown):
-		m.finishGift(g, err)
+		m.finishHandover(h, err)
 	default:
 		m.onMoveFailed(o, err)
 	}
@@ -240,14 +240,14 @@ func (m *mover) onMoveEnded(o *outgoing, err error) {
 
 // onMoveFailed sets aside the slots that have caused a failure, or else the target.
 func (m *mover) onMoveFailed(o *outgoing, err error) {
-	g, giving := o.gift, &m.giving
-	g.err = fmt.Errorf("member: moving slots %v to %v: %w", o.slots, o.target.ID, err)
+	h, giving := o.handover, &m.giving
+	h.err = fmt.Errorf("member: moving slots %v to %v: %w", o.slots, o.target.ID, err)
 	m.p.recordFailure("a move from this member has failed", err, "slots", o.slots.String(), "target", o.target.ID.String())
 	if o.phase != draining {
 		giving.batch = 1 // the next failure should keep few requests waiting
 	}
 	if o.culprits.Empty() {
-		g.avoided = append(g.avoided, o.target.ID)
+		h.avoided = append(h.avoided, o.target.ID)
 		giving.delayed = giving.delayed.Union(o.slots)
 		return
 	}
@@ -256,11 +256,11 @@ func (m *mover) onMoveFailed(o *outgoing, err error) {
 	if m.now()-o.phaseAt >= m.service.Timeout {
 		strikes = timeoutStrikes
 	}
-	if g.setbacks == nil {
-		g.setbacks = map[topology.NodeID]setback{}
+	if h.setbacks == nil {
+		h.setbacks = map[topology.NodeID]setback{}
 	}
-	earlier := g.setbacks[o.target.ID]
-	g.setbacks[o.target.ID] = setback{slots: earlier.slots.Union(o.culprits), strikes: earlier.strikes + strikes}
+	earlier := h.setbacks[o.target.ID]
+	h.setbacks[o.target.ID] = setback{slots: earlier.slots.Union(o.culprits), strikes: earlier.strikes + strikes}
 }
 
 func (m *mover) slotsOf(id topology.NodeID) slots.Set {
