@@ -221,33 +221,39 @@ func (c *conditions) addOutages(q question, requests []*request, ends bool) {
 
 func TestMeasuresAreWhatTheClientsSaw(t *testing.T) {
 	for number := range longtest.Pick(8, 56) {
-		q := drawQuestion(number)
-		r := run(t, q.text())
-		if r.Verdict != sim.OK && r.Verdict != sim.Unknown {
-			t.Errorf("%s\n%s", q.text(), r.Detail)
-			continue
-		}
-		requests, final := requestsOf(r)
-		sent := 80 * q.shards * int((loadEnds-warmUp)/time.Second)
-		servesAgain := r.UnservedSlots == 0 && !strings.Contains(q.text(), "CONFIG")
-		var c conditions
-		c.addRequests(requests, sent)
-		c.addLosses(q, requests, final)
-		c.addOutages(q, requests, servesAgain)
-		if r.Verdict == sim.OK {
-			moved := movedSlots * strings.Count(q.text(), "migrate")
-			c.counts("slots-moved", moved, moved, 0)
-		}
-		isUnread := func(w *request) bool { _, isRead := final[w.key]; return !isRead }
-		if r.Verdict == sim.OK && (!servesAgain || slices.ContainsFunc(requests, isUnread)) {
-			t.Errorf("%s\nthe verdict is ok, but the cluster has not recovered", q.text())
-		}
-		// The conditions are judged only in a run that has played all its lines.
-		if judged := run(t, q.text()+"\nexpect "+strings.Join(c, " ")); judged.Verdict == sim.Violation {
-			t.Errorf("%s\n%s", q.text(), judged.Detail)
-		} else if judged.Check != "unplayed" && len(judged.Expectations) != len(c) {
-			t.Errorf("%s\n%d of %d conditions were judged", q.text(), len(judged.Expectations), len(c))
-		}
+		t.Run(fmt.Sprint(number), func(t *testing.T) { checkMeasures(t, drawQuestion(number)) })
+	}
+}
+
+func checkMeasures(t *testing.T, q question) {
+	r := run(t, q.text())
+	if r.Verdict != sim.OK && r.Verdict != sim.Unknown {
+		t.Fatalf("%s\n%s", q.text(), r.Detail)
+	}
+	requests, final := requestsOf(r)
+	sent := 80 * q.shards * int((loadEnds-warmUp)/time.Second)
+	isLateWrite := func(w *request) bool {
+		return w.value != "" && w.answered && q.shardOf(w.key) == 0 && w.end > loadEnds-time.Second
+	}
+	refusesWrites := strings.Contains(q.text(), "CONFIG") && !slices.ContainsFunc(requests, isLateWrite)
+	servesAgain := r.UnservedSlots == 0 && !refusesWrites
+	var c conditions
+	c.addRequests(requests, sent)
+	c.addLosses(q, requests, final)
+	c.addOutages(q, requests, servesAgain)
+	if r.Verdict == sim.OK {
+		moved := movedSlots * strings.Count(q.text(), "migrate")
+		c.counts("slots-moved", moved, moved, 0)
+	}
+	isUnread := func(w *request) bool { _, isRead := final[w.key]; return !isRead }
+	if r.Verdict == sim.OK && (!servesAgain || slices.ContainsFunc(requests, isUnread)) {
+		t.Errorf("%s\nthe verdict is ok, but the cluster has not recovered", q.text())
+	}
+	// The conditions are judged only in a run that has played all its lines.
+	if judged := run(t, q.text()+"\nexpect "+strings.Join(c, " ")); judged.Verdict == sim.Violation {
+		t.Errorf("%s\n%s", q.text(), judged.Detail)
+	} else if judged.Check != "unplayed" && len(judged.Expectations) != len(c) {
+		t.Errorf("%s\n%d of %d conditions were judged", q.text(), len(judged.Expectations), len(c))
 	}
 }
 
