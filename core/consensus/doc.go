@@ -64,9 +64,10 @@
 // Raft runs with asynchronous storage writes: a Ready has each write together with the messages
 // that depend on it, such as votes and acknowledgements. The write becomes a Record with a
 // position, and the messages are parked until the caller passes that position to Persisted. A
-// leader replicates entries while its own disk is still writing them. A node whose disk has stalled
-// for two election timeouts transfers its leadership, does not campaign, and counts as a silent
-// voter. A leader whose network loses many heartbeats gives up its role too (abdicate.go).
+// leader replicates entries while its own disk is still writing them, and a candidate asks for
+// votes while it writes its own (candidate.go). A node whose disk has stalled for two election
+// timeouts transfers its leadership, does not campaign, and counts as a silent voter. A leader
+// whose network loses many heartbeats gives up its role too (abdicate.go).
 //
 // Messages are encoded as soon as raft produces them, because they point into the log. Every prefix
 // of the records describes a state that the machine has been in (see record.go).

@@ -17,6 +17,7 @@ type election struct {
 	forgetAt   time.Duration // never unless another node is known to be the leader
 	campaignAt time.Duration // never unless this node may become the leader
 	tickAt     time.Duration // a leader's next heartbeat; never on other nodes
+	ballot     ballot
 }
 
 // DiscoverLeader is called once a restarted node can send messages. A voter then asks the other

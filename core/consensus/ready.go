@@ -145,6 +145,9 @@ func (m *Machine) releaseParked() {
 			if err := m.raft.Step(response); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 				m.must(err)
 			}
+			if response.GetType() == pb.MsgVoteResp {
+				m.onOwnVoteDurable(response.GetTerm())
+			}
 		}
 		m.syncRaftState()
 	}
@@ -158,10 +161,12 @@ func (m *Machine) sendRaft(message *pb.Message) {
 		return
 	case pb.MsgApp:
 		if len(message.GetEntries()) > 0 && m.persisted < m.appended && m.isOwnQuorum() {
-			m.parked = append(m.parked, parkedStep{
-				position: m.appended, since: m.now, responses: []*pb.Message{message}, sends: [][]Send{m.appendRaftSend(nil, message)},
-				last: m.durable.log.last(),
-			})
+			m.park(message)
+			return
+		}
+	case pb.MsgVote:
+		if m.hasUnsyncedEntries() {
+			m.park(message)
 			return
 		}
 	case pb.MsgHeartbeat:
@@ -177,6 +182,14 @@ func (m *Machine) sendRaft(message *pb.Message) {
 		m.assertEntriesSent(message.GetEntries())
 	}
 	m.sends = m.appendRaftSend(m.sends, message)
+}
+
+// park sends a message once all records so far are durable.
+func (m *Machine) park(message *pb.Message) {
+	m.parked = append(m.parked, parkedStep{
+		position: m.appended, since: m.now, responses: []*pb.Message{message}, sends: [][]Send{m.appendRaftSend(nil, message)},
+		last: m.durable.log.last(),
+	})
 }
 
 // isOwnQuorum reports whether this node is the only voter of the current or the outgoing voter set,

@@ -212,6 +212,9 @@ func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
 	if message.GetType() == pb.MsgTimeoutNow && m.diskStalled() {
 		return // a node with a stalled disk must not take over
 	}
+	if m.holdEarlyVote(from, message) {
+		return
+	}
 	if m.lostMatchedEntries(message) {
 		m.transferLeadership(m.otherVoters())
 		return

@@ -75,8 +75,9 @@
 //     keys are taken, ready or gone, its durable records and its in-sync replicas back that up. A
 //     node that claims an intact log has lost nothing. A replica that joins the in-sync set has
 //     synced the keys that migrated in earlier.
-//   - A node uses only a raft ID that is on its disk, and no later record of its node log takes back
-//     a vote or an acknowledgement. A removed voter keeps its log while another still counts it.
+//   - A node uses only a raft ID, and leads only in a term, that is on its disk. No later record of
+//     its node log takes back a vote or an acknowledgement. A removed voter keeps its log while
+//     another still counts it.
 //   - A new primary commits inherited entries only together with one of its own. A restarted one
 //     chooses a member for its longest log only if that is synced, or records that it is not.
 //   - Under appendfsync everysec, a node whose oldest unsynced record is two seconds old executes

@@ -83,8 +83,8 @@ func (b *nodeLog) recordSynced(position uint64) {
 	}
 }
 
-// checkPromise checks that the raft ID of an outgoing raft message is durable, and so is its vote
-// or acknowledgment.
+// checkPromise checks that the raft ID of an outgoing raft message is durable, and so is its vote,
+// its acknowledgment, or the term of a leader.
 func (b *nodeLog) checkPromise(message []byte) error {
 	payload, ofGroup := core.GroupMessage(message)
 	if !ofGroup {
@@ -94,6 +94,10 @@ func (b *nodeLog) checkPromise(message []byte) error {
 	if !ok {
 		// The receiver may address the node only by this ID from now on.
 		promise.Member, _, ok = consensus.RaftIDsOf(payload)
+		// A leader that forgot its term could lead in it again.
+		if own := b.Consensus().Progress(); ok && own.Role == consensus.Leader {
+			promise = consensus.Promise{Member: own.ID, Term: own.Term, Vote: own.ID}
+		}
 	}
 	if !ok || b.ExcusesUnder(spec.NodeLog, spec.FailedNodeLog.If(b.Driver.LogFailed(core.NodeLog))) {
 		return nil
