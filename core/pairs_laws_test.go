@@ -98,10 +98,13 @@ func (r *pairRun) checkStep() {
 
 // checkProhibitions checks a call that has just been sent.
 func (r *pairRun) checkProhibitions(call *pairCall) {
+	reply, answered := call.result()
+	if r.node().node.space.Hides(6) && strings.Contains(reply, slotKey(6)+"hidden") {
+		r.t.Fatalf("the reply shows a hidden key: %.200s", reply)
+	}
 	if !call.of.named || r.lackingState() != "" {
 		return
 	}
-	reply, answered := call.result()
 	served := answered && !r.refused(call) && call.of.spec.UsesData()
 	wrote := call.wrote && call.of.spec.Flags.Has(command.Write)
 	mayBeStale := r.node().node.store.Status.Replica()
@@ -226,15 +229,6 @@ func (r *pairRun) judge() {
 			r.t.Fatalf("n%d: %v", i+1, err)
 		}
 		r.checkLog(i)
-	}
-	for _, call := range r.calls {
-		reply, _ := call.result()
-		if r.node().node.slots.Owned.Contains(6) {
-			break
-		}
-		if strings.Contains(reply, slotKey(6)+"hidden") {
-			r.t.Fatalf("%v shows a hidden key: %.200s", call.of, reply)
-		}
 	}
 	if r.cases[0].destroys {
 		return

@@ -88,6 +88,22 @@ var pairStates = []*pairState{
 		end:   "$primary CLUSTER SETSLOT 5 NODE $primary",
 	},
 	{
+		name: "awaiting-keys", family: "slot",
+		refuses: asked,
+		before:  "ASKING",
+		begin: `n1 CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE n3; wait until all.owner(5) is n3; pass 200ms
+			n1 CLUSTER SETSLOT 5 IMPORTING n3; n3 CLUSTER SETSLOT 5 MIGRATING n1`,
+		holds: "n1.open(5)",
+		end:   `await n3 MIGRATE $primary "" 0 1000 KEYS $keys; $primary CLUSTER SETSLOT 5 NODE $primary`,
+	},
+	{
+		name: "keys-sent", family: "slot",
+		refuses: asked,
+		begin:   `n3 CLUSTER SETSLOT 5 IMPORTING n1; n1 CLUSTER SETSLOT 5 MIGRATING n3; await n1 MIGRATE n3 "" 0 1000 KEYS $keys`,
+		holds:   "n1.open(5)",
+		end:     "n3 CLUSTER SETSLOT 5 NODE n3; $primary CLUSTER SETSLOT 5 NODE n3",
+	},
+	{
 		name: "migrating", family: "slot",
 		refuses: asked,
 		begin:   "n3 CLUSTER SETSLOT 5 IMPORTING n1; n1 CLUSTER SETSLOT 5 MIGRATING n3",
@@ -146,7 +162,7 @@ var pairStates = []*pairState{
 
 	// Migrations whose other end is cut off.
 	{
-		name: "hidden-keys", family: "transfer", excludes: "importing migrating",
+		name: "hidden-keys", family: "transfer", excludes: "importing awaiting-keys keys-sent migrating",
 		early: "repeat 100: send n3 MSET {6}hidden$i.a 1 {6}hidden$i.b 1 {6}hidden$i.c 1; deliver",
 		begin: "send n3:mover CLUSTER MIGRATESLOTS SLOTSRANGE 6 6 NODE $primary; cut n3 once n1.keys(6) is 300",
 		holds: "n1.hidden(6)",
