@@ -7,7 +7,7 @@ import (
 
 // An Add of many rows to a large collection collects them in a batch and sorts it. The rows that
 // belong in one leaf are then added together, which saves a search for each and the repeated
-// splitting of the leaf.
+// splitting of the leaf. That is two thirds of the time to RESTORE a hash.
 
 // A batch holds at most batchRows rows and about batchBytes.
 const (

@@ -4,7 +4,7 @@ import "slices"
 
 // DUMP and snapshots write large collections in Redis's formats, which package rdb describes. A
 // short string or an integer is encoded there almost as in a run, so whole leaves are
-// translated. Compared with decoding each Row, that saves a third to a half of the time to save
+// translated. Compared with decoding each Row, that saves up to a half of the time to save
 // large collections.
 
 // The encodings of RDB strings.

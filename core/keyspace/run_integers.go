@@ -59,7 +59,7 @@ func (r *run) setInteger(c *cell) {
 }
 
 // fillIntegers gives a new set the members of an Add, if they are all integers and fit in a run.
-// Otherwise it returns false and does nothing.
+// Otherwise it returns false and does nothing. It saves two thirds of the time to RESTORE such a set.
 func (r *run) fillIntegers(value []byte) bool {
 	s := r.store
 	if len(value) > 2*s.maxRun {

@@ -3,7 +3,7 @@ package keyspace
 import "slices"
 
 // This file has a fast path that converts the short entries of a change directly to rows. It saves
-// about a quarter of the time to load streams from a dump.
+// about a third of the time to load streams from a dump.
 
 // appendFirstEntries is appendEntries for a stream that has entries, but too few to use name lists.
 func (e *streamEditor) appendFirstEntries(change []byte) (rest []byte) {

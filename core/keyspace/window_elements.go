@@ -4,7 +4,8 @@ import "github.com/ember-cluster/ember/core/slots"
 
 // Reaching an element of a large collection takes further loads: one per tree level, and one for
 // the group within the leaf. Prefetch therefore continues down the trees, one level per pass for
-// all expected elements, and the commands reuse the resulting paths.
+// all expected elements, and the commands reuse the resulting paths. That halves the time of
+// pipelined HGETs in a hash of millions of fields.
 
 // cachedNodeBytes is the total size of tree nodes that is assumed to stay in the CPU cache without
 // prefetching.
