@@ -195,7 +195,6 @@ func (s *Space) insert(slot slots.Slot, key []byte, hash uint64, h header, expir
 	s.tableBytes += t.memory()
 	if slot < stagingSlot {
 		s.count(slot, 1)
-		s.updateDirectory(slot, t)
 	}
 	return ref
 }
@@ -267,7 +266,6 @@ func (s *Space) remove(slot slots.Slot, key []byte) {
 	t.remove(&s.store, hash, p)
 	s.tableBytes += t.memory()
 	if slot < stagingSlot {
-		s.directory.update(slot, t)
 		s.count(slot, -1)
 	}
 	s.forget(ref)
@@ -307,7 +305,7 @@ func (s *Space) reset() {
 	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
 		s.tables[slot] = nil
 	}
-	s.tables[stagingSlot], s.directory = nil, nil
+	s.tables[stagingSlot] = nil
 	s.occupied = slots.Set{}
 	s.store.reset()
 	s.expiry = expiryIndex{store: &s.store}

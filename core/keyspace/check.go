@@ -19,9 +19,6 @@ func (s *Space) Check() error {
 		if err := s.checkTable(slot, t, &seen); err != nil {
 			return fmt.Errorf("keyspace: slot %d: %w", slot, err)
 		}
-		if err := s.directory.check(slot, t); err != nil {
-			return fmt.Errorf("keyspace: slot %d: %w", slot, err)
-		}
 	}
 	if err := s.checkStaging(&seen); err != nil {
 		return err
@@ -72,9 +69,6 @@ func (s *Space) checkEmpty() error {
 		s.nextChecked = (slot + 1) % slots.Count
 		if s.tables[slot] != nil && !s.occupied.Contains(slot) {
 			return fmt.Errorf("keyspace: slot %d: has a table but is not marked as occupied", slot)
-		}
-		if s.directory != nil && s.directory[slot] != nil && s.tables[slot] == nil {
-			return fmt.Errorf("keyspace: slot %d: in the directory without a table", slot)
 		}
 	}
 	return nil
@@ -305,17 +299,6 @@ func (o *externalTable) check(used []bool) error {
 	}
 	if bytes != o.bytes {
 		return fmt.Errorf("keyspace: %d external bytes, counted as %d", bytes, o.bytes)
-	}
-	return nil
-}
-
-// check verifies the directory entry of a slot that has a table.
-func (d *directory) check(slot slots.Slot, t *table) error {
-	if d == nil || d[slot] == nil {
-		return nil
-	}
-	if want := t.homeBuckets(); len(d[slot]) != len(want) || len(want) > 0 && &d[slot][0] != &want[0] {
-		return fmt.Errorf("the directory's %d home buckets are not the table's %d", len(d[slot]), len(want))
 	}
 	return nil
 }

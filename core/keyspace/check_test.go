@@ -12,7 +12,7 @@ import (
 // and released chunks.
 func broken() *Space {
 	s := New(1)
-	s.store.maxHomes, s.directoryKeys = 2, 1
+	s.store.maxHomes = 2
 	s.store.arena.limit = 256
 	for i := range 40 {
 		s.Apply(set(fmt.Sprintf("{tag}%d", i), fmt.Sprint("value ", i), int64(i%3)*1000))
@@ -78,13 +78,8 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 			other.put(0, tag, ref)
 			other.count++
 		},
-		"directory out of date": func(s *Space) {
-			other := slots.Of([]byte("key0"))
-			s.directory[other] = append([]bucket(nil), s.directory[other]...)
-		},
-		"directory of a split table": func(s *Space) { s.directory[slot] = make([]bucket, 1) },
-		"fork lost":                  func(s *Space) { s.tables[slot].branch = nil },
-		"branch with too few keys":   func(s *Space) { s.store.maxHomes = 99 },
+		"fork lost":                func(s *Space) { s.tables[slot].branch = nil },
+		"branch with too few keys": func(s *Space) { s.store.maxHomes = 99 },
 		"wrong segment count": func(s *Space) {
 			a, _, _ := lastUsed(s, slot)
 			a.count++
@@ -181,8 +176,7 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 // calls.
 func TestCheckDetectsAStrayTable(t *testing.T) {
 	for name, sabotage := range map[string]func(*Space, slots.Slot){
-		"table":           func(s *Space, slot slots.Slot) { s.tables[slot] = newTable() },
-		"directory entry": func(s *Space, slot slots.Slot) { s.directory[slot] = make([]bucket, 1) },
+		"table": func(s *Space, slot slots.Slot) { s.tables[slot] = newTable() },
 	} {
 		for _, slot := range []slots.Slot{0, 9, slots.Count / 2, slots.Count - 1} {
 			s := broken()

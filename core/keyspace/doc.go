@@ -33,8 +33,7 @@
 //	                                                                     │
 //	arena    chunk │ entry │ free │ header, key, value │ entry │ …  ◄────┘
 //
-// Once there are many keys, a directory maps each slot directly to its buckets (directory.go). The
-// keys of a batch of commands are prefetched together (window.go).
+// The keys of a batch of commands are prefetched together (window.go).
 //
 // # Collections
 //

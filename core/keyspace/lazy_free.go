@@ -59,7 +59,6 @@ func (s *Space) detach(slot slots.Slot) {
 	s.tableBytes -= s.tables[slot].memory()
 	s.tables[slot] = nil
 	if slot != stagingSlot {
-		s.directory.update(slot, nil)
 		s.occupied.Remove(slot)
 	}
 }

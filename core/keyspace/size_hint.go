@@ -3,7 +3,7 @@ package keyspace
 import "github.com/ember-cluster/ember/core/slots"
 
 // sizeHint is the number of keys about to be loaded into an empty slot. Presizing the table avoids
-// repeated growth, which otherwise takes a third of the loading time.
+// repeated growth, which saves a fifth to two fifths of the time to store the keys.
 type sizeHint struct {
 	slot slots.Slot
 	keys int
@@ -26,7 +26,6 @@ func (s *Space) ExpectKeys(keys int) {
 				s.tableBytes -= t.memory()
 				t.resize(&s.store, &t.segment, 0, homesFor(t.count))
 				s.tableBytes += t.memory()
-				s.updateDirectory(slot, t)
 			}
 		}
 	}

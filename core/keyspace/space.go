@@ -17,9 +17,6 @@ type Space struct {
 	// tables holds each slot's table, or nil if the slot is empty. No table is empty. The last
 	// one has the staged values.
 	tables [stagingSlot + 1]*table
-	// directory is nil until the Space has directoryKeys keys. That is manyKeys, except in tests.
-	directory     *directory
-	directoryKeys int
 	// occupied is the set of slots that have a table.
 	occupied slots.Set
 	store    store
@@ -72,7 +69,7 @@ type Space struct {
 // secret if clients are untrusted, and may differ between nodes.
 func New(hashSeed uint64) *Space {
 	source := random.New(hashSeed)
-	s := &Space{store: newStore(hashKey{first: source.Uint64(), second: source.Uint64()}), directoryKeys: manyKeys}
+	s := &Space{store: newStore(hashKey{first: source.Uint64(), second: source.Uint64()})}
 	s.expiry.store = &s.store
 	s.access.random = random.Derive(hashSeed, "access")
 	return s
@@ -83,7 +80,7 @@ func (s *Space) SetMarks(set *marks.Set) { s.store.marks = set }
 
 // SetScale makes size thresholds small, for a simulation. The Space must be empty.
 func (s *Space) SetScale(scale points.Scale) {
-	s.store.scale, s.directoryKeys = scale, scale.Of(manyKeys)
+	s.store.scale = scale
 }
 
 // Scale returns the value given to SetScale. It also applies to code that works on the Space.

@@ -11,8 +11,8 @@ const windowKeys = 64
 // runs. Each load's address depends on the previous load, so they proceed in passes over all keys:
 //
 //	Expect      hash the key
-//	Prefetch    prefetch the home bucket, found through the directory or, with few keys,
-//	            through the table, which is then in cache
+//	Prefetch    prefetch the slot's table, unless there are few keys
+//	            prefetch the home bucket
 //	            match the tag, and prefetch the entry
 //	            do the same in the next bucket for keys that overflowed
 //	            descend the trees of large collections (pathCache)
@@ -81,11 +81,10 @@ func (s *Space) WindowRoom() int { return windowKeys - s.window.count }
 func (s *Space) Prefetch() {
 	w := &s.window
 	keys := w.keys[:w.count]
-	if s.directory == nil {
-		s.fetchBuckets(keys)
-	} else {
-		s.fetchByDirectory(keys)
+	if s.Len() >= s.store.scale.Of(manyKeys) {
+		s.fetchTables(keys)
 	}
+	s.fetchBuckets(keys)
 	s.findCandidates(keys)
 	s.fetchEntries(keys)
 	for _, i := range w.displaced[:w.displacedCount] {
@@ -98,28 +97,20 @@ func (s *Space) Prefetch() {
 	}
 }
 
-// fetchByDirectory prefetches the home buckets of keys. A table with a branch takes two extra
-// passes: one for the table and one for the key's segment.
-func (s *Space) fetchByDirectory(keys []expectedKey) {
-	var branched [windowKeys]uint8
-	count := 0
+// manyKeys is the number of keys at which most slots have a table, and those leave the CPU cache.
+const manyKeys = slots.Count
+
+// fetchTables prefetches the tables of keys, and then the keys' segments in those that have a branch.
+func (s *Space) fetchTables(keys []expectedKey) {
 	for i := range keys {
-		k := &keys[i]
-		if k.home = s.directory.bucket(k.slot, k.hash); k.home != nil {
-			prefetchBucket(k.home)
-		} else if t := s.tables[k.slot]; t != nil {
+		if t := s.tables[keys[i].slot]; t != nil {
 			prefetchSegment(&t.segment)
-			branched[count] = uint8(i)
-			count++
 		}
 	}
-	for _, i := range branched[:count] {
-		if t := s.tables[keys[i].slot]; t.branch != nil {
+	for i := range keys {
+		if t := s.tables[keys[i].slot]; t != nil && t.branch != nil {
 			prefetchSegment(t.branch.at(keys[i].hash))
 		}
-	}
-	for _, i := range branched[:count] {
-		s.fetchBuckets(keys[i : i+1])
 	}
 }
 

@@ -32,7 +32,8 @@ func TestExpectedKeysAreHashedOnce(t *testing.T) {
 // The keys expected, and the order in which they are used, affect only timing.
 func TestWindowsDoNotChangeResults(t *testing.T) {
 	plain, windowed := New(1), New(1)
-	windowed.directoryKeys = 30
+	plain.SetScale(35) // a few keys then count as manyKeys
+	windowed.SetScale(35)
 	for round := range 100 {
 		var mutations []Mutation
 		for i := range 90 { // more than windowKeys
@@ -92,7 +93,6 @@ func TestExpectedKeysSurviveTableChanges(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			plain, windowed := New(1), New(1)
-			windowed.directoryKeys = 50
 			for round := range 60 {
 				mutations := make([]Mutation, 30)
 				for i := range mutations {
