@@ -34,7 +34,7 @@ type pairRun struct {
 	// byClient has the calls and the waiters.
 	byClient map[ClientID]*pairCall
 
-	history history
+	history pairHistory
 	meter   *workMeter
 }
 
@@ -203,7 +203,7 @@ func (r *pairRun) writeKeys() {
 	for _, words := range r.fill {
 		input.WriteString(request("ASKING") + request(words...))
 	}
-	r.history.events = append(r.history.events, event{fills: true})
+	r.history.events = append(r.history.events, pairEvent{fills: true})
 	r.node().send(0, input.String())
 	r.settle()
 	replies := formatReplies(r.node().take(0))
@@ -239,11 +239,12 @@ func (r *pairRun) call(call *pairCall) {
 
 // settleCalls lets the nodes do all that needs no time, and fails the calls of other servers.
 func (r *pairRun) settleCalls() {
-	h := r.node()
 	r.settle()
-	for len(h.calls) > 0 { // no other server exists
-		h.step(&ServerAnswered{Number: h.takeCall().Number, Failure: RequestUnsent})
-		r.settle()
+	for _, h := range r.group.nodes {
+		for len(h.calls) > 0 { // no other server exists
+			h.step(&ServerAnswered{Number: h.takeCall().Number, Failure: RequestUnsent})
+			r.settle()
+		}
 	}
 }
 

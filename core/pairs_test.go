@@ -16,7 +16,7 @@ import (
 //	pairs_states_test.go    the states, and the lines that begin and end each
 //	pairs_commands_test.go  the cases: each command of the table, on each shape of its keys
 //	pairs_run_test.go       builds a pair in a cluster, sends some cases, and ends the states
-//	pairs_laws_test.go      judges the run
+//	pairs_laws_test.go      judges the run, with pairs_work_test.go and pairs_replay_test.go
 //
 // At the small size each pair meets a different few of the cases. It meets all at the large size,
 // and if -run names it:
@@ -77,15 +77,21 @@ func batchesOf(cases []*pairCase, states []*pairState) (batches [][]*pairCase) {
 	return batches
 }
 
-// sampleOf returns the batches for the pair with a number: half of a shared one, and for every fourth pair
-// one of a single case. Successive pairs get successive batches.
+// sampleSize is how many cases a pair meets at the small size.
+const sampleSize = 22
+
+// sampleOf returns the batches for the pair with a number: a part of a shared one, and for every
+// eighth pair one of a single case. Successive pairs get successive cases.
 func sampleOf(batches [][]*pairCase, number int) [][]*pairCase {
 	shared := slices.DeleteFunc(slices.Clone(batches), func(b []*pairCase) bool { return len(b) == 1 })
 	single := slices.DeleteFunc(batches, func(b []*pairCase) bool { return len(b) > 1 })
-	halves := slices.Collect(slices.Chunk(shared[number/2%len(shared)], batchSize/2))
-	sample := [][]*pairCase{halves[number%len(halves)]}
-	if number%4 == 0 {
-		sample = append(sample, single[number/4%len(single)])
+	var parts [][]*pairCase
+	for _, batch := range shared {
+		parts = slices.AppendSeq(parts, slices.Chunk(batch, sampleSize))
+	}
+	sample := [][]*pairCase{parts[number%len(parts)]}
+	if number%8 == 0 {
+		sample = append(sample, single[number/8%len(single)])
 	}
 	return sample
 }
