@@ -42,6 +42,16 @@ func TestQueuedSlowCommandsCauseNoFailover(t *testing.T) {
 	s.expectUnchanged()
 }
 
+// The first replies reset the connection while the later commands wait for their turn.
+func TestSlowPipelineOfAClosedClientRunsToItsEnd(t *testing.T) {
+	t.Parallel()
+	p, c := startAndDial(t, t.TempDir(), "--standalone", "--enable-debug-command", "yes")
+	closing := servertest.Dial(t, p.Address())
+	closing.Send(strings.Repeat("DEBUG SLEEP 0.05\r\nINCR n\r\n", 5))
+	closing.Close()
+	servertest.Await(t, "all commands have run", func() bool { return c.Call("GET", "n") == "5" })
+}
+
 // A primary sends no busy signals once it is suspended during a long step, and a primary that hangs
 // stops sending them after cluster-node-timeout.
 func TestStuckPrimaryIsReplaced(t *testing.T) {
