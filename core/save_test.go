@@ -112,7 +112,7 @@ func TestFailedSaveStopsOnlyWhatTheUserHasAskedFor(t *testing.T) {
 		{[]string{"save", settings.UsualSavePoints}, "SHUTDOWN", refused, false},
 	} {
 		options, defaults, saves := testOptions(), settings.Default(), 0
-		defaults.Save, defaults.OptionalSaves, defaults.AppendOnly = settings.UsualSavePoints, true, false
+		defaults.Save, defaults.DefaultSave, defaults.AppendOnly = settings.UsualSavePoints, true, false
 		options.Settings, options.SaveDump = &defaults, func() { saves++ }
 		h, stopped := openHarness(t, options), false
 		h.stopped = func(command.StopOptions) { stopped = true }

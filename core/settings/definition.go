@@ -86,6 +86,7 @@ var defaults = func() (s Settings) {
 		}
 	}
 	s.ProtectedModeGiven = false
+	s.StopWritesGiven = false
 	return s
 }()
 

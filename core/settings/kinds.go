@@ -213,10 +213,10 @@ func replacementDelay() kind {
 
 func saveSetting() kind {
 	points := checked("SECONDS CHANGES ...", savePoints, func(s *Settings) *string { return &s.Save })
-	return points.then(func(s *Settings) { s.OptionalSaves = false })
+	return points.then(func(s *Settings) { s.DefaultSave = false })
 }
 
 func stopWritesSetting() kind {
 	stops := yesNo(func(s *Settings) *bool { return &s.StopWrites })
-	return stops.then(func(s *Settings) { s.OptionalSaves = s.OptionalSaves && !s.StopWrites })
+	return stops.then(func(s *Settings) { s.StopWritesGiven = true })
 }

@@ -22,12 +22,6 @@ func (s *Settings) CheckProtected(changed *Settings, local bool) error {
 
 // protectedMode is the kind of protected-mode, which also records that it has been set.
 func protectedMode() kind {
-	k := yesNo(func(s *Settings) *bool { return &s.ProtectedMode })
-	set := k.set
-	k.set = func(s *Settings, value string) error {
-		err := set(s, value)
-		s.ProtectedModeGiven = s.ProtectedModeGiven || err == nil
-		return err
-	}
-	return k
+	protects := yesNo(func(s *Settings) *bool { return &s.ProtectedMode })
+	return protects.then(func(s *Settings) { s.ProtectedModeGiven = true })
 }

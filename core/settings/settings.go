@@ -96,9 +96,9 @@ type AppendSettings struct {
 	DiskReserve       bool   // aof-disk-reserve
 	Save              string // save; see Settings.SavePoints
 	StopWrites        bool   // stop-writes-on-bgsave-error
-	// OptionalSaves is set while Save has points that the user has not asked for. A failed save then
-	// stops neither writes nor a shutdown.
-	OptionalSaves bool
+	// DefaultSave is set while Save has points that the user has not asked for, and StopWritesGiven
+	// once stop-writes-on-bgsave-error has been set explicitly.
+	DefaultSave, StopWritesGiven bool
 }
 
 // ReplicationSettings control replication and failover.

@@ -56,6 +56,13 @@ func (s *Server) saveDump() {
 	})
 }
 
+// reportUnsavedKeys logs a stop that has gone on although its save has failed.
+func (s *Server) reportUnsavedKeys() {
+	if s.saveErr != nil && !s.settings.AppendOnly && !s.loop.noSave && s.loop.node.SavesAtEnd() {
+		s.log.Error("stopping without a current dump: the writes since the last successful save are lost", "error", s.saveErr)
+	}
+}
+
 // savedAllKeys reports whether the stop has left a dump with all keys.
 func (s *Server) savedAllKeys() bool {
 	savesAtStop := s.settings.Save != "" || s.directory.SavesForRedis()

@@ -35,8 +35,11 @@ func (s *Server) rewriteConfig(current []settings.Parameter) error {
 	if s.settings.ReplacementDelayGiven {
 		explicit = append(explicit, "cluster-replacement-delay")
 	}
-	if !s.settings.OptionalSaves && !s.settings.AppendOnly {
+	if !s.settings.DefaultSave && !s.settings.AppendOnly {
 		explicit = append(explicit, "save")
+	}
+	if s.settings.StopWritesGiven {
+		explicit = append(explicit, "stop-writes-on-bgsave-error")
 	}
 	return s.config.Rewrite(current, explicit...)
 }

@@ -190,6 +190,7 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 	asked := s.loop.restarting && s.loop.fatal == nil && stop.Err() == nil
 	restarts = asked || (mayReuse && errors.Is(err, core.ErrBootReused))
 	if !restarts {
+		s.reportUnsavedKeys()
 		err = cmp.Or(err, s.returnRedisFiles())
 		if err == nil && s.loop.bootDurable && s.loop.loader.done {
 			node := s.loop.node

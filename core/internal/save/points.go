@@ -8,7 +8,7 @@ import (
 
 // This file saves the keys as the save setting asks: when enough changes have accumulated for long
 // enough. A failed save stops writes and a shutdown only if the user relies on the dump: the node has
-// no data log, and its save points are not a default.
+// no data log, and the user has set save, or asked it to stop.
 
 const (
 	// savePointInterval is the time between two checks of the save points.
@@ -32,7 +32,10 @@ func (s *Saver) RefusesWrites() bool {
 	return s.failed && s.NextCheck != step.Never && s.settings.StopWrites && s.reliesOnDump()
 }
 
-func (s *Saver) reliesOnDump() bool { return !s.settings.AppendOnly && !s.settings.OptionalSaves }
+func (s *Saver) reliesOnDump() bool {
+	asksToStop := s.settings.StopWritesGiven && s.settings.StopWrites
+	return !s.settings.AppendOnly && (!s.settings.DefaultSave || asksToStop)
+}
 
 // unsaved returns the number of changes since the last save.
 func (s *Saver) unsaved() uint64 { return s.counters.Changes - s.savedChanges + s.loaded }

@@ -147,6 +147,7 @@ func newConfig() *Config {
 		c.reset(&d)
 	}
 	c.Settings.ProtectedModeGiven = false
+	c.Settings.StopWritesGiven = false
 	return c
 }
 
@@ -187,7 +188,7 @@ func (c *Config) complete() error {
 		return fmt.Errorf("cluster-shards: %w", err)
 	}
 	if !c.Settings.AppendOnly && c.ConfigFile != "" && !c.given["save"] {
-		c.ApplyRedisSavePoints(&c.Settings) // Redis would take snapshots with this file
+		ApplyRedisSavePoints(&c.Settings) // Redis would take snapshots with this file
 	}
 	c.warnOfPersistence()
 	if c.Settings.Eviction.Samples > settings.MaxSamples {
@@ -215,10 +216,9 @@ func (c *Config) SavesNever() bool { return c.given["save"] && c.Settings.Save =
 func (c *Config) HasSavePointsGiven() bool { return c.given["save"] }
 
 // ApplyRedisSavePoints gives settings Redis's default for save.
-func (c *Config) ApplyRedisSavePoints(s *settings.Settings) {
-	asksToStop := c.given["stop-writes-on-bgsave-error"] && s.StopWrites
+func ApplyRedisSavePoints(s *settings.Settings) {
 	s.Save = settings.UsualSavePoints
-	s.OptionalSaves = !asksToStop
+	s.DefaultSave = true
 }
 
 // PrefersDump reports whether the node runs under Redis's name with settings under which Redis

@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/internal/aof"
+	"github.com/ember-cluster/ember/internal/server/config"
 )
 
 // redisFiles keeps the way back open for a node that runs in a directory of Redis. Redis cannot
@@ -223,7 +224,7 @@ func (d *Directory) applyRedisSavePoints() {
 	}
 	adopts := d.AdoptsAtStart() && d.replacesRedisFiles()
 	if (adopts || d.Config.TakesRedisSavePoints()) && !d.redis.inUse(d.DumpPath()) {
-		d.Config.ApplyRedisSavePoints(d.settings)
+		config.ApplyRedisSavePoints(d.settings)
 	}
 }
 

@@ -45,6 +45,7 @@ func TestFailedDefaultSaveStopsNeitherWritesNorTheExit(t *testing.T) {
 	if status := p.Stop(syscall.SIGTERM); status != 0 {
 		t.Errorf("the exit status is %d", status)
 	}
+	p.AwaitLog("the writes since the last successful save are lost")
 }
 
 func TestLatestBackupIsRestored(t *testing.T) {
