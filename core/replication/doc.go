@@ -25,12 +25,15 @@
 //
 // # Roles
 //
-// Only the configuration gives a node its role (Follow). Each new epoch discards the role's state and
-// begins it again, so it may lead from any phase below to the first phase of either role.
+// Only the configuration gives a node its role (Follow). Each new epoch discards the role's state
+// and begins it again, so it may lead from any phase below to the first phase of either role. A
+// boot is silent until it has spoken. If a configuration shows that its number is reused, it has no
+// role from then on.
 //
 // # A primary's phases
 //
-// A primary waits until no earlier one can serve, and until its log is committed (primary_phase.go):
+// A primary waits until no earlier one can serve, and until its log is committed
+// (primary_phase.go):
 //
 //	the epoch is this boot's, or the  ┌─────────┐ its grace period is over, ┌─────────┐
 //	shard has never had a replica ───►│ waiting ├── and its tail committed ►│ serving │
@@ -39,12 +42,14 @@
 //	or its data are incomplete ──────►│ comparing logs ├─── TAKEOVER ────►│ choosing a log │
 //	                                  └────────────────┘                  └────────────────┘
 //
-// A primary that was serving in the epoch before has nothing to wait for. The two lower phases propose a
-// new epoch, for this node or for the member with the longest log (restart.go). The first waits for the
-// members' answers before that. If the epoch is this boot's and only its data are incomplete, TAKEOVER
-// accepts those, and the primary begins again with waiting.
+// A primary that was serving in the epoch before has nothing to wait for, except that one which
+// gets its first replica waits out any grace period that it has promised. The two lower phases
+// propose a new epoch, for this node or for the member with the longest log (restart.go). The first
+// waits for the members' answers before that. If the epoch is this boot's and only its data are
+// incomplete, TAKEOVER accepts those, and the primary begins again with waiting.
 //
-// A primary that is waiting or serving may also hand over, once its grace period is over (handover.go):
+// A primary that is waiting or serving may also hand over, once its grace period is over
+// (handover.go):
 //
 //	┌──────┐ HandOver, Resign or Cede ┌──────────┐ the successor has the ┌─────────┐
 //	│ none ├─────────────────────────►│ draining ├── log, committed ────►│ yielded │
@@ -52,22 +57,26 @@
 //	    ▲       silent or leaving          │                                  │
 //	    └──────────────────────────────────┴── timeout, or it is out of sync ─┘
 //
-// Apart from those phases, a primary stands aside while package health finds an obstacle: it pauses writes
-// and sends no beacons. One whose disk has failed, and that has no in-sync replica, offers its role after
-// a while (offer.go). Both end when their cause does.
+// Apart from those phases, a primary stands aside while package health finds an obstacle: it pauses
+// writes and sends no beacons. One whose disk has failed, and that has no in-sync replica, offers
+// its role after a while (offer.go). Both end when their cause does.
 //
 // # A replica's phases
 //
-// A replica follows its primary, or has proposed to take over for one of five reasons (takeover.go):
+// A replica follows its primary, or has proposed to take over for one of five reasons
+// (takeover.go):
 //
 //	┌───────────┐ the primary is silent, yields or offers its ┌───────────┐
 //	│ following ├── role; an operator asks; see give_up.go ──►│ proposing │
 //	└───────────┘◄── the proposal has ended, or the shard ────┴───────────┘
 //	                 has a new revision
 //
-// A proposal that commits begins a new epoch. In each epoch the replica's log is unmatched until
-// the primary's entries continue it, or a full sync begins. A yield of the primary counts until its next
-// beacon. The replica's answer is sent, due, or awaits the data log for a step (replica.go).
+// A proposal that commits begins a new epoch, and TAKEOVER replaces one that is pending. Beside
+// that, a replica has three smaller states (replica.go):
+//
+//	its log     unmatched ── the primary's entries continue it, or a full sync begins ──► matched
+//	a yield     none ── the primary yields ──► yielded ── the primary's next beacon ──► none
+//	its answer  sent ──► due ──► sent; a due one awaits the data log for a step if that lacks entries
 //
 // # The phases of the data
 //
@@ -81,16 +90,16 @@
 //	    └───────────────►│  void   ├────────────────────────────────────────────────────►│ whole │
 //	                     └─────────┘                                                     └───────┘
 //
-// Data that await the disk can be used, and a first page or another shard ends them as it does whole
-// ones. A first page also begins loading again. Void or loading data are reverting once the primary may
-// be gone, if the disk has an old copy (old_copy.go). The machine then does nothing until its node
-// restarts. It goes on with void or loading data if the old copy is lost, and with void ones in another
-// shard.
+// Data that await the disk can be used, and a first page or another shard ends them as it does
+// whole ones. Loading data also become void in another shard, and begin again with another first
+// page. Void or loading data are reverting once the primary may be gone, if the disk has an old
+// copy (old_copy.go). The machine then does nothing until its node restarts. It goes on with void
+// or loading data if the old copy is lost, and with void ones in another shard.
 //
 // # A follower's phases
 //
-// The primary keeps a follower for each other member, as raft's leader keeps a Progress. Its phase says
-// what the member is sent (follower_phase.go):
+// The primary keeps a follower for each other member, as raft's leader keeps a Progress. Its phase
+// says what the member is sent (follower_phase.go):
 //
 //	          ┌───────────┐     ┌─────────────┐
 //	     ┌───►│ searching ├────►│ catching up ├────┐
@@ -105,20 +114,22 @@
 //	               └──►│ leaving ├───┘               │
 //	                   └─────────┘◄──────────────────┘
 //
-// The member's first answer chooses the way: the backlog has its position, the data log may have it, or
-// neither. A streaming member is probed again if the backlog drops its position, and is leaving if it
-// asks for a full sync. Diverged and leaving differ only in whether the backlog has the position. Both
-// begin a full sync once the member is outside the in-sync set, and a failed one begins again.
+// The member's first answer chooses the way: the backlog has its position, the data log may have
+// it, or neither. A streaming member is probed again if the backlog drops its position, and is
+// leaving if it asks for a full sync. Diverged and leaving differ only in whether the backlog has
+// the position. Both begin a full sync once the member is outside the in-sync set, and a failed one
+// begins again.
 //
-// Three rare transitions are not drawn. A search or a catch-up ends in diverged if it fails, or if the
-// member asks for a full sync. A catch-up returns to probing if late messages have taken the member
-// further. And a member that restarts returns to probing from any phase.
+// Three rare transitions are not drawn. A search or a catch-up ends in diverged if it fails, or if
+// the member asks for a full sync. A catch-up returns to probing if late messages have taken the
+// member further. And a member that restarts returns to probing from any phase.
 //
 // # Rules
 //
 // The code cites these rules by number. controls_test.go breaks them one at a time and shows that
-// clients notice. They hold whatever package health says, so their review can leave out that package,
-// the files health_*.go, throttle.go and standing.go.
+// clients notice. Package health, with health_*.go, throttle.go and standing.go, only chooses when
+// a member is removed or replaced, as in R5. No verdict can lose a write or make a read stale, so a
+// review of safety can leave them out.
 //
 //   - R1. Epoch fencing: a replica accepts entries only from the current epoch, and none after a
 //     gap.
@@ -134,11 +145,11 @@
 //     them, the former one needs a full sync.
 //   - R5. A primary removes a replica that has been silent for a lease. A replica proposes itself
 //     only after the grace period, which is longer, so the primary usually stays if only the link
-//     between the two fails. Neither goes on without the other before the voters have found the other
-//     at fault. If all replicas are silent, the primary also checks that it
-//     still receives raft's commits. Until then it leaves the set unchanged, and soon stops sending
-//     beacons, so that a replica can take over. So does any primary that cannot commit a change for
-//     which its writes wait.
+//     between the two fails. Neither goes on without the other before the voters have found the
+//     other at fault. If all replicas are silent, the primary also checks that it still receives
+//     raft's commits. Until then it leaves the set unchanged, and soon stops sending beacons, so
+//     that a replica can take over. So does any primary that cannot commit a change for which its
+//     writes wait.
 //   - R6. A replica that proposes itself takes only commit points from the old primary until it
 //     knows the outcome. It serves once two conditions hold. First, the in-sync members have
 //     exactly its log, which it ensures by committing an empty entry of its own epoch. Second, a

@@ -136,7 +136,7 @@ func (m *Machine) probePrimary() {
 func (m *Machine) awaitsService() bool { return m.announcements > 0 && m.announced == 0 }
 
 func (m *Machine) dispute() health.Dispute {
-	d := health.Dispute{Clock: m.clock(), Hearing: &m.hearing, Self: m.start.Self, Config: m.config, Shard: &m.shard}
+	d := health.Dispute{Clock: m.clock(), Hearing: &m.hearing, Self: m.start.Self, Config: m.config, Shard: m.shard}
 	if m.format >= hearingFormat {
 		d.Call = m.start.Call
 	}

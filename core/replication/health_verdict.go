@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// This file applies the verdicts of package health to a whole shard. It changes nothing.
+// This file applies the verdicts of package health to a whole shard. It only answers questions.
 
 // onProbation reports whether a replica must stay out of the in-sync set although it keeps up. It
 // need not if the shard refuses writes without it, or if the primary wants a successor.

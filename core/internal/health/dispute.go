@@ -9,18 +9,21 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// When a member waits for a peer, either may be the sick one, so neither decides. The member calls the
-// voters, which time both (package hearing), and it acts only if a majority finds the peer at fault.
+// When a member waits for a peer, either may be the sick one, so neither decides. The member calls
+// the voters, which time both (package hearing), and it acts only if a majority finds the peer at
+// fault.
 //
-// If only the path between the two fails, the voters find both prompt. A share of the wait therefore
-// counts as the peer's delay. The primary begins to count first, and so usually stays. After a whole window the
-// member needs no verdict, because a healthy peer would have had one first.
+// If only the path between the two fails, the voters find both prompt. A share of the wait
+// therefore counts as the peer's delay. The primary begins to count first, and so usually stays.
+// After a whole window the member needs no verdict, because a healthy peer would have had one
+// first.
 //
-// A lossy card can stop one stream by chance, so the member waits almost three leases for such a verdict.
-// One lease is enough if the peer answers nothing at all, while the voters answer dozens of calls promptly.
+// A lossy card can stop one stream by chance, so the member waits almost three leases for such a
+// verdict. One lease is enough if the peer answers nothing at all, while the voters answer dozens
+// of calls promptly.
 
-// unwitnessedShare divides a wait that the voters have not seen. The wait must thus be sixteen times
-// the member's slowest round trip to them.
+// unwitnessedShare divides a wait that the voters have not seen. The wait must thus be sixteen
+// times the member's slowest round trip to them.
 const unwitnessedShare = 8
 
 // Dispute is a member's hearing, with all that a verdict depends on at one time.
@@ -29,8 +32,7 @@ type Dispute struct {
 	Hearing *hearing.Hearing
 	Self    wire.NodeID
 	Config  *topology.State
-	// Shard is the member's shard. It must not be modified.
-	Shard *topology.Shard
+	Shard   topology.Shard
 	// Call sends a call. It is nil if the cluster holds no hearings.
 	Call func(to wire.NodeID, stamp uint64)
 }

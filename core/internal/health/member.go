@@ -8,8 +8,8 @@ import (
 
 // Window records in which of the last WindowBeats a member has made writes wait.
 type Window struct {
-	// waited has a bit for each beat, the latest in the lowest. It is set during the first lease of a
-	// wait that is late.
+	// waited has a bit for each beat, the latest in the lowest. It is set during the first lease of
+	// a wait that is late.
 	waited uint64
 	slow   bool
 }
@@ -21,7 +21,8 @@ func (w *Window) Record(elapsed, waited int) {
 	w.slow = bits.OnesCount64(w.waited) >= slowBeats || (w.slow && w.waited != 0)
 }
 
-// IsSlow reports whether the waits have taken a fifth of a window, and no whole window has had none since.
+// IsSlow reports whether the waits have taken a fifth of a window, and no whole window has had none
+// since.
 func (w *Window) IsSlow() bool { return w.slow }
 
 // IsPrompt reports whether no write has waited within the window.
@@ -30,8 +31,8 @@ func (w *Window) IsPrompt() bool { return w.waited == 0 }
 // Member records how writes have waited for one boot of a primary or a replica.
 type Member struct {
 	Window
-	// diskWait counts the beats in which the member has had entries, and stored none. overdue counts
-	// those in which its sync was overdue.
+	// diskWait counts the beats in which the member has had entries, and stored none. overdue
+	// counts those in which its sync was overdue.
 	diskWait, overdue int
 	// recent has the longer of the two for each beat of the window, the latest first.
 	recent [WindowBeats]uint8
@@ -39,8 +40,8 @@ type Member struct {
 	hangs bool
 }
 
-// recordDisk moves the disk's window on. An overdue sync has taken a lease already, although the member
-// may have nothing more to store while writes wait for another.
+// recordDisk moves the disk's window on. An overdue sync has taken a lease already, although the
+// member may have nothing more to store while writes wait for another.
 func (m *Member) recordDisk(overdue bool) {
 	m.overdue = CountWhile(overdue, m.overdue)
 	longest := m.diskWait
@@ -73,7 +74,8 @@ func (m *Member) stallsBeside(c Clock, limit int, other *Member) bool {
 	return m.diskWait > limit && c.isAtFault(m.DiskWait(c), other.diskDelay(c))
 }
 
-// Waits returns the percentage of the window for which writes have waited, and whether that is slow.
+// Waits returns the percentage of the window for which writes have waited, and whether that is
+// slow.
 func (m *Member) Waits() (percent int, slow bool) {
 	waited := min(max(bits.OnesCount64(m.waited), m.diskWait-1), WindowBeats)
 	return 100 * waited / WindowBeats, m.slow || waited >= slowBeats

@@ -21,7 +21,8 @@ type OwnSample struct {
 	Stores, Overdue bool
 	// SyncBytes is the most that the running sync has to write.
 	SyncBytes uint64
-	// Successors are the replicas that could take over, after which writes would not wait for this disk.
+	// Successors are the replicas that could take over, after which writes would not wait for this
+	// disk.
 	Successors []*Replica
 }
 
@@ -32,8 +33,8 @@ func (p *Primary) OnLongStep() { p.longStep = true }
 // EndStep ends that excuse.
 func (p *Primary) EndStep() { p.longStep = false }
 
-// MeasurePause runs before each beat, which is overdue by pause. It reports whether the primary has not
-// run for so long that it cannot time its replicas. It may then be the slow one itself.
+// MeasurePause runs before each beat, which is overdue by pause. It reports whether the primary has
+// not run for so long that it cannot time its replicas. It may then be the slow one itself.
 func (p *Primary) MeasurePause(c Clock, pause time.Duration) (paused bool) {
 	p.pauses.Record(1, 0)
 	if c.isLate(pause) && !p.longStep {

@@ -12,8 +12,8 @@ const (
 // Replica is a primary's record of one boot of another member.
 type Replica struct {
 	Member
-	// missed counts the beats since its last answer, and stuck those since it last received an entry
-	// that it lacks. Beacons may pass a network that loses the larger messages.
+	// missed counts the beats since its last answer, and stuck those since it last received an
+	// entry that it lacks. Beacons may pass a network that loses the larger messages.
 	missed, stuck int
 	// roundTrip is how long its latest answer since the last beat took, or 0.
 	roundTrip time.Duration
@@ -31,11 +31,14 @@ type Replica struct {
 type Sample struct {
 	// Stamp is the primary's latest stamp, and Answered the latest that the replica has answered.
 	Stamp, Answered time.Duration
-	// Unreceived and Unstored are the bytes of the primary's log that the replica lacks, and has not stored.
+	// Unreceived and Unstored are the bytes of the primary's log that the replica lacks, and has
+	// not stored.
 	Unreceived, Unstored uint64
-	// Streams is set if it gets entries from the backlog, and Lacks if it waits for them and not for its disk.
+	// Streams is set if it gets entries from the backlog, and Lacks if it waits for them and not
+	// for its disk.
 	Streams, Lacks bool
-	// Stores is set if it has entries that it has not stored, and Trails if the primary has stored more.
+	// Stores is set if it has entries that it has not stored, and Trails if the primary has stored
+	// more.
 	Stores, Trails bool
 	// Overdue is set if it says that its sync is overdue.
 	Overdue bool
@@ -69,8 +72,9 @@ func (r *Replica) OnFullSync() { *r = Replica{missed: r.missed} }
 // Excuse stops timing the replica for a lease.
 func (r *Replica) Excuse(c Clock) { r.excusedUntil = c.Now + c.Lease }
 
-// BeginBeat counts a beat of silence, and reports whether the replica has answered since the last one.
-// Silence is counted in beats and not in time, because the primary may have been the one that was paused.
+// BeginBeat counts a beat of silence, and reports whether the replica has answered since the last
+// one. Silence is counted in beats and not in time, because the primary may have been the one that
+// was paused.
 func (r *Replica) BeginBeat(primary *Primary) (answered bool) {
 	if !primary.StandsAside() || r.IsSilent() { // otherwise it had nothing to answer
 		r.missed++

@@ -7,8 +7,8 @@ const (
 	Beats = 5
 	// WindowBeats is the time over which a member is measured.
 	WindowBeats = 10 * Beats
-	// PatienceBeats is how long writes wait for the disk of the last replica, or for a change of the
-	// in-sync set, which may need the election of a raft leader.
+	// PatienceBeats is how long writes wait for the disk of the last replica, or for a change of
+	// the in-sync set, which may need the election of a raft leader.
 	PatienceBeats = 3 * Beats
 	// slowBeats of waits make a member slow, until a whole window has had none.
 	slowBeats = 2 * Beats
@@ -27,7 +27,8 @@ func (c Clock) beat() time.Duration { return c.Lease / Beats }
 
 func (c Clock) isLate(delay time.Duration) bool { return delay > c.Lease/lateShare }
 
-// isAtFault reports whether a member with this delay is at fault, compared with one that has the other.
+// isAtFault reports whether a member with this delay is at fault, compared with one that has the
+// other.
 func (c Clock) isAtFault(delay, other time.Duration) bool {
 	return c.isLate(delay) && delay > faultRatio*other
 }

@@ -1,9 +1,9 @@
 package health
 
 // A primary accepts no write if its sync hangs, if it hears no replica, or if writes wait for a
-// change of the in-sync set that it cannot commit. Its beacons, which may still arrive, would keep the
-// replicas from taking over, so it stands aside: it sends them nothing but commit notices,
-// and one of them takes over after the grace period.
+// change of the in-sync set that it cannot commit. Its beacons, which may still arrive, would keep
+// the replicas from taking over, so it stands aside: it sends them nothing but commit notices, and
+// one of them takes over after the grace period.
 //
 // It does not hand over, because a handover waits for the log to commit unless the log has failed,
 // and the obstacle may still go away. If it does so before the takeover, the primary goes on, and
@@ -23,8 +23,8 @@ const (
 // patience is for how many beats a primary puts up with each obstacle.
 var patience = [...]int{UnheardReplicas: Beats - 1, UncommittedChange: PatienceBeats}
 
-// asideBeats is how long a primary stands aside. If no replica has taken over by then, it serves reads
-// for as long before it tries again.
+// asideBeats is how long a primary stands aside. If no replica has taken over by then, it serves
+// reads for as long before it tries again.
 const asideBeats = 5 * Beats
 
 type standAside struct {
@@ -35,7 +35,8 @@ type standAside struct {
 	reason Obstacle
 }
 
-// Watch records the obstacle of a beat, and reports whether the primary begins to stand aside for it.
+// Watch records the obstacle of a beat, and reports whether the primary begins to stand aside for
+// it.
 func (p *Primary) Watch(found Obstacle) (begins bool) {
 	before := p.aside.reason
 	p.aside = standAside{obstacle: found, beats: CountWhile(found != NoObstacle, p.aside.beats)}

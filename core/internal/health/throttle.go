@@ -11,19 +11,20 @@ const (
 	unthrottledLeases = 20
 )
 
-// Throttle slows the writes for one replica. Clients may write half as much as the replica receives, and
-// at least ThrottleFloor. No write waits for longer than a lease. If the replica gains nothing at that
-// rate, the primary gives the throttle up, because its clients come first.
+// Throttle slows the writes for one replica. Clients may write half as much as the replica
+// receives, and at least ThrottleFloor. No write waits for longer than a lease. If the replica
+// gains nothing at that rate, the primary gives the throttle up, because its clients come first.
 type Throttle struct {
 	on bool
-	// debt is the bytes that clients have written beyond their share. Writes wait while it is positive.
+	// debt is the bytes that clients have written beyond their share. Writes wait while it is
+	// positive.
 	debt int64
 	// waited counts the beats since writes last could run.
 	waited int
 	// granted is the share that clients have got in this beat.
 	granted int64
-	// trial counts the beats since gain was last judged. gain is how many bytes more the replica has
-	// received than clients have written.
+	// trial counts the beats since gain was last judged. gain is how many bytes more the replica
+	// has received than clients have written.
 	trial int
 	gain  int64
 	// notBefore keeps a replica that is too slow from slowing the writes in each new full sync.
@@ -69,9 +70,9 @@ func (t *Throttle) grant(bytes int64) {
 // HasFailed reports whether the replica has gained nothing in its trial.
 func (t *Throttle) HasFailed() bool { return t.trial >= trialBeats && t.gain <= 0 }
 
-// OnBeat raises the share of the last beat to a floor, and ends a wait that has lasted a lease. A new
-// trial begins after each one, or if the replica has caught up. It keeps up to keptGain of the earlier
-// ones, because a short dip of the link must not undo a long sync.
+// OnBeat raises the share of the last beat to a floor, and ends a wait that has lasted a lease. A
+// new trial begins after each one, or if the replica has caught up. It keeps up to keptGain of the
+// earlier ones, because a short dip of the link must not undo a long sync.
 func (t *Throttle) OnBeat(floor, keptGain int64, caughtUp bool) {
 	if t.trial >= trialBeats || caughtUp {
 		t.trial = 0
