@@ -295,6 +295,7 @@ func TestSelfRepairEvictsNoKeysOnlyToEvenTheShares(t *testing.T) {
 	if evicted := small.counters.EvictedKeys; evicted > 0 {
 		t.Errorf("%d keys were evicted", evicted)
 	}
+	g.awaitInfo(0, "cluster_placement_lacks_memory:1")
 	g.await(0, "CONFIG SET maxmemory 1gb")
 	g.eventually("the shares are even", func() bool { return small.slots.Owned.Len() == slots.Count/2 })
 }

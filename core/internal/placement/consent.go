@@ -51,6 +51,7 @@ func (m *Manager) Objection(change topology.Command) error {
 			return errManualSlots
 		}
 		if m.lacksMemoryFor(&c) {
+			m.lackedMemoryIn = m.cluster.State()
 			return errNoMemory
 		}
 	}
@@ -59,6 +60,10 @@ func (m *Manager) Objection(change topology.Command) error {
 	}
 	return m.objectionTo(leaver)
 }
+
+// cacheMargin divides a cache's limit into the part that it keeps free for the error of the estimate. A
+// store needs none, because it can abort the migration without a loss.
+const cacheMargin = 20
 
 // lacksMemoryFor reports whether this node is the target of a migration, and would then exceed its
 // limit. The attempt would make it refuse its own clients' writes, or evict their keys. A cache accepts
@@ -70,10 +75,15 @@ func (m *Manager) lacksMemoryFor(move *topology.BeginMigration) bool {
 	if own.ID != move.Target || memory.Limit == 0 {
 		return false
 	}
-	if memory.Evictable() > 0 && (m.counters.EvictedKeys > 0 || !m.layout().Evens(move)) {
-		return false
+	usable := memory.Limit
+	if isCache := memory.Evictable() > 0; isCache {
+		usable -= memory.Limit / cacheMargin
+		evictsAnyway := m.counters.EvictedKeys > 0 && memory.Used() > usable
+		if evictsAnyway || !m.layout().Evens(move) {
+			return false
+		}
 	}
-	return memory.Used()+m.usualSlotBytes(state.SlotsOf(own.ID))*int64(move.Slots.Len()) > memory.Limit
+	return memory.Used()+m.usualSlotBytes(state.SlotsOf(own.ID))*int64(move.Slots.Len()) > usable
 }
 
 // usualSlotBytes returns the mean size of some slots. It leaves out the largest 64th, because a few

@@ -52,10 +52,12 @@ type Manager struct {
 	// draining is set while this node is, and handOverAt is then when to call handOver.
 	draining   bool
 	handOverAt time.Duration
-	repair     repair
-	spreading  spreading
-	readiness  readiness
-	described  description
+	// lackedMemoryIn is the last configuration in which this node has refused slots for its memory.
+	lackedMemoryIn *topology.State
+	repair         repair
+	spreading      spreading
+	readiness      readiness
+	described      description
 
 	options  Options
 	at       *step.Current
@@ -267,10 +269,14 @@ func (m *Manager) Info() []command.Field {
 	if !current {
 		d.fields = m.describe()
 	}
+	fields := d.fields
 	if len(state.Draining()) > 0 {
-		return slices.Concat(d.fields, m.drainFields())
+		fields = slices.Concat(fields, m.drainFields())
 	}
-	return d.fields
+	if m.lackedMemoryIn == state {
+		fields = append(slices.Clip(fields), command.Field{Name: "cluster_placement_lacks_memory", Value: "1"})
+	}
+	return fields
 }
 
 func (m *Manager) describe() []command.Field {

@@ -15,6 +15,8 @@ import (
 // Dialer holds the flags of a tool that connects to a running cluster.
 type Dialer struct {
 	connect.Flags `embed:""`
+	// Timeout, if not 0, replaces the limits on connecting and on each command.
+	Timeout time.Duration `kong:"-"`
 }
 
 const (
@@ -40,11 +42,11 @@ func (d *Dialer) CompleteFlags() error {
 
 // Connect connects to a node and authenticates. An error names the node.
 func (d *Dialer) Connect(address string) (*respclient.Client, error) {
-	connection, err := d.Dial(address, dialTimeout)
+	connection, err := d.Dial(address, cmp.Or(d.Timeout, dialTimeout))
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to %s: %w", address, WithoutAddress(err))
 	}
-	client := &respclient.Client{Conn: connection, Timeout: CallTimeout}
+	client := &respclient.Client{Conn: connection, Timeout: cmp.Or(d.Timeout, CallTimeout)}
 	if err := d.Login(client, connect.NodePassword()); err != nil {
 		client.Close()
 		return nil, fmt.Errorf("%s rejected the password: %w", address, err)

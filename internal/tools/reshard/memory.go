@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"text/tabwriter"
+	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/resp"
@@ -21,9 +22,11 @@ const (
 	// usableShare is the part of maxmemory that a plan may fill. The rest is for the writes that
 	// arrive meanwhile, and for the error of the estimate.
 	usableShare = 0.95
-	// leastRoom is the part of maxmemory below which a plan leaves room unused. Otherwise each pass
+	// leastRoom is the part of maxmemory below which a plan leaves room unused. Otherwise each round
 	// would fill what the estimate of the last one has left.
 	leastRoom = 0.01
+	// replicaTimeout is short, because a plan can do without a replica's answer.
+	replicaTimeout = 2 * time.Second
 )
 
 // shardMemory is the memory of a primary's shard, in bytes.
@@ -74,6 +77,10 @@ func (c *resharding) readMemory(out io.Writer, nodes *remote.Connections, primar
 	if err != nil {
 		return nil, err
 	}
+	dialer := c.Dialer
+	dialer.Timeout = replicaTimeout
+	replicas := remote.NewConnections(&dialer)
+	defer replicas.Close()
 	memory := &memoryMap{evicts: c.Evict != nil && *c.Evict}
 	for _, primary := range primaries {
 		if primary.memory, err = memoryOf(nodes, primary); err != nil {
@@ -82,7 +89,7 @@ func (c *resharding) readMemory(out io.Writer, nodes *remote.Connections, primar
 		memory.divide(primary, slotSizes(nodes, primary))
 		for _, replica := range all {
 			if replica.Primary == primary.ID && !replica.Failed {
-				lowerLimit(out, nodes, primary, replica)
+				lowerLimit(out, replicas, primary, replica)
 			}
 		}
 	}

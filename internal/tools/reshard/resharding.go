@@ -50,11 +50,12 @@ func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)
 		if err != nil {
 			return err
 		}
+		movedBefore := m.moved
 		memory, err := c.readMemory(out, m.Connections, members)
 		if err != nil {
 			return err
 		}
-		plan, err := c.plan(out, members, memory, m.underway, share)
+		plan, limited, err := c.plan(out, members, memory, m.underway, share)
 		switch {
 		case err != nil || c.DryRun:
 			return err
@@ -67,6 +68,11 @@ func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)
 		}
 		if err := c.execute(ctx, out, m, plan); err != nil {
 			return m.abandon(err)
+		}
+		// Another plan would only fill what the estimate of this one has left.
+		if limited && m.moved == movedBefore+slotsIn(plan) {
+			fmt.Fprintf(out, "Moved %d slots in %.1f s.\n", m.moved, time.Since(began).Seconds())
+			return nil
 		}
 	}
 	return errKeepsChanging
@@ -106,33 +112,35 @@ func (c *resharding) survey(ctx context.Context, out io.Writer, m *mover) ([]*me
 	return members, m.findRunning(members)
 }
 
-// plan prints and returns the necessary migrations. Running migrations count as finished.
+// plan prints and returns the necessary migrations. Running migrations count as finished. limited is
+// set if a lack of memory has changed the plan.
 func (c *resharding) plan(
 	out io.Writer, members []*member, memory *memoryMap, underway []transfer, share func([]*member) ([]int, error),
-) ([]transfer, error) {
+) (plan []transfer, limited bool, err error) {
 	for _, move := range underway {
 		move.from.Slots, move.to.Slots = move.from.Slots.Subtract(move.slots), move.to.Slots.Union(move.slots)
 	}
 	want, err := share(members)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if len(underway) > 0 {
 		fmt.Fprintf(out, "%s already migrating.\n", countSlots(underway))
 	}
 	c.reportFailed(out)
 	if len(underway) > 0 && !c.DryRun {
-		return nil, nil // wait for them first, because their slots may have to move again
+		return nil, false, nil // wait for them first, because their slots may have to move again
 	}
-	switch full, homeless := memory.fit(members, want); {
+	full, homeless := memory.fit(members, want)
+	switch {
 	case homeless == 0:
 		defer printFull(out, full)
 	case c.Evict != nil:
-		return nil, fmt.Errorf("the other nodes lack memory for %d slots: raise their maxmemory, or add a shard", homeless)
+		return nil, false, fmt.Errorf("the other nodes lack memory for %d slots: raise their maxmemory, or add a shard", homeless)
 	}
-	plan := transfers(members, want)
+	plan = transfers(members, want)
 	if len(plan) == 0 {
-		return nil, nil
+		return nil, false, nil
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "%s to move.\n\nnode\tid\tslots now\tslots after\n", countSlots(plan))
@@ -142,7 +150,7 @@ func (c *resharding) plan(
 	fmt.Fprintln(table)
 	err = table.Flush()
 	memory.print(out, members, slices.Concat(underway, plan))
-	return plan, err
+	return plan, len(full) > 0, err
 }
 
 func (c *resharding) reportFailed(out io.Writer) {
@@ -153,11 +161,15 @@ func (c *resharding) reportFailed(out io.Writer) {
 	}
 }
 
-func countSlots(moves []transfer) string {
-	count := 0
+func slotsIn(moves []transfer) (count int) {
 	for _, move := range moves {
 		count += move.slots.Len()
 	}
+	return count
+}
+
+func countSlots(moves []transfer) string {
+	count := slotsIn(moves)
 	if count == 1 {
 		return "1 slot"
 	}

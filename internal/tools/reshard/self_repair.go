@@ -39,7 +39,7 @@ const (
 var errWeightsUndone = errors.New("self-repair gives each shard an even share, and would undo --weight: " +
 	"use drain to empty a node, or first send CLUSTER PLACEMENT SHARDS manual")
 
-var errEvictsByItself = errors.New("--evict and --no-evict have no effect on self-repair, which moves these slots")
+var errEvictsByItself = errors.New("self-repair moves these slots, and decides by itself whether a cache evicts keys for them")
 
 // read asks the first node that answers.
 func (r *selfRepair) read() error {
@@ -152,14 +152,19 @@ func (r *selfRepair) rebalance(out io.Writer, c *resharding) error {
 	if len(c.Weights) > 0 {
 		return errWeightsUndone
 	}
-	if c.Evict != nil {
+	if c.Evict != nil && !*c.Evict {
 		return errEvictsByItself
 	}
 	if err := r.restoreEvenShares(out, c.DryRun); err != nil {
 		return err
 	}
+	var full *member
+	checkAt := time.Now().Add(time.Second)
 	progress := func() (string, bool) {
-		return fmt.Sprintf("Self-repair balances the slots. The shards have %v.", r.shares()), r.balanced()
+		if time.Now().After(checkAt) {
+			full, checkAt = r.findFull(), time.Now().Add(time.Second)
+		}
+		return fmt.Sprintf("Self-repair balances the slots. The shards have %v.", r.shares()), r.balanced() || full != nil
 	}
 	if text, done := progress(); !done && c.DryRun {
 		fmt.Fprintln(out, text)
@@ -168,12 +173,46 @@ func (r *selfRepair) rebalance(out io.Writer, c *resharding) error {
 	if err := r.await(out, progress); err != nil {
 		return err
 	}
+	if !r.balanced() {
+		return r.rebalanceWithin(out, c, full)
+	}
 	fmt.Fprintln(out, "No slots need to move.")
 	if slices.ContainsFunc(r.members, (*member).isSpare) {
 		fmt.Fprintf(out, "Spares get no slots until they form a shard: CLUSTER PLACEMENT has SHARDS %s REPLICAS %s.\n",
 			r.field("shards"), r.field("replicas"))
 	}
 	return nil
+}
+
+// findFull returns a primary that refuses self-repair's next migration for lack of memory, or nil.
+func (r *selfRepair) findFull() *member {
+	for _, m := range r.members {
+		if m.Replica || m.Disconnected {
+			continue
+		}
+		if info, err := r.Call(m.Address, "INFO", "cluster"); err == nil && infoNumber(info, "cluster_placement_lacks_memory") == 1 {
+			return m
+		}
+	}
+	return nil
+}
+
+// rebalanceWithin moves as many slots as fit, once self-repair cannot go on. A node only estimates the
+// size of the slots that it is offered, and takes all or none.
+func (r *selfRepair) rebalanceWithin(out io.Writer, c *resharding, full *member) error {
+	hasExtraShards := r.policy.Shards != topology.AutoShards && len(r.shares()) > r.policy.Shards
+	if hasExtraShards || r.field("draining") != "" {
+		return fmt.Errorf("self-repair cannot dissolve a shard, because its slots would exceed the maxmemory of %s", full)
+	}
+	fmt.Fprintf(out, "Self-repair cannot go on, because the slots might exceed the maxmemory of %s.\n", full)
+	return c.reshard(out, func(members []*member) ([]int, error) {
+		for _, m := range members {
+			if m.isSpare() {
+				m.weight = 0
+			}
+		}
+		return balance(members), nil
+	})
 }
 
 // balanced reports whether self-repair rests, and the shares are within its tolerance of 2%.

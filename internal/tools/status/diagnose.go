@@ -249,6 +249,9 @@ func (f *findings) checkNode(n *survey.Node) {
 	if n.Ready() && n.Field("aof_last_write_status") == "err" {
 		f.add(degraded, n, "The disk of %s is nearly full, so it accepts only deletions. Delete keys or enlarge it.", n)
 	}
+	if n.Number("cluster_placement_lacks_memory") == 1 {
+		f.add(atRisk, n, "%s refuses slots from self-repair, because they would exceed its maxmemory.", n)
+	}
 	if n.Field("rdb_last_bgsave_status") == "err" {
 		f.add(atRisk, n, "The last save of %s failed.", n)
 	}

@@ -2,6 +2,7 @@ package realnodetest
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -93,6 +94,32 @@ func TestDrainAsksSelfRepair(t *testing.T) {
 	subcommandOutput(t, "rebalance", "-p", port)
 	if got := f.slotsOf(drained); got != "8192-16383" {
 		t.Errorf("after --cancel the node has the slots %s", got)
+	}
+}
+
+func TestRebalanceEndsIfSelfRepairLacksMemory(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t, 2, "--cluster-shards", "2", "--cluster-replicas", "0", "--maxmemory-policy", "allkeys-lru")
+	small := f.shard(slots.Of([]byte("b")))[0]
+	port, c := fmt.Sprint(f.ports[small]), servertest.Dial(t, f.addresses[small])
+	c.Expect("OK", "CLUSTER", "PLACEMENT", "SHARDS", "manual")
+	subcommandOutput(t, "rebalance", "-p", port, "--weight", f.addresses[small]+"=0.5")
+	for i := range 2000 {
+		for node := range 2 {
+			f.call(node, "SETRANGE", fmt.Sprint(i), "4000", "x") // or a redirect
+		}
+	}
+	used, err := strconv.Atoi(c.InfoField("memory", "used_memory"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Expect("OK", "CONFIG", "SET", "maxmemory", fmt.Sprint(used*5/4))
+	c.Expect("OK", "CLUSTER", "PLACEMENT", "SHARDS", "2")
+	if output := subcommandOutput(t, "rebalance", "-p", port); !strings.Contains(output, "gets less than its share") {
+		t.Errorf("rebalance: %s", output)
+	}
+	if evicted := c.InfoField("stats", "evicted_keys"); evicted != "0" {
+		t.Errorf("%s keys were evicted", evicted)
 	}
 }
 
