@@ -19,6 +19,11 @@ type fault struct {
 	active    bool
 	cancelled bool
 	condition netsim.ConditionID // what a network fault has imposed, or 0
+	taken     uint64             // how often a FaultPoint has forced its branch
+	// strikesBefore is the result of World.strikes when the fault began. idle is set if it has ended
+	// without a strike.
+	strikesBefore uint64
+	idle          bool
 }
 
 // Load schedules the faults and inputs of a plan. Those whose time has passed are due immediately.
@@ -130,8 +135,10 @@ func (w *World) beginFault(number int) {
 	w.events++
 	w.begun[f.Kind]++
 	w.note(nil, ActionFault, f.String())
+	f.strikesBefore = w.strikes(f)
 	if f.Kind.Instant() {
 		w.applyInstant(f)
+		f.idle = !w.hasStruck(f)
 	} else {
 		f.active = true
 		w.active = append(w.active, number)
@@ -246,6 +253,7 @@ func (w *World) endFault(number int) {
 		return
 	}
 	w.events++
+	f.idle = !w.hasStruck(f)
 	f.active = false
 	w.active = slices.DeleteFunc(w.active, func(other int) bool { return other == number })
 	w.note(nil, ActionFaultEnd, f.String())

@@ -57,12 +57,15 @@ type Host struct {
 	// slowDisk is set while a fault slows syncs down. timesSyncs is set once the process has called
 	// DiskLatency, which means that it waits for its syncs by itself.
 	slowDisk, timesSyncs bool
+	// latencies counts the syncs whose duration was drawn.
+	latencies uint64
 	// syncing is the time that the current event has spent in slow syncs, unless timesSyncs is set.
 	syncing time.Duration
 	busy    int64 // world time at which the host finishes its current event
 
 	// backlog holds what arrived while the host was paused or busy, in order of arrival.
 	backlog backlog
+	delayed uint64 // how many items have entered the backlog
 	// wakes is the token of the latest itemWake, and waking is set while that item is scheduled.
 	wakes  uint64
 	waking bool
@@ -189,6 +192,7 @@ func (h *Host) DiskLatency() time.Duration {
 		return 0
 	}
 	h.timesSyncs = true
+	h.latencies++
 	return h.disk.Latency()
 }
 
@@ -204,6 +208,7 @@ func (h *Host) MeanDiskLatency() time.Duration {
 // chargeSync charges the process for a slow sync, unless it waits for syncs by itself.
 func (h *Host) chargeSync() {
 	if h.slowDisk && !h.timesSyncs {
+		h.latencies++
 		h.syncing += h.disk.Latency()
 	}
 }

@@ -8,6 +8,7 @@ func (h *Host) accept(it item) {
 	case h.process == nil:
 		h.discard(it)
 	case h.paused > 0 || h.backlog.len() > 0 || h.world.now < h.busy:
+		h.delayed++
 		h.backlog.push(it)
 		h.wake()
 	default:

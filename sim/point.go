@@ -19,9 +19,22 @@ func (h *Host) Point(name string) bool {
 	}
 	rate := int64(0)
 	for _, number := range h.world.active {
-		if f := &h.world.faults[number]; f.Kind == FaultPoint && f.Point == name && slices.Contains(f.hosts, h) {
+		if f := &h.world.faults[number]; f.activates(name, h) {
 			rate += f.Amount
 		}
 	}
-	return rate > 0 && h.Moments("point/"+name).At(h.world.Now()).Chance(int(min(rate, million)))
+	if rate == 0 || !h.Moments("point/"+name).At(h.world.Now()).Chance(int(min(rate, million))) {
+		return false
+	}
+	for _, number := range h.world.active {
+		if f := &h.world.faults[number]; f.activates(name, h) {
+			f.taken++
+		}
+	}
+	return true
+}
+
+// activates reports whether the fault is a FaultPoint for that point of a host.
+func (f *fault) activates(point string, h *Host) bool {
+	return f.Kind == FaultPoint && f.Point == point && slices.Contains(f.hosts, h)
 }

@@ -41,6 +41,8 @@ type Counters struct {
 	Syncs, Lies, Failures uint64
 	// Written counts the bytes appended.
 	Written uint64
+	// Full counts the operations that failed with storage.ErrFull.
+	Full uint64
 }
 
 // New returns an empty disk that takes its randomness from source.

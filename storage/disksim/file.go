@@ -59,6 +59,7 @@ func (f *file) Append(p []byte) error {
 		p, err = p[:f.disk.failures.draw().IntN(len(p)+1)], failure("append", f.name, ErrFault)
 	}
 	if room := f.room(); int64(len(p)) > room {
+		f.disk.counters.Full++
 		p, err = p[:room], failure("append", f.name, storage.ErrFull)
 	}
 	if f.disk.atomicSectors {
@@ -108,6 +109,7 @@ func (f *file) Reserve(n int64) error {
 	}
 	if f.end+n > f.node.visible.size {
 		if n > f.room() {
+			f.disk.counters.Full++
 			return failure("reserve", f.name, storage.ErrFull)
 		}
 		f.write(write{kind: writeExtend, offset: f.end + n})

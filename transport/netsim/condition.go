@@ -35,6 +35,7 @@ type imposed struct {
 	id        ConditionID
 	condition Condition
 	from, to  hostSet // the condition's From and To
+	struck    bool
 }
 
 // hostSet is a set of host indexes.
@@ -58,7 +59,7 @@ func (s hostSet) has(host int32) bool { return int(host) < len(s) && s[host] }
 // Impose applies a condition until it is lifted.
 func (n *Network) Impose(c Condition) ConditionID {
 	n.nextCondition++
-	n.conditions = append(n.conditions, imposed{n.nextCondition, c, n.hostSet(c.From), n.hostSet(c.To)})
+	n.conditions = append(n.conditions, &imposed{id: n.nextCondition, condition: c, from: n.hostSet(c.From), to: n.hostSet(c.To)})
 	n.updateLinks()
 	return n.nextCondition
 }
@@ -66,8 +67,14 @@ func (n *Network) Impose(c Condition) ConditionID {
 // Lift ends a condition. A clogged link immediately delivers what it held, in order, unless another
 // condition also clogs it. Lifting a condition that is not imposed does nothing.
 func (n *Network) Lift(id ConditionID) {
-	n.conditions = slices.DeleteFunc(n.conditions, func(c imposed) bool { return c.id == id })
+	n.conditions = slices.DeleteFunc(n.conditions, func(c *imposed) bool { return c.id == id })
 	n.updateLinks()
+}
+
+// Struck reports whether a condition that is still imposed has affected a packet. If several
+// conditions on a link could have caused an effect, it counts for each.
+func (n *Network) Struck(id ConditionID) bool {
+	return slices.ContainsFunc(n.conditions, func(c *imposed) bool { return c.id == id && c.struck })
 }
 
 // Heal lifts every condition.
@@ -125,10 +132,12 @@ func (n *Network) updateLink(l *link, p Profile) {
 	l.profile, l.now = p, p
 	l.cut, l.clogged = false, false
 	l.mtu = 0
+	l.conditions = l.conditions[:0]
 	if !l.loopback && !(n.exempt.has(l.from) && n.exempt.has(l.to)) {
-		for i := range n.conditions {
-			if c := &n.conditions[i]; c.affects(l.from, l.to) {
+		for _, c := range n.conditions {
+			if c.affects(l.from, l.to) {
 				l.impose(&c.condition)
+				l.conditions = append(l.conditions, c)
 			}
 		}
 	}
@@ -153,6 +162,46 @@ func (l *link) impose(c *Condition) {
 	}
 	if c.Bandwidth > 0 && (l.now.Bandwidth == 0 || c.Bandwidth < l.now.Bandwidth) {
 		l.now.Bandwidth = c.Bandwidth
+	}
+}
+
+// An effect is something that can happen to a packet.
+type effect uint8
+
+const (
+	packetSent    effect = iota // it leaves its sender
+	packetArrives               // it is due at its receiver
+	packetLost
+	packetTooLarge
+	packetDuplicated
+	packetReordered
+	packetCorrupted
+)
+
+// strike records an effect on a packet with the link's conditions that cause it.
+func (l *link) strike(e effect) {
+	for _, c := range l.conditions {
+		c.struck = c.struck || c.condition.causes(e, l)
+	}
+}
+
+func (c *Condition) causes(e effect, l *link) bool {
+	switch e {
+	case packetSent:
+		isBottleneck := c.Bandwidth > 0 && c.Bandwidth == l.now.Bandwidth
+		return c.Cut || c.Clog || c.Delay > 0 || isBottleneck
+	case packetArrives:
+		return c.Cut || c.Clog
+	case packetLost:
+		return c.Loss > 0
+	case packetTooLarge:
+		return c.MTU == l.mtu
+	case packetDuplicated:
+		return c.Duplicate > 0
+	case packetReordered:
+		return c.Reorder > 0
+	default:
+		return c.Corrupt > 0
 	}
 }
 

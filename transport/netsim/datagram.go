@@ -37,6 +37,9 @@ func (n *Network) sendDatagram(from *Endpoint, to transport.Address, data []byte
 	latency := l.latency(draws)
 	details := draws.Uint64() // seeds the draws that only some datagrams need
 	sent, waited := l.transmit(now, len(data))
+	if lost {
+		l.strike(packetLost)
+	}
 	if lost || l.cut || l.exceedsMTU(len(data)) || waited > l.now.QueueDelay {
 		n.counters.Lost++
 		return
@@ -71,15 +74,18 @@ func (n *Network) scheduleFaulty(arrival time.Duration, o event, source *random.
 	delay := o.link.now.ReorderDelay
 	if overtaken {
 		n.counters.Reordered++
+		o.link.strike(packetReordered)
 		arrival += source.Duration(0, delay)
 	}
 	d := n.schedule(arrival, o)
 	if corrupted {
 		n.counters.Corrupted++
+		o.link.strike(packetCorrupted)
 		corrupt(n.events[d.number].data, source)
 	}
 	if twice {
 		n.counters.Duplicated++
+		o.link.strike(packetDuplicated)
 		n.schedule(arrival+source.Duration(0, delay), o)
 	}
 }
@@ -101,11 +107,12 @@ func corrupt(data []byte, source *random.Stream) {
 func (n *Network) datagramArrives(d Delivery, o *event) bool {
 	switch {
 	case o.link.clogged:
-		o.link.held = append(o.link.held, d)
+		o.link.hold(d)
 		return false
 	case o.link.now.Tunnels && !o.link.loopback && !n.passesTunnel(d, o):
 		return false
 	case o.link.cut:
+		o.link.strike(packetArrives)
 		n.counters.Lost++
 		n.Discard(d)
 		return false

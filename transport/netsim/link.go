@@ -21,6 +21,8 @@ type link struct {
 	mtu     int        // the largest payload that arrives, or 0 for any
 	held    []Delivery // arrivals while clogged, in order
 
+	conditions []*imposed // those that apply to the link
+
 	free    time.Duration // when the send queue will be empty; matters only with limited bandwidth
 	arrival time.Duration // arrival time of the last in-order datagram
 	tunnel  tunnel        // matters only with Profile.Tunnels
@@ -58,6 +60,7 @@ func (l *link) latency(source *random.Stream) time.Duration {
 	if l.loopback {
 		return loopbackLatency
 	}
+	l.strike(packetSent)
 	return l.now.Latency + source.Exponential(l.now.Jitter)
 }
 
@@ -73,9 +76,30 @@ func (l *link) segment(now time.Duration, size int) time.Duration {
 
 // loses draws whether a stream segment that is due now is lost.
 func (l *link) loses(now time.Duration) bool {
+	if l.cut {
+		l.strike(packetArrives)
+		return true
+	}
 	// A corrupted segment fails TCP's checksum, so it counts as lost.
-	return l.cut || !l.loopback && l.streams.At(now).Chance(l.now.Loss+l.now.Corrupt)
+	lost := !l.loopback && l.streams.At(now).Chance(l.now.Loss+l.now.Corrupt)
+	if lost {
+		l.strike(packetLost)
+		l.strike(packetCorrupted)
+	}
+	return lost
 }
 
 // exceedsMTU reports whether a packet with a payload of that size is too large to arrive.
-func (l *link) exceedsMTU(size int) bool { return l.mtu > 0 && size > l.mtu }
+func (l *link) exceedsMTU(size int) bool {
+	exceeds := l.mtu > 0 && size > l.mtu
+	if exceeds {
+		l.strike(packetTooLarge)
+	}
+	return exceeds
+}
+
+// hold keeps an arrival until the link is no longer clogged.
+func (l *link) hold(d Delivery) {
+	l.strike(packetArrives)
+	l.held = append(l.held, d)
+}

@@ -35,7 +35,7 @@ type Network struct {
 	connections    []connection
 	freeConnection int32 // head of the free list; -1 if empty
 
-	conditions    []imposed // in the order in which they were imposed
+	conditions    []*imposed // in the order in which they were imposed
 	nextCondition ConditionID
 	exempt        hostSet // links among these hosts ignore conditions
 

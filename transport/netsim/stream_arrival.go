@@ -6,7 +6,7 @@ import "github.com/ember-cluster/ember/transport"
 // process has something to receive.
 func (n *Network) streamArrives(d Delivery, o *event) bool {
 	if o.link != nil && o.link.clogged && o.kind != onRead {
-		o.link.held = append(o.link.held, d)
+		o.link.hold(d)
 		return false
 	}
 	if o.kind == onRead {
@@ -153,7 +153,7 @@ func (n *Network) bytesArrive(d Delivery, o *event) bool {
 		n.acknowledge(number, side)
 		return true
 	case l.clogged:
-		l.held = append(l.held, d)
+		l.hold(d)
 	case lost:
 		n.retry(f.segments[f.first].arrives, d)
 	default: // the expected segment was dropped or rescheduled
