@@ -13,7 +13,9 @@ class Sequence {
     this.hosts = this.orderHosts();
     this.requests = [...new Set(steps.map((s) => s.request).filter(Boolean))];
     this.bars = this.placeBars();
-    const names = this.hosts.map((name) => element("b", {title: name}, name));
+    const labels = page.run.meta.labels || {};
+    const label = (name) => Object.hasOwn(labels, name) ? [element("small", {className: "quiet"}, labels[name])] : [];
+    const names = this.hosts.map((name) => element("b", {title: name}, name, ...label(name)));
     const failure = element("span", {className: "text tone-3"}, page.run.meta.failure?.text.split("\n")[0] ?? "");
     if (steps.some((s) => s.tone === 2)) failure.append(element("span", {className: "quiet"}, "\u2003Yellow rows conflict. Red rows are faults and errors."));
     const head = element("div", {className: "step head"}, element("span", {}), element("span", {className: "lanes"}, ...names), failure);
