@@ -24,6 +24,7 @@ func TestCommandsTakeAScenarioFile(t *testing.T) {
 	writeFiles(t, map[string]string{
 		"ok.sim":     smallScenario + "expect outage<3s\n",
 		"missed.sim": smallScenario + "expect outage<1s\n",
+		"idle.sim":   smallScenario + "6s disk-read-error node-2 amount=50% for=1s\n",
 		"faster.sim": strings.Replace(smallScenario, "port=7000", "lease=200 grace=300", 1),
 	})
 	for _, c := range []struct {
@@ -34,6 +35,7 @@ func TestCommandsTakeAScenarioFile(t *testing.T) {
 		{"run ok.sim", simcommand.ExitOK,
 			`(?s)shard 1: node-1, node-2, node-3.*run --seed \d+ ok.sim.*does not model these settings: port`},
 		{"run missed.sim --seed 1 --save one.sim", simcommand.ExitViolation, `expected outage<1s, but measured 1\.\d+s`},
+		{"run idle.sim --seed 1", simcommand.ExitOK, `no effect +"6s disk-read-error hosts=node-2 [^"]*" struck nothing`},
 		{"replay one.sim", simcommand.ExitViolation, `expected outage<1s`},
 		{"run one.sim --seed 2", simcommand.ExitViolation, `seed +2\n`},
 		{"sweep missed.sim --seeds 1..2", simcommand.ExitViolation, `(?s)expect outage<1s.*run --seed \w+ missed.sim`},

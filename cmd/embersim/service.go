@@ -75,6 +75,18 @@ func listTransfers(r *cluster.Result) (lines []simcommand.Count) {
 	return lines
 }
 
+// listIdleFaults returns the report's lines about the first faults that had no effect.
+func listIdleFaults(r *cluster.Result) (lines []simcommand.Count) {
+	const name, mostListed = "no effect", 6
+	for i, sentence := range r.IdleFaults {
+		if i == mostListed {
+			return append(lines, simcommand.Count{Name: name, Text: fmt.Sprintf("and %d more", len(r.IdleFaults)-i)})
+		}
+		lines = append(lines, simcommand.Count{Name: name, Text: sentence})
+	}
+	return lines
+}
+
 // figures returns what a sweep compares of a run's service.
 func figures(s *cluster.Service) sweep.Service {
 	return sweep.Service{

@@ -37,6 +37,7 @@ func counts(r *cluster.Result) []simcommand.Count {
 	if len(r.Voters) > 0 {
 		lines = slices.Insert(lines, 0, simcommand.Count{Name: "voters", Text: strings.Join(r.Voters, ", ")})
 	}
+	lines = append(lines, listIdleFaults(r)...)
 	lines = append(lines, listTransfers(r)...)
 	for _, expectation := range r.Expectations {
 		lines = append(lines, simcommand.Count{Name: "expected", Text: expectation})

@@ -120,6 +120,9 @@ func setReload(policy *cluster.ClientPolicy, text string) (err error) {
 		case "failure":
 			policy.ReloadOnFailure = true
 		default:
+			if policy.ReloadEvery != 0 {
+				return errors.New("the value can have only one interval, as in failure,30s")
+			}
 			if policy.ReloadEvery, err = parsePositiveTime(word); err != nil {
 				return errors.New("the value must be failure, an interval such as 30s, both as in failure,30s, or moved")
 			}
@@ -128,10 +131,10 @@ func setReload(policy *cluster.ClientPolicy, text string) (err error) {
 	return nil
 }
 
-// patience returns how long a client may try one request. It counts a long timeout as a minute,
-// because a healed node answers or closes the connection by then.
+// patience returns how long a client may try one request. It counts a long timeout as two minutes,
+// because TCP retransmits by then, and a healed node answers or closes the connection.
 func patience(client *cluster.ClientConfig) time.Duration {
-	attempt := min(cmp.Or(client.Timeout, 3*time.Second), time.Minute) + client.Policy.Backoff
+	attempt := min(cmp.Or(client.Timeout, 3*time.Second), 2*time.Minute) + client.Policy.Backoff
 	return client.Policy.RetryFor + time.Duration(client.Policy.Retries+1)*attempt
 }
 

@@ -184,6 +184,9 @@ func (f *File) parseFault(e *event, words []string) error {
 	if fault.Amount == 0 && (kind == sim.FaultDrift || kind == sim.FaultWallJump) {
 		f.warn(e.line, "%v has no effect without an amount", kind)
 	}
+	if fault.Amount > 0 && kind == sim.FaultCrash {
+		f.warn(e.line, "the amount has no effect, because a node always crashes between its steps")
+	}
 	if kind == sim.FaultWipe && f.shape.members > 1 && f.config.Placement.Members == 0 {
 		f.warn(e.line, "a wiped node returns as a spare: to get its place back it needs self-repair, such as cluster-shards=%d cluster-replicas=%d",
 			f.shape.shards, f.shape.members-1)
@@ -228,7 +231,7 @@ func (f *File) checkFault(e *event) error {
 	})
 	hasClient := slices.ContainsFunc(fault.Hosts, func(host string) bool { return strings.HasPrefix(host, "client-") })
 	hasRole := e.hosts.hasRole || e.peers.hasRole
-	stopsNodes := func(other event) bool { return other.fault.Kind.Down() }
+	stopsNodes := func(other event) bool { return other.fault.Kind.Down() || other.down > 0 }
 	switch {
 	case hasClient && (hasRole || !fault.Kind.Network() && fault.Kind != sim.FaultPause):
 		return errors.New("a client can only be paused or have a network fault, and not in a line with a role")

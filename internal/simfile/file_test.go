@@ -57,6 +57,8 @@ func TestErrorsNameTheLineAndTheCure(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                              "a.sim: the file has no nodes",
 		"node 6":                                        `line 1: there is no kind of line "node": did you mean "nodes"?`,
+		"nodes 3\nexpect transfer<1s":                   "line 2: transfer measures only the data",
+		"nodes 3\nclients 1 reload=30s,10s":             "only one interval",
 		"nodes six":                                     `line 1: "six" is not a number from 1 to 1100`,
 		"nodes 6 zonse=a":                               `did you mean "zones"?`,
 		"nodes 6 min-in-snyc=2":                         `did you mean "min-in-sync"?`,

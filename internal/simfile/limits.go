@@ -2,6 +2,7 @@ package simfile
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -64,6 +65,12 @@ func (f *File) finishRun() error {
 		if written += l.written(end); written > maxWritten {
 			return fmt.Errorf("%d MB of writes in %v are too much to simulate: the limit is %d MB, so lower the rate or the value's size",
 				written>>20, end, maxWritten>>20)
+		}
+	}
+	for _, condition := range f.config.Expect {
+		if strings.HasPrefix(condition, "transfer") && f.config.Data.Bytes == 0 {
+			f.line = f.origins["expect "+condition]
+			return errors.New("transfer measures only the data of a line such as: data 10GB")
 		}
 	}
 	f.line = 0

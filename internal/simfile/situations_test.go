@@ -1,6 +1,7 @@
 package simfile
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,19 @@ func TestSituations(t *testing.T) {
 			6s crash primary for=6s
 			duration 12s
 			expect outage<2s client-outage>2900ms slowest<3500ms failed=0`,
-		"a reset spares it that": "nodes 3\nnetwork crash=reset\n" + few + `
+		"one without a timeout waits until the machine is back": "nodes 3\nnetwork crash=silent\n" + few + `timeout=15m
+			6s crash primary for=15s
+			duration 22s
+			expect outage<2s client-outage>15s`,
+		"a timeout is shorter than a round trip": "nodes 1\nnetwork latency=5ms\n" + few + `timeout=1ms retry=0x
+			duration 6s
+			expect failed>99% outage=0s`,
+		"a node that has shut down is started early": "nodes 1\n" + few + `
+			6s shutdown node-1 for=3s
+			7s restart node-1
+			duration 10s
+			expect outage<1500ms`,
+		"a reset spares a client the timeout": "nodes 3\nnetwork crash=reset\n" + few + `
 			6s crash primary for=6s
 			duration 12s
 			expect client-outage<2s failed=0`,
@@ -40,6 +53,10 @@ func TestSituations(t *testing.T) {
 			6s partition client-1 for=3s
 			duration 12s
 			expect outage=0s client-outage>2900ms`,
+		"one is cut off to the end, which is no outage of the shard": "nodes 3\n" + few + `
+			6s partition client-1
+			duration 9s
+			expect outage=0s`,
 		"the only node shuts down for 3 s": "nodes 1\n" + few + `
 			6s shutdown node-1 for=3s
 			duration 12s
@@ -84,11 +101,25 @@ func TestSituationsWithoutAnAnswer(t *testing.T) {
 			clients 1 rate=20/s writes=100% value=64kB keys=5
 			6s wipe replica for=1s
 			expect median<10ms`: "unknown: slowed writes",
-		"nodes 3\nclients 1 rate=20/s retry=0x\n6s pause primary for=5s\nexpect slowest<2900ms": "violation: expect slowest<2900ms",
+		"nodes 3\nclients 1 rate=5/s reload=30s\n6s kill primary\nexpect client-outage<15s":            "unknown: unfinished outage",
+		"nodes 3\nclients 2 rate=5/s\n6s partition client-1\nexpect failed=0":                          "unknown: unfinished outage",
+		"nodes 1\ndata 1GB\nclients 1 rate=5/s retry=1x\n6s kill all for=1s\nexpect client-outage<20s": "unknown: unfinished outage",
+		"nodes 1\nclients 1 rate=1/s\n6s point all name=smal-page amount=100% for=1s":                  "unknown: unplayed",
+		"nodes 3\nclients 1 rate=20/s retry=0x\n6s pause primary for=5s\nexpect slowest<2900ms":        "violation: expect slowest<2900ms",
 	} {
 		if r := run(t, file); r.Signature() != want {
 			t.Errorf("%q: got %q, want %q: %s", file, r.Signature(), want, r.Detail)
 		}
+	}
+}
+
+func TestAnOutageWithoutAnEndMeetsNoLimit(t *testing.T) {
+	r := run(t, "nodes 3\nclients 1 rate=5/s retry=0x\n6s wipe all for=1s\nexpect outage<1m")
+	if len(r.Expectations) != 1 || !strings.Contains(r.Expectations[0], "is undecided") {
+		t.Errorf("the expectations are %q", r.Expectations)
+	}
+	if got := fmt.Sprint(r.Service.Outages); !strings.Contains(got, "for at least") {
+		t.Errorf("the outages are %s", got)
 	}
 }
 

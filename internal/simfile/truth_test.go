@@ -261,34 +261,76 @@ func checkMeasures(t *testing.T, q question) {
 // does not include the plan.
 func behaviour(r *cluster.Result) string {
 	var b strings.Builder
-	fmt.Fprintln(&b, r.Cluster.BusBytes())
+	fmt.Fprintln(&b, r.Cluster.BusBytes(), r.Cluster.World.Network().Counters())
 	for _, op := range r.History.Operations {
 		fmt.Fprintln(&b, op.Client, op.Args, op.Call, op.Return, op.Outcome, len(op.Attempts))
 	}
 	return b.String()
 }
 
-// changesOrSays reports whether a file's run differs from another, or its report says why not.
-func changesOrSays(t *testing.T, text, other string) bool {
-	r := run(t, text)
-	return behaviour(r) != other || r.Check == "unplayed" || len(mustParse(t, "a.sim", text).Warnings) > 0
+// isReported reports whether the user learns that a line of a file has had no effect.
+func isReported(t *testing.T, text string, r *cluster.Result) bool {
+	return r.Check == "unplayed" || len(r.IdleFaults) > 0 || len(mustParse(t, "a.sim", text).Warnings) > 0
 }
 
-// The list lacks the faults that strike only rare operations, such as a read from the disk.
-func TestEachEventChangesTheRunOrIsReported(t *testing.T) {
-	const head = "nodes 3 replicas=1 appendfsync=always\nclients 1 rate=20/s keys=5 value=2kB\nduration 9s\n"
-	events := []string{"shutdown node-2", "add-nodes 1", "migrate slots=0-9 to=primary", "command node-2 CLUSTER FAILOVER", "restart node-2"}
-	for _, fault := range []string{
-		"kill", "crash", "wipe", "pause", "busy", "suspend", "partition", "partition-one-way", "clog", "disk-full", "clock-drift",
-		"loss amount=50%", "delay amount=50ms", "throttle amount=80kbit/s", "mtu amount=1400B", "slow amount=1ms", "disk-slow amount=10x",
-	} {
-		events = append(events, fault+" hosts=node-2 for=1s")
+// eventsOf returns lines without a time for a verb. A fault comes in a strong and a weak form.
+func eventsOf(t *testing.T, verb string) (events []string) {
+	actions := map[string]string{
+		"shutdown": "shutdown node-2", "add-nodes": "add-nodes 1", "migrate": "migrate slots=0-9 to=primary",
+		"command": "command node-2 CLUSTER FAILOVER", "input": "input client-1 GET k",
 	}
-	for _, context := range []string{"6s kill node-3 for=2s\n", "6s kill node-2 for=2s\n"} {
+	if action, isAction := actions[verb]; isAction {
+		return []string{action}
+	}
+	kind, err := sim.ParseFaultKind(verb)
+	if err != nil {
+		t.Fatalf("there is no example of %s", verb)
+	}
+	forms := map[sim.FaultKind][]string{
+		sim.FaultPoint:      {"name=lost-replication amount=100%", "name=small-page amount=100%", "name=smal-page amount=100%"},
+		sim.FaultKill:       {"", "amount=1 name=before-sync"},
+		sim.FaultDelay:      {"amount=50ms"},
+		sim.FaultThrottle:   {"amount=80kbit/s", "amount=10Gbit/s"},
+		sim.FaultMTU:        {"amount=1400B", "amount=900000B"},
+		sim.FaultSlow:       {"amount=1ms"},
+		sim.FaultDrift:      {"", "amount=50000ppm"},
+		sim.FaultWallJump:   {"", "amount=-5s"},
+		sim.FaultDiskSlow:   {"amount=10x", "amount=1x"},
+		sim.FaultDiskBitRot: {"amount=1x"},
+		sim.FaultReset:      {"", "peers=node-3"},
+	}[kind]
+	switch {
+	case forms != nil:
+	case kind.Chance():
+		forms = []string{"amount=100%", "amount=0.0001%"}
+	default:
+		forms = []string{""}
+	}
+	for _, form := range forms {
+		if !kind.Instant() {
+			form += " for=1s"
+		}
+		events = append(events, verb+" node-2 "+form)
+	}
+	return events
+}
+
+func TestEachEventChangesTheRunOrIsReported(t *testing.T) {
+	const head = "nodes 3 replicas=1 appendfsync=always\nnetwork bandwidth=1Gbit/s\nclients 1 rate=20/s keys=5 value=2kB\nduration 9s\n"
+	contexts := []string{"6s kill node-3 for=2s\n", "6s kill node-2 for=2s\n"}
+	for _, context := range contexts[:longtest.Pick(1, 2)] {
 		without := behaviour(run(t, head+context))
-		for _, event := range events {
-			if !changesOrSays(t, head+context+"6500ms "+event, without) {
-				t.Errorf("%q has no effect after %q, and the report does not say so", event, context)
+		for _, verb := range verbs() {
+			for _, event := range eventsOf(t, verb) {
+				text := head + context + "6500ms " + event
+				r := run(t, text)
+				changes := behaviour(r) != without
+				if !changes && !isReported(t, text, r) {
+					t.Errorf("%q has no effect after %q, and the report does not say so", event, context)
+				}
+				if changes && len(r.IdleFaults) > 0 && r.Check != "unplayed" {
+					t.Errorf("%q has an effect after %q, but the report says: %s", event, context, r.IdleFaults)
+				}
 			}
 		}
 	}

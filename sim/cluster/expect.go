@@ -189,6 +189,10 @@ func (c *Cluster) checkExpectations(r *Result, requests []facts.Operation) {
 	for _, text := range c.Config.Expect {
 		condition, _ := parseCondition(text) // validate has checked it
 		measured, holds := condition.judgeWithFailures(r, &withFailed)
+		if holds && c.whyUndecided(condition, r) != "" {
+			r.Expectations = append(r.Expectations, fmt.Sprintf("%s is undecided, with %s when the run ended", text, measured))
+			continue
+		}
 		if holds {
 			r.Expectations = append(r.Expectations, fmt.Sprintf("%s holds, with %s", text, measured))
 			continue

@@ -34,6 +34,8 @@ type Result struct {
 	Voters []string `json:"voters,omitempty"`
 	// Expectations has a sentence for each of Config.Expect that was judged, with what was measured.
 	Expectations []string `json:"expectations,omitempty"`
+	// IdleFaults has a sentence for each fault of a strict run that was played, but had no effect.
+	IdleFaults []string `json:"idle_faults,omitempty"`
 	// Marks has the coverage counters that were hit; see package marks.
 	Marks map[string]uint64 `json:"marks,omitempty"`
 	// History is the clients' history.
@@ -248,6 +250,7 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
 	r.Transfers = c.nodes.Transfers()
 	r.Voters = c.describeVoters()
+	r.IdleFaults = c.describeIdleFaults()
 	r.UnservedSlots = c.unserved.Len()
 	load := facts.History{Operations: c.clients.Served(end.Operations), Probes: c.probes.writes()}
 	if c.drills != nil {

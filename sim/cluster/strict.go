@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,16 +11,6 @@ import (
 )
 
 // This file withholds the verdict of a strict run whose figures would mislead (Config.Strict).
-
-// checkPlayed withholds the verdict if a fault or an operator's input had no effect.
-func (c *Cluster) checkPlayed() {
-	if !c.Config.Strict || c.World.Ended() {
-		return
-	}
-	if unplayed := slices.Concat(c.env.Unplayed, c.aims.Waiting(), c.idleFaults()); len(unplayed) > 0 {
-		c.World.Fail(sim.Unknown, "unplayed", "not played: "+strings.Join(unplayed, "; "))
-	}
-}
 
 // checkWritesNotSlowed withholds the verdict on expectations if the clients would have fared worse.
 func (c *Cluster) checkWritesNotSlowed(r *Result) {
@@ -32,81 +23,76 @@ func (c *Cluster) checkWritesNotSlowed(r *Result) {
 	}
 }
 
-// idleFaults returns a sentence for each fault that has had no effect, because other faults kept
-// all its hosts down while it lasted, or because it restarts hosts that none has stopped.
-func (c *Cluster) idleFaults() (sentences []string) {
-	faults := c.facts.Plan.Faults
-	downs := map[string][]*sim.Fault{}
-	var restarts []*sim.Fault
-	for i := range faults {
-		f := &faults[i]
-		if f.Kind == sim.FaultRestart {
-			restarts = append(restarts, f)
-		}
-		for _, host := range f.Hosts {
-			if f.Kind.Down() {
-				downs[host] = append(downs[host], f)
-			}
-		}
-	}
-	// staysDown reports whether another fault keeps a host down for as long as f lasts.
-	staysDown := func(host string, f *sim.Fault) bool {
-		return slices.ContainsFunc(downs[host], func(down *sim.Fault) bool {
-			ends := func(restart *sim.Fault) bool {
-				return restart != f && down.At <= restart.At && restart.At <= c.endOf(f) && slices.Contains(restart.Hosts, host)
-			}
-			covers := down.At < f.At && c.endOf(f) <= c.endOf(down)
-			return covers && !slices.ContainsFunc(restarts, ends)
-		})
-	}
-	for i := range faults {
-		f := &faults[i]
-		someRuns := slices.ContainsFunc(f.Hosts, func(host string) bool { return !staysDown(host, f) })
-		someIsDown := slices.ContainsFunc(f.Hosts, func(host string) bool { return staysDown(host, f) })
-		switch {
-		case f.Kind == sim.FaultRestart && !someIsDown:
-			sentences = append(sentences, fmt.Sprintf("%q: no fault has stopped these hosts", f))
-		case !someRuns && !slices.Contains(affectStoppedHosts, f.Kind):
-			sentences = append(sentences, fmt.Sprintf("%q: these hosts are down for all that time", f))
-		}
-	}
-	return sentences
-}
-
-// affectStoppedHosts are the kinds of fault that have an effect on a host that is down.
-var affectStoppedHosts = []sim.FaultKind{sim.FaultRestart, sim.FaultWipe, sim.FaultDiskBitRot, sim.FaultMove, sim.FaultUpgrade}
-
-// endOf returns when a fault ends.
-func (c *Cluster) endOf(f *sim.Fault) time.Duration {
-	if f.For == 0 && !f.Kind.Instant() {
-		return c.Config.Chaos
-	}
-	return f.At + f.For
-}
-
-// checkOutageEnded withholds the verdict if a shard never serves again, or if the heal has ended
-// the longest outage, because the measured length then says only when the run stopped.
+// checkOutageEnded withholds the verdict if the measured length of an outage says only when the run
+// stopped. The outage of a client matters only to an expectation on the clients' figures.
 func (c *Cluster) checkOutageEnded(r *Result) {
-	if !c.Config.Strict || c.World.Ended() {
+	if c.World.Ended() {
 		return
 	}
-	const check = "unfinished outage"
-	spansHeal := func(o Outage) bool { return o.Start < c.Config.Chaos && c.Config.Chaos < o.Start+o.Length }
-	outages := r.Service.Outages
-	unended := slices.IndexFunc(outages, func(o Outage) bool { return o.Unended && spansHeal(o) })
-	longest := slices.IndexFunc(outages, func(o Outage) bool { return o.Length == r.Service.LongestOutage && spansHeal(o) })
-	// Any fault may prolong the outage, not only the one that has begun it.
-	isEndless := func(f sim.Fault) bool { return f.For == 0 && !f.Kind.Instant() }
-	switch {
-	case r.UnservedSlots > 0:
-		c.World.Fail(sim.Unknown, check, fmt.Sprintf(
-			"the cluster has not recovered: %d slots are never served again, and need an operator", r.UnservedSlots))
-	case unended >= 0:
-		c.World.Fail(sim.Unknown, check, fmt.Sprintf(
-			"%s accepts no write from %v on, even after all faults have ended", outages[unended].Shard, outages[unended].Start.Round(10*time.Millisecond)))
-	case longest >= 0 && slices.ContainsFunc(c.facts.Plan.Faults, isEndless):
-		c.World.Fail(sim.Unknown, check, fmt.Sprintf(
-			"%s still accepted no write when the run ended its faults at %v, so the outage may never end by itself: "+
-				"give each fault an end with for=, or the run a longer duration", outages[longest].Shard, c.Config.Chaos))
+	reason := c.unfinishedOutage(r)
+	for _, text := range c.Config.Expect {
+		condition, _ := parseCondition(text) // validate has checked it
+		reason = cmp.Or(reason, c.whyUndecided(condition, r))
 	}
+	if reason != "" {
+		c.World.Fail(sim.Unknown, "unfinished outage", reason)
+	}
+}
+
+// whyUndecided says why a longer run might exceed the upper limit of a condition, or returns "".
+func (c *Cluster) whyUndecided(condition condition, r *Result) string {
+	if strings.Contains(condition.operator, ">") {
+		return ""
+	}
+	switch r.Measures()[condition.measure].Name {
+	case "outage", "downtime":
+		return c.unfinishedOutage(r)
+	case "client-outage", "failed", "median", "p99", "slowest":
+		return c.unfinishedClientOutage(r)
+	}
+	return ""
+}
+
+const longerRun = "give each fault an end with for=, or the run a longer duration"
+
+// unfinishedOutage returns a sentence if a shard never serves again, or if the heal has ended the
+// longest outage.
+func (c *Cluster) unfinishedOutage(r *Result) string {
+	outages := r.Service.Outages
+	unended := slices.IndexFunc(outages, func(o Outage) bool { return o.Unended && c.spansHeal(&o) })
+	longest := slices.IndexFunc(outages, func(o Outage) bool { return o.Length == r.Service.LongestOutage && c.endsByHeal(&o) })
+	switch {
+	case !c.Config.Strict:
+	case r.UnservedSlots > 0:
+		return fmt.Sprintf("the cluster has not recovered: %d slots are never served again, and need an operator", r.UnservedSlots)
+	case unended >= 0:
+		return fmt.Sprintf("%s accepts no write from %v on, even after all faults have ended",
+			outages[unended].Shard, outages[unended].Start.Round(10*time.Millisecond))
+	case longest >= 0:
+		return fmt.Sprintf("%s still accepted no write when the run ended its faults at %v, so the outage may never end by itself: %s",
+			outages[longest].Shard, c.Config.Chaos, longerRun)
+	}
+	return ""
+}
+
+// unfinishedClientOutage returns a sentence if the longest outage of a client has ended only
+// because the faults or the client's requests have.
+func (c *Cluster) unfinishedClientOutage(r *Result) string {
+	o := r.Service.ClientOutage
+	if !c.Config.Strict || o == nil || (!o.Unended && !c.endsByHeal(o)) {
+		return ""
+	}
+	return fmt.Sprintf("client-%d was still not served by %s when its requests or the faults ended, so its figures may be too good: %s",
+		o.Client, o.Shard, longerRun)
+}
+
+func (c *Cluster) spansHeal(o *Outage) bool {
+	return o.Start < c.Config.Chaos && c.Config.Chaos < o.Start+o.Length
+}
+
+// endsByHeal reports whether an outage might have gone on if the run had not ended its faults. Any
+// fault may prolong it, not only the one that has begun it.
+func (c *Cluster) endsByHeal(o *Outage) bool {
+	isEndless := func(f sim.Fault) bool { return f.For == 0 && !f.Kind.Instant() }
+	return c.spansHeal(o) && slices.ContainsFunc(c.facts.Plan.Faults, isEndless)
 }

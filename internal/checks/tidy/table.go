@@ -206,7 +206,7 @@ var dependencies = []row{
 		"internal/logdriver", "sim/cluster/internal/report", "sim/cluster/internal/tap")},
 	{packages: "sim/cluster/internal/client", ours: actor(
 		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/model",
-		"sim/cluster/internal/report", "sim/cluster/internal/workload")},
+		"sim/cluster/internal/report", "sim/cluster/internal/workload", "transport/netsim")},
 	{packages: "sim/cluster/internal/client/sidetask", ours: actor(
 		"sim/cluster/internal/client", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload")},
 	{packages: "sim/cluster/internal/operator", ours: actor("sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/report")},

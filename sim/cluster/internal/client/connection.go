@@ -119,6 +119,7 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 		c.openLeg(conn, c.env.NodeAt(c.randomMember()), "")
 	} else {
 		conn.Open(c.bus, layout.Route(address))
+		c.env.World.Network().SetTCP(conn.Stream, keepAlive)
 		conn.log = c.env.Connection(conn.name)
 		conn.log.To = address
 	}
@@ -212,7 +213,7 @@ func (conn *connection) expect(c *client, t *task) {
 
 // await makes a task wait for the next reply on the connection, or for its closing.
 func (conn *connection) await(c *client, t *task) {
-	deadline := c.host.Now() + c.timeout
+	deadline := c.host.Now() + c.replyTimeout()
 	if t != nil {
 		deadline += t.timeout
 	}

@@ -85,6 +85,7 @@ func (g *Group) boot(index int, h *sim.Host) *client {
 		primaryPort: config.PrimaryPort && g.env.Standalone(), policy: config.Policy,
 	}
 	c.cache.fill(config.Cache, g.env.Initial, g.env.InitialMembers)
+	c.useTCPIfPatient()
 	g.clients[index] = c
 	return c
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
+	"github.com/ember-cluster/ember/transport/netsim"
 )
 
 // Policy makes a client behave as an application's library does, with the settings that
@@ -40,6 +41,28 @@ func CheckPolicy(p Policy) error {
 // hasPolicy reports whether the client follows its Policy. The final reads do not, because they
 // must succeed.
 func (c *client) hasPolicy() bool { return c.policy.Backoff > 0 && !c.env.Reading }
+
+// replyTimeout returns how long the client waits for a reply. An application's timeout may be too
+// short for any reply, which must not fail the final reads.
+func (c *client) replyTimeout() time.Duration {
+	if c.policy.Backoff > 0 && c.env.Reading {
+		return max(c.timeout, ReplyTimeout)
+	}
+	return c.timeout
+}
+
+// useTCPIfPatient gives a client the sockets of Linux if a simulated stream would give up on a
+// silent node before the client's own timeouts do.
+func (c *client) useTCPIfPatient() {
+	streams := netsim.DefaultStreamProfile()
+	isPatient := c.timeout > streams.ResetAfter || c.policy.ConnectTimeout > streams.ConnectTimeout
+	if c.hasPolicy() && isPatient {
+		c.env.World.Network().UseTCP(c.host.Address())
+	}
+}
+
+// keepAlive applies to those sockets. It ends the wait for a reply that a crash has lost.
+var keepAlive = netsim.TCP{KeepAliveIdle: 30 * time.Second, KeepAliveInterval: 5 * time.Second, KeepAliveCount: 3}
 
 // policyRetries reports whether the policy allows the task's next retry, which t.retries includes.
 func (c *client) policyRetries(t *task) bool {

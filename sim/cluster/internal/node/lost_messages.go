@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
@@ -14,6 +15,11 @@ import (
 // messages that a node sends for one protocol:
 //
 //	2s input operator-1 node-1 FAULT point name=lost-raft amount=1000000ppm for=1s
+
+// PointNames returns the names of the points that a node or its driver asks about.
+func PointNames() []string {
+	return append(points.Names(), "lost-raft", "lost-raft-stream", "lost-migration", "lost-request", "lost-replication", "stale-input")
+}
 
 // lossPoint returns the point that loses a message, or "".
 func lossPoint(message []byte) string {

@@ -45,7 +45,7 @@ type Outage struct {
 	Shard  string        `json:"shard"`
 	Start  time.Duration `json:"start_ns"`
 	Length time.Duration `json:"length_ns"`
-	// Unended is set if the shard still accepted no write when the last one was tried.
+	// Unended is set if no request was answered afterwards.
 	Unended bool `json:"unended,omitempty"`
 	// Client is the number of the client, in Service.ClientOutage.
 	Client int `json:"client,omitempty"`
@@ -67,7 +67,11 @@ func (o Outage) String() string {
 	if o.Client > 0 {
 		what = fmt.Sprintf("client-%d is not served by %s", o.Client, o.Shard)
 	}
-	return fmt.Sprintf("%s for %v from %v, %s", what, o.Length.Round(10*time.Millisecond), o.Start.Round(10*time.Millisecond), cause)
+	length := o.Length.Round(10 * time.Millisecond).String()
+	if o.Unended {
+		length = "at least " + length
+	}
+	return fmt.Sprintf("%s for %s from %v, %s", what, length, o.Start.Round(10*time.Millisecond), cause)
 }
 
 // longestPause is how long clients may pause after a failed write, and still keep trying.
@@ -136,6 +140,11 @@ func (m *Meter) Measure(history *facts.History, name func(topology.ShardID) stri
 		var downtime time.Duration
 		answered := lastAnswer(shard.writes)
 		for _, gap := range m.outagesOf(shard.writes, effortsOf(shard.writes), started) {
+			// The probe stops at its first answer after the heal. A client that waits on says nothing
+			// about the shard.
+			if m.CountsStart && len(history.Probes) > 0 && gap.From > m.run.Chaos {
+				continue
+			}
 			outage := describe(shard.id, gap)
 			outage.Unended = answered < gap.To
 			s.Outages = append(s.Outages, outage)
@@ -144,9 +153,10 @@ func (m *Meter) Measure(history *facts.History, name func(topology.ShardID) stri
 		}
 		s.Downtime = max(s.Downtime, downtime)
 	}
-	if client, shard, gap := m.longestOfAClient(history.Operations, started); client > 0 {
-		s.ClientOutage = new(describe(shard, gap))
-		s.ClientOutage.Client = client
+	if worst := m.longestOfAClient(history.Operations, started); worst.client > 0 {
+		s.ClientOutage = new(describe(worst.shard, worst.Span))
+		s.ClientOutage.Client = worst.client
+		s.ClientOutage.Unended = worst.unended
 	}
 	slices.SortStableFunc(s.Outages, func(a, b Outage) int { return cmp.Compare(a.Start, b.Start) })
 	return s

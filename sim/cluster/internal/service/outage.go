@@ -143,9 +143,17 @@ func effortsOf(writes []facts.Write) (efforts []Span) {
 	return efforts
 }
 
+// clientOutage is an outage of one client.
+type clientOutage struct {
+	Span
+	client  int
+	shard   topology.ShardID
+	unended bool
+}
+
 // longestOfAClient returns the longest outage in the reads or the writes of one client, or the
 // client 0 if there is none.
-func (m *Meter) longestOfAClient(operations []facts.Operation, started time.Duration) (client int, id topology.ShardID, longest Span) {
+func (m *Meter) longestOfAClient(operations []facts.Operation, started time.Duration) (longest clientOutage) {
 	type source struct {
 		client int
 		reads  bool
@@ -167,14 +175,12 @@ func (m *Meter) longestOfAClient(operations []facts.Operation, started time.Dura
 		for _, shard := range m.byShard(requests[from]) {
 			for _, gap := range m.outagesOf(shard.writes, joinFailures(effortsOf(shard.writes), shard.writes), started) {
 				if gap.To-gap.From > longest.To-longest.From {
-					client = from.client
-					id = shard.id
-					longest = gap
+					longest = clientOutage{Span: gap, client: from.client, shard: shard.id, unended: lastAnswer(shard.writes) < gap.To}
 				}
 			}
 		}
 	}
-	return client, id, longest
+	return longest
 }
 
 // joinFailures joins an effort that ends with a failure to the next, if that begins with one. One
