@@ -77,4 +77,4 @@ func RejectHangs(options shrink.Options, stepLimit time.Duration) shrink.Options
 const maxAbandoned = 8
 
 // TooManyHangs says why a search has ended early, if [Result.Exhausted] is set.
-var TooManyHangs = fmt.Sprintf("the sweep has ended early, because %d steps that never return still use the CPU", maxAbandoned)
+var TooManyHangs = fmt.Sprintf("the sweep has ended early, because %d steps have not returned", maxAbandoned)

@@ -2,6 +2,7 @@ package simcommand
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -107,8 +108,11 @@ func (s *subject) save(run *sweep.Run, limits search.Limits, directory string) (
 		return search.Unshrunk(script, run).Save(directory)
 	}
 	s.session.note(fmt.Sprintf("shrinking seed %d (%s: %s)", run.Seed, run.Verdict, run.Check))
-	failure, err := search.Investigate(s, script, limits)
-	if err != nil {
+	failure, err := watchdog.Run(s.stepLimit, func() (*search.Failure, error) { return search.Investigate(s, script, limits) })
+	if _, hangs := errors.AsType[*watchdog.Hang](err); hangs {
+		// A step that was given up may hold a lock that this run needs.
+		failure = search.Unshrunk(script, run)
+	} else if err != nil {
 		return "", err
 	}
 	return failure.Save(directory)

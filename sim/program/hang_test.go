@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -87,6 +88,22 @@ func TestSweepGoesOnAfterAnEndlessStep(t *testing.T) {
 	expectOutput(t, p, 3, hang, "replay", saved, "--dump", "gate")
 	expectOutput(t, p, 3, hang, "run", "--seed", "2", "--check")
 	expectOutput(t, p, 1, `cannot be shrunk`, "shrink", saved, "-o", filepath.Join(directory, "small.sim"))
+}
+
+// A step that is given up keeps its locks, so the repetition of an earlier failure may hang too.
+func TestSweepSavesAFailureThatHangsWhenRepeated(t *testing.T) {
+	p := gates(t)
+	simulation := &p.Scenarios[0].Simulation
+	draw, run := simulation.Draw, simulation.Run
+	var hasHung atomic.Bool
+	simulation.Run = func(config sim.Config, script sim.Script) (*sim.World, error) {
+		if script.Seed == 2 || hasHung.Load() {
+			hasHung.Store(true)
+			script.Plan = draw(2).Plan
+		}
+		return run(config, script)
+	}
+	expectOutput(t, p, 2, `seed 1: violation.*seed-1.sim.*seed 2: stalled`, "sweep", "--seeds", "1..2", "--jobs", "1", "--save", t.TempDir())
 }
 
 func TestSweepEndsAfterManyEndlessSteps(t *testing.T) {

@@ -101,7 +101,9 @@ func (r runner) Shrink(script sim.Script, limits search.Limits) (shrink.Result, 
 	if options.Cost == nil {
 		options.Cost = estimateCost
 	}
-	return shrink.Shrink(script, search.RejectHangs(limits.Apply(options), r.stepLimit))
+	options = search.RejectHangs(limits.Apply(options), r.stepLimit)
+	// Even the run that has failed may hang now, if a step that was given up holds a lock.
+	return watchdog.Run(r.stepLimit, func() (shrink.Result, error) { return shrink.Shrink(script, options) })
 }
 
 // estimateCost returns the CPU time that a run with this report takes for a typical protocol.
