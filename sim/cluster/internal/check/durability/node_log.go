@@ -19,6 +19,8 @@ import (
 
 // Invariant: no later record takes a promise back, so a crash after any record keeps it.
 
+// Invariant: a node releases no record that a restart would need, so a driver may delete at once.
+
 // Invariant: a restarted node finds every record that it had synced, and does not start with an
 // older configuration than it had applied.
 
@@ -53,7 +55,7 @@ const learnedFromPeers = math.MaxUint64
 func watchNodeLog(m *monitor.Monitor, previous *nodeLog) *nodeLog {
 	b := &nodeLog{Monitor: m, recovered: m.Driver.LastRecord(core.NodeLog)}
 	m.NodeLogSynced.Subscribe(b.recordSynced)
-	m.NodeRecordSynced.Call(b.checkPromisesKept)
+	m.NodeRecordSynced.Call(func() { b.checkPromisesKept(&m.NodeLog.Memory) })
 	m.NodeLogRepaired.Call(func() {
 		*b = nodeLog{Monitor: m, recovered: b.recovered, durable: m.Driver.LastRecord(core.NodeLog), unlogged: m.State()}
 	})
@@ -69,6 +71,11 @@ func watchNodeLog(m *monitor.Monitor, previous *nodeLog) *nodeLog {
 			m.Violates("durable promise", b.checkPromise(effect.Bytes))
 		}
 	})
+	m.Effect.Subscribe(func(effect *core.Effect) {
+		if effect.Kind == core.Release && effect.Log == core.NodeLog && !m.Driver.LogFailed(core.NodeLog) {
+			m.Violates("durable log", b.checkRelease(effect.Position))
+		}
+	})
 	m.StepEnds.Subscribe(func(*facts.Step) { m.Violates("durable configuration", b.checkConfigDurable()) })
 	return b
 }
@@ -81,6 +88,24 @@ func (b *nodeLog) recordSynced(position uint64) {
 		b.onDisk = kept
 		b.checked = nil
 	}
+}
+
+// checkRelease checks that the synced records from position on have a node record, and keep the
+// node's promises.
+func (b *nodeLog) checkRelease(position uint64) error {
+	rest, err := b.NodeLog.Release(position)
+	if rest == nil {
+		return err
+	}
+	state, err := rest.State()
+	if err != nil {
+		return err
+	}
+	if state == nil {
+		return fmt.Errorf("%s released its node log before record %d, but has synced no node record since", b.Name, position)
+	}
+	b.checkPromisesKept(rest)
+	return nil
 }
 
 // checkPromise checks that the raft ID of an outgoing raft message is durable, and so is its vote,
@@ -130,15 +155,15 @@ func (b *nodeLog) forgetOtherGroup() {
 	}
 }
 
-// checkPromisesKept checks the node log as if it ended with the record that was synced last.
-func (b *nodeLog) checkPromisesKept() {
+// checkPromisesKept checks what a restart would recover after a sync or a release.
+func (b *nodeLog) checkPromisesKept(log *core.Memory) {
 	b.forgetOtherGroup()
 	for _, promise := range [...]consensus.Promise{b.vote, b.ack} {
 		if promise.Member == 0 {
 			continue
 		}
-		if group := b.NodeLog.Group(b.promisedIn.Cluster); !group.Keeps(promise) {
-			b.Failf("durable promise", "has sent the raft promise %+v, but a later record leaves its disk with only %v", promise, group)
+		if group := log.Group(b.promisedIn.Cluster); group == nil || !group.Keeps(promise) {
+			b.Failf("durable promise", "has sent the raft promise %+v, but a later record or release leaves its disk with only %v", promise, group)
 		}
 	}
 }
