@@ -142,7 +142,8 @@ func (r *pairRun) compareKeys(single *Node) {
 		}
 		words := waiter.commands[waiter.preamble]
 		awaited := map[string]keyspace.Type{"BLPOP": keyspace.List, "BZPOPMIN": keyspace.SortedSet}
-		if value, found := single.space.Peek(5, []byte(words[1])); found && value.Type() == awaited[words[0]] && !value.Expired(single.Wall()) {
+		value, found := single.space.Peek(5, []byte(words[1]))
+		if found && value.Type() == awaited[words[0]] && !value.Expired(single.Wall()) {
 			r.t.Fatalf("%v leaves a client blocked in %q, although its key has an element", waiter.of, words)
 		}
 	}

@@ -53,7 +53,9 @@ func (s *slowClients) runDueSteps(h *harness) string {
 func TestSlowCommandsOfABatchTakeTurns(t *testing.T) {
 	h, slow := openSlowClients(t)
 	h.step(&ClientBatch{Inputs: []ClientInput{
-		{Client: 1, Bytes: []byte(strings.Repeat(slowWrite, 3))}, {Client: 2, Bytes: []byte(slowWrite)}, {Client: 3, Bytes: []byte(slowWrite)},
+		{Client: 1, Bytes: []byte(strings.Repeat(slowWrite, 3))},
+		{Client: 2, Bytes: []byte(slowWrite)},
+		{Client: 3, Bytes: []byte(slowWrite)},
 	}})
 	if got := h.take(1); got != ":0\r\n" {
 		t.Errorf("the first step replies %q", got)

@@ -47,7 +47,8 @@ func (m *Machine) assertSend(to wire.NodeID, sent *message) {
 			sent.syncID)
 		m.assert(f.sent <= m.logFor(f).last().Number, "entry %d, which was sent, is in the log", f.sent)
 	case messageYield:
-		m.assert(to == p.handover.successor && p.hasYielded() && m.now >= p.from, "the primary yields only to its successor, after its own grace (R6)")
+		m.assert(to == p.handover.successor && p.hasYielded() && m.now >= p.from,
+			"the primary yields only to its successor, after its own grace (R6)")
 		m.assert(m.Confirmed() == longAgo, "a primary that yields has given up its lease")
 		m.assert(f.match == m.log.last().Number && !m.withholds, "the successor has every write of the primary")
 		m.assert(m.committed == f.match || m.fitness == Stalled, "a primary that can write commits its log before it yields")
@@ -61,7 +62,8 @@ func (m *Machine) assertReplicaSends(sent *message) {
 	r := &m.replica
 	switch sent.kind {
 	case messageSynced:
-		m.assert(r.matched && !m.Incomplete() && sent.synced <= r.match, "entry %d is reported as synced only in a matching log", sent.synced)
+		m.assert(r.matched && !m.Incomplete() && sent.synced <= r.match,
+			"entry %d is reported as synced only in a matching log", sent.synced)
 	case messageState:
 		m.assert(sent.durable <= sent.match, "a replica has stored (%d) no more than it has (%d)", sent.durable, sent.match)
 		m.assert(!m.Incomplete() || (sent.applied == Position{} && sent.end == Position{}), "incomplete data have no position")

@@ -56,7 +56,8 @@ func (m *Machine) assertPrimary() {
 	m.assert(p.releaseAt == 0 || p.releaseAt > m.now, "a stopping replica is released on time")
 	m.assert(!p.handsOver() || m.now < p.handover.giveUpAt, "a handover ends at its timeout")
 	m.assert(m.ownsEpoch() || (len(p.adding) == 0 && !p.handsOver()), "only the epoch's own boot adds members or hands over")
-	m.assert(!m.ownsEpoch() || (last.Epoch > 0 && max(p.tail, p.soleUntil) <= last.Number), "the log is replicated, and has the tail %d", p.tail)
+	m.assert(!m.ownsEpoch() || (last.Epoch > 0 && max(p.tail, p.soleUntil) <= last.Number),
+		"the log is replicated, and has the tail %d", p.tail)
 	isReady := p.entitled() && m.now >= p.from && m.committed >= p.tail
 	m.assert(m.Serves() == isReady, "a primary serves as soon as it waits for nothing, and no sooner (R6)")
 	if m.Serves() {

@@ -46,7 +46,8 @@ func TestAMemberJoinsOnlyAfterAnsweringInTheCurrentRevision(t *testing.T) {
 func TestAMemberJoinsOnlyWithTheEntriesOfASoleMember(t *testing.T) {
 	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, steady: steadyBeats, confirmed: 1}
 	m := &Machine{
-		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+		start: Start{Self: self}, options: DefaultOptions(),
+		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
 		primary: &primaryState{phase: primaryServing, others: []*follower{f}},
 	}
 	m.options.Minimum = 2
@@ -90,7 +91,8 @@ func TestAReadDoesNotWaitForAMemberThatHasLeft(t *testing.T) {
 func TestAMemberThatCannotJoinCommitsNothing(t *testing.T) {
 	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, phase: followerStreaming, matched: true, steady: steadyBeats, awaited: true}
 	m := &Machine{
-		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+		start: Start{Self: self}, options: DefaultOptions(),
+		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
 		primary: &primaryState{phase: primaryServing, others: []*follower{f}},
 	}
 	m.SetCanAck(false)

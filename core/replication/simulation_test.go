@@ -95,7 +95,8 @@ func (s *simulation) checkCopies(state *topology.State, hosts []*sim.Host) error
 			continue
 		}
 		if last := p.machine.log.last().Number; p.machine.Incomplete() || last < committed {
-			return fmt.Errorf("%d is committed, and member %d is in sync and has %d, incomplete %t", committed, i, last, p.machine.Incomplete())
+			return fmt.Errorf("%d is committed, and member %d is in sync and has %d, incomplete %t",
+				committed, i, last, p.machine.Incomplete())
 		}
 	}
 	return nil

@@ -44,18 +44,24 @@ func TestScenarioFilesAgreeWithRealProcesses(t *testing.T) {
 		client          redis.ClusterOptions
 		play            func(*realShard)
 	}{
-		{"three disks are replaced in turn", "cluster-replicas=2", "reload=1s\n6s wipe all for=1s one-by-one=10s", advised, func(s *realShard) {
-			for i := range s.nodes {
-				s.sleepUntil(time.Duration(6+10*i) * time.Second)
-				s.wipe(i)
-			}
-			s.sleepUntil(32 * time.Second)
-		}},
-		{"the only replica is replaced", "cluster-replicas=1 min-in-sync=2", "reload=1s\n6s wipe replica for=1s", advised, func(s *realShard) {
-			s.sleepUntil(6 * time.Second)
-			s.wipe(s.find("slave"))
-			s.sleepUntil(22 * time.Second)
-		}},
+		{
+			"three disks are replaced in turn", "cluster-replicas=2", "reload=1s\n6s wipe all for=1s one-by-one=10s",
+			advised, func(s *realShard) {
+				for i := range s.nodes {
+					s.sleepUntil(time.Duration(6+10*i) * time.Second)
+					s.wipe(i)
+				}
+				s.sleepUntil(32 * time.Second)
+			},
+		},
+		{
+			"the only replica is replaced", "cluster-replicas=1 min-in-sync=2", "reload=1s\n6s wipe replica for=1s",
+			advised, func(s *realShard) {
+				s.sleepUntil(6 * time.Second)
+				s.wipe(s.find("slave"))
+				s.sleepUntil(22 * time.Second)
+			},
+		},
 		{"the primary is killed", "cluster-replicas=2", "reload=1s\n6s kill primary", advised, func(s *realShard) {
 			s.sleepUntil(6 * time.Second)
 			s.nodes[s.find("master")].Kill()
@@ -158,11 +164,13 @@ func (s *realShard) start(port int, args ...string) *nodetest.Process {
 	return nodetest.Start(s.t, s.t.TempDir(), slices.Concat(own, s.args, args)...)
 }
 
-func (s *realShard) sleepUntil(at time.Duration) { time.Sleep(time.Until(s.began.Add(at))) }
+func (s *realShard) sleepUntil(at time.Duration) {
+	time.Sleep(time.Until(s.began.Add(at))) //nolint:forbidigo // the faults follow the timetable of the scenario file
+}
 
 func (s *realShard) wipe(index int) {
 	s.nodes[index].Kill()
-	time.Sleep(time.Second)
+	s.sleepUntil(time.Since(s.began) + time.Second)
 	s.nodes[index] = s.start(s.nodes[index].Port)
 }
 

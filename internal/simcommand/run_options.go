@@ -93,7 +93,8 @@ func (o *runOptions) repeat(watch Watch, run runFunc) (outcome *Outcome, err err
 	})
 	if err == nil && divergence != nil {
 		outcome.Verdict, outcome.Check = sim.Nondeterministic, "determinism"
-		outcome.Detail = fmt.Sprintf("event %d differs: %s in one run, %s in the other", divergence.Event, divergence.First, divergence.Second)
+		outcome.Detail = fmt.Sprintf("event %d differs: %s in one run, %s in the other",
+			divergence.Event, divergence.First, divergence.Second)
 	}
 	return outcome, err
 }

@@ -228,7 +228,8 @@ func (lamp) NextDeadline() time.Duration { return sim.Never }
 
 func TestCheckReportsFirstDifferentEvent(t *testing.T) {
 	runs := 0
-	outcome, err := (&runOptions{Check: true}).execute(&Session{Out: &bytes.Buffer{}, Err: &bytes.Buffer{}}, "odd", 0, func(watch Watch) (*Outcome, error) {
+	session := &Session{Out: &bytes.Buffer{}, Err: &bytes.Buffer{}}
+	outcome, err := (&runOptions{Check: true}).execute(session, "odd", 0, func(watch Watch) (*Outcome, error) {
 		runs++ // each run gets a different input
 		world := sim.New(sim.Config{Journal: watch.Journal})
 		world.AddHost("lamp", sim.ProgramFunc(func(*sim.Host) sim.Process { return lamp{} }), sim.HostOptions{})

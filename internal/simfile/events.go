@@ -188,8 +188,8 @@ func (f *File) parseFault(e *event, words []string) error {
 		f.warn(e.line, "the amount has no effect, because a node always crashes between its steps")
 	}
 	if kind == sim.FaultWipe && f.shape.members > 1 && f.config.Placement.Members == 0 {
-		f.warn(e.line, "a wiped node returns as a spare: to get its place back it needs self-repair, such as cluster-shards=%d cluster-replicas=%d",
-			f.shape.shards, f.shape.members-1)
+		f.warn(e.line, "a wiped node returns as a spare: to get its place back it needs self-repair, "+
+			"such as cluster-shards=%d cluster-replicas=%d", f.shape.shards, f.shape.members-1)
 	}
 	e.fault = fault
 	e.fault.For = lasts

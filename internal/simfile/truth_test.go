@@ -359,7 +359,9 @@ DATA`
 		options []string
 	}{
 		{"NODES", []string{"", "shards=1", "replicas=1", "disk-latency=5ms"}},
-		{"NETWORK", []string{"", "latency=1ms", "jitter=1ms", "loss=1%", "bandwidth=10Mb/s", "between-zones=1ms", "between=a,b latency=2ms"}},
+		{"NETWORK", []string{
+			"", "latency=1ms", "jitter=1ms", "loss=1%", "bandwidth=10Mb/s", "between-zones=1ms", "between=a,b latency=2ms",
+		}},
 		{"NETWORK", []string{"crash=silent", "crash=reset"}},
 		{"CLIENTS", []string{
 			"", "writes=10%", "value=1kB", "skew=90%", "skew=90% hot-keys=2", "timeout=200ms", "retry=1x", "retry=100ms", "backoff=10ms",

@@ -32,7 +32,8 @@ type Hang struct {
 }
 
 func (h *Hang) Error() string {
-	return fmt.Sprintf("the step at %v, after event %d, has not returned within its budget of %v\n%s", h.Virtual, h.Events, h.Limit, h.Stack)
+	return fmt.Sprintf("the step at %v, after event %d, has not returned within its budget of %v\n%s",
+		h.Virtual, h.Events, h.Limit, h.Stack)
 }
 
 var (

@@ -55,7 +55,8 @@ func gates(t *testing.T) *program.Program {
 			words = []string{"wait", "enter"}
 		}
 		for i, word := range words {
-			script.Plan.Inputs = append(script.Plan.Inputs, sim.Input{At: time.Duration(i+1) * time.Second, Host: "gate", Args: []string{word}})
+			input := sim.Input{At: time.Duration(i+1) * time.Second, Host: "gate", Args: []string{word}}
+			script.Plan.Inputs = append(script.Plan.Inputs, input)
 		}
 		return script
 	}
@@ -103,7 +104,8 @@ func TestSweepSavesAFailureThatHangsWhenRepeated(t *testing.T) {
 		}
 		return run(config, script)
 	}
-	expectOutput(t, p, 2, `seed 1: violation.*seed-1.sim.*seed 2: stalled`, "sweep", "--seeds", "1..2", "--jobs", "1", "--save", t.TempDir())
+	expectOutput(t, p, 2, `seed 1: violation.*seed-1.sim.*seed 2: stalled`,
+		"sweep", "--seeds", "1..2", "--jobs", "1", "--save", t.TempDir())
 }
 
 func TestSweepEndsAfterManyEndlessSteps(t *testing.T) {

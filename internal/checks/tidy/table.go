@@ -72,7 +72,8 @@ var dependencies = []row{
 	{packages: "core/internal/hearing", ours: []string{"core/step", "core/wire"}},
 	{packages: "core/internal/health", ours: []string{"core/internal/hearing", "core/topology", "core/wire"}},
 	{packages: "core/replication", ours: []string{
-		"core/internal/health", "core/internal/hearing", "core/marks", "core/points", "core/topology", "core/step", "core/wire", "internal/assert",
+		"core/internal/health", "core/internal/hearing", "core/marks", "core/points", "core/topology", "core/step", "core/wire",
+		"internal/assert",
 	}},
 	{packages: "core/migration", ours: []string{
 		"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points",

@@ -64,7 +64,8 @@ func (c *RebalanceCommand) Run(out io.Writer) error {
 	if err := cluster.read(); err != nil {
 		return err
 	}
-	defer watchEvictions(out, &cluster)()
+	reportEvictions := watchEvictions(out, &cluster)
+	defer reportEvictions()
 	if by := findMetric(c.By); by != nil {
 		return c.balanceBy(out, &cluster, by)
 	}
@@ -94,7 +95,8 @@ func (c *DrainCommand) Run(out io.Writer) error {
 	if err := cluster.read(); err != nil {
 		return err
 	}
-	defer watchEvictions(out, &cluster)()
+	reportEvictions := watchEvictions(out, &cluster)
+	defer reportEvictions()
 	switch {
 	case c.Evict != nil && cluster.drainsByItself(c.Nodes):
 		return errEvictsByItself

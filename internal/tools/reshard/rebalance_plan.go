@@ -84,7 +84,9 @@ func assign(members []*member, want []int, count int, hasRoom func(*member) bool
 		return false
 	}
 	for range count {
-		least := slices.MinFunc(takers, func(a, b int) int { return cmp.Compare((want[a]+1)*members[b].weight, (want[b]+1)*members[a].weight) })
+		least := slices.MinFunc(takers, func(a, b int) int {
+			return cmp.Compare((want[a]+1)*members[b].weight, (want[b]+1)*members[a].weight)
+		})
 		want[least]++
 	}
 	return true

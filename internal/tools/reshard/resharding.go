@@ -20,7 +20,7 @@ type resharding struct {
 
 	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"A node's relative share of the slots, or 0. Default: 1."`
 	DryRun  bool               `name:"dry-run" help:"Print the plan without migrating anything."`
-	Evict   *bool              `name:"evict" negatable:"" help:"Move slots that exceed a target's maxmemory. Default: only to empty a node."`
+	Evict   *bool              `name:"evict" negatable:"" help:"Move slots beyond a target's maxmemory. Default: only to empty a node."`
 	// failed lists the failed primaries, which are left alone.
 	failed []*member
 }

@@ -113,7 +113,8 @@ func (c *client) onConnectionFailed(conn *connection, lostRequest bool) {
 
 // reachable returns the members to which no connection has failed since the last reload.
 func (c *client) reachable() []transport.Address {
-	return slices.DeleteFunc(slices.Clone(c.env.InitialMembers), func(a transport.Address) bool { return slices.Contains(c.unreachable, a) })
+	isUnreachable := func(a transport.Address) bool { return slices.Contains(c.unreachable, a) }
+	return slices.DeleteFunc(slices.Clone(c.env.InitialMembers), isUnreachable)
 }
 
 // reload asks a random reachable member for the slot map.

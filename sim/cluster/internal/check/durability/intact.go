@@ -73,7 +73,8 @@ func (b *dataLog) checkFirstInSyncSet(command topology.Command) {
 	}
 	undisturbed := b.SyncsAlways() && b.LogWorks() && b.Disk.Reopenings == 0 && b.Changes == 0
 	if undisturbed && !provesIntact(&b.Disk.Log.Synced, b.NodeLog.DataLog(), b.Boot(), false) {
-		b.Failf("intact log", "proposed its shard's first in-sync set, but after a power loss its logs would not prove that it has lost nothing")
+		b.Failf("intact log",
+			"proposed its shard's first in-sync set, but after a power loss its logs would not prove that it has lost nothing")
 	}
 }
 

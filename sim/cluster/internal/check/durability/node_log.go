@@ -163,7 +163,8 @@ func (b *nodeLog) checkPromisesKept(log *core.Memory) {
 			continue
 		}
 		if group := log.Group(b.promisedIn.Cluster); group == nil || !group.Keeps(promise) {
-			b.Failf("durable promise", "has sent the raft promise %+v, but a later record or release leaves its disk with only %v", promise, group)
+			b.Failf("durable promise", "has sent the raft promise %+v, but a later record or release leaves its disk with only %v",
+				promise, group)
 		}
 	}
 }
