@@ -129,6 +129,23 @@ func TestBlockedClientIsServedAtOnce(t *testing.T) {
 	run.Expect("blocked client", `"a" is ready`)
 }
 
+func TestBlockedClientMayWaitUntilItsSlotIsReleased(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	n, push := run.Fakes[0], factstest.Set("a", "\x01v")
+	push.Kind = keyspace.Insert
+	n.Deadline = time.Hour
+	execute(n, "BLPOP a 0", nil)
+	n.Migrating.Frozen = factstest.SlotSet(push.Slot)
+	n.Apply(0, push)
+	n.Tick()
+	n.Tick()
+	run.ExpectOK()
+	n.Migrating.Frozen = factstest.SlotSet()
+	n.Tick()
+	n.Tick()
+	run.Expect("blocked client", `"a" is ready`)
+}
+
 func TestNotificationAwaitsTheDiskUnderAlways(t *testing.T) {
 	// An earlier PFMERGE that changed nothing may have published pfadd.
 	for event, check := range map[string]string{"$3\r\nset": "committed reply", "$5\r\npfadd": ""} {

@@ -138,8 +138,12 @@ func (b *boot) whyReady(r *request) string {
 	return ""
 }
 
-// inTransit reports whether a command must wait because one of its keys is being transferred.
+// inTransit reports whether a command must wait because one of its keys is being transferred, or
+// because a migration holds its whole slot until the target has caught up.
 func (b *boot) inTransit(r *request) bool {
 	slot := b.dataSlot(r)
+	if b.Migration().Frozen.Contains(slot) {
+		return true
+	}
 	return slices.ContainsFunc(r.keys, func(key string) bool { return b.Sends(slot, []byte(key)) || b.Blocks(slot, []byte(key), true) })
 }
