@@ -149,6 +149,15 @@ func TestFirstInSyncSetAwaitsTheBootRecordUnderAlways(t *testing.T) {
 	}
 }
 
+func TestFirstInSyncSetOfAnotherShardNeedsNoBootRecord(t *testing.T) {
+	run, _ := start(factstest.New(t, 2, 1))
+	run.Policy = settings.FsyncAlways
+	other := run.Fakes[2]
+	other.Load()
+	other.Facts.Proposes.Emit(factstest.InSync(run.Initial, run.IDs[0]))
+	run.Expect("", "")
+}
+
 func TestOnlyADamagedDiskExcusesRefusedData(t *testing.T) {
 	run := factstest.New(t, 1).Start(WatchBoots)
 	refusal := core.Effect{Kind: core.Stop, Err: errors.New("bad record")}

@@ -71,6 +71,9 @@ func (b *dataLog) checkFirstInSyncSet(command topology.Command) {
 	if !ok || change.Revision > 0 || !b.IsPrimary() || b.Takeover {
 		return
 	}
+	if change.Shard != b.Shard().ID { // the node passes on the proposal of one whose log has failed
+		return
+	}
 	undisturbed := b.SyncsAlways() && b.LogWorks() && b.Disk.Reopenings == 0 && b.Changes == 0
 	if undisturbed && !provesIntact(&b.Disk.Log.Synced, b.NodeLog.DataLog(), b.Boot(), false) {
 		b.Failf("intact log",
