@@ -62,9 +62,9 @@ func TestAPromiseThatIsNotDurableIsFound(t *testing.T) {
 	}
 }
 
-// A node may start its own cluster only after that is on disk.
-func TestAConfigurationThatIsNotDurableIsFound(t *testing.T) {
-	if r := withEarlySync(t, false); r.Check != "durable configuration" {
+// A node without a vote promises nothing, but it releases the records that its last one replaces.
+func TestAReleaseBeforeTheSyncIsFound(t *testing.T) {
+	if r := withEarlySync(t, false); r.Check != "durable log" {
 		t.Errorf("got %s: %s: %s", r.Verdict, r.Check, r.Detail)
 	}
 }
