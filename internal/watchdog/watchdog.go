@@ -32,7 +32,7 @@ type Hang struct {
 }
 
 func (h *Hang) Error() string {
-	return fmt.Sprintf("the step at %v, after event %d, has not returned within its budget of %v\n%s",
+	return fmt.Sprintf("the step at %v, after event %d, has not returned within its budget, %v of CPU time\n%s",
 		h.Virtual, h.Events, h.Limit, h.Stack)
 }
 
