@@ -384,7 +384,9 @@ func (n *Node) clusterDeadline() time.Duration {
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
 // past.
 func (n *Node) NextDeadline() time.Duration {
-	if n.dirty.WakeNow || n.hasBackgroundWork() || n.budget.IsSpent() {
+	// A command that evicts a key and is then held leaves the key's waiters to the next step.
+	hasPendingWork := n.dirty.PendingWork && !n.scripts.Suspended()
+	if n.dirty.WakeNow || hasPendingWork || n.hasBackgroundWork() || n.budget.IsSpent() {
 		return n.at.Now
 	}
 	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout,
