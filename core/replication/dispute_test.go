@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/health"
-	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/hearing"
 )
 
 // beatWithReport runs a beat of a primary, whose call node 3 answers with the delays of nodes 1, 2 and 3.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/hearing"
 )
 
 // When a member waits for a peer, either may be the sick one, so neither decides. The member calls

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/hearing"
 )
 
 // This file carries the messages of package hearing. Every node answers calls, also one that has no

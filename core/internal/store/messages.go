@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/hearing"
 )
 
 // The members of a shard exchange the messages of package replication. A message that is longer

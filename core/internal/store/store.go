@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/internal/hearing"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
@@ -16,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/hearing"
 )
 
 // Host is the node, as the store sees it. Its methods may execute commands, and so call the store.

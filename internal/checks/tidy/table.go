@@ -69,10 +69,10 @@ var dependencies = []row{
 		"core/consensus", "core/gossip", "core/internal/errorreply", "core/settings", "core/topology", "core/step",
 		"core/slots", "core/wire", "core/random", "core/marks", "core/points", "internal/assert",
 	}},
-	{packages: "core/internal/hearing", ours: []string{"core/step", "core/wire"}},
-	{packages: "core/internal/health", ours: []string{"core/internal/hearing", "core/topology", "core/wire"}},
+	{packages: "internal/hearing", ours: []string{"core/step", "core/wire"}},
+	{packages: "core/internal/health", ours: []string{"internal/hearing", "core/topology", "core/wire"}},
 	{packages: "core/replication", ours: []string{
-		"core/internal/health", "core/internal/hearing", "core/marks", "core/points", "core/topology", "core/step", "core/wire",
+		"core/internal/health", "internal/hearing", "core/marks", "core/points", "core/topology", "core/step", "core/wire",
 		"internal/assert",
 	}},
 	{packages: "core/migration", ours: []string{
@@ -97,7 +97,7 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env", "slotload")},
-	{packages: "core/internal/store", ours: append(component("env", "fragments", "hearing", "ownership"), "internal/assert")},
+	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert", "internal/hearing")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
@@ -410,6 +410,7 @@ type scope struct {
 var deterministic = []scope{
 	{packages: "core/**"},
 	{packages: "internal/assert"},
+	{packages: "internal/hearing"},
 	{packages: "internal/logdriver"},
 	{packages: "internal/planner"},
 	{packages: "internal/ratelimit"},
