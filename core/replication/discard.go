@@ -109,14 +109,19 @@ const askLeases = 10
 // AskForFullSync makes a replica ask for a full sync, which it has wanted for the given time. It
 // reports whether it has asked. The primary begins the full sync as it does any other, so R7 holds.
 func (m *Machine) AskForFullSync(wanted time.Duration) bool {
+	return m.AskForFullSyncInTurn(wanted, askLeases*m.options.Lease)
+}
+
+// AskForFullSyncInTurn is AskForFullSync with another wait for each place among the replicas.
+func (m *Machine) AskForFullSyncInTurn(wanted, turn time.Duration) bool {
 	if !m.mayAskForFullSync() {
 		m.askBlockedAt = m.now
 		return false
 	}
-	delay := askLeases * m.options.Lease
+	delay := turn
 	for _, id := range m.shard.Members {
 		if id != m.shard.Primary && id.Compare(m.start.Self) < 0 {
-			delay += askLeases * m.options.Lease
+			delay += turn
 		}
 	}
 	if min(wanted, m.now-m.askBlockedAt) < delay {

@@ -137,7 +137,7 @@ func (m *Machine) awaitsService() bool { return m.announcements > 0 && m.announc
 
 func (m *Machine) dispute() health.Dispute {
 	d := health.Dispute{Clock: m.clock(), Hearing: &m.hearing, Self: m.start.Self, Config: m.config, Shard: m.shard}
-	if m.format >= hearingFormat {
+	if m.format >= hearingFormat && !m.hearingsSuspended {
 		d.Call = m.start.Call
 	}
 	return d
@@ -159,6 +159,10 @@ func (m *Machine) probeReplicas() {
 	couldGoOn := slow && m.canSpareMember() && !m.async
 	m.dispute().Hold(m.ownsEpoch() && (waits || couldGoOn))
 }
+
+// SuspendHearings makes the machine act as if Start.Call were nil. A node calls it while a voter or a
+// member of its shard would not answer.
+func (m *Machine) SuspendHearings(suspended bool) { m.hearingsSuspended = suspended }
 
 // HearingBegan returns the time that names the hearing to which a call of Start.Call belongs.
 func (m *Machine) HearingBegan() time.Duration { return m.hearing.Began() }

@@ -100,6 +100,8 @@ type Machine struct {
 	// expiresEarly is the argument of SetExpiresEarly.
 	expiresEarly bool
 	hearing      hearing.Hearing
+	// hearingsSuspended is the argument of SuspendHearings.
+	hearingsSuspended bool
 	// trustedUntil is when the node may next hand over because the voters find it slow.
 	trustedUntil time.Duration
 	// required is the argument of SetRequired.
