@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
 // This file connects Node to package store, which persists and replicates the keys.
@@ -25,7 +26,7 @@ var ErrBootReused = store.ErrBootReused
 // BusySignal tells the other members of a shard that a node is alive while one of its Steps takes
 // long. A driver sends its Datagrams from another thread, every Interval, once a Step and its
 // effects have taken longer than Interval, and until they have taken Limit.
-type BusySignal = store.BusySignal
+type BusySignal = shardhost.BusySignal
 
 // storeHost adapts Node to store.Host.
 type storeHost struct{ node *Node }
@@ -211,11 +212,11 @@ func (n *Node) HoldsLease(now time.Duration) bool { return n.store.Lease.Valid(n
 
 // BusySignal returns what the driver sends if the next Step takes long, or nil if the shard has no
 // other member. It returns the same pointer until the signal may have changed.
-func (n *Node) BusySignal() *BusySignal { return n.store.Links.BusySignal() }
+func (n *Node) BusySignal() *BusySignal { return n.store.Duties.BusySignal() }
 
 // BusySignalSent tells the node, between two steps, that the driver has sent its BusySignal. The node
 // otherwise cannot tell a long step from a machine that has stopped.
-func (n *Node) BusySignalSent() { n.store.Links.OnBusySignalSent() }
+func (n *Node) BusySignalSent() { n.store.Duties.OnBusySignalSent() }
 
 // Rewrite implements command.Server.
 func (n *Node) Rewrite() error { return n.store.Rewriter.Request() }

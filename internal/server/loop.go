@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/busy"
 	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/oserror"
 	"github.com/ember-cluster/ember/internal/server/clientio"
@@ -50,7 +51,7 @@ type loop struct {
 	// replies decides which replies to drop after a log has rejected a record.
 	replies logdriver.Replies
 	// busy tells the other members of the shard that the node is alive during a long step.
-	busy busySender
+	busy busy.Sender
 	// clock is the node's monotonic clock.
 	clock nodeClock
 	delay loopDelay
@@ -191,7 +192,7 @@ func (l *loop) end() error {
 		l.mail.runAll() // one log records the position of the other
 	}
 	l.mail.close()
-	l.busy.stop()
+	l.busy.Stop()
 	if l.tlsPorts != nil {
 		l.tlsPorts.closeListeners()
 	}
@@ -272,7 +273,7 @@ func (l *loop) catchUp() (left bool) {
 // input was received.
 func (l *loop) step(event core.Event) {
 	now := time.Now()
-	l.busy.beginStep(now)
+	l.busy.BeginStep(now)
 	at := core.Clock{Now: l.clock.at(now), Wall: now.UnixMilli() + l.wallOffset.Load()}
 	l.delay.runs(at.Now)
 	effects := l.node.Step(at, event)
@@ -298,7 +299,10 @@ func (l *loop) step(event core.Event) {
 	l.published.sendDue(at.Now, l.bus.sendStream)
 	l.replies.EndStep()
 	l.clients.Flush()
-	l.busy.endStep(l.node, l.bus)
+	l.busy.EndStep(l.node.BusySignal())
+	if l.busy.TakeSent() {
+		l.node.BusySignalSent()
+	}
 	for _, id := range [...]core.LogID{core.DataLog, core.NodeLog} {
 		// the node must learn this before its next step
 		if err := l.logs[id].appendErr; err != nil {
@@ -323,9 +327,9 @@ func (l *loop) appendLeading(effects []core.Effect) (rest []core.Effect) {
 		log.records, acknowledged = append(log.records, effects[n].Bytes), acknowledged || effects[n].Acknowledged
 		size += len(effects[n].Bytes)
 	}
-	l.busy.beginWrite(size)
+	l.busy.BeginWrite(size)
 	log.appendErr = log.Append(effects[n-1].Position, log.records...)
-	l.busy.endWrite()
+	l.busy.EndWrite()
 	if log.appendErr != nil {
 		l.replies.Rejected(acknowledged)
 	}
@@ -382,9 +386,9 @@ func (l *loop) execute(effect *core.Effect) {
 	case core.CallServer:
 		l.call(effect.Call)
 	case core.Log:
-		l.busy.beginWrite(0) // the log file may be on the same disk
+		l.busy.BeginWrite(0) // the log file may be on the same disk
 		logging.LogEvent(l.eventLog, effect.News)
-		l.busy.endWrite()
+		l.busy.EndWrite()
 	default:
 		panic(fmt.Sprintf("embernode: unknown effect %v", effect.Kind))
 	}

@@ -93,6 +93,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		return err
 	}
 	l := &loop{log: log, eventLog: s.options.Log, clock: newNodeClock(), bus: newBus(), mail: newMailbox()}
+	l.busy.Send = l.bus.sendDatagram
 	driver := s.driverOptions()
 	driver.Clock, driver.Class = l.clock.now, func(client core.ClientID) settings.OutputClass { return l.node.OutputClass(client) }
 	driver.Blocked = func(client core.ClientID) bool { return l.node.Blocked(client) }

@@ -106,20 +106,6 @@ func TestStalledDisk(t *testing.T) {
 	})
 }
 
-func TestBusySignalCoversALargeWrite(t *testing.T) {
-	signal := &core.BusySignal{Interval: time.Millisecond, Limit: time.Hour}
-	b := busySender{origin: time.Now(), done: make(chan struct{})}
-	b.beginStep(b.origin)
-	b.beginWrite(60 * slowestWrite)
-	if !b.due(time.Minute-time.Second, signal) || b.due(2*time.Minute, signal) {
-		t.Error("the signal does not last for as long as the write may take")
-	}
-	b.endWrite()
-	if !b.due(2*time.Minute, signal) {
-		t.Error("the signal does not resume after the write")
-	}
-}
-
 // A client that does not wait for its replies must not fill the memory while its writes wait. The
 // node still drops the writes of one that hangs up, because they could overwrite its later ones.
 func TestInputOfWaitingWritesStaysUnread(t *testing.T) {

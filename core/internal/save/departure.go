@@ -5,8 +5,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
-	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // departure passes on the roles of a node that shuts down, so that no client notices:
@@ -71,7 +69,7 @@ func (s *Saver) departs(d *departure) bool {
 	if s.store.Status.Primary || d.replicaEnd == 0 {
 		d.replicaEnd = s.at.Now + replicaTimeout
 	}
-	if s.at.Now < d.replicaEnd && s.store.Failovers.StepAside() {
+	if s.at.Now < d.replicaEnd && s.store.Duties.StepAside() {
 		return true
 	}
 	passesVote := s.passesVote(d)
@@ -113,7 +111,7 @@ func (s *Saver) transfersLeadership(d *departure) bool {
 	if d.transferEnd > 0 && s.at.Now >= d.transferEnd {
 		return false
 	}
-	waits := s.cluster.Consensus().Resign(s.at.Now, func(id wire.NodeID) bool { return s.cluster.Health(id) != topology.Failed })
+	waits := s.store.Duties.PassLeadership()
 	if waits && d.transferEnd == 0 {
 		s.marks.Hit(marks.LeadershipPassed)
 		d.transferEnd = s.at.Now + stageTimeout

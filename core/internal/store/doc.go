@@ -48,6 +48,6 @@
 //	lease.go          Lease: a primary without a lease
 //	failover.go       Failovers: CLUSTER FAILOVER; step_aside.go for a shutdown or a failed disk
 //	replica_reads.go  ReplicaReads: the slots for which a replica answers reads
-//	messages.go       Links: the framing of messages between members; also busy.go
+//	messages.go       Links: the framing of messages between members
 //	offsets.go        Offsets: the replication offsets of other shards
 package store

@@ -9,8 +9,9 @@ import (
 // A network with a wrong MTU stops a probe, and all that follows it on its stream. That must not
 // include raft's messages, which replace the sick node.
 func TestProbesAvoidTheStreamOfOtherMessages(t *testing.T) {
+	const probeBytes = 4 << 10
 	p, voter, member := newReplicatedPair(t)
-	p.step(voter, func() { voter.Links.Probe(member.cluster.ID()) })
+	p.step(voter, func() { voter.Duties.Probe(member.cluster.ID()) })
 	shared, probes := voter.cluster.StreamTo(member.cluster.ID()), 0
 	if shared == 0 {
 		t.Fatal("the other messages have no stream")

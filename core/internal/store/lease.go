@@ -15,12 +15,10 @@ import (
 //	   │                         │                           │
 //	   └─────────────────────────┴── regains the lease, or becomes a replica
 
-// Lease watches a primary's lease: how long it has been lost, and whether the clock can be trusted.
+// Lease watches for how long a primary has lost its lease.
 type Lease struct {
 	// lostAt is when commands began to wait for the lease, not counting the time spent loading.
 	lostAt time.Duration
-	// wallAhead is the wall clock minus the monotonic clock at the last step.
-	wallAhead time.Duration
 
 	*member
 }
@@ -65,20 +63,4 @@ func (l *Lease) WhyDown() string {
 func (l *Lease) Valid(now time.Duration) bool {
 	reliesOnLease := l.Status.Replicated && l.Status.Primary && !l.Status.QuorumReads
 	return reliesOnLease && l.machine != nil && l.machine.Leased(max(now, l.at.Now))
-}
-
-// watchClock drops the lease if the wall clock has jumped ahead of the monotonic clock since the
-// last step, because the monotonic clock stops while the host is suspended.
-func (l *Lease) watchClock() {
-	ahead := time.Duration(l.at.Wall)*time.Millisecond - l.at.Now
-	if l.machine != nil && ahead-l.wallAhead > l.maxClockJump() {
-		l.machine.ExpireLease(l.at.Now)
-	}
-	l.wallAhead = ahead
-}
-
-// maxClockJump returns the largest jump that keeps the lease. It is a small part of the margin
-// between lease and grace period, which exists for clock drift. The wall clock counts milliseconds.
-func (l *Lease) maxClockJump() time.Duration {
-	return min(max((l.timing.Grace-l.timing.Lease)/5, 2*time.Millisecond), 100*time.Millisecond)
 }

@@ -11,7 +11,7 @@ import (
 
 func TestMalformedDatagramsAreRefused(t *testing.T) {
 	envelope := &wire.Envelope{Payload: []byte{1, 2, 3}}
-	_, busyErr := new(Links).receiveBusy(envelope)
+	_, busyErr := new(Store).Duties.ReceiveBusy(envelope)
 	for name, err := range map[string]error{"busy signal": busyErr, "offset": new(Offsets).Receive(envelope)} {
 		if _, typed := errors.AsType[*wire.Error](err); !typed {
 			t.Errorf("a malformed %s gives %v", name, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
 // member is the node as a member of its shard. Store changes it, and its components read it.
@@ -17,6 +17,8 @@ type member struct {
 	Status Status
 	// machine is nil if the shard has had no other member since this boot.
 	machine *replication.Machine
+	// Duties does for the machine what does not depend on the store.
+	Duties shardhost.Host
 	// held is set while a primary's suspended script holds the log's open record; see Store.Hold.
 	held bool
 
@@ -43,8 +45,4 @@ func (m *member) DecisionTimeout() time.Duration {
 }
 
 // HasQuorum reports whether a majority of the voters can vote, as far as this node knows.
-func (m *member) HasQuorum() bool {
-	return m.cluster.State().HasQuorum(func(id wire.NodeID) bool {
-		return m.cluster.Health(id) != topology.Failed && (id != m.cluster.ID() || m.cluster.LogFailure() == nil)
-	})
-}
+func (m *member) HasQuorum() bool { return m.Duties.HasQuorum() }

@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/hearing"
 )
 
 // The members of a shard exchange the messages of package replication. A message that is longer
@@ -19,8 +18,7 @@ import (
 //	size    1 (1), 3 (1), number of the message, its size in bytes
 //	part    1 (1), 2 (1) if it is the last one, else 1, number of the message, index from 0, bytes
 //	request 2 (1): the sender asks the primary to hand over to it
-//	busy    3 (1), in a datagram: see BusySignal
-//	4 to 7  the messages of a hearing: see hearings.go
+//	3 to 7  the messages of package shardhost
 //
 // Numbers are uvarints unless a width is given. The size precedes the parts, so that the receiver
 // allocates once. Earlier releases send no size, and ignore it as a part that is out of sequence.
@@ -28,11 +26,6 @@ const (
 	wholeMessage byte = iota
 	messagePart
 	handoverRequest
-	memberBusy
-	callMessage
-	answerMessage
-	probeMessage
-	echoMessage
 )
 
 const (
@@ -51,19 +44,15 @@ type Links struct {
 	// partial is the message that the primary is sending in parts.
 	partial partialMessage
 	// joined is the buffer of such a message while the replication machine handles it.
-	joined  []byte
-	busy    busyCache
-	witness hearing.Witness
+	joined []byte
 
 	*member
 	counters *env.Counters
 }
 
-// memberLink is the state of the exchange with one member.
+// memberLink is the state of the message that the node sends to one member in parts.
 type memberLink struct {
 	member wire.NodeID
-	// heardAt is when the member was last heard or dialed again.
-	heardAt time.Duration
 	// number is that of the message being sent in parts, and next the index of its next part.
 	number, next uint64
 	// stream carries the parts.
@@ -88,24 +77,15 @@ func (l *Links) linkTo(member wire.NodeID) *memberLink {
 			return &l.members[i]
 		}
 	}
-	l.members = append(l.members, memberLink{member: member, heardAt: l.at.Now})
+	l.members = append(l.members, memberLink{member: member})
 	return &l.members[len(l.members)-1]
 }
 
-// Send implements replication.Node. A primary that gets no answer opens another stream, because one
-// that the network has cut takes long to recover.
+// Send implements replication.Node.
 func (l *Links) Send(to wire.NodeID, message []byte) {
 	l.frame = append(append(l.frame[:0], wholeMessage), message...)
 	l.counters.Replication.OutputBytes += uint64(len(l.frame))
-	if !l.Status.Primary {
-		l.cluster.SendBack(to, wire.KindReplication, l.frame)
-		return
-	}
-	if link := l.linkTo(to); l.at.Now >= link.heardAt+l.timing.Lease {
-		link.heardAt = l.at.Now
-		l.cluster.Redial(to)
-	}
-	l.cluster.Send(to, wire.KindReplication, l.frame)
+	l.Duties.Send(to, l.frame, l.Status.Primary)
 }
 
 // BeginParts implements replication.PartSender.
@@ -144,11 +124,7 @@ func (l *Links) sendPart(to wire.NodeID, kind byte, number, index uint64, part [
 // primary is the shard's primary. The error is a *wire.Error.
 func (l *Links) deliver(envelope *wire.Envelope, primary wire.NodeID) (delivered bool, err error) {
 	l.counters.Replication.InputBytes += uint64(len(envelope.Payload))
-	link := l.linkTo(envelope.Sender)
-	if l.at.Now >= link.heardAt+l.timing.Lease {
-		l.cluster.CloseOtherStreams(envelope.Sender)
-	}
-	link.heardAt = l.at.Now
+	l.Duties.OnReceived(envelope.Sender)
 	if isWhole(envelope) {
 		return true, l.machine.Receive(l.at.Now, envelope.Sender, envelope.Boot, envelope.Payload[1:])
 	}

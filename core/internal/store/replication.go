@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
 // This file binds the store to the replication machine (package replication). A shard that never
@@ -126,7 +127,7 @@ func (s *Store) startReplication() {
 		Healths: s.cluster, MayDiscard: s.Discards.allowsFullSync, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
 	}
 	start.HasOldCopy = s.oldCopy.loadable
-	start.Call = s.Links.call
+	start.Call = s.Duties.Call
 	start.SyncLog = s.Acks.syncLog
 	start.AwaitsBootRecord = s.awaitsBootRecord
 	if s.options.ReadLog != nil {
@@ -142,6 +143,7 @@ func (s *Store) startReplication() {
 	machine.DeferApply(s.script.onReplica)
 	s.machineID = s.cluster.ID()
 	s.machine = machine
+	s.Duties.Attach(machine)
 	s.Commits.attach(machine)
 }
 
@@ -161,11 +163,11 @@ func (s *Store) replicate() {
 // Receive handles a message of another member of the shard. reliable is set if it came on a stream.
 // The error is a *wire.Error.
 func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
-	if isHearing(envelope.Payload, reliable) {
-		return s.Links.receiveHearing(envelope)
+	if shardhost.IsHearing(envelope.Payload, reliable) {
+		return s.Duties.ReceiveHearing(envelope)
 	}
 	if !reliable {
-		busy, err := s.Links.receiveBusy(envelope)
+		busy, err := s.Duties.ReceiveBusy(envelope)
 		if busy {
 			s.Lease.lostAt = s.at.Now // a busy member is no sign of a partition
 		}
@@ -201,7 +203,7 @@ func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
 // BeginStep runs at the start of each step of a replicated node, because the lease may have
 // expired since the last one, or that step may have left something to handle.
 func (s *Store) BeginStep() {
-	s.Lease.watchClock()
+	s.Duties.WatchClock(s.at.Now, s.at.Wall)
 	s.Links.dropStalledMessage()
 	s.Commits.advance()
 	s.updateRole()

@@ -44,36 +44,17 @@ func (f *Failovers) reportFitness(rewriting bool) {
 // SetClockAhead sets whether the node's wall clock is far ahead of those of most other nodes, or may be.
 func (f *Failovers) SetClockAhead(ahead bool) { f.clockAhead = ahead }
 
-// Resign makes a primary hand over to its best replica; see replication.Machine.Resign. It does not
-// begin without a majority of the voters, because the primary would give up its lease in vain.
-func (f *Failovers) Resign(why string) error {
-	if f.machine == nil || !f.HasQuorum() {
-		return replication.ErrNotDecidable
-	}
-	return f.machine.Resign(f.at.Now, why)
-}
+// Resign makes a primary hand over to its best replica; see shardhost.Host.Resign.
+func (f *Failovers) Resign(why string) error { return f.Duties.Resign(why) }
 
-// Cede makes a primary hand over to a replica that is as good; see replication.Machine.Cede.
+// Cede makes a primary hand over to a replica that is as good; see shardhost.Host.Cede.
 func (f *Failovers) Cede(successor wire.NodeID, why string) error {
-	if f.machine == nil || !f.HasQuorum() {
-		return replication.ErrNotDecidable
+	err := f.Duties.Cede(successor, why)
+	if !errors.Is(err, replication.ErrNotDecidable) {
+		f.dirty.Cluster = true
 	}
-	f.dirty.Cluster = true
-	return f.machine.Cede(f.at.Now, successor, why)
+	return err
 }
 
 // SetLeaving sets whether the node is about to shut down.
 func (f *Failovers) SetLeaving(leaving bool) { f.leaving = leaving }
-
-// StepAside takes a leaving node's next step. It reports whether the node should wait, because its
-// shard still depends on it and that can change.
-func (f *Failovers) StepAside() bool {
-	if f.machine == nil || !f.cluster.BootDurable() || !f.HasQuorum() {
-		return false
-	}
-	if f.machine.PrimaryTerm() == 0 {
-		return f.machine.AwaitsRemoval() || f.machine.TakesOver()
-	}
-	err := f.Resign("it is shutting down")
-	return err == nil || errors.Is(err, replication.ErrNotInSync)
-}

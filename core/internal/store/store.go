@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/hearing"
+	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
 // Host is the node, as the store sees it. Its methods may execute commands, and so call the store.
@@ -126,6 +126,10 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 		replies: e.Replies, counters: e.Counters, dirty: e.Dirty, random: e.Random, marks: e.Marks, points: e.Points,
 	}
 	s.member = member{timing: &s.options.Replication, at: e.At, settings: e.Settings, cluster: e.Cluster}
+	s.Duties.Init(shardhost.Node{
+		At: e.At, Cluster: e.Cluster, Settings: e.Settings, Timing: s.timing, Counters: &e.Counters.Bus,
+		ProbeKind: wire.KindReplication,
+	})
 	s.initLog()
 	s.entries = entryLog{member: &s.member, host: host, data: &s.dataLog, links: &s.Links, space: e.Space}
 	s.Copies = Copies{
@@ -134,8 +138,6 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 	s.Lease = Lease{member: &s.member}
 	s.Failovers = Failovers{member: &s.member, data: &s.dataLog, dirty: e.Dirty, marks: e.Marks}
 	s.Links = Links{member: &s.member, counters: e.Counters}
-	lease := options.Replication.Lease
-	s.Links.witness = hearing.Witness{Prober: &s.Links, Beat: lease / beatsPerLease, Lease: lease}
 	s.Offsets = Offsets{member: &s.member, counters: e.Counters, shares: options.ShareOffsets}
 	s.Reads = ReplicaReads{member: &s.member, space: e.Space}
 	s.Commits = newCommits(e, host, &s.log, &s.Status, &s.held)
@@ -194,13 +196,13 @@ func (s *Store) EndStep(serving, migrating bool) {
 // Advance does the work that waits for the cluster or for a timeout.
 func (s *Store) Advance() {
 	s.Failovers.advance()
-	s.Links.witness.Advance(s.at.Now)
+	s.Duties.Advance()
 	s.Commits.checkStall(s.DecisionTimeout())
 }
 
 // AdvanceDeadline returns when Advance must run next, or Never.
 func (s *Store) AdvanceDeadline() time.Duration {
-	return min(s.Failovers.deadline(), s.Commits.stallDeadline(), s.Links.witness.NextDeadline())
+	return min(s.Failovers.deadline(), s.Commits.stallDeadline(), s.Duties.NextDeadline())
 }
 
 // NextDeadline returns when the store needs a step, or Never. See also AckWaits.Deadline.

@@ -75,6 +75,9 @@ var dependencies = []row{
 		"core/internal/health", "internal/hearing", "core/marks", "core/points", "core/topology", "core/step", "core/wire",
 		"internal/assert",
 	}},
+	{packages: "internal/shardhost", ours: []string{
+		"core/membership", "core/replication", "core/settings", "core/step", "core/topology", "core/wire", "internal/hearing",
+	}},
 	{packages: "core/migration", ours: []string{
 		"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points",
 		"internal/assert",
@@ -97,7 +100,7 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env", "slotload")},
-	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert", "internal/hearing")},
+	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert", "internal/shardhost")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
@@ -108,7 +111,7 @@ var dependencies = []row{
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},
 	{packages: "core/internal/shared", ours: component("env", "clients", "propose", "scripting")},
 	{packages: "core/internal/reshard", ours: component("env", "clients", "ownership", "propose", "roles", "scripting", "store")},
-	{packages: "core", ours: []string{"core/**"}},
+	{packages: "core", ours: []string{"core/**", "internal/shardhost"}},
 
 	// Storage and transport interfaces, and their implementations.
 	{packages: "storage"},
@@ -248,6 +251,8 @@ var dependencies = []row{
 	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},
 
+	{packages: "internal/busy", ours: []string{"internal/shardhost", "storage"}},
+
 	// Membership and slot ownership for other services. It needs neither the commands nor the
 	// simulator's tools. It imports sim because a member is a sim.Process, on real sockets too.
 	{packages: "member", ours: []string{
@@ -283,7 +288,7 @@ var dependencies = []row{
 	{packages: "internal/server", ours: []string{
 		"core/**", "storage", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
 		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
-		"internal/bootstrap", "internal/logdriver", "internal/server/nodedir", "internal/server/wal"},
+		"internal/bootstrap", "internal/busy", "internal/logdriver", "internal/server/nodedir", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/testing/nodetest", ours: []string{
 		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest",
@@ -414,6 +419,7 @@ var deterministic = []scope{
 	{packages: "internal/logdriver"},
 	{packages: "internal/planner"},
 	{packages: "internal/ratelimit"},
+	{packages: "internal/shardhost"},
 	{packages: "sim/**"},
 	{packages: "storage", also: []string{"sync"}}, // a real node syncs the log in another goroutine
 	{packages: "storage/disksim"},

@@ -1,4 +1,4 @@
-package store
+package shardhost
 
 import (
 	"slices"
@@ -15,7 +15,7 @@ import (
 //
 // A driver sends the datagrams from another thread, every Interval, once a Step and its effects
 // have taken longer than Interval. It stops when they have taken Limit, so that a node that hangs
-// is still replaced. A BusySignal never changes.
+// is still replaced. A BusySignal never changes. Its payload is the byte 3.
 type BusySignal struct {
 	// Datagrams are effects of kind SendDatagram.
 	Datagrams []step.Effect
@@ -35,52 +35,52 @@ type busyCache struct {
 
 // BusySignal returns what the driver sends if the next Step takes long, or nil if the shard has no
 // other member. It returns the same pointer until the signal may have changed.
-func (l *Links) BusySignal() *BusySignal {
-	if l.machine == nil || !l.cluster.BootDurable() {
+func (h *Host) BusySignal() *BusySignal {
+	if h.machine == nil || !h.node.Cluster.BootDurable() {
 		return nil
 	}
-	c, limit := &l.busy, time.Duration(l.settings.NodeTimeout)*time.Millisecond
-	if c.state == l.cluster.State() && l.at.Now < c.expires && (c.signal == nil || c.signal.Limit == limit) {
+	c, limit := &h.busy, time.Duration(h.node.Settings.NodeTimeout)*time.Millisecond
+	if c.state == h.node.Cluster.State() && h.node.At.Now < c.expires && (c.signal == nil || c.signal.Limit == limit) {
 		return c.signal
 	}
-	*c = busyCache{state: l.cluster.State(), expires: l.at.Now + l.timing.Lease}
-	own := l.ownShard()
+	*c = busyCache{state: h.node.Cluster.State(), expires: h.node.At.Now + h.node.Timing.Lease}
+	own, _ := c.state.ShardOf(h.node.Cluster.ID())
 	var datagrams []step.Effect
 	for _, id := range own.Members {
-		if id != l.cluster.ID() {
-			datagrams = l.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
+		if id != h.node.Cluster.ID() {
+			datagrams = h.node.Cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{busyMessage})
 		}
 	}
-	if len(datagrams) > 0 && own.Primary == l.cluster.ID() {
+	if len(datagrams) > 0 && own.Primary == h.node.Cluster.ID() {
 		for _, id := range c.state.Voters() {
 			if !slices.Contains(own.Members, id) {
-				datagrams = l.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
+				datagrams = h.node.Cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{busyMessage})
 			}
 		}
 	}
 	if len(datagrams) > 0 {
-		c.signal = &BusySignal{Datagrams: datagrams, Interval: l.machine.BusyInterval(), Limit: limit}
+		c.signal = &BusySignal{Datagrams: datagrams, Interval: h.machine.BusyInterval(), Limit: limit}
 	}
 	return c.signal
 }
 
 // OnBusySignalSent tells the replication machine that this node was in a long step.
-func (l *Links) OnBusySignalSent() {
-	if l.machine != nil {
-		l.machine.Busy(l.at.Now, l.cluster.ID(), 0)
+func (h *Host) OnBusySignalSent() {
+	if h.machine != nil {
+		h.machine.Busy(h.node.At.Now, h.node.Cluster.ID(), 0)
 	}
 }
 
-// receiveBusy handles the BusySignal of another member, and reports whether the replication machine
+// ReceiveBusy handles the BusySignal of another member, and reports whether the replication machine
 // has accepted it. The error is a *wire.Error.
-func (l *Links) receiveBusy(envelope *wire.Envelope) (busy bool, err error) {
-	if !slices.Equal(envelope.Payload, []byte{memberBusy}) {
+func (h *Host) ReceiveBusy(envelope *wire.Envelope) (busy bool, err error) {
+	if !slices.Equal(envelope.Payload, []byte{busyMessage}) {
 		return false, &wire.Error{Kind: wire.Malformed}
 	}
-	l.witness.Excuse(envelope.Sender)
-	if l.machine == nil || !l.machine.Busy(l.at.Now, envelope.Sender, envelope.Boot) {
+	h.witness.Excuse(envelope.Sender)
+	if h.machine == nil || !h.machine.Busy(h.node.At.Now, envelope.Sender, envelope.Boot) {
 		return false, nil
 	}
-	l.linkTo(envelope.Sender).heardAt = l.at.Now // its silence is no reason to dial again
+	h.peer(envelope.Sender).heardAt = h.node.At.Now // its silence is no reason to dial again
 	return true, nil
 }

@@ -1,26 +1,32 @@
-package server
+// Package busy sends a node's shardhost.BusySignal on real time, for the server and for package
+// member.
+package busy
 
 import (
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/shardhost"
 	"github.com/ember-cluster/ember/storage"
 )
 
-// busySender sends the node's core.BusySignal from a goroutine of its own while the loop is in a
+// A Sender sends the node's shardhost.BusySignal from a goroutine of its own while the loop is in a
 // long step. A process that has crashed or was stopped sends nothing, so its failover is not
 // delayed. Nor does one that is blocked in a write to its disk, because the shard is better off
 // without it. The methods run, tick and due belong to that goroutine, and the others to the loop.
-type busySender struct {
+type Sender struct {
+	// Send sends a datagram. It is called from the Sender's goroutine.
+	Send func(to netip.AddrPort, data []byte)
+
 	// signal is what to send, or nil if the shard has no other member.
-	signal atomic.Pointer[core.BusySignal]
+	signal atomic.Pointer[shardhost.BusySignal]
 	// began is when the current step began, in nanoseconds since origin, or 0 between steps.
 	began atomic.Int64
 	// writeDue is when the current write to the disk counts as blocked, or 0 between writes.
 	writeDue atomic.Int64
-	// sent is set when the signal has been sent for a long step, until the loop has told the node.
+	// sent is set when the signal has been sent for a long step, until TakeSent.
 	sent   atomic.Bool
 	origin time.Time
 	// tickedAt is the goroutine's last tick, and resumedAt the last one that followed a missed tick.
@@ -30,8 +36,8 @@ type busySender struct {
 	running sync.WaitGroup
 }
 
-// beginStep records that a step begins now.
-func (b *busySender) beginStep(now time.Time) {
+// BeginStep records that a step begins now.
+func (b *Sender) BeginStep(now time.Time) {
 	if b.done != nil {
 		b.began.Store(max(int64(now.Sub(b.origin)), 1))
 	}
@@ -40,9 +46,9 @@ func (b *busySender) beginStep(now time.Time) {
 // slowestWrite is the rate in bytes per second at which a working disk is assumed to accept writes.
 const slowestWrite = 16 << 20
 
-// beginWrite records that the step begins to write to the disk. The signal continues only for as
+// BeginWrite records that the step begins to write to the disk. The signal continues only for as
 // long as that many bytes may take.
-func (b *busySender) beginWrite(bytes int) {
+func (b *Sender) BeginWrite(bytes int) {
 	if b.done == nil {
 		return
 	}
@@ -53,15 +59,15 @@ func (b *busySender) beginWrite(bytes int) {
 	b.writeDue.Store(int64(due))
 }
 
-// endWrite records that the write has ended.
-func (b *busySender) endWrite() {
+// EndWrite records that the write has ended.
+func (b *Sender) EndWrite() {
 	if b.done != nil {
 		b.writeDue.Store(0)
 	}
 }
 
 // due reports whether the signal must be sent at a time since origin.
-func (b *busySender) due(now time.Duration, signal *core.BusySignal) bool {
+func (b *Sender) due(now time.Duration, signal *shardhost.BusySignal) bool {
 	began, writeDue := time.Duration(b.began.Load()), time.Duration(b.writeDue.Load())
 	if began == 0 || signal == nil {
 		return false
@@ -72,7 +78,7 @@ func (b *busySender) due(now time.Duration, signal *core.BusySignal) bool {
 
 // tick reports whether the signal must be sent. A short step also seems long if the whole process has
 // stood still. The goroutine has then missed ticks, and the node must count the time as a pause.
-func (b *busySender) tick(now time.Duration, signal *core.BusySignal) bool {
+func (b *Sender) tick(now time.Duration, signal *shardhost.BusySignal) bool {
 	if signal != nil && now-b.tickedAt > 2*signal.Interval {
 		b.resumedAt = now
 	}
@@ -86,27 +92,26 @@ func (b *busySender) tick(now time.Duration, signal *core.BusySignal) bool {
 	return true
 }
 
-// endStep records that the step has ended, and takes the node's signal for the next one.
-func (b *busySender) endStep(node *core.Node, out *bus) {
+// TakeSent reports whether the signal has been sent for a long step since the last call. The loop
+// must then tell the node.
+func (b *Sender) TakeSent() bool { return b.sent.Load() && b.sent.Swap(false) }
+
+// EndStep records that the step has ended, and takes the node's signal for the next one.
+func (b *Sender) EndStep(signal *shardhost.BusySignal) {
 	if b.done != nil {
 		b.began.Store(0)
 	}
-	if b.sent.Load() {
-		b.sent.Store(false)
-		node.BusySignalSent()
-	}
-	signal := node.BusySignal()
 	if signal == b.signal.Load() {
 		return
 	}
 	b.signal.Store(signal)
 	if b.done == nil {
 		b.origin, b.done = time.Now(), make(chan struct{})
-		b.running.Go(func() { b.run(signal.Interval, out) })
+		b.running.Go(func() { b.run(signal.Interval) })
 	}
 }
 
-func (b *busySender) run(interval time.Duration, out *bus) {
+func (b *Sender) run(interval time.Duration) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
@@ -120,13 +125,13 @@ func (b *busySender) run(interval time.Duration, out *bus) {
 			continue
 		}
 		for i := range signal.Datagrams {
-			out.sendDatagram(signal.Datagrams[i].To, signal.Datagrams[i].Bytes)
+			b.Send(signal.Datagrams[i].To, signal.Datagrams[i].Bytes)
 		}
 	}
 }
 
-// stop ends the goroutine.
-func (b *busySender) stop() {
+// Stop ends the goroutine.
+func (b *Sender) Stop() {
 	if b.done != nil {
 		close(b.done)
 		b.running.Wait()

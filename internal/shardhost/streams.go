@@ -1,0 +1,51 @@
+package shardhost
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// A stream that the network has cut takes long to recover, and neither end notices. A primary that
+// gets no answer for a lease therefore opens another, and both ends then close the old ones.
+
+// peer is what a Host knows about another member of its shard.
+type peer struct {
+	id wire.NodeID
+	// heardAt is when the member was last heard or dialed again.
+	heardAt time.Duration
+}
+
+// peer returns the record of a member, valid until the next call.
+func (h *Host) peer(id wire.NodeID) *peer {
+	for i := range h.peers {
+		if h.peers[i].id == id {
+			return &h.peers[i]
+		}
+	}
+	h.peers = append(h.peers, peer{id: id, heardAt: h.node.At.Now})
+	return &h.peers[len(h.peers)-1]
+}
+
+// Send sends a message of the replication machine, as its owner has framed it.
+func (h *Host) Send(to wire.NodeID, frame []byte, isPrimary bool) {
+	cluster, now := h.node.Cluster, h.node.At.Now
+	if !isPrimary {
+		cluster.SendBack(to, wire.KindReplication, frame)
+		return
+	}
+	if p := h.peer(to); now >= p.heardAt+h.node.Timing.Lease {
+		p.heardAt = now
+		cluster.Redial(to)
+	}
+	cluster.Send(to, wire.KindReplication, frame)
+}
+
+// OnReceived is called for each such frame of another member.
+func (h *Host) OnReceived(from wire.NodeID) {
+	p, now := h.peer(from), h.node.At.Now
+	if now >= p.heardAt+h.node.Timing.Lease {
+		h.node.Cluster.CloseOtherStreams(from)
+	}
+	p.heardAt = now
+}
