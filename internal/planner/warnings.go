@@ -89,18 +89,30 @@ func (l *Layout) lacksShards() bool {
 
 func (l *Layout) hasExtraShards() bool { return l.wanted > 0 && len(l.active) > l.wanted }
 
-// Warnings returns at most one sentence of each kind. A single node without a policy has none,
-// because its operator knows what it can survive.
-func (l *Layout) Warnings() (all []string) {
-	if len(l.active) == 0 || (len(l.nodes) == 1 && l.policy.Members <= 1 && l.policy.Shards <= 1) {
+// warnings collects sentences.
+type warnings []string
+
+// add adds a sentence about some items, unless there are none.
+func (w *warnings) add(items []string, format string) {
+	if len(items) > 0 {
+		*w = append(*w, fmt.Sprintf(format, List(items)))
+	}
+}
+
+// needsNoWarnings reports whether the cluster has no slots yet, or is a single node without a
+// policy, whose operator knows what it can survive.
+func (l *Layout) needsNoWarnings() bool {
+	return len(l.active) == 0 || (len(l.nodes) == 1 && l.policy.Members <= 1 && l.policy.Shards <= 1)
+}
+
+// Risks says which single failures the cluster or a shard would not survive, in at most one sentence
+// of each kind.
+func (l *Layout) Risks() []string {
+	if l.needsNoWarnings() {
 		return nil
 	}
-	warn := func(items []string, format string) {
-		if len(items) > 0 {
-			all = append(all, fmt.Sprintf(format, List(items)))
-		}
-	}
-	var down, alone, confined, failed, excluded, undrained, drained []string
+	var all warnings
+	var down, alone, confined []string
 	for _, s := range l.active {
 		switch copies := s.copies(); {
 		case len(copies) == 0:
@@ -111,6 +123,36 @@ func (l *Layout) Warnings() (all []string) {
 			confined = append(confined, fmt.Sprintf("%v (%v)", s.primary, copies[0].domain))
 		}
 	}
+	voters, first := l.state.Voters(), l.nodes[0].domain
+	switch live := len(l.live(voters)); {
+	case 2*live <= len(voters):
+		all = append(all, fmt.Sprintf("Only %d of the %d voters are up, so no shard can fail over and the "+
+			"configuration cannot change.", live, len(voters)))
+	case !slices.ContainsFunc(l.nodes, func(n *node) bool { return n.domain != first }):
+		all = append(all, fmt.Sprintf("All nodes share one failure domain, so the whole cluster is down if %v fails.",
+			first))
+		confined = nil
+	default:
+		all.add(l.criticalDomains(voters), "The voters lose their majority if one of these domains fails, "+
+			"and no shard can fail over then: %s.")
+	}
+	all.add(down, "The shards of these primaries are down, because no node that has all their data is up: %s.")
+	all.add(alone, "These nodes have the only up-to-date copy of their shard, which is down if they fail: %s.")
+	all.add(confined, "The shards of these primaries have all their copies in one failure domain, and are down if it fails: %s.")
+	if l.policy.Members > 1 {
+		all.add(l.lackingReplicas(), fmt.Sprintf("The shards of these primaries have fewer replicas in sync than the "+
+			"%d that the cluster asks for: %%s.", l.policy.Members-1))
+	}
+	return all
+}
+
+// Warnings returns the Risks, and then what the store's operator has to do or to wait for.
+func (l *Layout) Warnings() []string {
+	if l.needsNoWarnings() {
+		return nil
+	}
+	all := warnings(l.Risks())
+	var failed, excluded, undrained, drained []string
 	for _, n := range l.nodes {
 		if !n.up && l.policy.Members > 0 {
 			failed = append(failed, fmt.Sprintf("%v (%v)", n, n.ID))
@@ -124,26 +166,6 @@ func (l *Layout) Warnings() (all []string) {
 			excluded = append(excluded, n.String())
 		}
 	}
-	voters, first := l.state.Voters(), l.nodes[0].domain
-	switch live := len(l.live(voters)); {
-	case 2*live <= len(voters):
-		all = append(all, fmt.Sprintf("Only %d of the %d voters are up, so no shard can fail over and the "+
-			"configuration cannot change.", live, len(voters)))
-	case !slices.ContainsFunc(l.nodes, func(n *node) bool { return n.domain != first }):
-		all = append(all, fmt.Sprintf("All nodes share one failure domain, so the whole cluster is down if %v fails.",
-			first))
-		confined = nil
-	default:
-		warn(l.criticalDomains(voters), "The voters lose their majority if one of these domains fails, "+
-			"and no shard can fail over then: %s.")
-	}
-	warn(down, "The shards of these primaries are down, because no node that has all their data is up: %s.")
-	warn(alone, "These nodes have the only up-to-date copy of their shard, which is down if they fail: %s.")
-	warn(confined, "The shards of these primaries have all their copies in one failure domain, and are down if it fails: %s.")
-	if l.policy.Members > 1 {
-		warn(l.lackingReplicas(), fmt.Sprintf("The shards of these primaries have fewer replicas in sync than the "+
-			"%d that the cluster asks for: %%s.", l.policy.Members-1))
-	}
 	if l.policy.Members > 0 && l.lacksShards() {
 		all = append(all, fmt.Sprintf("The cluster has %d of its %d shards, which need %d nodes in all.",
 			len(l.active), l.policy.Shards, l.policy.Shards*l.policy.Members))
@@ -152,10 +174,10 @@ func (l *Layout) Warnings() (all []string) {
 		all = append(all, fmt.Sprintf("The cluster still has %d shards with slots instead of %d, so remove no node yet; "+
 			"CLUSTER GETSLOTMIGRATIONS at the primaries shows any migration that fails.", len(l.active), l.wanted))
 	}
-	warn(undrained, "These nodes are being drained, but no others have taken their places yet: %s.")
-	warn(drained, "These nodes are drained; stop them, or use them again with embernode drain --cancel: %s.")
-	warn(failed, "These members are not up; remove any that is gone for good with CLUSTER FORGET: %s.")
-	warn(excluded, "These nodes vote despite cluster-voter no, until another node can: %s.")
+	all.add(undrained, "These nodes are being drained, but no others have taken their places yet: %s.")
+	all.add(drained, "These nodes are drained; stop them, or use them again with embernode drain --cancel: %s.")
+	all.add(failed, "These members are not up; remove any that is gone for good with CLUSTER FORGET: %s.")
+	all.add(excluded, "These nodes vote despite cluster-voter no, until another node can: %s.")
 	return all
 }
 

@@ -40,11 +40,8 @@ type Manager struct {
 	// has changed since.
 	seen          *topology.State
 	healthChanged bool
-	// downSince has the time at which each node that is not alive was first seen so.
-	downSince map[topology.NodeID]time.Duration
-	// logAt is when to compare the warnings with logged, or step.Never.
-	logAt  time.Duration
-	logged []string
+	outages       planner.Outages
+	warningLog    planner.WarningLog
 	// registerAt is the earliest time to propose SetExcluded, or step.Never while that is pending.
 	registerAt time.Duration
 	// drainingIDs are the draining nodes of seen.
@@ -68,18 +65,13 @@ type Manager struct {
 	store    *store.Store
 }
 
-const (
-	// logDelay is the time from a change until its warnings are logged, so that those of a short
-	// transition rarely are. Further changes do not extend it.
-	logDelay = 5 * time.Second
-	// retryInterval is the time between two attempts at a change that has failed or has to wait.
-	retryInterval = time.Second
-)
+// retryInterval is the time between two attempts at a change that has failed or has to wait.
+const retryInterval = time.Second
 
 // New returns a node's Manager.
 func New(e *env.Env, store *store.Store, options Options) Manager {
 	return Manager{
-		logAt: step.Never, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
+		options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
 		counters: e.Counters, store: store,
 		Clocks: Clocks{
 			peers: map[topology.NodeID]peerClock{}, shares: options.ShareClocks, at: e.At, cluster: e.Cluster, counters: e.Counters,
@@ -95,7 +87,7 @@ func (m *Manager) Deadline() time.Duration {
 	if !m.cluster.BootDurable() {
 		return step.Never
 	}
-	return min(m.logAt, m.registerDeadline(), m.repairDeadline(), m.spreadingDeadline(), m.handOverDeadline())
+	return min(m.warningLog.Deadline(), m.registerDeadline(), m.repairDeadline(), m.spreadingDeadline(), m.handOverDeadline())
 }
 
 // Advance does the work that is due.
@@ -120,9 +112,9 @@ func (m *Manager) Advance() {
 	m.store.Failovers.SetClockAhead(m.Clocks.mayBeAhead())
 	if m.clocksSeen != m.Clocks.changes {
 		m.clocksSeen = m.Clocks.changes
-		m.logAt = min(m.logAt, m.at.Now+logDelay)
+		m.warningLog.Schedule(m.at.Now)
 	}
-	if m.logAt <= m.at.Now {
+	if m.warningLog.Deadline() <= m.at.Now {
 		m.logWarnings()
 	}
 	if m.registerDeadline() <= m.at.Now {
@@ -148,31 +140,18 @@ func (m *Manager) onChanged() {
 		m.recordSteadiness()
 	}
 	m.Clocks.forgetOthers()
-	if len(m.seen.Nodes()) > 1 || len(m.logged) > 0 || m.repair.enabled || m.options.Flags != (topology.Policy{}) {
-		m.logAt = min(m.logAt, m.at.Now+logDelay)
+	if len(m.seen.Nodes()) > 1 || m.warningLog.HasWarnings() || m.repair.enabled || m.options.Flags != (topology.Policy{}) {
+		m.warningLog.Schedule(m.at.Now)
 	}
 }
 
-// recordHealth updates downSince, which only self-repair needs.
+// recordHealth updates outages, which only self-repair needs.
 func (m *Manager) recordHealth() {
-	before := m.downSince
-	m.downSince = nil
 	if !m.repair.enabled {
+		m.outages = nil
 		return
 	}
-	m.downSince = make(map[topology.NodeID]time.Duration, len(before))
-	nodes := m.cluster.State().Nodes()
-	for i := range nodes {
-		id := nodes[i].ID
-		if m.health(id) == topology.Alive {
-			continue
-		}
-		since, known := before[id]
-		if !known {
-			since = m.at.Now
-		}
-		m.downSince[id] = since
-	}
+	m.outages = m.outages.Updated(m.at.Now, m.cluster.State(), m.health)
 }
 
 // health is the failure detector's view, except that a node with a failed disk is not alive.
@@ -185,9 +164,8 @@ func (m *Manager) health(id topology.NodeID) topology.Health {
 }
 
 func (m *Manager) condition(id topology.NodeID) planner.Condition {
-	since, down := m.downSince[id]
-	c := planner.Condition{Health: m.health(id), Pinned: m.at.Now < m.repair.pins[id].until}
-	c.Lost = down && c.Health != topology.Alive && since+m.settings.ReplacementDelay <= m.at.Now
+	c := m.outages.Condition(m.at.Now, m.settings.ReplacementDelay, id, m.health(id))
+	c.Pinned = m.at.Now < m.repair.pins[id].until
 	if slices.Contains(m.drainingIDs, id) {
 		c.Vote = m.raftVoteOf(id)
 	}
@@ -223,21 +201,9 @@ func flagWarnings(flags, policy topology.Policy) (all []string) {
 
 // logWarnings logs the warnings that are new.
 func (m *Manager) logWarnings() {
-	warnings := m.warnings(m.layout())
-	for _, text := range warnings {
-		if !slices.Contains(m.logged, text) {
-			m.at.Log(step.LogEvent{
-				Event: step.PlacementWarning, Details: []step.LogField{{Name: "warning", Value: text}},
-			})
-		}
-	}
-	if len(warnings) == 0 && len(m.logged) > 0 {
-		m.at.Log(step.LogEvent{Event: step.PlacementCleared})
-	}
-	m.logAt = step.Never
-	m.logged = warnings
+	m.warningLog.Write(m.at, m.warnings(m.layout()))
 	if slices.ContainsFunc(m.drainingIDs, func(id topology.NodeID) bool { return m.raftVoteOf(id) == planner.StillVotes }) {
-		m.logAt = m.at.Now + logDelay // raft removes it without a new configuration
+		m.warningLog.Schedule(m.at.Now) // raft removes it without a new configuration
 	}
 }
 

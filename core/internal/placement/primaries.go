@@ -23,46 +23,10 @@ import (
 // spreading is the raft leader's state. A new leader begins without it, and so waits at first.
 type spreading struct {
 	// nodes is nil unless this node spreads the primaries.
-	nodes map[topology.NodeID]steadiness
+	nodes planner.Steadiness
 	// running are the handovers that were asked for, and have neither ended nor timed out at giveUpAt.
 	running          []planner.Handover
 	planAt, giveUpAt time.Duration
-}
-
-// steadiness says for how long nothing has happened to a node. The node takes part in a handover
-// only after cluster-replacement-delay. That time doubles whenever something happens again after it
-// has passed, so a node that keeps failing, or keeps being refused, causes few handovers.
-type steadiness struct {
-	nodeStatus
-	since time.Duration
-	// setbacks counts the times that the wait had passed when it began again.
-	setbacks int
-}
-
-// nodeStatus is what must not change during a node's wait. That includes its role, so that neither an
-// operator's failover nor the handover of a slow primary is undone at once.
-type nodeStatus struct {
-	boot             uint64
-	healthy, primary bool
-}
-
-// maxDoublings limits the wait. A node that stays steady for twice that limit loses its setbacks.
-const maxDoublings = 5
-
-func (s steadiness) hasWaited(now, delay time.Duration) bool {
-	return s.healthy && now >= s.since+delay<<min(max(s.setbacks-1, 0), maxDoublings)
-}
-
-// restart begins the wait again.
-func (s *steadiness) restart(now, delay time.Duration) {
-	switch {
-	case !s.hasWaited(now, delay):
-	case now >= s.since+delay<<(maxDoublings+1):
-		s.setbacks = 1
-	default:
-		s.setbacks++
-	}
-	s.since = now
 }
 
 func (m *Manager) spreadingDeadline() time.Duration {
@@ -100,36 +64,22 @@ func (m *Manager) advanceSpreading() {
 }
 
 func (m *Manager) hasWaited(id topology.NodeID) bool {
-	return m.spreading.nodes[id].hasWaited(m.at.Now, m.settings.ReplacementDelay)
+	return m.spreading.nodes.HasWaited(m.at.Now, m.settings.ReplacementDelay, id)
 }
 
 // recordSteadiness runs at each change of the configuration or of a node's health.
 func (m *Manager) recordSteadiness() {
-	state, before := m.cluster.State(), m.spreading.nodes
-	m.spreading.nodes = make(map[topology.NodeID]steadiness, len(before))
-	for i := range state.Nodes() {
-		node := &state.Nodes()[i]
-		shard, _ := state.Shard(node.Shard)
-		healthy := m.health(node.ID) == topology.Alive && slices.Contains(shard.InSync, node.ID)
-		status := nodeStatus{boot: node.Boot, healthy: healthy, primary: shard.Primary == node.ID}
-		record := before[node.ID]
-		if record.nodeStatus != status {
-			record.restart(m.at.Now, m.settings.ReplacementDelay)
-			record.nodeStatus = status
-		}
-		m.spreading.nodes[node.ID] = record
-	}
+	m.spreading.nodes = m.spreading.nodes.Updated(m.at.Now, m.settings.ReplacementDelay, m.cluster.State(), m.health)
 }
 
-// askToHandOver asks a primary to hand over. Whatever the outcome, the successor's wait begins again.
+// askToHandOver asks a primary to hand over.
 func (m *Manager) askToHandOver(h planner.Handover) {
 	s, state := &m.spreading, m.cluster.State()
-	record := s.nodes[h.Successor]
-	record.restart(m.at.Now, m.settings.ReplacementDelay)
-	s.nodes[h.Successor] = record
+	s.nodes.OnChosen(m.at.Now, m.settings.ReplacementDelay, h.Successor)
 	s.running = append(s.running, h)
 	shard, _ := state.ShardOf(h.Primary)
-	promote := topology.Promote{Shard: shard.ID, Epoch: shard.Epoch, Node: h.Successor, Boot: record.boot}
+	successor, _ := state.Node(h.Successor)
+	promote := topology.Promote{Shard: shard.ID, Epoch: shard.Epoch, Node: h.Successor, Boot: successor.Boot}
 	m.ask(h.Primary, state.Guard(promote), func(objection error) {
 		if objection == nil {
 			return

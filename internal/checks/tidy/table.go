@@ -37,7 +37,7 @@ var dependencies = []row{
 	// State.
 	{packages: "core/internal/slotmap", ours: []string{"core/slots", "core/wire"}},
 	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
-	{packages: "internal/planner", ours: []string{"core/slots", "core/topology", "core/wire"}},
+	{packages: "internal/planner", ours: []string{"core/slots", "core/step", "core/topology", "core/wire"}},
 	{packages: "core/internal/library", ours: []string{"core/resp"}},
 	{packages: "core/internal/decimal"},
 	{packages: "core/internal/listpack"},
