@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
