@@ -20,8 +20,20 @@ type Condition struct {
 	Vote RaftVote
 }
 
+// Options adapt the planner to a service of package member. The zero value suits the store.
+type Options struct {
+	// Volatile says that a node loses its data when it restarts. No new shard is then confined to
+	// one machine of several, because a rolling restart would lose it.
+	Volatile bool
+	// PrimariesByMachine makes Handovers spread the primaries over machines instead of domains.
+	PrimariesByMachine bool
+	// NamesByAddress makes texts name a node by its bus address instead of its hostname.
+	NamesByAddress bool
+}
+
 // Layout is the configuration and the nodes' conditions, arranged for planning.
 type Layout struct {
+	options    Options
 	state      *topology.State
 	policy     topology.Policy
 	conditions func(topology.NodeID) Condition
@@ -36,14 +48,19 @@ type Layout struct {
 	spares []*node
 	// sparesIn and primariesIn count the spares, and the primaries of the shards to keep.
 	sparesIn, primariesIn map[topology.Domain]int
-	// domains is the number of domains in which a node is up.
-	domains int
+	// sparesOn counts the spares of each machine.
+	sparesOn map[topology.Domain]int
+	// reach is the spread of the nodes that are up.
+	reach spread
 }
 
 type node struct {
 	*topology.Node
-	domain topology.Domain
-	shard  *shard
+	// machine is the host together with its zone, so each machine is in one domain.
+	domain, machine topology.Domain
+	// byAddress is Options.NamesByAddress.
+	byAddress bool
+	shard     *shard
 	// A node that is neither up nor lost may be restarting. It keeps its place.
 	up, lost, pinned bool
 	// draining is set if the operator wants to remove the node (drain.go).
@@ -71,11 +88,16 @@ type shard struct {
 	migrating bool
 }
 
-// NewLayout arranges a configuration for planning.
+// NewLayout arranges a configuration of the store for planning.
 func NewLayout(state *topology.State, conditions func(topology.NodeID) Condition) *Layout {
+	return Options{}.NewLayout(state, conditions)
+}
+
+// NewLayout arranges a configuration for planning with these options.
+func (o Options) NewLayout(state *topology.State, conditions func(topology.NodeID) Condition) *Layout {
 	l := &Layout{
-		state: state, policy: state.Policy(), conditions: conditions,
-		sparesIn: map[topology.Domain]int{}, primariesIn: map[topology.Domain]int{},
+		options: o, state: state, policy: state.Policy(), conditions: conditions,
+		sparesIn: map[topology.Domain]int{}, sparesOn: map[topology.Domain]int{}, primariesIn: map[topology.Domain]int{},
 	}
 	for i := range state.Shards() {
 		l.shards = append(l.shards, &shard{Shard: &state.Shards()[i]})
@@ -99,9 +121,10 @@ func NewLayout(state *topology.State, conditions func(topology.NodeID) Condition
 	}
 	draining := state.Draining()
 	for i := range state.Nodes() {
-		n := &node{Node: &state.Nodes()[i]}
+		n := &node{Node: &state.Nodes()[i], byAddress: o.NamesByAddress}
 		c := conditions(n.ID)
 		n.domain = n.Domain()
+		n.machine = topology.Domain{Zone: n.Zone, Host: n.Host}
 		n.shard = l.shard(n.Shard)
 		n.up = c.Health == topology.Alive && !c.Lost
 		n.lost = c.Lost
@@ -111,10 +134,11 @@ func NewLayout(state *topology.State, conditions func(topology.NodeID) Condition
 		l.nodes = append(l.nodes, n)
 	}
 	health := func(id topology.NodeID) topology.Health { return conditions(id).Health }
-	live := map[topology.Domain]bool{}
+	domains, machines := map[topology.Domain]bool{}, map[topology.Domain]bool{}
 	for _, n := range l.nodes {
 		if n.up {
-			live[n.domain] = true
+			domains[n.domain] = true
+			machines[n.machine] = true
 		} else if id, replaced := state.Successor(n.ID, health); replaced {
 			n.successor = l.node(id)
 			n.lost = true
@@ -130,7 +154,7 @@ func NewLayout(state *topology.State, conditions func(topology.NodeID) Condition
 			n.shard.staying = append(n.shard.staying, n)
 		}
 	}
-	l.domains = len(live)
+	l.reach = spread{len(domains), len(machines)}
 	l.wanted = l.shardCount()
 	l.findHeirs()
 	l.classify()
@@ -167,6 +191,7 @@ func (l *Layout) classify() {
 		case len(s.Members) == 1 && s.primary.movable():
 			l.spares = append(l.spares, s.primary)
 			l.sparesIn[s.primary.domain]++
+			l.sparesOn[s.primary.machine]++
 		}
 	}
 	slices.SortStableFunc(l.forming, func(a, b *shard) int { return len(b.staying) - len(a.staying) })
@@ -232,11 +257,14 @@ func (n *node) movable() bool { return n.up && !n.pinned && !n.draining }
 
 // String returns the address by which an operator knows the node.
 func (n *node) String() string {
-	host, port := cmp.Or(n.Hostname, n.Host), strconv.Itoa(int(cmp.Or(n.ClientPort, n.TLSPort)))
+	host, port := cmp.Or(n.Hostname, n.Host), cmp.Or(n.ClientPort, n.TLSPort)
+	if n.byAddress {
+		host, port = n.Host, n.BusPort
+	}
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}
-	return host + ":" + port
+	return host + ":" + strconv.Itoa(int(port))
 }
 
 // copies returns the members that are up and in sync.
@@ -246,20 +274,6 @@ func (s *shard) copies() []*node {
 
 // stable reports whether the primary and all members that are not lost are up and in sync.
 func (s *shard) stable() bool { return s.primary.up && len(s.copies()) == len(s.members) }
-
-// spread returns the number of domains that the nodes are in.
-func spread(nodes []*node) (domains int) {
-	for i, n := range nodes {
-		if !covers(nodes[:i], n.domain) {
-			domains++
-		}
-	}
-	return domains
-}
-
-func covers(nodes []*node, domain topology.Domain) bool {
-	return slices.ContainsFunc(nodes, func(n *node) bool { return n.domain == domain })
-}
 
 // rank is 0 if the condition holds and 1 if not, so that sorting prefers the condition.
 func rank(preferred bool) int {

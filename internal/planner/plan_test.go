@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -14,6 +15,7 @@ import (
 // planModel is a cluster reduced to its configuration and its nodes' conditions.
 type planModel struct {
 	t          rapid.TB
+	options    Options
 	state      *topology.State
 	conditions map[topology.NodeID]Condition
 }
@@ -22,7 +24,8 @@ type planModel struct {
 func newPlanModel(t rapid.TB, policy topology.Policy, nodes []topology.Node) *planModel {
 	specs := make([]topology.ShardSpec, len(nodes))
 	for i, node := range nodes {
-		node.ID, node.ClientPort, node.BusPort, node.Boot = topology.NodeID{byte(i + 1)}, 7000, 17000, 1
+		node.ID, node.Boot = topology.NodeID{byte(i + 1)}, 1
+		node.ClientPort, node.BusPort = cmp.Or(node.ClientPort, 7000), 17000
 		specs[i] = topology.ShardSpec{ID: topology.ShardID{byte(i + 1)}, Epoch: uint64(i + 1), Nodes: []topology.Node{node}}
 	}
 	specs[0].Slots = slots.All()
@@ -73,7 +76,7 @@ func (m *planModel) safety(state *topology.State, id topology.ShardID) (copies, 
 // plan applies the planner's next change, checks that it is safe, and reports whether there was
 // one.
 func (m *planModel) plan() bool {
-	change := Next(m.state, m.condition)
+	change := m.options.NewLayout(m.state, m.condition).Next()
 	if change == nil {
 		return false
 	}

@@ -53,16 +53,23 @@ func (l *Layout) Handovers(steady func(topology.NodeID) bool) []Handover {
 		return nil
 	}
 	fit := func(n *node) bool { return n.synced && !n.draining && steady(n.ID) }
+	placeOf := func(n *node) topology.Domain {
+		if l.options.PrimariesByMachine {
+			return n.machine
+		}
+		return n.domain
+	}
 	primaries := map[topology.Domain]int{}
 	var candidates []Handover
 	for _, s := range l.active {
-		primaries[s.primary.domain]++
+		from := placeOf(s.primary)
+		primaries[from]++
 		if s.migrating || !fit(s.primary) {
 			continue
 		}
 		for _, n := range s.members {
-			if n.domain != s.primary.domain && fit(n) {
-				candidates = append(candidates, Handover{s.primary.ID, n.ID, s.primary.domain, n.domain})
+			if placeOf(n) != from && fit(n) {
+				candidates = append(candidates, Handover{s.primary.ID, n.ID, from, placeOf(n)})
 			}
 		}
 	}

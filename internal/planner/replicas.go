@@ -12,12 +12,14 @@ import (
 func (l *Layout) fill() *Change {
 	var needy []*shard
 	for _, s := range l.kept() {
-		if s.primary.up && (l.short(s) || spread(s.staying) < min(l.policy.Members, l.domains)) {
+		if s.primary.up && (l.short(s) || !spreadOf(s.staying).reaches(l.reach, l.policy.Members)) {
 			needy = append(needy, s)
 		}
 	}
 	slices.SortStableFunc(needy, func(a, b *shard) int {
-		return cmp.Or(rank(a.active)-rank(b.active), len(a.members)-len(b.members), spread(a.members)-spread(b.members))
+		ofA, ofB := spreadOf(a.members), spreadOf(b.members)
+		return cmp.Or(
+			rank(a.active)-rank(b.active), len(a.members)-len(b.members), ofA.domains-ofB.domains, ofA.machines-ofB.machines)
 	})
 	for _, s := range needy {
 		if change := l.fillShard(s); change != nil {
@@ -35,8 +37,8 @@ func (l *Layout) FillsWith(id topology.NodeID) bool {
 
 func (l *Layout) short(s *shard) bool { return len(s.staying) < l.policy.Members }
 
-// fillShard gives a shard a replica, in a new domain if possible. It returns nil if there is none,
-// or if the best one cannot leave its own shard yet.
+// fillShard gives a shard a replica, in a new domain or else on a new machine if possible. It returns
+// nil if there is none, or if the best one cannot leave its own shard yet.
 func (l *Layout) fillShard(s *shard) *Change {
 	urgent := s.active && len(s.members) < l.policy.Members // any copy now is better than the best one later
 	var free []*node
@@ -50,27 +52,28 @@ func (l *Layout) fillShard(s *shard) *Change {
 	}
 	n := best(free, func(n *node) []int {
 		return []int{
-			rank(!covers(s.staying, n.domain)), rank(mayLeaveNow(n)),
+			-int(l.gain(s, n)), rank(mayLeaveNow(n)),
 			rank(n.predecessor != nil && n.predecessor.shard == s), rank(n.predecessor == nil),
 			rank(len(n.shard.Members) == 1), rank(!slices.ContainsFunc(s.staying,
 				func(m *node) bool { return m.Host == n.Host })),
 			// Leave spares in as many domains as possible, and in those that have few primaries.
-			-l.sparesIn[n.domain], -l.primariesIn[n.domain],
+			-l.sparesIn[n.domain], -l.primariesIn[n.domain], -l.sparesOn[n.machine],
 		}
 	})
 	if n == nil {
 		return nil
 	}
-	if covers(s.staying, n.domain) {
-		if !urgent {
-			if change := l.exchange(s); change != nil {
+	if gain := l.gain(s, n); gain != newDomain {
+		for better := newDomain; better > gain && !urgent; better-- {
+			if change := l.exchange(s, better); change != nil {
 				return change
 			}
 		}
 		// During a drain the shard can wait until n is a spare, which an exchange needs.
 		dissolved := !n.shard.active && !n.shard.forming
 		awaitsRelease := s.active && !urgent && dissolved && n != n.shard.primary
-		if !l.short(s) || awaitsRelease {
+		isUseful := l.short(s) || gain == newMachine
+		if !isUseful || awaitsRelease || l.wouldConfine(s, n) {
 			return nil
 		}
 	}
@@ -120,22 +123,21 @@ func (l *Layout) surplus(members []*node, n *node) bool {
 		return false
 	}
 	rest := slices.DeleteFunc(slices.Clone(members), func(other *node) bool { return other == n })
-	return spread(rest) >= min(l.policy.Members, spread(members))
+	return spreadOf(rest).reaches(spreadOf(members), l.policy.Members)
 }
 
 // mayLeaveNow reports whether the members on which a node's departure relies have the data.
 func mayLeaveNow(n *node) bool { return !n.shard.active || n.shard.stable() }
 
-// exchange handles a shard that needs a domain in which there is no spare. It gives a spare to
-// another shard that has a replica in such a domain. That replica is available once the spare is in
-// sync.
-func (l *Layout) exchange(needy *shard) *Change {
+// exchange handles a shard that needs a domain or a machine which has no spare. It gives a spare to
+// another shard that has a replica there. That replica is available once the spare is in sync.
+func (l *Layout) exchange(needy *shard, wanted gain) *Change {
 	for _, other := range l.active {
 		if other == needy || len(other.staying) != l.policy.Members || !other.stable() {
 			continue
 		}
 		for _, replica := range other.staying {
-			if replica == other.primary || replica.pinned || covers(needy.staying, replica.domain) {
+			if replica == other.primary || replica.pinned || l.gain(needy, replica) != wanted {
 				continue
 			}
 			for _, spare := range l.spares {
@@ -153,7 +155,8 @@ func replicate(n *node, s *shard) *Change {
 	return change(add, n, fmt.Sprintf("%v becomes a replica of %v", n, s.primary), n.shard, s)
 }
 
-// release makes a spare of a replica that no shard needs. It prefers a domain with few spares.
+// release makes a spare of a replica that no shard needs. It prefers a domain, and then a
+// machine, with few spares, so that it does not undo an exchange.
 func (l *Layout) release() *Change {
 	var unneeded []*node
 	for _, n := range l.nodes {
@@ -171,7 +174,7 @@ func (l *Layout) release() *Change {
 			unneeded = append(unneeded, n)
 		}
 	}
-	n := best(unneeded, func(n *node) []int { return []int{l.sparesIn[n.domain]} })
+	n := best(unneeded, func(n *node) []int { return []int{l.sparesIn[n.domain], l.sparesOn[n.machine]} })
 	if n == nil {
 		return nil
 	}

@@ -20,10 +20,11 @@ func (l *Layout) takePrimary() *shard {
 		if l.policy.Members == 1 {
 			return []int{l.primariesIn[n.domain]}
 		}
-		return []int{-l.sparesIn[n.domain], l.primariesIn[n.domain]}
+		return []int{-l.sparesIn[n.domain], l.primariesIn[n.domain], -l.sparesOn[n.machine]}
 	})
 	l.spares = slices.DeleteFunc(l.spares, func(other *node) bool { return other == n })
 	l.sparesIn[n.domain]--
+	l.sparesOn[n.machine]--
 	l.primariesIn[n.domain]++
 	return n.shard
 }

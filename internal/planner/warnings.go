@@ -44,7 +44,7 @@ func (l *Layout) Status() string {
 
 // withoutPins returns the layout as the nodes other than the leader see it.
 func (l *Layout) withoutPins() *Layout {
-	return NewLayout(l.state, func(id topology.NodeID) Condition {
+	return l.options.NewLayout(l.state, func(id topology.NodeID) Condition {
 		c := l.conditions(id)
 		c.Pinned = false
 		return c
@@ -112,15 +112,18 @@ func (l *Layout) Risks() []string {
 		return nil
 	}
 	var all warnings
-	var down, alone, confined []string
+	var down, alone, confined, onOneHost []string
 	for _, s := range l.active {
 		switch copies := s.copies(); {
 		case len(copies) == 0:
 			down = append(down, s.primary.String())
 		case len(copies) == 1:
 			alone = append(alone, copies[0].String())
-		case spread(copies) == 1:
+		case spreadOf(copies).domains == 1:
 			confined = append(confined, fmt.Sprintf("%v (%v)", s.primary, copies[0].domain))
+			if copies[0].Zone != "" && spreadOf(copies).machines == 1 && l.reach.machines > 1 {
+				onOneHost = append(onOneHost, fmt.Sprintf("%v (host %s)", s.primary, copies[0].Host))
+			}
 		}
 	}
 	voters, first := l.state.Voters(), l.nodes[0].domain
@@ -139,6 +142,7 @@ func (l *Layout) Risks() []string {
 	all.add(down, "The shards of these primaries are down, because no node that has all their data is up: %s.")
 	all.add(alone, "These nodes have the only up-to-date copy of their shard, which is down if they fail: %s.")
 	all.add(confined, "The shards of these primaries have all their copies in one failure domain, and are down if it fails: %s.")
+	all.add(onOneHost, "The shards of these primaries have all their copies on one host, and are down if it fails: %s.")
 	if l.policy.Members > 1 {
 		all.add(l.lackingReplicas(), fmt.Sprintf("The shards of these primaries have fewer replicas in sync than the "+
 			"%d that the cluster asks for: %%s.", l.policy.Members-1))
