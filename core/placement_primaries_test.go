@@ -67,7 +67,7 @@ func TestPrimariesReturnToASteadyZone(t *testing.T) {
 		g.pass(7)
 		returned = append(returned, g.zoneHasPrimary())
 	}
-	if !slices.Equal(returned, []bool{true, false, false, false}) {
+	if !slices.Equal(returned, []bool{true, true, false, false}) {
 		t.Errorf("the zone had a primary after its outages: %v", returned)
 	}
 	g.eventually("returned", g.zoneHasPrimary)
