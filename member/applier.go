@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -100,8 +99,12 @@ func (a *applier) add(r record) {
 		delete(a.parts, r.slot)
 	case !a.idle() || len(a.mover.tasks) > 0:
 		a.enqueue(change{record: r})
-	case !a.write(&r):
-		a.mover.p.reportDivergence(r.slot)
+	default:
+		same := false
+		a.mover.p.callService(serviceCall{"Apply", r.slot}, func() { same = a.write(&r) })
+		if !same {
+			a.mover.replicator.onDiverged(r.slot)
+		}
 	}
 }
 
@@ -160,7 +163,7 @@ func (a *applier) finish(t *attempt) {
 	}
 	a.queue = a.queue[t.done:]
 	for _, slot := range t.diverged {
-		a.mover.p.reportDivergence(slot)
+		a.mover.replicator.onDiverged(slot)
 	}
 	if t.err != nil {
 		a.fail(t.err)
@@ -231,17 +234,4 @@ func (r *partReader) Read(buffer []byte) (int, error) {
 	r.parts[0] = r.parts[0][count:]
 	r.task.progress.Add(1)
 	return count, nil
-}
-
-// reportDivergence reports that Apply has had another result here than at the primary. That fails a
-// simulated run. A real member goes on, because the cause would stop all replicas at once.
-func (p *Process) reportDivergence(slot slots.Slot) {
-	err := fmt.Errorf("Apply is not deterministic: in slot %d, its result at a replica differs from that at the primary", slot)
-	p.failSimulation("deterministic Apply", err)
-	p.stats.Failures++
-	p.stats.LastFailure = err
-	if r := p.replicator; !r.diverged.Contains(slot) {
-		r.diverged.Add(slot)
-		p.logger.Error("the member's state may differ from its primary's", "cause", err)
-	}
 }

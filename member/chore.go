@@ -60,11 +60,15 @@ func (m *mover) dropStale() {
 // startEmpty prepares the slots that the member has got without their state.
 func (m *mover) startEmpty() {
 	missing := m.holdings.owned.Subtract(m.holdings.current)
-	if fresh := missing.Subtract(m.missing); !fresh.Empty() {
+	if fresh := missing.Subtract(m.missing).Subtract(m.found); !fresh.Empty() {
 		m.p.logger.Warn("slots start empty, without the state of their last owner", "slots", fresh.String())
 	}
 	m.missing = missing
+	found := m.found
 	prepare := func(t *task, slot slots.Slot) error {
+		if found.Contains(slot) {
+			return m.keepFound(t, slot)
+		}
 		if err := t.call("Drop", slot, m.service.Drop); err != nil || m.service.StartEmpty == nil {
 			return err
 		}
@@ -74,7 +78,8 @@ func (m *mover) startEmpty() {
 	wanted, homes := missing.Subtract(m.lease.gaining(m.now())), m.holdings.homes
 	m.startRuns(&m.emptying, wanted, m.gate.awaitedAmong(missing), prepare, func(set slots.Set) {
 		m.label(set, homes)
-		m.p.stats.SlotsStartedEmpty += uint64(set.Len())
+		m.p.stats.SlotsStartedEmpty += uint64(set.Subtract(m.found).Len())
+		m.found = m.found.Subtract(set)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/busy"
 	"github.com/ember-cluster/ember/process"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
@@ -38,6 +39,11 @@ type Member struct {
 	gate *gate
 	// tasks are the goroutines that call the service.
 	tasks sync.WaitGroup
+	// turnstile lets one call of Write or Read at a time wait for the runner. The member's own
+	// messages and timers would otherwise queue behind all of them.
+	turnstile sync.Mutex
+	// finishing applies a stopped replica's last entries once.
+	finishing sync.Once
 }
 
 // published is a view, with a channel that is closed when there is a newer one.
@@ -80,6 +86,9 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 		if m.process = p; p.mover != nil {
 			m.gate = p.mover.gate
 		}
+		if p.replicator != nil {
+			p.longSteps.sender = &busy.Sender{Send: p.bus.SendDatagram}
+		}
 		m.publish(p)
 		return publisher{p, m}
 	}), runnerOptions)
@@ -87,6 +96,7 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 		return nil, fmt.Errorf("member: %w", err)
 	}
 	close(m.started)
+	go m.stopSender()
 	if len(names.names) > 0 {
 		go m.followSeeds(names)
 	}
@@ -102,6 +112,14 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 	case <-ctx.Done():
 		obstacle := cmp.Or(watch.obstacle(), "the context has ended first")
 		return nil, errors.Join(fmt.Errorf("member: found no cluster (seeds %v): %s: %w", seeds, obstacle, ctx.Err()), m.Close())
+	}
+}
+
+// stopSender ends the goroutine of the busy signal once the member has stopped.
+func (m *Member) stopSender() {
+	<-m.runner.Done()
+	if sender := m.process.longSteps.sender; sender != nil {
+		sender.Stop()
 	}
 }
 
@@ -269,9 +287,11 @@ func (m *Member) Done() <-chan struct{} { return m.runner.Done() }
 // With [Options.State], it cancels the calls of the service and waits for them, up to their timeout.
 //
 // With [Options.Replicas], a primary first hands over, and the member leaves the in-sync set. That takes
-// a fraction of a second, and at most three.
+// a fraction of a second, and at most three. Close logs a warning if the shard's state may end with the
+// member. It leaves the service's state as it is.
 func (m *Member) Close() error {
-	if m.gate != nil && m.gate.replicated {
+	isReplicated := m.gate != nil && m.gate.replicated
+	if isReplicated {
 		m.stepAside()
 	}
 	_ = m.do((*Process).close) // it may have stopped
@@ -279,24 +299,13 @@ func (m *Member) Close() error {
 	if m.gate != nil {
 		m.awaitTasks(m.process.mover.service.Timeout)
 	}
+	if isReplicated && err == nil {
+		m.finishing.Do(m.process.replicator.applyRest)
+	}
 	if crash, ok := errors.AsType[*process.CrashError](err); ok {
 		return errors.New(crash.Reason)
 	}
 	return err
-}
-
-// stepAside waits until the member's shard goes on without it.
-func (m *Member) stepAside() {
-	const interval, limit = 5 * time.Millisecond, 3 * time.Second
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for end := time.Now().Add(limit); time.Now().Before(end); <-ticker.C {
-		needed := false
-		_ = m.do(func(p *Process) { p.step(func() { needed = p.replicator.prepareToStop() }) }) // it may have stopped
-		if !needed {
-			return
-		}
-	}
 }
 
 func (m *Member) awaitTasks(timeout time.Duration) {

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"log/slog" //nolint:depguard // it logs only to Options.Logger
+	"regexp"
 	"strings"
 	"time"
 
@@ -25,6 +26,9 @@ type Stats struct {
 	// InSync is the number of live in-sync members of this member's shard, which should be Options.Replicas
 	// plus 1. It is 0 without Replicas, and in a shard without slots.
 	InSync int
+	// Repairs counts the times that this member has fetched its shard's state again, because a result
+	// of State.Apply differed from the primary's. Failures counts those results.
+	Repairs uint64
 
 	// The remaining fields need Options.State.
 
@@ -82,9 +86,26 @@ func (p *Process) logEvent(event *step.LogEvent) {
 	}
 	var attributes []slog.Attr
 	for _, field := range event.All() {
-		attributes = append(attributes, slog.String(field.Name, withoutTunnelAdvice(field.Value)))
+		attributes = append(attributes, slog.String(field.Name, readableAddress(withoutTunnelAdvice(field.Value))))
 	}
 	p.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], withoutTunnelAdvice(event.Event.String()), attributes...)
+}
+
+// nodeAddress matches an address in the format of CLUSTER NODES: host:port@busport[,hostname].
+var nodeAddress = regexp.MustCompile(`^(\S*):\d+@(\d+)(?:,(\S*))?$`)
+
+// readableAddress turns such an address into the member's address and its metadata. It returns any
+// other text as it is.
+func readableAddress(text string) string {
+	parts := nodeAddress.FindStringSubmatch(text)
+	if parts == nil {
+		return text
+	}
+	address := parts[1] + ":" + parts[2]
+	if metadata, _ := metadataEncoding.DecodeString(parts[3]); len(metadata) > 0 {
+		address += " (" + string(metadata) + ")"
+	}
+	return address
 }
 
 // withoutTunnelAdvice removes the last clause of a text if it names a setting that only the store has.

@@ -53,6 +53,9 @@ type mover struct {
 	dropping, emptying chore
 	// missing are the slots that had yet to start empty at the last advance.
 	missing slots.Set
+	// found are the slots whose state the member had when it formed a cluster with Replicas, and has
+	// yet to pass to the replicas.
+	found slots.Set
 
 	// outgoing is the move of which the member is the source, or nil.
 	outgoing *outgoing

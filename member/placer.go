@@ -1,9 +1,9 @@
 package member
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -23,15 +23,14 @@ import (
 type placer struct {
 	p *Process
 	// replicas is Options.Replicas.
-	replicas int
-	// downSince has the time since which each member that is not alive has been so.
-	downSince map[topology.NodeID]time.Duration
+	replicas   int
+	outages    planner.Outages
+	steadiness planner.Steadiness
+	warningLog planner.WarningLog
 	// The placer advances when the configuration is no longer seen, and at nextAt.
 	seen      *topology.State
 	nextAt    time.Duration
 	proposing bool
-	// spreadAt is the earliest time of the next handover that spreads the primaries.
-	spreadAt time.Duration
 	// leavers are the calls of Leave that wait for the member to become a spare.
 	leavers []func(error)
 	// refused is the last member that refusesJoin has logged.
@@ -44,10 +43,9 @@ const (
 	// lostTimeouts is the number of failure timeouts after which a spare replaces a member that is
 	// down.
 	lostTimeouts = 2
-	// leastNoticeTime is enough for a shard to go on without a member that has crashed.
-	leastNoticeTime = 3 * time.Second
-	// spreadInterval is the least time between two handovers of a member that spread the primaries.
-	spreadInterval = 5 * time.Second
+	// spreadDelay is how long two members must have been steady before a handover that spreads the
+	// primaries.
+	spreadDelay = 5 * time.Second
 )
 
 func (pl *placer) deadline() time.Duration {
@@ -65,8 +63,11 @@ func (pl *placer) advance() {
 		return
 	}
 	p := pl.p
-	pl.seen, pl.nextAt = p.node.State(), p.at.Now+balanceInterval
 	pl.recordHealth()
+	pl.seen, pl.nextAt = p.node.State(), p.at.Now+balanceInterval
+	if p.at.Now >= pl.warningLog.Deadline() {
+		pl.warningLog.Write(&p.at, pl.layout().Risks())
+	}
 	pl.advanceLeavers()
 	if p.node.Consensus().Leader() == p.node.ID() && !pl.proposing {
 		pl.repair()
@@ -77,32 +78,24 @@ func (pl *placer) advance() {
 }
 
 func (pl *placer) recordHealth() {
-	earlier := pl.downSince
-	pl.downSince = map[topology.NodeID]time.Duration{}
-	for _, id := range pl.p.node.MemberIDs() {
-		if pl.p.node.Health(id) == topology.Alive {
-			continue
-		}
-		since, known := earlier[id]
-		if !known {
-			since = pl.p.at.Now
-		}
-		pl.downSince[id] = since
+	node, now := pl.p.node, pl.p.at.Now
+	earlier := pl.outages
+	pl.outages = earlier.Updated(now, node.State(), node.Health)
+	pl.steadiness = pl.steadiness.Updated(now, spreadDelay, node.State(), node.Health)
+	if pl.seen != node.State() || !maps.Equal(pl.outages, earlier) {
+		pl.warningLog.Schedule(now)
 	}
 }
 
 func (pl *placer) condition(id topology.NodeID) planner.Condition {
 	p, state := pl.p, pl.p.node.State()
-	c := planner.Condition{Health: p.node.Health(id), Pinned: isWeightless(state, id)}
-	if since, down := pl.downSince[id]; down && c.Health != topology.Alive {
-		c.Lost = p.at.Now >= since+lostTimeouts*p.failureTimeout()
-	}
+	c := pl.outages.Condition(p.at.Now, lostTimeouts*p.failureTimeout(), id, p.node.Health(id))
 	// The planner would count on the state of an in-sync member that has restarted.
 	shard, _ := state.ShardOf(id)
 	if c.Health == topology.Alive && slices.Contains(shard.InSync, id) && !hasCopy(state, &shard, id) {
 		c.Health = topology.Suspected
 	}
-	c.Pinned = c.Pinned && len(shard.Members) == 1 && !state.HasCopies(shard.ID)
+	c.Pinned = isWeightless(state, id) && len(shard.Members) == 1 && !state.HasCopies(shard.ID)
 	return c
 }
 
@@ -115,7 +108,8 @@ func (pl *placer) layout() *planner.Layout {
 			state, _ = state.Apply(topology.SetDraining(n.ID, true))
 		}
 	}
-	return planner.NewLayout(state, pl.condition)
+	// The hostname has a member's metadata.
+	return planner.Options{Volatile: true, PrimariesByMachine: true, NamesByAddress: true}.NewLayout(state, pl.condition)
 }
 
 // repair proposes the planner's next change of the shards' members.
@@ -155,41 +149,21 @@ func (pl *placer) handOver(r *replicator) {
 	p, self := pl.p, pl.p.node.ID()
 	if p.leaving > 0 || p.weight == 0 {
 		if pl.layout().HandsOver(self) {
-			_ = r.machine.Resign(p.at.Now, "it is leaving") // the next round tries again
+			_ = p.duties.Resign("it is leaving") // the next round tries again
 		}
 		return
 	}
-	if p.at.Now < pl.spreadAt || pl.seen.Migrating() {
-		return
+	if pl.seen.Migrating() || !pl.isComplete(&r.shard) {
+		return // a handover would restart a move or a full sync
 	}
-	if primary, successor := pl.nextSpread(); primary == self && r.machine.HandOver(successor) == nil {
-		pl.spreadAt = p.at.Now + spreadInterval
-	}
-}
-
-// nextSpread returns the first primary that has an in-sync replica on a machine with at least two
-// primaries fewer. All members find the same one, and each such handover makes the counts more
-// even.
-func (pl *placer) nextSpread() (primary, successor topology.NodeID) {
-	state, draining := pl.seen, pl.seen.Draining()
-	machineOf := func(id topology.NodeID) topology.Domain {
-		n, _ := state.Node(id)
-		return topology.Domain{Zone: n.Zone, Host: n.Host}
-	}
-	active := slices.DeleteFunc(slices.Clone(state.Shards()), func(s topology.Shard) bool { return !state.HasCopies(s.ID) })
-	primaries := map[topology.Domain]int{}
-	for _, s := range active {
-		primaries[machineOf(s.Primary)]++
-	}
-	for _, s := range active {
-		for _, id := range s.InSync {
-			stays := !slices.Contains(draining, id) && !isWeightless(state, id)
-			if stays && primaries[machineOf(id)]+2 <= primaries[machineOf(s.Primary)] && pl.isComplete(&s) {
-				return s.Primary, id
-			}
+	// All primaries plan the same handovers, and each makes its own.
+	hasWaited := func(id topology.NodeID) bool { return pl.steadiness.HasWaited(p.at.Now, spreadDelay, id) }
+	for _, h := range pl.layout().Handovers(hasWaited) {
+		if h.Primary == self {
+			pl.steadiness.OnChosen(p.at.Now, spreadDelay, h.Successor)
+			_ = p.duties.Cede(h.Successor, "the cluster spreads its primaries over the machines") // a later round tries again
 		}
 	}
-	return primary, successor
 }
 
 // liveCopies counts the members of a shard that are alive and have its state.
@@ -203,55 +177,6 @@ func (pl *placer) liveCopies(shard *topology.Shard) (count int) {
 }
 
 func (pl *placer) isComplete(shard *topology.Shard) bool { return pl.liveCopies(shard) > pl.replicas }
-
-// WaitInSync waits until this member is in sync in a shard, or no shard needs it. Report that your
-// service is ready only then, because a rolling restart would otherwise stop the last member that
-// has the state. It needs [Options.Replicas].
-//
-// It says nothing about the other members, of which one may be down. A spare waits at least for
-// [Options.FailureTimeout] after its start, in case it replaces a member whose failure is not known yet.
-func (m *Member) WaitInSync(ctx context.Context) error {
-	const interval = 20 * time.Millisecond
-	for {
-		var err error
-		if m.do(func(p *Process) { err = p.CheckInSync() }) != nil {
-			return ErrNotRunning
-		}
-		if err == nil || errors.Is(err, errNoReplicas) {
-			return err
-		}
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", err, ctx.Err())
-		}
-	}
-}
-
-// CheckInSync returns nil if [Member.WaitInSync] would return now, and otherwise says what that
-// waits for.
-func (p *Process) CheckInSync() error {
-	r, state := p.replicator, p.node.State()
-	own, _ := state.ShardOf(p.node.ID())
-	isShort := func(s topology.Shard) bool { return state.HasCopies(s.ID) && !p.placer.isComplete(&s) }
-	// It may be the replacement of a member whose failure nobody has noticed yet.
-	isNew := p.host.Now() < p.bootedAt+max(p.failureTimeout(), leastNoticeTime)
-	switch {
-	case p.placer == nil:
-		return errNoReplicas
-	case p.stopped || p.view == nil || !isFormed(state):
-		return ErrNotRunning
-	case p.weight == 0:
-		return nil
-	case !state.HasCopies(own.ID) && (isNew || slices.ContainsFunc(state.Shards(), isShort)):
-		return errors.New("member: the member has no state yet, and a shard may need it")
-	case !isListed(&own, p.node.ID(), p.node.Boot()):
-		return errors.New("member: the member is not in its shard's in-sync set yet")
-	case r.machine == nil || !r.applier.idle():
-		return errors.New("member: the service has yet to import the shard's state")
-	}
-	return nil
-}
 
 // isSpare reports whether no shard has or needs the member.
 func (pl *placer) isSpare() bool {

@@ -10,11 +10,13 @@ import (
 
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/shardhost"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/transport"
@@ -46,6 +48,8 @@ type Process struct {
 	// required is Options.Cluster, or zero.
 	required wire.ClusterID
 	last     lastCluster
+	// isNew is set if the directory had been in no cluster before this boot.
+	isNew bool
 	// refusedCluster is the last cluster that the member has stayed out of to keep its state.
 	refusedCluster wire.ClusterID
 	// fatal stops the member in the current step.
@@ -68,6 +72,10 @@ type Process struct {
 	// placer is nil without Options.Replicas. So is replicator, also at a gateway without State.
 	placer     *placer
 	replicator *replicator
+	// duties is nil without Options.Replicas. A gateway has it too, because it may be a voter.
+	duties    *shardhost.Host
+	timing    replication.Options
+	longSteps longSteps
 
 	logger *slog.Logger
 	// stats has the counters of Stats.
@@ -115,6 +123,7 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	if p.last, err = readLastCluster(h.Disk()); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
+	p.isNew = p.last.id.IsZero()
 	if err := p.initSharding(&options, x); err != nil {
 		return nil, err
 	}
@@ -144,6 +153,9 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	if state := p.node.State(); isFormed(state) && !p.required.IsZero() && state.Cluster != p.required {
 		return nil, fmt.Errorf("member: the directory belongs to cluster %v, but Cluster is %v", state.Cluster, p.required)
 	}
+	if p.placer != nil {
+		p.initDuties()
+	}
 	p.at.EnableLog(o.News)
 	p.bootedAt = h.Now()
 	p.step(p.node.Resume)
@@ -155,7 +167,9 @@ func (p *Process) initSharding(options *Options, x executor) (err error) {
 	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
 	if options.Replicas > 0 {
 		p.placer = &placer{p: p, replicas: options.Replicas}
-		p.balancer.enabled = false // the planner decides which slots move
+		p.timing = replication.DefaultOptions()
+		p.timing.Minimum = min(options.Replicas, 2) // so a shard takes writes while one member is down
+		p.balancer.enabled = false                  // the planner decides which slots move
 	}
 	if options.State == nil {
 		if err := errors.Join(removeLabels(p.host.Disk()), p.balancer.load(p.host.Disk())); err != nil {
@@ -173,7 +187,7 @@ func (p *Process) initSharding(options *Options, x executor) (err error) {
 		p.leasing.duration = cmp.Or(options.Lease, defaultStateLease)
 		return nil
 	}
-	p.replicator = newReplicator(p, options.Replicas)
+	p.replicator = newReplicator(p)
 	p.mover.replicator = p.replicator
 	p.mover.service.InMemory = true
 	p.mover.gate.replicated = true
@@ -193,6 +207,9 @@ func (p *Process) NextDeadline() time.Duration {
 		return sim.Never
 	}
 	own := min(p.seeds.nextAt, p.balanceDeadline(), p.renewalDeadline(), p.stallDeadline(), p.forgetDeadline(), p.mover.deadline())
+	if p.duties != nil {
+		own = min(own, p.duties.NextDeadline())
+	}
 	return max(min(p.node.NextDeadline(), own, p.placer.deadline(), p.replicator.deadline()), p.at.Now)
 }
 
@@ -231,7 +248,9 @@ func (p *Process) step(act func()) {
 		p.at.Begin(step.Clock{Now: p.host.Now(), Wall: p.host.Wall()})
 		act()
 		act = func() {}
+		p.endCalls()
 		err := p.advance()
+		p.endCalls()
 		before := p.log.Last()
 		if err == nil {
 			err = p.carryOut()
@@ -273,6 +292,9 @@ func (p *Process) advance() error {
 	}
 	p.placer.advance()
 	p.replicator.advance()
+	if p.duties != nil {
+		p.duties.Advance()
+	}
 	p.node.Advance()
 	p.node.Watch(true, "")
 	return p.fatal
@@ -360,6 +382,9 @@ func (p *Process) updateView() error {
 
 // close announces that the member stops, so that the others need not wait for a timeout.
 func (p *Process) close() {
+	if p.replicator != nil && !p.stopped {
+		p.replicator.warnOfLoss()
+	}
 	// With StartEmpty, the others would discard the state of a member that only restarts.
 	if p.mover == nil || p.mover.service.StartEmpty == nil || p.replicator != nil {
 		p.step(p.node.Leave)
@@ -393,6 +418,8 @@ func (h nodeHost) Receive(envelope *wire.Envelope, reliable bool) (known bool, e
 		return true, h.p.receiveMove(envelope)
 	case envelope.Kind == wire.KindReplication && reliable && h.p.replicator != nil:
 		return true, h.p.replicator.receive(envelope)
+	case h.p.duties != nil && (envelope.Kind == probeKind && reliable || envelope.Kind == wire.KindReplication && !reliable):
+		return true, h.p.receiveDuty(envelope, reliable)
 	case envelope.Kind == stallKind && !reliable:
 		h.p.onStallNotice(envelope.Sender)
 		return true, nil

@@ -14,7 +14,7 @@ func (p *Process) Self() topology.InSyncReplica {
 }
 
 // SetFrame sets the size of the messages of replication.
-func (p *Process) SetFrame(bytes int) { p.replicator.options.Frame = bytes }
+func (p *Process) SetFrame(bytes int) { p.timing.Frame = bytes }
 
 // SetQueueLimit lowers the limits of the applier's queue and of the cursors'.
 func (p *Process) SetQueueLimit(bytes int) {

@@ -50,6 +50,7 @@ func (m *mover) endTerm() {
 		t.watch = stallWatch{t.progress.Load(), m.now()} // the applier watches it from now on
 	}
 	m.dropping, m.emptying = chore{}, chore{}
+	m.found = slots.Set{}
 	m.touch()
 }
 
@@ -83,11 +84,26 @@ func (m *mover) callStartEmpty(t *task, slot slots.Slot) error {
 	if err := t.call("StartEmpty", slot, m.service.StartEmpty); err != nil || m.replicator == nil {
 		return err
 	}
-	parts := m.newAppender(t, slot)
-	if err := t.call("Export", slot, func(ctx context.Context, slot int) error { return m.service.Export(ctx, slot, parts) }); err != nil {
+	_, err := m.appendExport(t, slot)
+	return err
+}
+
+// keepFound gives the replicas the state that the member has found in a slot, within a task. A slot
+// without any is dropped, like every other that starts empty.
+func (m *mover) keepFound(t *task, slot slots.Slot) error {
+	if isEmpty, err := m.appendExport(t, slot); err != nil || !isEmpty {
 		return err
 	}
-	return parts.finish()
+	return t.call("Drop", slot, m.service.Drop)
+}
+
+// appendExport appends a slot's state to the log, within a task.
+func (m *mover) appendExport(t *task, slot slots.Slot) (isEmpty bool, err error) {
+	parts := m.newAppender(t, slot)
+	if err := t.call("Export", slot, func(ctx context.Context, slot int) error { return m.service.Export(ctx, slot, parts) }); err != nil {
+		return false, err
+	}
+	return !parts.written, parts.finish()
 }
 
 // newAppender returns a writer with which a task appends a slot's export to the log.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
@@ -24,9 +25,8 @@ import (
 // The labels are part of that state. A shard that has lost it has no labels, so the mover starts
 // its slots empty.
 type replicator struct {
-	p       *Process
-	mover   *mover
-	options replication.Options
+	p     *Process
+	mover *mover
 	// congestedBytes is the size of the applier's queue from which a full sync waits for it. fullBytes
 	// bounds that queue and a cursor's. Tests lower both.
 	congestedBytes, fullBytes int
@@ -43,9 +43,8 @@ type replicator struct {
 
 	applier applier
 	// awaited are the slots that a full sync has yet to bring.
-	awaited slots.Set
-	// diverged are the slots for which reportDivergence has logged.
-	diverged slots.Set
+	awaited    slots.Set
+	divergence divergence
 
 	// term is the machine's PrimaryTerm. serving is set for the rest of a term once the machine
 	// serves and the applier is idle.
@@ -53,18 +52,15 @@ type replicator struct {
 	serving bool
 	// lastChange has the number of each slot's last entry in this term.
 	lastChange [Slots]uint64
-	waiters    []waiter
-	cursors    []*cursor
+	// waiters are sorted by until.
+	waiters []waiter
+	cursors []*cursor
 	// entry is reused for each entry.
 	entry []byte
 	// writes counts the writes, and unpaced the bytes that appendFromTask has not waited for.
 	writes  uint64
 	unpaced int
-	// heardAt is when each member was last heard or dialed again.
-	heardAt map[wire.NodeID]time.Duration
-	// wallAhead is how far the wall clock was ahead of the monotonic one at the last look.
-	wallAhead time.Duration
-	retry     retry
+	retry   retry
 }
 
 // A waiter waits until an entry is committed. It gets an error if the term ends first.
@@ -76,16 +72,12 @@ type waiter struct {
 	done         func(error)
 }
 
-// maxClockJump is the largest jump of the wall clock that keeps the lease.
-const maxClockJump = 100 * time.Millisecond
-
 var errTermEnded = fmt.Errorf("%w: the member is no longer the primary", ErrUnknown)
 
-func newReplicator(p *Process, replicas int) *replicator {
-	r := &replicator{p: p, mover: p.mover, options: replication.DefaultOptions(), heardAt: map[wire.NodeID]time.Duration{}}
-	r.options.Minimum = min(replicas, 2) // so a shard takes writes while one member is down
+func newReplicator(p *Process) *replicator {
+	r := &replicator{p: p, mover: p.mover}
 	r.congestedBytes, r.fullBytes = 4<<20, 64<<20
-	r.applier.mover = p.mover
+	r.applier = applier{mover: p.mover, parts: map[slots.Slot][][]byte{}}
 	return r
 }
 
@@ -97,6 +89,7 @@ func (r *replicator) follow() {
 	node, before := r.p.node, r.shard
 	r.dirty = true
 	r.shard, _ = node.State().ShardOf(node.ID())
+	r.machine.SuspendHearings(!allHoldHearings(node.State(), &r.shard))
 	r.machine.Follow(r.p.at.Now, node.State())
 	if r.machine.BootReused() {
 		r.p.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")
@@ -147,9 +140,14 @@ func (r *replicator) endTerm(cause error) {
 // discard forgets the whole state.
 func (r *replicator) discard() {
 	r.used, r.awaited = slots.Set{}, slots.Set{}
+	r.divergence.clear()
+	r.forgetLabels()
+	r.applier.reset()
+}
+
+func (r *replicator) forgetLabels() {
 	r.mover.labels = labels{cluster: r.p.node.State().Cluster, copies: copies{}}
 	r.mover.holdings.state = nil
-	r.applier.reset()
 }
 
 func (r *replicator) deadline() time.Duration {
@@ -178,6 +176,7 @@ func (r *replicator) advance() {
 		c.advance()
 	}
 	r.reportFitness()
+	r.repair()
 	r.watchClock(r.p.at.Now, r.p.at.Wall)
 	r.machine.AnswerUrgentSync(false)
 	r.machine.Executed(r.writes)
@@ -196,15 +195,29 @@ func (r *replicator) start() {
 	node := r.p.node
 	report := func(event step.LogEvent) { r.p.logEvent(&event) }
 	start := replication.Start{
-		Now: r.p.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report,
+		Now: r.p.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report, Call: r.p.duties.Call,
 		Since:       node.Boot(), // a restart loses everything
 		Appointable: true,        // by Remove
 	}
 	var err error
-	if r.machine, err = replication.New(r, r.options, start); err != nil {
+	if r.machine, err = replication.New(r, r.p.timing, start); err != nil {
 		panic("member: " + err.Error())
 	}
+	r.p.duties.Attach(r.machine)
+	r.keepFoundState()
 	r.follow()
+}
+
+// keepFoundState lets the member that has just formed the cluster keep what its service has, unless
+// StartEmpty loads the slots. The mover then passes that state to the replicas like a loaded one.
+func (r *replicator) keepFoundState() {
+	p := r.p
+	if !p.isNew || p.owned() != slots.All() || r.mover.service.StartEmpty != nil {
+		return
+	}
+	r.shard, _ = p.node.State().ShardOf(p.node.ID()) // so that follow discards nothing
+	r.forgetLabels()
+	r.mover.found = slots.All()
 }
 
 // reportFitness tells the machine whether the service keeps up, and hands over if the member should
@@ -214,16 +227,19 @@ func (r *replicator) reportFitness() {
 	switch {
 	case r.stopping:
 		r.machine.SetFitness(replication.Stopping)
-	case !a.failing:
+	case !a.failing && (isPrimary || !r.divergence.wantsRepair(r.p.at.Now)):
 		r.machine.SetFitness(replication.Fit)
 	case isPrimary:
 		r.machine.SetFitness(replication.Impaired)
-		_ = r.machine.Resign(r.p.at.Now, "its service has failed") // the next step tries again
+		_ = r.p.duties.Resign("its service has failed") // the next step tries again
 	default:
 		r.machine.SetFitness(replication.Stalled)
 	}
 	delay := 0
-	if a.lags() {
+	switch {
+	case r.divergence.differs:
+		delay = divergedDelay
+	case a.lags():
 		delay = 1 // another replica would serve sooner
 	}
 	r.machine.SetTakeover(delay, true)
@@ -236,15 +252,10 @@ func (r *replicator) reportFitness() {
 	r.machine.Congest(a.size >= r.congestedBytes)
 }
 
-// watchClock gives up the lease if the wall clock has jumped ahead, because the monotonic clock may
-// have stopped while the machine was suspended.
 func (r *replicator) watchClock(now time.Duration, wall int64) {
-	ahead := time.Duration(wall)*time.Millisecond - now
-	if ahead-r.wallAhead > maxClockJump {
-		r.machine.ExpireLease(now)
+	if r.p.duties.WatchClock(now, wall) {
 		r.dirty = true
 	}
-	r.wallAhead = ahead
 }
 
 // isLeased reports whether the member serves, and no other member of its shard has done so until
@@ -298,37 +309,31 @@ func (r *replicator) trackUse(next *record) {
 }
 
 func (r *replicator) await(w waiter) {
-	r.waiters = append(r.waiters, w)
+	r.addWaiter(w)
 	r.dirty = true
 }
 
+func (r *replicator) addWaiter(w waiter) {
+	i := sort.Search(len(r.waiters), func(i int) bool { return r.waiters[i].until > w.until })
+	r.waiters = slices.Insert(r.waiters, i, w)
+}
+
+// releaseWaiters looks only at the waiters whose entries are committed, because it runs in every step.
 func (r *replicator) releaseWaiters() {
 	if len(r.waiters) == 0 {
 		return
 	}
 	committed, enough := r.machine.Committed(), r.machine.Enough(1)
-	r.waiters = slices.DeleteFunc(r.waiters, func(w waiter) bool {
-		ends := w.until <= committed && (enough || !w.acknowledges)
+	due := sort.Search(len(r.waiters), func(i int) bool { return r.waiters[i].until > committed })
+	kept := slices.DeleteFunc(r.waiters[:due], func(w waiter) bool {
+		ends := enough || !w.acknowledges
 		if ends {
 			w.done(nil)
 		}
 		return ends
 	})
-}
-
-// prepareToStop takes the next step of a planned stop, and reports whether the shard still needs
-// the member: to hand over, to acknowledge entries until it has left the in-sync set, or to pass on
-// raft's leadership.
-func (r *replicator) prepareToStop() (needed bool) {
-	if r.machine == nil {
-		return false
-	}
-	r.stopping = true
-	r.reportFitness()
-	err := r.machine.Resign(r.p.at.Now, "it is stopping")
-	handsOver := err == nil || errors.Is(err, replication.ErrNotInSync)
-	isLive := func(id wire.NodeID) bool { return r.p.node.Health(id) != topology.Failed }
-	return handsOver || r.machine.AwaitsRemoval() || r.p.node.Consensus().Resign(r.p.at.Now, isLive)
+	r.waiters = r.waiters[due-len(kept):]
+	copy(r.waiters, kept)
 }
 
 // receive handles a message of the protocol. The error is a *wire.Error.
@@ -336,27 +341,12 @@ func (r *replicator) receive(envelope *wire.Envelope) error {
 	if r.machine == nil || !slices.Contains(r.shard.Members, envelope.Sender) {
 		return nil // one of the two has an older configuration
 	}
-	if r.term != 0 {
-		r.heardAt[envelope.Sender] = r.p.at.Now
-	}
+	r.p.duties.OnReceived(envelope.Sender)
 	return r.machine.Receive(r.p.at.Now, envelope.Sender, envelope.Boot, envelope.Payload)
 }
 
-// Send implements replication.Node. A primary that gets no answer opens another stream, because one
-// that the network has cut takes long to recover.
-func (r *replicator) Send(to wire.NodeID, payload []byte) {
-	if r.term == 0 {
-		r.p.node.SendBack(to, wire.KindReplication, payload)
-		return
-	}
-	if at, known := r.heardAt[to]; !known {
-		r.heardAt[to] = r.p.at.Now
-	} else if r.p.at.Now >= at+r.options.Lease {
-		r.heardAt[to] = r.p.at.Now
-		r.p.node.Redial(to)
-	}
-	r.p.node.Send(to, wire.KindReplication, payload)
-}
+// Send implements replication.Node.
+func (r *replicator) Send(to wire.NodeID, payload []byte) { r.p.duties.Send(to, payload, r.term != 0) }
 
 // Propose implements replication.Node.
 func (r *replicator) Propose(change topology.Command, done func(topology.Result, error)) error {
@@ -379,6 +369,7 @@ func (r *replicator) Copy() replication.Cursor {
 // Load implements replication.Node.
 func (r *replicator) Load(page replication.Page) {
 	if page.First {
+		r.onFullSync()
 		r.discard()
 		r.awaited = slots.All()
 	}

@@ -27,7 +27,7 @@ type stalls struct {
 }
 
 const (
-	// stallKind is the kind of a notice, whose payload is empty.
+	// stallKind is the kind of a notice, whose payload is empty. A member with Replicas sends none.
 	stallKind = wire.KindReplication
 	// noticeTime is how long a notice counts. A stalled member sends one in each balanceInterval.
 	noticeTime = 4 * balanceInterval

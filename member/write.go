@@ -84,7 +84,10 @@ func (m *Member) admit(ctx context.Context, key string, begin func(*Process) err
 	for attempt := 0; ; attempt++ {
 		var err error
 		var changed <-chan struct{}
-		if m.do(func(p *Process) {
+		if m.doInTurn(func(p *Process) {
+			if err = ctx.Err(); err != nil {
+				return
+			}
 			err = begin(p)
 			if _, waits := errors.AsType[*waitError](err); waits {
 				changed = p.replicator.nextChange()
@@ -109,6 +112,13 @@ func (m *Member) admit(ctx context.Context, key string, begin func(*Process) err
 			return fmt.Errorf("%w: %w", err, ctx.Err())
 		}
 	}
+}
+
+// doInTurn is do for a call of Write or Read.
+func (m *Member) doInTurn(f func(p *Process)) error {
+	m.turnstile.Lock()
+	defer m.turnstile.Unlock()
+	return m.do(f)
 }
 
 // Write is [Member.Write], but does not wait for the slot. It returns an error that says what it
@@ -154,7 +164,7 @@ func (p *Process) applyOrStop(slot slots.Slot, entry []byte) (result []byte) {
 			p.step(func() {})
 		}
 	}()
-	result = p.mover.service.Apply(int(slot), entry)
+	p.callService(serviceCall{"Apply", slot}, func() { result = p.mover.service.Apply(int(slot), entry) })
 	returned = true
 	return result
 }
@@ -166,7 +176,8 @@ func (p *Process) Read(key string, read func(), done func(error)) error {
 	if err := p.admission(slot); err != nil {
 		return err
 	}
-	read()
+	p.callService(serviceCall{"the function of Read", slot}, read)
+	p.endCalls()
 	if !r.isLeased() { // the process may have been paused
 		return &waitError{slot, awaitsLease}
 	}
@@ -174,7 +185,7 @@ func (p *Process) Read(key string, read func(), done func(error)) error {
 		done(nil)
 		return nil
 	}
-	r.waiters = append(r.waiters, waiter{until: r.lastChange[slot], done: func(err error) {
+	r.addWaiter(waiter{until: r.lastChange[slot], done: func(err error) {
 		p.outcomes = append(p.outcomes, func() { done(err) })
 	}})
 	return nil
