@@ -80,6 +80,9 @@ type Options struct {
 	// A write needs two members of its shard, unless Replicas is 1. All members must have the same number,
 	// and a cluster cannot change it.
 	Replicas int
+	// Version is your service's own number for what it understands, such as the kinds of entries of
+	// [Member.Write]. [View.LowestVersion] shows when all members have reached one.
+	Version uint16
 	// ForgetAfter makes the member remove others that have been failed for this long and own no
 	// slots or, with Replicas, are out of sync. The default of 0 leaves that to [Member.Remove].
 	ForgetAfter time.Duration
@@ -164,6 +167,7 @@ func (o *Options) settings() (s settings.Settings, err error) {
 		return s, err
 	}
 	s.AnnounceIP, s.AnnounceBusPort = hostOf(advertised), int64(advertised.Port())
+	s.AnnounceClientPort = int64(o.Version) // members have no other use for that field of their entry
 	s.AnnounceHostname, err = encodeMetadata(o.Metadata)
 	return s, err
 }

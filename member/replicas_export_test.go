@@ -51,6 +51,29 @@ func (p *Process) StepAside() (needed bool) {
 	return needed
 }
 
+// Close does the rest of what Member.Close does.
+func (p *Process) Close() {
+	p.close()
+	p.replicator.applyRest()
+}
+
+// ExpectDivergence keeps a difference of Apply's results from failing the run.
+func (p *Process) ExpectDivergence() { p.replicator.divergence.isExpected = true }
+
+// HasPendingEntries reports whether the member has entries that it has not applied.
+func (p *Process) HasPendingEntries() bool {
+	return p.replicator.machine.Applied() != p.replicator.machine.End()
+}
+
+// PoseAsRelease070 makes a member announce that it takes no part in hearings, as that release does.
+func (p *Process) PoseAsRelease070() {
+	p.settings.AnnounceClientTLSPort = 0
+	p.step(p.node.Reconfigure)
+}
+
+// HoldsHearings reports whether the member would ask the voters for a verdict.
+func (p *Process) HoldsHearings() bool { return allHoldHearings(p.node.State(), &p.replicator.shard) }
+
 // DescribeReplication is for the message of a test that fails.
 func (p *Process) DescribeReplication() string {
 	if p.replicator.machine == nil {

@@ -4,8 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
+	"log/slog"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,6 +38,9 @@ func (s *tally) apply(slot int, entry []byte) []byte {
 	switch {
 	case string(entry) == "panic":
 		panic("Apply fails")
+	case strings.HasPrefix(string(entry), "sleep "):
+		duration, _ := time.ParseDuration(string(entry[len("sleep "):]))
+		time.Sleep(duration) //nolint:forbidigo // a real timeout must pass
 	case len(entry) > 1000:
 		s.blobs[slot] = entry
 	}
@@ -89,7 +95,12 @@ func startTally(t testing.TB, replicas int, zone string, delay time.Duration, se
 
 func startTallyWith(t testing.TB, options member.Options, delay time.Duration) *tally {
 	t.Helper()
-	s := &tally{options: options, delay: delay}
+	return (&tally{options: options, delay: delay}).start(t)
+}
+
+func (s *tally) start(t testing.TB) *tally {
+	t.Helper()
+	options := s.options
 	options.State = &member.State{Apply: s.apply, Export: s.export, Import: s.load, Drop: s.drop}
 	var err error
 	if s.Member, err = member.Start(t.Context(), options); err != nil {
@@ -171,6 +182,97 @@ func TestRaceSlowExportAndImportCauseNoFailover(t *testing.T) {
 	}
 	if _, err := a.add(t.Context(), "a"); !strings.Contains(err.Error(), string(b.View().Self)) {
 		t.Errorf("the closed member says %v", err)
+	}
+}
+
+// One call, and then the queue of many, takes longer than a replica waits for its primary.
+func TestSlowApplyCausesNoFailover(t *testing.T) {
+	t.Parallel()
+	var log lockedLog
+	a := startTallyWith(t, member.Options{
+		Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 1, Secret: strings.Repeat("s", 16), Logger: slog.New(slog.NewTextHandler(&log, nil)),
+	}, 0)
+	b := startTally(t, 1, "", 0, a)
+	awaitInSync(t, b)
+	epoch := a.View().Owner("a").Epoch
+	for _, entries := range [][]string{{"sleep 2500ms"}, slices.Repeat([]string{"sleep 10ms"}, 300)} {
+		var writers sync.WaitGroup
+		for _, entry := range entries {
+			writers.Go(func() {
+				if _, err := a.Write(t.Context(), "a", []byte(entry)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		writers.Wait()
+	}
+	if now := b.View().Owner("a").Epoch; now != epoch || a.Stats().InSync != 2 {
+		t.Errorf("the epoch has gone from %d to %d, with %+v", epoch, now, a.Stats())
+	}
+	a.Close()
+	if want := fmt.Sprint("Apply of slot ", member.SlotOf("a")); !strings.Contains(log.text.String(), want) {
+		t.Errorf("the log lacks %q:\n%s", want, &log.text)
+	}
+}
+
+type lockedLog struct {
+	sync.Mutex
+	text strings.Builder
+}
+
+func (l *lockedLog) Write(data []byte) (int, error) {
+	l.Lock()
+	defer l.Unlock()
+	return l.text.Write(data)
+}
+
+// This follows "A lost majority" in the manual.
+func TestSurvivorFormsANewClusterWithItsState(t *testing.T) {
+	t.Parallel()
+	a := startTally(t, 1, "", 0, nil)
+	if _, err := a.add(t.Context(), "a"); err != nil {
+		t.Fatal(err)
+	}
+	survivor := startTally(t, 1, "", 0, a)
+	awaitInSync(t, survivor)
+	func() {
+		defer func() { _ = recover() }()
+		_, _ = a.Write(t.Context(), "b", []byte("panic")) // the founder is the only voter, or one of two
+	}()
+	survivor.Close()
+	founder := &tally{options: survivor.options}
+	founder.options.Address, founder.options.Dir, founder.options.Seeds = "127.0.0.1:0", t.TempDir(), nil
+	for _, shard := range survivor.View().Shards() {
+		if !slices.Contains(shard.InSync, survivor.View().Self) {
+			continue
+		}
+		for _, r := range shard.Slots {
+			copy(founder.counts[r.First:r.Last+1], survivor.counts[r.First:])
+		}
+	}
+	awaitInSync(t, founder.start(t))
+	replica := startTally(t, 1, "", 0, founder)
+	awaitInSync(t, replica)
+	founder.Close()
+	if count, err := replica.add(t.Context(), "a"); count != 2 || founder.Stats().SlotsStartedEmpty > 0 {
+		t.Errorf("the second write gives %d and %v, with %+v", count, err, founder.Stats())
+	}
+}
+
+func TestWriteAndReadAddressASlot(t *testing.T) {
+	a := startTally(t, 1, "", 0, nil)
+	slot := member.SlotOf("a")
+	if _, err := a.WriteSlot(t.Context(), slot, nil); err != nil {
+		t.Fatal(err)
+	}
+	var count uint64
+	if err := a.ReadSlot(t.Context(), slot, func() { count = a.counts[slot] }); err != nil || count != 1 {
+		t.Errorf("the slot has %d, with %v", count, err)
+	}
+	for _, slot := range []int{-1, member.Slots} {
+		_, err := a.WriteSlot(t.Context(), slot, nil)
+		expectError(t, err, "is not a slot")
+		expectError(t, a.ReadSlot(t.Context(), slot, nil), "is not a slot")
 	}
 }
 
@@ -276,6 +378,7 @@ func BenchmarkReplicated(b *testing.B) {
 	write := func(key string) error { _, err := primary.Write(b.Context(), key, entry); return err }
 	run("Write/writers=1", 1, write)
 	run("Write/writers=64", 64, write)
+	run("Write/writers=3000", 3000, write)
 	run("Read", 1, func(key string) error { return primary.Read(b.Context(), key, func() {}) })
 }
 

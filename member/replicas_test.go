@@ -69,6 +69,8 @@ type counters struct {
 	stuckTasks []func()
 	// queueLimit, if not 0, is passed to SetQueueLimit.
 	queueLimit int
+	// entryPadding makes the entries longer.
+	entryPadding int
 	// skew is added to the results of Apply at a host.
 	skew map[string]int
 
@@ -211,7 +213,7 @@ func (s *counter) add(key string) {
 	s.pending[key]++
 	c.unanswered[key]++
 	operation := c.history.Client(s.host).Call(count{key: key, adds: true})
-	if s.Write(key, []byte(key), func(result []byte, err error) {
+	if s.Write(key, []byte(key+strings.Repeat(" ", c.entryPadding)), func(result []byte, err error) {
 		if s.pending[key]--; err != nil {
 			return
 		}
@@ -248,9 +250,10 @@ func (s *counter) read(key string) {
 	}
 }
 
-func (s *counter) apply(_ int, key []byte) []byte {
-	s.values[string(key)]++
-	return strconv.AppendInt(nil, int64(s.values[string(key)]+s.all.skew[s.host.Name()]), 10)
+func (s *counter) apply(slot int, _ []byte) []byte {
+	key := counterOfSlot[slot]
+	s.values[key]++
+	return strconv.AppendInt(nil, int64(s.values[key]+s.all.skew[s.host.Name()]), 10)
 }
 
 func (s *counter) failure(function string) error {

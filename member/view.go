@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -39,6 +40,20 @@ type Info struct {
 	Health   Health
 	// Zone is the member's [Options.Zone].
 	Zone string
+	// Version is the member's [Options.Version]. It is 0 for a moment after the member has joined, and
+	// for one that runs release 0.7.0 or earlier.
+	Version uint16
+}
+
+// A Shard is a primary and its replicas. Without [Options.Replicas], it is one member.
+type Shard struct {
+	Primary ID
+	// Replicas are the other members, and InSync those members that have every acknowledged write,
+	// which normally include the primary. One that has failed stays in sync until the shard goes on
+	// without it, or it restarts. Both are in the order of the IDs.
+	Replicas, InSync []ID
+	// Slots are in ascending order.
+	Slots []Range
 }
 
 // Owner describes the member that owns a slot. With [Options.Replicas], that is the primary of its shard.
@@ -74,7 +89,7 @@ func (p *Process) newView() *View {
 		metadata, _ := metadataEncoding.DecodeString(n.Hostname)
 		v.Members = append(v.Members, Info{
 			ID: ID(n.ID.String()), Address: addressOf(&n), Metadata: string(metadata), Health: healths[p.health(n.ID)],
-			Zone: n.Zone,
+			Zone: n.Zone, Version: n.Clients.Port,
 		})
 	}
 	return v
@@ -107,6 +122,37 @@ func (v *View) SlotsOf(id ID) (ranges []Range) {
 		ranges = append(ranges, Range{int(r.First), int(r.Last)})
 	}
 	return ranges
+}
+
+// Shards returns the shards that own slots, in the order of their lowest slots. A member that is in
+// none is a spare or a gateway, or its shard has yet to get slots.
+func (v *View) Shards() (shards []Shard) {
+	for _, s := range v.state.Shards() {
+		shard := Shard{Primary: ID(s.Primary.String())}
+		if shard.Slots = v.SlotsOf(shard.Primary); shard.Slots == nil {
+			continue
+		}
+		for _, id := range s.Members {
+			if id != s.Primary {
+				shard.Replicas = append(shard.Replicas, ID(id.String()))
+			}
+			if hasCopy(v.state, &s, id) {
+				shard.InSync = append(shard.InSync, ID(id.String()))
+			}
+		}
+		shards = append(shards, shard)
+	}
+	slices.SortFunc(shards, func(a, b Shard) int { return a.Slots[0].First - b.Slots[0].First })
+	return shards
+}
+
+// LowestVersion returns the lowest [Options.Version] of all members. That includes those that have
+// failed, because they may return as they were.
+func (v *View) LowestVersion() uint16 {
+	if len(v.Members) == 0 {
+		return 0
+	}
+	return slices.MinFunc(v.Members, func(a, b Info) int { return cmp.Compare(a.Version, b.Version) }).Version
 }
 
 func (v *View) index(id ID) int {

@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,13 +30,19 @@ var (
 // key that is a [*NotOwnerError], and if the context ends first, the error says what Write has
 // waited for.
 func (m *Member) Write(ctx context.Context, key string, entry []byte) (result []byte, err error) {
+	return m.WriteSlot(ctx, SlotOf(key), entry)
+}
+
+// WriteSlot is Write for a slot. To visit the slots that the member owns, as for expiry, call it for
+// each slot in [View.SlotsOf]. A slot that has moved since gives a [*NotOwnerError].
+func (m *Member) WriteSlot(ctx context.Context, slot int, entry []byte) (result []byte, err error) {
 	type reply struct {
 		result []byte
 		err    error
 	}
 	replies := make(chan reply, 1)
 	done := func(result []byte, err error) { replies <- reply{result, err} }
-	if err := m.admit(ctx, key, func(p *Process) error { return p.Write(key, entry, done) }); err != nil {
+	if err := m.admit(ctx, slot, func(p *Process) error { return p.WriteSlot(slot, entry, done) }); err != nil {
 		return nil, err
 	}
 	select {
@@ -58,10 +65,15 @@ func (m *Member) Write(ctx context.Context, key string, entry []byte) (result []
 // nothing, copy what it needs, and not call the member. Read may call it several times, of which
 // the last counts. The errors are those of [Member.Write], except for ErrUnknown.
 func (m *Member) Read(ctx context.Context, key string, read func()) error {
+	return m.ReadSlot(ctx, SlotOf(key), read)
+}
+
+// ReadSlot is Read for a slot, as for a scan.
+func (m *Member) ReadSlot(ctx context.Context, slot int, read func()) error {
 	replies := make(chan error, 1)
 	done := func(err error) { replies <- err }
 	for {
-		if err := m.admit(ctx, key, func(p *Process) error { return p.Read(key, read, done) }); err != nil {
+		if err := m.admit(ctx, slot, func(p *Process) error { return p.ReadSlot(slot, read, done) }); err != nil {
 			return err
 		}
 		select {
@@ -70,15 +82,15 @@ func (m *Member) Read(ctx context.Context, key string, read func()) error {
 				return nil
 			}
 		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", &waitError{slotOf(key), "the replicas to acknowledge its last write"}, ctx.Err())
+			return fmt.Errorf("%w: %w", &waitError{slots.Slot(slot), "the replicas to acknowledge its last write"}, ctx.Err())
 		case <-m.runner.Done():
 		}
 	}
 }
 
 // admit calls begin until that need not wait any more.
-func (m *Member) admit(ctx context.Context, key string, begin func(*Process) error) error {
-	if err := ctx.Err(); err != nil {
+func (m *Member) admit(ctx context.Context, slot int, begin func(*Process) error) error {
+	if err := cmp.Or(checkSlot(slot), ctx.Err()); err != nil {
 		return err
 	}
 	for attempt := 0; ; attempt++ {
@@ -93,7 +105,7 @@ func (m *Member) admit(ctx context.Context, key string, begin func(*Process) err
 				changed = p.replicator.nextChange()
 			}
 		}) != nil {
-			return m.process.refusal(slotOf(key)) // it no longer changes
+			return m.process.refusal(slots.Slot(slot)) // it no longer changes
 		}
 		if changed == nil {
 			return err
@@ -125,10 +137,22 @@ func (m *Member) doInTurn(f func(p *Process)) error {
 // would wait for, and you may call it again after the next event. If it returns nil, it calls done
 // once, unless the host goes down first.
 func (p *Process) Write(key string, entry []byte, done func(result []byte, err error)) error {
+	return p.write(slotOf(key), entry, done)
+}
+
+// WriteSlot is [Process.Write] for a slot.
+func (p *Process) WriteSlot(slot int, entry []byte, done func(result []byte, err error)) error {
+	if err := checkSlot(slot); err != nil {
+		return err
+	}
+	return p.write(slots.Slot(slot), entry, done)
+}
+
+func (p *Process) write(slot slots.Slot, entry []byte, done func(result []byte, err error)) error {
 	if len(entry) > MaxEntry {
 		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrEntryTooLarge, len(entry), MaxEntry)
 	}
-	r, slot := p.replicator, slotOf(key)
+	r := p.replicator
 	if err := p.admission(slot); err != nil {
 		return err
 	}
@@ -172,7 +196,19 @@ func (p *Process) applyOrStop(slot slots.Slot, entry []byte) (result []byte) {
 // Read is [Member.Read], but does not wait for the slot, like [Process.Write]. If it returns nil,
 // it has called read, and calls done once. What read has seen counts only if done gets nil.
 func (p *Process) Read(key string, read func(), done func(error)) error {
-	r, slot := p.replicator, slotOf(key)
+	return p.read(slotOf(key), read, done)
+}
+
+// ReadSlot is [Process.Read] for a slot.
+func (p *Process) ReadSlot(slot int, read func(), done func(error)) error {
+	if err := checkSlot(slot); err != nil {
+		return err
+	}
+	return p.read(slots.Slot(slot), read, done)
+}
+
+func (p *Process) read(slot slots.Slot, read func(), done func(error)) error {
+	r := p.replicator
 	if err := p.admission(slot); err != nil {
 		return err
 	}
