@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/internal/export"
+	"github.com/ember-cluster/ember/core/internal/hints"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/placement"
@@ -103,6 +104,7 @@ type Node struct {
 	// serving caches whether cluster_state is ok, because every command with keys needs it.
 	serving   bool
 	slots     roles.Roles
+	hints     hints.Hinter
 	proposer  propose.Proposer
 	publisher publish.Publisher
 	placement placement.Manager

@@ -84,7 +84,8 @@ func (n *Node) executeWindow() {
 			r.Stopped = true
 			continue
 		}
-		if p.AllowsFastPath() && n.allowsFastPath(r.Client) {
+		p.GetsHint = n.hints.Active() && r.HoldsOnly(p) && n.slots.Stable.Contains(p.Slot) && n.hints.Due(r.Client, p)
+		if p.AllowsFastPath() && !p.GetsHint && n.allowsFastPath(r.Client) {
 			if executed := n.executeFast(r, i); executed > 0 {
 				i += executed - 1
 				continue

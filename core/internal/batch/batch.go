@@ -51,6 +51,12 @@ type Input struct {
 	Stopped bool
 }
 
+// HoldsOnly reports whether a command has arrived by itself, and is the only one that its client is
+// waiting for. One that was buffered may be the end of a pipeline.
+func (r *Input) HoldsOnly(p *clients.Request) bool {
+	return r.Executed == 0 && p.End == len(r.Buf) && len(r.Client.Pending) == 0 && r.Client.Out.Len() == 0
+}
+
 // Add adds a client's input, after what the client has buffered, and sets Client.Input. It returns
 // false if the client is held, so that the input was only buffered, or was closed.
 func (b *Batch) Add(c *clients.Client, input []byte) bool {
