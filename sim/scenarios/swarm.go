@@ -132,7 +132,7 @@ func (m *mix) draw() {
 	m.boundCosts()
 	m.drawFaultMix()
 	m.drawOtherEpisodes()
-	m.drawSlotMetrics()
+	m.drawOptionalFeatures()
 }
 
 // drawLength draws whether the run is dense, and its focus. It sets the duration unless the user

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"bytes"
+	"net/netip"
 	"strconv"
 	"strings"
 
@@ -24,6 +25,9 @@ type connection struct {
 	waiting []spec.Command
 	// expected has the commands whose reply may be a redirect, in order.
 	expected []expected
+	host     netip.Addr
+	// failedOverAt has the failovers for which the connection may still get a hint.
+	failedOverAt failoverTimes
 }
 
 // expected says which redirect the reply to a command may be.
@@ -57,16 +61,20 @@ func (c *connection) next(ordinal uint64) *spec.Request {
 func (b *boot) readInput(step *facts.Step) {
 	switch e := step.Event.(type) {
 	case *core.ClientOpened:
-		b.connections[e.Client] = &connection{}
+		b.connections[e.Client] = &connection{host: e.Remote.Addr(), failedOverAt: failoverTimes{}}
 	case *core.ClientBatch:
 		for _, input := range e.Inputs {
 			conn := b.connections[input.Client]
+			wasIdle := len(conn.waiting) == 0 && !conn.tap.InRequest()
 			conn.tap.Requests(input.Bytes, func(args [][]byte) {
 				conn.waiting = append(conn.waiting, commandOf(args))
 				if slot, opens := slotOpenedBy(args); opens {
 					b.opened.Add(slot)
 				}
 			})
+			if wasIdle && len(conn.waiting) == 1 && !conn.tap.InRequest() {
+				conn.waiting[0].Alone = true
+			}
 		}
 	}
 }

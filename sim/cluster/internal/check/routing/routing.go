@@ -13,9 +13,11 @@ package routing
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -27,12 +29,14 @@ const check = "redirect"
 func Watch(cluster *monitor.Cluster) {
 	opened := new(cluster.InitiallyOpen)
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
-		b := &boot{Monitor: m, opened: opened, connections: map[core.ClientID]*connection{}}
+		b := &boot{Monitor: m, opened: opened, connections: map[core.ClientID]*connection{}, hintedAt: map[hintOrigin]time.Duration{}}
 		if m.Run.Databases > 0 {
 			m.Redirects.Subscribe(b.checkStandalone)
 			return
 		}
 		b.handovers.watch(m.Node)
+		m.Decides.Subscribe(func(change *facts.Change) { b.recordFailovers(change.Before, change.After) })
+		m.Reconfigured.Subscribe(func(before *topology.State) { b.recordFailovers(before, b.State()) })
 		m.StepBegins.Subscribe(b.readInput)
 		m.Executes.Subscribe(b.executes)
 		m.Refuses.Subscribe(b.refuses)
@@ -47,6 +51,8 @@ type boot struct {
 	opened      *slots.Set
 	connections map[core.ClientID]*connection
 	handovers   handovers
+	// hintedAt has the time of the last hint to each origin, by the node's clock.
+	hintedAt map[hintOrigin]time.Duration
 }
 
 // executes judges a command that the node is about to execute. A blocked command is judged only the
@@ -97,6 +103,12 @@ func (b *boot) refuses(refusal facts.Refusal) {
 
 // judge judges the redirect of a connection's latest command, or its execution if that is empty.
 func (b *boot) judge(conn *connection, redirect string, hasBlocked bool) {
+	if hint, found := b.hintIn(redirect, &conn.latest); found && !hasBlocked {
+		if err := b.judgeHint(conn, hint); err != nil {
+			b.fail(&conn.latest, redirect, err)
+		}
+		return
+	}
 	verdict := func(r *spec.Request) error {
 		view := b.viewOf(r)
 		view.Closing = view.Closing || (hasBlocked && !b.Serving())
