@@ -71,6 +71,14 @@ need_node() {
   PATH=$cache/nodejs-22/bin:$PATH
 }
 
+# need_python installs Python with the libraries that tests use, and exports the interpreter as EMBER_PYTHON.
+need_python() {
+  local packages=(python=3.13 celery=5.6.3 kombu=5.6.2 django=6.0.3 redis-py=7.4.0) directory
+  directory=$cache/python-$(cksum <<<"${packages[*]}" | cut -d ' ' -f 1)
+  need_conda "$directory" "${packages[@]}"
+  export EMBER_PYTHON=$directory/bin/python
+}
+
 # need_peers installs the newest Redis and Valkey, and exports their directory as EMBER_PEERS. Each
 # has its own environment, because their files collide.
 need_peers() {

@@ -109,19 +109,25 @@ check_libraries() {
   return $status
 }
 
+# check_silence takes seven cluster clients with their default settings through the loss of a primary's machine.
+check_silence() {
+  need_python
+  need_node
+  need_namespaces
+  install_javascript
+  EMBER_JAVASCRIPT=$scratch/javascript run_tests -C integration -count=1 -timeout 8m -v ./e2e -run '^TestSilentMachine'
+}
+
 # check_standalone runs Celery, Sidekiq, BullMQ and Django's cache against standalone mode, and three
 # clients in Sentinel mode through the loss of the primary.
 check_standalone() {
-  local packages=(python=3.13 celery=5.6.3 kombu=5.6.2 django=6.0.3 redis-py=7.4.0) python
-  python=$cache/python-$(cksum <<<"${packages[*]}" | cut -d ' ' -f 1)
-  need_conda "$python" "${packages[@]}"
+  need_python
   need_node
   need_namespaces
   need sidekiq ruby-sidekiq # 6.4.1 in Debian 12
   install_javascript
   go build -o "$scratch/bin/" ./cmd/embernode
-  EMBERNODE=$scratch/bin/embernode EMBER_PYTHON=$python/bin/python \
-    EMBER_JAVASCRIPT=$scratch/javascript run_tests -C integration -count=1 -timeout 4m -v ./standalone
+  EMBERNODE=$scratch/bin/embernode EMBER_JAVASCRIPT=$scratch/javascript run_tests -C integration -count=1 -timeout 4m -v ./standalone
 }
 
 # check_peers exchanges dumps, AOFs and payloads with three other servers.
