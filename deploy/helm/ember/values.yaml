@@ -58,7 +58,9 @@ backup:
     requests: {cpu: 100m, memory: 128Mi}
 
 # Further settings of docs/store/settings.md, such as maxmemory-policy: allkeys-lru.
-settings: {}
+settings:
+  # Makes cluster clients reload the slots after a failover. Standalone mode ignores it.
+  cluster-failover-hints: true
 
 storage:
   size: 8Gi
