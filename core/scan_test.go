@@ -188,6 +188,39 @@ func TestScanInClusterModeSpansAFailoverAndAMigration(t *testing.T) {
 	}
 }
 
+func TestAnyMemberScansACompactCollectionWhole(t *testing.T) {
+	var names, numbers, pairs strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&names, " member-%033d", i)
+		fmt.Fprintf(&pairs, " %d member-%033d", i, i)
+	}
+	for i := range 500 {
+		fmt.Fprintf(&numbers, " %d", 1_000_000_000+i)
+	}
+	for _, test := range []struct {
+		fill, scan string
+		words      int
+	}{
+		{"HSET a" + pairs.String(), "HSCAN a", 200},
+		{"SADD a" + names.String(), "SSCAN a", 100},
+		{"SADD a" + numbers.String(), "SSCAN a", 500},
+		{"ZADD a" + pairs.String(), "ZSCAN a", 200},
+	} {
+		g := newReplicatedGroup(t, everySecondSync)
+		g.do(0, test.fill)
+		g.must(1, "READONLY", replyOK)
+		g.awaitReply(1, "EXISTS a", ":1")
+		whole := fmt.Sprintf("*2\r\n$1\r\n0\r\n*%d\r\n", test.words)
+		for node := range 2 {
+			for _, cursor := range []string{"0", "12345678901"} {
+				if reply := g.do(node, test.scan+" "+cursor); !strings.HasPrefix(reply, whole) {
+					t.Errorf("node %d: %s %s: %.40q", node, test.scan, cursor, reply)
+				}
+			}
+		}
+	}
+}
+
 func TestScanSpansAHandover(t *testing.T) {
 	const count = 1500
 	var pairs, scored strings.Builder

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"math"
 	"slices"
 	"strconv"
 
@@ -208,6 +209,12 @@ func scanElements(c *Context) {
 	if options.typeName != nil {
 		c.fail(errSyntax)
 		return
+	}
+	if c.isCompact(value) { // Redis returns it whole, so any node can end the scan
+		options.count = math.MaxInt32
+		if c.isForeign(cursor) {
+			cursor = 0
+		}
 	}
 	if cursor, ok = c.positionOf(cursor, elementOrder); !ok {
 		return

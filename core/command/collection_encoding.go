@@ -9,9 +9,9 @@ import (
 //
 // Redis converts a collection to the next encoding when it has too many elements or one that is too
 // long, and never converts it back. The answer therefore depends on the settings and on the
-// collection's history, so the encoding is recorded with the key. Only OBJECT ENCODING uses it. A
-// collection that arrived whole, from another node or by RESTORE, has the record 0, and its
-// contents decide.
+// collection's history, so the encoding is recorded with the key. Only OBJECT ENCODING and the
+// scans use it. A collection that arrived whole, from another node or by RESTORE, has the record 0,
+// and its contents decide.
 var encodingNames = [...][]string{
 	keyspace.PlainSet:  {"", "intset", "listpack", "hashtable"},
 	keyspace.Hash:      {"", "listpack", "hashtable"},
@@ -116,6 +116,11 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 		encoding = rules.encodingOfElement(kind, longest, false)
 	}
 	return rules.encodingOfCount(kind, encoding, value.Count())
+}
+
+// isCompact reports whether Redis would keep a hash, set or sorted set as a listpack or an intset.
+func (c *Context) isCompact(value keyspace.Value) bool {
+	return int(c.encodingNumber(value)) < len(encodingNames[value.Type()])-1
 }
 
 // isListpack reports whether Redis would load a list as one listpack. A list's history is not

@@ -35,14 +35,11 @@ var (
 
 // positionOf converts a client's cursor to one of the keyspace, or writes an error reply.
 func (c *Context) positionOf(cursor uint64, order scanOrder) (position uint64, ok bool) {
-	if cursor == 0 {
-		return 0, true
-	}
 	if cursor>>keyspace.CursorBits == 0 {
 		position = cursor >> keyspace.CursorTagBits << (order.width - cursorPositionBits)
-		if cursor%(1<<keyspace.CursorTagBits) == c.Space.CursorTag() {
-			return position, true
-		}
+	}
+	if !c.isForeign(cursor) {
+		return position, true
 	}
 	view := c.node().View()
 	if own, _ := view.State.ShardOf(view.Self); own.Primary != view.Self {
@@ -50,6 +47,12 @@ func (c *Context) positionOf(cursor uint64, order scanOrder) (position uint64, o
 		return 0, false
 	}
 	return position >> order.hashBits << order.hashBits, true
+}
+
+// isForeign reports whether a cursor names another order than this process's.
+func (c *Context) isForeign(cursor uint64) bool {
+	hasOwnTag := cursor>>keyspace.CursorBits == 0 && cursor%(1<<keyspace.CursorTagBits) == c.Space.CursorTag()
+	return cursor != 0 && !hasOwnTag
 }
 
 // cursorOf is the inverse of positionOf.

@@ -132,7 +132,7 @@ func (d *drill) changeScanned(verb, prefix string, count int) {
 		local name = tag .. ARGV[2] .. i
 		if ARGV[1] == 'add' then
 			redis.call('SET', name, i)
-			redis.call('HSET', tag .. 'hash', name, i)
+			redis.call('HSET', tag .. 'hash', name, i == 1 and string.rep('v', 65) or i) -- a listpack is not paged
 			redis.call('SADD', tag .. 'set', name)
 			redis.call('ZADD', tag .. 'sorted', i, name)
 		else
