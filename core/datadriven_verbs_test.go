@@ -210,6 +210,8 @@ func (r *testRunner) options(o Options, words []string) Options {
 			for _, i := range r.indexes(value) {
 				o.SeedPeers = append(o.SeedPeers, r.busOf(i))
 			}
+		case "zone":
+			o.Announce.Zone = value
 		case "unknown-address":
 			o.Announce.Host = ""
 		default:

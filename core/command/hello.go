@@ -98,8 +98,14 @@ func (c *Context) describeServer() {
 	if !c.isPrimary() {
 		role = "replica"
 	}
+	view := c.node().View()
+	self, _ := view.State.Node(view.Self)
 	w := c.Reply
-	w.Map(7)
+	if self.Zone == "" {
+		w.Map(7)
+	} else {
+		w.Map(8)
+	}
 	w.BulkString("server")
 	w.BulkString("redis")
 	w.BulkString("version")
@@ -114,6 +120,10 @@ func (c *Context) describeServer() {
 	w.BulkString(role)
 	w.BulkString("modules")
 	w.Array(0)
+	if self.Zone != "" { // as in Valkey
+		w.BulkString("availability_zone")
+		w.BulkString(self.Zone)
+	}
 }
 
 // isPrimary reports whether the node is its shard's primary. A node without a shard counts as a

@@ -94,8 +94,8 @@ var table = []struct {
 			they sent the command to.`,
 	}, {
 		Name: "availability-zone", kind: startOnly("NAME"),
-		Help: `Failure domain of this node, such as a rack or a cloud zone. If empty, it is the node's host. The
-			environment variable EMBER_AVAILABILITY_ZONE gives the default.`,
+		Help: `Failure domain of this node, such as a rack or a cloud zone. If empty, it is the node's host. Clients
+			see it in HELLO, CLUSTER SLOTS and CLUSTER SHARDS. The environment variable EMBER_AVAILABILITY_ZONE gives the default.`,
 	}, {
 		Name: "cluster-shards", Default: "manual", Common: true, whyFixed: clusterWide, kind: startOnly("COUNT|auto|manual"),
 		Help: `Shards over which a new cluster spreads its slots by itself. auto makes as many as there are nodes

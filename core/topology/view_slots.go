@@ -106,7 +106,7 @@ func (v *View) availableNodes(shard *Shard) []*Node {
 }
 
 // writeEndpoint writes a node as CLUSTER SLOTS shows it. The metadata map holds the addresses other
-// than the preferred endpoint, and is written even if empty.
+// than the preferred endpoint and, as in Valkey, the zone. It is written even if empty.
 func (v *View) writeEndpoint(w *resp.Writer, node *Node) {
 	node = v.forClient(node)
 	w.Array(4)
@@ -127,6 +127,9 @@ func (v *View) writeEndpoint(w *resp.Writer, node *Node) {
 	if showHostname {
 		names++
 	}
+	if node.Zone != "" {
+		names++
+	}
 	w.Map(names)
 	if showIP {
 		w.BulkString("ip")
@@ -135,6 +138,10 @@ func (v *View) writeEndpoint(w *resp.Writer, node *Node) {
 	if showHostname {
 		w.BulkString("hostname")
 		w.BulkString(node.Hostname)
+	}
+	if node.Zone != "" {
+		w.BulkString("availability-zone")
+		w.BulkString(node.Zone)
 	}
 }
 
