@@ -68,7 +68,7 @@ func (n *Node) connectParts() {
 	n.reclaim = eviction.NewReclaimer(e, n.store.Log())
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump, o.SaveAtStop)
 	n.exports = export.NewList(e, &n.clients, n.store.Log(), n.memory.ForSnapshots)
-	n.publisher = publish.New(e, n.store.Log(), o.Limits.ParkedPushes)
+	n.publisher = publish.New(e, n.store.Log(), &n.load, o.Limits.ParkedPushes)
 	scripts := scripting.Options{Slice: o.ScriptSlice, Pause: o.ScriptPause, Resolve: n.batch.Resolve}
 	if o.RedirectsScripts {
 		scripts.Redirect = n.redirectScript

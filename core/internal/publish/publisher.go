@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/decimal"
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/shard"
@@ -32,12 +34,16 @@ type Publisher struct {
 	cluster  *membership.Node
 	sessions *session.Registry
 	counters *membership.Counters
+	load     *slotload.Meter
 }
 
 // New returns a publisher that holds up to maxHeld bytes while log has not committed what they
 // reveal.
-func New(e *env.Env, log *shard.Log, maxHeld int) Publisher {
-	return Publisher{maxHeld: maxHeld, deadline: step.Never, log: log, at: e.At, cluster: e.Cluster, sessions: e.Sessions, counters: &e.Counters.Bus}
+func New(e *env.Env, log *shard.Log, load *slotload.Meter, maxHeld int) Publisher {
+	return Publisher{
+		maxHeld: maxHeld, deadline: step.Never, log: log, load: load,
+		at: e.At, cluster: e.Cluster, sessions: e.Sessions, counters: &e.Counters.Bus,
+	}
 }
 
 // NextDeadline returns when Advance may have something to do, or Never.
@@ -94,9 +100,12 @@ func decodePublished(payload []byte) (p published, err error) {
 	return p, reader.Finish()
 }
 
-// Broadcast forwards a message once the data log position until is committed. It sends nothing
-// until this boot is durable.
+// Broadcast forwards a message that the local subscribers have got, once the data log position until
+// is committed. It sends nothing until this boot is durable.
 func (p *Publisher) Broadcast(shard bool, channel, message []byte, until uint64) {
+	if shard {
+		p.chargeSlot(channel, message)
+	}
 	if len(p.cluster.State().Nodes()) == 1 || !p.cluster.BootDurable() {
 		return
 	}
@@ -198,5 +207,19 @@ func (p *Publisher) Receive(envelope *wire.Envelope) error {
 		peer.delivered = arrived
 	}
 	command.Deliver(p.sessions, m.shard, m.channel, m.message)
+	if m.shard {
+		p.chargeSlot(m.channel, m.message)
+	}
 	return nil
+}
+
+// chargeSlot adds what the local subscribers of a shard channel have got to the load of its slot.
+func (p *Publisher) chargeSlot(channel, message []byte) {
+	if !p.load.On() {
+		return
+	}
+	bulkSize := func(text []byte) int { return len("$\r\n\r\n") + decimal.Length(int64(len(text))) + len(text) }
+	pushSize := len("*3\r\n$8\r\nsmessage\r\n") + bulkSize(channel) + bulkSize(message)
+	subscribers := p.sessions.Subscribers(session.ShardChannel, string(channel))
+	p.load.Add(slots.Of(channel), slotload.Load{Out: int64(subscribers) * int64(pushSize)})
 }

@@ -9,7 +9,7 @@ import (
 // Load is what the commands on one slot have cost.
 type Load struct {
 	Time time.Duration
-	// In and Out are the bytes of the requests and of the replies.
+	// In and Out are the bytes of the requests, and of the replies and published messages.
 	In, Out int64
 }
 
