@@ -30,6 +30,7 @@ func (s *Server) logIdentity(stage string) {
 func (s *Server) announceListening() {
 	s.logIdentity("listening")
 	s.directory.ReportUnloadedDump(s.loadCommand)
+	s.directory.ReportRemovedFiles(s.loop.node.Space().Len())
 	s.saving.Go(s.directory.RemoveReplacedLog)
 	s.reportDiskNeed()
 	s.warnOfReplicaOfNoOne()

@@ -177,6 +177,12 @@ func (r *dumpRecord) find(name string, id DumpID) (own ownDump, found bool) {
 	return ownDump{}, false
 }
 
+// knows reports whether the node has written or loaded a dump of that name, or saw one at its stop.
+func (r *dumpRecord) knows(name string) bool {
+	seenAtStop := r.Stop != nil && r.Stop.Name == name && r.Stop.ID != ""
+	return seenAtStop || slices.ContainsFunc(r.Own, func(own ownDump) bool { return own.Name == name })
+}
+
 // forget disowns the dumps of one name, and those that no longer exist.
 func (r *dumpRecord) forget(name string) {
 	r.Own = slices.DeleteFunc(r.Own, func(own ownDump) bool {

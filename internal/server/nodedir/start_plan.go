@@ -34,6 +34,9 @@ type Plan struct {
 	// replacedLog is the directory to which a restore has moved a data log that has no keys of its
 	// own, or "". It is removed once the new log is complete.
 	replacedLog string
+	// filesRemoved is set if the directory has had a dump or Redis's files, and now has no dump and
+	// no AOF.
+	filesRemoved bool
 	// IgnoresLog is set if the data log has keys that this boot does not load.
 	IgnoresLog bool
 }
@@ -80,6 +83,7 @@ func (d *Directory) PlanStart(recovered core.Recovered) (err error) {
 	}
 	own, isOwn := d.dumps.find(d.settings.DumpFile, p.dumpID)
 	p.wroteDump = isOwn && !own.Loaded
+	p.filesRemoved = p.Dump == "" && p.AOF == "" && (d.dumps.knows(d.settings.DumpFile) || d.redis.isMarked())
 	d.dumps.forget(d.settings.DumpFile) // the loader records the dump that it loads
 	if p.dumpIsCopy() {
 		d.dumps.Own = append(d.dumps.Own, own)
@@ -187,6 +191,15 @@ func (d *Directory) warnOfIgnoredFiles() {
 			"remove the file, or load it by starting a node in a new directory that has only the file")
 	default:
 		d.warnOfFile(p.AOF, "appendonly is no: start with appendonly yes to load the AOF")
+	}
+}
+
+// ReportRemovedFiles is called when the node has loaded its keys. Redis would have none once its dump
+// and its AOF are removed, so the operator may expect that of this node.
+func (d *Directory) ReportRemovedFiles(keys int) {
+	if p := &d.Plan; p.filesRemoved && p.action == loadLog && keys > 0 {
+		d.log.Warn("the dump and the AOF are gone, but this node has loaded its keys from its data log: "+
+			"to delete them, send FLUSHALL to the shard's primary", "keys", keys, "dir", d.Config.Dir)
 	}
 }
 

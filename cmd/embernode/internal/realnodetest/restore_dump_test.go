@@ -169,6 +169,25 @@ func TestDumpOfAStrayRedisIsNoRestore(t *testing.T) {
 	}
 }
 
+func TestNodeSaysThatRemovingItsDumpLeavesItsKeys(t *testing.T) {
+	t.Parallel()
+	const warning = "the dump and the AOF are gone"
+	p, c := startAndDial(t, t.TempDir(), "redis-server")
+	callAll(t, c, "SET k v")
+	p.Stop(syscall.SIGTERM)
+	p, _ = startAndDial(t, p.Dir, "redis-server")
+	p.Stop(syscall.SIGTERM)
+	if strings.Contains(p.Log.String(), warning) {
+		t.Errorf("the node warns although it has its dump:\n%s", p.Log)
+	}
+	if err := os.Remove(filepath.Join(p.Dir, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
+	p, c = startAndDial(t, p.Dir, "redis-server")
+	c.Expect("v", "GET", "k")
+	p.AwaitLog(warning)
+}
+
 // A copy of the directory has new inodes and times, but the dump is still the node's own.
 func TestOwnDumpIsNoRestore(t *testing.T) {
 	t.Parallel()
