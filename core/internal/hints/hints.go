@@ -113,7 +113,8 @@ func retries(s *session.Session) bool {
 	listens := s.Subscribed() || s.Monitor
 	hasPrefix := s.Asking || s.Tracking.Caching
 	usesTCP := !s.Unix && !s.Internal()
-	return usesTCP && !inTransaction && !listens && !hasPrefix && s.Replies == session.ReplyOn
+	hasState := inTransaction || listens || hasPrefix
+	return usesTCP && !hasState && s.Replies == session.ReplyOn
 }
 
 // next returns the oldest failover of which a client has not been told, and the hint for it.
