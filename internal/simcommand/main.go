@@ -65,7 +65,9 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		},
 	)
 	if err != nil {
-		panic(s.Name + ": invalid command definition: " + err.Error())
+		fmt.Fprintf(errors, "%s: Program.Commands is invalid: %v. Its commands need other names than the simulator's own, "+
+			"such as run and serve\n", s.Name, err)
+		return ExitUsage
 	}
 	if len(args) == 0 {
 		listCommands(errors, parser.Model)

@@ -147,3 +147,14 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		t.Errorf("of another version: %s", errors)
 	}
 }
+
+func TestACommandWithATakenNameIsAnError(t *testing.T) {
+	var commands struct {
+		Serve struct{} `cmd:""`
+	}
+	p := program.Program{Name: "lamps", Scenarios: []program.Scenario{{Name: "dark"}}, Commands: &commands}
+	var errors strings.Builder
+	if code := p.Execute([]string{"list"}, &errors, &errors); code != 1 || !strings.Contains(errors.String(), `"serve"`) {
+		t.Errorf("exit %d, %s", code, &errors)
+	}
+}
