@@ -48,7 +48,7 @@ var (
 	}
 	ShrinkFor = &Control{
 		Flag: "shrink-for", Variable: "SIM_SHRINK_FOR", Value: "5m",
-		Help:  "Shrink a failure for this long, instead of for a fixed amount of work.",
+		Help:  "Shrink a failure for this long, instead of for a minute of CPU time.",
 		parse: func(c *Controls, text string) error { return parseDuration(&c.ShrinkFor, text) },
 	}
 	Budget = &Control{

@@ -21,6 +21,7 @@
 //	strategy.go   consecutive seeds, which may be fresh or a shard's
 //	explore.go    a strategy that varies the mix of faults
 //	failure.go    groups, confirms, shrinks and saves failures
+//	limits.go     the budget of shrinking
 //	hang.go       a step that never returns
 //	story.go      the timeline and the page of a run
 //	report.go     the texts that front ends share

@@ -1,15 +1,11 @@
 package search
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/parallel"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
@@ -21,11 +17,14 @@ type Group struct {
 	Runs      []sweep.Run
 }
 
+// Signature is [sim.Report.Signature] for a run that has failed.
+func Signature(run *sweep.Run) string { return run.Verdict + ": " + run.Check }
+
 // Groups groups failures, and keeps their order.
 func Groups(failures []sweep.Run) (groups []Group) {
 	indexes := map[string]int{}
 	for _, run := range failures {
-		signature := run.Verdict + ": " + run.Check
+		signature := Signature(&run)
 		if _, exists := indexes[signature]; !exists {
 			indexes[signature] = len(groups)
 			groups = append(groups, Group{Signature: signature})
@@ -34,51 +33,6 @@ func Groups(failures []sweep.Run) (groups []Group) {
 		group.Runs = append(group.Runs, run)
 	}
 	return groups
-}
-
-// ShrinkWork is the estimated CPU time after which shrinking ends by default. Unlike real time, it
-// gives a busy machine the same result as an idle one.
-const ShrinkWork = time.Minute
-
-// Limits says what shrinking may use.
-type Limits struct {
-	Jobs int
-	// For, if not 0, is a real time that replaces ShrinkWork.
-	For time.Duration
-	// Deadline, if not zero, is when the report is due. It matters only if runs cost far more than
-	// their estimate.
-	Deadline time.Time
-	// Cancel ends shrinking when it is closed.
-	Cancel <-chan struct{}
-}
-
-// Apply adds the limits to the options of one call of [shrink.Shrink], and starts their clock. The
-// options must have a Cost.
-func (l Limits) Apply(options shrink.Options) shrink.Options {
-	began, limit := time.Now(), l.realTime()
-	if l.For == 0 {
-		options.Budget = cmp.Or(options.Budget, ShrinkWork)
-	}
-	options.First = func(n int, holds func(i int) bool) int { return parallel.First(n, l.Jobs, holds) }
-	options.Stop = func() bool {
-		select {
-		case <-l.Cancel:
-			return true
-		default:
-			return time.Since(began) >= limit
-		}
-	}
-	return options
-}
-
-func (l Limits) realTime() time.Duration {
-	switch {
-	case l.For != 0:
-		return l.For
-	case !l.Deadline.IsZero():
-		return time.Until(l.Deadline) / 2
-	}
-	return math.MaxInt64
 }
 
 // A Failure is a shrunk run with its story.
@@ -94,7 +48,7 @@ func Investigate(r Replayer, script sim.Script, limits Limits) (*Failure, error)
 	if err := r.CheckDeterminism(script); err != nil {
 		return nil, err
 	}
-	small, err := r.Shrink(script, limits)
+	small, err := r.Shrink(script, limits.Start())
 	if err != nil {
 		return nil, fmt.Errorf("seed %d failed in the sweep, but when it was run again: %w", script.Seed, err)
 	}
@@ -121,7 +75,7 @@ func (f *Failure) Save(directory string) (base string, err error) {
 		origin = "shrunk from " + f.Origin
 	}
 	script.Note = fmt.Sprintf("seed %d, %s\nfails: %s\n\n%s", script.Seed, origin, f.Report.Signature(), f.Timeline)
-	base = filepath.Join(directory, fmt.Sprint("seed-", script.Seed))
+	base = baseOf(directory, script.Seed)
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return "", err
 	}
@@ -131,6 +85,29 @@ func (f *Failure) Save(directory string) (base string, err error) {
 		}
 	}
 	return base, os.WriteFile(base+".sim", []byte(script.String()), 0o644)
+}
+
+func baseOf(directory string, seed uint64) string {
+	return filepath.Join(directory, fmt.Sprint("seed-", seed))
+}
+
+// SaveDrafts saves a failing run before it is shrunk, and makes limits save each improvement, so
+// that the failure outlives the process. [Failure.Save] replaces the file at the returned path.
+func SaveDrafts(directory string, script sim.Script, signature string, limits *Limits) (path string, err error) {
+	if err := os.MkdirAll(directory, 0o755); err != nil {
+		return "", err
+	}
+	path = baseOf(directory, script.Seed) + ".sim"
+	limits.Improved = func(better sim.Script, _ *sim.Report) {
+		_ = WriteDraft(path, better, signature) // Failure.Save reports a lasting error
+	}
+	return path, WriteDraft(path, script, signature)
+}
+
+// WriteDraft writes the best run of a shrinking that has not ended.
+func WriteDraft(path string, script sim.Script, signature string) error {
+	script.Note = fmt.Sprintf("seed %d, not fully shrunk\nfails: %s", script.Seed, signature)
+	return os.WriteFile(path, []byte(script.String()), 0o644)
 }
 
 // ReadScript reads a saved run.

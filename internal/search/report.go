@@ -33,9 +33,35 @@ func (r *Result) DescribePass(successes string) string {
 	return line + ". Faults: " + cmp.Or(strings.Join(faults, ", "), "none")
 }
 
+// shownSeeds is the number of seeds that a summary names for each group.
+const shownSeeds = 10
+
+// An Announcer chooses the failures that a search prints as soon as it finds them, because a later
+// run may end the process. Those are as many of each group as the summary would name.
+type Announcer struct {
+	// All lifts that limit.
+	All    bool
+	counts map[string]int // by signature
+}
+
+// Line returns the line for an outcome, with the command that repeats it, or "".
+func (a *Announcer) Line(plan *sweep.Plan, outcome *Outcome) string {
+	if !outcome.Failed() {
+		return ""
+	}
+	if a.counts == nil {
+		a.counts = map[string]int{}
+	}
+	signature := Signature(&outcome.Run)
+	a.counts[signature]++
+	if a.counts[signature] > shownSeeds && !a.All {
+		return ""
+	}
+	return fmt.Sprintf("seed %d has failed with %q; to repeat it: %s", outcome.Seed, signature, Reproduce(plan, outcome.Seed, outcome.Mix))
+}
+
 // DescribeGroups returns a table with a line for each group of failures.
 func DescribeGroups(t *sweep.Tally) string {
-	const shownSeeds = 10
 	table := fmt.Sprintf("%d of %d runs fail:\n", len(t.Failures), t.Runs())
 	for _, group := range Groups(t.Failures) {
 		var seeds []uint64

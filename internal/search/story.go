@@ -102,6 +102,8 @@ func gloss(f sim.Fault, namesCalls bool) string {
 		return "disk-slow amount=Nx: a sync takes N times as long."
 	case f.Kind == sim.FaultPause:
 		return "pause: the whole process stands still, while its clocks run."
+	case f.Kind == sim.FaultPartitionOneWay:
+		return "partition-one-way: packets from the hosts to the peers, or else to all other hosts, are dropped."
 	case f.Kind == sim.FaultClog:
 		return "clog: packets are held until the fault ends."
 	case f.Kind.Chance():

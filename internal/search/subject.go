@@ -18,7 +18,7 @@ type Subject interface {
 type Replayer interface {
 	// CheckDeterminism runs a Script twice, and returns an error if the runs differ.
 	CheckDeterminism(script sim.Script) error
-	// Shrink returns a smaller Script that fails in the same way.
+	// Shrink returns a smaller Script that fails in the same way. The limits have started.
 	Shrink(script sim.Script, limits Limits) (shrink.Result, error)
 	// Explain runs a Script and describes the run.
 	Explain(script sim.Script) (Story, error)

@@ -55,6 +55,13 @@ func (b Bar) Set(step int64) {
 	}
 }
 
+// Clear removes the bar until it next changes, to make room for a line.
+func (b Bar) Clear() {
+	if b.shown != nil {
+		_ = b.shown.Clear()
+	}
+}
+
 // Finish removes the bar.
 func (b Bar) Finish() {
 	if b.shown != nil {

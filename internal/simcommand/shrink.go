@@ -87,6 +87,14 @@ func (c *shrinkCommand) shrink(s *Session, script sim.Script, interrupts <-chan 
 	}()
 	bar := newShrinkBar(s)
 	options := shrink.Options{First: bar.counting(firstOf(c.Jobs)), Stop: stop.Load, Progress: bar.progress}
+	if !s.terminal {
+		options.Progress = search.ProgressLines(script.Seed, s.note)
+	}
+	if info, err := os.Stat(c.Output); err != nil || info.Mode().IsRegular() { // a pipe would get every draft
+		options.Improved = func(better sim.Script, report *sim.Report) {
+			_ = search.WriteDraft(c.Output, better, report.Signature()) // the last write reports a lasting error
+		}
+	}
 	result, err := watchdog.Run(stepLimit, func() (shrink.Result, error) {
 		return s.simulator.Protocol.Shrink(script, search.RejectHangs(options, stepLimit))
 	})

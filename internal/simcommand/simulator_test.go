@@ -157,6 +157,25 @@ odd: 4 runs: 2 violation, 1 stalled, 1 ok; 40 events,`
 	}
 }
 
+func TestSweepPrintsAFailureBeforeTheNextRun(t *testing.T) {
+	var stderr bytes.Buffer
+	var printed string
+	watching := fake{func(seed uint64) sim.Report {
+		if seed == 4 {
+			printed = stderr.String()
+		}
+		return failing.run(seed)
+	}}
+	s := &Simulator{Name: "fake", Package: "example.com/fake", Protocol: watching}
+	s.Execute([]string{"sweep", "--seeds", "3..99", "--jobs", "1"}, new(bytes.Buffer), &stderr, false)
+	if want := `fake: seed 3 has failed with "violation: writes"; to repeat it: go run example.com/fake run --seed 3` + "\n"; printed != want {
+		t.Errorf("before the next run, the sweep has printed %q", printed)
+	}
+	if lines := strings.Count(stderr.String(), "has failed"); lines != 11 { // ten of one check, and one of the other
+		t.Errorf("the sweep has printed:\n%s", &stderr)
+	}
+}
+
 func TestSweepRejectsAnEmptyControl(t *testing.T) {
 	if code, _, errors := execute(failing, "sweep", "--seeds", "2..2", "--shard", ""); code != ExitUsage {
 		t.Errorf("exit %d: %s", code, errors)

@@ -45,8 +45,6 @@ func (s *subject) Run(trial search.Trial) (search.Outcome, error) {
 	defer warning.Stop()
 	run, err := watchdog.Run(s.stepLimit, func() (*Outcome, error) { return scenario.Run(trial.Seed, Watch{}) })
 	if report := search.ReportOfHang(err, scenario.Name, trial.Seed); report != nil {
-		// The step may use up the memory before the sweep prints its failures.
-		s.session.note(fmt.Sprintf("seed %d is given up, because a step has not returned", trial.Seed))
 		return search.OutcomeOf(report), nil
 	}
 	if err != nil {
@@ -87,7 +85,7 @@ func (s *subject) saveFailures(ctx context.Context, controls *search.Controls, f
 		run := &group.Runs[0]
 		base, err := s.save(run, limits, controls.Directory(s.scenario.Name))
 		if err != nil { // the sweep still reports the failure
-			s.session.note(fmt.Sprintf("seed %d is not saved: %v", run.Seed, err))
+			s.session.note(fmt.Sprintf("seed %d is not shrunk: %v", run.Seed, err))
 			continue
 		}
 		paths[run.Seed] = base + ".sim"
@@ -107,7 +105,12 @@ func (s *subject) save(run *sweep.Run, limits search.Limits, directory string) (
 	if run.Check == search.CheckEndlessStep {
 		return search.Unshrunk(script, run).Save(directory)
 	}
-	s.session.note(fmt.Sprintf("shrinking seed %d (%s: %s)", run.Seed, run.Verdict, run.Check))
+	path, err := search.SaveDrafts(directory, script, search.Signature(run), &limits)
+	if err != nil {
+		return "", err
+	}
+	s.session.note(fmt.Sprintf("shrinking seed %d (%s); %s has the smallest run so far", run.Seed, search.Signature(run), path))
+	limits.Progress = search.ProgressLines(run.Seed, s.session.note)
 	failure, err := watchdog.Run(s.stepLimit, func() (*search.Failure, error) { return search.Investigate(s, script, limits) })
 	if _, hangs := errors.AsType[*watchdog.Hang](err); hangs {
 		// A step that was given up may hold a lock that this run needs.
@@ -129,9 +132,7 @@ func (s *subject) CheckDeterminism(script sim.Script) (err error) {
 }
 
 func (s *subject) Shrink(script sim.Script, limits search.Limits) (shrink.Result, error) {
-	const perRun, perEvent = 2 * time.Millisecond, 10 * time.Microsecond
-	cost := func(report *sim.Report) time.Duration { return perRun + time.Duration(report.Events)*perEvent }
-	options := limits.Apply(shrink.Options{Cost: cost})
+	options := limits.Apply(shrink.Options{})
 	return s.session.simulator.Protocol.Shrink(script, search.RejectHangs(options, s.stepLimit))
 }
 

@@ -86,7 +86,12 @@ func (c *sweepCommand) Run(s *Session) error {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second interrupt ends the program, even if a run hangs
 	bar := newSweepBar(s, controls)
+	announcer := search.Announcer{All: c.Failures}
 	observe := func(outcome *search.Outcome) error {
+		if line := announcer.Line(&plan, outcome); line != "" {
+			bar.Clear()
+			s.note(line)
+		}
 		bar.add(outcome)
 		return recorder.Add(outcome)
 	}

@@ -16,3 +16,6 @@ func processCPU() time.Duration {
 func durationOf(t syscall.Filetime) time.Duration {
 	return (time.Duration(t.HighDateTime)<<32 | time.Duration(t.LowDateTime)) * 100 * time.Nanosecond
 }
+
+// FamilyCPU returns the CPU time of the process. No simulation starts children on Windows.
+func FamilyCPU() time.Duration { return processCPU() }

@@ -2,7 +2,6 @@ package goroutines
 
 import (
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/internal/search"
@@ -12,22 +11,33 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// Shrink shrinks the faults and inputs, and then the switches that remain. The limits apply to each
-// of the two parts.
+// Shrink shrinks the faults and inputs, and then the switches that remain. The second part also
+// goes on with the first, if that has used its share of the limits.
 func (d *driver) Shrink(script sim.Script, limits search.Limits) (shrink.Result, error) {
-	small, err := d.shrinkOnce(script, limits)
+	const shareOfSwitches = 0.25
+	small, err := d.shrinkOnce(script, limits.Reserve(shareOfSwitches))
 	if err != nil {
 		return small, err
 	}
 	listed, err := d.listSwitches(small.Script)
-	if err != nil || listed.String() == small.Script.String() {
-		return small, err
+	if err != nil { // an interrupt also ends the worker
+		small.Complete = false
+		return small, nil
+	}
+	if small.Complete && listed.String() == small.Script.String() {
+		return small, nil
+	}
+	// A run that dies may not have reported its switches, and then fails in another way.
+	improved := limits.Improved
+	limits.Improved = func(better sim.Script, report *sim.Report) {
+		if improved != nil && report.Signature() == small.Report.Signature() {
+			improved(better, report)
+		}
 	}
 	smaller, err := d.shrinkOnce(listed, limits)
 	if err != nil || smaller.Report.Signature() != small.Report.Signature() {
-		return small, nil // a run that dies may not have reported its switches
+		return small, nil
 	}
-	smaller.Complete = smaller.Complete && small.Complete
 	return smaller, nil
 }
 
@@ -35,9 +45,6 @@ func (d *driver) shrinkOnce(script sim.Script, limits search.Limits) (shrink.Res
 	options := d.test.Options.Shrink
 	options.Run = d.Attempt
 	options.Reductions = slices.Concat(schedule.Reductions, []shrink.Reduction{shorterRuns, plainCrashes}, options.Reductions)
-	if options.Cost == nil {
-		options.Cost = estimateCost
-	}
 	small, err := shrink.Shrink(script, limits.Apply(options))
 	if err != nil {
 		return small, err
@@ -46,15 +53,6 @@ func (d *driver) shrinkOnce(script sim.Script, limits search.Limits) (shrink.Res
 	order, _ := schedule.Of(&small.Script) // an earlier run has parsed it
 	order.Write(&small.Script)
 	return small, nil
-}
-
-// estimateCost returns the CPU time that a run with this report takes for a typical program.
-func estimateCost(report *sim.Report) time.Duration {
-	const perRun, perEvent = 20 * time.Millisecond, 50 * time.Microsecond
-	if report.Check == kernel.CheckSpinning {
-		return spinLimit
-	}
-	return perRun + time.Duration(report.Events)*perEvent
 }
 
 // schedulingPoints are the buggify points under which a run draws more switches.

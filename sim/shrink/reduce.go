@@ -148,6 +148,9 @@ func (s *search) firstOfBatch(n int, candidate func(i int) sim.Script) int {
 	}
 	if found >= 0 {
 		s.best, s.report, s.digest = trials[found].script, trials[found].report, trials[found].digest
+		if s.options.Improved != nil {
+			s.options.Improved(s.best, &s.report)
+		}
 	}
 	s.progress()
 	return found

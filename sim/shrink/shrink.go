@@ -42,6 +42,9 @@ type Options struct {
 	Cost   func(report *sim.Report) time.Duration
 	// Progress is called at the start of each pass and after each batch of candidates.
 	Progress func(p Progress)
+	// Improved is called with each smaller Script that fails, so that the caller can save it before the
+	// search ends. It must not modify the Script.
+	Improved func(script sim.Script, report *sim.Report)
 }
 
 // Progress describes the state of a search.

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -82,7 +85,25 @@ func TestLamps(t *testing.T) {
 	if os.Getenv("LAMPS_ONE_SEED") != "" {
 		options.Seeds.First, options.Seeds.Last = 3, 3
 	}
+	if ending := os.Getenv("LAMPS_END"); ending != "" {
+		options.Shrink.Improved = func(sim.Script, *sim.Report) { endProcess(ending) }
+	}
 	simtest.Run(t, lamps(os.Getenv("LAMPS_BUG")), options)
+}
+
+// endProcess exits at once, or else sends the process an interrupt and waits until that has arrived.
+func endProcess(how string) {
+	if how == "exit" {
+		os.Exit(3)
+	}
+	arrived := make(chan os.Signal, 1)
+	signal.Notify(arrived, syscall.SIGTERM)
+	defer signal.Stop(arrived)
+	self, _ := os.FindProcess(os.Getpid())
+	if self.Signal(syscall.SIGTERM) == nil {
+		<-arrived
+		time.Sleep(100 * time.Millisecond) // for the other receiver
+	}
 }
 
 // test runs TestLamps with a bug.
@@ -117,6 +138,27 @@ func TestFailureIsShrunkAndSaved(t *testing.T) {
 	}
 	if passed, output = test(t, "", directory); !passed || !strings.Contains(output, "runs passed") {
 		t.Errorf("without the bug: passed %t\n%s", passed, output)
+	}
+}
+
+func TestFailureOutlivesAProcessThatEndsWhileShrinking(t *testing.T) {
+	directory := t.TempDir()
+	_, output := test(t, "overheats", directory, "LAMPS_END=exit", "SIM_JOBS=1")
+	if !regexp.MustCompile(`seed \d+ has failed with "violation: heat"; to repeat it: SIM_SEEDS=\d+ go test`).MatchString(output) {
+		t.Errorf("the seed is not named:\n%s", output)
+	}
+	if _, output = test(t, "overheats", directory, "SIM_SEEDS=0"); !strings.Contains(output, ".sim: violation: heat") {
+		t.Errorf("the run is not saved:\n%s", output)
+	}
+}
+
+func TestInterruptEndsShrinkingWithAReport(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("a process cannot send itself a signal")
+	}
+	passed, output := test(t, "overheats", t.TempDir(), "LAMPS_END=interrupt")
+	if want := `(?s)switched \d times.*Shrinking has stopped.*is saved in`; passed || !regexp.MustCompile(want).MatchString(output) {
+		t.Errorf("passed %t\n%s", passed, output)
 	}
 }
 

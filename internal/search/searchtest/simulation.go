@@ -102,7 +102,14 @@ func (s *simulated) sweep() (wall time.Duration, err error) {
 	if err := s.simulation.CheckDeterminism(s.draw(s.Controls.Seeds.First)); err != nil {
 		return 0, err
 	}
-	result := s.search(s, s.traits)
+	var announcer search.Announcer
+	plan := s.plan()
+	result := s.search(s, s.traits, func(outcome *search.Outcome) error {
+		if line := announcer.Line(&plan, outcome); line != "" {
+			s.print(line)
+		}
+		return s.recorder.Add(outcome)
+	})
 	if result.Err != nil {
 		return result.Wall, result.Err
 	}
@@ -122,44 +129,11 @@ func (s *simulated) reportGroup(group search.Group) error {
 	case search.CheckBudget:
 		s.t.Errorf("%v\nSIM_SEEDS=%d repeats the run.", search.Unshrunk(script, &run), run.Seed)
 	case search.CheckEndlessStep:
-		s.saveFailure(s.t, search.Unshrunk(script, &run))
+		s.t.Error(s.save(search.Unshrunk(script, &run)))
 	default:
-		return s.reportFailure(s.t, script)
+		return s.reportFailure(s.t, script, group.Signature)
 	}
 	return nil
-}
-
-// reportFailure shrinks and saves a failing run, and fails t, which is the test or a subtest.
-func (s *simulated) reportFailure(t *testing.T, script sim.Script) error {
-	t.Helper()
-	limits := search.Limits{Jobs: s.Controls.Jobs, For: s.Controls.ShrinkFor}
-	limits.Deadline, _ = t.Deadline()
-	failure, err := search.Investigate(s.simulation, script, limits)
-	if err != nil {
-		return err
-	}
-	s.saveFailure(t, failure)
-	return nil
-}
-
-// saveFailure saves a failing run, and fails t.
-func (s *simulated) saveFailure(t *testing.T, failure *search.Failure) {
-	t.Helper()
-	base, err := failure.Save(cmp.Or(s.SaveDirectory(), s.options.Directory))
-	if err != nil {
-		t.Errorf("%v\nThe run cannot be saved: %v", failure, err)
-		return
-	}
-	s.recorder.AddSaved(failure.Script.Seed, base+".sim")
-	command := fmt.Sprintf("go test -run '^%s$'", s.t.Name())
-	if s.Controls.Save != "" {
-		command = fmt.Sprintf("%s=%s.sim %s", search.Replay.Variable, base, command)
-	}
-	advice := fmt.Sprintf("The run is saved in %s.sim; %s replays it.", base, command)
-	if failure.Page != "" {
-		advice += fmt.Sprintf("\nOpen %s.html to step through it.", base)
-	}
-	t.Errorf("%v\n%s", failure, advice)
 }
 
 // replaySavedRuns replays each saved run of the test's directory in a subtest.
@@ -197,10 +171,10 @@ func (s *simulated) replay(t *testing.T, path string) error {
 
 // tryNearby fails the test of a saved run that has passed, if one of its variations fails.
 func (s *simulated) tryNearby(t *testing.T, scripts []sim.Script) error {
-	errs := make([]error, len(scripts))
+	errs, signatures := make([]error, len(scripts)), make([]string, len(scripts))
 	first := parallel.First(len(scripts), s.Controls.Jobs, func(i int) bool {
 		report, err := s.simulation.Attempt(scripts[i], 0)
-		errs[i] = err
+		errs[i], signatures[i] = err, report.Signature()
 		fails := report.Verdict != sim.OK && report.Verdict != sim.Unknown
 		return err != nil || fails
 	})
@@ -211,5 +185,5 @@ func (s *simulated) tryNearby(t *testing.T, scripts []sim.Script) error {
 		return errs[first]
 	}
 	t.Log("The saved run passes, but its faults and inputs fail with another schedule.")
-	return s.reportFailure(t, scripts[first])
+	return s.reportFailure(t, scripts[first], signatures[first])
 }

@@ -117,7 +117,7 @@ func (test *Test) print(line string) {
 func (test *Test) Sweep(subject search.Subject) {
 	test.t.Helper()
 	test.beginResults()
-	result := test.search(subject, Traits{})
+	result := test.search(subject, Traits{}, test.recorder.Add)
 	test.endResults(result.Wall, result.Err)
 	if result.Err != nil {
 		test.t.Fatal(result.Err)
@@ -128,11 +128,11 @@ func (test *Test) Sweep(subject search.Subject) {
 }
 
 // search runs the seeds. It reports a pass, and leaves it to the caller to explain a failure.
-func (test *Test) search(subject search.Subject, traits Traits) *search.Result {
+func (test *Test) search(subject search.Subject, traits Traits, observe func(*search.Outcome) error) *search.Result {
 	test.t.Helper()
 	result := search.Search{
 		Subject: subject, Strategy: search.Consecutive(test.Controls), Controls: test.Controls,
-		Plan: test.plan(), AtLeast: traits.FirstSeeds, Observe: test.recorder.Add,
+		Plan: test.plan(), AtLeast: traits.FirstSeeds, Observe: observe,
 	}.Run(context.Background())
 	test.hasFailingRun = len(result.Failures) > 0
 	if result.Exhausted {

@@ -96,7 +96,7 @@ func (s *shrinker) goesAwayIn(wider scope, run *replay) (goesAway, isSure bool) 
 		if r.failsAs(s.example) {
 			return false, true
 		}
-		if spent += s.estimateCost(r.summary()); spent > search.ShrinkWork || !s.hasTime() {
+		if spent += r.cpu; spent > search.ShrinkWork || !s.hasTime() {
 			return true, seed >= 2*seedsPerFailure
 		}
 		a = p.drawn(seed + 1)

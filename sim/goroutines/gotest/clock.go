@@ -57,7 +57,7 @@ func (c *clock) searchIsOver() bool {
 }
 
 // explainBy returns the time by which a failure must be explained. Without -total, that matters only
-// for a test that mostly computes, which no estimate of the work can see.
+// on a busy machine.
 func (c *clock) explainBy() time.Time {
 	const least, most = 4 * time.Second, 4 * search.ShrinkWork
 	if c.end.IsZero() {

@@ -137,6 +137,7 @@ type command struct {
 	binaries *binaries
 	debugger sync.WaitGroup
 	clock    clock
+	notices  notices
 	tests    int // counts those that have been listed
 	printed  []*test
 }
@@ -194,6 +195,7 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	defer cancel()
 	go c.startAll(ctx, packages)
 	passed, err = c.printAll(ctx, packages)
+	c.notices.close(errors.Is(err, errInterrupted))
 	if c.baseline.grows {
 		lines := newLines(c.printed)
 		c.note(fmt.Sprintf("adding %s to %s", search.Plural(len(lines), "failure"), c.baseline.path))

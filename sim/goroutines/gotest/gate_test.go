@@ -179,7 +179,7 @@ func TestSeedsGoWhereTheyCanMatter(t *testing.T) {
 	const onlyNothing = "-skip=Number|From|Time|Key|Case|Collection"
 	expect(t, run(onlyNothing), `1 test, 3 runs\]`)
 	expect(t, run("-run=Nothing"), `1 test, 5 runs\]`)
-	expect(t, run("-skip=Nothing"), `8 tests, 40 runs\]`)
+	expect(t, run("-skip=Nothing"), `10 tests, 50 runs\]`)
 	for _, initializer := range []string{"random", "registry"} {
 		t.Setenv("SAMPLE", initializer)
 		expect(t, run(onlyNothing), `1 test, 5 runs\]`)

@@ -126,6 +126,7 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 		if err := await(ctx, t.done); err != nil {
 			return false, err
 		}
+		c.notices.remove(t)
 		if t.whole.first == nil { // there are no parallel tests
 			continue
 		}

@@ -87,13 +87,20 @@ type result struct {
 	orders   string
 	places   uint64
 	competed bool
-	// hadNoChoice is set if every other seed would give the same run.
+	answers  uint32
+	// hadNoChoice is set if the runtime has left the seed nothing to choose.
 	hadNoChoice bool
 
 	cpu time.Duration
 }
 
 func (r *result) failed() bool { return r.verdict != sim.OK && r.verdict != kernel.Unsupported }
+
+// isLike reports whether two runs without a choice of the runtime have got the same answers from the
+// kernel, and have printed the same.
+func (r *result) isLike(other *result) bool {
+	return r.hadNoChoice && r.answers == other.answers && r.output == other.output
+}
 
 // completed reports whether the tests themselves have passed.
 func (r *result) completed() bool { return r.verdict == sim.OK || r.check == checkLeak }
@@ -284,13 +291,15 @@ func (r *run) awaitExit(a *attempt) {
 	}
 }
 
+const noCleanups = "The test has not ended, so its deferred calls and the functions of t.Cleanup have not run."
+
 func (r *run) hang(check, reason string) {
 	all := r.kernel.Inspect(r.host)
 	text := new(all.Without("testing.(*M).Run")).String()
 	if cycle := all.Cycle(); cycle != "" {
 		reason, text = "the test hangs in a cycle of locks", cycle
 	}
-	r.world.Fail(sim.Stalled, check, reason+":\n"+text)
+	r.world.Fail(sim.Stalled, check, reason+":\n"+text+"\n"+noCleanups)
 }
 
 func (r *run) describe(outcome *result) {
@@ -299,6 +308,7 @@ func (r *run) describe(outcome *result) {
 	outcome.places, outcome.competed, outcome.began = r.tests.Places, r.tests.Competed, r.tests.Began != 0
 	outcome.virtual, outcome.states, outcome.orders, outcome.leaks = r.world.Now(), r.tests.States, r.tests.Orders, r.leaked
 	outcome.skippedFor, outcome.hadNoChoice = r.skippedFor(), r.tests.HadNoChoice && !r.tests.Competed
+	outcome.answers = r.tests.Answers
 	failure := r.world.Failure()
 	if failure == nil {
 		return

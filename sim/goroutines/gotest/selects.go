@@ -27,7 +27,7 @@ func (s *shrinker) showSelects(run *replay, shown *result) {
 		a := run.attempt()
 		a.schedule.Switches = append(slices.Clone(a.schedule.Switches), c.other)
 		varied := s.perform(a)
-		spent += s.estimateCost(varied.summary())
+		spent += varied.cpu
 		if varied.completed() && !varied.failsAs(s.example) {
 			shown.story = slices.Insert(shown.story, c.after, c.line)
 			added++

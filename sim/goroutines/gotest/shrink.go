@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
-	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
 	"github.com/ember-cluster/ember/sim/shrink"
@@ -51,9 +50,12 @@ func (s *shrinker) shrinkRun(run *replay) *shrunkRun {
 	before := len(run.schedule.Switches)
 	s.removeTests(run)
 	// The pool's other workers are busy with other tests.
-	limits := search.Limits{Jobs: 1, For: s.part.controls.ShrinkFor, Deadline: s.deadline, Cancel: s.cancel}
-	options := shrink.Options{Run: s.attempt, Reductions: schedule.Reductions, Cost: s.estimateCost}
-	small, err := shrink.Shrink(run.script(), limits.Apply(options))
+	limits := search.Limits{Jobs: 1, For: s.part.controls.ShrinkFor, Cancel: s.cancel, Improved: s.improved}
+	if limits.For == 0 {
+		limits.Deadline = s.deadline
+	}
+	options := shrink.Options{Run: s.attempt, Reductions: schedule.Reductions}
+	small, err := shrink.Shrink(run.script(), limits.Start().Apply(options))
 	if err != nil {
 		return nil
 	}
@@ -71,6 +73,13 @@ func (s *shrinker) shrinkRun(run *replay) *shrunkRun {
 	return &shrunkRun{replay: run, result: shown, before: before, isMinimal: small.Complete}
 }
 
+// improved passes a smaller run on to the early notice of the failure.
+func (s *shrinker) improved(script sim.Script, _ *sim.Report) {
+	if better, err := replayOf(&script); err == nil {
+		s.part.notices.update(s.part, better)
+	}
+}
+
 // chooseRun runs the first failures again, and returns the one with the fewest switches, or nil if
 // none repeats. Shrinking works best from few switches, and the seeds differ much in that.
 func (s *shrinker) chooseRun() (best *replay) {
@@ -82,7 +91,7 @@ func (s *shrinker) chooseRun() (best *replay) {
 			break
 		}
 		again := s.perform(attempt{scope: p.scope, seed: seed, schedule: p.drawn(seed).schedule, records: true})
-		spent += s.estimateCost(again.summary())
+		spent += again.cpu
 		if again.failsAs(s.example) && (best == nil || len(again.switches) < len(best.schedule.Switches)) {
 			best = p.replayOf(again)
 		}
@@ -146,16 +155,6 @@ func (s *shrinker) perform(a attempt) *result {
 		r.check = "another failure" // the check names only the first
 	}
 	return r
-}
-
-// estimateCost returns the CPU time of a run. It errs on the high side, because a suite may have
-// many failures to shrink.
-func (s *shrinker) estimateCost(report *sim.Report) time.Duration {
-	const perRun, perEvent, perPlace = 30 * time.Millisecond, 150 * time.Microsecond, time.Microsecond
-	if report.Check == checkBudget || report.Check == kernel.CheckSpinning {
-		return s.part.budget
-	}
-	return perRun + time.Duration(report.Events)*perEvent + time.Duration(s.part.first.places)*perPlace
 }
 
 // failure returns the run for saving, with the lines of its report.

@@ -14,8 +14,9 @@ const (
 	defaultFailures = 20 // which tell the rate well enough
 	// sequentialSeeds is for a test in which no goroutine competes with another or with a timer.
 	sequentialSeeds = 50
-	// choicelessSeeds is for such a test that also leaves the seed nothing else to choose. The
-	// initializers of other modules may still differ, so a test that -run selects gets all its seeds.
+	// choicelessSeeds is for such a test that also leaves the seed nothing else to choose, and whose
+	// runs are alike. The initializers of other modules may still differ, so a test that -run selects
+	// gets all its seeds.
 	choicelessSeeds = 3
 )
 
@@ -70,7 +71,7 @@ func (p *part) hasEnough(started int) bool {
 		return true
 	case !p.first.competed && !p.isWhole() && p.first.completed(): // the seeds of the whole test cover it
 		return true
-	case p.first.hadNoChoice && started >= choicelessSeeds && p.completed == p.runs && !p.given["run"]:
+	case !p.varies && started >= choicelessSeeds && p.completed == p.runs && !p.given["run"]:
 		return true
 	case !p.isDefault:
 		return false

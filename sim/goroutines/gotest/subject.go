@@ -42,7 +42,9 @@ type part struct {
 	firstAlarm, lastNovel int
 	cpu                   time.Duration
 	leakCounts            map[string]int // the runs that have leaked at each site
-	stresses              stresses
+	// varies is set once a run has shown that the seed decides something.
+	varies   bool
+	stresses stresses
 
 	// constant has the answers of isConstant.
 	constant map[finding]bool
@@ -165,6 +167,7 @@ func (p *part) record(r *result) {
 	defer p.mutex.Unlock()
 	p.runs++
 	p.cpu += r.cpu
+	p.varies = p.varies || !r.isLike(p.first)
 	if isNovel {
 		p.lastNovel = p.runs
 	}
@@ -181,10 +184,20 @@ func (p *part) record(r *result) {
 		if p.alarms == 1 {
 			p.firstAlarm = p.runs
 			p.clock.reserve(r.cpu)
+			p.announce(r.seed)
 		}
 	}
 	if r.failed() {
 		p.classify(r)
+	}
+}
+
+// announce starts the notice of a failure, unless an interrupt may have caused that.
+func (p *part) announce(seed uint64) {
+	select {
+	case <-p.cancel:
+	default:
+		p.notices.add(p, seed)
 	}
 }
 

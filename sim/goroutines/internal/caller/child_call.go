@@ -75,6 +75,8 @@ func (cc *ChildCall) Answer(result any) {
 }
 
 func (cc *ChildCall) complete(kind, number, errno uintptr, text string) {
+	cc.link.digest(Encode([2]uintptr{number, errno}))
+	cc.link.digest([]byte(text))
 	cc.link.put(emberabi.CommandComplete, cc.goroutine, kind, number, errno)
 	cc.link.putBytes([]byte(text))
 }
@@ -100,6 +102,7 @@ func (cc *ChildCall) peek(address uintptr, size int) []byte {
 func (cc *ChildCall) poke(address uintptr, data []byte) {
 	end := address + uintptr(len(data))
 	cc.known = slices.DeleteFunc(cc.known, func(s segment) bool { return s.address < end && address < s.address+uintptr(len(s.data)) })
+	cc.link.digest(data)
 	cc.link.put(emberabi.CommandPoke, address)
 	cc.link.putBytes(data)
 }

@@ -5,6 +5,7 @@ package caller
 import (
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"slices"
 	"unsafe"
 
@@ -15,6 +16,9 @@ const wordSize = 8
 
 // A Link is the kernel's end of the pipes to a child. Package emberabi describes the frames.
 type Link struct {
+	// Answers is a checksum of all that the child's calls have returned.
+	Answers uint32
+
 	input, output int
 	died          func()
 	// Raw makes the link block its thread without telling the runtime, which would wake another.
@@ -129,3 +133,5 @@ func (f *frame) bytes() []byte {
 }
 
 func (f *frame) text() string { return string(f.bytes()) }
+
+func (l *Link) digest(answer []byte) { l.Answers = crc32.Update(l.Answers, crc32.IEEETable, answer) }

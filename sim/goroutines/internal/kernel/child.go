@@ -70,7 +70,7 @@ func (c *child) handle(turn caller.Turn) bool {
 	if turn.Idle {
 		c.woken, c.deadline = false, turn.Deadline
 		if tests := p.kernel.options.Tests; tests != nil {
-			tests.Places = turn.Places
+			tests.Places, tests.Answers = turn.Places, c.link.Answers
 			if turn.Competed {
 				tests.noteCompetition()
 			}

@@ -44,7 +44,10 @@ type Tests struct {
 	Places   uint64
 	Competed bool
 	// HadNoChoice is set once the tests have ended, if the seed has chosen nothing for them but switches.
+	// Only the runtime's choices count. Answers is a checksum of what the kernel has told the binary,
+	// so it differs between seeds if the kernel has chosen something, such as the bytes of /dev/urandom.
 	HadNoChoice bool
+	Answers     uint32
 
 	byName   map[string]*TestState
 	running  []*TestState

@@ -49,3 +49,13 @@ func TestChoosesCase(t *testing.T) {
 }
 
 func TestChoosesCollection(t *testing.T) { runtime.SetFinalizer(new([64]byte), func(*[64]byte) {}) }
+
+func TestChoosesFromDevice(t *testing.T) {
+	device, _ := os.Open("/dev/urandom")
+	device.Read(make([]byte, 1))
+}
+
+func TestChoosesTimeOfFile(t *testing.T) {
+	os.WriteFile("new", nil, 0o644)
+	os.Stat("new")
+}
