@@ -34,6 +34,9 @@ func (c *connection) keepRequest(data []byte) {
 func (l *Log) Arrived(h *sim.Host, f []string) int {
 	address, _ := netip.ParseAddrPort(f[0]) // a Unix socket has none
 	c := newRequest(hostAt(h, address), f[1], h.Name(), f[2])
+	if over := l.dialers[address]; over != nil {
+		over.isReported = true
+	}
 	var awaited, abandoned, repeated []*Call
 	for _, sent := range l.candidates(h, c, l.dialers[address]) {
 		switch {

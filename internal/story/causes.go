@@ -2,6 +2,7 @@ package story
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"time"
 
@@ -39,6 +40,8 @@ func (s *Story) addTrace() {
 		c.reporting[o.Host] = c.reporting[o.Host] || len(o.Attempts) > 0
 	}
 	c.followed = s.operationsThat(func(o *operation) bool { return o.label != "" })
+	// A message with several operations belongs to the first, so those that conflict come first.
+	slices.SortStableFunc(c.followed, func(a, b *operation) int { return cmp.Compare(b.link(), a.link()) })
 	for _, o := range c.followed {
 		c.followRequests(o)
 	}
@@ -97,7 +100,7 @@ func (c *choice) choose(m *message, o *operation) {
 	for _, e := range append([]*event{m.sender}, m.receivers...) {
 		c.events[e] = true
 	}
-	if _, isChosen := c.messages[m]; !isChosen {
+	if c.messages[m] == nil {
 		c.messages[m] = o
 	}
 }

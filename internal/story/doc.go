@@ -2,7 +2,7 @@
 // never affects the run.
 //
 //	the plan, the clients' operations ───────────────┐
-//	HTTP, Redis and SQL of services ────────► Log ───┼─► Tell ─┬─► Text: the report
+//	HTTP, gRPC, Redis and SQL of services ──► Log ───┼─► Tell ─┬─► Text: the report
 //	the records of step functions ──────────► Trace ─┘         └─► Steps: the page's diagram
 //
 // Tell first finds the operations that conflict. It then gives each line a link to the failure, by
@@ -16,6 +16,7 @@
 //	operations.go  the operations, and which of them conflict
 //
 //	log.go         the calls of services; http.go, arrival.go and redis.go read them
+//	traffic.go     the calls that are read from the wire, and the sizes of other traffic
 //	suspects.go    guesses which calls explain the failure
 //	omit.go        leaves out polls and an uneventful start-up
 //	lines.go       the calls in the report, which abbreviates statements
@@ -26,5 +27,6 @@
 //	repeats.go     folds heartbeats and retries
 //	messages.go    the rows of the messages
 //	hosts.go       what the hosts have done and reported
+//	losses.go      the writes that a power loss has destroyed
 //	payload.go     formats a message that no sim.Describer knows
 package story

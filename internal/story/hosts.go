@@ -3,7 +3,6 @@ package story
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,23 +11,6 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/view"
 )
-
-func (t *Trace) observeDisk(e *event, r *sim.Record) {
-	e.disk = r.Text
-	if t.unsynced[e.host] == nil {
-		t.unsynced[e.host] = map[string]int{}
-	}
-	files := t.unsynced[e.host]
-	switch verb, file, _ := strings.Cut(r.Text, " "); verb {
-	case "append":
-		files[strings.TrimPrefix(file, "to ")] += r.Length
-	case "sync":
-		e.syncs++
-		delete(files, file)
-	case "remove":
-		delete(files, file)
-	}
-}
 
 // observeFate records the faults, and the boots and ends of processes. It leaves out what the line
 // of a fault already says.
@@ -40,6 +22,7 @@ func (t *Trace) observeFate(e *event, r *sim.Record) {
 		if r.Action == sim.ActionFault {
 			f.At = r.Time
 			t.faults = append(t.faults, f)
+			t.forgetDamaged(f)
 			return
 		}
 		t.shorten(f, r.Time)
@@ -63,8 +46,7 @@ func (t *Trace) observeFate(e *event, r *sim.Record) {
 			e.fate = "the fault strikes in the middle of this event"
 		}
 		if r.Text == "crash" {
-			e.fate = strings.TrimPrefix(e.fate+t.describeUnsynced(e.host), "; ")
-			delete(t.unsynced, e.host)
+			e.fate = strings.Trim(e.fate+"; "+t.takeLosses(r.Host), "; ")
 		}
 	}
 }
@@ -79,22 +61,11 @@ func (t *Trace) shorten(ended sim.Fault, now time.Duration) {
 	}
 }
 
-func (t *Trace) describeUnsynced(host string) (text string) {
-	files := t.unsynced[host]
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		text += fmt.Sprintf("; loses power with %d unsynced bytes in %s", files[name], name)
-	}
-	return text
-}
-
 // addRows adds the messages up to the horizon, and what the hosts report about their state.
 func (c *choice) addRows() {
 	items := c.collectItems()
 	foldRepeats(items)
 	demoteRoutine(items)
-	if !c.IsLogged {
-		promoteLatest(items)
-	}
 	itemsOf, told := map[*event][]*item{}, map[*event]bool{}
 	for _, it := range items {
 		if !it.isFolded {
@@ -147,7 +118,7 @@ func (c *choice) collectItems() (items []*item) {
 		if text := c.describeState(e); text != "" {
 			reporters[text] = cmp.Or(reporters[text], e.host)
 			isNews := len(e.changes) > 0 || len(e.notes) > 0 && reporters[text] == e.host
-			it := &item{event: e, series: e.host, phase: phase, content: text}
+			it := &item{at: e.at, event: e, series: e.host, phase: phase, content: text}
 			switch {
 			case c.events[e], isActedOn[e], e.action == sim.ActionBoot && e.fate != "":
 				it.link = timeline.Direct
@@ -161,7 +132,9 @@ func (c *choice) collectItems() (items []*item) {
 		for _, m := range e.sent {
 			if !c.reporting[e.host] && !c.reporting[m.to] {
 				series := fmt.Sprintf("%s %s %s %p", e.host, m.to, c.format.kind(m), c.messages[m])
-				items = append(items, &item{event: e, message: m, link: c.linkOf(m), series: series, phase: phase, content: c.contentOf(m)})
+				it := &item{at: e.at, event: e, message: m, link: c.linkOf(m), series: series, phase: phase, content: c.contentOf(m)}
+				it.isAnswer = c.acknowledges(m)
+				items = append(items, it)
 			}
 		}
 	}

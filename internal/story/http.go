@@ -105,7 +105,7 @@ func (l *Log) Served(h *sim.Host, f []string) {
 	address, _ := netip.ParseAddrPort(f[0])
 	c := &Call{Kind: command, From: hostAt(h, address), To: h.Name(), Text: Shorten(f[1], 200), Changes: true}
 	if dialer := l.dialers[address]; dialer != nil {
-		c.Cause = dialer.cause
+		c.Cause, dialer.isReported = dialer.cause, true
 	}
 	h.Tracef("%s %s", c.From, c.Text)
 	l.Add(h.World(), c)

@@ -12,7 +12,8 @@ import (
 // CallLines returns the calls as text. It abbreviates them if they would need more lines than there
 // is room for.
 func (s *Story) CallLines(room int) (lines []timeline.Line) {
-	calls := slices.DeleteFunc(mergeWaits(s.calls), s.isRedundant)
+	hasOneServer := s.hasOneServer()
+	calls := slices.DeleteFunc(mergeWaits(s.calls), func(c *Call) bool { return s.isRedundant(c, hasOneServer) })
 	if len(calls) <= room {
 		for _, c := range calls {
 			lines = append(lines, s.lineOf(c, c.indentation()+c.subject()+c.sentence()))
@@ -36,10 +37,27 @@ func (s *Story) lineOf(c *Call, text string) timeline.Line {
 	return line
 }
 
-// isRedundant reports whether the times or the history of a report already show a call.
-func (s *Story) isRedundant(c *Call) bool {
-	isOfTest := c.From == s.Checker || slices.Contains(s.Clients, c.From)
-	return c.Kind == Delay || len(s.Requests) > 0 && isOfTest && c.Connection == "" && c.label == ""
+// isRedundant reports whether the times or the history of a report already show a call. The history
+// does not say which of several servers has answered.
+func (s *Story) isRedundant(c *Call, hasOneServer bool) bool {
+	isInHistory := len(s.Requests) > 0 && s.isOfTest(c.From) && c.Connection == "" && c.label == ""
+	namesServer := !hasOneServer && (c.conflicts || s.isShrunk() && c.From != s.Checker)
+	return c.Kind == Delay || isInHistory && !namesServer
+}
+
+func (s *Story) isOfTest(host string) bool {
+	return host == s.Checker || slices.Contains(s.Clients, host)
+}
+
+// hasOneServer reports whether the test's own hosts send all their requests to one host.
+func (s *Story) hasOneServer() bool {
+	servers := map[string]bool{}
+	for _, c := range s.calls {
+		if c.Kind == request && s.isOfTest(c.From) {
+			servers[c.To] = true
+		}
+	}
+	return len(servers) <= 1
 }
 
 // mergeWaits makes each wait for a lock a remark of its statement, if that has succeeded.

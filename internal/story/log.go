@@ -74,16 +74,29 @@ type Log struct {
 	// Replied, which may be nil, receives the status of each reply of a handler, even if the run is
 	// not traced.
 	Replied func(server *sim.Host, status int)
+	// Decode, which may be nil, finds the calls in the writes of a connection.
+	Decode func(writes []Write) []Exchange
 
 	calls []*Call
-	// connections has each by the stream of the side that has written first, and dialers by that
-	// side's address.
+	// flows has the connections and the flows of datagrams, the oldest first.
+	flows []*connection
+	// connections has each by its client's stream, and dialers by its client's address.
 	connections map[transport.StreamID]*connection
 	dialers     map[netip.AddrPort]*connection
+	datagrams   map[[2]netip.AddrPort]*connection
+	kept        int // bytes in the writes
 }
 
+// A connection is one of TCP, or the datagrams from one address to another.
 type connection struct {
-	cause   *Call    // of the latest write
+	client, server string         // hosts
+	address        netip.AddrPort // of the server
+	isDatagrams    bool
+	writes         []Write
+	// isReported is set if the log gets its calls in another way than from the writes.
+	isReported bool
+
+	cause   *Call    // of the client's latest write
 	request *content // the latest, or nil unless it speaks plain HTTP
 	redis   redisConnection
 }
@@ -108,32 +121,73 @@ func (l *Log) running(number int) *Call {
 	return l.calls[number-1]
 }
 
-// Sent reads a write to a TCP connection. cause is the number of the request that has led to it.
+// Sent reads a write to a TCP connection, or a datagram if stream is 0. cause is the number of the
+// request that has led to it. The caller must not change data afterwards.
 func (l *Log) Sent(h *sim.Host, cause int, stream transport.StreamID, from, to netip.AddrPort, data []byte) {
-	if c := l.connections[netsim.PeerStream(stream)]; c != nil {
-		if from.Port() == redisPort {
+	const mostKept = 64 << 20
+	isReply := stream != clientStream(stream)
+	c := l.connectionOf(h, stream, from, to)
+	write := Write{At: h.World().Now(), IsReply: isReply, Size: len(data)}
+	if l.kept += len(data); l.kept <= mostKept && !c.isDatagrams {
+		write.Data = data
+	}
+	c.writes = append(c.writes, write)
+	isRedis := c.address.Port() == redisPort && !c.isDatagrams
+	c.isReported = c.isReported || isRedis
+	if isReply {
+		if isRedis {
 			l.readRedisReplies(h, &c.redis, data)
 		}
 		return
 	}
-	if l.connections == nil {
-		l.connections, l.dialers = map[transport.StreamID]*connection{}, map[netip.AddrPort]*connection{}
-	}
-	c := cmp.Or(l.connections[stream], &connection{})
-	l.connections[stream], l.dialers[from] = c, c
 	c.cause = l.running(cause)
 	c.keepRequest(data)
-	if to.Port() == redisPort {
-		l.readRedisCommands(h, c, hostAt(h, to), data)
+	if isRedis {
+		l.readRedisCommands(h, c, c.server, data)
 	}
 }
 
-// CauseOf returns the cause of the latest bytes that were sent to a server's stream, or nil.
-func (l *Log) CauseOf(stream transport.StreamID) *Call {
-	if c := l.connections[netsim.PeerStream(stream)]; c != nil {
-		return c.cause
+// clientStream returns the ID that a stream has at the end that has dialed.
+func clientStream(stream transport.StreamID) transport.StreamID {
+	return min(stream, netsim.PeerStream(stream))
+}
+
+// connectionOf returns the connection of a write. Either end may write first.
+func (l *Log) connectionOf(h *sim.Host, stream transport.StreamID, from, to netip.AddrPort) *connection {
+	if l.connections == nil {
+		l.connections, l.dialers = map[transport.StreamID]*connection{}, map[netip.AddrPort]*connection{}
+		l.datagrams = map[[2]netip.AddrPort]*connection{}
 	}
-	return nil
+	if stream != clientStream(stream) {
+		from, to = to, from
+	}
+	ends := [2]netip.AddrPort{from, to}
+	c := l.connections[clientStream(stream)]
+	if stream == 0 {
+		c = l.datagrams[ends]
+	}
+	if c != nil {
+		return c
+	}
+	c = &connection{client: hostAt(h, from), server: hostAt(h, to), address: to, isDatagrams: stream == 0}
+	l.flows = append(l.flows, c)
+	if c.isDatagrams {
+		l.datagrams[ends] = c
+	} else {
+		l.connections[clientStream(stream)], l.dialers[from] = c, c
+	}
+	return c
+}
+
+// CauseOf returns the cause of the latest bytes that were sent to a server's stream, or nil. That
+// server then adds the calls of the stream itself.
+func (l *Log) CauseOf(stream transport.StreamID) *Call {
+	c := l.connections[clientStream(stream)]
+	if c == nil {
+		return nil
+	}
+	c.isReported = true
+	return c.cause
 }
 
 // hostAt returns the name of the host that h reaches at an address.

@@ -14,16 +14,27 @@ import (
 
 // linkOf returns a message's link to the failure.
 func (c *choice) linkOf(m *message) timeline.Link {
-	_, isChosen := c.messages[m]
+	o, isChosen := c.messages[m]
 	switch {
+	case o != nil:
+		return o.link()
 	case isChosen:
 		return timeline.Direct
 	case !c.precedes(m):
 		return timeline.Unlinked
+	case !c.IsLogged && c.acknowledges(m):
+		return timeline.Indirect
 	case !c.IsLogged && slices.ContainsFunc(m.receivers, func(e *event) bool { return len(e.changes) > 0 }):
 		return timeline.Indirect
 	}
 	return timeline.Earlier
+}
+
+// acknowledges reports whether a message is the immediate answer to one that carries an operation.
+func (c *choice) acknowledges(m *message) bool {
+	return slices.ContainsFunc(m.sender.received, func(asked *message) bool {
+		return c.messages[asked] != nil && asked.sender.host == m.to
+	})
 }
 
 // addMessage adds the row for a message. The set told has the events with a row of their own. If the
@@ -63,7 +74,12 @@ func (c *choice) addMessage(it *item, told map[*event]bool) (arrivals map[*event
 		}
 		if isLate && isOvertaken {
 			step.Time = e.at
+			if i == 0 {
+				step.Message = len(c.rows) + 1
+				sent.Message = step.Message
+			}
 			arrivals[e] = newRow(step, fmt.Sprint("arrives now, was sent at ", m.sender.at))
+			step.Message = 0 // a duplicate has its own arrow
 		}
 	}
 	c.rows = append(c.rows, newRow(sent, append(remarks, it.remark)...))
@@ -136,8 +152,8 @@ func (c *choice) describe(m *message, sentFor *operation) string {
 	return Shorten(c.nameAddresses(text), width)
 }
 
-func (c *choice) explain(line string) {
-	if !slices.Contains(c.legend, line) {
-		c.legend = append(c.legend, line)
+func (s *Story) explain(line string) {
+	if !slices.Contains(s.legend, line) {
+		s.legend = append(s.legend, line)
 	}
 }

@@ -143,30 +143,34 @@ func (s *Story) markCited() {
 	}
 }
 
-// labelOperations chooses the operations whose messages the story shows: the last that conflict, or
-// else the few that there are, or else the last that a stall has left without a reply, or else the
-// last before a stall.
+// mostFollowed is the number of operations whose messages a story can show. Each costs several
+// passes over the trace.
+const mostFollowed = 26
+
+// isShrunk reports whether the operations are so few that the failure probably needs them all.
+func (s *Story) isShrunk() bool { return len(s.operations) <= mostFollowed }
+
+// labelOperations chooses the operations whose messages the story shows: all of a shrunk run, or else
+// the last that conflict, or else the last that a stall has left without a reply.
 func (s *Story) labelOperations() {
-	const few, most = 3, 26 // each costs several passes over the trace
-	if s.Calls != nil {     // the labels name the calls
+	if s.Calls != nil { // the labels name the calls
 		return
 	}
-	followed := s.operationsThat(func(o *operation) bool { return o.conflicts })
-	switch {
-	case len(followed) > 0:
-		followed = followed[max(len(followed)-most, 0):]
-	case len(s.operations) <= few:
-		followed = s.operations
-	case s.Report.Verdict == sim.Stalled:
+	followed := s.operationsThat(func(o *operation) bool { return o.conflicts || s.isShrunk() })
+	if len(followed) == 0 && s.Report.Verdict == sim.Stalled {
 		followed = s.operationsThat(func(o *operation) bool { return !o.hasReturned() })
-		followed = followed[max(len(followed)-few, 0):]
-		if len(followed) == 0 { // its messages show which hosts still take part
-			followed = s.operations[len(s.operations)-1:]
-		}
 	}
-	for i, o := range followed {
+	for i, o := range followed[max(len(followed)-mostFollowed, 0):] {
 		o.label = label(i)
 	}
+}
+
+// link returns the link of an operation's messages.
+func (o *operation) link() timeline.Link {
+	if o.conflicts || !o.hasReturned() {
+		return timeline.Direct
+	}
+	return timeline.Needed
 }
 
 func (s *Story) operationsThat(holds func(*operation) bool) []*operation {
@@ -185,7 +189,6 @@ func label(n int) string {
 
 // addOperations adds a row for each operation. One with a label also gets rows for its attempts.
 func (s *Story) addOperations() {
-	const manyOperations = 10 // they would crowd out the messages
 	keys := map[string]bool{}
 	for _, o := range s.operations {
 		keys[o.key()] = keys[o.key()] || o.conflicts
@@ -201,10 +204,10 @@ func (s *Story) addOperations() {
 		switch {
 		case o.conflicts:
 			r.Link, r.step.Tone = timeline.Essential, view.Worried
-		case o.label != "", s.Trace != nil && len(s.operations) <= manyOperations:
-			r.Link = timeline.Direct
 		case o.Host == s.Checker:
 			r.Series = withoutNumbers(r.Gist)
+		case o.label != "", s.isShrunk():
+			r.Link = timeline.Direct
 		case keys[o.key()] && o.Call <= s.horizon:
 			r.Link = timeline.Indirect
 		case s.Trace != nil:
@@ -232,14 +235,14 @@ func (s *Story) addAttempts(o *operation) {
 	for _, a := range o.Attempts {
 		text := Shorten(o.Operation.Request, width)
 		step := view.Step{Time: a.At, From: o.Host, To: a.To, Text: text, Result: s.nameAddresses(a.Answer), Request: o.label}
-		r := messageRow(step, timeline.Direct)
+		r := messageRow(step, o.link())
 		r.Series = r.Gist
 		s.rows = append(s.rows, r)
 	}
 	if last := len(o.Attempts) - 1; last >= 0 && o.Outcome == view.Answered {
 		text := Shorten(o.Reply, width)
 		step := view.Step{Time: o.Return, From: o.Attempts[last].To, To: o.Host, Text: text, Request: o.label, IsReply: true}
-		s.rows = append(s.rows, messageRow(step, timeline.Direct))
+		s.rows = append(s.rows, messageRow(step, o.link()))
 	}
 }
 

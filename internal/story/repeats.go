@@ -2,15 +2,16 @@ package story
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/story/timeline"
 )
 
-// An item is a message, or what a host has reported in an event.
+// An item is a message, what a host has reported in an event, or a call on the wire.
 type item struct {
+	at time.Duration
+	// A call has neither an event nor a message.
 	event   *event
 	message *message // nil for a report
 	link    timeline.Link
@@ -20,6 +21,8 @@ type item struct {
 	phase int
 	// content has all that tells two items of a series apart, such as what a message's receiver does.
 	content string
+	// isAnswer is set if it answers the message of an operation, so that its numbers matter.
+	isAnswer bool
 	// isFolded is set if a later item stands for this one, which then has the remark.
 	isFolded bool
 	remark   string
@@ -41,7 +44,7 @@ func foldRepeats(items []*item) {
 				for _, it := range series[1 : length-1] {
 					it.isFolded, last.link = true, max(last.link, it.link)
 				}
-				last.remark = fmt.Sprintf("the last of %d alike since %v", length, series[0].event.at)
+				last.remark = fmt.Sprintf("the last of %d alike since %v", length, series[0].at)
 			}
 			series = series[length:]
 		}
@@ -56,21 +59,9 @@ func demoteRoutine(items []*item) {
 			continue
 		}
 		for _, it := range alike[1 : len(alike)-1] {
-			if it.link < timeline.Direct && it.remark == "" {
+			if it.link < timeline.Needed && it.remark == "" && !it.isAnswer {
 				it.link = min(it.link, timeline.Routine)
 			}
-		}
-	}
-}
-
-// promoteLatest strengthens the link of the last items that precede the failure, so that the end of a
-// long story has no gaps.
-func promoteLatest(items []*item) {
-	left := traceRoom / 2
-	for _, it := range slices.Backward(items) {
-		if left > 0 && !it.isFolded && it.link > timeline.Unlinked {
-			it.link = max(it.link, timeline.Indirect)
-			left--
 		}
 	}
 }

@@ -50,6 +50,8 @@ type Note struct {
 	Link     timeline.Link
 	// IsFault is set if the note tells of a fault, or of what one has destroyed.
 	IsFault bool
+	// Series is as in timeline.Line.
+	Series string
 }
 
 // NotesOf converts steps to notes. The tone view.Leading marks a change of leader or owner. A step
@@ -93,6 +95,8 @@ type Story struct {
 	inputs  []sim.Input     // those that no operation or request shows
 	calls   []*Call
 	rows    []row // everything but the calls
+	// hasTraffic is set if some rows are calls that were read from the wire.
+	hasTraffic bool
 	// legend explains the notation of the rows.
 	legend []string
 }
@@ -126,6 +130,9 @@ func Tell(run Run) *Story {
 	}
 	s.addInputs()
 	s.addOperations()
+	if run.Calls != nil {
+		s.addTraffic()
+	}
 	if run.Trace != nil {
 		s.addTrace()
 	}
@@ -142,7 +149,8 @@ func (s *Story) addNote(n Note) *row {
 	if n.IsFault {
 		step.Tone = view.Wrong
 	}
-	s.rows = append(s.rows, row{Line: timeline.Line{At: n.At, Text: n.Text, Gist: n.Text, Link: n.Link}, step: step})
+	line := timeline.Line{At: n.At, Text: n.Text, Gist: n.Text, Link: n.Link, Series: n.Series}
+	s.rows = append(s.rows, row{Line: line, step: step})
 	return &s.rows[len(s.rows)-1]
 }
 
@@ -163,13 +171,27 @@ func (s *Story) addFaults() {
 		if len(f.Hosts) > 0 {
 			note.To = f.Hosts[0]
 		}
-		s.addNote(note).IsFault = true
+		r := s.addNote(note)
+		r.IsFault = true
+		if f.Kind == sim.FaultPartition || f.Kind == sim.FaultPartitionOneWay {
+			s.markSides(&r.step, f)
+		}
 		s.faults = append(s.faults, f.At)
 	}
 	for _, note := range s.Notes {
 		if note.IsFault {
 			s.faults = append(s.faults, note.At)
 		}
+	}
+	slices.Sort(s.faults)
+}
+
+// markSides makes the step of a partition show whom it separates, and for how long.
+func (s *Story) markSides(step *view.Step, f sim.Fault) {
+	step.To, step.Side, step.OtherSide = "", strings.Join(f.Hosts, ","), strings.Join(f.Peers, ",")
+	step.IsOneWay, step.Until = f.Kind == sim.FaultPartitionOneWay, f.At+f.For
+	if f.For == 0 {
+		step.Until = s.Report.VirtualTime
 	}
 }
 
@@ -242,17 +264,17 @@ func (s *Story) ending() timeline.Line {
 
 // choose returns the indexes of the lines to show, and says what it has left out, if anything.
 func (s *Story) choose(lines []timeline.Line, most int) (chosen []int, omitted string) {
-	switch {
-	case s.Trace != nil && len(lines) <= traceRoom:
+	hasMessages := s.Trace != nil && !s.IsLogged || s.hasTraffic
+	if hasMessages {
+		most = max(most, traceRoom)
+	}
+	if s.Trace != nil && len(lines) <= traceRoom {
 		for i := range lines {
 			chosen = append(chosen, i)
 		}
-	case s.Trace != nil && !s.IsLogged:
-		chosen = timeline.Choose(lines, traceRoom)
-	default:
-		chosen = timeline.Choose(lines, most)
-		chosen = slices.DeleteFunc(chosen, func(i int) bool { return lines[i].Link < s.weakestLink() })
+		return chosen, ""
 	}
+	chosen = slices.DeleteFunc(timeline.Choose(lines, most), func(i int) bool { return !s.isWorthRoom(lines[i].Link) })
 	if len(chosen) == len(lines) {
 		return chosen, ""
 	}
@@ -263,6 +285,14 @@ func (s *Story) choose(lines []timeline.Line, most int) (chosen []int, omitted s
 		}
 	}
 	return chosen, describeOmitted(rest)
+}
+
+// isWorthRoom reports whether a line may fill the room of a report that cannot have all lines.
+func (s *Story) isWorthRoom(link timeline.Link) bool {
+	if s.Trace == nil { // nothing is known about the order of cause and effect
+		return link != timeline.Routine
+	}
+	return link >= max(s.weakestLink(), timeline.Earlier)
 }
 
 // weakestLink returns the link that a line needs, unless the report has room for all.

@@ -27,8 +27,10 @@ type Trace struct {
 	eventOf   []*event
 	messageOf map[int]*message
 	timers    map[timer]*event
-	// unsynced has the bytes that each host has appended to each file since its last sync.
-	unsynced map[string]map[string]int
+	// appends has what each host has appended to its files since it last lost power. attempted is the
+	// append of the latest record, if that is one.
+	appends   map[string][]*appended
+	attempted *appended
 	// requesters has the latest process of each host that is one.
 	requesters map[*sim.Host]view.Requester
 	marks      map[string]uint64 // their counts before the current event
@@ -84,7 +86,7 @@ type message struct {
 func NewTrace() *Trace {
 	return &Trace{
 		recorder: view.NewRecorder(), messageOf: map[int]*message{}, timers: map[timer]*event{},
-		unsynced: map[string]map[string]int{}, requesters: map[*sim.Host]view.Requester{}, marks: map[string]uint64{},
+		appends: map[string][]*appended{}, requesters: map[*sim.Host]view.Requester{}, marks: map[string]uint64{},
 	}
 }
 
@@ -92,6 +94,7 @@ func NewTrace() *Trace {
 func (t *Trace) Observe(r *sim.Record) {
 	const longest = 8 << 10
 	t.recorder.Observe(r)
+	t.confirmAppend(r)
 	e := t.eventFor(r)
 	switch r.Action {
 	case sim.ActionSend, sim.ActionWrite:

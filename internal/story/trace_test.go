@@ -154,29 +154,29 @@ A   b → c: ask a
 A   c → a: ‹A›
 A   a → b: copy ‹A›
 A   a → c: done
-c put other 5 → done
-c → b: put other 5
-b → c: ask a
-c → a: put other 5
-a → b: copy put other 5
-a → c: done
+B c put other 5 → done
+B   c → b: put other 5
+B   b → c: ask a
+B   c → a: ‹B›
+B   a → b: copy ‹B›
+B   a → c: done
 a → b: beat (the last of 30 alike since 0s)
 partition hosts=a peers=b for=10s
 a → b: beat (never arrives)
-B c put k 22 → done
-B   c → b: put k 22
-B   b → c: ask a
-B   c → a: ‹B›
-B   a → b: copy ‹B› (never arrives)
-B   a → c: done
+C c put k 22 → done
+C   c → b: put k 22
+C   b → c: ask a
+C   c → a: ‹C›
+C   a → b: copy ‹C› (never arrives)
+C   a → c: done
 b: role = primary
 partition hosts=c for=500ms
-C c get k → 11
-C   c → b: get k (never arrives)
+D c get k → 11
+D   c → b: get k (never arrives)
 partition c ends
-C   c → b: get k
+D   c → b: get k
 a → b: beat (never arrives; the last of 41 alike since 3s)
-C   b → c: is 11
+D   b → c: is 11
 the later messages are left out, because the checker blames no later reply
 `
 	if report := tell(t, lostWrite).Text(); withoutTimes(report) != want {
@@ -225,15 +225,27 @@ func TestLaterFaultsDoNotCrowdOutTheMessages(t *testing.T) {
 		plan += fmt.Sprintf("\n%dms clog hosts=a for=%dus", 10000+10*i, 1+i)
 	}
 	report := tell(t, plan).Text()
-	if !strings.Contains(report, "a → b: copy ‹B› (never arrives)") || strings.Count(withoutTimes(report), "\n") > 122 {
+	if !strings.Contains(report, "a → b: copy ‹C› (never arrives)") || strings.Count(withoutTimes(report), "\n") > 122 {
 		t.Errorf("the report is:\n%s", report)
 	}
 }
 
-func TestAStallIsToldWithItsLastOperation(t *testing.T) {
-	report := tell(t, "1s input c put k 11\n2s input c put k 22\n3s input c put k 33\n4s input c put k 44").Text()
-	if !strings.Contains(report, "A c put k 44") || !strings.Contains(report, "A   a → b: copy ‹A›") {
+func TestAStallIsToldWithEveryOperationAndFewHeartbeats(t *testing.T) {
+	plan := "10s partition hosts=b for=1s\n"
+	for i := range 20 {
+		plan += fmt.Sprintf("%dms input c put k %d\n", 1000+100*i, 10+i)
+	}
+	report := tell(t, plan).Text()
+	if strings.Count(report, "a → b: copy ‹") < 18 || !strings.Contains(report, "T c put k 29") || strings.Count(report, "beat") > 8 {
 		t.Errorf("the report is:\n%s", report)
+	}
+}
+
+func TestAPartitionHasSidesInTheDiagram(t *testing.T) {
+	steps := tell(t, "1s partition-one-way hosts=a,c peers=b for=2s").Steps()
+	s := steps[slices.IndexFunc(steps, func(s view.Step) bool { return s.Side != "" })]
+	if s.Side != "a,c" || s.OtherSide != "b" || !s.IsOneWay || s.Until != 3*time.Second {
+		t.Errorf("the step is %+v", s)
 	}
 }
 
@@ -258,7 +270,7 @@ func TestALateMessageHasARowForItsArrival(t *testing.T) {
 			copies = append(copies, s)
 		}
 	}
-	if len(copies) != 2 || !copies[0].IsInFlight || copies[1].IsInFlight || !strings.Contains(copies[1].Text, "arrives now") {
+	if len(copies) != 2 || copies[0].Message == 0 || copies[1].Message != copies[0].Message || !strings.Contains(copies[1].Text, "arrives now") {
 		t.Errorf("the diagram has %+v, and the report is:\n%s", copies, told.Text())
 	}
 }

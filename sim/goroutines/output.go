@@ -89,15 +89,20 @@ func (r *run) callInvariant(line printedLine) (err error) {
 	return err
 }
 
-// A story has room for the last shownDisturbances switches and disk errors, which are the likeliest
-// causes. It shows the reads and writes of files only if they are at most shownAccesses.
-const shownDisturbances, shownAccesses = 60, 12
+// A story has room for shownSwitches switches. More than that are left only if shrinking has stopped
+// early. Then most of them do not matter, and it shows the lastSwitches. It shows the reads and
+// writes of files only if they are at most shownAccesses.
+const shownSwitches, lastSwitches, shownAccesses = 60, 10, 12
+
+// stressedErrors is the number of errors of the disks and of DNS that a story always has. It folds
+// those that follow, because a program may retry thousands of times.
+const stressedErrors = 60
 
 // A noteCount counts the notes of which a run can have very many.
-type noteCount struct{ Disturbances, Accesses int }
+type noteCount struct{ Switches, Accesses, Errors int }
 
 func (c noteCount) fitsStory() bool {
-	return c.Disturbances <= shownDisturbances && c.Accesses <= shownAccesses
+	return c.Switches <= shownSwitches && c.Accesses <= shownAccesses
 }
 
 // The kinds of note for a fault from Inject, and for the fault of a host from API.
@@ -110,8 +115,6 @@ const noteAssertion = "assertion"
 // is too long to print keeps them.
 var causeKinds = []string{noteInjected, noteLostReply, kernel.NoteDown, kernel.NoteLoss, kernel.NoteDiskError}
 
-var disturbanceKinds = []string{kernel.NoteSwitch, kernel.NoteBusy, kernel.NoteDiskError, kernel.NoteDNS}
-
 // note adds something that begins now to the trace, the timeline and the page.
 func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	h.Tracef("%s", text)
@@ -123,27 +126,39 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	if isInternal && r.test.isStandIn(h.Name()) {
 		return
 	}
-	isDisturbance := slices.Contains(disturbanceKinds, kind)
-	switch {
-	case kind == kernel.NoteAccess:
+	now := r.world.Now()
+	note := story.Note{At: now, To: h.Name(), Link: timeline.Direct, IsFault: slices.Contains(causeKinds, kind)}
+	switch kind {
+	case kernel.NoteAccess:
 		r.noted.Accesses++
-	case isDisturbance:
-		r.noted.Disturbances++
-		omitted := max(r.foreseen.Disturbances-shownDisturbances, 0)
-		number := r.noted.Disturbances - omitted
-		if number < 1 || number > shownDisturbances {
+	case kernel.NoteSwitch, kernel.NoteBusy:
+		r.noted.Switches++
+		omitted := 0
+		if r.foreseen.Switches > shownSwitches {
+			omitted = r.foreseen.Switches - lastSwitches
+		}
+		number := r.noted.Switches - omitted
+		if number < 1 || number > shownSwitches {
 			return
 		}
 		if number == 1 && omitted > 0 {
-			text += fmt.Sprintf(". Only the trace has the %d earlier switches and disk errors", omitted)
+			text += fmt.Sprintf(". Only the trace has the %d earlier switches", omitted)
+		}
+		note.Link = timeline.Essential
+	case kernel.NoteDiskError, kernel.NoteDNS:
+		r.noted.Errors++
+		note.Series = h.Name() + kind
+		if r.noted.Errors <= stressedErrors {
+			note.Link = timeline.Essential
+		}
+	case kernel.NoteCut:
+		note.Series = h.Name() + kind
+	default:
+		if note.IsFault && !strings.HasPrefix(text, exitsAgain) {
+			note.Link = timeline.Essential
 		}
 	}
-	now := r.world.Now()
-	milestone := view.Milestone{Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: h.Name() + ": " + text}
-	r.milestones = append(r.milestones, milestone)
-	note := story.Note{At: now, To: h.Name(), Text: milestone.Text, Link: timeline.Direct, IsFault: slices.Contains(causeKinds, kind)}
-	if isDisturbance || note.IsFault && !strings.HasPrefix(text, exitsAgain) {
-		note.Link = timeline.Essential
-	}
+	note.Text = h.Name() + ": " + text
 	r.notes = append(r.notes, note)
+	r.milestones = append(r.milestones, view.Milestone{Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: note.Text})
 }

@@ -157,6 +157,19 @@ func failInTwoWays() {
 	check(errors.New("boom"))
 }
 
+// tearAndSwitch has a failed write and a truncation, and then more switches than a report can show.
+func tearAndSwitch() {
+	if os.Truncate("/kept", 1) == nil {
+		lockOftenAndPanic()
+	}
+	check(os.WriteFile("/kept", []byte("kept"), 0o644))
+	log := must(os.Create("/log"))
+	goroutines.Inject(sim.Fault{Kind: sim.FaultDiskWriteError, Hosts: []string{"a"}, Amount: 1e6, For: time.Second})
+	time.Sleep(time.Millisecond)
+	log.WriteString("a record")
+	os.Exit(1)
+}
+
 // TestReported is run by TestReports, which chooses its system with SUBJECT.
 func TestReported(t *testing.T) {
 	subject := cmp.Or(os.Getenv("SUBJECT"), "gives-up")
@@ -171,6 +184,10 @@ func TestReported(t *testing.T) {
 		test.Input = func(_ *random.Stream, n int) []string { return []string{fmt.Sprint(n)} }
 	case "delays":
 		host.Main, test.Faults = lockOftenAndPanic, often(sim.FaultPoint, 1e6, "slow-goroutines")
+	case "cleanup":
+		host.Main, host.Isolated = func() { t.Cleanup(func() {}); waitForNobody() }, false
+	case "torn":
+		host.Main, test.Faults = tearAndSwitch, often(sim.FaultPoint, 1e6, "slow-goroutines")
 	case "asleep":
 		host.Main = waitForNobody
 	case "stuck":
@@ -232,7 +249,10 @@ func TestReports(t *testing.T) {
 		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +
 			`.*a has a cycle of locks:.* waits at sync.\(\*(RW)?Mutex\).Lock in ` + here + `\s+for the lock that [^\n]* has taken at sync`},
 		{"long", "", `\d+ lines are left out[^\n]*(\n[^\n]+){62}\n\s+crashed at [^\n]*at last`},
-		{"delays", "", `Only the trace has the \d+ earlier switches and disk errors.*is delayed.*panic: at last`},
+		{"delays", "", `Only the trace has the \d+ earlier switches.*is delayed.*panic: at last`},
+		{"cleanup", "", `stalled: deadlock.*the functions of t.Cleanup have not run on a\.`},
+		{"torn", "", `to os.\(\*File\).Write\w* in ` + here + `, after it has written \d of 8 bytes at offset 0 of /log.*` +
+			`a: truncates /kept from 4 to 1 bytes at os.Truncate.*begins with "ept".*Only the trace has the \d+ earlier switches.*panic: at last`},
 		{"stuck", "", `nothing can wake the first goroutine of a.*\[chan receive\]\s+goroutines_test.waitForNobody`},
 		{"holders", "", `and 11 more \[chan send\]\s+goroutines_test.sendUnderLock.*and 11 more \[sync.Mutex.Lock\]`},
 		{"asleep", "", `all goroutines of a are asleep.*\[chan receive\]\s+goroutines_test.waitForNobody`},

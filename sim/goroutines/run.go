@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/wire"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -97,7 +98,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	}
 	var calls kernel.CallObserver
 	if r.test.simulation == nil {
-		r.calls = story.Log{Resolve: r.test.resolve, Replied: r.recordReply}
+		r.calls = story.Log{Resolve: r.test.resolve, Replied: r.recordReply, Decode: wire.Decode}
 		calls = callObserver{&r.calls}
 	}
 	r.kernel, err = kernel.New(kernel.Options{

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -143,10 +144,15 @@ func (r *run) restarted() bool {
 // stack returns the stack of the goroutine that failed the run, if there is one, and hints at the
 // cause.
 func (r *run) stack() string {
-	if failure := r.world.Failure(); failure != nil {
-		return failure.Stack + r.test.sharingHint(r.restarted()) + r.kernel.Hints()
+	failure := r.world.Failure()
+	if failure == nil {
+		return ""
 	}
-	return ""
+	text := failure.Stack + r.test.sharingHint(r.restarted()) + r.kernel.Hints()
+	if hosts := r.kernel.HostsWithCleanups(); hosts != nil {
+		text += "The run has ended at the failure, so the functions of t.Cleanup have not run on " + strings.Join(hosts, ", ") + ".\n"
+	}
+	return text
 }
 
 // replay is Run under SIM_REPLAY. It performs the run in this process, where a debugger can see it.

@@ -16,6 +16,15 @@ type Step struct {
 	IsLost bool `json:"isLost,omitempty"`
 	// IsInFlight is set for one that arrives only in a later step, or after the last.
 	IsInFlight bool `json:"isInFlight,omitempty"`
+	// Two steps with the same Message, unless that is 0, are the ends of one arrow: a late message is
+	// sent in the first, and arrives in the second.
+	Message int `json:"message,omitempty"`
+	// Side is set for a partition, which separates those hosts from OtherSide, or else from all others,
+	// until Until. Commas separate the names. If IsOneWay is set, it drops only what Side sends.
+	Side      string        `json:"side,omitempty"`
+	OtherSide string        `json:"otherSide,omitempty"`
+	Until     time.Duration `json:"until,omitempty"`
+	IsOneWay  bool          `json:"isOneWay,omitempty"`
 	// Request is a short name of the request that has caused the step, and determines its colour.
 	Request string `json:"request,omitempty"`
 	// Connection names the caller's connection, or the two ends of a message.

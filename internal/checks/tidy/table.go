@@ -138,7 +138,8 @@ var dependencies = []row{
 	{packages: "internal/story/timeline"},
 	{packages: "sim/view", ours: []string{"internal/story/timeline", "sim", "transport", "transport/netsim"}},
 	{packages: "sim/message", ours: []string{"sim", "transport"}},
-	{packages: "internal/story", ours: []string{"internal/story/timeline", "sim", "sim/view", "transport", "transport/netsim"}},
+	{packages: "internal/story", ours: []string{
+		"internal/story/timeline", "sim", "sim/view", "storage", "storage/disksim", "transport", "transport/netsim"}},
 	{packages: "sim/internal/models", ours: []string{"linearizability/checker"}},
 	{packages: "sim/history", ours: []string{"sim", "sim/internal/models", "sim/view", "linearizability/checker"}},
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
@@ -163,6 +164,7 @@ var dependencies = []row{
 		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/tlsserver"},
+	{packages: "sim/goroutines/internal/wire", ours: []string{"internal/story"}, others: []string{"golang.org/x/net"}},
 	{packages: "sim/goroutines/internal/postgres", ours: []string{
 		"internal/story", "sim/goroutines/internal/tlsserver",
 		"core/random", "sim", "internal/search", "sim/view", "transport", "transport/netsim"},

@@ -18,6 +18,7 @@ const (
 	Routine        // it is Earlier, but one of many that differ only in numbers
 	Earlier        // it precedes the failure in the order of cause and effect
 	Indirect       // it concerns the same keys or hosts
+	Needed         // it is, or carries, an operation that shrinking could not remove
 	Direct         // it has led to the failure, or to a reply that conflicts
 	Essential      // a fault, its effect, or an operation that conflicts
 )

@@ -105,7 +105,7 @@ func (v *View) FileCall(f *File, c *caller.Call) (int, unix.Errno) {
 		if !f.Writable() {
 			return 0, unix.EINVAL
 		}
-		return 0, v.fs.resize(f.node, int64(c.Int(1)))
+		return 0, v.truncate(f.node, int64(c.Int(1)))
 	case unix.SYS_FALLOCATE:
 		return 0, v.allocate(f, c.Int(1), Span{int64(c.Int(2)), int64(c.Int(2) + c.Int(3))})
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
@@ -280,7 +280,24 @@ func (v *View) write(f *File, data []byte, offset int64) (int, unix.Errno) {
 		v.process.NoteAccess("writes", data[:n], "to", f)
 		return n, 0
 	}
+	v.process.NoteFailedWrite(f, offset, n, len(data))
 	return 0, err
+}
+
+// truncate answers truncate and ftruncate.
+func (v *View) truncate(n *inode, size int64) unix.Errno {
+	const shown = 80
+	if !v.fs.host.Tracing() || !n.isStored() || size < 0 || size >= v.fs.size(n) {
+		return v.fs.resize(n, size)
+	}
+	old := v.fs.size(n)
+	discarded := make([]byte, min(old-size, shown))
+	v.fs.readReliably(n, discarded, size)
+	err := v.fs.resize(n, size)
+	if err == 0 {
+		v.process.NoteTruncation(n.path(), old, size, discarded)
+	}
+	return err
 }
 
 // allocate answers fallocate. It reserves no space.

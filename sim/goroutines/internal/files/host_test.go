@@ -45,6 +45,8 @@ func (h *testHost) Random() *random.Stream                       { return h.host
 func (h *testHost) Sleep(time.Duration)                          { panic("a step function cannot block") }
 func (h *testHost) DuringSync(sync func() unix.Errno) unix.Errno { return sync() }
 func (h *testHost) Output(int, []byte)                           {}
+func (h *testHost) NoteFailedWrite(*File, int64, int, int)       {}
+func (h *testHost) NoteTruncation(string, int64, int64, []byte)  {}
 func (h *testHost) NoteAccess(string, []byte, string, *File)     {}
 func (h *testHost) Refuse(uintptr, string) unix.Errno            { return unix.ENOSYS }
 

@@ -203,7 +203,7 @@ func (v *View) PathCall(c *caller.Call) (int, unix.Errno) {
 	case unix.SYS_LINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2:
 		return v.moveCall(at, c)
 	case unix.SYS_TRUNCATE:
-		return 0, fs.resize(at.node, int64(c.Int(1)))
+		return 0, v.truncate(at.node, int64(c.Int(1)))
 	case unix.SYS_CHDIR:
 		return 0, v.changeDirectory(at.node)
 	}

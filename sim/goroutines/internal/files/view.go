@@ -24,6 +24,10 @@ type Process interface {
 	Output(fd int, data []byte)
 	// NoteAccess receives each read and write of a stored file, for the trace.
 	NoteAccess(verb string, data []byte, preposition string, f *File)
+	// NoteFailedWrite receives a write that is about to return an error, and NoteTruncation a call
+	// that has shortened a file, with the start of what is gone.
+	NoteFailedWrite(f *File, offset int64, written, size int)
+	NoteTruncation(path string, from, to int64, discarded []byte)
 	// Refuse reports a system call that is not simulated, and returns the error for it.
 	Refuse(number uintptr, advice string) unix.Errno
 }

@@ -30,15 +30,30 @@ func (p *process) note(kind string, lasts time.Duration, text string) {
 
 // noteDiskError names the call that is about to return err, because the program may ignore it.
 func (p *process) noteDiskError(err unix.Errno) {
-	site := p.syncSite
-	p.syncSite = ""
+	site, effect := p.syncSite, p.failedWrite
+	p.syncSite, p.failedWrite = "", ""
 	if !p.host.Tracing() {
 		return
 	}
 	if site == "" {
 		site = p.callSite()
 	}
-	p.note(NoteDiskError, 0, fmt.Sprintf("the disk returns %q to %s", err.Error(), site))
+	p.note(NoteDiskError, 0, fmt.Sprintf("the disk returns %q to %s%s", err.Error(), site, effect))
+}
+
+// NoteFailedWrite keeps what a write has left in its file, for the note of its error.
+func (p *process) NoteFailedWrite(f *files.File, offset int64, written, size int) {
+	if p.host.Tracing() {
+		p.failedWrite = fmt.Sprintf(", after it has written %d of %d bytes at offset %d of %s", written, size, offset, f.Path())
+	}
+}
+
+// NoteTruncation describes a truncation after a restart, with which recovery may discard data.
+func (p *process) NoteTruncation(path string, from, to int64, discarded []byte) {
+	if p.host.Boots() > 1 {
+		const format = "truncates %s from %d to %d bytes at %s. What it discards begins with %q"
+		p.note(NoteCut, 0, fmt.Sprintf(format, path, from, to, p.callSite(), discarded))
+	}
 }
 
 // NoteAccess describes a read or a write of a file. Their order explains a race that needs no
@@ -80,4 +95,14 @@ func (k *Kernel) Hints() (text string) {
 		}
 	}
 	return text
+}
+
+// HostsWithCleanups returns the hosts whose functions from t.Cleanup have not run.
+func (k *Kernel) HostsWithCleanups() (names []string) {
+	for _, m := range k.machines {
+		if m.process != nil && len(m.process.cleanups) > 0 {
+			names = append(names, m.host.Name())
+		}
+	}
+	return names
 }

@@ -51,6 +51,9 @@ func (*Kernel) FindLeaks(*sim.Host) stacks.Snapshot { return stacks.Snapshot{} }
 // Finalize does nothing.
 func (*Kernel) Finalize(*sim.Host) bool { return false }
 
+// HostsWithCleanups returns nothing.
+func (*Kernel) HostsWithCleanups() []string { return nil }
+
 // RunCleanups does nothing.
 func (*Kernel) RunCleanups(*sim.Host) func() bool { return func() bool { return true } }
 

@@ -45,6 +45,8 @@ type process struct {
 	goroutines scheduler
 	globals    *globals
 	cleanups   []func()
+	// failedWrite describes the write whose error the current call returns.
+	failedWrite string
 
 	// reading is the latest one of the program's monotonic clock, which can be a little ahead of
 	// the host's. skew is added to its wall clock.

@@ -94,7 +94,8 @@ type Options struct {
 type CallObserver interface {
 	// Report answers emberabi.Report.
 	Report(h *sim.Host, cause int, fields string) int
-	// Sent receives what a host writes to a TCP connection, if the run is traced.
+	// Sent receives what a host writes to a TCP connection, or a datagram with the stream 0, if the run
+	// is traced.
 	Sent(h *sim.Host, cause int, stream transport.StreamID, from, to netip.AddrPort, data []byte)
 }
 
@@ -123,6 +124,7 @@ const (
 	NoteDiskError = "disk error"
 	NoteDNS       = "dns"
 	NoteAccess    = "file"
+	NoteCut       = "file cut"
 	NoteLoss      = "data lost"
 	NoteDown      = "down"
 )

@@ -36,7 +36,7 @@ type Process interface {
 	// Wall reads the wall clock, in Unix nanoseconds.
 	Wall() int64
 	Signal(signal unix.Signal)
-	// Sent receives what the process has written to a TCP connection.
+	// Sent receives what the process has written to a TCP connection, or a datagram with the stream 0.
 	Sent(stream transport.StreamID, from, to netip.AddrPort, data []byte)
 
 	// These report a feature or a system call that is not simulated, and return the error for it.

@@ -166,6 +166,7 @@ func (k *Stack) sendDatagram(s *Socket, d datagram) {
 		}
 	default:
 		bus.SendDatagram(d.to, k.network.pack(d.data))
+		k.process.Sent(0, d.from.ip, d.to, d.data)
 	}
 }
 
