@@ -168,7 +168,8 @@ func TestSweepPrintsAFailureBeforeTheNextRun(t *testing.T) {
 	}}
 	s := &Simulator{Name: "fake", Package: "example.com/fake", Protocol: watching}
 	s.Execute([]string{"sweep", "--seeds", "3..99", "--jobs", "1"}, new(bytes.Buffer), &stderr, false)
-	if want := `fake: seed 3 has failed with "violation: writes"; to repeat it: go run example.com/fake run --seed 3` + "\n"; printed != want {
+	const want = `fake: seed 3 has failed with "violation: writes"; to repeat it: go run example.com/fake run --seed 3`
+	if printed != want+"\n" {
 		t.Errorf("before the next run, the sweep has printed %q", printed)
 	}
 	if lines := strings.Count(stderr.String(), "has failed"); lines != 11 { // ten of one check, and one of the other

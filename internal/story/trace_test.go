@@ -262,7 +262,7 @@ func TestALongRunKeepsWhatIsRareAndSaysWhatItLeavesOut(t *testing.T) {
 	}
 }
 
-func TestALateMessageHasARowForItsArrival(t *testing.T) {
+func TestALateMessageIsOneArrowToItsArrival(t *testing.T) {
 	told := tell(t, "1s delay hosts=a peers=b amount=500ms for=50ms\n1010ms input c put k 11\n1200ms input c get k")
 	var copies []view.Step
 	for _, s := range told.Steps() {
@@ -270,7 +270,8 @@ func TestALateMessageHasARowForItsArrival(t *testing.T) {
 			copies = append(copies, s)
 		}
 	}
-	if len(copies) != 2 || copies[0].Message == 0 || copies[1].Message != copies[0].Message || !strings.Contains(copies[1].Text, "arrives now") {
+	isOneArrow := len(copies) == 2 && copies[0].Message != 0 && copies[1].Message == copies[0].Message
+	if !isOneArrow || !strings.Contains(copies[1].Text, "arrives now") {
 		t.Errorf("the diagram has %+v, and the report is:\n%s", copies, told.Text())
 	}
 }

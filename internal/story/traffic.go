@@ -177,9 +177,11 @@ func (s *Story) addSizes(connections []*connection) {
 			used[p.connection] = true
 			sizes[p.IsReply] += p.Size
 		}
-		text := fmt.Sprintf("%d bytes to port %d, and %d back, over %s", sizes[false], first.address.Port(), sizes[true], count(len(used), "connection"))
+		text := fmt.Sprintf("%d bytes to port %d", sizes[false], first.address.Port())
 		if first.isDatagrams {
-			text = fmt.Sprintf("%d bytes to port %d in %s", sizes[false], first.address.Port(), count(len(group), "datagram"))
+			text += " in " + count(len(group), "datagram")
+		} else {
+			text += fmt.Sprintf(", and %d back, over %s", sizes[true], count(len(used), "connection"))
 		}
 		if last := group[len(group)-1]; last.At > first.At {
 			text += fmt.Sprint(", until ", last.At)

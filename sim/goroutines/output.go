@@ -160,5 +160,6 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	}
 	note.Text = h.Name() + ": " + text
 	r.notes = append(r.notes, note)
-	r.milestones = append(r.milestones, view.Milestone{Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: note.Text})
+	milestone := view.Milestone{Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: note.Text}
+	r.milestones = append(r.milestones, milestone)
 }

@@ -252,7 +252,8 @@ func TestReports(t *testing.T) {
 		{"delays", "", `Only the trace has the \d+ earlier switches.*is delayed.*panic: at last`},
 		{"cleanup", "", `stalled: deadlock.*the functions of t.Cleanup have not run on a\.`},
 		{"torn", "", `to os.\(\*File\).Write\w* in ` + here + `, after it has written \d of 8 bytes at offset 0 of /log.*` +
-			`a: truncates /kept from 4 to 1 bytes at os.Truncate.*begins with "ept".*Only the trace has the \d+ earlier switches.*panic: at last`},
+			`a: truncates /kept from 4 to 1 bytes at os.Truncate.*begins with "ept".*` +
+			`Only the trace has the \d+ earlier switches.*panic: at last`},
 		{"stuck", "", `nothing can wake the first goroutine of a.*\[chan receive\]\s+goroutines_test.waitForNobody`},
 		{"holders", "", `and 11 more \[chan send\]\s+goroutines_test.sendUnderLock.*and 11 more \[sync.Mutex.Lock\]`},
 		{"asleep", "", `all goroutines of a are asleep.*\[chan receive\]\s+goroutines_test.waitForNobody`},

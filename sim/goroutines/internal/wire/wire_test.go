@@ -20,7 +20,8 @@ type conversation struct {
 }
 
 func (c *conversation) write(sender int, data string) {
-	c.writes = append(c.writes, story.Write{At: time.Duration(len(c.writes)+1) * time.Millisecond, IsReply: sender == server, Data: []byte(data)})
+	at := time.Duration(len(c.writes)+1) * time.Millisecond
+	c.writes = append(c.writes, story.Write{At: at, IsReply: sender == server, Data: []byte(data)})
 }
 
 func (c *conversation) frame(sender int, kind, flags byte, id uint32, payload string) {
