@@ -49,6 +49,7 @@ type Options struct {
 	// Zone names the member's failure domain, such as a cloud zone or a rack. The cluster spreads its
 	// voters over the zones, so that with three or more it survives the loss of any one. A zone has at
 	// most 64 letters, digits and characters of ".-_:/". By default each IP address is a domain.
+	// With Replicas, a shard spreads over the zones, and then over the IP addresses in them.
 	Zone string
 	// Weight is the member's share of the slots under Balance and Leave, relative to the others. It
 	// is between 0 and 10,000, and nil stands for 1. With new(0) the member is a gateway: it gets no

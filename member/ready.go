@@ -19,6 +19,7 @@ const leastNoticeTime = 3 * time.Second
 //
 // It says nothing about the other members, of which one may be down. A spare waits at least for
 // [Options.FailureTimeout] after its start, in case it replaces a member whose failure is not known yet.
+// It also waits while another machine has all copies of a shard.
 func (m *Member) WaitInSync(ctx context.Context) error {
 	const interval = 20 * time.Millisecond
 	for {
@@ -52,7 +53,7 @@ func (p *Process) CheckInSync() error {
 	case p.weight == 0:
 		return nil
 	case !state.HasCopies(own.ID) && (isNew || slices.ContainsFunc(state.Shards(), p.placer.needsSpare)):
-		return errors.New("member: the member has no state yet, and a shard may need it")
+		return errors.New("member: the member has no state yet, and a shard may need it for a copy, or for one on another machine")
 	case !isListed(&own, p.node.ID(), p.node.Boot()):
 		return errors.New("member: the member is not in its shard's in-sync set yet")
 	case r.machine == nil || !r.applier.idle():

@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -38,7 +39,7 @@ func (s *tally) apply(slot int, entry []byte) []byte {
 	switch {
 	case string(entry) == "panic":
 		panic("Apply fails")
-	case strings.HasPrefix(string(entry), "sleep "):
+	case bytes.HasPrefix(entry, []byte("sleep ")):
 		duration, _ := time.ParseDuration(string(entry[len("sleep "):]))
 		time.Sleep(duration) //nolint:forbidigo // a real timeout must pass
 	case len(entry) > 1000:

@@ -227,9 +227,10 @@ func roll(t *testing.T, seed uint64) *sim.Failure {
 	source := random.Derive(seed, "roll")
 	f := &fleet{World: sim.New(sim.Config{Seed: seed}), replicas: 1 + source.IntN(2), acknowledged: map[string]int{}}
 	zones := [][]string{{"a", "a", "a"}, {"a", "b", "c", "a"}, {"a", "a", "b"}, {"b", "a", "a", "a"}, {"", "", ""}}[seed%5]
-	together := 1 + source.IntN(len(zones))
+	together := []int{1, 1, 2, 3}[source.IntN(4)]
+	sizes := [][]int{{3}, {f.replicas + 1}, {1, 2, 3}}[source.IntN(3)]
 	for i, zone := range zones {
-		f.add(zone, []int{1, 2, 3, 3, 3}[source.IntN(5)])
+		f.add(zone, sizes[source.IntN(len(sizes))])
 		if i+1 >= together {
 			f.awaitReady(f.names[i])
 		}

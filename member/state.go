@@ -44,8 +44,8 @@ type State struct {
 	// so put the time and any random choice into the entry. It may keep the entry, but not change a result later.
 	//
 	// Apply must be brief and not call the member, which does nothing else meanwhile. It cannot fail: report
-	// a refusal in the result. A replica whose result differs from the primary's logs an error, and fails
-	// a simulated run.
+	// a refusal in the result. A replica whose result differs from the primary's logs an error, leaves
+	// the in-sync set and fetches the state again. In a simulation it fails the run.
 	Apply func(slot int, entry []byte) (result []byte)
 	// Sync, if not nil, makes durable the changes of all calls of Import, Drop and StartEmpty that
 	// have returned, so that those need not sync. Each end of a move calls it once, for up to 256
@@ -61,7 +61,8 @@ type State struct {
 	// at once, beside the others.
 	//
 	// With Replicas, slots never leave a failed member. StartEmpty is called at a primary whose cluster is
-	// new, or whose shard has lost its state. The replicas get what it has loaded.
+	// new, or whose shard has lost its state. The replicas get what it has loaded. If it is nil, the
+	// member that forms a cluster keeps the state that it finds.
 	StartEmpty func(ctx context.Context, slot int) error
 	// InMemory says that the state does not survive a restart. A member that starts with slots then
 	// has got them without their state: it calls StartEmpty, and counts them in
