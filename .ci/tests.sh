@@ -114,7 +114,7 @@ check_narrow() {
 # check_race runs the packages that have goroutines under the race detector. Of the two with many tests of
 # real nodes, only CI_ALL runs all. Those that begin with TestRace start each of a node's goroutines.
 check_race() {
-  local some='^TestRace' packages=(. ./transport/udp/... ./storage/disk ./internal/{search,daemon} ./internal/server/{clientio,logging,relay,wal})
+  local some='^TestRace' packages=(. ./transport/udp/... ./storage/disk ./internal/{busy,search,daemon} ./internal/server/{clientio,logging,relay,wal})
   need_redis
   if [[ -n ${CI_ALL:-} ]]; then
     need_namespaces
@@ -123,6 +123,8 @@ check_race() {
   fi
   CGO_ENABLED=1 go test -race -vet=off -timeout 8m "${packages[@]}"
   CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" ./cmd/embernode/internal/realnodetest ./internal/server
+  # The sweeps of member start no goroutine, so their small sizes are enough here.
+  CGO_ENABLED=1 EMBER_LONG_TESTS=0 go test -race -vet=off -timeout 15m -skip ListenOnAllInterfaces ./member/...
   CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run Steering ./embertest
   CGO_ENABLED=1 run_tests -C integration -race -vet=off -timeout 8m -run Concurrently ./embertest
   [[ -z ${CI_ALL:-} ]] || CGO_ENABLED=1 go test -C integration -race -vet=off -timeout 8m ./clients
