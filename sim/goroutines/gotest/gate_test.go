@@ -184,6 +184,8 @@ func TestSeedsGoWhereTheyCanMatter(t *testing.T) {
 		t.Setenv("SAMPLE", initializer)
 		expect(t, run(onlyNothing), `1 test, 5 runs\]`)
 	}
+	t.Setenv("SAMPLE", "unlucky")
+	expect(t, execute(t, ".", exitFailed, "./choices", "-seeds=20", "-run=Device"), `passes with other random numbers\.`)
 }
 
 func TestLineForARarePlainFailure(t *testing.T) {

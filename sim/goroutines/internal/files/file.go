@@ -245,7 +245,7 @@ func (v *View) read(f *File, size int, offset int64) ([]byte, unix.Errno) {
 		return buffer, 0
 	case n.device == deviceRandom:
 		buffer := v.borrow(size)
-		v.process.Random().Fill(buffer)
+		v.process.FillRandom(buffer)
 		return buffer, 0
 	case n.text != nil:
 		if offset == 0 || f.text == "" {

@@ -9,7 +9,6 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
@@ -41,7 +40,7 @@ func (h *testHost) Handle(sim.Event)            { h.pending() }
 func (h *testHost) NextDeadline() time.Duration { return sim.Never }
 
 func (h *testHost) ID() int                                      { return 7 }
-func (h *testHost) Random() *random.Stream                       { return h.host.Random("test") }
+func (h *testHost) FillRandom(data []byte)                       { h.host.Random("test").Fill(data) }
 func (h *testHost) Sleep(time.Duration)                          { panic("a step function cannot block") }
 func (h *testHost) DuringSync(sync func() unix.Errno) unix.Errno { return sync() }
 func (h *testHost) Output(int, []byte)                           {}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/caller"
 	"golang.org/x/sys/unix"
 )
@@ -14,8 +13,8 @@ import (
 // A Process is the user of a [View]. The kernel implements it.
 type Process interface {
 	ID() int
-	// Random returns the process's random numbers for this instant.
-	Random() *random.Stream
+	// FillRandom fills data with the bytes of /dev/urandom.
+	FillRandom(data []byte)
 	// Sleep blocks the calling goroutine. Other calls may change the file system meanwhile.
 	Sleep(d time.Duration)
 	// DuringSync blocks for the duration of a sync, and calls sync at some moment of it.

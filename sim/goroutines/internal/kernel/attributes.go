@@ -134,7 +134,7 @@ func (p *process) machineCall(c *caller.Call) (int, unix.Errno) {
 		})
 	case unix.SYS_GETRANDOM:
 		data := make([]byte, c.Int(1))
-		p.Random().Fill(data)
+		p.FillRandom(data)
 		return c.SetBytes(0, data), 0
 	case unix.SYS_GETRUSAGE:
 		caller.Store(c.Address(1), unix.Rusage{Maxrss: residentMemory >> 10})

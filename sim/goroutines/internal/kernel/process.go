@@ -207,6 +207,15 @@ func (p *process) ID() int { return p.id }
 // Random returns the random numbers for this instant.
 func (p *process) Random() *random.Stream { return p.draws.At(p.host.World().Now()) }
 
+// FillRandom answers getrandom and a read of /dev/urandom. The salt for random numbers changes these
+// too, so that a report can blame them.
+func (p *process) FillRandom(data []byte) {
+	p.Random().Fill(data)
+	if tests := p.kernel.options.Tests; tests != nil && tests.Salts.Numbers != 0 {
+		random.Derive(p.Random().Uint64()+tests.Salts.Numbers, "salted").Fill(data)
+	}
+}
+
 // Now reads the monotonic clock.
 func (p *process) Now() time.Duration { return max(uptime+p.host.Now(), p.reading) }
 

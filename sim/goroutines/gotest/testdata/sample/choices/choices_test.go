@@ -52,7 +52,10 @@ func TestChoosesCollection(t *testing.T) { runtime.SetFinalizer(new([64]byte), f
 
 func TestChoosesFromDevice(t *testing.T) {
 	device, _ := os.Open("/dev/urandom")
-	device.Read(make([]byte, 1))
+	var b [1]byte
+	if device.Read(b[:]); os.Getenv("SAMPLE") == "unlucky" && b[0]%4 == 1 {
+		t.Error("unlucky")
+	}
 }
 
 func TestChoosesTimeOfFile(t *testing.T) {
