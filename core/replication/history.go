@@ -75,6 +75,12 @@ func (h *history) last() Position {
 	return h.entries[len(h.entries)-1].Position
 }
 
+// endsWithData reports whether the last entry is in memory, and is not the empty one of a new epoch.
+func (h *history) endsWithData() bool {
+	last := len(h.entries) - 1
+	return last >= 0 && (len(h.entries[last].Data) > 0 || h.largeAt(h.entries[last].Number) != nil)
+}
+
 // end returns the cumulative size of all entries ever appended.
 func (h *history) end() uint64 {
 	if len(h.entries) == 0 {

@@ -141,6 +141,9 @@ func (m *Machine) leadFirstEpoch(before *topology.Shard) {
 func (m *Machine) inheritLog(before *topology.Shard) {
 	wasPrimary := m.primary != nil
 	m.term++
+	if m.succeedsItself(before) {
+		m.promised = longAgo
+	}
 	p := m.resetPrimary()
 	if m.ownsEpoch() {
 		m.appendFirstEntry(before)
@@ -283,6 +286,7 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 	m.setNow(now)
 	p := Position{Number: m.log.last().Number + mutations}
 	if m.ownsEpoch() {
+		m.assert(now >= m.primary.from, "an entry with data shows that the grace period was over (R6)")
 		p.Epoch = m.shard.Epoch
 		before := m.log.end()
 		m.log.append(Entry{p, data})

@@ -51,11 +51,22 @@ func (m *Machine) queryMember(f *follower) {
 }
 
 // replacesRestartedPrimary reports whether a replica leaves a restarted primary without an answer,
-// because that is slow. Each new epoch restarts the grace period, so a primary that keeps crashing would
-// never serve. Without the answer it gets no epoch, and the replica takes over as from a silent primary.
+// because that keeps failing. Without the answer it gets no epoch, and the replica takes over as from a
+// silent primary.
 func (m *Machine) replacesRestartedPrimary() bool {
 	canTakeOver := m.complete() && !m.passive && !m.expiresEarly && m.fitness == Fit
 	return m.replica.primaryHealth.IsSlow() && canTakeOver
+}
+
+// succeedsItself reports whether a restarted primary begins the epoch right after one in which it has
+// served. It waited for its predecessor's lease then, and has answered no beacon since, so no other member
+// can hold a lease. Only a primary that serves makes entries with data. A restored directory proves
+// nothing, because its original may still be running. (R6)
+func (m *Machine) succeedsItself(before *topology.Shard) bool {
+	own, _ := before.InSyncReplica(m.start.Self)
+	isRenewal := before.Primary == m.start.Self && m.shard.Revision == before.Revision+1
+	hasServed := m.log.last().Epoch == before.Epoch && m.log.endsWithData()
+	return isRenewal && hasServed && m.promised == m.start.Now && m.start.Boot < own.Boot+restoredGap
 }
 
 // recordMemberLog records a member's answer to queryMember.

@@ -28,6 +28,8 @@ type primary struct {
 	// proposedJoin is set if the node has proposed a member for the in-sync set at the current
 	// revision. Package proposals checks that it commits nothing without that member.
 	proposedJoin bool
+	// waitedIn is the latest epoch in which the node, in any boot, was the primary beyond its grace period.
+	waitedIn uint64
 	// checkedChanges is Monitor.Changes at the last step.
 	checkedChanges int
 }
@@ -160,8 +162,26 @@ func (b *primary) checkPrimary() {
 	} else {
 		b.recordJoining()
 	}
+	if b.succeedsItself() {
+		b.replica.promised = false
+	}
 	if now.Repl.Serves() {
 		b.checkServes()
+	}
+	b.recordWait()
+}
+
+// succeedsItself reports whether a restarted primary has begun an epoch right after one in which it had
+// waited out its grace period. It has then promised nothing that its restart could have made it forget.
+func (b *primary) succeedsItself() bool {
+	before := &b.Before
+	renews := before.Term > 0 && before.Epoch == 0 && b.Now.Epoch > 0 && b.Now.Shard.Revision == before.Shard.Revision+1
+	return renews && before.Shard.Epoch == b.waitedIn
+}
+
+func (b *primary) recordWait() {
+	if b.Now.Epoch > 0 && !b.replica.isBound() {
+		b.waitedIn = b.Now.Epoch
 	}
 }
 
@@ -175,7 +195,7 @@ func (b *primary) checkServes() {
 	case now.Committed < b.inherited:
 		b.Failf("promotion", "serves with the commit point %d, before the first entry of its term, %d",
 			now.Committed, b.inherited)
-	case b.replica.promised && clock < b.replica.promisedAt+b.Limits.Grace:
+	case b.replica.isBound():
 		b.Failf("grace", "serves %v after it started or answered another primary, but the grace is %v",
 			clock-b.replica.promisedAt, b.Limits.Grace)
 	case b.HoldsLease(clock):

@@ -89,6 +89,9 @@ func (b *replica) beginReplication() {
 	b.promisedAt = now
 }
 
+// isBound reports whether the node's grace period is running.
+func (b *replica) isBound() bool { return b.promised && b.Clock < b.promisedAt+b.Limits.Grace }
+
 func (b *replica) beginStep(step *facts.Step) {
 	if e, ok := step.Event.(*core.DiscardedSaved); ok {
 		b.saved = !e.Failed
@@ -368,7 +371,7 @@ func (b *replica) checkTakeover() {
 	case !eligible:
 		b.Failf("promotion", "proposed itself as the primary, although it is not in sync or may have lost entries")
 	case p.yielded && !b.promised:
-	case b.promised && clock < b.promisedAt+b.Limits.Grace:
+	case b.isBound():
 		b.Failf("grace", "proposed itself %v after it started or answered its primary, but the grace is %v",
 			clock-b.promisedAt, b.Limits.Grace)
 	case !b.MayTakeOver() && !p.yielded:

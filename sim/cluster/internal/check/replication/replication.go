@@ -21,7 +21,12 @@ func Watch(monitors *monitor.Cluster) {
 	c := &cluster{monitors, make([]*primary, len(monitors.Hosts))}
 	writers := map[facts.ShardEpoch]*monitor.Monitor{}
 	c.Watched.Subscribe(func(m *monitor.Monitor) {
+		earlier := c.primaries[m.Index]
 		c.primaries[m.Index] = watchRoles(m)
+		if earlier != nil {
+			earlier.recordWait() // it may have ended within a step
+			c.primaries[m.Index].waitedIn = earlier.waitedIn
+		}
 		watchReplicaData(m, writers)
 	})
 	c.ShardCommitted.Subscribe(c.checkChange)
