@@ -30,7 +30,7 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	if f == nil || boot != f.boot {
 		return false
 	}
-	f.health.OnBusy()
+	f.health.OnBusy(m.clock())
 	f.steady = 0 // if the replica is not in sync, commits stop waiting for it at the next beat
 	return true
 }

@@ -15,6 +15,10 @@ type Replica struct {
 	// missed counts the beats since its last answer, and stuck those since it last received an
 	// entry that it lacks. Beacons may pass a network that loses the larger messages.
 	missed, stuck int
+	// busy is set from the first signal of a long step until the next answer, and beforeBusy is the
+	// wait at that signal.
+	busy       bool
+	beforeBusy int
 	// roundTrip is how long its latest answer since the last beat took, or 0.
 	roundTrip time.Duration
 	// timed is set while nothing excuses a late answer, such as a large entry or a pause of the
@@ -50,6 +54,7 @@ type Sample struct {
 func (r *Replica) OnAnswer(c Clock, stamp, before time.Duration) {
 	if stamp > before {
 		r.roundTrip = c.Now - stamp
+		r.busy = false
 	}
 	// The shard cannot serve by answers that come too late to renew the lease.
 	if !r.timed || c.Now < max(stamp, before)+c.Lease {
@@ -60,10 +65,18 @@ func (r *Replica) OnAnswer(c Clock, stamp, before time.Duration) {
 // OnReceived records that the replica has received more entries.
 func (r *Replica) OnReceived() { r.stuck = 0 }
 
-// OnBusy records that it is in a long step, in which it can neither answer nor receive.
-func (r *Replica) OnBusy() {
-	r.missed = 0
-	r.stuck = 0
+// OnBusy records that it is in a long step, in which it can neither answer nor receive. The step does not
+// excuse a wait that was late before it began.
+func (r *Replica) OnBusy(c Clock) {
+	if !r.busy {
+		r.busy = true
+		r.beforeBusy = 0
+		if c.isLate(c.lasted(r.Wait())) {
+			r.beforeBusy = r.Wait()
+		}
+	}
+	r.missed = min(r.missed, r.beforeBusy)
+	r.stuck = min(r.stuck, r.beforeBusy)
 }
 
 // OnFullSync forgets all but its silence.
