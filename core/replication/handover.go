@@ -125,10 +125,11 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 	return nil
 }
 
-// resignIfSlow runs at each beat. Without a majority, the primary would give up its lease in vain.
+// resignIfSlow runs at each beat. Without a majority, the primary would give up its lease in vain. It asks
+// the voters themselves, because the failure detector needs many leases to miss them.
 func (m *Machine) resignIfSlow() {
 	switch {
-	case m.SlowsShard() && m.hasQuorum():
+	case m.SlowsShard() && m.hasQuorum() && m.dispute().ReachesVoters():
 		_ = m.Resign(m.now, "its disk is slow, and a replica's is not") // the next beat tries again
 	case m.isBlamed() && m.Resign(m.now, "the voters find its network or CPU slow, and a replica's not") == nil:
 		m.primary.blamed = true

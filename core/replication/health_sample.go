@@ -146,7 +146,7 @@ func (m *Machine) dispute() health.Dispute {
 // probeReplicas holds a primary's hearing while it waits for an in-sync replica, or the shard could
 // go on without a member that is slow.
 func (m *Machine) probeReplicas() {
-	waits, slow := false, m.primary.health.IsStarved()
+	waits, slow := false, m.primary.health.IsStarved() || m.primary.health.IsSlow()
 	for _, f := range m.primary.others {
 		if _, inSync := m.shard.InSyncReplica(f.id); inSync {
 			waits = waits || (f.health.Wait() > 1 && f.health.Wait() < health.WindowBeats)

@@ -140,6 +140,12 @@ func (h *Hearing) Heard(id wire.NodeID) {
 	}
 }
 
+// Answers reports whether a node has answered, and no call to it has waited for longer than a limit since.
+func (h *Hearing) Answers(now time.Duration, id wire.NodeID, limit time.Duration) bool {
+	c := h.find(id)
+	return c != nil && c.boot > 0 && c.wait(now) <= limit
+}
+
 // Silence returns how long a node has been called without any answer, or 0 if it has given one.
 func (h *Hearing) Silence(now time.Duration, id wire.NodeID) time.Duration {
 	if c := h.find(id); c != nil && c.boot == 0 && !c.heard {

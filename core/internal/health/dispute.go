@@ -75,6 +75,14 @@ func (d Dispute) Blames(peer wire.NodeID, wait int) bool {
 // FindsSlow reports whether the voters themselves have found a peer at fault.
 func (d Dispute) FindsSlow(peer wire.NodeID) bool { return d.Call != nil && d.Blames(peer, 0) }
 
+// ReachesVoters reports whether a majority of the voters has answered within the last lease, as far as
+// the member can ask them.
+func (d Dispute) ReachesVoters() bool {
+	return d.Call == nil || d.Config.HasQuorum(func(voter wire.NodeID) bool {
+		return voter == d.Self || d.Hearing.Answers(d.Now, voter, d.Lease)
+	})
+}
+
 // Prefers reports whether the member is at fault, compared with a peer.
 func (d Dispute) Prefers(peer wire.NodeID) bool {
 	return len(d.Config.Voters()) > 1 && d.Config.HasQuorum(func(voter wire.NodeID) bool {
