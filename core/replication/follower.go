@@ -70,6 +70,7 @@ type follower struct {
 	// heard is what the member last said about itself.
 	heard  heardStanding
 	health health.Replica
+	lag    health.Lag
 }
 
 func (f *follower) silent() bool { return f.health.IsSilent() }
@@ -86,6 +87,9 @@ func (f *follower) waits() bool {
 // followerDeadline returns when the primary next has something to send to a member.
 func (m *Machine) followerDeadline(f *follower) time.Duration {
 	deadline := cmp.Or(f.batching.noticeAt, Never)
+	if due, ok := f.lag.Deadline(); ok {
+		deadline = min(deadline, due)
+	}
 	// The next answer makes room for more parts.
 	if f.silent() || f.parted != nil || m.primary.health.StandsAside() {
 		return deadline
@@ -324,7 +328,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 
 // keepsUp reports whether a replica's log has matched in this epoch and lags only a little. (R7)
 func (m *Machine) keepsUp(f *follower) bool {
-	fit := !f.health.Stalls() && !f.heard.leaves()
+	fit := !f.health.Stalls() && !f.lag.HasExpired() && !f.heard.leaves()
 	return f.matched && f.streams() && fit && m.log.since(f.match) <= m.options.Lag/8
 }
 

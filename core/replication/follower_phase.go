@@ -57,6 +57,7 @@ func (m *Machine) setPhase(f *follower, to followerPhase) {
 // acknowledgements no longer count. (R7)
 func (m *Machine) restartFollower(f *follower, boot uint64, answer *message) {
 	m.Marks.HitIf(f.boot > 0, marks.ReplicaRestarted)
+	m.failuresOf(f.id).OnBoot(boot)
 	f.stopFullSync()
 	m.endThrottle(f, "the replica has restarted")
 	*f = follower{

@@ -114,26 +114,14 @@ func (m *Machine) blocksCommits(f *follower) bool {
 	return counts && (storesNothing || listed.Boot < f.boot)
 }
 
-// measurePrimary runs at each beat of a replica. The silence of a primary that has served does not count
-// against it, because a failover ends that.
-func (m *Machine) measurePrimary() {
-	waited := 0
-	if m.awaitsService() {
-		waited = 1
-	}
-	m.replica.primaryHealth.Record(1, waited)
-	m.probePrimary()
-}
-
 // probePrimary holds a replica's hearing while it gets no beacon.
 func (m *Machine) probePrimary() {
-	isUnheard := m.replica.unheard > 2 // the beats of two nodes are not aligned
-	m.dispute().Hold(isUnheard && m.waitForPrimary() < health.WindowBeats && m.complete())
+	m.dispute().Hold(m.missesBeacons() && m.waitForPrimary() < health.WindowBeats && m.complete())
 }
 
-// awaitsService reports whether a replica's primary did not serve yet when it last spoke. It announces no
-// commit point until then.
-func (m *Machine) awaitsService() bool { return m.announcements > 0 && m.announced == 0 }
+// missesBeacons reports whether a replica should have heard its primary again. The beats of two nodes
+// are not aligned.
+func (m *Machine) missesBeacons() bool { return m.replica.unheard > 2 }
 
 func (m *Machine) dispute() health.Dispute {
 	d := health.Dispute{Clock: m.clock(), Hearing: &m.hearing, Self: m.start.Self, Config: m.config, Shard: m.shard}

@@ -12,10 +12,11 @@ import (
 // need not if the shard refuses writes without it, or if the primary wants a successor.
 func (m *Machine) onProbation(f *follower) bool {
 	needed := len(m.shard.InSync) < m.fewestMembers() || m.fitness >= Stopping
-	if !f.health.IsSlow() || needed {
+	isSound := func(f *follower) bool { return !f.health.IsSlow() && !m.keepsFailing(f.id) }
+	if isSound(f) || needed {
 		return false
 	}
-	isBetter := func(other *follower) bool { return !other.health.IsSlow() && m.couldReplace(other, f) }
+	isBetter := func(other *follower) bool { return isSound(other) && m.couldReplace(other, f) }
 	return f.health.IsOnProbation() || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
 }
 

@@ -68,7 +68,7 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 		case f.lacksEntries() || (f.boot > 0 && listed.Boot < f.since):
 		case m.releases(f), f.health.Stalls(), m.lags(f) && (m.async || m.hasSubstitute(f)):
 			lagging = append(lagging, f.renew(listed))
-		case m.slowsShard(f):
+		case m.leavesEarly(f), m.slowsShard(f):
 			slow = append(slow, f.renew(listed))
 		default:
 			next = append(next, f.renew(listed))
@@ -103,7 +103,7 @@ func (m *Machine) hasPromptSubstitute(f *follower) bool {
 // substitutes reports whether another replica could replace f, and stays in sync.
 func (m *Machine) substitutes(other, f *follower) bool {
 	keepsUp := other.health.Missed() <= 1 && !other.health.Stalls() && !m.lags(other)
-	stays := keepsUp && !other.heard.leaves() && !other.lacksEntries()
+	stays := keepsUp && !other.heard.leaves() && !other.lacksEntries() && !m.isFailing(other)
 	return stays && m.couldReplace(other, f)
 }
 

@@ -102,6 +102,10 @@ type Machine struct {
 	hearing      hearing.Hearing
 	// hearingsSuspended is the argument of SuspendHearings.
 	hearingsSuspended bool
+	// failures has a record for each other member that the node has watched, in either role.
+	failures []memberFailures
+	// lagTimeout is the argument of SetLagTimeout.
+	lagTimeout time.Duration
 	// trustedUntil is when the node may next hand over because the voters find it slow.
 	trustedUntil time.Duration
 	// required is the argument of SetRequired.
@@ -168,6 +172,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.config = state
 	m.shard = shard
 	m.reportChanges(&before)
+	m.forgetFormerMembers()
 	switch {
 	case shard.ID != before.ID && !before.ID.IsZero():
 		m.onShardChanged()
@@ -201,12 +206,6 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	next := replica{beatAt: now + m.options.beat()}
 	if shard.ID == before.ID && m.inSync() {
 		next.oweAck()
-	}
-	if shard.ID == before.ID && shard.Primary == before.Primary {
-		next.primaryHealth = m.replica.primaryHealth
-		if m.awaitsService() {
-			next.beatAt = m.replica.beatAt // or restarts within a beat would never be counted
-		}
 	}
 	m.replica = next
 }

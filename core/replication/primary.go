@@ -458,6 +458,9 @@ func (m *Machine) advancePrimary() {
 	}
 	p.stamp = max(p.stamp, m.now, noAnswer+1)
 	p.endReleaseDelay(m.now)
+	for _, f := range p.others {
+		m.timeLag(f)
+	}
 	if m.now >= p.beatAt {
 		m.measurePause(m.now - p.beatAt)
 		p.beatAt = m.now + m.options.beat()
@@ -504,6 +507,9 @@ func (m *Machine) beat() {
 			f.steady++
 		} else {
 			f.steady = 0
+		}
+		if f.steady > 0 && f.health.Missed() <= 1 {
+			m.failuresOf(f.id).OnGoodBeat()
 		}
 		m.await(f)
 	}

@@ -3,7 +3,6 @@ package replication
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/marks"
 )
 
@@ -54,8 +53,6 @@ type replica struct {
 	told standing
 	// primaryBoot is the latest boot of the primary that has sent a message.
 	primaryBoot uint64
-	// primaryHealth has the beats in which the primary did not serve. It outlasts that node's restarts.
-	primaryHealth health.Window
 }
 
 // ackPhase says whether a replica owes its primary an answer.
@@ -72,7 +69,10 @@ func (r *replica) oweAck() { r.ack = max(r.ack, ackDue) }
 // handlePrimary processes a message from the primary.
 func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r := &m.replica
-	r.primaryBoot = max(r.primaryBoot, boot)
+	if boot > r.primaryBoot {
+		r.primaryBoot = boot
+		m.failuresOf(m.shard.Primary).OnBoot(boot)
+	}
 	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
 	if r.proposes() {
 		// R6: ignore the old primary until the outcome is known or cannot be learned. Its commit
@@ -340,7 +340,8 @@ func (m *Machine) advanceReplica() {
 	r.beatAt = m.now + m.options.beat()
 	r.quiet++
 	r.unheard++
-	m.measurePrimary()
+	m.measureMembers()
+	m.probePrimary()
 	if r.quiet >= silentGraces*m.options.quietBeats() {
 		m.revert("the primary is silent")
 	}

@@ -55,7 +55,7 @@ func (m *Machine) queryMember(f *follower) {
 // silent primary.
 func (m *Machine) replacesRestartedPrimary() bool {
 	canTakeOver := m.complete() && !m.passive && !m.expiresEarly && m.fitness == Fit
-	return m.replica.primaryHealth.IsSlow() && canTakeOver
+	return m.keepsFailing(m.shard.Primary) && canTakeOver
 }
 
 // succeedsItself reports whether a restarted primary begins the epoch right after one in which it has

@@ -96,6 +96,9 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 			m.primary.releaseAt = m.now + min(releaseDelay, m.options.beat())
 		}
 	}
+	if told.fitness == Stopping {
+		m.failuresOf(f.id).OnStopping()
+	}
 	if told.fitness == Stalled && f.heard.fitness == Stopping {
 		m.primary.reviewDue = true
 	}

@@ -121,6 +121,7 @@ type ReplicationSettings struct {
 
 	ReplacementDelay  time.Duration // cluster-replacement-delay
 	LongestLogTimeout time.Duration // longest-log-timeout
+	ReplicaLagTimeout time.Duration // replica-lag-timeout
 	// ReplacementDelayGiven is set while cluster-replacement-delay is a number that was set explicitly.
 	ReplacementDelayGiven bool
 }

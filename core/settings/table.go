@@ -236,6 +236,11 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.ServeStaleData }),
 		Help: `Whether a replica answers reads while it catches up with its primary.`,
 	}, {
+		Name: "replica-lag-timeout", Default: "0",
+		kind: milliseconds(0, time.Hour, func(s *Settings) *time.Duration { return &s.ReplicaLagTimeout }),
+		Help: `How long a primary waits for a replica after another replica has stored the same write. It then goes on
+			without the late one, but never alone. With 0 it waits until the replica stalls, which takes a lease.`,
+	}, {
 		Name: "longest-log-timeout", Default: "0",
 		kind: milliseconds(0, 7*24*time.Hour, func(s *Settings) *time.Duration { return &s.LongestLogTimeout }),
 		Help: `How long a shard whose members have all lost power waits for one that does not return. It then takes

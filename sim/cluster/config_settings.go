@@ -15,7 +15,7 @@ func NodeSettings() []string {
 		"cluster-replacement-delay", "cluster-slot-migration-max-bandwidth", "cluster-allow-replica-migration",
 		"cluster-migration-barrier", "cluster-replica-no-failover", "replica-priority", "min-replicas-to-write",
 		"longest-log-timeout", "maxmemory-samples", "maxmemory-eviction-tenacity", "lfu-log-factor", "lfu-decay-time",
-		"cluster-spread-primaries", "cluster-slot-stats-enabled", "cluster-failover-hints",
+		"cluster-spread-primaries", "cluster-slot-stats-enabled", "cluster-failover-hints", "replica-lag-timeout",
 	}
 }
 

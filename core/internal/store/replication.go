@@ -108,6 +108,7 @@ func (s *Store) applySettings() {
 		s.machine.SetAsync(s.settings.ReplicationAck != settings.AckInSync)
 		s.machine.SetBacklog(s.BacklogSize())
 		s.machine.SetLongestLogTimeout(s.settings.LongestLogTimeout)
+		s.machine.SetLagTimeout(s.settings.ReplicaLagTimeout)
 		delay, automatic := s.settings.Takeover()
 		s.machine.SetTakeover(delay, automatic && !s.options.Standby)
 	}
