@@ -85,13 +85,31 @@ func (m *Machine) findObstacle() health.Obstacle {
 	switch {
 	case m.primary.health.DiskHangs():
 		return health.HungDisk
-	case m.allSilent(), m.doubtsLastRemoval():
+	case (m.allSilent() || m.doubtsLastRemoval()) && !m.reachesUnheard():
 		return health.UnheardReplicas
 	case m.changeHoldsUpSuccessor():
 		return health.UncommittedChange
 	}
 	return health.NoObstacle
 }
+
+// reachesUnheard reports whether the path to an unreachable replica works, for large packets too. A primary
+// that stands aside sends nothing to which a replica answers, and would not otherwise notice a repair.
+func (m *Machine) reachesUnheard() (reaches bool) {
+	if m.echoes == nil || m.dispute().Call == nil {
+		return false
+	}
+	for _, f := range m.primary.others {
+		if _, counts := m.counted(f.id); counts && f.health.IsUnreachable() && m.echoes(f.id) {
+			reaches = reaches || m.hearing.IsSteady(m.now, f.id)
+		}
+	}
+	return reaches
+}
+
+// SetEchoes gives the machine a function that reports whether a member promptly echoes large messages on a
+// stream. Without one, a primary that hears no replica stands aside for a fixed time.
+func (m *Machine) SetEchoes(echoes func(member wire.NodeID) bool) { m.echoes = echoes }
 
 // changeHoldsUpSuccessor reports whether writes wait for a change of the in-sync set while a
 // replica could take over. That replica may reach the voters although this node does not.

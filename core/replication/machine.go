@@ -100,6 +100,8 @@ type Machine struct {
 	// expiresEarly is the argument of SetExpiresEarly.
 	expiresEarly bool
 	hearing      hearing.Hearing
+	// echoes is the argument of SetEchoes.
+	echoes func(member wire.NodeID) bool
 	// hearingsSuspended is the argument of SuspendHearings.
 	hearingsSuspended bool
 	// failures has a record for each other member that the node has watched, in either role.

@@ -146,6 +146,13 @@ func (h *Hearing) Answers(now time.Duration, id wire.NodeID, limit time.Duration
 	return c != nil && c.boot > 0 && c.wait(now) <= limit
 }
 
+// IsSteady reports whether a node has promptly answered every call of the last two beats. A lossy card
+// rarely passes that many.
+func (h *Hearing) IsSteady(now time.Duration, id wire.NodeID) bool {
+	c := h.find(id)
+	return c != nil && c.isSteady(now, h.beat, 2*h.beat)
+}
+
 // Silence returns how long a node has been called without any answer, or 0 if it has given one.
 func (h *Hearing) Silence(now time.Duration, id wire.NodeID) time.Duration {
 	if c := h.find(id); c != nil && c.boot == 0 && !c.heard {

@@ -46,6 +46,8 @@ type timing struct {
 	waiting     bool
 	since, last time.Duration
 	worst       time.Duration
+	// steadyFrom is the stamp from which on each message was answered in time, or 0.
+	steadyFrom time.Duration
 	// old is set once a witness knows that the node runs release 0.5.0.
 	old bool
 }
@@ -64,6 +66,12 @@ func (t *timing) onAnswer(now, stamp, beat time.Duration) {
 	if !t.waiting || stamp < t.since || stamp > t.last {
 		return
 	}
+	isLate, followsLoss := now-stamp > 2*beat, stamp > t.since+beat/2
+	if isLate {
+		t.steadyFrom = 0
+	} else if followsLoss || t.steadyFrom == 0 {
+		t.steadyFrom = stamp
+	}
 	t.worst = t.delay(now)
 	t.waiting = stamp < t.last
 	t.since = min(stamp+beat, t.last)
@@ -75,6 +83,11 @@ func (t *timing) wait(now time.Duration) time.Duration {
 		return 0
 	}
 	return now - t.since
+}
+
+// isSteady reports whether the node has answered each message within two beats, for at least a span.
+func (t *timing) isSteady(now, beat, span time.Duration) bool {
+	return t.steadyFrom > 0 && now >= t.steadyFrom+span && t.wait(now) <= 2*beat
 }
 
 func (t *timing) delay(now time.Duration) time.Duration { return max(t.worst, t.wait(now)) }

@@ -48,20 +48,34 @@ func (w *Witness) Called(now time.Duration, call Call, members []wire.NodeID) []
 	h.calledAt = now
 	report := make([]Delay, 0, len(members))
 	for _, id := range members {
-		i := slices.IndexFunc(h.members, func(t timing) bool { return t.id == id })
-		if i < 0 {
-			i = len(h.members)
-			h.members = append(h.members, timing{id: id})
-			h.members[i].onSent(now)
-			w.Prober.Probe(id)
-		}
-		worst := h.members[i].delay(now)
-		if h.members[i].old {
+		t := w.timingOf(now, h, id)
+		worst := t.delay(now)
+		if t.old {
 			worst = untimed
 		}
 		report = append(report, Delay{id, worst})
 	}
 	return report
+}
+
+// Echoes reports whether a member promptly answers the probes that this node sends on its own behalf. They
+// begin with the first call, and end a lease after the last.
+func (w *Witness) Echoes(now time.Duration, self, member wire.NodeID) bool {
+	h := w.hearingOf(now, Call{Caller: self})
+	h.calledAt = now
+	return w.timingOf(now, h, member).isSteady(now, w.Beat, 0)
+}
+
+// timingOf returns a member's timing in a hearing. A new one begins with a probe.
+func (w *Witness) timingOf(now time.Duration, h *witnessed, member wire.NodeID) *timing {
+	i := slices.IndexFunc(h.members, func(t timing) bool { return t.id == member })
+	if i < 0 {
+		i = len(h.members)
+		h.members = append(h.members, timing{id: member})
+		h.members[i].onSent(now)
+		w.Prober.Probe(member)
+	}
+	return &h.members[i]
 }
 
 // hearingOf returns the caller's latest hearing, which a newer call replaces.

@@ -54,7 +54,10 @@ func (h *Host) Init(node Node) {
 }
 
 // Attach sets the node's replication machine, whose Start.Call must be the Host's Call.
-func (h *Host) Attach(machine *replication.Machine) { h.machine = machine }
+func (h *Host) Attach(machine *replication.Machine) {
+	h.machine = machine
+	machine.SetEchoes(func(member wire.NodeID) bool { return h.witness.Echoes(h.node.At.Now, h.node.Cluster.ID(), member) })
+}
 
 // Advance sends the probes that are due.
 func (h *Host) Advance() { h.witness.Advance(h.node.At.Now) }
