@@ -80,3 +80,16 @@ func TestCandidateAsksOnlyWithADurableLog(t *testing.T) {
 		t.Errorf("after its sync the candidate sends %v", sent)
 	}
 }
+
+func TestVoteForTheSameNodeInANewTermRestartsTheTimer(t *testing.T) {
+	v := newSlowVoter(t)
+	end := v.logEnd()
+	for range 2 {
+		v.Advance(v.election.forgetAt)
+		v.deliver(2, &pb.Message{Type: pb.MsgVote.Enum(), Term: new(v.term + 1), Index: &end.index, LogTerm: &end.term})
+		if sent := v.sync(); !slices.Contains(sent, pb.MsgVoteResp) || v.election.campaignAt < v.now+v.config.ElectionTimeout {
+			t.Fatalf("at %v the voter sends %v, and will campaign at %v", v.now, sent, v.election.campaignAt)
+		}
+		v.election.forgetAt = v.election.campaignAt - 1
+	}
+}

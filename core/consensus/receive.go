@@ -219,7 +219,7 @@ func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
 		m.transferLeadership(m.otherVoters())
 		return
 	}
-	vote := m.raft.BasicStatus().GetVote()
+	before := m.raft.BasicStatus()
 	if err := m.raft.Step(message); err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) {
 		m.must(err)
 	}
@@ -231,7 +231,8 @@ func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
 		m.reach.missed[from]--
 	}
 	after := m.raft.BasicStatus()
-	granted := after.GetVote() != vote && after.GetVote() == message.GetFrom()
+	isNewVote := after.GetVote() != before.GetVote() || after.GetTerm() != before.GetTerm()
+	granted := isNewVote && after.GetVote() == message.GetFrom()
 	heard := isLeaderMessage(message.GetType()) && after.Lead == message.GetFrom() &&
 		after.GetTerm() == message.GetTerm()
 	if granted || heard {
