@@ -24,6 +24,12 @@ func (n *Node) ProposeOwn(change topology.Command, done func(topology.Result, er
 		func(_ uint64, err error) {
 			done(topology.Result{}, err)
 		})
+	// Writes wait for a change of a shard, and the peer may be out of reach. The caller can repeat such a change
+	// through the next peer, because it names the revision that it replaces.
+	if _, changesShard := change.(topology.Reconfigure); changesShard {
+		request := &n.requests.outgoing[len(n.requests.outgoing)-1]
+		request.end = min(request.end, n.at.Now+n.options.Consensus.ElectionTimeout)
+	}
 	return nil
 }
 

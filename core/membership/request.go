@@ -55,7 +55,7 @@ const (
 type requestTable struct {
 	// last is the number of the newest outgoing request.
 	last uint64
-	// outgoing is sorted by number, and therefore by deadline.
+	// outgoing is sorted by number.
 	outgoing []outgoingRequest
 	// incoming holds the peers' requests that wait for their sender's version to be applied here.
 	incoming []incomingRequest
