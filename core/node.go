@@ -293,6 +293,7 @@ func (n *Node) start() {
 	n.startedAt = n.at.Now
 	n.info.Load.Began = n.at.Now
 	n.saves.Start()
+	n.store.Start()
 	n.expiry.next = Never
 	n.pause.end = Never
 	n.store.OnConfig()

@@ -43,7 +43,8 @@
 //	                                  └────────────────┘                  └────────────────┘
 //
 // A primary that was serving in the epoch before has nothing to wait for, except that one which
-// gets its first replica waits out any grace period that it has promised. The two lower phases
+// gets its first replica waits out any grace period that it has promised. One that has restarted
+// since needs no grace period, but commits its tail first. The two lower phases
 // propose a new epoch, for this node or for the member with the longest log (restart.go). The first
 // waits for the members' answers before that. If the epoch is this boot's and only its data are
 // incomplete, TAKEOVER accepts those, and the primary begins again with waiting.
@@ -59,7 +60,8 @@
 //
 // Apart from those phases, a primary stands aside while package health finds an obstacle: it pauses
 // writes and sends no beacons. One whose disk has failed, and that has no in-sync replica, offers
-// its role after a while (offer.go). Both end when their cause does.
+// its role after a while (offer.go). Both end when their cause does. If it stands aside because it
+// hears no replica, it probes them to learn that.
 //
 // # A replica's phases
 //
@@ -127,8 +129,8 @@
 // # Rules
 //
 // The code cites these rules by number. controls_test.go breaks them one at a time and shows that
-// clients notice. Package health, with health_*.go, throttle.go and standing.go, only chooses when
-// a member is removed or replaced, as in R5. No verdict can lose a write or make a read stale, so a
+// clients notice. Package health, with health_*.go, failures.go, throttle.go and standing.go, only
+// chooses when a member is removed or replaced, as in R5. No verdict can lose a write or make a read stale, so a
 // review of safety can leave them out.
 //
 //   - R1. Epoch fencing: a replica accepts entries only from the current epoch, and none after a
@@ -164,7 +166,8 @@
 //     primary without a disk may instead offer its role to such a member (offer.go).
 //   - R8. Membership in the set belongs to one boot. A later boot that may have lost the tail of
 //     its log is not in sync, whatever the configuration says. A primary in that state says so at
-//     once, and a replica takes over. Every node waits a grace period after it starts. The
+//     once, and a replica takes over. Every node waits a grace period after it starts, unless it
+//     renews an epoch in which it has served. The
 //     primary counts the acknowledgements of an intact later boot only once it has renewed the
 //     entry, so a log whose last boot is older than the entry is a copy that lacks them.
 //   - R9. If every in-sync member is gone, the shard does not serve, and only an operator can
@@ -220,6 +223,7 @@
 //	follower_phase.go     the phases of that progress
 //	in_sync.go            changes to the in-sync set
 //	health_sample.go      what package health is told; health_verdict.go applies its verdicts
+//	failures.go           leaving out a member that keeps failing, or lags behind another
 //	overdue.go            what a member acknowledges while its sync is overdue
 //	handover.go           manual failover; a primary that stops or cannot write
 //	offer.go              a primary that cannot write, and has no in-sync replica

@@ -27,9 +27,14 @@ func (m *Machine) failuresOf(id wire.NodeID) *health.Failures {
 	return &m.failures[at].Failures
 }
 
-// keepsFailing reports whether a member has failed again soon after a failure.
+// keepsFailing reports whether a member has failed again soon after a failure. A primary gets one more
+// chance, because its restart stops writes only briefly, and a failover for a grace period.
 func (m *Machine) keepsFailing(id wire.NodeID) bool {
-	return slices.ContainsFunc(m.failures, func(record memberFailures) bool { return record.id == id && record.Repeat() })
+	tolerated := 1
+	if id == m.shard.Primary {
+		tolerated = 2
+	}
+	return slices.ContainsFunc(m.failures, func(record memberFailures) bool { return record.id == id && record.Streak() > tolerated })
 }
 
 // forgetFormerMembers drops the records of the nodes that have left the shard.
@@ -54,7 +59,9 @@ func (m *Machine) isFailing(f *follower) bool { return f.lag.HasExpired() || m.k
 
 // leavesEarly reports whether a replica is failing, and another makes it unnecessary. Under
 // asynchronous replication it delays no client.
-func (m *Machine) leavesEarly(f *follower) bool { return m.isFailing(f) && !m.async && m.hasSubstitute(f) }
+func (m *Machine) leavesEarly(f *follower) bool {
+	return m.isFailing(f) && !m.async && m.hasSubstitute(f)
+}
 
 // SetLagTimeout sets how long writes wait for a replica after its substitute has stored them. With 0
 // they wait until it stalls.

@@ -41,6 +41,10 @@ func (m *Machine) measureReplica(f *follower) {
 	}
 	beginsProbation := f.health.Measure(m.clock(), sample, &m.primary.health)
 	m.Marks.HitIf(beginsProbation, marks.ReplicaOnProbation)
+	sendsBeacons := m.ownsEpoch() && !m.primary.hasYielded()
+	if sendsBeacons && f.health.Stalls() && !m.doubtsRemoval(f) {
+		m.failuresOf(f.id).OnFailure()
+	}
 }
 
 // measureSelf runs at each beat of a primary, and decides whether it stands aside.

@@ -17,7 +17,7 @@ func (m *Machine) onProbation(f *follower) bool {
 		return false
 	}
 	isBetter := func(other *follower) bool { return isSound(other) && m.couldReplace(other, f) }
-	return f.health.IsOnProbation() || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
+	return f.health.IsOnProbation() || m.leavesEarly(f) || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
 }
 
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.
@@ -56,7 +56,8 @@ func (m *Machine) isBlamed() bool {
 		return false
 	}
 	return slices.ContainsFunc(p.others, func(f *follower) bool {
-		return (p.health.IsStarved() || f.health.IsSlow()) && m.canSucceed(f) && m.dispute().Prefers(f.id)
+		writesWait := p.health.IsStarvedNow() || f.health.IsSlowNow()
+		return writesWait && m.canSucceed(f) && m.dispute().Prefers(f.id)
 	})
 }
 

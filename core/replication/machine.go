@@ -320,6 +320,7 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 			m.handleStanding(m.primary.follower(from), boot, message.standing)
 		} else if from == m.shard.Primary && message.standing.fitness == Stopping {
 			m.replica.restartDue = now + restartLeases*m.options.Lease
+			m.failuresOf(from).OnStopping()
 		}
 	case m.primary == nil && from == m.shard.Primary:
 		m.handlePrimary(boot, &message)

@@ -53,6 +53,8 @@ type Cursor interface {
 // Start is the state with which a Machine starts.
 type Start struct {
 	Now time.Duration
+	// Uptime is how long the process has run by then, without a machine. It may be 0.
+	Uptime time.Duration
 	// Self is the node's ID.
 	Self wire.NodeID
 	// Boot is its boot number, as the configuration will record it.

@@ -141,9 +141,7 @@ func (m *Machine) leadFirstEpoch(before *topology.Shard) {
 func (m *Machine) inheritLog(before *topology.Shard) {
 	wasPrimary := m.primary != nil
 	m.term++
-	if m.succeedsItself(before) {
-		m.promised = longAgo
-	}
+	m.shortenGrace(before)
 	p := m.resetPrimary()
 	if m.ownsEpoch() {
 		m.appendFirstEntry(before)

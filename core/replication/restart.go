@@ -58,15 +58,27 @@ func (m *Machine) replacesRestartedPrimary() bool {
 	return m.keepsFailing(m.shard.Primary) && canTakeOver
 }
 
-// succeedsItself reports whether a restarted primary begins the epoch right after one in which it has
-// served. It waited for its predecessor's lease then, and has answered no beacon since, so no other member
-// can hold a lease. Only a primary that serves makes entries with data. A restored directory proves
-// nothing, because its original may still be running. (R6)
-func (m *Machine) succeedsItself(before *topology.Shard) bool {
+// shortenGrace runs when a boot becomes the primary. One that has answered no beacon is bound only by what an
+// earlier boot has promised, before this process began. A restored directory proves nothing, because its
+// original may still be running. (R6)
+func (m *Machine) shortenGrace(before *topology.Shard) {
 	own, _ := before.InSyncReplica(m.start.Self)
+	isRestored := m.start.Boot >= own.Boot+restoredGap
+	switch {
+	case m.announcements > 0, isRestored:
+	case m.succeedsItself(before):
+		m.promised = longAgo
+	default:
+		m.promised = min(m.promised, m.start.Now-m.start.Uptime)
+	}
+}
+
+// succeedsItself reports whether a restarted primary begins the epoch right after one in which it has
+// served. It waited for its predecessor's lease then, so no other member can hold one. Only a primary whose
+// grace period is over makes entries with data.
+func (m *Machine) succeedsItself(before *topology.Shard) bool {
 	isRenewal := before.Primary == m.start.Self && m.shard.Revision == before.Revision+1
-	hasServed := m.log.last().Epoch == before.Epoch && m.log.endsWithData()
-	return isRenewal && hasServed && m.promised == m.start.Now && m.start.Boot < own.Boot+restoredGap
+	return isRenewal && m.log.last().Epoch == before.Epoch && m.log.endsWithData()
 }
 
 // recordMemberLog records a member's answer to queryMember.

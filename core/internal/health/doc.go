@@ -21,8 +21,9 @@
 // Only the first lease of a stall counts as a wait, so it takes a second one to make the replica
 // slow. It is then on probation: it rejoins only when it is no longer slow, or the shard needs it.
 //
-// A replica also counts the time for which its primary does not serve after a start. If that makes
-// the primary slow, it loses its role at its next restart.
+// Those records begin again with each boot and epoch. [Failures] does not: a member that keeps failing
+// stays out while another can replace it, and a primary that keeps restarting loses its role. An
+// operator can also let a replica's [Lag] behind another count as a failure.
 //
 // A [Throttle] slows the writes for a replica that could otherwise never catch up.
 //

@@ -25,6 +25,9 @@ func (w *Window) Record(elapsed, waited int) {
 // since.
 func (w *Window) IsSlow() bool { return w.slow }
 
+// IsSlowNow is IsSlow with a wait in the last lease. A trouble that has passed is not worth a handover.
+func (w *Window) IsSlowNow() bool { return w.slow && w.waited&(1<<Beats-1) != 0 }
+
 // IsPrompt reports whether no write has waited within the window.
 func (w *Window) IsPrompt() bool { return w.waited == 0 }
 

@@ -47,6 +47,9 @@ func (p *Primary) MeasurePause(c Clock, pause time.Duration) (paused bool) {
 // IsStarved reports whether its pauses make the primary slow.
 func (p *Primary) IsStarved() bool { return p.pauses.slow }
 
+// IsStarvedNow is IsStarved with a pause in the last lease.
+func (p *Primary) IsStarvedNow() bool { return p.pauses.IsSlowNow() }
+
 // Measure ends a beat, after the replicas have been measured.
 func (p *Primary) Measure(c Clock, s OwnSample) {
 	limit := c.syncBeats(s.SyncBytes)

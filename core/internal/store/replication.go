@@ -127,6 +127,9 @@ func (s *Store) startReplication() {
 		Since: s.integrity.since, Void: s.integrity.contents == contentsIncomplete,
 		Healths: s.cluster, MayDiscard: s.Discards.allowsFullSync, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
 	}
+	if s.machine == nil { // an earlier machine of this boot may have answered beacons
+		start.Uptime = s.at.Now - s.startedAt
+	}
 	start.HasOldCopy = s.oldCopy.loadable
 	start.Call = s.Duties.Call
 	start.SyncLog = s.Acks.syncLog

@@ -100,6 +100,8 @@ type Store struct {
 	// Reads says for which slots a replica answers reads.
 	Reads ReplicaReads
 
+	// startedAt is the time of the boot's first step.
+	startedAt time.Duration
 	// machineID is the node ID for which machine was created. A hard reset changes the node's.
 	machineID wire.NodeID
 	// primaryTerm is the machine's primary term at the last updateReplication.
@@ -117,6 +119,9 @@ type Store struct {
 	marks    *marks.Set
 	points   points.Buggify
 }
+
+// Start runs in the first step of a boot.
+func (s *Store) Start() { s.startedAt = s.at.Now }
 
 // Init prepares a store in place, so that the command path reaches it without a pointer. With
 // Options.DataLog the store is then loading.

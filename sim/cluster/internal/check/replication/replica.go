@@ -25,7 +25,7 @@ type replica struct {
 	senders []*sender
 	// If promised is set, the node must neither take over nor serve until a grace period after
 	// promisedAt, because another member may hold a lease until then. promisedAt is when
-	// replication began, or when the last beacon that the node answered arrived.
+	// the boot began, or when the last beacon that the node answered arrived.
 	promised   bool
 	promisedAt time.Duration
 	// erased is the end of the data log after the step in which a full sync erased the data, or 0.
@@ -82,11 +82,12 @@ func (b *replica) beginReplication() {
 	if b.Before.Repl == nil && boot > 1 && facts.ListedBoot(&b.Now.Shard, b.ID()) >= boot {
 		b.Failf("boot number", "replicates as boot %d, which an earlier run has used", boot)
 	}
-	now := b.Clock
 	// The primary's yield may arrive in the step in which replication starts.
 	yielded := slices.ContainsFunc(b.Received, func(message tap.Message) bool { return message.Kind == tap.Yield })
 	b.promised = b.Now.Shard.Revision > 0 && !yielded
-	b.promisedAt = now
+	if b.Before.Repl != nil {
+		b.promisedAt = b.Clock
+	}
 }
 
 // isBound reports whether the node's grace period is running.

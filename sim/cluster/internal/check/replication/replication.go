@@ -34,7 +34,7 @@ func Watch(monitors *monitor.Cluster) {
 
 // watchRoles subscribes the checks of a boot as a primary and as a replica.
 func watchRoles(m *monitor.Monitor) *primary {
-	r := &replica{Monitor: m}
+	r := &replica{Monitor: m, promisedAt: m.Host.Now()}
 	p := &primary{Monitor: m, replica: r, restart: restart{Monitor: m}}
 	m.StepBegins.Subscribe(r.beginStep)
 	m.FromPrimary.Subscribe(r.receiveFromPrimary)
