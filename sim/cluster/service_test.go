@@ -50,14 +50,16 @@ func judgedCases(r *Result, check string) int {
 	return 0
 }
 
-func TestOnlyOneFaultOnAHealthyClusterIsJudged(t *testing.T) {
+func TestEachSingleFaultOnAHealthyClusterIsJudged(t *testing.T) {
 	for faults, want := range map[string]int{
-		"4s crash hosts=node-1":                        1,
-		"4s partition hosts=node-3 for=1s":             1,
-		"1ms crash hosts=node-1 for=5s":                0, // no replica is in sync yet
-		"4s crash hosts=node-1,node-3":                 0, // a whole shard
-		"4s crash hosts=node-1\n4s pause hosts=node-4": 0,
-		"4s loss hosts=node-1 amount=500000ppm":        0,
+		"4s crash hosts=node-1":                                  1,
+		"4s partition hosts=node-3 for=1s":                       1,
+		"1ms crash hosts=node-1 for=5s":                          0, // no replica is in sync yet
+		"4s crash hosts=node-1,node-3":                           0, // a whole shard
+		"4s crash hosts=node-1\n4s pause hosts=node-4":           0,
+		"4s loss hosts=node-1 amount=500000ppm":                  0,
+		"3s pause hosts=node-3 for=100ms\n6s crash hosts=node-1": 2,
+		"3s pause hosts=node-3 for=4s\n6s crash hosts=node-2":    1,
 	} {
 		plan, err := sim.ParsePlan(faults)
 		if err != nil {
@@ -93,6 +95,14 @@ func TestLongOutageIsFound(t *testing.T) {
 	crash := sim.Fault{At: 4 * time.Second, Kind: sim.FaultCrash, Hosts: []string{"node-2"}}
 	successorStalls := sim.Fault{At: crash.At, For: 4 * time.Second, Kind: sim.FaultPause, Hosts: []string{"node-4"}}
 	if r := runWithHiddenFault(t, sim.Plan{Faults: []sim.Fault{crash}}, successorStalls); r.Check != "outage" {
+		t.Errorf("got %s %s", r.Verdict, r.Detail)
+	}
+}
+
+func TestSlowRecoveryIsFound(t *testing.T) {
+	loss := sim.Fault{At: 3 * time.Second, For: time.Second, Kind: sim.FaultLoss, Amount: 1000, Hosts: []string{"node-2"}}
+	shardStalls := sim.Fault{At: loss.At, For: 5 * time.Second, Kind: sim.FaultPause, Hosts: []string{"node-2", "node-4"}}
+	if r := runWithHiddenFault(t, sim.Plan{Faults: []sim.Fault{loss}}, shardStalls); r.Check != "recovery" {
 		t.Errorf("got %s %s", r.Verdict, r.Detail)
 	}
 }

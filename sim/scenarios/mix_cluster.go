@@ -214,6 +214,9 @@ func (m *mix) drawReplicationSettings() {
 	m.config.ShareOffsets = m.stream("offsets").Chance(500_000)
 	m.config.QuorumReads = source.Chance(200_000)
 	m.config.Async = m.stream("async").Chance(m.risky(150_000))
+	if lag := m.stream("lag timeout"); lag.Chance(300_000) {
+		setLagTimeout(&m.config, oneOf(lag, 2*time.Millisecond, 20*time.Millisecond, 100*time.Millisecond))
+	}
 	if source.Chance(m.risky(250_000)) {
 		for i := range m.config.Nodes {
 			m.config.Nodes[i].AppendFsync = oneOf(source,

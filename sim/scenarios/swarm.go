@@ -23,7 +23,7 @@ type kind struct {
 // kinds has the kinds of run. Those after the first two lines reach code that a mix rarely or never
 // does, and are cut short so that they cost less than one.
 var kinds = []kind{
-	{299, "", 0}, {40, "one-fault", 0}, {15, "refusals", 0}, {20, "sessions", 0}, {20, "old-copy", 0}, {20, "failed-disk", 0},
+	{299, "", 0}, {15, "one-fault", 0}, {15, "refusals", 0}, {20, "sessions", 0}, {20, "old-copy", 0}, {20, "failed-disk", 0},
 	{231, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime}, {20, "long-faults", 0}, {40, "unusual-states", 0},
 
 	{12, "meetings", 10 * sec}, {9, "formation", 20 * sec}, {3, "bootstrap", 10 * sec}, {6, "config-race", 15 * sec},
@@ -33,6 +33,8 @@ var kinds = []kind{
 	{6, "disks", 12 * sec}, {3, "power-loss", 6 * sec},
 
 	{10, "restored-voter", 0}, {10, "lost-member", 0}, {10, "late-messages", 0}, {30, "sick-machine", 0},
+
+	{20, "passing-faults", 0}, {5, "failing-machine", 0},
 
 	{6, "clock-drift", 12 * sec}, {4, "slot-returns", 0}, {5, "recovered", 0},
 }

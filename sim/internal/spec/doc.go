@@ -10,6 +10,7 @@
 //	condition.go the states in which a promise does not hold, each with its line in that page
 //	fault.go     which hosts and links a fault disturbs, and for how long
 //	liveness.go  when a shard must serve although faults last
+//	incident.go  the laws of service: for how long writes may stop
 //	routing.go   which node executes a command, and which redirect the others reply
 //	request.go   what ASKING, READONLY and MULTI make of a command for those rules
 //

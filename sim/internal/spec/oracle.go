@@ -76,6 +76,8 @@ const (
 	Drill
 	SharedUsers
 	OutageLimit
+	RecoveryLimit
+	SeriesLimit
 	NeedlessFailover
 	checks
 )
@@ -129,7 +131,9 @@ var excusable = [checks]checkRow{
 	SharedUsers:       {name: "shared users", grounds: []Ground{LostRecords}},
 	SyncedReply:       {name: "wait", under: []Condition{LogGap}},
 	Drill:             {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
-	OutageLimit:       {name: "outage"}, // nothing excuses these two
+	OutageLimit:       {name: "outage"}, // nothing excuses these four
+	RecoveryLimit:     {name: "recovery"},
+	SeriesLimit:       {name: "failing machine"},
 	NeedlessFailover:  {name: "needless failover"},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,

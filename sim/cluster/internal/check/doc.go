@@ -15,7 +15,7 @@
 //	proposals       pending proposal
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
 //	liveness        failure detection, convergence, rest
-//	availability    outage, needless failover
+//	availability    outage, recovery, failing machine, needless failover
 //	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
@@ -117,9 +117,8 @@
 //     client tries again.
 //   - Until the first fault, no shard gets another primary, unless an operator or self-repair may
 //     have asked for it.
-//   - If the first fault stops or cuts off nodes of a healthy cluster that can do without them, no
-//     outage exceeds what the run's timeouts and round trips imply (spec.Incident). This needs a
-//     client that keeps trying: the probe, or a drill.
+//   - The shards obey the laws of one fault, of recovery and of a machine that keeps failing
+//     (spec.Incident). These need a client that keeps trying: the probe, or for the first a drill.
 //   - If all faults strike one machine, the clients' writes do not fail for long (LongestOutage).
 //   - After the faults end, every command is answered, every node is considered alive, every slot
 //     is served, voters that cannot vote are replaced, and expired and stale keys are gone. An

@@ -156,11 +156,15 @@ type Setup struct {
 // Exchange returns how long it takes to send a message, sync it and get the answer. It allows three
 // times the mean jitter, and at either end a sync that has to wait for the running one.
 func (s *Setup) Exchange() time.Duration {
-	var slowest time.Duration
+	return 2*(s.Network.Latency+s.Distance+3*s.Network.Jitter) + 4*s.SlowestSync()
+}
+
+// SlowestSync returns the highest DiskLatency.
+func (s *Setup) SlowestSync() (slowest time.Duration) {
 	for _, member := range s.Members {
 		slowest = max(slowest, member.DiskLatency)
 	}
-	return 2*(s.Network.Latency+s.Distance+3*s.Network.Jitter) + 4*slowest
+	return slowest
 }
 
 // Member is the part of a Setup that concerns one node.

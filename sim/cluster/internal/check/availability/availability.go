@@ -1,11 +1,11 @@
 // Package availability checks that a cluster serves as well as its timeouts promise: no primary
-// changes without a cause, and the first fault stops no shard for longer than it must.
+// changes without a cause, and the shards obey the laws of service.
 //
-// Neither check applies if the run's settings lose packets, limit the bandwidth or the disks' size,
+// No check applies if the run's settings lose packets, limit the bandwidth or the disks' size,
 // or make an exchange last more than a third of the lease or of the election timeout. Under
 // appendfsync always, a sync that takes a third of the lease is a cause for another primary. The
-// check of outages covers crash, kill, pause, suspend, partition, partition-one-way and clog, and
-// skips a run with maxmemory.
+// laws of one fault and of a failing machine cover crash, kill, pause, suspend, partition and clog, and the
+// first also partition-one-way. The laws skip a run with maxmemory.
 package availability
 
 import (
@@ -23,7 +23,7 @@ func Watch(run *facts.Run) {
 		return
 	}
 	watchPrimaries(run)
-	watchFirstFault(run)
+	watchLaws(run)
 }
 
 // hasStandingFault reports whether the network or the disks hinder the nodes throughout a run.
@@ -51,20 +51,14 @@ func firstInput(run *facts.Run, matches func(*sim.Input) bool) time.Duration {
 	return first
 }
 
-// firstFault returns when the first fault begins, or sim.Never. It ignores the one at the index
-// except.
-func firstFault(run *facts.Run, except int) time.Duration {
+// firstFault returns when the first fault begins, or sim.Never.
+func firstFault(run *facts.Run) time.Duration {
 	first := sim.Never
 	for i := range run.Plan.Faults {
-		if i != except {
-			first = min(first, run.Plan.Faults[i].At)
-		}
+		first = min(first, run.Plan.Faults[i].At)
 	}
 	return first
 }
-
-// noFault is the index of no fault.
-const noFault = -1
 
 // isCommand reports whether an input is a command of an operator or a step of a drill. A fault that
 // an operator injects is none, because it joins the plan's faults when it strikes.

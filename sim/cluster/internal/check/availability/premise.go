@@ -16,13 +16,18 @@ import (
 // far ahead delays its takeover.
 const largestSkew = 5 * time.Second
 
+// isSuitable reports whether the settings of a run let the laws of service apply.
+func isSuitable(run *facts.Run) bool {
+	return run.MaxMemory == 0 && !slices.ContainsFunc(run.Nodes, func(n *facts.Node) bool { return n == nil || !isPrompt(n) })
+}
+
 // healthyLeader returns the raft leader if the cluster was healthy at a time since which no node
 // has made a step, and otherwise nil.
 func healthyLeader(run *facts.Run, at time.Duration) *facts.Node {
 	index := slices.IndexFunc(run.Nodes, func(n *facts.Node) bool {
 		return n != nil && n.Consensus().Role() == consensus.Leader
 	})
-	if index < 0 || run.MaxMemory > 0 {
+	if index < 0 || !isSuitable(run) {
 		return nil
 	}
 	leader := run.Nodes[index]
@@ -32,7 +37,7 @@ func healthyLeader(run *facts.Run, at time.Duration) *facts.Node {
 		return nil
 	}
 	for _, n := range run.Nodes {
-		if n == nil || n.Began >= at || n.State().Stamp() != state.Stamp() || !isPrompt(n) {
+		if n == nil || n.Began >= at || n.State().Stamp() != state.Stamp() {
 			return nil
 		}
 		skew := time.Duration(n.Host.Wall()-leader.Host.Wall()) * time.Millisecond

@@ -30,7 +30,7 @@ func watchPrimaries(run *facts.Run) {
 				return 0
 			}
 		}
-		return min(asked, slowDiskAt, firstFault(run, noFault))
+		return min(asked, slowDiskAt, firstFault(run))
 	}
 	run.Committed.Subscribe(func(change *facts.Change) {
 		if change.ChangesPrimary() && run.Now() < calmUntil() {
