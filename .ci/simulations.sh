@@ -68,6 +68,15 @@ check_sweep() {
   ((sweep_seconds == 0)) || sweep_fresh "$sweep_seconds"
 }
 
+# check_service runs the situations of the record beside small disturbances, here and in the last release.
+check_service() {
+  local old=$scratch/served-before
+  mkdir "$old"
+  git archive "$last_release" | tar -x -C "$old"
+  go -C "$old" build -o embersim ./cmd/embersim
+  run_tests -count=1 -timeout 4h ./sim/scenarios/record -run '^TestPairs$' -pairs "$rare_pairs" -release "$old/embersim"
+}
+
 # sweep_fresh SECONDS sweeps fresh seeds: of long lifetimes for a tenth of the time, and for the rest of the default
 # scenario and of its mixes that may lose writes, in equal parts. It goes on after a failure, and saves a
 # shrunk run for each failing check in the directory failing-runs.

@@ -1,7 +1,7 @@
 // Package record is the record of service: .sim files for the situations that operators meet, at
 // the default timeouts. Its test holds each file to its expectations, and generates the tables in
 // docs/store/outages.md. A file that fails without some rule of health states that rule in a
-// comment, and has its row in a second table.
+// comment, and has its row in a second table. TestPairs runs each file beside small disturbances.
 package record
 
 import (
@@ -92,20 +92,24 @@ func read(t *testing.T, path string) *simfile.File {
 	return file
 }
 
+func play(file *simfile.File, seed uint64) (*cluster.Result, error) {
+	script, err := file.Script(seed)
+	if err != nil {
+		return nil, err
+	}
+	config, plan, err := cluster.FromScript(script)
+	if err != nil {
+		return nil, err
+	}
+	return cluster.Run(file.Name, config, plan)
+}
+
 // run holds a file to its expectations with the first seeds, and returns its measures.
 func run(t *testing.T, file *simfile.File, seeds uint64) worst {
 	measured := worst{}
 	var expected []string
 	for seed := uint64(1); seed <= seeds; seed++ {
-		script, err := file.Script(seed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		config, plan, err := cluster.FromScript(script)
-		if err != nil {
-			t.Fatal(err)
-		}
-		result, err := cluster.Run(file.Name, config, plan)
+		result, err := play(file, seed)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,7 +119,7 @@ func run(t *testing.T, file *simfile.File, seeds uint64) worst {
 		for _, m := range result.Measures() {
 			measured[m.Name] = max(measured[m.Name], m.Value)
 		}
-		expected = config.Expect
+		expected = result.Cluster.Config.Expect
 	}
 	if seeds == tableSeeds {
 		checkTight(t, measured, expected)
