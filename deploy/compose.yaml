@@ -21,6 +21,7 @@ x-node: &node
     - --cluster-shards=3
     - --cluster-replicas=1
     - --cluster-failover-hints=yes
+    - --replica-lag-timeout=100
   healthcheck:
     test: [CMD, embernode, status, --ready]
     interval: 5s

@@ -61,6 +61,8 @@ backup:
 settings:
   # Makes cluster clients reload the slots after a failover. Standalone mode ignores it.
   cluster-failover-hints: true
+  # With two replicas, the failure of one then delays writes by 0.1 s instead of 1.1 s.
+  replica-lag-timeout: 100
 
 storage:
   size: 8Gi
