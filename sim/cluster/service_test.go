@@ -101,8 +101,8 @@ func TestLongOutageIsFound(t *testing.T) {
 
 func TestSlowRecoveryIsFound(t *testing.T) {
 	loss := sim.Fault{At: 3 * time.Second, For: time.Second, Kind: sim.FaultLoss, Amount: 1000, Hosts: []string{"node-2"}}
-	shardStalls := sim.Fault{At: loss.At, For: 5 * time.Second, Kind: sim.FaultPause, Hosts: []string{"node-2", "node-4"}}
-	if r := runWithHiddenFault(t, sim.Plan{Faults: []sim.Fault{loss}}, shardStalls); r.Check != "recovery" {
+	noWrites := sim.Fault{At: loss.At, For: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{"probe"}}
+	if r := runWithHiddenFault(t, sim.Plan{Faults: []sim.Fault{loss}}, noWrites); r.Check != "recovery" {
 		t.Errorf("got %s %s", r.Verdict, r.Detail)
 	}
 }

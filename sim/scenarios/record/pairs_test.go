@@ -227,7 +227,7 @@ func releasedDowntime(t *testing.T, lines []string, seed uint64) time.Duration {
 	command := exec.Command(*release, "run", path, "--seed", fmt.Sprint(seed), "--json")
 	command.Stderr = &complaint
 	output, err := command.Output()
-	if len(output) == 0 && strings.Contains(complaint.String(), "pair.sim:") {
+	if len(output) == 0 && strings.Contains(complaint.String(), "pair.sim, line") {
 		t.Logf("the release cannot run this file: %s", &complaint)
 		return 24 * time.Hour
 	}

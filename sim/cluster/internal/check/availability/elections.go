@@ -76,13 +76,7 @@ func (e *elections) between(from, to time.Duration, counts func(campaign) bool) 
 		}
 	}
 	for _, c := range e.campaigns {
-		if c.at < from || c.at > to || !counts(c) {
-			continue
-		}
-		if c.at > from+found.Took && found.Took == 0 {
-			found.Took = sim.Never
-		}
-		if !slices.Contains(campaigners, c.node) {
+		if from <= c.at && c.at <= to && counts(c) && !slices.Contains(campaigners, c.node) {
 			campaigners = append(campaigners, c.node)
 		}
 	}

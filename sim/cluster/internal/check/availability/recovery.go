@@ -59,6 +59,9 @@ func (l *laws) judgeRecovery(shard *topology.Shard, calm service.Span) {
 		from := max(calm.From, l.lastLackedMembers(shard.ID, outage.To))
 		incident := spec.Incident{Timing: l.timing(shard.Members)}
 		incident.Election = l.elections.between(calm.From, outage.To, func(campaign) bool { return true })
+		if outage.To == calm.To { // the next fault may have cut an election short
+			incident.Election.Took = sim.Never
+		}
 		for _, id := range shard.Members {
 			if delay, automatic := run.Latest(id).Settings.Takeover(); automatic {
 				incident.TakeoverDelay = max(incident.TakeoverDelay, delay)
