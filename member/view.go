@@ -40,9 +40,6 @@ type Info struct {
 	Health   Health
 	// Zone is the member's [Options.Zone].
 	Zone string
-	// Version is the member's [Options.Version]. It is 0 for a moment after the member has joined, and
-	// for one that runs release 0.7.0 or earlier.
-	Version uint16
 }
 
 // A Shard is a primary and its replicas. Without [Options.Replicas], it is one member.
@@ -89,7 +86,7 @@ func (p *Process) newView() *View {
 		metadata, _ := metadataEncoding.DecodeString(n.Hostname)
 		v.Members = append(v.Members, Info{
 			ID: ID(n.ID.String()), Address: addressOf(&n), Metadata: string(metadata), Health: healths[p.health(n.ID)],
-			Zone: n.Zone, Version: n.Clients.Port,
+			Zone: n.Zone,
 		})
 	}
 	return v
@@ -147,12 +144,14 @@ func (v *View) Shards() (shards []Shard) {
 }
 
 // LowestVersion returns the lowest [Options.Version] of all members. That includes those that have
-// failed, because they may return as they were.
+// failed, because they may return as they were. A member counts as 0 for a moment after it has joined,
+// and while it runs release 0.7.0 or earlier.
 func (v *View) LowestVersion() uint16 {
 	if len(v.Members) == 0 {
 		return 0
 	}
-	return slices.MinFunc(v.Members, func(a, b Info) int { return cmp.Compare(a.Version, b.Version) }).Version
+	byVersion := func(a, b topology.Node) int { return cmp.Compare(a.Clients.Port, b.Clients.Port) }
+	return slices.MinFunc(v.state.Nodes(), byVersion).Clients.Port
 }
 
 func (v *View) index(id ID) int {
