@@ -60,6 +60,13 @@ func (p *Process) Close() {
 // ExpectDivergence keeps a difference of Apply's results from failing the run.
 func (p *Process) ExpectDivergence() { p.replicator.divergence.isExpected = true }
 
+// Diverge makes a replica believe that its state differs.
+func (p *Process) Diverge() {
+	p.ExpectDivergence()
+	p.step(func() { p.replicator.onDiverged(0) })
+	p.replicator.divergence.isExpected = false
+}
+
 // HasPendingEntries reports whether the member has entries that it has not applied.
 func (p *Process) HasPendingEntries() bool {
 	return p.replicator.machine.Applied() != p.replicator.machine.End()

@@ -98,7 +98,7 @@ func (c *counters) strike(t *testing.T, source *random.Stream, phase string) str
 const calmPause = 80 * time.Millisecond
 
 // sweepReplicas runs one seed. The cluster grows from one shard to two, and may shrink again, under
-// random faults, functions that fail, and faults that are aimed at the phases of moves and full
+// random faults, functions that fail, repairs, and faults that are aimed at the phases of moves and full
 // syncs.
 func sweepReplicas(t *testing.T, seed uint64, reached map[string]int, plant func(*member.Process)) *counters {
 	source := random.Derive(seed, "replicas")
@@ -121,7 +121,9 @@ func sweepReplicas(t *testing.T, seed uint64, reached map[string]int, plant func
 	from, until := c.Now(), c.Now()+9*time.Second
 	var plan sim.Plan
 	if source.IntN(2) == 0 {
-		mix := sweepFaults(source.IntN(2) == 0)
+		mix := append(sweepFaults(source.IntN(2) == 0), sim.FaultClass{
+			Kind: sim.FaultBusy, On: 500_000, Every: 3 * time.Second, Shortest: 300 * time.Millisecond, Longest: 3 * time.Second,
+		})
 		plan.Faults = mix.Draw(source.Uint64(), sim.FaultTargets{Hosts: c.names, From: from, Until: until})
 	}
 	if source.IntN(2) == 0 {
@@ -133,6 +135,10 @@ func sweepReplicas(t *testing.T, seed uint64, reached map[string]int, plant func
 	}
 	for c.Now() < until && !c.Ended() {
 		c.pause = calmPause
+		if name := c.names[source.IntN(len(c.names))]; seed%2 == 1 && c.member(name) != nil && c.member(name).View() != nil {
+			c.member(name).Diverge()
+			reached["differences"]++
+		}
 		hasBegun := func() bool { return c.newest.Migrating() || c.hasFullSync() }
 		if !c.RunUntil(c.Now()+3*time.Second, hasBegun) {
 			if name := c.names[source.IntN(len(c.names))]; c.member(name) != nil && !c.isLastCopy(name) {

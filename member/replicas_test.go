@@ -212,7 +212,7 @@ func (s *counter) add(key string) {
 	}
 	s.pending[key]++
 	c.unanswered[key]++
-	operation := c.history.Client(s.host).Call(count{key: key, adds: true})
+	operation, losses := c.history.Client(s.host).Call(count{key: key, adds: true}), c.losses
 	if s.Write(key, []byte(key+strings.Repeat(" ", c.entryPadding)), func(result []byte, err error) {
 		if s.pending[key]--; err != nil {
 			return
@@ -222,7 +222,9 @@ func (s *counter) add(key string) {
 		c.unanswered[key]--
 		c.writes++
 		c.longestGap, c.writtenAt = max(c.longestGap, c.Now()-c.writtenAt), c.Now()
-		delete(c.mayStartEmpty, key)
+		if c.losses == losses { // the source of a move may acknowledge a write after the target has lost it
+			delete(c.mayStartEmpty, key)
+		}
 	}) != nil {
 		s.pending[key]--
 		c.unanswered[key]--
