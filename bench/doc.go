@@ -3,7 +3,7 @@
 //
 //	go run ./bench                        # the headline suite, about ten minutes
 //	go run ./bench --peers ~/peers        # with ~/peers/redis/bin and ~/peers/valkey/bin
-//	go run ./bench --rows production      # only its rows with TLS, fsync and PUBLISH
+//	go run ./bench --rows production      # only its rows with TLS, fsync, PUBLISH and a hot key
 //	go run ./bench --rows zones           # only those with the replica 2 ms away
 //	go run ./bench --rows replica-one,set-100k --ember ./embernode --repeats 3
 //	go run ./bench --client generator     # a cross-check with package load's generator

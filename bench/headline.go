@@ -76,12 +76,16 @@ func (o *options) production() []workload {
 		name: "replica-publish", title: "PUBLISH", command: []string{"PUBLISH", "channel", strings.Repeat("y", o.valueSize)},
 		filling: server.Strings(0, 0, 0), numbers: 1, pipeline: 1,
 	}
+	counter := workload{
+		name: "replica-counter", title: "INCR of one key", command: []string{"INCR", "counter"},
+		filling: server.Strings(0, 0, 0), numbers: 1, pipeline: 1,
+	}
 	connect := o.small("tls-connect", "get", 1)
 	connect.title += ", a connection for each request"
 	connect.connections, connect.reconnects = 10, true
 	everything := server.Setup{TLS: true, Password: true, Replica: true, NodeTLS: true}
 	return slices.Concat(
-		withSetup(replicaAndLog, server.Setup{Replica: true}, publish),
+		withSetup(replicaAndLog, server.Setup{Replica: true}, publish, counter),
 		withSetup("replica and `appendfsync always`", server.Setup{Replica: true, FsyncAlways: true}, o.small("replica-fsync", "set", 1)),
 		withSetup("TLS", server.Setup{TLS: true},
 			o.small("tls-get", "get", 1), oneClient(o.small("tls-get-one", "get", 1)), o.small("tls-set-p16", "set", 16),
