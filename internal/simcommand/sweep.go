@@ -88,7 +88,7 @@ func (c *sweepCommand) Run(s *Session) error {
 	bar := newSweepBar(s, controls)
 	announcer := search.Announcer{All: c.Failures}
 	observe := func(outcome *search.Outcome) error {
-		if line := announcer.Line(&plan, outcome); line != "" {
+		if line := announcer.Line(&plan, outcome); line != "" && !c.JSON { // that prints every run at once
 			bar.Clear()
 			s.note(line)
 		}
