@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"net"
 	"net/http"
 	"os"
@@ -35,7 +34,12 @@ func (c *command) Apply(context raft.Context) (any, error) {
 	return values[c.Key], nil
 }
 
-func main() { log.Fatal(serve(os.Getenv("NAME"), strings.Split(os.Getenv("NODES"), ","))) }
+func main() { exit(serve(os.Getenv("NAME"), strings.Split(os.Getenv("NODES"), ","))) }
+
+func exit(err error) {
+	fmt.Fprintln(os.Stderr, err)
+	os.Exit(1)
+}
 
 func serve(name string, nodes []string) error {
 	node, err := start(name, nodes)
@@ -82,7 +86,7 @@ func start(name string, nodes []string) (raft.Server, error) {
 	}
 	peers := grpc.NewServer()
 	protobuf.RegisterRaftServer(peers, raft.NewGrpcServer(node))
-	go func() { log.Fatal(peers.Serve(listener)) }()
+	go func() { exit(peers.Serve(listener)) }()
 	return node, node.Start()
 }
 
