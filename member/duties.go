@@ -40,7 +40,15 @@ func allHoldHearings(state *topology.State, shard *topology.Shard) bool {
 	return !slices.ContainsFunc(state.Voters(), isOld) && !slices.ContainsFunc(shard.Members, isOld)
 }
 
-// receiveDuty handles a datagram of replication, or a message of probeKind. The error is a *wire.Error.
+// isDuty reports whether a message is one of package shardhost. reliable is set if it came on a stream.
+func isDuty(kind wire.Kind, reliable bool) bool {
+	if reliable {
+		return kind == probeKind
+	}
+	return kind == wire.KindReplication
+}
+
+// receiveDuty handles such a message. The error is a *wire.Error.
 func (p *Process) receiveDuty(envelope *wire.Envelope, reliable bool) error {
 	if shardhost.IsHearing(envelope.Payload, reliable) {
 		return p.duties.ReceiveHearing(envelope)

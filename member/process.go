@@ -418,7 +418,7 @@ func (h nodeHost) Receive(envelope *wire.Envelope, reliable bool) (known bool, e
 		return true, h.p.receiveMove(envelope)
 	case envelope.Kind == wire.KindReplication && reliable && h.p.replicator != nil:
 		return true, h.p.replicator.receive(envelope)
-	case h.p.duties != nil && (envelope.Kind == probeKind && reliable || envelope.Kind == wire.KindReplication && !reliable):
+	case h.p.duties != nil && isDuty(envelope.Kind, reliable):
 		return true, h.p.receiveDuty(envelope, reliable)
 	case envelope.Kind == stallKind && !reliable:
 		h.p.onStallNotice(envelope.Sender)

@@ -15,11 +15,11 @@ import (
 // would protect nothing. After a few repairs it therefore stays in the set between one repair and the
 // next, as the last choice for a takeover.
 type divergence struct {
-	// slots are those in which a result has differed since the state was last replaced, the first at
-	// foundAt.
-	slots   slots.Set
-	foundAt time.Duration
+	// differs is set if a result has differed since the state was last replaced, first at foundAt.
 	differs bool
+	foundAt time.Duration
+	// slots are those in which one has, so that each is logged once.
+	slots slots.Set
 	// paidAt is when the repairs so far will have used up one repairInterval each.
 	paidAt time.Duration
 	// isExpected keeps a divergence from failing a simulated run. Only tests set it.

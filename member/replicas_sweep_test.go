@@ -166,7 +166,9 @@ func sweepReplicas(t *testing.T, seed uint64, reached map[string]int, plant func
 
 func TestReplicasAreLinearizableUnderFaults(t *testing.T) {
 	seeds, reached := max(*replicaSeeds, longtest.Pick(4, 150)), map[string]int{}
-	for seed := range seeds {
+	// Some phases are so short that a large sweep may need more seeds to hit them.
+	isUnreached := func(phase string) bool { return seeds >= 150 && reached[phase+": a crash there"] == 0 }
+	for seed := 0; seed < seeds || seed < 3*seeds && slices.ContainsFunc(replicaPhases, isUnreached); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			c := sweepReplicas(t, uint64(seed), reached, nil)
 			if failure := c.Failure(); failure != nil {
@@ -188,7 +190,7 @@ func TestReplicasAreLinearizableUnderFaults(t *testing.T) {
 		t.Errorf("only %d writes have succeeded", reached["writes"])
 	}
 	for _, phase := range replicaPhases {
-		if seeds >= 150 && reached[phase+": a crash there"] == 0 {
+		if isUnreached(phase) {
 			t.Errorf("no member has crashed in the phase %s", phase)
 		}
 	}

@@ -43,7 +43,8 @@ type replicator struct {
 
 	applier applier
 	// awaited are the slots that a full sync has yet to bring.
-	awaited    slots.Set
+	awaited slots.Set
+
 	divergence divergence
 
 	// term is the machine's PrimaryTerm. serving is set for the rest of a term once the machine
@@ -220,14 +221,15 @@ func (r *replicator) keepFoundState() {
 	r.mover.found = slots.All()
 }
 
-// reportFitness tells the machine whether the service keeps up, and hands over if the member should
+// reportFitness tells the machine whether the service keeps up and agrees with the primary, and hands over if the member should
 // not be the primary.
 func (r *replicator) reportFitness() {
 	a, isPrimary := &r.applier, r.term != 0
+	needsRepair := !isPrimary && r.divergence.wantsRepair(r.p.at.Now)
 	switch {
 	case r.stopping:
 		r.machine.SetFitness(replication.Stopping)
-	case !a.failing && (isPrimary || !r.divergence.wantsRepair(r.p.at.Now)):
+	case !a.failing && !needsRepair:
 		r.machine.SetFitness(replication.Fit)
 	case isPrimary:
 		r.machine.SetFitness(replication.Impaired)
