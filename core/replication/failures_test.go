@@ -1,0 +1,93 @@
+package replication
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/internal/health"
+)
+
+func TestWhatCountsAsAFailure(t *testing.T) {
+	// Each character is a restart (r), a stall or an expired lag (f), an announced shutdown (s) or a good beat (.).
+	window := strings.Repeat(".", health.WindowBeats)
+	for events, want := range map[string]int{
+		"r": 1, "fffr": 1, "sfr": 0, "sfr.sfr": 0, "rr": 2, "f.f": 2, "fr.fr.fr": 3, "r" + window + "r": 1, "r" + window[1:] + "r": 2,
+		"rr" + window: 0,
+	} {
+		var record health.Failures
+		boot := uint64(1)
+		record.OnBoot(boot)
+		for _, event := range events {
+			switch event {
+			case 'r':
+				boot++
+				record.OnBoot(boot)
+			case 'f':
+				record.OnFailure()
+			case 's':
+				record.OnStopping()
+			default:
+				record.OnGoodBeat()
+			}
+		}
+		if record.Streak() != want {
+			t.Errorf("after %q the streak is %d, want %d", events, record.Streak(), want)
+		}
+	}
+}
+
+func TestWhichFailingReplicasLeave(t *testing.T) {
+	for name, test := range map[string]struct {
+		replicas, failing, required, leave int
+	}{
+		"one of two":               {replicas: 2, failing: 1, leave: 1},
+		"the only one":             {replicas: 1, failing: 1},
+		"both":                     {replicas: 2, failing: 2},
+		"one that the shard needs": {replicas: 2, failing: 1, required: 3},
+	} {
+		m, replicas := primaryWithReplicas(t, test.replicas)
+		m.SetRequired(test.required)
+		for _, f := range replicas[:test.failing] {
+			for boot := range uint64(3) {
+				m.failuresOf(f.id).OnBoot(1 + boot)
+			}
+		}
+		if next, _ := m.wanted(); len(m.shard.InSync)-len(next) != test.leave {
+			t.Errorf("%s: the set becomes %v", name, next)
+		}
+	}
+}
+
+func TestLagTimeout(t *testing.T) {
+	const timeout, never = 100 * time.Millisecond, time.Duration(0)
+	for name, test := range map[string]struct {
+		timeout time.Duration
+		bytes   int
+		// wakes are the primary's steps after one replica has stored the entry.
+		wakes    []time.Duration
+		leavesAt time.Duration
+	}{
+		"off":            {0, 1, []time.Duration{timeout, time.Second}, never},
+		"on":             {timeout, 1, []time.Duration{timeout - 1, timeout}, timeout},
+		"a large entry":  {timeout, 1 << 20, []time.Duration{timeout, 170 * time.Millisecond}, 170 * time.Millisecond},
+		"a late primary": {timeout, 1, []time.Duration{2 * timeout, 2*timeout + timeout/4}, 2*timeout + timeout/4},
+	} {
+		m, replicas := primaryWithReplicas(t, 2)
+		m.SetLagTimeout(test.timeout)
+		end := m.Append(0, make([]byte, test.bytes), 1).Number
+		late, prompt := replicas[0], replicas[1]
+		prompt.match, prompt.durable = end, end
+		m.timeLag(late)
+		leftAt := never
+		for _, m.now = range test.wakes {
+			m.timeLag(late)
+			if m.leavesEarly(late) && leftAt == never {
+				leftAt = m.now
+			}
+		}
+		if leftAt != test.leavesAt {
+			t.Errorf("%s: the replica leaves at %v, want %v", name, leftAt, test.leavesAt)
+		}
+	}
+}
