@@ -67,9 +67,9 @@ func (i *Incident) Limit() time.Duration {
 
 // RecoveryLimit is the law of recovery. It returns how long after the end of the last fault the shard may
 // still refuse writes, which is the time of one failover.
-func (i Incident) RecoveryLimit() time.Duration {
-	i.PrimaryLost, i.ReplicaLost, i.OneWay = true, false, false
-	return i.Limit()
+func (i *Incident) RecoveryLimit() time.Duration {
+	failover := Incident{Timing: i.Timing, PrimaryLost: true, TakeoverDelay: i.TakeoverDelay, Election: i.Election}
+	return failover.Limit()
 }
 
 // CountedFailures is how many failures of one machine may stop its shard. A replica is left out at its
@@ -78,7 +78,7 @@ const CountedFailures = 3
 
 // SeriesLimit is the law of a machine that keeps failing. It returns how long all its failures together may
 // stop a shard that can spare it.
-func (i Incident) SeriesLimit() time.Duration { return CountedFailures * i.RecoveryLimit() }
+func (i *Incident) SeriesLimit() time.Duration { return CountedFailures * i.RecoveryLimit() }
 
 // Repeats reports whether a fault is a further failure of a machine that has last returned at a time: it
 // comes within eight leases, and ends the process or lasts longer than a failover.

@@ -43,7 +43,7 @@ var amounts = map[sim.FaultKind]string{
 }
 
 // TestPairs holds each situation of the record to the law of two faults, beside each kind of passing fault at
-// each role. Every run is also held to the other laws. Without -pairs it runs the pairs of one situation with
+// each role. Every run is also held to the other laws. Without -pairs it runs the pairs of two situations with
 // one kind.
 func TestPairs(t *testing.T) {
 	paths, err := filepath.Glob("*.sim")
@@ -54,7 +54,7 @@ func TestPairs(t *testing.T) {
 		return kind == sim.FaultRestart || spec.Passed(&sim.Fault{Kind: kind}, 0, 0) == sim.Never
 	})
 	if *pairs == 0 {
-		paths, kinds = []string{"late-primary.sim"}, usual[:1]
+		paths, kinds = []string{"late-primary.sim", "starved-primary.sim"}, usual[:1]
 	}
 	for i, path := range paths {
 		t.Run(strings.TrimSuffix(path, ".sim"), func(t *testing.T) {
