@@ -41,6 +41,23 @@ func TestOneFaultCostsAtMostOneFailover(t *testing.T) {
 	}
 }
 
+func TestReplicaThatKeepsCrashingIsLeftOut(t *testing.T) {
+	c := runningCounters(t, 3, nil)
+	c.Run(c.Now() + 3*time.Second)
+	victim, pauses := c.shardOf("k0")[1], 0
+	for range 12 {
+		c.longestGap = 0
+		c.fault(t, sim.FaultCrash, 1500*time.Millisecond, victim)
+		if c.Run(c.Now() + 3*time.Second); c.longestGap > 500*time.Millisecond {
+			pauses++
+		}
+	}
+	if pauses > 4 {
+		t.Errorf("%d of 12 crashes have paused the writes", pauses)
+	}
+	c.expectNoLoss(t)
+}
+
 // Without a hearing, a primary whose network drops large packets would remove its healthy replica,
 // and the shard would end with it.
 func TestVotersFindThePrimaryWhoseNetworkIsSick(t *testing.T) {
