@@ -42,6 +42,8 @@ type Member struct {
 	// turnstile lets one call of Write or Read at a time wait for the runner. The member's own
 	// messages and timers would otherwise queue behind all of them.
 	turnstile sync.Mutex
+	// writing has a place for each call of Write that is in progress.
+	writing semaphore
 	// finishing applies a stopped replica's last entries once.
 	finishing sync.Once
 }
@@ -73,7 +75,7 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 			return nil, err
 		}
 	}
-	m := &Member{started: make(chan struct{})}
+	m := &Member{started: make(chan struct{}), writing: make(semaphore, maxWriting)}
 	starting := &published{replaced: make(chan struct{})}
 	m.latest.Store(starting)
 	m.runner, err = process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {

@@ -292,8 +292,13 @@ func TestWriteSaysWhatItWaitsFor(t *testing.T) {
 
 func TestEntryPastTheLimitIsRefused(t *testing.T) {
 	a := startTally(t, 1, "", 0, nil)
-	if _, err := a.Write(t.Context(), "a", make([]byte, member.MaxEntry+1)); !errors.Is(err, member.ErrEntryTooLarge) {
-		t.Errorf("an entry past the limit gives %v", err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	tooLarge := make([]byte, member.MaxEntry+1)
+	for range 2000 { // a refused write must not keep one of the 1,024 places
+		if _, err := a.Write(ctx, "a", tooLarge); !errors.Is(err, member.ErrEntryTooLarge) {
+			t.Fatalf("an entry past the limit gives %v", err)
+		}
 	}
 	if result, err := a.Write(t.Context(), "a", make([]byte, member.MaxEntry)); err != nil || binary.BigEndian.Uint64(result) != 1 {
 		t.Errorf("an entry at the limit gives the count %v, with %v", result, err)

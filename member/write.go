@@ -42,9 +42,10 @@ func (m *Member) WriteSlot(ctx context.Context, slot int, entry []byte) (result 
 	}
 	replies := make(chan reply, 1)
 	done := func(result []byte, err error) { replies <- reply{result, err} }
-	if err := m.admit(ctx, slot, func(p *Process) error { return p.WriteSlot(slot, entry, done) }); err != nil {
+	if err := m.admit(ctx, slot, m.writing, func(p *Process) error { return p.WriteSlot(slot, entry, done) }); err != nil {
 		return nil, err
 	}
+	defer m.writing.release()
 	select {
 	case r := <-replies:
 		return r.result, r.err
@@ -73,7 +74,7 @@ func (m *Member) ReadSlot(ctx context.Context, slot int, read func()) error {
 	replies := make(chan error, 1)
 	done := func(err error) { replies <- err }
 	for {
-		if err := m.admit(ctx, slot, func(p *Process) error { return p.ReadSlot(slot, read, done) }); err != nil {
+		if err := m.admit(ctx, slot, nil, func(p *Process) error { return p.ReadSlot(slot, read, done) }); err != nil {
 			return err
 		}
 		select {
@@ -88,25 +89,17 @@ func (m *Member) ReadSlot(ctx context.Context, slot int, read func()) error {
 	}
 }
 
-// admit calls begin until that need not wait any more.
-func (m *Member) admit(ctx context.Context, slot int, begin func(*Process) error) error {
+// admit calls begin until that need not wait any more. If it returns nil, the caller holds a place of
+// limit. It holds none while it waits for the slot, so one slot cannot hold up the others.
+func (m *Member) admit(ctx context.Context, slot int, limit semaphore, begin func(*Process) error) error {
 	if err := cmp.Or(checkSlot(slot), ctx.Err()); err != nil {
 		return err
 	}
 	for attempt := 0; ; attempt++ {
-		var err error
-		var changed <-chan struct{}
-		if m.doInTurn(func(p *Process) {
-			if err = ctx.Err(); err != nil {
-				return
-			}
-			err = begin(p)
-			if _, waits := errors.AsType[*waitError](err); waits {
-				changed = p.replicator.nextChange()
-			}
-		}) != nil {
-			return m.process.refusal(slots.Slot(slot)) // it no longer changes
+		if !limit.acquire(ctx) {
+			return fmt.Errorf("%w: %w", &waitError{slots.Slot(slot), "the replicas to acknowledge earlier writes"}, ctx.Err())
 		}
+		changed, err := m.attempt(ctx, slots.Slot(slot), limit, begin)
 		if changed == nil {
 			return err
 		}
@@ -126,11 +119,58 @@ func (m *Member) admit(ctx context.Context, slot int, begin func(*Process) error
 	}
 }
 
-// doInTurn is do for a call of Write or Read.
-func (m *Member) doInTurn(f func(p *Process)) error {
+// attempt calls begin in the caller's turn, and releases its place of limit unless that succeeds. If the
+// request should wait, changed is closed when it should try again.
+func (m *Member) attempt(
+	ctx context.Context, slot slots.Slot, limit semaphore, begin func(*Process) error,
+) (changed <-chan struct{}, err error) {
 	m.turnstile.Lock()
 	defer m.turnstile.Unlock()
-	return m.do(f)
+	admitted := false
+	defer func() { // begin may panic
+		if !admitted {
+			limit.release()
+		}
+	}()
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if m.do(func(p *Process) {
+		err = begin(p)
+		if _, waits := errors.AsType[*waitError](err); waits {
+			changed = p.replicator.nextChange()
+		}
+	}) != nil {
+		err = m.process.refusal(slot) // it no longer changes
+	}
+	admitted = err == nil
+	return changed, err
+}
+
+// maxWriting bounds the writes that wait for the replicas. One acknowledgement could otherwise wake so
+// many goroutines that the member's own would not run for a lease.
+const maxWriting = 1024
+
+// A semaphore has a place for each element of its capacity. A nil one has no limit.
+type semaphore chan struct{}
+
+// acquire takes a place, unless the context ends first.
+func (s semaphore) acquire(ctx context.Context) bool {
+	if s == nil {
+		return true
+	}
+	select {
+	case s <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (s semaphore) release() {
+	if s != nil {
+		<-s
+	}
 }
 
 // Write is [Member.Write], but does not wait for the slot. It returns an error that says what it
