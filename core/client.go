@@ -39,6 +39,7 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 	if n.settings.ClientMemory != 0 {
 		n.clients.Evict(n.memory.Limit)
 	}
+	n.arrived = batch.Inputs
 	for i := range batch.Inputs {
 		input := &batch.Inputs[i]
 		if c := n.clients.Get(input.Client); c != nil {
@@ -52,6 +53,7 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 		}
 	}
 	n.finishInputs()
+	n.arrived = nil
 }
 
 func (n *Node) clientDrained(e *ClientDrained) {

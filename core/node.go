@@ -62,7 +62,9 @@ type Node struct {
 	access   access
 	shared   shared.Keeper
 	batch    batch.Batch
-	context  command.Context
+	// arrived holds the inputs of the running ClientBatch. It is nil in other steps.
+	arrived []ClientInput
+	context command.Context
 	// hidesExpired is gates.noLazyExpiry as it was when the running command or its script began.
 	hidesExpired bool
 	// out collects the replies of a step.

@@ -51,8 +51,8 @@ type Input struct {
 	Stopped bool
 }
 
-// HoldsOnly reports whether a command has arrived by itself, and is the only one that its client is
-// waiting for. One that was buffered may be the end of a pipeline.
+// HoldsOnly reports whether a command is the whole input, and its client has no parked reply. A
+// command that was buffered does not count, because it may be the end of a pipeline.
 func (r *Input) HoldsOnly(p *clients.Request) bool {
 	return r.Executed == 0 && p.End == len(r.Buf) && len(r.Client.Pending) == 0 && r.Client.Out.Len() == 0
 }

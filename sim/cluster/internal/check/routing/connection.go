@@ -3,6 +3,7 @@ package routing
 import (
 	"bytes"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -63,7 +64,7 @@ func (b *boot) readInput(step *facts.Step) {
 	case *core.ClientOpened:
 		b.connections[e.Client] = &connection{host: e.Remote.Addr(), failedOverAt: failoverTimes{}}
 	case *core.ClientBatch:
-		for _, input := range e.Inputs {
+		for i, input := range e.Inputs {
 			conn := b.connections[input.Client]
 			wasIdle := len(conn.waiting) == 0 && !conn.tap.InRequest()
 			conn.tap.Requests(input.Bytes, func(args [][]byte) {
@@ -73,10 +74,16 @@ func (b *boot) readInput(step *facts.Step) {
 				}
 			})
 			if wasIdle && len(conn.waiting) == 1 && !conn.tap.InRequest() {
-				conn.waiting[0].Alone = true
+				conn.waiting[0].Alone = !hasOtherInput(e, i)
 			}
 		}
 	}
+}
+
+// hasOtherInput reports whether a batch has a second input from the client of input i.
+func hasOtherInput(batch *core.ClientBatch, i int) bool {
+	sameClient := func(input core.ClientInput) bool { return input.Client == batch.Inputs[i].Client }
+	return slices.ContainsFunc(batch.Inputs[:i], sameClient) || slices.ContainsFunc(batch.Inputs[i+1:], sameClient)
 }
 
 // commandOf describes a command by what COMMAND INFO says about it.

@@ -51,10 +51,14 @@ func (h *hintRun) promote(handover bool) {
 }
 
 // send emits a step that reads some commands, and answers the first with a redirect or executes it.
+// A semicolon begins another input.
 func (h *hintRun) send(client core.ClientID, commands, redirect string) {
-	input := []byte(strings.ReplaceAll(commands, ", ", "\r\n") + "\r\n")
+	batch := &core.ClientBatch{}
+	for input := range strings.SplitSeq(commands, "; ") {
+		batch.Inputs = append(batch.Inputs, core.ClientInput{Client: client, Bytes: []byte(strings.ReplaceAll(input, ", ", "\r\n") + "\r\n")})
+	}
 	h.ordinals[client]++
-	h.node.StepWith(&core.ClientBatch{Inputs: []core.ClientInput{{Client: client, Bytes: input}}}, func() {
+	h.node.StepWith(batch, func() {
 		if redirect == "" {
 			h.node.Facts.Execute(client, h.ordinals[client], nil)
 		} else {
@@ -69,6 +73,7 @@ func TestOnlyAPlainCommandGetsAHint(t *testing.T) {
 		{"PING", "GET b", movedTo1, `owner is at "10.0.0.2:7000"`},
 		{"PING", "GET foo", hintFor2, "would not have executed"},
 		{"PING", "GET b, GET b", hintFor2, "pipeline"},
+		{"PING", "GET b; GET b", hintFor2, "pipeline"},
 		{"PING", "EVAL script 1 b", hintFor2, "plain read or write"},
 		{"ASKING", "GET b", hintFor2, "plain read or write"},
 		{"MULTI", "GET b", hintFor2, "transaction"},
