@@ -63,10 +63,13 @@ func (n *Node) register() {
 		return
 	}
 	n.registration.proposing = true
+	before, _ := n.state.ShardOf(n.self)
 	done := func(result topology.Result, err error) {
 		n.registration.proposing = false
 		n.registration.nextAt = n.at.Now
-		if err != nil || !result.Changed {
+		// A node that restarts may name an epoch that is over. Its shard's writes may wait for the next attempt.
+		now, _ := n.state.ShardOf(n.self)
+		if failed := err != nil || !result.Changed; failed && now.Epoch == before.Epoch {
 			n.registration.nextAt += registerInterval
 		}
 		if known, _ := n.state.Node(n.self); err == nil && n.raft.restored && known.Boot >= n.boot {
