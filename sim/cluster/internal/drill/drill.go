@@ -85,13 +85,16 @@ func (r *Runner) runDrill(s *lifetimeStep) {
 	d.findMembers()
 	switch {
 	case d.skips(d.key == "" || len(d.replicas) == 0):
-	case r.shows("cluster_placement_state", "repairing"):
+	// A node is ready although it has yet to hear that another shard is back.
+	case r.shows("cluster_placement_state", "repairing"), slices.ContainsFunc(r.Facts.Nodes, refusesKeys):
 		d.skipped = spec.Unsettled
 	default:
 		drills[s.drill](&d)
 	}
 	r.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
 }
+
+func refusesKeys(n *facts.Node) bool { return !n.Serving() }
 
 // findMembers sets primary, replicas and key.
 func (d *drill) findMembers() {
