@@ -218,6 +218,31 @@ func TestTransactionThatIgnoresItsWatchIsFound(t *testing.T) {
 	}
 }
 
+func TestHashWithoutLiveFieldsCannotExpireAfterItsWatch(t *testing.T) {
+	const key, input = "{t}~a", "compose multi watch={t}~a,1ms ; GET {t}~b"
+	parsed, err := compose.Parse(strings.Fields(input))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for watchedAt, check := range map[time.Duration]string{time.Millisecond: "watch", 50 * time.Millisecond: ""} {
+		run := factstest.New(t, 1)
+		journal := Record(&run.Run)
+		n := run.Start().Fakes[0]
+		add, expireField := factstest.Set(key, ""), factstest.Set(key, "")
+		add.Kind, add.Value = keyspace.Add, append([]byte{byte(keyspace.Hash)}, "\x01f\x01v"...)
+		expireField.Kind = keyspace.ExpireFields
+		expireField.AddFieldTime(factstest.Epoch+10, []byte("f"))
+		expireKey := &keyspace.Mutation{Kind: keyspace.ExpireAt, Key: add.Key, Slot: add.Slot, ExpireAt: factstest.Epoch + 100}
+		n.Execute(n.Connect(), add, expireField, expireKey)
+		run.Clock = watchedAt
+		watched := n.Execute(n.Connect())
+		run.Clock += time.Second
+		n.Answer(input, "").Composed = &facts.Composed{Operation: parsed, Watched: watched, Results: make([]compose.Result, 1)}
+		traceLineage(journal, &run.End, journal.eventsByInstant())
+		run.Expect(check, "")
+	}
+}
+
 // The source of a migration loses a write, which brings the value 1 back. The target then writes 3,
 // and has a loss that covers nothing by itself.
 func TestLossesAtBothEndsMustBeOfOneMigration(t *testing.T) {

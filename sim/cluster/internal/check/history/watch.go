@@ -44,7 +44,7 @@ func (l *lineage) checkWatch(e *Event, op *facts.Operation) {
 	}
 	w := l.watches[watchedAt(op)]
 	held, k := e.By.Ledger.At(e.From)[w.name], l.versionsOf(w.name)
-	hasExpired := w.held != nil && !model.Expired(w.held.ExpireAt, w.wall) && model.Expired(w.held.ExpireAt, e.wall)
+	hasExpired := w.held.Live(w.wall) != nil && model.Expired(w.held.ExpireAt, e.wall)
 	var change string
 	switch wall := max(w.wall, e.wall); {
 	case e.By != w.by:
