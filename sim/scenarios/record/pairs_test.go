@@ -132,16 +132,18 @@ func (s *situation) roles() []string {
 	return hosts
 }
 
-// leavesNoSpare reports whether a disturbance takes a host away, and the situation has taken its spare.
-func (s *situation) leavesNoSpare(kind sim.FaultKind, host string) bool {
+// leavesNoSpare reports whether a disturbance takes a host away, and the situation has taken its spare. A fault
+// that names a role may strike another host in their run together.
+func (s *situation) leavesNoSpare(kind sim.FaultKind, host string, together *cluster.Result) bool {
 	failsLog := slices.Contains([]sim.FaultKind{sim.FaultDiskFull, sim.FaultDiskWriteError, sim.FaultDiskSyncError}, kind)
 	if !kind.Down() && !failsLog {
 		return false
 	}
 	var struck []string
-	for _, f := range s.first.Cluster.Plan().Faults {
+	for _, f := range together.Cluster.Plan().Faults {
 		struck = append(struck, f.Hosts...)
 	}
+	struck = slices.DeleteFunc(struck, func(other string) bool { return other == host })
 	lacksCopy := func(members []string) bool { return spec.LeaveNoSpare(members, 1, struck, []string{host}) }
 	voters := s.voters()
 	return slices.ContainsFunc(s.shards(), lacksCopy) || spec.LeaveNoSpare(voters, len(voters)/2+1, struck, []string{host})
@@ -164,9 +166,10 @@ func (s *situation) disturb(kind sim.FaultKind, host string) string {
 func (s *situation) judgePair(t *testing.T, kind sim.FaultKind, host string) {
 	extra := []string{s.disturb(kind, host)}
 	pair, alone := slices.Concat(s.lines, extra), slices.Concat(s.calm, extra)
-	first, both := s.first.Service.Downtime, downtime(t, pair, 1)
+	together := playLines(t, pair, 1)
+	first, both := s.first.Service.Downtime, together.Service.Downtime
 	s.compareWithRelease(t, pair, both)
-	if both <= spec.PairLimit(first, 0) || s.leavesNoSpare(kind, host) || both <= spec.PairLimit(first, downtime(t, alone, 1)) {
+	if both <= spec.PairLimit(first, 0) || s.leavesNoSpare(kind, host, together) || both <= spec.PairLimit(first, downtime(t, alone, 1)) {
 		return
 	}
 	first, second, both := median(t, downtime, s.lines), median(t, downtime, alone), median(t, downtime, pair)

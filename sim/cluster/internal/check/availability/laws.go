@@ -108,13 +108,25 @@ func stopsWrites(in *sim.Input) bool {
 // timing returns what the limits of a shard follow from, by the settings of some of its members.
 func (l *laws) timing(members []topology.NodeID) spec.Timing {
 	t := spec.Timing{Exchange: l.run.Exchange(), Drift: l.run.Drift}
-	for _, id := range members {
-		options := l.run.Latest(id).Options
+	for _, n := range l.latest(members) {
+		options := n.Options
 		t.Lease = max(t.Lease, options.Replication.Lease)
 		t.Grace = max(t.Grace, options.Replication.Grace)
 		t.ElectionTimeout = max(t.ElectionTimeout, options.Consensus.ElectionTimeout)
 	}
 	return t
+}
+
+// latest returns the latest boots of some nodes. It leaves out one that an operator has reset.
+func (l *laws) latest(ids []topology.NodeID) (nodes []*facts.Node) {
+	for _, id := range ids {
+		if n := l.run.Latest(id); n != nil {
+			nodes = append(nodes, n)
+		} else if index, wasWiped := l.run.FormerIDs[id]; wasWiped {
+			nodes = append(nodes, l.run.Nodes[index]) // it has the same settings
+		}
+	}
+	return nodes
 }
 
 // needs returns how many members must be in sync for a node to accept writes.

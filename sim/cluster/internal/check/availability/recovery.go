@@ -62,8 +62,8 @@ func (l *laws) judgeRecovery(shard *topology.Shard, calm service.Span) {
 		if outage.To == calm.To { // the next fault may have cut an election short
 			incident.Election.Took = sim.Never
 		}
-		for _, id := range shard.Members {
-			if delay, automatic := run.Latest(id).Settings.Takeover(); automatic {
+		for _, n := range l.latest(shard.Members) {
+			if delay, automatic := n.Settings.Takeover(); automatic {
 				incident.TakeoverDelay = max(incident.TakeoverDelay, delay)
 			}
 		}

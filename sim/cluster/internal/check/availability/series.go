@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/service"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
@@ -64,10 +65,9 @@ func (l *laws) series(in *incident, timing *spec.Timing) (span service.Span, fai
 
 // canSpare reports whether a shard has two other members in sync, and they could do all that one does.
 func (l *laws) canSpare(shard *topology.Shard, member topology.NodeID) bool {
-	isWeak := func(id topology.NodeID) bool {
-		n := l.run.Latest(id)
+	isWeak := func(n *facts.Node) bool {
 		_, automatic := n.Settings.Takeover()
 		return !automatic || needs(n) >= len(shard.InSync)
 	}
-	return len(shard.InSync) > 2 && slices.Contains(shard.InSync, member) && !slices.ContainsFunc(shard.InSync, isWeak)
+	return len(shard.InSync) > 2 && slices.Contains(shard.InSync, member) && !slices.ContainsFunc(l.latest(shard.InSync), isWeak)
 }
