@@ -32,6 +32,9 @@ type Hinter struct {
 	failovers []failover
 	// recent has the hints that still count against their origin. It is nil if failovers is empty.
 	recent map[origin]burst
+	// retained has the replaced primaries that may be silent although they are still in sync, because
+	// min-in-sync did not allow their removal.
+	retained []topology.NodeID
 
 	at       *step.Current
 	settings *settings.Settings
@@ -66,21 +69,40 @@ func New(e *env.Env, table *clients.Table, view *topology.View) Hinter {
 	return Hinter{at: e.At, settings: e.Settings, clients: table, view: view}
 }
 
-// OnConfig records the failovers between a configuration and the current one. After a handover the
-// old primary stays in sync, and redirects its clients itself.
+// OnConfig records the failovers between a configuration and the current one. A failover is complete
+// when the old primary leaves the in-sync set. After a handover it stays there, and redirects its
+// clients itself.
 func (h *Hinter) OnConfig(before *topology.State) {
-	state := h.view.State
+	state, retained := h.view.State, h.retained
+	h.retained = nil
 	if !h.settings.FailoverHints || before.Cluster != state.Cluster {
 		return
 	}
 	h.expire()
 	for _, shard := range state.Shards() {
-		old, existed := before.Shard(shard.ID)
-		if existed && shard.Primary != h.view.Self && !slices.Contains(shard.InSync, old.Primary) {
-			h.failovers = slices.DeleteFunc(h.failovers, func(f failover) bool { return f.shard == shard.ID })
-			h.failovers = append(h.failovers, failover{shard.ID, state.Version, h.clients.LastSession(), h.at.Now + period})
+		old, _ := before.Shard(shard.ID)
+		atMinimum := int64(len(shard.InSync)) <= h.settings.MinInSync
+		for _, id := range old.InSync {
+			wasRetained := slices.Contains(retained, id)
+			isReplaced := (id == old.Primary || wasRetained) && id != shard.Primary
+			switch {
+			case !isReplaced:
+			case !slices.Contains(shard.InSync, id):
+				h.record(&shard)
+			case wasRetained || atMinimum:
+				h.retained = append(h.retained, id)
+			}
 		}
 	}
+}
+
+// record begins the period of hints for a shard, unless this node is its primary.
+func (h *Hinter) record(shard *topology.Shard) {
+	if shard.Primary == h.view.Self {
+		return
+	}
+	h.failovers = slices.DeleteFunc(h.failovers, func(f failover) bool { return f.shard == shard.ID })
+	h.failovers = append(h.failovers, failover{shard.ID, h.view.State.Version, h.clients.LastSession(), h.at.Now + period})
 }
 
 // expire forgets the failovers whose period has ended.

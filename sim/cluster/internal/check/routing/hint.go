@@ -23,13 +23,22 @@ type hintOrigin struct {
 }
 
 // recordFailovers allows each open connection a hint for the shards that have lost their primary.
+// An old primary that min-in-sync keeps in the in-sync set counts as lost when it leaves the set.
 func (b *boot) recordFailovers(before, after *topology.State) {
 	if before == nil {
 		return
 	}
+	b.largestMinimum = max(b.largestMinimum, int(b.Settings.MinInSync))
 	for _, shard := range after.Shards() {
 		old, existed := before.Shard(shard.ID)
-		if !existed || slices.Contains(shard.InSync, old.Primary) {
+		staysInSync := shard.Primary != old.Primary && slices.Contains(shard.InSync, old.Primary)
+		if staysInSync && len(shard.InSync) <= b.largestMinimum {
+			b.retained[old.Primary] = true
+		}
+		isLostPrimary := func(id topology.NodeID) bool {
+			return (id == old.Primary || b.retained[id]) && !slices.Contains(shard.InSync, id)
+		}
+		if !existed || !slices.ContainsFunc(old.InSync, isLostPrimary) {
 			continue
 		}
 		for _, conn := range b.connections { //unordered: each gets the same entry

@@ -120,3 +120,20 @@ func TestAnOlderConnectionGetsOneHintAfterAFailover(t *testing.T) {
 	h.send(1, "GET b", hintFor2)
 	h.Expect(check, notOwed)
 }
+
+func TestAHintMayFollowTheRemovalOfAPrimaryThatMinInSyncHasKept(t *testing.T) {
+	for _, minimum := range []int64{1, 2} {
+		h := startHints(t)
+		h.node.Facts.Settings.MinInSync = minimum
+		h.promote(true)
+		h.send(0, "GET b", hintFor2)
+		h.Expect(check, "owed no hint")
+		h.promote(false)
+		h.send(0, "GET b", hintFor2)
+		if minimum == 2 {
+			h.ExpectOK()
+		} else {
+			h.Expect(check, "owed no hint")
+		}
+	}
+}

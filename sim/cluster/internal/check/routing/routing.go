@@ -29,7 +29,10 @@ const check = "redirect"
 func Watch(cluster *monitor.Cluster) {
 	opened := new(cluster.InitiallyOpen)
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
-		b := &boot{Monitor: m, opened: opened, connections: map[core.ClientID]*connection{}, hintedAt: map[hintOrigin]time.Duration{}}
+		b := &boot{
+			Monitor: m, opened: opened, connections: map[core.ClientID]*connection{},
+			hintedAt: map[hintOrigin]time.Duration{}, retained: map[topology.NodeID]bool{},
+		}
 		if m.Run.Databases > 0 {
 			m.Redirects.Subscribe(b.checkStandalone)
 			return
@@ -53,6 +56,11 @@ type boot struct {
 	handovers   handovers
 	// hintedAt has the time of the last hint to each origin, by the node's clock.
 	hintedAt map[hintOrigin]time.Duration
+	// retained has the nodes that were replaced as primaries while min-in-sync kept them in sync.
+	retained map[topology.NodeID]bool
+	// largestMinimum is the largest min-in-sync of this boot, because the check learns of a change
+	// of the setting only after the step.
+	largestMinimum int
 }
 
 // executes judges a command that the node is about to execute. A blocked command is judged only the
