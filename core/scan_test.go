@@ -221,6 +221,26 @@ func TestAnyMemberScansACompactCollectionWhole(t *testing.T) {
 	}
 }
 
+func TestACollectionThatHasGrownOnAnotherPrimaryIsScannedInPages(t *testing.T) {
+	var pairs strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&pairs, " %d member-%d", i, i)
+	}
+	for _, test := range []struct{ add, scan string }{{"HSET a", "HSCAN a 0"}, {"SADD a", "SSCAN a 0"}, {"ZADD a", "ZSCAN a 0"}} {
+		g := newReplicatedGroup(t, everySecondSync)
+		g.do(0, test.add+" 1 2")
+		g.must(1, "CLUSTER FAILOVER", replyOK)
+		g.awaitReply(1, "SET b 1", replyOK)
+		g.do(1, test.add+pairs.String())
+		g.must(1, "SET b 2", replyOK)
+		g.must(0, "READONLY", replyOK)
+		g.awaitReply(0, "GET b", "$1\r\n2")
+		if reply := g.do(0, test.scan); !strings.HasPrefix(reply, "*2\r\n") || strings.HasPrefix(reply, "*2\r\n$1\r\n0\r\n") {
+			t.Errorf("%s on the old primary: %.40q", test.scan, reply)
+		}
+	}
+}
+
 func TestScanSpansAHandover(t *testing.T) {
 	const count = 1500
 	var pairs, scored strings.Builder

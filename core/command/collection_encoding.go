@@ -106,6 +106,11 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 	if recorded := value.Encoding(); recorded != 0 {
 		return recorded
 	}
+	return c.encodingOfContents(value)
+}
+
+// encodingOfContents returns the encoding that Redis would choose when it loads a collection.
+func (c *Context) encodingOfContents(value keyspace.Value) uint8 {
 	kind, rules := value.Type(), c.encodingRules()
 	last := uint8(len(encodingNames[kind]) - 1)
 	encoding := rules.encodingOfCount(kind, 1, value.Count())
@@ -119,8 +124,10 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 }
 
 // isCompact reports whether Redis would keep a hash, set or sorted set as a listpack or an intset.
+// A record that says so may be out of date, because a replica does not maintain it.
 func (c *Context) isCompact(value keyspace.Value) bool {
-	return int(c.encodingNumber(value)) < len(encodingNames[value.Type()])-1
+	last := uint8(len(encodingNames[value.Type()]) - 1)
+	return value.Encoding() != last && c.encodingOfContents(value) != last
 }
 
 // isListpack reports whether Redis would load a list as one listpack. A list's history is not
