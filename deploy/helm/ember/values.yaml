@@ -57,7 +57,8 @@ backup:
   resources:
     requests: {cpu: 100m, memory: 128Mi}
 
-# Further settings of docs/store/settings.md, such as maxmemory-policy: allkeys-lru.
+# Further settings of docs/store/settings.md, such as maxmemory-policy: allkeys-lru. Set these two to
+# null for an image before 0.8.0, which does not know them.
 settings:
   # Makes cluster clients reload the slots after a failover. Standalone mode ignores it.
   cluster-failover-hints: true
