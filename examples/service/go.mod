@@ -6,7 +6,6 @@ require github.com/ember-cluster/ember v0.0.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
-	golang.org/x/net v0.57.0 // indirect
 	golang.org/x/sys v0.49.0 // indirect
 )
 

@@ -3,19 +3,20 @@ package wire
 import (
 	"encoding/binary"
 	"math"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/story"
-	"golang.org/x/net/http2/hpack"
 )
 
 // preface is what a client of HTTP/2 writes first. Frames follow, as in RFC 9113:
 //
 //	length (3 bytes) | type | flags | stream (4 bytes) | payload
 //
-// The Framer of x/net/http2 would link a whole client and server, and x/text, into every test.
+// This package reads them itself, because an import of x/net would change each user's go.mod, and
+// perhaps the version of x/net that the user tests.
 const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
 const (
@@ -24,6 +25,14 @@ const (
 	frameData, frameHeaders, frameReset, frameContinuation = 0x0, 0x1, 0x3, 0x9
 	flagEndHeaders, flagPadded, flagPriority               = 0x4, 0x8, 0x20
 )
+
+// A headerSource makes decoders of HPACK, one for each direction of a connection.
+type headerSource interface {
+	EmberHeaderDecoder() func(block []byte) (map[string]string, error)
+}
+
+// hpack is nil unless the standard library is patched. See overlay/_added/net/http/ember_hpack.go.
+var hpack, _ = any(http.Protocols{}).(headerSource)
 
 // An http2Decoder follows one connection. Its arrays have the client's element first.
 type http2Decoder struct {
@@ -39,9 +48,9 @@ const client, server = 0, 1
 
 // An end has the state of one direction.
 type end struct {
-	unread  []byte
-	block   []byte // of header fields, until its last frame
-	decoder *hpack.Decoder
+	unread []byte
+	block  []byte // of header fields, until its last frame
+	decode func(block []byte) (map[string]string, error)
 }
 
 type stream struct {
@@ -53,11 +62,12 @@ type stream struct {
 }
 
 func decodeHTTP2(writes []story.Write) []story.Exchange {
-	const tableSize = 4096 // until an encoder announces another
+	if hpack == nil {
+		return nil
+	}
 	d := &http2Decoder{streams: map[uint32]*stream{}}
 	for i := range d.ends {
-		d.ends[i].decoder = hpack.NewDecoder(tableSize, nil)
-		d.ends[i].decoder.SetAllowedMaxDynamicTableSize(math.MaxUint32)
+		d.ends[i].decode = hpack.EmberHeaderDecoder()
 	}
 	skipped := 0 // of the preface
 	for _, w := range writes {
@@ -121,12 +131,12 @@ func (d *http2Decoder) readFrame(kind, flags byte, id uint32, payload []byte) (o
 		if flags&flagEndHeaders == 0 {
 			return true
 		}
-		fields, err := e.decoder.DecodeFull(e.block)
+		header, err := e.decode(e.block)
 		if err != nil {
 			return false
 		}
 		e.block = nil
-		d.readHeaders(id, fields)
+		d.readHeaders(id, header)
 	case s == nil:
 	case kind == frameData:
 		d.readData(s, payload)
@@ -136,11 +146,7 @@ func (d *http2Decoder) readFrame(kind, flags byte, id uint32, payload []byte) (o
 	return true
 }
 
-func (d *http2Decoder) readHeaders(id uint32, fields []hpack.HeaderField) {
-	header := map[string]string{}
-	for _, f := range fields {
-		header[f.Name] = f.Value
-	}
+func (d *http2Decoder) readHeaders(id uint32, header map[string]string) {
 	switch s, status := d.streams[id], header["grpc-status"]; {
 	case s == nil && d.sender == client:
 		s = &stream{call: &story.Exchange{At: d.at, Name: header[":method"] + " " + header[":path"]}}

@@ -59,6 +59,11 @@ func (s *side) now() time.Duration {
 	return s.times[i]
 }
 
+// isInterim reports whether another reply to the same request follows one with this status.
+func isInterim(status int) bool {
+	return status < http.StatusOK && status != http.StatusSwitchingProtocols
+}
+
 func decodeHTTP1(requests, replies *side) (exchanges []story.Exchange) {
 	for {
 		request, err := http.ReadRequest(requests.Reader)
@@ -68,7 +73,7 @@ func decodeHTTP1(requests, replies *side) (exchanges []story.Exchange) {
 		e := story.Exchange{At: requests.now(), Name: request.Method + " " + request.RequestURI}
 		e.Body, _ = io.ReadAll(request.Body) // the run may have ended in the middle
 		reply, err := http.ReadResponse(replies.Reader, request)
-		for err == nil && reply.StatusCode == http.StatusContinue {
+		for err == nil && isInterim(reply.StatusCode) {
 			reply, err = http.ReadResponse(replies.Reader, request)
 		}
 		if err == nil {

@@ -1,22 +1,19 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/story"
-	"golang.org/x/net/http2/hpack"
 	"pgregory.net/rapid"
 )
 
 // A conversation builds the writes of a connection, one each millisecond.
 type conversation struct {
-	writes   []story.Write
-	blocks   [2]bytes.Buffer
-	encoders [2]*hpack.Encoder
+	writes []story.Write
 }
 
 func (c *conversation) write(sender int, data string) {
@@ -29,19 +26,30 @@ func (c *conversation) frame(sender int, kind, flags byte, id uint32, payload st
 	c.write(sender, string(binary.BigEndian.AppendUint32(append(header, flags), id))+payload)
 }
 
-func (c *conversation) encode(sender int, fields ...string) string {
-	if c.encoders[sender] == nil {
-		c.encoders[sender] = hpack.NewEncoder(&c.blocks[sender])
+// jsonHeaders stands in for HPACK, which only a patched build has. TestTrafficIsReported in package
+// goroutines tests that.
+type jsonHeaders struct{}
+
+func init() { hpack = jsonHeaders{} }
+
+func (jsonHeaders) EmberHeaderDecoder() func([]byte) (map[string]string, error) {
+	return func(block []byte) (header map[string]string, err error) {
+		err = json.Unmarshal(block, &header)
+		return header, err
 	}
-	c.blocks[sender].Reset()
+}
+
+func encode(fields ...string) string {
+	header := map[string]string{}
 	for i := 0; i < len(fields); i += 2 {
-		c.encoders[sender].WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]})
+		header[fields[i]] = fields[i+1]
 	}
-	return c.blocks[sender].String()
+	block, _ := json.Marshal(header)
+	return string(block)
 }
 
 func (c *conversation) headers(sender int, id uint32, fields ...string) {
-	c.frame(sender, frameHeaders, flagEndHeaders, id, c.encode(sender, fields...))
+	c.frame(sender, frameHeaders, flagEndHeaders, id, encode(fields...))
 }
 
 func (c *conversation) message(sender int, id uint32, text string) {
@@ -76,7 +84,7 @@ func http2Writes() []story.Write {
 	c.headers(server, 3, ":status", "200", "grpc-status", "14", "grpc-message", "not%20now")
 	call(5)
 	c.frame(client, frameReset, 0, 5, "\x00\x00\x00\x08")
-	block := c.encode(client, ":method", "PUT", ":path", "/keys/a")
+	block := encode(":method", "PUT", ":path", "/keys/a")
 	c.frame(client, frameHeaders, flagPadded|flagPriority, 7, "\x02prior"+block[:3]+"\x00\x00")
 	c.frame(client, frameContinuation, flagEndHeaders, 7, block[3:])
 	c.frame(client, frameData, 0, 7, "19")
@@ -108,7 +116,7 @@ func TestHTTP2(t *testing.T) {
 func TestHTTP1(t *testing.T) {
 	c := &conversation{}
 	c.write(client, "PUT /a HTTP/1.1\r\nHost: n1\r\nContent-Length: 2\r\n\r\n19")
-	c.write(server, "HTTP/1.1 100 Continue\r\n\r\n")
+	c.write(server, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\n\r\n")
 	c.write(server, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 	c.write(client, "GET /a HTTP/1.1\r\nHost: n1\r\n\r\n")
 	const want = `1ms PUT /a "19" → 3ms "200" "ok" failed: false
