@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
@@ -58,7 +59,11 @@ func Investigate(r Replayer, script sim.Script, limits Limits) (*Failure, error)
 	}
 	before, after := &script.Plan, &small.Script.Plan
 	story.Timeline = story.WithLegend(after.Faults)
-	if !small.Complete {
+	switch {
+	case small.Complete:
+	case limits.isCanceled():
+		story.Timeline += "\n" + interruptedShrinking + "\n"
+	default:
 		story.Timeline += "\n" + StoppedShrinking + "\n"
 	}
 	origin := fmt.Sprintf("%d faults and %d inputs to %d and %d",
@@ -66,48 +71,60 @@ func Investigate(r Replayer, script sim.Script, limits Limits) (*Failure, error)
 	return &Failure{Result: small, Story: story, Origin: origin}, nil
 }
 
-// Save writes the Script to base+".sim" in a directory, and the page, if there is one, to
-// base+".html".
+// Save calls SaveAs with the usual base for the seed in a directory.
 func (f *Failure) Save(directory string) (base string, err error) {
+	base = BaseOf(directory, f.Script.Seed)
+	return base, f.SaveAs(base)
+}
+
+// SaveAs writes the Script to base+".sim", and the page, if there is one, to base+".html".
+func (f *Failure) SaveAs(base string) error {
 	script := f.Script
 	origin := "not shrunk"
 	if f.Origin != "" {
 		origin = "shrunk from " + f.Origin
 	}
 	script.Note = fmt.Sprintf("seed %d, %s\nfails: %s\n\n%s", script.Seed, origin, f.Report.Signature(), f.Timeline)
-	base = baseOf(directory, script.Seed)
-	if err := os.MkdirAll(directory, 0o755); err != nil {
-		return "", err
+	if err := os.MkdirAll(filepath.Dir(base), 0o755); err != nil {
+		return err
 	}
 	if f.Page != "" {
 		if err := os.WriteFile(base+".html", []byte(f.Page), 0o644); err != nil {
-			return "", err
+			return err
 		}
 	}
-	return base, os.WriteFile(base+".sim", []byte(script.String()), 0o644)
+	return os.WriteFile(base+".sim", []byte(script.String()), 0o644)
 }
 
-func baseOf(directory string, seed uint64) string {
+// BaseOf returns the usual path of a seed's files, without their extensions.
+func BaseOf(directory string, seed uint64) string {
 	return filepath.Join(directory, fmt.Sprint("seed-", seed))
 }
 
 // SaveDrafts saves a failing run before it is shrunk, and makes limits save each improvement, so
-// that the failure outlives the process. [Failure.Save] replaces the file at the returned path.
-func SaveDrafts(directory string, script sim.Script, signature string, limits *Limits) (path string, err error) {
-	if err := os.MkdirAll(directory, 0o755); err != nil {
+// that the failure outlives the process. [Failure.SaveAs] replaces the file at the returned path.
+func SaveDrafts(base string, script sim.Script, signature string, limits *Limits) (path string, err error) {
+	if err := os.MkdirAll(filepath.Dir(base), 0o755); err != nil {
 		return "", err
 	}
-	path = baseOf(directory, script.Seed) + ".sim"
+	path = base + ".sim"
 	limits.Improved = func(better sim.Script, _ *sim.Report) {
 		_ = WriteDraft(path, better, signature) // Failure.Save reports a lasting error
 	}
 	return path, WriteDraft(path, script, signature)
 }
 
+const draftNote = "not fully shrunk"
+
 // WriteDraft writes the best run of a shrinking that has not ended.
 func WriteDraft(path string, script sim.Script, signature string) error {
-	script.Note = fmt.Sprintf("seed %d, not fully shrunk\nfails: %s", script.Seed, signature)
+	script.Note = fmt.Sprintf("seed %d, %s\nfails: %s", script.Seed, draftNote, signature)
 	return os.WriteFile(path, []byte(script.String()), 0o644)
+}
+
+// IsUnfinished reports whether the note of a saved run says that its shrinking has ended early.
+func IsUnfinished(saved *sim.Script) bool {
+	return strings.Contains(saved.Note, draftNote) || strings.Contains(saved.Note, mayBeSmaller)
 }
 
 // ReadScript reads a saved run.

@@ -79,12 +79,19 @@ func (l Limits) Apply(options shrink.Options) shrink.Options {
 	return options
 }
 
-// areReached reports whether shrinking must end. work limits the CPU time, unless it is not positive.
-func (l Limits) areReached(work time.Duration) bool {
+func (l Limits) isCanceled() bool {
 	select {
 	case <-l.Cancel:
 		return true
 	default:
+		return false
+	}
+}
+
+// areReached reports whether shrinking must end. work limits the CPU time, unless it is not positive.
+func (l Limits) areReached(work time.Duration) bool {
+	if l.isCanceled() {
+		return true
 	}
 	exceeds := func(used, limit time.Duration) bool { return float64(used) >= (1-l.reserve)*float64(limit) }
 	elapsed := time.Since(l.began)

@@ -13,7 +13,12 @@ import (
 )
 
 // StoppedShrinking follows the timeline of a run that may not be minimal.
-const StoppedShrinking = "Shrinking has stopped at its limit, so a smaller run may fail too. SIM_SHRINK_FOR=10m lets it take that long."
+const StoppedShrinking = "Shrinking has stopped at its limit" + mayBeSmaller + " SIM_SHRINK_FOR=10m lets it take that long."
+
+// interruptedShrinking replaces StoppedShrinking after an interrupt.
+const interruptedShrinking = "Shrinking was interrupted" + mayBeSmaller
+
+const mayBeSmaller = ", so a smaller run may fail too."
 
 // DescribePass says in one line what a search without failures has covered. successes, which may be
 // empty, says what its clients have achieved.

@@ -105,7 +105,7 @@ func (s *subject) save(run *sweep.Run, limits search.Limits, directory string) (
 	if run.Check == search.CheckEndlessStep {
 		return search.Unshrunk(script, run).Save(directory)
 	}
-	path, err := search.SaveDrafts(directory, script, search.Signature(run), &limits)
+	path, err := search.SaveDrafts(search.BaseOf(directory, script.Seed), script, search.Signature(run), &limits)
 	if err != nil {
 		return "", err
 	}

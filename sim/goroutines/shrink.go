@@ -2,6 +2,7 @@ package goroutines
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/internal/search"
@@ -45,6 +46,9 @@ func (d *driver) shrinkOnce(script sim.Script, limits search.Limits) (shrink.Res
 	options := d.test.Options.Shrink
 	options.Run = d.Attempt
 	options.Reductions = slices.Concat(schedule.Reductions, []shrink.Reduction{shorterRuns, plainCrashes}, options.Reductions)
+	if options.Budget > 0 && options.Cost == nil {
+		options.Cost = estimateCost
+	}
 	small, err := shrink.Shrink(script, limits.Apply(options))
 	if err != nil {
 		return small, err
@@ -53,6 +57,15 @@ func (d *driver) shrinkOnce(script sim.Script, limits search.Limits) (shrink.Res
 	order, _ := schedule.Of(&small.Script) // an earlier run has parsed it
 	order.Write(&small.Script)
 	return small, nil
+}
+
+// estimateCost returns the CPU time that a run with this report takes for a typical program.
+func estimateCost(report *sim.Report) time.Duration {
+	const perRun, perEvent = 20 * time.Millisecond, 50 * time.Microsecond
+	if report.Check == kernel.CheckSpinning {
+		return spinLimit
+	}
+	return perRun + time.Duration(report.Events)*perEvent
 }
 
 // schedulingPoints are the buggify points under which a run draws more switches.

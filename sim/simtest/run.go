@@ -28,8 +28,8 @@ type Options struct {
 	// of CPU time. Either way, shrinking takes at most half of the time until the test's deadline.
 	ShrinkFor time.Duration
 	// Shrink holds protocol-specific options for shrinking. Its Run, First and Stop fields are
-	// overwritten. Its Budget replaces that minute. With a Cost, the result does not depend on the
-	// machine even if the budget ends the shrinking.
+	// overwritten. With a Budget, which replaces that minute, or with a Cost, the work is estimated
+	// instead of measured. The result then does not depend on the machine or its load.
 	Shrink shrink.Options
 	// Marks lists marks ([sim.Host.Mark]) that the sweep must hit at least once. The test fails if
 	// it misses one, because it has then not exercised what it is meant to.
@@ -98,9 +98,18 @@ func (r runner) perform(config sim.Config, script sim.Script) (sim.Report, error
 func (r runner) Shrink(script sim.Script, limits search.Limits) (shrink.Result, error) {
 	options := r.shrinking
 	options.Run = r.simulation.Attempt
+	if options.Budget > 0 && options.Cost == nil {
+		options.Cost = estimateCost
+	}
 	options = search.RejectHangs(limits.Apply(options), r.stepLimit)
 	// Even the run that has failed may hang now, if a step that was given up holds a lock.
 	return watchdog.Run(r.stepLimit, func() (shrink.Result, error) { return shrink.Shrink(script, options) })
+}
+
+// estimateCost returns the CPU time that a run with this report takes for a typical protocol.
+func estimateCost(report *sim.Report) time.Duration {
+	const perRun, perEvent = 500 * time.Microsecond, 5 * time.Microsecond
+	return perRun + time.Duration(report.Events)*perEvent
 }
 
 func (r runner) Explain(script sim.Script) (search.Story, error) {

@@ -13,7 +13,9 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/simtest"
 )
 
@@ -86,6 +88,14 @@ func TestLamps(t *testing.T) {
 	if ending := os.Getenv("LAMPS_END"); ending != "" {
 		options.Shrink.Improved = func(sim.Script, *sim.Report) { endProcess(ending) }
 	}
+	if os.Getenv("LAMPS_SLOW_MACHINE") != "" {
+		options.Shrink.Budget = 200 * time.Millisecond
+		used := watchdog.FamilyCPU() + 2*options.Shrink.Budget
+		options.Shrink.Progress = func(shrink.Progress) {
+			for watchdog.FamilyCPU() < used {
+			}
+		}
+	}
 	simtest.Run(t, lamps(os.Getenv("LAMPS_BUG")), options)
 }
 
@@ -141,6 +151,49 @@ func TestFailureOutlivesAProcessThatEndsWhileShrinking(t *testing.T) {
 	}
 	if _, output = test(t, "overheats", directory, "SIM_SEEDS=0"); !strings.Contains(output, ".sim: violation: heat") {
 		t.Errorf("the run is not saved:\n%s", output)
+	}
+}
+
+func TestShrinkingResumesOnRequest(t *testing.T) {
+	const advice = "To shrink it further: SIM_SHRINK_FOR=10m go test"
+	directory := t.TempDir()
+	test(t, "overheats", directory, "LAMPS_END=exit", "SIM_JOBS=1")
+	if _, output := test(t, "overheats", directory); !strings.Contains(output, advice) {
+		t.Errorf("the replay of a draft has no advice:\n%s", output)
+	}
+	if passed, output := test(t, "overheats", directory, "SIM_SHRINK_FOR=10m"); passed || !strings.Contains(output, "is saved in") {
+		t.Errorf("the draft is not shrunk: passed %t\n%s", passed, output)
+	}
+	if _, output := test(t, "overheats", directory); strings.Contains(output, advice) {
+		t.Errorf("the draft is still there:\n%s", output)
+	}
+}
+
+func TestAFailureKeepsTheRegressionTestOfItsSeed(t *testing.T) {
+	directory := t.TempDir()
+	savedRuns := func() []string {
+		paths, _ := filepath.Glob(filepath.Join(directory, "*.sim"))
+		return paths
+	}
+	test(t, "overheats", directory)
+	regression := savedRuns()[0]
+	passing := lamps("").Draw(1)
+	passing.Plan.Inputs = nil
+	if err := os.WriteFile(regression, []byte(passing.String()), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second sweep finds the same failure, and replaces its file
+		_, output := test(t, "overheats", directory, "SIM_KEEP_GOING=1", "SIM_SEEDS=1..30")
+		if text, _ := os.ReadFile(regression); string(text) != passing.String() || len(savedRuns()) != 2 {
+			t.Fatalf("the directory has %v, and %s has:\n%s\n%s", savedRuns(), regression, text, output)
+		}
+	}
+}
+
+func TestABudgetDoesNotDependOnTheMachine(t *testing.T) {
+	_, output := test(t, "overheats", t.TempDir(), "LAMPS_SLOW_MACHINE=1")
+	if !strings.Contains(output, "is saved in") || strings.Contains(output, "Shrinking has stopped") {
+		t.Error(output)
 	}
 }
 

@@ -1,7 +1,6 @@
 package searchtest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -13,8 +12,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// reportFailure saves and shrinks a failing run, and fails t, which is the test or a subtest.
-func (s *simulated) reportFailure(t *testing.T, script sim.Script, signature string) error {
+// reportFailure saves a failing run at base, shrinks it, and fails t, which is the test or a subtest.
+func (s *simulated) reportFailure(t *testing.T, script sim.Script, signature, base string) error {
 	t.Helper()
 	interrupted, release := holdInterrupts()
 	defer release()
@@ -22,14 +21,17 @@ func (s *simulated) reportFailure(t *testing.T, script sim.Script, signature str
 		Jobs: s.Controls.Jobs, For: s.Controls.ShrinkFor, Cancel: interrupted.Done(), Progress: search.ProgressLines(script.Seed, s.print),
 	}
 	limits.Deadline, _ = t.Deadline()
-	if path, err := search.SaveDrafts(s.failureDirectory(), script, signature, &limits); err == nil { // else the report has the error
+	if path, err := search.SaveDrafts(base, script, signature, &limits); err == nil { // else the report has the error
 		s.print(fmt.Sprintf("shrinking seed %d; %s has the smallest run so far", script.Seed, path))
 	}
 	failure, err := search.Investigate(s.simulation, script, limits)
 	if err != nil {
 		return err
 	}
-	report := s.save(failure)
+	report := s.save(failure, base)
+	if !failure.Complete && s.Controls.Save == "" {
+		report += "\n" + s.adviceToShrink()
+	}
 	if interrupted.Err() != nil { // the process ends before package testing would print it
 		s.print(report)
 		t.Fail()
@@ -65,16 +67,45 @@ func holdInterrupts() (interrupted context.Context, release func()) {
 	}
 }
 
-func (s *simulated) failureDirectory() string { return cmp.Or(s.SaveDirectory(), s.options.Directory) }
+// baseFor returns the path, without an extension, at which to save a seed's failure. One seed often
+// finds several bugs in turn, so it keeps the regression tests of the earlier ones.
+func (s *simulated) baseFor(seed uint64, signature string) string {
+	if directory := s.SaveDirectory(); directory != "" {
+		return search.BaseOf(directory, seed)
+	}
+	usual := search.BaseOf(s.options.Directory, seed)
+	base := usual
+	for number := 2; !s.mayReplace(base+".sim", signature); number++ {
+		base = fmt.Sprint(usual, "-", number)
+	}
+	return base
+}
+
+// mayReplace reports whether a path has no file, or a run that fails with the given signature.
+func (s *simulated) mayReplace(path, signature string) bool {
+	if _, err := os.Stat(path); err != nil {
+		return true // saving reports any other error
+	}
+	saved, err := search.ReadScript(path)
+	if err != nil {
+		return false
+	}
+	report, err := s.simulation.Attempt(saved, 0)
+	return err == nil && report.Signature() == signature
+}
+
+// adviceToShrink says how to go on with a saved run whose shrinking has ended early.
+func (s *simulated) adviceToShrink() string {
+	return fmt.Sprintf("To shrink it further: %s=10m %s -timeout 0", search.ShrinkFor.Variable, s.goTest())
+}
 
 // save saves a failing run, and returns its report.
-func (s *simulated) save(failure *search.Failure) string {
-	base, err := failure.Save(s.failureDirectory())
-	if err != nil {
+func (s *simulated) save(failure *search.Failure, base string) string {
+	if err := failure.SaveAs(base); err != nil {
 		return fmt.Sprintf("%v\nThe run cannot be saved: %v", failure, err)
 	}
 	s.recorder.AddSaved(failure.Script.Seed, base+".sim")
-	command := fmt.Sprintf("go test -run '^%s$'", s.t.Name())
+	command := s.goTest()
 	if s.Controls.Save != "" {
 		command = fmt.Sprintf("%s=%s.sim %s", search.Replay.Variable, base, command)
 	}

@@ -129,9 +129,9 @@ func (s *simulated) reportGroup(group search.Group) error {
 	case search.CheckBudget:
 		s.t.Errorf("%v\nSIM_SEEDS=%d repeats the run.", search.Unshrunk(script, &run), run.Seed)
 	case search.CheckEndlessStep:
-		s.t.Error(s.save(search.Unshrunk(script, &run)))
+		s.t.Error(s.save(search.Unshrunk(script, &run), s.baseFor(run.Seed, group.Signature)))
 	default:
-		return s.reportFailure(s.t, script, group.Signature)
+		return s.reportFailure(s.t, script, group.Signature, s.baseFor(run.Seed, group.Signature))
 	}
 	return nil
 }
@@ -161,12 +161,27 @@ func (s *simulated) replay(t *testing.T, path string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %w", path, err)
+	case report.Verdict != sim.OK && search.IsUnfinished(&script):
+		return s.resumeShrinking(t, path, script, &report)
 	case report.Verdict != sim.OK:
 		return fmt.Errorf("%s: %s\n%s", path, report.Signature(), report.Detail)
 	case s.traits.Nearby != nil:
 		return s.tryNearby(t, s.traits.Nearby(script))
 	}
 	return nil
+}
+
+// resumeShrinking shrinks a failing saved run further if the user has set a time for that, and else
+// says how to. The test's options do not count, or each go test would shrink the run again.
+func (s *simulated) resumeShrinking(t *testing.T, path string, script sim.Script, report *sim.Report) error {
+	if search.ShrinkFor.FromEnvironment() == "" {
+		return fmt.Errorf("%s: %s\n%s\n%s", path, report.Signature(), report.Detail, s.adviceToShrink())
+	}
+	base := strings.TrimSuffix(path, ".sim")
+	if s.Controls.Save != "" {
+		base = s.baseFor(script.Seed, report.Signature())
+	}
+	return s.reportFailure(t, script, report.Signature(), base)
 }
 
 // tryNearby fails the test of a saved run that has passed, if one of its variations fails.
@@ -185,5 +200,5 @@ func (s *simulated) tryNearby(t *testing.T, scripts []sim.Script) error {
 		return errs[first]
 	}
 	t.Log("The saved run passes, but its faults and inputs fail with another schedule.")
-	return s.reportFailure(t, scripts[first], signatures[first])
+	return s.reportFailure(t, scripts[first], signatures[first], s.baseFor(scripts[first].Seed, signatures[first]))
 }

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -181,10 +182,31 @@ func (test *Test) plan() sweep.Plan {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg = strings.TrimSuffix(info.Path, ".test")
 	}
-	reproduce := fmt.Sprintf("%s=%s go test -run '%s' %s", search.Seeds.Variable, search.AnySeed, RunPattern(test.t.Name()), pkg)
+	reproduce := fmt.Sprintf("%s=%s %s %s", search.Seeds.Variable, search.AnySeed, test.goTest(), pkg)
 	plan := test.Controls.Plan(path.Join(pkg, test.name), reproduce)
 	plan.Marks, plan.Demands = test.options.Marks, test.options.Marks
 	return plan
+}
+
+// goTest returns the command that runs only this test.
+func (test *Test) goTest() string {
+	var settings []debug.BuildSetting
+	if info, ok := debug.ReadBuildInfo(); ok {
+		settings = info.Settings
+	}
+	return goTestCommand(test.t.Name(), settings)
+}
+
+// goTestCommand passes the build's tags on, because the package may not compile without them.
+// It omits those that the command gets from GOFLAGS.
+func goTestCommand(name string, settings []debug.BuildSetting) string {
+	command, inherited := "go test", strings.Fields(os.Getenv("GOFLAGS"))
+	for _, setting := range settings {
+		if setting.Key == "-tags" && !slices.Contains(inherited, "-tags="+setting.Value) {
+			command += " -tags " + setting.Value
+		}
+	}
+	return fmt.Sprintf("%s -run '%s'", command, RunPattern(name))
 }
 
 // RunPattern returns the value of -run that selects only the named test.
