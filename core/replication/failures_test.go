@@ -1,11 +1,13 @@
 package replication
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/health"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 func TestWhatCountsAsAFailure(t *testing.T) {
@@ -49,9 +51,7 @@ func TestWhichFailingReplicasLeave(t *testing.T) {
 		m, replicas := primaryWithReplicas(t, test.replicas)
 		m.SetRequired(test.required)
 		for _, f := range replicas[:test.failing] {
-			for boot := range uint64(3) {
-				m.failuresOf(f.id).OnBoot(1 + boot)
-			}
+			makeFailing(m, f)
 		}
 		if next, _ := m.wanted(); len(m.shard.InSync)-len(next) != test.leave {
 			t.Errorf("%s: the set becomes %v", name, next)
@@ -88,6 +88,53 @@ func TestLagTimeout(t *testing.T) {
 		}
 		if leftAt != test.leavesAt {
 			t.Errorf("%s: the replica leaves at %v, want %v", name, leftAt, test.leavesAt)
+		}
+	}
+}
+
+// makeFailing gives a replica a record of two failures.
+func makeFailing(m *Machine, f *follower) {
+	for boot := range uint64(3) {
+		m.failuresOf(f.id).OnBoot(1 + boot)
+	}
+}
+
+// leaveOut removes a replica that keeps failing from the in-sync set.
+func leaveOut(m *Machine, f *follower) {
+	makeFailing(m, f)
+	m.shard.InSync = slices.DeleteFunc(slices.Clone(m.shard.InSync), func(id wire.NodeID) bool { return id == f.id })
+}
+
+func TestFailingReplicaRejoinsWhenItsSubstituteDropsOut(t *testing.T) {
+	stall := func(f *follower) { miss(f, beats+1) }
+	stop := func(f *follower) { f.heard.fitness = Stopping }
+	for name, test := range map[string]struct {
+		minimum int
+		// onProbation is set if the replica is also slow, and has stalled since.
+		onProbation bool
+		dropOut     func(*follower)
+	}{
+		"it stalls":                       {minimum: 1, dropOut: stall},
+		"it stalls, and stays in the set": {minimum: 2, dropOut: stall},
+		"it stops, and stays in the set":  {minimum: 2, dropOut: stop},
+		"the replica is on probation":     {minimum: 2, dropOut: stall, onProbation: true},
+	} {
+		m, replicas := primaryWithReplicas(t, 2)
+		m.SetMinimum(test.minimum)
+		failing, substitute := replicas[0], replicas[1]
+		leaveOut(m, failing)
+		if test.onProbation {
+			makeSlow(failing)
+			stall(failing)
+			m.measureReplica(failing)
+			answer(m, failing)
+		}
+		if !m.onProbation(failing) {
+			t.Errorf("%s: the replica may rejoin beside its substitute", name)
+		}
+		test.dropOut(substitute)
+		if m.onProbation(failing) {
+			t.Errorf("%s: the replica stays out", name)
 		}
 	}
 }

@@ -11,13 +11,28 @@ import (
 // onProbation reports whether a replica must stay out of the in-sync set although it keeps up. It
 // need not if the shard refuses writes without it, or if the primary wants a successor.
 func (m *Machine) onProbation(f *follower) bool {
-	needed := len(m.shard.InSync) < m.fewestMembers() || m.fitness >= Stopping
+	needed := m.workingMembers() < m.fewestMembers() || m.fitness >= Stopping
 	isSound := func(f *follower) bool { return !f.health.IsSlow() && !m.keepsFailing(f.id) }
 	if isSound(f) || needed {
 		return false
 	}
-	isBetter := func(other *follower) bool { return isSound(other) && m.couldReplace(other, f) }
+	isBetter := func(other *follower) bool { return isSound(other) && !other.dropsOut() && m.couldReplace(other, f) }
 	return f.health.IsOnProbation() || m.leavesEarly(f) || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
+}
+
+// dropsOut reports whether a replica has stalled, or has asked to leave the in-sync set.
+func (f *follower) dropsOut() bool { return f.health.Stalls() || f.heard.leaves() }
+
+// workingMembers counts the in-sync members that have not dropped out. The others stay in a set that would
+// be too small without them. (R2)
+func (m *Machine) workingMembers() int {
+	working := len(m.shard.InSync)
+	for _, f := range m.primary.others {
+		if _, inSync := m.shard.InSyncReplica(f.id); inSync && f.dropsOut() {
+			working--
+		}
+	}
+	return working
 }
 
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.
