@@ -58,8 +58,11 @@ func (m *Machine) measureMembers() {
 func (m *Machine) isFailing(f *follower) bool { return f.lag.HasExpired() || m.keepsFailing(f.id) }
 
 // leavesEarly reports whether a replica is failing, and another makes it unnecessary. Under
-// asynchronous replication it delays no client.
+// asynchronous replication it delays no client. A successor stays, because the handover would fail.
 func (m *Machine) leavesEarly(f *follower) bool {
+	if m.primary.handsOver() && m.primary.handover.successor == f.id {
+		return false
+	}
 	return m.isFailing(f) && !m.async && m.hasSubstitute(f)
 }
 

@@ -138,3 +138,31 @@ func TestFailingReplicaRejoinsWhenItsSubstituteDropsOut(t *testing.T) {
 		}
 	}
 }
+
+// A primary with a lossy network makes its replicas lag in turn.
+func TestSickPrimaryHandsOverAlthoughItHasLeftAReplicaOut(t *testing.T) {
+	for _, answers := range []bool{true, false} {
+		m, replicas := primaryWithReplicas(t, 2)
+		leaveOut(m, replicas[1])
+		if !answers {
+			miss(replicas[1], beats+1)
+		}
+		makeSlow(replicas[0])
+		beatWithReport(m, time.Second, 0, 0)
+		m.resignIfSlow()
+		if m.primary.handsOver() != answers {
+			t.Errorf("the replica that is left out answers: %t, and the primary hands over: %t", answers, !answers)
+		}
+	}
+}
+
+func TestSuccessorDoesNotLeaveEarly(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 2)
+	if err := m.HandOver(replicas[0].id); err != nil {
+		t.Fatal(err)
+	}
+	makeFailing(m, replicas[0])
+	if next, _ := m.wanted(); len(next) != len(m.shard.InSync) {
+		t.Errorf("the set becomes %v", next)
+	}
+}

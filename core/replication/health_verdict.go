@@ -36,7 +36,18 @@ func (m *Machine) workingMembers() int {
 }
 
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.
-func (m *Machine) canSpareMember() bool { return len(m.shard.InSync) > max(m.fewestMembers(), 2) }
+// A replica that answers but is left out as failing counts too. Its failures may be this primary's fault,
+// and a successor would admit it.
+func (m *Machine) canSpareMember() bool {
+	members := len(m.shard.InSync)
+	for _, f := range m.primary.others {
+		_, inSync := m.shard.InSyncReplica(f.id)
+		if !inSync && m.isFailing(f) && f.hasSameHistory() && !f.dropsOut() {
+			members++
+		}
+	}
+	return members > max(m.fewestMembers(), 2)
+}
 
 // slowsShard reports whether writes would wait much less without a replica, and the shard can spare it.
 func (m *Machine) slowsShard(f *follower) bool {
