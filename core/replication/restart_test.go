@@ -241,3 +241,39 @@ func TestAReplicaSavesDataThatAreAheadOfItsPrimary(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichGraceANewPrimaryWaitsFor(t *testing.T) {
+	const processBegan, machineBegan, answered = time.Second, 3 * time.Second, 4 * time.Second
+	for name, test := range map[string]struct {
+		change func(m *Machine, before *topology.Shard)
+		from   time.Duration
+	}{
+		"it renews an epoch in which it has written": {func(*Machine, *topology.Shard) {}, longAgo},
+		"it has not written in that epoch": {func(m *Machine, _ *topology.Shard) {
+			m.log.append(Entry{Position: Position{Epoch: 1, Number: 2}})
+		}, processBegan},
+		"its last write is of an earlier epoch": {func(_ *Machine, before *topology.Shard) { before.Epoch++ }, processBegan},
+		"it has skipped a revision":             {func(m *Machine, _ *topology.Shard) { m.shard.Revision++ }, processBegan},
+		"it was a replica":                      {func(m *Machine, before *topology.Shard) { before.Primary = before.InSync[1] }, processBegan},
+		"it was restored from a backup":         {func(m *Machine, _ *topology.Shard) { m.start.Boot += restoredGap }, machineBegan},
+		"it has answered a beacon": {func(m *Machine, _ *topology.Shard) {
+			m.announcements = 1
+			m.promised = answered
+		}, answered},
+	} {
+		m, _ := primaryWithReplicas(t, 1)
+		m.Append(0, []byte("x"), 1)
+		m.shard.Primary = m.start.Self
+		before := m.shard
+		m.shard.Revision++
+		m.start.Boot++
+		m.start.Now = machineBegan
+		m.start.Uptime = machineBegan - processBegan
+		m.promised = machineBegan
+		test.change(m, &before)
+		m.shortenGrace(&before)
+		if m.promised != test.from {
+			t.Errorf("%s: the grace period counts from %v, want %v", name, m.promised, test.from)
+		}
+	}
+}
