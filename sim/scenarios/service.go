@@ -76,12 +76,12 @@ func drawFailingMachine(e *episode) {
 // drawHindrance draws a fault that leaves its hosts running and connected, but slow or unable to write.
 func drawHindrance(e *episode, at, lasts time.Duration, hosts []string) sim.Fault {
 	f := oneOf(e.source,
-		sim.Fault{Kind: sim.FaultLoss, Amount: int64(e.source.Between(100_000, 700_000))},
+		sim.Fault{Kind: sim.FaultLoss, Amount: e.source.Between(100_000, 700_000)},
 		sim.Fault{Kind: sim.FaultDelay, Amount: int64(e.between(e.config.Lease/5, e.config.Lease))},
 		sim.Fault{Kind: sim.FaultMTU, Amount: 1400},
 		sim.Fault{Kind: sim.FaultBusy},
 		sim.Fault{Kind: sim.FaultDiskFull},
-		sim.Fault{Kind: sim.FaultDiskSlow, Amount: int64(e.source.Between(20, 300))})
+		sim.Fault{Kind: sim.FaultDiskSlow, Amount: e.source.Between(20, 300)})
 	f.At, f.For, f.Hosts = at, lasts, hosts
 	if f.Kind.Network() {
 		f.Peers = e.config.NodeNames()
