@@ -7,7 +7,8 @@ package health
 //
 // It does not hand over, because a handover waits for the log to commit unless the log has failed,
 // and the obstacle may still go away. If it does so before the takeover, the primary goes on, and
-// no client loses its connection. So it does if an unheard replica echoes its probes. To the replicas all this is a loss of messages.
+// no client loses its connection. It also goes on if an unheard replica echoes its probes. To the
+// replicas all this is a loss of messages.
 
 // An Obstacle keeps a primary from accepting writes, and might not keep a successor.
 type Obstacle uint8
