@@ -33,11 +33,15 @@ func (p *Process) initDuties() {
 // allHoldHearings reports whether the voters and a shard's members would all answer. A member that
 // does not would be blamed for its silence, and a voter would delay each failover.
 func allHoldHearings(state *topology.State, shard *topology.Shard) bool {
-	isOld := func(id topology.NodeID) bool {
+	return !anyRuns070(state, state.Voters()) && !anyRuns070(state, shard.Members)
+}
+
+// anyRuns070 reports whether one of the members runs release 0.7.0.
+func anyRuns070(state *topology.State, members []topology.NodeID) bool {
+	return slices.ContainsFunc(members, func(id topology.NodeID) bool {
 		n, _ := state.Node(id)
 		return n.Clients.TLSPort < hearingsLevel
-	}
-	return !slices.ContainsFunc(state.Voters(), isOld) && !slices.ContainsFunc(shard.Members, isOld)
+	})
 }
 
 // isDuty reports whether a message is one of package shardhost. reliable is set if it came on a stream.

@@ -78,6 +78,9 @@ func (p *Process) PoseAsRelease070() {
 	p.step(p.node.Reconfigure)
 }
 
+// StopPlanning keeps a member from changing the shards as raft's leader.
+func (p *Process) StopPlanning() { p.placer.proposing = true }
+
 // HoldsHearings reports whether the member would ask the voters for a verdict.
 func (p *Process) HoldsHearings() bool { return allHoldHearings(p.node.State(), &p.replicator.shard) }
 
