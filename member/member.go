@@ -46,6 +46,8 @@ type Member struct {
 	writing semaphore
 	// finishing applies a stopped replica's last entries once.
 	finishing sync.Once
+	// stoppedStats guards the statistics of a stopped process, which those entries may change.
+	stoppedStats sync.Mutex
 }
 
 // published is a view, with a channel that is closed when there is a newer one.
@@ -290,7 +292,7 @@ func (m *Member) Done() <-chan struct{} { return m.runner.Done() }
 //
 // With [Options.Replicas], a primary first hands over, and the member leaves the in-sync set. That takes
 // a fraction of a second, and at most three. Close logs a warning if the shard's state may end with the
-// member. It leaves the service's state as it is.
+// member. It drops no state, and a replica that is still in sync applies the writes that it has acknowledged.
 func (m *Member) Close() error {
 	isReplicated := m.gate != nil && m.gate.replicated
 	if isReplicated {
@@ -302,7 +304,7 @@ func (m *Member) Close() error {
 		m.awaitTasks(m.process.mover.service.Timeout)
 	}
 	if isReplicated && err == nil {
-		m.finishing.Do(m.process.replicator.applyRest)
+		m.finishing.Do(m.applyRest)
 	}
 	if crash, ok := errors.AsType[*process.CrashError](err); ok {
 		return errors.New(crash.Reason)

@@ -49,7 +49,9 @@ type Stats struct {
 // Stats returns the member's statistics. It may wait for a write to the member's disk.
 func (m *Member) Stats() (stats Stats) {
 	if m.do(func(p *Process) { stats = p.Stats() }) != nil {
-		return m.process.Stats() // it no longer changes
+		m.stoppedStats.Lock()
+		defer m.stoppedStats.Unlock()
+		return m.process.Stats()
 	}
 	return stats
 }

@@ -234,6 +234,11 @@ func TestLogWarnsOfPlacementAndOfTheLastCopy(t *testing.T) {
 
 // The primary has died before it could announce the commit, and no majority is left to promote the replica.
 func TestSurvivorWithoutAMajorityAppliesAllWritesAtClose(t *testing.T) {
+	t.Run("before it has noticed the loss", func(t *testing.T) { closeSurvivorAfter(t, time.Second) })
+	t.Run("afterwards", func(t *testing.T) { closeSurvivorAfter(t, 20*time.Second) })
+}
+
+func closeSurvivorAfter(t *testing.T, delay time.Duration) {
 	c := runningCounters(t, 3, nil)
 	c.quiet = true
 	c.Run(c.Now() + 3*time.Second)
@@ -248,7 +253,7 @@ func TestSurvivorWithoutAMajorityAppliesAllWritesAtClose(t *testing.T) {
 	c.RunUntil(c.Now()+time.Second, func() bool { return c.writes > writes })
 	want := c.counter(shard[0]).values["k0"]
 	c.fault(t, sim.FaultKill, 0, shard[0], shard[2])
-	if c.Run(c.Now() + 20*time.Second); c.writes == writes || survivor.values["k0"] == want {
+	if c.Run(c.Now() + delay); c.writes == writes || survivor.values["k0"] == want {
 		t.Fatal("the write is not acknowledged, or the survivor has applied it")
 	}
 	if survivor.Close(); survivor.values["k0"] != want {

@@ -58,11 +58,18 @@ func (r *replicator) warnOfLoss() {
 	}
 }
 
+// applyRest runs the replicator's once the runner has stopped.
+func (m *Member) applyRest() {
+	m.stoppedStats.Lock()
+	defer m.stoppedStats.Unlock()
+	m.process.replicator.applyRest()
+}
+
 // applyRest gives the service of a stopped replica the entries that it has acknowledged. Without a
 // majority of the voters it could not take over, which would have done that, and its service may
-// have the only copy.
+// have the only copy. It may not have noticed that loss yet, so being still in sync is enough.
 func (r *replicator) applyRest() {
-	if !r.holdsState() || r.p.duties.HasQuorum() {
+	if !r.holdsState() {
 		return
 	}
 	r.machine.EachPending(func(_ replication.Position, e replication.Entry) { r.Apply(e) })
