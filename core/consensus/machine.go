@@ -90,6 +90,8 @@ type Machine struct {
 	peers []wire.NodeID
 	// hint is the leader as last reported by a voter.
 	hint wire.NodeID
+	// referrals has the proposers that this node has lately sent a hint.
+	referrals []referral
 	// knownCommit is an index known to be committed.
 	knownCommit uint64
 	peerCursor  int // index in peers of the node asked last

@@ -22,7 +22,7 @@ type proposal struct {
 	backoff  time.Duration
 	deadline time.Duration
 	// redirected is set once a hint has caused this attempt to be resent, so that two nodes cannot
-	// bounce it between them.
+	// bounce it between them. A hint that names another leader is followed all the same.
 	redirected bool
 	// detourAt is when a member begins to send the proposal through other voters too, and detoured
 	// is set once it has.
@@ -308,6 +308,7 @@ func (m *Machine) mustWaitForMembers(entry []byte) bool {
 func (m *Machine) handlePropose(from wire.NodeID, p *packet) {
 	if m.role != Leader {
 		m.sendHint(from)
+		m.recordReferral(from)
 		m.relay(from, p)
 		return
 	}
@@ -337,8 +338,34 @@ func (m *Machine) sendHint(to wire.NodeID) {
 	}
 }
 
+// A referral is a proposer that this node has sent a hint.
+type referral struct {
+	node wire.NodeID
+	at   time.Duration
+}
+
+// recordReferral remembers a proposer for an election timeout, within which it retries.
+func (m *Machine) recordReferral(node wire.NodeID) {
+	isOld := func(r referral) bool { return r.node == node || m.now > r.at+m.config.ElectionTimeout }
+	m.referrals = append(slices.DeleteFunc(m.referrals, isOld), referral{node, m.now})
+}
+
+// onNewLeader repeats this node's proposals and reads, and names the leader to those that it has referred to an
+// earlier one. An observer would otherwise learn of it only after its backoff.
+func (m *Machine) onNewLeader() {
+	m.retryNow()
+	if m.leader == 0 {
+		return
+	}
+	for _, r := range m.referrals {
+		m.sendHint(r.node)
+	}
+	m.referrals = nil
+}
+
 func (m *Machine) handleHint(p *packet) {
 	m.knownCommit = max(m.knownCommit, p.index)
+	namesAnother := m.observing() && !p.node.IsZero() && p.node != m.hint && p.node != m.self
 	if (m.observing() || m.leader == 0) && p.node != m.self && !p.node.IsZero() {
 		m.hint = p.node
 	}
@@ -346,7 +373,7 @@ func (m *Machine) handleHint(p *packet) {
 		m.campaignSoon()
 	}
 	for i := range m.proposals {
-		if waiting := &m.proposals[i]; !waiting.redirected {
+		if waiting := &m.proposals[i]; !waiting.redirected || namesAnother {
 			waiting.redirected = true
 			m.attempt(waiting)
 		}

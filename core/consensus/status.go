@@ -198,7 +198,7 @@ func (m *Machine) syncRaftState() {
 	if sameLeadership := leads == led && (!leads || m.term == beforeTerm); sameLeadership {
 		m.adjustTimers()
 		if m.leader != beforeLeader && m.leader != 0 {
-			m.retryNow()
+			m.onNewLeader()
 		}
 		return
 	}
@@ -207,5 +207,5 @@ func (m *Machine) syncRaftState() {
 	if m.role == Leader {
 		m.election.tickAt = m.now + m.config.HeartbeatInterval
 	}
-	m.retryNow()
+	m.onNewLeader()
 }
