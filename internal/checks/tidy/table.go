@@ -164,7 +164,7 @@ var dependencies = []row{
 		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/tlsserver"},
-	{packages: "sim/goroutines/internal/wire", ours: []string{"internal/story"}, others: []string{"golang.org/x/net"}},
+	{packages: "sim/goroutines/internal/wire", ours: []string{"internal/story"}},
 	{packages: "sim/goroutines/internal/postgres", ours: []string{
 		"internal/story", "sim/goroutines/internal/tlsserver",
 		"core/random", "sim", "internal/search", "sim/view", "transport", "transport/netsim"},
