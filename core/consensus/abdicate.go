@@ -28,12 +28,13 @@ const (
 
 // reach is a leader's record of the responses to its latest heartbeats.
 type reach struct {
-	term       uint64
-	heartbeats int
+	term uint64
+	// heartbeats are those since the last judgement.
+	heartbeats heartbeatCount
 	// missed is the number of heartbeats less that of responses, for each voter.
 	missed map[wire.NodeID]int
 	// stuck counts the heartbeats for which the leader has had an entry after applied.
-	stuck   int
+	stuck   heartbeatCount
 	applied uint64
 	// abdicatedTerm is the last term that the node gave up. Until suspectUntil it gives up no other,
 	// and lets the other voters campaign first.
@@ -41,24 +42,37 @@ type reach struct {
 	suspectUntil  time.Duration
 }
 
+// A heartbeatCount counts a leader's heartbeats since a time.
+type heartbeatCount struct {
+	count int
+	since time.Duration
+}
+
+// spans reports whether some heartbeats cover that many election timeouts. A starved leader sends fewer than
+// are due, so the time counts too, but one long pause is not enough.
+func (m *Machine) spans(h heartbeatCount, timeouts int) bool {
+	perTimeout := int(m.config.ElectionTimeout / m.config.HeartbeatInterval)
+	hasLasted := m.now > h.since+time.Duration(timeouts)*m.config.ElectionTimeout
+	return h.count >= timeouts*perTimeout || (h.count >= perTimeout && hasLasted)
+}
+
 // watchReach runs before each heartbeat of a leader.
 func (m *Machine) watchReach() {
 	r := &m.reach
-	perTimeout := int(m.config.ElectionTimeout / m.config.HeartbeatInterval)
-	r.heartbeats++
-	r.stuck++
+	r.heartbeats.count++
+	r.stuck.count++
 	if r.term != m.term || r.applied != m.applied || m.durable.log.last() <= m.applied {
-		r.stuck = 0
+		r.stuck = heartbeatCount{since: m.now}
 		r.applied = m.applied
 	}
-	if r.term == m.term && r.heartbeats < judgedTimeouts*perTimeout {
+	if r.term == m.term && !m.spans(r.heartbeats, judgedTimeouts) {
 		return
 	}
 	others := m.otherVoters()
-	isReached := func(node wire.NodeID) bool { return r.missed[node] <= r.heartbeats/4 }
+	isReached := func(node wire.NodeID) bool { return r.missed[node] <= r.heartbeats.count/4 }
 	isMissed := func(node wire.NodeID) bool { return !isReached(node) }
 	losesDatagrams := !slices.ContainsFunc(others, isReached)
-	losesStreams := r.stuck >= stuckTimeouts*perTimeout && !slices.ContainsFunc(others, isMissed)
+	losesStreams := m.spans(r.stuck, stuckTimeouts) && !slices.ContainsFunc(others, isMissed)
 	isReplaceable := len(others) > 1 && m.now >= r.suspectUntil
 	switch {
 	case r.term != m.term || !isReplaceable:
@@ -69,7 +83,7 @@ func (m *Machine) watchReach() {
 		r.suspectUntil = m.now + abdicationTimeouts*m.config.ElectionTimeout
 	}
 	r.term = m.term
-	r.heartbeats = 0
+	r.heartbeats = heartbeatCount{since: m.now}
 	clear(r.missed)
 }
 

@@ -35,3 +35,19 @@ func TestLeaderThatCommitsNothingAbdicates(t *testing.T) {
 		t.Error("it is still the leader")
 	}
 }
+
+func TestFewHeartbeatsSpanALongTimeButOneDoesNot(t *testing.T) {
+	m := &Machine{config: DefaultConfig()}
+	for _, test := range []struct {
+		heartbeats int
+		took       time.Duration
+		spans      bool
+	}{
+		{4, 5 * time.Second, true}, {4, 3 * time.Second, false}, {1, time.Minute, false},
+	} {
+		m.now = test.took
+		if got := m.spans(heartbeatCount{count: test.heartbeats}, stuckTimeouts); got != test.spans {
+			t.Errorf("%+v: got %t", test, got)
+		}
+	}
+}
