@@ -37,7 +37,7 @@ func TestLeaderThatCommitsNothingAbdicates(t *testing.T) {
 }
 
 func TestFewHeartbeatsSpanALongTimeButOneDoesNot(t *testing.T) {
-	m := &Machine{config: DefaultConfig()}
+	m := &Machine{config: Config{ElectionTimeout: time.Second, HeartbeatInterval: 250 * time.Millisecond}}
 	for _, test := range []struct {
 		heartbeats int
 		took       time.Duration
