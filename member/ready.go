@@ -58,7 +58,7 @@ func (p *Process) CheckInSync() error {
 		return errors.New("member: the member is not in its shard's in-sync set yet")
 	case r.machine == nil || !r.applier.idle():
 		return errors.New("member: the service has yet to import the shard's state")
-	case r.divergence.wantsRepair(p.at.Now):
+	case r.wantsRepair():
 		return errors.New("member: the member's state differs from its primary's")
 	case !r.mover.found.Empty():
 		return errors.New("member: the member has yet to export the state that it has found")

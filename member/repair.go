@@ -36,9 +36,11 @@ const (
 	divergedDelay = 5
 )
 
-// wantsRepair reports whether the replica should fetch the state again now.
-func (d *divergence) wantsRepair(now time.Duration) bool {
-	return d.differs && now >= d.paidAt-(promptRepairs-1)*repairInterval
+// wantsRepair reports whether the replica should fetch the state again now. A shard's only replica never
+// does, because the primary would have the only copy meanwhile, and a state that differs is better than none.
+func (r *replicator) wantsRepair() bool {
+	d, hasPeer := &r.divergence, r.p.placer.replicas > 1
+	return d.differs && hasPeer && r.p.at.Now >= d.paidAt-(promptRepairs-1)*repairInterval
 }
 
 // clear is called when the state is replaced, or becomes the one that counts.
@@ -69,7 +71,7 @@ func (r *replicator) repair() {
 	switch {
 	case d.differs && r.term != 0:
 		d.clear()
-	case d.wantsRepair(now):
+	case r.wantsRepair():
 		r.machine.AskForFullSyncInTurn(now-d.foundAt, repairTurn) // the next step asks again if it must
 	}
 }

@@ -155,13 +155,23 @@ func TestReplicaThatDiffersDoesNotTakeOver(t *testing.T) {
 	}
 }
 
-// Otherwise a result that names its member would leave the shard without a replica.
-func TestReplicaThatKeepsDifferingStaysInSync(t *testing.T) {
+func TestOnlyReplicaKeepsAStateThatDiffers(t *testing.T) {
 	c := divergingCounters(t, 1)
 	replica := c.shardOf("k0")[1]
 	c.skew, c.quiet = map[string]int{replica: 1}, false
+	c.Run(c.Now() + 5*time.Second)
+	if stats := c.member(replica).Stats(); stats.Failures == 0 || stats.Repairs != 0 || stats.InSync != 2 {
+		t.Errorf("the replica has %+v", stats)
+	}
+}
+
+// Otherwise a result that names its member would leave the shard a replica short.
+func TestReplicaThatKeepsDifferingStaysInSync(t *testing.T) {
+	c := divergingCounters(t, 2)
+	replica := c.shardOf("k0")[1]
+	c.skew, c.quiet = map[string]int{replica: 1}, false
 	c.Run(c.Now() + 30*time.Second)
-	if stats := c.member(replica).Stats(); stats.Repairs != 3 || stats.InSync != 2 {
+	if stats := c.member(replica).Stats(); stats.Repairs != 3 || stats.InSync != 3 {
 		t.Errorf("the replica has %+v", stats)
 	}
 	c.Run(c.Now() + time.Minute)

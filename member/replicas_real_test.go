@@ -23,6 +23,7 @@ import (
 // A tally is a real member that counts the writes of each slot. It has no locks, so the race
 // detector checks what State promises.
 type tally struct {
+	keepsFound bool
 	*member.Member
 	options member.Options
 	counts  [member.Slots]uint64
@@ -102,7 +103,7 @@ func startTallyWith(t testing.TB, options member.Options, delay time.Duration) *
 func (s *tally) start(t testing.TB) *tally {
 	t.Helper()
 	options := s.options
-	options.State = &member.State{Apply: s.apply, Export: s.export, Import: s.load, Drop: s.drop}
+	options.State = &member.State{Apply: s.apply, Export: s.export, Import: s.load, Drop: s.drop, KeepFound: s.keepsFound}
 	var err error
 	if s.Member, err = member.Start(t.Context(), options); err != nil {
 		t.Fatal(err)
@@ -241,7 +242,7 @@ func TestSurvivorFormsANewClusterWithItsState(t *testing.T) {
 		_, _ = a.Write(t.Context(), "b", []byte("panic")) // the founder is the only voter, or one of two
 	}()
 	survivor.Close()
-	founder := &tally{options: survivor.options}
+	founder := &tally{options: survivor.options, keepsFound: true}
 	founder.options.Address, founder.options.Dir, founder.options.Seeds = "127.0.0.1:0", t.TempDir(), nil
 	for _, shard := range survivor.View().Shards() {
 		if !slices.Contains(shard.InSync, survivor.View().Self) {
@@ -257,6 +258,18 @@ func TestSurvivorFormsANewClusterWithItsState(t *testing.T) {
 	founder.Close()
 	if count, err := replica.add(t.Context(), "a"); count != 2 || founder.Stats().SlotsStartedEmpty > 0 {
 		t.Errorf("the second write gives %d and %v, with %+v", count, err, founder.Stats())
+	}
+}
+
+// A service may rely on Drop to initialize its slots.
+func TestFounderStartsEmptyUnlessItKeepsWhatItFinds(t *testing.T) {
+	t.Parallel()
+	earlier := startTally(t, 1, "", 0, nil)
+	founder := &tally{options: earlier.options}
+	founder.options.Address, founder.options.Dir = "127.0.0.1:0", t.TempDir()
+	founder.counts[member.SlotOf("a")] = 7
+	if count, err := founder.start(t).add(t.Context(), "a"); count != 1 {
+		t.Errorf("the first write gives %d and %v", count, err)
 	}
 }
 

@@ -209,11 +209,11 @@ func (r *replicator) start() {
 	r.follow()
 }
 
-// keepFoundState lets the member that has just formed the cluster keep what its service has, unless
-// StartEmpty loads the slots. The mover then passes that state to the replicas like a loaded one.
+// keepFoundState lets the member that has just formed the cluster keep what its service has, under
+// State.KeepFound. The mover then passes that state to the replicas like a loaded one.
 func (r *replicator) keepFoundState() {
 	p := r.p
-	if !p.isNew || p.owned() != slots.All() || r.mover.service.StartEmpty != nil {
+	if !p.isNew || p.owned() != slots.All() || !r.mover.service.KeepFound {
 		return
 	}
 	r.shard, _ = p.node.State().ShardOf(p.node.ID()) // so that follow discards nothing
@@ -225,7 +225,7 @@ func (r *replicator) keepFoundState() {
 // not be the primary.
 func (r *replicator) reportFitness() {
 	a, isPrimary := &r.applier, r.term != 0
-	needsRepair := !isPrimary && r.divergence.wantsRepair(r.p.at.Now)
+	needsRepair := !isPrimary && r.wantsRepair()
 	switch {
 	case r.stopping:
 		r.machine.SetFitness(replication.Stopping)

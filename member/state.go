@@ -61,9 +61,11 @@ type State struct {
 	// at once, beside the others.
 	//
 	// With Replicas, slots never leave a failed member. StartEmpty is called at a primary whose cluster is
-	// new, or whose shard has lost its state. The replicas get what it has loaded. If it is nil, the
-	// member that forms a cluster keeps the state that it finds.
+	// new, or whose shard has lost its state. The replicas get what it has loaded.
 	StartEmpty func(ctx context.Context, slot int) error
+	// KeepFound makes the member that forms a cluster with Replicas keep the state that it finds, in place
+	// of calling Drop and StartEmpty. It calls Export for each slot, and Drop only if that writes nothing.
+	KeepFound bool
 	// InMemory says that the state does not survive a restart. A member that starts with slots then
 	// has got them without their state: it calls StartEmpty, and counts them in
 	// [Stats.SlotsStartedEmpty]. The member that forms a cluster calls StartEmpty for all slots.
