@@ -40,6 +40,23 @@ func TestProbeShowsAFailover(t *testing.T) {
 	}
 }
 
+func TestProbeDoesNotTryEachDeadConnection(t *testing.T) {
+	config := probedPairs(1)
+	config.PowerLoss = sim.PowerLossSilent
+	config.AppendFsync = FsyncAlways
+	plan, err := sim.ParsePlan("2s pause hosts=node-3 for=900ms\n6s crash hosts=node-1 for=100ms")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := Run("test", config, plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if last := r.Service.Outages[len(r.Service.Outages)-1]; r.Verdict != sim.OK || last.Length > 600*time.Millisecond {
+		t.Errorf("%s %s: %+v", r.Verdict, r.Detail, r.Service)
+	}
+}
+
 // judgedCases returns how many cases a check has judged.
 func judgedCases(r *Result, check string) int {
 	for _, count := range r.Audit.Checks {

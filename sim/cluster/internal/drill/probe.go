@@ -110,6 +110,10 @@ func (p *Probe) Handle(e sim.Event) {
 	case e.Kind == sim.EventStreamData:
 		p.receive(c, e.Data)
 	case e.Kind == sim.EventStreamClosed:
+		// After a power loss the idle connections are dead too, and each would cost an interval.
+		if c.target != nil {
+			p.closeIf(func(other *probeConnection) bool { return other.to == c.to && other.target == nil })
+		}
 		p.drop(c)
 	}
 }
