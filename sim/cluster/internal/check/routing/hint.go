@@ -25,9 +25,6 @@ type hintOrigin struct {
 // recordFailovers allows each open connection a hint for the shards that have lost their primary.
 // An old primary that min-in-sync keeps in the in-sync set counts as lost when it leaves the set.
 func (b *boot) recordFailovers(before, after *topology.State) {
-	if before == nil {
-		return
-	}
 	b.largestMinimum = max(b.largestMinimum, int(b.Settings.MinInSync))
 	for _, shard := range after.Shards() {
 		old, existed := before.Shard(shard.ID)

@@ -137,3 +137,23 @@ func TestAHintMayFollowTheRemovalOfAPrimaryThatMinInSyncHasKept(t *testing.T) {
 		}
 	}
 }
+
+func TestAHintMayFollowTheRemovalOfAPrimaryThatWasReplacedInTheFirstStep(t *testing.T) {
+	for _, minimum := range []int64{1, 2} {
+		h := startHints(t)
+		current := h.node.Config
+		h.node = h.Boot(2)
+		h.node.Config = current
+		h.node.Facts.Settings.FailoverHints = true
+		h.node.Facts.Settings.MinInSync = minimum
+		h.promote(true)
+		h.node.Step(&core.ClientOpened{Client: 0})
+		h.promote(false)
+		h.send(0, "GET b", hintFor2)
+		if minimum == 2 {
+			h.ExpectOK()
+		} else {
+			h.Expect(check, "owed no hint")
+		}
+	}
+}

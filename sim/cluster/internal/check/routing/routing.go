@@ -12,6 +12,7 @@
 package routing
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -39,7 +40,9 @@ func Watch(cluster *monitor.Cluster) {
 		}
 		b.handovers.watch(m.Node)
 		m.Decides.Subscribe(func(change *facts.Change) { b.recordFailovers(change.Before, change.After) })
-		m.Reconfigured.Subscribe(func(before *topology.State) { b.recordFailovers(before, b.State()) })
+		// The first step applies all the changes that the node replays from its log as one.
+		atBoot := m.State()
+		m.Reconfigured.Subscribe(func(before *topology.State) { b.recordFailovers(cmp.Or(before, atBoot), b.State()) })
 		m.StepBegins.Subscribe(b.readInput)
 		m.Executes.Subscribe(b.executes)
 		m.Refuses.Subscribe(b.refuses)
