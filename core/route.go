@@ -74,7 +74,7 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 		n.counters.Unserved++
 		return redirect.SlotNotServed
 	case n.store.Status.LacksKeys() && (n.slots.Migrating.Contains(p.Slot) || askedHere):
-		return nil // which keys are present is not known yet; see admitSlow
+		return nil // which keys are present is not known yet; see admitSlow and failUnroutedWatch
 	case n.store.Copies.Unusable().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || askedHere):
 		n.counters.Unserved++
 		return errCopyMissing

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/redirect"
+	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -84,6 +85,18 @@ func (n *Node) routeImporting(c *clients.Client, p *clients.Request) error {
 	}
 	n.options.Marks.Hit(marks.ServedAsking)
 	return nil
+}
+
+// failUnroutedWatch makes the next EXEC fail if WATCH is about to run in an open slot while this
+// node lacks keys. Routing usually ensures that a watched key is served here. Such a node cannot
+// tell, and would miss a change at the other end of the slot.
+func (n *Node) failUnroutedWatch(s *session.Session, slot slots.Slot) {
+	isOpen := n.slots.Migrating.Contains(slot) || n.slots.Importing.Contains(slot)
+	if !isOpen || !n.store.Status.LacksKeys() || s.Transaction.Open { // WATCH fails inside MULTI
+		return
+	}
+	n.sessions.Unwatch(s)
+	s.Transaction.Changed = true
 }
 
 // countKeys counts the present and absent keys of a command, or of all commands that EXEC would

@@ -51,6 +51,9 @@ func (n *Node) execute(c *clients.Client, p *clients.Request) {
 		if n.options.Observer != nil {
 			n.options.Observer.Executed(c.ID, c.Ordinal)
 		}
+		if p.Spec == watchSpec {
+			n.failUnroutedWatch(&c.Session, p.Slot)
+		}
 		if n.load.On() {
 			n.runMetered(c, p)
 		} else {
