@@ -15,6 +15,9 @@ import (
 type entryLog struct {
 	// applied is the last applied position that was logged.
 	applied shard.AppliedPosition
+	// unrecorded is the position of the last logged entry that was applied since, or zero. The
+	// replication machine may forget that position before the end of the step records it.
+	unrecorded shard.AppliedPosition
 	// alreadyLogged is set while the mutations being applied belong to a logged entry.
 	alreadyLogged bool
 	// applyingBytes is the size of the entry being applied if the keyspace may keep it, or else 0.
@@ -68,10 +71,14 @@ func (l *entryLog) write(after replication.Position, e replication.Entry) {
 
 // Apply implements replication.Node.
 func (h replicationHost) Apply(e replication.Entry) {
-	if h.store.script.onReplica {
+	s := h.store
+	if s.script.onReplica {
 		panic("core: a replica applies an entry while a script reads its data")
 	}
-	h.store.entries.applyEntry(e.Data)
+	s.entries.applyEntry(e.Data)
+	if s.log.IsOpen() && !s.machine.Incomplete() {
+		s.entries.unrecorded = shard.AppliedPosition{Shard: s.machine.Shard().ID, Epoch: e.Epoch, Number: e.Number}
+	}
 }
 
 func (l *entryLog) applyEntry(mutations []byte) {
@@ -138,12 +145,28 @@ func (l *entryLog) recordApplied() {
 		return
 	}
 	applied, logged := l.appliedPosition(), &l.applied
+	if applied.Shard != l.unrecorded.Shard { // the data have left that history
+		l.recordAppliedEntries()
+	}
+	l.unrecorded = shard.AppliedPosition{}
 	// A primary's position follows from its mutations, as long as it stays in one epoch.
 	implied := applied.Next != 0 && applied.Next == logged.Next && applied.Shard == logged.Shard
 	if applied != *logged && !implied {
 		l.applied = applied
 		l.data.log.Add(shard.KindApplied, 0, applied.Append)
 	}
+}
+
+// recordAppliedEntries logs which entries were applied before the data lost their position. It must
+// precede the record of that loss, at which a restart drops all entries that it has not applied.
+// The log would then describe other keys than the node has.
+func (l *entryLog) recordAppliedEntries() {
+	if l.unrecorded.Epoch == 0 {
+		return
+	}
+	l.applied = l.unrecorded
+	l.unrecorded = shard.AppliedPosition{}
+	l.data.log.Add(shard.KindApplied, 0, l.applied.Append)
 }
 
 func (l *entryLog) appliedPosition() shard.AppliedPosition {

@@ -47,6 +47,7 @@ func (h replicationHost) Load(p replication.Page) {
 		s.logKeys(step.FullSyncLoading, "keys_discarded")
 		s.Discards.attempt = discardAttempt{}
 		s.Rewriter.reserve.fullSyncBegun = true
+		s.entries.recordAppliedEntries() // they belong to the old copy
 		keepsOldCopy := s.oldCopy.keep()
 		if !keepsOldCopy {
 			s.Rewriter.machine.Abandon()

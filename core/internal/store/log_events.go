@@ -187,6 +187,7 @@ func (s *Store) SettingsChanged() {
 		s.Rewriter.machine.Abandon()
 		s.replicate()
 		s.log.Close()
+		s.entries.unrecorded = shard.AppliedPosition{}
 		s.integrity.handle(turnedOff)
 		s.stopWatchingSync()
 		s.host.LogClosed()

@@ -9,6 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 func (n *testNode) expectRoles(t *testing.T, want ...Role) {
@@ -215,5 +217,45 @@ func TestFullSyncDiscardsTheLoggedEntries(t *testing.T) {
 	}
 	if entry := slices.Index(kinds, shard.KindEntry); entry < 0 || !slices.Contains(kinds[entry:], shard.KindApplied) {
 		t.Errorf("the log has the records %v, want an entry and then a position", kinds)
+	}
+}
+
+// A restart drops the entries that the log does not call applied once the data lose their position.
+// The node may have applied some earlier in the same step.
+func TestAppliedEntriesAreRecordedBeforeThePositionIsLost(t *testing.T) {
+	losses := map[string]func(*testing.T, *testNode){
+		"full sync": func(_ *testing.T, n *testNode) {
+			n.marks = nil // the page comes from no replication machine, which assertions would notice
+			replicationHost{store: &n.Store}.Load(replication.Page{First: true})
+		},
+		"other shard": func(t *testing.T, n *testNode) {
+			state := n.cluster.State()
+			other := topology.ShardSpec{ID: topology.ShardID{3}, Epoch: 9, Nodes: state.Nodes()}
+			moved, err := topology.Build(wire.ClusterID{9}, other)
+			if err != nil {
+				t.Fatal(err)
+			}
+			n.machine.Marks = nil // the configuration does not follow from the last one
+			n.machine.Follow(n.at.Now, moved)
+			n.entries.recordApplied()
+		},
+	}
+	for name, losePosition := range losses {
+		t.Run(name, func(t *testing.T) {
+			p, primary, replica := newReplicatedPair(t)
+			p.step(replica, replica.Hold)
+			p.step(primary, func() { primary.set("a") })
+			end := primary.machine.End()
+			p.until("the replica knows of the commit", func() bool { return replica.machine.Committed() == end.Number })
+			replica.Release() // applies the entry
+			losePosition(t, replica)
+
+			want := shard.AppliedPosition{Shard: primary.ownShard().ID, Epoch: end.Epoch, Number: end.Number}
+			_, data, _ := replica.log.Next()
+			record, err := shard.DecodeRecord(data)
+			if err != nil || record.Kind != shard.KindApplied || !bytes.Equal(record.Body, want.Append(nil)) {
+				t.Errorf("the next record is %+v (%v), want the position %+v", record, err, want)
+			}
+		})
 	}
 }
