@@ -235,7 +235,9 @@ func TestLogWarnsOfPlacementAndOfTheLastCopy(t *testing.T) {
 		c.member(name).Close()
 		c.Run(c.Now() + time.Second)
 	}
-	for _, want := range []string{"down if zone a fails", "last live copy", `address="10.0.0.3:7946 (m3)"`, "becomes a replica of 10.0.0."} {
+	for _, want := range []string{
+		"down if zone a fails", "last live copy", `address="10.0.0.3:7946 (m3)"`, "becomes a replica of 10.0.0.",
+	} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log lacks %q:\n%s", want, &log)
 		}

@@ -192,7 +192,8 @@ func TestSlowApplyCausesNoFailover(t *testing.T) {
 	t.Parallel()
 	var log lockedLog
 	a := startTallyWith(t, member.Options{
-		Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 1, Secret: strings.Repeat("s", 16), Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 1, Secret: strings.Repeat("s", 16),
+		Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}, 0)
 	b := startTally(t, 1, "", 0, a)
 	awaitInSync(t, b)

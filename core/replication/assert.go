@@ -196,7 +196,8 @@ func (m *Machine) assertMembership(f *follower, set []topology.InSyncReplica) {
 		lacksEntries := f.lacksEntries() || listed.Boot < f.since
 		holdsUp := f.health.Stalls() || f.heard.leaves() || m.lags(f) || f.health.IsSlow()
 		isSpared := m.isFailing(f) && len(set) >= max(m.fewestMembers(), 2)
-		m.assert(lacksEntries || holdsUp || isSpared, "a member leaves the set only if it lacks entries, holds up writes or can be spared (R5)")
+		m.assert(lacksEntries || holdsUp || isSpared,
+			"a member leaves the set only if it lacks entries, holds up writes or can be spared (R5)")
 		m.assert(lacksEntries || len(set) >= m.options.Minimum, "an intact member stays in a set that would be too small without it (R2)")
 	}
 }

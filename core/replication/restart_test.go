@@ -254,8 +254,10 @@ func TestWhichGraceANewPrimaryWaitsFor(t *testing.T) {
 		}, processBegan},
 		"its last write is of an earlier epoch": {func(_ *Machine, before *topology.Shard) { before.Epoch++ }, processBegan},
 		"it has skipped a revision":             {func(m *Machine, _ *topology.Shard) { m.shard.Revision++ }, processBegan},
-		"it was a replica":                      {func(m *Machine, before *topology.Shard) { before.Primary = before.InSync[1] }, processBegan},
-		"it was restored from a backup":         {func(m *Machine, _ *topology.Shard) { m.start.Boot += restoredGap }, machineBegan},
+		"it was a replica": {func(_ *Machine, before *topology.Shard) {
+			before.Primary = before.InSync[1]
+		}, processBegan},
+		"it was restored from a backup": {func(m *Machine, _ *topology.Shard) { m.start.Boot += restoredGap }, machineBegan},
 		"it has answered a beacon": {func(m *Machine, _ *topology.Shard) {
 			m.announcements = 1
 			m.promised = answered

@@ -23,7 +23,9 @@ func TestTheManualsUserCanUseAClusterClient(t *testing.T) {
 	for _, node := range nodes {
 		admin := servertest.Dial(t, node.Address())
 		admin.Expect("OK", strings.Fields(strings.ReplaceAll(line, "'", ""))...)
-		for _, needed := range []string{"CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER NODES", "ASKING", "READONLY", "PING", "INFO", "COMMAND"} {
+		for _, needed := range []string{
+			"CLUSTER SLOTS", "CLUSTER SHARDS", "CLUSTER NODES", "ASKING", "READONLY", "PING", "INFO", "COMMAND",
+		} {
 			admin.Expect("OK", strings.Fields("ACL DRYRUN app "+needed)...)
 		}
 	}

@@ -18,7 +18,8 @@ type steadyPair struct {
 var first, second = topology.NodeID{1}, topology.NodeID{2}
 
 func newSteadyPair(t *testing.T) *steadyPair {
-	p := &steadyPair{planModel: newPlanModel(t, topology.Policy{Shards: 1, Members: 2}, []topology.Node{{Host: "10.0.0.1"}, {Host: "10.0.0.2"}})}
+	nodes := []topology.Node{{Host: "10.0.0.1"}, {Host: "10.0.0.2"}}
+	p := &steadyPair{planModel: newPlanModel(t, topology.Policy{Shards: 1, Members: 2}, nodes)}
 	p.settle()
 	p.wait(first)
 	return p

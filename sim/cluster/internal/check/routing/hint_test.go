@@ -55,7 +55,8 @@ func (h *hintRun) promote(handover bool) {
 func (h *hintRun) send(client core.ClientID, commands, redirect string) {
 	batch := &core.ClientBatch{}
 	for input := range strings.SplitSeq(commands, "; ") {
-		batch.Inputs = append(batch.Inputs, core.ClientInput{Client: client, Bytes: []byte(strings.ReplaceAll(input, ", ", "\r\n") + "\r\n")})
+		lines := strings.ReplaceAll(input, ", ", "\r\n") + "\r\n"
+		batch.Inputs = append(batch.Inputs, core.ClientInput{Client: client, Bytes: []byte(lines)})
 	}
 	h.ordinals[client]++
 	h.node.StepWith(batch, func() {
