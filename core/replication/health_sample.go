@@ -86,15 +86,20 @@ func (m *Machine) wouldNotWait(f *follower) bool {
 }
 
 func (m *Machine) findObstacle() health.Obstacle {
+	var found health.Obstacle
 	switch {
 	case m.primary.health.DiskHangs():
 		return health.HungDisk
-	case (m.allSilent() || m.doubtsLastRemoval()) && !m.reachesUnheard():
-		return health.UnheardReplicas
+	case m.allSilent(), m.doubtsLastRemoval():
+		found = health.UnheardReplicas
 	case m.changeHoldsUpSuccessor():
-		return health.UncommittedChange
+		found = health.UncommittedChange
 	}
-	return health.NoObstacle
+	// A replica that answers again makes a change needless too. Earlier probes would burden a slow link.
+	if found != health.NoObstacle && m.primary.health.StandsAside() && m.reachesUnheard() {
+		return health.NoObstacle
+	}
+	return found
 }
 
 // reachesUnheard reports whether the path to an unreachable replica works, for large packets too. A primary
