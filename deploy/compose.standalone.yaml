@@ -12,6 +12,7 @@ x-node: &node
     - --cluster-port=16379
     - --seed-peers=node1:6380@16379,node2:6380@16379,node3:6380@16379
     - --cluster-replicas=2
+    - --replica-lag-timeout=100
   healthcheck:
     test: [CMD, embernode, status, --ready, --port=6380]
   networks: {default: {aliases: [ember]}}

@@ -1,4 +1,5 @@
 # Three shards with one replica each, on one host. See docs/store/deployment.md.
+# docs/store/production.md says when to add settings such as --min-in-sync=2 and --appendfsync=always.
 #
 #   export EMBER_PASSWORD=$(openssl rand -hex 32) EMBER_CLUSTER_SECRET=$(openssl rand -hex 32)
 #   docker build -f deploy/Dockerfile -t ember .
@@ -21,6 +22,7 @@ x-node: &node
     - --cluster-shards=3
     - --cluster-replicas=1
     - --cluster-failover-hints=yes
+    - --cluster-spread-primaries=yes
     - --replica-lag-timeout=100
   healthcheck:
     test: [CMD, embernode, status, --ready]
