@@ -6,12 +6,15 @@
 // A Node has no goroutine, lock, clock, socket, file or global randomness. A driver owns it, passes
 // it one event at a time, and carries out the returned effects in order:
 //
-//	client input      ┐    ┌───────────────────────┐                  ┌ replies
-//	bus datagrams     │    │ Node.Step(at, event)  │                  │ bus datagrams
-//	bus streams       ├───►│  command → keyspace   │──► []Effect ────►├ bus streams
-//	persisted records │    │  gossip → health      │                  │ log records
-//	deadline reached  ┘    │  topology → redirects │                  └ log events
-//	                       └───────────────────────┘
+//	                       ┌──────────────────────────┐
+//	client input      ┐    │ Node.Step(at, event)     │                  ┌ replies
+//	bus datagrams     │    │  command → keyspace      │                  │ bus datagrams
+//	bus streams       ├───►│  replication → failover  │──► []Effect ────►├ bus streams
+//	persisted records │    │  migration → slot owners │                  │ log records
+//	deadline reached  ┘    │  gossip → health         │                  └ log events
+//	                       │  raft → topology         │
+//	                       │  topology → redirects    │
+//	                       └──────────────────────────┘
 //
 // The same events produce the same effects on every machine, so a simulation of many nodes is a
 // function of its seed.
