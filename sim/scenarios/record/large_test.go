@@ -19,8 +19,8 @@ var nodes = flag.Int("nodes", 10, "the size at which TestLargeCluster runs its f
 
 const (
 	largeFile = "large/thousand-nodes.sim"
-	// The clients have begun by steadyFrom, and the zone fails at steadyUntil.
-	steadyFrom, steadyUntil = 5 * time.Second, 6 * time.Second
+	// measuredFrom is when the cluster has started, and the clients have begun.
+	measuredFrom = 5 * time.Second
 	// growthBegins is when the file adds nodes.
 	growthBegins = 16 * time.Second
 )
@@ -40,7 +40,7 @@ func TestLargeCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent := traffic{steady: map[*sim.Host]int{}, inSecond: map[*sim.Host]int{}}
+	sent := traffic{inSecond: map[*sim.Host]int{}}
 	config.Observe = sent.observe
 	config.Progress = func(now time.Duration) { t.Log("virtual time", now.Truncate(time.Second)) }
 	result, err := cluster.Run(script.Scenario, config, plan)
@@ -56,18 +56,12 @@ func TestLargeCluster(t *testing.T) {
 			grown = max(grown, note.Time)
 		}
 	}
-	total := 0
-	for _, bytes := range sent.steady { //unordered: a sum
-		total += bytes
+	if grown < growthBegins || sent.leaderPeak == 0 {
+		t.Fatalf("the run lacks a figure: the last slots moved at %v, and the leader sent %d bytes", grown, sent.leaderPeak)
 	}
-	if grown < growthBegins || sent.steadyLeader == nil || total == 0 {
-		t.Fatalf("the run lacks a figure: the last slots moved at %v, and the nodes sent %d bytes", grown, total)
-	}
-	perSecond := func(bytes int) float64 { return float64(bytes) / 1000 / (steadyUntil - steadyFrom).Seconds() }
-	t.Logf("%d events, %d failovers, %d migrations\n| %d | %.1f s | %.1f s | %.1f kB/s | %.1f kB/s | %d kB |",
+	t.Logf("%d events, %d failovers, %d migrations\n| %d | %.1f s | %.1f s | %d kB |",
 		result.Events, result.Changes.Failovers, result.Changes.Migrations,
-		*nodes, result.Service.LongestOutage.Seconds(), (grown - growthBegins).Seconds(),
-		perSecond(total / *nodes), perSecond(sent.steady[sent.steadyLeader]), sent.leaderPeak/1000)
+		*nodes, result.Service.LongestOutage.Seconds(), (grown - growthBegins).Seconds(), sent.leaderPeak/1000)
 }
 
 // resized returns the file with another number of nodes. It adds at least enough for one shard.
@@ -95,12 +89,12 @@ func resized(t *testing.T, nodes int) *simfile.File {
 
 // traffic counts the bytes that nodes send to each other and to clients.
 type traffic struct {
-	// steady has each node's bytes from steadyFrom to steadyUntil, and inSecond those in the current second.
-	steady, inSecond map[*sim.Host]int
-	second           time.Duration
-	// leader is raft's latest leader, and steadyLeader the one at steadyUntil.
-	leader, steadyLeader *sim.Host
-	// leaderPeak is the most that a leader has sent in one second since steadyFrom.
+	// inSecond has each node's bytes in the current second.
+	inSecond map[*sim.Host]int
+	second   time.Duration
+	// leader is raft's latest leader.
+	leader *sim.Host
+	// leaderPeak is the most that a leader has sent in one second since measuredFrom.
 	leaderPeak int
 }
 
@@ -110,11 +104,7 @@ func (c *traffic) observe(r *sim.Record) {
 	case !isNode:
 	case r.Action == sim.ActionNote && strings.Contains(r.Text, "has a new leader node="+r.Host.Name()+" "):
 		c.leader = r.Host
-	case (r.Action == sim.ActionSend || r.Action == sim.ActionWrite) && r.Time >= steadyFrom:
-		if r.Time < steadyUntil {
-			c.steady[r.Host] += r.Length
-			c.steadyLeader = c.leader
-		}
+	case (r.Action == sim.ActionSend || r.Action == sim.ActionWrite) && r.Time >= measuredFrom:
 		if second := r.Time.Truncate(time.Second); second != c.second {
 			c.second = second
 			clear(c.inSecond)
