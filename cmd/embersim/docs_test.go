@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -34,7 +35,7 @@ const readmeColumns = 96
 type shown struct {
 	command, before, after string
 	// lines has a pattern for each line of the output that the page shows, or is nil if the page
-	// shows all. The page has "…" in place of a pattern's group.
+	// shows all. The page has "…" in place of each group of a pattern.
 	lines []string
 }
 
@@ -74,9 +75,9 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	checkSamples(t, printed, filepath.Join(root, "README.md"), []shown{
 		{command: mainJob, before: "your report will have these lines:\n\n```text\n", after: "```", lines: []string{
 			`verdict +ok`,
-			`faults .* × kill, .* × crash .power loss., (.*)`,
+			`faults .* × kill, (.*), \d+ × crash .power loss., (.*)`,
 			`cluster +[1-9]\d* failovers, \d+ slots? moved in [1-9]\d* migrations?`,
-			`redirects +[1-9]\d* MOVED, [1-9]\d* ASK .* judged in \d+ MOVED, (.* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT)`,
+			`redirects +[1-9]\d* MOVED, [1-9]\d* ASK followed; (.* judged in \d+ MOVED, .* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT)`,
 			`writes +[1-9]\d* acknowledged, 0 lost`,
 			`porcupine +linearizable`,
 		}},
@@ -95,21 +96,22 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	// The README credits porcupine, so it must have decided most operations without help.
 	findLine(t, printed.of(t, mainJob), `decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`)
 	checkSamples(t, printed, filepath.Join(root, "docs/internals/simulator.md"), []shown{
-		{command: mainJob, before: prompt + mainJob + "\n", after: "...\n", lines: []string{`verdict(?s:.*)\ndecided [^(]*\((.*)\)`}},
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
 	})
 }
 
-// findLine returns the first line of output that matches pattern, with "…" in place of its group.
+// findLine returns the first line of output that matches pattern, with "…" in place of each group.
 func findLine(t *testing.T, output, pattern string) string {
 	at := regexp.MustCompile("(?m)^" + pattern + "\n").FindStringSubmatchIndex(output)
 	if at == nil {
 		t.Fatalf("no line matches %q, so choose another seed:\n%s", pattern, output)
 	}
-	if hasGroup := len(at) > 2; hasGroup {
-		return output[at[0]:at[2]] + "…" + output[at[3]:at[1]]
+	line, from := "", at[0]
+	for group := range slices.Chunk(at[2:], 2) {
+		line += output[from:group[0]] + "…"
+		from = group[1]
 	}
-	return output[at[0]:at[1]]
+	return line + output[from:at[1]]
 }
 
 // excerpt returns the part of the command's output that the page must show.

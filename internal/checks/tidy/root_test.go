@@ -14,7 +14,7 @@ import (
 // module's zip file, and it is the first thing that a reader sees.
 var rootEntries = []string{
 	".ci", ".github", ".gitignore", ".golangci.yml", "go.mod", "go.sum",
-	"ARCHITECTURE.md", "CHANGELOG.md", "CHANGELOG-0.2.md", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md",
+	"ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md",
 
 	// Package ember.
 	"config.go", "doc.go", "node.go", "redirect.go", "topology.go",

@@ -160,22 +160,5 @@ func reference() string {
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", code(c.name+" "+c.syntax), code(f.Value), c.help)
 	}
 	b.WriteString(modeRows)
-
-	b.WriteString("\n## Redis parameters without effect\n\n| Why | Parameters |\n|---|---|\n")
-	var reasons []string
-	names := map[string][]string{}
-	defaults := settings.Default()
-	for _, p := range defaults.ForeignParameters() {
-		f, _ := settings.FindForeign(p.Name)
-		if hasRow := strings.Contains(modeRows, "| `"+f.Name+" "); f.Instead != "" && !hasRow {
-			if names[f.Instead] == nil {
-				reasons = append(reasons, f.Instead)
-			}
-			names[f.Instead] = append(names[f.Instead], code(f.Name))
-		}
-	}
-	for _, reason := range reasons {
-		fmt.Fprintf(&b, "| %s | %s |\n", reason, strings.Join(names[reason], ", "))
-	}
 	return b.String()
 }

@@ -15,8 +15,8 @@ const s = time.Second
 
 func outside() *Oracle { return New(Setup{Unlabeled: true}) }
 
-// Each rule and each condition quotes one of the two pages, and each row of their tables of losses
-// has a rule.
+// Each rule and each condition quotes one of the two pages, or the exceptions below format level 8 to
+// which they refer. Each row of their tables of losses has a rule.
 func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 	var page []byte
 	for _, name := range []string{"guarantees.md", "guarantees-details.md"} {
@@ -26,7 +26,13 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 		}
 		page = append(page, part...)
 	}
-	text := strings.Join(strings.Fields(string(page)), " ")
+	upgrades, err := os.ReadFile("../../../docs/store/upgrades.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, levels, _ := strings.Cut(string(upgrades), "\n### Guarantees below level 8\n")
+	levels, _, _ = strings.Cut(levels, "\n#")
+	text := strings.Join(strings.Fields(string(page)+levels), " ")
 	for _, rule := range rules {
 		if !strings.Contains(text, rule.Line) {
 			t.Errorf("the page does not say %q, which the rule %q needs", rule.Line, rule.Name)
