@@ -19,7 +19,7 @@ type instance struct {
 	alarm    *time.Timer
 	deadline time.Duration
 	sockets  []*socket
-	files    map[*file]struct{}
+	files    openFiles
 	// calls has the channel of each unanswered Runner.Call, by token.
 	calls map[uint64]chan string
 	// timers are the pending timers, in the order in which they are due.
@@ -27,7 +27,7 @@ type instance struct {
 }
 
 func (in *instance) begin() {
-	in.deadline, in.files, in.calls = sim.Never, map[*file]struct{}{}, map[uint64]chan string{}
+	in.deadline, in.files.all, in.calls = sim.Never, map[*file]struct{}{}, map[uint64]chan string{}
 	in.alarm = time.AfterFunc(sim.Never, in.wake)
 	in.process = in.runner.program.Boot(in.runner.host)
 	if in.process == nil {
@@ -95,13 +95,11 @@ func (in *instance) end() {
 		close(waiting)
 	}
 	in.calls = nil
-	sockets, files := in.sockets, in.files
+	sockets := in.sockets
 	in.runner.closing.Go(func() {
 		for _, s := range sockets {
 			_ = s.Bus.Close() // the process is gone
 		}
-		for f := range files {
-			_ = f.File.Close() // the process synced what it needed
-		}
+		in.files.close()
 	})
 }

@@ -69,5 +69,5 @@ func (m machine) Disk() storage.Directory {
 	if m.disk == nil {
 		return noDirectory{}
 	}
-	return directory{m.disk, m.current}
+	return directory{m.disk, &m.current.files}
 }
