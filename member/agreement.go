@@ -7,8 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// The member that forms a cluster commits Options.Replicas together with the slots, and the number
-// never changes. A member with another number gets no view, so it never calls its service.
+// The member that forms a cluster commits Options.Replicas and Options.Durable together with the slots,
+// and they never change. A member that disagrees gets no view, so it never calls its service.
 
 // checkReplicas returns an error if the options do not go with Replicas.
 func (o *Options) checkReplicas() error {
@@ -18,6 +18,8 @@ func (o *Options) checkReplicas() error {
 		return fmt.Errorf("member: Replicas %d is not between 0 and %d", o.Replicas, maxReplicas)
 	case o.Replicas == 0 && s != nil && s.Apply != nil:
 		return errors.New("member: State.Apply needs Replicas")
+	case o.Replicas == 0 && o.Durable:
+		return errors.New("member: Durable needs Replicas")
 	case o.Replicas == 0:
 	case s == nil && !isGateway, s != nil && s.Apply == nil:
 		return errors.New("member: Replicas needs State with Apply")
@@ -38,7 +40,9 @@ func (p *Process) replicas() int {
 	return p.placer.replicas
 }
 
-// disagreement returns an error if the member is in a cluster with another number of replicas.
+func (p *Process) isDurable() bool { return p.placer != nil && p.placer.isDurable }
+
+// disagreement returns an error if the member is in a cluster with other options.
 func (p *Process) disagreement() error {
 	state := p.node.State()
 	if !isFormed(state) {
@@ -46,6 +50,9 @@ func (p *Process) disagreement() error {
 	}
 	if replicas := max(state.Policy().Members-1, 0); replicas != p.replicas() {
 		return fmt.Errorf("Replicas is %d here, but %d in cluster %v, which cannot change it", p.replicas(), replicas, state.Cluster)
+	}
+	if _, isDurable := state.Setting(durableSetting); isDurable != p.isDurable() {
+		return fmt.Errorf("Durable is %t here, but %t in cluster %v, which cannot change it", p.isDurable(), isDurable, state.Cluster)
 	}
 	return nil
 }
@@ -66,13 +73,28 @@ func (p *Process) stopOnDisagreement() {
 	}
 }
 
+// errNotDurable is compared by its text at the member that is refused.
+var errNotDurable = errors.New("the cluster has Options.Durable, so each member needs that option, and release 0.8.0 or later")
+
+// onJoinRefused stops a starting member that would otherwise keep asking in vain.
+func (p *Process) onJoinRefused(reason error) {
+	if p.view == nil && reason.Error() == errNotDurable.Error() {
+		p.fatal = errNotDurable
+	}
+}
+
 // refusesJoin implements membership.Options.RefusesJoin. A member of release 0.6.0 or earlier does
-// not know of Replicas, and would take slots without their state.
-func (p *Process) refusesJoin(joining topology.Node) error {
-	if p.placer == nil || knowsWeights(joining) {
+// not know of Replicas, and would take slots without their state. One of 0.7.0 would acknowledge writes
+// without a data log.
+func (p *Process) refusesJoin(joining topology.Node) (err error) {
+	switch {
+	case p.isDurable() && joining.TLSPort&durableFlag == 0:
+		err = errNotDurable
+	case p.placer != nil && !knowsWeights(joining):
+		err = errors.New("the cluster has Options.Replicas, which needs release 0.7.0 or later")
+	default:
 		return nil
 	}
-	err := errors.New("the cluster has Options.Replicas, which needs release 0.7.0 or later")
 	if p.placer.refused != joining.ID { // it keeps asking
 		p.placer.refused = joining.ID
 		p.logger.Error("another member cannot join", "address", addressOf(&joining), "cause", err)

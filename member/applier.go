@@ -179,6 +179,20 @@ func (a *applier) fail(cause error) {
 	a.mover.p.recordFailure("a function of the service has failed, so the member leaves the in-sync set", cause)
 }
 
+// workOff gives the service the whole queue, while the member makes no steps.
+func (a *applier) workOff(ctx context.Context) error {
+	if a.idle() {
+		return nil
+	}
+	var progress attempt
+	err := a.work(&task{ctx: ctx, slots: allSlots}, &progress, a.queue)
+	a.queue, a.size, a.exportSize = nil, 0, 0
+	for _, slot := range progress.diverged {
+		a.mover.replicator.onDiverged(slot)
+	}
+	return err
+}
+
 // work is the task of an attempt.
 func (a *applier) work(t *task, progress *attempt, changes []change) error {
 	service := &a.mover.service

@@ -79,8 +79,16 @@ func (m *mover) startEmpty() {
 	m.startRuns(&m.emptying, wanted, m.gate.awaitedAmong(missing), prepare, func(set slots.Set) {
 		m.label(set, homes)
 		m.p.stats.SlotsStartedEmpty += uint64(set.Subtract(m.found).Len())
-		m.found = m.found.Subtract(set)
+		m.onFoundLabeled(set.Intersect(m.found))
 	})
+}
+
+// onFoundLabeled lets WaitInSync return once the found state of some slots is committed, and so on
+// the disk if the member has a data log.
+func (m *mover) onFoundLabeled(set slots.Set) {
+	if r := m.replicator; !set.Empty() {
+		r.await(waiter{until: r.machine.End().Number, done: func(error) { m.found = m.found.Subtract(set) }})
+	}
 }
 
 // startRuns starts a run for each of the wanted slots that is urgent, and one for many others.

@@ -33,6 +33,9 @@ const (
 	clusterFile = "member.cluster"
 	// maxPeers bounds lastCluster.peers.
 	maxPeers = 8
+	// durableGuard stands among the addresses under Options.Durable. Earlier releases, which would ignore
+	// the data log, refuse the file with an error that quotes it.
+	durableGuard = "this-directory-needs-release-0.8.0-and-Options.Durable"
 )
 
 func readLastCluster(dir storage.Directory) (last lastCluster, err error) {
@@ -47,6 +50,9 @@ func readLastCluster(dir storage.Directory) (last lastCluster, err error) {
 		return last, fmt.Errorf("%s is damaged: %w", clusterFile, err)
 	}
 	for word := range strings.FieldsSeq(peers) {
+		if word == durableGuard {
+			continue
+		}
 		peer, err := netip.ParseAddrPort(word)
 		if err != nil {
 			return last, fmt.Errorf("%s is damaged: %w", clusterFile, err)
@@ -57,9 +63,12 @@ func readLastCluster(dir storage.Directory) (last lastCluster, err error) {
 }
 
 // update stores the cluster of a configuration durably, unless nothing has changed.
-func (l *lastCluster) update(dir storage.Directory, state *topology.State, self wire.NodeID) error {
+func (l *lastCluster) update(dir storage.Directory, state *topology.State, self wire.NodeID, isDurable bool) error {
 	next := lastCluster{id: state.Cluster}
 	text := fmt.Sprintln(next.id)
+	if isDurable {
+		text += fmt.Sprintln(durableGuard)
+	}
 	for _, n := range state.Nodes() {
 		if peer := addressOf(&n); n.ID != self && peer.IsValid() && len(next.peers) < maxPeers {
 			next.peers = append(next.peers, peer)
@@ -129,6 +138,9 @@ func (p *Process) mayForm() error {
 // silent toward new members, which would otherwise take its answer as proof that there is none.
 func (p *Process) ignores(other topology.Party, from netip.AddrPort) bool {
 	switch state := p.node.State(); {
+	case p.replicator.isRestored() && other.Slots && other.Cluster != state.Cluster:
+		p.fatal = fmt.Errorf("there is a cluster at %v, and %w", from, errRestoredJoins)
+		return true
 	case p.hasOnlyCopies() && p.required.IsZero() && other.Slots && other.Cluster != state.Cluster:
 		p.refuseCluster(other, from)
 		return true

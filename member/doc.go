@@ -17,7 +17,8 @@
 //
 // With [Options.Replicas], the members keep copies of that state in memory, and your service calls
 // [Member.Write] and [Member.Read] instead. No acknowledged write is lost and no read is stale while one
-// in-sync member of each shard survives.
+// in-sync member of each shard survives. With [Options.Durable] they also keep it on their disks, and it
+// survives a power loss of all members.
 //
 // A change needs a majority of the voters, which are up to five members that the cluster chooses,
 // across the zones of [Options.Zone].

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// A cursor copies the shard's state for a full sync, while writes go on. It implements
+// A cursor copies the shard's state for a full sync or a rewrite, while writes go on. It implements
 // replication.Cursor. Each slot passes through these phases:
 //
 //	phase       writes at the primary            the replica
@@ -26,6 +26,10 @@ import (
 // If the replica takes no pages while the writes go on, the captured slots return to remaining.
 type cursor struct {
 	replicator *replicator
+	// purpose names the copy for the logger.
+	purpose string
+	// hasBegun is set from the first page on.
+	hasBegun bool
 	// remaining includes the slots that are being exported.
 	remaining, captured slots.Set
 	// queue has the records for the next pages.
@@ -35,25 +39,40 @@ type cursor struct {
 	// task calls Export, or is nil. retryAt is when the next may begin.
 	task    *task
 	retryAt time.Duration
+	// late has the records for the task's slots since it began. Only a replica gets any, and its
+	// service applies them after the task.
+	late []record
+	// appended is the size of all records since the last task began, and batchScale that task's factor
+	// for exportSlots and exportBytes. Only a rewrite raises the factor, so that it outruns any writes.
+	appended, batchScale int
+	paces                bool
 }
 
 // exportSlots and exportBytes bound a task of a cursor, for which the writes to its slots wait. It
 // ends with the slot that passes exportBytes.
 const exportSlots, exportBytes = 64, 1 << 20
 
-var errSyncEnded = errors.New("the full sync has ended")
+// maxBatchScale bounds cursor.batchScale.
+const maxBatchScale = 256
 
-func newCursor(r *replicator) *cursor {
-	labels := newLabelRecord(slots.All(), r.mover.labels.copies)
-	return &cursor{replicator: r, remaining: slots.All(), queue: []record{labels}}
+var errSyncEnded = errors.New("the copy has ended")
+
+func (r *replicator) newCursor(purpose string) *cursor {
+	c := &cursor{replicator: r, purpose: purpose, remaining: allSlots, batchScale: 1}
+	r.cursors = append(r.cursors, c)
+	return c
 }
 
 // Ready reports whether the next page would have anything.
-func (c *cursor) Ready() bool { return len(c.queue) > 0 || !c.captured.Empty() }
+func (c *cursor) Ready() bool { return !c.hasBegun || len(c.queue) > 0 || !c.captured.Empty() }
 
 func (c *cursor) Done() bool { return c.remaining.Empty() && !c.Ready() }
 
 func (c *cursor) Page(dst []byte, size int) []byte {
+	if !c.hasBegun {
+		c.hasBegun = true
+		dst = c.appendLabels(dst)
+	}
 	for end := len(dst) + size; len(dst) < end && len(c.queue) > 0; c.queue = c.queue[1:] {
 		dst = c.queue[0].append(dst)
 		c.queue[0] = record{}
@@ -61,10 +80,20 @@ func (c *cursor) Page(dst []byte, size int) []byte {
 	if len(c.queue) > 0 {
 		return dst
 	}
-	arrived := record{kind: arrivedRecord, data: appendSet(nil, c.captured)}
+	dst = appendArrived(dst, c.captured)
 	c.captured, c.surplus = slots.Set{}, 0
 	c.replicator.dirty = true // for the next export
-	return arrived.append(dst)
+	return dst
+}
+
+// appendLabels reads the labels only now, because a page must not undo the entries before it.
+func (c *cursor) appendLabels(dst []byte) []byte {
+	labels := &c.replicator.mover.labels
+	all, served := newLabelRecord(allSlots, labels.copies), newServedRecord(labels.served)
+	if dst = all.append(dst); c.replicator.log != nil {
+		dst = served.append(dst)
+	}
+	return dst
 }
 
 func (c *cursor) Close() {
@@ -80,12 +109,18 @@ func (c *cursor) stopExport(cause error) {
 	}
 }
 
-// onAppended is called for each record of a slot that the primary appends. Its data are borrowed.
-func (c *cursor) onAppended(r record) {
-	if !c.captured.Contains(r.slot) {
+// onChange is called for each record of a slot that the member appends or applies. Its data are borrowed.
+func (c *cursor) onChange(r record) {
+	c.appended += len(r.data)
+	isExporting := c.task != nil && c.task.slots.Contains(r.slot)
+	if !isExporting && !c.captured.Contains(r.slot) {
 		return
 	}
 	r.data = slices.Clone(r.data)
+	if isExporting {
+		c.late = append(c.late, r)
+		return
+	}
 	c.queue = append(c.queue, r)
 	if c.surplus += changeOverhead + len(r.data); c.surplus > c.replicator.fullBytes {
 		c.release()
@@ -115,8 +150,14 @@ func (c *cursor) advance() {
 	}
 	// An import is either wholly in the export, or wholly in later records.
 	free := c.remaining.Subtract(m.busy).Subtract(m.movingSlots())
+	for slot := range r.applier.parts {
+		free.Remove(slot)
+	}
 	c.capture(free.Subtract(r.used), nil)
-	if batch := lowest(free.Intersect(r.used), exportSlots); !batch.Empty() {
+	if c.paces {
+		c.batchScale = min(1+2*c.appended/exportBytes, maxBatchScale)
+	}
+	if batch := lowest(free.Intersect(r.used), c.batchScale*exportSlots); !batch.Empty() {
 		c.startExport(batch)
 	}
 }
@@ -129,7 +170,8 @@ func (c *cursor) capture(set slots.Set, exports []record) {
 
 func (c *cursor) startExport(batch slots.Set) {
 	m := c.replicator.mover
-	var result exports
+	result := exports{limit: c.batchScale * exportBytes}
+	c.late, c.appended = nil, 0
 	var started *task
 	started = m.startTask(batch, func(t *task) error { return result.fill(m, t) }, func(err error) {
 		if c.task != started {
@@ -142,6 +184,8 @@ func (c *cursor) startExport(batch slots.Set) {
 		}
 		c.capture(result.slots, result.records)
 		c.surplus -= result.size
+		c.queue = append(c.queue, slices.DeleteFunc(c.late, func(r record) bool { return !result.slots.Contains(r.slot) })...)
+		c.late = nil
 	})
 	c.task = started
 }
@@ -149,14 +193,15 @@ func (c *cursor) startExport(batch slots.Set) {
 func (c *cursor) fail(cause error) {
 	m := c.replicator.mover
 	c.retryAt = m.now() + choreRetry
-	m.p.recordFailure("a function of the service has failed, so a full sync waits", cause)
+	m.p.recordFailure("a function of the service has failed, so "+c.purpose+" waits", cause)
 }
 
 // exports is the result of a cursor's task.
 type exports struct {
 	slots   slots.Set
 	records []record
-	size    int
+	// No further slot is exported once size has reached limit.
+	size, limit int
 }
 
 func (e *exports) fill(m *mover, t *task) error {
@@ -166,7 +211,7 @@ func (e *exports) fill(m *mover, t *task) error {
 		return context.Cause(t.ctx)
 	}
 	return t.forEach(func(t *task, slot slots.Slot) error {
-		if e.size >= exportBytes {
+		if e.size >= e.limit {
 			return nil
 		}
 		e.slots.Add(slot)

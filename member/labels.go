@@ -47,6 +47,16 @@ func (c copies) slots() (all slots.Set) {
 	return all
 }
 
+// epochOf returns the epoch of a slot's copy, which is zero if c names none.
+func (c copies) epochOf(slot slots.Slot) slots.Epoch {
+	for epoch, set := range c {
+		if set.Contains(slot) {
+			return epoch
+		}
+	}
+	return slots.Epoch{}
+}
+
 // shared returns the slots for which c and other name the same copy.
 func (c copies) shared(other copies) (same slots.Set) {
 	for epoch, set := range c {
@@ -83,6 +93,25 @@ type labels struct {
 	// and those that it has yet to start empty. If the label of any other slot does not match the
 	// configuration, the service may have the only copy.
 	transit slots.Set
+	// served are the slots whose copy the shard has served, and has not begun to drop. A label alone may
+	// be that of an unfinished import, which only a configuration shows, and Restore has none. The field
+	// is kept only with Options.Durable, and is not in the file.
+	served slots.Set
+}
+
+// take applies a record if that changes the labels.
+func (l *labels) take(r record) (err error) {
+	switch r.kind {
+	case servedRecord:
+		l.served, err = readSetRecord(r.data)
+	case labelRecord:
+		set, from, err := readLabelRecord(r.data)
+		if err != nil {
+			return err
+		}
+		l.copies.replace(set, from)
+	}
+	return err
 }
 
 const labelsFile = "member.labels"

@@ -57,7 +57,8 @@ type published struct {
 }
 
 // Start starts a member, and returns once it has joined or formed a cluster. After a restart, that
-// needs a majority of the voters. The context limits only this wait.
+// needs a majority of the voters. With [Options.Durable], Start first gives the service the state that is
+// in the directory. The context limits only those two waits.
 func Start(ctx context.Context, options Options) (*Member, error) {
 	if options.Dir == "" {
 		return nil, errors.New("member: Dir is required")
@@ -82,7 +83,7 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 	m.latest.Store(starting)
 	m.runner, err = process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {
 		m.host = h
-		p, err := boot(h, options, named, background{m})
+		p, err := boot(ctx, h, options, environment{named, background{m}, defaultLogSizes})
 		if err != nil {
 			h.Crash(err.Error())
 			p = &Process{stopped: true}
@@ -235,7 +236,8 @@ func (m *Member) HandOver(ctx context.Context, to ID, ranges ...Range) error {
 // joins again.
 //
 // With [Options.Replicas], it removes any member that has failed. Removing a shard's last in-sync member gives
-// up the shard's state, and its slots start empty. That member must never run again without a restart.
+// up the shard's state, and its slots start empty or, with [Options.Durable], from the older state of a live
+// replica. That member must never run again without a restart.
 func (m *Member) Remove(ctx context.Context, id ID) error {
 	return m.change(ctx, func(p *Process, done func(error)) { p.Remove(id, done) })
 }

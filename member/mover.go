@@ -142,6 +142,7 @@ func (m *mover) advance() error {
 	m.watchRuns(&m.dropping)
 	m.watchRuns(&m.emptying)
 	m.compareLabels()
+	m.setServed(m.labels.served.Union(m.holdings.current))
 	if err := m.saveLabels(); err != nil {
 		return err
 	}
@@ -254,11 +255,6 @@ func (m *mover) label(set slots.Set, from copies) {
 	if m.replicator != nil {
 		m.replicator.appendLabels(set, from)
 	}
-	m.relabel(set, from)
-}
-
-// relabel is label for this member alone.
-func (m *mover) relabel(set slots.Set, from copies) {
 	m.labels.copies.replace(set, from)
 	m.holdings.state = nil
 	m.maySave = true

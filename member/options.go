@@ -40,9 +40,9 @@ type Options struct {
 	// one. Set it to [View.Cluster] once the cluster exists: a member that has lost its directory
 	// and can reach no other cannot tell by itself that it is not the first.
 	Cluster ClusterID
-	// Dir holds the member's identity and raft log. Start requires it, and Boot uses the host's
-	// disk instead. A member that has lost its directory joins as a new member. A directory that
-	// has been in a cluster never forms another.
+	// Dir holds the member's identity and raft log, and with Durable its shard's state. Start requires it,
+	// and Boot uses the host's disk instead. A member that has lost its directory joins as a new member. A
+	// directory that has been in a cluster never forms another.
 	Dir string
 	// Metadata is shown to all members, for example the address of your service.
 	Metadata string
@@ -75,12 +75,18 @@ type Options struct {
 	State *State
 	// Replicas, from 1 to 15, makes that many other members keep a copy of each slot's state, and enables
 	// [Member.Write] and [Member.Read]. It needs [State.Apply], and implies Balance. The members form shards
-	// of a primary and its replicas, and the rest are spares. The state is in memory: it is lost if all
-	// in-sync members of a shard stop.
+	// of a primary and its replicas, and the rest are spares. The state is in memory: without Durable, it is
+	// lost if all in-sync members of a shard stop.
 	//
 	// A write needs two members of its shard, unless Replicas is 1. All members must have the same number,
 	// and a cluster cannot change it.
 	Replicas int
+	// Durable makes each member keep a log of its shard's state in Dir. A write is then acknowledged once all
+	// in-sync members have synced it, and survives a power loss of all of them. A restart replays the log with
+	// [State.Import] and [State.Apply], and [State.Export] keeps it short. An error of the disk stops the member.
+	//
+	// It needs Replicas. All members must agree on it, and a cluster cannot change it.
+	Durable bool
 	// Version is your service's own number for what it understands, such as the kinds of entries of
 	// [Member.Write]. [View.LowestVersion] shows when all members have reached one.
 	Version uint16
@@ -183,7 +189,7 @@ func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.
 		Announce: membership.Announce{Host: hostOf(at), Zone: o.Zone, ClientPort: at.Port(), BusPort: at.Port()},
 		Gossip:   gossip.DefaultConfig(), Consensus: membership.DefaultConsensus(), MaxDatagram: maxDatagram,
 		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
-		ClusterInit: &membership.ClusterInit{Delay: listenTime, Settings: policySettings(o.Replicas)},
+		ClusterInit: &membership.ClusterInit{Delay: listenTime, Settings: o.policySettings()},
 		Recruits:    true,
 		News:        o.Logger != nil,
 	}

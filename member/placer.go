@@ -22,8 +22,9 @@ import (
 // The leader's proposals apply only to the version for which they were planned.
 type placer struct {
 	p *Process
-	// replicas is Options.Replicas.
+	// replicas is Options.Replicas, and isDurable Options.Durable.
 	replicas   int
+	isDurable  bool
 	outages    planner.Outages
 	steadiness planner.Steadiness
 	warningLog planner.WarningLog
@@ -253,7 +254,7 @@ func (pl *placer) remove(id topology.NodeID, finish func(error)) {
 func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 	state := pl.p.node.State()
 	for _, id := range shard.InSync {
-		if id != shard.Primary && hasCopy(state, shard, id) {
+		if id != shard.Primary && (pl.isDurable || hasCopy(state, shard, id)) {
 			return nil, fmt.Errorf("member: %v has the shard's state, and takes over if it runs; if it is gone too, remove it first", id)
 		}
 	}
@@ -280,10 +281,16 @@ func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 	}), nil
 }
 
+// durableSetting is set in a cluster with Options.Durable.
+const durableSetting = "member-durable"
+
 // policySettings returns the settings with which a member forms a cluster.
-func policySettings(replicas int) []topology.Setting {
-	if replicas == 0 {
-		return nil
+func (o *Options) policySettings() (settings []topology.Setting) {
+	if o.Replicas > 0 {
+		settings = []topology.Setting{{Name: "cluster-shards", Value: "auto"}, {Name: "cluster-replicas", Value: strconv.Itoa(o.Replicas)}}
 	}
-	return []topology.Setting{{Name: "cluster-shards", Value: "auto"}, {Name: "cluster-replicas", Value: strconv.Itoa(replicas)}}
+	if o.Durable {
+		settings = append(settings, topology.Setting{Name: durableSetting, Value: "yes"})
+	}
+	return settings
 }

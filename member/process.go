@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog" //nolint:depguard // it logs only to Options.Logger
@@ -98,10 +99,21 @@ type Process struct {
 
 // Boot starts a member on a host. Call it from your program's Boot. After a disk error it returns
 // that error, and the program should crash and try again.
-func Boot(h *sim.Host, options Options) (*Process, error) { return boot(h, options, resolution{}, nil) }
+func Boot(h *sim.Host, options Options) (*Process, error) {
+	return boot(context.Background(), h, options, environment{sizes: defaultLogSizes})
+}
 
-// boot is Boot with further seeds, which were given by name, and with an executor unless that is nil.
-func boot(h *sim.Host, options Options, named resolution, x executor) (*Process, error) {
+// An environment is what differs between Boot, Start and tests.
+type environment struct {
+	// named are further seeds, which were given by name.
+	named resolution
+	// executor is nil under Boot.
+	executor executor
+	sizes    logSizes
+}
+
+// boot is Boot in an environment. The context ends the loading of the data log.
+func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*Process, error) {
 	p := &Process{host: h, toBus: map[step.StreamID]transport.StreamID{}, toNode: map[transport.StreamID]step.StreamID{}}
 	p.logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
 	var err error
@@ -124,7 +136,7 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 		return nil, fmt.Errorf("member: %w", err)
 	}
 	p.isNew = p.last.id.IsZero()
-	if err := p.initSharding(&options, x); err != nil {
+	if err := p.initSharding(&options, env); err != nil {
 		return nil, err
 	}
 	source := random.New(h.Random("member").Uint64())
@@ -144,9 +156,13 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	}
 	o.Ignores = p.ignores
 	o.RefusesJoin = p.refusesJoin
+	o.JoinRefused = p.onJoinRefused
 	p.settings.AnnounceTLSPort = int64(encodeWeight(p.weight))
+	if options.Durable {
+		p.settings.AnnounceTLSPort |= durableFlag
+	}
 	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
-	p.seeds = seeds{fixed: o.SeedPeers, named: named}
+	p.seeds = seeds{fixed: o.SeedPeers, named: env.named}
 	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
@@ -156,6 +172,9 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 	if p.placer != nil {
 		p.initDuties()
 	}
+	if err := p.recoverState(ctx); err != nil {
+		return nil, fmt.Errorf("member: %w", err)
+	}
 	p.at.EnableLog(o.News)
 	p.bootedAt = h.Now()
 	p.step(p.node.Resume)
@@ -163,13 +182,14 @@ func boot(h *sim.Host, options Options, named resolution, x executor) (*Process,
 }
 
 // initSharding sets up the balancer, the lease, the mover and the replication.
-func (p *Process) initSharding(options *Options, x executor) (err error) {
+func (p *Process) initSharding(options *Options, env environment) (err error) {
 	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
 	if options.Replicas > 0 {
-		p.placer = &placer{p: p, replicas: options.Replicas}
+		p.placer = &placer{p: p, replicas: options.Replicas, isDurable: options.Durable}
 		p.timing = replication.DefaultOptions()
 		p.timing.Minimum = min(options.Replicas, 2) // so a shard takes writes while one member is down
-		p.balancer.enabled = false                  // the planner decides which slots move
+		p.timing.Always = options.Durable
+		p.balancer.enabled = false // the planner decides which slots move
 	}
 	if options.State == nil {
 		if err := errors.Join(removeLabels(p.host.Disk()), p.balancer.load(p.host.Disk())); err != nil {
@@ -177,6 +197,7 @@ func (p *Process) initSharding(options *Options, x executor) (err error) {
 		}
 		return nil
 	}
+	x := env.executor
 	if x == nil {
 		x = inline{p}
 	}
@@ -188,6 +209,9 @@ func (p *Process) initSharding(options *Options, x executor) (err error) {
 		return nil
 	}
 	p.replicator = newReplicator(p)
+	if options.Durable {
+		p.replicator.log = &dataLog{replicator: p.replicator, sizes: env.sizes}
+	}
 	p.mover.replicator = p.replicator
 	p.mover.service.InMemory = true
 	p.mover.gate.replicated = true
@@ -272,6 +296,9 @@ func (p *Process) step(act func()) {
 		}
 		again = appended || p.mover.deadline() <= p.at.Now || p.replicator != nil && p.replicator.dirty
 	}
+	if r := p.replicator; r != nil && r.log != nil && !p.stopped {
+		r.log.flush()
+	}
 	for len(p.outcomes) > 0 {
 		next := p.outcomes[0]
 		p.outcomes = p.outcomes[1:]
@@ -354,7 +381,7 @@ func (p *Process) updateView() error {
 		return nil
 	}
 	if isFormed(state) && state != p.stored {
-		if err := p.last.update(p.host.Disk(), state, p.node.ID()); err != nil {
+		if err := p.last.update(p.host.Disk(), state, p.node.ID(), p.isDurable()); err != nil {
 			return err
 		}
 		p.stored = state

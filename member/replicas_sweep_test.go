@@ -22,18 +22,23 @@ var replicaPhases = slices.Concat(slices.DeleteFunc(slices.Clone(member.MovePhas
 	return phase == "draining"
 }), member.SyncPhases)
 
-// inPhase returns a member that is in a phase of a move or of a full sync, or "".
+// inPhase returns a member that is in a phase of a move, a full sync or a rewrite, or "".
 func (c *counters) inPhase(phase string) string {
-	isOfSync := slices.Contains(member.SyncPhases, phase)
+	isOfSync, isOfLog := slices.Contains(member.SyncPhases, phase), slices.Contains(member.LogPhases, phase)
 	for _, host := range c.Hosts() {
 		s, up := host.Process().(*counter)
-		if up && isOfSync && s.InSyncPhase(phase) {
-			return host.Name()
+		ok := false
+		switch {
+		case !up:
+		case isOfSync:
+			ok = s.InSyncPhase(phase)
+		case isOfLog:
+			ok = s.InLogPhase(phase)
+		default:
+			_, ok = s.InPhase(phase)
 		}
-		if up && !isOfSync {
-			if _, ok := s.InPhase(phase); ok {
-				return host.Name()
-			}
+		if ok {
+			return host.Name()
 		}
 	}
 	return ""

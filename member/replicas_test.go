@@ -55,6 +55,7 @@ var counterModel = checker.Model[int, count, int]{
 // counters is a cluster of that service.
 type counters struct {
 	*cluster
+	disks
 	history history.History[count, int]
 	// pause is the mean time between two requests at a primary, and quiet stops them.
 	pause time.Duration
@@ -120,6 +121,7 @@ type counter struct {
 	// would make the history too hard to check.
 	pending, reading map[string]int
 	timers           []func()
+	isDurable        bool
 }
 
 func (c *counters) boot(h *sim.Host) sim.Process {
@@ -132,12 +134,17 @@ func (c *counters) boot(h *sim.Host) sim.Process {
 	if options.Metadata = h.Name(); c.configure != nil {
 		c.configure(h.Name(), &options)
 	}
-	p, err := member.Boot(h, options)
+	boot := member.Boot
+	if c.logBytes > 0 {
+		boot = c.bootDurable
+	}
+	s.host = h // a replay calls the service
+	p, err := boot(h, options)
 	if err != nil {
 		h.Crash(err.Error())
 		return idle{}
 	}
-	s.service = service{p, h, c.cluster}
+	s.service, s.isDurable = service{p, h, c.cluster}, options.Durable
 	if options.Replicas > 0 && options.State != nil {
 		p.SlowDown(100, s.startTask)
 		p.SetFrame(100)
@@ -177,6 +184,9 @@ func (s *counter) Handle(e sim.Event) {
 	}
 	s.service.Handle(e)
 	s.EnableAssertions()
+	if s.isDurable {
+		s.watchOldCopy()
+	}
 	if s.View() != nil && s.View().Cluster != "" {
 		s.all.onConfiguration(s.Configuration())
 	}
@@ -220,7 +230,9 @@ func (s *counter) add(key string) {
 		value, _ := strconv.Atoi(string(result))
 		operation.Return(value)
 		c.unanswered[key]--
-		c.writes++
+		if c.writes++; s.isDurable {
+			c.acknowledged[key] = max(c.acknowledged[key], value)
+		}
 		c.longestGap, c.writtenAt = max(c.longestGap, c.Now()-c.writtenAt), c.Now()
 		if c.losses == losses { // the source of a move may acknowledge a write after the target has lost it
 			delete(c.mayStartEmpty, key)
@@ -315,7 +327,7 @@ func (c *counters) onConfiguration(state *topology.State) {
 	if last != nil && state.Version <= last.Version {
 		return
 	}
-	if c.newest = state; last == nil {
+	if c.newest = state; last == nil || c.options.Durable {
 		return
 	}
 	for _, shard := range last.Shards() {
@@ -397,7 +409,7 @@ func (c *counters) until(t *testing.T, what string, condition func() bool) {
 				t.Log(name, s.Self(), s.Stats(), s.values, s.DescribeReplication())
 			}
 		}
-		t.Fatalf("seed %d: %s has not happened:\n%v", c.Report("").Seed, what, c.newest)
+		t.Fatalf("seed %d: %s has not happened:\n%v\n%v\n%v", c.Report("").Seed, what, c.newest, c.bootErrors, c.logged)
 	}
 }
 

@@ -57,7 +57,16 @@ func (m *mover) endTerm() {
 // appendDrops makes the replicas drop some slots that a task is about to drop here.
 func (m *mover) appendDrops(set slots.Set) {
 	if m.replicator != nil {
+		m.setServed(m.labels.served.Subtract(set))
 		m.replicator.append(newDropRecords(set)...)
+	}
+}
+
+// setServed changes labels.served in the whole shard, if the members have data logs.
+func (m *mover) setServed(served slots.Set) {
+	if r := m.replicator; r != nil && r.log != nil && served != m.labels.served {
+		m.labels.served = served
+		r.append(newServedRecord(served))
 	}
 }
 

@@ -16,14 +16,14 @@ import (
 )
 
 // A replicator keeps the service's state identical within a shard. It runs the protocol of Ember's
-// store, a replication.Machine, as a node that has no disk:
+// store, a replication.Machine:
 //
 //	primary   Write (write.go), moves (replicated_move.go) ─► records ─► entries ─► committed: reply
 //	          cursor (full_sync.go) ─────────────────────────► records ─► pages
 //	replica   committed entries, and pages ─► records ─► applier (applier.go) ─► the service
 //
 // The labels are part of that state. A shard that has lost it has no labels, so the mover starts
-// its slots empty.
+// its slots empty. With Options.Durable, the entries and pages also go to a log (data_log.go).
 type replicator struct {
 	p     *Process
 	mover *mover
@@ -41,9 +41,12 @@ type replicator struct {
 	// used are the slots that the records may have given a state.
 	used slots.Set
 
+	intake
 	applier applier
-	// awaited are the slots that a full sync has yet to bring.
-	awaited slots.Set
+	// log is nil without Options.Durable.
+	log *dataLog
+	// isReceiving is set while the machine handles a message.
+	isReceiving bool
 
 	divergence divergence
 
@@ -78,6 +81,7 @@ var errTermEnded = fmt.Errorf("%w: the member is no longer the primary", ErrUnkn
 func newReplicator(p *Process) *replicator {
 	r := &replicator{p: p, mover: p.mover}
 	r.congestedBytes, r.fullBytes = 4<<20, 64<<20
+	r.take = r.takeRecord
 	r.applier = applier{mover: p.mover, parts: map[slots.Slot][][]byte{}}
 	return r
 }
@@ -95,7 +99,13 @@ func (r *replicator) follow() {
 	if r.machine.BootReused() {
 		r.p.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")
 	}
-	if r.machine.PrimaryTerm() != 0 && (r.machine.Incomplete() || hasLostAllCopies(node.State(), &r.shard)) {
+	isPrimary, staysInShard := r.machine.PrimaryTerm() != 0, r.shard.ID == before.ID
+	lacksState := isPrimary && r.machine.Incomplete()
+	if lacksState && staysInShard && r.log != nil && r.log.index.hasOldCopy() {
+		r.p.fatal = errNeedsOldCopy
+		return
+	}
+	if lacksState || isPrimary && r.log == nil && hasLostAllCopies(node.State(), &r.shard) {
 		_ = r.machine.TakeOver() // no other member has anything to wait for
 	}
 	term := r.machine.PrimaryTerm()
@@ -104,10 +114,18 @@ func (r *replicator) follow() {
 		r.endTerm(errTermEnded)
 	}
 	r.term = term
-	// A member that was not in sync may lack any write. The service must learn of such a loss.
-	inheritsLoss := beginsTerm && r.machine.Epoch() != 0 && !isListed(&before, node.ID(), node.Boot())
-	if r.shard.ID != before.ID || inheritsLoss {
+	beginsEpoch := beginsTerm && r.machine.Epoch() != 0
+	switch {
+	case r.log == nil:
+		// A member that was not in sync may lack any write. The service must learn of such a loss.
+		if inheritsLoss := beginsEpoch && !isListed(&before, node.ID(), node.Boot()); inheritsLoss || !staysInShard {
+			r.discard()
+		}
+	case lacksState || !staysInShard:
 		r.discard()
+		r.log.reset()
+	case beginsEpoch && !slices.Contains(before.InSync, node.ID()):
+		r.p.logger.Warn("the shard goes on from the state of this member, which was not in sync and may lack acknowledged writes")
 	}
 }
 
@@ -129,6 +147,9 @@ func hasLostAllCopies(state *topology.State, shard *topology.Shard) bool {
 
 func (r *replicator) endTerm(cause error) {
 	r.serving = false
+	for _, c := range r.cursors { // that of a rewrite goes on
+		c.stopExport(cause)
+	}
 	r.mover.endTerm()
 	clear(r.lastChange[:])
 	waiters := r.waiters
@@ -169,7 +190,9 @@ func (r *replicator) advance() {
 		return
 	}
 	if r.machine == nil {
-		r.start()
+		if r.p.fatal = r.start(); r.p.fatal != nil {
+			return
+		}
 	}
 	r.dirty = false
 	r.applier.advance()
@@ -182,6 +205,7 @@ func (r *replicator) advance() {
 	r.machine.AnswerUrgentSync(false)
 	r.machine.Executed(r.writes)
 	r.machine.Advance(r.p.at.Now)
+	r.log.advanceRewrite()
 	if !r.serving && r.machine.Serves() && r.applier.idle() {
 		r.serving = true
 		clear(r.applier.parts) // of the imports that the last primary has not finished
@@ -192,13 +216,18 @@ func (r *replicator) advance() {
 }
 
 // start creates the machine. The member's view shows that the configuration has this boot.
-func (r *replicator) start() {
+func (r *replicator) start() error {
 	node := r.p.node
 	report := func(event step.LogEvent) { r.p.logEvent(&event) }
 	start := replication.Start{
 		Now: r.p.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report, Call: r.p.duties.Call,
-		Since:       node.Boot(), // a restart loses everything
+		Since:       node.Boot(), // without a log, a restart loses everything
 		Appointable: true,        // by Remove
+	}
+	if r.log != nil {
+		if err := r.resume(&start); err != nil {
+			return err
+		}
 	}
 	var err error
 	if r.machine, err = replication.New(r, r.p.timing, start); err != nil {
@@ -207,18 +236,22 @@ func (r *replicator) start() {
 	r.p.duties.Attach(r.machine)
 	r.keepFoundState()
 	r.follow()
+	return r.p.fatal
 }
 
 // keepFoundState lets the member that has just formed the cluster keep what its service has, under
 // State.KeepFound. The mover then passes that state to the replicas like a loaded one.
 func (r *replicator) keepFoundState() {
 	p := r.p
-	if !p.isNew || p.owned() != slots.All() || !r.mover.service.KeepFound {
+	if !p.isNew || p.owned() != slots.All() || !r.mover.service.KeepFound || !r.shard.ID.IsZero() {
 		return
 	}
 	r.shard, _ = p.node.State().ShardOf(p.node.ID()) // so that follow discards nothing
 	r.forgetLabels()
 	r.mover.found = slots.All()
+	if r.log != nil {
+		r.log.reset()
+	}
 }
 
 // reportFitness tells the machine whether the service keeps up and agrees with the primary, and hands over if the member should
@@ -245,13 +278,14 @@ func (r *replicator) reportFitness() {
 		delay = 1 // another replica would serve sooner
 	}
 	r.machine.SetTakeover(delay, true)
-	queued := a.size
+	backlog := a.size + r.log.unsynced()
+	queued := backlog
 	if r.machine.Incomplete() {
 		queued -= a.exportSize // Congest bounds the exports, of which one may exceed fullBytes
 	}
 	isFull := queued >= r.fullBytes && !isPrimary
 	r.machine.SetSyncOverdue(isFull, 0, isFull)
-	r.machine.Congest(a.size >= r.congestedBytes)
+	r.machine.Congest(backlog >= r.congestedBytes || r.log.awaitsFullSync())
 }
 
 func (r *replicator) watchClock(now time.Duration, wall int64) {
@@ -278,16 +312,14 @@ func (r *replicator) append(records ...record) {
 	for i := range records {
 		r.entry = records[i].append(r.entry)
 	}
-	number := r.machine.Append(r.p.host.Now(), r.entry, 1).Number
+	after := r.machine.End()
+	at := r.machine.Append(r.p.host.Now(), r.entry, 1)
+	r.log.appendEntry(after, replication.Entry{Position: at, Data: r.entry})
 	r.dirty = true
 	for _, next := range records {
-		if next.kind == labelRecord {
-			continue
-		}
-		r.lastChange[next.slot] = number
-		r.trackUse(&next)
-		for _, c := range r.cursors {
-			c.onAppended(next)
+		if next.kind.hasSlot() {
+			r.lastChange[next.slot] = at.Number
+			r.onChange(next)
 		}
 	}
 }
@@ -302,12 +334,25 @@ func (r *replicator) appendLabels(set slots.Set, from copies) {
 	}
 }
 
-func (r *replicator) trackUse(next *record) {
+// onChange is called for each record of a slot that the member appends or applies.
+func (r *replicator) onChange(next record) {
 	if next.kind == dropRecord {
 		r.used.Remove(next.slot)
 	} else {
 		r.used.Add(next.slot)
 	}
+	for _, c := range r.cursors {
+		c.onChange(next)
+	}
+}
+
+// committed returns the last entry that neither a failover nor a power loss can undo. The machine
+// counts all entries as committed when a shard gets its first replica, even those that are not synced.
+func (r *replicator) committed() uint64 {
+	if r.log == nil {
+		return r.machine.Committed()
+	}
+	return min(r.machine.Committed(), r.log.synced.end.Number)
 }
 
 func (r *replicator) await(w waiter) {
@@ -325,7 +370,7 @@ func (r *replicator) releaseWaiters() {
 	if len(r.waiters) == 0 {
 		return
 	}
-	committed, enough := r.machine.Committed(), r.machine.Enough(1)
+	committed, enough := r.committed(), r.machine.Enough(1)
 	due := sort.Search(len(r.waiters), func(i int) bool { return r.waiters[i].until > committed })
 	kept := slices.DeleteFunc(r.waiters[:due], func(w waiter) bool {
 		ends := enough || !w.acknowledges
@@ -344,7 +389,13 @@ func (r *replicator) receive(envelope *wire.Envelope) error {
 		return nil // one of the two has an older configuration
 	}
 	r.p.duties.OnReceived(envelope.Sender)
-	return r.machine.Receive(r.p.at.Now, envelope.Sender, envelope.Boot, envelope.Payload)
+	r.isReceiving = true
+	err := r.machine.Receive(r.p.at.Now, envelope.Sender, envelope.Boot, envelope.Payload)
+	if _, needed := r.machine.NeedsOldCopy(); needed { // the primary has lost its log
+		r.p.fatal = errNeedsOldCopy
+	}
+	r.isReceiving = false
+	return err
 }
 
 // Send implements replication.Node.
@@ -355,61 +406,43 @@ func (r *replicator) Propose(change topology.Command, done func(topology.Result,
 	return r.p.node.ProposeOwn(change, done)
 }
 
-// Keep implements replication.Node. There is no disk.
-func (*replicator) Keep(replication.Position, replication.Entry) {}
+// Keep implements replication.Node.
+func (r *replicator) Keep(after replication.Position, e replication.Entry) {
+	r.log.appendEntry(after, e)
+}
 
 // Apply implements replication.Node.
-func (r *replicator) Apply(e replication.Entry) { r.takeRecords(e.Data, &r.awaited) }
+func (r *replicator) Apply(e replication.Entry) { r.stopIfUnreadable(r.takeEntry(e.Data)) }
 
 // Copy implements replication.Node.
-func (r *replicator) Copy() replication.Cursor {
-	c := newCursor(r)
-	r.cursors = append(r.cursors, c)
-	return c
-}
+func (r *replicator) Copy() replication.Cursor { return r.newCursor("a full sync") }
 
 // Load implements replication.Node.
 func (r *replicator) Load(page replication.Page) {
+	r.log.appendPage(page)
 	if page.First {
 		r.onFullSync()
 		r.discard()
-		r.awaited = slots.All()
+		r.awaited = allSlots
 	}
-	r.takeRecords(page.Data, &noSlots)
+	r.stopIfUnreadable(r.takePage(page.Data))
 }
 
-var noSlots slots.Set
-
-// takeRecords applies the records of an entry or a page, except those of the ignored slots. A
-// member that cannot read them stops, because it would otherwise count as in sync without them.
-func (r *replicator) takeRecords(data []byte, ignored *slots.Set) {
-	for in := wire.NewReader(data); in.Len() > 0; {
-		next, err := readRecord(&in)
-		if err == nil {
-			err = r.takeRecord(&next, ignored)
-		}
-		if err != nil {
-			r.p.fatal = fmt.Errorf("the primary has sent a record that this member cannot read: %w", err)
-			return
-		}
+// stopIfUnreadable stops the member after an error of the intake, because it would otherwise count as
+// in sync without those records.
+func (r *replicator) stopIfUnreadable(err error) {
+	if err != nil {
+		r.p.fatal = fmt.Errorf("the primary has sent a record that this member cannot read: %w", err)
 	}
 }
 
-func (r *replicator) takeRecord(next *record, ignored *slots.Set) error {
-	switch {
-	case next.kind == labelRecord:
-		set, from, err := readLabelRecord(next.data)
-		if err == nil {
-			r.mover.relabel(set, from)
-		}
-		return err
-	case next.kind == arrivedRecord:
-		in := wire.NewReader(next.data)
-		r.awaited = r.awaited.Subtract(readSet(&in))
-		return in.Finish()
-	case !ignored.Contains(next.slot):
-		r.trackUse(next)
-		r.applier.add(*next)
+// takeRecord applies a record of an entry or a page.
+func (r *replicator) takeRecord(next record) error {
+	if !next.kind.hasSlot() {
+		r.mover.holdings.state = nil
+		return r.mover.labels.take(next)
 	}
+	r.onChange(next)
+	r.applier.add(next)
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // This file has what Close does with Options.Replicas.
@@ -45,7 +44,7 @@ func (r *replicator) holdsState() bool {
 
 // warnOfLoss logs if the shard's state may end with this member, which stops now.
 func (r *replicator) warnOfLoss() {
-	if !r.holdsState() {
+	if !r.holdsState() || r.log != nil {
 		return
 	}
 	p := r.p
@@ -93,5 +92,5 @@ func (a *applier) drain() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), a.mover.service.Timeout)
 	defer cancel()
-	return a.work(&task{ctx: ctx, slots: slots.All()}, &attempt{}, a.queue)
+	return a.workOff(ctx)
 }

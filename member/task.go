@@ -169,6 +169,8 @@ type executor interface {
 	start(work func())
 	// update lets work change the mover's state. A step follows.
 	update(change func())
+	// resume is update for a change that does not concern the mover. It runs within the step.
+	resume(change func())
 	// wake causes a step. It does not block.
 	wake()
 	// concurrent reports whether steps go on while work is running, so that it may wait for them.
@@ -187,9 +189,10 @@ func (x inline) start(work func()) {
 	})
 }
 
-func (inline) update(change func()) { change() }
-func (x inline) wake()              { x.p.step(x.p.mover.touch) }
-func (inline) concurrent() bool     { return false }
+func (inline) update(change func())   { change() }
+func (x inline) resume(change func()) { x.p.step(change) }
+func (x inline) wake()                { x.p.step(x.p.mover.touch) }
+func (inline) concurrent() bool       { return false }
 
 func (inline) clock(h *sim.Host) func() (time.Duration, int64) {
 	return func() (time.Duration, int64) { return h.Now(), h.Wall() }
@@ -207,6 +210,11 @@ func (x background) update(change func()) {
 		change()
 		p.step(p.mover.touch)
 	})
+}
+
+func (x background) resume(change func()) {
+	<-x.m.started
+	_ = x.m.do(func(p *Process) { p.step(change) }) // it may have stopped
 }
 
 func (x background) wake()          { go x.update(func() {}) }

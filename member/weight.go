@@ -31,13 +31,17 @@ func (o *Options) weight() (int, error) {
 // leave it at 0.
 func encodeWeight(weight int) uint16 { return uint16(weight + 1) }
 
+// durableFlag is set in that field by a member with Options.Durable. A request to join has no other
+// field that shows the release.
+const durableFlag = 1 << 14
+
 func knowsWeights(n topology.Node) bool { return n.TLSPort != 0 }
 
 func weightOf(n topology.Node) int {
 	if !knowsWeights(n) {
 		return defaultWeight
 	}
-	return int(n.TLSPort) - 1
+	return int(n.TLSPort&^durableFlag) - 1
 }
 
 // weightsOf returns the weights by which some members divide the slots. A member of an earlier

@@ -257,7 +257,7 @@ func (p *Process) read(slot slots.Slot, read func(), done func(error)) error {
 	if !r.isLeased() { // the process may have been paused
 		return &waitError{slot, awaitsLease}
 	}
-	if r.lastChange[slot] <= r.machine.Committed() {
+	if r.lastChange[slot] <= r.committed() {
 		done(nil)
 		return nil
 	}

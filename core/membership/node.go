@@ -76,6 +76,8 @@ type Options struct {
 	Ignores func(other topology.Party, from netip.AddrPort) bool
 	// RefusesJoin returns why a node must not join through this one, or nil. Optional.
 	RefusesJoin func(joining topology.Node) error
+	// JoinRefused, if not nil, is called with the reason for which a host has refused this node.
+	JoinRefused func(reason error)
 	// Loading reports whether the node is loading its keys. Optional.
 	Loading func() bool
 	// Listed are the nodes that a founder from a Redis Cluster adds. Optional.

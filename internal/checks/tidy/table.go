@@ -260,8 +260,8 @@ var dependencies = []row{
 	// simulator's tools. It imports sim because a member is a sim.Process, on real sockets too.
 	{packages: "member", ours: []string{
 		"core/gossip", "core/membership", "core/random", "core/replication", "core/settings", "core/slots", "core/step",
-		"core/topology", "core/wire", "internal/busy", "internal/planner", "internal/shardhost",
-		"process", "sim", "storage", "transport", "transport/seal", "transport/udp",
+		"core/topology", "core/wire", "internal/busy", "internal/logdriver", "internal/planner", "internal/shardhost",
+		"process", "sim", "storage", "storage/disk", "transport", "transport/seal", "transport/udp",
 	}},
 	{packages: "member/memberhttp", ours: []string{"member"}},
 
