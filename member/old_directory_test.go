@@ -85,17 +85,7 @@ func TestReplicasOfRelease070KeepTheirShards(t *testing.T) {
 	c := newCounters(2, 2, 0)
 	c.loads, c.options.Balance = true, true
 	shards := map[string][]string{"k0": {"m1", "m2", "m3"}, "k2": {"m4", "m5", "m6"}}
-	for _, name := range slices.Concat(shards["k0"], shards["k2"]) {
-		c.names = append(c.names, name)
-		copied := false
-		c.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
-			if !copied {
-				copyToDisk(t, h, filepath.Join("testdata", "99bddd8c", name))
-				copied = true
-			}
-			return c.boot(h)
-		}), sim.HostOptions{})
-	}
+	c.addCopies(t, filepath.Join("testdata", "99bddd8c"), slices.Concat(shards["k0"], shards["k2"])...)
 	c.until(t, "the shards' start", c.isWhole)
 	c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
 	c.mustPass(t)
@@ -106,6 +96,21 @@ func TestReplicasOfRelease070KeepTheirShards(t *testing.T) {
 	}
 	if view := c.member("m4").View(); view.Self != "73a8e9ecfe6300b41cfd215a51ad731cb595165b" || len(view.Members) != 6 {
 		t.Errorf("m4 is %s, in a cluster of %d members", view.Self, len(view.Members))
+	}
+}
+
+// addCopies adds hosts whose disks are copies of the directories that a fixture has under their names.
+func (c *counters) addCopies(t *testing.T, fixture string, names ...string) {
+	for _, name := range names {
+		c.names = append(c.names, name)
+		copied := false
+		c.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
+			if !copied {
+				copyToDisk(t, h, filepath.Join(fixture, name))
+				copied = true
+			}
+			return c.boot(h)
+		}), sim.HostOptions{})
 	}
 }
 

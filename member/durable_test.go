@@ -1,0 +1,263 @@
+package member_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/member"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/storage"
+)
+
+// runningDurable returns a cluster with Durable that has taken some writes.
+func runningDurable(t *testing.T, replicas, size int) *counters {
+	t.Helper()
+	c := newDurableCounters(1, replicas, size)
+	c.until(t, "the first shard", c.isWhole)
+	c.wasWhole = false // the slots without a key may still be starting empty
+	c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
+	return c
+}
+
+func (c *counters) logSize(t *testing.T, name string) (size int64) {
+	t.Helper()
+	disk := c.Host(name).SimulatedDisk()
+	names, err := disk.List()
+	for _, file := range names {
+		if f, openErr := disk.Open(file); strings.HasPrefix(file, member.DataLogName) && openErr == nil {
+			bytes, sizeErr := f.Size()
+			size, err = size+bytes, errors.Join(err, sizeErr, f.Close())
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return size
+}
+
+const fullSyncBegins = "full sync to a replica"
+
+func TestPowerLossOfAllNeedsNoFullSync(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	c.pause = 3 * time.Millisecond
+	before := c.logged.count(fullSyncBegins)
+	for range 5 {
+		c.Run(c.Now() + 300*time.Millisecond)
+		c.fault(t, sim.FaultCrash, time.Second, c.names...)
+		c.until(t, "the restart", c.isWhole)
+	}
+	if c.mustPass(t); before == 0 || c.logged.count(fullSyncBegins) != before {
+		t.Errorf("the restarts have caused full syncs: %d before, and then %v", before, c.logged)
+	}
+}
+
+func TestRestartedMemberCatchesUpFromThePrimarysLog(t *testing.T) {
+	c := newDurableCounters(1, 2, 3)
+	c.logBytes = 1 << 20
+	c.until(t, "the first shard", c.isWhole)
+	c.wasWhole = false
+	before := c.logged.count(fullSyncBegins)
+	for _, place := range []int{1, 0} {
+		c.until(t, "a primary", c.isWhole)
+		writes := c.writes
+		c.fault(t, sim.FaultCrash, 0, c.shardOf("k0")[place])
+		c.until(t, "more writes than the primary has in memory", func() bool { return c.writes > writes+100 })
+		c.Heal()
+	}
+	if c.mustPass(t); before == 0 || c.logged.count(fullSyncBegins) != before {
+		t.Errorf("the restarts have caused full syncs: %d before, and then %v", before, c.logged)
+	}
+}
+
+func TestDataLogGrowsWithTheStateAndNotWithItsHistory(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	c.pause, c.entryPadding = 3*time.Millisecond, 2000
+	const stateBytes = 32 * 260
+	var largest int64
+	c.until(t, "many writes", func() bool {
+		for _, name := range c.names {
+			largest = max(largest, c.logSize(t, name))
+		}
+		return c.writes > 2000
+	})
+	if c.mustPass(t); largest > 20*stateBytes {
+		t.Errorf("a log has had %d bytes, for a state of %d and entries of %d", largest, stateBytes, c.writes*c.entryPadding)
+	}
+}
+
+func TestFailingDiskStopsOnlyItsMember(t *testing.T) {
+	for _, fault := range []sim.Fault{{Kind: sim.FaultDiskFull}, {Kind: sim.FaultDiskSyncError, Amount: 1_000_000}} {
+		c := runningDurable(t, 2, 3)
+		victim, writes := c.primary(), c.writes
+		if fault.Hosts = []string{victim}; c.Apply(fault) != nil {
+			t.Fatal(fault)
+		}
+		c.until(t, "writes without it", func() bool { return c.writes > writes+50 })
+		if c.logged.count("the member stops") != 1 || c.primary() == victim || c.bootErrors[victim] == nil {
+			t.Errorf("%v: %s starts with %v, and the log has %v", fault.Kind, victim, c.bootErrors[victim], c.logged)
+		}
+		c.mustPass(t)
+	}
+}
+
+func TestDamagedLogIsRefusedAndCanBeFetchedAgain(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	victim := c.primary()
+	c.fault(t, sim.FaultKill, 0, c.names...)
+	disk := c.Host(victim).SimulatedDisk()
+	names, _ := disk.List()
+	file, err := disk.Open(names[slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, member.DataLogName+"-") })])
+	if err != nil || file.Truncate(40) != nil {
+		t.Fatal(err)
+	}
+	size := c.logSize(t, victim)
+	c.Heal()
+	writes := c.writes
+	c.until(t, "writes without it", func() bool { return c.writes > writes+50 })
+	expectError(t, c.bootErrors[victim], "move the files member-data* out of the directory")
+	if _, isDamaged := errors.AsType[*storage.DamageError](c.bootErrors[victim]); !isDamaged || c.logSize(t, victim) != size {
+		t.Errorf("the error is %v, and the log has gone from %d to %d bytes", c.bootErrors[victim], size, c.logSize(t, victim))
+	}
+	c.wipes[victim] = true
+	c.mustPass(t)
+}
+
+func TestImportThatFailsInAReplayLosesNothing(t *testing.T) {
+	c := runningDurable(t, 1, 3)
+	c.until(t, "a rewrite", func() bool { return c.logged.count("has been rewritten") > 4 })
+	c.fail = func(string, string) error { return errors.New("no memory") }
+	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
+	c.Run(c.Now() + 3*time.Second)
+	expectError(t, errors.Join(c.bootErrors["m1"], c.bootErrors["m2"]), "cannot load the data log: Import of slot")
+	c.fail = nil
+	c.mustPass(t)
+}
+
+// A replica is in a full sync when the only in-sync member loses its log, or is removed.
+func TestOldCopyServesIfTheShardHasNoOther(t *testing.T) {
+	for _, isRemoved := range []bool{false, true} {
+		c := runningDurable(t, 1, 3)
+		c.quiet = true
+		c.Run(c.Now() + 3*time.Second) // all become voters
+		primary, replica := c.primary(), c.shardOf("k0")[1]
+		c.member(primary).StopPlanning()
+		c.plant = (*member.Process).StopPlanning // so that the spare replaces nobody
+		old := c.counter(primary).values["k0"]
+		c.fault(t, sim.FaultKill, 0, replica)
+		c.quiet, c.pause = false, 3*time.Millisecond
+		rewrites := c.logged.count("has been rewritten")
+		c.until(t, "rewrites without the replica", func() bool { return c.logged.count("has been rewritten") > rewrites+2 })
+		c.Heal()
+		if !c.RunUntil(c.Now()+time.Minute, func() bool { return c.inPhase("beside the old copy") == replica }) {
+			t.Fatal("the replica has no full sync")
+		}
+		c.quiet = true
+		if id := c.member(primary).View().Self; isRemoved {
+			c.fault(t, sim.FaultCrash, 0, primary)
+			c.Run(c.Now() + 10*time.Second)
+			_ = c.do(func(done func(error)) { c.member(replica).Remove(id, done) }) // it stops meanwhile
+		} else {
+			c.wipes[primary] = true
+			c.fault(t, sim.FaultCrash, time.Millisecond, primary)
+		}
+		value := 0
+		c.until(t, "a read of the old copy", func() bool {
+			s := c.counter(replica)
+			return s != nil && s.Read("k0", func() { value = s.values["k0"] }, func(error) {}) == nil
+		})
+		if value < old || c.Failure() != nil {
+			t.Errorf("removed: %t: k0 is %d, but was %d before; %v", isRemoved, value, old, c.Failure())
+		}
+	}
+}
+
+func TestRemoveKeepsAShardWhoseInSyncMemberHasRestarted(t *testing.T) {
+	c := runningDurable(t, 1, 5)
+	c.until(t, "two shards", func() bool { return c.activeShards() == 2 && c.isWhole() })
+	c.Run(c.Now() + 5*time.Second)
+	shard := c.shardOf("k0")
+	other := c.names[slices.IndexFunc(c.names, func(name string) bool { return !slices.Contains(shard, name) })]
+	primary := c.member(shard[0]).View().Self
+	c.fault(t, sim.FaultCrash, 0, shard[0])
+	c.fault(t, sim.FaultCrash, time.Millisecond, shard[1])
+	c.Run(c.Now() + time.Second)
+	c.fault(t, sim.FaultCrash, 0, shard[1])
+	c.Run(c.Now() + 10*time.Second)
+	expectError(t, c.do(func(done func(error)) { c.member(other).Remove(primary, done) }), "has the shard's state")
+	c.mustPass(t)
+}
+
+func TestMembersThatDisagreeOnDurableStopAndKeepTheirData(t *testing.T) {
+	for _, test := range []struct {
+		clusterIsDurable bool
+		odd, want        string
+	}{
+		{true, "m3", "the directory has a data log, so the member needs Durable"},
+		{true, "m4", "the cluster has Options.Durable, so each member needs that option"},
+		{false, "m3", "Durable is true here, but false in cluster"},
+		{false, "m4", "Durable is true here, but false in cluster"},
+	} {
+		c := newDurableCounters(1, 2, 3)
+		c.options.Durable = test.clusterIsDurable
+		c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
+		var log strings.Builder
+		c.configure = func(name string, o *member.Options) {
+			if name != test.odd {
+				return
+			}
+			o.Durable, o.Logger = !o.Durable, newLogger(&log)
+			o.State.Drop = func(context.Context, int) error { t.Error("the service is called"); return nil }
+		}
+		var size int64
+		if test.odd == "m4" {
+			c.grow(1)
+		} else {
+			c.fault(t, sim.FaultKill, time.Millisecond, test.odd)
+			size = c.logSize(t, test.odd)
+		}
+		c.Run(c.Now() + 10*time.Second)
+		expectError(t, errors.Join(c.bootErrors[test.odd], errors.New(log.String())), test.want)
+		if now := c.logSize(t, test.odd); now != size {
+			t.Errorf("%+v: the data log has gone from %d to %d bytes", test, size, now)
+		}
+		c.configure = nil
+		c.mustPass(t)
+	}
+}
+
+func TestDurableNeedsReplicas(t *testing.T) {
+	_, err := member.Start(t.Context(), member.Options{Address: "127.0.0.1:0", Dir: t.TempDir(), Durable: true})
+	expectError(t, err, "Durable needs Replicas")
+}
+
+func TestReplayFindsAnApplyThatHasChanged(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	c.skew = map[string]int{"m1": 1, "m2": 1, "m3": 1}
+	c.fault(t, sim.FaultKill, time.Millisecond, c.names...)
+	c.Run(c.Now() + time.Second)
+	if failure := c.Failure(); failure == nil || !strings.Contains(fmt.Sprint(failure), "Apply is not deterministic") {
+		t.Errorf("the run gives %v", failure)
+	}
+}
+
+func TestRewriteWaitsForAnExportThatFails(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	c.fail = func(_, function string) error {
+		if function == "Export" {
+			return io.ErrShortWrite
+		}
+		return nil
+	}
+	c.until(t, "the failures", func() bool { return c.logged.count("so a rewrite of the data log waits") > 6 })
+	rewrites := c.logged.count("has been rewritten")
+	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
+	c.fail = nil
+	c.until(t, "a rewrite", func() bool { return c.logged.count("has been rewritten") > rewrites })
+	c.mustPass(t)
+}
