@@ -28,11 +28,15 @@ type demo struct {
 	ctx          context.Context
 	fail         context.CancelCauseFunc
 	program, dir string
+	out          io.Writer
+	durable      bool
 	seeds        []string
 
 	mutex sync.Mutex
 	// ready are the processes to which a load balancer would send requests.
 	ready []*process
+	// anyone gets the requests while none is ready.
+	anyone *process
 	// writes counts the acknowledged writes and failures the others, since the last report.
 	// longestPause is the longest time between two acknowledgements for one client.
 	writes, failures int
@@ -45,15 +49,20 @@ type process struct {
 }
 
 // runDemo grows a cluster from three members to six, restarts each, and kills a zone. It fails if a
-// count is wrong, or if a planned step fails a request.
-func runDemo(ctx context.Context, out io.Writer, program string) error {
+// count is wrong, or if a planned step fails a request. If durable is set, it also kills all members, and
+// with megabytes of fill it does only that.
+func runDemo(ctx context.Context, out io.Writer, program string, durable bool, fill int) error {
+	if fill > 0 && !durable {
+		return errors.New("-fill needs -durable")
+	}
 	dir, err := os.MkdirTemp("", "counter")
 	if err != nil {
 		return err
 	}
-	d := &demo{program: program, dir: dir}
+	d := &demo{program: program, dir: dir, out: out, durable: durable}
 	d.ctx, d.fail = context.WithCancelCause(ctx)
 	all := d.plan(6)
+	d.anyone = all[0]
 	var finished atomic.Bool
 	var clients sync.WaitGroup
 
@@ -63,17 +72,11 @@ func runDemo(ctx context.Context, out io.Writer, program string) error {
 	}
 	d.report(io.Discard, "the start", true)
 	d.report(out, "three members", true)
-	d.start(all[3:]...)
-	d.sleep(3 * time.Second) // half of the slots move
-	d.report(out, "grown to six", true)
-	for _, p := range all {
-		d.stop(syscall.SIGTERM, p)
-		d.start(p)
+	if fill > 0 {
+		d.restartFilled(all[:3], fill)
+	} else {
+		d.growAndRoll(all)
 	}
-	d.report(out, "each restarted", true)
-	d.stop(syscall.SIGKILL, all[0], all[3])
-	d.sleep(4 * time.Second)
-	d.report(out, "a zone killed", false)
 	finished.Store(true)
 	clients.Wait()
 
@@ -89,6 +92,51 @@ func runDemo(ctx context.Context, out io.Writer, program string) error {
 	}
 	fmt.Fprintln(out, "No write is lost, and no read is stale.")
 	return os.RemoveAll(dir)
+}
+
+func (d *demo) growAndRoll(all []*process) {
+	d.start(all[3:]...)
+	d.sleep(3 * time.Second) // half of the slots move
+	d.report(d.out, "grown to six", true)
+	for _, p := range all {
+		d.stop(syscall.SIGTERM, p)
+		d.start(p)
+	}
+	d.report(d.out, "each restarted", true)
+	if d.durable {
+		d.killAll(all)
+	}
+	d.stop(syscall.SIGKILL, all[0], all[3])
+	d.sleep(4 * time.Second)
+	d.report(d.out, "a zone killed", false)
+}
+
+func (d *demo) killAll(all []*process) {
+	d.stop(syscall.SIGKILL, all...)
+	d.start(all...)
+	d.report(d.out, "all killed", false)
+}
+
+// restartFilled counts many long keys once, kills all processes, and reads those keys again.
+func (d *demo) restartFilled(all []*process, megabytes int) {
+	const keyBytes = 10_000
+	visit := func(method string) {
+		var visitors sync.WaitGroup
+		for first := range demoClients {
+			visitors.Go(func() {
+				for i := first; i < megabytes*1_000_000/keyBytes && d.ctx.Err() == nil; i += demoClients {
+					if reply, err := d.request(method, d.anyProcess(), fmt.Sprintf("%0*d", keyBytes, i)); reply != "1" {
+						d.fail(errors.Join(fmt.Errorf("%s of the long key %d gives %.100q", method, i, reply), errors.Unwrap(err)))
+					}
+				}
+			})
+		}
+		visitors.Wait()
+	}
+	visit(http.MethodPost)
+	d.report(d.out, "filled", true)
+	d.killAll(all)
+	visit(http.MethodGet)
 }
 
 // plan returns processes with free ports in three zones. The first three are the seeds.
@@ -144,6 +192,9 @@ func (d *demo) launch(p *process) error {
 	defer log.Close()
 	p.command = exec.CommandContext(d.ctx, d.program,
 		"-http", p.http, "-member", p.member, "-seeds", strings.Join(d.seeds, ","), "-dir", p.dir, "-zone", p.zone)
+	if d.durable {
+		p.command.Args = append(p.command.Args, "-durable")
+	}
 	p.command.Stderr = log
 	return p.command.Start()
 }
@@ -199,6 +250,9 @@ func (d *demo) runClient(key string, finished *atomic.Bool) {
 			method, added = http.MethodGet, 0
 		}
 		reply, err := d.request(method, d.anyProcess(), key)
+		if errors.Is(err, syscall.ECONNREFUSED) && d.durable {
+			continue // all are down
+		}
 		if err != nil {
 			unknown += added
 			d.record(func() { d.failures += added })
@@ -226,7 +280,11 @@ func (d *demo) record(change func()) {
 }
 
 func (d *demo) anyProcess() (p *process) {
-	d.record(func() { p = d.ready[rand.IntN(len(d.ready))] })
+	d.record(func() {
+		if p = d.anyone; len(d.ready) > 0 {
+			p = d.ready[rand.IntN(len(d.ready))]
+		}
+	})
 	return p
 }
 

@@ -1,5 +1,6 @@
 // Command counter keeps counters in memory, sharded and with two replicas each. Any process answers
-// POST /KEY, which adds 1, and GET /KEY. Both reply with the count.
+// POST /KEY, which adds 1, and GET /KEY. Both reply with the count. With -durable the counters
+// survive a power loss of all processes.
 //
 // "go run ./counter -demo" grows a cluster under load, rolls it, and kills a zone. The function
 // serve has all that concerns Ember.
@@ -27,22 +28,27 @@ import (
 )
 
 // config has the flags.
-type config struct{ http, member, seeds, dir, zone string }
+type config struct {
+	http, member, seeds, dir, zone string
+	durable                        bool
+}
 
 func main() {
 	var c config
 	flag.StringVar(&c.http, "http", "127.0.0.1:8001", "address for clients")
 	flag.StringVar(&c.member, "member", "127.0.0.1:7001", "address for the other members")
 	flag.StringVar(&c.seeds, "seeds", "127.0.0.1:7001", "members to join, separated by commas")
-	flag.StringVar(&c.dir, "dir", "state", "directory for the member's identity")
+	flag.StringVar(&c.dir, "dir", "state", "directory for the member's identity, and with -durable its counters")
 	flag.StringVar(&c.zone, "zone", "", "failure domain")
+	flag.BoolVar(&c.durable, "durable", false, "keep the counters on disk too")
+	fill := flag.Int("fill", 0, "with -demo and -durable, add so many MB of keys, and only kill and restart three processes")
 	demo := flag.Bool("demo", false, "run a cluster of this program under load")
 	flag.Parse()
 
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	var err error
 	if *demo {
-		err = runDemo(ctx, os.Stdout, os.Args[0])
+		err = runDemo(ctx, os.Stdout, os.Args[0], c.durable, *fill)
 	} else {
 		err = serve(ctx, c)
 	}
@@ -71,7 +77,7 @@ func serve(ctx context.Context, c config) error {
 	var state counts
 	m, err := member.Start(ctx, member.Options{
 		Address: c.member, Seeds: strings.Split(c.seeds, ","), Dir: c.dir, Metadata: c.http, Zone: c.zone,
-		Replicas: 2,
+		Replicas: 2, Durable: c.durable,
 		State: &member.State{
 			Apply:  state.apply,
 			Export: func(_ context.Context, slot int, w io.Writer) error { return json.NewEncoder(w).Encode(state[slot]) },

@@ -29,8 +29,18 @@ func TestMain(m *testing.M) {
 func TestDeployment(t *testing.T) {
 	t.Setenv("COUNTER_SERVE", "1")
 	t.Setenv("COUNTER_SECRET", "at-least-sixteen-bytes")
-	if err := runDemo(t.Context(), t.Output(), os.Args[0]); err != nil {
+	if err := runDemo(t.Context(), t.Output(), os.Args[0], false, 0); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestDurableDeployment(t *testing.T) {
+	t.Setenv("COUNTER_SERVE", "1")
+	t.Setenv("COUNTER_SECRET", "at-least-sixteen-bytes")
+	for _, fill := range []int{0, 5} {
+		if err := runDemo(t.Context(), t.Output(), os.Args[0], true, fill); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
@@ -47,16 +57,25 @@ func faults() sim.FaultMix {
 }
 
 // The counters are linearizable while six members form two shards under faults.
-func TestSimulation(t *testing.T) {
+func TestSimulation(t *testing.T) { simulate(t, false) }
+
+// With -durable that holds however many hosts lose their power.
+func TestDurableSimulation(t *testing.T) { simulate(t, true) }
+
+func simulate(t *testing.T, durable bool) {
 	const keys = 16
 	hosts := []string{"a", "b", "c", "d", "e", "f"}
 	test := goroutines.Test{Every: 50 * time.Millisecond, Duration: 10 * time.Second, Faults: faults()}
-	// Only the hosts of one zone stop, because the state is lost if a whole shard does.
+	if durable {
+		test.Faults[0].Kind, test.Faults[0].On, test.Faults[0].Every = sim.FaultCrash, 1_000_000, 500*time.Millisecond
+	}
+	// Otherwise only the hosts of one zone stop, because the state is lost if a whole shard does.
 	test.Allow = func(f sim.Fault, _ []sim.Fault) bool {
-		return !f.Kind.Down() || !slices.ContainsFunc(f.Hosts, func(host string) bool { return host != "a" && host != "d" })
+		return durable || !f.Kind.Down() || !slices.ContainsFunc(f.Hosts, func(host string) bool { return host != "a" && host != "d" })
 	}
 	for i, name := range hosts {
 		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946", "-zone", hosts[i%3]}
+		args = append(args, fmt.Sprint("-durable=", durable))
 		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
 	}
 	history := goroutines.NewHistory(checker.Model[int, []string, string]{
