@@ -74,7 +74,10 @@ func (s logSizes) options(salt uint64) storage.LogOptions {
 
 func hasDataLog(dir storage.Directory) (bool, error) {
 	names, err := dir.List()
-	return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, dataLogName) }), err
+	return slices.ContainsFunc(names, func(name string) bool {
+		isSegment := strings.HasPrefix(name, dataLogName+"-") && strings.HasSuffix(name, ".wal")
+		return isSegment || name == dataLogName+".end"
+	}), err
 }
 
 // open opens or creates the log, and records this boot in it.
