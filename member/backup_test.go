@@ -27,7 +27,8 @@ var tallyKeys = strings.Split("a b c d e f g h", " ")
 func countOf(t *testing.T, key string, members ...*tally) (count uint64) {
 	t.Helper()
 	var err error
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) { //nolint:forbidigo // a real failover
+	end := time.Now().Add(time.Minute)
+	for ; time.Now().Before(end); time.Sleep(10 * time.Millisecond) { //nolint:forbidigo // a real failover
 		for _, s := range members {
 			if err = s.Read(t.Context(), key, func() { count = s.counts[member.SlotOf(key)] }); err == nil {
 				return count

@@ -50,7 +50,9 @@ func (p *Process) LoggedShard() (shard topology.ShardID, hasState bool) {
 }
 
 // LogPhases are the phases of a rewrite, and those of a full sync that concern the disk.
-var LogPhases = []string{"rewrite: exporting", "rewrite: writing", "rewrite: ended", "releasing", "beside the old copy", "awaiting the disk"}
+var LogPhases = []string{
+	"rewrite: exporting", "rewrite: writing", "rewrite: ended", "releasing", "beside the old copy", "awaiting the disk",
+}
 
 // InLogPhase reports whether the member is in one of LogPhases.
 func (p *Process) InLogPhase(phase string) bool {
@@ -131,5 +133,7 @@ var PlantedLogBugs = map[string]func(p *Process){
 			l.driver.Release(l.index.open.first)
 		}
 	},
-	"a move commits before the target's disks have the slots": PlantedReplicationBugs["a move commits before the target's replicas have the slots"],
+	"a move commits before the target's disks have the slots": func(p *Process) {
+		PlantedReplicationBugs["a move commits before the target's replicas have the slots"](p)
+	},
 }

@@ -112,7 +112,8 @@ func TestDamagedLogIsRefusedAndCanBeFetchedAgain(t *testing.T) {
 	c.fault(t, sim.FaultKill, 0, c.names...)
 	disk := c.Host(victim).SimulatedDisk()
 	names, _ := disk.List()
-	file, err := disk.Open(names[slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, member.DataLogName+"-") })])
+	isSegment := func(name string) bool { return strings.HasPrefix(name, member.DataLogName+"-") }
+	file, err := disk.Open(names[slices.IndexFunc(names, isSegment)])
 	if err != nil || file.Truncate(40) != nil {
 		t.Fatal(err)
 	}

@@ -141,10 +141,11 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 	}
 	source := random.New(h.Random("member").Uint64())
 	var recovered membership.Recovered
-	p.log, err = storage.OpenLog(h.Disk(), storage.LogOptions{Name: "member", Salt: source.Uint64(), Recover: func(_ uint64, record []byte) error {
+	keep := func(_ uint64, record []byte) error {
 		recovered.Records = append(recovered.Records, slices.Clone(record))
 		return nil
-	}})
+	}
+	p.log, err = storage.OpenLog(h.Disk(), storage.LogOptions{Name: "member", Salt: source.Uint64(), Recover: keep})
 	if err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
