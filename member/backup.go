@@ -150,8 +150,6 @@ type logSource struct {
 	chosen slots.Set
 }
 
-type logVisitor = func(number uint64, encoded []byte) error
-
 func newLogSource(name string, dir storage.Directory) *logSource {
 	return &logSource{name: name, read: func(_, _ uint64, visit logVisitor) error {
 		_, err := storage.ReadLog(dir, storage.LogOptions{Name: dataLogName, Recover: visit})
@@ -163,12 +161,13 @@ func newLogSource(name string, dir storage.Directory) *logSource {
 // because the last acknowledged writes are among them.
 func (s *logSource) replay(ctx context.Context, take func(record) error) error {
 	replay, next := newReplay(s.index.base, take), s.index.base.first
+	read := replay.reader(ctx)
 	err := s.read(next, s.index.last, func(number uint64, encoded []byte) error {
 		if number != next || number > s.index.last {
 			return nil
 		}
 		next++
-		return errors.Join(context.Cause(ctx), replay.read(number, encoded))
+		return read(number, encoded)
 	})
 	if err != nil || next <= s.index.last {
 		return cmp.Or(err, errors.New("the data log has changed meanwhile"))

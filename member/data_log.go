@@ -28,8 +28,8 @@ type dataLog struct {
 	file   *storage.Log
 	driver logdriver.Machine
 	index  logIndex
-	// recovered is the end of the shard's history that the boot has found, until the machine starts.
-	recovered replication.Start
+	// recovered is kept until the machine starts.
+	recovered recoveredEntries
 
 	// batch has the records for the next sync, and running is the sync in progress, or nil.
 	batch   [][]byte

@@ -48,38 +48,59 @@ func (r *replicator) recover(ctx context.Context) error {
 		return err
 	}
 	r.discard()
-	drain := func() error { return r.applier.workOff(ctx) }
-	replay := newReplay(l.index.base, func(next record) error { return errors.Join(r.takeRecord(next), drain()) })
-	start, size, apply := &l.recovered, 0, replay.apply
-	keep := func(entry *logRecord) {
-		if len(start.Log) == 0 {
-			start.Base = entry.after
-		}
-		start.Log = append(start.Log, replication.Entry{Position: entry.at, Data: entry.data})
+	if err := r.applier.workOff(ctx); err != nil {
+		return err
 	}
+	replay := newReplay(l.index.base, func(next record) error {
+		if err := r.takeRecord(next); err != nil {
+			return err
+		}
+		return r.applier.workOff(ctx)
+	})
 	replay.apply = func(entry *logRecord) error {
-		keep(entry)
-		for size += len(entry.data); len(start.Log) > 0 && (size > recentBytes || entry.at.Epoch == 0); start.Log = start.Log[1:] {
-			size -= len(start.Log[0].Data)
-			start.Base = start.Log[0].Position
-		}
-		return apply(entry)
+		l.recovered.addApplied(entry)
+		return replay.takeEntry(entry.data)
 	}
-	read := func(number uint64, encoded []byte) error {
-		return errors.Join(context.Cause(ctx), replay.read(number, encoded))
-	}
-	if err := drain(); err != nil {
+	if _, err := storage.ReadLog(r.p.host.Disk(), storage.LogOptions{Name: dataLogName, Recover: replay.reader(ctx)}); err != nil {
 		return err
 	}
-	if _, err := storage.ReadLog(r.p.host.Disk(), storage.LogOptions{Name: dataLogName, Recover: read}); err != nil {
-		return err
-	}
-	for i := range replay.pending {
-		keep(&replay.pending[i])
-	}
-	start.Applied = replay.applied
+	l.recovered.finish(&replay.history)
 	r.p.logger.Info("the member has loaded its data log", "bytes", l.index.size-l.index.base.offset, "took", r.p.host.Now()-began)
 	return nil
+}
+
+// recoveredEntries is the end of the shard's history that a replay has found.
+type recoveredEntries struct {
+	// base is the position before entries, applied that of the state, and end that after the last entry.
+	base, applied, end replication.Position
+	entries            []replication.Entry
+	// size is that of the applied entries.
+	size int
+}
+
+func (e *recoveredEntries) add(entry *logRecord) {
+	if len(e.entries) == 0 {
+		e.base = entry.after
+	}
+	e.entries = append(e.entries, replication.Entry{Position: entry.at, Data: entry.data})
+}
+
+// addApplied keeps up to recentBytes, and no entry that was not replicated.
+func (e *recoveredEntries) addApplied(entry *logRecord) {
+	e.add(entry)
+	e.size += len(entry.data)
+	for len(e.entries) > 0 && (e.size > recentBytes || entry.at.Epoch == 0) {
+		e.size -= len(e.entries[0].Data)
+		e.base, e.entries = e.entries[0].Position, e.entries[1:]
+	}
+}
+
+func (e *recoveredEntries) finish(h *history) {
+	e.applied, e.end = h.applied, h.applied
+	for i := range h.pending {
+		e.add(&h.pending[i])
+		e.end = h.pending[i].at
+	}
 }
 
 // isRestored reports whether the member has a state from Restore that no cluster has adopted. r may be nil.
@@ -113,13 +134,10 @@ func (r *replicator) resume(start *replication.Start) error {
 	if l.index.header.shard == own.ID {
 		r.shard = own // so that follow discards nothing
 		r.mover.labels.cluster = state.Cluster
-		start.Applied, start.Base, start.Log = l.recovered.Applied, l.recovered.Base, l.recovered.Log
-		l.synced.end = start.Applied
-		if len(start.Log) > 0 {
-			l.synced.end = start.Log[len(start.Log)-1].Position
-		}
+		start.Applied, start.Base, start.Log = l.recovered.applied, l.recovered.base, l.recovered.entries
+		l.synced.end = l.recovered.end
 	}
-	l.recovered = replication.Start{}
+	l.recovered = recoveredEntries{}
 	start.Since = l.index.header.since
 	start.SyncLog = func() bool { return l.unsynced() == 0 }
 	start.HasOldCopy = func() bool { return r.isReceiving && l.index.hasOldCopy() }

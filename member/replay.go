@@ -2,6 +2,7 @@ package member
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/replication"
@@ -73,7 +74,19 @@ func newReplay(base snapshot, take func(record) error) *replay {
 	return p
 }
 
-// read takes the next record of the log.
+// A logVisitor is given the records of a data log in order. It must not keep them.
+type logVisitor = func(number uint64, encoded []byte) error
+
+// reader returns the function that takes the records of the log, until the context ends.
+func (p *replay) reader(ctx context.Context) logVisitor {
+	return func(number uint64, encoded []byte) error {
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		return p.read(number, encoded)
+	}
+}
+
 func (p *replay) read(number uint64, encoded []byte) error {
 	if number < p.base.first {
 		return nil
