@@ -95,6 +95,23 @@ func (m *Machine) urgeCampaign(voter wire.NodeID) {
 	m.sends = m.appendRaftSend(m.sends, &pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: &m.durable.id, To: &to, Term: &m.term})
 }
 
+// urgeAnotherVoter runs in place of an abdicating leader's heartbeat, because the target of its transfer may
+// have failed. Raft tries the next one only after an election timeout, when the voters have forgotten the
+// leader and no longer obey it. Until it steps down, the leader also denies them its vote.
+func (m *Machine) urgeAnotherVoter() {
+	var best wire.NodeID
+	latest := m.now - m.config.ElectionTimeout
+	for _, node := range m.otherVoters() {
+		id := m.group.memberOf(node)
+		if id != m.transferTarget && m.caughtUp(id) && m.answeredAt[id] > latest {
+			best, latest = node, m.answeredAt[id]
+		}
+	}
+	if !best.IsZero() {
+		m.urgeCampaign(best)
+	}
+}
+
 func (m *Machine) abdicates() bool { return m.role == Leader && m.reach.abdicatedTerm == m.term }
 
 // campaignDelay draws how long after the election timeout the node campaigns.

@@ -21,6 +21,28 @@ func TestOnlyALeaderWhoseOwnLinksAreBadAbdicates(t *testing.T) {
 	}
 }
 
+// The leader's links fail for most of the heartbeats that it judges together. One voter then crashes.
+func TestAbdicationDoesNotWaitForACrashedVoter(t *testing.T) {
+	for _, offset := range []int{1, 2} {
+		g := newTestGroup(3, 1, DefaultConfig(), nil)
+		g.run(3*time.Second, nil)
+		leader := g.leader()
+		g.run(g.now+3*time.Second, func() bool { return leader.machine.reach.heartbeats.count == 0 })
+		heals := g.now + 900*time.Millisecond
+		g.cut = func(from, to int) bool { return from == leader.index && g.now < heals }
+		g.run(g.now+1900*time.Millisecond, nil)
+		g.crash(g.hosts[(leader.index+offset)%3])
+		g.run(g.now+time.Second, leader.machine.abdicates)
+		if !leader.machine.abdicates() {
+			t.Fatalf("the leader does not abdicate: %v", leader.machine)
+		}
+		g.run(g.now+2*g.config.HeartbeatInterval, nil)
+		if next := g.leader(); next == nil || next == leader || g.failure != nil {
+			t.Errorf("voter %d after the leader has crashed, and the other has not taken over: %v", offset, g.failure)
+		}
+	}
+}
+
 // To the leader, voters whose disks hang look like voters that its streams do not reach.
 func TestLeaderThatCommitsNothingAbdicates(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)

@@ -134,8 +134,12 @@ func (m *Machine) diskStalled() bool {
 // without that disk, but this node would apply nothing and its memory would fill with unwritten
 // entries. So does a leader that abdicates.
 func (m *Machine) transferIfStalled() {
-	if m.role == Leader && (m.diskStalled() || m.abdicates()) {
-		m.transferLeadership(m.otherVoters())
+	if m.role != Leader || (!m.diskStalled() && !m.abdicates()) {
+		return
+	}
+	began := m.transferLeadership(m.otherVoters())
+	if !began && m.abdicates() {
+		m.urgeAnotherVoter()
 	}
 }
 
