@@ -90,6 +90,34 @@ func TestOneLostCallKeepsThePrimaryInDoubt(t *testing.T) {
 	}
 }
 
+// Slow replicas keep the hearing open. The voter has delays from an earlier trouble when one of them falls silent.
+func TestNewWaitEndsAHearingThatFoundThePrimaryLate(t *testing.T) {
+	const late = time.Second
+	for name, test := range map[string]struct {
+		delays []time.Duration
+		ends   bool
+	}{
+		"all were late":             {[]time.Duration{late, late, late}, true},
+		"only the replica was late": {[]time.Duration{0, late, 0}, false},
+		"nobody was late":           {[]time.Duration{0, 0, 0}, false},
+	} {
+		m, replicas := primaryWithReplicas(t, 2)
+		for range beats {
+			for _, f := range replicas {
+				makeSlow(f)
+				answer(m, f)
+			}
+			beatWithReport(m, test.delays...)
+		}
+		began := m.HearingBegan()
+		answer(m, replicas[1])
+		beatWithReport(m)
+		if ends := m.HearingBegan() != began; ends != test.ends || m.HearingBegan() == 0 {
+			t.Errorf("%s: the hearing of %v is followed by that of %v", name, began, m.HearingBegan())
+		}
+	}
+}
+
 func TestPromptReplicaClearsThePrimary(t *testing.T) {
 	for name, waited := range map[string]int{"prompt": 0, "late a moment ago": 1} {
 		m, replicas := primaryWithReplicas(t, 2)

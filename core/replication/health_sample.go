@@ -161,18 +161,35 @@ func (m *Machine) dispute() health.Dispute {
 // probeReplicas holds a primary's hearing while it waits for an in-sync replica, or the shard could
 // go on without a member that is slow.
 func (m *Machine) probeReplicas() {
-	waits, slow := false, m.primary.health.IsStarved() || m.primary.health.IsSlow()
+	var awaited *follower // the one with the longest wait
+	slow := m.primary.health.IsStarved() || m.primary.health.IsSlow()
 	for _, f := range m.primary.others {
-		if _, inSync := m.shard.InSyncReplica(f.id); inSync {
-			waits = waits || (f.health.Wait() > 1 && f.health.Wait() < health.WindowBeats)
-			slow = slow || f.health.IsSlow()
+		if _, inSync := m.shard.InSyncReplica(f.id); !inSync {
+			continue
+		}
+		slow = slow || f.health.IsSlow()
+		waits := f.health.Wait() >= firstHeardWait && f.health.Wait() < health.WindowBeats
+		if waits && (awaited == nil || f.health.Wait() > awaited.health.Wait()) {
+			awaited = f
 		}
 	}
-	if !waits {
+	if awaited == nil {
 		m.dispute().CloseIfOutdated()
+	} else if m.hearingIsStale(awaited) {
+		m.hearing.Close()
 	}
 	couldGoOn := slow && m.canSpareMember() && !m.async
-	m.dispute().Hold(m.ownsEpoch() && (waits || couldGoOn))
+	m.dispute().Hold(m.ownsEpoch() && (awaited != nil || couldGoOn))
+}
+
+// firstHeardWait is the wait, in beats, from which a primary holds a hearing. A healthy replica has a wait of one.
+const firstHeardWait = 2
+
+// hearingIsStale reports whether the wait for a replica has just begun, and the hearing has a delay of this
+// primary from an earlier trouble. A hearing stays open between waits while a member is slow. That delay
+// would keep the voters from blaming the replica, so it is worth keeping only if the primary resigns for it.
+func (m *Machine) hearingIsStale(awaited *follower) bool {
+	return awaited.health.Wait() == firstHeardWait && m.dispute().WasLate(awaited.id) && !m.isBlamed()
 }
 
 // SuspendHearings makes the machine act as if Start.Call were nil. A node calls it while a voter or a

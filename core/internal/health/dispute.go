@@ -56,6 +56,14 @@ func (d Dispute) CloseIfOutdated() {
 	}
 }
 
+// WasLate reports whether a voter other than a peer has found the member late.
+func (d Dispute) WasLate(peer wire.NodeID) bool {
+	return slices.ContainsFunc(d.Config.Voters(), func(voter wire.NodeID) bool {
+		found, ok := d.finding(voter, peer)
+		return ok && voter != peer && d.isLate(max(found.Own, found.Calls))
+	})
+}
+
 // Blames reports whether a peer for which the member has waited that many beats is at fault.
 func (d Dispute) Blames(peer wire.NodeID, wait int) bool {
 	if d.Call == nil || wait >= WindowBeats {
