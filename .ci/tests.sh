@@ -33,8 +33,9 @@ test_half() {
   go test -vet=off $packages
 }
 
-# check_quick runs the README's test commands, as a newcomer would. That includes the corpus of each fuzz
-# target, and the files of earlier releases. Other sections run beside it, so a package gets more time.
+# check_quick runs the README's test commands, with only Go. That includes the corpus of each fuzz target,
+# and the files of earlier releases. EMBER_COSTLY_TESTS adds the costly tests to the same command, so that
+# no test binary is linked twice. Other sections run beside it, so a package gets more time.
 check_quick() {
   use_only_go
   unset EMBER_LONG_TESTS

@@ -14,6 +14,7 @@ import (
 
 // TestEmbernode runs the suites that need no redis-benchmark on two real nodes.
 func TestEmbernode(t *testing.T) {
+	longtest.Costly(t)
 	longtest.StartsPrograms(t)
 	binary := filepath.Join(t.TempDir(), "embernode")
 	build := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-ldflags=-w", "-o", binary, "../cmd/embernode")

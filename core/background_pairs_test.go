@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // backgroundJob is work that a node does in many steps. The group has a primary (node 0), its
@@ -77,6 +78,7 @@ func backupJob(name string, node int) backgroundJob {
 // Each pair of jobs must end, in short steps, while a client writes and the shard keeps its
 // members.
 func TestPairsOfBackgroundJobs(t *testing.T) {
+	longtest.Costly(t)
 	defer func(interval int) { checkInterval = interval }(checkInterval)
 	checkInterval = 4096 // the keys are many
 	for i, first := range backgroundJobs {

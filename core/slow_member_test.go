@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // slowShard is a shard of two or three nodes, some of whose disks are slow, with one client that writes.
@@ -69,6 +70,7 @@ func (s *slowShard) run(length, syncTime time.Duration, slow ...int) {
 }
 
 func TestShardGoesOnWithoutASlowMember(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	const length = time.Minute
 	syncTimes := map[string]time.Duration{settings.FsyncEverySecond: 1400 * time.Millisecond, settings.FsyncAlways: 450 * time.Millisecond}

@@ -12,6 +12,7 @@ import (
 
 // TestProfile profiles a real node with its replica, and a row of the commands suite.
 func TestProfile(t *testing.T) {
+	longtest.Costly(t)
 	longtest.StartsPrograms(t)
 	binary, out := filepath.Join(t.TempDir(), "embernode"), t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-ldflags=-w", "-o", binary, "../../cmd/embernode")

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 func TestBenchReportsMedians(t *testing.T) {
@@ -20,6 +22,7 @@ func TestBenchReportsMedians(t *testing.T) {
 }
 
 func TestBenchSelectsWorkloads(t *testing.T) {
+	longtest.Costly(t)
 	code, out, errors := execute("bench", "bare", "--repeats", "1")
 	if code != 0 || !strings.Contains(out, "| bare | ") || strings.Contains(out, "| idle | ") {
 		t.Errorf("exit %d, %s\n%s", code, errors, out)

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // With -rewrite the test updates the manual instead of comparing it. That is needed after most
@@ -54,6 +55,7 @@ func (o outputs) of(t *testing.T, command string) string {
 }
 
 func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
+	longtest.Costly(t)
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
@@ -173,6 +175,7 @@ func TestTheReadmeNeedsNoSidewaysScrolling(t *testing.T) {
 }
 
 func TestTheTutorialShowsWhatItsFilesPrint(t *testing.T) {
+	longtest.Costly(t)
 	path, err := filepath.Abs("../../docs/store/what-if.md")
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 const smallScenario = "nodes 3 port=7000\nclients 2 rate=20/s keys=5\n6s kill primary\n6s pause node-3 for=10ms\nduration 9s\n"
@@ -21,6 +22,7 @@ func writeFiles(t *testing.T, files map[string]string) {
 }
 
 func TestCommandsTakeAScenarioFile(t *testing.T) {
+	longtest.Costly(t)
 	writeFiles(t, map[string]string{
 		"ok.sim":     smallScenario + "expect outage<3s\n",
 		"missed.sim": smallScenario + "expect outage<1s\n",

@@ -120,6 +120,7 @@ var controlCases = []struct {
 }
 
 func TestFrontEnds(t *testing.T) {
+	longtest.Costly(t)
 	for _, f := range buildFrontEnds(t) {
 		t.Run(f.name+"/controls", f.testControls)
 		t.Run(f.name+"/shards", f.testShards)

@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 )
 
 // Each file states what must happen in its expectations.
 func TestSituations(t *testing.T) {
+	longtest.Costly(t)
 	const (
 		repaired = "nodes 3 cluster-shards=1 cluster-replicas=2\n"
 		few      = "clients 2 rate=20/s keys=20 "
@@ -93,6 +95,7 @@ func TestSituations(t *testing.T) {
 }
 
 func TestSituationsWithoutAnAnswer(t *testing.T) {
+	longtest.Costly(t)
 	for file, want := range map[string]string{
 		"nodes 3 replicas=1 min-in-sync=2\nclients 1 rate=5/s retry=0x\n6s wipe replica for=1s": "unknown: unfinished outage",
 		"nodes 2\nclients 1 rate=5/s retry=0x\n6s wipe leader for=1s":                           "unknown: unfinished outage",

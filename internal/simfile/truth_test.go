@@ -220,6 +220,7 @@ func (c *conditions) addOutages(q question, requests []*request, ends bool) {
 }
 
 func TestMeasuresAreWhatTheClientsSaw(t *testing.T) {
+	longtest.Costly(t)
 	for number := range longtest.Pick(8, 56) {
 		t.Run(fmt.Sprint(number), func(t *testing.T) { checkMeasures(t, drawQuestion(number)) })
 	}
@@ -316,6 +317,7 @@ func eventsOf(t *testing.T, verb string) (events []string) {
 }
 
 func TestEachEventChangesTheRunOrIsReported(t *testing.T) {
+	longtest.Costly(t)
 	const head = "nodes 3 replicas=1 appendfsync=always\nnetwork bandwidth=1Gbit/s\nclients 1 rate=20/s keys=5 value=2kB\nduration 9s\n"
 	contexts := []string{"6s kill node-3 for=2s\n", "6s kill node-2 for=2s\n"}
 	for _, context := range contexts[:longtest.Pick(1, 2)] {
@@ -337,6 +339,7 @@ func TestEachEventChangesTheRunOrIsReported(t *testing.T) {
 }
 
 func TestEachOptionChangesTheRunOrIsReported(t *testing.T) {
+	longtest.Costly(t)
 	const file = `nodes 5 zones=a,b,c NODES
 network NETWORK
 clients 2 rate=10/s keys=5 CLIENTS

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -31,6 +32,7 @@ func TestInMemoryHostIsNeverStopped(t *testing.T) {
 }
 
 func TestAtMostStoppedCountsSIGTERM(t *testing.T) {
+	longtest.Costly(t)
 	for limit := range 2 {
 		test := Test{Hosts: []Host{{Name: "a"}, {Name: "b"}, {Name: "c"}}, Allow: sim.AtMostStopped(limit)}
 		test.setDefaults()

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
@@ -244,6 +245,7 @@ func TestReported(t *testing.T) {
 }
 
 func TestReports(t *testing.T) {
+	longtest.Costly(t)
 	const here = `goroutines_test\.\S+ \(report_test.go:\d+\)`
 	for _, c := range []struct{ subject, variable, want string }{
 		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +

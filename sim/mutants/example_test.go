@@ -10,6 +10,7 @@ import (
 
 // The command also works on another module, with that module's simulator and bugs.
 func TestBugsOfAnotherProtocol(t *testing.T) {
+	longtest.Costly(t)
 	longtest.StartsPrograms(t)
 	t.Chdir("../../examples/lease")
 	c, out := cli{Program: ".", Bugs: "bugs", Seeds: sweep.Range{First: 1, Last: 100}, JSON: true}, new(strings.Builder)

@@ -86,6 +86,7 @@ func main() {
 `
 
 func TestHuntReplaysSavedRuns(t *testing.T) {
+	longtest.Costly(t)
 	longtest.StartsPrograms(t)
 	r := runner{root: t.TempDir(), scratch: t.TempDir(), main: "."}
 	for name, text := range map[string]string{"go.mod": "module p\n", "main.go": replayer} {

@@ -45,6 +45,7 @@ const (
 // Following the guide in docs/simulator/your-protocol.md produces the output that it shows, and
 // ends with the files of examples/lease.
 func TestTheGuideWorks(t *testing.T) {
+	longtest.Costly(t)
 	longtest.StartsPrograms(t)
 	text, err := os.ReadFile(manual)
 	if err != nil {

@@ -100,6 +100,7 @@ func replayVariant(t *testing.T, script sim.Script, trace *progress) {
 
 // Package simtest can sweep the default scenario. No other test runs these seeds.
 func TestSweepWithSimtest(t *testing.T) {
+	longtest.Costly(t)
 	simtest.Run(t, sim.Simulation{
 		Draw: func(seed uint64) sim.Script {
 			script, err := swarm.Draw(Options{Seed: seed, Duration: 10 * time.Second})

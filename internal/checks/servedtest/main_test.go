@@ -12,6 +12,7 @@ import (
 
 func TestMain(m *testing.M) {
 	longtest.AllStartPrograms()
+	longtest.AllCostly()
 	goroutines.Main(m)
 }
 

@@ -72,6 +72,14 @@ func TestCIFailsIfThePackagesCannotBeListed(t *testing.T) {
 	expectCIFailure(t, bin, "test", "test FAILED")
 }
 
+// The section quick allows tests to skip, so it would pass without the costly tests.
+func TestCIRunsTheCostlyTests(t *testing.T) {
+	bin := bareMachine(t)
+	t.Setenv("EMBER_COSTLY_TESTS", "")
+	fakePrograms(t, bin, "go", `[[ $1 != test ]] || { echo "go test has EMBER_COSTLY_TESTS=$EMBER_COSTLY_TESTS"; exit 1; }`)
+	expectCIFailure(t, bin, "quick", "go test has EMBER_COSTLY_TESTS=1")
+}
+
 // The subshell that runs the simulations begins with renice, which kills it here. Once another
 // section has run, bash has forgotten that exit status.
 func TestCIFailsIfASectionLeavesNoResult(t *testing.T) {

@@ -2,13 +2,14 @@
 //
 //	go test -short ./...                               small sizes; compiles and starts no program
 //	go test ./...                                      small sizes; needs only Go
-//	EMBER_LONG_TESTS=1 go test -tags external ./...    large sizes, and other programs too
+//	EMBER_COSTLY_TESTS=1 go test ./...                 small sizes, and the costly tests too
+//	EMBER_LONG_TESTS=1 go test -tags external ./...    large sizes, costly tests and other programs
 //
-// A test that takes long because of its size chooses the size with [Pick]. A test that runs the go
-// command or starts a process calls [StartsPrograms]. A test that needs a program other than Go,
-// root or network namespaces, or that builds for another platform, begins with [External] instead.
-// Its file has the build tag external itself only if it is slow to compile or needs a TestMain of
-// its own.
+// A test that takes long because of its size chooses the size with [Pick]. If it takes seconds even
+// at its small size, it begins with [Costly]. A test that runs the go command or starts a process
+// calls [StartsPrograms]. A test that needs a program other than Go, root or network namespaces, or
+// that builds for another platform, begins with [External] instead. Its file has the build tag
+// external itself only if it is slow to compile or needs a TestMain of its own.
 package longtest
 
 import (
@@ -36,14 +37,59 @@ func Pick[T any](small, large T) T {
 	return small
 }
 
+// Costly skips a test that takes too long for a plain go test. The test runs with
+// EMBER_COSTLY_TESTS=1, which .ci/run always sets, and at the large size. It also runs under -run and
+// -rewrite, because a user who selects a test or updates its golden file expects it to run.
+func Costly(t testing.TB) {
+	t.Helper()
+	if !runsCostly() {
+		Skip(t, "it is costly: "+howToRunCostly)
+	}
+}
+
+// AllCostly is [Costly] for a TestMain that is costly itself. It exits instead of skipping.
+func AllCostly() {
+	flag.Parse()
+	if runsCostly() {
+		return
+	}
+	fmt.Fprintln(os.Stderr, "skipping all tests, because TestMain is costly: "+howToRunCostly)
+	if forbidsSkipping() {
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+const howToRunCostly = "set EMBER_COSTLY_TESTS=1, or select tests with -run"
+
+func runsCostly() bool {
+	requested := os.Getenv("EMBER_COSTLY_TESTS") == "1" || Enabled()
+	selected := flagValue("test.run") != "" || flagValue("test.list") != ""
+	rewrites := flagValue("rewrite") == "true"
+	return requested || selected || rewrites
+}
+
+// flagValue returns the value of a flag, or "" if the test binary has no such flag.
+func flagValue(name string) string {
+	f := flag.Lookup(name)
+	if f == nil {
+		return ""
+	}
+	return f.Value.String()
+}
+
 // Skip ends a test that cannot run on this machine, and says why. With EMBER_NO_SKIP=1, which
 // .ci/run sets, it fails the test instead.
 func Skip(t testing.TB, format string, args ...any) {
 	t.Helper()
-	if os.Getenv("EMBER_NO_SKIP") == "1" {
+	if forbidsSkipping() {
 		t.Fatalf("EMBER_NO_SKIP is set, but the test cannot run: "+format, args...)
 	}
 	t.Skipf(format, args...) //nolint:forbidigo // only this package may skip
+}
+
+func forbidsSkipping() bool {
+	return os.Getenv("EMBER_NO_SKIP") == "1"
 }
 
 // StartsPrograms skips the test under -short. Call it before a test compiles or starts a program,

@@ -58,6 +58,45 @@ func TestSkipFailsWhereSkippingIsForbidden(t *testing.T) {
 	}
 }
 
+var _ = flag.Bool("rewrite", false, "stands for the flag of packages with golden files")
+
+// setFlag sets a flag until the test ends.
+func setFlag(t *testing.T, name, value string) {
+	before := flagValue(name)
+	if err := flag.Set(name, value); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { flag.Set(name, before) })
+}
+
+func TestCostlyTestsRunOnlyOnRequest(t *testing.T) {
+	for _, c := range []struct{ name, variable, flag, value, want string }{
+		{name: "by default", want: "skipped: it is costly"},
+		{name: "skipping forbidden", variable: "EMBER_NO_SKIP", want: "failed: "},
+		{name: "requested", variable: "EMBER_COSTLY_TESTS", want: "continued"},
+		{name: "large size", variable: "EMBER_LONG_TESTS", want: "continued"},
+		{name: "selected", flag: "test.run", value: "TestName", want: "continued"},
+		{name: "rewriting", flag: "rewrite", value: "true", want: "continued"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			for _, variable := range []string{"EMBER_COSTLY_TESTS", "EMBER_LONG_TESTS", "EMBER_NO_SKIP"} {
+				t.Setenv(variable, "")
+			}
+			setFlag(t, "test.run", "")
+			setFlag(t, "rewrite", "false")
+			if c.variable != "" {
+				t.Setenv(c.variable, "1")
+			}
+			if c.flag != "" {
+				setFlag(t, c.flag, c.value)
+			}
+			if got := ending(t, Costly); !strings.HasPrefix(got, c.want) {
+				t.Errorf("the test %s, want %q", got, c.want)
+			}
+		})
+	}
+}
+
 func TestShortSkipsTestsThatStartPrograms(t *testing.T) {
 	setShort := func(short bool) {
 		if err := flag.Set("test.short", strconv.FormatBool(short)); err != nil {

@@ -50,8 +50,16 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// execute runs the command in a directory, and returns what it has printed.
+// execute runs the command in a directory, and returns what it has printed. Its callers are costly
+// tests, because the command builds each package with the patched library.
 func execute(t *testing.T, directory string, wantStatus int, args ...string) string {
+	t.Helper()
+	longtest.Costly(t)
+	return executeAlways(t, directory, wantStatus, args...)
+}
+
+// executeAlways is execute for the few tests that a plain go test runs.
+func executeAlways(t *testing.T, directory string, wantStatus int, args ...string) string {
 	t.Helper()
 	t.Chdir(directory)
 	var stdout, stderr strings.Builder
@@ -81,7 +89,7 @@ func reportOf(output, test string) string {
 func TestSoundTestsPass(t *testing.T) {
 	t.Setenv("SAMPLE", "set")
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -short")
-	output := execute(t, sample, exitPassed, "-v", "./sound", "./empty", "-seeds", "20", "-now=2031-01-01", "-word", "given")
+	output := executeAlways(t, sample, exitPassed, "-v", "./sound", "./empty", "-seeds", "20", "-now=2031-01-01", "-word", "given")
 	expect(t, output,
 		`short: true word: given variable: set year: 2031\n--- PASS: TestSetup`,
 		`--- PASS: TestParallel .*\n(    --- (PASS|SKIP): TestParallel/\w+ .*\n){3}`,

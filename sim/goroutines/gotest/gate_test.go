@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
 
@@ -158,6 +159,7 @@ func TestWhatCannotStartRunsPlain(t *testing.T) {
 }
 
 func TestAnotherReleaseOfGoRunsPlain(t *testing.T) {
+	longtest.Costly(t)
 	t.Chdir(sample)
 	for flags, want := range map[string]string{
 		"-run=TestOverride":                   `^1 .*GOTOOLCHAIN=go1.*With -plain`,
@@ -211,6 +213,7 @@ func TestOlderLineForACrashOfAPackage(t *testing.T) {
 }
 
 func TestPlainRunEndsWithoutItsOwnTimeout(t *testing.T) {
+	longtest.Costly(t)
 	t.Chdir(sample)
 	c := newCommand(t, io.Discard, io.Discard)
 	c.options, _ = parseFlags([]string{"./suites"})

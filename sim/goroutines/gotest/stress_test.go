@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 func TestStressGivesANote(t *testing.T) {
@@ -25,6 +26,7 @@ func TestStressGivesANote(t *testing.T) {
 
 // Ordinary seeds would soon find the failure too, so this runs only those that pass.
 func TestStressedFailureCountsIfAShortDelayRemains(t *testing.T) {
+	longtest.Costly(t)
 	t.Chdir(sample)
 	c := newCommand(t, io.Discard, io.Discard)
 	c.options, _ = parseFlags([]string{"./flaky", "-run=TestLate$"})

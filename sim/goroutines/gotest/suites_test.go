@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 func TestNothingHidesAFailure(t *testing.T) {
@@ -147,6 +148,7 @@ func TestOutputOfGinkgo(t *testing.T) {
 
 // No command line can make the time run out at a chosen step, so this drives the parts itself.
 func TestLackOfTimeHidesNothing(t *testing.T) {
+	longtest.Costly(t)
 	t.Chdir(sample)
 	c := newCommand(t, io.Discard, io.Discard)
 	c.options, _ = parseFlags([]string{"./suites"})

@@ -46,6 +46,7 @@ var amounts = map[sim.FaultKind]string{
 // each role. Every run is also held to the other laws. Without -pairs it runs the pairs of two situations with
 // one kind.
 func TestPairs(t *testing.T) {
+	longtest.Costly(t)
 	paths, err := filepath.Glob("*.sim")
 	if err != nil || len(paths) == 0 {
 		t.Fatal("there are no files: ", err)

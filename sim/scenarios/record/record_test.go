@@ -39,6 +39,10 @@ var sickInManual = []string{
 	"hung-disk-primary.sim", "link-cut-far-voters.sim", "long-commands.sim", "saturated-primary.sim", "slow-disks.sim",
 }
 
+// cheapFiles are the files that a plain go test runs. The others, and the comparison of the tables,
+// are costly.
+var cheapFiles = []string{"late-primary.sim", "link-cut.sim", "manual-failover.sim", "primary-killed.sim"}
+
 // worst has the highest value of each measure over the seeds.
 type worst map[string]int64
 
@@ -55,6 +59,9 @@ func TestRecord(t *testing.T) {
 	table, sickTable, ruleTable, rows := header, header, ruleHeader, 0
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(path, ".sim"), func(t *testing.T) {
+			if !slices.Contains(cheapFiles, path) {
+				longtest.Costly(t)
+			}
 			file := read(t, path)
 			if rule := ruleOf(t, path); rule == "" {
 				table += manualRow(path, file.Summary, run(t, file, tableSeeds))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -30,6 +31,7 @@ func TestNodesChangeAddress(t *testing.T) {
 // After all nodes change address at once, they find each other through an address that is still in
 // use, through CLUSTER MEET, or through seed peers.
 func TestAllNodesChangeAddressAtOnce(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	nodes := nodetest.StartCluster(t, 3)
 	stop := func() {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -66,6 +67,7 @@ func fillLarge(c *servertest.Client) {
 
 // Every type, TTL and function survives the way from one node to three, and back to one.
 func TestClusterBackupIsRestoredInAnotherLayout(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	first, c := startAndDial(t, t.TempDir(), "--cluster-init")
 	fillAllTypes(c)
@@ -105,6 +107,7 @@ func TestClusterBackupIsRestoredInAnotherLayout(t *testing.T) {
 // A backup has each key once, while slots migrate atomically and one stays open. A restore follows
 // migrations too.
 func TestClusterBackupDuringMigrations(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	source, c := startAndDial(t, t.TempDir(), "--cluster-init")
 	for i := range 1000 {

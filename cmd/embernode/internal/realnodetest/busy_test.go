@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
@@ -30,6 +31,7 @@ func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
 
 // Together the commands outlast cluster-node-timeout, after which one step would cause a failover.
 func TestQueuedSlowCommandsCauseNoFailover(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	s := startReplicatedShard(t, "--enable-debug-command", "yes", "--cluster-node-timeout", "1000")
 	c := servertest.Dial(t, s.primary.Address())

@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/cmd/embernode/internal/cli"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -130,6 +131,7 @@ const slotLocked = "CLUSTERDOWN The hash slot is locked while it is being restor
 // A shard loses all its disks. The command that status names restores it, even if it is
 // interrupted, and leaves the other shards as they are.
 func TestLostShardIsRestored(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	f := startFleet(t, 6, "--cluster-shards", "3", "--cluster-replicas", "1")
 	lost := f.shard(slots.Of([]byte(lostTag)))
@@ -220,6 +222,7 @@ func expectPartialBackups(f *fleet, down string) {
 // Without self-repair, and with new nodes at other addresses, the operator names the lost nodes.
 // The command then also gives the new primary its replica.
 func TestLostShardIsRestoredOnOtherHosts(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	f := startFleet(t, 6, "--cluster-shards", "3", "--cluster-replicas", "1")
 	f.owner(lostTag).Expect("OK", "CLUSTER", "PLACEMENT", "shards", "manual", "replicas", "manual")

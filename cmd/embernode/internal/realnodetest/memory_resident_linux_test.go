@@ -9,12 +9,14 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // The process shrinks soon after large keys are deleted, as Redis does. The race detector never
 // releases its shadow memory, so this file is not built with it.
 func TestMemoryIsReleased(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	p := nodetest.Start(t, t.TempDir(), "--cluster-init")
 	c := servertest.Dial(t, fmt.Sprint("127.0.0.1:", p.Port))

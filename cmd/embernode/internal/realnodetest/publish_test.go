@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
 // The large message is three times the size of the queue of a bus stream.
 func TestLargePublishReachesEveryNode(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	nodes := nodetest.StartSteadyCluster(t, 3)
 	var subscribers []*servertest.Client

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -98,6 +99,7 @@ func TestDrainAsksSelfRepair(t *testing.T) {
 }
 
 func TestRebalanceEndsIfSelfRepairLacksMemory(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	f := startFleet(t, 2, "--cluster-shards", "2", "--cluster-replicas", "0", "--maxmemory-policy", "allkeys-lru")
 	small := f.shard(slots.Of([]byte("b")))[0]

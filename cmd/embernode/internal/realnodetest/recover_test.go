@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -14,6 +15,7 @@ import (
 // it the only voter of a new generation. A lost voter that returns adopts that generation, unless
 // it was forgotten meanwhile.
 func TestRecover(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	ports := servertest.FreePorts(t, 3)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}

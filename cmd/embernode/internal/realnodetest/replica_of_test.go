@@ -13,6 +13,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -21,6 +22,7 @@ import (
 var longLease = []string{"--lease", "4000", "--grace", "6000"}
 
 func TestReplicaOf(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	port, dir := strconv.Itoa(servertest.FreePorts(t, 1)[0]), t.TempDir()
 	start := func(dir string, args ...string) *nodetest.Process {
@@ -154,6 +156,7 @@ func TestReplicaOfNoOneCanBeRefused(t *testing.T) {
 }
 
 func TestPrimaryStartsWithoutItsOnlyReplica(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	port := strconv.Itoa(servertest.FreePorts(t, 1)[0])
 	primary, c := startAndDial(t, t.TempDir(), "redis-server", "--port", port, "--shutdown-keeps-sole-vote", "yes")
@@ -177,6 +180,7 @@ func TestOnlyReplicaIsPromotedAfterACleanStop(t *testing.T) {
 }
 
 func TestLogsNameTheCommandForReplicasWithoutVolumes(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	primary, replicas := startWithReplicas(t, 2)
 	stopAll(t, replicas)

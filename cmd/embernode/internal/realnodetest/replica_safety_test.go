@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -153,6 +154,7 @@ func TestEmptyPrimaryDoesNotEraseItsReplica(t *testing.T) {
 }
 
 func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	p := newReplicaPair(t, "--replica-priority", "0") // the primary keeps its role while it is down
 	p.primary.Stop(syscall.SIGTERM)
@@ -173,6 +175,7 @@ func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
 }
 
 func TestDiscardedKeysAreSavedAndCanBeLoaded(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	p := newReplicaPair(t)
 	p.fill()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -94,6 +95,7 @@ func TestDumpThatIsPutBackIsRestored(t *testing.T) {
 
 // Where the intent is not certain, the node keeps the file, and names a command that loads it.
 func TestOtherDumpIsKeptAndNamed(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		signal syscall.Signal
@@ -252,6 +254,7 @@ func TestDumpThatIsNewerThanTheLogSurvives(t *testing.T) {
 
 // A dump from a time with appendonly no does not displace a data log whose writes it lacks.
 func TestDumpThatLacksTheLogsWritesIsNoRestore(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	p, c := startAndDial(t, t.TempDir(), "redis-server", "--save", "")
 	callAll(t, c, "SET k logged")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -31,6 +32,7 @@ func TestLargeValues(t *testing.T) {
 
 // A node that is stopped finishes sending a reply that the client has begun to read.
 func TestShutdownSendsWhatIsQueued(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 
@@ -56,6 +57,7 @@ func startTakeOver(t *testing.T, roles ...string) (volumes []volume, nodes []*no
 }
 
 func TestVolumeFromBeforeTheSwitchLosesToItsReplica(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	volumes, nodes, before := startTakeOver(t, threeShards...)
 	servertest.Dial(t, nodes[0].Address()).Expect("OK", "SET", "k", "newer")

@@ -81,6 +81,7 @@ func stopAll(t *testing.T, nodes []*nodetest.Process) {
 
 // Two of three voters agree, which must not be enough. The dump's key k is in slot 7629.
 func TestTakeOverWaitsForEveryPrimary(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	volumes, owned := newVolumes(t, 4), []string{"0-9999", "10000-11999", "12000-13999", "14000-16383"}
 	for i := range volumes {
@@ -115,6 +116,7 @@ func TestTakeOverWaitsForEveryPrimary(t *testing.T) {
 
 // The other nodes would serve, and fence their files, without the keys of this shard.
 func TestTakeOverWaitsForUnreadableKeys(t *testing.T) {
+	longtest.Costly(t)
 	t.Parallel()
 	volumes := newVolumes(t, 2)
 	for i := range volumes {
