@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/simtest"
@@ -159,7 +158,6 @@ func TestSwept(t *testing.T) {
 }
 
 func TestSweepsAreReported(t *testing.T) {
-	longtest.Costly(t)
 	const unanswered, passed = `no client got an answer from a host in any run.*`, `2 runs passed in \S+ seeds 1..2, \S+ of virtual time`
 	const loss = `db: the power loss has destroyed`
 	for subject, want := range map[string]string{

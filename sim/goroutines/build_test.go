@@ -11,13 +11,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 // The patched build must not test other code than the user has built.
 func TestRebuildHasTheSameSource(t *testing.T) {
-	longtest.Costly(t)
 	directory := t.TempDir()
 	binary, overlay := filepath.Join(directory, "plain.test"), filepath.Join(directory, "overlay.json")
 	check(os.WriteFile(overlay, []byte("{}"), 0o600))
@@ -59,7 +56,6 @@ func TestRebuildHasTheSameSource(t *testing.T) {
 // The directory of go test has no go.mod, and the pattern means other packages in that of the
 // program.
 func TestCoverageOfAProgramInAnotherDirectory(t *testing.T) {
-	longtest.Costly(t)
 	profile := filepath.Join(t.TempDir(), "profile")
 	test := exec.Command("go", "test", "-vet=off", "-coverpkg=./...", "-coverprofile="+profile)
 	test.Dir, test.Env = "testdata/covered", append(os.Environ(), "SIM_BINARY=", "SIM_SEEDS=1")

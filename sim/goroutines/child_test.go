@@ -76,7 +76,6 @@ func TestPackageHasItsOwnArgumentsEnvironmentAndFiles(t *testing.T) {
 }
 
 func TestEachRunUpgradesOneHostAfterTheOther(t *testing.T) {
-	longtest.Costly(t)
 	test := goroutines.Test{
 		Faults: noFaults, Duration: 8 * time.Second, Clients: 1, Client: watch("a", "b"),
 		Options: seeds(t, 6, "older and older", "older and newer", "newer and older", "newer and newer"),

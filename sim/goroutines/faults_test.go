@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -32,7 +31,6 @@ func TestInMemoryHostIsNeverStopped(t *testing.T) {
 }
 
 func TestAtMostStoppedCountsSIGTERM(t *testing.T) {
-	longtest.Costly(t)
 	for limit := range 2 {
 		test := Test{Hosts: []Host{{Name: "a"}, {Name: "b"}, {Name: "c"}}, Allow: sim.AtMostStopped(limit)}
 		test.setDefaults()

@@ -19,6 +19,7 @@ import (
 
 func TestMain(m *testing.M) {
 	longtest.AllStartPrograms()
+	longtest.AllCostly() // a plain go test runs the patched library in package gotest, which builds less of it
 	goroutines.Main(m)
 }
 

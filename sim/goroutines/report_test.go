@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
@@ -245,7 +244,6 @@ func TestReported(t *testing.T) {
 }
 
 func TestReports(t *testing.T) {
-	longtest.Costly(t)
 	const here = `goroutines_test\.\S+ \(report_test.go:\d+\)`
 	for _, c := range []struct{ subject, variable, want string }{
 		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +

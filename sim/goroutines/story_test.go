@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
@@ -110,7 +109,6 @@ func TestShop(t *testing.T) {
 }
 
 func TestStories(t *testing.T) {
-	longtest.Costly(t)
 	const story = `violation: HTTP 500\n.*A client-1 POST http://shop/pay → 500 "sorry".*A   cache: shop GET price → 5\n` +
 		`.*A   shop POST https://bank.example/charges {"amount":5} → 201, but shop gets EOF\n.*its reply is lost`
 	for variant, want := range map[string]string{
