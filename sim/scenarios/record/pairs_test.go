@@ -140,6 +140,9 @@ func (s *situation) leavesNoSpare(kind sim.FaultKind, host string, together *clu
 	if !kind.Down() && !failsLog {
 		return false
 	}
+	if s.takesMajority() && slices.Contains(s.shards()[0], host) {
+		return true // the shard cannot replace or readmit the member until the voters return
+	}
 	var struck []string
 	for _, f := range together.Cluster.Plan().Faults {
 		struck = append(struck, f.Hosts...)
@@ -148,6 +151,15 @@ func (s *situation) leavesNoSpare(kind sim.FaultKind, host string, together *clu
 	lacksCopy := func(members []string) bool { return spec.LeaveNoSpare(members, 1, struck, []string{host}) }
 	voters := s.voters()
 	return slices.ContainsFunc(s.shards(), lacksCopy) || spec.LeaveNoSpare(voters, len(voters)/2+1, struck, []string{host})
+}
+
+// takesMajority reports whether one fault of the situation stops so many voters that the others lack a majority.
+func (s *situation) takesMajority() bool {
+	voters := s.voters()
+	return slices.ContainsFunc(s.first.Cluster.Plan().Faults, func(f sim.Fault) bool {
+		left := slices.DeleteFunc(slices.Clone(voters), func(voter string) bool { return slices.Contains(f.Hosts, voter) })
+		return f.Kind.Down() && len(left) <= len(voters)/2
+	})
 }
 
 // disturb returns the line of a disturbance.
