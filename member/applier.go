@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -119,16 +120,49 @@ func (a *applier) write(r *record) (same bool) {
 	return checksumOf(a.mover.service.Apply(int(r.slot), r.data)) == r.checksum
 }
 
-// advance ends the attempt, gives up on it, or begins the next.
-func (a *applier) advance() {
-	m := a.mover
+// replacedSlots returns the slots for which the queue has a drop or an import.
+func (a *applier) replacedSlots() (set slots.Set) {
+	for i := range a.queue {
+		switch c := &a.queue[i]; {
+		case c.slot == noSlot:
+			return allSlots
+		case c.kind != writeRecord:
+			set.Add(c.slot)
+		}
+	}
+	return set
+}
+
+// queuedRecords returns what the service has yet to get for some slots that are not being replaced: writes,
+// and the parts of exports that are still arriving.
+func (a *applier) queuedRecords(set slots.Set) (records []record) {
+	for i := range a.queue {
+		if c := &a.queue[i]; set.Contains(c.slot) {
+			records = append(records, c.record)
+		}
+	}
+	for _, slot := range slices.Sorted(maps.Keys(a.parts)) {
+		for i := 0; i < len(a.parts[slot]) && set.Contains(slot); i++ {
+			records = append(records, record{kind: partRecord, slot: slot, data: a.parts[slot][i]})
+		}
+	}
+	return records
+}
+
+// checkAttempt ends the attempt, or gives up on it.
+func (a *applier) checkAttempt() {
 	if a.attempt != nil && a.attempt.ended.Load() {
 		a.finish(a.attempt)
 	}
 	if !a.idle() {
 		a.watchTasks()
 	}
-	// The tasks of a former primary must end first.
+}
+
+// beginAttempt begins the next attempt if one is due. The tasks of a former primary or of a rewrite must
+// end first.
+func (a *applier) beginAttempt() {
+	m := a.mover
 	if a.attempt != nil || a.idle() || len(m.tasks) > 0 || m.now() < a.retryAt {
 		return
 	}

@@ -7,7 +7,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
@@ -35,7 +37,9 @@ func (m *Member) Backup(ctx context.Context, dir string) error {
 	}
 	defer func() { _ = m.do(func(p *Process) { p.step(func() { p.replicator.log.backups-- }) }) }()
 	err = fillDirectory(dir, func(target storage.Directory) error { return source.backUp(ctx, target) })
-	if err != nil {
+	if errors.Is(err, fs.ErrClosed) {
+		return ErrNotRunning
+	} else if err != nil {
 		return fmt.Errorf("member: cannot back up to %s: %w", dir, err)
 	}
 	return nil
@@ -103,7 +107,10 @@ func Restore(ctx context.Context, dir string, from ...string) error {
 		if err != nil {
 			return fmt.Errorf("member: cannot restore: %w", err)
 		}
-		sources = append(sources, newLogSource(path, view))
+		hasLog, _ := hasDataLog(view)                                     // inspect reports an error
+		if last, _ := readLastCluster(view); hasLog || last.id.IsZero() { // otherwise it is a gateway's
+			sources = append(sources, newLogSource(path, view))
+		}
 	}
 	var missing slots.Set
 	if err := fillDirectory(dir, func(target storage.Directory) (err error) {
@@ -170,7 +177,7 @@ func (s *logSource) replay(ctx context.Context, take func(record) error) error {
 		return read(number, encoded)
 	})
 	if err != nil || next <= s.index.last {
-		return cmp.Or(err, errors.New("the data log has changed meanwhile"))
+		return cmp.Or(err, errors.New("its data log has changed meanwhile: stop its member first"))
 	}
 	err = replay.applyUpTo(math.MaxUint64)
 	s.end = replay.applied
@@ -185,16 +192,26 @@ func (s *logSource) backUp(ctx context.Context, target storage.Directory) error 
 	})
 }
 
+var errNoSnapshot = errors.New("it has no complete backup, and is not the directory of a member with Durable")
+
 // inspect finds out which slots the log has.
 func (s *logSource) inspect(ctx context.Context) error {
 	if err := s.read(0, 0, s.index.read); err != nil {
 		return err
 	}
 	if s.index.base.first == 0 {
-		return errors.New("it has no complete backup, and is not the directory of a member with Durable")
+		return errNoSnapshot
 	}
 	s.labels.copies = copies{}
 	return s.replay(ctx, s.labels.take)
+}
+
+// explain adds the source's name to an error. A log that a member is rewriting looks damaged.
+func (s *logSource) explain(err error) error {
+	if _, isDamaged := errors.AsType[*storage.DamageError](err); isDamaged || errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is damaged, or its member is running: %w", s.name, err)
+	}
+	return fmt.Errorf("%s: %w", s.name, err)
 }
 
 // restore writes the latest state of each slot to target, and returns the slots that no source has.
@@ -202,9 +219,9 @@ func restore(ctx context.Context, target storage.Directory, sources []*logSource
 	var first *logSource
 	for _, s := range sources {
 		if err := s.inspect(ctx); err != nil {
-			return missing, fmt.Errorf("%s: %w", s.name, err)
+			return missing, s.explain(err)
 		}
-		if s.labels.served.Empty() {
+		if s.labels.wholeCopies == (wholeCopies{}) {
 			continue // a spare
 		}
 		if first = cmp.Or(first, s); s.index.header.cluster != first.index.header.cluster {
@@ -218,20 +235,27 @@ func restore(ctx context.Context, target storage.Directory, sources []*logSource
 	return allSlots.Subtract(found), writeSnapshot(target, logHeader{}, func(take func(record) error) (replication.Position, error) {
 		for _, s := range sources {
 			if err := s.copyChosen(ctx, take); err != nil {
-				return replication.Position{}, fmt.Errorf("%s: %w", s.name, err)
+				return replication.Position{}, s.explain(err)
 			}
 		}
-		return replication.Position{}, take(newServedRecord(found))
+		return replication.Position{}, take(newWholeRecord(wholeCopies{served: found}))
 	})
 }
 
-// chooseSlots gives each slot to the source that has served its latest copy, and of the members of that
-// shard to the one with the longest log. It returns the slots that it has given to one.
+// chooseSlots gives each slot to the source that has its latest copy, and returns the slots that it has
+// given to one.
 func chooseSlots(sources []*logSource) (found slots.Set) {
+	// A move may have failed after its import, unless its source has since begun to drop the slot.
+	var stillServed slots.Set
+	latest := slices.DeleteFunc(slices.Clone(sources), func(s *logSource) bool { return slices.ContainsFunc(sources, s.precedes) })
+	for _, s := range latest {
+		stillServed = stillServed.Union(s.labels.served)
+	}
 	for slot := range slots.Slot(Slots) {
 		var best *logSource
 		for _, s := range sources {
-			if s.labels.served.Contains(slot) && (best == nil || best.isOlder(s, slot)) {
+			hasMoved := s.labels.imported.Contains(slot) && !stillServed.Contains(slot) && slices.Contains(latest, s)
+			if (hasMoved || s.labels.served.Contains(slot)) && (best == nil || best.hasOlderCopy(s, slot)) {
 				best = s
 			}
 		}
@@ -243,11 +267,17 @@ func chooseSlots(sources []*logSource) (found slots.Set) {
 	return found
 }
 
-func (s *logSource) isOlder(other *logSource, slot slots.Slot) bool {
+// precedes reports whether another source has a longer log of the same shard.
+func (s *logSource) precedes(other *logSource) bool {
+	isShorter := cmp.Or(cmp.Compare(s.end.Epoch, other.end.Epoch), cmp.Compare(s.end.Number, other.end.Number)) < 0
+	return isShorter && s.index.header.shard == other.index.header.shard
+}
+
+func (s *logSource) hasOlderCopy(other *logSource, slot slots.Slot) bool {
 	if own, others := s.labels.copies.epochOf(slot), other.labels.copies.epochOf(slot); own != others {
 		return own.Before(others)
 	}
-	return cmp.Or(cmp.Compare(s.end.Epoch, other.end.Epoch), cmp.Compare(s.end.Number, other.end.Number)) < 0
+	return s.precedes(other)
 }
 
 func (s *logSource) copyChosen(ctx context.Context, take func(record) error) error {

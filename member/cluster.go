@@ -138,8 +138,7 @@ func (p *Process) mayForm() error {
 // silent toward new members, which would otherwise take its answer as proof that there is none.
 func (p *Process) ignores(other topology.Party, from netip.AddrPort) bool {
 	switch state := p.node.State(); {
-	case p.replicator.isRestored() && other.Slots && other.Cluster != state.Cluster:
-		p.fatal = fmt.Errorf("there is a cluster at %v, and %w", from, errRestoredJoins)
+	case p.replicator.isRestored(): // it must form the cluster itself
 		return true
 	case p.hasOnlyCopies() && p.required.IsZero() && other.Slots && other.Cluster != state.Cluster:
 		p.refuseCluster(other, from)

@@ -129,13 +129,33 @@ func (l *dataLog) appendPage(page replication.Page) {
 		return
 	}
 	if page.First {
+		l.releaseFailedFullSyncs()
 		l.beginFullSync(page.After)
 	}
 	l.append(logRecord{kind: pageKind, at: page.After, data: page.Data})
 	if page.Last {
-		l.append(logRecord{kind: endKind, at: page.After})
-		l.fullSyncEnd = l.index.last
+		l.endFullSync(page.After)
 	}
+}
+
+// maxFailedFullSyncs is how many large full syncs a log holds that have no end.
+const maxFailedFullSyncs = 3
+
+// releaseFailedFullSyncs keeps those from filling the disk. They can be released only together with the old
+// copy before them. A primary has just begun another, so the shard has its state.
+func (l *dataLog) releaseFailedFullSyncs() {
+	if l.index.fullSyncs < maxFailedFullSyncs || l.index.growth() < 2*l.allowedGrowth() {
+		return
+	}
+	if l.index.isReplicated {
+		l.replicator.p.logger.Warn("several full syncs have failed, so the member gives up its old copy to make room")
+	}
+	l.resetAt(replication.Position{})
+}
+
+func (l *dataLog) endFullSync(at replication.Position) {
+	l.append(logRecord{kind: endKind, at: at})
+	l.fullSyncEnd = l.index.last
 }
 
 func (l *dataLog) beginFullSync(at replication.Position) {
@@ -149,8 +169,12 @@ func (l *dataLog) beginFullSync(at replication.Position) {
 }
 
 // reset logs that the state is empty, in the shard that the member is now in.
-func (l *dataLog) reset() {
-	l.appendPage(replication.Page{After: l.replicator.machine.Applied(), Data: appendArrived(nil, allSlots), First: true, Last: true})
+func (l *dataLog) reset() { l.resetAt(l.replicator.machine.Applied()) }
+
+func (l *dataLog) resetAt(at replication.Position) {
+	l.beginFullSync(at)
+	l.append(logRecord{kind: pageKind, at: at, data: appendArrived(nil, allSlots)})
+	l.endFullSync(at)
 }
 
 func (l *dataLog) currentHeader() logHeader {

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -49,6 +50,26 @@ func (p *Process) LoggedShard() (shard topology.ShardID, hasState bool) {
 	return index.header.shard, index.base.first > 0 && index.isReplicated
 }
 
+// FullSyncBytes returns how much the data log has of the running full sync.
+func (p *Process) FullSyncBytes() uint64 {
+	if l := p.replicator.log; l.index.open.isFullSync && l.synced.last > l.index.open.first {
+		return l.synced.size - l.index.open.offset
+	}
+	return 0
+}
+
+// SlowDownAttempts passes the tasks of the applier to later.
+func (p *Process) SlowDownAttempts(later func(task func())) {
+	others := p.mover.executor.(delayed).later
+	p.SlowDown(p.mover.chunkSize, func(task func()) {
+		if a := p.replicator.applier.attempt; a != nil && a.task == nil {
+			later(task)
+		} else {
+			others(task)
+		}
+	})
+}
+
 // LogPhases are the phases of a rewrite, and those of a full sync that concern the disk.
 var LogPhases = []string{
 	"rewrite: exporting", "rewrite: writing", "rewrite: ended", "releasing", "beside the old copy", "awaiting the disk",
@@ -83,12 +104,22 @@ func HasPendingRecord(dir storage.Directory) (has bool) {
 	}) == nil && has
 }
 
-// RestoreInto is Restore for simulated disks. It gives the result to a service, and returns the missing slots.
+// BeginBackup is Member.Backup for a simulated disk. The function that it returns does the copying.
+func (p *Process) BeginBackup() (finish func(target storage.Directory) error, err error) {
+	source, err := p.beginBackup()
+	return func(target storage.Directory) error {
+		p.replicator.log.backups--
+		return source.backUp(context.Background(), target)
+	}, err
+}
+
+// RestoreInto is Restore for simulated disks, of which some may have no data log yet. It gives the result to
+// a service, and returns the missing slots.
 func RestoreInto(service *State, target storage.Directory, from ...storage.Directory) (missing slots.Set, err error) {
 	ctx := context.Background()
 	var sources []*logSource
 	for _, dir := range from {
-		if source := newLogSource("a disk", dir); source.inspect(ctx) == nil {
+		if !errors.Is(newLogSource("a disk", dir).inspect(ctx), errNoSnapshot) {
 			sources = append(sources, newLogSource("a disk", dir))
 		}
 	}

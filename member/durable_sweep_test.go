@@ -41,6 +41,7 @@ type disks struct {
 	// tornTails counts the boots that have found one, and logged the lines of the members' loggers.
 	tornTails int
 	logged    logCounter
+	backups   []storage.Directory
 	// hasSoundDisks is set until a disk may fail a read.
 	hasSoundDisks bool
 }
@@ -126,25 +127,55 @@ func (c *counters) shardmates(name string) []string {
 	})
 }
 
-// checkRestore restores from the disks of all members, and compares that with the acknowledged writes.
-func (c *counters) checkRestore(reached map[string]int) {
-	var from []storage.Directory
+// checkRestore restores from some disks, and compares the result with the least value of each key.
+func (c *counters) checkRestore(least map[string]int, from ...storage.Directory) {
+	s := &counter{all: &counters{}, values: map[string]int{}, service: service{host: c.Host(c.names[0])}}
+	missing, err := member.RestoreInto(&member.State{Apply: s.apply, Import: s.load, Drop: s.drop}, newSimulatedDisk(), from...)
+	if err != nil || !missing.Empty() {
+		c.Fail(sim.Violation, "restore", fmt.Sprintf("the slots %q are missing; %v", missing, err))
+	}
+	for _, key := range counterKeys {
+		if s.values[key] < least[key] {
+			c.Fail(sim.Violation, "restore", fmt.Sprintf("%s is %d, but a write has returned %d", key, s.values[key], least[key]))
+		}
+	}
+}
+
+// checkRestoreOfAll restores from the disks of all members, and from the backups.
+func (c *counters) checkRestoreOfAll() {
+	from := slices.Clone(c.backups)
 	for _, name := range c.names {
 		from = append(from, c.Host(name).SimulatedDisk())
 	}
-	s := &counter{all: &counters{}, values: map[string]int{}, service: service{host: c.Host(c.names[0])}}
-	missing, err := member.RestoreInto(&member.State{Apply: s.apply, Import: s.load, Drop: s.drop}, newSimulatedDisk(), from...)
+	c.checkRestore(c.acknowledged, from...)
+}
+
+// backUp makes a backup of the only shard that takes some time, and checks it.
+func (c *counters) backUp(t *testing.T, duration time.Duration) {
+	t.Helper()
+	least, target := maps.Clone(c.acknowledged), newSimulatedDisk()
+	finish, err := c.member(c.primary()).BeginBackup()
+	if err == nil {
+		c.Run(c.Now() + duration)
+		err = finish(target)
+	}
 	if err != nil {
-		c.Fail(sim.Violation, "restore", err.Error())
+		t.Fatal(err)
 	}
-	for _, key := range counterKeys {
-		if missing.Contains(slotOf(key)) {
-			reached["restores: keys that are missing"]++
-		} else if s.values[key] < c.acknowledged[key] {
-			c.Fail(sim.Violation, "restore", fmt.Sprintf("%s is %d, but a write has returned %d", key, s.values[key], c.acknowledged[key]))
-		}
-	}
-	reached["restores"]++
+	c.checkRestore(least, target)
+	c.backups = append(c.backups, target)
+}
+
+// checkLogSizes lets a cluster without faults take many writes, and checks that all members rewrite their logs.
+func (c *counters) checkLogSizes(t *testing.T) {
+	const limit = 100_000
+	c.pause, c.entryPadding, c.fail = 10*time.Millisecond, 1000, nil
+	writes := c.writes
+	c.until(t, "many writes", func() bool { return c.writes > writes+150 })
+	c.pause, c.entryPadding = calmPause, 0
+	c.until(t, "a rewrite at each member", func() bool {
+		return !slices.ContainsFunc(c.names, func(name string) bool { return c.member(name) != nil && c.logSize(t, name) > limit })
+	})
 }
 
 func newSimulatedDisk() *disksim.Disk {
@@ -163,8 +194,7 @@ func (c *counters) strikeDisk(t *testing.T, source *random.Stream, phase string,
 		return ""
 	}
 	what, hosts := diskFaults[source.IntN(len(diskFaults))], c.shardmates(victim)
-	isEverywhere := source.IntN(3) == 0
-	if isEverywhere {
+	if source.IntN(3) == 0 {
 		hosts = c.names
 	}
 	apply := func(fault sim.Fault) {
@@ -178,19 +208,20 @@ func (c *counters) strikeDisk(t *testing.T, source *random.Stream, phase string,
 		for _, name := range hosts {
 			c.fault(t, sim.FaultCrash, down(), name)
 		}
-		if isEverywhere && c.hasSoundDisks {
-			c.checkRestore(reached)
+		if c.hasSoundDisks {
+			c.checkRestoreOfAll()
+			reached["restores"]++
 		}
 	case "a torn write": // the power fails within an event, such as between a write and its sync
 		for _, name := range hosts {
 			apply(sim.Fault{Kind: sim.FaultCrash, Hosts: []string{name}, For: down(), Amount: int64(1 + source.IntN(3))})
 		}
 	default:
-		c.hasSoundDisks = false
 		fault := sim.Fault{Kind: sim.FaultDiskFull, Hosts: []string{victim}, For: down()}
 		if kind := source.IntN(4); kind < 3 {
 			fault.Kind = []sim.FaultKind{sim.FaultDiskReadError, sim.FaultDiskWriteError, sim.FaultDiskSyncError}[kind]
 			fault.Amount = 500_000
+			c.hasSoundDisks = c.hasSoundDisks && kind > 0
 		}
 		if source.IntN(3) == 0 {
 			fault.Hosts = hosts
@@ -223,6 +254,9 @@ func sweepDurable(t *testing.T, seed uint64, reached map[string]int, plant func(
 	c.wasWhole = false // the slots without a key may still be starting empty
 	c.Run(c.Now() + 500*time.Millisecond)
 	c.wasWhole = true
+	if source.IntN(2) == 0 && c.isWhole() {
+		c.backUp(t, 200*time.Millisecond)
+	}
 	c.grow(2*(replicas+1) - 3 + source.IntN(2))
 	if source.IntN(4) == 0 {
 		c.fail = func(_, function string) error {
@@ -280,11 +314,13 @@ func sweepDurable(t *testing.T, seed uint64, reached map[string]int, plant func(
 			c.RunUntil(c.Now()+source.Exponential(3*time.Second), func() bool { return c.hasFullSync() && source.IntN(20) == 0 })
 		}
 	}
-	// A member loads from its disk only what the others would not replace, so each must do so in the end.
 	c.pause = calmPause
 	c.Heal()
 	c.until(t, "recovery", c.isWhole)
-	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
+	if source.IntN(4) == 0 {
+		c.checkLogSizes(t)
+	}
+	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...) // so that each member's disk is checked
 	c.check(t)
 	return c
 }

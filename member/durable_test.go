@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/member"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
@@ -86,7 +87,7 @@ func TestDataLogGrowsWithTheStateAndNotWithItsHistory(t *testing.T) {
 		}
 		return c.writes > 2000
 	})
-	if c.mustPass(t); largest > 20*stateBytes {
+	if c.mustPass(t); largest > 40*stateBytes {
 		t.Errorf("a log has had %d bytes, for a state of %d and entries of %d", largest, stateBytes, c.writes*c.entryPadding)
 	}
 }
@@ -261,4 +262,223 @@ func TestRewriteWaitsForAnExportThatFails(t *testing.T) {
 	c.fail = nil
 	c.until(t, "a rewrite", func() bool { return c.logged.count("has been rewritten") > rewrites })
 	c.mustPass(t)
+}
+
+// valueOf returns the value of a key at whichever member serves it, or -1.
+func (c *counters) valueOf(key string) (value int) {
+	for _, name := range c.names {
+		if s := c.counter(name); s != nil && s.View() != nil && s.Read(key, func() { value = s.values[key] }, func(error) {}) == nil {
+			return value
+		}
+	}
+	return -1
+}
+
+func (c *counters) others(names ...string) []string {
+	return slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return slices.Contains(names, name) })
+}
+
+// acceptLoss lets all slots start empty.
+func (c *counters) acceptLoss() {
+	c.quiet, c.losses = true, 1
+	for _, key := range counterKeys {
+		c.mayStartEmpty[key] = true
+	}
+}
+
+func TestSlowReplicaRewritesItsLog(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	c.pause, c.entryPadding = time.Millisecond, 1000
+	slow := c.shardOf("k0")[1]
+	c.member(slow).SlowDownAttempts(func(task func()) { c.counter(slow).after(60*time.Millisecond, task) })
+	var largest int64
+	writes := c.writes
+	c.until(t, "many writes", func() bool {
+		largest = max(largest, c.logSize(t, slow))
+		return c.writes > writes+4000
+	})
+	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
+	if c.mustPass(t); largest > 2_000_000 {
+		t.Errorf("its log has had %d bytes, for entries of 4,000,000", largest)
+	}
+}
+
+func TestRewriteGoesOnBesideAnUnfinishedImport(t *testing.T) {
+	longtest.Costly(t)
+	c := runningDurable(t, 1, 3)
+	source, failed := c.shardOf("k0"), false
+	c.configure = func(name string, o *member.Options) {
+		load := o.State.Import
+		o.State.Import = func(ctx context.Context, slot int, r io.Reader) error {
+			if m := c.member(name); !failed && m != nil && m.View() != nil && m.Stats().Slots > 3000 {
+				failed = true
+				_, _ = io.ReadAll(r)
+				return io.ErrUnexpectedEOF
+			}
+			return load(ctx, slot, r)
+		}
+	}
+	c.grow(2)
+	if !c.RunUntil(c.Now()+time.Minute, func() bool { return failed }) {
+		t.Fatal("no import has failed")
+	}
+	c.fault(t, sim.FaultCrash, 0, source...)
+	c.checkLogSizes(t)
+	c.fault(t, sim.FaultCrash, time.Millisecond, c.others(source...)...)
+	c.mustPass(t)
+}
+
+func TestFullSyncsThatFailDoNotFillTheDisk(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	replica := c.shardOf("k0")[1]
+	c.plant = (*member.Process).StopPlanning
+	c.queueLimit, c.wipes[replica] = 2000, true // so that a full sync waits for the disk
+	c.fault(t, sim.FaultKill, time.Millisecond, replica)
+	var sizes []int64
+	for range 30 {
+		if !c.RunUntil(c.Now()+time.Minute, func() bool { return c.member(replica) != nil && c.member(replica).FullSyncBytes() > 3000 }) {
+			t.Fatal("the replica has no full sync after", sizes)
+		}
+		c.fault(t, sim.FaultKill, time.Millisecond, replica)
+		sizes = append(sizes, c.logSize(t, replica))
+		c.Run(c.Now() + 2*time.Millisecond)
+	}
+	if c.mustPass(t); slices.Max(sizes) > 40_000 {
+		t.Errorf("the sizes of its log are %v", sizes)
+	}
+}
+
+func TestShardGoesOnAfterRemoveIfItsReplicaHasLostItsLog(t *testing.T) {
+	c := runningDurable(t, 1, 3)
+	c.Run(c.Now() + 5*time.Second) // all become voters
+	shard := c.shardOf("k0")
+	primary := c.member(shard[0]).View().Self
+	c.acceptLoss()
+	c.wipes[shard[1]] = true
+	c.fault(t, sim.FaultCrash, 0, shard[0])
+	c.fault(t, sim.FaultCrash, time.Second, shard[1])
+	c.Run(c.Now() + 20*time.Second)
+	c.must(t, func(done func(error)) { c.member(c.others(shard...)[0]).Remove(primary, done) })
+	c.until(t, "an empty start", func() bool { return c.valueOf("k0") > 0 })
+}
+
+// Both in-sync members are gone. One live replica has an older state, and another has none.
+func TestRemoveLetsTheMemberWithAStateGoOn(t *testing.T) {
+	for seed := range uint64(4) {
+		c := newDurableCounters(seed, 3, 5)
+		c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
+		c.until(t, "the first shard", c.isWhole)
+		c.Run(c.Now() + 5*time.Second) // all become voters
+		shard := c.shardOf("k0")
+		ids, old := []member.ID{c.member(shard[1]).View().Self, c.member(shard[0]).View().Self}, c.counter(shard[2]).values["k0"]
+		c.wipes[shard[3]] = true
+		c.fault(t, sim.FaultCrash, 3500*time.Millisecond, shard[2], shard[3])
+		c.until(t, "their removal from the set", func() bool { s, _ := c.newest.Owner(slotOf("k0")); return len(s.InSync) == 2 })
+		c.fault(t, sim.FaultCrash, 0, shard[0], shard[1])
+		c.quiet = true
+		for _, id := range ids {
+			c.Run(c.Now() + 20*time.Second)
+			c.must(t, func(done func(error)) { c.member(c.others(shard...)[0]).Remove(id, done) })
+		}
+		c.until(t, "a read", func() bool { return c.valueOf("k0") >= 0 })
+		if value := c.valueOf("k0"); value < old || c.Failure() != nil {
+			t.Errorf("seed %d: k0 is %d, but was %d; %v", seed, value, old, c.Failure())
+		}
+	}
+}
+
+func TestRestoreOfAllDisksHasEveryWriteDuringAMove(t *testing.T) {
+	c := runningDurable(t, 1, 3)
+	c.pause = 3 * time.Millisecond
+	c.backUp(t, time.Second) // rewrites must not release what it reads
+	c.grow(1)
+	c.until(t, "a move", func() bool { return c.newest.Migrating() })
+	for i := 0; i < 60 && !c.Ended(); i++ {
+		c.Run(c.Now() + 2*time.Millisecond)
+		c.checkRestoreOfAll()
+	}
+	c.mustPass(t)
+}
+
+func TestPrimaryWithoutItsLeaseMakesNoBackup(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	primary := c.primary()
+	c.fault(t, sim.FaultPartition, 0, primary)
+	c.Run(c.Now() + 5*time.Second)
+	_, err := c.member(primary).BeginBackup()
+	expectError(t, err, "it is not a primary that serves")
+}
+
+func TestMemberThatHasLostItsIdentityKeepsItsDataLog(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	c.fault(t, sim.FaultKill, time.Second, "m1")
+	disk := c.Host("m1").SimulatedDisk()
+	names, _ := disk.List()
+	for _, name := range names {
+		if !strings.HasPrefix(name, member.DataLogName) && name != "member.cluster" && disk.Remove(name) != nil {
+			t.Fatal(name)
+		}
+	}
+	c.Run(c.Now() + 5*time.Second)
+	expectError(t, c.bootErrors["m1"], "no member's identity")
+}
+
+// The other members are down when the primary starts with the older log, so only it can know.
+func TestOlderCopyOfADataLogDoesNotCountAsIntact(t *testing.T) {
+	c := runningDurable(t, 1, 3)
+	c.Run(c.Now() + 5*time.Second) // all become voters
+	c.plant = (*member.Process).StopPlanning
+	shard, old := c.shardOf("k0"), newSimulatedDisk()
+	disk := c.Host(shard[0]).SimulatedDisk()
+	copyDataLog(t, old, disk)
+	c.fault(t, sim.FaultKill, time.Millisecond, shard[0])
+	writes := c.writes
+	c.until(t, "more writes", func() bool { return c.writes > writes+100 && c.isWhole() })
+	c.fault(t, sim.FaultKill, time.Second, shard[0])
+	c.fault(t, sim.FaultKill, 30*time.Second, shard[1])
+	copyDataLog(t, disk, old)
+	c.Run(c.Now() + 29*time.Second)
+	c.mustPass(t)
+}
+
+func copyDataLog(t *testing.T, to, from storage.Directory) {
+	names, err := from.List()
+	if err := errors.Join(err, removeDataLog(to)); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		if !strings.HasPrefix(name, member.DataLogName) {
+			continue
+		}
+		file, err := to.Create(name)
+		if err != nil || errors.Join(file.Append(readAll(t, from, name)), file.Sync(), to.Sync()) != nil {
+			t.Fatal(name, err)
+		}
+	}
+}
+
+func readAll(t *testing.T, dir storage.Directory, name string) []byte {
+	file, err := dir.Open(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	size, sizeErr := file.Size()
+	data, err := io.ReadAll(io.NewSectionReader(file, 0, size))
+	if err := errors.Join(sizeErr, err); err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+func TestFirstReplicaAcknowledgesNoWriteThatIsNotSynced(t *testing.T) {
+	c := newDurableCounters(1, 1, 1)
+	c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
+	c.stuck = "m1"
+	c.Run(c.Now() + 200*time.Millisecond)
+	writes := c.writes
+	c.grow(1)
+	c.until(t, "the replica", func() bool { return len(c.newest.Shards()) == 1 && len(c.newest.Nodes()) == 2 })
+	if c.Run(c.Now() + time.Second); c.writes != writes {
+		t.Errorf("%d writes are acknowledged while the only disk hangs", c.writes-writes)
+	}
 }

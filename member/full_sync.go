@@ -39,13 +39,13 @@ type cursor struct {
 	// task calls Export, or is nil. retryAt is when the next may begin.
 	task    *task
 	retryAt time.Duration
-	// late has the records for the task's slots since it began. Only a replica gets any, and its
-	// service applies them after the task.
+	// late has the records for the task's slots that the service gets only after the task. Only a
+	// replica has any.
 	late []record
 	// appended is the size of all records since the last task began, and batchScale that task's factor
 	// for exportSlots and exportBytes. Only a rewrite raises the factor, so that it outruns any writes.
 	appended, batchScale int
-	paces                bool
+	isRewrite            bool
 }
 
 // exportSlots and exportBytes bound a task of a cursor, for which the writes to its slots wait. It
@@ -89,9 +89,9 @@ func (c *cursor) Page(dst []byte, size int) []byte {
 // appendLabels reads the labels only now, because a page must not undo the entries before it.
 func (c *cursor) appendLabels(dst []byte) []byte {
 	labels := &c.replicator.mover.labels
-	all, served := newLabelRecord(allSlots, labels.copies), newServedRecord(labels.served)
+	all, whole := newLabelRecord(allSlots, labels.copies), newWholeRecord(labels.wholeCopies)
 	if dst = all.append(dst); c.replicator.log != nil {
-		dst = served.append(dst)
+		dst = whole.append(dst)
 	}
 	return dst
 }
@@ -145,19 +145,19 @@ func (c *cursor) advance() {
 		c.stopExport(err)
 		c.fail(err)
 	}
-	if c.task != nil || c.Ready() || !r.applier.idle() || m.now() < c.retryAt {
+	// The queue of a slow replica is never empty, so a rewrite exports between the applier's attempts.
+	isBetweenAttempts := c.isRewrite && r.applier.attempt == nil && !r.applier.failing
+	if c.task != nil || c.Ready() || m.now() < c.retryAt || !r.applier.idle() && !isBetweenAttempts {
 		return
 	}
-	// An import is either wholly in the export, or wholly in later records.
-	free := c.remaining.Subtract(m.busy).Subtract(m.movingSlots())
-	for slot := range r.applier.parts {
-		free.Remove(slot)
-	}
+	free := c.remaining.Subtract(m.busy)
 	c.capture(free.Subtract(r.used), nil)
-	if c.paces {
+	// An import is either wholly in the export, or wholly in later records.
+	free = free.Intersect(r.used).Subtract(m.movingSlots()).Subtract(r.applier.replacedSlots())
+	if c.isRewrite {
 		c.batchScale = min(1+2*c.appended/exportBytes, maxBatchScale)
 	}
-	if batch := lowest(free.Intersect(r.used), c.batchScale*exportSlots); !batch.Empty() {
+	if batch := lowest(free, c.batchScale*exportSlots); !batch.Empty() {
 		c.startExport(batch)
 	}
 }
@@ -172,6 +172,9 @@ func (c *cursor) startExport(batch slots.Set) {
 	m := c.replicator.mover
 	result := exports{limit: c.batchScale * exportBytes}
 	c.late, c.appended = nil, 0
+	if c.isRewrite {
+		c.late = c.replicator.applier.queuedRecords(batch)
+	}
 	var started *task
 	started = m.startTask(batch, func(t *task) error { return result.fill(m, t) }, func(err error) {
 		if c.task != started {

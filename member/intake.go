@@ -26,9 +26,9 @@ func (i *intake) takeRecords(data []byte, ignored *slots.Set) error {
 		switch {
 		case err != nil:
 		case next.kind == arrivedRecord:
-			var arrived slots.Set
-			arrived, err = readSetRecord(next.data)
-			i.awaited = i.awaited.Subtract(arrived)
+			arrived := wire.NewReader(next.data)
+			i.awaited = i.awaited.Subtract(readSet(&arrived))
+			err = arrived.Finish()
 		case !next.kind.hasSlot() || !ignored.Contains(next.slot):
 			err = i.take(next)
 		}

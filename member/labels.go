@@ -93,17 +93,24 @@ type labels struct {
 	// and those that it has yet to start empty. If the label of any other slot does not match the
 	// configuration, the service may have the only copy.
 	transit slots.Set
-	// served are the slots whose copy the shard has served, and has not begun to drop. A label alone may
-	// be that of an unfinished import, which only a configuration shows, and Restore has none. The field
-	// is kept only with Options.Durable, and is not in the file.
-	served slots.Set
+	// wholeCopies is kept only with Options.Durable, and is not in the file.
+	wholeCopies
+}
+
+// wholeCopies are the slots whose copy is complete, until the shard begins to drop it. A label may also be
+// that of an unfinished import, which only a configuration shows, and Restore has none.
+type wholeCopies struct {
+	// served are those that the shard has owned. imported have arrived in a move, which may yet fail.
+	served, imported slots.Set
 }
 
 // take applies a record if that changes the labels.
-func (l *labels) take(r record) (err error) {
+func (l *labels) take(r record) error {
 	switch r.kind {
-	case servedRecord:
-		l.served, err = readSetRecord(r.data)
+	case wholeRecord:
+		in := wire.NewReader(r.data)
+		l.wholeCopies = wholeCopies{served: readSet(&in), imported: readSet(&in)}
+		return in.Finish()
 	case labelRecord:
 		set, from, err := readLabelRecord(r.data)
 		if err != nil {
@@ -111,7 +118,7 @@ func (l *labels) take(r record) (err error) {
 		}
 		l.copies.replace(set, from)
 	}
-	return err
+	return nil
 }
 
 const labelsFile = "member.labels"

@@ -14,6 +14,8 @@ type logIndex struct {
 	// base is the last complete snapshot, and open a later one that has begun in the same boot as the
 	// last record. Either may be zero.
 	base, open snapshot
+	// fullSyncs counts those that have begun since base.
+	fullSyncs int
 	// isReplicated is set if the state that a restart would load has a position in the shard's history.
 	isReplicated bool
 	// last and lastPage are the numbers of the last record and the last page. size is the total size of
@@ -60,6 +62,9 @@ func (x *logIndex) add(number uint64, r *logRecord, size int) {
 	case rewriteKind, fullSyncKind:
 		x.open = snapshot{first: number, offset: x.size, header: r.header, isFullSync: r.kind == fullSyncKind}
 		x.pointDue = 0
+		if x.open.isFullSync {
+			x.fullSyncs++
+		}
 	case pageKind:
 		x.open.pageBytes += uint64(size)
 		x.lastPage = number
@@ -80,6 +85,7 @@ func (x *logIndex) completeSnapshot(last uint64, at replication.Position) {
 	}
 	x.base, x.open = x.open, snapshot{}
 	x.base.last = last
+	x.fullSyncs = 0
 	x.header = x.base.header
 	x.points = slices.DeleteFunc(x.points, func(p readPoint) bool { return p.record < x.base.first })
 	x.isReplicated = at.Epoch > 0

@@ -142,7 +142,7 @@ func (m *mover) advance() error {
 	m.watchRuns(&m.dropping)
 	m.watchRuns(&m.emptying)
 	m.compareLabels()
-	m.setServed(m.labels.served.Union(m.holdings.current))
+	m.setWhole(m.labels.served.Union(m.holdings.current), m.labels.imported.Subtract(m.holdings.current))
 	if err := m.saveLabels(); err != nil {
 		return err
 	}

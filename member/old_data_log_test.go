@@ -6,7 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -60,13 +59,7 @@ func writeSimulatedDisks(t *testing.T, dir string) {
 		disk := c.Host(name).SimulatedDisk()
 		names, _ := disk.List()
 		for _, file := range names {
-			f, err := disk.Open(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			size, _ := f.Size()
-			data, _ := io.ReadAll(io.NewSectionReader(f, 0, size)) // the disk has no faults
-			files[name+"/"+file] = &fstest.MapFile{Data: data}
+			files[name+"/"+file] = &fstest.MapFile{Data: readAll(t, disk, file)}
 		}
 	}
 	var bounds []byte

@@ -254,7 +254,9 @@ func (pl *placer) remove(id topology.NodeID, finish func(error)) {
 func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 	state := pl.p.node.State()
 	for _, id := range shard.InSync {
-		if id != shard.Primary && (pl.isDurable || hasCopy(state, shard, id)) {
+		// A live member that has restarted takes over by itself, unless it has lost its data log.
+		isOnlyHeir := len(shard.InSync) == 2 && pl.p.node.Health(id) == topology.Alive
+		if id != shard.Primary && (hasCopy(state, shard, id) || pl.isDurable && !isOnlyHeir) {
 			return nil, fmt.Errorf("member: %v has the shard's state, and takes over if it runs; if it is gone too, remove it first", id)
 		}
 	}
@@ -270,7 +272,8 @@ func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 	if len(heirs) == 0 {
 		return nil, errors.New("member: no spare can take the shard's slots; start a member first")
 	}
-	heir := heirs[0]
+	isInSync := func(n topology.Node) bool { return pl.isDurable && slices.Contains(shard.InSync, n.ID) }
+	heir := heirs[max(slices.IndexFunc(heirs, isInSync), 0)]
 	own, _ := state.Shard(heir.Shard)
 	join := topology.AddMember{Shard: shard.ID, Epoch: shard.Epoch, Node: heir.ID, NodeEpoch: own.Epoch}
 	joined, _ := state.Apply(join)

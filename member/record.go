@@ -32,7 +32,7 @@ const (
 	importRecord                        // replace the slot's state by its parts
 	labelRecord                         // the data are new labels, and the slot is unused
 	arrivedRecord                       // the data are slots that a full sync has completed
-	servedRecord                        // the data are labels.served; only with Options.Durable
+	wholeRecord                         // the data are the two sets of wholeCopies; only with Options.Durable
 )
 
 // hasSlot reports whether the records of a kind change the state of their slot.
@@ -58,7 +58,7 @@ func readRecord(in *wire.Reader) (r record, err error) {
 	if r.kind == writeRecord {
 		r.checksum = in.Uint32()
 	}
-	isKnown := r.kind >= writeRecord && r.kind <= servedRecord
+	isKnown := r.kind >= writeRecord && r.kind <= wholeRecord
 	if in.Err() == nil && (!isKnown || !r.slot.Valid()) {
 		in.Fail(wire.Malformed)
 	}
@@ -96,21 +96,14 @@ func readLabelRecord(data []byte) (set slots.Set, from copies, err error) {
 	return set, from, in.Err()
 }
 
-func newServedRecord(served slots.Set) record {
-	return record{kind: servedRecord, data: appendSet(nil, served)}
+func newWholeRecord(whole wholeCopies) record {
+	return record{kind: wholeRecord, data: appendSet(appendSet(nil, whole.served), whole.imported)}
 }
 
 // appendArrived appends the record that completes some slots.
 func appendArrived(dst []byte, arrived slots.Set) []byte {
 	r := record{kind: arrivedRecord, data: appendSet(nil, arrived)}
 	return r.append(dst)
-}
-
-// readSetRecord returns the slots of those two kinds of records.
-func readSetRecord(data []byte) (slots.Set, error) {
-	in := wire.NewReader(data)
-	set := readSet(&in)
-	return set, in.Finish()
 }
 
 func appendSet(dst []byte, set slots.Set) []byte { return wire.AppendPrefixed(dst, set.Append(nil)) }

@@ -39,6 +39,12 @@ func (p *Process) recoverState(ctx context.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("cannot load the data log: %w", err)
 	}
+	switch r := p.replicator; {
+	case r.isRestored() && len(p.seeds.all()) > 0:
+		return errRestoredJoins
+	case p.node.Boot() == 1 && !r.mover.labels.served.Empty() && !r.isRestored():
+		return errors.New("the directory has a data log, but no member's identity: to form a cluster from it, call Restore")
+	}
 	return p.replicator.checkCluster(p.last.id)
 }
 
@@ -138,6 +144,8 @@ func (r *replicator) resume(start *replication.Start) error {
 		l.synced.end = l.recovered.end
 	}
 	l.recovered = recoveredEntries{}
+	// Remove may appoint a replica. One without a state must then look for a member that has one.
+	start.Void = own.Primary != start.Self && l.synced.end.Epoch == 0
 	start.Since = l.index.header.since
 	start.SyncLog = func() bool { return l.unsynced() == 0 }
 	start.HasOldCopy = func() bool { return r.isReceiving && l.index.hasOldCopy() }

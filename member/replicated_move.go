@@ -57,16 +57,17 @@ func (m *mover) endTerm() {
 // appendDrops makes the replicas drop some slots that a task is about to drop here.
 func (m *mover) appendDrops(set slots.Set) {
 	if m.replicator != nil {
-		m.setServed(m.labels.served.Subtract(set))
+		m.setWhole(m.labels.served.Subtract(set), m.labels.imported.Subtract(set))
 		m.replicator.append(newDropRecords(set)...)
 	}
 }
 
-// setServed changes labels.served in the whole shard, if the members have data logs.
-func (m *mover) setServed(served slots.Set) {
-	if r := m.replicator; r != nil && r.log != nil && served != m.labels.served {
-		m.labels.served = served
-		r.append(newServedRecord(served))
+// setWhole changes labels.wholeCopies at all members of the shard, if they have data logs.
+func (m *mover) setWhole(served, imported slots.Set) {
+	whole := wholeCopies{served, imported}
+	if r := m.replicator; r != nil && r.log != nil && whole != m.labels.wholeCopies {
+		m.labels.wholeCopies = whole
+		r.append(newWholeRecord(whole))
 	}
 }
 
@@ -155,6 +156,7 @@ func (m *mover) onImported(in *incoming) {
 		return
 	}
 	in.replicating = true
+	m.setWhole(m.labels.served, m.labels.imported.Union(in.slots))
 	r.await(waiter{until: r.machine.End().Number, acknowledges: true, done: func(err error) {
 		if err == nil && in.phase == ready {
 			in.phase = imported

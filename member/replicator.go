@@ -101,9 +101,12 @@ func (r *replicator) follow() {
 	}
 	isPrimary, staysInShard := r.machine.PrimaryTerm() != 0, r.shard.ID == before.ID
 	lacksState := isPrimary && r.machine.Incomplete()
-	if lacksState && staysInShard && r.log != nil && r.log.index.hasOldCopy() {
-		r.p.fatal = errNeedsOldCopy
-		return
+	if lacksState && r.log != nil {
+		if staysInShard && r.log.index.hasOldCopy() {
+			r.p.fatal = errNeedsOldCopy
+			return
+		}
+		lacksState = r.machine.HasNoLogToChoose() // another member's disk may have a state
 	}
 	if lacksState || isPrimary && r.log == nil && hasLostAllCopies(node.State(), &r.shard) {
 		_ = r.machine.TakeOver() // no other member has anything to wait for
@@ -195,9 +198,13 @@ func (r *replicator) advance() {
 		}
 	}
 	r.dirty = false
-	r.applier.advance()
+	r.applier.checkAttempt()
 	for _, c := range r.cursors {
 		c.advance()
+	}
+	r.applier.beginAttempt()
+	if r.machine.HasNoLogToChoose() {
+		r.follow()
 	}
 	r.reportFitness()
 	r.repair()

@@ -9,12 +9,14 @@ import "github.com/ember-cluster/ember/core/replication"
 // much while a replica is away, because that one would otherwise need a full sync.
 func (l *dataLog) needsRewrite() bool {
 	machine := l.replicator.machine
-	growth, limit := l.index.growth(), max(l.sizes.rewrite, l.index.base.pageBytes)
+	growth, limit := l.index.growth(), l.allowedGrowth()
 	if growth < limit || machine.Incomplete() {
 		return false
 	}
 	return growth >= 2*limit || !machine.ExpectsCatchUp()
 }
+
+func (l *dataLog) allowedGrowth() uint64 { return max(l.sizes.rewrite, l.index.base.pageBytes) }
 
 // advanceRewrite begins a rewrite if one is due, and logs the pages that are ready. l may be nil.
 func (l *dataLog) advanceRewrite() {
@@ -49,7 +51,7 @@ func (l *dataLog) beginRewrite() {
 		l.append(logRecord{kind: pendingKind, at: e.Position, after: after, data: e.Data})
 	})
 	l.rewrite = r.newCursor("a rewrite of the data log")
-	l.rewrite.paces = true
+	l.rewrite.isRewrite = true
 }
 
 func (l *dataLog) stopRewrite() {

@@ -177,6 +177,17 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	return m.awaitedSync()
 }
 
+// HasNoLogToChoose reports whether a primary with incomplete data has heard all members, and none has a
+// log. The shard then serves only after TakeOver.
+func (m *Machine) HasNoLogToChoose() bool {
+	if m.primary == nil || m.primary.phase != primaryComparing || !m.Incomplete() {
+		return false
+	}
+	_, waiting := m.AwaitedMember()
+	longest, _ := m.longestLog()
+	return !waiting && !m.hasIntactReplica() && longest.Node == m.start.Self
+}
+
 // isUnsyncedChoice reports whether a restarted primary chooses a member without its awaited sync.
 func (m *Machine) isUnsyncedChoice(member wire.NodeID) bool {
 	if m.primary == nil || m.format < unsyncedFormat {
