@@ -290,7 +290,7 @@ func TestSlowReplicaRewritesItsLog(t *testing.T) {
 	c := runningDurable(t, 2, 3)
 	c.pause, c.entryPadding = time.Millisecond, 1000
 	slow := c.shardOf("k0")[1]
-	c.member(slow).SlowDownAttempts(func(task func()) { c.counter(slow).after(60*time.Millisecond, task) })
+	c.member(slow).SlowDownAttempts(func(task func()) { c.counter(slow).after(100*time.Millisecond, task) })
 	var largest int64
 	writes := c.writes
 	c.until(t, "many writes", func() bool {
@@ -298,7 +298,7 @@ func TestSlowReplicaRewritesItsLog(t *testing.T) {
 		return c.writes > writes+4000
 	})
 	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
-	if c.mustPass(t); largest > 2_000_000 {
+	if c.mustPass(t); largest > 1_200_000 {
 		t.Errorf("its log has had %d bytes, for entries of 4,000,000", largest)
 	}
 }
@@ -389,14 +389,24 @@ func TestRemoveLetsTheMemberWithAStateGoOn(t *testing.T) {
 
 func TestRestoreOfAllDisksHasEveryWriteDuringAMove(t *testing.T) {
 	c := runningDurable(t, 1, 3)
-	c.pause = 3 * time.Millisecond
+	c.pause, c.entryPadding = 3*time.Millisecond, 200
 	c.backUp(t, time.Second) // rewrites must not release what it reads
+	source := c.shardOf("k0")
 	c.grow(1)
-	c.until(t, "a move", func() bool { return c.newest.Migrating() })
-	for i := 0; i < 60 && !c.Ended(); i++ {
-		c.Run(c.Now() + 2*time.Millisecond)
+	for _, phase := range []string{"copying", "imported", "committing"} {
+		if !c.RunUntil(c.Now()+time.Minute, func() bool { return c.inPhase(phase) != "" }) {
+			t.Fatal("no member is in the phase", phase)
+		}
 		c.checkRestoreOfAll()
 	}
+	// The source drops the slots before the target's primary knows that it owns them.
+	target := c.inPhase("imported")
+	c.fault(t, sim.FaultPause, time.Second, target)
+	if !c.RunUntil(c.Now()+900*time.Millisecond, func() bool { return slices.Contains(source, c.inPhase("dropping")) }) {
+		t.Fatal("the source drops nothing")
+	}
+	c.Run(c.Now() + 50*time.Millisecond)
+	c.checkRestoreOfAll()
 	c.mustPass(t)
 }
 
