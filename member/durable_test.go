@@ -492,3 +492,17 @@ func TestFirstReplicaAcknowledgesNoWriteThatIsNotSynced(t *testing.T) {
 		t.Errorf("%d writes are acknowledged while the only disk hangs", c.writes-writes)
 	}
 }
+
+func TestWaitForTheDisksDoesNotShrinkTheMoves(t *testing.T) {
+	c := runningDurable(t, 1, 3)
+	before := c.newest.Version
+	c.grow(1)
+	c.until(t, "two equal shards", func() bool {
+		shard, _ := c.newest.Owner(0)
+		count := c.newest.SlotsOf(shard.ID).Len()
+		return count > member.Slots*48/100 && count < member.Slots*52/100
+	})
+	if changes := c.newest.Version - before; changes > 200 {
+		t.Errorf("half of the slots have taken %d changes of the configuration", changes)
+	}
+}

@@ -157,7 +157,11 @@ func (m *mover) onImported(in *incoming) {
 	}
 	in.replicating = true
 	m.setWhole(m.labels.served, m.labels.imported.Union(in.slots))
+	began := m.now()
 	r.await(waiter{until: r.machine.End().Number, acknowledges: true, done: func(err error) {
+		if r.log != nil { // the source would otherwise shrink its moves to make up for the disks
+			in.detail.syncTime = m.now() - began
+		}
 		if err == nil && in.phase == ready {
 			in.phase = imported
 			m.touch()
