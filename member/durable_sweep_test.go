@@ -168,8 +168,8 @@ func (c *counters) backUp(t *testing.T, duration time.Duration) {
 
 // checkLogSizes lets a cluster without faults take many writes, and checks that all members rewrite their logs.
 func (c *counters) checkLogSizes(t *testing.T) {
-	const limit = 100_000
-	c.pause, c.entryPadding, c.fail = 10*time.Millisecond, 1000, nil
+	const limit = 200_000 // with a small queue limit, a snapshot may have a drop of each slot
+	c.pause, c.entryPadding, c.fail = 10*time.Millisecond, 4000, nil
 	writes := c.writes
 	c.until(t, "many writes", func() bool { return c.writes > writes+150 })
 	c.pause, c.entryPadding = calmPause, 0

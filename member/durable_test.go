@@ -26,12 +26,13 @@ func runningDurable(t *testing.T, replicas, size int) *counters {
 	return c
 }
 
+// logSize returns the size of the segments of a member's data log.
 func (c *counters) logSize(t *testing.T, name string) (size int64) {
 	t.Helper()
 	disk := c.Host(name).SimulatedDisk()
 	names, err := disk.List()
 	for _, file := range names {
-		if f, openErr := disk.Open(file); strings.HasPrefix(file, member.DataLogName) && openErr == nil {
+		if f, openErr := disk.Open(file); strings.HasPrefix(file, member.DataLogName+"-") && openErr == nil {
 			bytes, sizeErr := f.Size()
 			size, err = size+bytes, errors.Join(err, sizeErr, f.Close())
 		}
