@@ -376,9 +376,14 @@ func (t *Tracker) HasQuorum(e *Goal) bool {
 }
 
 // mayAbstain reports whether a restored voter awaits its readmission while some node cannot vote.
+// A configuration with its boot does not end that wait, because the same backup may have run before.
+// The voter must learn the result of its own proposal.
 func (t *Tracker) mayAbstain(e *Goal, index int) bool {
 	n := t.Nodes[index]
-	if !t.RestoredVoters[index] || n == nil || n.BootRegistered() {
+	if !t.RestoredVoters[index] || n == nil {
+		return false
+	}
+	if n.BootRegistered() && !n.AwaitsReadmission() {
 		return false
 	}
 	for i, expected := range e.Nodes {

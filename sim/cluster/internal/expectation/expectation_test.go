@@ -38,3 +38,25 @@ func TestAMemberThatWasToldToLeaveMustHaveTheConfigurationToo(t *testing.T) {
 		t.Error("the leaving member's older configuration is ignored")
 	}
 }
+
+// The voter has pulled a configuration with its boot, but has missed the result of its proposal.
+func TestARestoredVoterAbstainsUntilItLearnsOfItsReadmission(t *testing.T) {
+	for _, c := range []struct {
+		name                                 string
+		restored, awaits, oneIsLost, excused bool
+	}{
+		{name: "a voter is lost", restored: true, awaits: true, oneIsLost: true, excused: true},
+		{name: "all voters run", restored: true, awaits: true},
+		{name: "it is readmitted", restored: true, oneIsLost: true},
+		{name: "no operator has restored it", awaits: true, oneIsLost: true},
+	} {
+		run := factstest.New(t, 3).Start()
+		goals := &Tracker{Run: &run.Run}
+		run.RestoredVoters[0] = c.restored
+		run.Fakes[0].Restored = c.awaits
+		goal := &Goal{Nodes: []bool{true, true, !c.oneIsLost}}
+		if got := goals.mayAbstain(goal, 0); got != c.excused {
+			t.Errorf("%s: the voter may abstain: %v, want %v", c.name, got, c.excused)
+		}
+	}
+}

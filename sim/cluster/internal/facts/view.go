@@ -2,6 +2,7 @@ package facts
 
 import (
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -36,6 +37,9 @@ type View interface {
 	AwaitsProposal() bool
 	Joining() bool
 	Fenced() bool
+	// AwaitsReadmission reports whether the node says that it is restored from a backup and waits
+	// for the voters.
+	AwaitsReadmission() bool
 	Quiet() bool
 	Serving() bool
 	WhyNotReady() string
@@ -172,6 +176,10 @@ type view struct {
 
 func (v *view) Check() error     { return v.Node.Check() }
 func (v *view) CheckStep() error { return v.Inspector.Check() }
+
+func (v *view) AwaitsReadmission() bool {
+	return strings.Contains(v.Node.View().FailReason, "restored from a backup")
+}
 
 func (v *view) HasSent(key []byte) bool { return v.Migration().HasSent(key) }
 

@@ -44,6 +44,8 @@ type Node struct {
 	HasGap bool
 	// OwesNothing is set if the node has no reason to delay any reply.
 	OwesNothing bool
+	// Restored is the result of AwaitsReadmission.
+	Restored bool
 	// InScript is the result of ScriptRuns.
 	InScript bool
 	// IsLoading is the result of Loading.

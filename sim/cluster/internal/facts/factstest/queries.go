@@ -74,6 +74,9 @@ func (n *Node) Consensus() *consensus.Machine { return n.Raft }
 // Joining implements facts.View.
 func (n *Node) Joining() bool { return n.IsJoining }
 
+// AwaitsReadmission implements facts.View.
+func (n *Node) AwaitsReadmission() bool { return n.Restored }
+
 // Space implements facts.View.
 func (n *Node) Space() *keyspace.Space { return n.Data }
 
