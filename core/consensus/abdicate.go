@@ -104,7 +104,8 @@ func (m *Machine) urgeAnotherVoter() {
 	for _, node := range m.otherVoters() {
 		id := m.group.memberOf(node)
 		if id != m.transferTarget && m.caughtUp(id) && m.answeredAt[id] > latest {
-			best, latest = node, m.answeredAt[id]
+			best = node
+			latest = m.answeredAt[id]
 		}
 	}
 	if !best.IsZero() {
