@@ -17,7 +17,7 @@
 // A run has two phases. In the chaos phase the plan's faults occur while clients work, and only
 // safety is checked. Then the world is healed and liveness is checked too: within Config.Settle
 // every operation must finish, every node must consider the others alive, and every slot must be
-// served.
+// served. With Config.Scale, replicas that are still catching up get more time.
 //
 // If some nodes stay unhealed (NodeConfig.Unhealed), the same is required of the healed nodes and
 // their slots. A node may refuse to start if a fault destroyed synced data on its disk. Any other

@@ -149,8 +149,11 @@ func (c *Cluster) settle() {
 		c.facts.Stable = !migrates && !c.Config.repairs() && c.env.Goals.AllMembersHave(e.State)
 	}
 	c.World.Run(c.World.Now() + client.FinalReadTime)
-	if !c.await(limit, c.idle) ||
-		(c.facts.Replicated && !c.await(limit, func() bool { return c.liveness.DivergedReplica() == "" })) {
+	if !c.await(limit, c.idle) {
+		return
+	}
+	if c.facts.Replicated && !c.liveness.AwaitReplicas(limit, c.World.RunUntil) {
+		c.failAsStalled()
 		return
 	}
 	for _, op := range c.clients.StartedFinalReads() {
@@ -192,11 +195,16 @@ func (c *Cluster) await(limit time.Duration, condition func() bool) bool {
 	if c.World.RunUntil(limit, condition) {
 		return true
 	}
+	c.failAsStalled()
+	return false
+}
+
+// failAsStalled fails the run with all that the cluster has not achieved, unless it has ended.
+func (c *Cluster) failAsStalled() {
 	if !c.World.Ended() {
 		check, missing := c.describeStall()
 		c.World.Fail(sim.Stalled, check, fmt.Sprintf("%v after the world healed: %s", c.Config.Settle, missing))
 	}
-	return false
 }
 
 // idle reports whether all clients and operators have finished.
