@@ -151,6 +151,7 @@ check_bench() {
   "${tiny[@]}" --suite "$suites" --servers redis,ember --requests 5000 --seconds 0.3 --large-value 16 "${sizes[@]}"
   # Leave out Redis, because it takes twenty seconds to fail over.
   [[ -n ${CI_ALL:-} ]] || "${tiny[@]}" --suite replication --servers ember --requests 5000 --seconds 0.3
+  go -C bench/durable test -count=1 -bench . -benchtime 100x
 }
 
 # check_instructions fails if a command takes more CPU instructions or system calls than are accepted.
