@@ -263,7 +263,7 @@ func (d *Directory) resumeTakeOver(recovered core.Recovered) error {
 // raft cannot reconcile with the first.
 func (d *Directory) CheckSoleFounder(state *topology.State, self wire.NodeID, boot uint64) error {
 	known, _ := state.Node(self)
-	isOwnBoot := known.Boot >= d.dumps.TakeOver.Founded && known.Boot <= boot
+	isOwnBoot := known.Boot > d.dumps.TakeOver.Founded && known.Boot <= boot
 	if known.Boot == 0 || isOwnBoot || !slices.Equal(d.TakeOver.Layout.State.Voters(), []wire.NodeID{self}) {
 		return nil
 	}

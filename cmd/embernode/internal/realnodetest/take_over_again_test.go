@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
@@ -83,9 +84,11 @@ func TestVolumeFromBeforeTheSwitchLosesToItsReplica(t *testing.T) {
 func TestVolumeOfASolePrimaryFromBeforeTheSwitchIsRefused(t *testing.T) {
 	t.Parallel()
 	volumes, nodes, before := startTakeOver(t, "master - 0-16383", "slave 0")
+	ended := time.Now().Unix()
 	for _, p := range nodes {
 		p.Kill()
 	}
+	servertest.Await(t, "the next second, which numbers a take-over", func() bool { return time.Now().Unix() > ended })
 	volumes[0].dir = before
 	volumes[1].start(t)
 	for range 2 {
