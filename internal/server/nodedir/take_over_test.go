@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/config"
 )
 
 // A take-over that began a second earlier had the number Founded for its first boot.
@@ -16,6 +17,7 @@ func TestSoleFounderRefusesEveryBootThatIsNotItsOwn(t *testing.T) {
 	}
 	const founded, boot = 100, 102
 	d := &Directory{TakeOver: TakeOver{Layout: layout}, dumps: dumpRecord{TakeOver: &takeOverRecord{Founded: founded}}}
+	d.Config = &config.Config{}
 	shard, _ := layout.State.ShardOf(layout.Self)
 	for known := uint64(founded - 1); known <= boot+1; known++ {
 		state, result := layout.State.Apply(topology.SetBoot{Node: layout.Self, Epoch: shard.Epoch, Boot: known})
