@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
@@ -125,7 +126,7 @@ func Restore(ctx context.Context, dir string, from ...string) error {
 	return nil
 }
 
-// fillDirectory lets fill write to a directory that has no files, and removes them if that fails.
+// fillDirectory lets fill write to a directory that has no files, and removes its log if that fails.
 func fillDirectory(path string, fill func(storage.Directory) error) error {
 	dir, err := disk.Open(path)
 	if err != nil {
@@ -139,7 +140,9 @@ func fillDirectory(path string, fill func(storage.Directory) error) error {
 	if err = fill(dir); err != nil {
 		names, _ = dir.List() // what remains has no end, so it is no backup
 		for _, name := range names {
-			_ = dir.Remove(name)
+			if strings.HasPrefix(name, dataLogName) { // another program may have added a file meanwhile
+				_ = dir.Remove(name)
+			}
 		}
 	}
 	return err
