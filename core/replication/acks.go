@@ -154,16 +154,16 @@ func (m *Machine) handleSynced(from wire.NodeID, boot uint64, answer *message) {
 	}
 }
 
-// matchesUpTo reports whether the node is a replica with complete data, whose log is known to match
+// MatchesUpTo reports whether the node is a replica with complete data, whose log is known to match
 // the primary's up to a number.
-func (m *Machine) matchesUpTo(number uint64) bool {
+func (m *Machine) MatchesUpTo(number uint64) bool {
 	return m.primary == nil && !m.Incomplete() && m.replica.matched && m.replica.match >= number
 }
 
 // SyncWanted returns the end of a replica's matching log, if the primary has asked it to sync.
 func (m *Machine) SyncWanted() (Position, bool) {
 	r := &m.replica
-	if r.syncWanted == 0 || !m.matchesUpTo(r.syncWanted) {
+	if r.syncWanted == 0 || !m.MatchesUpTo(r.syncWanted) {
 		return Position{}, false
 	}
 	return m.log.at(r.match)
@@ -190,7 +190,7 @@ func (m *Machine) AnswerUrgentSync(keepsLog bool) (sync bool) {
 // unless the log no longer contains it.
 func (m *Machine) Synced(p Position) {
 	r := &m.replica
-	if !m.matchesUpTo(p.Number) || !m.log.has(p) {
+	if !m.MatchesUpTo(p.Number) || !m.log.has(p) {
 		return
 	}
 	if r.syncWanted <= p.Number {

@@ -108,7 +108,8 @@ func (r *ReplicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool) {
 	if end := repl.KnownEnd(); r.arrivedBy == 0 || end < r.arrivedBy {
 		r.arrivedBy = end
 	}
-	if repl.Applied().Number >= r.arrivedBy {
+	// A former primary may have applied other entries with these numbers.
+	if repl.Applied().Number >= r.arrivedBy && repl.MatchesUpTo(r.arrivedBy) {
 		r.arriving = slots.Set{}
 		r.arrivedIn = wire.Stamp{}
 	}

@@ -165,6 +165,29 @@ func TestPositionInAnotherShardCountsUntilTheBootIsRegistered(t *testing.T) {
 	}
 }
 
+// A former primary's own entries may have the numbers with which keys arrive at its successor. Its
+// full sync may then end before those entries.
+func TestDivergedEntriesMakeNoSlotReadable(t *testing.T) {
+	p, former, successor := newReplicatedPair(t)
+	for _, key := range []string{"a", "b", "c", "d"} {
+		p.step(former, func() { former.set(key) })
+	}
+	former.pending = slices.DeleteFunc(former.pending, func(e step.Effect) bool { return e.Kind == step.SendStream })
+	p.step(successor, func() {
+		if err := successor.Failovers.Begin(command.Takeover); err != nil {
+			t.Fatal(err)
+		}
+	})
+	p.until("the primary is replaced", func() bool { return former.Status.Replica() })
+	p.step(former, former.Hold) // delays the full sync
+	p.until("it hears a commit point", func() bool { return former.machine.Announced() > 0 })
+	if keys := former.space.Len(); keys != 4 || former.Reads.settled(0) {
+		t.Fatalf("it has %d keys of its own history, and their slots are readable: %t", keys, former.Reads.settled(0))
+	}
+	p.step(former, former.Release)
+	p.until("the full sync makes the slots readable", func() bool { return former.Reads.settled(0) })
+}
+
 // The commit point that a replica knows may be older than a message that it has ignored, such as
 // one from a new epoch.
 func TestIgnoredMessageMakesNoSlotReadable(t *testing.T) {
