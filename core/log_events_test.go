@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/core/consensus"
 )
 
 // tells checks that the log has lines with these words, in this order, and returns the lines after
@@ -51,6 +53,25 @@ func TestLogOfAMemberThatFails(t *testing.T) {
 	tells(t, g.nodes[2].logLines, "new leader node=", "no leads voters=", "new leader node=")
 	if lines := len(witness.logLines); lines > 6 {
 		t.Errorf("%d lines about one node:\n%s", lines, strings.Join(witness.logLines, "\n"))
+	}
+}
+
+// A removed voter waits until every voter has confirmed its removal, and hears from no leader meanwhile.
+func TestARemovedVoterDoesNotReportAMissingLeader(t *testing.T) {
+	g := newJoinedGroup(t, 4, hostOptions)
+	g.eventually("three nodes vote", func() bool { return len(g.raftVoters(0)) == 3 })
+	followers := slices.DeleteFunc(g.raftVoters(0), func(i int) bool { return i == g.leader() })
+	failed, removed := followers[0], followers[1]
+	g.mute[failed] = true
+	g.expect(removed, "CONFIG SET cluster-voter no", replyOK)
+	isLeaving := func() bool { return g.nodes[removed].node.cluster.Consensus().Role() == consensus.Leaving }
+	g.eventually("the voter is removed", isLeaving)
+	g.pass(30)
+	if !isLeaving() {
+		t.Fatal("the node has left without the failed voter's confirmation")
+	}
+	if g.logged(removed, "no node leads") {
+		t.Errorf("the node has missed a leader:\n%s", strings.Join(g.nodes[removed].logLines, "\n"))
 	}
 }
 

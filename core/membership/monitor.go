@@ -282,10 +282,12 @@ func formatSlots(set slots.Set) string {
 	return fmt.Sprintf("%s and %d more slots", shown, set.Len()-shown.Len())
 }
 
-// watchLeader logs a new or missing raft leader, unless this node is an observer or alone.
+// watchLeader logs a new or missing raft leader, unless this node is alone or outside the raft group.
+// A removed member hears from no leader, and remains in the role Leaving for as long as a voter is down.
 func (m *monitor) watchLeader(view clusterView, machine *consensus.Machine) {
 	leader := machine.Leader()
-	if len(view.state.Nodes()) == 1 || machine.Role() == consensus.Observer {
+	outside := machine.Role() == consensus.Observer || machine.Role() == consensus.Leaving
+	if len(view.state.Nodes()) == 1 || outside {
 		m.leader = leader
 		m.ledAt = m.at.Now
 		m.leaderless = false
