@@ -170,11 +170,27 @@ func (p *healedPlacement) voters() string {
 	return ""
 }
 
+// keepsItsVote reports whether a node is one of the last three voters, and no healthy node may take its
+// vote. The cluster then keeps it even if it has failed, because three voters never become one.
+func (p *healedPlacement) keepsItsVote(id topology.NodeID) bool {
+	voters := p.state.Voters()
+	willing := !p.state.Excluded(id) && !p.draining(id)
+	if !willing || len(voters) != 3 || !slices.Contains(voters, id) {
+		return false
+	}
+	return !slices.ContainsFunc(p.state.Nodes(), func(node topology.Node) bool {
+		n := p.live[node.ID]
+		return n != nil && n.Settings.Voter && !p.draining(node.ID) && !slices.Contains(voters, node.ID)
+	})
+}
+
 // replicas checks the members of a shard whose primary serves.
 func (p *healedPlacement) replicas(shard *topology.Shard, primary *facts.Node) string {
 	live, want, active := p.stayingOf(shard.Members), p.policy.Members, p.state.HasCopies(shard.ID)
 	for _, id := range shard.Members {
-		if p.live[id] == nil && len(p.liveOf(facts.Namesakes(p.state, id))) == 1 && (!active || len(live) >= want) {
+		replaced := p.live[id] == nil && len(p.liveOf(facts.Namesakes(p.state, id))) == 1
+		needed := (active && len(live) < want) || p.keepsItsVote(id)
+		if replaced && !needed {
 			return fmt.Sprintf("still has node %v, which another has replaced", id)
 		}
 	}
