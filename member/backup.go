@@ -140,7 +140,8 @@ func fillDirectory(path string, fill func(storage.Directory) error) error {
 	if err = fill(dir); err != nil {
 		names, _ = dir.List() // what remains has no end, so it is no backup
 		for _, name := range names {
-			if strings.HasPrefix(name, dataLogName) { // another program may have added a file meanwhile
+			// Another program may have added a file meanwhile. The log's files end in ".new" at first.
+			if isDataLogFile(strings.TrimSuffix(name, ".new")) {
 				_ = dir.Remove(name)
 			}
 		}

@@ -3,11 +3,14 @@ package member_test
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/ember-cluster/ember/member"
@@ -224,6 +227,49 @@ func TestMistakesWithBackupsLoseNothing(t *testing.T) {
 	}
 	expectError(t, start(durableOptions(restored, other)), "start it before the others, and without seeds")
 	expectCounts(t, counts, startTallyWith(t, durableOptions(restored, nil), 0))
+}
+
+// An interruption is a context that is cancelled once a directory has a data log. It then adds files
+// to that directory, as another program might.
+type interruption struct {
+	context.Context
+	dir   string
+	files fs.FS
+	once  sync.Once
+	err   error
+}
+
+func (i *interruption) Err() error {
+	if _, err := os.Stat(filepath.Join(i.dir, member.DataLogName+"-000001.wal")); err == nil {
+		i.once.Do(func() { i.err = errors.Join(context.Canceled, os.CopyFS(i.dir, i.files)) })
+	}
+	return i.err
+}
+
+func TestFailedBackupOrRestoreRemovesOnlyItsOwnFiles(t *testing.T) {
+	t.Parallel()
+	a, backup := startTallyWith(t, durableOptions(t.TempDir(), nil), 0), t.TempDir()
+	addEach(t, a)
+	if err := a.Backup(t.Context(), backup); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"member-data-000001.wal.gz", "member-data-old.wal", "member-data.tar", "member-database.new", "notes.txt"}
+	foreign := fstest.MapFS{}
+	for _, name := range want {
+		foreign[name] = &fstest.MapFile{}
+	}
+	for name, fill := range map[string]func(context.Context, string) error{
+		"Backup":  a.Backup,
+		"Restore": func(ctx context.Context, dir string) error { return member.Restore(ctx, dir, backup) },
+	} {
+		dir := t.TempDir()
+		err := fill(&interruption{Context: context.Background(), dir: dir, files: foreign}, dir)
+		expectError(t, err, "context canceled")
+		left, err := fs.Glob(os.DirFS(dir), "[^.]*") // without the lock file
+		if err != nil || !slices.Equal(left, want) {
+			t.Errorf("%s leaves %q, want %q; %v", name, left, want, err)
+		}
+	}
 }
 
 func TestFounderPutsWhatItFindsOnDisk(t *testing.T) {

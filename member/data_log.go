@@ -3,6 +3,7 @@ package member
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/replication"
@@ -74,10 +75,16 @@ func (s logSizes) options(salt uint64) storage.LogOptions {
 
 func hasDataLog(dir storage.Directory) (bool, error) {
 	names, err := dir.List()
-	return slices.ContainsFunc(names, func(name string) bool {
-		isSegment := strings.HasPrefix(name, dataLogName+"-") && strings.HasSuffix(name, ".wal")
-		return isSegment || name == dataLogName+".end"
-	}), err
+	return slices.ContainsFunc(names, isDataLogFile), err
+}
+
+// isDataLogFile reports whether a name is that of a segment or of the end file. Other programs may have
+// files with similar names in the same directory.
+func isDataLogFile(name string) bool {
+	digits := strings.TrimSuffix(strings.TrimPrefix(name, dataLogName+"-"), ".wal")
+	number, err := strconv.ParseUint(digits, 10, 64)
+	isSegment := err == nil && name == fmt.Sprintf("%s-%06d.wal", dataLogName, number)
+	return isSegment || name == dataLogName+".end"
 }
 
 // open opens or creates the log, and records this boot in it.
