@@ -388,6 +388,27 @@ func TestRemoveLetsTheMemberWithAStateGoOn(t *testing.T) {
 	}
 }
 
+// The only in-sync replica returns with its log and the weight 0. Remove comes before it has taken over.
+func TestRemovePrefersAnInSyncReplicaOfWeightZeroToASpare(t *testing.T) {
+	c := runningDurable(t, 1, 5)
+	c.until(t, "two shards", func() bool { return c.activeShards() == 2 && c.isWhole() })
+	c.Run(c.Now() + 5*time.Second) // all become voters
+	shard := c.shardOf("k0")
+	other, primary := c.member(c.others(shard...)[0]), c.member(shard[0]).View().Self
+	c.quiet = true
+	c.configure = func(_ string, o *member.Options) { o.Weight = new(0) }
+	c.fault(t, sim.FaultCrash, 0, shard[0])
+	c.fault(t, sim.FaultCrash, 10*time.Second, shard[1])
+	c.until(t, "the replica's start", func() bool { return c.member(shard[1]) != nil && c.member(shard[1]).View() != nil })
+	if err := c.do(func(done func(error)) { other.Remove(primary, done) }); err != nil {
+		t.Fatal(err, c.Failure())
+	}
+	c.until(t, "a read", func() bool { return c.valueOf("k0") >= 0 })
+	if value := c.valueOf("k0"); value < c.acknowledged["k0"] || c.Failure() != nil {
+		t.Errorf("k0 is %d, but a write has returned %d; %v", value, c.acknowledged["k0"], c.Failure())
+	}
+}
+
 func TestRestoreOfAllDisksHasEveryWriteDuringAMove(t *testing.T) {
 	c := runningDurable(t, 1, 3)
 	c.pause, c.entryPadding = 3*time.Millisecond, 200

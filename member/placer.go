@@ -260,9 +260,11 @@ func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 			return nil, fmt.Errorf("member: %v has the shard's state, and takes over if it runs; if it is gone too, remove it first", id)
 		}
 	}
+	// An in-sync member may have the only copy of acknowledged writes, so it comes first, whatever its weight.
+	isInSync := func(n topology.Node) bool { return pl.isDurable && slices.Contains(shard.InSync, n.ID) }
 	var heirs []topology.Node
 	for _, n := range state.Nodes() {
-		isFit := pl.p.node.Health(n.ID) == topology.Alive && weightOf(n) > 0
+		isFit := pl.p.node.Health(n.ID) == topology.Alive && (weightOf(n) > 0 || isInSync(n))
 		if isFit && n.Shard == shard.ID {
 			heirs = slices.Insert(heirs, 0, n)
 		} else if own, _ := state.Shard(n.Shard); isFit && len(own.Members) == 1 && !state.HasCopies(own.ID) {
@@ -272,7 +274,6 @@ func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 	if len(heirs) == 0 {
 		return nil, errors.New("member: no spare can take the shard's slots; start a member first")
 	}
-	isInSync := func(n topology.Node) bool { return pl.isDurable && slices.Contains(shard.InSync, n.ID) }
 	heir := heirs[max(slices.IndexFunc(heirs, isInSync), 0)]
 	own, _ := state.Shard(heir.Shard)
 	join := topology.AddMember{Shard: shard.ID, Epoch: shard.Epoch, Node: heir.ID, NodeEpoch: own.Epoch}
