@@ -409,6 +409,33 @@ func TestRemovePrefersAnInSyncReplicaOfWeightZeroToASpare(t *testing.T) {
 	}
 }
 
+// Remove appoints a replica without a state, which restarts while it waits for one that has an older state.
+func TestAppointedMemberWithoutAStateStillWaitsAfterARestart(t *testing.T) {
+	c := runningDurable(t, 3, 7)
+	c.Run(c.Now() + 5*time.Second) // the voters are chosen
+	shard := c.shardOf("k0")
+	older, empty, spare := shard[2], shard[3], c.member(c.others(shard...)[0])
+	primary, replica := c.member(shard[0]).View().Self, c.member(shard[1]).View().Self
+	old := c.counter(older).values["k0"]
+	c.plant, c.wipes[empty] = (*member.Process).StopPlanning, true
+	c.fault(t, sim.FaultCrash, 3500*time.Millisecond, older, empty)
+	c.until(t, "their removal from the set", func() bool { s, _ := c.newest.Owner(slotOf("k0")); return len(s.InSync) == 2 })
+	c.fault(t, sim.FaultCrash, 0, shard[0], shard[1])
+	c.quiet = true
+	c.Run(c.Now() + 20*time.Second)
+	c.must(t, func(done func(error)) { spare.Remove(replica, done) })
+	c.Run(c.Now() + 5*time.Second)
+	c.fault(t, sim.FaultCrash, 30*time.Second, older)
+	c.Run(c.Now() + 10*time.Second)
+	c.must(t, func(done func(error)) { spare.Remove(primary, done) })
+	c.Run(c.Now() + time.Second)
+	c.fault(t, sim.FaultKill, time.Second, empty)
+	c.until(t, "a read", func() bool { return c.valueOf("k0") >= 0 })
+	if value := c.valueOf("k0"); value < old || c.Failure() != nil {
+		t.Errorf("k0 is %d, but was %d; %v", value, old, c.Failure())
+	}
+}
+
 func TestRestoreOfAllDisksHasEveryWriteDuringAMove(t *testing.T) {
 	c := runningDurable(t, 1, 3)
 	c.pause, c.entryPadding = 3*time.Millisecond, 200

@@ -147,6 +147,10 @@ func (r *replicator) resume(start *replication.Start) error {
 	// Remove may appoint a replica. One without a state must then look for a member that has one.
 	start.Void = own.Primary != start.Self && l.synced.end.Epoch == 0
 	start.Since = l.index.header.since
+	// It must go on looking after a restart, so an empty log does not count as intact.
+	if isEmpty := l.synced.end.Epoch == 0 && r.mover.labels.served.Empty(); isEmpty {
+		start.Since = start.Boot
+	}
 	start.SyncLog = func() bool { return l.unsynced() == 0 }
 	start.HasOldCopy = func() bool { return r.isReceiving && l.index.hasOldCopy() }
 	start.ReadLog = l.readAfter
