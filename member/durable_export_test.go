@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
@@ -68,6 +69,51 @@ func (p *Process) SlowDownAttempts(later func(task func())) {
 			others(task)
 		}
 	})
+}
+
+// HoldSync delays the first sync of the data log that begins while a condition holds, until release is
+// called. Other tasks go on. isHeld reports whether that sync has begun.
+func (p *Process) HoldSync(when func() bool) (isHeld func() bool, release func()) {
+	l, executor := p.replicator.log, p.mover.executor.(delayed)
+	var held func()
+	last := l.running
+	p.SlowDown(p.mover.chunkSize, func(task func()) {
+		isSync := l.running != nil && l.running != last
+		last = l.running
+		if isSync && held == nil && when() {
+			held = task
+		} else {
+			executor.later(task)
+		}
+	})
+	return func() bool { return held != nil }, func() { executor.later(held) }
+}
+
+// UnsyncedPage returns the number of the data log's last page, or 0 if that is synced.
+func (p *Process) UnsyncedPage() uint64 {
+	if l := p.replicator.log; l.index.lastPage > l.synced.last {
+		return l.index.lastPage
+	}
+	return 0
+}
+
+// RewriteBatch returns the number of slots that a rewrite is exporting.
+func (p *Process) RewriteBatch() int {
+	if c := p.replicator.log.rewrite; c != nil && c.task != nil {
+		return c.task.slots.Len()
+	}
+	return 0
+}
+
+// HasLoggedImport reports whether the member has appended the last entry of a move to its shard, which may
+// not be committed yet.
+func (p *Process) HasLoggedImport() bool {
+	l := labels{copies: copies{}, wholeCopies: p.mover.labels.wholeCopies}
+	pending := intake{take: l.take}
+	p.replicator.machine.EachPending(func(_ replication.Position, e replication.Entry) {
+		p.replicator.stopIfUnreadable(pending.takeEntry(e.Data))
+	})
+	return !l.imported.Empty()
 }
 
 // LogPhases are the phases of a rewrite, and those of a full sync that concern the disk.

@@ -304,6 +304,37 @@ func TestSlowReplicaRewritesItsLog(t *testing.T) {
 	}
 }
 
+func TestRewriteExportsLargerBatchesToKeepPaceWithTheWrites(t *testing.T) {
+	c := newDurableCounters(1, 1, 1)
+	c.quiet, c.logBytes = true, 256<<10
+	c.until(t, "the start", func() bool { return c.valueOf("k0") >= 0 })
+	c.Run(c.Now() + 5*time.Second) // all slots start empty
+	m := c.member("m1")
+	write := func(key string, size int) {
+		if err := m.Write(key, make([]byte, size), func([]byte, error) {}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := range 1000 { // so that many slots have a state
+		write(fmt.Sprint("key", i), 1)
+	}
+	write("k0", 256<<10) // causes a rewrite
+	if !c.RunUntil(c.Now()+time.Second, func() bool { return m.RewriteBatch() > 0 }) {
+		t.Fatal("no rewrite begins")
+	}
+	first, largest := m.RewriteBatch(), 0
+	for range 4 {
+		write("k0", 256<<10)
+	}
+	c.RunUntil(c.Now()+time.Second, func() bool {
+		largest = max(largest, m.RewriteBatch())
+		return c.logged.count("has been rewritten") > 0
+	})
+	if largest <= first {
+		t.Errorf("the first batch has %d slots, and the largest after 1 MiB of writes has %d", first, largest)
+	}
+}
+
 func TestRewriteGoesOnBesideAnUnfinishedImport(t *testing.T) {
 	longtest.Costly(t)
 	c := runningDurable(t, 1, 3)
