@@ -84,8 +84,8 @@ func (r *serverPair) reset(t testing.TB) {
 	options.Settings = &changed
 	options.Parameters = []settings.Parameter{{Name: "cluster-enabled", Value: "yes"}, {Name: "port", Value: "7000"}}
 	options.Elapsed = func() time.Duration { return time.Since(r.started) }
-	r.node = &nodeClients{harness: openHarness(t, options)}
 	r.started = time.Now()
+	r.node = &nodeClients{harness: openHarness(t, options)}
 	r.nodeID = r.node.node.ID().String()
 	r.redisID = hexID.FindString(r.redisDo(0, "CLUSTER", "MYID"))
 	r.redisDo(0, "FLUSHALL")

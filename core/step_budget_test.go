@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -63,6 +64,13 @@ func TestSlowCommandsOfABatchTakeTurns(t *testing.T) {
 	if got, want := slow.runDueSteps(h), "1,,1,,2,,3,,1"; got != want {
 		t.Errorf("the steps run the clients %s, want %s", got, want)
 	}
+}
+
+// A driver may measure the time since the zero Time, which gives the largest Duration.
+func TestWithoutABudgetNoReadingMakesCommandsWait(t *testing.T) {
+	options := testOptions()
+	options.Elapsed = func() time.Duration { return math.MaxInt64 }
+	openHarness(t, options).expect(0, "SET a 1", replyOK)
 }
 
 func TestClientsThatAPauseHasHeldTakeTurns(t *testing.T) {

@@ -35,7 +35,7 @@ const (
 // NewBudget returns a budget with a limit for each step, or without one if that is not positive.
 func NewBudget(limit time.Duration) Budget {
 	if limit <= 0 {
-		limit = math.MaxInt64 / 2
+		limit = math.MaxInt64
 	}
 	return Budget{limit: limit}
 }
@@ -62,7 +62,7 @@ func (b *Budget) OnDeadline() {
 // BeginCommands starts the step's time at a reading, unless it has started.
 func (b *Budget) BeginCommands(reading time.Duration) {
 	if b.due == 0 {
-		b.due = reading + b.limit
+		b.due = reading + min(b.limit, math.MaxInt64-max(reading, 0)) // the clock may have any origin
 	}
 }
 
