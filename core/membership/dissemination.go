@@ -86,7 +86,7 @@ func (n *Node) pullFrom(peer wire.NodeID, version uint64) {
 // pullFromNewMember handles a message from a node of this cluster that the configuration lacks, and
 // reports whether its stream may stay open. The known members normally send the update that has
 // that node. They may all have left while this node was away, so it pulls from the sender once one
-// of them has failed.
+// of them has failed. The sender may also be a forgotten node that has joined again.
 func pullFromNewMember(n *Node, envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
 	idle := n.pull.peer.IsZero() && n.adoption.state == nil
 	switch pulling := envelope.Sender == n.pull.peer; {

@@ -74,7 +74,8 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	if !member || envelope.Sender == n.self {
 		counters.Strangers++
-		if !member && !n.state.Forgotten(envelope.Sender) {
+		mayHaveRejoined := !reliable && envelope.Stamp.Newer(n.stamp)
+		if !member && (mayHaveRejoined || !n.state.Forgotten(envelope.Sender)) {
 			return pullFromNewMember(n, envelope, from, reliable)
 		}
 		return n.notifyForgotten(envelope, from, reliable)
