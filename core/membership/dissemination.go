@@ -101,6 +101,12 @@ func pullFromNewMember(n *Node, envelope *wire.Envelope, from netip.AddrPort, re
 	return false
 }
 
+// mayHaveRejoined reports whether a forgotten node with this stamp may be a member again. A later
+// generation does not count: a recovery of that node must not override the cluster that has forgotten it.
+func (n *Node) mayHaveRejoined(stamp topology.Stamp) bool {
+	return stamp.Generation == n.stamp.Generation && stamp.Newer(n.stamp)
+}
+
 // pullFromHost pulls the full configuration of the cluster that the node has just joined.
 func (n *Node) pullFromHost() {
 	if n.pull.peer.IsZero() {

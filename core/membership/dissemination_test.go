@@ -18,3 +18,15 @@ func TestEachPeerGetsAnUpdateForItsOwnVersion(t *testing.T) {
 		t.Errorf("a node without a configuration cannot read its update: %v", err)
 	}
 }
+
+func TestOnlyANewerVersionOfThisGenerationShowsThatANodeMayHaveRejoined(t *testing.T) {
+	m := newMember(t, testOptions())
+	newer, recovered := m.stamp, m.stamp
+	newer.Version++
+	recovered.Generation++
+	for stamp, want := range map[topology.Stamp]bool{m.stamp: false, newer: true, recovered: false} {
+		if got := m.mayHaveRejoined(stamp); got != want {
+			t.Errorf("%v after %v: got %t, want %t", stamp, m.stamp, got, want)
+		}
+	}
+}

@@ -74,8 +74,8 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	if !member || envelope.Sender == n.self {
 		counters.Strangers++
-		mayHaveRejoined := !reliable && envelope.Stamp.Newer(n.stamp)
-		if !member && (mayHaveRejoined || !n.state.Forgotten(envelope.Sender)) {
+		mayBeNew := !n.state.Forgotten(envelope.Sender) || (!reliable && n.mayHaveRejoined(envelope.Stamp))
+		if !member && mayBeNew {
 			return pullFromNewMember(n, envelope, from, reliable)
 		}
 		return n.notifyForgotten(envelope, from, reliable)
