@@ -174,8 +174,9 @@ func (p *healedPlacement) voters() string {
 // vote. The cluster then keeps it even if it has failed, because three voters never become one.
 func (p *healedPlacement) keepsItsVote(id topology.NodeID) bool {
 	voters := p.state.Voters()
-	willing := !p.state.Excluded(id) && !p.draining(id)
-	if !willing || len(voters) != 3 || !slices.Contains(voters, id) {
+	unwilling := func(id topology.NodeID) bool { return p.state.Excluded(id) || p.draining(id) }
+	staysThree := len(voters) == 3 && p.policy.Voters != 1 && !slices.ContainsFunc(voters, unwilling)
+	if !staysThree || !slices.Contains(voters, id) {
 		return false
 	}
 	return !slices.ContainsFunc(p.state.Nodes(), func(node topology.Node) bool {
