@@ -21,7 +21,8 @@ import (
 //	chosen while unsynced    every member, or TakeOver               the same
 //
 // A log that claims to be intact counts as short once a member reports committed entries that it
-// lacks. That happens when an older copy of the directory is put back. (R8, R9)
+// lacks. That happens when an older copy of the directory is put back. Under asynchronous replication,
+// any entry of an in-sync member counts, because a primary whose two logs fail still replies. (R8, R9)
 //
 // The member with the longest log becomes the whole in-sync set, and may restart at once. The
 // primary therefore waits until that log is synced, because it would replace logs that are. If the
@@ -89,7 +90,11 @@ func (m *Machine) recordMemberLog(f *follower, boot uint64, answer *message) {
 	f.end = answer.end
 	f.reported = answer.applied
 	f.unsynced = answer.durable < answer.match
-	if last := m.log.last(); last.Epoch > 0 && last.before(answer.applied) {
+	acknowledged := answer.applied
+	if _, inSync := m.shard.InSyncReplica(f.id); inSync && m.async {
+		acknowledged = answer.end // replies have not waited for a commit
+	}
+	if last := m.log.last(); last.Epoch > 0 && last.before(acknowledged) {
 		m.start.Since = m.start.Boot
 	}
 	if _, waiting := m.AwaitedMember(); !waiting {

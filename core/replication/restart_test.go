@@ -60,6 +60,24 @@ func TestARestartedPrimaryWaitsUntilTheLongestLogIsSynced(t *testing.T) {
 	}
 }
 
+// The primary's log claims to be intact, and lacks entries that a member has received but not applied.
+func TestUncommittedEntriesShowALossOnlyUnderAsynchronousReplication(t *testing.T) {
+	own, theirs := Position{Epoch: 3, Number: 4}, Position{Epoch: 3, Number: 6}
+	for _, test := range []struct{ async, inSync, short bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
+		f := &follower{id: wire.NodeID{2}}
+		m := &Machine{primary: &primaryState{others: []*follower{f}}, start: Start{Boot: 2, Since: 1}, async: test.async}
+		m.log.reset(own)
+		if test.inSync {
+			m.shard.InSync = []wire.NodeID{f.id}
+			m.shard.Starts = []uint64{1}
+		}
+		m.recordMemberLog(f, 1, &message{end: theirs, applied: own})
+		if short := m.start.Since == m.start.Boot; short != test.short {
+			t.Errorf("%+v: the log counts as short: %t", test, short)
+		}
+	}
+}
+
 func TestOfEqualLogsASyncedOneWins(t *testing.T) {
 	end := Position{Epoch: 3, Number: 9}
 	for synced := range 3 {
