@@ -50,11 +50,14 @@ func checkTail(past *shard.RecoveredEntries) error {
 }
 
 // checkEnd checks that the last record has not shortened the log, because a crash may follow any
-// record. Only a new entry of another epoch, a discarded position or a gap may remove entries.
-func (l *Log) checkEnd(before *View, tail []shard.Entry) error {
+// record. Only a new entry, a discarded position or a gap may remove entries. The new entry is of
+// another epoch, or the first piece of one that a catch-up from the primary's data log has divided.
+func (l *Log) checkEnd(kind shard.Kind, before *View, tail []shard.Entry) error {
 	after := &l.Written
 	closesGap := l.Whole == after.Record
-	hadEnd := after.End.Epoch == before.End.Epoch || after.End == before.Applied || slices.Contains(l.pending, after.End)
+	repeatsEnd := after.End == before.Applied || slices.Contains(l.pending, after.End)
+	isPiece := kind == shard.KindEntry && !repeatsEnd && after.End.Number > before.Applied.Number
+	hadEnd := repeatsEnd || (after.End.Epoch == before.End.Epoch && !isPiece)
 	sameHistory := after.Shard == before.Shard && hadEnd && !closesGap
 	if sameHistory && after.End.Number < before.End.Number {
 		return fmt.Errorf("a crash after record %d would lose the entries from %v to %v", after.Record, after.End, before.End)

@@ -139,7 +139,7 @@ func (l *Log) read(record []byte) error {
 		if numbers, err := l.replay.End(v.Record); err == nil {
 			before := *v
 			*v = viewOf(v.Record, &numbers)
-			if err := cmp.Or(checkTail(&numbers.Past), l.checkEnd(&before, numbers.Past.Tail)); err != nil {
+			if err := cmp.Or(checkTail(&numbers.Past), l.checkEnd(r.Kind, &before, numbers.Past.Tail)); err != nil {
 				return err
 			}
 		}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -105,5 +106,27 @@ func TestOnlyANewEntryShortensTheLog(t *testing.T) {
 		if err := w.tryFlush(); (err != nil) != c.shortens {
 			t.Errorf("for %+v, the result is %v", c, err)
 		}
+	}
+}
+
+// A primary that reads from its data log may divide an entry that the replica already has.
+func TestAPieceMayReplaceItsEntryButNoneMayBeRepeated(t *testing.T) {
+	w := newWriter(t)
+	w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: 1, Number: 10}).Append)
+	addEntry := func(after, number uint64) error {
+		entry := shard.Entry{Epoch: 1, Number: number, After: after}
+		for range number - after {
+			mutation := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte("a")), Key: []byte("a")}
+			entry.Data = mutation.Append(entry.Data)
+		}
+		w.log.AddEntry(&entry, nil)
+		w.log.Add(shard.KindBoot, 0, new(shard.BootRecord).Append)
+		return w.tryFlush()
+	}
+	if err := errors.Join(addEntry(10, 12), addEntry(10, 11), addEntry(11, 12)); err != nil {
+		t.Errorf("the divided entry is refused: %v", err)
+	}
+	if addEntry(10, 11) == nil {
+		t.Error("the first piece may be repeated")
 	}
 }
