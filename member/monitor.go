@@ -15,7 +15,8 @@ type Stats struct {
 	// Slots is the number of slots that the member owns.
 	Slots int
 	// Voters is the number of raft voters, and LiveVoters that of those that the member does not
-	// suspect. Changes and leases need more than half of the voters.
+	// suspect. Changes and leases need more than half of the voters. Both include a new voter that is
+	// still catching up.
 	Voters, LiveVoters int
 	// HasLease reports whether the member's lease is valid.
 	HasLease bool
