@@ -179,6 +179,9 @@ func otherEnd(m *monitor.Monitor, open topology.OpenSlot) *monitor.Monitor {
 		return nil
 	}
 	own, _ := newest.ShardOf(m.ID())
+	if own.ID != open.Source && own.ID != open.Target {
+		return nil // it does not know yet that it has become a spare
+	}
 	other, _ := newest.Shard(open.Target)
 	if own.ID == open.Target {
 		other, _ = newest.Shard(open.Source)

@@ -88,3 +88,22 @@ func TestTransferMustSpareAnAdoptedKey(t *testing.T) {
 		run.Expect("adopted key", "which a client has written here")
 	}
 }
+
+// A former member of the source is cut off, and does not know that it has left its shard.
+func TestASpareIsNoEndOfAnOpenSlot(t *testing.T) {
+	run := factstest.New(t, 2, 1)
+	_, cluster := start(run)
+	run.Open(openSlot)
+	run.Fakes[2].Import(openSlot)
+	before, former := run.Fakes[0].Config, cluster.Monitors[1]
+	open, _ := before.OpenSlotOf(openSlot)
+	shard, _ := before.Shard(open.Source)
+	run.Decide(topology.Detach{Node: run.IDs[1], Epoch: shard.Epoch, NewShard: topology.ShardID{9}})
+	run.Fakes[1].Config = before
+	if otherEnd(cluster.Monitors[0], open) != cluster.Monitors[2] {
+		t.Fatal("the source has no other end")
+	}
+	if other := otherEnd(former, open); other != nil {
+		t.Errorf("%s is the other end of the spare", other.Name)
+	}
+}
