@@ -405,6 +405,9 @@ func (g *Group) isFutile(o *command, tried bool) bool {
 	if g.env.Facts.Leaving[o.node] && g.env.Facts.Repairs && len(o.args) > 1 && strings.HasPrefix(o.args[1], "ADDSLOTS") {
 		return true // the node has been replaced, and would serve the slots as a separate cluster
 	}
+	if assigns := slices.Contains(o.args, "SETSLOT") && slices.Contains(o.args, "NODE"); assigns && g.wasForgotten(o.node) {
+		return true // it would serve the slot as a separate cluster
+	}
 	if o.args[0] == "CONFIG" {
 		return g.env.Goals.Gone(o.node) // it needs neither a log nor a quorum
 	}
@@ -436,6 +439,13 @@ func (g *Group) isFutile(o *command, tried bool) bool {
 		i := g.env.IndexOf(strings.TrimLeft(arg, "@#"))
 		return i >= 0 && (g.env.Goals.Gone(i) || g.env.Goals.LogFailed(i))
 	})
+}
+
+// wasForgotten reports whether self-repair has removed a leaving node, which is now alone in a new cluster.
+func (g *Group) wasForgotten(index int) bool {
+	run := g.env.Facts
+	n := run.Nodes[index]
+	return run.Repairs && run.Leaving[index] && n != nil && n.State().Cluster != run.Reference().Cluster
 }
 
 // lacksAnEnd reports whether the slot with the given number is open, and its source or its target
