@@ -144,6 +144,15 @@ func (m *Machine) currentClaim(s slot) wireClaim {
 	if c.health == Suspect {
 		c.accuser = m.members.slots[member.accuser].id
 	}
+	return c.refutable()
+}
+
+// refutable lowers an accusation's incarnation below MaxIncarnation, which only a forged claim gives
+// a member. The receiver would otherwise reject the whole message.
+func (c wireClaim) refutable() wireClaim {
+	if c.health != Alive {
+		c.incarnation = min(c.incarnation, MaxIncarnation-1)
+	}
 	return c
 }
 
@@ -179,7 +188,7 @@ func (m *Machine) sendDeathNotices(limit int) {
 			m.marks.Hit(marks.ContestOvertaken)
 			continue
 		}
-		accusation := wireClaim{health: Dead, node: member.id, incarnation: c.incarnation}
+		accusation := wireClaim{health: Dead, node: member.id, incarnation: c.incarnation}.refutable()
 		m.sendAccused(c.slot, message{kind: ping}, &accusation)
 		sent++
 	}

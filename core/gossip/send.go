@@ -66,7 +66,7 @@ func (m *Machine) compose(to slot, msg message, accusation *wireClaim, reliable 
 		m.buffer = accusation.append(m.buffer)
 		skip = to
 	}
-	if own := m.currentClaim(self); m.left && own.incarnation < MaxIncarnation {
+	if own := m.currentClaim(self); m.left {
 		m.buffer = own.append(m.buffer) // the receiver may have missed the announcement
 	}
 	m.appendRumours(start, skip)
