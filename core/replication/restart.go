@@ -44,11 +44,24 @@ func (m *Machine) queryMember(f *follower) {
 		m.forgetMemberLog(f)
 	}
 	switch {
+	case m.hasBetterSuccessor(f): // it would take over on a yield
 	case !m.complete():
 		m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
 	case m.shard.Revision > 0:
 		m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp})
 	}
+}
+
+// hasBetterSuccessor reports whether a restarted primary that must yield has heard a live, intact replica with a
+// longer log than a member's. That matters only under asynchronous replication, where even an intact log may lack
+// acknowledged writes. The member still takes over after the grace period if that replica does not.
+func (m *Machine) hasBetterSuccessor(f *follower) bool {
+	if !m.async || m.complete() {
+		return false
+	}
+	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {
+		return m.isIntactReplica(other) && !m.hasFailed(other.id) && f.end.before(other.end)
+	})
 }
 
 // replacesRestartedPrimary reports whether a replica leaves a restarted primary without an answer,
@@ -217,12 +230,12 @@ func (m *Machine) awaitedSync() (id wire.NodeID, ok bool) {
 // hasIntactReplica reports whether an in-sync replica has answered that it lost nothing. That
 // replica takes over by itself.
 func (m *Machine) hasIntactReplica() bool {
-	for _, f := range m.primary.others {
-		if listed, ok := m.shard.InSyncReplica(f.id); ok && f.boot > 0 && listed.Boot >= f.since {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.primary.others, m.isIntactReplica)
+}
+
+func (m *Machine) isIntactReplica(f *follower) bool {
+	listed, inSync := m.shard.InSyncReplica(f.id)
+	return inSync && f.boot > 0 && listed.Boot >= f.since
 }
 
 // longestLog returns the member with the longest log among those heard, and where that log ends. A

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -77,6 +78,49 @@ func TestUncommittedEntriesShowALossOnlyUnderAsynchronousReplication(t *testing.
 		}
 	}
 }
+
+// Each intact replica takes over on a yield. Under asynchronous replication, one with a shorter log
+// may lack acknowledged writes.
+func TestARestartedPrimaryYieldsOnlyToTheLongestIntactLog(t *testing.T) {
+	self, long, short := wire.NodeID{1}, wire.NodeID{2}, wire.NodeID{3}
+	at := func(number uint64) Position { return Position{Epoch: 3, Number: number} }
+	for _, test := range []struct {
+		name   string
+		async  bool
+		since  uint64 // of the longer log, which is intact if that is 1
+		health topology.Health
+		want   []wire.NodeID
+	}{
+		{name: "async", async: true, since: 1, want: []wire.NodeID{long}},
+		{name: "in-sync", since: 1, want: []wire.NodeID{long, short}},
+		{name: "the longer log is not intact", async: true, since: 2, want: []wire.NodeID{long, short}},
+		{name: "its member has failed", async: true, since: 1, health: topology.Failed, want: []wire.NodeID{long, short}},
+	} {
+		node := &receiverRecorder{}
+		m := &Machine{
+			node: node, start: Start{Self: self, Boot: 2, Since: 2, Healths: healthsOf(test.health)}, options: DefaultOptions(),
+			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self, long, short}, Starts: []uint64{1, 1, 1}},
+			primary: &primaryState{others: []*follower{{id: long}, {id: short}}}, async: test.async,
+		}
+		m.log.reset(at(5))
+		m.recordMemberLog(m.primary.others[0], 2, &message{since: test.since, end: at(6), applied: at(4)})
+		m.recordMemberLog(m.primary.others[1], 2, &message{since: 1, end: at(4), applied: at(4)})
+		for _, f := range m.primary.others {
+			m.queryMember(f)
+		}
+		if !slices.Equal(node.receivers, test.want) {
+			t.Errorf("%s: the primary yields to %v, want %v", test.name, node.receivers, test.want)
+		}
+	}
+}
+
+// receiverRecorder is a Node that records the receiver of each message.
+type receiverRecorder struct {
+	Node
+	receivers []wire.NodeID
+}
+
+func (r *receiverRecorder) Send(to wire.NodeID, _ []byte) { r.receivers = append(r.receivers, to) }
 
 func TestOfEqualLogsASyncedOneWins(t *testing.T) {
 	end := Position{Epoch: 3, Number: 9}
