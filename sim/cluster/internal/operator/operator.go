@@ -445,7 +445,11 @@ func (g *Group) isFutile(o *command, tried bool) bool {
 func (g *Group) wasForgotten(index int) bool {
 	run := g.env.Facts
 	n := run.Nodes[index]
-	return run.Repairs && run.Leaving[index] && n != nil && n.State().Cluster != run.Reference().Cluster
+	if !run.Repairs || !run.Leaving[index] || n == nil {
+		return false
+	}
+	reference := run.Reference() // nil while all members are down, if they began empty
+	return reference == nil || n.State().Cluster != reference.Cluster
 }
 
 // lacksAnEnd reports whether the slot with the given number is open, and its source or its target
