@@ -2,6 +2,7 @@ package member_test
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -64,6 +65,30 @@ func TestSeedThatHasLeftFormsNoCluster(t *testing.T) {
 	c.expectNoCluster(t, "m1", "m4")
 	c.Heal()
 	c.expectCluster(t, id, "m1", "m4")
+}
+
+// m4 is admitted and is given slots, but its host leaves before m4 has the configuration. If m4 joined
+// that host again, the cluster would refuse it for as long as it owns those slots.
+func TestNewMemberDoesNotFollowItsHostOutOfTheCluster(t *testing.T) {
+	c, id := withOneSeed(t, 3)
+	host := c.member("m1")
+	c.addHost("m4")
+	if !c.RunUntil(c.Now()+time.Minute, func() bool { return len(host.View().Members) == 4 }) {
+		t.Fatal("m4 is not admitted")
+	}
+	c.fault(t, sim.FaultPartition, time.Second, "m4")
+	members, owner := host.View().Members, c.member(host.View().Owner("").Metadata)
+	added := members[slices.IndexFunc(members, func(m member.Info) bool { return m.Metadata == "m4" })].ID
+	c.must(t, func(done func(error)) { owner.HandOver(added, []member.Range{{First: 0, Last: 9}}, done) })
+	c.must(t, host.Leave)
+	c.fault(t, sim.FaultPartition, 0, "m1", "m4")
+	c.fault(t, sim.FaultKill, time.Millisecond, "m1")
+	c.expectNoCluster(t, "m1", "m4")
+	c.Heal()
+	c.expectCluster(t, id, "m1", "m4")
+	if owned := c.member("m4").View().SlotsOf(added); len(owned) == 0 {
+		t.Error("m4 has lost its slots")
+	}
 }
 
 func TestMemberThatHasLeftFindsItsClusterWithoutSeeds(t *testing.T) {

@@ -17,7 +17,8 @@ import (
 const errHostFenced = "ERR That node accepts no members, because another cluster has a member at its address"
 
 // handleJoin handles a request to join. The error is a *wire.Error.
-func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) error {
+func (n *Node) handleJoin(joiner topology.Party, encoded []byte, at netip.AddrPort) error {
+	from := joiner.Node
 	change, err := topology.DecodeCommand(encoded)
 	if err != nil {
 		return err
@@ -31,6 +32,9 @@ func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) e
 	case !ok || join.Node.ID != from:
 		return &wire.Error{Kind: wire.Malformed}
 	case n.sendJoinOutcome(join.Token, at):
+	case join.Claims.Empty() && n.options.Ignores != nil && n.options.Ignores(joiner, at):
+		// This node may have left the cluster that has admitted the joiner. Without an answer, the
+		// joiner looks for another member of that cluster.
 	case n.redirectJoiner(join.Token, at):
 	case n.forgetRejoining(from):
 	case misfit != nil:

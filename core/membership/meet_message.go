@@ -280,7 +280,7 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 		}
 		n.trySeedsOf(envelope.Sender, m.others)
 	case meetJoin:
-		return n.handleJoin(envelope.Sender, m.join, from)
+		return n.handleJoin(m.party.Party, m.join, from)
 	case meetAbort:
 		n.handleAbort(envelope.Sender, m.token, from)
 	case meetOutcome:
