@@ -14,6 +14,12 @@ func (p *Process) SetNamedSeeds(found []netip.AddrPort, unresolved ...string) {
 	p.step(func() {})
 }
 
+// Votes reports whether the member is a voter of a cluster and has caught up, and no change of the voters is under way.
+func (p *Process) Votes() bool {
+	status := p.node.Consensus().Status()
+	return isFormed(p.node.State()) && slices.Contains(status.Voters, p.node.ID()) && len(status.Outgoing) == 0
+}
+
 // PlantedBugs break a member's lease when they are called after each event.
 var PlantedBugs = map[string]func(p *Process){
 	"a new owner does not wait": func(p *Process) {

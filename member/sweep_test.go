@@ -185,6 +185,18 @@ func (c *cluster) repair(t *testing.T) {
 		}
 	}
 	c.Run(c.Now() + 3*time.Second) // the cluster chooses its voters
+	if !c.RunUntil(c.Now()+time.Minute, func() bool { return c.voters() >= 3 }) {
+		t.Fatal("the cluster has fewer than three voters, so it would not survive the loss of a disk")
+	}
+}
+
+func (c *cluster) voters() (count int) {
+	for _, name := range c.names {
+		if m := c.member(name); m != nil && m.Votes() {
+			count++
+		}
+	}
+	return count
 }
 
 // sweep runs one seed. Members leave and come back in the first storm, and one loses its disk in
