@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -488,6 +489,41 @@ func TestRestoreOfAllDisksHasEveryWriteDuringAMove(t *testing.T) {
 	c.Run(c.Now() + 50*time.Millisecond)
 	c.checkRestoreOfAll()
 	c.mustPass(t)
+}
+
+func TestRestoredStateSurvivesFaultsDuringTheFirstStart(t *testing.T) {
+	old := runningDurable(t, 1, 2)
+	least := maps.Clone(old.acknowledged)
+	old.backUp(t, time.Millisecond)
+	restarts := 0
+	for seed := range uint64(longtest.Pick(6, 60)) {
+		c := newDurableCounters(seed, 1, 1)
+		c.options.Seeds, c.quiet, c.wasWhole, c.mayStartEmpty = nil, true, true, nil
+		ignore := &counter{all: &counters{}, values: map[string]int{}, service: service{host: c.Host("m1")}}
+		state := &member.State{Apply: ignore.apply, Import: ignore.load, Drop: ignore.drop}
+		if _, err := member.RestoreInto(state, c.Host("m1").SimulatedDisk(), old.backups...); err != nil {
+			t.Fatal(err)
+		}
+		fault := sim.Fault{Kind: sim.FaultDiskSyncError, Hosts: c.names, For: 5 * time.Second, Amount: 150_000}
+		if seed%2 == 0 {
+			c.RunUntil(time.Second, func() bool { return c.member("m1") != nil })
+			fault = sim.Fault{Kind: sim.FaultCrash, Hosts: c.names, For: time.Second, Amount: int64(1 + seed/2)}
+		}
+		if err := c.Apply(fault); err != nil {
+			t.Fatal(err)
+		}
+		c.Run(6 * time.Second)
+		c.until(t, "a read", func() bool { return c.member("m1") != nil && c.valueOf("k0") >= 0 })
+		for _, key := range counterKeys {
+			if value := c.counter("m1").values[key]; value < least[key] || c.Failure() != nil {
+				t.Fatalf("seed %d: %s is %d, but was %d; %v", seed, key, value, least[key], c.Failure())
+			}
+		}
+		restarts += c.logged.count("has loaded its data log") - 1
+	}
+	if restarts == 0 {
+		t.Error("no fault has stopped the member")
+	}
 }
 
 func TestPrimaryWithoutItsLeaseMakesNoBackup(t *testing.T) {
