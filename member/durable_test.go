@@ -336,6 +336,25 @@ func TestRewriteExportsLargerBatchesToKeepPaceWithTheWrites(t *testing.T) {
 	}
 }
 
+// A rewrite repeats the uncommitted entries, so they must not make the next one due.
+func TestPendingEntriesCauseOnlyOneRewrite(t *testing.T) {
+	c := runningDurable(t, 2, 3)
+	c.until(t, "the replicas", c.isWhole)
+	c.quiet = true
+	c.Run(c.Now() + 5*time.Second) // the rewrites end
+	shard, before := c.shardOf("k0"), c.logged.count("has been rewritten")
+	c.fault(t, sim.FaultCrash, 0, shard[2])
+	if err := c.member(shard[0]).Write("k0", make([]byte, 100_000), func([]byte, error) {}); err != nil {
+		t.Fatal(err)
+	}
+	c.Run(c.Now() + 20*time.Millisecond)
+	c.fault(t, sim.FaultCrash, 0, shard[0]) // so the entry stays uncommitted at the other replica
+	c.Run(c.Now() + 10*time.Second)
+	if rewrites := c.logged.count("has been rewritten") - before; rewrites < 1 || rewrites > 2 {
+		t.Errorf("one write has caused %d rewrites at two members", rewrites)
+	}
+}
+
 func TestRewriteGoesOnBesideAnUnfinishedImport(t *testing.T) {
 	longtest.Costly(t)
 	c := runningDurable(t, 1, 3)

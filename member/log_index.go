@@ -31,8 +31,8 @@ type logIndex struct {
 type snapshot struct {
 	// first and last are the numbers of its records, and offset is logIndex.size before them.
 	first, last, offset uint64
-	// pageBytes is the size of its pages.
-	pageBytes  uint64
+	// bytes is the size of its pages and of the entries that it repeats, which a rewrite would not save.
+	bytes      uint64
 	header     logHeader
 	isFullSync bool
 }
@@ -66,8 +66,10 @@ func (x *logIndex) add(number uint64, r *logRecord, size int) {
 			x.fullSyncs++
 		}
 	case pageKind:
-		x.open.pageBytes += uint64(size)
+		x.open.bytes += uint64(size)
 		x.lastPage = number
+	case pendingKind:
+		x.open.bytes += uint64(size)
 	case endKind:
 		x.completeSnapshot(number, r.at)
 	case entryKind:
@@ -112,8 +114,8 @@ func (x *logIndex) seek(number uint64) (point readPoint, ok bool) {
 	return point, false
 }
 
-// growth returns how many bytes a restart would read besides the pages of base.
-func (x *logIndex) growth() uint64 { return x.size - x.base.offset - x.base.pageBytes }
+// growth returns how many bytes a restart would read besides those of base.
+func (x *logIndex) growth() uint64 { return x.size - x.base.offset - x.base.bytes }
 
 // hasOldCopy reports whether a restart would load the state from before an unfinished full sync.
 func (x *logIndex) hasOldCopy() bool { return x.open.isFullSync && x.isReplicated }

@@ -16,7 +16,7 @@ func (l *dataLog) needsRewrite() bool {
 	return growth >= 2*limit || !machine.ExpectsCatchUp()
 }
 
-func (l *dataLog) allowedGrowth() uint64 { return max(l.sizes.rewrite, l.index.base.pageBytes) }
+func (l *dataLog) allowedGrowth() uint64 { return max(l.sizes.rewrite, l.index.base.bytes) }
 
 // advanceRewrite begins a rewrite if one is due, and logs the pages that are ready. l may be nil.
 func (l *dataLog) advanceRewrite() {
@@ -40,7 +40,7 @@ func (l *dataLog) appendRewritePage() {
 	if c.Done() {
 		l.append(logRecord{kind: endKind, at: at})
 		l.stopRewrite()
-		l.replicator.p.logger.Info("the data log has been rewritten", "bytes", l.index.base.pageBytes)
+		l.replicator.p.logger.Info("the data log has been rewritten", "bytes", l.index.base.bytes)
 	}
 }
 
