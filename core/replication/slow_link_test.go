@@ -108,3 +108,44 @@ func TestRepeatedPartsExcuseAReplicaOnlyIfTheyArrive(t *testing.T) {
 		}
 	}
 }
+
+// A replica is 8 MB behind, and receives one entry in each beat.
+func TestOnlyAsynchronousWritesDropAReplicaWhoseBacklogCostsTheLease(t *testing.T) {
+	for name, test := range map[string]struct {
+		async, busy bool
+		// lateBeats is for how many beats its answers are older than a lease.
+		lateBeats int
+		leaves    bool
+	}{
+		"async":                       {async: true, lateBeats: 2 * beats, leaves: true},
+		"in-sync":                     {lateBeats: 2 * beats},
+		"beacons pass the backlog":    {async: true},
+		"a pause of the primary":      {async: true, lateBeats: 2},
+		"a long step of that replica": {async: true, busy: true, lateBeats: 2 * beats},
+	} {
+		m, f, _ := primaryWithLink(t)
+		m.SetAsync(test.async)
+		acknowledge(m, f, 0)
+		for range 160 {
+			m.Append(m.now, make([]byte, 50_000), 1)
+		}
+		queuedAt, leaves := m.now, false
+		m.now += m.options.Lease
+		for beat := range 2 * beats {
+			m.primary.stamp = queuedAt
+			if beat >= test.lateBeats {
+				m.primary.stamp = m.now
+			}
+			acknowledge(m, f, uint64(beat+1))
+			if test.busy {
+				f.health.OnBusy(m.clock())
+			}
+			beatWithReport(m)
+			next, _ := m.wanted()
+			leaves = leaves || len(next) == 1
+		}
+		if leaves != test.leaves {
+			t.Errorf("%s: the replica leaves the in-sync set: %t", name, leaves)
+		}
+	}
+}

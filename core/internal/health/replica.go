@@ -27,6 +27,8 @@ type Replica struct {
 	excusedUntil time.Duration
 	// measuredAt is the stamp of the last beat that counted against its disk.
 	measuredAt time.Duration
+	// outrun counts the consecutive beats in which it answered, but a backlog made that too late for the lease.
+	outrun int
 	// probation counts down the beats since the last stall.
 	probation int
 }
@@ -105,6 +107,9 @@ func (r *Replica) Measure(c Clock, s Sample, primary *Primary) (beginsProbation 
 	if !primary.StandsAside() || r.IsUnreachable() { // otherwise it was sent nothing
 		r.stuck = CountWhile(s.Streams && s.Lacks, r.stuck)
 	}
+	isQueued := s.Unreceived > maxPromptBytes && c.Now >= s.Answered+c.Lease
+	hasOtherCause := r.busy || r.IsUnreachable() || primary.StandsAside()
+	r.outrun = CountWhile(isQueued && !hasOtherCause, r.outrun)
 	roundTrip := r.roundTrip
 	r.roundTrip = 0
 	if r.Stalls() {
@@ -157,6 +162,10 @@ func (r *Replica) IsUnreachable() bool { return r.Wait() > Beats }
 
 // Stalls reports whether it is unreachable, or its disk hangs.
 func (r *Replica) Stalls() bool { return r.IsUnreachable() || r.hangs }
+
+// IsOutrun reports whether the writes outrun its link, so that the beacons queue for longer than a lease.
+// Late answers in only two beats may come from a pause of the primary.
+func (r *Replica) IsOutrun() bool { return r.outrun > 2 }
 
 // AwaitsDisk reports whether its disk seems to hang, before that counts as a stall.
 func (r *Replica) AwaitsDisk() bool { return r.overdue > 0 && r.diskWait > 1 }
