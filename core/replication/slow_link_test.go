@@ -112,16 +112,18 @@ func TestRepeatedPartsExcuseAReplicaOnlyIfTheyArrive(t *testing.T) {
 // A replica is 8 MB behind, and receives one entry in each beat.
 func TestOnlyAsynchronousWritesDropAReplicaWhoseBacklogCostsTheLease(t *testing.T) {
 	for name, test := range map[string]struct {
-		async, busy bool
+		async, busy, pauses, deaf bool
 		// lateBeats is for how many beats its answers are older than a lease.
 		lateBeats int
 		leaves    bool
 	}{
-		"async":                       {async: true, lateBeats: 2 * beats, leaves: true},
-		"in-sync":                     {lateBeats: 2 * beats},
-		"beacons pass the backlog":    {async: true},
-		"a pause of the primary":      {async: true, lateBeats: 2},
-		"a long step of that replica": {async: true, busy: true, lateBeats: 2 * beats},
+		"async":                         {async: true, lateBeats: 2 * beats, leaves: true},
+		"in-sync":                       {lateBeats: 2 * beats},
+		"beacons pass the backlog":      {async: true},
+		"a short burst":                 {async: true, lateBeats: 2},
+		"long steps of the primary":     {async: true, pauses: true, lateBeats: 2 * beats},
+		"a primary that cannot receive": {async: true, deaf: true, lateBeats: 2 * beats},
+		"a long step of that replica":   {async: true, busy: true, lateBeats: 2 * beats},
 	} {
 		m, f, _ := primaryWithLink(t)
 		m.SetAsync(test.async)
@@ -136,16 +138,22 @@ func TestOnlyAsynchronousWritesDropAReplicaWhoseBacklogCostsTheLease(t *testing.
 			if beat >= test.lateBeats {
 				m.primary.stamp = m.now
 			}
-			acknowledge(m, f, uint64(beat+1))
+			if !test.deaf {
+				acknowledge(m, f, uint64(beat+1))
+			}
 			if test.busy {
 				f.health.OnBusy(m.clock())
 			}
+			if test.pauses {
+				m.measurePause(m.options.Lease)
+			}
 			beatWithReport(m)
 			next, _ := m.wanted()
-			leaves = leaves || len(next) == 1
+			needsVerdict := m.allSilent() || m.doubtsRemoval(f)
+			leaves = leaves || (len(next) == 1 && !needsVerdict)
 		}
 		if leaves != test.leaves {
-			t.Errorf("%s: the replica leaves the in-sync set: %t", name, leaves)
+			t.Errorf("%s: the replica leaves the in-sync set without a verdict: %t", name, leaves)
 		}
 	}
 }
