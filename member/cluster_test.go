@@ -91,6 +91,23 @@ func TestNewMemberDoesNotFollowItsHostOutOfTheCluster(t *testing.T) {
 	}
 }
 
+// The host leaves and restarts. It then reaches only m4, and keeps greeting it.
+func TestNewMemberFindsItsClusterWhileItsFormerHostGreetsIt(t *testing.T) {
+	c, id := withOneSeed(t, 3)
+	host := c.member("m1")
+	c.addHost("m4")
+	if !c.RunUntil(c.Now()+time.Minute, func() bool { return len(host.View().Members) == 4 }) {
+		t.Fatal("m4 is not admitted")
+	}
+	c.fault(t, sim.FaultPartition, time.Second, "m4")
+	c.must(t, host.Leave)
+	if err := c.Apply(sim.Fault{Kind: sim.FaultPartition, Hosts: []string{"m1"}, Peers: []string{"m2", "m3"}}); err != nil {
+		t.Fatal(err)
+	}
+	c.fault(t, sim.FaultKill, time.Millisecond, "m1")
+	c.expectCluster(t, id, "m4")
+}
+
 func TestMemberThatHasLeftFindsItsClusterWithoutSeeds(t *testing.T) {
 	c, id := withOneSeed(t, 3)
 	c.must(t, c.member("m3").Leave)

@@ -78,8 +78,13 @@ func (j *joining) heardHost(now time.Duration, envelope *wire.Envelope, from net
 	}
 	a.search.heardAt = now
 	a.search.cluster = envelope.Cluster
-	if !reliable {
-		a.at = from // the host may have moved
+	j.locateHost(envelope.Sender, from, reliable)
+}
+
+// locateHost records the source of a datagram from the attempt's host, which may have moved.
+func (j *joining) locateHost(sender wire.NodeID, from netip.AddrPort, reliable bool) {
+	if a := j.attempt; a != nil && a.host == sender && !reliable {
+		a.at = from
 	}
 }
 

@@ -258,7 +258,11 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 	if hasParty && n.options.Ignores != nil && envelope.Sender != n.self && n.options.Ignores(m.party.Party, from) {
 		return nil
 	}
-	n.join.heardHost(n.at.Now, envelope, from, reliable)
+	if m.kind == meetHello { // a host that has left its cluster sends those, but ignores requests to join
+		n.join.locateHost(envelope.Sender, from, reliable)
+	} else {
+		n.join.heardHost(n.at.Now, envelope, from, reliable)
+	}
 	n.recordObservedHost(envelope.Sender, m.seen)
 	if member, ok := n.state.Node(envelope.Sender); ok && envelope.Cluster == n.state.Cluster &&
 		envelope.Sender != n.self && !reliable {
