@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -20,6 +21,30 @@ import (
 type hintOrigin struct {
 	host netip.Addr
 	slot slots.Slot
+}
+
+// promotions are the committed changes that have given a shard another primary.
+type promotions []*facts.Change
+
+func (p *promotions) add(change *facts.Change) {
+	hasNewPrimary := func(shard topology.Shard) bool {
+		old, existed := change.Before.Shard(shard.ID)
+		return existed && old.Primary != shard.Primary
+	}
+	if slices.ContainsFunc(change.After.Shards(), hasNewPrimary) {
+		*p = append(*p, change)
+	}
+}
+
+// between returns those that lead from one configuration to a later one.
+func (p *promotions) between(before, after *topology.State) (changes []*facts.Change) {
+	for _, change := range *p {
+		isSameGroup := facts.GroupOf(change.After) == facts.GroupOf(after) && facts.GroupOf(before) == facts.GroupOf(after)
+		if isSameGroup && before.Version < change.After.Version && change.After.Version <= after.Version {
+			changes = append(changes, change)
+		}
+	}
+	return changes
 }
 
 // recordFailovers allows each open connection a hint for the shards that have lost their primary.

@@ -122,6 +122,21 @@ func TestAnOlderConnectionGetsOneHintAfterAFailover(t *testing.T) {
 	h.Expect(check, notOwed)
 }
 
+// The old primary is in sync again at the end of the step in which the node learns of its successor.
+func TestAHintMayFollowAFailoverWithinOneStep(t *testing.T) {
+	h := startHints(t)
+	h.Decide(factstest.InSync(h.node.Config, h.IDs[1]))
+	rejoin := factstest.InSync(h.node.Config, h.IDs[0], h.IDs[1])
+	rejoin.Primary = h.IDs[1]
+	h.Decide(rejoin)
+	h.node.Tick()
+	h.send(0, "GET b", hintFor2)
+	h.ExpectOK()
+	h.Clock += spec.HintPause
+	h.send(0, "GET b", hintFor2)
+	h.Expect(check, "owed no hint")
+}
+
 func TestAHintMayFollowTheRemovalOfAPrimaryThatMinInSyncHasKept(t *testing.T) {
 	for _, minimum := range []int64{1, 2} {
 		h := startHints(t)

@@ -29,6 +29,8 @@ const check = "redirect"
 // Watch subscribes the check to a run.
 func Watch(cluster *monitor.Cluster) {
 	opened := new(cluster.InitiallyOpen)
+	var promotions promotions
+	cluster.Run.Committed.Subscribe(promotions.add)
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		b := &boot{
 			Monitor: m, opened: opened, connections: map[core.ClientID]*connection{},
@@ -42,7 +44,14 @@ func Watch(cluster *monitor.Cluster) {
 		m.Decides.Subscribe(func(change *facts.Change) { b.recordFailovers(change.Before, change.After) })
 		// The first step applies all the changes that the node replays from its log as one.
 		atBoot := m.State()
-		m.Reconfigured.Subscribe(func(before *topology.State) { b.recordFailovers(cmp.Or(before, atBoot), b.State()) })
+		m.Reconfigured.Subscribe(func(before *topology.State) {
+			before = cmp.Or(before, atBoot)
+			// A step may pull several configurations, and the old primary may be in sync again in the last.
+			for _, change := range promotions.between(before, b.State()) {
+				b.recordFailovers(change.Before, change.After)
+			}
+			b.recordFailovers(before, b.State())
+		})
 		m.StepBegins.Subscribe(b.readInput)
 		m.Executes.Subscribe(b.executes)
 		m.Refuses.Subscribe(b.refuses)
