@@ -202,9 +202,7 @@
 // while. If it is the last or cannot leave, the primary pauses writes until it catches up
 // ([Machine.WritesPaused]). Memory is bounded by that limit and by Options.Backlog, the committed
 // entries kept for replicas that reconnect. A replica that needs older entries catches up from the
-// primary's data log, and gets a full sync only if that lacks them too. Under asynchronous replication,
-// a replica also leaves the set if its backlog delays the beacons for more than a lease. It still
-// answers, so R5 does not apply, and the last replica leaves too.
+// primary's data log, and gets a full sync only if that lacks them too.
 //
 // An entry or page of more than about 1 MiB is sent in parts, with beacons between them. Such an
 // entry counts as 1 MiB of lag, whatever its size. A member that signals that it is in a long step

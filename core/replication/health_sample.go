@@ -23,7 +23,7 @@ func (m *Machine) measurePause(pause time.Duration) {
 	}
 	if p.health.MeasurePause(m.clock(), pause) {
 		for _, f := range p.others {
-			f.health.OnPause(m.clock())
+			f.health.Excuse(m.clock())
 		}
 	}
 }

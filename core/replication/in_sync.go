@@ -85,12 +85,7 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 	return next, joining
 }
 
-// lags reports whether a replica is too far behind. Asynchronous writes do not wait for a slow link, so a
-// smaller lag can already cost the lease, and would stop the shard until the link has carried all of it.
-func (m *Machine) lags(f *follower) bool {
-	costsLease := m.async && f.health.IsOutrun()
-	return f.matched && (m.log.lag(f.match) > m.options.Lag || costsLease)
-}
+func (m *Machine) lags(f *follower) bool { return f.matched && m.log.lag(f.match) > m.options.Lag }
 
 // hasSubstitute reports whether the shard would survive its primary as well without a replica.
 func (m *Machine) hasSubstitute(f *follower) bool {

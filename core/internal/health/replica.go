@@ -27,8 +27,6 @@ type Replica struct {
 	excusedUntil time.Duration
 	// measuredAt is the stamp of the last beat that counted against its disk.
 	measuredAt time.Duration
-	// outrun counts the beats in which it has answered, since a backlog has made its answers too late for the lease.
-	outrun int
 	// probation counts down the beats since the last stall.
 	probation int
 }
@@ -87,12 +85,6 @@ func (r *Replica) OnFullSync() { *r = Replica{missed: r.missed} }
 // Excuse stops timing the replica for a lease.
 func (r *Replica) Excuse(c Clock) { r.excusedUntil = c.Now + c.Lease }
 
-// OnPause records a pause of the primary, which makes the replica's answers old without its fault.
-func (r *Replica) OnPause(c Clock) {
-	r.Excuse(c)
-	r.outrun = 0
-}
-
 // BeginBeat counts a beat of silence, and reports whether the replica has answered since the last
 // one. Silence is counted in beats and not in time, because the primary may have been the one that
 // was paused.
@@ -112,14 +104,6 @@ func (r *Replica) Measure(c Clock, s Sample, primary *Primary) (beginsProbation 
 	r.timed = s.Streams && c.Now >= r.excusedUntil
 	if !primary.StandsAside() || r.IsUnreachable() { // otherwise it was sent nothing
 		r.stuck = CountWhile(s.Streams && s.Lacks, r.stuck)
-	}
-	isQueued := s.Unreceived > maxPromptBytes && c.Now >= s.Answered+c.Lease
-	hasOtherCause := r.busy || r.IsUnreachable() || primary.StandsAside()
-	switch hasAnswered := r.missed <= 1; {
-	case !isQueued || hasOtherCause:
-		r.outrun = 0
-	case hasAnswered: // otherwise the primary may be the one that is cut off
-		r.outrun++
 	}
 	roundTrip := r.roundTrip
 	r.roundTrip = 0
@@ -173,10 +157,6 @@ func (r *Replica) IsUnreachable() bool { return r.Wait() > Beats }
 
 // Stalls reports whether it is unreachable, or its disk hangs.
 func (r *Replica) Stalls() bool { return r.IsUnreachable() || r.hangs }
-
-// IsOutrun reports whether the writes outrun its link, so that the beacons queue for longer than a lease.
-// It takes three beats, because a short burst delays answers too.
-func (r *Replica) IsOutrun() bool { return r.outrun > 2 }
 
 // AwaitsDisk reports whether its disk seems to hang, before that counts as a stall.
 func (r *Replica) AwaitsDisk() bool { return r.overdue > 0 && r.diskWait > 1 }
