@@ -108,6 +108,30 @@ func TestNewMemberFindsItsClusterWhileItsFormerHostGreetsIt(t *testing.T) {
 	c.expectCluster(t, id, "m4")
 }
 
+// m4 is a cluster of one, and has all slots. If its former host admitted it, the two would be a second
+// cluster, which can never merge with the first.
+func TestLoneMemberDoesNotFollowItsHostOutOfTheCluster(t *testing.T) {
+	c, id := withOneSeed(t, 3)
+	host, seeds := c.member("m1"), c.options.Seeds
+	c.options.Seeds = nil
+	c.addHost("m4")
+	c.await(t, "m4")
+	c.options.Seeds = seeds
+	c.fault(t, sim.FaultKill, time.Millisecond, "m4")
+	if !c.RunUntil(c.Now()+time.Minute, func() bool { return len(host.View().Members) == 4 }) {
+		t.Fatal("m4 is not admitted")
+	}
+	c.fault(t, sim.FaultPartition, time.Second, "m4")
+	c.must(t, host.Leave)
+	if err := c.Apply(sim.Fault{Kind: sim.FaultPartition, Hosts: []string{"m1"}, Peers: []string{"m2", "m3"}}); err != nil {
+		t.Fatal(err)
+	}
+	c.fault(t, sim.FaultKill, time.Millisecond, "m1")
+	c.Run(c.Now() + 20*time.Second)
+	c.Heal()
+	c.expectCluster(t, id, "m1", "m4")
+}
+
 func TestMemberThatHasLeftFindsItsClusterWithoutSeeds(t *testing.T) {
 	c, id := withOneSeed(t, 3)
 	c.must(t, c.member("m3").Leave)

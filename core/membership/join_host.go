@@ -32,7 +32,7 @@ func (n *Node) handleJoin(joiner topology.Party, encoded []byte, at netip.AddrPo
 	case !ok || join.Node.ID != from:
 		return &wire.Error{Kind: wire.Malformed}
 	case n.sendJoinOutcome(join.Token, at):
-	case join.Claims.Empty() && n.options.Ignores != nil && n.options.Ignores(joiner, at):
+	case n.ignoresJoin(joiner, &join, at):
 		// This node may have left the cluster that has admitted the joiner. Without an answer, the
 		// joiner looks for another member of that cluster.
 	case n.redirectJoiner(join.Token, at):
@@ -64,6 +64,18 @@ func (n *Node) handleJoin(joiner topology.Party, encoded []byte, at netip.AddrPo
 		})
 	}
 	return nil
+}
+
+// ignoresJoin reports whether to drop a request to join. The joiner cannot give up, so a request with
+// slots is dropped only if this node would admit no new node either.
+func (n *Node) ignoresJoin(joiner topology.Party, join *topology.Join, at netip.AddrPort) bool {
+	if n.options.Ignores == nil {
+		return false
+	}
+	asNew := topology.Party{Node: joiner.Node, Cluster: joiner.Cluster, Nodes: 1}
+	actual := asNew
+	actual.Slots = !join.Claims.Empty()
+	return n.options.Ignores(asNew, at) && n.options.Ignores(actual, at)
 }
 
 const grantRetries = 2

@@ -72,8 +72,8 @@ type Options struct {
 	// Recruits makes a node whose cluster has slots keep meeting the addresses given to SetSeeds.
 	// It invites a node without slots even if it is alone itself, so the cluster keeps its ID.
 	Recruits bool
-	// Ignores reports whether to drop a hello, an answer to one, an invitation, or a request to join
-	// that claims no slots. Optional.
+	// Ignores reports whether to drop a hello, an answer to one, an invitation, or a request to join.
+	// Optional.
 	Ignores func(other topology.Party, from netip.AddrPort) bool
 	// RefusesJoin returns why a node must not join through this one, or nil. Optional.
 	RefusesJoin func(joining topology.Node) error
