@@ -213,7 +213,6 @@ func (d *drill) saturate() {
 // crashRepeatedly tests that a primary loses its role if it never lives long enough to serve.
 func (d *drill) crashRepeatedly() {
 	grace, crashing := d.nodes.Options(0).Replication.Grace, d.primary
-	d.lost = []int{crashing}
 	for range 8 {
 		restart := d.begin(sim.Fault{Kind: sim.FaultKill}, crashing)
 		d.wait(grace / 15)
@@ -222,7 +221,7 @@ func (d *drill) crashRepeatedly() {
 	}
 	shard, _ := d.NewestState().ShardOf(d.IDs[crashing])
 	d.expect(shard.Primary != d.IDs[crashing], "the primary keeps its role through eight crashes in a row")
-	d.expectService()
+	d.expectService() // no node counts as lost, because that one is back, and may lead raft
 }
 
 // readSlowly tests that a write does not wait for a long script at a replica.
