@@ -151,7 +151,7 @@ const maxFailedFullSyncs = 3
 // releaseFailedFullSyncs keeps those from filling the disk. They can be released only together with the old
 // copy before them. A primary has just begun another, so the shard has its state.
 func (l *dataLog) releaseFailedFullSyncs() {
-	if l.index.fullSyncs < maxFailedFullSyncs || l.index.growth() < 2*l.allowedGrowth() {
+	if l.index.fullSyncs < maxFailedFullSyncs || l.growth() < 2*l.allowedGrowth() {
 		return
 	}
 	if l.index.isReplicated {

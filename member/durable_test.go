@@ -336,8 +336,8 @@ func TestRewriteExportsLargerBatchesToKeepPaceWithTheWrites(t *testing.T) {
 	}
 }
 
-// A rewrite repeats the uncommitted entries, so they must not make the next one due.
-func TestPendingEntriesCauseOnlyOneRewrite(t *testing.T) {
+// A rewrite repeats the uncommitted entries, so they must not make the next one due before they are applied.
+func TestPendingEntriesCauseAnotherRewriteOnlyOnceApplied(t *testing.T) {
 	c := runningDurable(t, 2, 3)
 	c.until(t, "the replicas", c.isWhole)
 	c.quiet = true
@@ -353,6 +353,8 @@ func TestPendingEntriesCauseOnlyOneRewrite(t *testing.T) {
 	if rewrites := c.logged.count("has been rewritten") - before; rewrites < 1 || rewrites > 2 {
 		t.Errorf("one write has caused %d rewrites at two members", rewrites)
 	}
+	c.Heal()
+	c.until(t, "a log without the applied entry", func() bool { return c.logSize(t, shard[1]) < 100_000 })
 }
 
 func TestRewriteGoesOnBesideAnUnfinishedImport(t *testing.T) {

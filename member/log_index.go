@@ -31,10 +31,20 @@ type logIndex struct {
 type snapshot struct {
 	// first and last are the numbers of its records, and offset is logIndex.size before them.
 	first, last, offset uint64
-	// bytes is the size of its pages and of the entries that it repeats, which a rewrite would not save.
-	bytes      uint64
-	header     logHeader
-	isFullSync bool
+	// pageBytes is the size of its pages, and pendingBytes that of the entries that it repeats, up to lastPending.
+	pageBytes, pendingBytes uint64
+	lastPending             replication.Position
+	header                  logHeader
+	isFullSync              bool
+}
+
+// neededBytes returns how much of a snapshot a rewrite would write again: the pages, and the repeated
+// entries until all are applied or replaced.
+func (s *snapshot) neededBytes(applied replication.Position) uint64 {
+	if applied.Epoch > s.lastPending.Epoch || applied.Number >= s.lastPending.Number {
+		return s.pageBytes
+	}
+	return s.pageBytes + s.pendingBytes
 }
 
 // A readPoint is an entry from which a catch-up can read the log.
@@ -66,10 +76,11 @@ func (x *logIndex) add(number uint64, r *logRecord, size int) {
 			x.fullSyncs++
 		}
 	case pageKind:
-		x.open.bytes += uint64(size)
+		x.open.pageBytes += uint64(size)
 		x.lastPage = number
 	case pendingKind:
-		x.open.bytes += uint64(size)
+		x.open.pendingBytes += uint64(size)
+		x.open.lastPending = r.at
 	case endKind:
 		x.completeSnapshot(number, r.at)
 	case entryKind:
@@ -114,8 +125,10 @@ func (x *logIndex) seek(number uint64) (point readPoint, ok bool) {
 	return point, false
 }
 
-// growth returns how many bytes a restart would read besides those of base.
-func (x *logIndex) growth() uint64 { return x.size - x.base.offset - x.base.bytes }
+// growth returns how many bytes a restart would read besides the needed ones of base.
+func (x *logIndex) growth(applied replication.Position) uint64 {
+	return x.size - x.base.offset - x.base.neededBytes(applied)
+}
 
 // hasOldCopy reports whether a restart would load the state from before an unfinished full sync.
 func (x *logIndex) hasOldCopy() bool { return x.open.isFullSync && x.isReplicated }

@@ -9,14 +9,18 @@ import "github.com/ember-cluster/ember/core/replication"
 // much while a replica is away, because that one would otherwise need a full sync.
 func (l *dataLog) needsRewrite() bool {
 	machine := l.replicator.machine
-	growth, limit := l.index.growth(), l.allowedGrowth()
+	growth, limit := l.growth(), l.allowedGrowth()
 	if growth < limit || machine.Incomplete() {
 		return false
 	}
 	return growth >= 2*limit || !machine.ExpectsCatchUp()
 }
 
-func (l *dataLog) allowedGrowth() uint64 { return max(l.sizes.rewrite, l.index.base.bytes) }
+func (l *dataLog) growth() uint64 { return l.index.growth(l.replicator.machine.Applied()) }
+
+func (l *dataLog) allowedGrowth() uint64 {
+	return max(l.sizes.rewrite, l.index.base.neededBytes(l.replicator.machine.Applied()))
+}
 
 // advanceRewrite begins a rewrite if one is due, and logs the pages that are ready. l may be nil.
 func (l *dataLog) advanceRewrite() {
@@ -40,7 +44,7 @@ func (l *dataLog) appendRewritePage() {
 	if c.Done() {
 		l.append(logRecord{kind: endKind, at: at})
 		l.stopRewrite()
-		l.replicator.p.logger.Info("the data log has been rewritten", "bytes", l.index.base.bytes)
+		l.replicator.p.logger.Info("the data log has been rewritten", "bytes", l.index.base.pageBytes)
 	}
 }
 
