@@ -151,7 +151,10 @@ const maxFailedFullSyncs = 3
 // releaseFailedFullSyncs keeps those from filling the disk. They can be released only together with the old
 // copy before them. A primary has just begun another, so the shard has its state.
 func (l *dataLog) releaseFailedFullSyncs() {
-	if l.index.fullSyncs < maxFailedFullSyncs || l.growth() < 2*l.allowedGrowth() {
+	// The machine has the position of the new copy. The old copy still needs the entries that it repeats.
+	var noneApplied replication.Position
+	isLarge := l.index.growth(noneApplied) >= 2*l.allowedGrowth(noneApplied)
+	if l.index.fullSyncs < maxFailedFullSyncs || !isLarge {
 		return
 	}
 	if l.index.isReplicated {

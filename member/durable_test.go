@@ -402,6 +402,48 @@ func TestFullSyncsThatFailDoNotFillTheDisk(t *testing.T) {
 	}
 }
 
+func TestSmallFailedFullSyncsKeepAnOldCopyWithPendingEntries(t *testing.T) {
+	c := newDurableCounters(1, 2, 3)
+	c.logBytes = 100_000
+	c.until(t, "the replicas", c.isWhole)
+	c.wasWhole = false
+	c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
+	c.quiet = true
+	c.Run(c.Now() + 5*time.Second)
+	shard := c.shardOf("k0")
+	replica := shard[1]
+	c.plant = (*member.Process).StopPlanning
+	c.fault(t, sim.FaultCrash, time.Second, shard[2])
+	if err := c.member(shard[0]).Write("k0", make([]byte, 400_000), func([]byte, error) {}); err != nil {
+		t.Fatal(err)
+	}
+	c.Run(c.Now() + 20*time.Millisecond)
+	c.fault(t, sim.FaultCrash, 2*time.Second, shard[0]) // so the entry stays uncommitted at the replica
+	c.Run(c.Now() + 900*time.Millisecond)
+	c.fault(t, sim.FaultKill, 0, replica)
+	if !member.HasPendingRecord(c.Host(replica).SimulatedDisk()) {
+		t.Fatal("the replica's snapshot repeats no entry")
+	}
+
+	c.quiet, c.pause, c.entryPadding = false, 3*time.Millisecond, 4000
+	rewrites := c.logged.count("has been rewritten")
+	c.until(t, "rewrites without the replica", func() bool { return c.logged.count("has been rewritten") > rewrites+10 })
+	c.quiet, c.queueLimit = true, 2000 // so that a full sync waits for the disk
+	c.Run(c.Now() + time.Second)
+	c.Heal()
+	hasFullSync := func() bool { return c.member(replica) != nil && c.member(replica).FullSyncBytes() > 0 }
+	for failed := range 6 {
+		if !c.RunUntil(c.Now()+time.Minute, hasFullSync) {
+			t.Fatal("the replica has no full sync")
+		}
+		if c.logged.count("gives up its old copy") > 0 {
+			t.Fatalf("the replica gives up its old copy after %d small full syncs", failed)
+		}
+		c.fault(t, sim.FaultKill, time.Millisecond, replica)
+		c.Run(c.Now() + 2*time.Millisecond)
+	}
+}
+
 func TestShardGoesOnAfterRemoveIfItsReplicaHasLostItsLog(t *testing.T) {
 	c := runningDurable(t, 1, 3)
 	c.Run(c.Now() + 5*time.Second) // all become voters

@@ -9,17 +9,16 @@ import "github.com/ember-cluster/ember/core/replication"
 // much while a replica is away, because that one would otherwise need a full sync.
 func (l *dataLog) needsRewrite() bool {
 	machine := l.replicator.machine
-	growth, limit := l.growth(), l.allowedGrowth()
+	applied := machine.Applied()
+	growth, limit := l.index.growth(applied), l.allowedGrowth(applied)
 	if growth < limit || machine.Incomplete() {
 		return false
 	}
 	return growth >= 2*limit || !machine.ExpectsCatchUp()
 }
 
-func (l *dataLog) growth() uint64 { return l.index.growth(l.replicator.machine.Applied()) }
-
-func (l *dataLog) allowedGrowth() uint64 {
-	return max(l.sizes.rewrite, l.index.base.neededBytes(l.replicator.machine.Applied()))
+func (l *dataLog) allowedGrowth(applied replication.Position) uint64 {
+	return max(l.sizes.rewrite, l.index.base.neededBytes(applied))
 }
 
 // advanceRewrite begins a rewrite if one is due, and logs the pages that are ready. l may be nil.
