@@ -219,9 +219,13 @@ func (d *drill) crashRepeatedly() {
 		restart()
 		d.wait(grace * 2 / 3)
 	}
-	shard, _ := d.NewestState().ShardOf(d.IDs[crashing])
-	d.expect(shard.Primary != d.IDs[crashing], "the primary keeps its role through eight crashes in a row")
+	isReplaced := func() bool {
+		shard, _ := d.NewestState().ShardOf(d.IDs[crashing])
+		return shard.Primary != d.IDs[crashing]
+	}
+	d.expect(isReplaced(), "the primary keeps its role through eight crashes in a row")
 	d.expectService() // no node counts as lost, because that one is back, and may lead raft
+	d.expect(isReplaced(), "the role has returned to the node that kept crashing")
 }
 
 // readSlowly tests that a write does not wait for a long script at a replica.
