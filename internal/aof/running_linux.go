@@ -2,6 +2,7 @@ package aof
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,12 +26,23 @@ func isWorkingDirectory(dir string) bool {
 		if first := entry.Name()[0]; first < '0' || first > '9' {
 			return false
 		}
-		process := filepath.Join("/proc", entry.Name())
-		name, _ := os.ReadFile(process + "/comm") // the process may have ended
-		isServer := strings.HasPrefix(string(name), "redis-server") || strings.HasPrefix(string(name), "valkey-server")
-		// Ember may run under those names too.
-		return isServer && sameFile(process+"/cwd", dir) && !sameFile(process+"/exe", "/proc/self/exe")
+		return isRedisIn(filepath.Join("/proc", entry.Name()), dir)
 	})
+}
+
+// isRedisIn reports whether the process with a directory in /proc is a Redis or Valkey that works in dir.
+func isRedisIn(process, dir string) bool {
+	name, _ := os.ReadFile(process + "/comm") // the process may have ended
+	if !strings.HasPrefix(string(name), "redis-server") && !strings.HasPrefix(string(name), "valkey-server") {
+		return false
+	}
+	// Ember may run under those names too. A process that exits loses its program before its
+	// working directory, so the program is read first and only once.
+	program, err := os.Stat(process + "/exe")
+	own, _ := os.Stat("/proc/self/exe") // without it, no process counts as Ember
+	isExiting := errors.Is(err, fs.ErrNotExist)
+	isEmber := os.SameFile(program, own)
+	return !isExiting && !isEmber && sameFile(process+"/cwd", dir)
 }
 
 func sameFile(a, b string) bool {
