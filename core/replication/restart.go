@@ -72,6 +72,17 @@ func (m *Machine) replacesRestartedPrimary() bool {
 	return m.keepsFailing(m.shard.Primary) && canTakeOver
 }
 
+// blamesPrimary reports whether a replica that has waited for the grace period may replace its primary.
+// It needs no verdict against a restarted primary that it leaves without an answer. That primary
+// cannot serve, so the shard would stay down for as long as the voters remember a delay of the replica.
+func (m *Machine) blamesPrimary() bool {
+	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
+	if m.replica.primaryBoot > serving.Boot && m.replacesRestartedPrimary() {
+		return true
+	}
+	return m.dispute().Blames(m.shard.Primary, m.waitForPrimary())
+}
+
 // shortenGrace runs when a boot becomes the primary. One that has answered no beacon is bound only by what an
 // earlier boot has promised, before this process began. A restored directory proves nothing, because its
 // original may still be running. (R6)
