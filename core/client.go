@@ -39,7 +39,6 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 	if n.settings.ClientMemory != 0 {
 		n.clients.Evict(n.memory.Limit)
 	}
-	n.arrived = batch.Inputs
 	for i := range batch.Inputs {
 		input := &batch.Inputs[i]
 		if c := n.clients.Get(input.Client); c != nil {
@@ -53,7 +52,6 @@ func (n *Node) clientBatch(batch *ClientBatch) {
 		}
 	}
 	n.finishInputs()
-	n.arrived = nil
 }
 
 func (n *Node) clientDrained(e *ClientDrained) {

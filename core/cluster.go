@@ -55,7 +55,6 @@ func (h clusterHost) Installed(before *topology.State) {
 	}
 	n.store.OnConfig()
 	n.updateView()
-	n.hints.OnConfig(before)
 	if n.load.On() {
 		n.resetMovedSlots(before)
 	}

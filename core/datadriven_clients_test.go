@@ -37,16 +37,6 @@ func (r *testRunner) send(c shardClient, commands string) string {
 	return "OK"
 }
 
-// split is like ask, but each command is an input of its own in one batch.
-func (r *testRunner) split(c shardClient, commands string) string {
-	batch := &ClientBatch{}
-	for _, request := range r.requests(commands) {
-		batch.Inputs = append(batch.Inputs, ClientInput{Client: c.id, Bytes: []byte(request)})
-	}
-	c.h.step(batch)
-	return r.ask(c, "")
-}
-
 func (r *testRunner) reject(c shardClient, commands string) string {
 	c.h.reject(c.id, strings.Join(r.requests(commands), ""))
 	return "OK"

@@ -22,8 +22,6 @@ func (r *testRunner) execute(line, want string) string {
 	switch verb {
 	case "send":
 		return r.converse(rest, want, r.send)
-	case "split":
-		return r.converse(rest, want, r.split)
 	case "reject":
 		return r.converse(rest, want, r.reject)
 	case "read", "at-once":

@@ -101,7 +101,6 @@
 //	waits      how long clients wait, and for what
 //	info       INFO
 //	roles      what the node is for each slot
-//	hints      redirects that make clients reload the slots
 //	propose    configuration changes that clients ask for
 //	shared     users and settings that hold for all members  access.go
 //	placement  self-repair, and warnings about failure domains

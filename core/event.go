@@ -47,7 +47,7 @@ type RelayStopping struct {
 }
 
 // ClientBatch holds what the driver read from all ready connections in one iteration. How the input
-// is divided into batches never changes a reply, except which command gets a failover hint.
+// is divided into batches never changes a reply.
 type ClientBatch struct {
 	Inputs []ClientInput
 }

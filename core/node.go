@@ -11,7 +11,6 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/internal/export"
-	"github.com/ember-cluster/ember/core/internal/hints"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/placement"
@@ -62,9 +61,7 @@ type Node struct {
 	access   access
 	shared   shared.Keeper
 	batch    batch.Batch
-	// arrived holds the inputs of the running ClientBatch. It is nil in other steps.
-	arrived []ClientInput
-	context command.Context
+	context  command.Context
 	// hidesExpired is gates.noLazyExpiry as it was when the running command or its script began.
 	hidesExpired bool
 	// out collects the replies of a step.
@@ -106,7 +103,6 @@ type Node struct {
 	// serving caches whether cluster_state is ok, because every command with keys needs it.
 	serving   bool
 	slots     roles.Roles
-	hints     hints.Hinter
 	proposer  propose.Proposer
 	publisher publish.Publisher
 	placement placement.Manager

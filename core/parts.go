@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/internal/export"
-	"github.com/ember-cluster/ember/core/internal/hints"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/placement"
@@ -51,7 +50,6 @@ func (n *Node) connectParts() {
 		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread, Waits: &n.waits,
 		SentinelPorts: [2]uint16{o.SentinelPort, o.TLSSentinelPort},
 	})
-	n.hints = hints.New(e, &n.clients, &n.view)
 	n.batch = batch.New(e, &n.clients, &n.slots.Owned, o.Names)
 	n.stopwatch = stopwatch.New(e, o.Elapsed, &n.load)
 	n.budget = stopwatch.NewBudget(o.StepBudget)

@@ -38,9 +38,6 @@ func (n *Node) execute(c *clients.Client, p *clients.Request) {
 		n.clients.RejectHTTP(c)
 	case err != nil:
 		n.refuse(c, p, err)
-	case p.GetsHint:
-		n.counters.Redirects++
-		n.refuse(c, p, n.hints.Take(c, p))
 	case c.Session.Transaction.Open && !p.Spec.Immediate:
 		n.context.Reply.Simple("QUEUED")
 		n.clients.Enqueue(c, p, n.batch.DroppedInput(c))

@@ -84,8 +84,7 @@ func (n *Node) executeWindow() {
 			r.Stopped = true
 			continue
 		}
-		p.GetsHint = n.hints.Active() && n.getsHint(r, p)
-		if p.AllowsFastPath() && !p.GetsHint && n.allowsFastPath(r.Client) {
+		if p.AllowsFastPath() && n.allowsFastPath(r.Client) {
 			if executed := n.executeFast(r, i); executed > 0 {
 				i += executed - 1
 				continue
@@ -103,23 +102,6 @@ func (n *Node) executeWindow() {
 		n.yieldInputs()
 	}
 	n.batch.EndWindow()
-}
-
-// getsHint reports whether a command is answered with a failover hint. The command must have arrived
-// alone, because libraries do not retry a part of a pipeline.
-func (n *Node) getsHint(r *batch.Input, p *clients.Request) bool {
-	due := r.HoldsOnly(p) && n.slots.Stable.Contains(p.Slot) && n.hints.Due(r.Client, p)
-	return due && n.countInputs(r.Client) == 1 // last, because it visits the whole batch
-}
-
-// countInputs returns how many inputs of the running ClientBatch are a client's.
-func (n *Node) countInputs(c *clients.Client) (count int) {
-	for _, input := range n.arrived {
-		if input.Client == c.ID {
-			count++
-		}
-	}
-	return count
 }
 
 // yieldInputs leaves the commands that the batch has not executed to later steps, because this one

@@ -7,8 +7,8 @@ import (
 )
 
 // Foreign is a parameter of a current or past release of Redis or Valkey that Ember does not
-// implement. Configuration files, scripts and clients use such parameters, so Ember accepts and
-// reports them unless that would mislead the operator.
+// implement, or one that Ember has removed. Configuration files, scripts and clients use such
+// parameters, so Ember accepts and reports them unless that would mislead the operator.
 type Foreign struct {
 	Name string
 	// Value is Redis's default, or the value that describes Ember's fixed behavior.

@@ -16,6 +16,7 @@ const (
 	noModules      = "Ember does not support modules"
 	ownScripts     = "scripts always run in a sandbox and are replicated by their effects"
 	ownStatistics  = "these statistics are not configurable"
+	noHints        = "Ember has removed failover hints, because they reordered commands"
 	noTests        = "Ember does not have these testing and debugging options"
 )
 
@@ -93,6 +94,9 @@ var foreignTable = []struct {
 		{"repl-diskless-sync-period", "0", integer(0, unlimited)},
 		{"repl-rdb-channel", "no", yesOrNo},
 		{"replica-full-sync-buffer-limit", "0b", size(0, unlimited)},
+	}},
+	{noHints, unlisted, []foreignRow{
+		{"cluster-failover-hints", "no", yesOrNo},
 	}},
 	{ownMemory, ignored, []foreignRow{
 		{"active-defrag-cycle-max", "25", integer(1, 99)},

@@ -27,7 +27,6 @@ type Settings struct {
 	FullCoverage          bool   // cluster-require-full-coverage
 	ReadsWhenDown         bool   // cluster-allow-reads-when-down
 	ShardChannelsWhenDown bool   // cluster-allow-pubsubshard-when-down
-	FailoverHints         bool   // cluster-failover-hints
 	AnnounceSettings
 	NodeTimeout        int64             // cluster-node-timeout, in milliseconds
 	MaxMemory          int64             // maxmemory

@@ -141,11 +141,6 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.ShardChannelsWhenDown }),
 		Help: `Serve sharded pub/sub while the cluster is down.`,
 	}, {
-		Name: "cluster-failover-hints", Default: "no",
-		kind: yesNo(func(s *Settings) *bool { return &s.FailoverHints }),
-		Help: `After another shard's failover, answer one command on each older connection with a MOVED for that
-			shard, so that cluster clients reload the slots. Turn it on only if all clients follow redirects.`,
-	}, {
 		Name: "cluster-slot-migration-max-bandwidth", Default: "0",
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.MoveBandwidth }),
 		Help: `Maximum bytes per second at which this node sends keys in an atomic slot migration. 0 means no

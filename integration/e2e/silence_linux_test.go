@@ -13,30 +13,28 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-var silenceTable = flag.Bool("silence-table", false, "make TestSilentMachine also measure without hints, and with the recommended settings")
+var silenceTable = flag.Bool("silence-table", false, "make TestSilentMachine also measure with the libraries' default settings")
 
-// TestSilentMachine takes cluster clients through the loss of a primary's machine. With
-// cluster-failover-hints and their default settings they must all write again, and the healthy
-// shards must give them no error. It logs the figures of docs/store/connecting.md.
+// TestSilentMachine takes cluster clients through the loss of a primary's machine. With the
+// recommended settings they must all write again, and the healthy shards must give them no error.
+// It logs the figures of docs/store/connecting.md.
 func TestSilentMachine(t *testing.T) {
-	all := []string{"go-redis", "valkey-go", "redis-py", "ioredis", "iovalkey", "node-redis", "glide"}
-	t.Run("hints=yes/default", func(t *testing.T) {
-		if waiting := silenceMachine(t, "yes", "default", all); len(waiting) > 0 {
+	tuned := []string{"go-redis", "redis-py", "ioredis", "iovalkey"}
+	t.Run("recommended", func(t *testing.T) {
+		if waiting := silenceMachine(t, "recommended", tuned); len(waiting) > 0 {
 			t.Errorf("%v have not written again", waiting)
 		}
 	})
 	if *silenceTable {
-		tuned := []string{"go-redis", "redis-py", "ioredis", "iovalkey"}
-		t.Run("hints=no/default", func(t *testing.T) { silenceMachine(t, "no", "default", all) })
-		t.Run("hints=yes/recommended", func(t *testing.T) { silenceMachine(t, "yes", "recommended", tuned) })
-		t.Run("hints=no/recommended", func(t *testing.T) { silenceMachine(t, "no", "recommended", tuned) })
+		all := append(tuned, "valkey-go", "node-redis", "glide")
+		t.Run("default", func(t *testing.T) { silenceMachine(t, "default", all) })
 	}
 }
 
 // silenceMachine runs an application of each library while a primary's machine goes silent. It
 // returns the libraries that have not written to its shard again within 35 seconds.
-func silenceMachine(t *testing.T, hints, settings string, libraries []string) (waiting []string) {
-	c := newCluster(t, 3, "--cluster-failover-hints", hints)
+func silenceMachine(t *testing.T, settings string, libraries []string) (waiting []string) {
+	c := newCluster(t, 3)
 	var applications []*application
 	for _, library := range libraries {
 		a := &application{library: library, settings: settings, failing: c.keyAt(1, library), healthy: c.keyAt(2, library)}

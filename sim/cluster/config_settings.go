@@ -15,13 +15,16 @@ func NodeSettings() []string {
 		"cluster-replacement-delay", "cluster-slot-migration-max-bandwidth", "cluster-allow-replica-migration",
 		"cluster-migration-barrier", "cluster-replica-no-failover", "replica-priority", "min-replicas-to-write",
 		"longest-log-timeout", "maxmemory-samples", "maxmemory-eviction-tenacity", "lfu-log-factor", "lfu-decay-time",
-		"cluster-spread-primaries", "cluster-slot-stats-enabled", "cluster-failover-hints", "replica-lag-timeout",
+		"cluster-spread-primaries", "cluster-slot-stats-enabled", "replica-lag-timeout",
 	}
 }
 
 func (n *NodeConfig) applySettings(to *settings.Settings) error {
 	for _, setting := range n.Settings {
 		name, value, _ := strings.Cut(setting, "=")
+		if name == "cluster-failover-hints" { // in runs that 0.8.0 has saved; it has no effect
+			continue
+		}
 		if !slices.Contains(NodeSettings(), name) {
 			return fmt.Errorf("cluster: a node's settings cannot include %q", name)
 		}

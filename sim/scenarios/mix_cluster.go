@@ -85,21 +85,14 @@ func (m *mix) drawBounds(source *random.Stream) {
 	config.SmallCollections = m.stream("collections").Chance(500_000)
 }
 
-// drawOptionalFeatures makes the nodes of some runs count the load of each slot, or give hints after
-// a failover.
-func (m *mix) drawOptionalFeatures() {
-	if m.stream("slot metrics").Chance(150_000) {
-		m.setOnAllNodes("cluster-slot-stats-enabled=yes")
+// drawSlotMetrics makes the nodes of some runs count the load of each slot.
+func (m *mix) drawSlotMetrics() {
+	if !m.stream("slot metrics").Chance(150_000) {
+		return
 	}
-	if m.stream("failover hints").Chance(500_000) {
-		m.setOnAllNodes("cluster-failover-hints=yes")
-	}
-}
-
-func (m *mix) setOnAllNodes(setting string) {
 	for i := range m.config.Nodes {
 		node := &m.config.Nodes[i]
-		node.Settings = append(node.Settings, setting)
+		node.Settings = append(node.Settings, "cluster-slot-stats-enabled=yes")
 	}
 }
 

@@ -134,7 +134,7 @@ func (m *mix) draw() {
 	m.boundCosts()
 	m.drawFaultMix()
 	m.drawOtherEpisodes()
-	m.drawOptionalFeatures()
+	m.drawSlotMetrics()
 }
 
 // drawLength draws whether the run is dense, and its focus. It sets the duration unless the user

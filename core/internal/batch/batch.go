@@ -51,12 +51,6 @@ type Input struct {
 	Stopped bool
 }
 
-// HoldsOnly reports whether a command is the whole input, and its client has no parked reply. A
-// command that was buffered does not count, because it may be the end of a pipeline.
-func (r *Input) HoldsOnly(p *clients.Request) bool {
-	return r.Executed == 0 && p.End == len(r.Buf) && len(r.Client.Pending) == 0 && r.Client.Out.Len() == 0
-}
-
 // Add adds a client's input, after what the client has buffered, and sets Client.Input. It returns
 // false if the client is held, so that the input was only buffered, or was closed.
 func (b *Batch) Add(c *clients.Client, input []byte) bool {

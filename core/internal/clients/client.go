@@ -35,18 +35,9 @@ type Client struct {
 	Input int
 	// Closing is set once the client has been passed to CloseLater.
 	Closing bool
-	Hints   Hints
 	transaction
 	proposals
 	move
-}
-
-// Hints counts the failover hints that a client has got (package hints).
-type Hints struct {
-	// Version is that of the last configuration of whose failovers the client has been told.
-	Version uint64
-	// Count is the number of hints since then.
-	Count int
 }
 
 // proposals holds a client's configuration changes whose outcome is still open.

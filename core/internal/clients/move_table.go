@@ -81,7 +81,6 @@ var moveTable = []statePart{
 		what: "what only CLIENT LIST shows", fate: ofNode,
 		fields: "CreatedWall UsedWall Received Sent LargestSent LastCommand FollowsRedirects",
 	},
-	{what: "failover hints: a node gives them only to connections that it had before the failover", fate: ofNode, fields: "Hints"},
 	{what: "bookkeeping", fate: ofNode, fields: "Ordinal Input HasWaited loggedOut lateInput reserved retained spareLists spareBytes"},
 	{what: "what only the clients of other ports have", fate: ofNode, fields: "Unix Sentinel Users Session.Asking"},
 }

@@ -19,8 +19,6 @@ type Request struct {
 	Spec *command.Spec
 	Slot slots.Slot
 	Keys KeyState
-	// GetsHint is set if the command is answered with a failover hint, unless it is refused.
-	GetsHint bool
 	// ReplySize is set once the fast path has executed the command.
 	ReplySize uint32
 	// Refusal is set if the command was found to be refused while it was checked for waiting.

@@ -183,9 +183,6 @@ func (t *Table) Get(id step.ClientID) *Client {
 // Len returns the number of open clients.
 func (t *Table) Len() int { return t.connected }
 
-// LastSession returns the CLIENT ID of the connection that was opened last.
-func (t *Table) LastSession() int64 { return t.lastSession }
-
 // Admitted reports whether a client has authenticated, or need not.
 func (t *Table) Admitted(c *Client) bool { return c.Session.Admitted(t.users) }
 

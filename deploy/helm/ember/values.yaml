@@ -59,11 +59,9 @@ backup:
 
 # Further settings of docs/store/settings.md, such as maxmemory-policy: allkeys-lru.
 # docs/store/production.md says when to add cluster-require-full-coverage, min-in-sync and appendfsync.
-# An image refuses a setting that it does not know. Before 0.8.0, set cluster-failover-hints and
-# replica-lag-timeout to null, and before 0.7.0 also cluster-spread-primaries.
+# An image refuses a setting that it does not know. Before 0.8.0, set replica-lag-timeout to null, and
+# before 0.7.0 also cluster-spread-primaries.
 settings:
-  # Makes cluster clients reload the slots after a failover. Standalone mode ignores it.
-  cluster-failover-hints: true
   # Gives a zone primaries again after its outage. Standalone mode ignores it.
   cluster-spread-primaries: true
   # With two replicas, the failure of one then delays writes by 0.1 s instead of 1.1 s.

@@ -96,7 +96,6 @@ var dependencies = []row{
 	{packages: "core/internal/clients", ours: component("env", "waits")},
 	{packages: "core/internal/eviction", ours: component("env", "clients")},
 	{packages: "core/internal/export", ours: component("env", "clients")},
-	{packages: "core/internal/hints", ours: component("env", "clients")},
 	{packages: "core/internal/ownership", ours: component("env")},
 	{packages: "core/internal/publish", ours: component("env", "decimal", "slotload")},
 	{packages: "core/internal/roles", ours: component("env")},

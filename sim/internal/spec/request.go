@@ -2,7 +2,6 @@ package spec
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -17,8 +16,6 @@ type Command struct {
 	// MayGiveUp is set if the command may reply TRYAGAIN after it was routed: a script that meets a
 	// failover, a FLUSHALL at the target of an atomic migration, and the snapshot of a backup.
 	MayGiveUp bool
-	// Alone is set if the node has read the whole command at once, and nothing else with it.
-	Alone bool
 }
 
 // A CommandKind says what a command does with its keys.
@@ -52,8 +49,6 @@ func (r *Request) hasSeveralKeys() bool {
 // A Session follows the commands of one connection, in the order in which the node handles them.
 type Session struct {
 	asking, readOnly, watching, inTransaction bool
-	// subscribed is set from a subscription until any may have ended.
-	subscribed bool
 	// failed is set once a command of the transaction was refused. As in Redis, a transaction that
 	// is bound to abort queues nothing more.
 	failed bool
@@ -127,17 +122,10 @@ func (s *Session) Execute(c Command) {
 	case "exec":
 		for _, queued := range s.queue {
 			s.setReadOnly(queued.Name)
-			s.subscribed = s.subscribed && !strings.HasSuffix(queued.Name, "unsubscribe")
 		}
 		s.endTransaction()
-	case "discard":
+	case "discard", "reset":
 		s.endTransaction()
-	case "reset":
-		*s = Session{}
-	case "subscribe", "psubscribe":
-		s.subscribed = true
-	case "unsubscribe", "punsubscribe":
-		s.subscribed = false
 	}
 	s.setReadOnly(c.Name)
 	s.asking = c.Name == "asking" || (s.asking && s.inTransaction)
@@ -147,7 +135,7 @@ func (s *Session) setReadOnly(command string) {
 	switch command {
 	case "readonly":
 		s.readOnly = true
-	case "readwrite":
+	case "readwrite", "reset":
 		s.readOnly = false
 	}
 }

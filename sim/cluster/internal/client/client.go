@@ -417,13 +417,10 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		return
 	}
 	if t.blocks() && t.lastAttempt().command().Executed > 0 {
-		t.beforeOwner = t.redirects // it blocked at the owner until the slot migrated
+		t.beforeBlocking = t.redirects // it blocked at the owner until the slot migrated
 	}
 	t.redirects++
-	if isHint := t.keyed && slots.Slot(to.Slot) != t.slot; isHint {
-		t.beforeOwner = t.redirects
-	}
-	inARow := t.redirects - t.beforeOwner
+	inARow := t.redirects - t.beforeBlocking
 	fact.InARow = inARow
 	c.env.Facts.Redirected.Emit(fact)
 	if t.redirects > maxRedirects {
@@ -495,7 +492,7 @@ func (c *client) retryUpTo(t *task, retries int) {
 		return
 	}
 	t.redirects = 0
-	t.beforeOwner = 0
+	t.beforeBlocking = 0
 	c.sendAfter(c.backoff(t), t)
 }
 

@@ -19,11 +19,10 @@ type task struct {
 	slot      slots.Slot
 	keyed     bool // slot is valid
 	redirects int
-	// beforeOwner counts the redirects until the command last reached its slot's owner, where it
-	// blocked or got a failover hint. Only checks may use it, because a client cannot know that it
-	// has blocked, and an unchecked run does not record that.
-	beforeOwner int
-	retries     int
+	// beforeBlocking counts the redirects before the command last blocked. Only checks may use it,
+	// because a client cannot know that, and an unchecked run does not record it.
+	beforeBlocking int
+	retries        int
 	// target overrides the slot cache for the next attempt.
 	target transport.Address
 	// asking makes the next attempt start with ASKING.

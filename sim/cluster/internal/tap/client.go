@@ -25,9 +25,6 @@ func (c *Connection) Requests(data []byte, do func(args [][]byte)) {
 	})
 }
 
-// InRequest reports whether the client's bytes so far end within a command.
-func (c *Connection) InRequest() bool { return len(c.input) > 0 }
-
 // Replies calls do with each reply that the next bytes from the node complete, and skips push
 // messages. The reply is borrowed for the call.
 func (c *Connection) Replies(data []byte, do func(*resp.Value)) {

@@ -2,8 +2,6 @@ package routing
 
 import (
 	"bytes"
-	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -26,9 +24,6 @@ type connection struct {
 	waiting []spec.Command
 	// expected has the commands whose reply may be a redirect, in order.
 	expected []expected
-	host     netip.Addr
-	// failedOverAt has the failovers for which the connection may still get a hint.
-	failedOverAt failoverTimes
 }
 
 // expected says which redirect the reply to a command may be.
@@ -62,28 +57,18 @@ func (c *connection) next(ordinal uint64) *spec.Request {
 func (b *boot) readInput(step *facts.Step) {
 	switch e := step.Event.(type) {
 	case *core.ClientOpened:
-		b.connections[e.Client] = &connection{host: e.Remote.Addr(), failedOverAt: failoverTimes{}}
+		b.connections[e.Client] = &connection{}
 	case *core.ClientBatch:
-		for i, input := range e.Inputs {
+		for _, input := range e.Inputs {
 			conn := b.connections[input.Client]
-			wasIdle := len(conn.waiting) == 0 && !conn.tap.InRequest()
 			conn.tap.Requests(input.Bytes, func(args [][]byte) {
 				conn.waiting = append(conn.waiting, commandOf(args))
 				if slot, opens := slotOpenedBy(args); opens {
 					b.opened.Add(slot)
 				}
 			})
-			if wasIdle && len(conn.waiting) == 1 && !conn.tap.InRequest() {
-				conn.waiting[0].Alone = !hasOtherInput(e, i)
-			}
 		}
 	}
-}
-
-// hasOtherInput reports whether a batch has a second input from the client of input i.
-func hasOtherInput(batch *core.ClientBatch, i int) bool {
-	sameClient := func(input core.ClientInput) bool { return input.Client == batch.Inputs[i].Client }
-	return slices.ContainsFunc(batch.Inputs[:i], sameClient) || slices.ContainsFunc(batch.Inputs[i+1:], sameClient)
 }
 
 // commandOf describes a command by what COMMAND INFO says about it.

@@ -12,13 +12,10 @@
 package routing
 
 import (
-	"cmp"
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -29,29 +26,13 @@ const check = "redirect"
 // Watch subscribes the check to a run.
 func Watch(cluster *monitor.Cluster) {
 	opened := new(cluster.InitiallyOpen)
-	var promotions promotions
-	cluster.Run.Committed.Subscribe(promotions.add)
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
-		b := &boot{
-			Monitor: m, opened: opened, connections: map[core.ClientID]*connection{},
-			hintedAt: map[hintOrigin]time.Duration{}, retained: map[topology.NodeID]bool{},
-		}
+		b := &boot{Monitor: m, opened: opened, connections: map[core.ClientID]*connection{}}
 		if m.Run.Databases > 0 {
 			m.Redirects.Subscribe(b.checkStandalone)
 			return
 		}
 		b.handovers.watch(m.Node)
-		m.Decides.Subscribe(func(change *facts.Change) { b.recordFailovers(change.Before, change.After) })
-		// The first step applies all the changes that the node replays from its log as one.
-		atBoot := m.State()
-		m.Reconfigured.Subscribe(func(before *topology.State) {
-			before = cmp.Or(before, atBoot)
-			// A step may pull several configurations, and the old primary may be in sync again in the last.
-			for _, change := range promotions.between(before, b.State()) {
-				b.recordFailovers(change.Before, change.After)
-			}
-			b.recordFailovers(before, b.State())
-		})
 		m.StepBegins.Subscribe(b.readInput)
 		m.Executes.Subscribe(b.executes)
 		m.Refuses.Subscribe(b.refuses)
@@ -66,13 +47,6 @@ type boot struct {
 	opened      *slots.Set
 	connections map[core.ClientID]*connection
 	handovers   handovers
-	// hintedAt has the time of the last hint to each origin, by the node's clock.
-	hintedAt map[hintOrigin]time.Duration
-	// retained has the nodes that were replaced as primaries while min-in-sync kept them in sync.
-	retained map[topology.NodeID]bool
-	// largestMinimum is the largest min-in-sync of this boot, because the check learns of a change
-	// of the setting only after the step.
-	largestMinimum int
 }
 
 // executes judges a command that the node is about to execute. A blocked command is judged only the
@@ -123,12 +97,6 @@ func (b *boot) refuses(refusal facts.Refusal) {
 
 // judge judges the redirect of a connection's latest command, or its execution if that is empty.
 func (b *boot) judge(conn *connection, redirect string, hasBlocked bool) {
-	if hint, found := b.hintIn(redirect, &conn.latest); found && !hasBlocked {
-		if err := b.judgeHint(conn, hint); err != nil {
-			b.fail(&conn.latest, redirect, err)
-		}
-		return
-	}
 	verdict := func(r *spec.Request) error {
 		view := b.viewOf(r)
 		view.Closing = view.Closing || (hasBlocked && !b.Serving())
