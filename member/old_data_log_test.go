@@ -40,10 +40,11 @@ func TestFixtureOfTheDataLogIsWritten(t *testing.T) {
 	expectFixture(t, dir)
 }
 
-// The directories in testdata/0.8.0 are what TestFixtureOfTheDataLogIsWritten wrote in that release.
+// TestFixtureOfTheDataLogIsWritten wrote testdata/413fe458 in that release, and testdata/0.8.0 in a build shortly before it.
 func TestDataLogsOfRelease080OpenWhole(t *testing.T) {
 	t.Parallel()
 	expectFixture(t, filepath.Join("testdata", "0.8.0"))
+	expectFixture(t, filepath.Join("testdata", "413fe458"))
 }
 
 // writeSimulatedDisks also writes the least and the most that each key may be.

@@ -49,6 +49,7 @@ var releases = []release{
 	{commit: "029bd9a8", firstHost: 1080, hasData: true, hasBackups: true, rolls: true},
 	{commit: "a87aa0d9", firstHost: 1090, hasData: true, hasBackups: true, rolls: true},
 	{commit: "99bddd8c", firstHost: 1100, hasData: true, hasBackups: true, rolls: true},
+	{commit: "413fe458", firstHost: 1110, hasData: true, hasBackups: true, rolls: true},
 }
 
 // nodes returns the size of the release's cluster.

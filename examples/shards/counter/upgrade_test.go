@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// lastRelease is the commit of Ember 0.7.0.
-const lastRelease = "99bddd8c"
+// lastRelease is the commit of Ember 0.8.0.
+const lastRelease = "413fe458"
 
 // buildLastRelease builds this program as it was in that release.
 func buildLastRelease(t *testing.T) string {

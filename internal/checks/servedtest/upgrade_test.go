@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	lastRelease = "99bddd8c"
+	lastRelease = "413fe458"
 	command     = "../../../cmd/embernode"
 )
 
