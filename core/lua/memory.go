@@ -101,10 +101,10 @@ func (m *Machine) count() {
 	for c := m.running; c != nil; c = c.outer {
 		v.see(Value{ref: c})
 	}
-	for len(v.tables) > 0 {
-		t := v.tables[len(v.tables)-1]
-		v.tables = v.tables[:len(v.tables)-1]
-		v.table(t)
+	for len(v.queued) > 0 {
+		next := v.queued[len(v.queued)-1]
+		v.queued = v.queued[:len(v.queued)-1]
+		v.scan(next)
 	}
 	m.allocated = v.bytes
 }
@@ -114,11 +114,11 @@ type visitor struct {
 	visit  uint32
 	bytes  int
 	work   *int
-	tables []*Table // marked, but not yet scanned
-	depth  int      // of the tables that are being scanned
+	queued []Value // marked, but not yet scanned
+	depth  int     // of the values that are being scanned
 }
 
-// maxScanDepth is the nesting down to which a visitor scans a table at once. Queuing every element of a
+// maxScanDepth is the nesting down to which a visitor scans a value at once. Queuing every element of a
 // long list would take memory just when little is left.
 const maxScanDepth = 16
 
@@ -132,36 +132,63 @@ func (v *visitor) see(value Value) {
 	case *Table:
 		if x != nil && x.seen != v.visit {
 			x.seen = v.visit
-			v.table(x)
+			v.scan(value)
 		}
 	case *Function:
 		if x.seen != v.visit {
 			x.seen = v.visit
-			v.bytes += functionBytes
-			if p := x.proto; p != nil && p.loaded != nil && p.loaded.seen != v.visit {
-				p.loaded.seen = v.visit
-				v.bytes += p.loaded.bytes
-			}
-			for _, c := range x.upvalues {
-				if c.seen != v.visit {
-					c.seen = v.visit
-					v.see(c.value)
-				}
-			}
+			v.scan(value)
 		}
 	case *Coroutine:
 		if x.seen != v.visit {
 			x.seen = v.visit
-			v.bytes += len(x.stack)*valueBytes + len(x.frames)*frameBytes
-			for i := range x.stack {
-				v.see(x.stack[i])
-			}
-			for i := range x.frames {
-				v.bytes += int(x.frames[i].buffered) * bufferUnit
-				if f := x.frames[i].function; f != nil {
-					v.see(Value{ref: f})
-				}
-			}
+			v.scan(value)
+		}
+	}
+}
+
+// scan counts a marked table, function or coroutine and sees what it refers to, or else queues it.
+// A script can link any of them into a chain that is too long for Go's stack.
+func (v *visitor) scan(value Value) {
+	if v.depth == maxScanDepth {
+		v.queued = append(v.queued, value)
+		return
+	}
+	v.depth++
+	switch x := value.ref.(type) {
+	case *Table:
+		v.table(x)
+	case *Function:
+		v.function(x)
+	case *Coroutine:
+		v.coroutine(x)
+	}
+	v.depth--
+}
+
+func (v *visitor) function(f *Function) {
+	v.bytes += functionBytes
+	if p := f.proto; p != nil && p.loaded != nil && p.loaded.seen != v.visit {
+		p.loaded.seen = v.visit
+		v.bytes += p.loaded.bytes
+	}
+	for _, c := range f.upvalues {
+		if c.seen != v.visit {
+			c.seen = v.visit
+			v.see(c.value)
+		}
+	}
+}
+
+func (v *visitor) coroutine(c *Coroutine) {
+	v.bytes += len(c.stack)*valueBytes + len(c.frames)*frameBytes
+	for i := range c.stack {
+		v.see(c.stack[i])
+	}
+	for i := range c.frames {
+		v.bytes += int(c.frames[i].buffered) * bufferUnit
+		if f := c.frames[i].function; f != nil {
+			v.see(Value{ref: f})
 		}
 	}
 }
@@ -205,11 +232,6 @@ func (m *Machine) capturing(f *capturingFunction, run Builtin, values ...Value) 
 }
 
 func (v *visitor) table(t *Table) {
-	if v.depth == maxScanDepth {
-		v.tables = append(v.tables, t)
-		return
-	}
-	v.depth++
 	v.bytes += tableBytes + len(t.list)*valueBytes + len(t.nodes)*nodeBytes
 	*v.work -= (len(t.list) + len(t.nodes)) / 8
 	if t.meta != nil {
@@ -224,5 +246,4 @@ func (v *visitor) table(t *Table) {
 			v.see(t.nodes[i].value)
 		}
 	}
-	v.depth--
 }

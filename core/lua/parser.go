@@ -2,8 +2,13 @@ package lua
 
 import "strconv"
 
-// maxLevels limits syntactic nesting, and so the Go stack of the parser and the generator.
+// maxLevels limits syntactic nesting, and so the Go stack of the parser. As in Lua 5.1, it also limits
+// the targets of an assignment.
 const maxLevels = 200
+
+// maxHeight limits the operators, indexes and calls on a path of the syntax tree. The parser builds a
+// chain such as a+a+a in a loop, but the generator takes about 1 kB of Go's stack for each link.
+const maxHeight = 20_000
 
 // The limits on a function's live local variables and on its upvalues.
 const (
@@ -19,6 +24,8 @@ type parser struct {
 	lastLine     int // the line of the previous token
 	scope        *scope
 	levels       int
+	// height is that of the highest expression in the innermost chain so far.
+	height int
 }
 
 // scope is the function that is being parsed.
@@ -109,6 +116,23 @@ func (p *parser) enter() {
 }
 
 func (p *parser) leave() { p.levels-- }
+
+// beginChain starts an expression that is built from left to right. Its result is for endChain.
+func (p *parser) beginChain() (outer int) {
+	outer = p.height
+	p.height = 0
+	return outer
+}
+
+// extendChain counts a new node above those of the chain, and checks the limit.
+func (p *parser) extendChain() {
+	p.height++
+	if p.height > maxHeight {
+		p.limit(maxHeight, "operations in one chain")
+	}
+}
+
+func (p *parser) endChain(outer int) { p.height = max(p.height, outer) }
 
 // declare brings a new variable into scope.
 func (p *parser) declare(name string) *variable {
@@ -338,11 +362,14 @@ func (p *parser) functionStatement(line int) statement {
 	p.advance()
 	target := p.resolve(p.expectName())
 	method := false
+	outer := p.beginChain()
 	for !method && (p.is(".") || p.is(":")) {
 		method = p.is(":")
 		p.advance()
 		target = &indexExpression{target, p.nameConstant(), line}
+		p.extendChain()
 	}
+	p.endChain(outer)
 	body := &functionExpression{p.functionBody(method, line)}
 	return &assignStatement{[]expression{target}, []expression{body}, line}
 }
@@ -404,6 +431,9 @@ func (p *parser) expressionStatement() statement {
 	}
 	targets := []expression{first}
 	for p.accept(",") {
+		if len(targets) == maxLevels {
+			p.limit(maxLevels, "variables in assignment")
+		}
 		targets = append(targets, p.suffixed())
 	}
 	for _, target := range targets {

@@ -24,6 +24,7 @@ func (p *parser) expression() expression { return p.operation(0) }
 func (p *parser) operation(limit int) expression {
 	p.enter()
 	defer p.leave()
+	defer p.endChain(p.beginChain())
 	var left expression
 	switch p.token.kind {
 	case "not", "-", "#":
@@ -44,6 +45,7 @@ func (p *parser) operation(limit int) expression {
 		right := p.operation(binds[1])
 		// errors name the line where it ends
 		left = &binaryExpression{operator, left, right, p.lastLine}
+		p.extendChain()
 	}
 }
 
@@ -106,6 +108,7 @@ func (p *parser) primary() expression {
 
 // suffixed parses a primary expression followed by any indexes and calls.
 func (p *parser) suffixed() expression {
+	defer p.endChain(p.beginChain())
 	e := p.primary()
 	for {
 		line := p.token.line
@@ -128,6 +131,7 @@ func (p *parser) suffixed() expression {
 		default:
 			return e
 		}
+		p.extendChain()
 	}
 }
 

@@ -360,6 +360,7 @@ var dependencies = []row{
 	{packages: "internal/checks/tidy/**"},
 	{packages: "internal/checks/api"},
 	{packages: "internal/checks/gaps", ours: []string{"sim/sweep"}},
+	{packages: "internal/checks/parsers"},    // tests
 	{packages: "internal/checks/portable"},   // tests
 	{packages: "internal/checks/servedtest"}, // tests
 }
