@@ -421,8 +421,16 @@ func TestHandshakesOfABurstTakeTurns(t *testing.T) {
 	}
 }
 
-// While the only processor is taken, clients that leave are dropped. Of the others, the newest goes first.
+// While the only processor is taken, clients that leave are dropped. Of the others, the oldest goes
+// first, unless the oldest in the queue has left.
 func TestRaceQueuedHandshakesOfClientsThatLeaveCostNothing(t *testing.T) {
+	// Client 0 has its turn already.
+	t.Run("newer clients leave", func(t *testing.T) { testQueuedHandshakes(t, []int{0, 2, 4}, []int{1, 3}) })
+	t.Run("the oldest leaves", func(t *testing.T) { testQueuedHandshakes(t, []int{0, 1, 3}, []int{4, 2}) })
+}
+
+// testQueuedHandshakes queues five clients, of which three leave, and checks the order of the other two.
+func testQueuedHandshakes(t *testing.T, leaving, served []int) {
 	handshaker := NewHandshaker(time.Hour)
 	handshaker.computing = make(chan struct{}, 1)
 	serverConfig, clientConfig := tlsConfigs(tls.VersionTLS13)
@@ -458,8 +466,8 @@ func TestRaceQueuedHandshakesOfClientsThatLeaveCostNothing(t *testing.T) {
 			runtime.Gosched()
 		}
 	}
-	want := []string{clients[3].LocalAddr().String(), clients[1].LocalAddr().String()}
-	for _, i := range []int{0, 2, 4} { // the first one has its turn already
+	want := []string{clients[served[0]].LocalAddr().String(), clients[served[1]].LocalAddr().String()}
+	for _, i := range leaving {
 		clients[i].Close()
 	}
 	for range 2 {
