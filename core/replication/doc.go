@@ -197,7 +197,8 @@
 //
 // # Backpressure
 //
-// The primary streams entries up to Options.Window bytes ahead of a replica's acknowledgements. A
+// The primary streams entries up to Options.Window bytes ahead of a replica's acknowledgements, or
+// under asynchronous replication only as many as its link carries in time (window.go). A
 // replica that lags by more than Options.Lag leaves the set, and rejoins when it has kept up for a
 // while. If it is the last or cannot leave, the primary pauses writes until it catches up
 // ([Machine.WritesPaused]). Memory is bounded by that limit and by Options.Backlog, the committed

@@ -81,7 +81,7 @@ func (m *Machine) timeLag(f *follower) {
 	}
 	f.lag.OnStored(f.durable)
 	for _, other := range m.primary.others {
-		if matters && other.durable > f.durable && m.substitutes(other, f) {
+		if matters && other.durable > f.durable && m.setsPace(other, f) {
 			f.lag.Begin(m.now, m.lagTimeout, other.durable, m.log.since(f.durable)-m.log.since(other.durable))
 		}
 	}
@@ -91,4 +91,11 @@ func (m *Machine) timeLag(f *follower) {
 		f.steady = 0
 		m.primary.reviewDue = m.primary.reviewDue || counts
 	}
+}
+
+// setsPace reports whether f is late if another replica has stored an entry first. That includes one
+// that keeps failing. Otherwise the replica that has stayed in sync could fail as often with a clean
+// record, and would keep the other out for good.
+func (m *Machine) setsPace(other, f *follower) bool {
+	return m.substitutes(other, f) || (m.keepsFailing(other.id) && other.hasSameHistory() && m.isPlacedAsWell(other, f))
 }

@@ -92,6 +92,33 @@ func TestLagTimeout(t *testing.T) {
 	}
 }
 
+func TestReplicaRejoinsBesideOneThatLagsAsOften(t *testing.T) {
+	const timeout = 100 * time.Millisecond
+	m, replicas := primaryWithReplicas(t, 2)
+	m.SetLagTimeout(timeout)
+	out, in := replicas[0], replicas[1]
+	leaveOut(m, out)
+	for lags := range 2 {
+		if !m.onProbation(out) {
+			t.Fatalf("the replica may rejoin after the other has lagged %d times", lags)
+		}
+		end := m.Append(m.now, []byte("entry"), 1).Number
+		out.match, out.durable = end, end
+		m.timeLag(in)
+		m.now += timeout
+		m.timeLag(in)
+		if m.leavesEarly(in) {
+			t.Fatal("the last replica leaves")
+		}
+		in.match, in.durable = end, end
+		m.timeLag(in)
+		m.failuresOf(in.id).OnGoodBeat()
+	}
+	if m.onProbation(out) {
+		t.Error("the replica stays out")
+	}
+}
+
 // makeFailing gives a replica a record of two failures.
 func makeFailing(m *Machine, f *follower) {
 	for boot := range uint64(3) {

@@ -39,6 +39,8 @@ type follower struct {
 	announced uint64
 	// batching decides which messages wait.
 	batching batching
+	// link limits the entries in flight under asynchronous replication.
+	link linkRate
 	// prompted is the last commit point sent to it for WAIT, which it must answer.
 	prompted uint64
 	// synced is the last entry that it has synced to disk for WAITAOF.
@@ -151,6 +153,9 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 func (m *Machine) handleAck(f *follower, answer *message) {
 	if m.asserts() {
 		m.assertAck(f, answer)
+	}
+	if m.async {
+		m.measureLink(f, answer)
 	}
 	if answer.match > f.match {
 		f.health.OnReceived()
@@ -271,7 +276,7 @@ func (m *Machine) sendNext(f *follower) bool {
 		return true
 	}
 	log, end := m.logFor(f), m.entriesUntil(f)
-	if f.sent >= end || log.since(f.match)-log.since(f.sent) >= uint64(m.options.Window) {
+	if f.sent >= end || m.isWindowFull(f) {
 		return false
 	}
 	if f.sent > f.match && f.fullSync == nil && f.batching.entriesWait(m.now, log.since(f.sent)) {

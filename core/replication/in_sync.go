@@ -109,9 +109,12 @@ func (m *Machine) substitutes(other, f *follower) bool {
 
 // couldReplace reports whether another replica is in sync, and could take over wherever f could.
 func (m *Machine) couldReplace(other, f *follower) bool {
-	if other == f || !m.isIntact(other) {
-		return false
-	}
+	return other != f && m.isIntact(other) && m.isPlacedAsWell(other, f)
+}
+
+// isPlacedAsWell reports whether the rank and the machine of another replica let it take over wherever
+// f could.
+func (m *Machine) isPlacedAsWell(other, f *follower) bool {
 	takesOver := other.heard.rank != unranked || f.heard.rank == unranked
 	return takesOver && (!m.sharesMachine(other) || m.sharesMachine(f))
 }

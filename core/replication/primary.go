@@ -497,6 +497,7 @@ func (m *Machine) beat() {
 		answered := f.health.BeginBeat(&m.primary.health)
 		f.heard.expire(answered)
 		f.batching.onBeat()
+		f.link.onBeat()
 	}
 	for _, f := range m.primary.others {
 		m.measureReplica(f)
