@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"time"
 )
 
 // MaxDatagram is the maximum size of a datagram on the network, chosen to avoid IP fragmentation.
@@ -12,6 +13,9 @@ const MaxDatagram = 1400
 // MinSendQueue is the number of bytes that every bus can queue on one stream before it closes the
 // stream with ErrTooSlow. It fits two of the largest frames.
 const MinSendQueue = 2 << 20
+
+// ConnectTimeout is how long a node's bus tries to open a stream.
+const ConnectTimeout = 2 * time.Second
 
 // Reasons for an abnormal close of a stream; an orderly close has a nil reason. A reason may wrap
 // one of these, so test it with errors.Is.

@@ -113,7 +113,7 @@ func (n *Network) openStream(e *Endpoint, to transport.Address) transport.Stream
 		// There is no such host, so each SYN is lost. SetTCP may still change how many are sent.
 		n.schedule(now, event{kind: onConnect, host: e.host, connection: number, generation: c.generation, since: now})
 	case target < 0:
-		n.scheduleLocal(now+n.streams.ConnectTimeout, onTimeout, number, opener, transport.ErrTimeout)
+		n.scheduleLocal(now+n.connectTimeout(&c.ends[opener]), onTimeout, number, opener, transport.ErrTimeout)
 	default:
 		n.scheduleControl(now, onConnect, number, acceptor)
 	}

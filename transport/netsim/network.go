@@ -58,12 +58,14 @@ type Counters struct {
 
 // A host is one IP address.
 type host struct {
-	address   netip.Addr
-	index     int32
-	links     []*link // by destination index; nil until first used
-	silent    bool    // powered off, so it does not even refuse connections
-	tcp       bool    // see UseTCP
-	ephemeral uint16  // source port of the last stream that it opened
+	address netip.Addr
+	index   int32
+	links   []*link // by destination index; nil until first used
+	silent  bool    // powered off, so it does not even refuse connections
+	tcp     bool    // see UseTCP
+	// connectTimeout is the argument of SetConnectTimeout, or 0.
+	connectTimeout time.Duration
+	ephemeral      uint16 // source port of the last stream that it opened
 }
 
 // A socket is one address. It outlives the endpoints that are attached to it in turn.
@@ -166,4 +168,5 @@ func (n *Network) Crash(address netip.Addr, silent bool) {
 func (n *Network) PowerOn(address netip.Addr) {
 	h := n.host(address)
 	h.silent, h.tcp = false, false
+	h.connectTimeout = 0
 }

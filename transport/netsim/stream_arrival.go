@@ -103,6 +103,8 @@ func (n *Network) retryHandshake(d Delivery, o *event) bool {
 		wait := n.backoff(o.attempt)
 		if me.tcp != nil {
 			wait = min(doubled(synTimeout, int(o.attempt)), left)
+		} else if n.hosts[me.host].connectTimeout > 0 {
+			wait = min(wait, left)
 		}
 		o.attempt++
 		n.retry(now+wait, d)

@@ -415,6 +415,8 @@ func TestOpening(t *testing.T) {
 		{"answer cut", func(w *world) { w.network.Cut(ip(2), ip(1)) }, nil, timedOut},
 		{"cut for a while", func(w *world) { w.network.Cut(ip(1), ip(2)) },
 			func(w *world) { w.run(2 * time.Second); w.network.Heal() }, "open"},
+		{"cut for longer than the host waits", func(w *world) { w.network.SetConnectTimeout(ip(1), 2*time.Second); w.network.Cut(ip(1), ip(2)) },
+			func(w *world) { w.run(2100 * time.Millisecond); w.network.Heal() }, timedOut},
 		{"answer cut for a while", func(w *world) { w.network.Cut(ip(2), ip(1)) },
 			func(w *world) { w.run(2 * time.Second); w.network.Heal() }, "open"},
 		{"clogged for a while", func(w *world) { w.network.Clog(ip(2), ip(1)) },

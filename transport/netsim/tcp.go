@@ -91,10 +91,16 @@ func doubled(first time.Duration, attempts int) time.Duration {
 	return min(first<<min(attempts, 16), maxTimeout)
 }
 
+// SetConnectTimeout makes the opens of a host until its next PowerOn fail after exactly the given time,
+// as those of a program that dials with a timeout do. It replaces the StreamProfile's ConnectTimeout.
+func (n *Network) SetConnectTimeout(address netip.Addr, timeout time.Duration) {
+	n.host(address).connectTimeout = timeout
+}
+
 // connectTimeout returns how long an opener retransmits its SYN.
 func (n *Network) connectTimeout(opener *end) (total time.Duration) {
 	if opener.tcp == nil {
-		return n.streams.ConnectTimeout
+		return cmp.Or(n.hosts[opener.host].connectTimeout, n.streams.ConnectTimeout)
 	}
 	for attempt := range cmp.Or(opener.tcp.SYNRetries, synRetries) + 1 {
 		total += doubled(synTimeout, attempt)

@@ -142,6 +142,7 @@ func (g *Group) bootNode(index int) sim.Program {
 		d.streams = streamNames{map[transport.StreamID]core.StreamID{}, map[core.StreamID]transport.StreamID{}}
 		d.clients = h.Listen(layout.ClientPort)
 		d.bus = h.Listen(layout.BusPort)
+		h.World().Network().SetConnectTimeout(h.Address(), transport.ConnectTimeout)
 		if g.env.Standalone() {
 			d.clients = bothPorts{d.clients, h.Listen(layout.PrimaryPort)}
 		}
