@@ -96,7 +96,7 @@ func checkReleases(n *Node) error {
 		problem = "a script that has ended"
 	case n.exports.Len() == 0 && n.clients.CountHeld(clients.HeldByValue) > 0:
 		problem = "an export that has ended"
-	case n.clients.HeldWithoutTimeout(clients.HeldByConfig | clients.HeldByYield):
+	case n.clients.HeldWithoutTimeout(clients.HeldByConfig | clients.HeldByYield | clients.HeldByRest):
 		problem = "a configuration or the next step, without a timeout"
 	}
 	if problem == "" || n.NextDeadline() <= n.at.Now {

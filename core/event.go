@@ -64,9 +64,9 @@ type ClientDrained struct {
 	Client ClientID
 }
 
-// ClientInputEnded reports that a client will send nothing more, but may still read. The node sends
-// the replies that are due, and closes the client within seconds. A driver may report ClientClosed
-// instead, which drops the replies that wait for replicas or for the disk.
+// ClientInputEnded reports that a client will send nothing more, but may still read. The node runs
+// its remaining commands, sends the replies, and then closes the client. A driver may report
+// ClientClosed instead, which drops the commands and the replies that wait.
 type ClientInputEnded struct {
 	Client ClientID
 }

@@ -166,9 +166,8 @@ func (i Inspector) InputWaits(id ClientID) bool {
 // OutOfTime reports whether commands wait because a step has used up Options.StepBudget.
 func (i Inspector) OutOfTime() bool { return i.node.budget.IsSpent() }
 
-// AwaitsTurn reports whether a client has commands that wait only because of Options.StepBudget.
-// ClientClosed would drop them.
+// AwaitsTurn reports whether a client waits only because it shares the node's time with others.
 func (i Inspector) AwaitsTurn(id ClientID) bool {
 	c := i.node.clients.Get(id)
-	return c != nil && c.Held == clients.HeldByYield && len(c.Pending) > 0
+	return c != nil && c.AwaitsTurn()
 }

@@ -36,6 +36,8 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 		return clients.Condition{Over: !n.scripts.Suspended(), Cause: waits.Script}
 	case clients.HeldByYield:
 		return clients.Condition{Over: true}
+	case clients.HeldByRest:
+		return clients.Condition{Over: !n.clients.Contended() && !n.store.Status.LeaseLost}
 	}
 	panic(fmt.Sprintf("core: hold %b has no condition", reason))
 }

@@ -43,7 +43,7 @@ func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
 			done = n.executeSeries(r, series, brief)
 		}
 		executed += done
-		if done == 0 || n.interrupts(c) {
+		if done == 0 || n.interrupts(c) || (!brief && n.budget.IsExceeded(n.stopwatch.Last())) {
 			break
 		}
 	}

@@ -33,11 +33,11 @@ func (n *Node) Unauthenticated(id ClientID) bool {
 	return c != nil && c.Session.NeverAdmitted(n.access.users)
 }
 
-// Blocked reports whether a client waits in a command such as BLPOP or WAIT, or for the end of a
-// pause. Such a client is not idle.
+// Blocked reports whether a client waits in a command such as BLPOP or WAIT, for the end of a
+// pause, or for its turn. Such a client is not idle.
 func (n *Node) Blocked(id ClientID) bool {
 	c := n.clients.Get(id)
-	return c != nil && (n.blocking.Of(c) != nil || c.RepliesOwed > 0 || c.Held&clients.HeldByPause != 0)
+	return c != nil && (n.blocking.Of(c) != nil || c.RepliesOwed > 0 || c.Held&clients.HeldByPause != 0 || c.AwaitsTurn())
 }
 
 // Broadcast implements command.Server.

@@ -12,8 +12,9 @@ import (
 
 // slowClients makes each command of the clients 1 and up take 0.2 s, and records who has run.
 type slowClients struct {
-	elapsed time.Duration
-	ran     string
+	// The harness's clock lacks the time from passed to elapsed.
+	elapsed, passed time.Duration
+	ran             string
 }
 
 func (s *slowClients) Executed(client ClientID, _ uint64) {
@@ -43,12 +44,16 @@ func openSlowClients(t *testing.T) (*harness, *slowClients) {
 // runDueSteps returns who has run in each step that the node asks for at once.
 func (s *slowClients) runDueSteps(h *harness) string {
 	steps := []string{s.ran}
-	for h.node.NextDeadline() <= h.clock.Now {
+	for {
+		h.clock.Now += s.elapsed - s.passed
+		s.passed = s.elapsed
+		if h.node.NextDeadline() > h.clock.Now {
+			return strings.TrimRight(strings.Join(steps, ","), ",")
+		}
 		s.ran = ""
 		h.step(&DeadlineReached{})
 		steps = append(steps, s.ran)
 	}
-	return strings.TrimRight(strings.Join(steps, ","), ",")
 }
 
 func TestSlowCommandsOfABatchTakeTurns(t *testing.T) {
@@ -61,8 +66,25 @@ func TestSlowCommandsOfABatchTakeTurns(t *testing.T) {
 	if got := h.take(1); got != ":0\r\n" {
 		t.Errorf("the first step replies %q", got)
 	}
-	if got, want := slow.runDueSteps(h), "1,,1,,2,,3,,1"; got != want {
+	if got, want := slow.runDueSteps(h), "1,,2,,3,,1,,1"; got != want {
 		t.Errorf("the steps run the clients %s, want %s", got, want)
+	}
+}
+
+// The commands of other clients can commit during the rest. A client that is alone does not rest.
+func TestClientRestsAfterASlowCommand(t *testing.T) {
+	for _, command := range []string{slowWrite, "LREM list 0 a\r\n"} { // the second takes the fast path
+		h, slow := openSlowClients(t)
+		h.send(1, strings.Repeat(command, 3))
+		h.send(0, "SET a 1\r\n")
+		if got := slow.runDueSteps(h); got != "1" || h.take(0) != replyOK {
+			t.Errorf("%q: before the rest is over, the steps run the clients %s", command, got)
+		}
+		slow.ran = ""
+		h.clock.Now += 25 * time.Millisecond
+		if got, want := slow.runDueSteps(h), ",1,,1"; got != want {
+			t.Errorf("%q: after the rest, the steps run the clients %s, want %s", command, got, want)
+		}
 	}
 }
 

@@ -87,6 +87,9 @@ func (n *Node) executeWindow() {
 		if p.AllowsFastPath() && n.allowsFastPath(r.Client) {
 			if executed := n.executeFast(r, i); executed > 0 {
 				i += executed - 1
+				if n.budget.IsExceeded(n.stopwatch.Last()) {
+					n.endTurn(r)
+				}
 				continue
 			}
 		}
@@ -94,7 +97,7 @@ func (n *Node) executeWindow() {
 		r.Executed = p.End
 		r.Stopped = r.Client.Waits() || r.Client.Closed
 		if n.budget.IsExceeded(n.stopwatch.Last()) {
-			n.yieldInputs()
+			n.endTurn(r)
 		}
 	}
 	n.stopwatch.EndGroup()
@@ -102,6 +105,16 @@ func (n *Node) executeWindow() {
 		n.yieldInputs()
 	}
 	n.batch.EndWindow()
+}
+
+// endTurn ends the commands of a step whose time was used up by a command from the given input.
+func (n *Node) endTurn(r *batch.Input) {
+	took, isSlow := n.budget.Overrun(n.stopwatch.Last())
+	if isSlow && r.Client.Held == 0 && !r.Client.Closed {
+		r.Stopped = true
+		n.clients.Rest(r.Client, took)
+	}
+	n.yieldInputs()
 }
 
 // yieldInputs leaves the commands that the batch has not executed to later steps, because this one

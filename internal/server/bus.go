@@ -28,6 +28,8 @@ type bus struct {
 	// tunnels say whether datagrams travel over TCP without TLS. A node always accepts that, so that
 	// a running cluster can change over.
 	tunnels udp.Tunnels
+	// maxInbound is each port's share of config.MaxInboundStreams.
+	maxInbound int
 	// poller reads the streams on the loop. If it is nil, each has a goroutine that reads it.
 	poller clientio.StreamPoller
 	// toNode and toPort translate between the ports' stream IDs and the node's.

@@ -27,6 +27,19 @@ func needsBus(c *config.Config, recovered core.Recovered) bool {
 	return hasPeers
 }
 
+// inboundShare returns how many inbound streams each of the bus's ports may have.
+func inboundShare(bind config.BindList, hasSecondPort bool) int {
+	addresses := busAddresses(bind)
+	ports := len(addresses)
+	if ports == 0 || addresses[0].Address == netip.IPv6Unspecified() {
+		ports = 1
+	}
+	if hasSecondPort {
+		ports *= 2
+	}
+	return max(config.MaxInboundStreams()/ports, 1)
+}
+
 // openBus opens the cluster port on every bind address and returns its number. With port 0, the
 // system chooses it for the first address and the others use the same. The ports are sealed if
 // secrets is not nil.
@@ -85,7 +98,7 @@ func (l *loop) openSecondPort(port uint16, secrets *seal.Ring, mode seal.Mode) {
 // listen opens one port, and seals it if there are secrets.
 func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
 	var socket *udp.Bus
-	limits := udp.Options{TLS: b.tls.Load(), Tunnels: &b.tunnels}
+	limits := udp.Options{TLS: b.tls.Load(), Tunnels: &b.tunnels, MaxInbound: b.maxInbound}
 	if poller, polls := receiver.(udp.Poller); polls && b.poller != nil {
 		limits.Poller = poller
 	}

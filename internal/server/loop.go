@@ -29,7 +29,7 @@ type loop struct {
 	// published sends the node's messages on the streams, and may delay those of PUBLISH.
 	published publishBatch
 	// paused are the clients whose input is left unread.
-	paused []core.ClientID
+	paused []pausedClient
 	// tlsPorts accepts TLS clients. It is nil without a TLS port.
 	tlsPorts *tlsPorts
 	// primary leads the clients of the primary port to the primary.
@@ -223,19 +223,7 @@ func (l *loop) handleClients(r *clientio.Events) {
 		l.step(&core.ClientInputEnded{Client: client})
 	}
 	for i := range r.Closed {
-		l.finishCommands(r.Closed[i].Client)
 		l.step(&r.Closed[i])
-	}
-}
-
-// finishCommands runs the commands of a closed client that wait for their turn. A client that sends a
-// pipeline and closes expects all of it to run, although the first reply resets its connection.
-func (l *loop) finishCommands(client core.ClientID) {
-	for core.Inspect(l.node).AwaitsTurn(client) && !l.stopping {
-		if core.Inspect(l.node).OutOfTime() {
-			l.catchUp()
-		}
-		l.step(&core.DeadlineReached{})
 	}
 }
 

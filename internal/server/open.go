@@ -129,6 +129,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	s.watchCertificates(loaded.nodeTLS, loaded.clientTLS)
 	var busPort uint16
 	if hasBus {
+		l.bus.maxInbound = inboundShare(c.Bind, secondBusPort != 0)
 		if busPort, err = l.openBus(&c.Flags, loaded.secrets, sealModes[s.settings.ClusterSecretMode]); err != nil {
 			return err
 		}

@@ -76,6 +76,7 @@ func (s *Server) openPrimaryPort(l *loop, driver clientio.Options) (*primaryPort
 	}
 	host := relay.Host{
 		Adopt: l.clients.Adopt, Post: l.mail.post, Dial: p.dial, Probed: s.onPrimaryProbed, Log: l.log,
+		BeginRelay: l.clients.BeginRelay, EndRelay: l.clients.EndRelay,
 		PeerStopping: func(link uint64, now bool) { l.step(&core.RelayStopping{Relay: link, Now: now}) },
 	}
 	if p.standalone {

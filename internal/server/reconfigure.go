@@ -118,6 +118,7 @@ func (s *Server) reconfigureLog(changed *settings.Settings, file *logging.File) 
 func (s *Server) driverOptions() clientio.Options {
 	return clientio.Options{
 		MaxClients:   int(min(s.settings.MaxClients, math.MaxInt32)),
+		MaxSockets:   config.MaxOpenClients(),
 		IdleTimeout:  time.Duration(s.settings.Timeout) * time.Second,
 		KeepAlive:    time.Duration(s.settings.TCPKeepalive) * time.Second,
 		LocalOnly:    s.config.LocalOnly(&s.settings, s.passwordless),

@@ -25,7 +25,9 @@ type Options struct {
 	// SendQueue limits the bytes queued on one stream. The default is 8 MiB, and the minimum is
 	// transport.MinSendQueue.
 	SendQueue int
-	// MaxInbound limits the open inbound streams; further ones are reset. The default is 4096.
+	// MaxInbound limits the open inbound streams; further ones are reset. With TLS or Tunnels, a new
+	// one instead replaces the oldest whose peer has sent nothing yet, if there is one. The default is
+	// 4096.
 	MaxInbound int
 	// Poller, if set, reads the streams in place of the bus's goroutines, which saves an event loop
 	// a switch of threads for every message. The Receiver's StreamData is then called only from the
@@ -49,7 +51,7 @@ type Poller interface {
 
 func (o Options) withDefaults() Options {
 	if o.ConnectTimeout == 0 {
-		o.ConnectTimeout = 2 * time.Second
+		o.ConnectTimeout = transport.ConnectTimeout
 	}
 	if o.CloseTimeout == 0 {
 		o.CloseTimeout = 5 * time.Second
@@ -111,6 +113,8 @@ type Bus struct {
 	last    transport.StreamID
 	// inbound is the number of inbound streams and tunnels.
 	inbound int
+	// removed is signalled when a stream has been removed from streams.
+	removed sync.Cond
 	// tunnels holds the outbound tunnels by peer.
 	tunnels map[transport.Address]*tunnel
 	closed  bool
@@ -141,6 +145,7 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 		streams:  map[transport.StreamID]*stream{},
 		tunnels:  map[transport.Address]*tunnel{},
 	}
+	b.removed.L = &b.mutex
 	b.security.Store(security)
 	if options.Tunnels != nil {
 		b.plainTunnels.Store(new(*options.Tunnels))

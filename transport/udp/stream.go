@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,6 +21,9 @@ type stream struct {
 	id      transport.StreamID
 	peer    transport.Address
 	inbound bool
+	// silent is set for an inbound stream until its first bytes or the end of its TLS handshake. It is
+	// never set if the bus reports inbound streams without waiting for those.
+	silent atomic.Bool
 	// dialing is cancelled when the stream is aborted, whether or not it is connected.
 	dialing context.Context
 	cancel  context.CancelFunc
@@ -78,12 +82,14 @@ func (b *Bus) OpenStream(to transport.Address) transport.StreamID {
 func (b *Bus) add(peer transport.Address, connection *net.TCPConn) *stream {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	if b.closed {
-		return nil
-	}
 	inbound := connection != nil
 	if inbound && b.inbound == b.options.MaxInbound {
 		b.streamsTooMany.Add(1)
+		if !b.evictSilent() {
+			return nil
+		}
+	}
+	if b.closed {
 		return nil
 	}
 	if inbound {
@@ -91,6 +97,7 @@ func (b *Bus) add(peer transport.Address, connection *net.TCPConn) *stream {
 	}
 	b.last++
 	s := &stream{bus: b, id: b.last, peer: peer, inbound: inbound}
+	s.silent.Store(inbound && b.readsFirstBytes())
 	s.changed = sync.NewCond(&s.mutex)
 	s.dialing, s.cancel = context.WithCancel(b.stopping)
 	b.streams[s.id] = s
@@ -102,6 +109,29 @@ func (b *Bus) add(peer transport.Address, connection *net.TCPConn) *stream {
 	return s
 }
 
+// evictSilent ends the oldest silent stream, and reports whether there was one. Otherwise connections
+// that send nothing would keep the peers out. The caller must hold the mutex, which is released until
+// the stream has closed its socket.
+func (b *Bus) evictSilent() bool {
+	var oldest *stream
+	for _, s := range b.streams {
+		if s.silent.Load() && (oldest == nil || s.id < oldest.id) {
+			oldest = s
+		}
+	}
+	if oldest == nil {
+		return false
+	}
+	oldest.abort(transport.ErrReset)
+	for b.streams[oldest.id] != nil {
+		b.removed.Wait()
+	}
+	return true
+}
+
+// readsFirstBytes reports whether the bus must read from an inbound connection to know its kind.
+func (b *Bus) readsFirstBytes() bool { return b.security.Load() != nil || b.plainTunnels.Load() != nil }
+
 // remove unregisters a stream's ID.
 func (b *Bus) remove(s *stream) {
 	b.mutex.Lock()
@@ -110,6 +140,7 @@ func (b *Bus) remove(s *stream) {
 	if s.inbound {
 		b.inbound--
 	}
+	b.removed.Signal()
 }
 
 // find returns the stream with the given ID, or nil.
@@ -204,8 +235,10 @@ func (s *stream) newSocket(connection *net.TCPConn) (made socket, err error) {
 	b := s.bus
 	security := b.security.Load()
 	switch {
-	case s.inbound && (security != nil || b.plainTunnels.Load() != nil):
+	case s.inbound && b.readsFirstBytes():
 		made, err = b.acceptSocket(s.dialing, connection, security)
+		plain, isPlain := made.(*netSocket)
+		s.silent.Store(err != nil || (isPlain && len(plain.first) == 0))
 	case security.sendsTLS():
 		made, err = b.dialTLS(s.dialing, connection, security.dialStream)
 	default:
@@ -337,6 +370,9 @@ func (s *stream) isOpen() bool {
 
 // deliver passes incoming bytes to the receiver.
 func (s *stream) deliver(data []byte) {
+	if s.silent.Load() {
+		s.silent.Store(false)
+	}
 	s.bus.deliver(func(r transport.Receiver) {
 		if s.isOpen() {
 			r.StreamData(s.id, data)

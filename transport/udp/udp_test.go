@@ -287,6 +287,27 @@ func TestTooManyInboundStreams(t *testing.T) {
 	h.Run(func() bool { return len(inside.opened) == 3 && slices.Contains(outside.opened, again) })
 }
 
+func TestSilentConnectionsKeepNoPeerOut(t *testing.T) {
+	h := newHarness(t, "127.0.0.1")
+	h.options.MaxInbound = 2
+	h.options.Tunnels = &udp.Tunnels{}
+	var inside, outside log
+	bus, peer := h.listen(&inside), h.listen(&outside)
+	first := peer.OpenStream(bus.LocalAddress())
+	peer.SendStream(first, []byte("hello"))
+	h.Run(func() bool { return len(inside.opened) == 1 })
+	for range 3 {
+		peer.OpenStream(bus.LocalAddress())
+	}
+	h.Run(func() bool { return len(outside.closed) == 2 })
+	last := peer.OpenStream(bus.LocalAddress())
+	peer.SendStream(last, []byte("hello"))
+	h.Run(func() bool { return len(outside.closed) == 3 })
+	if slices.Contains(outside.closed, first) || slices.Contains(outside.closed, last) {
+		t.Errorf("the streams %v were closed, but %v and %v have sent bytes", outside.closed, first, last)
+	}
+}
+
 // churn opens, uses and closes streams from several goroutines, and closes the buses while they
 // run.
 func churn(t *testing.T) {

@@ -96,8 +96,12 @@ func (c *Client) InputWaits() bool {
 		return false
 	}
 	awaitsCommit := c.Out.Holds() && !c.Out.Draining()
-	return awaitsCommit || c.Held&(HeldByPause|HeldByValue|HeldByMigration|HeldByYield) != 0
+	return awaitsCommit || c.Held&(HeldByPause|HeldByValue|HeldByMigration|HeldByYield|HeldByRest) != 0
 }
+
+// AwaitsTurn reports whether a client waits only because it shares the node's time: for the commands
+// of others, or for the next piece of its own.
+func (c *Client) AwaitsTurn() bool { return c.Held != 0 && c.Held&^turns == 0 }
 
 // CloseOverrun closes a client that exceeded a query buffer limit.
 func (t *Table) CloseOverrun(c *Client) {

@@ -4,35 +4,47 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// This file closes a client whose input has ended. The node cannot tell whether the client has
-// gone, or has only closed its sending side and still reads, as nc -N does. So the client gets the
-// replies that a server without replicas would have sent at once. But it pops nothing more, and a
-// command that waits for a pause or a lease never runs, because the client may have given up on it
-// and sent a newer one on another connection.
+// This file finishes a client whose input has ended. The node cannot tell whether the client has
+// gone, or has only closed its sending side and still reads, as nc -N does. So it runs the client's
+// commands in their turns, sends the replies, and then closes the connection.
+//
+// There are three exceptions. Such a client pops nothing more, and does not wait for the end of CLIENT
+// PAUSE, both as in Redis. And if it ends its input while a command has been stalled for a while, it
+// has probably given up, and may have sent a newer command on another connection. The stalled command
+// would overwrite that, so it never runs.
 
 // endedClient is an open client whose input has ended.
 type endedClient struct {
 	client *Client
+	// hasGivenUp is set if the input ended during a stall.
+	hasGivenUp bool
 	// executed is the client's Ordinal at its last progress, and until is when it is closed unless
 	// it makes more.
 	executed uint64
 	until    time.Duration
 }
 
-// lastReplyWait is how long such a client may wait for a reply. It is enough for the primary to
-// remove a silent replica. Without a limit, clients that have gone would use up maxclients.
+// lastReplyWait is how long such a client may wait for a reply or in a stall. It is enough for the
+// primary to remove a silent replica. Without a limit, clients that have gone would use up maxclients.
 const lastReplyWait = 3 * time.Second
 
-// heldBriefly are the reasons to hold a client that only share the node's time, or wait for the
-// client's own command.
-const heldBriefly = HeldByYield | HeldByCommand | HeldByScript | HeldByProposal
+// longStall is the shortest stall after which a client may have given up.
+const longStall = 100 * time.Millisecond
 
-// EndInput closes a client once it has its replies.
+const (
+	// turns are the reasons to hold a client that only share the node's time.
+	turns = HeldByYield | HeldByRest | HeldByCommand | HeldByScript
+	// stalls are those that wait for the disk, for other nodes or for an export.
+	stalls = HeldByPause | HeldByConfig | HeldByMigration | HeldByValue
+)
+
+// EndInput closes a client once its commands have run and it has their replies.
 func (t *Table) EndInput(c *Client) {
-	e := &endedClient{c, c.Ordinal, t.at.Now + lastReplyWait}
+	e := &endedClient{client: c, hasGivenUp: t.heldFor(c, stalls) >= longStall, executed: c.Ordinal, until: t.at.Now + lastReplyWait}
 	if !t.closeIfDone(e) {
 		t.ended = append(t.ended, e)
 	}
@@ -50,15 +62,16 @@ func (t *Table) closeIfDone(e *endedClient) bool {
 	if c.Closed || c.Held&HeldByMove != 0 {
 		return true
 	}
-	if awaitsTurn := c.Held == HeldByYield; awaitsTurn || c.Ordinal != e.executed {
+	// A slow command of any client also delays the end of a stall.
+	isDelayed := c.AwaitsTurn() || (len(c.Pending) > 0 && t.host.IsOutOfTime())
+	if isDelayed || c.Ordinal != e.executed || c.awaitsReader() {
 		e.executed = c.Ordinal
 		e.until = t.at.Now + lastReplyWait
 	}
-	continues := c.Waits() && c.Held&^heldBriefly == 0
 	switch {
 	case e.until <= t.at.Now, c.Held&HeldByExport != 0:
 		t.Close(c)
-	case !continues:
+	case !t.continues(e):
 		if c.Held&HeldByKeys != 0 {
 			t.host.Unblock(c)
 		}
@@ -66,6 +79,21 @@ func (t *Table) closeIfDone(e *endedClient) bool {
 		t.CloseOnceAnswered(c)
 	}
 	return c.Closed
+}
+
+// awaitsReader reports whether a client's commands wait only until it has read its replies. A client
+// that has gone answers them with a reset, and the driver then reports them as drained.
+func (c *Client) awaitsReader() bool { return c.Held == 0 && c.Out.Draining() }
+
+// continues reports whether the client may still execute a command.
+func (t *Table) continues(e *endedClient) bool {
+	c := e.client
+	awaited := turns | HeldByProposal
+	isPaused := c.Held&HeldByPause != 0 && t.host.Condition(HeldByPause).Cause == waits.Pause
+	if !e.hasGivenUp && !isPaused {
+		awaited |= stalls
+	}
+	return c.Waits() && c.Held&^awaited == 0
 }
 
 // firstEndedDeadline returns when CloseEnded must run next, or Never.

@@ -77,6 +77,8 @@ type Table struct {
 	// waits is in order of arrival. An open client has one entry for each listed reason that holds
 	// it.
 	waits []wait
+	// contended is set when a client has to wait for its turn, and cleared by Rest.
+	contended bool
 	// deferred are pushes for the current client, to be sent after its reply. It is empty between
 	// commands.
 	deferred [][]byte

@@ -31,6 +31,7 @@ const (
 	HeldByValue                      // it would change a value that an export needs
 	HeldByScript                     // a script is suspended
 	HeldByMove                       // it is leaving for the next primary
+	HeldByRest                       // its last command was slow, so other clients go first
 )
 
 // Waits reports whether the client's next commands must wait, because it is held or has too much
@@ -39,7 +40,7 @@ func (c *Client) Waits() bool { return c.Held != 0 || c.Out.Holds() }
 
 // listed are the reasons that have a Condition. The others belong to one client's own command, and
 // end with it.
-const listed = HeldByPause | HeldByYield | HeldByConfig | HeldByMigration | HeldByValue | HeldByScript
+const listed = HeldByPause | HeldByYield | HeldByConfig | HeldByMigration | HeldByValue | HeldByScript | HeldByRest
 
 // Condition is the state of what a listed reason waits for; see Host.Condition. A held client's
 // command is tested again once the condition differs from the one under which it was held.
@@ -69,7 +70,9 @@ type wait struct {
 func (t *Table) Hold(reason Hold, c *Client, end time.Duration) {
 	if c.Held&reason == 0 {
 		c.Held |= reason
-		t.waits = append(t.waits, wait{c, reason, t.host.Condition(reason), t.at.Now, end})
+		under := t.host.Condition(reason)
+		under.Over = false // a wait goes on if its condition ceases to be over
+		t.waits = append(t.waits, wait{c, reason, under, t.at.Now, end})
 	}
 }
 
@@ -124,6 +127,7 @@ func (t *Table) holdAgain(released []wait) {
 	released = slices.DeleteFunc(released, func(w wait) bool { return w.client.Closed || w.client.Held&w.reason != 0 })
 	for _, w := range released {
 		w.client.Held |= w.reason
+		t.contended = t.contended || len(w.client.Pending) > 0
 	}
 	t.waits = append(released, t.waits...)
 }
@@ -179,4 +183,37 @@ func (t *Table) firstDeadline() time.Duration {
 }
 
 // Yield holds a client's next commands until the next Retest, so that other clients go first.
-func (t *Table) Yield(c *Client) { t.Hold(HeldByYield, c, t.at.Now) }
+func (t *Table) Yield(c *Client) {
+	t.contended = true
+	t.Hold(HeldByYield, c, t.at.Now)
+}
+
+// A client rests for 1/restDivisor of the time of its slow command, and at most for maxRest.
+const (
+	restDivisor = 8
+	maxRest     = 100 * time.Millisecond
+)
+
+// Rest holds a client whose slow command has made the current step take that long. Without the
+// rest, the commands that have waited meanwhile would also wait for its next one before they could
+// commit, and so would the renewal of the lease.
+func (t *Table) Rest(c *Client, took time.Duration) {
+	t.contended = false
+	t.Hold(HeldByRest, c, t.at.Now+took+min(took/restDivisor, maxRest))
+}
+
+// Contended reports whether a client has had to wait for its turn since the last Rest.
+func (t *Table) Contended() bool { return t.contended }
+
+// heldFor returns for how long the client's next command has waited for one of the listed reasons.
+func (t *Table) heldFor(c *Client, reasons Hold) (longest time.Duration) {
+	if c.Held&reasons == 0 {
+		return 0
+	}
+	for i := range t.waits {
+		if w := &t.waits[i]; w.client == c && w.reason&reasons != 0 {
+			longest = max(longest, t.at.Now-w.began)
+		}
+	}
+	return longest
+}

@@ -69,6 +69,12 @@ func (b *Budget) BeginCommands(reading time.Duration) {
 // IsExceeded reports whether the step's time is over at a reading.
 func (b *Budget) IsExceeded(reading time.Duration) bool { return reading > b.due }
 
+// Overrun returns how long the commands of a step whose time is over have taken at a reading, and
+// whether the last one alone has taken longer than the limit.
+func (b *Budget) Overrun(reading time.Duration) (took time.Duration, isSlow bool) {
+	return reading - b.due + b.limit, reading-b.due > b.limit
+}
+
 // Spend makes all commands wait.
 func (b *Budget) Spend() { b.phase = spent }
 

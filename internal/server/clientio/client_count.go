@@ -1,11 +1,17 @@
 package clientio
 
-import "sync/atomic"
+import (
+	"cmp"
+	"math"
+	"sync/atomic"
+)
 
 // clientCount counts a driver's connections toward maxclients. Any goroutine may use it.
 type clientCount struct {
-	// limit is Options.MaxClients.
-	limit atomic.Int64
+	// limit is Options.MaxClients, and socketLimit is Options.MaxSockets.
+	limit, socketLimit atomic.Int64
+	// relayed counts the sockets that the relay has. They count only toward socketLimit.
+	relayed atomic.Int64
 	// open counts the sockets, including those in a TLS handshake and those being closed.
 	open     atomic.Int64
 	rejected atomic.Uint64
@@ -15,9 +21,24 @@ type clientCount struct {
 // why it is refused only after its handshake. They fit into the files that a node reserves.
 const excessHandshakes = 32
 
+// setLimits applies the limits of the options.
+func (c *clientCount) setLimits(options *Options) {
+	c.limit.Store(int64(options.MaxClients))
+	c.socketLimit.Store(cmp.Or(options.MaxSockets, math.MaxInt64))
+}
+
+// freeSockets returns how many more sockets the open file limit allows. It may be negative.
+func (c *clientCount) freeSockets() int64 {
+	return c.socketLimit.Load() - c.open.Load() - c.relayed.Load()
+}
+
 // countClient counts a new client, or returns the error reply that refuses it.
 func (c *clientCount) countClient(options *Options, from *Origin) (refusal string) {
-	switch refusal = options.refusal(from, int(c.open.Load())); refusal {
+	refusal = options.refusal(from, int(c.open.Load()))
+	if refusal == "" && !from.Trusted && c.freeSockets() <= 0 {
+		refusal = tooManyClients
+	}
+	switch refusal {
 	case "":
 		c.open.Add(from.weight())
 	case tooManyClients:
@@ -31,7 +52,7 @@ func (c *clientCount) uncountClient(from *Origin) { c.open.Add(-from.weight()) }
 
 // BeginHandshake implements Driver.
 func (c *clientCount) BeginHandshake() bool {
-	if c.open.Load() >= c.limit.Load()+excessHandshakes {
+	if c.open.Load() >= c.limit.Load()+excessHandshakes || c.freeSockets() <= -excessHandshakes {
 		c.rejected.Add(1)
 		return false
 	}
@@ -41,6 +62,19 @@ func (c *clientCount) BeginHandshake() bool {
 
 // EndHandshake implements Driver.
 func (c *clientCount) EndHandshake() { c.open.Add(-1) }
+
+// BeginRelay implements Driver.
+func (c *clientCount) BeginRelay() bool {
+	if c.freeSockets() <= 0 {
+		c.rejected.Add(1)
+		return false
+	}
+	c.relayed.Add(1)
+	return true
+}
+
+// EndRelay implements Driver.
+func (c *clientCount) EndRelay() { c.relayed.Add(-1) }
 
 // Rejected implements Driver.
 func (c *clientCount) Rejected() uint64 { return c.rejected.Load() }

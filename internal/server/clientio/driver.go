@@ -12,7 +12,7 @@ import (
 )
 
 // Driver moves bytes between client sockets and the event loop. Only the loop may call its methods,
-// except Wake, Adopt, BeginHandshake and EndHandshake.
+// except Wake, Adopt, and those that begin and end a handshake or a relay.
 //
 // netDriver uses a goroutine for each socket, and epollDriver polls on the loop's thread.
 // PipeDriver adds clients without a socket to either.
@@ -28,8 +28,8 @@ type Driver interface {
 	// ReportDrained lists the client in Events.Drained once its output has drained.
 	ReportDrained(client core.ClientID)
 	// PauseInput sets whether the driver leaves a client's input unread, from the next Flush on.
-	// After a long pause, the driver first checks that the client is still there. See inputPause.
-	PauseInput(client core.ClientID, paused bool)
+	// After a long stall, the driver first checks that the client is still there. See inputPause.
+	PauseInput(client core.ClientID, pause Pause)
 	// Finish closes a client after its queued output is written. The client is not listed in
 	// Events.Closed, and its ID is not reused before the next Wait.
 	Finish(client core.ClientID)
@@ -42,6 +42,9 @@ type Driver interface {
 	// there is no room, and the caller closes the connection. Any goroutine may call both.
 	BeginHandshake() bool
 	EndHandshake()
+	// BeginRelay and EndRelay do the same for a socket of the relay and Options.MaxSockets.
+	BeginRelay() bool
+	EndRelay()
 	// Abort is like Finish but discards the queued output.
 	Abort(client core.ClientID)
 	// Recall stops reading from a client once its output is written, and lists it in Events.Closed
@@ -100,8 +103,10 @@ type Events struct {
 	Opened  []core.ClientOpened
 	Drained []core.ClientID
 	Batch   core.ClientBatch
-	// Ended lists the clients whose input has ended. They stay open until Finish.
-	Ended  []core.ClientID
+	// Ended lists the clients whose input has ended, because they have closed or reset their
+	// connection or its sending side. They stay open until Finish.
+	Ended []core.ClientID
+	// Closed lists the clients that the driver has cut off. Their remaining commands must not run.
 	Closed []core.ClientClosed
 }
 
@@ -159,6 +164,8 @@ func (r *Events) reset() {
 type Options struct {
 	// MaxClients limits the connections. Further clients get an error and are closed.
 	MaxClients int
+	// MaxSockets limits those and the relay's together, because of the open file limit. 0 is no limit.
+	MaxSockets int64
 	// IdleTimeout is how long a client may be idle before it is closed. 0 is no limit.
 	IdleTimeout time.Duration
 	// LocalOnly rejects clients from other hosts (protected-mode).

@@ -14,8 +14,8 @@ import (
 //
 //	active ──► leaving ──► finishing ──► lingering ──► closed
 //
-// A failed write, a recall or the idle timeout makes it leaving until the end of the iteration.
-// Finish makes it finishing directly. EOF is only reported to the node. It lingers once its output
+// A limit, a recall or the idle timeout makes it leaving until the end of the iteration. Finish
+// makes it finishing directly. EOF or a reset is only reported to the node. It lingers once its output
 // is written, and closes when the client does or after LingerTime. It skips lingering if the client
 // is gone or lastReplyTimeout has passed.
 type epollConnection struct {

@@ -56,7 +56,7 @@ type epollDriver struct {
 	dirty []*epollConnection
 	// drained lists the connections to report in the next Events.Drained.
 	drained []*epollConnection
-	// lost lists those that failed a write, exceeded a limit or were recalled, for the next
+	// lost lists those that gave up, exceeded a limit or were recalled, for the next
 	// Events.Closed.
 	lost []*epollConnection
 	// unfinished lists the connections whose last write stopped at maxWrite.
@@ -84,7 +84,7 @@ type adoptedSocket struct {
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
 	d := &epollDriver{outputPolicy: newOutputPolicy(options, log), worker: newWorker()}
-	d.limit.Store(int64(options.MaxClients))
+	d.setLimits(&options)
 	d.streams.read = map[int32]func(){}
 	var err error
 	if d.poller, err = newPoller(); err != nil {
@@ -148,7 +148,7 @@ func (d *epollDriver) takeAdopted() {
 // Configure implements Driver.
 func (d *epollDriver) Configure(options Options) {
 	d.options = d.options.changed(options)
-	d.limit.Store(int64(options.MaxClients))
+	d.setLimits(&options)
 	for _, l := range d.listeners {
 		l.configure(options.KeepAlive)
 	}
@@ -194,7 +194,7 @@ func (d *epollDriver) ready(c *epollConnection, events uint32) {
 		c.readable = true
 		c.hungUp = c.hungUp || events&(unix.EPOLLRDHUP|failed) != 0
 		d.enqueue(c)
-		if c.paused && c.hungUp {
+		if c.pause != NotPaused && c.hungUp {
 			d.afterOutput(c)
 		}
 	}

@@ -44,9 +44,9 @@ func (d *epollDriver) ReportDrained(client core.ClientID) {
 }
 
 // PauseInput implements Driver.
-func (d *epollDriver) PauseInput(client core.ClientID, paused bool) {
+func (d *epollDriver) PauseInput(client core.ClientID, pause Pause) {
 	if c := d.connection(client); c != nil {
-		d.setPaused(&c.clientState, paused)
+		d.setPaused(&c.clientState, pause)
 		d.touch(c)
 	}
 }
@@ -150,7 +150,7 @@ func (d *epollDriver) postpone(c *epollConnection) {
 // afterWrite records the outcome of one write. It reports false if the connection is lost.
 func (d *epollDriver) afterWrite(c *epollConnection, partial bool, state socketState) bool {
 	if state == socketEnded {
-		d.abandon(c)
+		d.handleReset(c)
 		return false
 	}
 	c.active = d.now
@@ -198,6 +198,16 @@ func (d *epollDriver) afterOutput(c *epollConnection) {
 	case do&doRelease != 0:
 		d.release(c)
 	}
+}
+
+// handleReset handles a failed write.
+func (d *epollDriver) handleReset(c *epollConnection) {
+	if !c.onReset() {
+		d.abandon(c)
+		return
+	}
+	c.readable = true
+	d.enqueue(c)
 }
 
 // abandon discards the output of a connection and closes it in the next iteration.

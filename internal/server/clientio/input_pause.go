@@ -2,20 +2,30 @@ package clientio
 
 import "time"
 
+// Pause says whether and why a client's input stays unread.
+type Pause uint8
+
+// The values of Pause.
+const (
+	NotPaused    Pause = iota
+	AwaitingTurn       // the node is running commands, and this client's will follow
+	Stalled            // its commands wait for the disk or for other nodes
+)
+
 // inputPause keeps the input of a client that has given up during a stall from running afterwards,
 // over the writes that the application has made since.
 //
 // While the input is paused, the end of a long pipeline stays in the client's kernel, and so does
 // the close after it. Reading on would take unbounded memory, and would not tell a client that has
 // gone from one that has only closed its sending side. But only the first answers a reply with a
-// reset. So after a long pause the input stays unread until a reply has had time to cause that.
+// reset. So after a long stall the input stays unread until a reply has had time to cause that.
 // The replies are those to the commands that the node has read already, at most a few hundred kB.
 //
 // CLIENT PAUSE does not pause the input. The node goes on reading, and closes a client whose input
 // does not fit in the cgroup.
 type inputPause struct {
-	// paused is set by Driver.PauseInput, since pausedAt.
-	paused bool
+	// pause is set by Driver.PauseInput. The last stall began at pausedAt.
+	pause Pause
 	// hasReply is set by new output, and cleared when repliedAt records that during a pause.
 	hasReply            bool
 	pausedAt, repliedAt time.Duration
@@ -29,7 +39,7 @@ type inputPause struct {
 }
 
 const (
-	// longPause is the shortest pause after which a client may have given up.
+	// longPause is the shortest stall after which a client may have given up.
 	longPause = 100 * time.Millisecond
 	// The wait for a reset is a quarter of the pause, and at most maxResetWait.
 	maxResetWait = 250 * time.Millisecond
@@ -44,22 +54,22 @@ const (
 )
 
 // setPaused implements Driver.PauseInput.
-func (p *outputPolicy) setPaused(c *clientState, paused bool) {
-	if paused == c.paused {
+func (p *outputPolicy) setPaused(c *clientState, pause Pause) {
+	if pause == c.pause {
 		return
 	}
 	now := p.options.Clock()
-	length := now - c.pausedAt
-	c.paused = paused
+	endsLongStall := c.pause == Stalled && now-c.pausedAt >= longPause
+	c.pause = pause
 	switch {
-	case paused:
+	case pause == Stalled:
 		c.pausedAt = now
-	case length >= longPause && !c.from.Trusted:
-		p.beginWait(c, now, length)
+	case endsLongStall && !c.from.Trusted && !c.ended: // the node judges a client whose input has ended
+		p.beginWait(c, now, now-c.pausedAt)
 	}
 }
 
-// beginWait keeps the input unread after a long pause.
+// beginWait keeps the input unread after a long stall.
 func (p *outputPolicy) beginWait(c *clientState, now, pause time.Duration) {
 	outlastedLast := c.lastPause > 0 && c.resetWait == 0
 	if getsNoReplies := !c.probed && !c.hasReply && c.repliedAt < c.readAt; outlastedLast && getsNoReplies {

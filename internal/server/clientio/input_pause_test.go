@@ -33,13 +33,15 @@ func TestInputResumesAfterAPause(t *testing.T) {
 		for i, s := range stalls {
 			now += s.gap
 			end := now + s.pause
-			p.setPaused(c, true)
+			p.setPaused(c, Stalled)
 			for p.decide(c, 0); c.slowed; p.decide(c, 0) {
 				if now += ms; now == end+s.replyAfter {
 					c.add(nil, false)
 					p.decide(c, 0)
 				}
-				p.setPaused(c, now < end)
+				if now >= end {
+					p.setPaused(c, NotPaused)
+				}
 				c.hasGivenUp(now, func() bool { return false })
 			}
 			if got := now - end; got != s.want {

@@ -14,8 +14,8 @@ import (
 //
 //	reading ──► finishing ──► released ──► closed
 //
-// A failed write, a recall, an exceeded limit or Finish makes it finishing. EOF is only reported to
-// the node. It is released once its output is written, and the reader goroutine then closes it.
+// A recall, an exceeded limit or Finish makes it finishing. EOF or a reset is only reported to the
+// node. It is released once its output is written, and the reader goroutine then closes it.
 type netConnection struct {
 	driver *netDriver
 	socket streamSocket

@@ -96,7 +96,7 @@ func (a *arrivals) reset() {
 // newNetDriver serves the clients that connect to the listeners.
 func newNetDriver(listeners []net.Listener, options Options, log *slog.Logger) *netDriver {
 	d := &netDriver{outputPolicy: newOutputPolicy(options, log), listeners: listeners, signal: make(chan struct{}, 1)}
-	d.limit.Store(int64(options.MaxClients))
+	d.setLimits(&options)
 	d.alarm.init(d.Wake)
 	for _, listener := range listeners {
 		d.accepting.Go(func() { d.accept(listener) })
@@ -164,7 +164,7 @@ func (d *netDriver) Configure(options Options) {
 	d.mutex.Lock() // the listeners' goroutines read the options
 	defer d.mutex.Unlock()
 	d.options = d.options.changed(options)
-	d.limit.Store(int64(options.MaxClients))
+	d.setLimits(&options)
 	d.checkAt(0)
 }
 

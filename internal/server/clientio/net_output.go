@@ -68,9 +68,9 @@ func (d *netDriver) ReportDrained(client core.ClientID) {
 }
 
 // PauseInput implements Driver.
-func (d *netDriver) PauseInput(client core.ClientID, paused bool) {
+func (d *netDriver) PauseInput(client core.ClientID, pause Pause) {
 	if c := d.connections[client]; c != nil {
-		d.setPaused(&c.clientState, paused)
+		d.setPaused(&c.clientState, pause)
 		d.touch(c)
 	}
 }
@@ -127,7 +127,7 @@ func (d *netDriver) write(c *netConnection) {
 		data := c.first()
 		n, ok := c.tryWrite(data)
 		if !ok {
-			d.abandon(c)
+			d.handleReset(c)
 			return
 		}
 		c.advance(n)
@@ -145,12 +145,16 @@ func (d *netDriver) write(c *netConnection) {
 func (d *netDriver) writeRecords(c *netConnection) {
 	for written := 0; !c.blocked && c.queued() > 0; {
 		records, ok := c.nextRecords(&d.records)
+		if !ok {
+			d.abandon(c)
+			return
+		}
 		n := 0
-		if ok && written < maxWrite {
+		if written < maxWrite {
 			n, ok = c.tryWrite(records)
 		}
 		if !ok {
-			d.abandon(c)
+			d.handleReset(c)
 			return
 		}
 		if rest := records[n:]; len(rest) > 0 {
@@ -212,7 +216,7 @@ func (d *netDriver) written(c *netConnection) {
 	c.unwritten.Store(0)
 	switch {
 	case c.writeError != nil:
-		d.abandon(c)
+		d.handleReset(c)
 	case !c.released:
 		d.write(c)
 	}
@@ -266,6 +270,13 @@ func (d *netDriver) throttle(c *netConnection) {
 	c.throttled = c.slowed
 	if !c.throttled && c.chunks < maxChunks {
 		c.wakeReader()
+	}
+}
+
+// handleReset handles a failed write. The reader ends by itself, after the input that has arrived.
+func (d *netDriver) handleReset(c *netConnection) {
+	if !c.onReset() {
+		d.abandon(c)
 	}
 }
 

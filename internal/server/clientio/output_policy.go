@@ -106,6 +106,16 @@ func (c *clientState) drop() {
 	}
 }
 
+// onReset discards the output of a client that has closed or reset its connection. It reports whether
+// the driver must still read the input that has arrived, and then list the client in Events.Ended. A
+// client that sends a pipeline and closes expects it to run, although the first reply causes a reset.
+func (c *clientState) onReset() (readsOn bool) {
+	c.drop()
+	c.hungUp = true
+	hasGivenUp := c.resetWait > 0
+	return !hasGivenUp && !c.recalled && !c.finishing
+}
+
 // giveBack passes the client to its Origin.Return, on the given socket.
 func (c *clientState) giveBack(socket net.Conn) {
 	if c.tls != nil {
@@ -161,7 +171,7 @@ func (p *outputPolicy) decide(c *clientState, queued int) (do actions) {
 	blocked := c.blocked && !c.broken
 	slow, again := c.mustRead(&p.options, queued, blocked, c.reportDrained)
 	p.checkAt(again)
-	paused := (c.paused || c.resetWait > 0) && p.holdsInput(c)
+	paused := (c.pause != NotPaused || c.resetWait > 0) && p.holdsInput(c)
 	if slowed := slow || paused; slowed != c.slowed {
 		c.slowed = slowed
 		do |= doThrottle

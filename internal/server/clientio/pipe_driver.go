@@ -32,7 +32,7 @@ const (
 	PipeEmpty    PipeState = iota // more input may arrive
 	PipeReadable                  // there is unread input
 	PipeEnded                     // all input has been read
-	PipeBroken                    // the client is gone, and its unread input is dropped
+	PipeBroken                    // the client is gone, but its input can still be read
 )
 
 // PipeDriver is a Driver that serves pipes in addition to the sockets of another. Both kinds of
@@ -189,9 +189,19 @@ func (d *PipeDriver) serve(c *pipeConnection, most int, events *Events) {
 		d.input = append(d.input, input...)
 		events.Batch.Inputs = append(events.Batch.Inputs, core.ClientInput{Client: c.id, Bytes: slices.Clip(d.input[start:])})
 	}
+	if state == PipeBroken {
+		c.blocked = false
+		if !c.onReset() {
+			d.abandon(c)
+			return
+		}
+		d.touch(c) // it may be paused, or the node may wait for its output to drain
+		state = PipeEnded
+		if len(input) > 0 {
+			state = PipeReadable
+		}
+	}
 	switch {
-	case state == PipeBroken:
-		d.abandon(c)
 	case state == PipeReadable && reads:
 		d.enqueue(c)
 	case state == PipeEnded && reads && !c.ended:

@@ -38,11 +38,11 @@ func (d *PipeDriver) ReportDrained(client core.ClientID) {
 }
 
 // PauseInput implements Driver.
-func (d *PipeDriver) PauseInput(client core.ClientID, paused bool) {
+func (d *PipeDriver) PauseInput(client core.ClientID, pause Pause) {
 	if c := d.connection(client); c == nil {
-		d.Driver.PauseInput(client, paused)
+		d.Driver.PauseInput(client, pause)
 	} else {
-		d.setPaused(&c.clientState, paused)
+		d.setPaused(&c.clientState, pause)
 		d.touch(c)
 	}
 }

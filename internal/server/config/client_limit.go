@@ -2,6 +2,23 @@ package config
 
 import "fmt"
 
+// The open file limit is divided into three shares, so that connections to one kind of port cannot
+// take the descriptors of the others or of the logs: reservedFiles, MaxInboundStreams and MaxOpenClients.
+
+// reservedFiles is the number of file descriptors kept for logs, listeners, the HTTP port, clients
+// that are being refused, and the connections that the node opens.
+const reservedFiles = 128
+
+// MaxInboundStreams returns how many connections the open file limit allows on the cluster port.
+func MaxInboundStreams() int {
+	const least, most = 128, 4096
+	limit := openFileLimit()
+	return int(min(max(limit/16, least), max(limit/4, 1), most))
+}
+
+// MaxOpenClients returns how many clients the open file limit allows, on all ports together.
+func MaxOpenClients() int64 { return max(openFileLimit()-reservedFiles-int64(MaxInboundStreams()), 1) }
+
 // limitClients lowers maxclients to limit, with a warning.
 func (c *Config) limitClients(limit int64) {
 	if c.Settings.MaxClients <= limit {

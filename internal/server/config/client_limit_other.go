@@ -4,5 +4,5 @@ package config
 
 import "math"
 
-// MaxOpenClients returns no limit, because systems such as Windows have none for open sockets.
-func MaxOpenClients() int64 { return math.MaxInt64 }
+// openFileLimit returns no limit, because systems such as Windows have none for open sockets.
+func openFileLimit() int64 { return math.MaxInt64 }

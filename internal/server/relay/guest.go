@@ -115,11 +115,13 @@ func (g *guest) Read(most int) (input []byte, state clientio.PipeState) {
 	c := g.channel
 	c.link.mutex.Lock()
 	defer c.link.mutex.Unlock()
-	if c.closed {
+	if c.link.channels == nil { // the link has failed, so the client may have sent its commands elsewhere
 		return nil, clientio.PipeBroken
 	}
 	input = c.consume(most)
 	switch {
+	case c.closed:
+		return input, clientio.PipeBroken
 	case c.input.Len() > 0:
 		return input, clientio.PipeReadable
 	case c.ended:

@@ -19,6 +19,9 @@ import (
 type Host struct {
 	// Adopt is clientio.Driver.Adopt.
 	Adopt func(socket clientio.Socket, from clientio.Origin)
+	// BeginRelay and EndRelay are those of clientio.Driver.
+	BeginRelay func() bool
+	EndRelay   func()
 	// OpenPipe is clientio.PipeDriver.Open. It runs on the loop.
 	OpenPipe func(pipe clientio.Pipe, from clientio.Origin) (wake func())
 	// Post runs a task on the loop. It never blocks.
@@ -133,7 +136,9 @@ func (r *Relay) Start() {
 				socket := accepted.(*net.TCPConn)
 				// Best effort.
 				_ = socket.SetKeepAliveConfig(clientio.KeepAliveConfig(r.current().limits.KeepAlive))
-				go r.Serve(socket, clientio.OriginOf(socket))
+				if r.countSocket(socket) {
+					go r.serve(socket, clientio.OriginOf(socket), nil)
+				}
 			})
 		})
 	}
@@ -179,9 +184,29 @@ func (r *Relay) HasGuests() bool {
 
 // Serve leads a new client to the primary. It returns when it has closed the connection or passed
 // it to the driver.
-func (r *Relay) Serve(connection Conn, from clientio.Origin) { r.serve(connection, from, nil) }
+func (r *Relay) Serve(connection Conn, from clientio.Origin) { r.admit(connection, from, nil) }
 
+func (r *Relay) admit(connection Conn, from clientio.Origin, session []byte) {
+	if r.countSocket(connection) {
+		r.serve(connection, from, session)
+	}
+}
+
+// countSocket counts a connection toward the open file limit, and reports whether there was room. If
+// not, it closes the connection without lingering.
+func (r *Relay) countSocket(connection Conn) bool {
+	if r.host.BeginRelay() {
+		return true
+	}
+	_ = connection.SetWriteDeadline(time.Now().Add(clientio.LingerTime))
+	_, _ = io.WriteString(connection, tooManyClients) // the client is closed anyway
+	connection.Close()
+	return false
+}
+
+// serve leads a client whose socket has been counted to the primary.
 func (r *Relay) serve(connection Conn, from clientio.Origin, session []byte) {
+	defer r.host.EndRelay()
 	defer connection.Close()
 	if refusal, ok := r.track(connection); !ok {
 		refuse(connection, refusal)
@@ -245,7 +270,7 @@ func (r *Relay) adopt(connection Conn, from clientio.Origin, session []byte) {
 	adopted.Session = string(session)
 	adopted.Return = func(returned net.Conn, session []byte) {
 		r.Counters.Moves.Add(1)
-		go r.serve(returned.(Conn), from, session)
+		go r.admit(returned.(Conn), from, session)
 	}
 	r.host.Adopt(socket, adopted)
 }

@@ -33,6 +33,7 @@ func TestClientThatHasGivenUpIsDropped(t *testing.T) {
 		dialed, served := make(chan struct{}), make(chan struct{})
 		r := New(nil, Host{
 			Post: func(func()) { close(dialed) }, Log: slog.New(slog.DiscardHandler),
+			BeginRelay: func() bool { return true }, EndRelay: func() {},
 			Adopt: func(clientio.Socket, clientio.Origin) { adopted = true },
 		})
 		r.Configure(Limits{MaxClients: 1, Wait: time.Minute})
