@@ -90,15 +90,28 @@ func (n *Node) UsersChanged() {
 }
 
 // LoadUsers implements command.AccessKeeper.
-func (n *Node) LoadUsers() error { return n.access.LoadInto(n.access.users) }
+func (n *Node) LoadUsers() error { return n.access.load(n.access.users, n.access.password) }
 
-// LoadInto implements shared.Access.
+// LoadInto implements shared.Access. This node's requirepass counts only if it still is a password
+// of the default user, because a client of another node may have replaced it.
 func (a *access) LoadInto(users *acl.List) error {
+	if users.Authenticate(acl.DefaultName, []byte(a.password)) == nil {
+		return a.load(users, "")
+	}
+	return a.load(users, a.password)
+}
+
+// load replaces users with those in the ACL file. As at a start, the default user gets the password
+// if the file leaves it without one.
+func (a *access) load(users *acl.List, password string) error {
 	if a.options.UserFile == nil {
 		return command.ErrNoAccessFile
 	}
 	if err := a.options.UserFile.Load(users); err != nil {
 		return command.Error("ERR " + err.Error())
+	}
+	if users.Default().AnyPassword() {
+		users.SetDefaultPassword(password)
 	}
 	return nil
 }

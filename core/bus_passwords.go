@@ -6,26 +6,22 @@ import "github.com/ember-cluster/ember/core/acl"
 // in as a user who may run CLUSTER MEET, because that user could introduce it anyway.
 type busPasswords struct{ node *Node }
 
-// Required implements membership.Passwords. A default user without a password leaves the bus open,
-// unless CLUSTER MEET is reserved for other users.
+// Required implements membership.Passwords. A certificate does not replace the password, because
+// clients have certificates of the same authority.
 func (p busPasswords) Required() bool {
-	if p.node.settings.AuthenticatesBus() {
-		return false
-	}
 	anyone := p.node.access.users.Default()
-	if !anyone.Open() {
-		return true
-	}
-	return !mayMeet(anyone) && len(p.keysOf(mayMeet)) > 0
+	anyoneMayMeet := anyone.Open() && mayMeet(anyone)
+	return !anyoneMayMeet && !p.node.settings.RequiresSecret()
 }
 
-// Keys implements membership.Passwords. If no user may run CLUSTER MEET, all count, so that nodes
-// with the same users can still meet as seed peers.
-func (p busPasswords) Keys() []string {
-	if keys := p.keysOf(mayMeet); len(keys) > 0 {
-		return keys
+// Keys implements membership.Passwords.
+func (p busPasswords) Keys() (keys []string) {
+	for _, user := range p.node.access.users.Users() {
+		if mayMeet(user) {
+			keys = append(keys, user.Credentials()...)
+		}
 	}
-	return p.keysOf(func(*acl.User) bool { return true })
+	return keys
 }
 
 // OwnKeys implements membership.Passwords. masterauth is a password of other nodes, so it gives no
@@ -39,15 +35,6 @@ func (p busPasswords) OwnKeys() []string {
 
 // Nonce implements membership.Passwords.
 func (p busPasswords) Nonce(b []byte) { p.node.Secret(b) }
-
-func (p busPasswords) keysOf(counts func(*acl.User) bool) (keys []string) {
-	for _, user := range p.node.access.users.Users() {
-		if counts(user) {
-			keys = append(keys, user.Credentials()...)
-		}
-	}
-	return keys
-}
 
 func mayMeet(user *acl.User) bool { return user.MayRun("cluster|meet") }
 

@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -105,5 +106,25 @@ func TestHellosWithoutAProofAreLoggedOnce(t *testing.T) {
 	}
 	if log := strings.Join(g.nodes[0].logLines, "\n"); strings.Count(log, "send this node CLUSTER MEET") != 1 {
 		t.Errorf("the log is:\n%s", log)
+	}
+}
+
+// The credential of a user without a password is a key that every node has.
+func TestExcludedHostIsAdmittedOnlyByMeet(t *testing.T) {
+	g := newSeparateGroup(t, 2, func(i int) Options {
+		options := hostOptions(i)
+		if i == 0 {
+			options.ExcludesHost = func(netip.Addr) string { return "the driver's reason" }
+		}
+		return options
+	})
+	host := g.nodes[0]
+	g.do(1, meetWords(0))
+	g.stepUntil("the host logs the reason", func() bool { return strings.Contains(strings.Join(host.logLines, "\n"), "the driver's reason") })
+	if len(host.node.State().Nodes()) > 1 || g.nodes[1].node.cluster.Joining() {
+		t.Fatal("the host has admitted the node")
+	}
+	if reply := g.await(0, meetWords(1)); reply != replyOK || len(host.node.State().Nodes()) != 2 {
+		t.Errorf("CLUSTER MEET at the host replies %q", reply)
 	}
 }

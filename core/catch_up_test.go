@@ -177,6 +177,22 @@ func TestReplicaCanRefuseReadsWhileItCatchesUp(t *testing.T) {
 	}
 }
 
+func TestCutOffReplicaAnswersOnlyIfItMayServeStaleData(t *testing.T) {
+	for serveStaleData, want := range map[string]string{"yes": ":1\r\n", "no": "-MOVED"} {
+		g := newReplicatedGroup(t, smallBacklog)
+		g.must(1, "READONLY", replyOK)
+		g.must(1, "CONFIG SET replica-serve-stale-data "+serveStaleData, replyOK)
+		g.await(0, "APPEND n x")
+		replica := g.nodes[1]
+		g.stepUntil("the replica serves the write", func() bool { return replica.do(0, "STRLEN n") == ":1\r\n" })
+		g.cutOffReplica()
+		g.stepUntil("the link is down", func() bool { return !replica.node.Replication().Hears() })
+		if reply := replica.do(0, "STRLEN n"); !strings.HasPrefix(reply, want) {
+			t.Errorf("with replica-serve-stale-data %s, the replica replies %q", serveStaleData, reply)
+		}
+	}
+}
+
 // readDuringCatchUp reads from a replica until it has caught up. Its link must be down until then.
 func readDuringCatchUp(t *testing.T, serveStaleData string) (stale, refused int) {
 	const writes = 300

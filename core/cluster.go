@@ -22,7 +22,8 @@ func (n *Node) initCluster(log Recovered) (err error) {
 		Gossip: o.Gossip, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement, Consult: n.proposer.Consult,
 		MaxDatagram: o.MaxDatagram, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
 		Random: o.Random, Marks: o.Marks, Points: o.Points, News: o.News, ReleasingChanged: n.onRefusedSlotsChanged,
-		Passwords: busPasswords{n}, Loading: n.Loading, Listed: o.Listed, KeepsSoleVote: o.KeepsSoleVote, Pool: o.Pool,
+		Passwords: busPasswords{n}, Excludes: o.ExcludesHost, SeedIsPrimary: o.Standby,
+		Loading: n.Loading, Listed: o.Listed, KeepsSoleVote: o.KeepsSoleVote, Pool: o.Pool,
 	}
 	if awaits := o.AwaitsReplicas; awaits != nil {
 		options.Loading = func() bool { return n.Loading() || awaits() }

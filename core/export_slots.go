@@ -57,7 +57,7 @@ func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 	if status.QuorumReads {
 		e.clients.Current.Out.Read = e.store.Commits.Reading()
 	}
-	ctx.Reply.Simple(fmt.Sprintf("SLOTS %v %s %v", e.State().Cluster, part, offered))
+	ctx.Reply.Simple(fmt.Sprintf("SLOTS %v %s %v", e.State().Cluster.Public(), part, offered))
 	return offered, nil
 }
 

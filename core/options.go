@@ -125,6 +125,9 @@ type Options struct {
 	// Redis's replicaof. It takes over only when a client tells it to, or when the primary has lost
 	// writes. In the second case it hands back as soon as it can.
 	Standby bool
+	// ExcludesHost returns why the driver refuses a host's clients whatever password they have, or
+	// "". The node then refuses that host's unknown nodes too, and logs the reason. Optional.
+	ExcludesHost func(host netip.Addr) string
 	// KeepsSoleVote makes the only voter keep its vote if it stops as the primary of all slots. It
 	// can then start without its replica, but that replica cannot be promoted meanwhile.
 	KeepsSoleVote bool

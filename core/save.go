@@ -45,6 +45,10 @@ func (n *Node) Export(ctx *command.Context) {
 		if origin == nil { // no label says which keys are staged
 			staged = staged.Union(n.migration.Staged())
 		}
+		// The origin has the cluster ID, with which a host can pose as a member.
+		if user := ctx.Session.User; user != nil && !mayMeet(user) {
+			origin = nil
+		}
 		n.exports.Begin(ctx, slots.All().Subtract(staged), origin)
 	}
 	n.updateObserved()

@@ -74,6 +74,7 @@ func TestChangesThroughThePrimaryPortHoldForAllNodes(t *testing.T) {
 		t.Errorf("the node overrides its own settings in silence: %q", s.nodes[s.replica].logLines)
 	}
 	s.wipe(s.other, ownOptions(t, s.other))
+	s.nodes[s.other].expect(0, "CONFIG SET masterauth hunter2", replyOK)
 	early := s.connect(s.other, ClientOpened{})
 	s.runUntil("the new node has joined", func() bool { return len(s.nodes[s.other].node.State().Nodes()) > 1 })
 	s.advance(100 * time.Millisecond)
@@ -101,6 +102,22 @@ func TestLoadingAnACLFileReplacesTheSharedUsers(t *testing.T) {
 	file.text += "\nuser default on >second +@all"
 	s.change(operator, "ACL LOAD", "+OK")
 	s.address().expect("AUTH first, AUTH second, ACL USERS", wrongPassword+" +OK default filed")
+}
+
+func TestLoadingAnACLFileKeepsRequirepass(t *testing.T) {
+	for _, isShared := range []bool{false, true} {
+		s := newSentinelShard(t)
+		options := ownOptions(t, s.replica)
+		options.UserFile = &textFile{"user filed on >p +@all"}
+		s.restartWith(s.replica, options)
+		s.advance(3 * time.Second)
+		operator := s.connect(s.replica, ClientOpened{})
+		if isShared {
+			s.change(operator, "CLUSTER SHARED ADD requirepass users", "+OK")
+		}
+		s.change(operator, "CONFIG SET requirepass kept, ACL LOAD", "+OK +OK")
+		s.connect(s.replica, ClientOpened{}).expect("PING, AUTH kept, ACL USERS", "-NOAUTH Authentication required. +OK default filed")
+	}
 }
 
 func TestSavingUsersWritesTheFileOfEveryNode(t *testing.T) {

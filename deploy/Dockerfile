@@ -20,14 +20,14 @@ COPY --from=build /files/ /
 # Clients, the cluster bus, and probes and metrics.
 EXPOSE 6379 16379 16379/udp 9121
 ENV PATH=/usr/local/bin:/usr/bin
-# The defaults are those of Redis's image. They are not in CMD, which any argument would replace.
-ENV EMBER_PROTECTED_MODE=no
 ENTRYPOINT ["/usr/local/bin/docker-entrypoint.sh"]
 
 # Like Redis's image, this variant starts as root. The server continues as the owner of its volume.
 FROM common AS drop-in
 COPY --from=build --chown=999:999 /empty /data
 ENV EMBER_DROP_ROOT=yes
+# Redis's image is open too. The setting is not in CMD, which any argument would replace.
+ENV EMBER_PROTECTED_MODE=no
 VOLUME /data
 WORKDIR /data
 

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"net/netip"
@@ -27,9 +28,10 @@ type Passwords interface {
 	Nonce(b []byte)
 }
 
-// admission keeps unknown nodes away from a node that requires a login, if the bus itself does not
-// authenticate them. The exchange is the challenge and response of CRAM (RFC 2195), with
-// HMAC-SHA-256:
+// admission keeps away the unknown nodes of hosts that could not run CLUSTER MEET as clients. Such
+// a node must prove a password, unless an operator has sent this node CLUSTER MEET with its address.
+// A host that Options.Excludes names is refused whatever it proves. The exchange is the challenge
+// and response of CRAM (RFC 2195), with HMAC-SHA-256:
 //
 //	unknown node                              this node
 //	   ├─── any message ─────────────────────────► holds it
@@ -37,9 +39,9 @@ type Passwords interface {
 //	   ├─── proof: its HMAC under each key ──────► admits the sender, and handles the message
 //
 // Members need no proof. They recognize each other by the random cluster ID and node ID in each
-// envelope, so a challenge reveals neither. It repeats the receiver's cluster ID instead. Only a
-// node to which the receiver has sent something can therefore obtain a proof, and guess passwords
-// offline.
+// envelope. The cluster ID is therefore a secret, and clients see only wire.ClusterID.Public. A
+// challenge reveals neither ID. It repeats the receiver's cluster ID instead, so only a node to
+// which the receiver has sent something can obtain a proof, and guess passwords offline.
 //
 // Like AUTH, this does not resist an adversary that reads or forges the traffic. Package
 // transport/seal does.
@@ -81,9 +83,13 @@ const (
 
 	reasonNoProof = "that node does not prove a password, which releases before 0.5.0 cannot. " +
 		"If it is yours, send this node CLUSTER MEET with its address"
+	reasonWrongProof = "that node has none of this node's passwords, or only one of a user who lacks the right +cluster|meet. " +
+		"Give both the same password or cluster secret"
 
-	errNotAdmitted errorreply.Error = "ERR That node requires a password and has not admitted this one yet, so the outcome is unknown. " +
-		"Give both the same password or cluster secret, or also send CLUSTER MEET to that node"
+	errNotAdmitted errorreply.Error = "ERR That node requires a password or a cluster secret and has not admitted this one yet, " +
+		"so the outcome is unknown. Its log says why. Give both the same password or cluster secret, or also send CLUSTER MEET to that node"
+	errUnproved errorreply.Error = "ERR That node answers, but this node's password, protected mode or client certificates keep it out. " +
+		"Give both the same password or cluster secret, or send this node CLUSTER MEET with that address"
 )
 
 // fillSecret draws a value that gives access to those who know it. Options.Random does not do for
@@ -97,20 +103,26 @@ func (o *Options) fillSecret(b []byte) {
 }
 
 // RequiresPassword reports whether an unknown node must prove a password to this one.
-func (n *Node) RequiresPassword() bool { return n.mayChallenge() && n.options.Passwords.Required() }
+func (n *Node) RequiresPassword() bool {
+	return n.options.Passwords != nil && n.options.Passwords.Required()
+}
 
-// mayChallenge is false while a node of an earlier release, which has no proof, may still join.
-func (n *Node) mayChallenge() bool {
-	keepsLevel := len(n.state.Nodes()) > 1 || n.settings.HoldUpgrade
-	upgrading := n.state.Format() < topology.Format8 && keepsLevel
-	return n.options.Passwords != nil && !upgrading
+// exclusion returns why no password admits the nodes of a host, or "".
+func (o *Options) exclusion(host netip.Addr) string {
+	if o.Excludes == nil {
+		return ""
+	}
+	return o.Excludes(host)
 }
 
 // admit reports whether the node may handle a message that need not be from a member. Otherwise it
 // challenges the sender.
 func (n *Node) admit(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
-	required := n.RequiresPassword() || (n.mayChallenge() && n.options.Points.Take(points.PasswordRequired))
-	if !required || n.knowsSender(envelope) || n.admission.has(n.at.Now, envelope.Sender, from.Addr()) {
+	if n.options.Passwords == nil {
+		return true
+	}
+	required := n.RequiresPassword() || n.options.exclusion(from.Addr()) != "" || n.options.Points.Take(points.PasswordRequired)
+	if !required || n.knowsSender(envelope, from.Addr()) || n.admission.has(n.at.Now, envelope.Sender, from.Addr()) {
 		return true
 	}
 	m := &meetMessage{}
@@ -126,14 +138,30 @@ func (n *Node) admit(envelope *wire.Envelope, from netip.AddrPort, reliable bool
 			return !reliable
 		}
 	}
-	if n.meetings.awaits(m.number) || (!reliable && n.isNamed(from)) {
-		n.admission.add(n.at.Now, envelope.Sender, from.Addr())
+	isOwn := envelope.Cluster == n.state.Cluster && envelope.Sender == n.self
+	if isOwn && (m.kind == meetHello || m.kind == meetParty) { // the node is on its own list of seed peers
 		return true
 	}
+	for _, meeting := range n.meetings.active {
+		// The target may answer from another address.
+		isAnswer := m.kind == meetParty && m.number == meeting.number
+		if n.isOrdered(meeting) && (isAnswer || (!reliable && from == meeting.to)) {
+			n.admission.add(n.at.Now, envelope.Sender, from.Addr())
+			return true
+		}
+		meeting.unproved = meeting.unproved || isAnswer
+	}
 	n.counters.Strangers++
+	isAnonymousHello := m.kind == meetHello && envelope.Boot == 0
+	if isAnonymousHello && !reliable && n.canSend && n.hasPeerAt(from) {
+		// The answer lets the sender fence itself; see conflict. This node sends its IDs to that
+		// address anyway.
+		n.sendMeet(from, &meetMessage{kind: meetParty, number: m.number, party: n.join.party(n.view())})
+		return false
+	}
 	n.checkUnprovedConflict(envelope, m, from, reliable)
 	if m.kind == meetHello && n.admission.unanswered(envelope.Sender) == silentChallenges {
-		n.logRefusal(from, reasonNoProof)
+		n.logRefusal(from, cmp.Or(n.options.exclusion(from.Addr()), reasonNoProof))
 	}
 	c := challenge{from: from, held: *envelope, isHello: m.kind == meetHello}
 	if reliable { // only a meet message says where its sender listens
@@ -148,7 +176,7 @@ func (n *Node) admit(envelope *wire.Envelope, from netip.AddrPort, reliable bool
 
 // knowsSender reports whether a message is from another member, or from the cluster that this node
 // is joining.
-func (n *Node) knowsSender(envelope *wire.Envelope) bool {
+func (n *Node) knowsSender(envelope *wire.Envelope, host netip.Addr) bool {
 	if envelope.Cluster == n.state.Cluster {
 		_, member := n.state.Node(envelope.Sender)
 		return member && envelope.Sender != n.self
@@ -157,24 +185,23 @@ func (n *Node) knowsSender(envelope *wire.Envelope) bool {
 	if a == nil || envelope.Cluster == (wire.ClusterID{}) {
 		return false
 	}
-	return envelope.Sender == a.host || envelope.Cluster == a.search.cluster || envelope.Cluster == a.cluster
+	isHost := envelope.Sender == a.host && host == a.at.Addr() // any client can learn a node ID
+	return isHost || envelope.Cluster == a.search.cluster || envelope.Cluster == a.cluster
 }
 
-// isNamed reports whether an address is that of a seed peer, of a meeting's target or of another
-// member. This node sends its IDs to all of them anyway.
-func (n *Node) isNamed(at netip.AddrPort) bool {
-	isTarget := func(m *meeting) bool { return m.to == at }
-	isMember := func(member topology.Node) bool {
+// hasPeerAt reports whether the configuration has another member at a bus address.
+func (n *Node) hasPeerAt(at netip.AddrPort) bool {
+	return slices.ContainsFunc(n.state.Nodes(), func(member topology.Node) bool {
 		configured, _ := listensAt(&member)
 		return configured == at && member.ID != n.self
-	}
-	return slices.Contains(n.discovery.seedPeers(n.options.SeedPeers), at) ||
-		slices.ContainsFunc(n.meetings.active, isTarget) || slices.ContainsFunc(n.state.Nodes(), isMember)
+	})
 }
 
-// awaits reports whether a meeting has this number. Its target may answer from another address.
-func (ms *meetings) awaits(number uint64) bool {
-	return slices.ContainsFunc(ms.active, func(m *meeting) bool { return m.number == number })
+// isOrdered reports whether an operator has asked for a meeting, whose target then needs no proof.
+// The address of a seed peer or of a member proves nothing, because another node may have it now.
+func (n *Node) isOrdered(m *meeting) bool {
+	isNew := len(n.state.Nodes()) == 1 && n.state.AssignedSlots() == 0
+	return !m.seeded || (n.options.SeedIsPrimary && isNew)
 }
 
 func (a *admission) has(now time.Duration, id wire.NodeID, host netip.Addr) bool {
@@ -239,7 +266,7 @@ func (n *Node) logRefusal(from netip.AddrPort, reason string) {
 
 // handleChallenge proves this node's keys, if the challenge answers one of its messages.
 func (n *Node) handleChallenge(cluster wire.ClusterID, nonce topology.JoinToken, from netip.AddrPort) {
-	hasPeers := len(n.state.Nodes()) > 1 || n.join.attempt != nil || len(n.meetings.active) > 0
+	hasPeers := len(n.state.Nodes()) > 1 || n.join.attempt != nil || len(n.meetings.active) > 0 || len(n.admission.admitted) > 0
 	if cluster != n.state.Cluster || !hasPeers || n.options.Passwords == nil {
 		n.counters.Strangers++
 		return
@@ -269,8 +296,12 @@ func (n *Node) handleProof(m *meetMessage) {
 	}
 	c := a.challenges[i]
 	a.challenges = slices.Delete(a.challenges, i, i+1)
+	if reason := n.options.exclusion(c.from.Addr()); reason != "" {
+		n.logRefusal(c.from, reason)
+		return
+	}
 	if !c.isProved(n.options.Passwords.Keys(), m.proofs) {
-		n.logRefusal(c.from, "that node has none of this node's passwords, or only one of a user who lacks the right +cluster|meet")
+		n.logRefusal(c.from, reasonWrongProof)
 		return
 	}
 	a.add(n.at.Now, c.held.Sender, c.from.Addr())

@@ -77,7 +77,7 @@ func (f *fence) reason() string {
 	return fmt.Sprintf("This node was started with cluster-init at the address of a member of cluster %v, whose node at %v "+
 		"still sends to it. To join that cluster, send CLUSTER MEET to this node or restart it with seed-peers. To begin a "+
 		"separate cluster, CLUSTER FORGET the old member there, then CLUSTER RESET and restart this node. "+
-		"If this node has keys, SAVE and FLUSHALL first", f.cluster, f.peer)
+		"If this node has keys, SAVE and FLUSHALL first", f.cluster.Public(), f.peer)
 }
 
 // Conflict returns the error for commands on keys while the node is fenced because another cluster

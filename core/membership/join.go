@@ -149,9 +149,13 @@ func (n *Node) joinObstacle() string {
 	switch a := n.join.attempt; {
 	case a != nil && a.joinRequests > requestsBeforeSeeds && !a.joined && !a.aborting:
 		return fmt.Sprintf("this node waits for cluster %v, at %v, to admit it, which needs a majority of that cluster's voters: "+
-			"start them, or run embernode recover if they are lost", a.search.cluster, a.at)
-	case a == nil && n.state.AssignedSlots() == 0:
+			"start them, or run embernode recover if they are lost", a.search.cluster.Public(), a.at)
+	case a != nil || n.state.AssignedSlots() > 0:
+	case n.seedCheck.disagreement != "":
 		return n.seedCheck.disagreement
+	case n.meetings.refusal != nil:
+		return fmt.Sprintf("this node and the seed peer at %v do not admit each other: give all nodes the same password or cluster secret. "+
+			"Their logs say more", n.meetings.refusal.at)
 	}
 	return ""
 }
@@ -174,6 +178,7 @@ func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 	}
 	n.options.Marks.Hit(marks.JoinBegun)
 	n.seedCheck = seedCheck{}
+	n.meetings.refusal = nil
 	n.join.attempt = &attempt{host: host.Node, at: at, search: hostSearch{cluster: host.Cluster, heardAt: n.at.Now}}
 	n.join.adoptHints()
 	n.options.Random.Fill(n.join.attempt.token[:])

@@ -43,6 +43,9 @@ type meetings struct {
 	seed int
 	// failedSeeds are the seed peers for which a failed meeting has already been logged.
 	failedSeeds []netip.AddrPort
+	// refusal is the last meeting with a seed peer in which one node did not admit the other. It is
+	// nil once that peer has been admitted and has answered.
+	refusal *meeting
 }
 
 // meeting is one handshake with another node.
@@ -69,6 +72,8 @@ type meeting struct {
 	seeded bool
 	// challenged is set once the target has asked for a password.
 	challenged bool
+	// unproved is set once the target has answered without being admitted.
+	unproved bool
 	// overUDP is set if the hellos travel over UDP.
 	overUDP bool
 	// checksSeeds is set once it has waited for the other seed peers; see seedCheck.
@@ -215,6 +220,8 @@ func (m *meeting) timeoutError() error {
 	switch {
 	case !m.peer.IsZero():
 		return nil
+	case m.unproved:
+		return errUnproved
 	case m.challenged:
 		return errNotAdmitted
 	case m.overUDP:
@@ -234,8 +241,14 @@ func (m *meeting) reply(err error) {
 
 func (ms *meetings) end(m *meeting, err error) {
 	m.reply(err)
-	if err != nil && (!m.seeded || !slices.Contains(ms.failedSeeds, m.at)) {
-		if m.seeded && len(ms.failedSeeds) < maxMeetings {
+	isRefusal := m.seeded && (err == errNotAdmitted || err == errUnproved)
+	// A seed peer that starts late has failed before, but its refusal must be logged all the same.
+	isFirstRefusal := isRefusal && ms.refusal == nil
+	if isRefusal {
+		ms.refusal = m
+	}
+	if isNew := !slices.Contains(ms.failedSeeds, m.at); err != nil && (!m.seeded || isNew || isFirstRefusal) {
+		if m.seeded && isNew && len(ms.failedSeeds) < maxMeetings {
 			ms.failedSeeds = append(ms.failedSeeds, m.at)
 		}
 		ms.at.Log(step.LogEvent{
@@ -278,6 +291,9 @@ func (j *joining) party(view clusterView) party {
 // advanceMeeting takes a meeting's next step after its target has answered.
 func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, from netip.AddrPort) {
 	m.peer = target.Node
+	if refusal := n.meetings.refusal; refusal != nil && refusal.at == m.at {
+		n.meetings.refusal = nil
+	}
 	// Nobody asked for a meeting with a member, so it must not undo CLUSTER FORGET or RESET of
 	// either node.
 	if _, stays := n.state.Node(m.member); !m.member.IsZero() && !stays {

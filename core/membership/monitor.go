@@ -144,13 +144,13 @@ func (m *monitor) watchMembers(view clusterView) {
 		m.ledAt = m.at.Now // the clock need not have started at 0
 	case before.Cluster != view.state.Cluster && len(view.state.Nodes()) > 1:
 		m.at.Log(step.LogEvent{Event: step.ClusterJoined, Details: []step.LogField{
-			{Name: "cluster", Value: view.state.Cluster.String()},
+			{Name: "cluster", Value: view.state.Cluster.Public().String()},
 			{Name: "nodes", Value: strconv.Itoa(len(view.state.Nodes()))},
 		}})
 	case before.Cluster != view.state.Cluster:
 		if len(before.Nodes()) > 1 {
 			m.at.Log(step.LogEvent{
-				Event: step.ClusterLeft, Details: []step.LogField{{Name: "cluster", Value: before.Cluster.String()}},
+				Event: step.ClusterLeft, Details: []step.LogField{{Name: "cluster", Value: before.Cluster.Public().String()}},
 			})
 		}
 	default:

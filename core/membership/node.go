@@ -87,6 +87,12 @@ type Options struct {
 	KeepsSoleVote bool
 	// Passwords keeps unknown nodes out. Optional.
 	Passwords Passwords
+	// Excludes returns why the unknown nodes of a host stay out even with a password, or "". It is
+	// optional, and needs Passwords.
+	Excludes func(host netip.Addr) string
+	// SeedIsPrimary says that the seed peer is the primary that an operator has told this node to
+	// copy. That counts as CLUSTER MEET while the node is alone and has no slots.
+	SeedIsPrimary bool
 	// ReleasingChanged is called when Node.Releasing may have changed, except with a new
 	// configuration, for which Host.Installed is called. Optional.
 	ReleasingChanged func()

@@ -112,7 +112,7 @@ func (n *Node) seedChecked(answer *meetMessage) bool {
 func (n *Node) reportDisagreement(a netip.AddrPort, clusterA topology.ClusterID, b netip.AddrPort, clusterB topology.ClusterID) {
 	isNew := n.seedCheck.disagreement == ""
 	n.seedCheck.disagreement = fmt.Sprintf("the seed peers lead to two clusters, %v at %v and %v at %v: "+
-		"correct them, or send this node CLUSTER MEET with a member of the right one", clusterA, a, clusterB, b)
+		"correct them, or send this node CLUSTER MEET with a member of the right one", clusterA.Public(), a, clusterB.Public(), b)
 	if isNew {
 		n.logJoinObstacle()
 	}

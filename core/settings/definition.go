@@ -85,7 +85,6 @@ var defaults = func() (s Settings) {
 			}
 		}
 	}
-	s.ProtectedModeGiven = false
 	s.StopWritesGiven = false
 	return s
 }()

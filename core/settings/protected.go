@@ -19,9 +19,3 @@ func (s *Settings) CheckProtected(changed *Settings, local bool) error {
 	}
 	return nil
 }
-
-// protectedMode is the kind of protected-mode, which also records that it has been set.
-func protectedMode() kind {
-	protects := yesNo(func(s *Settings) *bool { return &s.ProtectedMode })
-	return protects.then(func(s *Settings) { s.ProtectedModeGiven = true })
-}

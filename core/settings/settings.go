@@ -160,8 +160,6 @@ type ProcessSettings struct {
 	ClusterSecretMode string       // cluster-secret-mode
 	BusUDP            bool         // cluster-bus-udp
 	TLSSettings
-	// ProtectedModeGiven is set once protected-mode has been set explicitly, to either value.
-	ProtectedModeGiven bool
 	// LastSet holds the canonical names of the parameters of the latest CONFIG SET, separated by
 	// spaces. A client names a file again in order to reload it, so the values alone do not show
 	// what it has asked for.
@@ -271,9 +269,13 @@ func (s *ReplicationSettings) ReplicasToKeep() int {
 	return int(max(s.MigrationBarrier, s.MinInSync-1, s.MinReplicas))
 }
 
+// RequiresSecret reports whether a peer needs the cluster secret to use the bus.
+func (s *Settings) RequiresSecret() bool {
+	return (s.ClusterSecret != "" || s.ClusterSecretFile != "") && s.ClusterSecretMode == "require"
+}
+
 // AuthenticatesBus reports whether a peer needs the cluster secret or a certificate to use the bus.
 func (s *Settings) AuthenticatesBus() bool {
-	hasSecret := s.ClusterSecret != "" || s.ClusterSecretFile != ""
 	hasTLS := s.BusTLS || s.ReplicationTLS
-	return (hasSecret && s.ClusterSecretMode == "require") || (hasTLS && s.BusTLSMode == "require")
+	return s.RequiresSecret() || (hasTLS && s.BusTLSMode == "require")
 }

@@ -229,7 +229,7 @@ var table = []struct {
 	}, {
 		Name: "replica-serve-stale-data", Default: "yes", Aliases: []string{"slave-serve-stale-data"},
 		kind: yesNo(func(s *Settings) *bool { return &s.ServeStaleData }),
-		Help: `Whether a replica answers reads while it catches up with its primary.`,
+		Help: `Whether a replica answers reads while it is cut off from its primary, or catches up with it.`,
 	}, {
 		Name: "replica-lag-timeout", Default: "0",
 		kind: milliseconds(0, time.Hour, func(s *Settings) *time.Duration { return &s.ReplicaLagTimeout }),
@@ -417,10 +417,9 @@ var table = []struct {
 			environment variable EMBER_REQUIREPASS gives the default.`,
 	}, {
 		Name: "protected-mode", Default: "yes",
-		kind: protectedMode(),
-		Help: `Accept only local clients while the default user has no password. If this setting is not given
-			and bind is, the node accepts all clients and logs a warning. The environment variable
-			EMBER_PROTECTED_MODE gives the default.`,
+		kind: yesNo(func(s *Settings) *bool { return &s.ProtectedMode }),
+		Help: `Accept only local clients and nodes while the default user has no password. A node with the cluster
+			secret or a certificate for the bus is accepted. The environment variable EMBER_PROTECTED_MODE gives the default.`,
 	}, {
 		Name: "aclfile", kind: startOnly("PATH"),
 		Help: `File of ACL users, for startup, ACL LOAD and ACL SAVE. A relative path starts at dir. It cannot be

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 )
@@ -53,6 +54,13 @@ func (id NodeID) IsZero() bool { return id == NodeID{} }
 
 // String returns the id's 32 hexadecimal digits.
 func (id ClusterID) String() string { return hex.EncodeToString(id[:]) }
+
+// Public returns the ID that the store shows to clients and in its log. It is a hash, because
+// members recognize each other by the ID itself.
+func (id ClusterID) Public() ClusterID {
+	sum := sha256.Sum256(append([]byte("ember public cluster id "), id[:]...))
+	return ClusterID(sum[:])
+}
 
 // Compare orders IDs by their bytes, which is also the order of their text forms.
 func (id ClusterID) Compare(other ClusterID) int { return bytes.Compare(id[:], other[:]) }

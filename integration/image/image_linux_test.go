@@ -99,7 +99,8 @@ func TestDeployImage(t *testing.T) {
 		// check a further script that must succeed.
 		client, check string
 	}{
-		"no command": {"drop-in", "", "999", "999", nil, "redis-cli", `[ "$(redis-cli ping)" = PONG ]`},
+		"no command": {"drop-in", "", "999", "999", nil, "redis-cli",
+			`[ "$(redis-cli ping)" = PONG ] && redis-cli config get protected-mode | grep -x no`},
 		"extra flags": {"drop-in", "", "0", "999",
 			[]string{"VALKEY_EXTRA_FLAGS=--requirepass hush --bind *", "valkey-server"}, "redis-cli -a hush",
 			`redis-cli ping | grep NOAUTH && VALKEY_EXTRA_FLAGS=--bad docker-entrypoint.sh status -a hush --ready`},
@@ -131,7 +132,8 @@ func TestDeployImage(t *testing.T) {
 			"redis-cli -p 60000 cluster meet 127.0.0.1 1 | grep 'no cluster bus'"},
 		"file": {"nonroot", "", "65532", "65532", words("/etc/redis.conf"), "redis-cli -a hush",
 			"docker-entrypoint.sh init --help | grep 'embernode init'"},
-		"root": {"nonroot", "0", "0", "0", words("--cluster-init"), "embernode cli", "docker-entrypoint.sh status --ready"},
+		"root": {"nonroot", "0", "0", "0", words("--cluster-init"), "embernode cli",
+			"docker-entrypoint.sh status --ready && redis-cli config get protected-mode | grep -x yes"},
 		"no writable directory": {"nonroot", "", "0", "65532", words(`redis-server --save "" --appendonly no`), "redis-cli",
 			"redis-cli config set appendonly yes | grep writable"},
 	} {

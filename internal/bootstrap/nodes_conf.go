@@ -25,6 +25,9 @@ import (
 // Addresses, epochs, health and the nodes without slots stay out, because they differ between the
 // files of a sound cluster. The owners add those nodes later; see membership.Listed.
 //
+// Any client can read those IDs and slots, and a host that knows the cluster ID can pose as a
+// member. So the hash also takes a salt that only the nodes and their operators know.
+//
 // Nodes of different releases must derive the same bytes. A change of State therefore needs a new
 // layoutVersion.
 type Layout struct {
@@ -60,8 +63,9 @@ const (
 // ErrNoSlots reports the file of a node whose cluster was never created.
 var ErrNoSlots = errors.New("no node has slots")
 
-// ParseLayout parses a nodes.conf. An error says what the operator can do.
-func ParseLayout(text string) (*Layout, error) {
+// ParseLayout parses a nodes.conf. The salt, which may be empty, goes into the cluster ID. An error
+// says what the operator can do.
+func ParseLayout(text, salt string) (*Layout, error) {
 	nodes, err := parseNodes(text)
 	if err != nil {
 		return nil, fmt.Errorf("%w. Repair the file, so that Redis would start with it", err)
@@ -88,7 +92,7 @@ func ParseLayout(text string) (*Layout, error) {
 	if layout.Self.IsZero() {
 		return nil, errors.New("no line has the flag myself. Repair the file, so that Redis would start with it")
 	}
-	if err = layout.derive(nodes); err != nil {
+	if err = layout.derive(nodes, salt); err != nil {
 		return nil, fmt.Errorf("%w. Repair the file, so that Redis would start with it", err)
 	}
 	layout.Witnesses = layout.witnesses(nodes)
@@ -194,11 +198,12 @@ func primaryOf(nodes []fileNode, i int) int {
 }
 
 // derive sets State, Fingerprint and Slotless.
-func (l *Layout) derive(nodes []fileNode) error {
+func (l *Layout) derive(nodes []fileNode, salt string) error {
 	var specs []topology.ShardSpec
 	var owners []wire.NodeID
 	cluster, fingerprint := sha256.New(), sha256.New()
 	fmt.Fprint(cluster, layoutVersion)
+	fmt.Fprint(cluster, salt)
 	fmt.Fprint(fingerprint, fingerprintVersion)
 	ownPrimary := l.Self
 	for i, n := range nodes {

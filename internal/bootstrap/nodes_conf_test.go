@@ -28,7 +28,7 @@ vars currentEpoch 7 lastVoteEpoch 0
 
 func mustParse(t *testing.T, text string) *Layout {
 	t.Helper()
-	layout, err := ParseLayout(withIDs(text))
+	layout, err := ParseLayout(withIDs(text), "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,13 +100,13 @@ func TestInvalidFiles(t *testing.T) {
 		{"slave <a> 0 17 7 connected\nvars", "sla\nvars", "too few fields"},
 		{fileOfPrimary, "<a> :6379@16379 myself,master - 0 0 7 connected 0-99 200-163", "ends within"},
 	} {
-		_, err := ParseLayout(withIDs(strings.Replace(fileOfPrimary, c.old, c.edited, 1)))
+		_, err := ParseLayout(withIDs(strings.Replace(fileOfPrimary, c.old, c.edited, 1)), "")
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.edited, err, c.want)
 		}
 	}
 	for _, text := range []string{"", "<a> :0@0 myself,master - 0 0 0 connected\nvars currentEpoch 0 lastVoteEpoch 0\n"} {
-		if _, err := ParseLayout(withIDs(text)); !errors.Is(err, ErrNoSlots) {
+		if _, err := ParseLayout(withIDs(text), ""); !errors.Is(err, ErrNoSlots) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

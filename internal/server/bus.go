@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -17,7 +18,9 @@ import (
 // bus is the event loop's side of the cluster bus. It has one port for each bind address, or none
 // (see needsBus). Only the loop may call its methods, unless a method says otherwise.
 type bus struct {
-	ports []transport.Bus
+	// dualStack is set if bind has every IPv4 address. The socket for every IPv6 address then serves both.
+	dualStack bool
+	ports     []transport.Bus
 	// sockets are the raw ports, and sealed are their wrappers if a cluster secret is set.
 	sockets []*udp.Bus
 	sealed  []*seal.Bus
@@ -70,14 +73,17 @@ func (b *bus) forget(stream portStream) (core.StreamID, bool) {
 	return node, ok
 }
 
-// portTo returns the index of the first port in the address family of to.
+// portTo returns the index of the first port that can reach an address.
 func (b *bus) portTo(to netip.Addr) int {
-	for i, port := range b.ports {
-		if port.LocalAddress().Addr().Unmap().Is4() == to.Is4() {
-			return i
-		}
+	hasFamily := func(port transport.Bus) bool { return port.LocalAddress().Addr().Unmap().Is4() == to.Is4() }
+	// Linux routes nothing from a loopback address to another host.
+	reaches := func(port transport.Bus) bool {
+		return hasFamily(port) && (to.IsLoopback() || !port.LocalAddress().Addr().IsLoopback())
 	}
-	return 0
+	if i := slices.IndexFunc(b.ports, reaches); i >= 0 {
+		return i
+	}
+	return max(slices.IndexFunc(b.ports, hasFamily), 0)
 }
 
 // maxDatagram returns the largest datagram that every port can send.

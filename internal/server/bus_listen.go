@@ -45,7 +45,11 @@ func inboundShare(bind config.BindList, hasSecondPort bool) int {
 // secrets is not nil.
 func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (port uint16, err error) {
 	port = uint16(s.ClusterPort)
+	l.bus.dualStack = covers(s.Bind, netip.IPv4Unspecified())
 	for _, bind := range busAddresses(s.Bind) {
+		if len(l.bus.ports) > 0 && l.bus.ports[0].LocalAddress().Addr() == netip.IPv6Unspecified() && !bind.Address.Is4() {
+			continue // the wildcard has this address
+		}
 		receiver := busReceiver{port: len(l.bus.ports), loop: l}
 		opened, err := l.bus.listen(netip.AddrPortFrom(bind.Address, port), receiver, secrets, mode)
 		if err != nil && bind.Optional && unavailable(err) {
@@ -56,7 +60,7 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 			return 0, fmt.Errorf("cluster port %d: %w", port, err)
 		}
 		port = opened.LocalAddress().Port()
-		if bind.Address == netip.IPv6Unspecified() {
+		if bind.Address == netip.IPv6Unspecified() && l.bus.dualStack {
 			return port, nil // this socket accepts IPv4 too
 		}
 	}
@@ -98,7 +102,7 @@ func (l *loop) openSecondPort(port uint16, secrets *seal.Ring, mode seal.Mode) {
 // listen opens one port, and seals it if there are secrets.
 func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
 	var socket *udp.Bus
-	limits := udp.Options{TLS: b.tls.Load(), Tunnels: &b.tunnels, MaxInbound: b.maxInbound}
+	limits := udp.Options{TLS: b.tls.Load(), Tunnels: &b.tunnels, MaxInbound: b.maxInbound, IPv6Only: !b.dualStack}
 	if poller, polls := receiver.(udp.Poller); polls && b.poller != nil {
 		limits.Poller = poller
 	}
@@ -140,8 +144,7 @@ func after(d time.Duration, call func()) (cancel func()) {
 	return func() { timer.Stop() }
 }
 
-// busAddresses sorts the IPv6 wildcard first, because that socket also accepts IPv4 and makes the
-// other addresses unnecessary.
+// busAddresses sorts the IPv6 wildcard first, because that socket makes other addresses unnecessary.
 func busAddresses(all config.BindList) config.BindList {
 	return slices.SortedStableFunc(slices.Values(all), func(a, b config.BindAddress) int {
 		return rank(a) - rank(b)

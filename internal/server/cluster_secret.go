@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"strings"
 
@@ -79,6 +80,9 @@ func (b *bus) exposedAddresses() (open []string) {
 	return open
 }
 
+// excludesOtherHosts reports whether no password admits an unknown node of another host.
+func (s *Server) excludesOtherHosts() bool { return s.excludesHost(netip.Addr{}) != "" }
+
 // busProtection returns the field of INFO that says what keeps other hosts off the bus.
 func (s *Server) busProtection() command.Field {
 	protection := "none"
@@ -87,6 +91,8 @@ func (s *Server) busProtection() command.Field {
 		protection = "encrypted"
 	case len(s.loop.bus.exposedAddresses()) == 0:
 		protection = "local"
+	case s.excludesOtherHosts():
+		protection = "closed"
 	case s.loop.node.BusRequiresPassword():
 		protection = "password"
 	}
@@ -99,19 +105,20 @@ func (s *Server) warnIfBusExposed() {
 	file, mode := s.settings.ClusterSecretFile, s.settings.ClusterSecretMode
 	sealed, encrypted := len(s.loop.bus.sealed) > 0, usesBusTLS(&s.settings.TLSSettings)
 	protected := s.settings.AuthenticatesBus()
+	isOpen := !protected && len(open) > 0 && !s.excludesOtherHosts()
 	switch {
 	case !protected && encrypted:
 		s.log.Warn("the cluster port is not protected yet, because tls-cluster-mode is not require",
 			"tls_cluster_mode", s.settings.BusTLSMode)
 	case !protected && sealed:
 		s.log.Warn("the cluster port is not protected yet, because cluster-secret-mode is not require", "cluster_secret_mode", mode)
-	case !protected && len(open) > 0 && s.loop.node.BusRequiresPassword():
+	case isOpen && s.loop.node.BusRequiresPassword():
 		s.log.Warn("the cluster port asks unknown nodes for the password, but does not protect the traffic between members. "+
 			"For that, give all nodes the same --cluster-secret-file or --tls-cluster yes",
 			"addresses", strings.Join(open, " "), "cluster_port", s.busPort)
-	case !protected && len(open) > 0:
-		s.log.Warn("THE CLUSTER PORT IS UNPROTECTED: anyone who can reach it can read and change the cluster's data. Give all nodes the same "+
-			"--cluster-secret-file or --tls-cluster yes, bind them to the loopback interface, or block the port with a firewall",
+	case isOpen:
+		s.log.Warn("THE CLUSTER PORT IS UNPROTECTED, as is the client port: protected-mode is off and there is no password, so any host "+
+			"that reaches either can read and change the data. Give all nodes the same --requirepass",
 			"addresses", strings.Join(open, " "), "cluster_port", s.busPort)
 	case file != "":
 		// The group may read it, because that is how root shares a file with a service.

@@ -167,6 +167,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 func (s *Server) connect(options *core.Options) {
 	options.Reconfigure = s.reconfigure
 	options.UsersChanged = s.usersChanged
+	options.ExcludesHost = s.excludesHost
 	if file := s.config.UserFile(s.log); file != nil {
 		options.UserFile = file
 	}

@@ -1,37 +1,45 @@
 package server
 
 import (
+	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/ember-cluster/ember/core/settings"
 )
 
-// warnIfClientPortExposed logs a warning if only an explicit bind has turned protected mode off.
-func (s *Server) warnIfClientPortExposed() {
-	if !s.passwordless || s.settings.ProtectedModeGiven || s.config.LocalOnly(&s.settings, s.passwordless) {
-		return
+// isProtected reports whether protected mode refuses the clients of other hosts.
+func (s *Server) isProtected() bool { return s.settings.ProtectedMode && s.passwordless }
+
+// requiresCertificates reports whether every client that connects over TCP needs a certificate.
+func (s *Server) requiresCertificates() bool {
+	c := s.config
+	hasTLS := c.TLSPort != 0 || c.TLSPrimaryPort != 0
+	hasPlain := s.clientPort != 0 || c.PrimaryPort != 0
+	return hasTLS && !hasPlain && s.settings.AuthClients == "yes"
+}
+
+// excludesHost implements core.Options.ExcludesHost. A node with the cluster secret, or with a
+// certificate that the bus has verified, needs no access to the client port.
+func (s *Server) excludesHost(host netip.Addr) (reason string) {
+	switch {
+	case s.settings.AuthenticatesBus():
+	case s.requiresCertificates():
+		return "this node's clients need a certificate, so nodes need one too, or the cluster secret. " +
+			"Give all nodes tls-cluster yes, or the same cluster-secret-file"
+	case host.Unmap().IsLoopback():
+	case s.isProtected():
+		return "protected mode refuses the nodes of other hosts, because the default user has no password. " +
+			"Give all nodes the same requirepass or cluster-secret-file, or, if only trusted hosts can reach them, protected-mode no"
+	case exposed(s.config.Bind) && !exposed(s.clientFlags(&s.settings).Bind):
+		return "CONFIG SET bind has closed the client port to other hosts. Set bind to an address that they can reach"
 	}
-	var open []string
-	for _, bind := range s.config.Bind {
-		if !bind.Address.IsLoopback() {
-			open = append(open, bind.Address.String())
-		}
-	}
-	if len(open) > 0 {
-		s.log.Warn("the client port accepts other hosts without a password, because bind is set and protected-mode is not. "+
-			"Set requirepass, protected-mode yes to refuse them, or protected-mode no to accept them without this warning",
-			"addresses", strings.Join(open, " "), "client_port", s.clientPort)
-	}
+	return ""
 }
 
 // rewriteConfig runs CONFIG REWRITE. It keeps the settings that mean more if they are given than
 // their default does.
 func (s *Server) rewriteConfig(current []settings.Parameter) error {
 	explicit := slices.Clone(s.explicit)
-	if s.settings.ProtectedModeGiven {
-		explicit = append(explicit, "protected-mode")
-	}
 	if s.settings.ReplacementDelayGiven {
 		explicit = append(explicit, "cluster-replacement-delay")
 	}

@@ -1,14 +1,18 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -52,15 +56,7 @@ func TestRewriteKeepsExplicitDefaults(t *testing.T) {
 	go func() { ended <- s.Run(t.Context()) }()
 	defer func() { s.loop.stop(); <-ended }()
 	client := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", s.clientPort))
-	for _, explicit := range []bool{false, true} {
-		if explicit {
-			client.Expect("OK", "CONFIG", "SET", "protected-mode", "yes")
-		}
-		client.Expect("OK", "CONFIG", "REWRITE")
-		if c := parse(t, path); c.LocalOnly(&c.Settings, true) != explicit {
-			t.Errorf("with bind and explicit protected-mode %t, a restart gives protected mode %t", explicit, !explicit)
-		}
-	}
+	client.Expect("OK", "CONFIG", "REWRITE")
 	if parse(t, path).Settings.ReplacementDelayGiven {
 		t.Error("CONFIG REWRITE has set cluster-replacement-delay")
 	}
@@ -99,4 +95,47 @@ func TestUnauthenticatedClientCannotFillTheMemory(t *testing.T) {
 			t.Error("a client that was authenticated lost its replies")
 		}
 	})
+}
+
+func TestHostsWhoseClientsAreRefusedAreExcluded(t *testing.T) {
+	const tls, secret = "--tls-port 7001 --tls-cert-file c --tls-key-file k --tls-ca-cert-file a", " --cluster-secret-file s"
+	for _, test := range []struct {
+		args string
+		// rebind is the value of CONFIG SET bind. local and remote are parts of the reasons.
+		rebind, local, remote string
+	}{
+		{args: "", remote: "protected mode"},
+		{args: "--bind 0.0.0.0", remote: "protected mode"},
+		{args: "--requirepass pw"},
+		{args: "--protected-mode no"},
+		{args: "--protected-mode no", rebind: "127.0.0.1", remote: "CONFIG SET bind"},
+		{args: secret},
+		{args: secret + " --cluster-secret-mode accept", remote: "protected mode"},
+		{args: tls + " --requirepass pw"},
+		{args: tls + " --port 0 --requirepass pw", local: "certificate", remote: "certificate"},
+		{args: tls + " --port 0 --requirepass pw --tls-auth-clients optional"},
+		{args: tls + " --port 0 --tls-cluster yes"},
+	} {
+		c := parse(t, strings.Fields(test.args)...)
+		s := &Server{config: c, settings: c.Settings, clientPort: uint16(c.Port), passwordless: c.Settings.RequirePass == ""}
+		s.settings.Bind = cmp.Or(test.rebind, s.settings.Bind)
+		for host, want := range map[string]string{"::ffff:127.0.0.1": test.local, "10.0.0.1": test.remote} {
+			if got := s.excludesHost(netip.MustParseAddr(host)); !strings.Contains(got, want) || (got == "") != (want == "") {
+				t.Errorf("%q: %s is excluded for %q, want %q", test.args, host, got, want)
+			}
+		}
+	}
+}
+
+func TestIPv6WildcardOpensNoIPv4Address(t *testing.T) {
+	s, _ := serveInProcess(t, nil, "--bind", "127.0.0.1", "-::*")
+	for host, want := range map[string]bool{"127.0.0.1": true, "127.0.0.2": false} {
+		conn, err := net.DialTimeout("tcp", net.JoinHostPort(host, fmt.Sprint(s.busPort)), time.Second)
+		if err == nil {
+			conn.Close()
+		}
+		if (err == nil) != want {
+			t.Errorf("connecting to the cluster port at %s: %v", host, err)
+		}
+	}
 }

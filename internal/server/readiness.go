@@ -35,7 +35,6 @@ func (s *Server) announceListening() {
 	s.reportDiskNeed()
 	s.warnOfReplicaOfNoOne()
 	s.warnIfBusExposed()
-	s.warnIfClientPortExposed()
 	s.warnIfNoCipher(s.settings.Ciphers)
 	if hook := s.options.Hooks.Listening; hook != nil {
 		hook(s.status())

@@ -33,11 +33,6 @@ func (s *Server) rebind(changed *settings.Settings) error {
 		return command.SettingRefused("bind", "Failed to bind to specified addresses: "+err.Error())
 	}
 	changed.Bind = addresses.String()
-	// An explicit bind turns protected mode off, but only at startup: a node that other hosts could
-	// not use must not open up to them now, or after CONFIG REWRITE.
-	if !exposed(s.config.Bind) || s.config.LocalOnly(changed, true) {
-		changed.ProtectedModeGiven = true
-	}
 	return nil
 }
 

@@ -121,7 +121,7 @@ func (s *Server) driverOptions() clientio.Options {
 		MaxSockets:   config.MaxOpenClients(),
 		IdleTimeout:  time.Duration(s.settings.Timeout) * time.Second,
 		KeepAlive:    time.Duration(s.settings.TCPKeepalive) * time.Second,
-		LocalOnly:    s.config.LocalOnly(&s.settings, s.passwordless),
+		LocalOnly:    s.isProtected(),
 		OutputLimits: s.settings.OutputLimits,
 		Throttle:     clientio.DefaultThrottle,
 		Coalesce:     s.config.CoalesceInput == "yes",

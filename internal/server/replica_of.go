@@ -45,8 +45,9 @@ func (s *Server) standbyHint() string {
 const (
 	remedyClosedPort = "the primary's cluster port accepts no connection. Start the primary, or open that port: " +
 		"unlike Redis, the nodes need each other's cluster ports"
-	remedyNotAdmitted = "the primary runs, but has not admitted this node, and its log says why. The user whose password is " +
-		"masterauth needs the right +cluster|meet. If the primary waits for voters, because the replicas have lost their volumes, " +
+	remedyNotAdmitted = "the primary runs, but has not admitted this node, and its log says why. Its protected mode must " +
+		"allow this host, and the user whose password is masterauth needs the right +cluster|meet. " +
+		"If the primary waits for voters, because the replicas have lost their volumes, " +
 		"stop it, run the command on its directory, and start it again"
 	remedyLostVoters = "waiting for a majority of the voters, which include the replicas. Start them with their volumes. " +
 		"If those are gone for good, stop the primary, run the command on its directory, and start it again"

@@ -102,7 +102,8 @@ func (s *Server) watchTakeOver(ctx context.Context, resolver *seedResolver) {
 
 // The remedies for the three states in which an awaited node can be.
 const (
-	remedyDisagrees = "Start Redis on all nodes again, wait until its redis-cli --cluster check passes, and stop them together. " +
+	remedyDisagrees = "Give all nodes the same password or cluster secret. " +
+		"If they have that, start Redis on all nodes again, wait until its redis-cli --cluster check passes, and stop them together. " +
 		"If the other nodes serve already, only this node's file is outdated: empty its directory, and add it as a replica"
 	remedyRedis    = "Ember cannot join nodes of Redis: stop all of them, and start Ember on each"
 	remedyStopped  = "Start it, or see its log if it has exited. If it has a new address, send this node CLUSTER MEET with that"
@@ -120,7 +121,7 @@ func describeAwaited(ctx context.Context, resolver *seedResolver, nodes []awaite
 		finding := "does not run"
 		switch {
 		case p.disagrees:
-			finding, remedy = "has a cluster file with other nodes, roles or slots", remedyDisagrees
+			finding, remedy = "has a cluster file with other nodes, roles or slots, or another password", remedyDisagrees
 		case !acceptsConnections(ctx, resolver, p.peer):
 		case p.mayIgnore:
 			finding = "runs, but is still Redis or has not added this node"

@@ -39,6 +39,8 @@ type Options struct {
 	// Tunnels, if set, lets datagrams travel over TCP without TLS. The bus then reads the start of
 	// each inbound connection itself, as with TLS.AcceptPlain.
 	Tunnels *Tunnels
+	// IPv6Only keeps a bus that listens on every IPv6 address from accepting IPv4 too.
+	IPv6Only bool
 }
 
 // A Poller is an event loop that waits for sockets.
@@ -129,7 +131,7 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 	if options.TLS != nil {
 		security = newSecurity(*options.TLS)
 	}
-	packets, listener, err := bind(address)
+	packets, listener, err := bind(address, options.family(address))
 	if err != nil {
 		return nil, err
 	}
@@ -164,15 +166,15 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 const bindAttempts = 20
 
 // bind opens both sockets on the same port.
-func bind(address transport.Address) (*net.UDPConn, *net.TCPListener, error) {
+func bind(address transport.Address, family string) (*net.UDPConn, *net.TCPListener, error) {
 	for attempt := 1; ; attempt++ {
-		listener, err := net.ListenTCP("tcp"+family(address), net.TCPAddrFromAddrPort(address))
+		listener, err := net.ListenTCP("tcp"+family, net.TCPAddrFromAddrPort(address))
 		if err != nil {
 			return nil, nil, bindError(address, "TCP", err)
 		}
 		port := listener.Addr().(*net.TCPAddr).AddrPort().Port()
 		at := netip.AddrPortFrom(address.Addr(), port)
-		packets, err := net.ListenUDP("udp"+family(address), net.UDPAddrFromAddrPort(at))
+		packets, err := net.ListenUDP("udp"+family, net.UDPAddrFromAddrPort(at))
 		if err == nil {
 			return packets, listener, nil
 		}
@@ -183,12 +185,14 @@ func bind(address transport.Address) (*net.UDPConn, *net.TCPListener, error) {
 	}
 }
 
-// family returns the suffix that restricts a network name to IPv4 if the address is IPv4. Without
-// it, 0.0.0.0 would also listen on every IPv6 address. An IPv6 socket that listens on all
-// interfaces accepts IPv4 too.
-func family(address transport.Address) string {
-	if address.Addr().Is4() {
+// family returns the suffix that restricts a network name to the address's family. Without it, a
+// socket that listens on all interfaces accepts both IPv4 and IPv6.
+func (o Options) family(address transport.Address) string {
+	switch {
+	case address.Addr().Is4():
 		return "4"
+	case o.IPv6Only && address.Addr().IsUnspecified():
+		return "6"
 	}
 	return ""
 }

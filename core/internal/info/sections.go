@@ -85,7 +85,7 @@ func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
 	}
 	fields = append(fields, []command.Field{
 		{Name: "cluster_enabled", Value: enabled},
-		{Name: "cluster_id", Value: r.cluster.State().Cluster.String()},
+		{Name: "cluster_id", Value: r.cluster.State().Cluster.Public().String()},
 		number("cluster_config_generation", r.cluster.State().Generation),
 		number("cluster_config_version", r.cluster.State().Version),
 		number("cluster_voters", uint64(r.countVoters())),

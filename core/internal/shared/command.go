@@ -245,7 +245,7 @@ func (k *Keeper) runOnCopy(r *request) (err error) {
 		if c.loadsFile() && k.missedSave && k.sharesUsers() {
 			return errMissedSave
 		}
-		// Loading a file that omits the default user resets it, even if requirepass is set.
+		// Loading a file that omits the default user resets it, unless its password is this node's requirepass.
 		if c.loadsFile() && users.Default().Open() && !wasOpen {
 			return errFileOpens
 		}

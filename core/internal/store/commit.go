@@ -99,7 +99,7 @@ func (c *Commits) Newest() uint64 {
 
 // Readable reports whether the data may be shown. They may not on a replica that cannot wait for
 // their commit: a former primary with writes of its own, or one in a full sync or after a restart.
-// Nor may they on one that is catching up, under replica-serve-stale-data no.
+// Nor may they on one that is cut off or catching up, under replica-serve-stale-data no.
 func (c *Commits) Readable() bool {
 	return !c.status.Replica() || readableAtReplica(c.machine, c.settings)
 }

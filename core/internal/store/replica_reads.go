@@ -126,7 +126,7 @@ func readableAtReplica(machine *replication.Machine, s *settings.Settings) bool 
 	if machine == nil || !machine.Readable() {
 		return false
 	}
-	return s.ServeStaleData || !machine.Behind()
+	return s.ServeStaleData || (machine.Hears() && !machine.Behind())
 }
 
 // settled reports whether no migration changes the keys of a slot, as far as the replica knows.

@@ -146,7 +146,6 @@ func newConfig() *Config {
 	for _, d := range settings.Definitions() {
 		c.reset(&d)
 	}
-	c.Settings.ProtectedModeGiven = false
 	c.Settings.StopWritesGiven = false
 	return c
 }

@@ -29,8 +29,8 @@ func TestDefaults(t *testing.T) {
 	if c := parse(t, "--bind", "localhost", "-::1"); c.Bind.String() != "127.0.0.1 -::1" {
 		t.Errorf("localhost is %s", c.Bind)
 	}
-	if c := parse(t, "--bind", "*"); localOnly(c) {
-		t.Error("with --bind, remote clients are refused")
+	if c := parse(t, "--bind", "*"); !localOnly(c) {
+		t.Error("with --bind, remote clients are accepted")
 	}
 }
 
@@ -236,6 +236,8 @@ func valuesOf(c *Config) map[string]string {
 		func(a, b settings.Parameter) int { return strings.Compare(a.Name, b.Name) })))
 }
 
-func localOnly(c *Config) bool { return c.LocalOnly(&c.Settings, c.NewUsers().Default().AnyPassword()) }
+func localOnly(c *Config) bool {
+	return c.Settings.ProtectedMode && c.NewUsers().Default().AnyPassword()
+}
 
 const hashOfSecret = "#2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"

@@ -52,13 +52,6 @@ func (c *Config) Parameters(clientPort, busPort uint16) []settings.Parameter {
 	return all
 }
 
-// LocalOnly reports whether protected mode refuses clients of other hosts, given the current
-// settings and whether the default user needs no password. An explicit bind address turns it off,
-// as in earlier releases, unless protected-mode is explicit too.
-func (c *Config) LocalOnly(current *settings.Settings, passwordless bool) bool {
-	return current.ProtectedMode && (current.ProtectedModeGiven || !c.given["bind"]) && passwordless
-}
-
 // UsesFile reports whether the configuration names an existing file for anything but the dump.
 func (c *Config) UsesFile(path string) bool {
 	file, err := os.Stat(path)

@@ -43,9 +43,9 @@ func (v *replicaCount) UnmarshalText(text []byte) error { return v.set("cluster-
 func (v *voterCount) UnmarshalText(text []byte) error { return v.set("cluster-voters", text) }
 
 // applyEnvironment reads the settings that differ between nodes with identical command lines, and
-// the secrets, which other users could see on a command line. The image sets protected-mode this
-// way, so that flags do not replace it. No other setting has a variable, because Kubernetes defines
-// EMBER_PORT and the like for a service named ember.
+// the secrets, which other users could see on a command line. The drop-in image sets protected-mode
+// this way, so that flags do not replace it. No other setting has a variable, because Kubernetes
+// defines EMBER_PORT and the like for a service named ember.
 func (c *Config) applyEnvironment() error {
 	names := []string{
 		"availability-zone", "cluster-announce-hostname", "requirepass", "sentinel-requirepass", "cluster-secret", "protected-mode",

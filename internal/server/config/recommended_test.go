@@ -26,7 +26,7 @@ var onlyDescribed = []string{
 	"aclfile", "aof-disk-reserve", "auto-aof-rewrite-percentage", "bind", "client-query-buffer-limit", "clock-drift-bound",
 	"cluster-allow-reads-when-down", "cluster-migration-barrier", "cluster-port", "cluster-replica-no-failover", "cluster-voter",
 	"cluster-voters", "daemonize", "dbfilename", "grace", "io-threads", "lease", "logfile", "loop", "maxclients", "port", "pprof",
-	"protected-mode", "rdb-format", "redis-version", "repl-backlog-size", "replica-priority",
+	"rdb-format", "redis-version", "repl-backlog-size", "replica-priority",
 	"replication-ack", "shutdown-timeout", "standalone", "stream-node-max-entries", "timeout", "tls-auth-clients",
 	"tls-auth-clients-user", "tls-ca-cert-file", "tls-cert-file", "tls-ciphers", "tls-client-cert-file", "tls-port",
 	"tracking-table-max-keys",
@@ -40,7 +40,7 @@ var steps = map[string][]string{
 	"node.md":        {"port", "port 0", "unixsocket", "port %i --dir /var/lib/ember/%i --http-address :2%i"},
 	"persistence.md": {"stop-writes-on-bgsave-error yes"},
 	"recovery.md":    {"replica-priority 0"},
-	"security.md":    {"bind", "protected-mode", "cluster-secret-mode", "cluster-secret-mode accept", "tls-cluster-mode"},
+	"security.md":    {"protected-mode", "cluster-secret-mode", "cluster-secret-mode accept", "tls-cluster-mode"},
 	"standalone.md":  {"ignore-shared-settings yes", "sentinel-auth no", "sentinel-master-name", "timeout check"},
 }
 

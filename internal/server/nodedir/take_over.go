@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/bootstrap"
@@ -79,11 +80,30 @@ func (d *Directory) readLayout() {
 	}
 	text, err := os.ReadFile(path)
 	if err == nil {
-		t.Layout, err = bootstrap.ParseLayout(string(text))
+		t.Layout, err = bootstrap.ParseLayout(string(text), d.layoutSalt())
 	}
 	if !errors.Is(err, bootstrap.ErrNoSlots) {
 		t.err = err
 	}
+}
+
+// layoutSalt returns the hash of a password that admits nodes: the default user's if that may run
+// CLUSTER MEET, and otherwise that of the first user who may. Cluster clients log in to all nodes
+// alike, so all nodes have it. A bus with a cluster secret needs no salt.
+func (d *Directory) layoutSalt() string {
+	if d.Config.Settings.RequiresSecret() {
+		return ""
+	}
+	users := d.Config.NewUsers()
+	for _, user := range slices.Concat([]*acl.User{users.Default()}, users.Users()) {
+		if hashes := user.Credentials(); user.MayRun("cluster|meet") && len(hashes) > 0 {
+			if user.AnyPassword() {
+				return ""
+			}
+			return slices.Min(hashes)
+		}
+	}
+	return ""
 }
 
 // OpenNodeLog applies the clusterRule, and opens the node log. It calls checkUnique before it
@@ -157,7 +177,10 @@ func (d *Directory) findClusterFacts(recovered core.Recovered) clusterFacts {
 	f.waits = record.waits(recovered)
 	f.tookOver = !f.waits
 	if f.waits && f.sameLayout && f.hasNodeLog {
-		f.sameLayout = LastRecord(recovered).Node == t.Layout.Self // the file may now be that of another member
+		// The file may now be that of another member, and the operator may have corrected the salt.
+		cluster := lastConfiguration(recovered).Cluster
+		sameCluster := cluster == t.Layout.State.Cluster || cluster == t.Layout.Fingerprint
+		f.sameLayout = sameCluster && LastRecord(recovered).Node == t.Layout.Self
 	}
 	return f
 }
@@ -199,7 +222,7 @@ func (d *Directory) beginTakeOver(checkUnique func() error) error {
 		return wal.DescribeError(d.Config.Dir, err)
 	}
 	d.log.Info("taking over from a Redis Cluster", "file", path, "nodes", len(layout.Peers)+1,
-		"replica", layout.IsReplica(), "slots", layout.Slots().Len(), "cluster", layout.State.Cluster)
+		"replica", layout.IsReplica(), "slots", layout.Slots().Len(), "cluster", layout.State.Cluster.Public())
 	return nil
 }
 

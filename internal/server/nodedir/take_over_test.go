@@ -11,7 +11,7 @@ import (
 
 // A take-over that began a second earlier had the number Founded for its first boot.
 func TestSoleFounderRefusesEveryBootThatIsNotItsOwn(t *testing.T) {
-	layout, err := bootstrap.ParseLayout(strings.Repeat("a", 40) + " :6379@16379 myself,master - 0 0 1 connected 0-16383\n")
+	layout, err := bootstrap.ParseLayout(strings.Repeat("a", 40)+" :6379@16379 myself,master - 0 0 1 connected 0-16383\n", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/tools/remote"
 )
 
@@ -70,6 +71,16 @@ const (
 	sourcePart = "migrating"
 	targetPart = "importing"
 )
+
+// sameCluster reports whether two IDs name one cluster. Nodes and backups before 0.9.0 have the ID
+// itself, and later ones its public form.
+func sameCluster(a, b string) bool {
+	hashesTo := func(text, public string) bool {
+		id, err := wire.ParseClusterID(text)
+		return err == nil && id.Public().String() == public
+	}
+	return a == b || hashesTo(a, b) || hashesTo(b, a)
+}
 
 func (m *manifest) checksum() string {
 	bare := *m

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // A backup that is incomplete or damaged is refused with the cause.
@@ -82,5 +83,13 @@ func TestBackupSyncsItsAncestors(t *testing.T) {
 		if !synced[want] {
 			t.Errorf("%s was not synced", want)
 		}
+	}
+}
+
+func TestBackupOfAnEarlierReleaseIsOfTheSameCluster(t *testing.T) {
+	id := wire.ClusterID{1}
+	earlier, public, other := id.String(), id.Public().String(), wire.ClusterID{2}.Public().String()
+	if !sameCluster(earlier, public) || !sameCluster(public, earlier) || sameCluster(earlier, other) || sameCluster("", public) {
+		t.Error("sameCluster does not pair an ID with its public form alone")
 	}
 }

@@ -111,7 +111,7 @@ func (r *slotRestore) prepare(c *survey.Cluster) error {
 // checkOrigin refuses the backup of another cluster, whose keys would be mixed with this one's.
 func (r *slotRestore) checkOrigin(c *survey.Cluster) error {
 	switch id := c.Source.Field("cluster_id"); {
-	case r.Foreign || id == r.backup.Cluster:
+	case r.Foreign || sameCluster(id, r.backup.Cluster):
 	case r.backup.Cluster == "": // an RDB file names no cluster
 	case id == "":
 		fmt.Fprintf(r.out, "Warning: %s runs an earlier release, so the backup is not known to be of this cluster.\n", c.Source.Address)

@@ -41,7 +41,7 @@ func pruneSeries(out io.Writer, latest string, m *manifest, keep uint) error {
 		dir := filepath.Join(series, entry.Name())
 		other, err := peekManifest(dir)
 		incomplete := errors.Is(err, fs.ErrNotExist)
-		alike := err == nil && other.Cluster == m.Cluster && other.Slots == m.Slots
+		alike := err == nil && sameCluster(other.Cluster, m.Cluster) && other.Slots == m.Slots
 		// If the clock was set back, latest is not the first by name.
 		older := dir < latest
 		switch {

@@ -238,7 +238,7 @@ func (b *clusterBackup) newSnapshot(from *remote.Member) *snapshot {
 // check discards a snapshot that has failed. It returns the error unless a retry may succeed.
 func (b *clusterBackup) check(s *snapshot) error {
 	if s.err == nil {
-		if b.manifest.Cluster = cmp.Or(b.manifest.Cluster, s.cluster); s.cluster == b.manifest.Cluster {
+		if b.manifest.Cluster = cmp.Or(b.manifest.Cluster, s.cluster); sameCluster(s.cluster, b.manifest.Cluster) {
 			return nil
 		}
 		s.err = fmt.Errorf("%s belongs to cluster %s, but other nodes to %s", s.Node, s.cluster, b.manifest.Cluster)

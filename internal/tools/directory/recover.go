@@ -260,7 +260,7 @@ func (p *recoveryPlan) boots() (boots []topology.InSyncReplica) {
 }
 
 func (p *recoveryPlan) print(out io.Writer) {
-	fmt.Fprintf(out, "FORCING A NEW CONFIGURATION FOR CLUSTER %s\n\n", p.newest.Cluster)
+	fmt.Fprintf(out, "FORCING A NEW CONFIGURATION FOR CLUSTER %s\n\n", p.newest.Cluster.Public())
 	for _, r := range p.survivors {
 		state := r.Committed.State
 		fmt.Fprintf(out, "  %s has version %d of generation %d: node %s\n", r.Source, state.Version, state.Generation, r.Node)

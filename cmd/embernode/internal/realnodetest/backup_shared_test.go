@@ -13,6 +13,7 @@ func TestBackupCarriesSharedUsersAndSettings(t *testing.T) {
 	c.Expect("OK", "CLUSTER", "SHARED", "ADD", "users", "requirepass", "timeout")
 	c.Expect("OK", "ACL", "SETUSER", "app", "on", ">app", "+ping", "(~\xff*", "+get)")
 	c.Expect("OK", "CONFIG", "SET", "timeout", "900", "requirepass", "original")
+	c.Expect("OK", "SET", "note", "private")
 	users, backup := c.Call("ACL", "LIST"), t.TempDir()
 	subcommandOutput(t, "backup-cluster", "-p", portOf(source), "-a", "original", backup)
 	if out := subcommandOutput(t, "restore-cluster", "--check", backup); !strings.Contains(out, "--shared restores them") {
@@ -21,12 +22,18 @@ func TestBackupCarriesSharedUsersAndSettings(t *testing.T) {
 
 	target, c := startAndDial(t, t.TempDir(), "--standalone")
 	c.Expect("OK", "ACL", "SETUSER", "admin", "on", ">admin", "~*", "+@all")
-	if out := subcommandOutput(t, "restore-cluster", "-p", portOf(target), backup); !strings.Contains(out, "--shared restores them") {
+	if _, refusal, status := runOnce(t, "restore-cluster", "-p", portOf(target), backup); status == 0 ||
+		!strings.Contains(refusal, "--without-password") {
+		t.Errorf("the restore into a cluster without a password exits with %d: %s", status, refusal)
+	}
+	c.Expect("0", "DBSIZE")
+	out := subcommandOutput(t, "restore-cluster", "-p", portOf(target), "--without-password", backup)
+	if !strings.Contains(out, "--shared restores them") {
 		t.Errorf("the restore leaves out the shared values in silence:\n%s", out)
 	}
 	c.Expect("admin default", "ACL", "USERS")
 
-	subcommandOutput(t, "restore-cluster", "-p", portOf(target), "--user", "admin", "-a", "admin", "--shared", backup)
+	subcommandOutput(t, "restore-cluster", "-p", portOf(target), "--user", "admin", "-a", "admin", "--shared", "--flush", backup)
 	c = servertest.Dial(t, target.Address())
 	c.Expect("OK", "AUTH", "original")
 	c.Expect(users, "ACL", "LIST")

@@ -105,7 +105,7 @@ func TestRaceSecretIsRefused(t *testing.T) {
 	sealed.Expect("cluster-secret "+oldSecret, "CONFIG", "GET", "cluster-secret")
 }
 
-// A node warns if other hosts can reach its cluster port and it has no secret.
+// A node warns if other hosts can use its cluster port without a password or a secret.
 func TestUnprotectedBusWarning(t *testing.T) {
 	t.Parallel()
 	const warning = "THE CLUSTER PORT IS UNPROTECTED"
@@ -114,9 +114,10 @@ func TestUnprotectedBusWarning(t *testing.T) {
 		warned bool
 	}{
 		{"--bind 127.0.0.1", false},
-		{"--bind 0.0.0.0", true},
+		{"--bind 0.0.0.0", false},
+		{"--bind 0.0.0.0 --protected-mode no", true},
 		{"--bind 127.0.0.1 --cluster-secret " + oldSecret, false},
-		{"--bind 0.0.0.0 --cluster-secret " + oldSecret, false},
+		{"--bind 0.0.0.0 --protected-mode no --cluster-secret " + oldSecret, false},
 	} {
 		p := nodetest.Start(t, t.TempDir(), strings.Fields(test.args)...)
 		servertest.Dial(t, p.Address()).Expect("PONG", "PING")

@@ -363,3 +363,20 @@ func TestStopWarnsOfASlotThatTheLastRaftEntryAssigns(t *testing.T) {
 	alone.Stop(syscall.SIGTERM)
 	alone.AwaitLog("this node has other slots")
 }
+
+// Any client can read what nodes.conf has, so that must not be enough to derive the cluster ID.
+func TestTakeOverNeedsTheSamePassword(t *testing.T) {
+	longtest.Costly(t)
+	t.Parallel()
+	volumes := newVolumes(t, 2)
+	for i := range volumes {
+		writeNodesFile(t, volumes, i, "0-9999", "10000-16383")
+	}
+	first, second := volumes[0].start(t, "--requirepass", "secret"), volumes[1].start(t)
+	first.AwaitLog("or another password")
+	second.Kill()
+	volumes[1].start(t, "--requirepass", "secret")
+	c := servertest.Dial(t, first.Address())
+	c.Expect("OK", "AUTH", "secret")
+	servertest.Await(t, "the cluster serves", func() bool { return c.Call("SET", "k", "v") == "OK" })
+}
