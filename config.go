@@ -10,7 +10,7 @@ type Config struct {
 
 	// Addr is the IP address and port for clients. The default is a free port on 127.0.0.1. Other
 	// nodes connect to the port plus 10000, or to a free port if the port is 0. The setting
-	// cluster-port overrides that.
+	// cluster-port overrides that. Protected mode refuses other hosts until Settings has requirepass.
 	Addr string
 
 	// Init makes the node take all slots if its cluster has none, as cluster-init does.

@@ -76,7 +76,7 @@ func clusterInNamespace(t *testing.T) {
 	var processes []*nodetest.Process
 	for i, dir := range nodetest.CreateClusterAt(t, nodes) {
 		processes = append(processes, nodetest.Start(t, dir, "--bind", nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1), "-fd09::99",
-			"--port", fmt.Sprint(port), "--cluster-node-timeout", "600", "--cluster-secret", oldSecret))
+			"--port", fmt.Sprint(port), "--cluster-node-timeout", "600", "--cluster-secret", oldSecret, "--protected-mode", "no"))
 	}
 	for i, p := range processes {
 		for _, host := range []string{nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1)} {
