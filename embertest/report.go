@@ -26,7 +26,7 @@ func (r *run) report(test string) string {
 	if err != nil {
 		page = "cannot be written: " + err.Error()
 	}
-	command := fmt.Sprintf("go test -run '%s'", pattern)
+	command := search.CommandLine("go", "test", "-run", pattern)
 	// The repeats must leave the results of the sweep alone.
 	variables := []string{reportVariable + "=off", search.Save.Variable + "="}
 	if r.needsSeed {

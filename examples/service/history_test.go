@@ -2,12 +2,8 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"os"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
@@ -34,16 +30,9 @@ func TestService(t *testing.T) {
 		},
 	}, checker.Options{})
 	test.Client = func(inputs <-chan []string) {
-		client := http.Client{Timeout: time.Second}
 		for in := range inputs {
 			op := history.Call(in)
-			request, _ := http.NewRequest(in[1], "http://"+in[0]+"/"+in[2], strings.NewReader(in[3]))
-			if response, err := client.Do(request); err == nil {
-				if reply, err := io.ReadAll(response.Body); err == nil && response.StatusCode == http.StatusOK {
-					op.Return(string(reply)) // otherwise the outcome is unknown
-				}
-				response.Body.Close()
-			}
+			op.End(goroutines.HTTP(in[1], "http://"+in[0]+"/"+in[2], in[3]))
 		}
 	}
 	goroutines.Run(t, test)

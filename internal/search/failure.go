@@ -21,6 +21,10 @@ type Group struct {
 // Signature is [sim.Report.Signature] for a run that has failed.
 func Signature(run *sweep.Run) string { return run.Verdict + ": " + run.Check }
 
+// IsUndecided reports whether a run has neither passed nor shown a bug. Such a run is never shrunk
+// or saved as a failure.
+func IsUndecided(run *sweep.Run) bool { return run.Verdict == string(sim.Unknown) }
+
 // Groups groups failures, and keeps their order.
 func Groups(failures []sweep.Run) (groups []Group) {
 	indexes := map[string]int{}

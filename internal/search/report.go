@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -62,7 +61,11 @@ func (a *Announcer) Line(plan *sweep.Plan, outcome *Outcome) string {
 	if a.counts[signature] > shownSeeds && !a.All {
 		return ""
 	}
-	return fmt.Sprintf("seed %d has failed with %q; to repeat it: %s", outcome.Seed, signature, Reproduce(plan, outcome.Seed, outcome.Mix))
+	ending := "has failed"
+	if IsUndecided(&outcome.Run) {
+		ending = "is undecided"
+	}
+	return fmt.Sprintf("seed %d %s with %q; to repeat it: %s", outcome.Seed, ending, signature, Reproduce(plan, outcome.Seed, outcome.Mix))
 }
 
 // DescribeGroups returns a table with a line for each group of failures.
@@ -81,18 +84,6 @@ func DescribeGroups(t *sweep.Tally) string {
 // String returns the verdict and the timeline.
 func (f *Failure) String() string {
 	return fmt.Sprintf("seed %d fails: %s\n\n%s", f.Script.Seed, f.Report.Signature(), f.Timeline)
-}
-
-// AnySeed is the word that stands for the seed in the command of a plan.
-const AnySeed = "SEED"
-
-// Reproduce returns the command line that repeats one run of a plan.
-func Reproduce(plan *sweep.Plan, seed uint64, mix sweep.Mix) string {
-	line := regexp.MustCompile(`\b`+AnySeed+`\b`).ReplaceAllString(plan.Reproduce, fmt.Sprint(seed))
-	if len(mix) > 0 {
-		line += " --faults " + strings.Join(mix, ",")
-	}
-	return line
 }
 
 // Plural returns a count with its noun, such as "1 run" or "2 switches".

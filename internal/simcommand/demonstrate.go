@@ -26,6 +26,6 @@ func (s *Session) Demonstrate(settings Settings, first uint64, output string) er
 	if err := (&shrinkCommand{Seed: &run.Seed, Settings: settings, Output: output}).Run(s); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.Out, "%s view %s\n", s.invocation(), output)
+	fmt.Fprintln(s.Out, s.commandLine("view", search.PathArgument(output)))
 	return nil
 }

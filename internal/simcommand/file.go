@@ -114,9 +114,9 @@ func readLines(path string) ([]string, error) {
 // Arguments implements Settings.
 func (f *File) Arguments() []string {
 	if f.session.scenario != "" {
-		return []string{quoteForShell(f.path), "--scenario", f.session.scenario}
+		return []string{search.PathArgument(f.path), "--scenario", f.session.scenario}
 	}
-	return []string{quoteForShell(f.path)}
+	return []string{search.PathArgument(f.path)}
 }
 
 // Resolve implements Settings.

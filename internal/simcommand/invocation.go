@@ -3,14 +3,15 @@ package simcommand
 import (
 	"cmp"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"strings"
+
+	"github.com/ember-cluster/ember/internal/search"
 )
 
-// invocation returns the command that runs this program, for command lines that the user can copy.
-func (s *Session) invocation() string {
-	return invocationOf(os.Args[0], os.Executable, s.simulator.mainPackage())
+// commandLine returns the command that runs this program with some arguments, for the user to paste.
+func (s *Session) commandLine(args ...string) string {
+	return invocationOf(os.Args[0], os.Executable, s.simulator.mainPackage()) + " " + search.CommandLine(args...)
 }
 
 // invocationOf returns the program's name or path as the user typed it, or a "go run" command if
@@ -18,19 +19,9 @@ func (s *Session) invocation() string {
 func invocationOf(typed string, executable func() (string, error), pkg string) string {
 	path, err := executable()
 	if err != nil || strings.Contains(path, "go-build") {
-		return "go run " + pkg
+		return search.CommandLine("go", "run", pkg)
 	}
-	if !strings.ContainsRune(typed, filepath.Separator) {
-		return typed
-	}
-	return quoteForShell(typed)
-}
-
-func quoteForShell(typed string) string {
-	if strings.ContainsAny(typed, " '\"\\$") {
-		return "'" + strings.ReplaceAll(typed, "'", `'\''`) + "'"
-	}
-	return typed
+	return search.CommandLine(typed)
 }
 
 // mainPackage returns the program's main package, relative to its module's root if possible.

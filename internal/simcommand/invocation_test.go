@@ -7,7 +7,7 @@ func TestInvocationOf(t *testing.T) {
 		{"cache/go-build12/b001/exe/embersim", "cache/go-build12/b001/exe/embersim", "go run ./cmd/embersim"},
 		{"embersim", "go/bin/embersim", "embersim"},
 		{"./embersim", "src/embersim", "./embersim"},
-		{"bin/ann's tools/embersim", "bin/ann's tools/embersim", `'bin/ann'\''s tools/embersim'`},
+		{"bin/ann's tools/embersim", "bin/ann's tools/embersim", `'bin/ann'"'"'s tools/embersim'`},
 	} {
 		if got := invocationOf(test.typed, func() (string, error) { return test.executable, nil }, "./cmd/embersim"); got != test.want {
 			t.Errorf("%s: got %s, want %s", test.typed, got, test.want)

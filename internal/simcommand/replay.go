@@ -3,6 +3,7 @@ package simcommand
 import (
 	"fmt"
 
+	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -59,8 +60,9 @@ func (c *replayCommand) Run(s *Session) error {
 
 // replayLine returns the command line that replays a file.
 func (s *Session) replayLine(path string) string {
+	args := []string{"replay", search.PathArgument(path)}
 	if s.scenario != "" {
-		path += " --scenario " + s.scenario
+		args = append(args, "--scenario", s.scenario)
 	}
-	return s.invocation() + " replay " + path
+	return s.commandLine(args...)
 }

@@ -3,6 +3,7 @@ package simcommand
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -18,12 +19,12 @@ func arguments(settings Settings, seed uint64) []string {
 
 // reproduce returns the command line that reproduces a run.
 func (s *Session) reproduce(settings Settings, seed uint64) string {
-	return s.invocation() + " " + strings.Join(arguments(settings, seed), " ")
+	return s.commandLine(arguments(settings, seed)...)
 }
 
 // reproduceAny is like reproduce, with a placeholder for the seed.
 func (s *Session) reproduceAny(settings Settings) string {
-	return strings.Replace(s.reproduce(settings, 0), "--seed 0", "--seed "+search.AnySeed, 1)
+	return s.commandLine(append([]string{"run", "--seed", search.AnySeed}, settings.Arguments()...)...)
 }
 
 // runCommand runs one seed.
@@ -78,17 +79,19 @@ func (c *runCommand) Run(s *Session) error {
 
 // suggest prints the commands to try next.
 func (c *runCommand) suggest(s *Session, verdict sim.Verdict) {
-	flags := strings.Join(arguments(c.Settings, *c.Seed)[1:], " ")
-	next := []Suggestion{{"view " + flags, "write this run as a web page"}}
-	if verdict == sim.OK {
-		next = append(next, s.simulator.Next...)
-	} else {
-		next = append(next, Suggestion{"shrink " + flags + " -o small.sim", "remove all that the failure does not need"})
-	}
 	table, label := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', 0), "next"
-	for _, step := range next {
-		fmt.Fprintf(table, "%-12s%s %s\t# %s\n", label, s.invocation(), step.Command, step.Purpose)
+	add := func(purpose string, args ...string) {
+		fmt.Fprintf(table, "%-12s%s\t# %s\n", label, s.commandLine(args...), purpose)
 		label = ""
+	}
+	flags := arguments(c.Settings, *c.Seed)[1:]
+	add("write this run as a web page", append([]string{"view"}, flags...)...)
+	if verdict == sim.OK {
+		for _, step := range s.simulator.Next {
+			add(step.Purpose, strings.Fields(step.Command)...)
+		}
+	} else {
+		add("remove all that the failure does not need", slices.Concat([]string{"shrink"}, flags, []string{"-o", "small.sim"})...)
 	}
 	_ = table.Flush() // like the other output
 }

@@ -146,7 +146,7 @@ func (c *shrinkCommand) report(s *Session, original sim.Script, result shrink.Re
 		end = "stopped early, so shrinking the saved file may remove more"
 	}
 	fmt.Fprintf(s.Out, "\n%s by %d runs in %v; %s\n", summary, result.Runs, wall.Round(time.Millisecond), end)
-	fmt.Fprintf(s.Out, "%s replay %s\n", s.invocation(), c.Output)
+	fmt.Fprintln(s.Out, s.commandLine("replay", search.PathArgument(c.Output)))
 	return nil
 }
 

@@ -83,6 +83,9 @@ func (s *subject) saveFailures(ctx context.Context, controls *search.Controls, f
 	limits := search.Limits{Jobs: controls.Jobs, For: controls.ShrinkFor, Cancel: ctx.Done()}
 	for _, group := range search.Groups(failures) {
 		run := &group.Runs[0]
+		if search.IsUndecided(run) {
+			continue
+		}
 		base, err := s.save(run, limits, controls.Directory(s.scenario.Name))
 		if err != nil { // the sweep still reports the failure
 			s.session.note(fmt.Sprintf("seed %d is not shrunk: %v", run.Seed, err))

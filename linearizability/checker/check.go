@@ -27,7 +27,7 @@ func (v Verdict) String() string { return verdictNames[v] }
 
 // Options configures a check.
 type Options struct {
-	// StepBudget is the number of steps that each of the two searches may spend on one partition.
+	// StepBudget is the number of steps that each search may spend on one partition.
 	// Zero means DefaultStepBudget.
 	StepBudget int
 	// MaxClockError bounds the difference between a server's wall clock and the clock that timed
@@ -256,11 +256,12 @@ func (c *check[V]) setVerdict(p *partition, verdict Verdict, found *window[V]) {
 }
 
 // decide checks one partition and reduces an illegal one to a window, with the given budget for
-// each of the two searches. It also returns the steps used.
+// each search. It also returns the steps used.
 //
 // Porcupine tries one order at a time, which is fastest if a linearization exists. The walk tracks
 // all orders at once, which finishes sooner if none exists and the partition has many keys, so it
-// can decide what porcupine could not.
+// can decide what porcupine could not. If unknown outcomes defeat both, a beam search may still find
+// an order.
 func (c *check[V]) decide(p *partition, steps int) (Verdict, *window[V], int) {
 	first, second := c.newSearch(steps), c.newSearch(steps)
 	verdict := c.order(p, first)
@@ -274,7 +275,11 @@ func (c *check[V]) decide(p *partition, steps int) (Verdict, *window[V], int) {
 	if verdict == Undecided {
 		verdict = walkVerdict
 	}
-	return verdict, found, 2*steps - first.budget.left - second.budget.left
+	third := c.newSearch(steps)
+	if verdict == Undecided && third.findsNarrowOrder(p) {
+		verdict = Legal
+	}
+	return verdict, found, 3*steps - first.budget.left - second.budget.left - third.budget.left
 }
 
 // order searches for a linearization of p, using porcupine unless only one order is possible.

@@ -43,6 +43,7 @@
 // for linearizability", 2017. If it finds no order, a second search, the walk, tracks all orders
 // through time up to the first reply that none of them explains ("just-in-time linearization",
 // section 4 of that paper). The walk locates the violation, and it decides some histories that are
-// too hard for porcupine. Both searches are bounded by steps rather than time, so the verdict
+// too hard for porcupine. If neither decides, a beam search looks for an order in which few unknown
+// outcomes have taken effect. All searches are bounded by steps rather than time, so the verdict
 // depends only on the history and the options.
 package checker

@@ -20,6 +20,11 @@ type walk[V any] struct {
 	returned []int
 	// starts holds a snapshot for each open call.
 	starts map[int]start[V]
+	// slack, unless it is 0, makes the walk a beam search. Each return then keeps only the
+	// configurations that have done at most that many optional calls more than the fewest.
+	// mostOptional is that limit during a return, and isNarrowed is set once it has excluded a configuration.
+	slack, mostOptional int
+	isNarrowed          bool
 }
 
 // start is a snapshot of the walk at the start of a call. Its slices are immutable.
@@ -102,9 +107,12 @@ func (s *walk[V]) finish(number int) *frontier[V] {
 	finished := newFrontier(s.search)
 	reached := newFrontier(s.search)
 	related := s.related(number)
+	fewest := len(s.calls)
 	for _, c := range s.front.configs {
 		reached.add(c.done, c.state)
+		fewest = min(fewest, s.countOptional(c.done))
 	}
+	s.mostOptional = fewest + s.slack
 	hasOptional := slices.ContainsFunc(s.open, func(i int) bool { return s.calls[i].optional() })
 	undominated := minimal[V]{walk: s, kept: map[uint64][]keptWorld[V]{}}
 	for size := 0; size <= len(s.open); size++ {
@@ -155,9 +163,14 @@ func shareKey(a, b *call) bool {
 // extend adds to reached each configuration that follows from c by applying one more of calls.
 func (s *walk[V]) extend(reached *frontier[V], c config[V], calls []int) {
 	var classes []int
+	isAtLimit := s.slack > 0 && s.countOptional(c.done) >= s.mostOptional
 	for _, next := range calls {
 		class := s.calls[next].class
 		if _, done := slices.BinarySearch(c.done, next); done || slices.Contains(classes, class) {
+			continue
+		}
+		if isAtLimit && s.calls[next].optional() {
+			s.isNarrowed = true
 			continue
 		}
 		if class != 0 {

@@ -3,6 +3,7 @@
 package goroutines_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/simtest"
@@ -205,5 +207,42 @@ func TestHTTPRefusesOnlyWhatHadNoEffect(t *testing.T) {
 		if _, err := goroutines.HTTP("PUT", "http://a", ""); err == nil || errors.Is(err, goroutines.ErrRefused) {
 			t.Errorf("after a redirect: %v", err)
 		}
+	})
+}
+
+// The name of each operation begins with the outcome that it must have.
+func TestEndRecordsRefusalsFromErrors(t *testing.T) {
+	history := goroutines.NewHistoryFunc(func(seen []checker.Invocation[string, string]) checker.Report {
+		for _, o := range seen {
+			if got := o.Outcome.String(); !strings.HasPrefix(o.Input, got+":") {
+				return checker.Report{Verdict: checker.Undecided, Err: fmt.Errorf("the outcome of %q is %s", o.Input, got)}
+			}
+		}
+		return checker.Report{}
+	})
+	once(t, func() {
+		mux := http.NewServeMux()
+		mux.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { time.Sleep(time.Minute) })
+		mux.HandleFunc("/fast", func(http.ResponseWriter, *http.Request) {})
+		check(http.ListenAndServe(":80", mux))
+	}, func() {
+		time.Sleep(time.Second)
+		put := func(name string, urls ...string) {
+			op, reply, err := history.Call(name), "", error(nil)
+			for _, url := range urls {
+				reply, err = goroutines.HTTP("PUT", url, "")
+			}
+			op.End(reply, err)
+		}
+		put("ok: a reply", "http://a/fast")
+		put("failed: a closed port", "http://a:81")
+		put("failed: an unknown name", "http://nowhere")
+		put("unknown: a timeout", "http://a/slow")
+		put("unknown: a timeout, and then a closed port", "http://a/slow", "http://a:81")
+		history.Call("failed: the user says so").End("", fmt.Errorf("not the leader: %w", goroutines.ErrRefused))
+		history.Call("unknown: it may be in a queue").End("", context.DeadlineExceeded)
+		op := history.Call("failed: a dial")
+		_, err := net.Dial("tcp", "a:81")
+		op.End("", err)
 	})
 }

@@ -56,8 +56,8 @@ type assertion struct {
 	}
 }
 
-// recordAssertion counts a false Always or an Unreachable as trouble, and a true Sometimes or a
-// Reachable as a mark.
+// recordAssertion fails the run for a false Always or an Unreachable, and counts a true Sometimes or
+// a Reachable as a mark.
 func (r *run) recordAssertion(h *sim.Host, line []byte) {
 	var written struct {
 		Assertion assertion `json:"antithesis_assert"`

@@ -31,13 +31,14 @@ func assertInTestBinary() {
 func TestBank(t *testing.T) {
 	test := goroutines.Test{
 		Hosts:  []goroutines.Host{{Name: "bank", Package: "./testdata/asserts"}},
-		Faults: noFaults, Duration: time.Second, Strict: true, Options: seeds(t, 1, "overdrawn", "reached"),
+		Faults: noFaults, Duration: time.Second, Options: seeds(t, 1, "overdrawn", "reached"),
+		Tolerate: []string{"assertion never negative", "assertion unreachable", "assertion shared"},
 	}
 	switch os.Getenv("BANK") {
-	case "strict":
-		test.StrictAssertions = true
+	case "default":
+		test.Tolerate = nil
 	case "tolerant":
-		test.StrictAssertions, test.Tolerate = true, []string{"assertion never negative"}
+		test.Tolerate = test.Tolerate[:1]
 	case "shared":
 		test.Hosts = append(test.Hosts, goroutines.Host{Name: "shared", Main: assertInTestBinary},
 			goroutines.Host{Name: "isolated", Main: assertInTestBinary, Isolated: true, Env: []string{"BANK=isolated"}})
@@ -50,7 +51,7 @@ func TestBank(t *testing.T) {
 func TestAssertionsOfAntithesis(t *testing.T) {
 	for variant, want := range map[string]string{
 		"":         `Trouble: 1 × assertion never negative \(seed 1\), 1 × assertion unreachable \(seed 1\)\n--- PASS`,
-		"strict":   `violation: assertion never negative\n.*"never\\nnegative" at bank.go:7, with the details {"balance":-5}.*--- FAIL`,
+		"default":  `violation: assertion never negative\n.*"never\\nnegative" at bank.go:7, with the details {"balance":-5}.*--- FAIL`,
 		"tolerant": `violation: assertion unreachable\n.*--- FAIL`,
 		"shared":   `, 2 × assertion shared \(seed 1\), .*--- PASS`,
 		"not yet":  `not yet.*--- FAIL|--- FAIL.*not yet`,

@@ -28,7 +28,8 @@ func buildPatched(binary string, coverage []string) error {
 		return err
 	}
 	build := toolchain.Command("test", args...)
-	return toolchain.FirstAlone(buildFlags(), func() error { return runBuild(build, "the tests") })
+	note := func(line string) { fmt.Fprintln(os.Stderr, "goroutines:", line) }
+	return toolchain.FirstAlone(buildFlags(), note, func() error { return runBuild(build, "the tests") })
 }
 
 func runBuild(build *exec.Cmd, subject string) error {

@@ -58,7 +58,8 @@ func (d *driver) vacuity() error {
 		}
 	}
 	if gap := d.evidence.vacuity(d.test); gap != "" {
-		return fmt.Errorf("goroutines: %s\nTo see a run:\n\t%s=1 go test -run '^%s$'", gap, search.Replay.Variable, d.name)
+		command := search.CommandLine("go", "test", "-run", searchtest.RunPattern(d.name))
+		return fmt.Errorf("goroutines: %s\nTo see a run:\n\t%s=1 %s", gap, search.Replay.Variable, command)
 	}
 	return nil
 }

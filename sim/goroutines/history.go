@@ -1,6 +1,9 @@
 package goroutines
 
 import (
+	"errors"
+	"net"
+	"net/url"
 	"slices"
 
 	"github.com/ember-cluster/ember/linearizability/checker"
@@ -72,9 +75,13 @@ func (h *History[I, O]) operation(host *sim.Host, number int) view.Operation {
 	return h.operations.Client(host).Operation(number)
 }
 
-// An Operation is one request. Until Return or Refuse is called its outcome is unknown: it may take
-// effect at any time after its call, or never. So call neither after a timeout.
-type Operation[I, O any] struct{ recorded *history.Operation[I, O] }
+// An Operation is one request. Until it has a reply or a refusal, its outcome is unknown: it may take
+// effect at any time after its call, or never. [Operation.End] tells the three cases apart.
+type Operation[I, O any] struct {
+	recorded *history.Operation[I, O]
+	// sends is how often the caller's host had sent data before the call.
+	sends uint64
+}
 
 // Call records the start of an operation. It panics outside a simulation.
 func (h *History[I, O]) Call(input I) *Operation[I, O] {
@@ -85,10 +92,37 @@ func (h *History[I, O]) Call(input I) *Operation[I, O] {
 		}
 		current.history = h
 		o.recorded = h.operations.Client(host).Call(input)
+		o.sends = current.kernel.Sends(host)
 		h.callers = append(h.callers, host.Name())
 		host.Mark(markCalled)
 	})
 	return o
+}
+
+// End records the result of the operation's call: its reply if err is nil, a refusal if err shows
+// that it has had no effect, and otherwise nothing.
+//
+// An error of a dial or of an HTTP client is a refusal if the caller's host has sent no data since
+// Call. So err may be that of the last of several attempts. Any other error is a refusal if it wraps
+// [ErrRefused].
+func (o *Operation[I, O]) End(output O, err error) {
+	switch {
+	case err == nil:
+		o.Return(output)
+	case o.isRefusal(err):
+		o.Refuse()
+	}
+}
+
+func (o *Operation[I, O]) isRefusal(err error) (refused bool) {
+	// After other errors, such as an expired context, a library may still send what it has queued.
+	network, isOfNetwork := errors.AsType[*net.OpError](err)
+	_, isOfHTTP := errors.AsType[*url.Error](err)
+	if !isOfHTTP && !(isOfNetwork && network.Op == "dial") {
+		return errors.Is(err, ErrRefused)
+	}
+	enter(func(host *sim.Host) { refused = current.kernel.Sends(host) == o.sends })
+	return refused
 }
 
 // Return records the operation's reply.

@@ -63,7 +63,7 @@ func buildOnce(key string, build func(path string) error) (string, error) {
 		return "", err
 	}
 	defer lock.Close()
-	if err := kernel.Lock(lock); err != nil {
+	if err := kernel.Lock(lock, func() {}); err != nil { // the worker that builds tells the user
 		return "", err
 	}
 	if _, err := os.Stat(path); err == nil {

@@ -78,15 +78,16 @@ type Test struct {
 	// accepts those names. Once a fault has begun, Strict allows the statuses 502 to 504, and the
 	// SQL errors for timeouts, restarts and lost connections.
 	Strict bool
-	// StrictAssertions fails a run in which an Always of the Antithesis SDK is false, or an
-	// Unreachable is reached. Otherwise that is counted as trouble, also under Strict. Tolerate
-	// accepts "assertion " followed by the message.
+	// StrictAssertions has no effect.
+	//
+	// Deprecated: A false assertion of the Antithesis SDK fails every run.
 	StrictAssertions bool
 	// Tolerate lists things that are not simulated but that the program can do without, by the
 	// names in the verdict "unsupported". Such a system call then returns ENOSYS instead of failing
 	// the run. "handler panic" allows a panic that net/http recovers from, "keeps exiting" a
 	// host that does not stay up after the faults, "deadlock" a host that is deadlocked, and "no
-	// answer" clients that never get one, or a database that no program queries.
+	// answer" clients that never get one, or a database that no program queries. "assertion "
+	// and a message allow that assertion of the Antithesis SDK to be false.
 	Tolerate []string
 	// Options configures the sweep and the shrinking.
 	Options simtest.Options

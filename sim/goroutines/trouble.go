@@ -40,10 +40,7 @@ func (r *run) recordTrouble(h *sim.Host, name, detail string, isExcused bool) {
 }
 
 func (r *run) isStrictAbout(name string) bool {
-	isStrict := r.test.Strict
-	if strings.HasPrefix(name, troubleAssertion) {
-		isStrict = r.test.StrictAssertions
-	}
+	isStrict := r.test.Strict || strings.HasPrefix(name, troubleAssertion)
 	return isStrict && !slices.Contains(r.test.Tolerate, name)
 }
 

@@ -19,7 +19,7 @@ const (
 )
 
 // ErrRefused, wrapped in the error of a workload's call, says that the call has had no effect and
-// never will. After any other error its outcome is unknown. See [Test.UseStore].
+// never will. A call that has failed to connect needs no such error; see [Operation.End].
 var ErrRefused = errors.New("refused")
 
 // UseStore makes the test check that a key-value store is linearizable. The clients get and put a
@@ -175,7 +175,7 @@ func (w *workload) perform(in ...string) (string, error) {
 	switch {
 	case err == nil:
 		operation.Return(reply)
-	case errors.Is(err, ErrRefused):
+	case errors.Is(err, ErrRefused), operation.isRefusal(err):
 		operation.Refuse()
 		return reply, err
 	}

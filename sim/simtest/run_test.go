@@ -41,7 +41,8 @@ func (l *lamp) Handle(e sim.Event) {
 }
 
 // lamps returns a simulation with an optional bug: "overheats" fails after three inputs, "flickers"
-// never returns from the third, and "wall-clock" reads the real clock.
+// never returns from the third, and "wall-clock" reads the real clock. No run of "undecided" gets
+// a verdict.
 func lamps(bug string) sim.Simulation {
 	return sim.Simulation{
 		Draw: func(seed uint64) sim.Script {
@@ -72,6 +73,9 @@ func lamps(bug string) sim.Simulation {
 				return nil, err
 			}
 			world.Run(10 * time.Second)
+			if bug == "undecided" {
+				world.Fail(sim.Unknown, "linearizability", "the step budget ran out")
+			}
 			return world, nil
 		},
 	}
@@ -201,6 +205,15 @@ func TestInterruptEndsShrinkingWithAReport(t *testing.T) {
 	passed, output := test(t, "overheats", t.TempDir(), "LAMPS_END=interrupt")
 	if want := `(?s)switched \d times.*is saved in`; passed || !regexp.MustCompile(want).MatchString(output) {
 		t.Errorf("passed %t\n%s", passed, output)
+	}
+}
+
+func TestUndecidedRunFailsTheTestButIsNotSaved(t *testing.T) {
+	directory := t.TempDir()
+	passed, output := test(t, "undecided", directory, "SIM_SEEDS=1..3")
+	saved, _ := filepath.Glob(filepath.Join(directory, "*"))
+	if passed || len(saved) > 0 || !strings.Contains(output, "seed 1 is undecided: unknown: linearizability") {
+		t.Errorf("passed %t, and saved %q\n%s", passed, saved, output)
 	}
 }
 

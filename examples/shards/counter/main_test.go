@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -93,11 +92,7 @@ func simulate(t *testing.T, durable bool) {
 	send := func(in []string) error {
 		op := history.Call(in)
 		reply, err := goroutines.HTTP(in[1], "http://"+in[0]+"/"+in[2], "")
-		if err == nil {
-			op.Return(strings.TrimSpace(reply))
-		} else if errors.Is(err, goroutines.ErrRefused) {
-			op.Refuse()
-		}
+		op.End(strings.TrimSpace(reply), err)
 		return err
 	}
 	sendForAll := func(method string) error {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -80,11 +79,7 @@ func TestSimulation(t *testing.T) {
 	send := func(in []string) error {
 		op := history.Call(in)
 		reply, err := goroutines.HTTP(in[1], "http://"+in[0]+"/"+in[2], in[3])
-		if err == nil {
-			op.Return(reply)
-		} else if errors.Is(err, goroutines.ErrRefused) {
-			op.Refuse()
-		}
+		op.End(reply, err)
 		return err
 	}
 	sendForAll := func(method, value string) error {

@@ -145,7 +145,8 @@ var dependencies = []row{
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
 	{packages: "internal/search", ours: []string{
-		"internal/story", "internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+		"internal/story", "internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"},
+		others: []string{"al.essio.dev/pkg/shellescape"}},
 	{packages: "internal/search/searchtest", ours: []string{"internal/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
 	// The specification imports no protocol, so that the product cannot excuse itself.
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},

@@ -125,10 +125,11 @@ func (s *simulated) reportGroup(group search.Group) error {
 	s.t.Helper()
 	run := group.Runs[0]
 	script := s.draw(run.Seed)
-	switch run.Check {
-	case search.CheckBudget:
-		s.t.Errorf("%v\nSIM_SEEDS=%d repeats the run.", search.Unshrunk(script, &run), run.Seed)
-	case search.CheckEndlessStep:
+	switch {
+	case search.IsUndecided(&run):
+		s.t.Errorf("seed %d is undecided: %s\n\n%s\nThat shows no bug, so the run is not saved. SIM_SEEDS=%[1]d repeats it.",
+			run.Seed, group.Signature, run.Detail)
+	case run.Check == search.CheckEndlessStep:
 		s.t.Error(s.save(search.Unshrunk(script, &run), s.baseFor(run.Seed, group.Signature)))
 	default:
 		return s.reportFailure(s.t, script, group.Signature, s.baseFor(run.Seed, group.Signature))

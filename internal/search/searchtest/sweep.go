@@ -182,7 +182,7 @@ func (test *Test) plan() sweep.Plan {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg = strings.TrimSuffix(info.Path, ".test")
 	}
-	reproduce := fmt.Sprintf("%s=%s %s %s", search.Seeds.Variable, search.AnySeed, test.goTest(), pkg)
+	reproduce := fmt.Sprintf("%s=%s %s %s", search.Seeds.Variable, search.AnySeed, test.goTest(), search.CommandLine(pkg))
 	plan := test.Controls.Plan(path.Join(pkg, test.name), reproduce)
 	plan.Marks, plan.Demands = test.options.Marks, test.options.Marks
 	return plan
@@ -200,13 +200,13 @@ func (test *Test) goTest() string {
 // goTestCommand passes the build's tags on, because the package may not compile without them.
 // It omits those that the command gets from GOFLAGS.
 func goTestCommand(name string, settings []debug.BuildSetting) string {
-	command, inherited := "go test", strings.Fields(os.Getenv("GOFLAGS"))
+	words, inherited := []string{"go", "test"}, strings.Fields(os.Getenv("GOFLAGS"))
 	for _, setting := range settings {
 		if setting.Key == "-tags" && !slices.Contains(inherited, "-tags="+setting.Value) {
-			command += " -tags " + setting.Value
+			words = append(words, "-tags", setting.Value)
 		}
 	}
-	return fmt.Sprintf("%s -run '%s'", command, RunPattern(name))
+	return search.CommandLine(append(words, "-run", RunPattern(name))...)
 }
 
 // RunPattern returns the value of -run that selects only the named test.

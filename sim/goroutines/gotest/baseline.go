@@ -29,8 +29,7 @@ const (
 	// someSeeds ends the line of a flaky test. It does not allow the test to fail with every seed, or
 	// in every plain run, because that is a new bug.
 	someSeeds = " with some seeds"
-	// everySeed ends a line of the kind kindFailure that allows nothing in a plain run. Up to release
-	// 0.6.0 that line had no ending, and was also the only one for a test that fails in both.
+	// everySeed ends a line of the kind kindFailure that allows nothing in a plain run.
 	everySeed = " with every seed"
 )
 
@@ -41,6 +40,9 @@ func parseEntry(test, rest string) entry {
 		if kind, found := strings.CutSuffix(rest, ending); found {
 			return entry{finding{test, kind}, ending}
 		}
+	}
+	if rest == kindFailure { // up to release 0.6.0, a rare failure got this line too
+		return entry{finding{test, rest}, someSeeds}
 	}
 	return entry{finding: finding{test, rest}}
 }
@@ -166,16 +168,6 @@ func newLines(tests []*test) (lines []string) {
 // write adds lines to the file. It removes none, because a rare failure does not show in each search.
 func (b *baseline) write(lines []string) error {
 	return os.WriteFile(b.path, []byte(strings.TrimSuffix(b.text, "\n")+"\n"+strings.Join(lines, "")), 0o644)
-}
-
-// noteWideLines points out the lines that allow a plain run to fail, although that passes.
-func (t *test) noteWideLines(plain *plainRun) {
-	for _, e := range t.command.baseline.entries[t.pkg.ImportPath] {
-		isWide := e.kind == kindFailure && e.ending == "" && isWithin(e.test, t.name)
-		if isWide && !plain.fails(e.test) {
-			t.addSharedNote(e.test, `passes in the plain run, where the baseline would hide a failure: add "with every seed" to its line`)
-		}
-	}
 }
 
 // describe says for each of a test's known failures whether it has happened.

@@ -58,6 +58,7 @@ func (c *command) printTest(out *output, t *test) {
 	}
 	c.printAdditions(out, t)
 	c.printOwnNotes(out, t)
+	out.leaveTest()
 }
 
 // missingLines quotes the lines of a test binary's output that a report lacks. Each follows the name of
@@ -144,7 +145,7 @@ func quoteOutput(output string) (lines []string) {
 
 // isBinaryVerdict reports whether a line is about the whole test binary.
 func isBinaryVerdict(line string) bool {
-	bare := strings.TrimSpace(strings.TrimPrefix(line, "\x16"))
+	bare := strings.TrimRight(strings.TrimPrefix(line, "\x16"), " \n")
 	return bare == "PASS" || bare == "FAIL" || bare == "=== NAME"
 }
 
@@ -191,7 +192,7 @@ func (c *command) format(mark string, b block) string {
 // an earlier failure under -count, because the command may have excused it.
 func splitOutput(text, test, status string) (before []string, verdict string, after, unfinished []string) {
 	// The test's own output may lack its last newline.
-	text = regexp.MustCompile(`([^\n\x16])(--- (PASS|FAIL|SKIP): `+regexp.QuoteMeta(test)+` \()`).ReplaceAllString(text, "$1\n$2")
+	text = regexp.MustCompile(`([^\n\x16\x17])(--- (PASS|FAIL|SKIP): `+regexp.QuoteMeta(test)+` \()`).ReplaceAllString(text, "$1\n$2")
 	verdictLine := ""
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n") + "\n"

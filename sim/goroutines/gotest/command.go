@@ -49,8 +49,10 @@
 //	cause.go      varies one thing, to establish a cause
 //	excuse.go     tells whether a failure or a skip is due to the simulation
 //	plain.go      lets the real machine judge; plain_run.go runs tests there
+//	delegate.go   leaves a package without a test binary to go test
 //	postgres.go   the server of -postgres
 //	save.go       writes the files of -save
+//	framing.go    tells the lines of package testing from a test's own, under -json
 //	output.go     prints a package as go test would; blocks.go prints a test, and notes.go the notes
 package gotest
 
@@ -164,7 +166,7 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 		return false, err
 	}
 	if c.toolchainErr != nil {
-		if !c.runsPlain() {
+		if !c.runsPlain() || !c.asksForPlain { // or a new release of Go would end all simulation unnoticed
 			return false, fmt.Errorf("%w\nWith -plain, all tests run on the real machine instead", c.toolchainErr)
 		}
 		c.note("all tests run plain: " + c.toolchainErr.Error())

@@ -155,14 +155,14 @@ func TestSaveWritesAShrunkRunForEachWayToFail(t *testing.T) {
 func TestATestKeepsItsOwnFlag(t *testing.T) {
 	expect(t, execute(t, sample, exitPassed, "./golden", "-v", "-save", "-shard=1/2", "-seeds=4"), `save: true`, `2 runs, shard 1/2`)
 	expect(t, execute(t, ".", exitPassed, "-keep-going", "./golden", "-seeds=2"), `ok .*/golden`)
-	expect(t, execute(t, ".", exitPassed, "./setup", "-save"), `no test was simulated`)
+	expect(t, execute(t, ".", exitFailed, "./setup", "-save"), `flag provided but not defined: -save`)
 	expect(t, execute(t, ".", exitUsage, "./golden", "-shard=3/2"), `not a shard`)
 	expect(t, execute(t, ".", exitUsage, "./golden", "-plain=some"), `want all, true or false`)
 }
 
 func TestSavedResultsShowWhatWasNotTested(t *testing.T) {
 	directory := t.TempDir()
-	execute(t, sample, exitFailed, "./broken", "./outside", "-run=TestStatistics", "-seeds=2", "-save", directory)
+	execute(t, sample, exitFailed, "./broken", "./outside", "-run=TestStatistics", "-seeds=2", "-plain=false", "-save", directory)
 	summaries, errs := search.Merge([]string{directory})
 	if len(summaries) != 2 || errs != nil || summaries[1].Runs() != 0 {
 		t.Fatalf("want the command's results, and no runs of a test that is not simulated: %+v, %v", summaries, errs)
@@ -184,13 +184,13 @@ func TestWhatCannotBeSimulatedIsListed(t *testing.T) {
 	}
 	defer database.Close()
 	t.Setenv("DATABASE", database.Addr().String())
-	expect(t, execute(t, sample, exitPassed, "./outside", "./setup", "-seeds=5"),
+	expect(t, execute(t, sample, exitFailed, "./outside", "./setup", "-seeds=5", "-plain=false"),
 		`--- SKIP: TestProcess .*\n.*not simulated: it starts another process`,
 		`--- SKIP: TestDatabase .*\n.*connection refused\n.*not simulated: it fails after trying to reach `+database.Addr().String(),
 		`--- SKIP: TestLookup .*\n.*no such host\n.*after trying to reach db.invalid`,
 		`--- SKIP: TestAllocations .*\n.*it counts allocations`,
 		`--- SKIP: TestStatistics .*\n.*\n.*the statistics of the runtime`,
-		`5 not simulated\]`, `--- SKIP: TestMain .*\n.*before the tests, it starts another process\nok .*\[no test was simulated\]`)
+		`--- SKIP: TestMain .*\n.*before the tests, it starts another process\n`)
 }
 
 func TestSelection(t *testing.T) {
@@ -203,7 +203,7 @@ func TestSelection(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	expect(t, execute(t, sample, exitFailed, "./broken", "./missing", "./untested"),
-		`undefined: undefined\n(.*\n)*FAIL\t\S+/broken \[build failed\]`, `FAIL\t./missing`, `FAIL\t\S+/untested`)
+		`FAIL\t\S+/broken \[build failed\]`, `FAIL\t./missing`, `FAIL\t\S+/untested`)
 	for args, want := range map[string]string{
 		"-seeds 9..1": "not a range of seeds", "-for 5": "not a duration", "-leaks some": "want auto, stuck, all or none",
 		"-run": "needs a value", "-debug": "needs -replay", "-replay TestOrder:1:zz=yield": "not the name of a switch",
@@ -237,7 +237,7 @@ func TestJSONAndCoverage(t *testing.T) {
 	}
 	want := []string{
 		"fail flaky TestOrder/two", "fail flaky TestOrder", "fail flaky TestHangBesideTicker/inner", "fail flaky TestHangBesideTicker",
-		"fail flaky ", "skip sound TestSkip", "pass sound ExampleSign", "pass sound ", "skip outside TestProcess", "pass outside ",
+		"fail flaky ", "skip sound TestSkip", "pass sound ExampleSign", "pass sound ", "pass outside TestProcess", "pass outside ",
 	}
 	if !slices.Equal(results, want) {
 		t.Errorf("results:\n%q\nwant:\n%q", results, want)
@@ -247,7 +247,7 @@ func TestJSONAndCoverage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expect(t, string(text), `^mode: set\n(example.com/sample/sound/sound.go:\S+ 1 [01]\n){3}$`)
+	expect(t, string(text), `^mode: set\n(example.com/sample/flaky/.*\n){2}(example.com/sample/sound/sound.go:\S+ 1 [01]\n){3}$`)
 
 	expect(t, execute(t, ".", exitPassed, "-plain", "-cover", "./setup"), `coverage: 100.0% of statements \[no test was simulated`)
 }

@@ -29,8 +29,8 @@ var (
 	}
 	plainControl = &search.Control{
 		Flag: "plain", Variable: "SIM_PLAIN",
-		Help: "Run the tests that cannot be simulated on the real machine, as go test does.\n" +
-			"        With -plain=all, first run each whole package there, so that this replaces go test.",
+		Help: "A test that cannot be simulated runs on the real machine, unless -plain=false.\n" +
+			"        With -plain=all, each whole package runs there first, so that this replaces go test.",
 	}
 
 	ownControls = []*search.Control{
@@ -106,7 +106,8 @@ func (o *options) resolveOwnControls() (err error) {
 	if o.total > 0 && o.isDefault {
 		o.controls.Endless, o.controls.For = true, 0
 	}
-	if err := o.resolvePlain(cmp.Or(value(plainControl), "false")); err != nil {
+	o.asksForPlain = value(plainControl) != ""
+	if err := o.resolvePlain(cmp.Or(value(plainControl), "true")); err != nil {
 		return err
 	}
 	read, written := value(baselineControl), value(writeBaselineControl)

@@ -15,9 +15,10 @@ type coverProfile struct {
 	blocks strings.Builder
 }
 
+const noStatements = "coverage: [no statements]"
+
 // add adds the counters of all runs of a package, and returns the summary that go test prints.
 func (c *coverProfile) add(p *testPackage) (string, error) {
-	const noStatements = "coverage: [no statements]"
 	if described, _ := filepath.Glob(filepath.Join(p.counters, "covmeta.*")); described == nil { // the pattern is valid
 		return noStatements, nil
 	}
@@ -25,6 +26,11 @@ func (c *coverProfile) add(p *testPackage) (string, error) {
 	if output, err := exec.Command("go", "tool", "covdata", "textfmt", "-i", p.counters, "-o", path).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go tool covdata: %w\n%s", err, output)
 	}
+	return c.addFile(path)
+}
+
+// addFile adds the profile of one package, and returns its summary.
+func (c *coverProfile) addFile(path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", err

@@ -71,8 +71,9 @@ type options struct {
 	isDefault bool
 	total     time.Duration
 	baseline  baseline
-	// plain is set by -plain with or without the value all.
+	// plain is set unless -plain is false, and asksForPlain if that flag or its variable is given.
 	plain, plainAll bool
+	asksForPlain    bool
 	vet             string // the value of -vet, which only -plain=all uses
 
 	now     time.Time

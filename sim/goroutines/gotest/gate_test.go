@@ -90,7 +90,7 @@ func TestSkipForLackOfADatabase(t *testing.T) {
 	}
 	t.Setenv("DATABASE", database.Addr().String())
 	defer database.Close()
-	expect(t, gate(t, exitPassed, "Query", "-plain=false"),
+	expect(t, gate(t, exitPassed, "Override|Query", "-plain=false"),
 		`--- SKIP: TestQuery .*\n.*it skips after trying to reach`, `runs, 1 not simulated\]`)
 	expect(t, gate(t, exitFailed, "Query", "-plain"), `the query is wrong`)
 	t.Setenv("SAMPLE", "database") // TestMain looks for it
@@ -122,8 +122,10 @@ func TestFlakyLineAllowsNoBrokenTest(t *testing.T) {
 	// Release 0.5.0 wrote the same line for a rare failure and a constant one.
 	text, _ := os.ReadFile(path)
 	os.WriteFile(path, []byte(strings.ReplaceAll(string(text), someSeeds, "")), 0o644)
+	t.Setenv("SAMPLE", "")
+	gate(t, exitPassed, "Rare", append(flags, "-seeds=20")...)
 	t.Setenv("SAMPLE", "regression")
-	gate(t, exitPassed, "Rare", flags...)
+	expect(t, gate(t, exitFailed, "Rare", flags...), `allows this only with some seeds`)
 }
 
 func TestLineFromSeedsAllowsNoPlainFailure(t *testing.T) {
@@ -131,17 +133,11 @@ func TestLineFromSeedsAllowsNoPlainFailure(t *testing.T) {
 	const tests = "Override|NeedsOverride"
 	path := filepath.Join(t.TempDir(), "known")
 	expect(t, gate(t, exitPassed, tests, "-plain=false", "-write-baseline="+path), `TestNeedsOverride failure with every seed\n`)
-	reject(t, gate(t, exitPassed, tests, "-baseline="+path), `baseline would hide`)
+	gate(t, exitPassed, tests, "-baseline="+path)
 	t.Setenv("SAMPLE", "regression")
 	expect(t, gate(t, exitFailed, tests, "-baseline="+path), `go:\d+: new\n`)
 
-	// Release 0.6.0 wrote only this line for a test that fails in both.
-	older := filepath.Join(t.TempDir(), "older")
-	os.WriteFile(older, []byte("example.com/sample/suites TestNeedsOverride failure\n"), 0o644)
-	expect(t, gate(t, exitPassed, tests, "-baseline="+older), `1 known failure\]`)
 	expect(t, gate(t, exitPassed, tests, "-write-baseline="+path), `TestNeedsOverride failure in a plain run\n`, `1 known failure\]`)
-	t.Setenv("SAMPLE", "")
-	expect(t, gate(t, exitPassed, tests, "-baseline="+older), `note: TestNeedsOverride .* baseline would hide`)
 }
 
 func TestWhatCannotStartRunsPlain(t *testing.T) {
@@ -202,14 +198,14 @@ func TestLineForARarePlainFailure(t *testing.T) {
 	gate(t, exitFailed, "Once", "-baseline="+path)
 }
 
-func TestOlderLineForACrashOfAPackage(t *testing.T) {
+func TestLineForACrashOfAPackageAllowsNoOtherFailure(t *testing.T) {
 	t.Chdir(sample)
 	path := filepath.Join(t.TempDir(), "known")
 	const lines = "example.com/sample/suites TestMain crash in a plain run\nexample.com/sample/suites TestCrash failure in a plain run\n"
 	os.WriteFile(path, []byte(lines), 0o644)
 	gate(t, exitFailed, "Override|Crash", "-baseline="+path)
 	t.Setenv("SAMPLE", "process") // TestMain cannot be simulated
-	gate(t, exitPassed, "Override|Crash", "-plain", "-baseline="+path)
+	gate(t, exitFailed, "Override|Default", "-plain", "-baseline="+path)
 }
 
 func TestPlainRunEndsWithoutItsOwnTimeout(t *testing.T) {
@@ -276,8 +272,8 @@ func TestSharesOfAPlainRun(t *testing.T) {
 
 // The package imports nothing, because vetting the standard library is slow.
 func TestOnlyPlainAllVets(t *testing.T) {
-	expect(t, execute(t, sample, exitFailed, "./empty", "-plain=all", "-vet=bools"), `redundant or`)
-	expect(t, execute(t, ".", exitPassed, "./empty", "-plain=all", "-vet=off", "-cover"), `no test files`)
+	expect(t, execute(t, sample, exitFailed, "./empty", "-plain=all", "-vet=bools", "-json"), `redundant or`)
+	expect(t, execute(t, ".", exitPassed, "./empty", "-plain=all", "-vet=off"), `no test files`)
 	for args, want := range map[string]string{"-plain=all": "", "-plain=all -vet=printf": "-vet=printf", "-plain -vet=printf": "-vet=off"} {
 		o, _ := parseFlags(strings.Fields(args))
 		if got := strings.Join(o.vetFlags(), " "); got != want {

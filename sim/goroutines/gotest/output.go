@@ -2,6 +2,7 @@ package gotest
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -23,12 +24,8 @@ func (c *command) printAll(ctx context.Context, packages []*testPackage) (passed
 		if err := await(ctx, p.prepared); err != nil {
 			return false, err
 		}
-		out, err := c.openOutput(p)
+		ok, err := c.printPackage(ctx, p, profile)
 		if err != nil {
-			return false, err
-		}
-		ok, err := c.printPackage(ctx, out, p, profile)
-		if err = errors.Join(err, out.close()); err != nil {
 			return false, err
 		}
 		if passed = passed && ok; !passed && c.failFast {
@@ -60,6 +57,15 @@ type output struct {
 	// mark begins the lines that go tool test2json must interpret, and is empty for plain text.
 	mark  string
 	close func() error
+	// isSkipped is set if the package has neither passed nor failed.
+	isSkipped bool
+}
+
+// leaveTest makes test2json give the following lines to the package, and not to the last test.
+func (out *output) leaveTest() {
+	if out.mark != "" {
+		fmt.Fprintf(out, "%s=== NAME\n", out.mark)
+	}
 }
 
 func (c *command) openOutput(p *testPackage) (*output, error) {
@@ -72,21 +78,33 @@ func (c *command) openOutput(p *testPackage) (*output, error) {
 	if err != nil {
 		return nil, err
 	}
-	finish := func() error { return errors.Join(input.Close(), converter.Wait()) }
-	return &output{Writer: input, mark: "\x16", close: finish}, converter.Start()
+	out := &output{Writer: unmarker{input}, mark: framingMark}
+	out.close = func() error {
+		if err := errors.Join(input.Close(), converter.Wait()); err != nil || !out.isSkipped {
+			return err
+		}
+		// test2json knows only one reason to skip a package.
+		return json.NewEncoder(converter.Stdout).Encode(map[string]any{"Time": time.Now(), "Action": "skip", "Package": p.ImportPath})
+	}
+	return out, converter.Start()
 }
 
-// printPackage reports whether no test of the package has failed.
-func (c *command) printPackage(ctx context.Context, out *output, p *testPackage, profile *coverProfile) (passed bool, err error) {
+// printPackage reports whether a package has passed.
+func (c *command) printPackage(ctx context.Context, p *testPackage, profile *coverProfile) (passed bool, err error) {
+	if p.buildError != "" || !p.hasTests() {
+		return c.delegate(p, profile)
+	}
+	out, err := c.openOutput(p)
+	if err != nil {
+		return false, err
+	}
+	passed, err = c.printTests(ctx, out, p, profile)
+	return passed, errors.Join(err, out.close())
+}
+
+// printTests is printPackage for a package that has a test binary.
+func (c *command) printTests(ctx context.Context, out *output, p *testPackage, profile *coverProfile) (passed bool, err error) {
 	switch {
-	case p.buildError != "":
-		p.isBroken = true
-		fmt.Fprint(out, p.buildError)
-		c.printSummary(out, p, false, " [build failed]")
-		return false, nil
-	case !p.hasTests():
-		fmt.Fprintf(out, "?   \t%s\t[no test files]\n", p.ImportPath)
-		return true, nil
 	case p.whyNotSimulated() != "" && c.runsPlain(), c.toolchainErr != nil:
 		return c.printPlain(ctx, out, p, profile)
 	case p.listing.verdict != sim.OK && c.runsPlain():
@@ -99,19 +117,19 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 			r.output = p.listing.output
 		}
 		fmt.Fprint(out, c.format(out.mark, block{name: testMain, report: r}))
-		c.printSummary(out, p, true, "\t"+seconds(p.listing.cpu)+" [no test was simulated]")
-		return true, nil
+		c.printUntested(out, p, p.listing.cpu)
+		return false, nil
 	case p.listing.verdict != sim.OK:
 		p.isBroken = true
 		fmt.Fprintf(out, "%sembersim: before any test has run: %s\n", p.listing.output, p.listing.detail)
 		c.printSummary(out, p, false, "\t"+seconds(p.listing.cpu))
 		return false, nil
-	case !p.listing.began && c.plainAll:
+	case !p.listing.began && c.runsPlain():
 		return c.printPlain(ctx, out, p, profile)
 	case !p.listing.began:
 		fmt.Fprint(out, p.listing.output)
-		c.printSummary(out, p, true, "\t"+seconds(p.listing.cpu)+" [TestMain has not run the tests]")
-		return true, nil
+		c.printUntested(out, p, p.listing.cpu)
+		return false, nil
 	case c.replay != nil && len(p.tests) == 0:
 		return false, fmt.Errorf("-replay: %s has no test %s", p.ImportPath, c.replay.scope.names[0])
 	}
@@ -145,16 +163,38 @@ func (c *command) printPackage(ctx context.Context, out *output, p *testPackage,
 		elapsed += p.plainRuns[0]().elapsed
 	}
 	c.printSharedNotes(out, sum.tests)
-	summary := "\t" + seconds(elapsed)
-	if c.cover && !sum.failed && len(p.tests) > 0 {
-		covered, err := profile.add(p)
-		if err != nil {
-			return false, err
-		}
-		summary += "\t" + covered
+	if len(sum.tests) > 0 && !slices.ContainsFunc(sum.tests, (*test).hasRun) {
+		c.printUntested(out, p, elapsed)
+		return false, nil
 	}
+	summary, err := c.summarize(p, elapsed, profile)
 	c.printSummary(out, p, !sum.failed, summary+c.describeCounts(p, &sum))
-	return !sum.failed, nil
+	return !sum.failed, err
+}
+
+// summarize returns the time and the coverage for a package's last line, and adds to the profile.
+func (c *command) summarize(p *testPackage, elapsed time.Duration, profile *coverProfile) (string, error) {
+	summary := "\t" + seconds(elapsed)
+	if !c.cover || c.list != nil {
+		return summary, nil
+	}
+	covered, err := profile.add(p)
+	return summary + "\t" + covered, err
+}
+
+// printUntested fails a package whose tests have run neither in the simulator nor on the real machine.
+func (c *command) printUntested(out *output, p *testPackage, elapsed time.Duration) {
+	p.isBroken = true
+	if !c.plain {
+		fmt.Fprintln(out, "embersim: no test can be simulated, and -plain=false keeps them off the real machine")
+	}
+	c.printSummary(out, p, false, "\t"+seconds(elapsed)+" [no test has run]")
+}
+
+// printSkipped ends a package that has declined to run its tests on the real machine too.
+func (c *command) printSkipped(out *output, p *testPackage, reason string) {
+	out.isSkipped = true
+	fmt.Fprintf(out, "?   \t%s\t[%s]\n", p.ImportPath, reason)
 }
 
 // whyNotSimulated returns what keeps the package's initializers or TestMain from being simulated, or "".

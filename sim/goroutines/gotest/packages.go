@@ -79,7 +79,7 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		p.buildError = p.Error.Err + "\n"
 		return
 	}
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || !p.hasTests() {
 		return
 	}
 	unbuilt := c.build(p)
@@ -87,14 +87,11 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		p.buildError = unbuilt.Error()
 		return
 	}
-	if c.plainAll || unbuilt != nil { // go test vets a package without tests too
+	if c.plainAll || unbuilt != nil {
 		if _, err := c.buildPlain(p); err != nil {
 			p.buildError = err.Error()
 			return
 		}
-	}
-	if !p.hasTests() {
-		return
 	}
 	p.buildName = sync.OnceValue(func() string { return search.SourceBuild(p.Dir, p.binary) })
 	for i := range p.plainRuns {
@@ -107,7 +104,7 @@ func (c *command) prepare(ctx context.Context, p *testPackage) {
 		p.listing = &result{verdict: sim.Crashed, check: checkSetup, detail: unbuilt.Error()}
 		return
 	}
-	p.listing = c.perform(p, attempt{})
+	p.listing = c.perform(p, attempt{covers: c.cover}) // go test reports coverage even if it selects no test
 	if p.listing.verdict != sim.OK || c.list != nil {
 		return
 	}
@@ -163,14 +160,10 @@ func (c *command) build(p *testPackage) (err error) {
 	p.binary, err = c.binaries.get(append([]string{"simulated", p.Dir}, args...), func(path string) error {
 		c.progress.setBuilding(p.ImportPath)
 		defer c.progress.setBuilding("")
-		notice := time.AfterFunc(slowBuild, c.progress.explainBuild)
-		defer notice.Stop()
-		verb, target := "test", []string{"-c", "-vet=off", "-o", path}
-		if !p.hasTests() { // as for go test, it must compile
-			verb, target = "build", []string{"-o", os.DevNull}
-		}
-		return c.toolchain.FirstAlone(buildFlags, func() error {
-			output, err := c.toolchain.Command(verb, append(target, args...)...).CombinedOutput()
+		return c.toolchain.FirstAlone(buildFlags, c.note, func() error {
+			notice := time.AfterFunc(slowBuild, c.progress.explainBuild)
+			defer notice.Stop()
+			output, err := c.toolchain.Command("test", append([]string{"-c", "-vet=off", "-o", path}, args...)...).CombinedOutput()
 			if err != nil {
 				return buildError(output, err)
 			}
@@ -202,7 +195,7 @@ func (c *command) argument(p *testPackage) []string {
 	here, _ := os.Getwd() // then there is no relative path
 	relative, err := filepath.Rel(here, p.Dir)
 	switch {
-	case err != nil || !filepath.IsLocal(relative):
+	case err != nil || !filepath.IsLocal(relative) || p.Error != nil:
 		return []string{p.ImportPath}
 	case relative == ".":
 		return []string{"."}

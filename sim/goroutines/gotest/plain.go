@@ -12,7 +12,7 @@ import (
 const plainAttempts = 3
 
 // runsPlain reports whether the real machine takes the packages that the simulator cannot start.
-func (o *options) runsPlain() bool { return o.plain && o.list == nil && o.replay == nil }
+func (o *options) runsPlain() bool { return o.plain && o.replay == nil }
 
 // plainRun returns the nth run of the test on the real machine. Under -plain=all that is its share of a
 // run of the package, unless another test has ended that early. It always has the whole test, because
@@ -71,7 +71,6 @@ func (t *test) judgePlain(ctx context.Context) {
 		}
 	}
 	run := t.plainRun(ctx, 0)
-	t.noteWideLines(run)
 	switch failure := t.plainFailure(ctx, run.findings); {
 	case failure.status != statusFail:
 		if t.ranPlain && run.err == nil && r.status != statusFail {
@@ -119,12 +118,7 @@ func (t *test) plainCommandLine() string {
 
 // isKnownPlain reports whether the baseline allows a finding of a plain run.
 func (t *test) isKnownPlain(ctx context.Context, f finding) bool {
-	isConstant := func(finding) bool { return t.failsEveryPlainRun(ctx, f) }
-	if t.isKnown(f, isConstant) {
-		return true
-	}
-	// Release 0.5.0 wrote this line for any crash of a package that cannot be simulated.
-	return t.isPackage && t.isKnown(finding{testMain, kindPlainCrash}, isConstant)
+	return t.isKnown(f, func(finding) bool { return t.failsEveryPlainRun(ctx, f) })
 }
 
 // failsEveryPlainRun reports whether the further plain runs repeat a finding of the first.
@@ -169,7 +163,10 @@ func (c *command) printPlain(ctx context.Context, out *output, p *testPackage, p
 	}
 	t := c.judgeTestMain(ctx, p, run.findings)
 	for line := range strings.Lines(run.output) {
-		if (p.isBroken || c.verbose && run.err == nil) && !isBinaryVerdict(line) {
+		switch {
+		case isBinaryVerdict(line):
+			out.leaveTest()
+		case p.isBroken, (c.verbose || c.list != nil) && run.err == nil:
 			fmt.Fprint(out, line)
 		}
 	}
@@ -177,14 +174,11 @@ func (c *command) printPlain(ctx context.Context, out *output, p *testPackage, p
 		fmt.Fprintln(out, run.err)
 	}
 	c.printAdditions(out, t)
-	summary := "\t" + seconds(run.elapsed)
-	if c.cover && !p.isBroken {
-		covered, err := profile.add(p)
-		if err != nil {
-			return false, err
-		}
-		summary += "\t" + covered
+	if run.err == nil && c.list == nil && !passedBinary.MatchString(run.output) {
+		c.printSkipped(out, p, "TestMain has not run the tests")
+		return true, nil
 	}
+	summary, err := c.summarize(p, run.elapsed, profile)
 	c.printSummary(out, p, !p.isBroken, summary+" [no test was simulated, all run plain"+countVerdicts([]*test{t})+"]")
-	return !p.isBroken, nil
+	return !p.isBroken, err
 }

@@ -57,7 +57,7 @@ func (c *command) buildPlain(p *testPackage) (binary string, err error) {
 		}
 		return nil
 	})
-	if err != nil || !p.hasTests() {
+	if err != nil {
 		return "", err
 	}
 	files, err := os.ReadDir(directory)
@@ -84,6 +84,9 @@ func (c *command) performPlain(ctx context.Context, p *testPackage, timeout time
 		return readPlainRun("", err, c.options)
 	}
 	flags = append(flags, "-test.paniconexit0", "-test.timeout="+timeout.String())
+	if c.list != nil {
+		flags = append(flags, "-test.list="+c.list.String())
+	}
 	if c.cover {
 		flags = append(flags, "-test.gocoverdir="+p.counters)
 	}
@@ -102,7 +105,7 @@ func (c *command) performPlain(ctx context.Context, p *testPackage, timeout time
 	if err != nil && ctx.Err() == context.DeadlineExceeded {
 		err = fmt.Errorf("it has not ended within -timeout: %w", err)
 	}
-	run := readPlainRun(string(output), err, c.options)
+	run := readPlainRun(c.separateFraming(string(output)), err, c.options)
 	run.elapsed = time.Since(began)
 	return run
 }
@@ -112,15 +115,12 @@ var (
 	failedBinary = regexp.MustCompile(`(?m)^\x16?FAIL$`)
 	// passedBinary matches that line if all have passed.
 	passedBinary = regexp.MustCompile(`(?m)^\x16?PASS$`)
-	// joinedFailure matches a verdict after output that lacks its last newline.
-	joinedFailure = regexp.MustCompile(`(?m)^([^\s\x16].*?)(\x16?--- FAIL: \S+ \(\d+\.\d+s\))$`)
 )
 
 func readPlainRun(output string, err error, o *options) *plainRun {
 	r := &plainRun{output: output, err: err, isComplete: err == nil}
 	var crashed string
 	if err != nil {
-		r.output = joinedFailure.ReplaceAllString(output, "$1\n$2")
 		crashed = r.readFailures()
 		failsAfterTests := len(r.findings) == 1 && crashed == testMain && passedBinary.MatchString(output)
 		r.isComplete = failsAfterTests || crashed == "" && !o.failFast

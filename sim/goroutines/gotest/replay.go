@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -120,16 +119,8 @@ func (c *command) commandLineFor(p *testPackage, own ...string) string {
 	if c.binaryArgs != nil {
 		words = slices.Concat(words, []string{"-args"}, c.binaryArgs)
 	}
-	for i, word := range words {
-		if !plainWord.MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(words, " ")
+	return search.CommandLine(words...)
 }
-
-// plainWord matches what a shell takes as it is.
-var plainWord = regexp.MustCompile(`^[\w./,:=@%+-]+$`)
 
 // attachDebugger returns when a debugger has attached to a test binary that has not run yet.
 func (c *command) attachDebugger(id int) {

@@ -244,13 +244,16 @@ func topDirectory(path string) string {
 	return strings.Join(names[:min(len(names), 3)], "/")
 }
 
+// output returns what the test binary has printed so far.
+func (r *run) output() string { return r.separateFraming(r.tests.Output.String()) }
+
 // failedTest matches the line with which package testing reports a failed test or subtest.
 var failedTest = regexp.MustCompile(`(?m)^[\x16 ]*--- FAIL: (\S+)`)
 
 // exited fails the run. The kernel calls it unless the status is 0.
 func (r *run) exited(_ *sim.Host, _ int, reason, _ string) {
 	var deepest []byte // the first of the most deeply nested
-	for _, match := range failedTest.FindAllSubmatch([]byte(r.tests.Output.String()), -1) {
+	for _, match := range failedTest.FindAllSubmatch([]byte(r.output()), -1) {
 		if deepest == nil || bytes.Count(match[1], []byte("/")) > bytes.Count(deepest, []byte("/")) {
 			deepest = match[1]
 		}
@@ -303,7 +306,7 @@ func (r *run) hang(check, reason string) {
 }
 
 func (r *run) describe(outcome *result) {
-	outcome.verdict, outcome.output, outcome.listed = sim.OK, r.tests.Output.String(), r.tests.Listed
+	outcome.verdict, outcome.output, outcome.listed = sim.OK, r.output(), r.tests.Listed
 	outcome.switches, outcome.events, outcome.cpu = r.kernel.Switches(), r.world.Events(), r.kernel.ChildrenCPUTime()
 	outcome.places, outcome.competed, outcome.began = r.tests.Places, r.tests.Competed, r.tests.Began != 0
 	outcome.virtual, outcome.states, outcome.orders, outcome.leaks = r.world.Now(), r.tests.States, r.tests.Orders, r.leaked

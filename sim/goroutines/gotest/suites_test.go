@@ -16,7 +16,7 @@ import (
 )
 
 func TestNothingHidesAFailure(t *testing.T) {
-	output := execute(t, sample, exitFailed, "./suites", "-run=Bug", "-seeds=20")
+	output := execute(t, sample, exitFailed, "./suites", "-run=Bug", "-seeds=20", "-plain=false")
 	expect(t, reportOf(output, "TestBugSuite"), `--- FAIL: TestBugSuite/panics `, `--- SKIP: TestBugSuite/process `,
 		`\n    --- FAIL: TestBugSuite/group/a:b,_c .*\n        \S+ overtaken\n        embersim: \d+ of 20 seeds`)
 	for test, want := range map[string]string{
@@ -40,7 +40,7 @@ func TestNothingHidesAFailure(t *testing.T) {
 func TestSuitesRaiseNoFalseAlarm(t *testing.T) {
 	directory := t.TempDir()
 	t.Setenv(search.Save.Variable, directory)
-	expect(t, execute(t, sample, exitPassed, "./suites", "-run=Sound", "-seeds=20"),
+	expect(t, execute(t, sample, exitPassed, "./suites", "-run=Sound", "-seeds=20", "-plain=false"),
 		`note: TestSoundWorker always leaves a goroutine waiting at a receive in suites.idle`,
 		`note: TestSoundWarmUp/second has failed alone, but not after`,
 		`it fails without TestSoundProcess/produce`, `3 not simulated\]`,
@@ -57,7 +57,7 @@ func TestSuitesRaiseNoFalseAlarm(t *testing.T) {
 func TestBaselineAllowsOnlyKnownFailures(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "known")
 	t.Setenv(baselineControl.Variable, path)
-	args := []string{"./suites", "-run=BugSuite|BesideLeak", "-seeds=20"}
+	args := []string{"./suites", "-run=BugSuite|BesideLeak", "-seeds=20", "-plain=false"}
 	expect(t, execute(t, sample, exitFailed, args...), `no such file`)
 	expect(t, execute(t, ".", exitPassed, append(args, "-write-baseline", path)...), `4 known failures`)
 
@@ -68,7 +68,6 @@ func TestBaselineAllowsOnlyKnownFailures(t *testing.T) {
 
 func TestKnownFailureHidesNoOther(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "known")
-	t.Setenv(plainControl.Variable, "1")
 	t.Setenv(writeBaselineControl.Variable, path)
 	execute(t, sample, exitPassed, "./suites", "-run=Known", "-seeds=1")
 	t.Setenv("SAMPLE", "process")
@@ -91,7 +90,7 @@ func TestBaselineAsEditorsSaveIt(t *testing.T) {
 
 func TestTotal(t *testing.T) {
 	t.Setenv(totalControl.Variable, "1ns")
-	expect(t, execute(t, sample, exitPassed, "./suites", "-run=Worker|WarmUp|Endless"),
+	expect(t, execute(t, sample, exitPassed, "./suites", "-run=Worker|WarmUp|Endless", "-plain=false"),
 		`SKIP: TestEndless .*\n.*its share of -total`, `\[3 tests, 3 runs, 2 not explored, 1 not simulated\]`)
 	t.Setenv(totalControl.Variable, "1h")
 	expect(t, execute(t, ".", exitPassed, "./suites", "-run=Bystander"), `\[1 test, \d+ runs\]`)
@@ -127,7 +126,6 @@ func TestTotalFavoursNewOrders(t *testing.T) {
 }
 
 func TestPlainRunsTheRest(t *testing.T) {
-	t.Setenv(plainControl.Variable, "1")
 	expect(t, execute(t, sample, exitFailed, "./suites", "-run=SoundProcess|PlainFailure", "-seeds=2"),
 		`^--- FAIL: TestPlainFailure .*\n.*exit status 1\n.*a plain run fails.*\nFAIL\n.* 2 run plain\]`)
 }

@@ -67,6 +67,11 @@ func (t *test) has(status string) bool {
 	return slices.ContainsFunc(t.parts(), func(p *part) bool { return p.report.status == status })
 }
 
+// hasRun reports whether some part of the test has got a verdict, in the simulator or in a plain run.
+func (t *test) hasRun() bool {
+	return slices.ContainsFunc(t.parts(), func(p *part) bool { return p.report.status != statusNotSimulated })
+}
+
 // start adds the search of the whole test to the pool. Its first run adds those of the subtests.
 func (t *test) start(ctx context.Context, pool *search.Pool) {
 	t.whole.afterFirst = func() {

@@ -44,11 +44,11 @@ var verdicts = []verdict{
 	},
 	{
 		name: "run plain", status: statusPass, count: sumOf((*test).plainOnly),
-		when: "It cannot be simulated, and `-plain` has run it on the real machine. If it fails there, it has also failed.",
+		when: "It cannot be simulated, and has run on the real machine. If it fails there, it has also failed.",
 	},
 	{
 		name: "not simulated", status: statusNotSimulated, count: sumOf((*test).notSimulated),
-		when: "It cannot be simulated, and has not run on the real machine.",
+		when: "It cannot be simulated, and `-plain=false` keeps it off the real machine.",
 	},
 }
 

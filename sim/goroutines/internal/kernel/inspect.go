@@ -71,6 +71,10 @@ func (k *Kernel) LastCall(h *sim.Host) time.Duration {
 // Unreached returns the names and addresses that programs have tried, and that no host has had.
 func (k *Kernel) Unreached() []string { return k.network.Unreached() }
 
+// Sends returns how often the processes of a host have tried to send data. Only a function that
+// [Enter] calls may use it, because it takes no lock.
+func (k *Kernel) Sends(h *sim.Host) uint64 { return k.network.Traffic(h).Sends }
+
 // Traffic returns what the processes of a host have done on the network.
 func (k *Kernel) Traffic(h *sim.Host) sockets.Traffic {
 	k.mutex.Lock()

@@ -69,6 +69,9 @@ func (*Kernel) Switches() []emberabi.Switch { return nil }
 // Unreached returns nothing.
 func (*Kernel) Unreached() []string { return nil }
 
+// Sends returns 0.
+func (*Kernel) Sends(*sim.Host) uint64 { return 0 }
+
 // Traffic returns nothing.
 func (*Kernel) Traffic(*sim.Host) sockets.Traffic { return sockets.Traffic{} }
 
@@ -85,7 +88,7 @@ func OnOneCPU(f func()) time.Duration {
 func (*Kernel) CPUTime() time.Duration { return 0 }
 
 // Lock fails.
-func Lock(*os.File) error { return errors.ErrUnsupported }
+func Lock(*os.File, func()) error { return errors.ErrUnsupported }
 
 // EndWithParent does nothing.
 func EndWithParent(*exec.Cmd) {}

@@ -86,8 +86,13 @@ func NullDescriptors() (descriptors []int) {
 	return descriptors
 }
 
-// Lock waits until no other real process has locked a file. Closing the file unlocks it.
-func Lock(f *os.File) error {
+// Lock waits until no other real process has locked a file, and calls waiting first if one has.
+// Closing the file unlocks it.
+func Lock(f *os.File, waiting func()) error {
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != unix.EWOULDBLOCK {
+		return err
+	}
+	waiting()
 	for {
 		if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != unix.EINTR {
 			return err

@@ -30,7 +30,7 @@ func NewScratch(parent, prefix string) (path string, remove func(), err error) {
 	if err != nil {
 		return "", nil, errors.Join(err, os.Remove(path))
 	}
-	if Lock(directory) == nil { // some file systems have no locks
+	if Lock(directory, func() {}) == nil { // some file systems have no locks
 		_ = os.WriteFile(filepath.Join(path, scratchMark), nil, 0o600) // without it, the directory only stays
 	}
 	return path, func() { _ = errors.Join(os.RemoveAll(path), directory.Close()) }, nil

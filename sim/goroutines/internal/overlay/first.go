@@ -11,7 +11,8 @@ import (
 // FirstAlone calls build, which runs a [Toolchain.Command] with the given build flags. While Go's
 // build cache lacks the patched library for those flags, it lets only one process do so at a time,
 // because go test starts several packages at once and each would compile the same library.
-func (t *Toolchain) FirstAlone(flags []string, build func() error) error {
+// It calls note with a line for the user before it waits.
+func (t *Toolchain) FirstAlone(flags []string, note func(line string), build func() error) error {
 	settings := slices.Clone(flags)
 	for _, name := range []string{"GOCACHE", "GOFLAGS", "GOOS", "GOARCH", "CGO_ENABLED"} {
 		settings = append(settings, os.Getenv(name))
@@ -23,7 +24,7 @@ func (t *Toolchain) FirstAlone(flags []string, build func() error) error {
 		return strings.TrimSpace(string(file)), err
 	}
 	// All flags share the lock, because different ones can mean the same library.
-	return firstAlone(t.index+".lock", t.index+"-built-"+digest(strings.Join(settings, "\n")), compiled, build)
+	return firstAlone(t.index+".lock", t.index+"-built-"+digest(strings.Join(settings, "\n")), note, compiled, build)
 }
 
 // firstAlone calls build, and holds a lock meanwhile if the stamp is missing.
@@ -31,7 +32,7 @@ func (t *Toolchain) FirstAlone(flags []string, build func() error) error {
 // The stamp is a link to the file that compiled returns, so it dangles once Go has cleaned or
 // trimmed its build cache. The lock and the stamp only save time, so a build goes on without them,
 // as in a read-only directory.
-func firstAlone(lockPath, stamp string, compiled func() (string, error), build func() error) error {
+func firstAlone(lockPath, stamp string, note func(string), compiled func() (string, error), build func() error) error {
 	exists := func() bool {
 		_, err := os.Stat(stamp)
 		return err == nil
@@ -44,7 +45,10 @@ func firstAlone(lockPath, stamp string, compiled func() (string, error), build f
 		return build()
 	}
 	defer lock.Close()
-	if kernel.Lock(lock) != nil || exists() { // some file systems have no locks
+	waiting := func() {
+		note("waiting for another process, which compiles the patched standard library and holds " + lockPath)
+	}
+	if kernel.Lock(lock, waiting) != nil || exists() { // some file systems have no locks
 		_ = lock.Close()
 		return build()
 	}

@@ -15,7 +15,7 @@ func TestOnlyTheFirstBuildRunsAlone(t *testing.T) {
 	stamp, library := filepath.Join(t.TempDir(), "stamp"), filepath.Join(t.TempDir(), "library")
 	compiled := func() (string, error) { return library, os.WriteFile(library, nil, 0o600) }
 	for _, cache := range []string{"new", "cleaned"} {
-		var begun atomic.Int32
+		var begun, notes atomic.Int32
 		var builds, later sync.WaitGroup
 		later.Add(2)
 		build := func() error {
@@ -29,12 +29,15 @@ func TestOnlyTheFirstBuildRunsAlone(t *testing.T) {
 		}
 		for range 3 {
 			builds.Go(func() {
-				if err := firstAlone(stamp+".lock", stamp, compiled, build); err != nil {
+				if err := firstAlone(stamp+".lock", stamp, func(string) { notes.Add(1) }, compiled, build); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		builds.Wait()
+		if notes.Load() == 0 {
+			t.Errorf("in a %s cache, no build has said that it waits", cache)
+		}
 		if err := os.Remove(library); err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +47,7 @@ func TestOnlyTheFirstBuildRunsAlone(t *testing.T) {
 func TestBuildNeedsNoLock(t *testing.T) {
 	stamp := filepath.Join(t.TempDir(), "missing", "stamp") // root could write to a read-only directory
 	built := false
-	err := firstAlone(stamp+".lock", stamp, nil, func() error {
+	err := firstAlone(stamp+".lock", stamp, nil, nil, func() error {
 		built = true
 		return nil
 	})

@@ -9,6 +9,8 @@ type Traffic struct {
 	// Answers counts datagrams that have arrived, and the times that a connection has turned from
 	// sending to receiving.
 	Answers uint64
+	// Sends counts the attempts to send data, including those on loopback.
+	Sends uint64
 	// These are set once a connection has been established, once a process has tried to read from
 	// one, and once it has sent a datagram.
 	Connected, Awaited, SentDatagram bool

@@ -163,6 +163,9 @@ func (k *Stack) send(s *Socket, data []byte, out *outgoing) (sent int, err unix.
 }
 
 func (k *Stack) trySend(s *Socket, data []byte, out *outgoing) (n int, err unix.Errno) {
+	if s.kind != kindEventfd {
+		k.traffic.Sends++
+	}
 	switch s.kind {
 	case kindEpoll:
 		err = unix.EINVAL

@@ -113,7 +113,7 @@ func TestLatePanic(t *testing.T) { time.AfterFunc(time.Second, func() { panic("t
 
 func TestFailureBeforeProcess(t *testing.T) {
 	t.Error("wrong")
-	exec.Command(os.Args[0]).Run()
+	exec.Command("true").Run()
 }
 
 // Nothing listens on the real machine either.

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestProcess(t *testing.T) { exec.Command(os.Args[0]).Run() }
+func TestProcess(t *testing.T) { exec.Command("true").Run() }
 
 func TestDatabase(t *testing.T) {
 	if _, err := net.Dial("tcp", os.Getenv("DATABASE")); err != nil {

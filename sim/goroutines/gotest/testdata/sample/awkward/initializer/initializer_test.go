@@ -1,0 +1,7 @@
+package initializer
+
+import "testing"
+
+func init() { panic("early") }
+
+func TestNever(*testing.T) {}

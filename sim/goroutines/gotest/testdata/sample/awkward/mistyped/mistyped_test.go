@@ -1,0 +1,3 @@
+package mistyped
+
+var _ int = "text"

@@ -1,0 +1,3 @@
+package nofunctions
+
+func Unused() int { return 1 }

@@ -1,0 +1,3 @@
+package notests
+
+func Unused() int { return 1 }

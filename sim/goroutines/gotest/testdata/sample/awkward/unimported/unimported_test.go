@@ -1,0 +1,3 @@
+package unimported
+
+import _ "example.com/sample/missing"

@@ -1,0 +1,7 @@
+package declined
+
+import "testing"
+
+func TestMain(*testing.M) {}
+
+func TestNever(t *testing.T) { t.Fail() }
