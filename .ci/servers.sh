@@ -23,6 +23,16 @@ check_connections() {
   EMBER_MANY_CONNECTIONS=10000 run_tests -count=1 -timeout 4m -run '^TestManyHalfSentCommands$' -v ./cmd/embernode/internal/realnodetest
 }
 
+# check_overload tests on real nodes that a client harms only itself, and that other clients do not wait clearly
+# longer than in the last release.
+check_overload() {
+  local old=$scratch/overloaded-before
+  mkdir "$old"
+  git archive "$last_release" | tar -x -C "$old"
+  go -C "$old" build -o embernode ./cmd/embernode
+  run_tests -count=1 -timeout 20m ./cmd/embernode/internal/realnodetest -run '^TestAClientHarmsOnlyItself$' -release "$old/embernode"
+}
+
 # check_previous upgrades a cluster of the last release, and check_upgrade one of each release.
 check_previous() { upgrade_from "$last_release"; }
 check_upgrade() { upgrade_from releases; }

@@ -5,10 +5,11 @@ import "github.com/ember-cluster/ember/core/session"
 // This file delivers messages that are not replies: published messages, invalidations and MONITOR
 // lines. It also closes clients after the current command, mostly for not reading them.
 
-// BeginStep resets the limit on the pushes of a step.
+// BeginStep resets the limit on the pushes of a step, and records its time.
 func (t *Table) BeginStep() {
 	t.room = t.at.Scale.Of(MaxFanOut)
 	t.WaitPosition = 0
+	t.stepBegan = t.at.Now
 }
 
 // PushesFull reports whether further commands must wait for the next step; see MaxFanOut.

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/internal/env"
@@ -77,6 +78,8 @@ type Table struct {
 	// waits is in order of arrival. An open client has one entry for each listed reason that holds
 	// it.
 	waits []wait
+	// stepBegan is the time at the start of the step, which DEBUG SLEEP does not advance.
+	stepBegan time.Duration
 	// contended is set when a client has to wait for its turn, and cleared by Rest.
 	contended bool
 	// deferred are pushes for the current client, to be sent after its reply. It is empty between

@@ -199,7 +199,7 @@ const (
 // commit, and so would the renewal of the lease.
 func (t *Table) Rest(c *Client, took time.Duration) {
 	t.contended = false
-	t.Hold(HeldByRest, c, t.at.Now+took+min(took/restDivisor, maxRest))
+	t.Hold(HeldByRest, c, t.stepBegan+took+min(took/restDivisor, maxRest))
 }
 
 // Contended reports whether a client has had to wait for its turn since the last Rest.

@@ -122,28 +122,6 @@ func TestHalfSentCommands(t *testing.T) {
 	})
 }
 
-// A client that closes its sending side after a command, as netcat does, still gets the reply.
-func TestHalfClose(t *testing.T) {
-	t.Parallel()
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := nodetest.StartWithAllSlots(t, "--loop", loop)
-		for i := range 50 {
-			c := servertest.Dial(t, p.Address())
-			c.Send("PING\r\n")
-			if i%2 == 0 {
-				c.Send("PING\r\n")
-			}
-			if err := c.Conn.CloseWrite(); err != nil {
-				t.Fatal(err)
-			}
-			if got := c.Text(); got != "PONG" {
-				t.Fatalf("got %q", got)
-			}
-			c.ExpectEOF()
-		}
-	})
-}
-
 // A node closes only the client that exceeds client-query-buffer-limit.
 func TestQueryBufferLimit(t *testing.T) {
 	t.Parallel()

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
-	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
 func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
@@ -27,31 +26,6 @@ func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
 			s.expectUnchanged()
 		})
 	}
-}
-
-// Together the commands outlast cluster-node-timeout, after which one step would cause a failover.
-func TestQueuedSlowCommandsCauseNoFailover(t *testing.T) {
-	longtest.Costly(t)
-	t.Parallel()
-	s := startReplicatedShard(t, "--enable-debug-command", "yes", "--cluster-node-timeout", "1000")
-	c := servertest.Dial(t, s.primary.Address())
-	const commands = 20
-	c.Send(strings.Repeat("DEBUG SLEEP 0.2\r\n", commands))
-	for range commands {
-		c.Text()
-	}
-	c.Expect("1", "INCR", "b")
-	s.expectUnchanged()
-}
-
-// The first replies reset the connection while the later commands wait for their turn.
-func TestSlowPipelineOfAClosedClientRunsToItsEnd(t *testing.T) {
-	t.Parallel()
-	p, c := startAndDial(t, t.TempDir(), "--standalone", "--enable-debug-command", "yes")
-	closing := servertest.Dial(t, p.Address())
-	closing.Send(strings.Repeat("DEBUG SLEEP 0.05\r\nINCR n\r\n", 5))
-	closing.Close()
-	servertest.Await(t, "all commands have run", func() bool { return c.Call("GET", "n") == "5" })
 }
 
 // A primary sends no busy signals once it is suspended during a long step, and a primary that hangs

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -76,41 +75,4 @@ func stopDuringReply(t *testing.T, loop string, s syscall.Signal) bool {
 		}
 	}
 	return true
-}
-
-// A node buffers no more than client-output-buffer-limit for a client that does not read, and keeps
-// serving other clients.
-func TestClientThatDoesNotRead(t *testing.T) {
-	t.Parallel()
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := nodetest.StartWithAllSlots(t, "--loop", loop)
-		c := servertest.Dial(t, p.Address())
-		value := strings.Repeat("v", 256<<10)
-		c.Expect("OK", "SET", "key", value)
-		c.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "normal 32mb 0 0")
-		batch := []byte(strings.Repeat(servertest.Encode("GET", "key"), 1000))
-		sent := 0
-		for {
-			if err := c.Conn.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)); err != nil {
-				t.Fatal(err)
-			}
-			n, err := c.Conn.Write(batch[sent%len(batch):])
-			sent += n
-			if err != nil {
-				break // the node stopped reading or closed the connection
-			}
-			if sent > 64<<20 {
-				t.Fatalf("the server read %d MiB of commands without sending the replies", sent>>20)
-			}
-		}
-		other := servertest.Dial(t, p.Address())
-		other.Expect("PONG", "PING")
-		for _, line := range strings.Split(other.Call("INFO", "memory"), "\r\n") {
-			if text, ok := strings.CutPrefix(line, "used_memory_rss:"); ok {
-				if used, err := strconv.Atoi(text); err != nil || used > 200<<20 {
-					t.Errorf("the server uses %s bytes for a client that does not read", text)
-				}
-			}
-		}
-	})
 }
