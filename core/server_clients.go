@@ -37,7 +37,11 @@ func (n *Node) Unauthenticated(id ClientID) bool {
 // pause, or for its turn. Such a client is not idle.
 func (n *Node) Blocked(id ClientID) bool {
 	c := n.clients.Get(id)
-	return c != nil && (n.blocking.Of(c) != nil || c.RepliesOwed > 0 || c.Held&clients.HeldByPause != 0 || c.AwaitsTurn())
+	if c == nil {
+		return false
+	}
+	isHeld := c.Held&clients.HeldByPause != 0 || c.AwaitsTurn()
+	return isHeld || n.blocking.Of(c) != nil || c.RepliesOwed > 0
 }
 
 // Broadcast implements command.Server.
