@@ -77,6 +77,9 @@ func (n *Node) makeRoomForImport() bool {
 	if n.store.Status.ReserveReached {
 		return false // the keys would use up the room for a rewrite
 	}
+	if limit := n.memory.Limit; limit > 0 && n.memory.Used() > limit && !n.State().EvictsForSlots() {
+		return false
+	}
 	return n.makeRoom() && !n.memory.Full()
 }
 

@@ -243,10 +243,14 @@ func TestConcurrentReplicates(t *testing.T) {
 	g.awaitOK(late, words)
 }
 
-// Both shards are full. A cache evicts keys to become one shard, and a store stays as it is.
+// Both shards are full. A cache evicts keys to become one shard only if the operator allows it.
 func TestSelfRepairDissolvesAShardOnlyIfItsKeysFit(t *testing.T) {
 	t.Parallel()
-	for policy, dissolves := range map[string]bool{"noeviction": false, "allkeys-lru": true} {
+	for _, c := range []struct {
+		policy, evict string
+		dissolves     bool
+	}{{"noeviction", "yes", false}, {"allkeys-lru", "no", false}, {"allkeys-lru", "yes", true}} {
+		policy, dissolves := c.policy, c.dissolves
 		g := newPlacedGroup(t, 3, Policy{Shards: 2, Members: 1})
 		shards := func() (count int) {
 			for _, h := range g.nodes {
@@ -262,13 +266,40 @@ func TestSelfRepairDissolvesAShardOnlyIfItsKeysFit(t *testing.T) {
 			})
 			g.await(i, fmt.Sprint("CONFIG SET maxmemory-policy ", policy, " maxmemory ", h.node.memory.Used()*21/20+100_000))
 		}
-		g.await(0, "CLUSTER PLACEMENT SHARDS 1")
+		g.await(0, "CLUSTER PLACEMENT SHARDS 1 EVICT "+c.evict)
 		g.eventually(policy+": it is decided", func() bool {
 			refused := g.logged(0, "memory limit") || g.logged(1, "memory limit") || g.logged(2, "memory limit")
 			return refused || shards() == 1
 		})
 		if (shards() == 1) != dissolves {
 			t.Errorf("%s: there are %d shards", policy, shards())
+		}
+	}
+}
+
+// The target's estimate can be wrong, because it does not know the size of the source's keys.
+func TestSelfRepairEvictsNoKeysForSlotsThatAreLargerThanExpected(t *testing.T) {
+	t.Parallel()
+	g := newPlacedGroup(t, 2, Policy{Shards: 2, Members: 1})
+	for i, h := range g.nodes {
+		h.setUp(func() {
+			for key := range 1000 {
+				h.do(0, fmt.Sprintf("SET key%d v", key)) // or a redirect
+			}
+			for _, tag := range []string{"a", "b"} {
+				h.do(0, fmt.Sprintf("SET {%s}large %s", tag, strings.Repeat("x", 30_000)))
+				for key := range 100 {
+					h.do(0, fmt.Sprintf("COPY {%s}large {%[1]s}%d", tag, key))
+				}
+			}
+		})
+		g.await(i, fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", h.node.memory.Used()*3/2))
+	}
+	g.await(0, "CLUSTER PLACEMENT SHARDS 1")
+	g.eventually("a migration has failed", func() bool { return g.logged(0, "migration has failed") || g.logged(1, "migration has failed") })
+	for i, h := range g.nodes {
+		if evicted := h.node.Counters().EvictedKeys; evicted > 0 {
+			t.Errorf("node %d has evicted %d keys", i, evicted)
 		}
 	}
 }

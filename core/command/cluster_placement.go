@@ -16,6 +16,7 @@ var clusterPlacementSpecs = []*Spec{{
 		{Name: "replicas", Type: StringArgument, Token: "REPLICAS", Optional: true},
 		{Name: "voters", Type: StringArgument, Token: "VOTERS", Optional: true},
 		{Name: "slots", Type: OneOf, Token: "SLOTS", Optional: true, Arguments: []Argument{token("EVEN", ""), token("MANUAL", "")}},
+		{Name: "evict", Type: OneOf, Token: "EVICT", Optional: true, Arguments: []Argument{token("YES", ""), token("NO", "")}},
 		{Name: "node-id", Type: StringArgument, Token: "DRAIN", Optional: true},
 		{Name: "node-id", Type: StringArgument, Token: "KEEP", Optional: true},
 	},
@@ -26,6 +27,7 @@ const (
 	errPlacementUpgrading  Error = "ERR The placement cannot be changed until the cluster's upgrade is complete"
 	errPlacementStandalone Error = "ERR Standalone mode has one shard"
 	errPlacementSlots      Error = "ERR SLOTS: argument must be 'even' or 'manual'"
+	errPlacementEvict      Error = "ERR EVICT: argument must be 'yes' or 'no'"
 	errDrainNeedsCounts    Error = "ERR Only a cluster with counts of shards and replicas drains nodes by itself"
 )
 
@@ -37,9 +39,12 @@ func clusterPlacement(c *Context) {
 	policy := state.Policy()
 	current := policy.Settings()
 	if len(c.Args) == 2 {
-		// Programs for releases before 0.7.0 get the reply that they know, unless the option is in use.
+		// The options appear only while they are in use.
 		if state.ManualSlots() {
 			current = append(current, topology.Setting{Name: "slots", Value: "manual"})
+		}
+		if state.EvictionAllowed() {
+			current = append(current, topology.Setting{Name: "evict", Value: "yes"})
 		}
 		c.Reply.Map(len(current))
 		for _, set := range current {
@@ -72,6 +77,15 @@ func clusterPlacement(c *Context) {
 				return
 			}
 			batch.Commands = append(batch.Commands, topology.SetManualSlots(manual))
+			continue
+		}
+		if isWord(pair[0], "evict") {
+			allowed := isWord(pair[1], "yes")
+			if !allowed && !isWord(pair[1], "no") {
+				c.fail(errPlacementEvict)
+				return
+			}
+			batch.Commands = append(batch.Commands, topology.AllowEviction(allowed))
 			continue
 		}
 		counts++

@@ -62,6 +62,27 @@ func SetManualSlots(manual bool) SetSetting {
 	return SetSetting{Name: slotsSetting}
 }
 
+// evictSetting is "yes" while the operator allows evictions for migrations.
+const evictSetting = "cluster-evict"
+
+// EvictsForSlots reports whether a node may evict its keys to make room for slots. If self-repair places
+// the slots, it needs the operator's consent. Otherwise an operator has asked for each migration.
+func (s *State) EvictsForSlots() bool { return s.EvictionAllowed() || s.Policy().Shards == 0 }
+
+// EvictionAllowed reports whether the operator has given that consent.
+func (s *State) EvictionAllowed() bool {
+	value, _ := s.Setting(evictSetting)
+	return value == "yes"
+}
+
+// AllowEviction returns the command that changes EvictionAllowed.
+func AllowEviction(allowed bool) SetSetting {
+	if allowed {
+		return SetSetting{Name: evictSetting, Value: "yes"}
+	}
+	return SetSetting{Name: evictSetting}
+}
+
 var errNotInPolicy = errors.New("no such count")
 
 // Set parses the value of cluster-shards, cluster-replicas or cluster-voters. It leaves the policy

@@ -67,7 +67,7 @@ const cacheMargin = 20
 
 // lacksMemoryFor reports whether this node is the target of a migration, and would then exceed its
 // limit. The attempt would make it refuse its own clients' writes, or evict their keys. A cache accepts
-// that if it evicts anyway, or if the operator has asked for fewer shards. The node does not know the
+// that if the operator has allowed it. The node does not know the
 // source's keys, so it assumes that their slots are as large as its own.
 func (m *Manager) lacksMemoryFor(move *topology.BeginMigration) bool {
 	state, memory := m.cluster.State(), m.options.Memory
@@ -77,11 +77,10 @@ func (m *Manager) lacksMemoryFor(move *topology.BeginMigration) bool {
 	}
 	usable := memory.Limit
 	if isCache := memory.Evictable() > 0; isCache {
-		usable -= memory.Limit / cacheMargin
-		evictsAnyway := m.counters.EvictedKeys > 0 && memory.Used() > usable
-		if evictsAnyway || !m.layout().Evens(move) {
+		if state.EvictsForSlots() {
 			return false
 		}
+		usable -= memory.Limit / cacheMargin
 	}
 	return memory.Used()+m.usualSlotBytes(state.SlotsOf(own.ID))*int64(move.Slots.Len()) > usable
 }

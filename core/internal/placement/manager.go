@@ -59,7 +59,6 @@ type Manager struct {
 	options  Options
 	at       *step.Current
 	settings *settings.Settings
-	counters *env.Counters
 	space    *keyspace.Space
 	cluster  *membership.Node
 	store    *store.Store
@@ -72,7 +71,7 @@ const retryInterval = time.Second
 func New(e *env.Env, store *store.Store, options Options) Manager {
 	return Manager{
 		options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
-		counters: e.Counters, store: store,
+		store: store,
 		Clocks: Clocks{
 			peers: map[topology.NodeID]peerClock{}, shares: options.ShareClocks, at: e.At, cluster: e.Cluster, counters: e.Counters,
 		},

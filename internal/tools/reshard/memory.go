@@ -29,6 +29,8 @@ const (
 	replicaTimeout = 2 * time.Second
 )
 
+const memoryAdvice = "raise maxmemory, add a shard, or let the nodes evict keys with --evict"
+
 // shardMemory is the memory of a primary's shard, in bytes.
 type shardMemory struct {
 	used float64
@@ -81,7 +83,7 @@ func (c *resharding) readMemory(out io.Writer, nodes *remote.Connections, primar
 	dialer.Timeout = replicaTimeout
 	replicas := remote.NewConnections(&dialer)
 	defer replicas.Close()
-	memory := &memoryMap{evicts: c.Evict != nil && *c.Evict}
+	memory := &memoryMap{evicts: c.Evict}
 	for _, primary := range primaries {
 		if primary.memory, err = memoryOf(nodes, primary); err != nil {
 			return nil, err
@@ -159,8 +161,8 @@ func (m *memoryMap) divide(primary *member, sizes map[slots.Slot]float64) {
 }
 
 // fit lowers the numbers of slots that the members want until the slots fit, and gives the rest to
-// members with room. It returns those that lack memory, and how many slots fit nowhere and must move
-// all the same, because their nodes are to be emptied.
+// members with room. It returns those that lack memory, and how many slots fit nowhere although
+// their nodes are to be emptied.
 func (m *memoryMap) fit(members []*member, want []int) (full []*member, homeless int) {
 	hasRoom := func(node *member) bool { return !slices.Contains(full, node) }
 	for {
@@ -179,14 +181,6 @@ func (m *memoryMap) fit(members []*member, want []int) (full []*member, homeless
 			homeless += excess
 			keep(members, want, excess)
 		}
-	}
-	if homeless > 0 {
-		for i, node := range members {
-			if !node.takesSlots() {
-				want[i] = 0
-			}
-		}
-		assign(members, want, homeless, func(*member) bool { return true })
 	}
 	return full, homeless
 }
@@ -256,7 +250,7 @@ func printFull(out io.Writer, full []*member) {
 			node, 100*usableShare, node.memory.limitedBy, humanBytes(node.memory.limit))
 	}
 	if len(full) > 0 {
-		fmt.Fprintln(out, "To balance further, raise that limit, add a shard, or let the nodes evict keys with --evict.")
+		fmt.Fprintln(out, "To balance further, "+memoryAdvice+".")
 	}
 }
 

@@ -56,7 +56,7 @@ func TestPlansByCountStayWithinMemory(t *testing.T) {
 		for _, count := range want {
 			total += count
 		}
-		if total != slots.Count || (leaver.leaving && want[slices.Index(members, leaver)] > 0) {
+		if total != slots.Count || (leaver.leaving && homeless == 0 && want[slices.Index(members, leaver)] > 0) {
 			t.Fatalf("seed %d: the nodes get %v slots", seed, want)
 		}
 		if homeless > 0 {
@@ -70,7 +70,7 @@ func TestPlansByCountStayWithinMemory(t *testing.T) {
 		expectRoom(t, seed, memory, transfers(members, want))
 	}
 	if limited == 0 || evicting == 0 {
-		t.Errorf("memory has limited %d plans, and %d have to evict", limited, evicting)
+		t.Errorf("memory has limited %d plans, and %d do not fit", limited, evicting)
 	}
 }
 

@@ -66,8 +66,12 @@ func (c *RebalanceCommand) Run(out io.Writer) error {
 	}
 	reportEvictions := watchEvictions(out, &cluster)
 	defer reportEvictions()
+	return cluster.withEviction(&c.resharding, func() error { return c.rebalance(out, &cluster) })
+}
+
+func (c *RebalanceCommand) rebalance(out io.Writer, cluster *selfRepair) error {
 	if by := findMetric(c.By); by != nil {
-		return c.balanceBy(out, &cluster, by)
+		return c.balanceBy(out, cluster, by)
 	}
 	if cluster.placesNodes() {
 		return cluster.rebalance(out, &c.resharding)
@@ -98,10 +102,8 @@ func (c *DrainCommand) Run(out io.Writer) error {
 	reportEvictions := watchEvictions(out, &cluster)
 	defer reportEvictions()
 	switch {
-	case c.Evict != nil && cluster.drainsByItself(c.Nodes):
-		return errEvictsByItself
 	case c.Cancel || cluster.drainsByItself(c.Nodes):
-		return cluster.drain(out, c)
+		return cluster.withEviction(&c.resharding, func() error { return cluster.drain(out, c) })
 	case c.Shards != "" || c.Replicas != "":
 		return errors.New("--shards and --replicas need a cluster whose self-repair drains nodes: see CLUSTER PLACEMENT")
 	}

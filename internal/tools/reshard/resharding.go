@@ -20,7 +20,7 @@ type resharding struct {
 
 	Weights map[string]float64 `name:"weight" placeholder:"NODE=NUMBER" help:"A node's relative share of the slots, or 0. Default: 1."`
 	DryRun  bool               `name:"dry-run" help:"Print the plan without migrating anything."`
-	Evict   *bool              `name:"evict" negatable:"" help:"Move slots beyond a target's maxmemory. Default: only to empty a node."`
+	Evict   bool               `name:"evict" negatable:"" help:"Move slots beyond a target's maxmemory, so that it evicts keys."`
 	// failed lists the failed primaries, which are left alone.
 	failed []*member
 }
@@ -132,12 +132,10 @@ func (c *resharding) plan(
 		return nil, false, nil // wait for them first, because their slots may have to move again
 	}
 	full, homeless := memory.fit(members, want)
-	switch {
-	case homeless == 0:
-		defer printFull(out, full)
-	case c.Evict != nil:
-		return nil, false, fmt.Errorf("the other nodes lack memory for %d slots: raise their maxmemory, or add a shard", homeless)
+	if homeless > 0 {
+		return nil, false, fmt.Errorf("the other nodes lack memory for %d slots: %s", homeless, memoryAdvice)
 	}
+	defer printFull(out, full)
 	plan = transfers(members, want)
 	if len(plan) == 0 {
 		return nil, false, nil

@@ -39,8 +39,6 @@ const (
 var errWeightsUndone = errors.New("self-repair gives each shard an even share, and would undo --weight: " +
 	"use drain to empty a node, or first send CLUSTER PLACEMENT SHARDS manual")
 
-var errEvictsByItself = errors.New("self-repair moves these slots, and decides by itself whether a cache evicts keys for them")
-
 // read asks the first node that answers.
 func (r *selfRepair) read() error {
 	var first error
@@ -152,19 +150,12 @@ func (r *selfRepair) rebalance(out io.Writer, c *resharding) error {
 	if len(c.Weights) > 0 {
 		return errWeightsUndone
 	}
-	if c.Evict != nil && !*c.Evict {
-		return errEvictsByItself
-	}
 	if err := r.restoreEvenShares(out, c.DryRun); err != nil {
 		return err
 	}
-	var full *member
-	checkAt := time.Now().Add(time.Second)
+	var watch fullWatch
 	progress := func() (string, bool) {
-		if time.Now().After(checkAt) {
-			full, checkAt = r.findFull(), time.Now().Add(time.Second)
-		}
-		return fmt.Sprintf("Self-repair balances the slots. The shards have %v.", r.shares()), r.balanced() || full != nil
+		return fmt.Sprintf("Self-repair balances the slots. The shards have %v.", r.shares()), r.balanced() || watch.finds(r)
 	}
 	if text, done := progress(); !done && c.DryRun {
 		fmt.Fprintln(out, text)
@@ -174,7 +165,7 @@ func (r *selfRepair) rebalance(out io.Writer, c *resharding) error {
 		return err
 	}
 	if !r.balanced() {
-		return r.rebalanceWithin(out, c, full)
+		return r.rebalanceWithin(out, c, watch.full)
 	}
 	fmt.Fprintln(out, "No slots need to move.")
 	if slices.ContainsFunc(r.members, (*member).isSpare) {
@@ -182,6 +173,44 @@ func (r *selfRepair) rebalance(out io.Writer, c *resharding) error {
 			r.field("shards"), r.field("replicas"))
 	}
 	return nil
+}
+
+// fullWatch calls findFull once a second, beginning a second after its first use.
+type fullWatch struct {
+	checkAt time.Time
+	full    *member
+}
+
+func (w *fullWatch) finds(r *selfRepair) bool {
+	if time.Now().After(w.checkAt) {
+		if !w.checkAt.IsZero() {
+			w.full = r.findFull()
+		}
+		w.checkAt = time.Now().Add(time.Second)
+	}
+	return w.full != nil
+}
+
+// withEviction calls work. With --evict, the cluster may meanwhile evict keys to make room for slots.
+func (r *selfRepair) withEviction(c *resharding, work func() error) error {
+	if !c.Evict || c.DryRun || r.policy.Shards == 0 {
+		return work()
+	}
+	placement, err := r.Call(r.Known[0], "CLUSTER", "PLACEMENT")
+	if err != nil {
+		return err
+	}
+	if remote.FieldOf(&placement, "evict") == "yes" {
+		return work()
+	}
+	if _, err := r.Call(r.Known[0], "CLUSTER", "PLACEMENT", "EVICT", "yes"); err != nil {
+		return err
+	}
+	result := work()
+	if _, err := r.Call(r.Known[0], "CLUSTER", "PLACEMENT", "EVICT", "no"); err != nil {
+		return errors.Join(result, fmt.Errorf("self-repair may evict keys until you send CLUSTER PLACEMENT EVICT no: %w", err))
+	}
+	return result
 }
 
 // findFull returns a primary that refuses self-repair's next migration for lack of memory, or nil.
@@ -202,7 +231,7 @@ func (r *selfRepair) findFull() *member {
 func (r *selfRepair) rebalanceWithin(out io.Writer, c *resharding, full *member) error {
 	hasExtraShards := r.policy.Shards != topology.AutoShards && len(r.shares()) > r.policy.Shards
 	if hasExtraShards || r.field("draining") != "" {
-		return fmt.Errorf("self-repair cannot dissolve a shard, because its slots would exceed the maxmemory of %s", full)
+		return fmt.Errorf("self-repair cannot dissolve a shard, because its slots would exceed the maxmemory of %s: %s", full, memoryAdvice)
 	}
 	fmt.Fprintf(out, "Self-repair cannot go on, because the slots might exceed the maxmemory of %s.\n", full)
 	return c.reshard(out, func(members []*member) ([]int, error) {

@@ -23,9 +23,14 @@ func (r *selfRepair) drain(out io.Writer, c *DrainCommand) error {
 	}
 	plan := "Self-repair may use the nodes again."
 	if !c.Cancel {
-		if plan, err = r.planDrain(named); err != nil {
+		shards, err := r.planDrain(named)
+		if err == nil && !c.Evict {
+			err = r.checkMemory(shards)
+		}
+		if err != nil {
 			return err
 		}
+		plan = fmt.Sprintf("Self-repair drains the nodes. Shards: %d now, %d afterwards.", len(r.shares()), shards)
 	}
 	if c.DryRun {
 		fmt.Fprintln(out, plan, "Nothing was changed.")
@@ -38,11 +43,57 @@ func (r *selfRepair) drain(out io.Writer, c *DrainCommand) error {
 	if c.Cancel {
 		return nil
 	}
-	if err := r.await(out, func() (string, bool) { return r.drainProgress(named) }); err != nil {
+	if err := r.awaitDrain(out, named); err != nil {
 		return fmt.Errorf("%w\nTo keep the nodes, run the command with --cancel", err)
 	}
 	for _, m := range named {
 		fmt.Fprintf(out, "%s has no slots left and no vote. %s\n", m, r.removalAdvice(m))
+	}
+	return nil
+}
+
+// awaitDrain waits until the nodes are drained, or a shard refuses their slots.
+func (r *selfRepair) awaitDrain(out io.Writer, named []*member) error {
+	var watch fullWatch
+	shards := len(r.shares())
+	if after, err := r.planDrain(named); err == nil {
+		shards = after
+	}
+	err := r.await(out, func() (string, bool) {
+		text, done := r.drainProgress(named)
+		return text, done || (len(r.shares()) > shards && watch.finds(r))
+	})
+	if err == nil && watch.full != nil {
+		return fmt.Errorf("the slots would exceed the maxmemory of %s: %s", watch.full, memoryAdvice)
+	}
+	return err
+}
+
+// checkMemory returns an error if the keys would not fit into a number of shards, whichever remain.
+func (r *selfRepair) checkMemory(shards int) error {
+	if shards >= len(r.shares()) {
+		return nil
+	}
+	var used, room float64
+	var limits []float64
+	for _, m := range r.members {
+		if m.Slots.Empty() {
+			continue
+		}
+		memory, err := memoryOf(r.Connections, m)
+		if err != nil || memory.limit == 0 {
+			return nil // the targets decide for themselves
+		}
+		used += memory.used
+		limits = append(limits, memory.limit)
+	}
+	slices.Sort(limits)
+	for _, limit := range limits[len(limits)-shards:] {
+		room += usableShare * limit
+	}
+	if used > room {
+		return fmt.Errorf("the keys take %s, but the remaining shards would have room for %s: %s",
+			humanBytes(used), humanBytes(room), memoryAdvice)
 	}
 	return nil
 }
@@ -101,10 +152,10 @@ func (r *selfRepair) drainRequest(c *DrainCommand) (request []string, named []*m
 	return request, named, nil
 }
 
-// planDrain describes the cluster after a drain, or says why the other nodes do not suffice.
-func (r *selfRepair) planDrain(named []*member) (string, error) {
+// planDrain returns the number of shards after a drain, or says why the other nodes do not suffice.
+func (r *selfRepair) planDrain(named []*member) (int, error) {
 	if !r.placesNodes() {
-		return "", errors.New("self-repair cannot drain a node with manual counts")
+		return 0, errors.New("self-repair cannot drain a node with manual counts")
 	}
 	staying, failed := 0, 0
 	for _, m := range r.members {
@@ -123,15 +174,15 @@ func (r *selfRepair) planDrain(named []*member) (string, error) {
 	problem := fmt.Sprintf("the shards need %d nodes, but only %d would remain", shards*size, staying)
 	switch {
 	case staying >= shards*size:
-		return fmt.Sprintf("Self-repair drains the nodes. Shards: %d now, %d afterwards.", len(r.shares()), shards), nil
+		return shards, nil
 	case staying == 0:
-		return "", errors.New("no node is left to take the slots")
+		return 0, errors.New("no node is left to take the slots")
 	case failed > 0:
-		return "", fmt.Errorf("%s: start the failed ones, or drain them too", problem)
+		return 0, fmt.Errorf("%s: start the failed ones, or drain them too", problem)
 	case staying >= size:
-		return "", fmt.Errorf("%s: add nodes first, or use --shards %d", problem, staying/size)
+		return 0, fmt.Errorf("%s: add nodes first, or use --shards %d", problem, staying/size)
 	}
-	return "", fmt.Errorf("%s: add nodes first, or use --replicas %d", problem, staying-1)
+	return 0, fmt.Errorf("%s: add nodes first, or use --replicas %d", problem, staying-1)
 }
 
 // drainProgress says what the named nodes still have.

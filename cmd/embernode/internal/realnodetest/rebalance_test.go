@@ -50,7 +50,7 @@ func TestDrainAndRebalance(t *testing.T) {
 }
 
 // One node has a few large keys, for which the others have no memory.
-func TestRebalanceAndDrainEvictOnlyIfTheyMust(t *testing.T) {
+func TestRebalanceAndDrainEvictOnlyIfAllowed(t *testing.T) {
 	t.Parallel()
 	nodes := nodetest.StartSteadyCluster(t, 2)
 	source, target := servertest.Dial(t, nodes[0].Address()), servertest.Dial(t, nodes[1].Address())
@@ -65,11 +65,12 @@ func TestRebalanceAndDrainEvictOnlyIfTheyMust(t *testing.T) {
 	if !strings.Contains(output, "memory after") || !strings.Contains(output, nodes[1].Address()+" gets less than its share") {
 		t.Errorf("rebalance: %s", output)
 	}
-	subcommandFails(t, "the other nodes lack memory for", "drain", nodes[0].Address(), "--no-evict")
+	subcommandFails(t, "the other nodes lack memory for", "drain", nodes[0].Address())
+	subcommandFails(t, "--evict", "drain", nodes[0].Address(), "--no-evict")
 	source.Expect("40", "DBSIZE")
 	target.Expect("40", "DBSIZE")
 
-	output = subcommandOutput(t, "drain", nodes[0].Address())
+	output = subcommandOutput(t, "drain", nodes[0].Address(), "--evict")
 	if !strings.Contains(output, "will exceed its maxmemory") || !strings.Contains(output, nodes[1].Address()+" has evicted") {
 		t.Errorf("drain: %s", output)
 	}
