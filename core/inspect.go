@@ -163,6 +163,9 @@ func (i Inspector) InputWaits(id ClientID) bool {
 	return c != nil && c.InputWaits() && i.node.pause.mode == notPaused
 }
 
+// Stops reports whether a shutdown waits. It ends in a Stop effect, unless the last save fails.
+func (i Inspector) Stops() bool { return i.node.saves.Stops() }
+
 // OutOfTime reports whether commands wait because a step has used up Options.StepBudget.
 func (i Inspector) OutOfTime() bool { return i.node.budget.IsSpent() }
 

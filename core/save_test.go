@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
 )
 
@@ -98,7 +99,8 @@ func TestOnlyAFinishedDumpSetsLastSave(t *testing.T) {
 	h.expectInfo("rdb_changes_since_last_save:1")
 }
 
-func TestFailedSaveStopsOnlyWhatTheUserHasAskedFor(t *testing.T) {
+// A cache may lose its keys, unless the user has asked for its dump. A store may not.
+func TestFailedSaveStopsWhatReliesOnTheDump(t *testing.T) {
 	refused := "-" + command.SaveFailed().Error() + "\r\n"
 	for _, test := range []struct {
 		setting         []string
@@ -106,6 +108,8 @@ func TestFailedSaveStopsOnlyWhatTheUserHasAskedFor(t *testing.T) {
 		stops           bool
 	}{
 		{[]string{"maxmemory", "0"}, "SHUTDOWN", replyOK, true},
+		{[]string{"maxmemory-policy", "noeviction"}, "SHUTDOWN", refused, false},
+		{[]string{"maxmemory-policy", "volatile-lru"}, "SHUTDOWN", refused, false},
 		{[]string{"maxmemory", "0"}, "SHUTDOWN SAVE", replyOK, false},
 		{[]string{"stop-writes-on-bgsave-error", "no"}, "SHUTDOWN", replyOK, true},
 		{[]string{"stop-writes-on-bgsave-error", "yes"}, "SHUTDOWN", refused, false},
@@ -113,6 +117,7 @@ func TestFailedSaveStopsOnlyWhatTheUserHasAskedFor(t *testing.T) {
 	} {
 		options, defaults, saves := testOptions(), settings.Default(), 0
 		defaults.Save, defaults.DefaultSave, defaults.AppendOnly = settings.UsualSavePoints, true, false
+		defaults.Eviction.Policy = keyspace.AllKeysLRU
 		options.Settings, options.SaveDump = &defaults, func() { saves++ }
 		h, stopped := openHarness(t, options), false
 		h.stopped = func(command.StopOptions) { stopped = true }

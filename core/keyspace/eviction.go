@@ -33,6 +33,9 @@ func (p EvictionPolicy) ByUse() bool {
 	return p == AllKeysLRU || p == VolatileLRU || p.ByFrequency()
 }
 
+// EvictsAnyKey reports whether p is one of the allkeys policies, under which no key is sure to stay.
+func (p EvictionPolicy) EvictsAnyKey() bool { return p != NoEviction && !p.volatile() }
+
 // volatile reports whether p evicts only keys with an expiry time.
 func (p EvictionPolicy) volatile() bool {
 	return p == VolatileLRU || p == VolatileLFU || p == VolatileRandom || p == VolatileTTL || p == VolatileLRM

@@ -331,7 +331,7 @@ var table = []struct {
 		Name: "stop-writes-on-bgsave-error", Default: "yes",
 		kind: stopWritesSetting(),
 		Help: `With appendonly no, reject writes after a snapshot for a save point has failed, until one succeeds.
-			With the default save points, this applies only if you set it.`,
+			To a cache with an allkeys policy and the default save points, this applies only if you set it.`,
 	}}},
 	{"Memory", []Definition{{
 		Name: "maxmemory", Shared: true, Default: "0", Common: true,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"runtime"
@@ -81,7 +82,7 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	}
 	// Catch signals before the ports open, because one may arrive as soon as they do.
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
+	signal.Notify(signals, stopSignals...)
 	memory := newMemoryBudget(os.DirFS("/"), log)
 	notifier := &notifier{config: c, log: log, parent: report}
 	// Open the HTTP port first, so that a liveness probe succeeds while the directory is opened.
@@ -92,6 +93,10 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	}
 	defer probes.Close()
 	options := server.Options{Log: log, Output: output, Host: newHost(c, memory), Hooks: notifier.hooks(), Inspector: inspector}
+	options.Hooks.StopCancelled = func(stopAgain func()) {
+		signal.Notify(signals, stopSignals...)
+		go stopAtSignal(signals, log, stopAgain)
+	}
 	if !c.ClusterInit && len(c.SeedPeers) == 0 {
 		options.NoClusterHint = noSlotsAdvice
 	}
@@ -111,20 +116,22 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	go func() {
-		select {
-		case received := <-signals:
-			signal.Stop(signals) // a second signal ends the process at once
-			log.Info("stopping", "signal", received.String())
-			stop()
-		case <-ctx.Done():
-		}
-	}()
+	go stopAtSignal(signals, log, stop)
 	if err := s.Run(ctx); err != nil {
 		return err
 	}
 	log.Info("stopped")
 	return nil
+}
+
+var stopSignals = []os.Signal{syscall.SIGTERM, syscall.SIGINT}
+
+// stopAtSignal calls stop at the next signal. One more then ends the process at once.
+func stopAtSignal(signals chan os.Signal, log *slog.Logger, stop func()) {
+	received := <-signals
+	signal.Stop(signals)
+	log.Info("stopping", "signal", received.String())
+	stop()
 }
 
 // newHost lets the node use the memory of the whole process.

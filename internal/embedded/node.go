@@ -73,7 +73,7 @@ func Start(ctx context.Context, c Config, options Options) (*Node, error) {
 	}
 	inspector := &server.Inspector{}
 	s, err := server.Open(parsed, server.Options{
-		Log: log, Hooks: hooks, Inspector: inspector, StopIfSaveFails: true, WallOffset: options.WallOffset, Unsynced: options.Unsynced,
+		Log: log, Hooks: hooks, Inspector: inspector, WallOffset: options.WallOffset, Unsynced: options.Unsynced,
 		NoClusterHint: options.NoClusterHint, NoOtherNodes: options.NoOtherNodes,
 	})
 	if err != nil {

@@ -49,18 +49,31 @@ func (s *Server) saveDump() {
 				s.saved = path
 			}
 			s.loop.step(&core.DumpSaved{Reason: reason})
-			if err != nil && !s.settings.AppendOnly && s.loop.finalSave && s.options.StopIfSaveFails {
-				s.loop.fatal, s.loop.stopping = fmt.Errorf("cannot save the dump: %w", err), true
-			}
 		})
 	})
 }
 
-// reportUnsavedKeys logs a stop that has gone on although its save has failed.
-func (s *Server) reportUnsavedKeys() {
-	if s.saveErr != nil && !s.settings.AppendOnly && !s.loop.noSave && s.loop.node.SavesAtEnd() {
-		s.log.Error("stopping without a current dump: the writes since the last successful save are lost", "error", s.saveErr)
+// onStopCancelled runs on the loop when the node refuses to stop, because it cannot save its keys.
+func (s *Server) onStopCancelled() {
+	hook := s.options.Hooks.StopCancelled
+	if hook == nil {
+		s.loop.fatal = fmt.Errorf("cannot save the dump: %w", cmp.Or(s.saveErr, errNoLastSave))
+		s.loop.stopping = true
+		return
 	}
+	s.log.Error("not stopping, because the latest writes are in no dump: remove the cause and send the signal again, " +
+		"or send SHUTDOWN NOSAVE to lose them")
+	hook(s.loop.stop)
+}
+
+// checkKeysSaved returns an error if a cache has stopped although its save has failed, unless the
+// operator has accepted that.
+func (s *Server) checkKeysSaved() error {
+	accepted := s.loop.stopOptions.NoSave || s.loop.stopOptions.Force
+	if s.saveErr == nil || s.settings.AppendOnly || accepted || !s.loop.node.SavesAtEnd() {
+		return nil
+	}
+	return fmt.Errorf("the writes since the last successful save are lost: %w", s.saveErr)
 }
 
 // savedAllKeys reports whether the stop has left a dump with all keys.

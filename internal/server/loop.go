@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/busy"
 	"github.com/ember-cluster/ember/internal/logdriver"
@@ -67,10 +68,11 @@ type loop struct {
 	stopping, stopRequested bool
 	// restarting is set if the loop ends only for the node to start again.
 	restarting bool
-	// finalSave is set once the node has been asked to stop.
-	finalSave bool
-	// noSave is set if SHUTDOWN NOSAVE has stopped the node.
-	noSave bool
+	// ending is set once the node has been asked to stop. onStopCancelled is called if it does not.
+	ending          bool
+	onStopCancelled func()
+	// stopOptions are those of the SHUTDOWN that has stopped the node.
+	stopOptions command.StopOptions
 	// bootDurable is set once this boot's record is on disk, so that peers may learn of it.
 	// onBootDurable is called at that moment.
 	bootDurable   bool
@@ -144,8 +146,13 @@ func (l *loop) run() error {
 			runtime.Gosched()
 		}
 		if l.stopRequested && !l.stopping && !l.replacingStaleLog() && l.primary.drained() {
-			l.stopRequested, l.finalSave = false, true
+			l.stopRequested = false
+			l.ending = true
 			l.step(&core.End{HandOver: true})
+		}
+		if l.ending && !l.stopping && !core.Inspect(l.node).Stops() {
+			l.ending = false
+			l.onStopCancelled()
 		}
 	}
 	return l.end()
@@ -367,7 +374,7 @@ func (l *loop) execute(effect *core.Effect) {
 	case core.Stop:
 		l.stopping = true
 		l.restarting = false
-		l.noSave = effect.Stop.NoSave
+		l.stopOptions = effect.Stop
 		if effect.Err != nil {
 			l.fatal = l.loader.explain(effect.Err)
 		}

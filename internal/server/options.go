@@ -17,9 +17,6 @@ type Options struct {
 	Log *slog.Logger
 	// Output is the destination of Log, if CONFIG SET may change its file, level and format.
 	Output *logging.Output
-	// StopIfSaveFails makes Run return the error if the save at shutdown fails. By default the
-	// server keeps running then, as Redis does.
-	StopIfSaveFails bool
 	// WallOffset, if not nil, holds the milliseconds by which the node's wall clock is ahead of the
 	// system's. Tests raise it to expire keys.
 	WallOffset *atomic.Int64
@@ -77,6 +74,9 @@ type Hooks struct {
 	// Configured is called on the event loop with the node's first configuration and with each
 	// later one.
 	Configured func(self topology.NodeID, state *topology.State)
+	// StopCancelled is called on the event loop if the save at shutdown has failed, and the node keeps
+	// running, as Redis does. Any goroutine may call stopAgain. Without this hook, Run returns the error.
+	StopCancelled func(stopAgain func())
 	// Stopped is called once, when the last event loop has ended. The directory is still locked,
 	// unless a restart has failed to reopen it.
 	Stopped func()

@@ -144,6 +144,7 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 			background.Go(func() { watch(ctx, s.loop.heldMemory) })
 		}
 	}
+	s.loop.onStopCancelled = s.onStopCancelled
 	s.loop.call = func(call *core.Call) {
 		var secure *tls.Config
 		if s.settings.BusTLS { // as in Redis, tls-replication does not apply to MIGRATE
@@ -190,7 +191,6 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 	asked := s.loop.restarting && s.loop.fatal == nil && stop.Err() == nil
 	restarts = asked || (mayReuse && errors.Is(err, core.ErrBootReused))
 	if !restarts {
-		s.reportUnsavedKeys()
 		err = cmp.Or(err, s.returnRedisFiles())
 		if err == nil && s.loop.bootDurable && s.loop.loader.done {
 			node := s.loop.node
@@ -199,6 +199,7 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 				LogOutdated: node.Outdated(), LogTurnedOn: s.loop.loader.turnedOn, SavedAll: s.savedAllKeys(),
 			})
 		}
+		err = cmp.Or(err, s.checkKeysSaved())
 		s.saveCounters()
 		s.announceStopped()
 	}

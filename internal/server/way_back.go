@@ -30,7 +30,7 @@ func (s *Server) returnRedisFiles() error {
 		return nil
 	}
 	if !s.savedAllKeys() {
-		unwanted := s.loop.noSave || s.directory.DumpPath() == ""
+		unwanted := s.loop.stopOptions.NoSave || s.directory.DumpPath() == ""
 		// The writes of another member go on during this node's last save.
 		overtaken := s.saveErr == nil && len(s.loop.node.State().Nodes()) > 1
 		if unwanted || overtaken {

@@ -7,8 +7,7 @@ import (
 )
 
 // This file saves the keys as the save setting asks: when enough changes have accumulated for long
-// enough. A failed save stops writes and a shutdown only if the user relies on the dump: the node has
-// no data log, and the user has set save, or asked it to stop.
+// enough. A failed save stops writes and a shutdown only if the user relies on the dump.
 
 const (
 	// savePointInterval is the time between two checks of the save points.
@@ -32,9 +31,12 @@ func (s *Saver) RefusesWrites() bool {
 	return s.failed && s.NextCheck != step.Never && s.settings.StopWrites && s.reliesOnDump()
 }
 
+// reliesOnDump reports whether only the dump keeps keys that the user expects to stay. A cache may lose
+// any key, so it relies on its dump only if the user has set save, or has asked it to stop.
 func (s *Saver) reliesOnDump() bool {
+	isCache := s.settings.Eviction.Policy.EvictsAnyKey()
 	asksToStop := s.settings.StopWritesGiven && s.settings.StopWrites
-	return !s.settings.AppendOnly && (!s.settings.DefaultSave || asksToStop)
+	return !s.settings.AppendOnly && (!isCache || !s.settings.DefaultSave || asksToStop)
 }
 
 // unsaved returns the number of changes since the last save.

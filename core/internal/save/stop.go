@@ -92,6 +92,9 @@ func (s *Saver) End(handOver bool) {
 	}
 }
 
+// Stops reports whether a shutdown waits.
+func (s *Saver) Stops() bool { return s.stop != nil }
+
 // AdvanceStop continues a shutdown that waits for the cluster.
 func (s *Saver) AdvanceStop() {
 	if s.stop == nil || s.stop.departure == nil || s.departs(s.stop.departure) {

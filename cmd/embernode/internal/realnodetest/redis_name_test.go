@@ -30,10 +30,11 @@ func TestRedisNameSavesAtAStop(t *testing.T) {
 	}
 }
 
-func TestFailedDefaultSaveStopsNeitherWritesNorTheExit(t *testing.T) {
-	t.Parallel()
-	p, c := startAndDial(t, t.TempDir(), "redis-server", "--appendonly", "no")
-	if err := os.Mkdir(filepath.Join(p.Dir, "dump.rdb.saving"), 0o700); err != nil { // no dump can be written
+// startUnableToSave starts a node without a data log, whose saves fail until the test removes obstacle.
+func startUnableToSave(t *testing.T, policy string) (p *nodetest.Process, obstacle string) {
+	p, c := startAndDial(t, t.TempDir(), "redis-server", "--appendonly", "no", "--maxmemory-policy", policy)
+	obstacle = filepath.Join(p.Dir, "dump.rdb.saving")
+	if err := os.Mkdir(obstacle, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	c.Expect("OK", "SET", "k", "v")
@@ -41,11 +42,31 @@ func TestFailedDefaultSaveStopsNeitherWritesNorTheExit(t *testing.T) {
 	if reply := c.Text(); !strings.Contains(reply, "cannot save the dump") {
 		t.Fatalf("SAVE replies %q", reply)
 	}
-	c.Expect("OK", "SET", "k", "later")
-	if status := p.Stop(syscall.SIGTERM); status != 0 {
+	return p, obstacle
+}
+
+func TestCacheThatCannotSaveServesAndExitsWithAnError(t *testing.T) {
+	t.Parallel()
+	p, _ := startUnableToSave(t, "allkeys-lru")
+	servertest.Dial(t, p.Address()).Expect("OK", "SET", "k", "later")
+	if status := p.Stop(syscall.SIGTERM); status != 1 {
 		t.Errorf("the exit status is %d", status)
 	}
 	p.AwaitLog("the writes since the last successful save are lost")
+}
+
+func TestStoreThatCannotSaveStopsAtALaterSignal(t *testing.T) {
+	t.Parallel()
+	p, obstacle := startUnableToSave(t, "noeviction")
+	p.Signal(syscall.SIGTERM)
+	p.AwaitLog("send the signal again")
+	servertest.Dial(t, p.Address()).Expect("v", "GET", "k")
+	os.Remove(obstacle)
+	if status := p.Stop(syscall.SIGTERM); status != 0 {
+		t.Errorf("the exit status is %d", status)
+	}
+	_, c := startAndDial(t, p.Dir, "redis-server", "--appendonly", "no")
+	c.Expect("v", "GET", "k")
 }
 
 func TestLatestBackupIsRestored(t *testing.T) {
