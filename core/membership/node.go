@@ -219,6 +219,9 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	if newer(n.raft.committed.state, n.state) {
 		n.state = n.raft.committed.state
 	}
+	if log.Copied && last != nil {
+		n.skipBoots()
+	}
 	n.archiveState()
 	n.beginBootstrap()
 	return n, nil

@@ -68,6 +68,9 @@ type Recovered struct {
 	Position uint64
 	// Records are the records that the log still holds, in order.
 	Records [][]byte
+	// Copied is set if the files may be a copy, and so be older than what the node has told others. The
+	// node then starts as if from a backup.
+	Copied bool
 }
 
 // ErrIdentityLost is returned by New for a log that once had records but has no node record left.

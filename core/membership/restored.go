@@ -17,6 +17,14 @@ const restoredGap = 500
 
 const restoredReason = "this node is restored from a backup, and waits for a majority of the voters without itself, or else for all voters"
 
+// skipBoots gives a plain copy the gap that marks a backup. It adds no second gap, because the server
+// takes a thousand for an actual backup, and may then refuse to start.
+func (n *Node) skipBoots() {
+	if known, _ := n.state.Node(n.self); n.boot < known.Boot+restoredGap {
+		n.boot += restoredGap
+	}
+}
+
 // detectRestore is called once the node has applied the committed entries of its own raft log.
 func (n *Node) detectRestore() {
 	known, _ := n.state.Node(n.self)

@@ -38,6 +38,7 @@ func (s *Server) directoryOptions() nodedir.Options {
 
 func (s *Server) useDirectory(directory *nodedir.Directory) {
 	s.directory, s.config = directory, directory.Config
+	s.dumpPath.Store(new(directory.DumpPath()))
 	s.takeOver = takeOver{TakeOver: &directory.TakeOver, agrees: map[wire.NodeID]bool{}}
 }
 
@@ -54,6 +55,9 @@ func (s *Server) openNode(directory *nodedir.Directory) error {
 			_ = nodeWAL.Close() // nothing was appended
 			return err
 		}
+	}
+	if recovered.Copied = recovered.Position > 0 && s.directory.IsCopy(); recovered.Copied {
+		s.log.Info("the directory is a copy, and may be outdated: starting as a node that is restored from a backup", "dir", s.config.Dir)
 	}
 	if err := s.directory.PlanStart(recovered); err != nil {
 		_ = nodeWAL.Close()

@@ -60,6 +60,7 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	s.loop.bus.configureTunnels(changed)
 	turnedOn := changed.AppendOnly && !s.settings.AppendOnly
 	s.settings = *changed
+	s.dumpPath.Store(new(s.directory.DumpPath()))
 	if turnedOn && s.loop.loader.done && s.directory.CameFromRedis() {
 		s.adoptRedisFiles() // Redis's manual ends a restore with this setting
 	}

@@ -57,6 +57,8 @@ type Server struct {
 	// Both belong to the loop.
 	saved   string
 	saveErr error
+	// dumpPath is the directory's DumpPath, for the goroutine that watches it.
+	dumpPath atomic.Pointer[string]
 	// saving waits for the goroutines that write dumps.
 	saving sync.WaitGroup
 	// statistics are the node's command statistics. They and readiness belong to the loop.
@@ -138,6 +140,7 @@ func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err 
 	s.loop.onBootDurable = func() {
 		background.Go(func() { s.watchBus(ctx) })
 		background.Go(func() { s.watchDiskSpace(ctx) })
+		background.Go(func() { s.directory.Watch(ctx, func() string { return *s.dumpPath.Load() }) })
 		background.Go(func() { s.watchMemoryLimit(ctx) })
 		background.Go(func() { s.reloadCertificates(ctx) })
 		if watch := s.options.Host.WatchMemory; watch != nil {

@@ -50,6 +50,7 @@ type Directory struct {
 	firstBoot bool
 	redis     redisFiles
 	dumps     dumpRecord
+	watcher   watcher
 	// unloaded is the path of a dump that the node has not loaded and does not own, or nil.
 	unloaded atomic.Pointer[string]
 }

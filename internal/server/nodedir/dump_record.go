@@ -140,24 +140,25 @@ func readDumpRecord(directory storage.Directory, dir string) (dumpRecord, error)
 	return record, nil
 }
 
-// write replaces the file atomically and durably.
 func (r *dumpRecord) write() error {
-	text, err := json.Marshal(r)
+	return replaceFile(r.directory, wal.DumpRecord, func(string) ([]byte, error) { return json.Marshal(r) })
+}
+
+// replaceFile replaces a file with one line, atomically and durably. line gets the name of the new file.
+func replaceFile(directory storage.Directory, name string, line func(temporary string) ([]byte, error)) error {
+	temporary := name + ".saving"
+	if err := directory.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	file, err := directory.Create(temporary)
 	if err != nil {
 		return err
 	}
-	const temporary = wal.DumpRecord + ".saving"
-	if err := r.directory.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	text, err := line(temporary)
+	if err := cmp.Or(err, file.Append(append(text, '\n')), file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	file, err := r.directory.Create(temporary)
-	if err != nil {
-		return err
-	}
-	if err := cmp.Or(file.Append(append(text, '\n')), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return cmp.Or(r.directory.Rename(temporary, wal.DumpRecord), r.directory.Sync())
+	return cmp.Or(directory.Rename(temporary, name), directory.Sync())
 }
 
 // dropOutdatedStop clears Stop unless it is about the last boot in the node log.
@@ -191,8 +192,9 @@ func (r *dumpRecord) forget(name string) {
 	})
 }
 
-// stateOf classifies a file that exists. Its ID is "" if it cannot be read.
-func (r *dumpRecord) stateOf(name string, id DumpID) dumpState {
+// stateOf classifies a file that exists. Its ID is "" if it cannot be read. hasAppeared is what the
+// seenRecord says, which a clean stop knows better.
+func (r *dumpRecord) stateOf(name string, id DumpID, hasAppeared bool) dumpState {
 	own, isOwn := r.find(name, id)
 	seenAtStop := r.Stop != nil && r.Stop.Name == name
 	switch {
@@ -208,7 +210,7 @@ func (r *dumpRecord) stateOf(name string, id DumpID) dumpState {
 		return dumpCurrent
 	case isOwn:
 		return dumpCopy
-	case seenAtStop && r.Stop.ID != id:
+	case seenAtStop && r.Stop.ID != id, !seenAtStop && hasAppeared:
 		return dumpPlaced
 	}
 	return dumpUnknown

@@ -40,6 +40,7 @@ func (d *Directory) ReplaceDump(temporary, path string, logged bool, onKept func
 		return err
 	}
 	d.recordDump(saved)
+	d.look(path) // the dump that was there may be put back
 	return nil
 }
 

@@ -35,8 +35,6 @@ func (d *Directory) ReportUnloadedDump(loadCommand func(path string) string) {
 		d.warnOfFile(p.Dump, "the AOF takes precedence: if the dump is newer, run the command", "command", loadCommand(p.Dump))
 	case p.facts.dump.isUnlogged():
 		reason = "this node has a data log, although the file is from a time with appendonly no, and may be newer"
-	case p.facts.dump == dumpStray:
-		reason = "it has fewer keys than the data log, and may come from a server that was started here without them"
 	default:
 		reason = "this node has a data log"
 	}

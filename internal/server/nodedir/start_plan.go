@@ -62,6 +62,8 @@ func (d *Directory) PlanStart(recovered core.Recovered) (err error) {
 	switch p.action = p.facts.action(); p.action {
 	case refuseStart:
 		return d.redis.refusal(p.Dump, d.TakeOver.applies, p.facts.placedAOF && !p.facts.redisAppended)
+	case refuseDump:
+		return placedDumpError(p.Dump, recovered)
 	case restoreDump:
 		p.File = p.Dump
 		if err := d.prepareRestore(recovered); err != nil {
@@ -92,6 +94,20 @@ func (d *Directory) PlanStart(recovered core.Recovered) (err error) {
 	d.warnOfIgnoredFiles()
 	d.applyRedisSavePoints()
 	return nil
+}
+
+// placedDumpError says how to choose between a dump and the data log.
+func placedDumpError(path string, recovered core.Recovered) error {
+	command := "embernode restore-cluster --flush"
+	if state, _ := NewestConfiguration(recovered); state != nil {
+		shard, _ := state.ShardOf(LastRecord(recovered).Node)
+		if own := state.SlotsOf(shard.ID); own.Len() < state.AssignedSlots() {
+			command += " --slots " + ShellWord(own.String())
+		}
+	}
+	return fmt.Errorf("%s was put there while the node was down, but the node has its keys in its data log. "+
+		"Move the file out of the directory, and start the node again. To replace the keys with those of the file, then run: %s FILE HOST:PORT",
+		path, command)
 }
 
 // LoadsAOF reports whether File is the AOF.
@@ -125,7 +141,7 @@ func (d *Directory) findStartFacts(recovered core.Recovered) (f startFacts, err 
 		f.hasLog, f.newReplica = false, d.TakeOver.Layout.IsReplica()
 	}
 	if p.Dump != "" {
-		f.dump = d.dumps.stateOf(d.settings.DumpFile, p.dumpID)
+		f.dump = d.dumps.stateOf(d.settings.DumpFile, p.dumpID, d.dumpHasAppeared(p.Dump))
 	}
 	if stoppedCleanly && d.Config.HasRedisName() && len(d.Config.SeedPeers) == 0 {
 		state, hasPeers := NewestConfiguration(recovered)

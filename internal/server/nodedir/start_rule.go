@@ -103,6 +103,10 @@ var startRule = []struct {
 		func(f startFacts) bool { return f.redisSaved },
 		refuseStart,
 	}, {
+		"There is a data log, and a dump was put there while the node was down.",
+		func(f startFacts) bool { return f.hasLog && (f.dump == dumpPlaced || f.dump == dumpStray) },
+		refuseDump,
+	}, {
 		"There is an AOF but no data log, `appendonly` is `yes`, and the node prefers no dump.",
 		func(f startFacts) bool { return f.hasAOF && !f.hasLog && f.appendOnly && !f.dumpBeatsAOF },
 		loadAOF,
@@ -158,7 +162,7 @@ const (
 	dumpAhead
 	// dumpDiverged is a dumpUnlogged from a clean stop that may lack writes of the data log.
 	dumpDiverged
-	// dumpPlaced is a user's dump that was not there when the node stopped cleanly.
+	// dumpPlaced is a user's dump that was not there when the node last ran.
 	dumpPlaced
 	// dumpStray is a dumpPlaced that may be there by accident; see cleanStop.mayBeAccident.
 	dumpStray
@@ -178,6 +182,7 @@ const (
 	restoreDump     startAction = "moves the data log to `old-log-TIME`, and loads the dump"
 	syncFromPrimary startAction = "loads neither the dump nor the AOF, and gets its keys from its primary"
 	startEmpty      startAction = "starts without keys"
+	refuseDump      startAction = "refuses to start, and names the command that loads the dump"
 	refuseStart     startAction = "refuses to start, and says how to choose"
 )
 

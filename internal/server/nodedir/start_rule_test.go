@@ -41,7 +41,7 @@ func TestNoFactsDropTheDataLog(t *testing.T) {
 			reached[f.action()] = true
 		}
 	}
-	want := map[startAction]bool{loadLog: true, restoreDump: true, syncFromPrimary: true, refuseStart: true}
+	want := map[startAction]bool{loadLog: true, restoreDump: true, syncFromPrimary: true, refuseStart: true, refuseDump: true}
 	if !maps.Equal(reached, want) {
 		t.Errorf("the outcomes are %v, want %v", reached, want)
 	}

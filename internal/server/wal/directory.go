@@ -101,6 +101,9 @@ const DumpMarker = "dump-loading"
 // DumpRecord names the file that says which dumps are the node's own.
 const DumpRecord = NodeLogName + ".dumps"
 
+// SeenRecord names the file that says what the directory was like while the node last ran.
+const SeenRecord = NodeLogName + ".seen"
+
 // ClearUnfinishedDump removes the data log if its conversion from a dump was interrupted.
 func ClearUnfinishedDump(directory storage.Directory) error {
 	mark, err := directory.Open(DumpMarker)

@@ -4,10 +4,13 @@ package realnodetest
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -93,9 +96,8 @@ func TestDumpThatIsPutBackIsRestored(t *testing.T) {
 	c.Expect("new", "GET", "k")
 }
 
-// Where the intent is not certain, the node keeps the file, and names a command that loads it.
-func TestOtherDumpIsKeptAndNamed(t *testing.T) {
-	longtest.Costly(t)
+// Where the intent is not certain, the node refuses to start, and changes nothing.
+func TestDumpThatIsPutBackAndNotLoadedStopsTheStart(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		signal syscall.Signal
@@ -113,11 +115,47 @@ func TestOtherDumpIsKeptAndNamed(t *testing.T) {
 			writeFile(t, filepath.Join(dir, wal.DumpRecord), record)
 		}},
 	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, dump, backup := stoppedAfterBackup(t, c.signal, c.args...)
+			if c.before != nil {
+				c.before(dir)
+			}
+			writeFile(t, dump, backup)
+			for range 2 {
+				expectError(t, lastLine(nodetest.StartFails(t, dir, c.args...)), "Move the file out", "restore-cluster --flush FILE")
+			}
+			moved := filepath.Join(t.TempDir(), "dump.rdb")
+			writeFile(t, moved, readFile(t, dump))
+			os.Remove(dump)
+			p, client := startAndDial(t, dir, c.args...)
+			client.Expect("new", "GET", "k")
+			subcommandOutput(t, "restore-cluster", "--flush", moved, p.Address())
+			client.Expect("old", "GET", "k")
+		})
+	}
+}
+
+// A job that writes the dump of a running node stops no start. The node keeps the file, and names a command that loads it.
+func TestDumpOfABackupJobIsKeptAndNamed(t *testing.T) {
+	longtest.Costly(t)
+	t.Parallel()
+	for name, c := range map[string]struct {
+		signal syscall.Signal
+		args   []string
+	}{
+		"crash":   {syscall.SIGKILL, likeRedis},
+		"stop":    {syscall.SIGTERM, []string{"redis-server", "--save", ""}},
+		"cluster": {syscall.SIGKILL, []string{"--cluster-init", "--save", "3600 1"}},
+	} {
 		dir, dump, backup := stoppedAfterBackup(t, c.signal, c.args...)
-		if c.before != nil {
-			c.before(dir)
-		}
+		running, _ := startAndDial(t, dir, c.args...)
+		seen := filepath.Join(dir, wal.SeenRecord)
 		writeFile(t, dump, backup)
+		head := fmt.Appendf(nil, "%x", sha256.Sum256(backup))
+		servertest.Await(t, "the node has seen the dump", func() bool { return bytes.Contains(readFile(t, seen), head) })
+		running.Stop(c.signal)
+		c.args = append(slices.Clone(c.args), "--save", "3600 1")
 		for _, warning := range []string{"not loading dump.rdb", "keeping a dump"} {
 			p, client := startAndDial(t, dir, c.args...)
 			client.Expect("new", "GET", "k")
@@ -150,10 +188,10 @@ func TestDumpOfAStrayRedisIsNoRestore(t *testing.T) {
 	for _, c := range []struct {
 		name, save string
 		dump       []byte
-		want       string
+		want       string // "" if the node refuses to start
 	}{
-		{"empty", "3600 1", savedAt(-time.Hour, ""), "log"},
-		{"saved without the keys", "", savedAt(time.Hour, k), "log"},
+		{"empty", "3600 1", savedAt(-time.Hour, ""), ""},
+		{"saved without the keys", "", savedAt(time.Hour, k), ""},
 		{"saved with the keys", "3600 1", savedAt(time.Hour, k), "dump"},
 		{"no smaller", "", savedAt(time.Hour, k+other), "dump"},
 		{"a backup", "", savedAt(-time.Hour, k), "dump"},
@@ -162,11 +200,13 @@ func TestDumpOfAStrayRedisIsNoRestore(t *testing.T) {
 		callAll(t, client, "MSET k log o v")
 		p.Stop(syscall.SIGTERM)
 		writeFile(t, filepath.Join(p.Dir, "dump.rdb"), c.dump)
-		p, client = startAndDial(t, p.Dir, "redis-server", "--save", c.save)
+		if c.want == "" {
+			expectError(t, lastLine(nodetest.StartFails(t, p.Dir, "redis-server", "--save", c.save)), "Move the file out")
+			continue
+		}
+		_, client = startAndDial(t, p.Dir, "redis-server", "--save", c.save)
 		if got := client.Call("GET", "k"); got != c.want {
 			t.Errorf("%s: k is %q, want %q", c.name, got, c.want)
-		} else if c.want == "log" {
-			p.AwaitLog("not loading dump.rdb, because it has fewer keys")
 		}
 	}
 }
