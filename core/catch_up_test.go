@@ -13,7 +13,6 @@ import (
 func smallBacklog() Options {
 	options := dataOptions(settings.FsyncEverySecond)
 	options.Settings.BacklogSize = 1 << 10
-	options.System = 1
 	return options
 }
 

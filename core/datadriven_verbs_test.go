@@ -191,8 +191,6 @@ func (r *testRunner) options(o Options, words []string) Options {
 				o = r.options(o, []string{"appendonly=yes", "appendfsync=" + value})
 				o.DataLog = true
 			}
-		case "same-system":
-			o.System = 1
 		case "share-clocks":
 			o.ShareClocks = true
 		case "slow-scripts":
@@ -242,7 +240,6 @@ func (r *testRunner) restart(verb string, i int, words []string) {
 	case "crash":
 		h.records = h.records[:h.durable-h.base]
 		data = data[:min(uint64(len(data)), h.node.store.Log().LastPersisted())]
-		r.started[i].System = 0 // the page cache is gone
 	case "wipe":
 		h.records, h.base, data = nil, 0, nil
 	}

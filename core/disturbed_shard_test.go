@@ -59,7 +59,7 @@ func newDisturbedShard(t *testing.T, seed uint64) *disturbedShard {
 	scale, small := []points.Scale{0, 35, 50, 65}[d.commands.IntN(4)], d.commands.IntN(2) == 0
 	options := func() Options {
 		o := dataOptions(settings.FsyncEverySecond)
-		o.Scale, o.SmallCollections, o.System = scale, small, 1
+		o.Scale, o.SmallCollections = scale, small
 		o.Replication.Backlog, o.Replication.Frame = 1<<10, 1<<10
 		o.Settings.MaxBulk = 1 << 20
 		if d.standalone {

@@ -156,7 +156,6 @@ func TestMigrationRestartsAfterADigestMismatch(t *testing.T) {
 func TestRestartedPrimaryReplicatesItsPurge(t *testing.T) {
 	g := newUnreplicatedGroupOf(t, 5, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)
-		options.System = 7
 		return options
 	})
 	g.expect(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)

@@ -74,9 +74,6 @@ type Options struct {
 	// Replication tunes replication. All members of a shard must use the same durations. Any
 	// Backlog but the default overrides repl-backlog-size at the start.
 	Replication replication.Options
-	// System identifies the operating system's boot, or is 0 if that is unknown. If it is unchanged
-	// after a restart, unsynced writes survived in the page cache.
-	System uint64
 	// Random is the node's only source of randomness. It must differ from node to node and from
 	// boot to boot.
 	Random *random.Stream

@@ -57,7 +57,7 @@ func (n *Node) connectParts() {
 	n.expiry = activeExpiry{pinned: n.migration.Pins, at: &n.at, options: &n.options, space: n.space}
 	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit, o.Process.SystemMemory)
 	n.store.Init(e, storeHost{n}, store.Options{
-		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
+		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted,
 		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ReadLog: o.ReadLog, Restart: o.Restart,
 		MeasureLog:   o.MeasureLog,
 		ShareOffsets: o.ShareOffsets,

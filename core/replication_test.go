@@ -99,11 +99,7 @@ func TestReplicaRewritesItsLogWhileCutOff(t *testing.T) {
 func TestKilledMemberWithFailedLogHasLostItsTail(t *testing.T) {
 	for failing, name := range []string{"primary", "replica"} {
 		t.Run(name, func(t *testing.T) {
-			g := newReplicatedGroup(t, func() Options {
-				options := dataOptions(settings.FsyncEverySecond)
-				options.System = 1
-				return options
-			})
+			g := newReplicatedGroup(t, everySecondSync)
 			g.expect(0, "SET a 1", "+OK\r\n")
 			g.advance(300 * time.Millisecond)
 			h, other := g.nodes[failing], 1-failing

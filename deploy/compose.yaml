@@ -1,5 +1,4 @@
 # Three shards with one replica each, on one host. See docs/store/deployment.md.
-# docs/store/production.md says when to add settings such as --min-in-sync=2 and --appendfsync=always.
 #
 #   export EMBER_PASSWORD=$(openssl rand -hex 32) EMBER_CLUSTER_SECRET=$(openssl rand -hex 32)
 #   docker build -f deploy/Dockerfile -t ember .

@@ -28,6 +28,9 @@ const (
 	Takeover
 	// Resignation is a coordinated failover in which the primary chooses its successor.
 	Resignation
+	// Replacement failover succeeds only if the primary has failed. It is an automatic failover, on a
+	// replica that may otherwise make none.
+	Replacement
 )
 
 // ReplicationStatus is one node's view of replication in its shard.

@@ -39,8 +39,7 @@ var syncSpecs = []*Spec{
 const (
 	errReplicaOf           Error = "ERR REPLICAOF not allowed in cluster mode."
 	errReplicaOfStandalone Error = "ERR Only REPLICAOF NO ONE is supported: start a new node with replicaof, or send it CLUSTER MEET"
-	errPrimaryRuns         Error = "ERR REPLICAOF NO ONE would demote the running primary, and replicaof-demotes-primary is no. " +
-		"To switch roles, send CLUSTER FAILOVER. For a detached copy, start a new node on a dump"
+	errReplicaOfInMulti    Error = "ERR The primary is not flagged as failed, so send REPLICAOF NO ONE outside a transaction"
 )
 
 // replicaOfSpec returns REPLICAOF or its alias.
@@ -53,7 +52,8 @@ func replicaOfSpec(name, since string) *Spec {
 	}
 }
 
-// replicaOf runs REPLICAOF NO ONE as CLUSTER FAILOVER FORCE, so the old primary becomes a replica.
+// replicaOf runs REPLICAOF NO ONE. Redis would detach the replica and leave the primary as it is.
+// Here the old primary becomes a replica, so the command replaces only one that has failed.
 func replicaOf(c *Context) {
 	view := c.node().View()
 	own, _ := view.State.ShardOf(view.Self)
@@ -67,10 +67,10 @@ func replicaOf(c *Context) {
 	case own.Primary == view.Self:
 		_ = c.node().FailOver(Forced) // it keeps a standby from handing back
 		c.ok()
-	case !c.Settings.DemotesPrimary && view.Health(own.Primary) != topology.Failed:
-		c.fail(errPrimaryRuns)
+	case c.InTransaction && view.Health(own.Primary) != topology.Failed: // it cannot wait for the outcome
+		c.fail(errReplicaOfInMulti)
 	default:
-		failOver(c, Forced)
+		failOver(c, Replacement)
 	}
 }
 

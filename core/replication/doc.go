@@ -192,8 +192,9 @@
 //
 // A [Position] is an epoch and a number. An epoch belongs to one boot of one node, so two logs that
 // contain the same position are identical up to it. A restarted primary therefore obtains a new
-// epoch before it sends any entry. If it has lost entries, or made writes that were not replicated,
-// that epoch begins a new history (beginHistory), and every replica needs a full sync.
+// epoch before it sends any entry. If it was not in sync, or made writes that were not replicated,
+// that epoch begins a new history (beginHistory), and every replica needs a full sync. If it may only
+// have lost the tail of its log, just the members that have applied more need one.
 //
 // # Backpressure
 //
@@ -223,6 +224,7 @@
 //	follower.go           the primary's progress of each replica, and what it sends
 //	follower_phase.go     the phases of that progress
 //	in_sync.go            changes to the in-sync set
+//	minimum.go            how many members a write needs
 //	health_sample.go      what package health is told; health_verdict.go applies its verdicts
 //	failures.go           leaving out a member that keeps failing, or lags behind another
 //	overdue.go            what a member acknowledges while its sync is overdue

@@ -110,6 +110,8 @@ type Machine struct {
 	lagTimeout time.Duration
 	// trustedUntil is when the node may next hand over because the voters find it slow.
 	trustedUntil time.Duration
+	// size is what AutoMinimum depends on.
+	size shardSize
 	// required is the argument of SetRequired.
 	required int
 	// async is the argument of SetAsync.
@@ -173,6 +175,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.format = state.Format()
 	m.config = state
 	m.shard = shard
+	m.followSize(&before)
 	m.reportChanges(&before)
 	m.forgetFormerMembers()
 	switch {
@@ -400,9 +403,6 @@ func (m *Machine) EachPending(do func(after Position, e Entry)) {
 		after = m.log.entries[i].Position
 	}
 }
-
-// SetMinimum sets how many members must have a write before it commits.
-func (m *Machine) SetMinimum(members int) { m.options.Minimum = min(max(members, 1), maxMinimum) }
 
 // SetRequired sets how many in-sync members the node requires to accept a write
 // (min-replicas-to-write, plus one).

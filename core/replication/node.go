@@ -60,7 +60,7 @@ type Start struct {
 	// Boot is its boot number, as the configuration will record it.
 	Boot uint64
 	// Since is the earliest boot since which the node's log has lost no acknowledged entry. It
-	// equals Boot unless the node synced every entry, shut down cleanly, or kept its page cache.
+	// equals Boot unless the node synced every entry, or shut down cleanly.
 	Since uint64
 	// Applied is the position of the node's data.
 	Applied Position

@@ -162,11 +162,11 @@ func (m *Machine) resetPrimary() *primaryState {
 	return m.primary
 }
 
-// continuesHistory reports whether the log is replicated and has every entry that the shard has
-// committed: the node was in sync, and has lost nothing since. (R8)
+// continuesHistory reports whether the log is replicated, and the node was in sync. It may since have
+// lost the tail of its log, but a member that has applied any of that tail does not match the rest.
 func (m *Machine) continuesHistory(before *topology.Shard) bool {
-	listed, wasInSync := before.InSyncReplica(m.start.Self)
-	return wasInSync && m.IntactSince(listed) && m.log.last().Epoch > 0
+	_, wasInSync := before.InSyncReplica(m.start.Self)
+	return wasInSync && m.log.last().Epoch > 0
 }
 
 // appendFirstEntry appends the empty entry with which an epoch begins.
@@ -191,7 +191,7 @@ func (m *Machine) beginEpoch() {
 	m.applied = e.Position
 }
 
-// beginHistory is beginEpoch for a primary that may lack committed entries, or whose last writes
+// beginHistory is beginEpoch for a primary that was not in sync, or whose last writes
 // were not replicated. Its data are then not known to continue those of any other member. It drops
 // the earlier entries, so that no member's position is in its log and each gets a full sync.
 func (m *Machine) beginHistory() {

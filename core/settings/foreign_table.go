@@ -17,6 +17,7 @@ const (
 	ownScripts     = "scripts always run in a sandbox and are replicated by their effects"
 	ownStatistics  = "these statistics are not configurable"
 	noHints        = "Ember has removed failover hints, because they reordered commands"
+	noDemotion     = "REPLICAOF NO ONE never demotes a running primary: use CLUSTER FAILOVER for a planned switch"
 	noTests        = "Ember does not have these testing and debugging options"
 )
 
@@ -97,6 +98,9 @@ var foreignTable = []struct {
 	}},
 	{noHints, unlisted, []foreignRow{
 		{"cluster-failover-hints", "no", yesOrNo},
+	}},
+	{noDemotion, unlisted, []foreignRow{
+		{"replicaof-demotes-primary", "no", yesOrNo},
 	}},
 	{ownMemory, ignored, []foreignRow{
 		{"active-defrag-cycle-max", "25", integer(1, 99)},

@@ -90,6 +90,23 @@ func between(syntax string, low, high int64, f field[int64]) kind {
 	})
 }
 
+// minInSync is auto, or a number of members.
+func minInSync() kind {
+	format := func(count int64) string {
+		if count == AutoMinInSync {
+			return "auto"
+		}
+		return formatInt(count)
+	}
+	return parsed("auto|COUNT", func(s *Settings) *int64 { return &s.MinInSync }, format, func(value string) (int64, error) {
+		if strings.EqualFold(value, "auto") {
+			return AutoMinInSync, nil
+		}
+		count, err := parseInteger(value)
+		return within(1, MaxReplicas+1, count, err)
+	})
+}
+
 // milliseconds is a duration from low to high.
 func milliseconds(low, high time.Duration, f field[time.Duration]) kind {
 	format := func(d time.Duration) string { return formatInt(d.Milliseconds()) }

@@ -16,8 +16,6 @@ type Settings struct {
 	SentinelPass string // sentinel-requirepass
 	SentinelAuth bool   // sentinel-auth
 	IgnoreShared bool   // ignore-shared-settings
-	// DemotesPrimary is replicaof-demotes-primary.
-	DemotesPrimary bool
 	// SentinelName is the name of the primary for the SENTINEL commands.
 	SentinelName          string
 	Endpoint              string // cluster-preferred-endpoint-type
@@ -105,7 +103,7 @@ type AppendSettings struct {
 type ReplicationSettings struct {
 	ReplicationAck   string // replication-ack: AckInSync or AckAsync
 	ReadConsistency  string // read-consistency: ReadLease or ReadQuorum
-	MinInSync        int64  // min-in-sync
+	MinInSync        int64  // min-in-sync, or AutoMinInSync
 	MinReplicas      int64  // min-replicas-to-write
 	BacklogSize      int64  // repl-backlog-size
 	NoFailover       bool   // cluster-replica-no-failover
@@ -228,6 +226,15 @@ const MaxSamples = 64
 
 // MaxReplicas is the most replicas that min-in-sync and min-replicas-to-write can require.
 const MaxReplicas = 15
+
+// AutoMinInSync is the value of MinInSync for auto.
+const AutoMinInSync = -1
+
+// AdaptsMinInSync reports whether a write needs two members if the shard has three. A node without a
+// data log, or with asynchronous replication, has chosen availability, so auto means 1 for it.
+func (s *Settings) AdaptsMinInSync() bool {
+	return s.MinInSync == AutoMinInSync && s.AppendOnly && s.ReplicationAck == AckInSync
+}
 
 // UsualSavePoints is Redis's default for save.
 const UsualSavePoints = "3600 1 300 100 60 10000"

@@ -165,11 +165,6 @@ var table = []struct {
 		Help: `Use this node's own users and settings instead of those that clients have set for all members,
 			for example to regain access.`,
 	}, {
-		Name: "replicaof-demotes-primary", Default: "yes",
-		kind: yesNo(func(s *Settings) *bool { return &s.DemotesPrimary }),
-		Help: `Whether REPLICAOF NO ONE on this replica makes a running primary its replica. Redis detaches a copy
-			instead. With no, the command is refused until the primary is flagged as failed.`,
-	}, {
 		Name: "shutdown-keeps-sole-vote", Default: "no", kind: startOnly("yes|no"),
 		Help: `Whether a primary that is the only voter keeps its vote when it stops. With yes, it can start again without its
 			replicaof replica. With no, that replica can be promoted while the primary is down.`,
@@ -207,11 +202,11 @@ var table = []struct {
 			bounded clock drift. quorum asks the in-sync replicas, which costs a round trip but does not depend
 			on clocks.`,
 	}, {
-		Name: "min-in-sync", Shared: true, Default: "1", Common: true,
-		kind: between("COUNT", 1, MaxReplicas+1, func(s *Settings) *int64 { return &s.MinInSync }),
+		Name: "min-in-sync", Shared: true, Default: "auto", Common: true, kind: minInSync(),
 		Help: `Nodes that must have each write, counting the primary. With fewer in sync, writes are rejected. An
 			unreachable replica that is needed for this number stays in the in-sync set and could take over, so
-			reads wait for it too.`,
+			reads wait for it too. auto is 2 in a shard of three or more members, unless the node has appendonly no
+			or replication-ack async, and otherwise 1.`,
 	}, {
 		Name: "min-replicas-to-write", Shared: true, Default: "0", Aliases: []string{"min-slaves-to-write"},
 		kind: between("COUNT", 0, MaxReplicas, func(s *Settings) *int64 { return &s.MinReplicas }),
@@ -238,7 +233,7 @@ var table = []struct {
 	}, {
 		Name: "longest-log-timeout", Default: "0",
 		kind: milliseconds(0, 7*24*time.Hour, func(s *Settings) *time.Duration { return &s.LongestLogTimeout }),
-		Help: `How long a shard whose members have all lost power waits for one that does not return. It then takes
+		Help: `How long a shard whose members may all have lost writes waits for one that does not return. It then takes
 			the longest log of the others, and loses the writes that only that member had. 0 waits for an operator.`,
 	}, {
 		Name: "cluster-replica-no-failover", Default: "no", Aliases: []string{"cluster-slave-no-failover"},
@@ -289,10 +284,10 @@ var table = []struct {
 		Help: `Write every change to the data log. With no, a restart keeps only the keys in the last snapshot.
 			Unlike in Redis, it is on by default.`,
 	}, {
-		Name: "appendfsync", Shared: true, Default: FsyncEverySecond, Common: true,
-		kind: oneOf([]string{FsyncEverySecond, FsyncAlways, FsyncNever}, func(s *Settings) *string { return &s.AppendFsync }),
+		Name: "appendfsync", Shared: true, Default: FsyncAlways, Common: true,
+		kind: oneOf([]string{FsyncAlways, FsyncEverySecond, FsyncNever}, func(s *Settings) *string { return &s.AppendFsync }),
 		Help: `When the data log is synced. always syncs before the reply, everysec about once a second, and no
-			leaves it to the operating system.`,
+			leaves it to the operating system. With Redis's name and command line, the default is Redis's, everysec.`,
 	}, {
 		Name: "auto-aof-rewrite-percentage", Default: "100",
 		kind: number32("PERCENT", func(s *Settings) *int64 { return &s.RewritePercentage }),

@@ -13,9 +13,6 @@ type BootRecord struct {
 	//
 	// Since is the earliest boot since which the log has lost no acknowledged entry.
 	Boot, Since uint64
-	// System identifies the OS boot, or is 0 if unknown. If it is unchanged after a restart,
-	// unsynced writes survived in the page cache.
-	System uint64
 	// Whole is set if the node writes every entry to the log before it acknowledges it. If so,
 	// Synced means that it also syncs the entry first, and Ended that it shut down cleanly and
 	// wrote nothing after this record.
@@ -31,10 +28,10 @@ const (
 	bootIncomplete
 )
 
-// Append appends the binary form: Boot, Since and System as uvarints, then a byte with the bits
-// Whole, Synced, Ended and Void, lowest first.
+// Append appends the binary form: Boot, Since and an unused number as uvarints, then a byte with the
+// bits Whole, Synced, Ended and Void, lowest first.
 func (b *BootRecord) Append(dst []byte) []byte {
-	dst = wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(dst, b.Boot), b.Since), b.System)
+	dst = wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(dst, b.Boot), b.Since), 0)
 	flags := byte(0)
 	for i, set := range [...]bool{b.Whole, b.Synced, b.Ended, b.Void} {
 		if set {
@@ -47,7 +44,8 @@ func (b *BootRecord) Append(dst []byte) []byte {
 // DecodeBootRecord decodes the body of a record. The error is a *wire.Error.
 func DecodeBootRecord(body []byte) (BootRecord, error) {
 	reader := wire.NewReader(body)
-	b := BootRecord{Boot: reader.Uvarint(), Since: reader.Uvarint(), System: reader.Uvarint()}
+	b := BootRecord{Boot: reader.Uvarint(), Since: reader.Uvarint()}
+	reader.Uvarint() // earlier releases have the ID of the system's boot here
 	flags := reader.Uint8()
 	b.Whole = flags&bootWhole != 0
 	b.Synced = flags&bootSynced != 0
@@ -62,11 +60,11 @@ func DecodeBootRecord(body []byte) (BootRecord, error) {
 	return b, nil
 }
 
-// SinceAt returns the value of Since for the next boot, given that boot's number and OS boot. It is
-// the new boot itself unless the record proves that nothing was lost.
-func (b *BootRecord) SinceAt(boot, system uint64) uint64 {
-	keptPageCache := b.System != 0 && b.System == system
-	keptTail := b.Synced || b.Ended || keptPageCache
+// SinceAt returns the value of Since for the next boot, given that boot's number. It is the new boot
+// itself unless the record proves that nothing was lost. Only a sync proves that: even without a reboot,
+// a volume that is detached loses what the page cache had.
+func (b *BootRecord) SinceAt(boot uint64) uint64 {
+	keptTail := b.Synced || b.Ended
 	if b.Boot+1 == boot && b.Whole && keptTail {
 		return b.Since
 	}

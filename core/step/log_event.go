@@ -158,6 +158,8 @@ const (
 	// WritesSlowed and WritesNoLongerSlowed enclose the time in which a primary slows its writes for a replica.
 	WritesSlowed
 	WritesNoLongerSlowed
+	// TooFewInSync is logged when a primary begins to refuse writes for lack of replicas.
+	TooFewInSync
 	logEventKinds
 )
 
@@ -192,7 +194,9 @@ var logMessages = [logEventKinds]struct {
 	DataFailed:      {LogWarning, "the data log has failed: writes are refused, reads are served"},
 	DataBack:        {LogNotice, "the data log works again"},
 	DataOutdated:    {LogWarning, "SHUTDOWN is refused: appendonly has been turned on, and not all keys are written yet"},
-	DumpSkipped:     {LogWarning, "not saving a dump, because the data log needs the free disk space"},
+	TooFewInSync: {LogWarning, "this primary refuses writes, because fewer members are in sync than min-in-sync or min-replicas-to-write " +
+		"asks for: start or add a replica. If the others are gone for good, CLUSTER FORGET them, or lower that setting"},
+	DumpSkipped: {LogWarning, "not saving a dump, because the data log needs the free disk space"},
 	HTTPRefused: {LogWarning, "Possible SECURITY ATTACK detected: a client sent HTTP, as a browser does when a web page makes it send " +
 		"commands. The connection was closed and no command was executed"},
 	TakenOver:     {LogWarning, "this node has taken over without being in sync: acknowledged writes may be lost"},

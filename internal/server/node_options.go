@@ -64,7 +64,6 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.Process = processOptions(c)
 	options.Process.SystemMemory, options.MemoryLimit = host.SystemMemory, host.MemoryLimit
 	options.News, options.ShareOffsets, options.ShareClocks = true, true, true
-	options.System = systemBootID(s.bootIDFile)
 	options.Allocated, options.PurgeMemory = host.Allocated, host.PurgeMemory
 	options.CollectGarbage, options.MeasureResident = host.CollectGarbage, host.MeasureResident
 	began := time.Now()

@@ -26,6 +26,7 @@ func TestLongPipelinesInAStall(t *testing.T) {
 		nodes := startOpenedWithPrimaryPorts(t, func(args ...string) *Server {
 			port := servertest.FreePorts(t, 1)[0]
 			args = append(args, "--bind", "127.0.0.1", "--dir", t.TempDir(), "--loop", loop, "--cluster-node-timeout", "600000")
+			args = append(args, "--appendfsync", "everysec") // so that a write is answered although syncs stall
 			c := parse(t, append(args, a.Flags(port)...)...)
 			s := newServer(c, Options{Log: slog.New(slog.DiscardHandler), Host: Host{QueueLimit: queueLimit}})
 			disk := servertest.OpenFaultyDisk(t, c.Dir)

@@ -142,6 +142,7 @@ func TestRacePrimaryPort(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		a := servertest.NewAuthority(t)
 		flags := append(a.Flags(0), "--loop", loop, "--enable-protected-configs", "local")
+		flags = append(flags, "--min-in-sync", "1") // the last node serves alone
 		nodes := startWithPrimaryPorts(t, append(flags, protections[loop]...)...)
 		// The four ways to the primary: directly or through a replica, with or without TLS.
 		dialAll := func() []*servertest.Client {

@@ -33,7 +33,6 @@ func (s *Server) announceListening() {
 	s.directory.ReportRemovedFiles(s.loop.node.Space().Len())
 	s.saving.Go(s.directory.RemoveReplacedLog)
 	s.reportDiskNeed()
-	s.warnOfReplicaOfNoOne()
 	s.warnIfBusExposed()
 	s.warnIfNoCipher(s.settings.Ciphers)
 	if hook := s.options.Hooks.Listening; hook != nil {

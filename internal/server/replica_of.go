@@ -21,13 +21,6 @@ func (s *Server) mayUseReplicaOf() bool {
 	return bool(s.config.Standalone) && (s.config.IsStandby() || len(s.config.SeedPeers) == 0)
 }
 
-func (s *Server) warnOfReplicaOfNoOne() {
-	if s.config.IsStandby() && s.settings.DemotesPrimary {
-		s.log.Warn("unlike in Redis, REPLICAOF NO ONE does not detach this replica: it demotes the primary, which then follows " +
-			"this node's writes. Set replicaof-demotes-primary no to refuse that, and use CLUSTER FAILOVER for a planned switch")
-	}
-}
-
 // primaryBusAddress returns the host and the cluster port that replicaof leads to.
 func (s *Server) primaryBusAddress() string {
 	primary := s.config.SeedPeers[0]

@@ -35,8 +35,6 @@ type Server struct {
 
 	// firstBoot is set unless the node has restarted within the process.
 	firstBoot bool
-	// bootIDFile identifies the boot of the operating system. Tests replace it.
-	bootIDFile string
 	// measureDisk is the function of that name. Tests replace it.
 	measureDisk diskMeasure
 	// diskSpace is its latest result, or nil.
@@ -82,8 +80,7 @@ func newServer(c *config.Config, options Options) *Server {
 	users := c.NewUsers()
 	return &Server{
 		config: c, options: options, settings: c.Settings, users: users, passwordless: users.Default().AnyPassword(),
-		log: slog.New(limiter), limiter: limiter, statistics: command.NewStatistics(), bootIDFile: linuxBootIDFile,
-		measureDisk: measureDisk,
+		log: slog.New(limiter), limiter: limiter, statistics: command.NewStatistics(), measureDisk: measureDisk,
 	}
 }
 

@@ -161,12 +161,12 @@ func TestSettingsComeFromAConfigurationFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "ember.conf"), []byte(conf), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	f := mustParse(t, filepath.Join(dir, "a.sim"), "nodes 2 lease=500 config=ember.conf\nnodes 1 replica-priority=0 appendfsync=always")
+	f := mustParse(t, filepath.Join(dir, "a.sim"), "nodes 2 lease=500 config=ember.conf\nnodes 1 replica-priority=0 appendfsync=everysec")
 	c, _ := draw(t, f, 1)
 	got := fmt.Sprint(c.MinInSync, c.Lease, c.Grace, c.NodeTimeout, c.Gossip.ProbeInterval, c.Nodes[0].Settings, c.Nodes[2].Settings,
 		[]string{c.AppendFsync, c.Nodes[2].AppendFsync})
 	halved := cluster.DefaultConfig(0, 0, 0).Gossip.ProbeInterval / 2
-	if want := fmt.Sprintf("2 500ms 700ms 3s %v [replica-priority=50] [replica-priority=0] [everysec always]", halved); got != want {
+	if want := fmt.Sprintf("2 500ms 700ms 3s %v [replica-priority=50] [replica-priority=0] [always everysec]", halved); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if len(f.Warnings) != 1 || !strings.HasSuffix(f.Warnings[0], "does not model these settings: port, user") {
@@ -177,7 +177,7 @@ func TestSettingsComeFromAConfigurationFile(t *testing.T) {
 // A setting that is listed as modelled, but not applied, would be ignored in silence.
 func TestEveryModelledSettingChangesTheRun(t *testing.T) {
 	values := map[string]string{
-		"appendfsync": "always", "cluster-enabled": "no", "cluster-replicas": "1", "cluster-shards": "1 cluster-replicas=2",
+		"appendfsync": "everysec", "cluster-enabled": "no", "cluster-replicas": "1", "cluster-shards": "1 cluster-replicas=2",
 		"cluster-voters": "1", "databases": "4",
 		"grace": "2000", "lease": "500", "maxmemory-policy": "allkeys-lru", "read-consistency": "quorum",
 		"replication-ack": "async", "min-in-sync": "2", "min-replicas-to-write": "1", "maxmemory-eviction-tenacity": "50",
@@ -283,7 +283,7 @@ func TestVerdicts(t *testing.T) {
 		"6s kill primary\nexpect failed<=0%":                                    "violation: expect failed<=0%",
 		"6s partition primary peers=replica\nexpect outage>500ms":               "",
 		"network between-zones=20ms\nexpect p99>40ms p99<1s":                    "",
-		"6s crash all for=1s\nexpect lost=0":                                    "violation: expect lost=0",
+		"6s crash all for=1s\nexpect lost=0":                                    "",
 		"6s kill node-1,node-2\nexpect outage<1m":                               "unknown: unfinished outage",
 		"6s kill node-2,node-3\n6s pause node-1 for=50ms":                       "unknown: unfinished outage",
 		"6s wipe all for=1s\nexpect lost=0":                                     "violation: expect lost=0",

@@ -157,7 +157,7 @@ type Config struct {
 	Databases int
 	// Backlog is repl-backlog-size on all nodes, whatever the Scale.
 	Backlog int64
-	// MinInSync is min-in-sync on all nodes.
+	// MinInSync is min-in-sync on all nodes: a count, where 0 means 1, or settings.AutoMinInSync.
 	MinInSync int64
 	// NodeTimeout is cluster-node-timeout. Unlike in production it does not scale the intervals in
 	// Gossip, which apply as they are.
@@ -445,8 +445,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: the save point cannot be negative")
 	case c.Backlog < 0:
 		return errors.New("cluster: the backlog cannot be negative")
-	case c.MinInSync < 0 || c.MinInSync > 16:
-		return errors.New("cluster: min-in-sync must be from 0 to 16")
+	case c.MinInSync < settings.AutoMinInSync || c.MinInSync > 16:
+		return errors.New("cluster: min-in-sync must be auto, or from 0 to 16")
 	case c.NodeTimeout != 0 && (c.NodeTimeout < 60*time.Millisecond || c.NodeTimeout > time.Hour):
 		return errors.New("cluster: node-timeout must be from 60ms to 1h")
 	case c.ElectionTimeout != 0 && (c.ElectionTimeout < 10*time.Millisecond || c.ElectionTimeout > time.Minute):

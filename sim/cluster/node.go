@@ -126,7 +126,7 @@ func evictionPolicies() []string {
 func (c *Config) nodeSettings() *settings.Settings {
 	settings := settings.Default()
 	settings.ShutdownTimeout = c.ShutdownTimeout
-	settings.MinInSync = cmp.Or(c.MinInSync, settings.MinInSync)
+	settings.MinInSync = cmp.Or(c.MinInSync, 1)
 	settings.NodeTimeout = cmp.Or(c.NodeTimeout.Milliseconds(), settings.NodeTimeout)
 	if c.Async {
 		settings.ReplicationAck = "async"
@@ -143,6 +143,7 @@ func (c *Config) nodeSettings() *settings.Settings {
 		settings.Save = strconv.FormatInt(c.SavePoint, 10) + " 1"
 		settings.StopWrites = false
 	}
+	settings.AppendFsync = FsyncEverySecond // for a log that a client turns on
 	if node.KeepsData(c.AppendFsync) {
 		settings.AppendOnly = true
 		settings.AppendFsync = c.AppendFsync

@@ -134,7 +134,7 @@ func (c *Config) groups() []group {
 			integer("maxmemory", &c.MaxMemory), choice("maxmemory-policy", &c.Eviction, evictionPolicies()),
 			choice("appendfsync", &c.AppendFsync, fsyncPolicies), flag("rehearse-crashes", &c.Rehearse), flag("quorum-reads", &c.QuorumReads), duration("lease", &c.Lease),
 			integer("auto-aof-rewrite-min-size", &c.RewriteMinSize), integer("auto-aof-rewrite-percentage", &c.RewritePercentage),
-			flag("async", &c.Async), integer("min-in-sync", &c.MinInSync), integer("repl-backlog-size", &c.Backlog),
+			flag("async", &c.Async), minInSync(&c.MinInSync), integer("repl-backlog-size", &c.Backlog),
 			duration("node-timeout", &c.NodeTimeout), duration("election-timeout", &c.ElectionTimeout), flag("hasty-proposals", &c.HastyProposals),
 			duration("hold-upgrade", &c.HoldUpgrade), integer("inherited-open-slot", &c.InheritedOpenSlot), integer("inherited-migration", &c.InheritedMigration),
 			integer("held-format", &c.HeldFormat),

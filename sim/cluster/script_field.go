@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 )
@@ -92,6 +93,23 @@ func integer[T int | int64](key string, value *T) field {
 			err = strconv.ErrRange
 		}
 		return err
+	}}
+}
+
+// minInSync returns the field for Config.MinInSync.
+func minInSync(value *int64) field {
+	count := integer("min-in-sync", value)
+	return field{count.key, func() string {
+		if *value == settings.AutoMinInSync {
+			return "auto"
+		}
+		return count.text()
+	}, func(text string) error {
+		if text == "auto" {
+			*value = settings.AutoMinInSync
+			return nil
+		}
+		return count.set(text)
 	}}
 }
 

@@ -132,6 +132,7 @@ func (m *mix) drawDisturbances() {
 	// The columns are: unfocused, key by key, atomic, replication, data log, restarts, quiet.
 	m.add(weights{25, 25, 25, 25, 25, 25}, "minimum", changeMinimum, replicas)
 	noMinimum := m.config.MinInSync == 0
+	m.add(weights{80, 80, 80, 80, 80, 80, 80}, "auto minimum", useAutoMinimum, replicas, noMinimum, !removes)
 	m.add(weights{60, 80, 80, 80, 30, 30}, "failover", often(8*sec, failOver), replicas)
 	m.add(weights{30, 15, 15, 80, 15, 15}, "replicate", often(15*sec, attachReplica), replicas)
 	m.add(weights{12, 6, 6, 36, 36, 6}, "round trip", often(5*sec, leaveAndReturn), replicas)

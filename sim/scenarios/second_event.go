@@ -46,7 +46,7 @@ func secondEvents(e *episode, risky bool) []secondEvent {
 		{failMarkedDisk, log, repairing},
 		{command("BGREWRITEAOF"), log, copying},
 		{saveMarked, log || e.config.SavePoint > 0, slices.Concat(copying, repairing)},
-		{command("SHUTDOWN"), e.config.AppendFsync != "" && e.config.MinInSync == 0, slices.Concat(moving, copying)},
+		{command("SHUTDOWN"), e.config.AppendFsync != "" && e.config.MinInSync <= 0, slices.Concat(moving, copying)},
 		{restartLog, log && risky, slices.Concat(repairing, copying)},
 		{changeFsync, log && risky, slices.Concat(repairing, moving)},
 		{failOverMarked, replicas, moving},

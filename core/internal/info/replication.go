@@ -26,6 +26,9 @@ func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 			number("ember_takeover_unheard_ms", uint64(loss.Unheard.Milliseconds())))
 		fields = append(fields, r.infoBacklog(r.parts.Store.Replication())...)
 	}
+	if r.parts.Store.Status.BelowMinInSync {
+		fields = append(fields, number("ember_too_few_in_sync", 1))
+	}
 	if r.parts.Store.Status.Primary {
 		fields = append(fields, number("connected_slaves", uint64(len(status.Replicas))))
 		for i, replica := range status.Replicas {

@@ -75,7 +75,7 @@ func nameFields(n shard.Numbers) loadedLog {
 func (d *dataLog) endLoading(last uint64, loaded *loadedLog) {
 	d.replay = nil
 	d.integrity = recoverIntegrity(findings{
-		boot: d.integrity.boot, system: d.integrity.system, appendOnly: d.settings.AppendOnly,
+		boot: d.integrity.boot, appendOnly: d.settings.AppendOnly,
 		link: d.link.found, record: loaded.boot, endsInGap: loaded.endsInGap,
 	})
 	if d.settings.AppendOnly {

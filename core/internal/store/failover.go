@@ -59,6 +59,8 @@ const (
 	errRevised    command.Error = "ERR The shard's in-sync set has changed meanwhile, so its primary may be alive"
 	errNoHandover command.Error = "ERR The failover has timed out, but may still complete. " +
 		"If the primary does not answer, use CLUSTER FAILOVER FORCE"
+	errPrimaryRuns command.Error = "ERR The primary is running, and REPLICAOF NO ONE cannot detach its replica. " +
+		"To switch roles, send CLUSTER FAILOVER. For a detached copy, start a new node on a dump"
 	errUndecided command.Error = "ERR The failover has timed out, but may still complete. It needs a majority of the voters. " +
 		"If they are lost for good, stop the other nodes and run 'embernode recover'"
 )
@@ -130,6 +132,7 @@ func (f *Failovers) attempt(r *failoverRequest) error {
 	case r.mode == command.Takeover && (f.at.Now == r.began || (f.Status.Replica() && !f.machine.TakesOver())):
 		return f.machine.TakeOver()
 	case r.mode == command.Takeover:
+	case r.mode == command.Replacement: // see replacesPrimary
 	case r.mode == command.Forced && (f.at.Now >= r.began+lease/2 ||
 		f.cluster.Health(r.before.Primary) == topology.Failed):
 		return f.machine.Force()
@@ -171,6 +174,8 @@ func (f *Failovers) advanceRequest(r *failoverRequest) (ended bool, err error) {
 	// may have removed it from the in-sync set and acknowledged more.
 	case r.mode == command.Takeover && !restarted && own.Revision != r.before.Revision:
 		return true, errRevised
+	case r.mode == command.Replacement && f.heardPrimaryAfter(r.began+f.timing.Lease/4):
+		return true, errPrimaryRuns
 	case f.at.Now < r.retryAt:
 	case late && r.mode == command.Coordinated && !f.machine.TakesOver():
 		return true, errNoHandover
@@ -182,6 +187,18 @@ func (f *Failovers) advanceRequest(r *failoverRequest) (ended bool, err error) {
 		_ = f.attempt(r) // if this error persists, the request times out
 	}
 	return false, nil
+}
+
+// replacesPrimary reports whether a client waits for this replica to replace a primary that has failed.
+// The machine then takes over by the rules of an automatic failover.
+func (f *Failovers) replacesPrimary() bool {
+	return slices.ContainsFunc(f.requests, func(r failoverRequest) bool { return r.mode == command.Replacement })
+}
+
+// heardPrimaryAfter reports whether a message of the primary has arrived at or after a time. The caller
+// leaves a margin for the messages that the primary has sent before it failed.
+func (f *Failovers) heardPrimaryAfter(at time.Duration) bool {
+	return f.machine.HearsAt(at + f.timing.Lease) // a message counts for a lease
 }
 
 func (f *Failovers) deadline() time.Duration {

@@ -32,8 +32,8 @@ type integrity struct {
 	// the log has every record of the full sync.
 	contentsEnd uint64
 
-	// boot and system identify this boot of the node and that of its operating system.
-	boot, system uint64
+	// boot is the number of this boot.
+	boot uint64
 	// since is the earliest boot since which the log has lost no acknowledged entry.
 	since uint64
 	// active is the last boot that may have acknowledged entries with this log. It is an earlier
@@ -144,9 +144,9 @@ const (
 
 // findings is what a restart has found on the disk.
 type findings struct {
-	// boot and system identify the new boot of the node and of its operating system.
-	boot, system uint64
-	appendOnly   bool
+	// boot is the number of the new boot.
+	boot       uint64
+	appendOnly bool
 	// link is what the node log said about the data log when the boot began.
 	link membership.DataLogID
 	// record is the last boot record in the data log, or zero.
@@ -157,7 +157,7 @@ type findings struct {
 
 // recoverIntegrity returns the first state of a boot.
 func recoverIntegrity(f findings) integrity {
-	i := integrity{state: logOff, boot: f.boot, system: f.system, since: f.boot, active: f.boot}
+	i := integrity{state: logOff, boot: f.boot, since: f.boot, active: f.boot}
 	if loggedIncomplete(f.record) {
 		i.contents = contentsIncomplete
 		i.claims = true // any log of this boot must say so too
@@ -175,7 +175,7 @@ func recoverIntegrity(f findings) integrity {
 		if record.Boot < f.boot {
 			record.Boot = min(record.Boot+f.link.IdleBoots, f.boot-1)
 		}
-		i.since = record.SinceAt(f.boot, f.system)
+		i.since = record.SinceAt(f.boot)
 	}
 	// This boot passes on what it has found, because it may end before the voters have registered
 	// it and replication has started.
@@ -330,7 +330,7 @@ func (i *integrity) bootRecord(always, stopping bool) shard.BootRecord {
 		return shard.BootRecord{}
 	}
 	return shard.BootRecord{
-		Boot: i.active, Since: i.since, System: i.system,
+		Boot: i.active, Since: i.since,
 		Whole: true, Synced: always, Ended: stopping, Void: i.contents == contentsIncomplete,
 	}
 }

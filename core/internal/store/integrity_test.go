@@ -62,8 +62,8 @@ func TestEveryLogStateAndEvent(t *testing.T) {
 // foundIntact is what boot 5 finds of a log that has lost nothing since boot 2.
 func foundIntact() findings {
 	return findings{
-		boot: 5, system: 70, appendOnly: true, link: membership.DataLogID{ID: [16]byte{1}},
-		record: shard.BootRecord{Boot: 4, Since: 2, System: 69, Whole: true, Synced: true},
+		boot: 5, appendOnly: true, link: membership.DataLogID{ID: [16]byte{1}},
+		record: shard.BootRecord{Boot: 4, Since: 2, Whole: true, Synced: true},
 	}
 }
 
@@ -76,8 +76,7 @@ func TestFirstStateOfABoot(t *testing.T) {
 		claims bool
 	}{
 		{"appendfsync always", func(*findings) {}, logIntact, 2, true},
-		{"power loss", func(f *findings) { f.record.Synced = false }, logIntact, 5, false},
-		{"kill", func(f *findings) { f.record.Synced, f.record.System = false, 70 }, logIntact, 2, true},
+		{"kill or power loss", func(f *findings) { f.record.Synced = false }, logIntact, 5, false},
 		{"clean shutdown", func(f *findings) { f.record.Synced, f.record.Ended = false, true }, logIntact, 2, true},
 		{"record of an earlier boot", func(f *findings) { f.record.Boot = 3 }, logIntact, 5, false},
 		{"boots that ended while loading", func(f *findings) { f.record.Boot, f.link.IdleBoots = 2, 2 }, logIntact, 2, true},
@@ -108,7 +107,6 @@ func TestBootWithoutReplicationPassesOnWhatItFound(t *testing.T) {
 		i := recoverIntegrity(found)
 		found.record = i.bootRecord(true, false)
 		found.boot++
-		found.system++
 		found.link.IdleBoots++
 	}
 	// Boot 4 was the last that replicated with this log.

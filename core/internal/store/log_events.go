@@ -18,7 +18,7 @@ func (s *Store) initLog() {
 	s.dataLog = dataLog{at: s.at, settings: s.settings, link: logLink{node: s.cluster, found: s.cluster.DataLog}}
 	s.index.spacing = s.at.Scale.Of(indexSpacing)
 	s.Reader = LogReader{data: &s.dataLog, read: s.options.ReadLog}
-	s.integrity = recoverIntegrity(findings{boot: s.cluster.Boot(), system: s.options.System})
+	s.integrity = recoverIntegrity(findings{boot: s.cluster.Boot()})
 	if s.options.DataLog {
 		s.integrity.state = logLoading
 		s.replay = shard.NewReplay(s.space)

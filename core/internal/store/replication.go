@@ -103,15 +103,32 @@ func (s *Store) updateReplication() {
 func (s *Store) applySettings() {
 	if s.machine != nil {
 		s.machine.SetAlways(s.syncsAlways())
-		s.machine.SetMinimum(max(int(s.settings.MinInSync), s.options.Replication.Minimum))
+		s.machine.SetMinimum(s.minimum())
 		s.machine.SetRequired(int(s.settings.MinReplicas) + 1)
 		s.machine.SetAsync(s.settings.ReplicationAck != settings.AckInSync)
 		s.machine.SetBacklog(s.BacklogSize())
 		s.machine.SetLongestLogTimeout(s.settings.LongestLogTimeout)
 		s.machine.SetLagTimeout(s.settings.ReplicaLagTimeout)
-		delay, automatic := s.settings.Takeover()
-		s.machine.SetTakeover(delay, automatic && !s.options.Standby)
+		s.applyTakeover()
 	}
+}
+
+// applyTakeover tells the machine whether and when to replace a primary that has failed.
+func (s *Store) applyTakeover() {
+	if s.Failovers.replacesPrimary() {
+		s.machine.SetTakeover(0, true)
+		return
+	}
+	delay, automatic := s.settings.Takeover()
+	s.machine.SetTakeover(delay, automatic && !s.options.Standby)
+}
+
+// minimum returns the argument of replication.Machine.SetMinimum.
+func (s *Store) minimum() int {
+	if s.settings.AdaptsMinInSync() && s.options.Replication.Minimum <= 1 {
+		return replication.AutoMinimum
+	}
+	return max(int(s.settings.MinInSync), s.options.Replication.Minimum, 1)
 }
 
 // startReplication creates the replication machine at the position where the data log ended.

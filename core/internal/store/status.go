@@ -1,6 +1,9 @@
 package store
 
-import "github.com/ember-cluster/ember/core/settings"
+import (
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
+)
 
 // Status is all that the command path must know about the store. deriveStatus computes it, and
 // Host.StatusChanged reports each change.
@@ -59,6 +62,9 @@ func (s *Status) Replica() bool { return s.Role == Replica || s.Role == Promotin
 // LacksKeys reports whether keys of the node's slots may be missing, because it is loading or
 // recovering.
 func (s *Status) LacksKeys() bool { return s.Loading || s.Recovering }
+
+// lacksReplicas is BelowMinInSync for a primary that has had the time to hear its replicas.
+func (s *Status) lacksReplicas() bool { return s.BelowMinInSync && !s.LacksKeys() }
 
 // progress is what the replication machine last said about a primary's replicas. It is zero while
 // there is no machine.
@@ -122,6 +128,9 @@ func (s *Store) updateStatus() {
 	}
 	if next.LeaseTimedOut != old.LeaseTimedOut {
 		s.dirty.Cluster = true
+	}
+	if next.lacksReplicas() && !old.lacksReplicas() {
+		s.at.Log(step.LogEvent{Event: step.TooFewInSync})
 	}
 	if old.Recovering && !next.Recovering {
 		s.Copies.Reconcile() // before the host serves anything

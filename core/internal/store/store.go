@@ -44,7 +44,6 @@ type Options struct {
 	DataLog       bool
 	RecordBytes   int
 	Unpersisted   int
-	System        uint64
 	Replication   replication.Options
 	SaveDiscarded func()
 	ReadLog       func(request, first uint64, bytes int)
@@ -201,6 +200,9 @@ func (s *Store) EndStep(serving, migrating bool) {
 // Advance does the work that waits for the cluster or for a timeout.
 func (s *Store) Advance() {
 	s.Failovers.advance()
+	if s.machine != nil {
+		s.applyTakeover()
+	}
 	s.Duties.Advance()
 	s.Commits.checkStall(s.DecisionTimeout())
 }

@@ -58,7 +58,7 @@ backup:
     requests: {cpu: 100m, memory: 128Mi}
 
 # Further settings of docs/store/settings.md, such as maxmemory-policy: allkeys-lru.
-# docs/store/production.md says when to add cluster-require-full-coverage, min-in-sync and appendfsync.
+# docs/store/production.md says when to add cluster-require-full-coverage.
 # An image refuses a setting that it does not know. Before 0.8.0, set replica-lag-timeout to null, and
 # before 0.7.0 also cluster-spread-primaries.
 settings:

@@ -202,10 +202,22 @@ func (c *Config) complete() error {
 	if err := c.completeReplicaOf(); err != nil {
 		return err
 	}
+	if !c.given["appendfsync"] {
+		c.Settings.AppendFsync = c.defaultFsync()
+	}
 	if err := c.completePorts(); err != nil {
 		return err
 	}
 	return c.completeStandalone()
+}
+
+// defaultFsync returns the default of appendfsync. A node that replaces a Redis keeps its speed, and
+// its risk in a power loss.
+func (c *Config) defaultFsync() string {
+	if c.HasRedisCommandLine() {
+		return settings.FsyncEverySecond
+	}
+	return settings.FsyncAlways
 }
 
 // SavesNever reports whether the save points were cleared explicitly.

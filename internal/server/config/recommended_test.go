@@ -131,7 +131,7 @@ func productionSettings(t *testing.T) map[string]bool {
 		}
 	}
 	// The table with a column for each kind of data has the name in one cell, and the values in others.
-	for _, row := range productionTable(t, "Three kinds of data") {
+	for _, row := range productionTable(t, "Two kinds of data") {
 		for _, m := range mentions(row[0]) {
 			for _, value := range codeSpan.FindAllStringSubmatch(strings.Join(row[1:], " "), -1) {
 				add(mention{name: m.name, value: value[1]})

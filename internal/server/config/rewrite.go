@@ -46,6 +46,7 @@ func (c *Config) entries(current []settings.Parameter, explicit []string) (all [
 	defaults := newConfig()
 	values, defaultValues := c.values(current), defaults.values(defaults.Settings.Parameters())
 	defaultValues["cluster-port"] = fmt.Sprint(c.defaultClusterPort())
+	defaultValues["appendfsync"] = c.defaultFsync()
 	if c.ClusterPort == 0 {
 		defaultValues["cluster-port"] = "0"
 	}

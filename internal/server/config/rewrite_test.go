@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -77,4 +78,28 @@ func TestQuoteWordRoundTrips(t *testing.T) {
 			t.Fatalf("%q is written as %s and read as %q, %v", value, quoteWord(value), words, err)
 		}
 	})
+}
+
+func TestOnlyRedisCommandLineHasRedisDefaultForSyncs(t *testing.T) {
+	file := servertest.WriteConfig(t, "maxmemory 1gb")
+	expect := func(want, program string, flags ...string) *Config {
+		t.Helper()
+		c, err := ParseAs(program, append([]string{file}, flags...), io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.Settings.AppendFsync != want {
+			t.Errorf("%s %q has appendfsync %s, want %s", program, flags, c.Settings.AppendFsync, want)
+		}
+		return c
+	}
+	expect("always", "embernode")
+	expect("always", "redis-server", "--cluster-init")
+	c := expect("everysec", "redis-server")
+	changed := c.Settings
+	changed.AppendFsync = "always"
+	if err := c.Rewrite(changed.Parameters()); err != nil {
+		t.Fatal(err)
+	}
+	expect("always", "redis-server")
 }

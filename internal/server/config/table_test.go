@@ -29,6 +29,10 @@ func TestEarlierReleaseStillWorks(t *testing.T) {
 			continue
 		case "repl-backlog-size": // that release reported Redis's default, and kept this much
 			want = fmt.Sprint(16 << 20)
+		case "appendfsync": // the earlier defaults of these two could lose acknowledged writes
+			want = "always"
+		case "min-in-sync":
+			want = "auto"
 		case "loop":
 			want = defaultLoop
 		case "maxclients":

@@ -46,7 +46,10 @@ func (n *devNode) logFile() string { return filepath.Join(n.dir, "log") }
 
 // arguments returns the node's command-line arguments.
 func (n *devNode) arguments() []string {
-	return append([]string{"--port", strconv.Itoa(int(n.port)), "--bind", "127.0.0.1", "--dir", n.dir, "--logfile", n.logFile()}, n.settings...)
+	return append([]string{
+		"--port", strconv.Itoa(int(n.port)), "--bind", "127.0.0.1", "--dir", n.dir, "--logfile", n.logFile(),
+		"--appendfsync", "everysec", // the nodes share one disk, which may be a slow one
+	}, n.settings...)
 }
 
 // shellCommand returns a shell command that starts the node.

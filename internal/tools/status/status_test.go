@@ -83,6 +83,7 @@ func TestStatusFindsProblems(t *testing.T) {
 		{func(c surveytest.Cluster) { c.Set("c", "ember_ready:0", "ember_not_ready_reason:why\x1b") }, degraded, "c:1 is not ready: why?."},
 		{func(c surveytest.Cluster) { c.Set("b", "aof_last_write_status:err") }, degraded, "The disk of b:1 is nearly full"},
 		{func(c surveytest.Cluster) { c.Set("a", "ember_in_sync_replicas:0") }, degraded, "No replica of a:1 is in sync"},
+		{func(c surveytest.Cluster) { c.Set("a", "ember_too_few_in_sync:1") }, down, "gone for good, CLUSTER FORGET them"},
 		{func(c surveytest.Cluster) {
 			c.Set("b", "tls_certificate_status:expiring", "tls_certificate_expires_in_seconds:300000")
 		}, atRisk, "certificate of b:1 expires in 3 days"},

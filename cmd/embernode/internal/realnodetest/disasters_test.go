@@ -408,7 +408,7 @@ func TestStatusShowsAnUnfinishedRestore(t *testing.T) {
 }
 
 // A node without a data log restarts empty in the middle of a restore, which must not succeed. With
-// a log, only a power failure would have lost keys, so the tool warns.
+// a log under everysec, only a power failure would have lost keys, so the tool warns.
 func TestRestoreNoticesLostKeys(t *testing.T) {
 	t.Parallel()
 	const failure, warning = "may have lost restored keys", "If its whole shard lost power"
@@ -420,7 +420,7 @@ func TestRestoreNoticesLostKeys(t *testing.T) {
 // restartDuringRestore restarts the only node when the tool first sends a word.
 func restartDuringRestore(t *testing.T, appendOnly, word string, wantStatus int, wantText string) {
 	t.Parallel()
-	f := newFleet(t, 1, "--appendonly", appendOnly)
+	f := newFleet(t, 1, "--appendonly", appendOnly, "--appendfsync", "everysec")
 	dir, backup := t.TempDir(), t.TempDir()
 	f.start(0, dir)
 	f.awaitHealthy()

@@ -141,18 +141,17 @@ func startReplicaOf(t *testing.T, primary *nodetest.Process, args ...string) *no
 	return nodetest.Start(t, t.TempDir(), append([]string{"redis-server", "--replicaof", "127.0.0.1", portOf(primary)}, args...)...)
 }
 
-func TestReplicaOfNoOneCanBeRefused(t *testing.T) {
+func TestReplicaOfNoOneDemotesNoRunningPrimary(t *testing.T) {
 	t.Parallel()
 	primary, replicas := startWithReplicas(t, 2)
-	replicas[0].AwaitLog("Set replicaof-demotes-primary no")
 	c := servertest.Dial(t, replicas[0].Address())
-	c.Expect("OK", "CONFIG", "SET", "replicaof-demotes-primary", "no")
+	c.Expect("OK", "CONFIG", "SET", "replicaof-demotes-primary", "yes") // it has no effect
 	if reply := c.Call("REPLICAOF", "NO", "ONE"); !strings.Contains(reply, "send CLUSTER FAILOVER") {
 		t.Errorf("REPLICAOF NO ONE: %s", reply)
 	}
 	servertest.Dial(t, primary.Address()).Expect("OK", "SET", "k", "later")
-	primary.Stop(syscall.SIGTERM)
-	servertest.Await(t, "the replica is promoted", func() bool { return c.Call("REPLICAOF", "NO", "ONE") == "OK" })
+	primary.Stop(syscall.SIGKILL)
+	c.Expect("OK", "REPLICAOF", "NO", "ONE")
 }
 
 func TestPrimaryStartsWithoutItsOnlyReplica(t *testing.T) {

@@ -4,7 +4,7 @@
 //	durability      boot record, boot number, refused data, durable promise, durable configuration,
 //	                durable log, restart, recoverable, stored entry, intact log, synced records
 //	recovery        durable data, loaded data, crash points, dump, snapshot
-//	replication     commit point, epoch, lease, grace, promotion, acknowledged entry, applied entry,
+//	replication     commit point, minimum, epoch, lease, grace, promotion, acknowledged entry, applied entry,
 //	                stored entry, intact log, erased data, full sync, message size, boot number,
 //	                handover, standing, replica data, unsynced writes
 //	replies         committed reply, fresh reply, wait, reset, expiry floor, durable keys,

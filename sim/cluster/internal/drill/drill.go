@@ -307,7 +307,7 @@ func (d *drill) awaitSpare(member int, f sim.Fault) {
 	before, _ := d.NewestState().ShardOf(d.IDs[member])
 	d.lost = []int{member}
 	end := d.begin(f, member)
-	if int(d.Facts.Nodes[d.primary].Settings.MinInSync) < len(before.InSync) {
+	if d.Facts.Nodes[d.primary].MinInSync() < len(before.InSync) {
 		d.expectService()
 	}
 	d.require("drill", "no spare has taken the member's place", d.Facts.VoterReplacement+2*d.detectedWithin(), func() bool {

@@ -164,7 +164,7 @@ func (r *Runner) serviceOf(state *topology.State, shard *topology.Shard) *spec.S
 			continue
 		}
 		s.InSync = append(s.InSync, n.Host.Name())
-		s.MinInSync = max(s.MinInSync, int(n.Settings.MinInSync), int(n.Settings.MinReplicas)+1)
+		s.MinInSync = max(s.MinInSync, n.MinInSync(), int(n.Settings.MinReplicas)+1)
 		if id != shard.Primary && !n.MayTakeOver() {
 			s.Manual = append(s.Manual, n.Host.Name())
 		}

@@ -181,9 +181,16 @@ func (t *Tracker) canServe(e *Goal, shard topology.Shard, hasQuorum bool) bool {
 	if t.NeedsTakeover(t.Running(shard.Primary)) {
 		return false
 	}
+	present := slices.DeleteFunc(slices.Clone(shard.Members), missing)
 	// A node that a wipe has replaced may never return to its shard.
 	if n := t.Running(shard.Primary); n != nil && len(t.FormerIDs) > 0 {
-		if present := slices.DeleteFunc(slices.Clone(shard.Members), missing); int64(len(present)) < n.Settings.MinInSync {
+		if int64(len(present)) < n.Settings.MinInSync {
+			return false
+		}
+	}
+	// Under min-in-sync auto, whichever member leads needs one other.
+	if len(present) == 1 {
+		if n := t.Running(present[0]); n != nil && n.Settings.AdaptsMinInSync() && n.MinInSync() > 1 {
 			return false
 		}
 	}

@@ -337,6 +337,15 @@ func (n *Node) missedSuspension() bool {
 // had replicas, or the node holds the lease.
 func (n *Node) MayExecute() bool { return n.Replication() == nil || n.HasLease() }
 
+// MinInSync returns how many members must have a write. Under min-in-sync auto the node says so itself,
+// and the check "minimum" holds it to the rule.
+func (n *Node) MinInSync() int {
+	if repl := n.Replication(); repl != nil && n.Settings.AdaptsMinInSync() {
+		return repl.Minimum()
+	}
+	return max(int(n.Settings.MinInSync), 1)
+}
+
 // MayTakeOver reports whether the node's settings let it replace a silent primary.
 func (n *Node) MayTakeOver() bool {
 	_, automatic := n.Settings.Takeover()

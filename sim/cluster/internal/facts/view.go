@@ -106,6 +106,7 @@ type Replication interface {
 	Serves() bool
 	Readable() bool
 	NeedsAcks() bool
+	Minimum() int
 	TakesOver() bool
 	AwaitsProposal() bool
 	AwaitedMember() (topology.NodeID, bool)

@@ -138,7 +138,6 @@ func (g *Group) Options(index int) core.Options {
 	options.Databases = g.env.Facts.Databases
 	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
 	options.DataLog = g.hooks.Storage(index).Fsync != ""
-	options.System = uint64(host.PowerLosses()) + 1
 	options.SeedPeers = g.seedAddresses(index)
 	options.ScriptPause = time.Millisecond // with 0, a script would stop virtual time
 	g.hooks.Configure(index, &options)

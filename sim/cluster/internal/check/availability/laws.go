@@ -131,7 +131,7 @@ func (l *laws) latest(ids []topology.NodeID) (nodes []*facts.Node) {
 
 // needs returns how many members must be in sync for a node to accept writes.
 func needs(n *facts.Node) int {
-	return max(1, int(n.Settings.MinInSync), int(n.Settings.MinReplicas)+1)
+	return max(n.MinInSync(), int(n.Settings.MinReplicas)+1)
 }
 
 // blur is how much longer than it is an outage can look to a client that tries only now and then.

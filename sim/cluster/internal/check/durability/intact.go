@@ -14,20 +14,19 @@ import (
 func (b *dataLog) recordLoaded() {
 	b.loaded = b.Disk.Log.Written
 	b.written = b.loaded
-	keptPageCache := b.loaded.Boot.System == uint64(b.Driver.DataFiles().PowerLosses)+1
-	b.intact = b.KeepsData() && provesIntact(&b.loaded, b.found, b.Boot()-1, keptPageCache)
+	b.intact = b.KeepsData() && provesIntact(&b.loaded, b.found, b.Boot()-1)
 }
 
 // provesIntact reports whether a restart that finds the view v of the data log, and id in the node
 // log, may conclude that the given boot has lost nothing. The last boot record must be that boot's,
 // or only idle boots may have followed it. The log's tail must also have survived: the boot synced
-// every write, or shut down cleanly, or the page cache outlived it.
-func provesIntact(v *mirror.View, id membership.DataLogID, boot uint64, keptPageCache bool) bool {
+// every write, or shut down cleanly.
+func provesIntact(v *mirror.View, id membership.DataLogID, boot uint64) bool {
 	current := v.Boot.Boot <= boot && boot <= v.Boot.Boot+id.IdleBoots
 	if v.Gap || !current || !v.Boot.Whole {
 		return false
 	}
-	keptTail := v.Boot.Synced || v.Boot.Ended || keptPageCache
+	keptTail := v.Boot.Synced || v.Boot.Ended
 	return keptTail && !id.Cut && id.ID != [16]byte{}
 }
 
@@ -55,10 +54,10 @@ func (b *dataLog) checkStored(stored monitor.StoredEntry) {
 			verb, entry, synced.End)
 	case logFailed && entry.Number > b.excused && lacks(&a.AcceptedView) && !a.AcceptedView.Gap:
 		b.Failf("stored entry", "%s entry %v, but its failed data log ends at %v", verb, entry, a.AcceptedView.End)
-	case lacks(synced) && provesIntact(synced, b.NodeLog.DataLog(), b.Boot(), false):
+	case lacks(synced) && provesIntact(synced, b.NodeLog.DataLog(), b.Boot()):
 		b.Failf("stored entry", "%s entry %v, but after a power loss it would recover only %v and claim to have lost nothing",
 			verb, entry, synced.End)
-	case lacks(written) && provesIntact(written, b.NodeLog.DataLog(), b.Boot(), true):
+	case lacks(written) && provesIntact(written, b.NodeLog.DataLog(), b.Boot()):
 		b.Failf("stored entry", "%s entry %v, but after a kill it would recover only %v and claim to have lost nothing",
 			verb, entry, written.End)
 	}
@@ -75,7 +74,7 @@ func (b *dataLog) checkFirstInSyncSet(command topology.Command) {
 		return
 	}
 	undisturbed := b.SyncsAlways() && b.LogWorks() && b.Disk.Reopenings == 0 && b.Changes == 0
-	if undisturbed && !provesIntact(&b.Disk.Log.Synced, b.NodeLog.DataLog(), b.Boot(), false) {
+	if undisturbed && !provesIntact(&b.Disk.Log.Synced, b.NodeLog.DataLog(), b.Boot()) {
 		b.Failf("intact log",
 			"proposed its shard's first in-sync set, but after a power loss its logs would not prove that it has lost nothing")
 	}

@@ -82,7 +82,7 @@ func (b *primary) checkCommit(at replication.Position) {
 	if now.Term == before.Term && at.Number < b.inherited && b.Trusted() {
 		b.Failf("commit point", "committed the inherited entry %v without an entry of its own epoch %d", at, now.Epoch)
 	}
-	members, least := max(len(now.Shard.InSync), len(before.Shard.InSync)), max(int(b.Settings.MinInSync), b.Limits.Minimum)
+	members, least := max(len(now.Shard.InSync), len(before.Shard.InSync)), max(b.MinInSync(), b.Limits.Minimum)
 	switch {
 	case now.Epoch != before.Epoch || b.checkedChanges != b.Changes:
 	case len(now.Shard.InSync) == 1 && least > 1 && !b.proposedJoin && !b.ackedByAny(at):

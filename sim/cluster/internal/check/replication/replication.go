@@ -36,6 +36,7 @@ func Watch(monitors *monitor.Cluster) {
 func watchRoles(m *monitor.Monitor) *primary {
 	r := &replica{Monitor: m, promisedAt: m.Host.Now()}
 	p := &primary{Monitor: m, replica: r, restart: restart{Monitor: m}}
+	least := &minimum{Monitor: m}
 	m.StepBegins.Subscribe(r.beginStep)
 	m.FromPrimary.Subscribe(r.receiveFromPrimary)
 	m.Proposes.Subscribe(func(change topology.Command) {
@@ -77,6 +78,7 @@ func watchRoles(m *monitor.Monitor) *primary {
 		}
 		if m.Now.Repl != nil {
 			r.checkReplica()
+			least.check()
 		}
 	})
 	return p

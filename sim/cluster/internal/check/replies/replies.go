@@ -225,7 +225,7 @@ func (b *boot) waive() {
 	if !b.SyncsAlways() {
 		b.unsynced = b.Writes.Last.Count
 	}
-	if b.Settings.ReplicationAck != settings.AckInSync || (b.Alone() && b.Settings.MinInSync <= 1) {
+	if b.Settings.ReplicationAck != settings.AckInSync || (b.Alone() && b.MinInSync() <= 1) {
 		b.unreplicated = b.Writes.Last.Count
 	}
 }
@@ -308,9 +308,9 @@ func (b *boot) checkShown(r *request) {
 	}
 	short := w.Term == b.Now.Term && w.Entry.Number > b.shortFrom && w.Entry.Number <= b.shortTo
 	tooFewCopies := w.Entry.Epoch == 0 || short
-	if tooFewCopies && r.wrote && b.Settings.MinInSync > 1 && r.changes == b.Changes {
+	if tooFewCopies && r.wrote && b.MinInSync() > 1 && r.changes == b.Changes {
 		b.Failf("committed reply", "answered %s %q without a replica, but min-in-sync is %d",
-			r.name(), r.keys, b.Settings.MinInSync)
+			r.name(), r.keys, b.MinInSync())
 	} else if !b.History.Committed(w.Entry) {
 		b.Failf("committed reply", "answered %s %q, but the last write, in entry %v, is not committed",
 			r.name(), r.keys, w.Entry)
