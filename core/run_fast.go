@@ -34,6 +34,7 @@ func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
 	ctx.Wall = n.at.Wall
 	ctx.Reply = &n.out.Writer
 	n.hidesExpired = false
+	isOutOfTime := false
 	for {
 		series, brief := n.nextSeries(r, index, n.batch.Window[first+executed:])
 		var done int
@@ -43,7 +44,11 @@ func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
 			done = n.executeSeries(r, series, brief)
 		}
 		executed += done
-		if done == 0 || n.interrupts(c) || (!brief && n.budget.IsExceeded(n.stopwatch.Last())) {
+		if done == 0 {
+			break
+		}
+		isOutOfTime = !brief && n.budget.IsExceeded(n.stopwatch.Last())
+		if isOutOfTime || n.interrupts(c) {
 			break
 		}
 	}
@@ -56,6 +61,9 @@ func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
 	n.sessions.End()
 	n.afterCommand(c)
 	r.Stopped = c.Waits() || c.Closed
+	if isOutOfTime {
+		n.endTurn(r)
+	}
 	return executed
 }
 

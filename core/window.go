@@ -87,9 +87,6 @@ func (n *Node) executeWindow() {
 		if p.AllowsFastPath() && n.allowsFastPath(r.Client) {
 			if executed := n.executeFast(r, i); executed > 0 {
 				i += executed - 1
-				if n.budget.IsExceeded(n.stopwatch.Last()) {
-					n.endTurn(r)
-				}
 				continue
 			}
 		}
