@@ -33,15 +33,19 @@ check_overload() {
   run_tests -count=1 -timeout 20m ./cmd/embernode/internal/realnodetest -run '^TestAClientHarmsOnlyItself$' -release "$old/embernode"
 }
 
-# check_previous upgrades a cluster of the last release, and check_upgrade one of each release.
-check_previous() { upgrade_from "$last_release"; }
-check_upgrade() { upgrade_from releases; }
+# check_previous upgrades a cluster of the last release, and runs the usual setups with their defaults.
+# check_upgrade upgrades a cluster of each release.
+check_previous() {
+  need_redis
+  upgrade_from "$last_release" '^Test(RollingUpgrade|Defaults)$'
+}
+check_upgrade() { upgrade_from releases '^TestRollingUpgrade$'; }
 
 # upgrade_from builds earlier releases from the repository's history, and upgrades their clusters under
 # load. It fails in a shallow clone that lacks the commits.
 upgrade_from() {
   need_namespaces
-  run_tests -C integration -count=1 -timeout 20m -v ./e2e -run '^TestRollingUpgrade$' -from "$1"
+  run_tests -C integration -count=1 -timeout 20m -v ./e2e -run "$2" -from "$1"
 }
 
 # check_compatible runs the last release's own end-to-end tests against the new binary. The current
