@@ -80,7 +80,8 @@ func (n *Node) holdsOnlyDump() bool {
 // Ready reports whether the node has finished starting: the configuration has this boot, and the
 // node is neither fenced, nor waiting to take the slots or to be readmitted.
 func (n *Node) Ready() bool {
-	return n.canSend && n.BootRegistered() && !n.raft.restored && n.Fenced() == nil && !n.bootstrap.pending
+	isAdmitted := n.BootRegistered() && !n.raft.restored
+	return n.canSend && isAdmitted && n.Fenced() == nil && !n.bootstrap.pending
 }
 
 // FailReason returns why the node serves no keys if it cannot join a cluster, or if a restore, a
