@@ -76,7 +76,7 @@ var parsers = []struct {
 	{"slots", func(_ *testing.T, text string) { _, _ = slots.ParseSet(text) }, []shape{{"", "1,", "1", ""}}},
 	{"ACL file", loadUsers, []shape{{"user a ", "(", "", ")"}, {"user a", " ~a", "", ""}, {"user a", " (~a)", "", ""}}},
 	{"configuration file", readConfiguration, []shape{{"", "\n", "", ""}, {"save", " 1 1", "", ""}, {"dir ", `"`, "", ""}}},
-	{"nodes.conf", func(_ *testing.T, text string) { _, _ = bootstrap.ParseLayout(text) }, []shape{{"", "a ", "", ""}}},
+	{"nodes.conf", func(_ *testing.T, text string) { _, _ = bootstrap.ParseLayout(text, "") }, []shape{{"", "a ", "", ""}}},
 	{"RDB file", readDump, []shape{{"REDIS0010", "\xfe\x00", "\xff", ""}, {"REDIS0010", "\xf8\x01", "\xff", ""}}},
 	{"RESTORE payload", func(_ *testing.T, body string) { _, _ = rdb.ParsePayload(rdb.AppendFooter([]byte(body))) }, []shape{
 		{"\x01\x80\x00\x0f\x42\x40", "\x01a", "", ""},
