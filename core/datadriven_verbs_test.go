@@ -268,6 +268,8 @@ func (r *testRunner) restart(verb string, i int, words []string) {
 			data = h.data[:len(h.data)-r.number(value)]
 		case "trim":
 			released = uint64(r.number(value)) + 1
+		case "copied":
+			h.copied = true
 		case "loading":
 			loads = false
 		case "at":

@@ -23,6 +23,8 @@ type harness struct {
 	// ReturnClient.
 	recalled []ClientID
 	returned string
+	// copied makes the next restart find that its directory is a copy.
+	copied bool
 
 	t       testing.TB
 	node    *Node
@@ -301,7 +303,7 @@ func (h *harness) restart(options Options) *harness {
 	for _, record := range h.records {
 		records = append(records, []byte(record))
 	}
-	return bootHarness(h.t, options, Recovered{Position: h.base + uint64(len(records)), Records: records})
+	return bootHarness(h.t, options, Recovered{Position: h.base + uint64(len(records)), Records: records, Copied: h.copied})
 }
 
 const replyOK = "+OK\r\n"

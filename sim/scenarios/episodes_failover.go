@@ -26,6 +26,9 @@ func failoverCommand(source *random.Stream) []string {
 
 func failOver(e *episode) { e.send(e.any("replica"), failoverCommand(e.source)...) }
 
+// replacePrimary sends REPLICAOF NO ONE, which fails unless the primary has.
+func replacePrimary(e *episode) { e.send(e.any("replica"), "REPLICAOF", "NO", "ONE") }
+
 // attachReplica attaches a node to another primary. A node with slots refuses.
 func attachReplica(e *episode) { e.send(e.any("node"), "CLUSTER", "REPLICATE", "#"+e.any("primary")) }
 

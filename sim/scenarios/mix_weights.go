@@ -116,6 +116,7 @@ func (m *mix) drawOperatorEpisodes() {
 		m.add(weights{0, 0, 0, 30, 30, 30, 30}, "new replica", joinLate, !m.removesNodes, m.options.Nodes == 0)
 		m.add(weights{0, 0, 0, 50, 50, 50}, "moves during rewrites", moveDuringRewrites, log)
 		m.add(weights{0, 0, 0, 50, 50, 50}, "switchovers", switchOver)
+		m.add(weights{0, 0, 0, 30, 30, 30}, "replacements", often(4*sec, replacePrimary), replicas)
 		m.add(weights{0, 0, 0, 50, 50, 50, 50}, "grants", grantTogether)
 	}
 }

@@ -90,6 +90,8 @@ type Monitor struct {
 	Changes int
 	// Takeover is set by package replies once the node has executed CLUSTER FAILOVER TAKEOVER.
 	Takeover bool
+	// Replaces is set by package replies once the node has executed REPLICAOF.
+	Replaces bool
 	// Clock is the host's time at the latest step.
 	Clock time.Duration
 	// hits has the counts of watchedMarks before the current step, by mark.

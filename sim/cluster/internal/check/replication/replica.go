@@ -375,7 +375,7 @@ func (b *replica) checkTakeover() {
 	case b.isBound():
 		b.Failf("grace", "proposed itself %v after it started or answered its primary, but the grace is %v",
 			clock-b.promisedAt, b.Limits.Grace)
-	case !b.MayTakeOver() && !p.yielded:
+	case !b.MayTakeOver() && !p.yielded && !b.Replaces:
 		b.Failf("promotion", "proposed itself as the primary, although automatic failover is off")
 	}
 }

@@ -99,6 +99,9 @@ func (b *boot) executed(e *facts.Execution) {
 	if r.takeover {
 		b.Takeover = true
 	}
+	if r.name() == "replicaof" {
+		b.Replaces = true
+	}
 	if r.usesAll && b.IsReplica() && (r.name() == "sync" || r.name() == "exec") {
 		r.usesData = false // a dump describes the node, and queued commands fail one by one
 	}
