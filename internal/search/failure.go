@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
@@ -133,7 +134,7 @@ func IsUnfinished(saved *sim.Script) bool {
 
 // ReadScript reads a saved run.
 func ReadScript(path string) (sim.Script, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.ReadFile(path)
 	if err != nil {
 		return sim.Script{}, err
 	}

@@ -25,6 +25,8 @@ func clusterSecrets(s *settings.Settings) (*seal.Ring, error) {
 	case s.ClusterSecret == "" && s.ClusterSecretFile == "":
 		return nil, nil
 	case s.ClusterSecretFile != "":
+		// The bytes are key material, so they are not decoded as text: a node that dropped a byte
+		// order mark would derive other keys than its running peers.
 		content, err := os.ReadFile(s.ClusterSecretFile)
 		if err != nil {
 			return nil, fmt.Errorf("cluster-secret-file %s: %w", s.ClusterSecretFile, config.ReasonOf(err))

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/textfile"
 )
 
 // tlsConfig loads the configured certificates. An error is one line.
@@ -63,7 +64,7 @@ func readPEM(path string) ([]byte, error) {
 	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxPEMBytes) {
 		return nil, fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxPEMBytes>>20)
 	}
-	return os.ReadFile(path)
+	return textfile.ReadFile(path)
 }
 
 // tlsVersionNames lists the TLS versions under Redis's names, oldest first.

@@ -1,20 +1,37 @@
-// Package textfile reads hand-written text files in the encodings and line endings that editors
-// use.
+// Package textfile reads the text files that users write.
+//
+// A file is in UTF-8, or in UTF-16 if it begins with that encoding's byte order mark. Bytes that
+// are not valid UTF-8 stay as they are, because a password or a key pattern may contain any.
 package textfile
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"strings"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Read returns the lines of a file without their line endings. The file may have a byte order mark,
-// be in UTF-16, and end its lines with LF, CR or CRLF. Errors do not include the path.
+// ReadFile is like [os.ReadFile], but returns the text in UTF-8 and without a byte order mark.
+func ReadFile(path string) ([]byte, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return Decode(content)
+}
+
+// Decode is like [ReadFile] for content that is already in memory.
+func Decode(content []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	return text, err
+}
+
+// Read returns the lines of a file without their line endings, which may be LF, CR or CRLF. Errors
+// do not include the path.
 func Read(path string) ([]string, error) {
 	content, err := os.ReadFile(path)
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {
@@ -26,53 +43,19 @@ func Read(path string) ([]string, error) {
 	return Lines(content)
 }
 
-// Lines is like [Read] for content that is already in memory. It does not convert 8-bit text,
-// because the character set is unknown.
+var lineEndings = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// Lines is like [Read] for content that is already in memory.
 func Lines(content []byte) ([]string, error) {
-	text, err := decodeText(content)
+	text, err := Decode(content)
 	if err != nil {
 		return nil, err
 	}
-	text = strings.TrimSuffix(text, "\x1a") // the DOS end-of-file character
-	text = strings.ReplaceAll(text, "\r\n", "\n")
-	lines := strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n")
+	lines := strings.Split(lineEndings.Replace(string(text)), "\n")
 	for i, line := range lines {
 		if strings.ContainsRune(line, 0) {
-			return nil, fmt.Errorf("line %d contains a NUL byte: this is not a text file", i+1)
+			return nil, fmt.Errorf("line %d contains a NUL byte: save the file as text in UTF-8", i+1)
 		}
-		lines[i] = strings.TrimPrefix(line, Mark) // concatenated files have one mid-file
 	}
 	return lines, nil
-}
-
-// Mark is the byte order mark, which some editors put at the start of UTF-8 text.
-const Mark = "\ufeff"
-
-// decodeText converts UTF-16 to UTF-8. Without a byte order mark it recognizes UTF-16 by a zero
-// byte in the first character, because directives start with an ASCII character.
-func decodeText(content []byte) (string, error) {
-	switch {
-	case bytes.HasPrefix(content, []byte{0xff, 0xfe, 0, 0}), bytes.HasPrefix(content, []byte{0, 0, 0xfe, 0xff}):
-		return "", errors.New("the text is in UTF-32: save it in UTF-8")
-	case bytes.HasPrefix(content, []byte{0xff, 0xfe}):
-		return decodeUTF16(content[2:], binary.LittleEndian)
-	case bytes.HasPrefix(content, []byte{0xfe, 0xff}):
-		return decodeUTF16(content[2:], binary.BigEndian)
-	case len(content) >= 2 && content[0] != 0 && content[1] == 0:
-		return decodeUTF16(content, binary.LittleEndian)
-	case len(content) >= 2 && content[0] == 0 && content[1] != 0:
-		return decodeUTF16(content, binary.BigEndian)
-	}
-	return string(content), nil
-}
-
-func decodeUTF16(content []byte, order binary.ByteOrder) (string, error) {
-	if len(content)%2 != 0 {
-		return "", errors.New("the text is in UTF-16 and ends in the middle of a character: save it in UTF-8")
-	}
-	units := make([]uint16, len(content)/2)
-	for i := range units {
-		units[i] = order.Uint16(content[2*i:])
-	}
-	return string(utf16.Decode(units)), nil
 }

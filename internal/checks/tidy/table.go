@@ -145,7 +145,7 @@ var dependencies = []row{
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
 	{packages: "internal/search", ours: []string{
-		"internal/story", "internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"},
+		"internal/story", "internal/textfile", "internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"},
 		others: []string{"al.essio.dev/pkg/shellescape"}},
 	{packages: "internal/search/searchtest", ours: []string{"internal/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
 	// The specification imports no protocol, so that the product cannot excuse itself.
@@ -176,7 +176,8 @@ var dependencies = []row{
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi", "sim/goroutines/internal/kernel"}},
 	{packages: "sim/goroutines/gotest", ours: []string{
-		"core/random", "sim", "sim/goroutines/internal/**", "internal/search", "sim/shrink", "sim/sweep", "transport/netsim"}},
+		"core/random", "sim", "sim/goroutines/internal/**", "internal/search", "internal/textfile", "sim/shrink", "sim/sweep",
+		"transport/netsim"}},
 	{packages: "sim/goroutines", ours: []string{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "internal/search/**",
 		"internal/story/**", "sim/internal/models", "sim/shrink", "sim/simtest", "sim/view", "transport"}},
@@ -241,7 +242,7 @@ var dependencies = []row{
 
 	// Shared by all programs.
 	{packages: "internal/version"},
-	{packages: "internal/textfile"},
+	{packages: "internal/textfile", others: []string{"golang.org/x/text"}},
 
 	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "internal/simcommand", ours: []string{
@@ -292,7 +293,7 @@ var dependencies = []row{
 	{packages: "internal/server", ours: []string{
 		"core/**", "storage", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
 		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
-		"internal/bootstrap", "internal/busy", "internal/logdriver", "internal/server/nodedir", "internal/server/wal"},
+		"internal/bootstrap", "internal/busy", "internal/logdriver", "internal/server/nodedir", "internal/server/wal", "internal/textfile"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/testing/nodetest", ours: []string{
 		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest",
@@ -306,9 +307,10 @@ var dependencies = []row{
 	{packages: "internal/daemon", ours: []string{
 		"core", "core/command", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
 		others: []string{"github.com/prometheus/client_golang", "golang.org/x/sys"}},
-	{packages: "internal/tools/connect", ours: []string{"internal/respclient", "internal/server/config"}},
+	{packages: "internal/tools/connect", ours: []string{"internal/respclient", "internal/server/config", "internal/textfile"}},
 	{packages: "internal/tools/client", ours: []string{
-		"core/command", "core/redirect", "core/resp", "internal/oserror", "internal/respclient", "internal/tools/connect"},
+		"core/command", "core/redirect", "core/resp", "internal/oserror", "internal/respclient", "internal/textfile",
+		"internal/tools/connect"},
 		others: []string{"golang.org/x/term"}},
 	{packages: "internal/tools/subcommand", ours: []string{"internal/server/logging"}, others: []string{"github.com/alecthomas/kong"}},
 	{packages: "internal/tools/progress", others: []string{"github.com/schollz/progressbar", "golang.org/x/term"}},

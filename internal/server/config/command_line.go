@@ -100,7 +100,7 @@ func (c *Config) applyFlag(flag string, args []string) (rest []string, err error
 		}
 		return args[n:], nil
 	}
-	c.position = "--"
+	c.position = onCommandLine
 	switch err := c.apply(name, values); {
 	case errors.Is(err, errUnknown):
 		return nil, fmt.Errorf("unknown flag --%s%s", name, suggestion(name, "--%s", "user", "help", "help-all", "version"))
@@ -109,3 +109,6 @@ func (c *Config) applyFlag(flag string, args []string) (rest []string, err error
 	}
 	return args[n:], nil
 }
+
+// onCommandLine is the position of a directive that is a flag.
+const onCommandLine = "--"

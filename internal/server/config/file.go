@@ -59,6 +59,9 @@ func (c *Config) applyLine(line string, depth int) error {
 	if line == "" || line[0] == '#' {
 		return nil
 	}
+	if strings.HasPrefix(line, "\ufeff") { // as in files that were concatenated
+		return errors.New("the line begins with a byte order mark, which is invisible: delete it")
+	}
 	words, err := splitWords([]byte(line))
 	if err != nil {
 		return err

@@ -112,23 +112,20 @@ func TestIncludedFiles(t *testing.T) {
 
 // TestFileEncodings reads the same text with the encodings and line endings that editors use.
 func TestFileEncodings(t *testing.T) {
+	const mark = "\ufeff"
 	text := "# größer\nport 7001\nrequirepass \"gehe im\"\n\ntimeout 5"
-	wide := func(order binary.AppendByteOrder, mark bool, text string) string {
+	wide := func(order binary.AppendByteOrder, text string) string {
 		var bytes []byte
-		if mark {
-			text = textfile.Mark + text
-		}
-		for _, unit := range utf16.Encode([]rune(text)) {
+		for _, unit := range utf16.Encode([]rune(mark + text)) {
 			bytes = order.AppendUint16(bytes, unit)
 		}
 		return string(bytes)
 	}
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
 	for form, content := range map[string]string{
-		"BOM": textfile.Mark + text, "CRLF": windows, "CR": strings.ReplaceAll(text, "\n", "\r"), "Ctrl-Z": windows + "\r\n\x1a", "final newline": text + "\n",
-		"Latin-1": strings.NewReplacer("ö", "\xf6", "ß", "\xdf").Replace(text), "UTF-16LE": wide(binary.LittleEndian, true, windows),
-		"UTF-16BE": wide(binary.BigEndian, true, text), "UTF-16LE without a BOM": wide(binary.LittleEndian, false, text),
-		"UTF-16BE without a BOM": wide(binary.BigEndian, false, windows), "concatenated": textfile.Mark + "# first\n" + textfile.Mark + text,
+		"BOM": mark + text, "CRLF": windows, "CR": strings.ReplaceAll(text, "\n", "\r"), "final newline": text + "\n",
+		"Latin-1": strings.NewReplacer("ö", "\xf6", "ß", "\xdf").Replace(text), "UTF-16LE": wide(binary.LittleEndian, windows),
+		"UTF-16BE": wide(binary.BigEndian, text),
 	} {
 		path := servertest.WriteConfig(t, content)
 		c, err := Parse([]string{path}, nil)
@@ -148,10 +145,19 @@ func TestFileEncodings(t *testing.T) {
 		}
 	}
 	for content, want := range map[string]string{
-		"\xff\xfe\x00\x00p\x00\x00\x00": "UTF-32", "\xff\xfep\x00o": "ends in the middle of a character", "port 7000\ntimeout\x00 5": "line 2 contains a NUL byte",
+		"\xff\xfe\x00\x00p\x00\x00\x00": "in UTF-8", "p\x00o\x00": "in UTF-8", "# first\n" + mark + text: ":2: the line begins with a byte order mark",
+		"port 7000\ntimeout\x00 5": "line 2 contains a NUL byte",
 	} {
 		if _, err := Parse([]string{servertest.WriteConfig(t, content)}, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", content, err)
+		}
+	}
+}
+
+func TestACLFileEncodings(t *testing.T) {
+	for _, content := range []string{"\ufeffuser a on\r\n", "\xff\xfeu\x00s\x00e\x00r\x00 \x00a\x00\r\x00\n\x00", "user b on\ruser a on"} {
+		if parse(t, "--aclfile", servertest.WriteConfig(t, content)).NewUsers().Find("a") == nil {
+			t.Errorf("%q declares no user a", content)
 		}
 	}
 }

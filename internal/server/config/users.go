@@ -12,12 +12,15 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/internal/textfile"
 )
 
 // userDirective is a "user" line of the configuration.
 type userDirective struct {
 	name  string
 	rules []string
+	// position is where the directive stands; see Config.position.
+	position string
 }
 
 // addUser validates and records a "user" directive.
@@ -25,7 +28,7 @@ func (c *Config) addUser(args []string) error {
 	if len(args) == 0 {
 		return errArgumentCount
 	}
-	user := userDirective{name: args[0], rules: args[1:]}
+	user := userDirective{name: args[0], rules: args[1:], position: c.position}
 	if slices.ContainsFunc(c.users, func(u userDirective) bool { return u.name == user.name }) {
 		return errors.New("Duplicate user found. A user can only be defined once in config files")
 	}
@@ -130,14 +133,14 @@ func (f *UserFile) read() (string, error) {
 	if err == nil && info.Size() > maxUserFile {
 		return "", errors.New("Error loading ACLs, the file '" + f.name + "' is too large")
 	}
-	var text []byte
+	var lines []string
 	if err == nil {
-		text, err = os.ReadFile(f.path)
+		lines, err = textfile.Read(f.path)
 	}
 	if err != nil {
 		return "", errors.New("Error loading ACLs, opening file '" + f.name + "': " + oserror.Reason(err))
 	}
-	return string(text), nil
+	return strings.Join(lines, "\n"), nil
 }
 
 // Load implements core.UserFile.

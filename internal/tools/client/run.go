@@ -18,6 +18,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/internal/tools/connect"
 )
 
@@ -174,7 +175,7 @@ func (s *session) run(command []string, stdin io.Reader) error {
 
 // evalCommand returns the EVAL for a script's file. The words before the first comma are its keys.
 func evalCommand(path string, words []string) ([]string, error) {
-	script, err := os.ReadFile(path)
+	script, err := textfile.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("Can't open file '%s': %s", path, oserror.Reason(err))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/respclient"
+	"github.com/ember-cluster/ember/internal/textfile"
 )
 
 // Dial connects to Address, or to another node of its cluster. A timeout of 0 is no limit.
@@ -56,7 +57,7 @@ func NeedsLogin(err error) bool { return err != nil && strings.HasPrefix(err.Err
 func (f *Flags) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{ServerName: f.SNI, InsecureSkipVerify: f.Insecure || f.SNI == ""}
 	if f.CACert != "" {
-		content, err := os.ReadFile(f.CACert)
+		content, err := textfile.ReadFile(f.CACert)
 		if err != nil {
 			return nil, fmt.Errorf("--cacert: %w", err)
 		}
@@ -65,7 +66,7 @@ func (f *Flags) tlsConfig() (*tls.Config, error) {
 		}
 	}
 	if f.Cert != "" || f.Key != "" {
-		certificate, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+		certificate, err := f.keyPair()
 		if err != nil {
 			return nil, fmt.Errorf("--cert, --key: %w", err)
 		}
@@ -75,6 +76,19 @@ func (f *Flags) tlsConfig() (*tls.Config, error) {
 		config.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state, config.RootCAs) }
 	}
 	return config, nil
+}
+
+// keyPair reads the client's certificate and its key.
+func (f *Flags) keyPair() (tls.Certificate, error) {
+	certificate, err := textfile.ReadFile(f.Cert)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.ReadFile(f.Key)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(certificate, key)
 }
 
 // verifyChain verifies a node's certificate chain without checking the host name.

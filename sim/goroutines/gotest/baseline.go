@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/ember-cluster/ember/internal/textfile"
 )
 
 // A baseline lists known failures, which do not fail the command.
@@ -57,13 +59,11 @@ func (e entry) allows(f finding) bool {
 
 const baselineHeader = "# Known failures for embersim test -baseline: package, test, kind. Delete a line once it is fixed.\n"
 
-const byteOrderMark = "\ufeff"
-
 func (b *baseline) read() error {
 	if b.path == "" {
 		return nil
 	}
-	text, err := os.ReadFile(b.path)
+	text, err := textfile.ReadFile(b.path)
 	if b.grows && errors.Is(err, fs.ErrNotExist) {
 		text, err = []byte(baselineHeader), nil
 	}
@@ -71,7 +71,7 @@ func (b *baseline) read() error {
 		return fmt.Errorf("the baseline: %w", err)
 	}
 	b.text, b.entries = string(text), map[string][]entry{}
-	for i, line := range strings.Split(strings.TrimPrefix(b.text, byteOrderMark), "\n") {
+	for i, line := range strings.Split(b.text, "\n") {
 		line = strings.ReplaceAll(line, "\t", " ")
 		line, _, _ = strings.Cut(" "+line, " #") // the name of a subtest may have a # too
 		switch words := strings.Fields(line); len(words) {

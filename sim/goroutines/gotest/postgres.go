@@ -2,12 +2,12 @@ package gotest
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/tlsserver"
@@ -51,7 +51,7 @@ func (c *command) preparePostgres() error {
 	}
 	var setup postgres.Setup
 	if c.postgresSetup != "" {
-		script, err := os.ReadFile(c.postgresSetup)
+		script, err := textfile.ReadFile(c.postgresSetup)
 		if err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 )
@@ -80,7 +81,7 @@ func parseReplay(word string) (*replay, error) {
 		return readReplay(word)
 	}
 	if _, err := os.Stat(word); strings.Contains(word, "/") && (err == nil || !strings.Contains(word, ":")) {
-		text, err := os.ReadFile(word)
+		text, err := textfile.ReadFile(word)
 		if err != nil {
 			return nil, err
 		}
