@@ -9,13 +9,19 @@ import (
 )
 
 // measureDisk is the diskMeasure of the operating system.
-//
-//nolint:unconvert // the types of the fields depend on the system
 func measureDisk(dir string) (core.DiskMeasured, bool) {
 	var stat syscall.Statfs_t
 	if err := syscall.Statfs(dir, &stat); err != nil {
 		return core.DiskMeasured{}, false
 	}
-	space := core.DiskMeasured{Free: int64(stat.Bavail) * int64(stat.Bsize), Total: int64(stat.Blocks) * int64(stat.Bsize)}
+	space := spaceOf(&stat)
 	return space, space.Total > 0
+}
+
+// spaceOf converts the block counts of a file system to bytes.
+//
+//nolint:unconvert // the types of the fields depend on the system
+func spaceOf(stat *syscall.Statfs_t) core.DiskMeasured {
+	unit := blockSize(stat)
+	return core.DiskMeasured{Free: int64(stat.Bavail) * unit, Total: int64(stat.Blocks) * unit}
 }
