@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 )
 
 // makeDirectory creates a directory and any missing parents. It makes each durable before creating
@@ -42,13 +43,15 @@ func makeDirectory(path string) error {
 }
 
 // syncExisting syncs the parent of an existing directory, which an earlier process may have created
-// just before it died. A permission error is ignored, because this program cannot have created a
-// directory in such a parent.
+// just before it died. It ignores the errors of a parent in which this program cannot have created
+// a directory: one that it may not read, and one in a read-only image such as squashfs, which has
+// no fsync.
 func syncExisting(path string) error {
-	if err := syncDirectory(filepath.Dir(filepath.Clean(path))); !errors.Is(err, fs.ErrPermission) {
-		return err
+	err := syncDirectory(filepath.Dir(filepath.Clean(path)))
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EROFS) {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // syncDirectory makes a directory's entries durable. It is a variable so that tests can observe it.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 )
 
@@ -65,5 +66,29 @@ func TestRelativeDirectories(t *testing.T) {
 	defer d.Close()
 	if !slices.Contains(*synced, "nodes") || !slices.Contains(*synced, "nodes/first") || d.UsedBefore() {
 		t.Errorf("synced %q", *synced)
+	}
+}
+
+// A volume may be mounted in a read-only image, whose directories cannot be synced.
+func TestParentOfAVolumeNeedsNoSync(t *testing.T) {
+	original := syncDirectory
+	t.Cleanup(func() { syncDirectory = original })
+	for failure, opens := range map[syscall.Errno]bool{syscall.EINVAL: true, syscall.EROFS: true, syscall.EIO: false} {
+		for _, below := range []string{"", "node"} {
+			volume := t.TempDir()
+			syncDirectory = func(path string) error {
+				if path == filepath.Dir(volume) {
+					return &os.PathError{Op: "sync", Path: path, Err: failure}
+				}
+				return original(path)
+			}
+			d, err := Open(filepath.Join(volume, below))
+			if err == nil {
+				err = d.Close()
+			}
+			if (err == nil) != opens {
+				t.Errorf("the parent's sync fails with %q: Open of %q returns %v", failure, below, err)
+			}
+		}
 	}
 }
