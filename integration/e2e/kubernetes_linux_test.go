@@ -38,12 +38,13 @@ func testValues(r *helmRelease) {
 		",tls.secret=tls,tls.plainPort=true,tls.authClients=false,backup.claim=b,enabled=true,networkPolicy.enabled=true" +
 		",podSecurityContext.runAsUser=1000,podSecurityContext.fsGroup=,containerSecurityContext.readOnlyRootFilesystem=false" +
 		",commonLabels.team=a,podLabels.team=b,priorityClassName=high" +
-		` --set-json 'settings={"maxmemory":1000000000,"appendonly":false,"save":"60 1"},tolerations=[{"operator":"Exists"}]'` +
-		` --set-json 'imagePullSecrets=[{"name":"a"}]'` + validate)
+		` --set-json 'settings={"maxmemory":1000000000,"appendonly":false,"save":"60 1","masterauth":"a$$b$c"}'` +
+		` --set-json 'tolerations=[{"operator":"Exists"}],imagePullSecrets=[{"name":"a"}]'` + validate)
 	for _, want := range []string{
 		"replicas: 7", "name: mine", "requiredDuringScheduling", "storageClassName: fast", "--tls-auth-clients=no",
 		"--cluster-shards=2", "--maxmemory=1000000000", "--appendonly=no", "--save=60 1", "kind: NetworkPolicy",
 		"runAsUser: 1000", "runAsNonRoot: true", "readOnlyRootFilesystem: false", "team: a", "team: b", "priorityClassName: high",
+		"--masterauth=a$$$$b$c", // which the kubelet turns back into a$$b$c
 	} {
 		if !strings.Contains(objects, want) {
 			r.t.Errorf("no %q in:\n%s", want, objects)

@@ -127,8 +127,9 @@ spec:
             - --cluster-port=16379
             {{- end }}
             {{- end }}
+            {{- /* Kubernetes reads $$ in an argument as one $. */}}
             {{- range $name, $value := .Values.settings }}
-            - {{ printf "--%s=%s" $name (include "ember.value" $value) | quote }}
+            - {{ printf "--%s=%s" $name (include "ember.value" $value) | replace "$$" "$$$$" | quote }}
             {{- end }}
           env:
             - name: POD_NAME
