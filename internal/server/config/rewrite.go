@@ -31,6 +31,9 @@ func (c *Config) Rewrite(current []settings.Parameter, explicit ...string) error
 	if err != nil {
 		return ReasonOf(err)
 	}
+	if current, err = c.withoutOutsideUsers(current, lines); err != nil {
+		return err
+	}
 	if err := replaceFile(c.ConfigFile, rewriteConfig(lines, c.entries(current, explicit))); err != nil {
 		return ReasonOf(err)
 	}

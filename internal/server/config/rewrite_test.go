@@ -6,11 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -102,4 +104,43 @@ func TestOnlyRedisCommandLineHasRedisDefaultForSyncs(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("always", "redis-server")
+}
+
+// A user that an included file or a flag declares must not be declared again.
+func TestRewriteWithUsersDeclaredElsewhere(t *testing.T) {
+	included := servertest.WriteConfig(t, "user app on >first ~* +@all", "user default on >admin ~* &* +@all")
+	for _, test := range []struct {
+		user, rule string
+		// refusal is a part of the error, or empty if the rewrite succeeds.
+		refusal string
+	}{
+		{"app", "on", ""},
+		{"own", ">second", ""},
+		{"new", "on", ""},
+		{"app", ">second", "user app has changed, but is declared at " + included + ":1."},
+		{"app", "", "user app has changed"},
+		{"default", "nopass", "user default has changed"},
+		{"flag", ">second", "is declared on the command line"},
+	} {
+		path := servertest.WriteConfig(t, "user own on", "include "+included)
+		args := []string{path, "--user", "flag", "on", ">third"}
+		c := parse(t, args...)
+		users, current := c.NewUsers(), c.Settings.Parameters()
+		if _, err := users.Set(test.user, strings.Fields(test.rule)); err != nil {
+			t.Fatal(err)
+		}
+		for _, user := range users.Users() {
+			if isDeleted := test.rule == "" && user.Name() == test.user; !isDeleted {
+				current = append(current, settings.Parameter{Name: "user", Value: strings.TrimPrefix(user.Describe(), "user ")})
+			}
+		}
+		err := c.Rewrite(current)
+		restarted := parse(t, args...).NewUsers().Text()
+		switch {
+		case test.refusal == "" && (err != nil || restarted != users.Text()):
+			t.Errorf("%+v: %v, and a restart gives:\n%s", test, err, restarted)
+		case test.refusal != "" && (err == nil || !strings.Contains(err.Error(), test.refusal) || restarted != c.NewUsers().Text()):
+			t.Errorf("%+v: %v, and a restart gives:\n%s", test, err, restarted)
+		}
+	}
 }
