@@ -8,7 +8,7 @@ import (
 // runLink lets a primary under asynchronous replication write faster than any window allows, for 4 s.
 // It returns the share of the possible bytes that the link has carried in the last second, and the
 // longest time for which a message has queued.
-func runLink(t *testing.T, bytesPerMs int, roundTrip time.Duration) (percent int, queued time.Duration) {
+func runLink(t *testing.T, bytesPerMs int64, roundTrip time.Duration) (percent int64, queued time.Duration) {
 	const entryBytes, length = 16 << 10, 4 * time.Second
 	type answer struct {
 		at, stamp time.Duration
@@ -46,14 +46,14 @@ func runLink(t *testing.T, bytesPerMs int, roundTrip time.Duration) (percent int
 			answers = append(answers, answer{freeAt + roundTrip, m.now, number})
 		}
 	}
-	possible := min(bytesPerMs*1000, m.options.Window*int(time.Second/roundTrip))
-	return 100 * int(f.match-matchBefore) * entryBytes / possible, queued
+	possible := min(bytesPerMs*1000, int64(m.options.Window)*int64(time.Second/roundTrip))
+	return 100 * int64(f.match-matchBefore) * entryBytes / possible, queued
 }
 
 func TestWindowFollowsTheLink(t *testing.T) {
 	const ms = time.Millisecond
 	for name, link := range map[string]struct {
-		bytesPerMs int
+		bytesPerMs int64
 		roundTrip  time.Duration
 	}{
 		"slow": {500, ms}, "slow and distant": {500, 150 * ms}, "fast and distant": {125_000, 150 * ms}, "fast and very distant": {125_000, 300 * ms},
