@@ -11,8 +11,8 @@ type window[V any] struct {
 	keys []string
 	// free is a search with no budget, for comparing states.
 	free *search[V]
-	// earlier holds the last calls that returned before the window, as context for the report.
-	earlier []*call
+	// returned holds the calls that returned before the window, in order, as context for the report.
+	returned []*call
 	// before holds the configurations possible at the start of the window.
 	before *frontier[V]
 	// inFlight is the number of leading calls that were in flight at the start.
@@ -57,8 +57,8 @@ func (x *search[V]) explain(p *partition) (Verdict, *window[V]) {
 		numbers = append(numbers, i)
 	}
 	whole := &window[V]{keys: p.keys, free: &search[V]{object: x.object, maxClockError: x.maxClockError, serverClock: x.serverClock}}
-	for _, i := range began.returned[max(0, len(began.returned)-contextOperations):] {
-		whole.earlier = append(whole.earlier, p.calls[i])
+	for _, i := range began.returned {
+		whole.returned = append(whole.returned, p.calls[i])
 	}
 	whole.fill(p.calls, numbers, inFlight, began.front, end)
 	w := whole.around(slices.Index(numbers, offender), end)
@@ -113,7 +113,7 @@ func (w *window[V]) around(offender int, end time.Duration) *window[V] {
 			}
 		}
 	}
-	part := &window[V]{keys: w.keys, free: w.free, earlier: w.earlier}
+	part := &window[V]{keys: w.keys, free: w.free, returned: w.returned}
 	part.fill(w.calls, numbers, inFlight, w.before, end)
 	return part
 }

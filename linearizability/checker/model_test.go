@@ -60,7 +60,8 @@ from the state b after #1, the following cannot be linearized (5 operations in t
 		t.Errorf("got\n%s", got)
 	}
 	var page strings.Builder
-	if err := r.WriteHTML(&page); err != nil || !strings.Contains(page.String(), "read → a") {
+	err := r.WriteHTML(&page)
+	if err != nil || !strings.Contains(page.String(), "read → a") || !strings.Contains(page.String(), "write a → done") {
 		t.Errorf("%v, a page of %d bytes", err, page.Len())
 	}
 	history[4].Input.key = "other"

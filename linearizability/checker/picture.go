@@ -28,10 +28,12 @@ var errNoWindow = errors.New("linearizability: there is no illegal window to sho
 type picture struct {
 	model   porcupine.Model
 	history []porcupine.Operation
+	// writes are those that have left the state in which the window begins.
+	writes []Operation
 }
 
-// WriteHTML writes porcupine's interactive view of the illegal window as one self-contained page.
-// It returns an error if the report has no window. The order of the partial linearizations on the
+// WriteHTML writes porcupine's interactive view of the illegal window as one self-contained page,
+// with the last earlier write of each of the window's keys. It returns an error if the report has no window. The order of the partial linearizations on the
 // page is not deterministic.
 func (r *Report) WriteHTML(out io.Writer, notes ...Note) error {
 	if r.window == nil {
@@ -42,6 +44,12 @@ func (r *Report) WriteHTML(out io.Writer, notes ...Note) error {
 	annotations := make([]porcupine.Annotation, len(notes))
 	for i, n := range notes {
 		annotations[i] = porcupine.Annotation{Tag: n.Tag, Start: int64(n.At), End: int64(n.Until), Description: n.Text}
+	}
+	for _, o := range p.writes {
+		annotations = append(annotations, porcupine.Annotation{
+			ClientId: o.Client, Start: int64(o.Call), End: int64(o.Return), Description: o.format(),
+			Details: "This write has returned before the operations that no order explains.",
+		})
 	}
 	info.AddAnnotations(annotations)
 	return porcupine.Visualize(p.model, info, out)
@@ -59,7 +67,7 @@ func (w *window[V]) picture() picture {
 	steps := map[transition]*frontier[V]{}
 	x := *w.free
 	x.budget = &budget{left: pictureBudget}
-	return picture{history: porcupineHistory(w.calls), model: porcupine.Model{
+	return picture{history: porcupineHistory(w.calls), writes: describe(x.object, w.lastWrites()), model: porcupine.Model{
 		Init: func() any { return w.before },
 		Step: func(s, input, _ any) (bool, any) {
 			m := transition{s.(*frontier[V]), input.(*call)}
@@ -80,6 +88,22 @@ func (w *window[V]) picture() picture {
 			return html.EscapeString(s.(*frontier[V]).describe(w.keys, w.positions, w.calls))
 		},
 	}}
+}
+
+// lastWrites returns, for each key of the window, the write that has returned last before it.
+func (w *window[V]) lastWrites() (writes []*call) {
+	for _, position := range w.positions {
+		for _, c := range slices.Backward(w.returned) {
+			if c.operation.Reads || !slices.Contains(c.Places, position) {
+				continue
+			}
+			if !slices.Contains(writes, c) {
+				writes = append(writes, c)
+			}
+			break
+		}
+	}
+	return writes
 }
 
 // after returns the frontier after one of the window's calls. It returns nil if the reply is

@@ -121,7 +121,8 @@ func describe[V any](object Object[V], calls []*call) []Operation {
 
 func (w *window[V]) describe() (before string, earlier, smallest []Operation) {
 	object := w.free.object
-	return w.before.describe(w.keys, w.positions, w.calls), describe(object, w.earlier), describe(object, w.calls)
+	last := w.returned[max(0, len(w.returned)-contextOperations):]
+	return w.before.describe(w.keys, w.positions, w.calls), describe(object, last), describe(object, w.calls)
 }
 
 // Word formats text for a report. It quotes text that is empty or contains a space, a quote or
