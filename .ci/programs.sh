@@ -54,6 +54,7 @@ need_postgres() {
 
 need_browser() {
   have google-chrome || need chromium chromium
+  need firefox firefox-esr
 }
 
 # need_namespaces makes sure that tests can create and partition networks. Many containers cannot.

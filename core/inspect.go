@@ -127,6 +127,32 @@ func (i Inspector) HoldsWrites() bool {
 	return i.node.store.Status.AwaitsDisk || i.node.store.Status.WritesPaused
 }
 
+// WhyNoWrites returns why a primary now refuses or postpones every write to its slots, or "". The
+// text continues a sentence that begins with the node's name.
+func (i Inspector) WhyNoWrites() string {
+	switch n, status := i.node, &i.node.store.Status; {
+	case n.pause.mode != notPaused:
+		return "is under CLIENT PAUSE"
+	case status.Stopping:
+		return "shuts down"
+	case status.Loading:
+		return "loads its data"
+	case status.Recovering, status.LeaseLost:
+		return "has no lease"
+	case !n.serving:
+		return "finds the cluster down"
+	case status.LogFailed:
+		return "cannot write its data log"
+	case status.BelowMinInSync:
+		return "has too few replicas in sync"
+	case status.AwaitsDisk:
+		return "waits for its disk"
+	case status.WritesPaused:
+		return "waits for a replica"
+	}
+	return ""
+}
+
 // HoldsMessages reports whether any published message waits for a commit.
 func (i Inspector) HoldsMessages() bool { return i.node.publisher.Holds() }
 

@@ -92,6 +92,18 @@ func (w *World) OnFault(observe func(f Fault, lifted bool)) {
 	w.faultObservers = append(w.faultObservers, observe)
 }
 
+// AfterFault adds a function that is called whenever a fault has begun or ended. It must not change
+// the world.
+func (w *World) AfterFault(observe func()) { w.afterFault = append(w.afterFault, observe) }
+
+// faultDone ends the event in which a fault has begun or ended.
+func (w *World) faultDone() {
+	for _, observe := range w.afterFault {
+		observe()
+	}
+	w.eventDone(nil)
+}
+
 func (w *World) reportFault(f Fault, lifted bool) {
 	for _, observe := range w.faultObservers {
 		observe(f, lifted)
@@ -148,7 +160,7 @@ func (w *World) beginFault(number int) {
 			w.schedule(itemFaultEnd, end, number)
 		}
 	}
-	w.eventDone(nil)
+	w.faultDone()
 }
 
 // applyInstant applies a fault that has no duration.
@@ -263,7 +275,7 @@ func (w *World) endFault(number int) {
 	for _, h := range f.hosts {
 		h.faultEnded(f.Kind)
 	}
-	w.eventDone(nil)
+	w.faultDone()
 }
 
 // faultEnded updates the host after a fault of the given kind has ended.

@@ -66,6 +66,8 @@ type World struct {
 	moves     int64             // number of fresh addresses that FaultMove has allocated
 	// faultObservers are the arguments of OnFault.
 	faultObservers []func(f Fault, lifted bool)
+	// afterFault has the arguments of AfterFault.
+	afterFault []func()
 
 	hash    rollingHash
 	events  uint64

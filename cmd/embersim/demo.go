@@ -13,7 +13,7 @@ type demoCommand struct {
 }
 
 // demoSeed shrinks to a run that is easy to read. Many seeds fail, but some while the shard still forms.
-const demoSeed = 8
+const demoSeed = 1
 
 // Run executes the command.
 func (c *demoCommand) Run(s *simcommand.Session) error {

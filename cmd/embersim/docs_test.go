@@ -75,14 +75,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	// The README's runs demonstrate the promise and its check. The patterns keep -rewrite from
 	// replacing them with runs that show less.
 	checkSamples(t, printed, filepath.Join(root, "README.md"), []shown{
-		{command: mainJob, before: "your report will have these lines:\n\n```text\n", after: "```", lines: []string{
-			`verdict +ok`,
-			`faults .* × kill, (.*), \d+ × crash .power loss., (.*)`,
-			`cluster +[1-9]\d* failovers, \d+ slots? moved in [1-9]\d* migrations?`,
-			`redirects +[1-9]\d* MOVED, [1-9]\d* ASK followed; (.* judged in \d+ MOVED, .* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT)`,
-			`writes +[1-9]\d* acknowledged, 0 lost`,
-			`porcupine +linearizable`,
-		}},
+		{command: mainJob, before: "will be this one:\n\n```text\n", after: "```"},
 		{command: zoneJob, before: prompt + zoneJob + "\n", after: "```", lines: []string{
 			`outages +\d+, up to [\d.]+s in all for a shard; (.*)`, `writes +[1-9]\d* acknowledged, 0 lost`,
 		}},
@@ -95,8 +88,18 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 			`.*  violation: acknowledged write`,
 		}},
 	})
-	// The README credits porcupine, so it must have decided most operations without help.
-	findLine(t, printed.of(t, mainJob), `decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`)
+	for _, pattern := range []string{
+		`verdict +ok`,
+		`faults .* × kill, .*, \d+ × crash .power loss., .*`,
+		`cluster +[1-9]\d* failovers, \d+ slots? moved in [1-9]\d* migrations?`,
+		`redirects +[1-9]\d* MOVED, [1-9]\d* ASK followed; .* judged in \d+ MOVED, .* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT`,
+		`writes +[1-9]\d* acknowledged, 0 lost`,
+		`porcupine +linearizable`,
+		// The README credits porcupine, so it must have decided most operations without help.
+		`decided +[1-9]\d{3} from the clients' history alone, \d{1,3} with facts from the nodes.*`,
+	} {
+		findLine(t, printed.of(t, mainJob+" --verbose"), pattern)
+	}
 	checkSamples(t, printed, filepath.Join(root, "docs/internals/simulator.md"), []shown{
 		{command: "view --seed 42 -o run.html", before: prompt + "view --seed 42 -o run.html\n", after: "$"},
 	})

@@ -39,7 +39,7 @@ func TestCommandsTakeAScenarioFile(t *testing.T) {
 		{"run missed.sim --seed 1 --save one.sim", simcommand.ExitViolation, `expected outage<1s, but measured 1\.\d+s`},
 		{"run idle.sim --seed 1", simcommand.ExitOK, `no effect +"6s disk-read-error hosts=node-2 [^"]*" struck nothing`},
 		{"replay one.sim", simcommand.ExitViolation, `expected outage<1s`},
-		{"run one.sim --seed 2", simcommand.ExitViolation, `seed +2\n`},
+		{"run one.sim --seed 2", simcommand.ExitViolation, `run --seed 2 one.sim\n`},
 		{"sweep missed.sim --seeds 1..2", simcommand.ExitViolation, `(?s)expect outage<1s.*run --seed \w+ missed.sim`},
 		{"view ok.sim --seed 1", simcommand.ExitOK, `run.html: ok, seed 1`},
 		{"shrink missed.sim --seed 1 -o small.sim", simcommand.ExitOK, `to 1 fault, \d operations?, 3 nodes, 1 client`},

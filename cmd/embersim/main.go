@@ -34,7 +34,7 @@ func embersim() *simcommand.Simulator {
 		Name: "embersim", Description: description,
 		Subject: "Ember", Version: core.Version, Package: "github.com/ember-cluster/ember/cmd/embersim",
 		Marked: "core", Host: "node", Commands: &ownCommands{}, Protocol: protocol{}, Space: cluster.Space(), Sized: true,
-		Next: []simcommand.Suggestion{{Command: "demo", Purpose: "see a lost write caught and shrunk"}},
+		Next: []simcommand.Suggestion{{Command: "demo", Purpose: "catch a bug"}},
 		Opening: &simcommand.Opening{
 			Scenario: "failover", Seed: 2,
 			From: 3 * time.Second, // the replicas are in sync

@@ -26,13 +26,23 @@ func TestRunPrintsResultAndReproduceLine(t *testing.T) {
 		t.Fatalf("exit %d, stderr %q", code, errors)
 	}
 	for _, words := range []string{
-		"scenario    steady", "seed        7", "3 primaries", "0 failovers", " 0 lost",
-		"embersim view --seed 7 ", "faults      none", "operations ", " MOVED", "hash ", "verdict     ok",
+		"3 primaries", "0 failovers", " 0 lost", "embersim view --seed 7 ", "faults      none", "porcupine: linearizable", "verdict     ok",
 		"reproduce   go run ./cmd/embersim run --seed 7 --scenario steady --nodes 3 --duration 2s\n",
 	} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output lacks %q:\n%s", words, out)
 		}
+	}
+	if lines := strings.Count(out, "\n"); lines > 15 {
+		t.Errorf("a pass takes %d lines:\n%s", lines, out)
+	}
+}
+
+func TestAFailingRunBeginsWithItsStory(t *testing.T) {
+	code, out, _ := execute("run", "--seed", "1", "--scenario", "async-failover")
+	story, _, _ := strings.Cut(out, "\nverdict     violation\n")
+	if code != simcommand.ExitViolation || !strings.Contains(story, "  partition hosts=") || strings.Count(out, "was lost from key") != 1 {
+		t.Errorf("exit %d:\n%s", code, out)
 	}
 }
 
@@ -48,7 +58,7 @@ func TestOnlyVerboseListsTheChecks(t *testing.T) {
 
 func TestTheReportExplainsALossBeforeItCountsIt(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.sim")
-	_, strict, _ := execute("run", "--seed", "1", "--scenario", "async-failover", "--save", path)
+	_, strict, _ := execute("run", "--seed", "1", "--scenario", "async-failover", "--save", path, "--verbose")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -56,7 +66,7 @@ func TestTheReportExplainsALossBeforeItCountsIt(t *testing.T) {
 	if err := os.WriteFile(path, bytes.Replace(text, []byte("lossless=true"), []byte("lossless=false"), 1), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	_, lenient, _ := execute("replay", path)
+	_, lenient, _ := execute("replay", path, "--verbose")
 	for out, want := range map[string]string{
 		strict:  "this run counts every lost write as a violation, although its settings or faults can lose some\nwrites ",
 		lenient: "this run has replication-ack async, so a failover may lose the latest writes\nwrites ",
@@ -96,8 +106,8 @@ func TestJSONIsCompleteAndDeterministic(t *testing.T) {
 func TestRunPicksAndPrintsRandomSeed(t *testing.T) {
 	_, out, _ := execute("run", "--scenario", "steady", "--duration", "1s")
 	_, again, _ := execute("run", "--scenario", "steady", "--duration", "1s")
-	if line(out, "seed") == "" || line(out, "seed") == line(again, "seed") {
-		t.Errorf("seeds %q and %q", line(out, "seed"), line(again, "seed"))
+	if line(out, "reproduce") == "" || line(out, "reproduce") == line(again, "reproduce") {
+		t.Errorf("seeds %q and %q", line(out, "reproduce"), line(again, "reproduce"))
 	}
 }
 

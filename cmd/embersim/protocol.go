@@ -141,7 +141,9 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simcommand.Outcome, error
 		outcome.Service = figures(&o.Service)
 		outcome.Line = markedOutcome{o, o.Marks, outcome.Features, outcome.Checks}
 		outcome.Counts = func() []simcommand.Count { return counts(o.Result) }
+		outcome.Brief = func(faults simcommand.Count) []simcommand.Count { return brief(o.Result, outcome.Setting, faults) }
 		outcome.Details = func() []simcommand.Count { return append(listOutages(&o.Service), checkCounts(&o.Result.Audit)...) }
+		outcome.MissesTarget = strings.HasPrefix(o.Check, "expect ")
 		outcome.Passed = passed(o.Result)
 		outcome.Meta, outcome.Dump = o.Result.ViewMeta, o.Result.Cluster.Dump
 		outcome.Narration = func() story.Run { return narrate(o) }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,14 +12,37 @@ import (
 
 func TestReplayMatchesSavedRun(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.sim")
-	_, run, _ := execute("run", "--seed", "11", "--duration", "3s", "--save", path)
-	code, replay, errors := execute("replay", path, "--check")
+	_, run, _ := execute("run", "--seed", "11", "--duration", "3s", "--save", path, "--verbose")
+	code, replay, errors := execute("replay", path, "--check", "--verbose")
 	if code != simcommand.ExitOK || errors != "" {
 		t.Fatalf("exit %d, %s", code, errors)
 	}
 	for _, name := range []string{"seed", "setting", "faults", "operations", "redirects", "events", "verdict"} {
 		if line(run, name) == "" || line(run, name) != line(replay, name) {
 			t.Errorf("the run has %q, the replay %q", line(run, name), line(replay, name))
+		}
+	}
+}
+
+func TestFileOfALiveRun(t *testing.T) {
+	t.Chdir(t.TempDir())
+	execute("run", "--seed", "2", "--scenario", "steady", "--duration", "3s", "--save", "my run.sim")
+	saved, err := os.ReadFile("my run.sim")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for lines, want := range map[string]string{
+		"live 100 1s pause hosts=node-1\nlive 900 lift 2s pause hosts=node-1": `(?s)1 × pause.*hash .*replay '\S*my run.sim'\n`,
+		"live 100 1s pause hosts=node-99":                                     `(?s)verdict +unknown.*cannot be played`,
+		"live soon 1s pause hosts=node-1":                                     `line \d+: "soon" is not the number of an event`,
+		"live 9 1s kill hosts=node-1\nlive 8 1s kill hosts=node-2":            `comes before`,
+		"live 9 lift 1s input client-1 PING":                                  `is not a fault`,
+	} {
+		if err := os.WriteFile("my run.sim", append(saved, lines...), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if _, out, errors := execute("replay", "my run.sim"); !regexp.MustCompile(want).MatchString(out + errors) {
+			t.Errorf("%q: want a match of %s\n%s%s", lines, want, out, errors)
 		}
 	}
 }

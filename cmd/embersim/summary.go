@@ -12,6 +12,47 @@ import (
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
+// brief returns the lines of a report without --verbose: what happened, and what was checked. A
+// scenario file asks a question about its own cluster, so it also gets the lines that answer one.
+func brief(r *cluster.Result, setting []string, faults simcommand.Count) []simcommand.Count {
+	omitted := []string{"operations", "redirects", "porcupine", "decided"}
+	if r.Audit.Outside == "" {
+		omitted = append(omitted, "promise")
+	}
+	if !r.Cluster.Config.Strict {
+		setting = setting[:min(len(setting), 1)]
+	}
+	var lines []simcommand.Count
+	name := "setting"
+	for _, line := range setting {
+		lines = append(lines, simcommand.Count{Name: name, Text: line})
+		name = ""
+	}
+	lines = append(lines, faults)
+	for _, count := range counts(r) {
+		if count.Name == "checked" {
+			count.Text = describeChecks(r)
+		}
+		if !slices.Contains(omitted, count.Name) {
+			lines = append(lines, count)
+		}
+	}
+	return lines
+}
+
+// describeChecks says in one line what the checks have judged, and what porcupine has found.
+func describeChecks(r *cluster.Result) string {
+	judged, all := r.Audit.Judged, r.Operations.OK+r.Operations.Failed+r.Operations.Unknown
+	text := search.Plural(all, "operation")
+	if judged < all {
+		text = fmt.Sprint(judged, " of ", text)
+	}
+	if redirects := r.Audit.Redirects.Total(); redirects > 0 {
+		text += " and " + search.Plural(redirects, "redirect")
+	}
+	return text + "; porcupine: " + linearizabilityVerdict(r)
+}
+
 // counts returns the statistics of a run. What the run may lose comes before what it has lost.
 func counts(r *cluster.Result) []simcommand.Count {
 	ops, audit := r.Operations, &r.Audit

@@ -62,13 +62,20 @@ func start(seed, scenario string) string {
 }
 
 func TestLivePage(t *testing.T) {
-	page, _ := serveLive(t, "../../cmd/embersim")
+	page, program := serveLive(t, "../../cmd/embersim")
 	t.Run("opening", func(t *testing.T) { openingShowsAFailover(t, page.In(t)) })
 	t.Run("same hash as native", func(t *testing.T) { matchesNativeRun(t, page.In(t)) })
 	t.Run("map", func(t *testing.T) { mapIsReadable(t, page.In(t)) })
 	t.Run("fault at a busy instant", func(t *testing.T) { faultAtBusyInstant(t, page.In(t)) })
 	t.Run("manual faults", func(t *testing.T) { manualFaults(t, page.In(t)) })
 	t.Run("every fault button", func(t *testing.T) { everyFaultButton(t, page.In(t)) })
+	t.Run("two runs", func(t *testing.T) { secondRunForgetsTheFirst(t, page.In(t)) })
+	t.Run("moves and saving", func(t *testing.T) { savedRunRepeats(t, page.In(t), program) })
+	t.Run("start after a pause", func(t *testing.T) { startEndsAPause(t, page.In(t)) })
+	t.Run("links", func(t *testing.T) { linksHealOneByOne(t, page.In(t)) })
+	t.Run("in flight", func(t *testing.T) { datagramInFlightIsNotLost(t, page.In(t)) })
+	t.Run("small windows", func(t *testing.T) { logStaysVisible(t, page.In(t)) })
+	t.Run("seeds", func(t *testing.T) { seedsAreExact(t, page.In(t)) })
 	t.Run("invalid settings", func(t *testing.T) { invalidSettingsAreReported(t, page.In(t)) })
 }
 
@@ -183,6 +190,7 @@ func manualFaults(t *testing.T, page *Page) {
 		const click = (target) => target.dispatchEvent(new MouseEvent("click", {bubbles: true}));
 		const press = (label) => click([...document.querySelectorAll("#map button")].find((b) => b.textContent === label));
 		click(document.querySelector("#map .grip"));
+		press("Cut");
 		click(document.querySelectorAll("#map .host")[2]);
 		press("Pause");
 		click(document.querySelectorAll("#map .host")[3]);
@@ -244,7 +252,7 @@ func everyFaultButton(t *testing.T, page *Page) {
 		},
 		{`document.querySelectorAll("#map .host")[0]`, []string{"Isolate", "Lose 30%"}, []string{"Rejoin", "No loss"}, "loss,partition"},
 		{
-			`document.querySelectorAll("#map .grip")[1]`, []string{"Heal", "Throttle", "Delay", "Lose 30%", "Cut"},
+			`document.querySelectorAll("#map .grip")[1]`, []string{"Throttle", "Delay", "Lose 30%", "Cut"},
 			[]string{"Full speed", "No delay", "No loss", "Heal"}, "delay,loss,partition,throttle",
 		},
 	} {

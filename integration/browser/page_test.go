@@ -296,7 +296,8 @@ func testSearchAndFilter(t *testing.T, page *Page) {
 	}
 	got := Evaluate[result](page, `(() => {
 		const hits = Array.from(page.hits.data.subarray(0, page.hits.length));
-		const wrong = hits.filter((r) => !/client-3/.test(page.run.who(r) + page.run.what(r)) || !/mget/i.test(page.run.what(r)));
+		const wrong = hits.filter((r) => !/client-3/.test(page.run.who(r) + page.run.what(r)) ||
+			!(/mget/i.test(page.run.what(r)) || page.filter.operationOf.has(r)));
 		return {Hits: hits.length, Wrong: wrong.length, Marks: document.querySelectorAll("#log mark").length,
 			Shown: byID("hits").textContent};
 	})()`)

@@ -14,6 +14,7 @@ import (
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/live"
 )
 
 // maxFileSize limits a .sim file, in bytes.
@@ -38,6 +39,8 @@ type File struct {
 
 	path    string
 	session *Session
+	// actions has the lines with which the live page has saved what its user did.
+	actions []live.Action
 }
 
 // A FileParser is a Protocol whose files can have more than a saved run does.
@@ -60,6 +63,10 @@ func (s *Session) ReadFile(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	actions, lines, err := live.CutActions(lines)
+	if err != nil {
+		return nil, fmt.Errorf("%s, %w", path, err)
+	}
 	parse := parseSavedRun
 	if parser, ok := s.simulator.Protocol.(FileParser); ok {
 		parse = parser.ParseFile
@@ -68,7 +75,7 @@ func (s *Session) ReadFile(path string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.path, f.session = path, s
+	f.path, f.session, f.actions = path, s, actions
 	f.Name = cmp.Or(s.scenario, f.Name)
 	if known := s.simulator; f.Version != known.Version && f.Version != "" {
 		s.note(fmt.Sprintf("%s was saved by %s %s, but this is %s: the run may differ", path, known.Subject, f.Version, known.Version))
@@ -125,15 +132,25 @@ func (f *File) Resolve() (Scenario, error) {
 	return Scenario{Name: f.Name, Summary: f.Summary, Run: f.Run, Draw: f.script, Marks: usual.Marks, Meanings: usual.Meanings}, nil
 }
 
+// script returns the run of a seed, with the actions of a live run in its plan.
 func (f *File) script(seed uint64) (sim.Script, error) {
 	script, err := f.Draw(seed)
 	script.Scenario = f.Name
+	if f.actions != nil {
+		script.Plan = live.AddToPlan(script.Plan, f.actions)
+	}
 	return script, err
 }
 
 // Run runs the file with a seed.
 func (f *File) Run(seed uint64, watch Watch) (*Outcome, error) {
-	script, err := f.script(seed)
+	draw := f.script
+	if f.actions != nil && f.Seed != nil && seed == *f.Seed { // only then do their events mean anything
+		draw = f.Draw
+		watch.Observe = live.Repeat(f.actions, watch.Observe)
+	}
+	script, err := draw(seed)
+	script.Scenario = f.Name
 	var outcome *Outcome
 	if err == nil {
 		outcome, err = f.session.simulator.Protocol.Replay(script, watch)

@@ -34,6 +34,7 @@ func (c *replayCommand) Run(s *Session) error {
 	if file.Seed == nil {
 		return fmt.Errorf("%s has no seed, so there is no run to replay: use the command run", c.File)
 	}
+	c.showsHash = true
 	outcome, err := c.execute(s, file.Name, *file.Seed, func(watch Watch) (*Outcome, error) {
 		watch.Until = c.Until
 		return file.Run(*file.Seed, watch)

@@ -85,7 +85,7 @@ func (c *runCommand) suggest(s *Session, verdict sim.Verdict) {
 		label = ""
 	}
 	flags := arguments(c.Settings, *c.Seed)[1:]
-	add("write this run as a web page", append([]string{"view"}, flags...)...)
+	add("as a web page", append([]string{"view"}, flags...)...)
 	if verdict == sim.OK {
 		for _, step := range s.simulator.Next {
 			add(step.Purpose, strings.Fields(step.Command)...)

@@ -21,9 +21,11 @@ type runOptions struct {
 	Trace   string `help:"Write a line per event to this file, or to standard output if FILE is -." placeholder:"FILE"`
 	Hashes  bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
 	JSON    bool   `help:"Print one JSON object instead of text." name:"json"`
-	Verbose bool   `help:"Also print every outage, and how many cases each check has judged or excused, if the run counts them."`
+	Verbose bool   `help:"Print all statistics, every outage, and how many cases each check has judged or excused."`
 	// duration is the virtual time at which the run's faults end, or 0 if that is not known.
 	duration time.Duration
+	// showsHash adds the hash to a brief report, so that the user can see that a saved run has repeated.
+	showsHash bool
 }
 
 // runFunc executes a run. Every call executes the same run.
@@ -62,7 +64,10 @@ func (o *runOptions) execute(s *Session, scenario string, seed uint64, run runFu
 		return nil, err
 	}
 	outcome.WallTime = time.Since(begun)
-	return outcome, nil
+	if !o.JSON && outcome.needsStory() {
+		outcome.story, err = tell(run)
+	}
+	return outcome, err
 }
 
 // watch returns the Watch that writes the trace.
@@ -134,51 +139,6 @@ func openTrace(path string, stdout io.Writer) (io.Writer, func() error, error) {
 		}
 		return err
 	}, nil
-}
-
-// print prints an outcome as text. The verdict and its cause come first.
-func (o *runOptions) print(w io.Writer, outcome *Outcome, summary, reproduce string) {
-	rows := func(name string, lines ...string) {
-		for _, line := range lines {
-			fmt.Fprintf(w, "%-12s%s\n", name, line)
-			name = ""
-		}
-	}
-	counts := func(list func() []Count) {
-		if list == nil {
-			return
-		}
-		for _, count := range list() {
-			rows(count.Name, count.Text)
-		}
-	}
-	rows("verdict", string(outcome.Verdict))
-	if outcome.Verdict == sim.OK && outcome.Passed != "" {
-		rows("", outcome.Passed)
-	}
-	if outcome.Detail != "" {
-		fmt.Fprintf(w, "\n%s\n\n", indent(outcome.Detail))
-	}
-	rows("scenario", outcome.Scenario+": "+summary)
-	rows("seed", fmt.Sprint(outcome.Seed))
-	if outcome.isGivenUp() {
-		rows("reproduce", reproduce)
-		return
-	}
-	rows("setting", outcome.Setting...)
-	rows("faults", describeFaults(outcome.Faults))
-	rows("", outcome.Absent...)
-	counts(outcome.Counts)
-	if o.Verbose {
-		counts(outcome.Details)
-	}
-	rows("findings", outcome.Findings...)
-	rows("events", fmt.Sprintf("%d, hash %s", outcome.Events, outcome.Hash))
-	virtual, wall := outcome.VirtualTime, outcome.WallTime
-	speed := float64(virtual) / float64(max(wall, 1))
-	rows("time", fmt.Sprintf("%v virtual in %v, %.0f times real time",
-		virtual.Round(time.Millisecond), wall.Round(time.Millisecond), speed))
-	rows("reproduce", reproduce)
 }
 
 func indent(text string) string {

@@ -77,6 +77,24 @@ type Settings interface {
 	Resolve() (Scenario, error)
 }
 
+// A Mover is a Protocol whose live page can move parts of Simulator.Space between hosts.
+type Mover interface {
+	// PrepareLive returns the Script to run live, and the time at which its faults end. It may change the
+	// Script, as by adding a host for the moves, unless the run must be exactly that of its seed.
+	PrepareLive(script sim.Script, isExact bool) (prepared sim.Script, faultsEnd time.Duration)
+	// Move returns the inputs that make a move in a prepared run, or an error for the user.
+	Move(script sim.Script, move Move) ([]sim.Input, error)
+}
+
+// A Move asks for a range of Simulator.Space to go to another host.
+type Move struct {
+	First int    `json:"first"`
+	Last  int    `json:"last"`
+	To    string `json:"to"`
+	// KeyByKey chooses that kind of migration in place of the atomic one.
+	KeyByKey bool `json:"keyByKey"`
+}
+
 // Switchable is implemented by Settings that have the flag --faults.
 type Switchable interface {
 	// Switches returns the value of the flag.
@@ -141,11 +159,17 @@ type Outcome struct {
 	Absent []string
 	// Passed says what the verdict "ok" means for this run. It may be empty.
 	Passed string
+	// MissesTarget is set if the run has failed only by a figure that the user has expected. The
+	// statistics then explain it better than a story.
+	MissesTarget bool
 
 	// The remaining fields are nil for a scenario that consists of many runs.
 
 	// Counts returns the run's statistics.
 	Counts func() []Count
+	// Brief, if not nil, returns the few lines that stand for the scenario, the setting, the faults
+	// and Counts without --verbose. It gets the line about the faults.
+	Brief func(faults Count) []Count
 	// Details returns the statistics that only --verbose prints. It may be nil.
 	Details func() []Count
 	// Meta returns the metadata for the run's page, without Title and Lines.
@@ -154,6 +178,9 @@ type Outcome struct {
 	Narration func() story.Run
 	// Dump describes the final state of a host.
 	Dump func(host string) (string, error)
+
+	// story is the timeline with which the report of a failure begins, or "".
+	story string
 }
 
 // describeVerdict returns the verdict with its meaning.

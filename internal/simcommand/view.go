@@ -2,6 +2,7 @@ package simcommand
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -70,9 +71,11 @@ func (c *viewCommand) execute(s *Session) (describedRun, error) {
 		}
 		seed, trace := file.chooseSeed(c.Seed), story.NewTrace()
 		outcome, err := file.Run(seed, Watch{Observe: trace.Observe})
-		return describedRun{
-			outcome: outcome, summary: file.Summary, reproduce: file.reproduce(seed), chunk: trace.Chunk(), trace: trace,
-		}, err
+		run := describedRun{outcome: outcome, summary: file.Summary, reproduce: file.reproduce(seed), chunk: trace.Chunk()}
+		if err == nil && !outcome.MissesTarget {
+			run.trace = trace
+		}
+		return run, err
 	}
 	scenario, err := c.Settings.Resolve()
 	if err != nil {
@@ -103,17 +106,25 @@ func (r describedRun) describe() (meta view.Meta, told search.Story, err error) 
 		run.Trace = r.trace
 		told = search.Tell(run, &meta)
 	}
-	meta.Lines = []string{
-		"verdict: " + o.describeVerdict(), "scenario: " + r.summary,
-		"setting: " + strings.Join(o.Setting, "; "), "faults: " + describeFaults(o.Faults),
-	}
-	for _, count := range o.Counts() {
-		meta.Lines = append(meta.Lines, count.Name+": "+count.Text)
+	meta.Lines = []string{"verdict: " + o.describeVerdict(), "scenario: " + r.summary}
+	name := ""
+	for _, count := range o.overview() {
+		name = cmp.Or(count.Name, name)
+		meta.Lines = append(meta.Lines, name+": "+count.Text)
 	}
 	meta.Lines = append(meta.Lines,
 		fmt.Sprintf("events: %d in %v, hash %s", o.Events, o.VirtualTime.Round(time.Millisecond), o.Hash),
 		"reproduce: "+r.reproduce)
 	return meta, told, nil
+}
+
+// overview returns the setting, the faults and the main statistics of a run.
+func (o *Outcome) overview() []Count {
+	faults := Count{Name: "faults", Text: describeFaults(o.Faults)}
+	if o.Brief != nil {
+		return o.Brief(faults)
+	}
+	return append([]Count{{Name: "setting", Text: strings.Join(o.Setting, "; ")}, faults}, o.Counts()...)
 }
 
 // writePage writes a page to a file.

@@ -42,6 +42,8 @@ type Cluster struct {
 	isLifetime bool
 	probes     probes
 	meter      *service.Meter
+	// stepped is the node that has made a step in the current event, or nil.
+	stepped *facts.Node
 	// unserved has the slots that the final reads leave out, because the cluster cannot serve them.
 	unserved slots.Set
 	// heldFor is how long the prober has delayed the heal.
@@ -122,6 +124,8 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	}
 	c.meter = service.NewMeter(c.facts)
 	c.meter.CountsStart = config.Strict
+	c.World.AfterFault(c.meter.WatchAll)
+	c.World.OnEvent("service", c.afterEvent)
 	c.liveness = check.Watch(c.facts, c.env.Goals)
 	c.facts.Committed.Subscribe(c.onCommitted)
 	c.facts.Booted.Subscribe(c.features.watch)
@@ -196,6 +200,16 @@ func isFailover(change topology.Command, before *topology.State) bool {
 
 // afterStep lets the inputs and the operators that wait for a node react to its step.
 func (c *Cluster) afterStep(n *facts.Node) {
+	c.stepped = n
 	c.aims.Fire(n)
 	c.operators.StopReplacedPrimary(n)
+}
+
+// afterEvent shows the meter a node that has made a step. Only now is it down if the step has ended it.
+func (c *Cluster) afterEvent() error {
+	if c.stepped != nil {
+		c.meter.Watch(c.stepped)
+		c.stepped = nil
+	}
+	return nil
 }

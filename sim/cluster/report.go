@@ -89,7 +89,7 @@ func (r *Result) ViewMeta() (view.Meta, error) {
 		})
 	}
 	if f := r.Cluster.World.Failure(); f != nil {
-		meta.Failure = &view.Failure{Time: f.Time, Event: f.Event, Host: f.Host, Text: f.Error()}
+		meta.Failure = &view.Failure{Time: f.Time, Event: f.Event, Host: f.Host, Text: f.Error(), Cause: r.causeOfFailure()}
 		if f.Stack != "" {
 			meta.Detail += "\n\n" + f.Stack
 		}
@@ -113,6 +113,25 @@ func (r *Result) ViewMeta() (view.Meta, error) {
 	}
 	meta.Explanation = page.String()
 	return meta, nil
+}
+
+// causeOfFailure returns the lost write or the outage for which the run has failed at its end, or nil.
+func (r *Result) causeOfFailure() *view.Cause {
+	s := &r.Service
+	longest := slices.IndexFunc(s.Outages, func(o Outage) bool { return o.Length == s.LongestOutage })
+	ofOutage := func(o *Outage) *view.Cause { return &view.Cause{Start: o.Start, End: o.Start + o.Length} }
+	concerns := func(measures ...string) bool {
+		return slices.ContainsFunc(measures, func(name string) bool { return strings.HasPrefix(r.Check, "expect "+name) })
+	}
+	switch op := r.lostWrite; {
+	case op != nil:
+		return &view.Cause{Start: op.Call, End: op.Return, Operation: &op.ID}
+	case s.ClientOutage != nil && concerns("client-outage", "failed", "slowest", "p99"):
+		return ofOutage(s.ClientOutage)
+	case longest >= 0 && (concerns("outage", "downtime", "failovers") || r.Check == "unfinished outage"):
+		return ofOutage(&s.Outages[longest])
+	}
+	return nil
 }
 
 // Dump returns a host's state as text: everything that a node knows, or a client's outstanding

@@ -44,6 +44,8 @@ type Result struct {
 	Judgement *linearizability.Report `json:"-"`
 	// Cluster is the cluster in its final state.
 	Cluster *Cluster `json:"-"`
+	// lostWrite is the operation whose loss has failed the run, or nil.
+	lostWrite *facts.Operation
 }
 
 // Operations counts the clients' operations by outcome.
@@ -74,9 +76,9 @@ type Changes struct {
 // PrimaryChanges; see [service.Service].
 type Service = service.Service
 
-// Outage is a time in which a shard answered no write, although clients kept trying. It lasts at
+// Outage is a time in which a shard accepted no write, whether or not a client sent one. It lasts at
 // least 100 ms more than a round trip and the syncs of a write. It has the fields Shard, Start,
-// Length, Unended, Client and Fault; see [service.Outage].
+// Length, Unended, Client, Causes and Fault; see [service.Outage].
 type Outage = service.Outage
 
 // Run runs a cluster through both phases and checks it. It returns an error if the configuration or
@@ -246,6 +248,7 @@ func (c *Cluster) result(scenario string) *Result {
 	if !c.World.Ended() && (!c.Config.Unchecked || c.Config.PorcupineOnly) {
 		c.facts.Ended.Emit(end)
 		r.Judgement = end.Judgement
+		r.lostWrite = end.LostWrite
 		for _, reason := range end.Lost {
 			r.Audit.Lost.add(reason)
 		}

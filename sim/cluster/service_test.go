@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"fmt"
+	"regexp"
 	"testing"
 	"time"
 
@@ -155,5 +157,23 @@ func TestChecksAllowForFaultsFromOutside(t *testing.T) {
 		if got := c.Plan().Faults[len(planned)]; got.At != at || got.For != at {
 			t.Errorf("the plan has %q", got)
 		}
+	}
+}
+
+func TestOutageNeedsNoWaitingWrite(t *testing.T) {
+	config := probedPairs(1)
+	config.ProbeInterval = 0
+	config.Operators = 1
+	plan, err := sim.ParsePlan("4s input operator-1 node-2 CLIENT PAUSE 1000 WRITE\n4500ms kill hosts=node-2 for=5s")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := Run("test", config, plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = `^\[shard 2 accepts no write for 2(\.\d+)?s from 4s, after CLIENT PAUSE at node-2 and kill of node-2\]$`
+	if got := fmt.Sprint(r.Service.Outages); r.Service.Requests > 0 || !regexp.MustCompile(want).MatchString(got) {
+		t.Errorf("with %d requests, the outages are %s", r.Service.Requests, got)
 	}
 }

@@ -9,12 +9,15 @@
 //	Advance ──► run ──event──event──event──┐
 //	   ▲                                   │ the limit is reached
 //	   └────────── Progress ◄──────────────┘
-//	Apply, Lift: faults at the current instant
+//	Apply, Lift, Spare, Send: faults and inputs at the current instant
+//
+// The session records those as [Action] values, with which [Repeat] gives the same run again.
 package live
 
 import (
 	"errors"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
@@ -46,6 +49,7 @@ type Session struct {
 	until    time.Duration // virtual time at which the run pauses
 	events   uint64        // number of the event after which it pauses
 	stopping bool
+	actions  []Action
 
 	ended bool
 	meta  view.Meta
@@ -102,21 +106,79 @@ func (s *Session) Advance(until time.Duration, events uint64) Progress {
 // Apply starts a fault at the current instant, after everything that is already due. It ignores
 // f.At.
 func (s *Session) Apply(f sim.Fault) error {
-	if s.world == nil || s.ended {
-		return errNotRunning
-	}
-	f.At = s.world.Now()
-	return s.world.Load(sim.Plan{Faults: []sim.Fault{f}})
+	return s.act(Action{Plan: sim.Plan{Faults: []sim.Fault{f}}})
 }
 
 // Lift ends the active faults that have the same kind, hosts and peers as f. They end at the
 // current instant, after everything that is already due.
 func (s *Session) Lift(f sim.Fault) error {
+	return s.act(Action{Plan: sim.Plan{Faults: []sim.Fault{f}}, Lifts: true})
+}
+
+// Send is like Apply for an input.
+func (s *Session) Send(in sim.Input) error {
+	return s.act(Action{Plan: sim.Plan{Inputs: []sim.Input{in}}})
+}
+
+// Spare ends an active network fault on the link between two hosts. On its other links, the fault
+// goes on until its end.
+func (s *Session) Spare(f sim.Fault, a, b string) error {
+	if err := s.Lift(f); err != nil {
+		return err
+	}
+	if f.For > 0 {
+		f.For = max(f.At+f.For-s.world.Now(), 1)
+	}
+	if len(f.Peers) == 0 {
+		for _, h := range s.world.Hosts() {
+			if !slices.Contains(f.Hosts, h.Name()) {
+				f.Peers = append(f.Peers, h.Name())
+			}
+		}
+	}
+	if !slices.Contains(f.Hosts, a) {
+		a, b = b, a
+	}
+	ofOthers, ofHost := f, f
+	ofOthers.Hosts = without(f.Hosts, a)
+	ofHost.Hosts = []string{a}
+	ofHost.Peers = without(f.Peers, b)
+	for _, rest := range []sim.Fault{ofOthers, ofHost} {
+		if len(rest.Hosts) == 0 || len(rest.Peers) == 0 {
+			continue
+		}
+		if err := s.Apply(rest); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func without(names []string, name string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(other string) bool { return other == name })
+}
+
+// act does an action now, and records it.
+func (s *Session) act(a Action) error {
 	if s.world == nil || s.ended {
 		return errNotRunning
 	}
-	return s.world.Lift(f)
+	a.Event = s.world.Events()
+	for i := range a.Plan.Faults {
+		a.Plan.Faults[i].At = s.world.Now()
+	}
+	for i := range a.Plan.Inputs {
+		a.Plan.Inputs[i].At = s.world.Now()
+	}
+	if err := a.do(s.world); err != nil {
+		return err
+	}
+	s.actions = append(s.actions, a)
+	return nil
 }
+
+// Actions returns what the user has done so far, in order.
+func (s *Session) Actions() []Action { return s.actions }
 
 // Stop aborts the run with the verdict Unknown.
 func (s *Session) Stop() {

@@ -145,3 +145,51 @@ func TestStopEndsTheRun(t *testing.T) {
 		t.Error("a run begins after it was stopped")
 	}
 }
+
+func TestActionsRepeatTheRun(t *testing.T) {
+	s, report := begin()
+	pause := sim.Fault{Kind: sim.FaultPause, Hosts: []string{"node-2"}}
+	for i, act := range []func() error{
+		func() error { return s.Apply(pause) },
+		func() error { return s.Send(sim.Input{Host: "node-1", Args: []string{"two words"}}) },
+		func() error { return s.Lift(pause) },
+	} {
+		s.Advance(time.Hour, uint64(100+i)) // within an instant, at which all three hosts tick
+		if err := act(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	finish(t, s)
+	var lines []string
+	for _, action := range s.Actions() {
+		lines = append(lines, action.String())
+	}
+	actions, _, err := live.CutActions(lines)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if again := run(live.Repeat(actions, nil)).Report(""); again.Hash != report.Hash || again.Hash == run(nil).Report("").Hash {
+		t.Errorf("the live run has the hash %s, and its repetition %s", report.Hash, again.Hash)
+	}
+	plan := live.AddToPlan(sim.Plan{}, actions)
+	if len(plan.Faults) != 1 || len(plan.Inputs) != 1 || plan.Faults[0].At+plan.Faults[0].For != actions[2].Plan.Faults[0].At {
+		t.Errorf("the actions give the plan\n%v", plan)
+	}
+}
+
+func TestSpareHealsOneLink(t *testing.T) {
+	s, _ := begin()
+	s.Advance(time.Second, 1_000_000)
+	cut := sim.Fault{At: time.Second, For: 3 * time.Second, Kind: sim.FaultPartition, Hosts: []string{"node-1"}}
+	if err := s.Apply(cut); err != nil {
+		t.Fatal(err)
+	}
+	s.Advance(2*time.Second, 1_000_000)
+	if err := s.Spare(cut, "node-2", "node-1"); err != nil {
+		t.Fatal(err)
+	}
+	chunk := s.Advance(3*time.Second, 1_000_000).Chunk
+	if len(chunk.FaultEnds) != 1 || len(chunk.Faults) != 1 || chunk.Faults[0].Text != "2s partition hosts=node-1 peers=node-3 for=2s" {
+		t.Errorf("these have ended: %v, and these have begun: %v", chunk.FaultEnds, chunk.Faults)
+	}
+}

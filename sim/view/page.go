@@ -72,6 +72,17 @@ type Failure struct {
 	Event uint64        `json:"event"`
 	Host  string        `json:"host,omitempty"`
 	Text  string        `json:"text"`
+	// Cause is what the page shows for a failure that a check has found only later, or nil.
+	Cause *Cause `json:"cause,omitempty"`
+}
+
+// A Cause is the part of a run that a failure is about.
+type Cause struct {
+	// Start and End are virtual times.
+	Start time.Duration `json:"time"`
+	End   time.Duration `json:"end"`
+	// Operation is the ID of the operation that lasts so long, or nil.
+	Operation *int `json:"operation,omitempty"`
 }
 
 // Space is a resource that hosts divide among themselves, such as hash slots.

@@ -43,8 +43,12 @@ class Page {
     const from = this.run.records;
     this.run.append(chunk);
     if (chunk.hosts) this.fillFilters();
-    const more = this.filter.matches(from);
-    for (let i = 0; i < more.length; i++) this.hits.push(more.data[i]);
+    if (this.filter.searching) { // an answer can make the earlier records of its operation match
+      this.hits = this.filter.matches();
+    } else {
+      const more = this.filter.matches(from);
+      for (let i = 0; i < more.length; i++) this.hits.push(more.data[i]);
+    }
     this.rows.layOut(this.filter.hiddenHosts);
     this.extend(this.run.now);
   }
@@ -56,6 +60,10 @@ class Page {
   conclude(meta) {
     this.run.meta = meta;
     this.run.unexplained = new Set(meta.unexplained || []);
+    this.run.addMilestones(meta.milestones);
+    this.rows.layOut(this.filter.hiddenHosts);
+    this.timeline.resize();
+    byID("explanation").querySelector("iframe").srcdoc = "";
     byID("title").textContent = meta.title;
     const verdict = byID("verdict");
     verdict.hidden = !meta.verdict;
@@ -70,6 +78,7 @@ class Page {
   redraw() {
     this.overview.drawBackground();
     this.log.refresh();
+    this.summary.refresh();
     this.moved();
   }
 
@@ -110,11 +119,12 @@ class Page {
     this.timeline.invalidate();
   }
 
-  // goToFailure shows the operations that are not linearizable, or else the event at which the run
-  // failed.
+  // goToFailure shows the failure's cause, or the operations that are not linearizable, or else the
+  // event at which the run failed.
   goToFailure() {
     const {run, viewport} = this, failure = run.meta.failure, operations = run.operations;
     if (!failure) return;
+    if (failure.cause) return this.goToCause(failure.cause);
     const wrong = [...run.unexplained].map((id) => operations.byID.get(id)).filter((i) => i !== undefined);
     const offender = wrong.filter((i) => operations.end[i] !== Infinity).sort((a, b) => operations.end[b] - operations.end[a])[0];
     if (offender === undefined) {
@@ -127,6 +137,15 @@ class Page {
     this.rows.revealLane(operations.host[offender], this.timeline.height);
     this.operation = offender;
     this.cursor.goTo(run.recordAt(end));
+  }
+
+  // goToCause shows a span of time with what has followed, and selects the operation that lasts so long.
+  goToCause({time, end, operation}) {
+    const index = this.run.operations.byID.get(operation);
+    if (index === undefined) return this.goToMilestone({time, end});
+    this.viewport.show(time - second / 2, end + 2 * second);
+    this.rows.revealLane(this.run.operations.host[index], this.timeline.height);
+    this.selectOperation(index);
   }
 
   // goToMilestone shows a milestone with the seconds that led to it.
@@ -165,11 +184,12 @@ class Page {
   }
 
   // nextUnusualOperation selects the next or previous operation that was retried, refused or has an
-  // unknown outcome.
+  // unknown outcome. During a search it considers only those that match.
   nextUnusualOperation(by) {
     const {run, cursor} = this, operations = run.operations, here = this.operation >= 0 ? operations.call[this.operation] : cursor.time;
     let best = -1;
     for (let i = 0; i < operations.length; i++) {
+      if (this.filter.searching && !this.filter.operations.has(i)) continue;
       const unusual = operations.attempts[i].length > 3 || operations.outcome[i] > 1, ahead = (operations.call[i] - here) * by;
       if (unusual && ahead > 0 && (best < 0 || ahead < (operations.call[best] - here) * by)) best = i;
     }
@@ -250,6 +270,12 @@ class Page {
       if (e.key === "Enter") { clearTimeout(waiting); this.search(e.target.value); this.cursor.hit(e.shiftKey ? -1 : 1); }
       if (e.key === "Escape") { e.target.value = ""; this.search(""); this.timeline.element.focus(); }
     });
+    const menu = byID("filters").parentElement;
+    document.addEventListener("keydown", (e) => {
+      if (e.key !== "Escape" || !menu.open) return;
+      menu.open = false;
+      menu.querySelector("summary").focus();
+    });
     on("next-hit", "click", () => this.cursor.hit(1));
     on("previous-hit", "click", () => this.cursor.hit(-1));
     on("messages", "change", (e) => this.setMessages(e.target.value));
@@ -290,7 +316,7 @@ const opened = unpack(packedRun).then(({meta, actions, chunks}) => {
   if (meta.failure) page.goToFailure();
   // A run with a story is shrunk, so everything before its failure matters.
   if (meta.story) page.viewport.show(-0.02 * page.viewport.end, page.viewport.end);
-  if (meta.story || (!meta.failure && meta.lines?.length && !meta.live)) page.summary.show(true);
+  if (meta.story || (meta.lines?.length && (!meta.failure || meta.failure.cause))) page.summary.show(true);
   page.goToFragment(location.hash.slice(1));
   byID("timeline").focus();
   if (meta.sequence) new Sequence(page, meta.sequence).show(!/event=|search=/.test(location.hash));

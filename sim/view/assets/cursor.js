@@ -66,12 +66,14 @@ class Cursor {
     if (target >= 0) this.goTo(target);
   }
 
-  // hit moves to the next or previous search result.
+  // hit moves to the next or previous search result, and selects its operation.
   hit(by) {
     const hits = this.page.hits, n = hits.length;
     if (!n) return;
     const i = by > 0 ? firstAfter(hits.data, n, this.record) : firstFrom(hits.data, n, this.record) - 1;
-    this.goTo(hits.data[(i + n) % n]);
+    const record = hits.data[(i + n) % n];
+    this.page.operation = this.page.filter.operationOf.get(record) ?? -1;
+    this.goTo(record);
   }
 
   // fault moves to the start of the next or previous fault.

@@ -11,7 +11,7 @@ const keys = [
   ["space", [" "], "play, stop", (p) => p.play()],
   ["f", ["f"], "go to the failure", (p) => p.goToFailure()],
   ["] [", ["]", "["], "next, previous fault", (p, k) => p.cursor.fault(k === "]" ? 1 : -1)],
-  ["o O", ["o", "O"], "next, previous operation that was redirected, refused or unknown", (p, k) => p.nextUnusualOperation(k === "o" ? 1 : -1)],
+  ["o O", ["o", "O"], "next, previous operation that was redirected, refused or unknown, among the matches", (p, k) => p.nextUnusualOperation(k === "o" ? 1 : -1)],
   ["/", ["/"], "search", () => byID("search").focus()],
   ["n N", ["n", "N"], "next, previous match", (p, k) => p.cursor.hit(k === "n" ? 1 : -1)],
   ["+ −", ["+", "=", "-"], "zoom in, out", (p, k) => p.zoom(k === "-" ? 2 : 0.5)],

@@ -31,13 +31,14 @@ class Live {
   constructor(page) {
     this.page = page;
     this.simulator = new Simulator();
-    this.map = new HostMap(page, (call, fault) => this.inject(call, fault));
+    this.map = new HostMap(page, (call, ...args) => this.inject(call, ...args));
     this.playing = false;
     this.started = false;
     this.ended = false;
     this.touched = false;
     this.busy = false;
     this.opening = null;
+    this.current = null; // what the simulator has said about the run when it started
     this.controls = this.build();
     page.play = () => this.play();
     this.unfollowOnInput();
@@ -55,24 +56,26 @@ class Live {
   // build creates the toolbar above the lanes.
   build() {
     const field = (label, input) => element("label", {}, label, input);
-    const seed = element("input", {type: "number", min: 0, value: 42}), nodes = element("input", {type: "number", min: 1, max: 50, placeholder: "auto", className: "small"});
+    const seed = element("input", {inputMode: "numeric", value: 42, className: "seed"}), nodes = element("input", {type: "number", min: 1, max: 50, placeholder: "auto", className: "small"});
     const scenario = element("select", {}), faults = element("input", {type: "checkbox", checked: true}), follow = element("input", {type: "checkbox", checked: true});
     const speed = element("input", {type: "range", min: -3, max: 2, step: 0.25, value: 0, title: "Ratio of virtual time to real time"});
     const start = element("button", {onclick: () => this.start(this.chosenOpening())}, "Start"), play = element("button", {onclick: () => this.play(), disabled: true}, "▶ Play");
     const step = element("button", {onclick: () => this.step(), disabled: true, title: "One event (.)"}, "Step");
     const end = element("button", {onclick: () => this.toEnd(), disabled: true, title: "Run to the end as fast as possible"}, "To the end");
+    const save = element("button", {onclick: () => this.save(), disabled: true, title: "Download a file that repeats this run, with your faults and moves"}, "Save");
     const rate = element("output", {}), status = element("output", {className: "hash", id: "live-status"}), error = element("output", {className: "error"});
     speed.oninput = () => { rate.textContent = Number((10 ** speed.value).toPrecision(2)) + "×"; };
     speed.oninput();
     byID("live").append(field("Seed", seed), field("Scenario", scenario), field("Nodes", nodes), field(faults, "planned faults"), start,
-      play, step, end, field("Speed", speed), rate, field(follow, "follow"), error, element("span", {className: "gap"}), status);
-    return {seed, nodes, scenario, faults, follow, speed, start, play, step, end, status, error};
+      play, step, end, save, field("Speed", speed), rate, field(follow, "follow"), error, element("span", {className: "gap"}), status);
+    return {seed, nodes, scenario, faults, follow, speed, start, play, step, end, save, status, error};
   }
 
   // begin loads the list of scenarios from the simulator, and plays the first run.
   async begin() {
     this.controls.status.textContent = "loading the simulator…";
-    const {scenarios, sized, opening} = await this.simulator.call("choices");
+    const {scenarios, sized, moves, opening} = await this.simulator.call("choices");
+    this.map.controls.moves = moves;
     this.controls.scenario.append(...scenarios.map((name) => element("option", {}, name)));
     if (!sized) this.controls.nodes.parentElement.remove();
     this.controls.status.textContent = "";
@@ -96,18 +99,25 @@ class Live {
   chosenOpening() {
     const {opening, controls: {seed, scenario, nodes, faults}} = this;
     if (!opening || faults.checked || nodes.value) return {};
-    return scenario.value === opening.scenario && Number(seed.value) === opening.seed ? opening : {};
+    return scenario.value === opening.scenario && seed.value === String(opening.seed) ? opening : {};
+  }
+
+  // chosenNodes returns the number of nodes, or 0 for the scenario's own.
+  chosenNodes() {
+    const {nodes} = this.controls;
+    if (nodes.validity.badInput || !/^\d{0,9}$/.test(nodes.value)) throw new Error("the number of nodes must be a whole number");
+    return Number(nodes.value);
   }
 
   // start starts a run and advances it to its first event, or to the time from. The optional hint
   // says what to try.
   async start({from, hint} = {}) {
-    const {seed, nodes, scenario, faults, error, play, step, end} = this.controls;
+    const {seed, scenario, faults, error, play, step, end, save} = this.controls;
     this.setPlaying(false);
     error.textContent = "";
     await this.idle();
     try {
-      await this.simulator.call("start", Number(seed.value), faults.checked, JSON.stringify({nodes: Number(nodes.value), scenario: scenario.value}));
+      this.current = await this.simulator.call("start", seed.value.trim(), faults.checked, JSON.stringify({nodes: this.chosenNodes(), scenario: scenario.value}));
     } catch (e) {
       error.textContent = e.message;
       return;
@@ -115,13 +125,13 @@ class Live {
     this.started = true;
     this.ended = this.touched = this.fastForward = false;
     this.map.clear();
-    this.page.begin({...this.page.run.meta, title: `${scenario.value}, seed ${seed.value}, live`, verdict: "", detail: "", failure: undefined, explanation: "", unexplained: []});
-    for (const button of [play, step, end]) button.disabled = false;
+    this.page.begin({title: `${scenario.value}, seed ${seed.value.trim()}, live`, space: this.page.run.meta.space, live: true, verdict: "", detail: ""});
+    for (const button of [play, step, end, save]) button.disabled = false;
     this.page.extend(5 * second);
     this.page.fit();
     await this.advance(0, 1);
     if (from) await this.advance(from, 10 * maxEventsAtOnce);
-    this.map.begin(hint);
+    this.map.begin(hint, this.current.faultsEnd);
     byID("timeline").focus();
     this.setPlaying(true);
   }
@@ -189,6 +199,8 @@ class Live {
     const {page, controls} = this, {run, cursor, viewport} = page, before = run.records;
     page.append(progress.chunk);
     this.map.highlight(progress.chunk.messages);
+    const hasHealed = run.now >= this.current.faultsEnd && progress.chunk.records.action?.includes(run.actions.indexOf("heal"));
+    if (hasHealed) this.map.close("All faults have ended, and the run now checks the recovery.");
     if (controls.follow.checked && run.records > before) {
       const {span} = viewport;
       cursor.record = run.starts.data[run.starts.length - 1];
@@ -197,13 +209,13 @@ class Live {
     if (progress.ended) this.end(progress);
     page.redraw();
     this.map.draw();
-    controls.status.textContent = `${formatTime(run.now, millisecond)} · ${plural(run.events, "event")} · hash ${run.hash}${this.touched ? " (with injected faults)" : ""}`;
+    controls.status.textContent = `${formatTime(run.now, millisecond)} · ${plural(run.events, "event")} · hash ${run.hash}${this.touched ? " (with your changes)" : ""}`;
   }
 
   end(progress) {
     const {page, controls} = this;
     this.ended = true;
-    this.map.end();
+    this.map.close("The run has ended. Press Save to keep it, or Start to run it again.");
     this.setPlaying(false);
     for (const button of [controls.play, controls.step, controls.end]) button.disabled = true;
     if (progress.error) controls.error.textContent = progress.error;
@@ -212,11 +224,18 @@ class Live {
     if (progress.meta && progress.meta.failure) page.goToFailure();
   }
 
-  // inject starts or ends a fault.
-  async inject(call, fault) {
-    this.touched = true;
+  // save downloads the run's file.
+  async save() {
+    const text = await this.simulator.call("save");
+    element("a", {href: URL.createObjectURL(new Blob([text], {type: "application/octet-stream"})), download: this.current.file}).click();
+  }
+
+  // inject starts or ends a fault, or begins a move.
+  async inject(call, ...args) {
+    this.controls.error.textContent = "";
     try {
-      await this.simulator.call(call, fault);
+      await this.simulator.call(call, ...args);
+      this.touched = true;
       // show the fault and its immediate effects, such as a boot
       if (!this.playing) await this.instant();
     } catch (e) {

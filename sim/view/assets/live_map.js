@@ -7,12 +7,11 @@ const mapWidth = 380, ringHeight = 204, rowStart = 78, rowPitch = 22;
 // kindOf returns a host's name without its number.
 function kindOf(name) { return name.replace(/-\d+$/, ""); }
 
-// A HostMap shows the current state of the hosts and their links. Clicking a link cuts or heals it.
-// Clicking a host or a link also shows the faults available for it.
+// A HostMap shows the current state of the hosts and their links. Clicking a host or a link shows
+// the faults available for it, and a link that is cut also heals.
 class HostMap {
   constructor(page, act) {
     this.page = page;
-    this.act = act; // act("apply" or "lift", the fault as a plan line)
     this.element = byID("map");
     this.chosen = -1; // the selected host
     this.pair = null; // the two hosts of the selected link
@@ -27,7 +26,7 @@ class HostMap {
   }
 
   // begin draws the hosts of a run: servers in a ring, and each kind of client in a row below it.
-  begin(hint) {
+  begin(hint, faultsEnd) {
     const {run} = this.page, svg = shape("svg", {role: "group", "aria-label": "Hosts and links"});
     this.clients = run.hosts.map((name) => clientKinds.test(name));
     this.chosen = -1;
@@ -48,15 +47,15 @@ class HostMap {
       }
     }
     this.nodes = run.hosts.map((name, host) => this.addHost(svg, name, host));
-    this.controls.begin(this.clients, hint);
+    this.controls.begin(this.clients, faultsEnd, hint);
     this.element.replaceChildren(svg, this.controls.element);
     this.draw();
   }
 
-  // end is called when the run has ended.
-  end() {
+  // close is called when the run takes no more faults, with the reason.
+  close(reason) {
     if (!this.nodes) return;
-    this.controls.end();
+    this.controls.close(reason);
     this.choose(-1, null);
   }
 
@@ -87,8 +86,8 @@ class HostMap {
     svg.append(line);
     if (!this.clients[a] && !this.clients[b]) {
       const grip = shape("line", {...ends, class: "grip", tabindex: 0, role: "button", "aria-label": `link between ${run.hosts[a]} and ${run.hosts[b]}`});
-      grip.append(shape("title", {}, `${run.hosts[a]} – ${run.hosts[b]}: click to cut or heal`));
-      onPress(grip, () => { this.toggle(a, b); this.choose(-1, [a, b]); });
+      grip.append(shape("title", {}, `${run.hosts[a]} – ${run.hosts[b]}`));
+      onPress(grip, () => { this.controls.heal(a, b); this.choose(-1, [a, b]); });
       svg.append(grip);
     }
     this.links.push({a, b, line});
@@ -105,24 +104,10 @@ class HostMap {
     return {group, state};
   }
 
-  // cuts returns the active faults that block traffic between two hosts in either direction.
-  cuts(a, b) {
-    const joins = (f, from, to) => f.hosts.includes(from) && (f.peers.length ? f.peers.includes(to) : !f.hosts.includes(to));
-    return this.active((f) => ["partition", "partition-one-way", "clog"].includes(f.kind) && (joins(f, a, b) || joins(f, b, a)));
-  }
-
-  active(fits) { return this.controls.active(fits); }
-
   choose(host, pair) {
     this.chosen = host;
     this.pair = pair;
     this.draw();
-  }
-
-  toggle(a, b) {
-    const {hosts} = this.page.run, cuts = this.cuts(a, b);
-    if (cuts.length) for (const fault of cuts) this.act("lift", fault.text);
-    else this.act("apply", `0s partition hosts=${hosts[a]} peers=${hosts[b]}`);
   }
 
   // highlight marks the links that carried the given messages.
@@ -143,7 +128,7 @@ class HostMap {
     const {run} = this.page, now = performance.now();
     if (!this.nodes) return;
     for (const {a, b, line} of this.links) {
-      const cut = this.cuts(a, b).length > 0, lively = (this.lively.get(a * 1000 + b) || 0) > now;
+      const cut = this.controls.cuts(a, b).length > 0, lively = (this.lively.get(a * 1000 + b) || 0) > now;
       const chosen = this.pair && this.pair[0] === a && this.pair[1] === b;
       const look = (this.clients[a] || this.clients[b] ? "link client" : "link") + (cut ? " cut" : lively ? " lively" : "") + (chosen ? " chosen" : "");
       if (line.getAttribute("class") !== look) line.setAttribute("class", look);

@@ -76,7 +76,7 @@ class Log {
   marked(text) {
     const {words} = this.page.filter;
     if (!words.length) return [text];
-    const pattern = new RegExp("(" + words.map((w) => w.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")).join("|") + ")", "i");
+    const pattern = new RegExp("(" + words.map(patternOf).join("|") + ")", "i");
     return text.split(pattern).map((part, i) => (i % 2 ? element("mark", {}, part) : part));
   }
 }

@@ -35,18 +35,17 @@ function arrowEnds(page, from, to) {
   return {x0: viewport.x(run.time.data[from]), y0, x1: viewport.x(run.time.data[to]), y1};
 }
 
-// paintEventMessages draws the messages that an event received and sent. A lost message is a short
-// line with a cross.
+// paintEventMessages draws the messages that an event received and sent.
 function paintEventMessages(c, page, event) {
-  const {run, palette, viewport, rows} = page;
+  const {run, palette, rows} = page;
   for (let r = run.starts.data[event]; r < run.endOf(event); r++) {
     run.messagesOf(r, (from, to) => {
       const ends = arrowEnds(page, from, to);
       if (ends) paintArrow(c, ends, to === r ? palette.received : palette.cursor);
     });
-    if (run.isLost(r) && run.peer.data[r] >= 0) {
-      const x = viewport.x(run.time.data[r]), y = rows.middle(run.host.data[r]), target = rows.middle(run.peer.data[r]);
-      if (y !== null && target !== null) paintLost(c, x, y, target, palette.trouble);
+    if (run.isUnreceived(r) && run.peer.data[r] >= 0) {
+      const y = rows.middle(run.host.data[r]), target = rows.middle(run.peer.data[r]);
+      if (y !== null && target !== null) paintUnreceived(c, page, run.time.data[r], y, target);
     }
   }
 }
@@ -63,6 +62,16 @@ function paintArrow(c, {x0, y0, x1, y1}, colour) {
   c.moveTo(x1, y1);
   for (const turn of [-0.4, 0.4]) c.lineTo(x1 - head * Math.cos(angle + turn), y1 - head * Math.sin(angle + turn));
   c.fill();
+}
+
+// paintUnreceived draws a message that was sent at a time: a dashed arrow while it may be in flight,
+// and otherwise a short line with a cross.
+function paintUnreceived(c, page, time, y, target) {
+  const {run, viewport, palette} = page, x = viewport.x(time);
+  if (!run.mayArrive(time)) return paintLost(c, x, y, target, palette.trouble);
+  c.setLineDash([4, 3]);
+  paintArrow(c, {x0: x, y0: y, x1: viewport.x(run.now) + 12, y1: target}, palette.cursor);
+  c.setLineDash([]);
 }
 
 function paintLost(c, x, y, target, colour) {

@@ -52,7 +52,7 @@ class Pointer {
   // nothing.
   at(x, y) {
     const {run, viewport, rows} = this.page;
-    if (x < gutterWidth - 4 || y < axisHeight) return {};
+    if (x < viewport.left - 4 || y < axisHeight) return {};
     const lane = this.laneAt(y), inside = y - axisHeight + rows.scroll;
     if (lane) {
       const operation = lane.operationRows ? operationAt(this.page, lane, x, inside - lane.y) : -1;
@@ -98,7 +98,7 @@ class Pointer {
     if (found.milestone) return page.goToMilestone(found.milestone);
     page.operation = -1;
     if (found.record !== undefined) return page.cursor.goTo(found.record);
-    if (x >= gutterWidth - 4) page.cursor.goTo(page.run.recordAt(page.viewport.time(x)));
+    if (x >= page.viewport.left - 4) page.cursor.goTo(page.run.recordAt(page.viewport.time(x)));
     else if (this.laneAt(y)) page.cursor.follow(this.laneAt(y).host);
   }
 }

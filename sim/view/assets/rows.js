@@ -1,6 +1,7 @@
 "use strict";
 
-const axisHeight = 26, gutterWidth = 132, laneHeight = 18, trackHeight = 14, faultHeight = 15, shareHeight = 66, headingHeight = 18, operationHeight = 10;
+const axisHeight = 26, laneHeight = 18, trackHeight = 14, faultHeight = 15, shareHeight = 66, headingHeight = 18, operationHeight = 10;
+const minGutterWidth = 132, maxGutterWidth = 320;
 const maxFaultRows = 3; // per kind
 const maxAllFaultRows = 10; // in total, to leave room for the hosts
 const maxOperationRows = 8;

@@ -46,6 +46,8 @@ const categoryOf = {
   "disk": "machine", "exit": "machine", "boot": "machine", "down": "machine", "pause": "machine", "resume": "machine",
   "fault": "trouble", "fault ends": "trouble", "heal": "trouble", "FAIL": "trouble",
 };
+// longestFlight is how long, in nanoseconds, a live page waits for a message before it shows it as lost.
+const longestFlight = 1e9;
 const outcomes = ["pending", "answered", "refused", "unknown"];
 
 // A Run holds everything that was recorded, as columns, with the indexes needed for drawing. It
@@ -82,7 +84,7 @@ class Run {
     this.tracks = []; // by host: [{name, times, values, tones}]
     this.shares = []; // [{time, host, ranges}]
     this.groups = []; // [{time, host, name}]
-    this.milestones = meta.milestones || []; // [{time, end, kind, label, text}], in order of their start
+    this.milestones = []; // [{time, end, kind, label, text}], in order of their start
     this.faults = [];
     this.operations = new Operations();
   }
@@ -101,13 +103,17 @@ class Run {
     this.appendFacts(chunk.facts);
     for (const share of chunk.shares || []) this.shares.push(share);
     for (const group of chunk.groups || []) this.groups.push(group);
-    if (chunk.milestones) this.milestones = this.milestones.concat(chunk.milestones).sort((a, b) => a.time - b.time);
+    this.addMilestones(chunk.milestones);
     for (const fault of chunk.faults || []) this.faults.push({...fault, end: fault.instant ? fault.time : Infinity});
     for (const end of chunk.faultEnds || []) this.faults[end.fault].end = end.time;
     this.operations.append(chunk.operations);
     this.now = Math.max(this.now, chunk.now);
     this.events = chunk.events;
     this.hash = chunk.hash;
+  }
+
+  addMilestones(milestones) {
+    if (milestones) this.milestones = this.milestones.concat(milestones).sort((a, b) => a.time - b.time);
   }
 
   appendRecords(records) {
@@ -215,8 +221,28 @@ class Run {
     return arrived;
   }
 
-  // isLost reports whether a record sends a datagram that has not been received.
-  isLost(record) { return this.firstOut.data[record] < 0 && this.actions[this.action.data[record]] === "send to"; }
+  // isUnreceived reports whether a record sends a datagram that has not been received.
+  isUnreceived(record) { return this.firstOut.data[record] < 0 && this.actions[this.action.data[record]] === "send to"; }
+
+  // mayArrive reports whether a message that was sent at a time may still be in flight.
+  mayArrive(time) { return Boolean(this.meta.live) && !this.meta.verdict && this.now - time < longestFlight; }
+
+  // isLost reports whether a record sends a datagram that will not be received.
+  isLost(record) { return this.isUnreceived(record) && !this.mayArrive(this.time.data[record]); }
+
+  // recordsOf returns the records in which a client has sent an operation's attempts, and has got their
+  // answers.
+  recordsOf(operation) {
+    const {host, call, end, attempts} = this.operations, {times, records} = this.lanes[host[operation]], found = [];
+    const sent = attempts[operation].filter((_, i) => i % 3 === 0);
+    const answers = attempts[operation].filter((text, i) => i % 3 === 2 && text > 0).map((text) => this.texts[text]);
+    for (let i = firstFrom(times.data, times.length, call[operation]); i < times.length && times.data[i] <= end[operation]; i++) {
+      const record = records.data[i], time = times.data[i], action = this.actions[this.action.data[record]];
+      const isAnswer = () => time === end[operation] || answers.some((answer) => this.texts[this.text.data[record]].includes(answer));
+      if (action === "data" || action === "datagram from" ? isAnswer() : (action === "write" || action === "send to") && sent.includes(time)) found.push(record);
+    }
+    return found;
+  }
 
   // messagesOf calls visit(from, to) for each message that a record sends or receives.
   messagesOf(record, visit) {

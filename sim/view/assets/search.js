@@ -1,7 +1,13 @@
 "use strict";
 
-// A Filter selects the records that contain all search words and whose category and host are
-// enabled.
+// patternOf returns the regular expression for a search word. A name that ends with a digit does not
+// match one with more digits, so that client-1 is not client-10.
+function patternOf(word) {
+  return word.replace(/[.*+?^${}()|[\]\\]/g, "\\$&") + (/^\D.*\d$/.test(word) ? "(?!\\d)" : "");
+}
+
+// A Filter selects the records whose category and host are enabled, and that match the search. A
+// record matches if it contains all search words, or belongs to an operation that does.
 class Filter {
   constructor(run) {
     this.words = [];
@@ -13,7 +19,8 @@ class Filter {
   begin(run) {
     this.run = run;
     this.hiddenHosts = new Set();
-    this.texts = []; // run.texts in lower case
+    this.operations = new Set(); // the indexes of those that match
+    this.operationOf = new Map(); // by record, for those operations
   }
 
   set query(text) { this.words = text.toLowerCase().split(/\s+/).filter((word) => word); }
@@ -23,27 +30,39 @@ class Filter {
   // matches returns the indexes of the matching records, starting at from.
   matches(from = 0) {
     const run = this.run, found = new Column(Int32Array);
-    const hits = this.words.map((word) => this.hitsOf(word));
+    const words = this.words.map((word) => this.find(word));
+    this.findOperations(words);
     for (let r = from; r < run.records; r++) {
       if (!this.categories[run.categories[run.action.data[r]]] || this.hiddenHosts.has(run.host.data[r])) continue;
-      if (hits.every((hit) => hit(r))) found.push(r);
+      if (this.operationOf.has(r) || words.every((word) => word.isInRecord(r))) found.push(r);
     }
     return found;
   }
 
-  // hitsOf returns a function that reports whether a record contains word. It searches each
-  // distinct text once, because there are far fewer texts than records.
-  hitsOf(word) {
-    const run = this.run;
-    while (this.texts.length < run.texts.length) this.texts.push(run.texts[this.texts.length].toLowerCase());
-    const inText = Uint8Array.from(this.texts, (text) => text.includes(word));
-    const inHost = run.hosts.map((name) => name.toLowerCase().includes(word));
-    const inAction = run.actions.map((name) => name.toLowerCase().includes(word));
-    const inWorld = "world".includes(word);
-    return (r) => {
+  findOperations(words) {
+    this.operations.clear();
+    this.operationOf.clear();
+    for (let i = 0; this.searching && i < this.run.operations.length; i++) {
+      if (!words.every((word) => word.isInOperation(i))) continue;
+      this.operations.add(i);
+      for (const record of this.run.recordsOf(i)) this.operationOf.set(record, i);
+    }
+  }
+
+  // find returns functions that report whether a record or an operation contains word. It searches
+  // each distinct text once, because there are far fewer texts than records.
+  find(word) {
+    const run = this.run, pattern = new RegExp(patternOf(word), "i"), has = (text) => pattern.test(text);
+    const inText = Uint8Array.from(run.texts, has), inHost = run.hosts.map(has), inAction = run.actions.map(has), inWorld = has("world");
+    const isInRecord = (r) => {
       const host = run.host.data[r], peer = run.peer.data[r];
       return inText[run.text.data[r]] || inAction[run.action.data[r]] || (host < 0 ? inWorld : inHost[host]) || (peer >= 0 && inHost[peer]) ||
         ("#" + run.stream.data[r] === word);
     };
+    const isInOperation = (i) => {
+      const {host, request, reply, attempts} = run.operations;
+      return inHost[host[i]] || inText[request[i]] || inText[reply[i]] || attempts[i].some((text, a) => a % 3 === 2 && inText[text]);
+    };
+    return {isInRecord, isInOperation};
   }
 }

@@ -6,6 +6,8 @@ class Summary {
   constructor(page) {
     this.page = page;
     this.element = byID("summary");
+    this.progress = element("p", {});
+    this.drawn = {};
     byID("show-summary").addEventListener("click", () => this.show(true));
     byID("show-events").addEventListener("click", () => { this.show(false); page.moved(); });
   }
@@ -18,8 +20,24 @@ class Summary {
     byID("show-events").ariaPressed = !shown;
   }
 
+  // refresh follows a run that goes on. It keeps the buttons while they are current, because a click
+  // on one that is being replaced would be lost.
+  refresh() {
+    const {run} = this.page;
+    if (byID("show-summary").ariaPressed !== "true") return;
+    if (this.drawn.meta !== run.meta || this.drawn.milestones !== run.milestones) this.draw();
+    else this.progress.textContent = this.describeProgress();
+  }
+
+  describeProgress() {
+    const {run} = this.page;
+    return `${run.meta.verdict || "running"}: ${plural(run.events, "event")} on ${plural(run.hosts.length, "host")}`;
+  }
+
   draw() {
-    const {run} = this.page, parts = [];
+    const {run} = this.page, {story, detail} = run.meta, parts = [];
+    this.drawn = {meta: run.meta, milestones: run.milestones};
+    if (detail) parts.push(element("pre", {className: "failure"}, detail));
     let name = ""; // of the previous row, which is not repeated
     for (const line of run.meta.lines || []) {
       const row = /^([a-z]+(?: [a-z]+)?): (.*)$/.exec(line);
@@ -28,14 +46,13 @@ class Summary {
         continue;
       }
       if (parts.at(-1)?.tagName !== "DL") parts.push(element("dl", {}));
-      parts.at(-1).append(element("dt", {}, row[1] === name ? "" : row[1]), element("dd", {}, row[2]));
+      const isMissed = row[1] === "expected" && row[2].includes(" is missed");
+      parts.at(-1).append(element("dt", {}, row[1] === name ? "" : row[1]), element("dd", {className: isMissed ? "missed" : ""}, row[2]));
       name = row[1];
     }
-    const {story, detail} = run.meta;
-    // The failure comes first, because a story that could not be shrunk is long.
-    if (detail && (story || !parts.length)) parts.push(element("pre", {}, detail));
     if (story) parts.push(element("h2", {}, "The run"), element("pre", {}, story));
-    if (!parts.length) parts.push(element("p", {}, `${run.meta.verdict || "running"}: ${plural(run.events, "event")} on ${plural(run.hosts.length, "host")}`));
+    this.progress.textContent = this.describeProgress();
+    if (!parts.length) parts.push(this.progress);
     if (run.milestones.length) parts.push(element("h2", {}, "What happened"));
     for (const milestone of run.milestones.toSorted((a, b) => a.end - b.end)) {
       parts.push(element("button", {className: "milestone", onclick: () => { this.page.goToMilestone(milestone); this.show(true); }},

@@ -26,10 +26,19 @@ class Timeline {
       canvas.height = Math.round(this.height * ratio);
       canvas.getContext("2d").setTransform(ratio, 0, 0, ratio, 0, 0);
     }
-    this.page.viewport.left = gutterWidth;
+    this.gutter = this.measureGutter();
+    this.page.viewport.left = this.gutter;
     this.page.viewport.right = this.width - 10;
     this.page.rows.scrollBy(0, this.height);
     this.invalidate();
+  }
+
+  // measureGutter returns the width that the names of the hosts need beside their labels.
+  measureGutter() {
+    const {palette, run} = this.page, c = this.scene.getContext("2d");
+    const width = (text, font) => { c.font = font + " " + palette.sans; return c.measureText(text).width; };
+    const needed = Object.entries(run.meta.labels || {}).map(([host, label]) => width(host, "600 12px") + width(label, "10px") + 36);
+    return Math.ceil(Math.min(maxGutterWidth, Math.max(minGutterWidth, ...needed)));
   }
 
   // invalidate schedules a full redraw for the next frame.
@@ -105,7 +114,7 @@ class Timeline {
       if (x < this.width - 50) c.fillText(formatTime(time, step), x + 4, axisHeight - 9);
     });
     c.fillStyle = palette.raised;
-    c.fillRect(0, 0, gutterWidth - 4, axisHeight - 1);
+    c.fillRect(0, 0, this.gutter - 4, axisHeight - 1);
     c.fillStyle = palette.quiet;
     c.fillText(formatDuration(viewport.span) + " in view", 10, axisHeight - 9);
   }
@@ -114,7 +123,7 @@ class Timeline {
   drawGutter(c, top) {
     const {palette, rows, run, cursor} = this.page;
     c.fillStyle = palette.ground;
-    c.fillRect(0, axisHeight, gutterWidth - 4, this.height);
+    c.fillRect(0, axisHeight, this.gutter - 4, this.height);
     const name = (text, y, font, colour) => { c.font = font; c.fillStyle = colour; c.fillText(text, 10, y); };
     const bold = "600 12px " + palette.sans, small = "10px " + palette.sans;
     for (const kind of rows.faultRows.kinds) name(kind.name, top + rows.faults.y + kind.first * faultHeight + 10, "10.5px " + palette.sans, palette.trouble);
@@ -135,15 +144,13 @@ class Timeline {
       if (here) { c.fillStyle = palette.cursor; c.fillRect(0, y, 3, lane.height); }
       if (rows.shares && run.shares.some((s) => s.host === lane.host)) {
         c.fillStyle = palette.host(lane.host);
-        c.fillRect(gutterWidth - 16, y + 3, 8, laneHeight - 6);
+        c.fillRect(this.gutter - 16, y + 3, 8, laneHeight - 6);
       }
       name(run.hosts[lane.host], y + 13, bold, here ? palette.cursor : palette.text);
       const labels = run.meta.labels || {};
       if (Object.hasOwn(labels, run.hosts[lane.host])) {
         const x = 16 + c.measureText(run.hosts[lane.host]).width;
-        c.font = small;
-        c.fillStyle = palette.quiet;
-        c.fillText(labels[run.hosts[lane.host]], x, y + 13, gutterWidth - 20 - x);
+        paintText(c, labels[run.hosts[lane.host]], x - 4, this.gutter - 15, y + 13, palette.quiet, small);
       }
       lane.tracks.forEach((track, i) => name(track.name, y + laneHeight + (i + 1) * trackHeight - 3.5, small, palette.quiet));
       if (lane.operationRows) name("operations", y + lane.operationsY + 7, small, palette.quiet);
@@ -155,7 +162,7 @@ class Timeline {
     c.clearRect(0, 0, this.width, this.height);
     c.save();
     c.beginPath();
-    c.rect(gutterWidth - 4, 0, this.width, this.height);
+    c.rect(this.gutter - 4, 0, this.width, this.height);
     c.clip();
     this.drawHits(c);
     this.drawFailure(c);
@@ -169,7 +176,7 @@ class Timeline {
       if (page.operation >= 0) this.drawOperation(c, page.operation);
       if (page.messages !== "none") {
         c.beginPath();
-        c.rect(gutterWidth - 4, axisHeight, this.width, this.height);
+        c.rect(this.gutter - 4, axisHeight, this.width, this.height);
         c.clip();
         paintEventMessages(c, page, cursor.event);
       }
@@ -241,7 +248,7 @@ class Timeline {
       if (y1 === null) continue;
       const x = viewport.x(attempts[a]), answer = run.texts[attempts[a + 2]];
       const arrived = run.arrival(operations.host[i], attempts[a + 1], attempts[a]);
-      if (arrived < 0) paintLost(c, x, y0, y1, palette.trouble);
+      if (arrived < 0) paintUnreceived(c, this.page, attempts[a], y0, y1);
       else paintArrow(c, {x0: x, y0, x1: viewport.x(run.time.data[arrived]), y1}, answer ? palette.trouble : palette.cursor);
       if (answer) {
         c.font = "10.5px " + palette.sans;

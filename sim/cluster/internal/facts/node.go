@@ -396,6 +396,20 @@ func (n *Node) ServesKeys() bool {
 	return n.Shard().Revision == 0
 }
 
+// AcceptsWrites reports whether the node is a primary that would execute a write now, and whose
+// in-sync replicas run, so that they can store it. The page's lane of slots shows this, and an
+// outage is a time in which it holds for no member of a shard.
+func (n *Node) AcceptsWrites() bool {
+	if !n.IsUp() || n.Host.Paused() || !n.IsPrimary() || n.WhyNoWrites() != "" {
+		return false
+	}
+	isStopped := func(id topology.NodeID) bool {
+		member := n.Run.Running(id)
+		return member == nil || member.Host.Paused()
+	}
+	return n.Run.Async || !slices.ContainsFunc(n.Shard().InSync, isStopped)
+}
+
 // EarlierCopy returns that condition if the keys that a migration's target has in a slot are those
 // of an earlier migration. It never serves them, and drops them before it imports any.
 func (n *Node) EarlierCopy(state *topology.State, slot slots.Slot) spec.Condition {

@@ -237,6 +237,8 @@ type End struct {
 	// the linearizability report if they get that far.
 	Lost      []string
 	Judgement *linearizability.Report
+	// LostWrite is the operation whose loss has failed the run, or nil.
+	LostWrite *Operation
 	// NeedsNodes says for each operation why the clients' history alone did not decide it, or is
 	// empty if it did.
 	NeedsNodes []string

@@ -84,6 +84,7 @@ type View interface {
 	ScriptRuns() bool
 	HoldsMessages() bool
 	HoldsWrites() bool
+	WhyNoWrites() string
 	WaitsForKeys(client core.ClientID, ordinal uint64) bool
 	Delays(core.ClientID) bool
 }

@@ -592,6 +592,7 @@ func (d *driver) closeStreams() {
 func (d *driver) Facts(f *view.Facts) {
 	if d.node != nil {
 		shown := report.Node{Node: d.node, Index: d.index, Host: d.host, Milestones: d.group.Milestones}
+		shown.AcceptsWrites = d.facts.AcceptsWrites()
 		shown.Facts(f)
 	}
 }

@@ -19,6 +19,8 @@ type Node struct {
 	Index      int
 	Host       *sim.Host
 	Milestones *Milestones
+	// AcceptsWrites is the result of facts.Node.AcceptsWrites.
+	AcceptsWrites bool
 }
 
 // Facts implements view.Subject. It shows the node's role in its shard. Its configuration, its raft
@@ -42,7 +44,7 @@ func (n *Node) Facts(f *view.Facts) {
 	n.suspectsFact(f)
 	n.shardFacts(f, own.ID)
 	f.Milestones(n.Milestones.all)
-	if !n.Host.Paused() && !n.leaseLost(&own) {
+	if n.AcceptsWrites {
 		f.Share(n.sharedRanges())
 	}
 }

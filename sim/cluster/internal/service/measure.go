@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
@@ -38,30 +37,29 @@ type Service struct {
 	PrimaryChanges int `json:"primary_changes"`
 }
 
-// Outage is a time in which a shard answered no write, although clients kept trying. It lasts at
+// Outage is a time in which a shard accepted no write, whether or not a client sent one. It lasts at
 // least 100 ms more than a round trip and the syncs of a write.
 type Outage struct {
 	// Shard is the name that the timeline uses, such as "shard 1".
 	Shard  string        `json:"shard"`
 	Start  time.Duration `json:"start_ns"`
 	Length time.Duration `json:"length_ns"`
-	// Unended is set if no request was answered afterwards.
+	// Unended is set if the run ended first.
 	Unended bool `json:"unended,omitempty"`
 	// Client is the number of the client, in Service.ClientOutage.
 	Client int `json:"client,omitempty"`
-	// Fault is the likeliest cause, or nil if no fault was under way: the latest that struck the
-	// shard's primary, or else another member, or else any host.
+	// Causes lists all that is known to have begun or prolonged it, in order of time, or is empty.
+	Causes string `json:"causes,omitempty"`
+	// Fault is the likeliest fault among those, or nil: the latest that struck the shard's primary,
+	// or else another member, or else any host.
 	Fault *sim.Fault `json:"fault,omitempty"`
 }
 
 // String describes the outage in a sentence.
 func (o Outage) String() string {
-	cause := "without a fault"
-	if o.Fault != nil {
-		cause = fmt.Sprintf("after %v of %s", o.Fault.Kind, strings.Join(o.Fault.Hosts, ","))
-		if len(o.Fault.Peers) > 0 {
-			cause += " from " + strings.Join(o.Fault.Peers, ",")
-		}
+	cause := "for no known cause"
+	if o.Causes != "" {
+		cause = "after " + o.Causes
 	}
 	what := o.Shard + " accepts no write"
 	if o.Client > 0 {
@@ -89,6 +87,10 @@ type Meter struct {
 	// configurations has each configuration of the dominant cluster, in order of time.
 	configurations []configuration
 	primaryChanges int
+	// stops is never iterated. nodes is indexed like the run's, and holds has those that have ended.
+	stops map[topology.ShardID]*stops
+	nodes []watchedNode
+	holds []hold
 }
 
 type configuration struct {
@@ -99,6 +101,9 @@ type configuration struct {
 // NewMeter returns the meter of a run that has not begun.
 func NewMeter(run *facts.Run) *Meter {
 	m := &Meter{run: run, shortestOutage: 100*time.Millisecond + run.Exchange()}
+	m.stops = map[topology.ShardID]*stops{}
+	m.nodes = make([]watchedNode, len(run.Nodes))
+	run.Booted.Subscribe(m.onBoot)
 	m.record(run.Reference())
 	run.Committed.Subscribe(func(change *facts.Change) {
 		for _, shard := range change.After.Shards() {
@@ -129,24 +134,29 @@ func (m *Meter) StateAt(at time.Duration) *topology.State {
 }
 
 // Measure returns the service so far. It calls name for the name of a shard.
+//
+// A probe always has a write waiting, and shares the network faults of the clients, so its writes
+// show the outages best. Without one, they follow from what Watch has seen of the nodes.
 func (m *Meter) Measure(history *facts.History, name func(topology.ShardID) string) Service {
 	s := Service{PrimaryChanges: m.primaryChanges}
 	s.countRequests(history.Operations)
 	started := m.startOf(history.Operations)
 	describe := func(id topology.ShardID, gap Span) Outage {
-		return Outage{Shard: name(id), Start: gap.From, Length: gap.To - gap.From, Fault: m.cause(id, gap)}
+		outage := Outage{Shard: name(id), Start: gap.From, Length: gap.To - gap.From}
+		m.explain(&outage, id)
+		return outage
 	}
-	for _, shard := range m.byShard(append(writesOf(history.Operations), history.Probes...)) {
+	var shards []shardOutages
+	if m.run.ProbeInterval > 0 {
+		shards = m.probedShards(history, started)
+	} else {
+		shards = m.stoppedShards(started)
+	}
+	for _, shard := range shards {
 		var downtime time.Duration
-		answered := lastAnswer(shard.writes)
-		for _, gap := range m.outagesOf(shard.writes, effortsOf(shard.writes), started) {
-			// The probe stops at its first answer after the heal. A client that waits on says nothing
-			// about the shard.
-			if m.CountsStart && len(history.Probes) > 0 && gap.From > m.run.Chaos {
-				continue
-			}
+		for _, gap := range shard.spans {
 			outage := describe(shard.id, gap)
-			outage.Unended = answered < gap.To
+			outage.Unended = shard.servedAt < gap.To
 			s.Outages = append(s.Outages, outage)
 			s.LongestOutage = max(s.LongestOutage, outage.Length)
 			downtime += outage.Length

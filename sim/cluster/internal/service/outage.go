@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
-// This file finds the outages in the writes of the clients and of the probe.
+// This file finds the outages in the writes of the probes, and those of single clients.
 
 // shardWrites are the writes to one shard.
 type shardWrites struct {
@@ -29,6 +29,26 @@ func (m *Meter) Outages(writes []facts.Write, id topology.ShardID) []Span {
 		}
 	}
 	return nil
+}
+
+// shardOutages are the outages of one shard.
+type shardOutages struct {
+	id    topology.ShardID
+	spans []Span
+	// servedAt is when the shard has served last.
+	servedAt time.Duration
+}
+
+// probedShards returns the outages that the writes of the probes and the clients show.
+func (m *Meter) probedShards(history *facts.History, started time.Duration) (shards []shardOutages) {
+	for _, shard := range m.byShard(append(writesOf(history.Operations), history.Probes...)) {
+		spans := m.outagesOf(shard.writes, effortsOf(shard.writes), started)
+		// The probe stops at its first answer after the heal. A client that waits on says nothing
+		// about the shard.
+		spans = slices.DeleteFunc(spans, func(gap Span) bool { return gap.From > m.run.Chaos })
+		shards = append(shards, shardOutages{id: shard.id, spans: spans, servedAt: lastAnswer(shard.writes)})
+	}
+	return shards
 }
 
 // needsShard reports whether an operation's shard answers it at once if it serves.
@@ -201,44 +221,4 @@ func joinFailures(efforts []Span, writes []facts.Write) (joined []Span) {
 		}
 	}
 	return joined
-}
-
-// cause returns the value of Outage.Fault.
-func (m *Meter) cause(id topology.ShardID, outage Span) (cause *sim.Fault) {
-	var shard topology.Shard
-	if state := m.StateAt(outage.From); state != nil {
-		shard, _ = state.Shard(id)
-	}
-	// rank is higher for a fault that is closer to the shard's writes.
-	rank := func(f *sim.Fault) int {
-		strikes := func(id topology.NodeID) bool {
-			name := m.run.NameOf(id)
-			return slices.Contains(f.Hosts, name) || slices.Contains(f.Peers, name)
-		}
-		switch {
-		case strikes(shard.Primary):
-			return 2
-		case slices.ContainsFunc(shard.Members, strikes):
-			return 1
-		}
-		return 0
-	}
-	for _, f := range m.run.Plan.Faults {
-		// The first write that waits may have been sent just before the fault, or after a short one.
-		hasBegun := f.At <= outage.From+m.shortestOutage
-		isRecent := (f.For == 0 && !f.Kind.Instant()) || outage.From <= f.At+f.For+longestPause
-		if !hasBegun || !isRecent || !canStopService(f.Kind) {
-			continue
-		}
-		if cause == nil || cmp.Or(cmp.Compare(rank(&f), rank(cause)), cmp.Compare(f.At, cause.At)) > 0 {
-			cause = new(f)
-		}
-	}
-	return cause
-}
-
-// canStopService reports whether a kind of fault can make writes wait by itself.
-func canStopService(kind sim.FaultKind) bool {
-	harmless := []sim.FaultKind{sim.FaultPoint, sim.FaultDuplicate, sim.FaultReorder, sim.FaultDrift}
-	return !slices.Contains(harmless, kind)
 }

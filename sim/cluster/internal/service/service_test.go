@@ -21,6 +21,7 @@ func write(call, end time.Duration, answered bool) facts.Operation {
 func measure(t *testing.T, faults []sim.Fault, operations ...facts.Operation) Service {
 	run := factstest.New(t, 2, 2).Replicate().Start()
 	run.Plan.Faults = faults
+	run.ProbeInterval = 20 * ms // the operations stand for its writes
 	meter := NewMeter(&run.Run)
 	run.Clock = time.Minute
 	return meter.Measure(&facts.History{Operations: operations}, func(topology.ShardID) string { return "shard" })
@@ -66,7 +67,7 @@ func TestStartIsNoOutageUntilAFault(t *testing.T) {
 	}
 }
 
-func TestCauseIsTheFaultOfTheShard(t *testing.T) {
+func TestCausesAreTheFaultsOfTheShard(t *testing.T) {
 	fault := func(at time.Duration, kind sim.FaultKind, host string) sim.Fault {
 		return sim.Fault{At: at * ms, For: 500 * ms, Kind: kind, Hosts: []string{host}}
 	}
@@ -75,7 +76,8 @@ func TestCauseIsTheFaultOfTheShard(t *testing.T) {
 		fault(5000, sim.FaultPause, "node-3"), fault(5500, sim.FaultClog, "node-1"),
 	}
 	s := measure(t, faults, write(1, 2, true), write(5000, 6500, true), write(20_000, 21_000, true))
-	const want = "[shard accepts no write for 1.5s from 5s, after crash of node-1 shard accepts no write for 1s from 20s, without a fault]"
+	const want = "[shard accepts no write for 1.5s from 5s, after crash of node-1 and clog of node-1 " +
+		"shard accepts no write for 1s from 20s, for no known cause]"
 	if got := fmt.Sprint(s.Outages); got != want || s.Downtime != 2500*ms {
 		t.Errorf("got %s, and %v in all", got, s.Downtime)
 	}

@@ -376,6 +376,7 @@ func (l *lineage) count(key string, gone []*spec.Version, allowed *spec.Loss) {
 		l.lost[op] = reason
 		l.end.Lost = append(l.end.Lost, reason)
 		if l.run.Lossless && l.err == nil {
+			l.end.LostWrite = op
 			l.err = fmt.Errorf("%s was lost from key %q: %s", l.describeVersion(v), key, reason)
 		}
 	}
