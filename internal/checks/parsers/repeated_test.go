@@ -33,8 +33,8 @@ const (
 	// A parser may allocate allocatedPerByte for each byte of its input, and allocatedAnyway.
 	allocatedPerByte = 1024
 	allocatedAnyway  = 64 << 20
-	// maxPiece limits the repeated bytes of a fuzzed input.
-	maxPiece = 24
+	// maxPiece limits the repeated bytes of a fuzzed input, because the fuzzer gives up on one after 10 s.
+	maxPiece = 8
 )
 
 // shape describes the input prefix + opening × repetitions + middle + closing × repetitions.
