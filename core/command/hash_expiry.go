@@ -80,7 +80,11 @@ func (c *Context) fieldTime(unit expiryUnit, text []byte) (at int64, ok bool) {
 		c.fail(errNegativeTime)
 		return 0, false
 	}
-	if at, ok = unit.at(number, c.Wall); !ok || at > keyspace.MaxFieldTime {
+	at, ok = unit.at(number, c.Wall)
+	if at > keyspace.MaxFieldTime && c.node().ReplaysAOF() { // Valkey has no such limit
+		at = keyspace.MaxFieldTime
+	}
+	if !ok || at > keyspace.MaxFieldTime {
 		c.fail(c.invalidExpiry())
 		return 0, false
 	}

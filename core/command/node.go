@@ -32,8 +32,9 @@ type node interface {
 	// MustHideExpired reports whether the running command must hide expired keys and fields instead
 	// of deleting them, as on a replica or during CLIENT PAUSE.
 	MustHideExpired() bool
-	// ReplaysAOF reports whether the commands come from an AOF of Redis. There, XADD IDMP has the
-	// ID that it generated, and is never a duplicate.
+	// ReplaysAOF reports whether the commands come from an AOF of Redis or Valkey. Such a command
+	// has already succeeded there, and may have a form that a client must not send. Package
+	// internal/aof lists the differences.
 	ReplaysAOF() bool
 	// Share takes over a command that changes users or settings for all members, and reports
 	// whether it has.

@@ -86,7 +86,7 @@ func (c *Context) parseAdd(o *addOptions) (fields [][]byte, ok bool) {
 		}
 		break
 	}
-	if err := o.check(c.Settings.StreamNodeEntries); err != nil {
+	if err := o.check(c); err != nil {
 		c.fail(err)
 		return nil, false
 	}
@@ -122,6 +122,10 @@ func streamAdd(c *Context) {
 		return
 	}
 	if o.once.producer != nil {
+		if o.anyID && c.node().ReplaysAOF() { // a duplicate, or Redis would have logged the new ID
+			c.Reply.Null()
+			return
+		}
 		if o.once.iid == nil {
 			o.once.iid = contentID(fields)
 		}
@@ -360,19 +364,21 @@ func (c *Context) streamRange(backward bool) {
 
 // setIDOptions are the options of XSETID.
 type setIDOptions struct {
-	added     int64 // -1 if it is not given
+	added     int64
+	hasAdded  bool
 	deletedID keyspace.StreamID
 }
 
 func (c *Context) parseSetID(id keyspace.StreamID) (o setIDOptions, ok bool) {
-	o.added = -1
+	isClient := !c.node().ReplaysAOF()
 	for args := c.Args[3:]; len(args) > 0; args = args[2:] {
 		switch {
 		case len(args) > 1 && isWord(args[0], "entriesadded"):
 			if o.added, ok = c.integer(args[1]); !ok {
 				return o, false
 			}
-			if o.added < 0 {
+			o.hasAdded = true
+			if o.added < 0 && isClient { // an AOF has a count above 2^63 as a negative number
 				c.fail(errEntriesAdded)
 				return o, false
 			}
@@ -380,7 +386,7 @@ func (c *Context) parseSetID(id keyspace.StreamID) (o setIDOptions, ok bool) {
 			if o.deletedID, ok = c.streamID(args[1], 0); !ok {
 				return o, false
 			}
-			if id.Compare(o.deletedID) < 0 {
+			if id.Compare(o.deletedID) < 0 && isClient {
 				c.fail(errSetIDDeleted)
 				return o, false
 			}
@@ -409,19 +415,19 @@ func streamSetID(c *Context) {
 	case !found:
 		c.fail(errNoKey)
 		return
-	case id.Compare(stream.MaxDeletedID) < 0:
+	case id.Compare(stream.MaxDeletedID) < 0 && !c.node().ReplaysAOF(): // Redis 7.0 allows it
 		c.fail(errSetIDCurrent)
 		return
 	case id.Compare(stream.TopID()) < 0:
 		c.fail(errSetIDTop)
 		return
-	case o.added >= 0 && int64(stream.Len()) > o.added:
+	case o.hasAdded && uint64(stream.Len()) > uint64(o.added):
 		c.fail(errSetIDLength)
 		return
 	}
 	state := stream.StreamState
 	state.LastID = id
-	if o.added >= 0 {
+	if o.hasAdded {
 		state.Added = uint64(o.added)
 	}
 	if !o.deletedID.IsZero() {

@@ -18,7 +18,7 @@ import (
 //
 // Each XADD IDMP removes a few expired IIDs and producers. Lookups ignore those that remain.
 const (
-	producerPrefix = reservedPrefix + "idmp:"
+	producerPrefix = keyspace.ProducerPrefix
 	// prunedAtOnce is the number of IIDs and of producers that one command may remove.
 	prunedAtOnce = 4
 
@@ -27,10 +27,10 @@ const (
 )
 
 var (
-	idempotenceGroup = []byte(reservedPrefix + "idmp")
+	idempotenceGroup = []byte(keyspace.IdempotenceGroup)
 
-	durationName, sizeName   = []byte("duration"), []byte("maxsize")
-	addedName, duplicateName = []byte("added"), []byte("duplicates")
+	durationName, sizeName   = []byte(keyspace.IdempotenceDuration), []byte(keyspace.IdempotenceSize)
+	addedName, duplicateName = []byte(keyspace.IdempotenceAdded), []byte(keyspace.IdempotenceDuplicates)
 )
 
 var (
@@ -267,8 +267,12 @@ func (c *Context) rememberAdd(change *keyspace.StreamChange, stream keyspace.Str
 	} else {
 		change.Group(a.producer, keyspace.MaxStreamID, keyspace.UnknownRead)
 	}
-	change.Consumer(a.producer, a.iid, c.Wall, -1)
-	change.Pending(a.producer, a.iid, []keyspace.PendingEntry{{ID: id, Delivered: c.Wall, Deliveries: 1}})
+	at := c.Wall
+	if c.node().ReplaysAOF() { // the ID has the time of the original XADD
+		at = int64(min(id.Milliseconds, uint64(c.Wall)))
+	}
+	change.Consumer(a.producer, a.iid, at, -1)
+	change.Pending(a.producer, a.iid, []keyspace.PendingEntry{{ID: id, Delivered: at, Deliveries: 1}})
 }
 
 // pruneProducers removes the expired ones among the producers that follow own, and among the first.

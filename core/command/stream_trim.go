@@ -87,8 +87,12 @@ func (t *trimming) parseBound(byLength bool, bound []byte) error {
 }
 
 // check validates the options together, and sets Redis's default limit of 100 nodes.
-func (t *trimming) check(nodeEntries int64) error {
+func (t *trimming) check(c *Context) error {
 	switch {
+	case t.limited && c.node().ReplaysAOF():
+		// The server has replaced ~ and the threshold by what it really trimmed, but kept LIMIT.
+		t.limit = 0
+		return nil
 	case t.limit != 0 && !t.byLength && !t.byID:
 		return errLimitAlone
 	case t.limited && !t.approximate:
@@ -97,6 +101,7 @@ func (t *trimming) check(nodeEntries int64) error {
 		return nil
 	}
 	const usual, most = 10_000, 1_000_000
+	nodeEntries := c.Settings.StreamNodeEntries
 	if t.limit = usual; nodeEntries > 0 {
 		t.limit = min(100*min(nodeEntries, most), most)
 	}
@@ -167,7 +172,7 @@ func streamTrim(c *Context) {
 		args = args[words:]
 	}
 	nodeEntries := c.Settings.StreamNodeEntries
-	err := t.check(nodeEntries)
+	err := t.check(c)
 	if err == nil && !t.byLength && !t.byID {
 		err = errTrimNothing
 	}

@@ -434,3 +434,19 @@ func (e *streamEditor) onDelivery(r *streamRecord) {
 		e.space.oldest.onDelivery(groupName{e.slot, string(e.key), string(r.group)}, delivery{r.delivered, r.id})
 	}
 }
+
+// XADD IDMP keeps its state in groups with reserved names. IdempotenceGroup has a consumer for each
+// setting and counter, whose seen time is the value. ProducerPrefix begins the name of a producer's
+// group, which has a consumer for each idempotent ID.
+const (
+	IdempotenceGroup = "\x00ember:idmp"
+	ProducerPrefix   = IdempotenceGroup + ":"
+)
+
+// The consumers of IdempotenceGroup.
+const (
+	IdempotenceDuration   = "duration"
+	IdempotenceSize       = "maxsize"
+	IdempotenceAdded      = "added"
+	IdempotenceDuplicates = "duplicates"
+)

@@ -3,7 +3,6 @@ package rdb
 import (
 	"cmp"
 	"encoding/binary"
-	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -39,10 +38,7 @@ func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 		}
 		v.Elements = append(v.Elements, r.text(), r.text())
 		if kind == typeValkeyHash {
-			at = r.uint64()
-			if at == math.MaxUint64 {
-				at = 0
-			}
+			at = r.valkeyFieldTime()
 		}
 		r.addTime(v, at)
 		v.flushPart(part)
@@ -55,6 +51,20 @@ func (r *reader) fieldTime(minTime uint64) uint64 {
 		return minTime + offset - 1
 	}
 	return 0
+}
+
+// valkeyFieldTime reads the expiry time of a field of a typeValkeyHash, or 0. Valkey allows any
+// time, so one after the year 4199 becomes MaxFieldTime.
+func (r *reader) valkeyFieldTime() uint64 {
+	switch at := int64(r.uint64()); {
+	case at == -1:
+		return 0
+	case at < 0:
+		r.fail()
+		return 0
+	default:
+		return uint64(min(max(at, 1), keyspace.MaxFieldTime))
+	}
 }
 
 func (r *reader) addTime(v *Value, at uint64) {

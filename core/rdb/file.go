@@ -14,6 +14,7 @@ import (
 // The opcodes of a file. Any other byte in an opcode's position is a value type, followed by a key
 // and its value.
 const (
+	opSlotImport   = 243 // only in Valkey: a name, a count, and two numbers for each range of slots
 	opSlotInfo     = 244 // three numbers, which are only hints
 	opFunction     = 245 // the code of a function library
 	opModuleAux    = 247 // a module's auxiliary data
@@ -87,6 +88,8 @@ type FileReader struct {
 	Survey      Survey
 	// origin collects the auxiliary fields of an Origin.
 	origin Origin
+	// isValkey is set if the file has Valkey's own format, whose opcodes differ from Redis's.
+	isValkey bool
 	// database is the database of the following keys.
 	database int
 	// announced is the result of AnnouncedKeys.
@@ -195,7 +198,7 @@ func (f *FileReader) magic() int {
 	case magic[:5] == "REDIS":
 		digits = magic[5:]
 	case magic[:6] == "VALKEY":
-		digits = magic[6:]
+		digits, f.isValkey = magic[6:], true
 	}
 	version, err := strconv.Atoi(digits)
 	if !f.failed && (err != nil || version < oldestVersion) {
@@ -247,6 +250,11 @@ func (f *FileReader) opcode(code byte) bool {
 		f.number()
 		f.number()
 		f.number()
+	case opSlotImport:
+		if !f.isValkey {
+			return false
+		}
+		f.skipSlotImport()
 	case opFunction:
 		f.libraries = AppendLibrary(f.libraries, string(f.text()))
 		f.Survey.Functions++
@@ -259,6 +267,16 @@ func (f *FileReader) opcode(code byte) bool {
 		return false
 	}
 	return true
+}
+
+// skipSlotImport skips the description of an atomic migration to the server that wrote the file.
+// The slots' keys are ordinary keys, and Wanted says whether the node has come to own them.
+func (f *FileReader) skipSlotImport() {
+	f.text()
+	for ranges := f.number(); ranges > 0 && !f.failed; ranges-- {
+		f.number()
+		f.number()
+	}
 }
 
 // skipModule skips a module's data: numbers and strings, each preceded by a type code.

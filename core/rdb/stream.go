@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -122,7 +123,7 @@ func (s *streamReader) read() {
 		s.group(names)
 	}
 	if kind >= typeStream86 {
-		s.skipProducers()
+		s.producers()
 	}
 	s.value.Changes = append(s.value.Changes, s.change)
 }
@@ -154,20 +155,35 @@ func (s *streamReader) head() {
 	}
 }
 
-// skipProducers skips the IDs by which XADD IDMP recognizes repeated messages.
-func (s *streamReader) skipProducers() {
-	s.number() // the duration
-	s.number() // the maximum size
-	for producers := s.number(); producers > 0 && !s.failed; producers-- {
-		s.text()
+// producers reads the IDs by which XADD IDMP recognizes repeated messages, into reserved groups.
+func (s *streamReader) producers() {
+	duration, size, producers := s.counter(), s.counter(), s.number()
+	for left := producers; left > 0 && !s.failed; left-- {
+		group := append([]byte(keyspace.ProducerPrefix), s.text()...)
+		s.change.Group(group, keyspace.MaxStreamID, keyspace.UnknownRead)
 		for messages := s.number(); messages > 0 && !s.failed; messages-- {
-			s.text()
-			s.id()
+			iid, id := s.text(), s.id()
+			added := int64(min(id.Milliseconds, math.MaxInt64))
+			s.change.Consumer(group, iid, added, -1)
+			s.change.Pending(group, iid, []keyspace.PendingEntry{{ID: id, Delivered: added, Deliveries: 1}})
+			s.flush()
 		}
 	}
-	s.number() // the messages added
-	s.number() // the duplicates
+	added, duplicates := s.counter(), s.counter()
+	const usual = 100 // Redis's default for both settings, which it saves with every stream
+	if producers == 0 && duration == usual && size == usual {
+		return
+	}
+	group := []byte(keyspace.IdempotenceGroup)
+	s.change.Group(group, keyspace.MaxStreamID, keyspace.UnknownRead)
+	s.change.Consumer(group, []byte(keyspace.IdempotenceDuration), duration, -1)
+	s.change.Consumer(group, []byte(keyspace.IdempotenceSize), size, -1)
+	s.change.Consumer(group, []byte(keyspace.IdempotenceAdded), added, -1)
+	s.change.Consumer(group, []byte(keyspace.IdempotenceDuplicates), duplicates, -1)
 }
+
+// counter reads a number that is stored as a time, and so must not be negative.
+func (r *reader) counter() int64 { return int64(min(r.number(), math.MaxInt64)) }
 
 // flush starts a new change if the current one is large.
 func (s *streamReader) flush() {
@@ -249,11 +265,11 @@ func (s *streamReader) group(names map[string]bool) {
 	name, lastID := r.text(), r.id()
 	var read int64
 	if s.kind >= typeStream7 {
-		read = int64(r.number())
+		read = max(int64(r.number()), keyspace.UnknownRead) // it is negative after an overflow
 	} else {
 		read = s.estimatedRead(lastID)
 	}
-	if read < keyspace.UnknownRead || names[string(name)] {
+	if names[string(name)] {
 		r.fail()
 	}
 	names[string(name)] = true

@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -30,6 +31,12 @@ type Conversion struct {
 	// MaxDamaged lets the last file end with fewer bytes than this that are not commands, which are
 	// then ignored (aof-load-corrupt-tail-max-size).
 	MaxDamaged int64
+	// Types, if not nil, holds the settings under which the server ran. Some of them decide what a
+	// command stores, such as hll-sparse-max-bytes.
+	Types *settings.TypeSettings
+	// Names is the server's rename-command, because it logs a command under the name that the client
+	// has used.
+	Names command.Names
 	// OnModuleKey is that of rdb.FileReader, for the RDB data with which an AOF may begin.
 	OnModuleKey func(key []byte, module string)
 	// Progress is called now and then with the number of bytes read, and can stop the conversion.
@@ -61,7 +68,7 @@ func (c *Conversion) WriteRDB(to io.Writer) error {
 		}
 		sizes[i], c.size = info.Size(), c.size+info.Size()
 	}
-	c.replay = newReplay(c.Wall)
+	c.replay = newReplay(c.Wall, c.Types)
 	const likelyKeyBytes = 64 // of the files, for each key
 	c.replay.context.Space.ExpectKeys(int(min(c.size/likelyKeyBytes, math.MaxInt32)))
 	defer func() { c.replay = nil }() // it holds all keys
@@ -71,6 +78,7 @@ func (c *Conversion) WriteRDB(to io.Writer) error {
 		}
 		c.done += sizes[i]
 	}
+	c.replay.deleteFlushed()
 	c.Keys = c.replay.context.Space.Len()
 	var piece []byte
 	for s := rdb.Redis74.NewSnapshot(c.replay.context.Space, slots.All(), c.Wall, command.Version); !s.Done(); {
@@ -149,7 +157,11 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 	complete = r.offset
 	for start := complete; ; {
 		next := located{offset: r.offset}
-		switch next.args, err = r.next(); {
+		next.args, err = r.next()
+		if err == nil && next.args != nil {
+			next.spec = c.resolve(next.args)
+		}
+		switch {
 		case err != nil:
 			if failure := c.runAll(pending[:ready]); failure != nil {
 				return 0, failure
@@ -159,12 +171,11 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 			}
 			return complete, fmt.Errorf("at byte %d: %w", next.offset, err)
 		case next.args == nil:
-		case bytes.EqualFold(next.args[0], []byte("multi")):
+		case next.spec != nil && next.spec.Name == "multi":
 			inTransaction = true
-		case bytes.EqualFold(next.args[0], []byte("exec")):
+		case next.spec != nil && next.spec.Name == "exec":
 			inTransaction = false
 		default:
-			next.spec = command.Resolve(next.args)
 			pending = append(pending, next)
 		}
 		if inTransaction {
@@ -186,6 +197,17 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 			}
 		}
 	}
+}
+
+// resolve returns the spec of a command, or nil. A command that was renamed also has its original
+// name, under which the server logs what it generates, such as the DEL of an expired key.
+func (c *Conversion) resolve(args [][]byte) *command.Spec {
+	if c.Names.Any() {
+		if spec := c.Names.Resolve(args); spec != nil {
+			return spec
+		}
+	}
+	return command.Resolve(args)
 }
 
 // commandsAtOnce is the number of commands whose keys are prefetched together.

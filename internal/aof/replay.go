@@ -2,9 +2,8 @@ package aof
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
-	"hash/crc64"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -32,17 +31,20 @@ type replay struct {
 	random  *random.Stream
 	// wall is the real time.
 	wall int64
+	// relative is set while a command runs whose expiry time counts from the clock.
+	relative bool
+	// flushed holds the hash slots whose keys are yet to be deleted; see flush_slots.go.
+	flushed    slots.Set
+	hasFlushed bool
 }
 
-const (
-	replayWall = 1
-	// latestRelative separates expiry times that a command has computed from replayWall, as some of
-	// Redis 6 and earlier do, from absolute ones. It is in the year 2001.
-	latestRelative = 1e12
-)
+const replayWall = 1
 
-func newReplay(wall int64) *replay {
+func newReplay(wall int64, types *settings.TypeSettings) *replay {
 	r, defaults := &replay{wall: wall, random: random.New(rand.Uint64())}, settings.Default()
+	if types != nil {
+		defaults.TypeSettings = *types
+	}
 	r.session.Protocol, r.reply.Protocol = 2, 2
 	r.context = command.Context{
 		Reply: &r.reply, Space: keyspace.New(rand.Uint64()), Databases: keyspace.MaxDatabases, Session: &r.session, Sessions: session.NewRegistry(nil),
@@ -55,8 +57,8 @@ func newReplay(wall int64) *replay {
 
 // Apply implements command.Server.
 func (r *replay) Apply(m *keyspace.Mutation) {
-	if (m.Kind == keyspace.Set || m.Kind == keyspace.ExpireAt) && m.ExpireAt > 0 && m.ExpireAt < latestRelative {
-		m.ExpireAt += r.wall
+	if r.relative && (m.Kind == keyspace.Set || m.Kind == keyspace.ExpireAt) && m.ExpireAt > 0 {
+		m.ExpireAt = min(m.ExpireAt, math.MaxInt64-r.wall) + r.wall
 	}
 	r.context.Space.ApplyBorrowed(m)
 }
@@ -93,8 +95,10 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 	switch {
 	case hasWords(args, "trimslots", "ranges"):
 		return r.trimSlots(args[2:])
-	case hasWords(args, "cluster", "syncslots", "establish"), hasWords(args, "cluster", "syncslots", "finish", "state", "success"):
-		return nil // Valkey writes these around the keys of an atomic migration
+	case hasWords(args, "cluster", "syncslots", "establish"), hasWords(args, "cluster", "syncslots", "finish"):
+		// Valkey writes these around the keys of an atomic migration. If that fails, it logs the
+		// deletion of the keys too.
+		return nil
 	case spec == nil:
 		return errUnsupported
 	case !spec.ArityFits(len(args)):
@@ -103,10 +107,10 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 		return nil
 	case strings.HasPrefix(spec.Name, "function|"):
 		return r.changeLibraries(spec.Name, args[2:])
+	case spec.Name == "cluster|flushslot":
+		return r.flushRange(args[2], args[2])
 	case spec.Name == "swapdb":
 		return r.swap(args[1], args[2])
-	case spec.Name == "restore":
-		addMissingChecksum(args[3])
 	}
 	keys, ok := spec.KeyPositions(args)
 	switch writesKeys := spec.Flags.Has(command.Write) && keys.Count > 0 && spec.Name != "migrate"; {
@@ -115,8 +119,13 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 	case !writesKeys && !slices.Contains([]string{"select", "flushall", "flushdb", "pfcount"}, spec.Name):
 		return errUnsupported
 	}
+	if r.hasFlushed && keys.Count > 0 && r.isFlushed(args[keys.First]) { // in a cluster, the other keys share its slot
+		r.deleteFlushed()
+	}
+	translate(spec.Name, args)
+	r.relative = hasRelativeExpiry(spec.Name, args)
 	c.Args, c.Row, c.Slot, c.Wall = args, spec, c.Space.DatabaseSlot(r.session.Database), replayWall
-	// they record the time, and limit given ones to it
+	// Stream commands get the real time, because they record it and limit given times to it.
 	if spec.Group == "stream" && keys.Count > 0 {
 		c.Wall = r.wall
 		if value, _ := c.Space.Peek(c.Slot, args[keys.First]); value.Expired(r.wall) {
@@ -124,54 +133,19 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 		}
 	}
 	r.reply.Buf = r.reply.Buf[:0]
-	if spec.Run(c); bytes.HasPrefix(r.reply.Buf, []byte("-")) {
+	spec.Run(c)
+	// Redis rewrites the idempotent IDs of deleted entries too, and ignores the errors when it loads.
+	if bytes.HasPrefix(r.reply.Buf, []byte("-")) && spec.Name != "xidmprecord" {
 		return errors.New(string(bytes.TrimSpace(r.reply.Buf[1:])))
 	}
 	return nil
 }
 
+func isWord(arg []byte, word string) bool { return bytes.EqualFold(arg, []byte(word)) }
+
 // hasWords reports whether a command begins with these words.
 func hasWords(args [][]byte, words ...string) bool {
-	isWord := func(arg []byte, word string) bool { return bytes.EqualFold(arg, []byte(word)) }
 	return len(args) >= len(words) && slices.EqualFunc(args[:len(words)], words, isWord)
-}
-
-// trimSlots runs TRIMSLOTS RANGES, with which Redis deletes the keys of slots after an atomic
-// migration. args are the number of ranges and their bounds.
-func (r *replay) trimSlots(args [][]byte) error {
-	if len(args)%2 == 0 {
-		return errUnsupported
-	}
-	var trimmed slots.Set
-	for bounds := range slices.Chunk(args[1:], 2) {
-		span, err := slots.ParseRange(string(bounds[0]) + "-" + string(bounds[1]))
-		if err != nil {
-			return err
-		}
-		trimmed.AddRange(span)
-	}
-	space := r.context.Space
-	database := space.DatabaseSlot(0)
-	var keys [][]byte
-	for key := range space.Keys(database, space.Len()) {
-		if trimmed.Contains(slots.Of(key)) {
-			keys = append(keys, bytes.Clone(key))
-		}
-	}
-	for _, key := range keys {
-		space.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: database, Key: key})
-	}
-	return nil
-}
-
-// jonesTable is for Redis's CRC-64, which unlike Go's does not invert the sum.
-var jonesTable = crc64.MakeTable(0x95ac9329ac4bc9b5)
-
-// addMissingChecksum completes a payload whose checksum is 0, as in an atomic migration of Redis.
-func addMissingChecksum(payload []byte) {
-	if covered, isMissing := bytes.CutSuffix(payload, make([]byte, crc64.Size)); isMissing {
-		binary.LittleEndian.PutUint64(payload[len(covered):], ^crc64.Update(^uint64(0), jonesTable, covered))
-	}
 }
 
 // swap runs SWAPDB, whose own implementation needs a cluster.

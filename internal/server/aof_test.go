@@ -97,6 +97,27 @@ func TestAOFWithIdempotentAdds(t *testing.T) {
 	}
 }
 
+// A server logs commands that would fail, or do something else, if a client sent them to Ember.
+func TestAOFMeansWhatItsWriterMeant(t *testing.T) {
+	const least = "-9223372036854775808"
+	for _, c := range []struct{ commands, want string }{
+		{"XADD s 1 f v;XADD s IDMP shop order * f v;XADD s IDMPAUTO shop * f v;XADD s 2 f v", "[0/s@0]"},
+		{"XADD s 1 f v;XDEL s 1;XIDMPRECORD s shop order 1-0", "[0/s@0]"},
+		{"XADD s 1 f v;XADD s 2 f v;XADD s MAXLEN = 3 LIMIT 1 3 f v;XTRIM s MAXLEN = 0 LIMIT 1;XSETID s 1", "[0/s@0]"},
+		{"XADD s MAXLEN 0 9 f v;XSETID s 9 MAXDELETEDID 5;XSETID s 1;XSETID s 2 ENTRIESADDED " + least + " MAXDELETEDID 5", "[0/s@0]"},
+		{"XGROUP CREATE s g 0 MKSTREAM ENTRIESREAD " + least, "[0/s@0]"},
+		{"HSET h f v;HPEXPIREAT h 9223372036854775807 FIELDS 1 f", "[0/h@0]"},
+		{"RPUSH l a;LSET l 4294967296 b;LREM l 1 b", "[]"},
+		{"BITFIELD b OVERFLOW SAT SET i8 0 " + least + ";DELEX b IFEQ \x7f", "[]"},
+		{"SET a 1 PXAT 999999999999;SET b 1;PEXPIREAT b 5000;INCR b", "[]"},
+		{"SET a 1 EX 4000000000;SET b ex;SET b 1 IFEQ ex PXAT 1900000000000", "[0/a@5800000000001 0/b@1900000000000]"},
+	} {
+		if got := convertFiles(t, map[string]string{"a": aofOf(c.commands)}); got != c.want {
+			t.Errorf("%q gives %s, want %s", c.commands, got, c.want)
+		}
+	}
+}
+
 // Redis 8.8 and Valkey 9.1 write these commands. The keys a, b and c are in slots 15495, 3300 and 7365.
 func TestAOFWithAtomicMigrations(t *testing.T) {
 	const payload = "\x00\x01v\x0e\x00" + "\x00\x00\x00\x00\x00\x00\x00"
@@ -107,7 +128,9 @@ func TestAOFWithAtomicMigrations(t *testing.T) {
 		{"RESTORE a 0 " + payload + "\x00 ABSTTL", "[0/a@0]"},
 		{"RESTORE a 0 " + payload + "\x01 ABSTTL", "checksum are wrong"},
 		{"CLUSTER SYNCSLOTS ESTABLISH SOURCE s NAME n SLOTSRANGE 0 4000;SET b 1;CLUSTER SYNCSLOTS FINISH STATE SUCCESS NAME n", "[0/b@0]"},
-		{"CLUSTER SYNCSLOTS FINISH STATE FAILED NAME n", "BGREWRITEAOF"},
+		{"MSET a 1 b 1;CLUSTER FLUSHSLOT 3300 ASYNC;CLUSTER SYNCSLOTS FINISH STATE FAILED NAME n MESSAGE m", "[0/a@0]"},
+		{"MSET b 1 c 1;SELECT 3;MSET b 1 a 1;CLUSTER FLUSHSLOT 3300;CLUSTER FLUSHSLOT 7365;SET a 2;RPUSH b 1", "[3/a@0 3/b@0]"},
+		{"CLUSTER FLUSHSLOT 16384", "cannot replay"},
 	} {
 		if got := convertFiles(t, map[string]string{"a": aofOf(c.commands)}); !strings.Contains(got, c.want) {
 			t.Errorf("%q gives %s, want %s", c.commands, got, c.want)

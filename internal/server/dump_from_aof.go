@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/aof"
 )
@@ -19,6 +20,9 @@ type loadOptions struct {
 	allowTruncated bool
 	// maxDamaged is the value of aof-load-corrupt-tail-max-size.
 	maxDamaged int64
+	// types and names are the settings that decide what the commands of an AOF mean.
+	types settings.TypeSettings
+	names command.Names
 	// onModuleKey logs a key that rdb-skip-module-keys leaves out. It is nil without that setting.
 	onModuleKey func(key []byte, module string)
 }
@@ -36,6 +40,7 @@ func (s *Server) loadOptions() loadOptions {
 	// The value was validated when it was set.
 	maxDamaged, _ := strconv.ParseInt(s.foreignValue("aof-load-corrupt-tail-max-size"), 10, 64)
 	options := loadOptions{allowTruncated: s.foreignValue("aof-load-truncated") == "yes", maxDamaged: maxDamaged}
+	options.types, options.names = s.settings.TypeSettings, s.config.Names
 	if s.config.SkipModuleKeys == "yes" {
 		options.onModuleKey = func(key []byte, module string) {
 			s.log.Warn("skipping a key of a module", "key", string(key), "module", module)
@@ -54,6 +59,7 @@ func (ld *loader) convertAOF() (path string, keys int, err error) {
 	}
 	conversion := aof.Conversion{Path: ld.plan.AOF, Wall: time.Now().UnixMilli(), AllowTruncated: ld.options.allowTruncated}
 	conversion.MaxDamaged = ld.options.maxDamaged
+	conversion.Types, conversion.Names = &ld.options.types, ld.options.names
 	conversion.OnModuleKey = ld.options.onModuleKey
 	conversion.Progress = func(read, size int64) error {
 		ld.reportProgress(read, size)

@@ -61,21 +61,27 @@ func choicesOf(peer *servertest.Client, name, current string) []string {
 // duplicates.
 func TestPeersIdempotentIDsAreLoaded(t *testing.T) {
 	forNewestRedis(t, func(t *testing.T, program string) {
-		dir := t.TempDir()
-		// Under everysec, the kill could lose acknowledged commands.
-		r, server := startServerIn(t, program, dir, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", "no")
-		first := r.Call("XADD", "s", "IDMP", "shop", "first", "*", "n", "1")
-		callAll(t, r, "XCFGSET s IDMP-DURATION 100", "BGREWRITEAOF")
-		servertest.Await(t, "the AOF is rewritten", func() bool { return r.InfoField("persistence", "aof_rewrite_in_progress") == "0" })
-		second := r.Call("XADD", "s", "IDMP", "shop", "second", "*", "n", "2")
-		callAll(t, r, "XADD s IDMPAUTO shop * n 3", "PING")
-		_ = server.Process.Kill() // Wait reports it
-		_ = server.Wait()
+		for _, preamble := range []string{"yes", "no"} {
+			dir := t.TempDir()
+			// Under everysec, the kill could lose acknowledged commands.
+			r, server := startServerIn(t, program, dir, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", preamble)
+			callAll(t, r, "XGROUP CREATE s group 0 MKSTREAM", "XCFGSET s IDMP-DURATION 500")
+			first := r.Call("XADD", "s", "IDMP", "shop", "first", "*", "n", "1")
+			callAll(t, r, "XADD s IDMPAUTO shop * n 3", "BGREWRITEAOF")
+			servertest.Await(t, "the AOF is rewritten", func() bool { return r.InfoField("persistence", "aof_rewrite_in_progress") == "0" })
+			second := r.Call("XADD", "s", "IDMP", "shop", "second", "*", "n", "2")
+			callAll(t, r, "XADD s IDMP shop first * n 1", "XADD s IDMPAUTO shop * n 3", "PING") // duplicates
+			_ = server.Process.Kill()                                                           // Wait reports it
+			_ = server.Wait()
 
-		_, c := startAndDial(t, dir, "--cluster-init")
-		c.Expect(first, "XADD", "s", "IDMP", "shop", "first", "*", "n", "1")
-		c.Expect(second, "XADD", "s", "IDMP", "shop", "second", "*", "n", "2")
-		c.Expect("3", "XLEN", "s")
+			_, c := startAndDial(t, dir, "--cluster-init")
+			c.Expect(first, "XADD", "s", "IDMP", "shop", "first", "*", "n", "1")
+			c.Expect(second, "XADD", "s", "IDMP", "shop", "second", "*", "n", "2")
+			c.Expect("3", "XLEN", "s")
+			if info := c.Call("XINFO", "STREAM", "s"); !strings.Contains(info, "idmp-duration 500") {
+				t.Errorf("preamble %s: the setting is lost: %s", preamble, info)
+			}
+		}
 	})
 }
 
