@@ -43,7 +43,7 @@ func TestSimulatedReplicas(t *testing.T) {
 // Under appendfsync everysec, nothing is lost while one in-sync member survives. Two members are
 // always in sync, and only one node ever loses unsynced writes. The others may still be killed.
 func TestSimulatedEverySecond(t *testing.T) {
-	c := newCluster("node", 1, 2, map[string]string{"min-in-sync": "2"})
+	c := newCluster("node", 1, 2, map[string]string{"appendfsync": "everysec", "min-in-sync": "2"})
 	test := newWorkload(c).test()
 	test.Allow = func(f sim.Fault, _ []sim.Fault) bool {
 		losesWrites := f.Kind == sim.FaultCrash || f.Kind == sim.FaultDiskSyncError
@@ -52,10 +52,10 @@ func TestSimulatedEverySecond(t *testing.T) {
 	simulate(t, test, 10, markWritten, markUnknown)
 }
 
-// Only the boot ID tells a node under appendfsync everysec that it has lost writes. Here one node
+// A node under appendfsync everysec must assume that it has lost writes. Here one node
 // loses power again and again, also while the only other member of its shard is down.
-func TestSimulatedBootID(t *testing.T) {
-	c := newCluster("node", 2, 1, map[string]string{"min-in-sync": "2"})
+func TestSimulatedPowerLoss(t *testing.T) {
+	c := newCluster("node", 2, 1, map[string]string{"appendfsync": "everysec", "min-in-sync": "2"})
 	test := newWorkload(c).test()
 	test.Every = 50 * time.Millisecond // with more unknown outcomes, the checker runs out of budget
 	test.Prepare = c.writeToAllShards  // amid these faults, the nodes would seldom form a cluster
@@ -73,10 +73,10 @@ func TestSimulatedBootID(t *testing.T) {
 	simulate(t, test, 3, markWritten)
 }
 
-// A restarted primary waits for its replica only while that may be alive. After that, only the boot
-// ID keeps it from serving a log that a power loss has shortened.
-func TestSimulatedBootIDInLongOutage(t *testing.T) {
-	c := newCluster("node", 2, 1, map[string]string{"min-in-sync": "2"})
+// A restarted primary waits for its replica only while that may be alive. After that, it must still
+// not serve a log that a power loss has shortened.
+func TestSimulatedPowerLossInLongOutage(t *testing.T) {
+	c := newCluster("node", 2, 1, map[string]string{"appendfsync": "everysec", "min-in-sync": "2"})
 	w := newWorkload(c)
 	test := w.test()
 	test.Duration = 9 * time.Second

@@ -28,6 +28,8 @@ func (b *minimum) check() {
 		b.wasFullIn = topology.ShardID{}
 	case len(shard.InSync) >= 3:
 		b.wasFullIn = shard.ID
+	case b.wasFullIn != shard.ID: // a node that returns to a shard has not seen what happened there
+		b.wasFullIn = topology.ShardID{}
 	}
 	if !b.Settings.AdaptsMinInSync() || b.Limits.Minimum > 1 || shard.Revision != b.Shard().Revision || shard.ID.IsZero() {
 		return

@@ -113,8 +113,10 @@ type Replication struct {
 	// Inherited is the result of Origin.
 	Commit, Inherited replication.Position
 	// Tail is the number of entries after Commit.
-	Tail       uint64
-	Serving    bool
+	Tail    uint64
+	Serving bool
+	// Needs is the result of Minimum.
+	Needs      int
 	InFullSync bool
 	node       *Node
 }

@@ -191,6 +191,9 @@ func (r *Replication) Serves() bool { return r.Serving }
 // TakesOver implements facts.Replication.
 func (r *Replication) TakesOver() bool { return false }
 
+// Minimum implements facts.Replication.
+func (r *Replication) Minimum() int { return r.Needs }
+
 // IsOpen implements facts.DataLog.
 func (l *DataLog) IsOpen() bool { return l.Open }
 
