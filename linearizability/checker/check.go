@@ -112,7 +112,7 @@ func (c *check[V]) refute(partitions []*partition) {
 	}
 }
 
-// searchFully tries the witness and then both searches, and returns the undecided partitions.
+// searchFully tries the witness and then the searches, and returns the undecided partitions.
 func (c *check[V]) searchFully(partitions []*partition) (undecided []*partition) {
 	if c.options.Witness != nil {
 		partitions = c.unexplained(partitions)

@@ -299,13 +299,13 @@ func TestBudgetBoundsTheStates(t *testing.T) {
 	}
 }
 
-// An intractable search stops when its budget is spent, with the verdict Undecided.
+// Each of the three searches stops when its budget is spent, and the verdict is Undecided.
 func TestBudgetBoundsTheSearch(t *testing.T) {
 	s := &simulation{clients: 8, operations: 400, keys: 1, lost: 60, choose: chooseBySeed(1)}
 	history, _ := s.run()
 	history = append(history, Operation{ID: 1 << 32, Args: []string{"GET", "{t}0"}, Call: time.Hour, Return: time.Hour, Reply: bulkReply("never written")})
 	report := Check(history, checker.Options{StepBudget: 5000})
-	if report.Verdict != checker.Undecided || report.Steps != 10_000 || report.Err != nil {
+	if report.Verdict != checker.Undecided || report.Steps != 3*5000 || report.Err != nil {
 		t.Errorf("%v after %d steps, %v", report.Verdict, report.Steps, report.Err)
 	}
 	if err := report.WriteHTML(&bytes.Buffer{}); err == nil {
