@@ -64,6 +64,7 @@ func Start(t *testing.T, width, height int) *Page {
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(width, height),
 		chromedp.UserDataDir(t.TempDir()),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), // it would look up its maker's hosts
 	)
 	bounded := t.Context()
 	if end, ok := t.Deadline(); ok {
