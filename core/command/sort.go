@@ -252,6 +252,9 @@ func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
 		}
 		return bytes.Compare(elements[a], elements[b])
 	}
+	if weights != nil && c.node().ReplaysAOF() {
+		tie = c.stableTies(o, elements, weights)
+	}
 	if end, few := o.end(len(elements)); few {
 		first := selection[ranked]{limit: end, compare: tie.compare}
 		if o.descending {
@@ -272,6 +275,28 @@ func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
 		sorted[i] = elements[item.index]
 	}
 	return sorted, true
+}
+
+// stableTies orders elements as Redis with glibc does for BY and ALPHA: an absent weight precedes
+// an empty one, and elements with equal weights keep their order, even with DESC.
+func (c *Context) stableTies(o *sortOptions, elements, weights [][]byte) tieBreak {
+	by, present := parseSortPattern(o.by), make([]bool, len(elements))
+	for i, element := range elements {
+		_, present[i] = by.lookUp(c, element)
+	}
+	return func(a, b int) int {
+		switch order := bytes.Compare(weights[a], weights[b]); {
+		case order != 0:
+			return order
+		case !present[a] && present[b]:
+			return -1
+		case present[a] && !present[b]:
+			return 1
+		case o.descending: // the caller reverses the order
+			return b - a
+		}
+		return a - b
+	}
 }
 
 // sortScores returns the scores of elements, and for ALPHA also the strings that BY selects.

@@ -14,6 +14,7 @@
 //   - LIMIT of XADD and XTRIM is ignored, because the threshold says what was trimmed.
 //   - XSETID and XGROUP restore any state that a stream can have, such as overflowed counters.
 //   - Valkey's expiry times of fields are lowered to keyspace.MaxFieldTime.
+//   - SORT with BY and ALPHA keeps the order of elements whose weights are equal.
 //   - The server's settings apply: rename-command, and those of settings.TypeSettings.
 //   - Some arguments are translated, where the servers' arithmetic overflows (translate.go).
 //

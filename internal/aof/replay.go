@@ -109,6 +109,8 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 		return r.changeLibraries(spec.Name, args[2:])
 	case spec.Name == "cluster|flushslot":
 		return r.flushRange(args[2], args[2])
+	case hasNegativeOffset(spec.Name, args):
+		return errNegativeOffset
 	case spec.Name == "swapdb":
 		return r.swap(args[1], args[2])
 	}

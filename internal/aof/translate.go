@@ -3,6 +3,7 @@ package aof
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"hash/crc64"
 	"math"
 	"slices"
@@ -54,6 +55,19 @@ func translateBitfield(args [][]byte) {
 			}
 		}
 	}
+}
+
+var errNegativeOffset = errors.New("servers differ in what a negative offset stores. Let the source server rewrite the file with BGREWRITEAOF")
+
+// hasNegativeOffset reports whether a command is a ZRANGESTORE with such a LIMIT. It should select
+// nothing, but some versions count from the end of the range, in one of their encodings.
+func hasNegativeOffset(name string, args [][]byte) bool {
+	if name != "zrangestore" {
+		return false
+	}
+	options := args[5:]
+	at := slices.IndexFunc(options, func(arg []byte) bool { return isWord(arg, "limit") })
+	return at >= 0 && at+1 < len(options) && bytes.HasPrefix(options[at+1], []byte("-"))
 }
 
 // hasRelativeExpiry reports whether a command gives a key a time to live instead of an expiry time.

@@ -68,6 +68,7 @@ func TestAOFIsConverted(t *testing.T) {
 		{"a.2: at byte 0: the file is truncated", map[string]string{"a.manifest": manifest, "a.2": "*3\r\n", "a 3": ""}},
 		{"invalid line", map[string]string{"a.manifest": "file ../a seq 1 type i\n"}},
 		{"at byte 27: the file is damaged", map[string]string{"a": aofOf("SET a 1") + "\x00\x00" + aofOf("SET b 1")}},
+		{"negative offset", map[string]string{"a": aofOf("ZADD a 1 x;ZRANGESTORE a a 0 1 BYSCORE LIMIT -1 1")}},
 		{`cannot replay "JSON.SET"`, map[string]string{"a": aofOf("JSON.SET a . 1")}},
 		{`cannot replay "LPUSH": WRONGTYPE`, map[string]string{"a": aofOf("SET a 1;LPUSH a 1")}},
 	} {
