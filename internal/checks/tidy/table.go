@@ -144,6 +144,7 @@ var dependencies = []row{
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
+	{packages: "internal/textfile", others: []string{"golang.org/x/text"}},
 	{packages: "internal/search", ours: []string{
 		"internal/story", "internal/textfile", "internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"},
 		others: []string{"al.essio.dev/pkg/shellescape"}},
@@ -242,7 +243,6 @@ var dependencies = []row{
 
 	// Shared by all programs.
 	{packages: "internal/version"},
-	{packages: "internal/textfile", others: []string{"golang.org/x/text"}},
 
 	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "internal/simcommand", ours: []string{
