@@ -57,7 +57,8 @@ func translateBitfield(args [][]byte) {
 	}
 }
 
-var errNegativeOffset = errors.New("servers differ in what a negative offset stores. Let the source server rewrite the file with BGREWRITEAOF")
+var errNegativeOffset = errors.New("servers differ in what a negative offset stores. " +
+	"Let the source server rewrite the file with BGREWRITEAOF")
 
 // hasNegativeOffset reports whether a command is a ZRANGESTORE with such a LIMIT. It should select
 // nothing, but some versions count from the end of the range, in one of their encodings.

@@ -74,5 +74,5 @@ func errOutsideUser(user userDirective) error {
 	if user.position == onCommandLine {
 		place = "on the command line"
 	}
-	return fmt.Errorf("user %s has changed, but is declared %s. Change it there, or move it to the main configuration file", user.name, place)
+	return fmt.Errorf("user %s has changed, but is declared %s. Change it there, or move it to the main file", user.name, place)
 }
