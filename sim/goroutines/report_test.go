@@ -268,7 +268,7 @@ func TestReports(t *testing.T) {
 		{"sync", "", `the disk returns "input/output error" to os.\(\*File\).Sync in ` + here},
 		{"group", "", `crashed: goroutines_test.readOldValue\n`},
 		{"accesses", "", `a: writes "old" to /f at os.WriteFile in ` + here + `\s+\S+  a: reads "old" from /f at os.ReadFile in ` + here},
-		{"budget", "SIM_BUDGET=100ms", `seed 1 fails: unknown: budget.*goroutines_test.tickForEver`},
+		{"budget", "SIM_BUDGET=100ms", `seed 1 is undecided: unknown: budget.*goroutines_test.tickForEver`},
 		{"invariant", "", `violation: invariant.*a has printed "leader": two leaders`},
 		{"invariant-fatal", "", `seed 1 fails: violation: invariant.*a has printed "leader": Invariant has called t.Error or t.Fatal`},
 		{"invariant-panic", "", `seed 1 fails: crashed: invariant.*line "leader" of a: boom.*report_test.go`},
