@@ -19,8 +19,6 @@ func measureDisk(dir string) (core.DiskMeasured, bool) {
 }
 
 // spaceOf converts the block counts of a file system to bytes.
-//
-//nolint:unconvert // the types of the fields depend on the system
 func spaceOf(stat *syscall.Statfs_t) core.DiskMeasured {
 	unit := blockSize(stat)
 	return core.DiskMeasured{Free: int64(stat.Bavail) * unit, Total: int64(stat.Blocks) * unit}

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -285,7 +284,8 @@ func (p peer) compareRandomAOF(t *testing.T, seed uint64) {
 	callAll(t, r, "BGREWRITEAOF")
 	servertest.Await(t, "the AOF is rewritten", func() bool { return r.InfoField("persistence", "aof_rewrite_in_progress") == "0" })
 	w.run(t, r)
-	time.Sleep(2 * time.Millisecond) // for the last PEXPIRE
+	callAll(t, r, "SET last 1 PX 1")
+	servertest.Await(t, "the short-lived keys have expired", func() bool { return r.Call("EXISTS", "last") == "0" })
 	written := p.describeAll(t, r)
 	_ = server.Process.Kill() // Wait reports it
 	_ = server.Wait()
