@@ -171,11 +171,14 @@ func (m *Machine) continuesHistory(before *topology.Shard) bool {
 
 // appendFirstEntry appends the empty entry with which an epoch begins.
 func (m *Machine) appendFirstEntry(before *topology.Shard) {
-	if m.continuesHistory(before) {
-		m.beginEpoch()
-	} else {
+	if !m.continuesHistory(before) {
 		m.beginHistory()
+		return
 	}
+	if m.coverage.sinceEpoch == 0 { // it may have lost its tail
+		m.coverOwnLog()
+	}
+	m.beginEpoch()
 }
 
 // beginEpoch appends an empty entry, as a new raft leader does. A replica that accepts it has
