@@ -157,7 +157,7 @@ type Config struct {
 	Databases int
 	// Backlog is repl-backlog-size on all nodes, whatever the Scale.
 	Backlog int64
-	// MinInSync is min-in-sync on all nodes: a count, where 0 means 1, or settings.AutoMinInSync.
+	// MinInSync is min-in-sync on all nodes: a count, where 0 means 1, or AutoMinInSync.
 	MinInSync int64
 	// NodeTimeout is cluster-node-timeout. Unlike in production it does not scale the intervals in
 	// Gossip, which apply as they are.
@@ -222,6 +222,9 @@ type Config struct {
 	// replica stands for one that runs.
 	Strict bool
 }
+
+// AutoMinInSync is the value of Config.MinInSync for min-in-sync auto.
+const AutoMinInSync = settings.AutoMinInSync
 
 // Values of Config.AppendFsync. FsyncOff means appendonly no: the node could keep a data log, but
 // does not. With an empty value nodes have no data log at all, and faults must not stop nodes that
@@ -445,7 +448,7 @@ func (c *Config) validate() error {
 		return errors.New("cluster: the save point cannot be negative")
 	case c.Backlog < 0:
 		return errors.New("cluster: the backlog cannot be negative")
-	case c.MinInSync < settings.AutoMinInSync || c.MinInSync > 16:
+	case c.MinInSync < AutoMinInSync || c.MinInSync > 16:
 		return errors.New("cluster: min-in-sync must be auto, or from 0 to 16")
 	case c.NodeTimeout != 0 && (c.NodeTimeout < 60*time.Millisecond || c.NodeTimeout > time.Hour):
 		return errors.New("cluster: node-timeout must be from 60ms to 1h")

@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -56,7 +55,7 @@ func changeMinimum(e *episode) {
 }
 
 // useAutoMinimum gives the nodes the server's default for min-in-sync.
-func useAutoMinimum(e *episode) { e.config.MinInSync = settings.AutoMinInSync }
+func useAutoMinimum(e *episode) { e.config.MinInSync = cluster.AutoMinInSync }
 
 // liftMinimum sets min-in-sync to 1 at the heal, because a shard with too few members would never
 // serve again.
