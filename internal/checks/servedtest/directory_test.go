@@ -33,6 +33,7 @@ import (
 
 const (
 	markDumpRestored = "a start has restored the user's dump"
+	markDumpRefused  = "a start has refused the user's dump"
 	markDumpKept     = "a save has renamed the user's dump"
 	violation        = "violation: "
 )
@@ -55,7 +56,7 @@ func TestSimulatedDirectory(t *testing.T) {
 		}
 		return nil
 	}
-	sweepSeeds(t, test, longtest.Pick[uint64](4, 20), markDumpRestored, markDumpKept)
+	sweepSeeds(t, test, longtest.Pick[uint64](4, 20), markDumpRestored, markDumpRefused, markDumpKept)
 }
 
 const (
@@ -76,6 +77,8 @@ type operator struct {
 	startedWithoutLog bool
 	// stopped is set from a clean stop to the next start.
 	stopped bool
+	// placed is set from when the operator puts a dump in place to the next clean stop.
+	placed bool
 
 	// promised are the keys that must be in some file, and brought the files that must exist.
 	promised []string
@@ -139,7 +142,12 @@ func (o *operator) runNode() error {
 	node, err := server.Open(c, server.Options{Log: slog.New(slog.NewTextHandler(os.Stderr, nil)), Hooks: hooks})
 	if err != nil && o.startedWithoutLog && strings.Contains(err.Error(), "may each have writes that the other lacks") {
 		return o.chooseLog()
-	} else if err != nil {
+	}
+	if err != nil && o.placed && o.restored == "" && strings.Contains(err.Error(), "was put there while the node was down") {
+		goroutines.Mark(markDumpRefused)
+		return o.chooseLog()
+	}
+	if err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -162,10 +170,11 @@ func (o *operator) runNode() error {
 		o.promise(written...)
 	}
 	o.stopped = true
+	o.placed = false
 	return nil
 }
 
-// chooseLog follows the advice of a node whose dump and data log have diverged.
+// chooseLog follows the advice of a node that does not choose between its dump and its data log.
 func (o *operator) chooseLog() error {
 	o.changes++
 	return cmp.Or(os.Rename(nodeDump, fmt.Sprint(nodeDump, ".moved-", o.changes)), syncPath(nodeDir))
@@ -260,6 +269,7 @@ func (o *operator) placeDump() error {
 		content = snapshotOf(space)
 	}
 	o.changes++
+	o.placed = true
 	o.restored = ""
 	if !o.logs {
 		o.served = nil
