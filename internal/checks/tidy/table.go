@@ -289,7 +289,7 @@ var dependencies = []row{
 	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/respclient", "internal/server/wal"}},
 	{packages: "internal/server/nodedir", ours: []string{
 		"core/**", "storage", "storage/disk", "internal/aof", "internal/bootstrap", "internal/dumplog",
-		"internal/server/config", "internal/server/wal"}},
+		"internal/server/config", "internal/server/wal"}, others: []string{"golang.org/x/sys"}},
 	{packages: "internal/server", ours: []string{
 		"core/**", "storage", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
 		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
