@@ -271,8 +271,9 @@ func (o *Out) enqueue(q *Queue, r *Reply) {
 	q.waiting = append(q.waiting, r)
 	q.size += len(r.bytes)
 	o.recordSizes(q)
-	if q.size > o.limits.Waiting {
+	if q.size > o.limits.Waiting && q.held&full == 0 {
 		q.held |= full
+		q.fullAt = o.at.Now
 	}
 }
 

@@ -28,6 +28,8 @@ type Queue struct {
 	unread int
 	// held is the set of reasons for which the client's next commands must wait.
 	held hold
+	// fullAt is when the parked replies last came to exceed the limit.
+	fullAt time.Duration
 	// dropped is set once the client has disconnected. Another client may then have its ID.
 	dropped bool
 }
@@ -50,6 +52,14 @@ func (q *Queue) Client() step.ClientID { return q.client }
 
 // Holds reports whether the client's next commands must wait until more output has been sent.
 func (q *Queue) Holds() bool { return q.held != 0 }
+
+// FullFor returns for how long the client's next commands have waited for its parked replies.
+func (q *Queue) FullFor(now time.Duration) time.Duration {
+	if q.held&full == 0 {
+		return 0
+	}
+	return now - q.fullAt
+}
 
 // Draining reports whether a burst of output has yet to drain.
 func (q *Queue) Draining() bool { return q.held&draining != 0 }

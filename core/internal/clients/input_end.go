@@ -44,10 +44,21 @@ const (
 
 // EndInput closes a client once its commands have run and it has their replies.
 func (t *Table) EndInput(c *Client) {
-	e := &endedClient{client: c, hasGivenUp: t.heldFor(c, stalls) >= longStall, executed: c.Ordinal, until: t.at.Now + lastReplyWait}
+	e := &endedClient{client: c, hasGivenUp: t.stalledFor(c) >= longStall, executed: c.Ordinal, until: t.at.Now + lastReplyWait}
 	if !t.closeIfDone(e) {
 		t.ended = append(t.ended, e)
 	}
+}
+
+// stalledFor returns for how long a client's next command has been stalled. That includes the wait for
+// the commit of many earlier replies, unless the client goes on sending. A bulk load on a slow disk
+// spends most of its time in that wait, so the end of its input there does not mean that it has given up.
+func (t *Table) stalledFor(c *Client) time.Duration {
+	stalled := t.heldFor(c, stalls)
+	if c.InputWaits() {
+		return stalled
+	}
+	return max(stalled, c.Out.FullFor(t.at.Now))
 }
 
 // HasEnded reports whether CloseEnded has clients to look at.
@@ -90,10 +101,10 @@ func (t *Table) continues(e *endedClient) bool {
 	c := e.client
 	awaited := turns | HeldByProposal
 	isPaused := c.Held&HeldByPause != 0 && t.host.Condition(HeldByPause).Cause == waits.Pause
-	if !e.hasGivenUp && !isPaused {
+	if !isPaused {
 		awaited |= stalls
 	}
-	return c.Waits() && c.Held&^awaited == 0
+	return !e.hasGivenUp && c.Waits() && c.Held&^awaited == 0
 }
 
 // firstEndedDeadline returns when CloseEnded must run next, or Never.
