@@ -25,8 +25,8 @@ const (
 var onlyDescribed = []string{
 	"aclfile", "aof-disk-reserve", "auto-aof-rewrite-percentage", "bind", "client-query-buffer-limit", "clock-drift-bound",
 	"cluster-allow-reads-when-down", "cluster-migration-barrier", "cluster-port", "cluster-replica-no-failover", "cluster-voter",
-	"cluster-voters", "daemonize", "dbfilename", "grace", "io-threads", "lease", "logfile", "loop", "maxclients", "port", "pprof",
-	"rdb-format", "redis-version", "repl-backlog-size", "replica-priority",
+	"cluster-voters", "daemonize", "dbfilename", "grace", "hll-sparse-max-bytes", "io-threads", "lease", "logfile", "loop",
+	"maxclients", "port", "pprof", "rdb-format", "redis-version", "repl-backlog-size", "replica-priority",
 	"replication-ack", "shutdown-timeout", "standalone", "stream-node-max-entries", "timeout", "tls-auth-clients",
 	"tls-auth-clients-user", "tls-ca-cert-file", "tls-cert-file", "tls-ciphers", "tls-client-cert-file", "tls-port",
 	"tracking-table-max-keys",
