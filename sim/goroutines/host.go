@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/antithesis"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 )
 
@@ -159,7 +160,7 @@ func (h *Host) program(machine *sim.Host) kernel.Program {
 		return kernel.Program{Main: func() {}}
 	}
 	if program.Executable != "" && usesAntithesis(&program) {
-		program.Env = withAntithesisOutput(program.Env)
+		program.Env = antithesis.WithOutput(program.Env)
 	}
 	return program
 }

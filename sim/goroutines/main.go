@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/antithesis"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
 )
@@ -125,8 +126,8 @@ func runPatched() error {
 	environment := []string{
 		rebuiltVariable + "=" + binary, coverVariable + "=" + strings.Join(coverage, " "), sourceVariable + "=" + packageDirectory,
 	}
-	if os.Getenv(antithesisVariable) == "" { // for the clients and hosts that run in that process
-		environment = withAntithesisOutput(environment)
+	if os.Getenv(antithesis.OutputVariable) == "" { // for the clients and hosts that run in that process
+		environment = antithesis.WithOutput(environment)
 	}
 	if engine != "" {
 		err = runInContainer(engine, binary, environment)

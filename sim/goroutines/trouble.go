@@ -11,17 +11,17 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/antithesis"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 )
 
 // Trouble is what a run survives, but the author of a service would want to know. Each kind has a
 // name, for the line of a pass, for the check that fails under Test.Strict and for Test.Tolerate.
 const (
-	troubleDeadlock  = "SQL deadlock"
-	troubleOpen      = "open transaction"
-	troubleSQL       = "SQL error " // and its code
-	troubleHTTP      = "HTTP "      // and the status
-	troubleAssertion = "assertion " // and its message
+	troubleDeadlock = "SQL deadlock"
+	troubleOpen     = "open transaction"
+	troubleSQL      = "SQL error " // and its code
+	troubleHTTP     = "HTTP "      // and the status
 )
 
 // markTrouble and a name count that trouble.
@@ -40,7 +40,7 @@ func (r *run) recordTrouble(h *sim.Host, name, detail string, isExcused bool) {
 }
 
 func (r *run) isStrictAbout(name string) bool {
-	isStrict := r.test.Strict || strings.HasPrefix(name, troubleAssertion)
+	isStrict := r.test.Strict || strings.HasPrefix(name, antithesis.NamePrefix)
 	return isStrict && !slices.Contains(r.test.Tolerate, name)
 }
 

@@ -155,6 +155,7 @@ var dependencies = []row{
 	{packages: "sim/goroutines/internal/emberabi"},
 	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
+	{packages: "sim/goroutines/internal/antithesis"},
 	{packages: "sim/goroutines/internal/stacks", ours: []string{"sim", "sim/goroutines/internal/emberabi"}},
 	{packages: "sim/goroutines/internal/caller", ours: []string{"sim/goroutines/internal/emberabi"}, others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/files", ours: []string{

@@ -14,7 +14,7 @@ import (
 // excuse returns why a part that fails with every seed cannot be simulated, or "".
 func (p *part) excuse(ctx context.Context) string {
 	switch {
-	case p.completed > 0 || !p.first.failed():
+	case p.completed > 0 || !p.first.failed() || p.first.violatesAssertion():
 		return ""
 	case p.plainAll && p.scope.mode != modeParallel && !p.test.plainRun(ctx, 0).fails(p.name):
 		return p.compareWithPlain(ctx)

@@ -107,7 +107,7 @@ func (c *command) printTests(ctx context.Context, out *output, p *testPackage, p
 	switch {
 	case p.whyNotSimulated() != "" && c.runsPlain(), c.toolchainErr != nil:
 		return c.printPlain(ctx, out, p, profile)
-	case p.listing.verdict != sim.OK && c.runsPlain():
+	case p.listing.verdict != sim.OK && c.runsPlain() && !p.listing.violatesAssertion():
 		cause := strings.ReplaceAll(strings.TrimSpace(p.listing.output+p.listing.detail), "\n", "\n    ")
 		fmt.Fprintf(out, "note: the simulator cannot start the tests, so they run plain:\n    %s\n", cause)
 		return c.printPlain(ctx, out, p, profile)

@@ -14,6 +14,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/antithesis"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
@@ -102,6 +103,10 @@ func (r *result) isLike(other *result) bool {
 	return r.hadNoChoice && r.answers == other.answers && r.output == other.output
 }
 
+// violatesAssertion reports whether the run has failed by an assertion of the Antithesis SDK, which
+// go test ignores.
+func (r *result) violatesAssertion() bool { return strings.HasPrefix(r.check, antithesis.NamePrefix) }
+
 // completed reports whether the tests themselves have passed.
 func (r *result) completed() bool { return r.verdict == sim.OK || r.check == checkLeak }
 
@@ -156,7 +161,7 @@ func (c *command) simulate(p *testPackage, a attempt) (_ *result, err error) {
 		Schedule: a.schedule, RecordsSwitches: a.records, Tests: &r.tests, SpinLimit: c.budget,
 		Tolerate: append([]string{"handler panic", "listen backlog"}, a.tolerates...),
 		Line:     func(*sim.Host, string) {}, Output: func(string) {}, Event: func(uint64) {}, Exit: r.exited,
-		Inject: func(*sim.Host, string) error { return nil },
+		Inject: func(*sim.Host, string) error { return nil }, Assertion: r.checkAssertion,
 		Note: func(_ *sim.Host, _ string, _ time.Duration, text string) {
 			outcome.story = append(outcome.story, r.storyLine(text))
 		},
@@ -232,7 +237,7 @@ func (c *command) program(p *testPackage, a attempt) kernel.Program {
 	return kernel.Program{
 		Executable: p.binary, Tested: p.ImportPath,
 		Args: slices.Concat([]string{"-test.paniconexit0"}, c.testFlags, a.scope.specFlags(), a.args, c.binaryArgs),
-		Env:  append(environment, "PWD="+p.Dir),
+		Env:  append(antithesis.WithOutput(environment), "PWD="+p.Dir),
 		Real: []string{"/", topDirectory(p.Dir)}, Directory: p.Dir,
 	}
 }
@@ -262,6 +267,13 @@ func (r *run) exited(_ *sim.Host, _ int, reason, _ string) {
 		r.world.Fail(sim.Violation, string(deepest), "")
 	} else {
 		r.world.Fail(sim.Crashed, checkExit, "the test binary exits with "+reason)
+	}
+}
+
+// checkAssertion fails the run for a violated assertion of the Antithesis SDK.
+func (r *run) checkAssertion(_ *sim.Host, line []byte) {
+	if a, isExecuted := antithesis.Parse(line); isExecuted && a.IsViolated() && !r.world.Ended() {
+		r.world.Fail(sim.Violation, a.Name(), "the test "+a.Describe())
 	}
 }
 
