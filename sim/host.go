@@ -256,6 +256,11 @@ func (h *Host) Up() bool { return h.process != nil || h.machine != nil }
 // Paused reports whether the host is paused.
 func (h *Host) Paused() bool { return h.paused > 0 }
 
+// IsSeparatedFrom reports whether a fault blocks the link to a peer in either direction.
+func (h *Host) IsSeparatedFrom(peer netip.Addr) bool {
+	return h.world.network.Separates(h.Address(), peer)
+}
+
 // Boots returns the number of times the host has booted.
 func (h *Host) Boots() int {
 	if h.machine != nil {

@@ -177,3 +177,22 @@ func TestOutageNeedsNoWaitingWrite(t *testing.T) {
 		t.Errorf("with %d requests, the outages are %s", r.Service.Requests, got)
 	}
 }
+
+// A primary keeps its lease for a while, but can commit nothing without its replica.
+func TestOutageBeginsWhenThePrimaryIsCutOff(t *testing.T) {
+	for _, fault := range []string{"partition hosts=node-2", "clog hosts=node-2", "partition-one-way hosts=node-4 peers=node-2"} {
+		config := probedPairs(1)
+		config.ProbeInterval = 0
+		plan, err := sim.ParsePlan("4s " + fault + " for=3s")
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := Run("test", config, plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if outages := r.Service.Outages; len(outages) != 1 || outages[0].Start != 4*time.Second {
+			t.Errorf("after %s, the outages are %v", fault, outages)
+		}
+	}
+}

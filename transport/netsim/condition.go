@@ -100,6 +100,20 @@ func (n *Network) Clog(from, to netip.Addr) ConditionID {
 	return n.Impose(Condition{From: []netip.Addr{from}, To: []netip.Addr{to}, OneWay: true, Clog: true})
 }
 
+// Separates reports whether the link between two hosts is cut or clogged in either direction.
+func (n *Network) Separates(a, b netip.Addr) bool {
+	if len(n.conditions) == 0 {
+		return false
+	}
+	from, to := n.directory.find(netip.AddrPortFrom(a, 0)), n.directory.find(netip.AddrPortFrom(b, 0))
+	if from < 0 || to < 0 || from == to || n.exempt.has(from) && n.exempt.has(to) {
+		return false
+	}
+	return slices.ContainsFunc(n.conditions, func(c *imposed) bool {
+		return (c.condition.Cut || c.condition.Clog) && (c.affects(from, to) || c.affects(to, from))
+	})
+}
+
 // affects reports whether the condition applies to the link from one host to another.
 func (i *imposed) affects(from, to int32) bool {
 	return i.matches(from, to) || !i.condition.OneWay && i.matches(to, from)

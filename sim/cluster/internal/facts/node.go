@@ -397,17 +397,17 @@ func (n *Node) ServesKeys() bool {
 }
 
 // AcceptsWrites reports whether the node is a primary that would execute a write now, and whose
-// in-sync replicas run, so that they can store it. The page's lane of slots shows this, and an
-// outage is a time in which it holds for no member of a shard.
+// in-sync replicas run and can be reached, so that they can store it. The page's lane of slots shows
+// this, and an outage is a time in which it holds for no member of a shard.
 func (n *Node) AcceptsWrites() bool {
 	if !n.IsUp() || n.Host.Paused() || !n.IsPrimary() || n.WhyNoWrites() != "" {
 		return false
 	}
-	isStopped := func(id topology.NodeID) bool {
+	isUnavailable := func(id topology.NodeID) bool {
 		member := n.Run.Running(id)
-		return member == nil || member.Host.Paused()
+		return member == nil || member.Host.Paused() || n.Host.IsSeparatedFrom(member.Host.Address())
 	}
-	return n.Run.Async || !slices.ContainsFunc(n.Shard().InSync, isStopped)
+	return n.Run.Async || !slices.ContainsFunc(n.Shard().InSync, isUnavailable)
 }
 
 // EarlierCopy returns that condition if the keys that a migration's target has in a slot are those

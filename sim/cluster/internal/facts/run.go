@@ -194,6 +194,7 @@ type Host interface {
 	Wall() int64
 	Up() bool
 	Paused() bool
+	IsSeparatedFrom(peer netip.Addr) bool
 }
 
 // Change is a committed configuration change that has had an effect.

@@ -239,3 +239,6 @@ func (h *Host) Up() bool { return true }
 
 // Paused returns false.
 func (h *Host) Paused() bool { return false }
+
+// IsSeparatedFrom returns false.
+func (h *Host) IsSeparatedFrom(netip.Addr) bool { return false }
