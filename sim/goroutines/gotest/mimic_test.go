@@ -86,3 +86,10 @@ func TestPackageOfWhichNothingRanIsNeverOK(t *testing.T) {
 	expect(t, execute(t, ".", exitPassed, "./declined", "-json"), `"Action":"skip"`)
 	expect(t, execute(t, ".", exitPassed, "./setup", "-list=."), `^TestNever\nok `)
 }
+
+func TestPlainPackageSaysWhatHasRun(t *testing.T) {
+	t.Chdir(sample)
+	expect(t, execute(t, ".", exitFailed, "./ignored"), `--- FAIL: TestFails`, `although TestMain exits with status 0`)
+	expect(t, execute(t, ".", exitPassed, "./ignored", "-run=OmitsNewline"), `^ok .*all run plain\]`)
+	expect(t, execute(t, ".", exitPassed, "./ignored", "-run=Nothing"), `^ok .*\[no tests to run\]`)
+}

@@ -179,6 +179,10 @@ func (c *command) printPlain(ctx context.Context, out *output, p *testPackage, p
 		return true, nil
 	}
 	summary, err := c.summarize(p, run.elapsed, profile)
-	c.printSummary(out, p, !p.isBroken, summary+" [no test was simulated, all run plain"+countVerdicts([]*test{t})+"]")
+	counts := " [no test was simulated, all run plain" + countVerdicts([]*test{t}) + "]"
+	if noTests.MatchString(run.output) {
+		counts = " [no tests to run]"
+	}
+	c.printSummary(out, p, !p.isBroken, summary+counts)
 	return !p.isBroken, err
 }

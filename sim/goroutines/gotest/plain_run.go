@@ -113,11 +113,19 @@ func (c *command) performPlain(ctx context.Context, p *testPackage, timeout time
 var (
 	// failedBinary matches the line that a test binary prints after all its tests, if one has failed.
 	failedBinary = regexp.MustCompile(`(?m)^\x16?FAIL$`)
-	// passedBinary matches that line if all have passed.
-	passedBinary = regexp.MustCompile(`(?m)^\x16?PASS$`)
+	// passedBinary matches that line if all have passed. It may continue a test's unfinished line, but
+	// does not end a name such as DB_PASS.
+	passedBinary = regexp.MustCompile(`(?m)(^|[^A-Z_\x17])PASS$`)
+	// noTests matches the warning of a test binary whose flags select no test.
+	noTests = regexp.MustCompile(`(?m)^testing: warning: no tests to run$`)
 )
 
+var errResultIgnored = errors.New("a test has failed, although TestMain exits with status 0")
+
 func readPlainRun(output string, err error, o *options) *plainRun {
+	if err == nil && failedTest.MatchString(output) && !passedBinary.MatchString(output) {
+		err = errResultIgnored
+	}
 	r := &plainRun{output: output, err: err, isComplete: err == nil}
 	var crashed string
 	if err != nil {
