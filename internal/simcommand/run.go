@@ -86,11 +86,13 @@ func (c *runCommand) suggest(s *Session, verdict sim.Verdict) {
 	}
 	flags := arguments(c.Settings, *c.Seed)[1:]
 	add("as a web page", append([]string{"view"}, flags...)...)
-	if verdict == sim.OK {
+	switch verdict {
+	case sim.OK:
 		for _, step := range s.simulator.Next {
 			add(step.Purpose, strings.Fields(step.Command)...)
 		}
-	} else {
+	case sim.Unknown: // it shows no bug, so there is nothing to shrink
+	default:
 		add("remove all that the failure does not need", slices.Concat([]string{"shrink"}, flags, []string{"-o", "small.sim"})...)
 	}
 	_ = table.Flush() // like the other output

@@ -306,3 +306,12 @@ func TestTraceToADashGoesToStandardOutput(t *testing.T) {
 		t.Errorf("the runs have left the files %v (%v)", files, err)
 	}
 }
+
+func TestUndecidedRunIsNotOfferedForShrinking(t *testing.T) {
+	for verdict, want := range map[sim.Verdict]bool{sim.Unknown: false, sim.Violation: true} {
+		protocol := fake{func(seed uint64) sim.Report { return sim.Report{Seed: seed, Verdict: verdict} }}
+		if _, out, _ := execute(protocol, "run", "--seed", "1"); strings.Contains(out, " shrink ") != want {
+			t.Errorf("the verdict %s gets\n%s", verdict, out)
+		}
+	}
+}
