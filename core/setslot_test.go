@@ -2,6 +2,7 @@ package core
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -206,6 +208,19 @@ func TestRefusedAbortLeavesALaterOneReturningKeys(t *testing.T) {
 	}
 	if got := h.take(2); got != replyOK {
 		t.Errorf("the second abort got %q", got)
+	}
+}
+
+// A partition can delay a forwarded SETSLOT STABLE until its receiver has left the target's shard.
+func TestOnlyTheTargetConfirmsAForwardedStable(t *testing.T) {
+	g, _ := importedKey(t)
+	outsider := g.nodes[0].node
+	open, _ := outsider.State().OpenSlotOf(6000)
+	forwarded := membership.SlotRequest{Action: membership.Stabilization, Slot: 6000, Target: open.Target}
+	var got error
+	outsider.reshard.HandleRequest(forwarded, func(_ uint64, err error) { got = err })
+	if refusal, ok := errors.AsType[*topology.Refusal](got); !ok || refusal.Reason != topology.NotMember {
+		t.Errorf("got %v, want a refusal because the node is no member", got)
 	}
 }
 
