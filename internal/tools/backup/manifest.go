@@ -39,7 +39,9 @@ type manifest struct {
 	Files []backupFile `json:"files"`
 	// Shared is nil if the cluster has no shared users or settings.
 	Shared *sharedValues `json:"shared,omitempty"`
-	// SHA256 is the checksum of the manifest's compact encoding, with this field and Shared empty.
+	// Password is set if the cluster's clients had to log in. Releases before 0.9.0 never set it.
+	Password bool `json:"password,omitempty"`
+	// SHA256 is the checksum of the manifest's compact encoding, with this field, Shared and Password empty.
 	SHA256 string `json:"sha256"`
 
 	// dir is the directory of an opened backup.
@@ -85,6 +87,7 @@ func sameCluster(a, b string) bool {
 func (m *manifest) checksum() string {
 	bare := *m
 	bare.SHA256, bare.Shared = "", nil
+	bare.Password = false            // so that earlier releases can verify the backup
 	encoded, _ := json.Marshal(bare) // cannot fail for these types
 	sum := sha256.Sum256(encoded)
 	return hex.EncodeToString(sum[:])

@@ -32,7 +32,7 @@ type RestoreCommand struct {
 	Lost    lostNodes     `name:"lost" placeholder:"ID" help:"Failed nodes that are lost for good, if no new nodes have their names."`
 	Foreign bool          `name:"other-cluster" help:"With --slots, accept the backup of another cluster."`
 	Shared  bool          `name:"shared" help:"Also replace the shared users and settings with those of the backup."`
-	Open    bool          `name:"without-password" help:"Restore into a cluster without a password, although the backup has one."`
+	Open    bool          `name:"without-password" help:"Restore into a cluster without a password, although the backup's had one."`
 	Check   bool          `name:"check" help:"Only verify the backup. No cluster is needed."`
 	Flush   bool          `name:"flush" help:"First delete all keys and functions, or with --slots the keys of those slots."`
 	Timeout time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for a shard. Default: 1m."`
@@ -152,8 +152,6 @@ func (c *RestoreCommand) open() (backup *manifest, wanted slots.Set, err error) 
 		err = fmt.Errorf("--lost needs at least %d digits of each node ID", shortID)
 	case c.Match != nil && (c.Flush || len(c.Lost) > 0):
 		err = errors.New("--match restores single keys, so it goes with neither --flush nor --lost")
-	case c.Shared && c.Open:
-		err = errors.New("--shared restores the password, so it does not go with --without-password")
 	case c.Match == nil && c.Replace:
 		err = errors.New("--replace needs --match")
 	case c.selectsSlots():

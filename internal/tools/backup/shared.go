@@ -121,42 +121,6 @@ func (v *sharedValues) commands(existing []string, self string) (commands [][]st
 	return commands
 }
 
-// isOpenDefault reports whether a line of ACL LIST gives keys to clients that do not log in.
-func isOpenDefault(line string) bool {
-	rules, isDefault := strings.CutPrefix(line, "user "+acl.DefaultName+" ")
-	words := strings.Fields(rules)
-	hasKeys := slices.ContainsFunc(words, func(rule string) bool { return rule[0] == '~' || rule[0] == '%' })
-	hasCommands := slices.ContainsFunc(words, func(rule string) bool { return rule[0] == '+' })
-	return isDefault && slices.Contains(words, "on") && slices.Contains(words, "nopass") && hasKeys && hasCommands
-}
-
-// checkPassword refuses to put keys that had a password into a cluster that has none, unless the
-// flags say what to do about it.
-func (r *clusterRestore) checkPassword() error {
-	if r.Shared || r.Open || r.backup.Shared == nil {
-		return nil
-	}
-	if line, isShared := r.backup.Shared.Values[sharedDefaultUser]; !isShared || isOpenDefault(string(line)) {
-		return nil
-	}
-	for _, address := range r.nodes.Known {
-		users, err := r.nodes.Call(address, "ACL", "LIST")
-		if err != nil && (remote.IsOutage(err) || strings.Contains(err.Error(), "NOPERM")) {
-			continue // the node is down, or has restricted users
-		}
-		if err != nil {
-			return err
-		}
-		for _, line := range users.Array {
-			if isOpenDefault(string(line.Str)) {
-				return fmt.Errorf("the backup's cluster had a password, but %s has none. Nothing was changed. Give the cluster a password, "+
-					"add --shared to restore the backup's after the keys, or add --without-password", address)
-			}
-		}
-	}
-	return nil
-}
-
 // restoreShared gives the cluster the backup's shared values if --shared asks for that, and
 // otherwise says that it has not.
 func (r *clusterRestore) restoreShared() error {

@@ -92,6 +92,7 @@ func (c *TakeCommand) Run(out io.Writer) (err error) {
 		return err
 	}
 	if err = b.collect(primaries); err == nil {
+		b.addPassword()
 		if len(primaries) == 1 { // as in standalone mode
 			b.addShared()
 		}

@@ -1,6 +1,7 @@
 package realnodetest
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,4 +40,29 @@ func TestBackupCarriesSharedUsersAndSettings(t *testing.T) {
 	c.Expect(users, "ACL", "LIST")
 	c.Expect("timeout 900", "CONFIG", "GET", "timeout")
 	c.Expect("requirepass timeout users", "CLUSTER", "SHARED")
+}
+
+func TestRestoreServesNoOtherHostWithoutThePassword(t *testing.T) {
+	t.Parallel()
+	source, c := startAndDial(t, t.TempDir(), "--standalone")
+	c.Expect("OK", "SET", "note", "private")
+	own, shared := t.TempDir(), t.TempDir()
+	c.Expect("OK", "CONFIG", "SET", "requirepass", "original")
+	subcommandOutput(t, "backup-cluster", "-p", portOf(source), "-a", "original", own)
+	c.Expect("OK", "CLUSTER", "SHARED", "ADD", "requirepass")
+	subcommandOutput(t, "backup-cluster", "-p", portOf(source), "-a", "original", shared)
+
+	target, c := startAndDial(t, t.TempDir(), "--standalone", "--protected-mode", "no")
+	restore := []string{"restore-cluster", "-p", portOf(target), "--flush"}
+	for _, args := range [][]string{{own}, {shared}, {"--shared", shared}} {
+		if _, refusal, status := runOnce(t, slices.Concat(restore, args)...); status == 0 || !strings.Contains(refusal, "any host") {
+			t.Errorf("the restore of %v into an open cluster exits with %d: %s", args, status, refusal)
+		}
+		c.Expect("0", "DBSIZE")
+	}
+	subcommandOutput(t, append(restore, "--without-password", own)...)
+	c.Expect("private", "GET", "note")
+
+	c.Expect("OK", "CONFIG", "SET", "protected-mode", "yes")
+	subcommandOutput(t, append(restore, own)...)
 }
