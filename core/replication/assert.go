@@ -143,7 +143,7 @@ func (m *Machine) assertTakeover(change *topology.Reconfigure) {
 		m.assert(!m.Incomplete(), "incomplete data never replace a shard's")
 		return
 	}
-	graceIsOver := !m.passive && m.now >= m.promised+m.options.Grace
+	graceIsOver := m.replacesFailedPrimary() && m.now >= m.promised+m.options.Grace
 	m.assert(graceIsOver || r.yield != notYielded || r.takeover == takeoverForced,
 		"a replica takes over unasked only after the grace period (R5)")
 	keepsMinimum := len(change.InSync) >= min(m.options.Minimum, len(m.shard.InSync))

@@ -96,7 +96,9 @@ type Machine struct {
 	longestLogTimeout time.Duration
 	// passive disables automatic takeover.
 	passive bool
-	fitness Fitness
+	// replacing is the argument of SetReplacing.
+	replacing bool
+	fitness   Fitness
 	// expiresEarly is the argument of SetExpiresEarly.
 	expiresEarly bool
 	hearing      hearing.Hearing

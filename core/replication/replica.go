@@ -347,7 +347,7 @@ func (m *Machine) advanceReplica() {
 	}
 	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has
 	// removed it from the set by now.
-	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
+	waiting := !m.replacesFailedPrimary() || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
 	isDue := !waiting && !m.awaitsRestart() && m.blamesPrimary()
 	switch {
 	case r.proposes():

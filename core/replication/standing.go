@@ -57,10 +57,14 @@ func (m *Machine) SetFitness(fitness Fitness) { m.fitness = fitness }
 
 // delayBeats returns the number of extra beats that the node waits before an automatic takeover.
 func (m *Machine) delayBeats() int {
-	if m.expiresEarly {
-		return max(m.takeoverDelay, lastResortDelay)
+	delay := m.takeoverDelay
+	if m.replacing {
+		delay = 0
 	}
-	return m.takeoverDelay
+	if m.expiresEarly {
+		return max(delay, lastResortDelay)
+	}
+	return delay
 }
 
 // standing returns this node's own standing.

@@ -115,10 +115,7 @@ func (s *Store) applySettings() {
 
 // applyTakeover tells the machine whether and when to replace a primary that has failed.
 func (s *Store) applyTakeover() {
-	if s.Failovers.replacesPrimary() {
-		s.machine.SetTakeover(0, true)
-		return
-	}
+	s.machine.SetReplacing(s.Failovers.replacesPrimary())
 	delay, automatic := s.settings.Takeover()
 	s.machine.SetTakeover(delay, automatic && !s.options.Standby)
 }
