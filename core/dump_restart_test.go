@@ -121,6 +121,21 @@ func TestDumpKeepsTheKeysOfAnAtomicMigration(t *testing.T) {
 	g.expect(0, "GET a", "$1\r\n1\r\n")
 }
 
+// Only the origin marks keys as staged, and a user who may not run CLUSTER MEET does not get that.
+func TestDumpOfARestrictedUserHasNoStagedKeys(t *testing.T) {
+	g := newReplicatedGroup(t, withoutLog)
+	g.must(0, migrateA+nodeName(2), replyOK)
+	g.pass(3)
+	g.must(2, "SET a staged", replyOK)
+	g.must(0, "ACL SETUSER backup on >pw +sync +replconf", replyOK)
+	g.nodes[2].send(0, migrateA+nodeName(0)+"\r\n")
+	g.stepUntil("the replica has staged the key", func() bool { return g.nodes[1].node.space.Count(slotOfA) > 0 })
+	g.mute[1] = true
+	if file := g.dump(0, "AUTH backup pw\r\n"); !strings.HasPrefix(file, "REDIS") || strings.Contains(file, "staged") {
+		t.Errorf("the dump is %q", file)
+	}
+}
+
 func TestUnfinishedFullSyncDoesNotReplaceADump(t *testing.T) {
 	g := newUnreplicatedGroup(t, func() Options {
 		options := withoutLog()

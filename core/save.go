@@ -42,12 +42,12 @@ func (n *Node) Export(ctx *command.Context) {
 		return
 	default:
 		staged, origin := n.store.Dumps.Describe()
-		if origin == nil { // no label says which keys are staged
-			staged = staged.Union(n.migration.Staged())
-		}
 		// The origin has the cluster ID, with which a host can pose as a member.
 		if user := ctx.Session.User; user != nil && !mayMeet(user) {
 			origin = nil
+		}
+		if origin == nil { // no label says which keys are staged
+			staged = staged.Union(n.migration.Staged())
 		}
 		n.exports.Begin(ctx, slots.All().Subtract(staged), origin)
 	}
