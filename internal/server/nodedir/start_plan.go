@@ -110,6 +110,11 @@ func placedDumpError(path string, recovered core.Recovered) error {
 		path, command)
 }
 
+func isEmptyFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Size() == 0
+}
+
 // LoadsAOF reports whether File is the AOF.
 func (p *Plan) LoadsAOF() bool { return p.action == loadAOF }
 
@@ -148,6 +153,9 @@ func (d *Directory) findStartFacts(recovered core.Recovered) (f startFacts, err 
 		isAlone := state != nil && !hasPeers
 		f.standsIn = isAlone && d.Config.PrefersDump()
 		f.placedAOF = isAlone && !f.standsIn && d.redis.isPlacedAOF(d.dumps.Stop, p.Dump) && !d.redis.inUse(p.Dump)
+	}
+	if f.dump == dumpPlaced && !f.standsIn && isEmptyFile(p.Dump) {
+		f.dump = dumpUnknown // a backup job leaves that if it cannot connect, or if the power fails
 	}
 	f.restoring = d.dumps.OldLog != "" && recovered.Position > 0 && (stoppedCleanly || size == 0)
 	if err := d.inspectDump(&f, recovered); err != nil {

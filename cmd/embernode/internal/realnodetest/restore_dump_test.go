@@ -136,6 +136,14 @@ func TestDumpThatIsPutBackAndNotLoadedStopsTheStart(t *testing.T) {
 	}
 }
 
+func TestEmptyFileOfABackupJobStopsNoStart(t *testing.T) {
+	t.Parallel()
+	dir, dump, _ := stoppedAfterBackup(t, syscall.SIGKILL, likeRedis...)
+	writeFile(t, dump, nil)
+	_, client := startAndDial(t, dir, likeRedis...)
+	client.Expect("new", "GET", "k")
+}
+
 // A job that writes the dump of a running node stops no start. The node keeps the file, and names a command that loads it.
 func TestDumpOfABackupJobIsKeptAndNamed(t *testing.T) {
 	longtest.Costly(t)
