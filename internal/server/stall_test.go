@@ -105,24 +105,31 @@ func TestStalledDisk(t *testing.T) {
 	})
 }
 
+// startFaultyNode starts a single node, and returns two of its clients and its disk.
+func startFaultyNode(t *testing.T, loop string) (writer, observer *servertest.Client, disk *servertest.FaultyDisk) {
+	t.Helper()
+	dir, port := t.TempDir(), fmt.Sprint(servertest.FreePorts(t, 1)[0])
+	c := parse(t, "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--standalone", "--loop", loop)
+	s := newServer(c, Options{Log: slog.New(slog.DiscardHandler), Host: Host{QueueLimit: 1 << 20}})
+	disk = servertest.OpenFaultyDisk(t, dir)
+	if err := s.openOn(disk); err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { _ = s.Run(context.Background()) })
+	t.Cleanup(running.Wait)
+	t.Cleanup(s.loop.stop)
+	writer, observer = servertest.Dial(t, "127.0.0.1:"+port), servertest.Dial(t, "127.0.0.1:"+port)
+	servertest.Await(t, "the node serves", func() bool { return writer.Call("SET", "key", "before") == "OK" })
+	return writer, observer, disk
+}
+
 // A client that does not wait for its replies must not fill the memory while its writes wait. The
 // node still drops the writes of one that hangs up, because they could overwrite its later ones.
 func TestInputOfWaitingWritesStaysUnread(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		const count = 200
-		dir, port := t.TempDir(), fmt.Sprint(servertest.FreePorts(t, 1)[0])
-		c := parse(t, "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--standalone", "--loop", loop)
-		s := newServer(c, Options{Log: slog.New(slog.DiscardHandler), Host: Host{QueueLimit: 1 << 20}})
-		disk := servertest.OpenFaultyDisk(t, dir)
-		if err := s.openOn(disk); err != nil {
-			t.Fatal(err)
-		}
-		var running sync.WaitGroup
-		running.Go(func() { _ = s.Run(context.Background()) })
-		t.Cleanup(running.Wait)
-		t.Cleanup(s.loop.stop)
-		writer, observer := servertest.Dial(t, "127.0.0.1:"+port), servertest.Dial(t, "127.0.0.1:"+port)
-		servertest.Await(t, "the node serves", func() bool { return writer.Call("SET", "key", "before") == "OK" })
+		writer, observer, disk := startFaultyNode(t, loop)
 
 		disk.Syncs.Lock()
 		input := strings.Repeat(servertest.Encode("SET", "key", strings.Repeat("x", 100_000)), count)

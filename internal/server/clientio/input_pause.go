@@ -53,13 +53,18 @@ const (
 	repeatDivisor = 8
 )
 
+// isInLongStall reports whether a client that resets its connection now has given up.
+func (p *inputPause) isInLongStall(now time.Duration) bool {
+	return p.pause == Stalled && now-p.pausedAt >= longPause
+}
+
 // setPaused implements Driver.PauseInput.
 func (p *outputPolicy) setPaused(c *clientState, pause Pause) {
 	if pause == c.pause {
 		return
 	}
 	now := p.options.Clock()
-	endsLongStall := c.pause == Stalled && now-c.pausedAt >= longPause
+	endsLongStall := c.isInLongStall(now)
 	c.pause = pause
 	switch {
 	case pause == Stalled:
