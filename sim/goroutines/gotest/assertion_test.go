@@ -16,6 +16,6 @@ func TestViolatedAssertionFailsTheTest(t *testing.T) {
 	}
 	known := filepath.Join(t.TempDir(), "known.txt")
 	output := execute(t, ".", exitPassed, "./asserts", "-seeds=2", "-write-baseline="+known)
-	expect(t, output, `new in the baseline: TestIsViolated assertion never negative\n`)
+	expect(t, output, `new in the baseline: TestIsViolated assertion never negative with every seed\n`)
 	execute(t, ".", exitPassed, "./asserts", "-seeds=2", "-baseline="+known)
 }

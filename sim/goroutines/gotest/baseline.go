@@ -31,7 +31,7 @@ const (
 	// someSeeds ends the line of a flaky test. It does not allow the test to fail with every seed, or
 	// in every plain run, because that is a new bug.
 	someSeeds = " with some seeds"
-	// everySeed ends a line of the kind kindFailure that allows nothing in a plain run.
+	// everySeed ends the line of a test that always fails in a simulation. It allows nothing in a plain run.
 	everySeed = " with every seed"
 )
 
@@ -43,10 +43,17 @@ func parseEntry(test, rest string) entry {
 			return entry{finding{test, kind}, ending}
 		}
 	}
-	if rest == kindFailure { // up to release 0.6.0, a rare failure got this line too
-		return entry{finding{test, rest}, someSeeds}
+	e := entry{finding: finding{test, rest}}
+	if e.needsEverySeed() {
+		e.ending = someSeeds
 	}
-	return entry{finding: finding{test, rest}}
+	return e
+}
+
+// needsEverySeed reports whether only a line that ends in everySeed allows the finding with every seed.
+// Up to release 0.6.0 a flaky test got a line without an ending, which must not hide that it now always fails.
+func (f finding) needsEverySeed() bool {
+	return f.kind != kindPlainFailure && f.kind != kindPlainCrash && !strings.HasPrefix(f.kind, kindLeak)
 }
 
 // allows reports whether the line is one for a finding.
@@ -126,7 +133,7 @@ func (t *test) addToBaseline(r report, isConstant func(finding) bool) {
 		e := entry{finding: f}
 		if !isConstant(f) {
 			e.ending = someSeeds
-		} else if f.kind == kindFailure {
+		} else if f.needsEverySeed() {
 			e.ending = everySeed
 		}
 		a.entries = append(a.entries, e)

@@ -17,6 +17,9 @@ type finding struct{ test, kind string }
 // kindFailure is the kind of a test that has called t.Fail, and has ended.
 const kindFailure = "failure"
 
+// kindLeak begins the kind of a test that has passed, but has leaked a goroutine.
+const kindLeak = "leak"
+
 // covers reports whether other needs no report besides that of f. A run cannot always tell which
 // subtest has crashed or hangs, and then blames a parent.
 func (f finding) covers(other finding) bool {

@@ -62,7 +62,7 @@ func (p *part) isHarmless(leak stacks.Leak) bool {
 
 // leakFinding names the top-level test, because a run cannot tell which subtest has leaked.
 func (t *test) leakFinding(leak stacks.Leak) finding {
-	return finding{t.name, strings.TrimSuffix("leak in "+leak.Function, " in ")}
+	return finding{t.name, strings.TrimSuffix(kindLeak+" in "+leak.Function, " in ")}
 }
 
 // hasLeak reports whether f is a leak that a run has shown.

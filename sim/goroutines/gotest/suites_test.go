@@ -88,6 +88,16 @@ func TestBaselineAsEditorsSaveIt(t *testing.T) {
 	}
 }
 
+func TestLineWithoutEndingAllowsNoBrokenTest(t *testing.T) {
+	for kind, want := range map[string]string{
+		"hang": someSeeds, "panic in p.f": someSeeds, "hang" + everySeed: everySeed, "leak in p.f": "", kindPlainFailure: "",
+	} {
+		if got := parseEntry("Test", kind).ending; got != want {
+			t.Errorf("%q has the ending %q, want %q", kind, got, want)
+		}
+	}
+}
+
 func TestTotal(t *testing.T) {
 	t.Setenv(totalControl.Variable, "1ns")
 	expect(t, execute(t, sample, exitPassed, "./suites", "-run=Worker|WarmUp|Endless", "-plain=false"),
