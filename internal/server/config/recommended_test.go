@@ -35,7 +35,7 @@ var onlyDescribed = []string{
 // steps are the settings that a page asks for, but that are no choice for a cluster in production.
 // Most are steps of a procedure.
 var steps = map[string][]string{
-	"backup.md":      {"replace-original yes"},
+	"backup.md":      {"protected-mode no", "replace-original yes"},
 	"migrating.md":   {"notify-keyspace-events AE", "rdb-format valkey-9", "rdb-skip-module-keys yes"},
 	"node.md":        {"port", "port 0", "unixsocket", "port %i --dir /var/lib/ember/%i --http-address :2%i"},
 	"persistence.md": {"stop-writes-on-bgsave-error yes"},
