@@ -120,7 +120,9 @@ func TestExcludedHostIsAdmittedOnlyByMeet(t *testing.T) {
 	})
 	host := g.nodes[0]
 	g.do(1, meetWords(0))
-	g.stepUntil("the host logs the reason", func() bool { return strings.Contains(strings.Join(host.logLines, "\n"), "the driver's reason") })
+	g.stepUntil("the host logs the reason", func() bool {
+		return strings.Contains(strings.Join(host.logLines, "\n"), "the driver's reason")
+	})
 	if len(host.node.State().Nodes()) > 1 || g.nodes[1].node.cluster.Joining() {
 		t.Fatal("the host has admitted the node")
 	}

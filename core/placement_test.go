@@ -296,7 +296,9 @@ func TestSelfRepairEvictsNoKeysForSlotsThatAreLargerThanExpected(t *testing.T) {
 		g.await(i, fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", h.node.memory.Used()*3/2))
 	}
 	g.await(0, "CLUSTER PLACEMENT SHARDS 1")
-	g.eventually("a migration has failed", func() bool { return g.logged(0, "migration has failed") || g.logged(1, "migration has failed") })
+	g.eventually("a migration has failed", func() bool {
+		return g.logged(0, "migration has failed") || g.logged(1, "migration has failed")
+	})
 	for i, h := range g.nodes {
 		if evicted := h.node.Counters().EvictedKeys; evicted > 0 {
 			t.Errorf("node %d has evicted %d keys", i, evicted)

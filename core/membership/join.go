@@ -154,8 +154,8 @@ func (n *Node) joinObstacle() string {
 	case n.seedCheck.disagreement != "":
 		return n.seedCheck.disagreement
 	case n.meetings.refusal != nil:
-		return fmt.Sprintf("this node and the seed peer at %v do not admit each other: give all nodes the same password or cluster secret. "+
-			"Their logs say more", n.meetings.refusal.at)
+		return fmt.Sprintf("this node and the seed peer at %v do not admit each other: "+
+			"give all nodes the same password or cluster secret. Their logs say more", n.meetings.refusal.at)
 	}
 	return ""
 }

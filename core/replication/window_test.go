@@ -27,7 +27,8 @@ func runLink(t *testing.T, bytesPerMs int64, roundTrip time.Duration) (percent i
 		m.now = began + elapsed
 		m.primary.stamp = m.now
 		for ; len(answers) > 0 && answers[0].at <= m.now; answers = answers[1:] {
-			m.handleState(f.id, f.boot, &message{stamp: answers[0].stamp, matched: true, match: answers[0].match, durable: answers[0].match})
+			due := answers[0]
+			m.handleState(f.id, f.boot, &message{stamp: due.stamp, matched: true, match: due.match, durable: due.match})
 		}
 		if elapsed%m.options.beat() == 0 {
 			f.link.onBeat()
@@ -56,7 +57,8 @@ func TestWindowFollowsTheLink(t *testing.T) {
 		bytesPerMs int64
 		roundTrip  time.Duration
 	}{
-		"slow": {500, ms}, "slow and distant": {500, 150 * ms}, "fast and distant": {125_000, 150 * ms}, "fast and very distant": {125_000, 300 * ms},
+		"slow": {500, ms}, "slow and distant": {500, 150 * ms},
+		"fast and distant": {125_000, 150 * ms}, "fast and very distant": {125_000, 300 * ms},
 	} {
 		percent, queued := runLink(t, link.bytesPerMs, link.roundTrip)
 		if percent < 90 || queued > 600*ms {

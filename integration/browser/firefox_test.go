@@ -48,7 +48,8 @@ opened.then(async () => {
 		press(page, key);
 		await frame();
 	}
-	const {scene} = page.timeline, pixels = new Uint32Array(scene.getContext("2d").getImageData(0, 0, scene.width, scene.height).data.buffer);
+	const {scene} = page.timeline;
+	const pixels = new Uint32Array(scene.getContext("2d").getImageData(0, 0, scene.width, scene.height).data.buffer);
 	const seen = {hasSummary, hasHits: page.hits.length > 0, hasLog: byID("log").innerText !== "", isDrawn: new Set(pixels).size > 20};
 	return JSON.stringify({...seen, errors});
 }).catch(String).then((body) => fetch(%q, {method: "POST", mode: "no-cors", body}));
@@ -82,7 +83,8 @@ func checkInFirefox(t *testing.T, path string) {
 		}
 	}
 	ctx, stop := context.WithTimeout(t.Context(), longestWait)
-	firefox := exec.CommandContext(ctx, "firefox", "--headless", "--no-remote", "--profile", profile, "file://"+filepath.Join(profile, "run.html"))
+	file := "file://" + filepath.Join(profile, "run.html")
+	firefox := exec.CommandContext(ctx, "firefox", "--headless", "--no-remote", "--profile", profile, file)
 	firefox.Env = append(os.Environ(), "HOME="+profile)
 	firefox.Cancel = func() error { return firefox.Process.Signal(os.Interrupt) }
 	firefox.WaitDelay = 10 * time.Second

@@ -95,7 +95,8 @@ func savedRunRepeats(t *testing.T, page *Page, program string) {
 	pressButton(page, "Crash")
 	playToTheEnd(page)
 	moves := Evaluate[string](page, `page.run.milestones.map((m) => m.text).join("\n")`)
-	if !strings.Contains(moves, "100 slots moved from shard 1 to shard 2, atomically") || !strings.Contains(moves, "to shard 1, key by key") {
+	if !strings.Contains(moves, "100 slots moved from shard 1 to shard 2, atomically") ||
+		!strings.Contains(moves, "to shard 1, key by key") {
 		t.Errorf("the run lacks a migration:\n%s", moves)
 	}
 	if verdict := Evaluate[string](page, "page.run.meta.verdict + page.run.meta.detail"); verdict != "ok" {
@@ -114,7 +115,8 @@ func savedRunRepeats(t *testing.T, page *Page, program string) {
 		t.Fatal(err)
 	}
 	hash := Evaluate[string](page, "page.run.hash")
-	if output, err := exec.Command(program, "replay", path).CombinedOutput(); err != nil || !strings.Contains(string(output), "hash "+hash) {
+	output, err := exec.Command(program, "replay", path).CombinedOutput()
+	if err != nil || !strings.Contains(string(output), "hash "+hash) {
 		t.Errorf("the live run has the hash %s, but its file gives %v:\n%s", hash, err, output)
 	}
 }

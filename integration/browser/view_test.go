@@ -68,7 +68,8 @@ func (v viewer) readmesRun(t *testing.T) {
 		const served = shareSpans(page.run).filter((part) => part.last === 16383).sort((a, b) => a.time - b.time);
 		const outages = page.run.milestones.filter((m) => m.kind === "outage" && m.label === "shard 2");
 		const covered = (from, to) => outages.reduce((sum, o) => sum + Math.max(0, Math.min(to, o.end) - Math.max(from, o.time)), 0);
-		return served.slice(1).map((part, i) => [part.time - served[i].end, covered(served[i].end, part.time)]).filter(([gap]) => gap > second);
+		return served.slice(1).map((part, i) => [part.time - served[i].end, covered(served[i].end, part.time)])
+			.filter(([gap]) => gap > second);
 	})()`)
 	for _, gap := range gaps {
 		if gap[0]-gap[1] > 0.25e9 { // a late commit can cut a short part off

@@ -227,7 +227,8 @@ func chartSettings(s *setup) {
 }
 
 func (s *setup) createCluster() {
-	words := slices.Concat([]string{"redis-cli", "--cluster", "create"}, s.addresses(), []string{"--cluster-replicas", "1", "--cluster-yes"})
+	words := append([]string{"redis-cli", "--cluster", "create"}, s.addresses()...)
+	words = append(words, "--cluster-replicas", "1", "--cluster-yes")
 	output(s.t, s.command(s.servers[0], words...))
 	s.failOver(1)
 }

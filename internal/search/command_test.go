@@ -11,7 +11,9 @@ import (
 
 func TestShellPassesEachWordOn(t *testing.T) {
 	longtest.StartsPrograms(t)
-	words := []string{"zone(1).sim", "my run.sim", "ann's", `"a"`, "$HOME", "`id`", "*", "a;b&c|d", "<x>", "~", "#", "", "a\nb", `\`, "größe"}
+	words := []string{
+		"zone(1).sim", "my run.sim", "ann's", `"a"`, "$HOME", "`id`", "*", "a;b&c|d", "<x>", "~", "#", "", "a\nb", `\`, "größe",
+	}
 	output, err := exec.Command("sh", "-c", `printf '%s\0' `+CommandLine(words...)).Output()
 	if want := strings.Join(words, "\x00") + "\x00"; err != nil || string(output) != want {
 		t.Errorf("got %q and %v, want %q", output, err, want)

@@ -33,8 +33,8 @@ type picture struct {
 }
 
 // WriteHTML writes porcupine's interactive view of the illegal window as one self-contained page,
-// with the last earlier write of each of the window's keys. It returns an error if the report has no window. The order of the partial linearizations on the
-// page is not deterministic.
+// with the last earlier write of each of the window's keys. It returns an error if the report has no window.
+// The order of the partial linearizations on the page is not deterministic.
 func (r *Report) WriteHTML(out io.Writer, notes ...Note) error {
 	if r.window == nil {
 		return errNoWindow

@@ -33,7 +33,8 @@ func TestOutagesAgreeWithLanesAndLatencies(t *testing.T) {
 				chunk := recorder.Take()
 				for i, first := range firstRanges(&chunk, outcome.Result) {
 					shard := fmt.Sprint("shard ", i+1)
-					outages := slices.DeleteFunc(slices.Clone(outcome.Service.Outages), func(o cluster.Outage) bool { return o.Shard != shard })
+					isElsewhere := func(o cluster.Outage) bool { return o.Shard != shard }
+					outages := slices.DeleteFunc(slices.Clone(outcome.Service.Outages), isElsewhere)
 					gaps += checkLane(t, &chunk, first[0]+1, outages, tooShort(outcome.Result))
 					if outcome.Changes.Migrations == 0 {
 						waits += checkWrites(t, outcome.Result, first, outages)

@@ -145,7 +145,8 @@ func TestFileEncodings(t *testing.T) {
 		}
 	}
 	for content, want := range map[string]string{
-		"\xff\xfe\x00\x00p\x00\x00\x00": "in UTF-8", "p\x00o\x00": "in UTF-8", "# first\n" + mark + text: ":2: the line begins with a byte order mark",
+		"\xff\xfe\x00\x00p\x00\x00\x00": "in UTF-8", "p\x00o\x00": "in UTF-8",
+		"# first\n" + mark + text:  ":2: the line begins with a byte order mark",
 		"port 7000\ntimeout\x00 5": "line 2 contains a NUL byte",
 	} {
 		if _, err := Parse([]string{servertest.WriteConfig(t, content)}, nil); err == nil || !strings.Contains(err.Error(), want) {

@@ -106,8 +106,8 @@ func placedDumpError(path string, recovered core.Recovered) error {
 		}
 	}
 	return fmt.Errorf("%s was put there while the node was down, but the node has its keys in its data log. "+
-		"Move the file out of the directory, and start the node again. To replace the keys with those of the file, then run: %s FILE HOST:PORT",
-		path, command)
+		"Move the file out of the directory, and start the node again. "+
+		"To replace the keys with those of the file, then run: %s FILE HOST:PORT", path, command)
 }
 
 func isEmptyFile(path string) bool {

@@ -69,8 +69,9 @@ func (f *findings) checkShard(shard []*survey.Node) {
 	case primary.Err != nil:
 		f.add(down, primary, "The primary of the slots %s, %s, cannot be reached.", remote.Brief(primary.Slots), primary)
 	case primary.Number("ember_too_few_in_sync") == 1:
-		f.add(down, primary, "%s refuses writes to the slots %s, because fewer members are in sync than min-in-sync or min-replicas-to-write "+
-			"asks for. Start or add a replica. If the others are gone for good, CLUSTER FORGET them, or lower that setting.",
+		f.add(down, primary, "%s refuses writes to the slots %s, because fewer members are in sync than min-in-sync or "+
+			"min-replicas-to-write asks for. Start or add a replica. "+
+			"If the others are gone for good, CLUSTER FORGET them, or lower that setting.",
 			primary, remote.Brief(primary.Slots))
 	case !primary.Ready():
 		f.add(down, primary, "The primary of the slots %s, %s, is not ready.", remote.Brief(primary.Slots), primary)

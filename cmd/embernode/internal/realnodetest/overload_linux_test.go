@@ -40,7 +40,10 @@ type overload struct {
 
 var overloads = []overload{
 	// The padding makes the node stop reading.
-	{name: "slow commands", command: "DEBUG SLEEP 0.04\r\n" + servertest.Encode("EXISTS", strings.Repeat("k", 10_000)), count: 12, isSlow: true},
+	{
+		name: "slow commands", count: 12, isSlow: true,
+		command: "DEBUG SLEEP 0.04\r\n" + servertest.Encode("EXISTS", strings.Repeat("k", 10_000)),
+	},
 	{name: "a command that outlasts the lease", command: "DEBUG SLEEP 1.1\r\n", count: 1},
 	{name: "a huge pipeline", count: 100_000},
 	{name: "unread replies", command: "GET large\r\n", count: 40},

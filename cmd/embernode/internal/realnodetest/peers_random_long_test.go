@@ -164,7 +164,8 @@ func (w *workload) run(t *testing.T, c *servertest.Client) {
 			episode := fmt.Sprint(kind, i)
 			commands := make([][]string, steps)
 			for step := range commands {
-				commands[step] = drawCommand(w.random, oneOf(w.random, append(slices.Repeat([]string{templates}, 7), keyTemplates)), episode)
+				chosen := oneOf(w.random, append(slices.Repeat([]string{templates}, 7), keyTemplates))
+				commands[step] = drawCommand(w.random, chosen, episode)
 			}
 			w.send(t, c, episode, commands)
 		}
