@@ -122,8 +122,9 @@ func (c *sessionClient) perform(way, node string, command ...string) error {
 		err = c.record(command, c.conn.Call)
 	}
 	reply, replied := errors.AsType[respclient.ErrorReply](err)
-	diskFailed := strings.Contains(string(reply), "MISCONF") // a single server says so too
-	if replied && !diskFailed && !c.oldNodes {
+	// A single server gives these replies too.
+	cannotStore := strings.Contains(string(reply), "MISCONF") || strings.Contains(string(reply), "NOREPLICAS")
+	if replied && !cannotStore && !c.oldNodes {
 		c.t.Errorf("the primary port has replied %q, which clients of a single server do not expect", reply)
 	}
 	if err != nil || way == "half-close" {
@@ -244,7 +245,7 @@ func (w *sessionWorkload) recovered() error {
 }
 
 // A client of the primary port keeps its state or is closed. It gets no error reply unless a disk
-// fails, and each of its commands takes effect at most once.
+// fails or too few members are in sync, and each of its commands takes effect at most once.
 func TestSimulatedPrimaryPort(t *testing.T) {
 	c, hosts := standaloneHosts(command)
 	w := &sessionWorkload{workload: newWorkload(c), t: t}
