@@ -285,7 +285,7 @@ var table = []struct {
 			Unlike in Redis, it is on by default.`,
 	}, {
 		Name: "appendfsync", Shared: true, Default: FsyncAlways, Common: true,
-		kind: oneOf([]string{FsyncAlways, FsyncEverySecond, FsyncNever}, func(s *Settings) *string { return &s.AppendFsync }),
+		kind: oneOf([]string{FsyncEverySecond, FsyncAlways, FsyncNever}, func(s *Settings) *string { return &s.AppendFsync }),
 		Help: `When the data log is synced. always syncs before the reply, everysec about once a second, and no
 			leaves it to the operating system. With Redis's name and command line, the default is Redis's, everysec.`,
 	}, {
