@@ -259,7 +259,7 @@ func (d *disturbedShard) drawInput() string {
 
 // mustRetry reports whether a request was not executed.
 func mustRetry(reply string) bool {
-	refusals := []string{"-MOVED", "-CLUSTERDOWN", "-LOADING", "-READONLY", "-TRYAGAIN", "-MASTERDOWN"}
+	refusals := []string{"-MOVED", "-CLUSTERDOWN", "-LOADING", "-READONLY", "-TRYAGAIN", "-MASTERDOWN", "-NOREPLICAS"}
 	return reply == "" || slices.ContainsFunc(refusals, func(code string) bool { return strings.Contains(reply, code) })
 }
 
