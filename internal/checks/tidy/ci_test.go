@@ -67,7 +67,7 @@ func fakePrograms(t *testing.T, bin, names, script string) {
 // With an empty list of packages, go test would test only the root package, and pass.
 func TestCIFailsIfThePackagesCannotBeListed(t *testing.T) {
 	bin := bareMachine(t)
-	fakePrograms(t, bin, "redis-server redis-cli redis-benchmark cc initdb chromium ip nft unshare", "")
+	fakePrograms(t, bin, "redis-server redis-cli redis-benchmark cc initdb chromium firefox ip nft unshare", "")
 	fakePrograms(t, bin, "go", `case $* in "env GOHOSTOS") echo linux ;; env*) echo amd64 ;; list*) exit 1 ;; esac`)
 	expectCIFailure(t, bin, "test", "test FAILED")
 }
