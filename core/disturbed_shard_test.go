@@ -62,6 +62,7 @@ func newDisturbedShard(t *testing.T, seed uint64) *disturbedShard {
 		o.Scale, o.SmallCollections = scale, small
 		o.Replication.Backlog, o.Replication.Frame = 1<<10, 1<<10
 		o.Settings.MaxBulk = 1 << 20
+		o.Settings.MinInSync = 1 // below a minimum, a write whose connection closes may have run
 		if d.standalone {
 			o.Databases = 16
 		}
@@ -259,7 +260,7 @@ func (d *disturbedShard) drawInput() string {
 
 // mustRetry reports whether a request was not executed.
 func mustRetry(reply string) bool {
-	refusals := []string{"-MOVED", "-CLUSTERDOWN", "-LOADING", "-READONLY", "-TRYAGAIN", "-MASTERDOWN", "-NOREPLICAS"}
+	refusals := []string{"-MOVED", "-CLUSTERDOWN", "-LOADING", "-READONLY", "-TRYAGAIN", "-MASTERDOWN"}
 	return reply == "" || slices.ContainsFunc(refusals, func(code string) bool { return strings.Contains(reply, code) })
 }
 
