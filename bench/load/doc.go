@@ -1,5 +1,5 @@
-// Package load generates load for a server and measures the result. It is an implementation
-// package: its exported names keep working, but new programs should not use them.
+// Package load generates load for a server and measures the result. It is an implementation package
+// and no API: its names can change in any release.
 //
 // [Benchmark] runs redis-benchmark, the established tool. [Generator] covers what that cannot do:
 // commands on several keys of one slot, runs of a fixed duration, and open-loop load. [Cluster]

@@ -1,6 +1,6 @@
 // Package acl implements Redis access control lists: which users may log in, and which commands,
 // keys and channels each may use. It stores and evaluates the rules of ACL SETUSER. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// implementation package and no API: its names can change in any release.
 //
 //	ACL SETUSER bob on >secret ~app:* &news +@read -keys (%W~log:* +append)
 //	                └─ user ─┘ └───── root selector ─────┘ └── selector ──┘

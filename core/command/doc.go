@@ -1,6 +1,6 @@
 // Package command implements the Redis commands. Each has a Spec, which holds its name, arity,
 // flags, key positions and documentation, and the function that runs it. It is an implementation
-// package: its exported names keep working, but new programs should not use them.
+// package and no API: its names can change in any release.
 //
 // A node takes a command through three stages, and adds its own checks between them:
 //

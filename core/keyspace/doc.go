@@ -1,6 +1,5 @@
 // Package keyspace stores one node's keys, values and expiry times, in one hash table per slot. It
-// is an implementation package: its exported names keep working, but new programs should not use
-// them.
+// is an implementation package and no API: its names can change in any release.
 //
 // # Mutations
 //

@@ -1,5 +1,5 @@
 // Package lua is a Lua 5.1 interpreter that runs a program in time slices. It is an implementation
-// package: its exported names keep working, but new programs should not use them.
+// package and no API: its names can change in any release.
 //
 // A chunk is compiled to register-based bytecode. All execution state is plain data (frames and
 // values), with no goroutine and no Go stack of its own. A run can therefore be suspended between

@@ -1,6 +1,6 @@
 // Package membership maintains a node's view of its cluster: the members, their health and the
 // owner of each slot. Changes to this configuration are committed by raft. It is an implementation
-// package: its exported names keep working, but new programs should not use them.
+// package and no API: its names can change in any release.
 //
 //	Propose ─► raft.go: a majority of the voters commits ─► install.go: applied ─► Host.Installed
 //	peers ─► message.go ─┬► dissemination.go: a newer configuration ───┘

@@ -1,6 +1,5 @@
 // Package migration moves slots and their keys from one shard to another while clients keep using
-// them. It is an implementation package: its exported names keep working, but new programs should
-// not use them.
+// them. It is an implementation package and no API: its names can change in any release.
 //
 // A [Machine] is driven by the steps of its node, which it reaches through [Node]. Each end of a
 // migration is a state machine, which panics on a transition that its table does not list. In the

@@ -1,6 +1,6 @@
 // Package points names the core's buggify points: places where a simulation can force a branch that
 // the protocols allow but that rarely occurs, such as a very short timeout or a tiny batch. It is
-// an implementation package: its exported names keep working, but new programs should not use them.
+// an implementation package and no API: its names can change in any release.
 //
 //	if n.options.Points.Take(points.ShortScriptSlice) {
 //		work = 100

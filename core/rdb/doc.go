@@ -1,6 +1,6 @@
 // Package rdb reads and writes Redis's serialization format: the payloads of DUMP and RESTORE, and
-// whole RDB files (dump.rdb). It is an implementation package: its exported names keep working, but
-// new programs should not use them.
+// whole RDB files (dump.rdb). It is an implementation package and no API: its names can change in
+// any release.
 //
 //	payload   type │ value │ RDB version 2 B │ CRC-64 8 B
 //	file      "REDIS0010" │ opcode … │ type │ key │ value │ … │ 255 │ CRC-64 8 B

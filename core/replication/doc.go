@@ -1,6 +1,6 @@
 // Package replication keeps the members of a shard identical, so that a failover loses no
-// acknowledged write and the primary serves no stale read. It is an implementation package: its
-// exported names keep working, but new programs should not use them.
+// acknowledged write and the primary serves no stale read. It is an implementation package and no
+// API: its names can change in any release.
 //
 // One member of a shard is its primary. It executes commands and sends their mutations to the other
 // members, its replicas, as the entries of one log. An entry is committed, and its client gets a

@@ -1,5 +1,5 @@
 // Package replies buffers the output to clients and sends it in command order. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// implementation package and no API: its names can change in any release.
 //
 //	command ──► Writer ──► Flush ──┬── may be sent now ─────────────────► Reply effect
 //	deferred reply ──► Promise ────┤                                          ▲

@@ -1,6 +1,6 @@
 // Package resp encodes and decodes RESP2 and RESP3, the protocols between Redis and its clients. It
-// works on byte slices and does no I/O. It is an implementation package: its exported names keep
-// working, but new programs should not use them.
+// works on byte slices and does no I/O. It is an implementation package and no API: its names can
+// change in any release.
 //
 // A server parses requests with [Parser] and writes replies with [Writer]. A client writes requests
 // with [AppendCommand] and parses replies with [ValueParser].

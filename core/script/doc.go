@@ -1,7 +1,7 @@
 // Package script runs the Lua scripts of EVAL and the functions of FCALL in a Redis-compatible
 // sandbox. It provides their libraries, passes their commands to a Host, and converts their results
-// to replies. Package lua implements the language. It is an implementation package: its exported
-// names keep working, but new programs should not use them.
+// to replies. Package lua implements the language. It is an implementation package and no API: its
+// names can change in any release.
 //
 //	Add ──► cache: SHA-1 → chunk ──► Start(script, KEYS, ARGV) ──► Run, in slices ──► Reply
 //	                                                redis.call ──► Host.Call, synchronously

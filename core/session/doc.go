@@ -1,6 +1,6 @@
 // Package session holds a node's state for each client connection: its user, its subscriptions, the
-// keys that it watches and the keys that it caches. It is an implementation package: its exported
-// names keep working, but new programs should not use them.
+// keys that it watches and the keys that it caches. It is an implementation package and no API: its
+// names can change in any release.
 //
 // A Session is one connection. The Registry holds all sessions and the tables that refer to them:
 //

@@ -1,5 +1,5 @@
-// Package settings defines the configuration of a node. It is an implementation package: its
-// exported names keep working, but new programs should not use them.
+// Package settings defines the configuration of a node. It is an implementation package and no API:
+// its names can change in any release.
 //
 // Every setting has one entry in the table in table.go, which also explains how to add one. The
 // command line, the configuration file, CONFIG GET and SET, the defaults, embernode --help and

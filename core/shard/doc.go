@@ -1,6 +1,6 @@
 // Package shard implements the data log, the write-ahead log of a shard's keys. It plays the role
-// of Redis's append-only file. It is an implementation package: its exported names keep working,
-// but new programs should not use them.
+// of Redis's append-only file. It is an implementation package and no API: its names can change in
+// any release.
 //
 // A command changes the data through mutations, which are deterministic: applied to the same data,
 // a mutation has the same result on every node. The mutations of one step of the node form one

@@ -1,6 +1,6 @@
 // Package wire defines what all messages between nodes share: identifiers, the envelope around each
-// message, and the Reader that their decoders use. It is an implementation package: its exported
-// names keep working, but new programs should not use them.
+// message, and the Reader that their decoders use. It is an implementation package and no API: its
+// names can change in any release.
 //
 // The envelope is the same in a datagram and on a stream. Integers are big-endian.
 //

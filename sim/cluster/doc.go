@@ -1,7 +1,6 @@
 // Package cluster runs Ember in the simulator: real nodes, clients that speak RESP, a workload
 // whose history is checked for linearizability, and invariants that are checked during the run. It
-// is an implementation package: its exported names keep working, but new programs should not use
-// them.
+// is an implementation package and no API: its names can change in any release.
 //
 //	┌─ sim.World ──────────────────────────────────────────────────────────────────────────┐
 //	│  client host       network      node host                                            │

@@ -1,6 +1,5 @@
 // Package live runs a simulation incrementally, so that a user can watch it, pause it and inject
-// faults. It is an implementation package: its exported names keep working, but new programs should
-// not use them.
+// faults. It is an implementation package and no API: its names can change in any release.
 //
 // A [Session] runs the simulation as a coroutine that yields between two events when it reaches a
 // limit. Pausing does not affect the run, so a session without injected faults has the same hash as

@@ -1,6 +1,5 @@
 // Package parallel runs simulations concurrently with results that do not depend on scheduling. It
-// is an implementation package: its exported names keep working, but new programs should not use
-// them.
+// is an implementation package and no API: its names can change in any release.
 package parallel
 
 import (

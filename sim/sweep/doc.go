@@ -1,5 +1,5 @@
 // Package sweep divides a range of seeds among machines and merges their results. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// implementation package and no API: its names can change in any release.
 //
 // A sweep covers a [Range] of seeds, of which each machine runs every n-th ([Shard]).
 // [ShardFromEnvironment] derives a machine's shard from the variables that Kubernetes, Slurm and

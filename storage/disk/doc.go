@@ -1,5 +1,5 @@
 // Package disk implements storage.Directory with operating system files. It is an implementation
-// package: its exported names keep working, but new programs should not use them.
+// package and no API: its names can change in any release.
 //
 // A directory belongs to one process. Open takes an advisory lock (flock) on a hidden file in it,
 // which the kernel releases however the process ends. File.Sync uses fdatasync where available.

@@ -1,6 +1,6 @@
 // Package disksim is an in-memory storage.Directory for the simulator. It can crash and fail, and
 // it draws every choice from a seeded random stream, so runs are exactly reproducible. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// implementation package and no API: its names can change in any release.
 //
 // Each file and the directory have two states: the visible one, which the process sees, and the
 // durable one. An ordered list of unsynced operations leads from the durable state to the visible

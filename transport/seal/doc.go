@@ -1,6 +1,6 @@
 // Package seal encrypts and authenticates the cluster bus. It wraps a transport.Bus so that only
 // holders of the cluster secret can read or write its datagrams and streams. It is an
-// implementation package: its exported names keep working, but new programs should not use them.
+// implementation package and no API: its names can change in any release.
 //
 // # Threat model
 //

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
 	"path"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -65,13 +63,14 @@ func TestCheck(t *testing.T) {
 	after := map[string]string{"internal/x": "type U struct{ X int }"}
 	for _, c := range cases {
 		before[c.name], after[c.name] = c.before, c.after
+		before["README.md"] += "`" + c.before + "`\n"
 	}
 	var record, out strings.Builder
 	if err := printRecord(&record, writeModule(t, before)); err != nil {
 		t.Fatal(err)
 	}
 	files := fstest.MapFS{"record/v1.txt": {Data: []byte(record.String())}}
-	if err := checkRecords(&out, loadModule(t, after), files); err == nil {
+	if err := checkRecord(&out, writeModule(t, after), files); err == nil {
 		t.Error("the check passed")
 	}
 	for _, c := range cases {
@@ -88,96 +87,65 @@ func TestCheck(t *testing.T) {
 }
 
 func TestExceptions(t *testing.T) {
-	m := loadModule(t, map[string]string{"a": "func G() {}"})
+	dir := writeModule(t, map[string]string{"a": "func G() {}"})
 	files := fstest.MapFS{
-		"record/v1.txt":        {Data: []byte("a.F: func()\na.G: func()\n")},
+		"record/v1.txt":        {Data: []byte("a: package\na.F: func()\na.G: func()\n")},
 		"record/v1.exceptions": {Data: []byte("# The reason.\na.F: func()\n")},
 	}
-	if err := checkRecords(io.Discard, m, files); err != nil {
+	if err := checkRecord(io.Discard, dir, files); err != nil {
 		t.Errorf("an excepted fact failed the check: %v", err)
 	}
 	files["record/v1.exceptions"] = files["record/v1.txt"]
-	if err := checkRecords(io.Discard, m, files); err == nil {
+	if err := checkRecord(io.Discard, dir, files); err == nil {
 		t.Error("an exception for a fact that holds passed the check")
 	}
 }
 
-func TestAdditionsMustBeAcceptedByName(t *testing.T) {
+func TestRecordHasOnlyWhatTheManualShows(t *testing.T) {
 	var record strings.Builder
-	before := map[string]string{"a": "type Old struct{ X int }", "supported": "", "core": ""}
-	if err := printRecord(&record, writeModule(t, before)); err != nil {
-		t.Fatal(err)
-	}
-	m := loadModule(t, map[string]string{
-		"a":            "type New struct{ X, Y int }; type Old = New; func F() {}; func f() {}",
-		"supported":    "func F() {}",
-		"core":         "func F() {}",
-		"empty":        "",
-		"a/internal/b": "func F() {}",
-	})
-	added := []string{"a.F", "a.New", "a.Old.Y", "core.F", "empty"}
-	check := func(accepted ...string) (string, error) {
-		var out strings.Builder
-		err := checkAdditions(&out, m, fstest.MapFS{
-			"record/v1.txt":      {Data: []byte(record.String())},
-			"record/v1.accepted": {Data: []byte("# The reason.\n" + strings.Join(accepted, "\n"))},
-		})
-		return out.String(), err
-	}
-	if out, err := check(added...); err != nil {
-		t.Errorf("with all additions accepted: %v\n%s", err, out)
-	}
-	for i, name := range added {
-		out, err := check(slices.Delete(slices.Clone(added), i, i+1)...)
-		if err == nil || strings.Count(out, "not accepted") != 1 || !strings.Contains(out, name+"\tnot accepted") {
-			t.Errorf("without %s accepted: %v\n%s", name, err, out)
-		}
-	}
-	if _, err := check(append(added, "a.Removed")...); err == nil {
-		t.Error("an accepted name that does not exist passed the check")
-	}
-	if err := checkAdditions(io.Discard, m, fstest.MapFS{"record/v1.txt": {Data: []byte(record.String())}}); err == nil {
-		t.Error("the check passed without a file of accepted names")
-	}
-}
-
-// A reduced record still notices the loss of what only it has, and follows a renamed type.
-func TestReducedRecord(t *testing.T) {
-	facts := func(source string) []fact { return describe(loadModule(t, map[string]string{"a": source}), nil).facts }
-	older := reduce(facts("type T struct{ X int }; func Old(T) {}; func Both() {}"), facts("type T struct{ X int }; func Both() {}"))
-	if got := fmt.Sprint(older); got != "[a.Old: func(a.T) a.T: type struct]" {
-		t.Errorf("the reduced record is %s", got)
-	}
-	const renamed = "type U struct{ X int }; type T = U; func Both() {}"
-	if problems := check(loadModule(t, map[string]string{"a": renamed + "; func Old(U) {}"}), older, nil); problems != nil {
-		t.Errorf("after a renaming: %q", problems)
-	}
-	if problems := check(loadModule(t, map[string]string{"a": renamed}), older, nil); len(problems) != 1 {
-		t.Errorf("after a removal: %q", problems)
-	}
-}
-
-func loadModule(t *testing.T, sources map[string]string) *module {
-	t.Helper()
-	m, err := load(writeModule(t, sources))
+	err := printRecord(&record, writeModule(t, map[string]string{
+		"README.md":         "Call `a.InPage` with `Options.Shown`. Hidden is only a word here.",
+		"examples/x/doc.go": "package x // a.InExample",
+		"a/doc.go":          "// Package a has [InComment].\npackage a",
+		"a": `import "m/internal/x"; var ErrFull error; type Kind int; const First Kind = 1
+			type Event interface{ event() }; type Tick struct{ Kind Kind }; func (Tick) event() {}
+			func InPage(x.Options) {}; func InExample(Event) {}; func InComment() {}; func Hidden() {}`,
+		"core/doc.go": "// Package core has [Node.Step].\n//\n// It calls [Node.Hidden].\npackage core",
+		"core":        "type Node struct{}; func (Node) Step() {}; func (Node) Hidden() {}",
+		"internal/x":  "type Options struct{ Shown, Hidden int }",
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return m
+	for _, name := range []string{
+		"a.InPage", "a.InExample", "a.InComment", "a.ErrFull", "a.Event", "a.Tick.Kind", "a.First", "(x).Options.Shown", "core.Node.Step",
+	} {
+		if !strings.Contains(record.String(), "\n"+name+": ") {
+			t.Errorf("the record lacks %s", name)
+		}
+	}
+	if t.Failed() || strings.Contains(record.String(), "Hidden") {
+		t.Errorf("want only the shown names, got:\n%s", &record)
+	}
 }
 
-// writeModule writes a module with one package for each directory in sources. The documentation of
-// "supported" and "core" says that they are supported.
+// writeModule writes a module. A key of sources is the name of a file, or the directory of a package.
+// The manual lists the packages that are not internal.
 func writeModule(t *testing.T, sources map[string]string) string {
 	longtest.StartsPrograms(t) // its callers load the module with the go command
 	files := fstest.MapFS{"go.mod": {Data: []byte("module m\n\ngo 1.26\n")}}
-	for dir, source := range sources {
-		doc := ""
-		if dir == "supported" || dir == "core" {
-			doc = "// It is part of Ember's\n// supported API.\n"
+	var table []byte
+	for name, source := range sources {
+		if path.Ext(name) != "" {
+			files[name] = &fstest.MapFile{Data: []byte(source)}
+			continue
 		}
-		files[dir+"/a.go"] = &fstest.MapFile{Data: []byte(doc + "package " + path.Base(dir) + "; " + source)}
+		files[name+"/a.go"] = &fstest.MapFile{Data: []byte("package " + path.Base(name) + "; " + source)}
+		if !strings.HasPrefix(name, "internal/") {
+			table = append(table, "| `"+name+"` | a package |\n"...)
+		}
 	}
+	files["docs/library/install.md"] = &fstest.MapFile{Data: table}
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, files); err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ func (f fact) String() string { return f.name + ": " + f.property }
 
 func (f fact) definesType() bool { return strings.HasPrefix(f.property, "type") }
 
-// packageProperty is the property of a package that other modules can import.
+// packageProperty is the property of a package that is meant for users.
 const packageProperty = "package"
 
 // description is the API of a module as a list of facts.

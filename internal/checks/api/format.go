@@ -59,9 +59,9 @@ func (p *printer) format(t types.Type) string {
 	}
 }
 
-// typeName returns the name of a defined type. A program cannot spell the name of an unexported or
-// internal type, but it can use the type's members. Such a type is therefore described under the
-// name of the fact that exposes it, as "owner#1".
+// typeName returns the name of a defined type. A program cannot spell the name of an unexported
+// type, but it can use the type's members. Such a type is therefore described under the name of the
+// fact that exposes it, as "owner#1". A type of an unlisted package is described at its first mention.
 func (p *printer) typeName(t *types.Named) string {
 	obj := t.Obj()
 	if name := p.names[obj]; name != "" {
@@ -69,6 +69,14 @@ func (p *printer) typeName(t *types.Named) string {
 	}
 	if !p.ours(obj) {
 		return p.module.name(obj)
+	}
+	if obj.Exported() {
+		p.names[obj] = "(" + obj.Pkg().Name() + ")." + obj.Name()
+		outer := p.expanding
+		p.expanding = nil
+		p.definedType(p.names[obj], t)
+		p.expanding = outer
+		return p.names[obj]
 	}
 	if depth := slices.Index(p.expanding, obj); depth >= 0 {
 		return fmt.Sprintf("#outer%d", depth+1)

@@ -15,17 +15,18 @@ import (
 	"strings"
 )
 
-// module holds the packages of a module that other modules can import.
+// module holds the packages of a module that are meant for users.
 type module struct {
 	path     string
 	packages []*types.Package // sorted by import path
-	// sources has the paths of each package's Go files, by import path.
+	// sources has the paths of each package's Go files and external tests, by import path.
 	sources map[string][]string
 }
 
-// load compiles the module in dir and reads the compiler's export data. It always compiles for
-// linux/amd64, so that the result does not depend on the host.
-func load(dir string) (*module, error) {
+// load compiles some packages of the module in dir and reads the compiler's export data. A package
+// is given by its directory, and the root by its name or import path. load ignores those that the
+// module lacks. It always compiles for linux/amd64, so that the result does not depend on the host.
+func load(dir string, packages []string) (*module, error) {
 	all, err := list(dir, "./...")
 	if err != nil {
 		return nil, err
@@ -34,16 +35,16 @@ func load(dir string) (*module, error) {
 	var paths []string
 	for _, p := range all {
 		m.path = p.Module.Path
-		internal := slices.Contains(strings.Split(p.ImportPath, "/"), "internal")
-		if p.Name != "main" && !internal && len(p.GoFiles) > 0 {
+		isListed := slices.Contains(packages, strings.TrimPrefix(p.ImportPath, m.path+"/"))
+		if isListed || p.ImportPath == m.path && slices.Contains(packages, p.Name) {
 			paths = append(paths, p.ImportPath)
-			for _, file := range p.GoFiles {
+			for _, file := range slices.Concat(p.GoFiles, p.XTestGoFiles) {
 				m.sources[p.ImportPath] = append(m.sources[p.ImportPath], filepath.Join(p.Dir, file))
 			}
 		}
 	}
 	if len(paths) == 0 {
-		return nil, fmt.Errorf("%s has no importable package", dir)
+		return nil, fmt.Errorf("%s has none of the listed packages", dir)
 	}
 	slices.Sort(paths)
 
@@ -71,12 +72,12 @@ func load(dir string) (*module, error) {
 // listed is the part of the output of go list that load needs.
 type listed struct {
 	ImportPath, Name, Dir, Export string
-	GoFiles                       []string
+	GoFiles, XTestGoFiles         []string
 	Module                        struct{ Path string }
 }
 
 func list(dir string, args ...string) ([]listed, error) {
-	args = append([]string{"list", "-json=ImportPath,Name,Dir,Export,GoFiles,Module"}, args...)
+	args = append([]string{"list", "-json=ImportPath,Name,Dir,Export,GoFiles,XTestGoFiles,Module"}, args...)
 	cmd := exec.Command("go", args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS=linux", "GOARCH=amd64", "GOWORK=off")

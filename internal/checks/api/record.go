@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -30,40 +29,6 @@ func formatRecord(facts []fact) string {
 		fmt.Fprintln(&b, f)
 	}
 	return b.String()
-}
-
-// qualifiedName matches a name with its package, without a field or method. The root package has
-// its full path.
-var qualifiedName = regexp.MustCompile(`(?:\w+\.\w+/)?[\w/-]+\.\w+`)
-
-// reduce returns the facts of older that newer lacks. It also keeps the definition of each type
-// that they mention, because describe needs it to spell the type as that release did.
-func reduce(older, newer []fact) []fact {
-	inNewer, definitions := map[fact]bool{}, map[string]fact{}
-	for _, f := range newer {
-		inNewer[f] = true
-	}
-	for _, f := range older {
-		if f.definesType() {
-			definitions[f.name] = f
-		}
-	}
-	kept := map[fact]bool{}
-	var keep func(fact)
-	keep = func(f fact) {
-		kept[f] = true
-		for _, name := range qualifiedName.FindAllString(f.String(), -1) {
-			if definition, ok := definitions[name]; ok && !kept[definition] {
-				keep(definition)
-			}
-		}
-	}
-	for _, f := range older {
-		if !inNewer[f] {
-			keep(f)
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(older), func(f fact) bool { return !kept[f] })
 }
 
 // check returns one message for each fact of the record that no longer holds and is not among the

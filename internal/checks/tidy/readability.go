@@ -37,8 +37,7 @@ var supported = []string{
 
 const (
 	supportedPhrase        = "part of Ember's supported API"
-	implementationSentence = "It is an implementation package: its exported names keep working, " +
-		"but new programs should not use them."
+	implementationSentence = "It is an implementation package and no API: its names can change in any release."
 )
 
 // checkExamples checks that the examples, which users copy, import only supported packages. They

@@ -1,5 +1,5 @@
 // Package bare runs Ember's nodes in a simulated world, without clients, operators or checks. It is
-// an implementation package: its exported names keep working, but new programs should not use them.
+// an implementation package and no API: its names can change in any release.
 //
 // It exists for package embertest, which cannot import the packages under sim/cluster/internal, and
 // whose users should not have to compile the checks.

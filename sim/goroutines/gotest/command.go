@@ -1,6 +1,5 @@
 // Package gotest is the command embersim test, which runs ordinary Go tests under the simulator. It
-// is an implementation package: its exported names keep working, but new programs should not use
-// them.
+// is an implementation package and no API: its names can change in any release.
 //
 // The command builds each package's test binary with the patched standard library, and runs each
 // test in a new process for each seed. That process is the only host of a world, and the kernel
