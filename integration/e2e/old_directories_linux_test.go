@@ -43,7 +43,13 @@ func (r release) stoppedStandaloneNode(t *testing.T, program string) *node {
 // unpack returns stopped nodes of the current release with the release's directories.
 func (r release) unpack(t *testing.T) []*node {
 	t.Helper()
-	all := unzip(t, r.archive(""))
+	return r.unpackArchive(t, "")
+}
+
+// unpackArchive is like unpack, for the release's archive with a suffix.
+func (r release) unpackArchive(t *testing.T, suffix string) []*node {
+	t.Helper()
+	all := unzip(t, r.archive(suffix))
 	nodes := r.stoppedNodes(t, os.Getenv(nodeProgram))
 	for i, n := range nodes {
 		if err := os.CopyFS(n.dir, os.DirFS(filepath.Join(all, strconv.Itoa(i)))); err != nil {

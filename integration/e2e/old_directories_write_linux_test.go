@@ -23,43 +23,75 @@ import (
 //
 //	go -C integration test -tags external ./e2e -run WriteOldDirectories -from COMMIT -rewrite
 func TestWriteOldDirectories(t *testing.T) {
-	if !*rewrite {
-		longtest.Skip(t, "it needs -from and -rewrite")
-	}
-	i := slices.IndexFunc(releases, func(r release) bool { return r.commit == *from })
-	if i < 0 {
-		t.Fatalf("releases does not list the commit %q", *from)
-	}
-	r := releases[i]
-	replaceBootID(t)
-	nodes := r.stoppedNodes(t, os.Getenv(earlierProgram))
-	for _, n := range nodes {
-		n.start()
-	}
+	r := releaseToWrite(t, releases...)
+	nodes := r.startEarlierNodes(t)
 	if r.hasData {
 		r.fillCluster(formCluster(t, nodes, 2))
 	} else {
-		nodes[0].call("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
-		nodes[1].call("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
-		c := &cluster{t: t, nodes: nodes}
-		c.join(nodes[1])
-		c.awaitOwner(slotOf(openTag), nodes[1])
-		openSlot(nodes[1], nodes[0])
+		formPair(t, nodes)
+		openSlot(nodes[1], nodes[0], openTag)
 	}
+	killTogether(nodes)
+	packDirectories(t, nodes, r.archive(""))
+	if r.hasBackups {
+		r.writeStandalone(t)
+	}
+}
+
+// releaseToWrite returns the release that -from names. It skips the test without -rewrite.
+func releaseToWrite(t *testing.T, listed ...release) release {
+	t.Helper()
+	if !*rewrite {
+		longtest.Skip(t, "it needs -from and -rewrite")
+	}
+	i := slices.IndexFunc(listed, func(r release) bool { return r.commit == *from })
+	if i < 0 {
+		t.Fatalf("no such fixture is listed for the commit %q", *from)
+	}
+	return listed[i]
+}
+
+// startEarlierNodes starts the release's nodes with its own embernode, on empty directories.
+func (r release) startEarlierNodes(t *testing.T, args ...string) []*node {
+	t.Helper()
+	replaceBootID(t)
+	nodes := r.stoppedNodes(t, os.Getenv(earlierProgram))
 	for _, n := range nodes {
-		n.signal(syscall.SIGSTOP) // so that no node reacts to the end of another
+		n.args = slices.Concat(n.args, args)
+		n.start()
+	}
+	return nodes
+}
+
+// formPair makes a cluster of two primaries without replicas.
+func formPair(t *testing.T, nodes []*node) *cluster {
+	t.Helper()
+	nodes[0].call("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
+	nodes[1].call("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
+	c := &cluster{t: t, nodes: nodes}
+	c.join(nodes[1])
+	c.awaitOwner(slotOf(openTag), nodes[1])
+	return c
+}
+
+// killTogether kills nodes so that none reacts to the end of another.
+func killTogether(nodes []*node) {
+	for _, n := range nodes {
+		n.signal(syscall.SIGSTOP)
 	}
 	for _, n := range nodes {
 		n.kill()
 	}
+}
+
+// packDirectories writes the directories of stopped nodes to an archive.
+func packDirectories(t *testing.T, nodes []*node, path string) {
+	t.Helper()
 	all := t.TempDir()
 	for i, n := range nodes {
 		n.copyDirectory(filepath.Join(all, strconv.Itoa(i)))
 	}
-	pack(t, all, r.archive(""))
-	if r.hasBackups {
-		r.writeStandalone(t)
-	}
+	pack(t, all, path)
 }
 
 // replaceBootID gives the nodes another ID of the system's boot, in the tests' own mount namespace.
@@ -75,10 +107,10 @@ func replaceBootID(t *testing.T) {
 	}
 }
 
-func openSlot(source, target *node) {
+func openSlot(source, target *node, tag string) {
 	source.t.Helper()
-	target.call("CLUSTER", "SETSLOT", slotOf(openTag), "IMPORTING", source.id())
-	source.call("CLUSTER", "SETSLOT", slotOf(openTag), "MIGRATING", target.id())
+	target.call("CLUSTER", "SETSLOT", slotOf(tag), "IMPORTING", source.id())
+	source.call("CLUSTER", "SETSLOT", slotOf(tag), "MIGRATING", target.id())
 }
 
 // fillCluster writes the keys, leaves two migrations unfinished, and records the digests.
@@ -107,7 +139,7 @@ func (r release) fillCluster(c *cluster) {
 	await(t, "the target has a page", func() bool { return second.info("db0") != before })
 
 	// This comes second, because a node with an open slot starts no atomic migration.
-	openSlot(second, first)
+	openSlot(second, first, openTag)
 	keys := []string{openTag + "hash", openTag + "ttl"}
 	for i := range stringsPerTag / 2 {
 		keys = append(keys, fmt.Sprint(openTag, i))
