@@ -73,7 +73,7 @@ func (p *Process) stopOnDisagreement() {
 	}
 }
 
-// errNotDurable is compared by its text at the member that is refused.
+// errNotDurable is compared by its text at the member that is refused, so the text must not change.
 var errNotDurable = errors.New("the cluster has Options.Durable, so each member needs that option, and release 0.8.0 or later")
 
 // onJoinRefused stops a starting member that would otherwise keep asking in vain.
@@ -83,21 +83,15 @@ func (p *Process) onJoinRefused(reason error) {
 	}
 }
 
-// refusesJoin implements membership.Options.RefusesJoin. A member of release 0.6.0 or earlier does
-// not know of Replicas, and would take slots without their state. One of 0.7.0 would acknowledge writes
-// without a data log.
-func (p *Process) refusesJoin(joining topology.Node) (err error) {
-	switch {
-	case p.isDurable() && joining.TLSPort&durableFlag == 0:
-		err = errNotDurable
-	case p.placer != nil && !knowsWeights(joining):
-		err = errors.New("the cluster has Options.Replicas, which needs release 0.7.0 or later")
-	default:
+// refusesJoin implements membership.Options.RefusesJoin. A member without Options.Durable would
+// acknowledge writes without a data log.
+func (p *Process) refusesJoin(joining topology.Node) error {
+	if !p.isDurable() || joining.TLSPort&durableFlag != 0 {
 		return nil
 	}
 	if p.placer.refused != joining.ID { // it keeps asking
 		p.placer.refused = joining.ID
-		p.logger.Error("another member cannot join", "address", addressOf(&joining), "cause", err)
+		p.logger.Error("another member cannot join", "address", addressOf(&joining), "cause", errNotDurable)
 	}
-	return err
+	return errNotDurable
 }

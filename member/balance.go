@@ -137,13 +137,13 @@ func (b *balancer) lacking(state *topology.State, own topology.ShardID, fromLive
 // shares returns how many slots are due to the shard of each live member, rounded down.
 func (b *balancer) shares(state *topology.State) map[topology.ShardID]int {
 	live := slices.DeleteFunc(slices.Clone(state.Nodes()), func(n topology.Node) bool { return !slices.Contains(b.live, n.ID) })
-	weights, total := weightsOf(live), 0
-	for _, weight := range weights {
-		total += weight
+	total := 0
+	for _, n := range live {
+		total += weightOf(n)
 	}
 	shares := map[topology.ShardID]int{}
-	for i, n := range live {
-		shares[n.Shard] = Slots * weights[i] / max(total, 1)
+	for _, n := range live {
+		shares[n.Shard] = Slots * weightOf(n) / max(total, 1)
 	}
 	return shares
 }

@@ -646,19 +646,6 @@ func copyDataLog(t *testing.T, to, from storage.Directory) {
 	}
 }
 
-func readAll(t *testing.T, dir storage.Directory, name string) []byte {
-	file, err := dir.Open(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	size, sizeErr := file.Size()
-	data, err := io.ReadAll(io.NewSectionReader(file, 0, size))
-	if err := errors.Join(sizeErr, err); err != nil {
-		t.Fatal(err)
-	}
-	return data
-}
-
 func TestFirstReplicaAcknowledgesNoWriteThatIsNotSynced(t *testing.T) {
 	c := newDurableCounters(1, 1, 1)
 	c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })

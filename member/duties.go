@@ -1,24 +1,21 @@
 package member
 
 import (
-	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/busy"
 	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
-// This file connects a member with Replicas to package shardhost. Release 0.7.0 has none of its
-// messages. It ignores the datagrams, and is sent no probes.
+// This file connects a member with Replicas to package shardhost.
 
 const (
 	// probeKind is a kind for which members have no other use. Their messages of replication have no
 	// framing that could tell a probe from them.
 	probeKind = wire.KindOffset
-	// hearingsLevel is announced by the members that take part in hearings, as the TLS port for
-	// clients. Members have no other use for that field, and release 0.7.0 leaves it at 0.
+	// hearingsLevel is announced as the TLS port for clients, for which members have no other use.
+	// Release 0.8.0 holds hearings only if all voters and members of its shard announce it.
 	hearingsLevel = 1
 )
 
@@ -27,20 +24,6 @@ func (p *Process) initDuties() {
 	p.duties = &shardhost.Host{}
 	p.duties.Init(shardhost.Node{
 		At: &p.at, Cluster: p.node, Settings: &p.settings, Timing: &p.timing, Counters: &p.counters, ProbeKind: probeKind,
-	})
-}
-
-// allHoldHearings reports whether the voters and a shard's members would all answer. A member that
-// does not would be blamed for its silence, and a voter would delay each failover.
-func allHoldHearings(state *topology.State, shard *topology.Shard) bool {
-	return !anyRuns070(state, state.Voters()) && !anyRuns070(state, shard.Members)
-}
-
-// anyRuns070 reports whether one of the members runs release 0.7.0.
-func anyRuns070(state *topology.State, members []topology.NodeID) bool {
-	return slices.ContainsFunc(members, func(id topology.NodeID) bool {
-		n, _ := state.Node(id)
-		return n.Clients.TLSPort < hearingsLevel
 	})
 }
 

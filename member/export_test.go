@@ -59,18 +59,16 @@ var PlantedMoveBugs = map[string]func(p *Process){
 	},
 }
 
-// WeightsBesideEarlierRelease returns the weights that count for a member of an earlier release, and for
-// members with the given weights.
-func WeightsBesideEarlierRelease(weights ...int) []int {
-	members := []topology.Node{{}}
-	for _, weight := range weights {
-		members = append(members, topology.Node{TLSPort: encodeWeight(weight)})
+// Weights returns the weights of all members.
+func (p *Process) Weights() (weights []int) {
+	for _, n := range p.node.State().Nodes() {
+		weights = append(weights, weightOf(n))
 	}
-	return weightsOf(members)
+	return weights
 }
 
-// PoseAsRelease060 makes a member that has not joined yet announce no weight, as that release does.
-func (p *Process) PoseAsRelease060() { p.settings.AnnounceTLSPort = 0 }
+// FormatLevel returns the cluster's format level.
+func (p *Process) FormatLevel() topology.Format { return p.node.State().Format() }
 
 // MovePhases are the phases of the source, those of the target, and the Drop after a move.
 var MovePhases = []string{"beginning", "offering", "draining", "copying", "committing", "preparing", "ready", "imported", "dropping"}

@@ -283,8 +283,8 @@ func (m *mover) surplus(avoided []topology.NodeID) (target topology.Node, count 
 		}
 	}
 	var shares []share
-	for i, weight := range weightsOf(members) {
-		id := members[i].ID
+	for _, n := range members {
+		id, weight := n.ID, weightOf(n)
 		if slices.Contains(leaving, id) || id == self && m.p.leaving > 0 {
 			weight = 0
 		}

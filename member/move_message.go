@@ -85,7 +85,6 @@ type report struct {
 }
 
 // A detail precedes a report. It only helps the source to choose its next moves, so it may be lost.
-// Releases up to 0.6.0 neither send nor read it.
 type detail struct {
 	name topology.MigrationName
 	// slot is the slot that the target works on, waits for, or has failed at. It may be noSlot.

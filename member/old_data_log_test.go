@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,8 +15,6 @@ import (
 	"github.com/ember-cluster/ember/member"
 	"github.com/ember-cluster/ember/sim"
 )
-
-var writeFixture = flag.String("write-fixture", "", "a new directory in which TestFixtureOfTheDataLogIsWritten leaves its files")
 
 // TestFixtureOfTheDataLogIsWritten writes a fixture: the directory of a member that has rewritten its log,
 // a backup, and the disks of a simulated shard that has lost its power.
@@ -56,13 +53,7 @@ func writeSimulatedDisks(t *testing.T, dir string) {
 	})
 	c.fault(t, sim.FaultCrash, 0, c.names...)
 	files := fstest.MapFS{}
-	for _, name := range c.names {
-		disk := c.Host(name).SimulatedDisk()
-		names, _ := disk.List()
-		for _, file := range names {
-			files[name+"/"+file] = &fstest.MapFile{Data: readAll(t, disk, file)}
-		}
-	}
+	c.readDisks(t, files)
 	var bounds []byte
 	for _, key := range counterKeys {
 		bounds = fmt.Appendln(bounds, key, c.acknowledged[key], c.acknowledged[key]+c.unanswered[key])

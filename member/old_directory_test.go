@@ -14,6 +14,46 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
+// TestFixtureOfAClusterIsWritten wrote testdata/df218557 in release 0.4.0. Members never raise the format
+// level, so such a cluster must work at level 7. Its members have stored no weight.
+func TestDirectoriesOfRelease040OpenWhole(t *testing.T) {
+	fixture := filepath.Join("testdata", "df218557")
+	want, err := os.ReadFile(filepath.Join(fixture, "view.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := newCluster(1, 3)
+	uncopied := map[string]bool{"m1": true, "m2": true, "m3": true, "m4": true}
+	c.configure = func(name string, _ *member.Options) {
+		if uncopied[name] {
+			copyToDisk(t, c.Host(name), filepath.Join(fixture, name))
+			delete(uncopied, name)
+		}
+	}
+	c.await(t, "m1", "m2", "m3")
+	if got := describeView(c.member("m1").View()); got != string(want) {
+		t.Fatalf("the view is\n%s\nwant\n%s", got, want)
+	}
+	if weights := c.member("m1").Weights(); !slices.Equal(weights, []int{1, 1, 1, 1}) {
+		t.Errorf("the weights are %v while m4 is down", weights)
+	}
+
+	c.addHost("m4")
+	c.addHost("m5")
+	c.await(t, c.names...)
+	c.must(t, c.member("m4").Leave)
+	c.await(t, "m1", "m2", "m3", "m5")
+	view, owned := c.member("m5").View(), 0
+	for _, m := range view.Members {
+		for _, r := range view.SlotsOf(m.ID) {
+			owned += r.Last - r.First + 1
+		}
+	}
+	if level := c.member("m5").FormatLevel(); level != 7 || len(view.Members) != 4 || owned != member.Slots {
+		t.Errorf("after a join and a leave, the view at level %d is\n%s", level, describeView(view))
+	}
+}
+
 // The directories in testdata/a87aa0d9 are the disks of three stores of release 0.6.0, with Balance.
 // They were copied during a move of the key "a" from m2 to m1, which m1 had imported and m2 had not
 // committed.

@@ -54,7 +54,6 @@ type Options struct {
 	// Weight is the member's share of the slots under Balance and Leave, relative to the others. It
 	// is between 0 and 10,000, and nil stands for 1. With new(0) the member is a gateway: it gets no
 	// slots, never forms a cluster, and can call [Member.Acquire] without State to find a key's owner.
-	// While a live member runs release 0.6.0 or earlier, all weights above 0 count as 1.
 	Weight *int
 	// FailureTimeout is roughly how long a member must be silent to be declared failed. The default
 	// is 6 seconds.

@@ -72,12 +72,10 @@ func (pl *placer) needsSpare(shard topology.Shard) bool {
 	if !state.HasCopies(shard.ID) {
 		return false
 	}
-	// A leader of release 0.7.0 ignores the machines of a zone, so a spare would wait for it in vain.
-	spreadsOverMachines := !anyRuns070(state, state.Voters())
 	isApartFromPrimary := func(id topology.NodeID) bool {
 		n, _ := state.Node(id)
 		primary, _ := state.Node(shard.Primary)
-		return n.Domain() != primary.Domain() || spreadsOverMachines && n.Host != primary.Host
+		return n.Domain() != primary.Domain() || n.Host != primary.Host
 	}
 	isConfined := !slices.ContainsFunc(shard.InSync, isApartFromPrimary)
 	return !pl.isComplete(&shard) || isConfined && isApartFromPrimary(pl.p.node.ID())

@@ -377,27 +377,6 @@ func TestMemberWithAnotherNumberOfReplicasStops(t *testing.T) {
 	}
 }
 
-func TestMemberOfRelease060CannotJoinAClusterWithReplicas(t *testing.T) {
-	var log strings.Builder
-	c := runningCounters(t, 3, func(name string, o *member.Options) {
-		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		if name == "m4" {
-			o.Replicas, o.State.Apply = 0, nil
-		}
-	})
-	c.plant = func(p *member.Process) {
-		if p == c.member("m4") {
-			p.PoseAsRelease060()
-		}
-	}
-	c.grow(1)
-	c.expectNoCluster(t, "m4")
-	if members := len(c.member("m1").View().Members); members != 3 || !strings.Contains(log.String(), "needs release 0.7.0 or later") {
-		t.Errorf("the cluster has %d members, and the log is\n%s", members, &log)
-	}
-	c.expectNoLoss(t)
-}
-
 func TestSlotsSpreadOverManyShardsWithoutDetours(t *testing.T) {
 	c := newCounters(1, 1, 3)
 	c.pause = 200 * time.Millisecond

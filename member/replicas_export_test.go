@@ -72,17 +72,8 @@ func (p *Process) HasPendingEntries() bool {
 	return p.replicator.machine.Applied() != p.replicator.machine.End()
 }
 
-// PoseAsRelease070 makes a member announce that it takes no part in hearings, as that release does.
-func (p *Process) PoseAsRelease070() {
-	p.settings.AnnounceClientTLSPort = 0
-	p.step(p.node.Reconfigure)
-}
-
 // StopPlanning keeps a member from changing the shards as raft's leader.
 func (p *Process) StopPlanning() { p.placer.proposing = true }
-
-// HoldsHearings reports whether the member would ask the voters for a verdict.
-func (p *Process) HoldsHearings() bool { return allHoldHearings(p.node.State(), &p.replicator.shard) }
 
 // DescribeReplication is for the message of a test that fails.
 func (p *Process) DescribeReplication() string {

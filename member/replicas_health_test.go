@@ -75,24 +75,6 @@ func TestVotersFindThePrimaryWhoseNetworkIsSick(t *testing.T) {
 	c.expectNoLoss(t)
 }
 
-// A voter of 0.7.0 answers no call, so a failover that waited for a verdict would take ten leases.
-func TestFailoverBesideRelease070NeedsNoHearing(t *testing.T) {
-	c := runningCounters(t, 3, nil)
-	c.Run(c.Now() + 3*time.Second)
-	shard := c.shardOf("k0")
-	c.member(shard[2]).PoseAsRelease070()
-	c.Run(c.Now() + time.Second)
-	if c.member(shard[0]).HoldsHearings() {
-		t.Error("the primary holds hearings")
-	}
-	c.longestGap = 0
-	c.fault(t, sim.FaultKill, 0, shard[0])
-	if c.Run(c.Now() + 5*time.Second); c.longestGap > 2*time.Second || c.Now()-c.writtenAt > time.Second {
-		t.Errorf("writes pause for %v", max(c.longestGap, c.Now()-c.writtenAt))
-	}
-	c.expectNoLoss(t)
-}
-
 func TestBusyMemberKeepsItsPlaceUntilTheFailureTimeout(t *testing.T) {
 	c := runningCounters(t, 3, func(_ string, o *member.Options) { o.FailureTimeout = 6 * time.Second })
 	c.Run(c.Now() + 3*time.Second)

@@ -94,7 +94,6 @@ func (r *replicator) follow() {
 	node, before := r.p.node, r.shard
 	r.dirty = true
 	r.shard, _ = node.State().ShardOf(node.ID())
-	r.machine.SuspendHearings(!allHoldHearings(node.State(), &r.shard))
 	r.machine.Follow(r.p.at.Now, node.State())
 	if r.machine.BootReused() {
 		r.p.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")

@@ -259,19 +259,3 @@ func TestRollByTheManualLosesNothing(t *testing.T) {
 		})
 	}
 }
-
-// A leader of release 0.7.0 sees no use for another machine in a zone, so an upgrade would never get
-// past a spare that waited for it.
-func TestSpareDoesNotWaitForRelease070ToSpreadAShard(t *testing.T) {
-	f := &fleet{World: sim.New(sim.Config{Seed: 1}), replicas: 1, acknowledged: map[string]int{}}
-	f.add("a", 2)
-	f.awaitReady(f.names[0])
-	for _, p := range f.machine(f.names[0]).members {
-		p.PoseAsRelease070()
-		p.StopPlanning()
-	}
-	f.add("a", 1)
-	if f.awaitReady(f.names[1]); f.Failure() != nil {
-		t.Error(f.machine(f.names[1]).members[0].CheckInSync())
-	}
-}

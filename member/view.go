@@ -144,8 +144,7 @@ func (v *View) Shards() (shards []Shard) {
 }
 
 // LowestVersion returns the lowest [Options.Version] of all members. That includes those that have
-// failed, because they may return as they were. A member counts as 0 for a moment after it has joined,
-// and while it runs release 0.7.0 or earlier.
+// failed, because they may return as they were. A member counts as 0 for a moment after it has joined.
 func (v *View) LowestVersion() uint16 {
 	if len(v.Members) == 0 {
 		return 0

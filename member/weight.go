@@ -3,7 +3,6 @@ package member
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -27,36 +26,19 @@ func (o *Options) weight() (int, error) {
 }
 
 // encodeWeight returns the TLS port of the member's entry in the configuration. Members have no other
-// use for that field, and every release commits it together with the member. Releases up to 0.6.0
-// leave it at 0.
+// use for that field, and raft commits it together with the member.
 func encodeWeight(weight int) uint16 { return uint16(weight + 1) }
 
 // durableFlag is set in that field by a member with Options.Durable. A request to join has no other
-// field that shows the release.
+// field for it.
 const durableFlag = 1 << 14
 
-func knowsWeights(n topology.Node) bool { return n.TLSPort != 0 }
-
+// weightOf returns a member's weight. An entry that a release before 0.7.0 has stored has none.
 func weightOf(n topology.Node) int {
-	if !knowsWeights(n) {
+	if n.TLSPort == 0 {
 		return defaultWeight
 	}
 	return int(n.TLSPort&^durableFlag) - 1
-}
-
-// weightsOf returns the weights by which some members divide the slots. A member of an earlier
-// release aims at equal shares, and the slots would go back and forth for ever. So while there is
-// one, all weights but 0 count as 1.
-func weightsOf(members []topology.Node) (weights []int) {
-	mixed := slices.ContainsFunc(members, func(n topology.Node) bool { return !knowsWeights(n) })
-	for _, n := range members {
-		weight := weightOf(n)
-		if mixed {
-			weight = min(weight, 1)
-		}
-		weights = append(weights, weight)
-	}
-	return weights
 }
 
 // isWeightless reports whether a member must not be given slots.

@@ -50,12 +50,6 @@ func TestBalanceFollowsWeights(t *testing.T) {
 	}
 }
 
-func TestWeightsCountAsOneBesideAnEarlierRelease(t *testing.T) {
-	if got := member.WeightsBesideEarlierRelease(0, 1, 7); !slices.Equal(got, []int{1, 0, 1, 1}) {
-		t.Errorf("the weights are %v", got)
-	}
-}
-
 func TestGatewayRoutesAndOwnsNothing(t *testing.T) {
 	for seed := range uint64(4) { // any seed could be the first to form the cluster
 		s := newStores(seed, 1)

@@ -13,8 +13,5 @@
 // A healthy voter finds a healthy member prompt whatever the caller's network loses, so one sick machine
 // cannot get another blamed by chance.
 //
-// A node of release 0.5.0 answers calls, but neither sends nor answers probes. The caller estimates the
-// missing delays from the answers to its own calls.
-//
 // Safety does not depend on any of this.
 package hearing

@@ -10,9 +10,6 @@ import (
 // beatCalls is the most calls that a node gets in one beat, because a lossy card can pass a few by
 // chance. Each follows the answer to the last. TCP then needs a timeout to repair its loss, so that
 // the loss shows as a delay even in a tunnel.
-//
-// Once a node of release 0.5.0 is known to take part, the calls must replace the probes too. They are
-// then sent together, and a beat counts as answered only if all of them are.
 const beatCalls = 12
 
 // Hearing is what a member has learned from its calls. The zero value is a closed hearing.
@@ -20,9 +17,7 @@ type Hearing struct {
 	// began is the stamp of the first call, which names the hearing, and calledAt that of the latest beat.
 	began, calledAt time.Duration
 	beat            time.Duration
-	// burstsFrom is the first stamp that was sent beatCalls times, or 0.
-	burstsFrom time.Duration
-	called     []calledNode
+	called          []calledNode
 }
 
 type calledNode struct {
@@ -31,19 +26,12 @@ type calledNode struct {
 	boot uint64
 	// heard is set once it has answered on a stream.
 	heard bool
-	// rounds counts the calls to it in this beat. Those that are sent together count as one.
+	// rounds counts the calls to it in this beat.
 	rounds int
-	// answers counts its answers to the latest stamp that it has answered, answeredFor.
-	answers     int
+	// answeredFor is the latest stamp that it has answered.
 	answeredFor time.Duration
-	// report is the latest one. It is nil if the node has not answered, or runs release 0.5.0.
+	// report is that of its latest answer. Only a voter's has entries.
 	report []Delay
-}
-
-// needsEstimate reports whether the node runs release 0.5.0, or has reported a member that does.
-func (c *calledNode) needsEstimate() bool {
-	isOld := c.boot > 0 && c.report == nil
-	return isOld || slices.ContainsFunc(c.report, func(d Delay) bool { return d.Worst == untimed })
 }
 
 // Began returns when the hearing began. A voter measures each hearing separately, because a member
@@ -78,44 +66,20 @@ func (h *Hearing) Call(now, beat time.Duration, nodes []wire.NodeID, send func(t
 		c.waiting = c.waiting && !wasPaused
 		c.onSent(now)
 		c.rounds = 1
-		if h.burstsFrom == 0 && c.needsEstimate() {
-			h.burstsFrom = now
-		}
-	}
-	for range h.callsAt(now) {
-		for i := range h.called {
-			send(h.called[i].id, uint64(now))
-		}
+		send(c.id, uint64(now))
 	}
 }
 
-// callsAt returns how many calls with a stamp each node gets.
-func (h *Hearing) callsAt(stamp time.Duration) int {
-	if h.burstsFrom > 0 && stamp >= h.burstsFrom {
-		return beatCalls
-	}
-	return 1
-}
-
-// Answered records a boot's answer to the call with a stamp. It keeps the report, which is nil if the
-// answer has none.
+// Answered records a boot's answer to the call with a stamp. It keeps the report.
 func (h *Hearing) Answered(now time.Duration, from wire.NodeID, boot uint64, stamp time.Duration, report []Delay) {
 	c := h.find(from)
 	if c == nil || stamp < max(h.began, c.answeredFor) || stamp > c.last {
 		return
 	}
-	if stamp > c.answeredFor {
-		c.answeredFor = stamp
-		c.answers = 0
-	}
-	c.answers++
-	if c.answers >= h.callsAt(stamp) {
-		c.onAnswer(now, stamp, h.beat)
-	}
+	c.answeredFor = stamp
+	c.onAnswer(now, stamp, h.beat)
 	c.boot = max(c.boot, boot)
-	if report != nil {
-		c.report = report
-	}
+	c.report = report
 }
 
 // CallAgain sends the next call to a node that has just answered, if the beat needs another.
@@ -125,7 +89,7 @@ func (h *Hearing) CallAgain(now time.Duration, id wire.NodeID, send func(to wire
 		return
 	}
 	isFirstBeat := h.calledAt == h.began // a brief wait needs no verdict
-	if !isFirstBeat && h.burstsFrom == 0 {
+	if !isFirstBeat {
 		c.rounds++
 		c.onSent(now)
 		send(id, uint64(now))
@@ -169,30 +133,16 @@ type Finding struct {
 	Calls time.Duration
 }
 
-// Finding returns what a voter has found about the caller and a boot of a peer, if it has answered.
-func (h *Hearing) Finding(now time.Duration, voter, self, peer wire.NodeID, peerBoot uint64) (found Finding, ok bool) {
-	v, p := h.find(voter), h.find(peer)
-	if v == nil || v.boot == 0 || p == nil {
-		return found, false
+// Finding returns what a voter has found about the caller and a peer, if it has reported on both.
+func (h *Hearing) Finding(now time.Duration, voter, self, peer wire.NodeID) (found Finding, ok bool) {
+	v := h.find(voter)
+	if v == nil || h.find(peer) == nil {
+		return Finding{}, false
 	}
-	found.Calls = v.delay(now)
-	found.Own = found.Calls
-	found.Peer = untimed
-	if v.report != nil {
-		own := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == self })
-		other := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == peer })
-		if own < 0 || other < 0 {
-			return Finding{}, false
-		}
-		found.Own = v.report[own].Worst
-		found.Peer = v.report[other].Worst
+	own := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == self })
+	other := slices.IndexFunc(v.report, func(d Delay) bool { return d.Member == peer })
+	if own < 0 || other < 0 {
+		return Finding{}, false
 	}
-	if found.Peer == untimed {
-		// The caller's own network delays the answers of the voter and of the peer alike.
-		found.Peer = max(p.delay(now)-found.Calls, 0)
-		if p.boot > peerBoot { // its answers only show that it has crashed
-			found.Peer = now - h.began
-		}
-	}
-	return found, true
+	return Finding{Own: v.report[own].Worst, Peer: v.report[other].Worst, Calls: v.delay(now)}, true
 }

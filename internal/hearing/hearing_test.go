@@ -88,69 +88,16 @@ func TestEachAnswerIsFollowedByOneCall(t *testing.T) {
 	}
 }
 
-func TestCallerEstimatesTheFindingOfAnOldVoter(t *testing.T) {
-	for name, test := range map[string]struct {
-		// These answer so many calls of each beat.
-		voter, peer int
-		peerBoot    uint64
-		want        Finding
-	}{
-		"the peer is dead":         {beatCalls, 0, 1, Finding{Peer: 4 * beat}},
-		"the peer has restarted":   {beatCalls, beatCalls, 2, Finding{Peer: 4 * beat}},
-		"the peer loses packets":   {beatCalls, beatCalls - 1, 1, Finding{Peer: 3 * beat}},
-		"the caller loses packets": {beatCalls - 1, 1, 1, Finding{Own: 3 * beat, Calls: 3 * beat}},
-	} {
-		var h Hearing
-		const began = time.Minute
-		for now := began; now <= began+4*beat; now += beat {
-			h.Call(now, beat, []wire.NodeID{peer, voter}, func(wire.NodeID, uint64) {})
-			for range test.voter {
-				h.Answered(now, voter, 1, now, nil)
-			}
-			for range test.peer {
-				h.Answered(now, peer, test.peerBoot, now, nil)
-			}
-		}
-		if got, ok := h.Finding(began+4*beat, voter, caller, peer, 1); !ok || got != test.want {
-			t.Errorf("%s: the finding is %+v, want %+v", name, got, test.want)
-		}
+func TestFindingNeedsAReportOnBothMembers(t *testing.T) {
+	var h Hearing
+	h.Call(beat, beat, []wire.NodeID{peer, voter}, func(wire.NodeID, uint64) {})
+	h.Answered(beat+time.Millisecond, voter, 1, beat, []Delay{{caller, time.Second}})
+	if got, ok := h.Finding(2*beat, voter, caller, peer); ok {
+		t.Errorf("a report without the peer gives the finding %+v", got)
 	}
-}
-
-// A primary of release 0.5.0 whose disk hangs answers the voter, but not its replica.
-func TestCallerTimesAnOldPeer(t *testing.T) {
-	for name, test := range map[string]struct {
-		// The peer answers so many calls of each beat.
-		answers int
-		want    time.Duration
-	}{
-		"the peer ignores the caller": {0, 4 * beat},
-		"the peer is prompt":          {beatCalls, 0},
-	} {
-		var h Hearing
-		w, p := newWitness()
-		const began = time.Minute
-		for now := began; now <= began+4*beat; now += beat {
-			h.Call(now, beat, []wire.NodeID{peer, voter}, func(wire.NodeID, uint64) {})
-			w.Advance(now)
-			report, err := DecodeReport(AppendReport(nil, w.Called(now, Call{Caller: caller}, []wire.NodeID{caller, peer})))
-			if err != nil {
-				t.Fatal(err)
-			}
-			w.Answered(now, caller, now)
-			w.SkipOld(peer)
-			for range h.callsAt(now) {
-				h.Answered(now, voter, 1, now, report)
-			}
-			for range test.answers {
-				h.Answered(now, peer, 1, now, nil)
-			}
-		}
-		if got, ok := h.Finding(began+4*beat, voter, caller, peer, 1); !ok || got != (Finding{Peer: test.want}) {
-			t.Errorf("%s: the finding is %+v, want %v for the peer alone", name, got, test.want)
-		}
-		if calls := h.callsAt(began + 4*beat); calls != beatCalls || slices.Contains(p.probed[2:], peer) {
-			t.Errorf("%s: a beat has %d calls, and the voter has probed %v", name, calls, p.probed)
-		}
+	h.Answered(beat+time.Millisecond, voter, 1, beat, []Delay{{caller, time.Second}, {peer, time.Minute}})
+	want := Finding{Own: time.Second, Peer: time.Minute, Calls: time.Millisecond}
+	if got, ok := h.Finding(2*beat, voter, caller, peer); !ok || got != want {
+		t.Errorf("the finding is %+v, want %+v", got, want)
 	}
 }

@@ -12,9 +12,6 @@ type Delay struct {
 	Worst  time.Duration
 }
 
-// untimed is the Worst of a member that runs release 0.5.0, and so answers no probe.
-const untimed time.Duration = -1
-
 // AppendReport encodes a voter's report.
 func AppendReport(dst []byte, report []Delay) []byte {
 	for _, delay := range report {
@@ -23,12 +20,9 @@ func AppendReport(dst []byte, report []Delay) []byte {
 	return dst
 }
 
-// DecodeReport returns nil only for nil data, or with a *wire.Error.
-func DecodeReport(data []byte) ([]Delay, error) {
-	if data == nil {
-		return nil, nil
-	}
-	reader, report := wire.NewReader(data), []Delay{}
+// DecodeReport decodes a voter's report. The error is a *wire.Error.
+func DecodeReport(data []byte) (report []Delay, err error) {
+	reader := wire.NewReader(data)
 	for reader.Len() > 0 {
 		report = append(report, Delay{Member: reader.NodeID(), Worst: time.Duration(reader.Uvarint())})
 		if err := reader.Err(); err != nil {
@@ -48,8 +42,6 @@ type timing struct {
 	worst       time.Duration
 	// steadyFrom is the stamp from which on each message was answered in time, or 0.
 	steadyFrom time.Duration
-	// old is set once a witness knows that the node runs release 0.5.0.
-	old bool
 }
 
 func (t *timing) onSent(now time.Duration) {

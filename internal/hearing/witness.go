@@ -48,12 +48,7 @@ func (w *Witness) Called(now time.Duration, call Call, members []wire.NodeID) []
 	h.calledAt = now
 	report := make([]Delay, 0, len(members))
 	for _, id := range members {
-		t := w.timingOf(now, h, id)
-		worst := t.delay(now)
-		if t.old {
-			worst = untimed
-		}
-		report = append(report, Delay{id, worst})
+		report = append(report, Delay{id, w.timingOf(now, h, id).delay(now)})
 	}
 	return report
 }
@@ -114,21 +109,11 @@ func (w *Witness) Excuse(member wire.NodeID) {
 	}
 }
 
-// SkipOld stops timing a member that runs release 0.5.0, so that the callers do. Such a primary admits a
-// fault only by ignoring the calls of its replicas, and would look prompt to a voter.
-func (w *Witness) SkipOld(member wire.NodeID) {
-	for t := range w.timings {
-		if t.id == member {
-			t.old = true
-		}
-	}
-}
-
 // timings yields the members that the witness times, in all hearings.
 func (w *Witness) timings(yield func(*timing) bool) {
 	for i := range w.hearings {
 		for j := range w.hearings[i].members {
-			if t := &w.hearings[i].members[j]; !t.old && !yield(t) {
+			if !yield(&w.hearings[i].members[j]) {
 				return
 			}
 		}

@@ -16,17 +16,11 @@ import (
 //	probe   6 (1), 0 (2), 1 (1), stamp, padding                      on a stream
 //	echo    7 (1), the rest of the probe                             on a stream
 //
-// Times are uvarints of nanoseconds. The messages need no format level beyond 8, because release 0.5.0
-// ignores what follows the stamp of a call, and takes a probe for a part that is out of sequence. Its
-// own calls and answers have only zeros after the stamp. So that a voter recognizes it, each probe
-// comes with a call that has a 2 after the stamp, which later releases ignore.
+// Times are uvarints of nanoseconds.
 
-// What follows the stamp of a call or an answer.
-const (
-	plainCall byte = iota
-	hearingCall
-	probeCall
-)
+// hearingForm follows the stamp of a call or an answer. A node ignores any other form, because
+// release 0.8.0 sends a call of form 2 with each probe.
+const hearingForm = 1
 
 const (
 	probeHeader = "\x00\x00\x01"
@@ -62,7 +56,7 @@ func (h *Host) sendFrameInDatagram(to wire.NodeID) {
 // Call implements replication.Start.Call.
 func (h *Host) Call(to wire.NodeID, stamp uint64) {
 	h.beginFrame(callMessage, time.Duration(stamp))
-	h.frame = wire.AppendUvarint(append(h.frame, hearingCall), uint64(h.machine.HearingBegan()))
+	h.frame = wire.AppendUvarint(append(h.frame, hearingForm), uint64(h.machine.HearingBegan()))
 	h.sendFrameInDatagram(to)
 }
 
@@ -77,9 +71,6 @@ func (h *Host) Probe(member wire.NodeID) {
 	h.frame = wire.AppendUvarint(append(append(h.frame[:0], probeMessage), probeHeader...), uint64(h.node.At.Now))
 	h.frame = append(h.frame, make([]byte, h.node.At.Scale.Of(probeBytes))...)
 	h.node.Cluster.SendApart(member, h.node.ProbeKind, h.frame)
-	h.beginFrame(callMessage, h.node.At.Now)
-	h.frame = append(h.frame, probeCall)
-	h.sendFrameInDatagram(member)
 }
 
 // Redial implements hearing.Prober.
@@ -94,16 +85,16 @@ func (h *Host) ReceiveHearing(envelope *wire.Envelope) error {
 	if kind >= probeMessage {
 		reader.Bytes(len(probeHeader))
 	}
-	stamp, form := time.Duration(reader.Uvarint()), plainCall
-	if reader.Len() > 0 {
-		form = reader.Uint8()
+	stamp := time.Duration(reader.Uvarint())
+	if kind < probeMessage && reader.Uint8() != hearingForm {
+		return reader.Err()
 	}
 	switch {
 	case reader.Err() != nil:
 	case kind == callMessage:
-		h.answerCall(envelope, stamp, form, &reader)
+		h.answerCall(envelope, stamp, &reader)
 	case kind == answerMessage:
-		return h.receiveAnswer(envelope, stamp, form, envelope.Payload[len(envelope.Payload)-reader.Len():])
+		return h.receiveAnswer(envelope, stamp, envelope.Payload[len(envelope.Payload)-reader.Len():])
 	case kind == echoMessage:
 		h.witness.Answered(h.node.At.Now, envelope.Sender, stamp)
 	case h.answersProbes():
@@ -116,37 +107,27 @@ func (h *Host) ReceiveHearing(envelope *wire.Envelope) error {
 }
 
 // answerCall answers a call, of which the reader has the rest.
-func (h *Host) answerCall(envelope *wire.Envelope, stamp time.Duration, form byte, rest *wire.Reader) {
+func (h *Host) answerCall(envelope *wire.Envelope, stamp time.Duration, rest *wire.Reader) {
 	caller := envelope.Sender
 	if !h.node.Cluster.BootDurable() || (h.machine != nil && h.machine.IgnoresCalls(caller)) {
 		return
 	}
-	switch form {
-	case plainCall:
-		h.frame = append(append(h.frame[:0], answerMessage), envelope.Payload[1:]...)
-		h.sendFrameInDatagram(caller)
-	case hearingCall:
-		call := hearing.Call{Caller: caller, Boot: envelope.Boot, Began: time.Duration(rest.Uvarint())}
-		if rest.Err() != nil {
-			return
-		}
-		var report []hearing.Delay
-		if state := h.node.Cluster.State(); slices.Contains(state.Voters(), h.node.Cluster.ID()) {
-			shard, _ := state.ShardOf(caller)
-			report = h.witness.Called(h.node.At.Now, call, shard.InSync)
-		}
-		h.beginFrame(answerMessage, stamp)
-		h.frame = hearing.AppendReport(append(h.frame, hearingCall), report)
-		h.sendFrameInDatagram(caller)
+	call := hearing.Call{Caller: caller, Boot: envelope.Boot, Began: time.Duration(rest.Uvarint())}
+	if rest.Err() != nil {
+		return
 	}
+	var report []hearing.Delay
+	if state := h.node.Cluster.State(); slices.Contains(state.Voters(), h.node.Cluster.ID()) {
+		shard, _ := state.ShardOf(caller)
+		report = h.witness.Called(h.node.At.Now, call, shard.InSync)
+	}
+	h.beginFrame(answerMessage, stamp)
+	h.frame = hearing.AppendReport(append(h.frame, hearingForm), report)
+	h.sendFrameInDatagram(caller)
 }
 
 // receiveAnswer handles the answer to a call. The error is a *wire.Error.
-func (h *Host) receiveAnswer(envelope *wire.Envelope, stamp time.Duration, form byte, report []byte) error {
-	if form != hearingCall {
-		report = nil
-		h.witness.SkipOld(envelope.Sender)
-	}
+func (h *Host) receiveAnswer(envelope *wire.Envelope, stamp time.Duration, report []byte) error {
 	if h.machine == nil {
 		return nil
 	}

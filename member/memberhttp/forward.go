@@ -18,13 +18,12 @@ import (
 	"github.com/ember-cluster/ember/member"
 )
 
-// These headers pass only between members. Release 0.6.0 knows only the first.
+// These headers pass only between members.
 const (
 	// epochHeader carries the epoch of the owner to which a request is forwarded. A member forwards it
 	// again only to an owner with a higher epoch, so no request can go in a circle.
 	epochHeader = "Ember-Owner-Epoch"
-	// retryHeader says that the sender tries again after a reply with stoppedHeader. It repeats the
-	// epoch, because release 0.6.0 passes it on although it does not try again.
+	// retryHeader says that the sender tries again after a reply with stoppedHeader. It repeats the epoch.
 	retryHeader = "Ember-Retry"
 	// stoppedHeader marks the reply of a member that has stopped. The request has had no effect.
 	stoppedHeader = "Ember-Stopped"

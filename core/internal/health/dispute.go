@@ -38,7 +38,7 @@ type Dispute struct {
 }
 
 // Hold sends the calls of one beat if the member needs a verdict, and otherwise closes its hearing.
-// The members get them too, in case a voter runs 0.5.0.
+// The members get them too, because a peer that answers none is blamed sooner.
 func (d Dispute) Hold(needed bool) {
 	if !needed {
 		d.Hearing.Close()
@@ -108,6 +108,5 @@ func (d Dispute) OwnStreamsFail(peer wire.NodeID) bool {
 }
 
 func (d Dispute) finding(voter, peer wire.NodeID) (hearing.Finding, bool) {
-	listed, _ := d.Shard.InSyncReplica(peer)
-	return d.Hearing.Finding(d.Now, voter, d.Self, peer, listed.Boot)
+	return d.Hearing.Finding(d.Now, voter, d.Self, peer)
 }

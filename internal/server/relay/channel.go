@@ -223,8 +223,7 @@ type request struct {
 	// remote and local are the two ends of the client's connection.
 	remote, local netip.AddrPort
 	tls           bool
-	// certified is clientio.Origin.Certified. It is left out if it is empty, because 0.3.0 cannot
-	// read it.
+	// certified is clientio.Origin.Certified. It is left out if it is empty.
 	certified string
 }
 

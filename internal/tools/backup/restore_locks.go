@@ -26,7 +26,7 @@ func (r *slotRestore) lock(primary *survey.Node, set slots.Set) error {
 	return nil
 }
 
-// cannotLock reports whether a node runs an earlier release, or the user lacks the permission.
+// cannotLock reports whether a node lacks the command, as Redis does, or the user lacks the permission.
 func cannotLock(err error) bool {
 	return remote.ErrorCode(err) == "ERR" || remote.ErrorCode(err) == "NOPERM"
 }

@@ -60,8 +60,6 @@ func (s *snapshot) download(r *remote.Dialer, dir, option string, wanted slots.S
 	switch {
 	case diskErr != nil:
 		s.err = diskErr
-	case s.err != nil && strings.Contains(s.err.Error(), "Unrecognized REPLCONF option"):
-		s.err = fmt.Errorf("%s runs an earlier release, which cannot take part in the backup of a cluster: upgrade it first", s.Node)
 	case s.err != nil:
 		s.outage = remote.IsOutage(s.err)
 	default:

@@ -113,7 +113,7 @@ func (m *metric) read(nodes *remote.Connections, members []*member) (*usage, err
 			slot, stats := slots.Slot(row.Array[0].Int), row.Array[1].Array
 			cost, reported := sumOf(stats, m.fields...)
 			if !reported {
-				return nil, m.explainMissing(nodes, node)
+				return nil, m.explainMissing(node)
 			}
 			bytes, hasBytes := sumOf(stats, "memory-bytes")
 			listed.Add(slot)
@@ -144,23 +144,7 @@ func sumOf(pairs []resp.Value, fields ...string) (sum float64, ok bool) {
 }
 
 // explainMissing returns the error for a node that does not report the metric.
-func (m *metric) explainMissing(nodes *remote.Connections, node *member) error {
-	// Earlier releases accept the setting and ignore it, so only their version gives them away.
-	if version := earlierRelease(nodes, node); version != "" {
-		return fmt.Errorf("%s runs Ember %s, which does not measure the %s of slots: upgrade it, or use --by keys", node, version, m.name)
-	}
+func (m *metric) explainMissing(node *member) error {
 	return fmt.Errorf("%s does not measure the %s of slots. Add %s to cluster-slot-stats-enabled on all nodes, or turn on all metrics: "+
 		"embernode cli --cluster call %s config set cluster-slot-stats-enabled yes", node, m.name, m.setting, node)
-}
-
-// earlierRelease returns the version of a node if that is below 0.7. It returns "" otherwise, and if
-// the node does not say.
-func earlierRelease(nodes *remote.Connections, node *member) string {
-	info, _ := nodes.Call(node.Address, "INFO", "server")
-	version := respclient.InfoField(string(info.Str), "ember_version")
-	var minor int
-	if _, err := fmt.Sscanf(version, "0.%d", &minor); err != nil || minor >= 7 {
-		return ""
-	}
-	return version
 }

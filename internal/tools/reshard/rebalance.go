@@ -102,7 +102,7 @@ func (c *DrainCommand) Run(out io.Writer) error {
 	reportEvictions := watchEvictions(out, &cluster)
 	defer reportEvictions()
 	switch {
-	case c.Cancel || cluster.drainsByItself(c.Nodes):
+	case c.Cancel || cluster.placesNodes():
 		return cluster.withEviction(&c.resharding, func() error { return cluster.drain(out, c) })
 	case c.Shards != "" || c.Replicas != "":
 		return errors.New("--shards and --replicas need a cluster whose self-repair drains nodes: see CLUSTER PLACEMENT")

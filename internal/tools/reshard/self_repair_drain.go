@@ -109,17 +109,6 @@ func (r *selfRepair) removalAdvice(m *member) string {
 	return "Stop it, and the cluster forgets it."
 }
 
-// drainsByItself reports whether drain must leave its work to self-repair. A cluster of an earlier
-// release cannot be asked, but its spares need no drain either.
-func (r *selfRepair) drainsByItself(names []string) bool {
-	level, _ := strconv.Atoi(respclient.InfoField(r.info, "cluster_format_level"))
-	inUse := func(name string) bool {
-		m, err := findMember(r.members, name)
-		return err != nil || !m.isSpare()
-	}
-	return r.placesNodes() && (level >= int(topology.Format8) || slices.ContainsFunc(names, inUse))
-}
-
 // drainRequest returns the command for the cluster and the nodes that it names. It applies the new
 // counts to r.policy.
 func (r *selfRepair) drainRequest(c *DrainCommand) (request []string, named []*member, err error) {

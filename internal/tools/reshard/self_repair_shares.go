@@ -16,15 +16,6 @@ func (r *selfRepair) allowUnevenShares(out io.Writer) (rested bool, err error) {
 	if err := r.read(); err != nil || !r.placesNodes() {
 		return true, err
 	}
-	for _, m := range r.members {
-		if m.Failed {
-			continue
-		}
-		if version := earlierRelease(r.Connections, m); version != "" {
-			return false, fmt.Errorf("%s runs Ember %s, whose self-repair would move the slots back: "+
-				"upgrade all nodes, or first send CLUSTER PLACEMENT SHARDS manual", m, version)
-		}
-	}
 	if !r.sharesAreManual() {
 		if _, err := r.Call(r.Known[0], "CLUSTER", "PLACEMENT", "SLOTS", "manual"); err != nil {
 			return false, err

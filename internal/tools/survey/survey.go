@@ -335,7 +335,7 @@ func firstSlot(n *Node) int {
 	return slots.Count
 }
 
-// Ready reports whether a node answers and is ready. Earlier releases do not say, so for them it
+// Ready reports whether a node answers and is ready. Redis and Valkey do not say, so for them it
 // goes by the state of the cluster and of the link.
 func (n *Node) Ready() bool {
 	if n.Err != nil || n.Field("ember_ready") != "" {
