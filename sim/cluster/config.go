@@ -146,6 +146,7 @@ type Config struct {
 	Async bool
 	// HoldUpgrade, if not 0, makes the cluster begin at an old format level, as after an upgrade
 	// from an earlier release. A node that starts before this time has cluster-hold-upgrade set.
+	// Below topology.LowestServedFormat the cluster rises in spite of that, and serves only then.
 	HoldUpgrade time.Duration
 	// HeldFormat is the format level with which such a cluster begins, or 0 for level 2.
 	HeldFormat int
@@ -461,8 +462,8 @@ func (c *Config) validate() error {
 	case c.HeldFormat < 0 || c.HeldFormat > int(topology.NewestFormat()):
 		return fmt.Errorf("cluster: there is no format level %d", c.HeldFormat)
 	case c.Databases < 0 || c.Databases > keyspace.MaxDatabases,
-		c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || (c.HoldUpgrade > 0 && c.heldFormat() < topology.Format6)):
-		return errors.New("cluster: databases must be from 0 to 1024, and needs a single shard at format level 6 or later")
+		c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || (c.HoldUpgrade > 0 && c.HeldFormat < int(topology.Format3))):
+		return errors.New("cluster: databases must be from 0 to 1024, and needs a single shard at format level 3 or later")
 	case c.Scale < 0 || c.Scale > 100:
 		return errors.New("cluster: scale must be from 0 to 100")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):

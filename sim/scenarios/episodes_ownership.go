@@ -200,26 +200,31 @@ func losePurgeAlone(e *episode) {
 	losePurge(e)
 }
 
-// lastReleaseFormat returns the format level from which most clusters upgrade to this release.
-func lastReleaseFormat() int { return int(topology.NewestFormat()) - 1 }
-
-// beginAtLastRelease makes a run begin as a cluster of the last release.
+// beginAtLastRelease makes a run begin at the last release's format level, and holds it there for a
+// while. It draws nothing unless this release has a higher level.
 func beginAtLastRelease(e *episode) {
-	holdUpgrade(e, lastReleaseFormat(), e.options.Duration)
-	inheritMigrations(e)
+	if topology.LowestServedFormat < topology.NewestFormat() {
+		holdUpgrade(e, topology.LowestServedFormat, e.options.Duration)
+	}
 }
 
-// beginAtOldFormat makes a run begin as a cluster of a release before the last. Half of these runs
-// begin at level 2, which differs most because it has no labels.
+// beginAtOldFormat makes a run begin at a format level that the cluster must leave before it serves,
+// in spite of cluster-hold-upgrade. Half of these runs begin at the lowest level, because a cluster
+// has no slot labels at level 2.
 func beginAtOldFormat(e *episode) {
-	labeled := int(topology.Format3) + e.source.IntN(lastReleaseFormat()-int(topology.Format3))
-	holdUpgrade(e, oneOf(e.source, 0, labeled), e.options.Duration/2)
+	lowest := topology.Format2
+	if e.config.Databases > 0 {
+		lowest = topology.Format3 // the first with standalone mode
+	}
+	higher := lowest + 1 + topology.Format(e.source.IntN(int(topology.LowestServedFormat-lowest-1)))
+	holdUpgrade(e, oneOf(e.source, lowest, higher), e.options.Duration/2)
 	inheritMigrations(e)
 }
 
-// holdUpgrade makes a run begin at a format level, which an operator lets rise by the given time.
-func holdUpgrade(e *episode, level int, latest time.Duration) {
-	e.config.HeldFormat = level
+// holdUpgrade makes a run begin at a format level, with cluster-hold-upgrade set on all nodes. An
+// operator clears the setting by the given time.
+func holdUpgrade(e *episode, level topology.Format, latest time.Duration) {
+	e.config.HeldFormat = int(level)
 	e.config.HoldUpgrade = e.between(time.Millisecond, max(latest, time.Millisecond))
 	for _, node := range e.config.NodeNames() {
 		e.when(e.config.HoldUpgrade).configure(node, "cluster-hold-upgrade", "no")

@@ -90,7 +90,7 @@ func askOldCopy(e *episode) {
 // failOnlyMember makes the whole disk of a primary fail while its replicas are out of sync, so that
 // it must offer its role to one of them. Another fault strikes at about that time, and the disk may
 // recover then too. A slot may be migrating to or from the shard, and the cluster may still be at
-// the format level of an earlier release.
+// the last release's format level.
 func failOnlyMember(e *episode) {
 	slot := beginScript(e, longTrial)
 	// Under always the failed log has lost nothing, so the primary can usually add a replica first.
@@ -103,8 +103,8 @@ func failOnlyMember(e *episode) {
 	if e.source.Chance(500_000) {
 		primary, replicas = "primary-2", []string{"node-4"}
 	}
-	if upgrade := e.newEpisode("old format"); upgrade.source.Chance(300_000) {
-		oneOf(upgrade.source, beginAtOldFormat, beginAtLastRelease, beginAtLastRelease)(upgrade)
+	if upgrade := e.newEpisode("last release"); upgrade.source.Chance(300_000) {
+		beginAtLastRelease(upgrade)
 	}
 	back := e.schedule(oneOf(e.source, sim.FaultPause, sim.FaultKill), replicas, 4*lease)
 	e.at = back - lease

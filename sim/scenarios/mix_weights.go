@@ -105,7 +105,7 @@ func (m *mix) drawOperatorEpisodes() {
 		m.drawDisturbances()
 	}
 	m.add(weights{12, 12, 12, 12, 12, 12}, "placement", m.place, clustered, !m.removesNodes)
-	m.addRisky(weights{21, 21, 21, 21, 21, 21}, "old format", beginAtOldFormat, clustered)
+	m.add(weights{5, 5, 5, 5, 5, 5}, "old format", beginAtOldFormat)
 	m.add(weights{20, 20, 20, 20, 20, 20}, "last release", beginAtLastRelease, m.config.HoldUpgrade == 0)
 	if m.config.SavePoint > 0 {
 		fromOldDump := m.dense && replicas && m.stream("old dump").Chance(600_000)

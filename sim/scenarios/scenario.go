@@ -126,7 +126,6 @@ var beyondSwarm = map[marks.Mark]string{
 	marks.ClusterLeft: fewMeetings,
 
 	marks.IdentityTaken:    "no directory is copied",
-	marks.VacancyAwaited:   "an inherited migration rarely ends just before labels are enabled",
 	marks.MigrationDiffers: "only a bug can cause it",
 }
 

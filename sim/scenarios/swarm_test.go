@@ -1,6 +1,10 @@
 package scenarios
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
 
 // Each kind of run has its share of a thousand consecutive seeds, wherever they begin.
 func TestSeedsTakeTheKindsEvenly(t *testing.T) {
@@ -38,18 +42,22 @@ func TestTheSwarmDrawsNamedScenarios(t *testing.T) {
 	}
 }
 
-func TestMostUpgradesBeginAtTheLastRelease(t *testing.T) {
-	upgrades, fromLast := 0, 0
-	for seed := uint64(1); seed <= 600; seed++ {
+func TestFewRunsBeginAtAnOldFormat(t *testing.T) {
+	const seeds = 600
+	old, levels := 0, map[int]bool{}
+	for seed := uint64(1); seed <= seeds; seed++ {
 		s := newBuilder("swarm", Options{Seed: seed}, shape{})
 		drawSwarm(s.firstEpisode())
-		if s.config.HoldUpgrade > 0 {
-			upgrades++
-			fromLast += onlyIf(s.config.HeldFormat == lastReleaseFormat(), 1)
+		if s.config.HoldUpgrade > 0 && s.config.HeldFormat < int(topology.LowestServedFormat) {
+			old++
+			levels[s.config.HeldFormat] = true
 		}
 	}
-	t.Logf("%d of %d upgrades begin at the last release", fromLast, upgrades)
-	if 2*fromLast <= upgrades || fromLast == upgrades {
-		t.Error("want most of them, but not all")
+	t.Logf("%d of %d runs begin at an old level", old, seeds)
+	if old < seeds/100 || old > seeds/20 {
+		t.Error("want from 1% to 5%")
+	}
+	if !levels[int(topology.Format2)] || len(levels) < 3 {
+		t.Errorf("the levels are %v, want level 2 and several others", levels)
 	}
 }

@@ -135,7 +135,7 @@ func drawTrial(e *episode) {
 		e.workload.Pause /= 4
 	}
 	if upgrade := e.newEpisode("last release"); upgrade.source.Chance(150_000) {
-		holdUpgrade(upgrade, lastReleaseFormat(), e.options.Duration)
+		beginAtLastRelease(upgrade)
 	}
 	faults := oneOf(source, 1, 2, 2, 3, 4)
 	if second := e.newEpisode("second events").when(trialStart); second.source.Chance(500_000) {

@@ -21,8 +21,8 @@
 // than two seconds. No loss is allowed if a member that had to be asked has a longer log.
 //
 // A run is lossless if it has appendfsync always and in-sync acknowledgement, and has no eviction,
-// no lost disk, no migration without slot labels, and no operator who gives up data. Its settings
-// and inputs alone decide that. Such a run is allowed no loss, and no [Ground] holds in it.
+// no lost disk, and no operator who gives up data. Its settings and inputs alone decide that. Such
+// a run is allowed no loss, and no [Ground] holds in it.
 //
 // # Excuses
 //

@@ -13,10 +13,10 @@ import (
 
 const s = time.Second
 
-func outside() *Oracle { return New(Setup{Unlabeled: true}) }
+func outside() *Oracle { return New(Setup{Settings: [][2]string{{"appendonly", "no"}}}) }
 
-// Each rule and each condition quotes one of the two pages, or the exceptions below format level 8 to
-// which they refer. Each row of their tables of losses has a rule.
+// Each rule and each condition quotes one of the two pages. Each row of their tables of losses has
+// a rule.
 func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 	var page []byte
 	for _, name := range []string{"guarantees.md", "guarantees-details.md"} {
@@ -26,13 +26,7 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 		}
 		page = append(page, part...)
 	}
-	upgrades, err := os.ReadFile("../../../docs/store/upgrades.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, levels, _ := strings.Cut(string(upgrades), "\n### Guarantees below level 8\n")
-	levels, _, _ = strings.Cut(levels, "\n#")
-	text := strings.Join(strings.Fields(string(page)+levels), " ")
+	text := strings.Join(strings.Fields(string(page)), " ")
 	for _, rule := range rules {
 		if !strings.Contains(text, rule.Line) {
 			t.Errorf("the page does not say %q, which the rule %q needs", rule.Line, rule.Name)
@@ -97,7 +91,6 @@ func TestWhatALossCovers(t *testing.T) {
 		{"async", Recovery{Async: true}, Write{Async: true}, "async"},
 		{"a write that waited", Recovery{Async: true}, Write{}, ""},
 		{"a takeover", Recovery{Members: []Member{{}}, Takeover: true}, Write{}, "TAKEOVER"},
-		{"keys after the upgrade", Recovery{OldFormatUntil: s}, Write{At: 2 * s}, ""},
 	} {
 		var loss, inside Loss
 		outside().Allow(&loss, c.recovery)
@@ -334,10 +327,10 @@ func TestWhichMemberMustTakeOver(t *testing.T) {
 
 func TestAConditionExcusesOnlyItsChecks(t *testing.T) {
 	o := outside()
-	if !o.Excuses(Expiry, Case{Under: NoExpiryFloor}) || o.Excuses(Expiry, Case{Under: FailedNodeLog}) {
-		t.Error("only an old format must excuse the check of expiry")
+	if !o.Excuses(Expiry, Case{Under: OutOfMemory}) || o.Excuses(Expiry, Case{Under: FailedNodeLog}) {
+		t.Error("only a lack of memory must excuse the check of expiry")
 	}
-	if count := o.Counts()[0]; count.Judged != 1 || !slices.Equal(count.Excused, []Excused{{NoExpiryFloor.String(), 1}}) {
+	if count := o.Counts()[0]; count.Judged != 1 || !slices.Equal(count.Excused, []Excused{{OutOfMemory.String(), 1}}) {
 		t.Errorf("the count is %+v", count)
 	}
 }

@@ -20,7 +20,7 @@
 //	process         node state, ledger, script isolation, understanding, storm, lent record, seal
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, removed voter, late change, joined keys,
-//	                self-repair, acknowledged change
+//	                self-repair, acknowledged change, old format
 //	ownership       one server per slot, import, slot written, staging
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, deletion, composed operation,

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -79,10 +78,11 @@ func TestHistories(t *testing.T) {
 // What porcupine has not decided does not count as judged, and is not ok if no other check runs.
 func TestUndecidedHistory(t *testing.T) {
 	for reason, change := range map[string]func(*factstest.Run){
-		outOfSteps:    func(run *factstest.Run) { run.StepBudget = 1 },
-		mayLoseWrites: func(run *factstest.Run) { run.Oracle = spec.New(spec.Setup{Unlabeled: true}) },
-		mayReviveKeys: func(run *factstest.Run) { run.HeldFormat = topology.Format3 },
-		notModelled:   func(run *factstest.Run) { run.End.Operations[0].Args = []string{"NOSUCH", "k"} },
+		outOfSteps: func(run *factstest.Run) { run.StepBudget = 1 },
+		mayLoseWrites: func(run *factstest.Run) {
+			run.Oracle = spec.New(spec.Setup{Settings: [][2]string{{"appendonly", "no"}}})
+		},
+		notModelled: func(run *factstest.Run) { run.End.Operations[0].Args = []string{"NOSUCH", "k"} },
 		operatorWrites: func(run *factstest.Run) {
 			run.Plan.Inputs = []sim.Input{{Host: "operator-1", Args: []string{"node-1", "flushall"}}}
 		},

@@ -18,6 +18,7 @@ func Watch(run *facts.Run) {
 	watchRaft(run)
 	watchRemovals(run)
 	watchChanges(run)
+	watchFormat(run)
 	if run.Reconfigures {
 		watchReplies(run, all)
 	}

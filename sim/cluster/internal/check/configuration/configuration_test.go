@@ -170,3 +170,17 @@ func TestChangeThatIsOvertakenIsFound(t *testing.T) {
 		}
 	}
 }
+
+func TestServingAtAnOldFormatIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(watchFormat)
+	n := run.Fakes[0]
+	n.Tick()
+	n.Apply(1, factstest.Set("k", "v"))
+	run.ExpectOK()
+
+	n.Config = run.Unlabeled.WithFormat(topology.LowestServedFormat - 1)
+	n.Tick()
+	run.Expect("old format", "registered its boot")
+	n.Apply(2, factstest.Set("k", "v"))
+	run.Expect("old format", "changed a key")
+}

@@ -12,7 +12,7 @@ import (
 // checkPlacements checks what a change has done to the copies of the slots. A copy that has left
 // the configuration never returns to it, and none leaves while it has the newest keys.
 func checkPlacements(change topology.Command, before, after *topology.State) error {
-	if !before.Labeled() {
+	if !before.Labeled() { // the rise from level 2 creates the placements
 		return nil
 	}
 	// Two ranges overlap exactly if one of them has the first slot of the other.

@@ -257,7 +257,6 @@ func TestLossesAtBothEndsMustBeOfOneMigration(t *testing.T) {
 			n.Facts.Ledger.Base.Apply(factstest.Set("k", "1"))
 			n.Facts.LossAllowed.Emit(loss)
 		}
-		run.Initial = run.Initial.WithFormat(topology.Format6)
 		set(n, "1")
 		set(n, "2")
 		lose(topology.ShardID{1}, 1, spec.Recovery{Takeover: true})

@@ -143,10 +143,9 @@ func TestMissingMemberIsACountedExcuseForUnfinishedWork(t *testing.T) {
 	}
 }
 
-func TestUpgradeMustEndUnlessANodeHoldsIt(t *testing.T) {
+func TestClusterMustLeaveAnOldFormatEvenIfANodeHoldsIt(t *testing.T) {
 	run, c := start(factstest.New(t, 1))
-	goal := &expectation.Goal{State: run.Initial}
-	expectProblem(t, c.unfinishedUpgrade(goal), "old format level")
 	run.Nodes[0].Settings.HoldUpgrade = true
-	expectProblem(t, c.unfinishedUpgrade(goal), "")
+	expectProblem(t, c.unfinishedUpgrade(&expectation.Goal{State: run.Unlabeled}), "old format level")
+	expectProblem(t, c.unfinishedUpgrade(&expectation.Goal{State: run.Unlabeled.WithFormat(topology.LowestServedFormat)}), "")
 }

@@ -42,9 +42,6 @@ type labelCheck struct {
 	// inherited is set while the labels are those of a dump from the node's previous shard, whose
 	// log the node does not continue.
 	inherited bool
-	// foreign is set while the keys are those of a dump that names no origin, and the node has
-	// neither labeled nor served them.
-	foreign bool
 	// shard is the shard whose log gave the labels, or zero if that is unknown.
 	shard topology.ShardID
 }
@@ -55,7 +52,6 @@ func watchLabels(m *monitor.Monitor) {
 		b.inherited = m.Dump != nil && m.Dump.Shard != m.NewestShard().ID
 		if m.Dump != nil {
 			b.shard = m.Dump.Shard
-			b.foreign = m.Dump.Foreign
 		}
 	})
 	m.LogLoaded.Call(func() { b.shard = m.Disk.Log.Written.Shard })
@@ -67,18 +63,8 @@ func watchLabels(m *monitor.Monitor) {
 	m.StepEnds.Subscribe(func(*facts.Step) {
 		m.Violates("labels", b.checkLabels())
 		b.checkHidden()
-		if b.foreign {
-			b.foreign = b.labels.IsZero() && !b.Hit(marks.FullSyncErased) && !b.servesKeys()
-		}
 		b.offset = m.Ledger.Len()
 	})
-}
-
-// servesKeys reports whether the node serves as its shard's primary.
-func (b *labelCheck) servesKeys() bool {
-	repl := b.Replication()
-	leads := repl == nil || (!b.IsReplica() && repl.Serves())
-	return leads && b.Serving() && !b.Loading()
 }
 
 // checkLabels checks a node after its step.
@@ -172,7 +158,6 @@ func (b *labelCheck) checkRelabeled(before, after keyspace.Labels, newest *topol
 			case ended && member && lists(newest, r, topology.SlotCopy{Shard: own.ID, Epoch: was.Epoch}):
 				return fmt.Errorf("has relabeled slots %v from %v to %v, although version %d lists that copy",
 					r, was, now, newest.Version)
-			case b.foreign && b.isHomeCopy(r, now):
 			// a node that joins may bring keys from its own cluster
 			case now.Epoch != was.Epoch &&
 				(was != keyspace.Label{} || (!b.Run.Members[b.Index].Empty && !b.Run.Leaving[b.Index])):
@@ -183,19 +168,6 @@ func (b *labelCheck) checkRelabeled(before, after keyspace.Labels, newest *topol
 		}
 	}
 	return nil
-}
-
-// isHomeCopy reports whether, by the node's configuration, a label is that of the home copy of all
-// slots of a range, and no other shard is their home.
-func (b *labelCheck) isHomeCopy(r slots.Range, label keyspace.Label) bool {
-	for placed, p := range b.State().Placements() {
-		overlaps := placed.First <= r.Last && r.First <= placed.Last
-		ownOrVacant := p.Home.Shard == b.Shard().ID || p.Home.Shard.IsZero()
-		if overlaps && (!ownOrVacant || p.Home.Epoch != label.Epoch) {
-			return false
-		}
-	}
-	return label.State == keyspace.Active
 }
 
 // survivor returns a key in a range of slots that the node has had throughout its last step.

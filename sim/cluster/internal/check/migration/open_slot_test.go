@@ -23,7 +23,6 @@ var openSlot = factstest.Delete("a").Slot
 func startTarget(t *testing.T) (*factstest.Run, target) {
 	t.Helper()
 	run := factstest.New(t, 1, 1)
-	run.Initial = run.Initial.WithFormat(topology.Format6)
 	_, cluster := start(run)
 	run.Decide(topology.SetBoot{Node: run.IDs[1], Epoch: run.Initial.Shards()[1].Epoch, Boot: 1})
 	run.Open(openSlot)

@@ -88,7 +88,7 @@ func (s *snapshotSource) check(backup *facts.Backup) error {
 	if !backup.Complete {
 		return nil
 	}
-	got, _, err := readDump(backup.File, slots.All(), 0, s.databases)
+	got, _, err := readDump(backup.File, 0, s.databases)
 	if err != nil {
 		return err
 	}
