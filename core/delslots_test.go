@@ -35,15 +35,13 @@ func (g *testGroup) proposalOf(node int, words string) (deliver func()) {
 }
 
 func TestCancelledDelSlotsHasNoEffect(t *testing.T) {
-	for _, options := range []func() Options{testOptions, heldOptions} {
-		g := newTestGroupOf(t, 3, options)
-		deliver := g.proposalOf(1, "CLUSTER DELSLOTS 6000")
-		g.unmute(1)
-		g.awaitReply(1, "GET "+slotKey(6000), "$-1")
-		deliver()
-		g.pass(1)
-		g.expect(1, "GET "+slotKey(6000), "$-1\r\n")
-	}
+	g := newTestGroupOf(t, 3, testOptions)
+	deliver := g.proposalOf(1, "CLUSTER DELSLOTS 6000")
+	g.unmute(1)
+	g.awaitReply(1, "GET "+slotKey(6000), "$-1")
+	deliver()
+	g.pass(1)
+	g.expect(1, "GET "+slotKey(6000), "$-1\r\n")
 }
 
 // The operator repeats a DELSLOTS that has timed out, and the second one times out too. The first

@@ -69,15 +69,34 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 // have elected a raft leader.
 func newGroupOfAge(t testing.TB, specs []topology.ShardSpec, optionsOfEach func() Options, age time.Duration) *testGroup {
 	t.Helper()
+	g := startGroup(t, specs, optionsOfEach, topology.NewestFormat())
+	for range age / (100 * time.Millisecond) {
+		g.advance(100 * time.Millisecond)
+	}
+	for i, h := range g.nodes {
+		if self, _ := h.node.State().Node(h.node.ID()); self.Boot != 1 {
+			t.Fatalf("node %d: boot %d", i, self.Boot)
+		}
+	}
+	g.electFirstNode()
+	for _, h := range g.nodes {
+		if h.node.DataLog().IsOpen() { // or its first records would be overdue
+			h.persistData()
+		}
+	}
+	return g
+}
+
+// startGroup starts the nodes of a cluster that has the given format level.
+func startGroup(t testing.TB, specs []topology.ShardSpec, optionsOfEach func() Options, level topology.Format) *testGroup {
+	t.Helper()
 	state, err := topology.Build(wire.ClusterID{9}, specs...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
 	state, _ = state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
-	if s := optionsOfEach().Settings; s == nil || !s.HoldUpgrade {
-		state = state.WithFormat(topology.NewestFormat())
-	}
+	state = state.WithFormat(level)
 	g := newEmptyGroup(t)
 	for i := range specs {
 		options := optionsOfEach()
@@ -92,20 +111,6 @@ func newGroupOfAge(t testing.TB, specs []topology.ShardSpec, optionsOfEach func(
 		g.settle()
 		h.open(0)
 		g.advance(2 * testOptions().Consensus.HeartbeatInterval)
-	}
-	for range age / (100 * time.Millisecond) {
-		g.advance(100 * time.Millisecond)
-	}
-	for i, h := range g.nodes {
-		if self, _ := h.node.State().Node(h.node.ID()); self.Boot != 1 {
-			t.Fatalf("node %d: boot %d", i, self.Boot)
-		}
-	}
-	g.electFirstNode()
-	for _, h := range g.nodes {
-		if h.node.DataLog().IsOpen() { // or its first records would be overdue
-			h.persistData()
-		}
 	}
 	return g
 }

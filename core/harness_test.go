@@ -315,12 +315,6 @@ const diskFull = "No space left on device"
 func alwaysSync() Options      { return dataOptions(settings.FsyncAlways) }
 func everySecondSync() Options { return dataOptions(settings.FsyncEverySecond) }
 
-func heldOptions() Options {
-	options := dataOptions(settings.FsyncAlways)
-	options.Settings.HoldUpgrade = true
-	return options
-}
-
 // tick moves the clocks forward.
 func (h *harness) tick(d time.Duration) {
 	h.clock.Now += d

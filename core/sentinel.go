@@ -111,7 +111,7 @@ func (s *sentinel) advance() {
 		s.watch(s.member(id), &shard)
 	}
 	hasPort := n.options.SentinelPort != 0 || n.options.TLSSentinelPort != 0
-	if hasPort && n.at.Now >= s.helloAt && n.State().Format() >= topology.Format4 && n.BootDurable() {
+	if hasPort && n.at.Now >= s.helloAt && n.BootDurable() {
 		s.helloAt = n.at.Now + helloInterval
 		s.sendHello(&shard)
 	}

@@ -203,16 +203,6 @@ func TestChangesThatCannotBeSharedAreRefused(t *testing.T) {
 	s.change(c, "ACL SETUSER app ~"+strings.Repeat("k", 70_000), "-ERR Invalid cluster-wide setting: the shared users and settings exceed")
 	s.change(c, "CONFIG SET ignore-shared-settings yes, CONFIG SET timeout 9", "+OK -ERR This change cannot be made for all nodes")
 	c.expect("CONFIG GET timeout, ACL USERS", "timeout 0 default")
-
-	options := standaloneOptions()
-	options.Settings.HoldUpgrade = true
-	held := shardClient{standaloneHarness(t, options), 9}
-	held.h.step(&ClientOpened{Client: held.id, PrimaryPort: true})
-	// During an upgrade, the change is the primary's alone, as in earlier releases.
-	held.expect("CONFIG SET timeout 9, CONFIG GET timeout", "+OK timeout 9")
-	if shared := held.h.node.State().Shared(); len(shared) > 0 {
-		t.Errorf("below format level 6, the configuration has %v", shared)
-	}
 }
 
 // New rules must not stop a script between two of its writes.

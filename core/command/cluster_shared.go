@@ -50,7 +50,7 @@ func clusterShared(c *Context) {
 	c.node().DropShared(c, names)
 }
 
-const errCannotShare Error = "ERR Sharing needs standalone mode, format level 6 and ignore-shared-settings no"
+const errCannotShare Error = "ERR Sharing needs standalone mode and ignore-shared-settings no"
 
 // addShared gives all members this node's values of some names.
 func addShared(c *Context) {

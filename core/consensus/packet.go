@@ -26,6 +26,9 @@ const (
 	packetCommitted                        // the commit index, from a removed member
 	packetAskVoters                        // asks for the voters, from a restored member
 	packetVoters                           // names the voters
+
+	// packetProposeUnskippable stands for packetPropose in the encoding of an unskippable proposal.
+	packetProposeUnskippable packetKind = 0x80
 )
 
 // packet is a message between two nodes. It starts with its kind (1 byte) and the generation.
@@ -65,7 +68,7 @@ type packet struct {
 const maxContext = len(transferContext)
 
 func (p *packet) append(dst []byte) []byte {
-	dst = append(dst, byte(p.kind))
+	dst = append(dst, byte(p.encodedKind()))
 	dst = wire.AppendUvarint(dst, p.generation)
 	numbers := func(values ...uint64) {
 		for _, v := range values {
@@ -143,8 +146,13 @@ func decodePacket(data []byte) (*packet, error) {
 		p.end.index = readBounded(&r)
 		p.index = readBounded(&r)
 		p.nodes = readVoters(&r)
-	case packetPropose:
+	case packetPropose, packetProposeUnskippable:
+		encoded := p.kind
+		p.kind = packetPropose
 		copy(p.id[:], r.Bytes(len(p.id)))
+		if encoded != p.encodedKind() {
+			r.Fail(wire.Malformed)
+		}
 		p.base = readBounded(&r)
 		p.data = slices.Clone(r.Bytes(r.Len()))
 	case packetResult:

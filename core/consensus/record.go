@@ -83,7 +83,7 @@ func appendEntries(dst []byte, entries []*pb.Entry) []byte {
 	dst = wire.AppendUvarint(dst, uint64(len(entries)))
 	for _, e := range entries {
 		dst = wire.AppendUvarint(dst, e.GetTerm())
-		dst = append(dst, byte(e.GetType()))
+		dst = append(dst, encodedType(e.GetType(), e.GetData()))
 		dst = wire.AppendPrefixed(dst, e.GetData())
 	}
 	return dst
@@ -104,8 +104,12 @@ func readEntries(r *wire.Reader, first uint64, maxCount int) []*pb.Entry {
 	}
 	entries := make([]*pb.Entry, count)
 	for i := range entries {
-		term, kind, data := readBounded(r), pb.EntryType(r.Uint8()), r.Prefixed(maxPayload)
-		if kind != pb.EntryNormal && kind != pb.EntryConfChangeV2 {
+		term, encoded, data := readBounded(r), r.Uint8(), r.Prefixed(maxPayload)
+		kind := pb.EntryNormal
+		if encoded == byte(pb.EntryConfChangeV2) {
+			kind = pb.EntryConfChangeV2
+		}
+		if encoded != encodedType(kind, data) {
 			r.Fail(wire.Malformed)
 		}
 		entries[i] = &pb.Entry{

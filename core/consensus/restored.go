@@ -141,7 +141,7 @@ func (m *Machine) endAbstention() {
 	if !slices.Contains(voters, m.self) || !m.group.isMember(m.durable.id) {
 		return
 	}
-	// Nodes before release 0.7 do not answer, so an answer is needed only after a sign of new voters.
+	// An answer is needed only after a sign of new voters.
 	logged := m.allVoters()
 	outdated := slices.ContainsFunc(slices.Concat(voters, m.peers), func(node wire.NodeID) bool { return !slices.Contains(logged, node) })
 	best := r.best

@@ -37,8 +37,7 @@ type copyRun struct {
 const orderSize = 16
 
 // AppendCopyOrder appends the mutation with which a resumable copy begins its first page, and its
-// first page after ResumeCopy. It is a Stage without contents, which changes nothing at any reader
-// of format level 4.
+// first page after ResumeCopy. It is a Stage without contents, which changes no key.
 func (s *Space) AppendCopyOrder(dst []byte) []byte {
 	secret := s.store.secret
 	name := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, secret.first), secret.second)

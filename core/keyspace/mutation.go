@@ -72,9 +72,9 @@ const (
 	// is the earliest of them, or 0. Key's old value is deleted even if nothing is staged.
 	Publish MutationKind = 27
 	// PutLibrary adds the function library with the code Value, or replaces the one of the same
-	// name. It needs format level 5.
+	// name.
 	PutLibrary MutationKind = 28
-	// DeleteLibrary removes the function library with the name Value. It needs format level 5.
+	// DeleteLibrary removes the function library with the name Value.
 	DeleteLibrary MutationKind = 29
 )
 

@@ -15,7 +15,6 @@ import (
 //	Stage name ─► Stage name ─► … ─► Publish name as key
 //
 // Wherever a log ends, the key is therefore whole or missing. FlushAll deletes the staged values.
-// Only a cluster of format level 4 may log these mutations.
 
 // stagingSlot is the index of the staged values' table. It is not a valid slot.
 const stagingSlot slots.Slot = slots.Count

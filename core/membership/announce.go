@@ -31,8 +31,8 @@ func (a Announce) Override(s *settings.Settings) Announce {
 	return a
 }
 
-// clientAddress returns what the settings announce only to clients. A joining node leaves it out,
-// because it does not know the format level of its host.
+// clientAddress returns what the settings announce only to clients. A node registers it
+// after it has joined.
 func clientAddress(s *settings.Settings) topology.ClientAddress {
 	a := topology.ClientAddress{
 		IPv4: s.AnnounceClientIPv4, IPv6: s.AnnounceClientIPv6,

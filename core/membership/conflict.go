@@ -27,8 +27,8 @@ import (
 // The fence is in the node's log. It does not end when the other cluster falls silent, because that
 // cluster may be down, or may have forgotten the member while clients still use the address.
 //
-// The other cluster may be unable to prove this node's password (see admission), because it runs an
-// earlier release or has changed the password. Its evidence then counts only until foundingTime
+// The other cluster may be unable to prove this node's password (see admission), because it
+// has changed the password. Its evidence then counts only until foundingTime
 // after the node has taken the slots, so that no unknown node can stop an established one.
 type conflict struct {
 	// watching is set while the node can be fenced: from a start with ClusterInit until its cluster

@@ -217,6 +217,7 @@ func (n *Node) resumeRaft() {
 	n.raft.syncVoters(n.state)
 	n.drainRaft()
 	n.detectRestore()
+	n.logOldFormat()
 }
 
 // syncVoters passes the configured voters to the raft machine.

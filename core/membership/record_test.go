@@ -47,14 +47,10 @@ func TestRecordKeepsLostTailFlag(t *testing.T) {
 	}
 }
 
-// Release 995fe231 cannot read the count.
-func TestRecordHasIdleBootsOnlyFromFormat4(t *testing.T) {
+func TestRecordHasIdleBoots(t *testing.T) {
 	solo := topology.Solo(wire.ClusterID{3}, topology.Node{ID: wire.NodeID{1}, Boot: 2, ClientPort: 1, BusPort: 2}, topology.ShardID{4})
-	for format, want := range map[topology.Format]uint64{topology.Format3: 0, topology.Format4: 7} {
-		record := Record{Node: wire.NodeID{1}, Boot: 9, State: solo.WithFormat(format)}
-		record.dataLog = DataLogID{ID: [16]byte{5}, Cut: true, IdleBoots: 7}
-		if read, err := DecodeRecord(record.Append(nil)); err != nil || !read.dataLog.Cut || read.dataLog.IdleBoots != want {
-			t.Errorf("format %d: read %+v: %v", format, read.dataLog, err)
-		}
+	record := Record{Node: wire.NodeID{1}, Boot: 9, State: solo, dataLog: DataLogID{ID: [16]byte{5}, Cut: true, IdleBoots: 7}}
+	if read, err := DecodeRecord(record.Append(nil)); err != nil || read.dataLog != record.dataLog {
+		t.Errorf("read %+v: %v", read.dataLog, err)
 	}
 }

@@ -40,8 +40,7 @@ const (
 	actionAnswer Action = iota
 	// Assignment gives a slot to a shard.
 	Assignment
-	// Stabilization leaves a slot with its owner. Without a target it is the question of an
-	// earlier release whether the receiver is ready to import the slot.
+	// Stabilization leaves a slot with its owner.
 	Stabilization
 	actionNotice
 	actionForward

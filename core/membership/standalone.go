@@ -28,7 +28,7 @@ func checkMode(last *Record, databases int) error {
 			"remove the setting standalone, or use an empty directory")
 	default:
 		return fmt.Errorf("the node was created in %s, which cannot change: set standalone yes and databases %d, "+
-			"or use an empty directory. Only a node that is alone and has format level 8 can get more databases",
+			"or use an empty directory. Only a node that is alone can get more databases",
 			topology.DescribeMode(own), own)
 	}
 }

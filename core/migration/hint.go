@@ -7,7 +7,7 @@ import "math"
 // which slows the pages down. It acknowledges the stream all the same, because forwarded mutations
 // would otherwise fill the window, and the source would take the missing progress for a loss.
 //
-// A hint is a state message with one of these offsets, which a source before 0.6.0 ignores as stale.
+// A hint is a state message with one of these offsets.
 const (
 	// hintBusy says that the target has executed commands since its last answer.
 	hintBusy = math.MaxUint64 - 1 - iota

@@ -22,8 +22,7 @@ import (
 //
 // The source gains no keys in an open slot, so the last two answers hold until the slot is closed
 // or the source restarts. The target concludes nothing from silence and repeats the request while a
-// command waits. A source of an earlier release does not answer, so commands then wait until the
-// slot is closed.
+// command waits.
 type keyLookups struct {
 	// Unsure are the IMPORTING slots in which the source may have keys.
 	Unsure slotset.Set

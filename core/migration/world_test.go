@@ -121,6 +121,7 @@ func newWorld(t rapid.TB) *world {
 	if w.state, err = topology.Build(wire.ClusterID{9}, specs...); err != nil {
 		t.Fatal(err)
 	}
+	w.state = w.state.WithFormat(topology.NewestFormat())
 	w.start(source, keyspace.New(1))
 	w.start(target, keyspace.New(1))
 	return w

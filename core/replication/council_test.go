@@ -66,7 +66,7 @@ func foundingState(members int) *topology.State {
 	if err != nil {
 		panic(err)
 	}
-	return state
+	return state.WithFormat(topology.NewestFormat())
 }
 
 func (c *council) NextDeadline() time.Duration {

@@ -212,6 +212,7 @@ func (s *stage) run(until time.Duration) {
 		s.now = next
 		for _, a := range s.actors {
 			if a.machine != nil {
+				a.machine.AnswerUrgentSync(false)
 				a.machine.Advance(s.now)
 			}
 		}
@@ -250,6 +251,7 @@ func (a *actor) step() {
 	if a.machine == nil {
 		return
 	}
+	a.machine.AnswerUrgentSync(false)
 	a.machine.Advance(a.stage.now)
 	if err := a.machine.Check(); err != nil {
 		panic(err)

@@ -73,7 +73,7 @@ func primaryWithReplicas(t *testing.T, count int) (*Machine, []*follower) {
 	state, _ = state.Apply(topology.SetVoters{Voters: ids})
 	m := &Machine{
 		start:   Start{Self: ids[0], Boot: 1, Call: func(wire.NodeID, uint64) {}},
-		options: DefaultOptions(), config: state, format: hearingFormat,
+		options: DefaultOptions(), config: state,
 		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: ids[:count+1], Starts: slices.Repeat([]uint64{1}, count+1)},
 		primary: &primaryState{phase: primaryServing},
 	}

@@ -67,7 +67,7 @@ func TestAMemberJoinsOnlyWithEveryEntryThatMayBeCommitted(t *testing.T) {
 	for name, primary := range map[string]*primaryState{"inherited": {tail: 5}, "sole member's": {soleUntil: 5}} {
 		m := &Machine{options: DefaultOptions(), committed: 3, primary: primary}
 		for durable := uint64(4); durable <= 5; durable++ {
-			f := &follower{id: wire.NodeID{2}, awaited: true, confirmed: 1, durable: durable}
+			f := &follower{id: wire.NodeID{2}, awaited: true, confirmed: 1, durable: durable, synced: durable}
 			if got := m.canJoin(f); got != (durable == 5) {
 				t.Errorf("with %d of 5 %s entries, it may join: %t", durable, name, got)
 			}

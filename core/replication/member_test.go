@@ -294,6 +294,7 @@ func (p *member) Handle(e sim.Event) {
 	if p.host.Now() >= p.askAt {
 		p.look()
 	}
+	p.machine.AnswerUrgentSync(false)
 	p.machine.Advance(p.host.Now())
 	if committed := min(p.machine.Committed(), p.machine.Applied().Number); committed > p.marked && !p.machine.Incomplete() {
 		p.marked = committed

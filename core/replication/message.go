@@ -15,10 +15,10 @@ import (
 //	yield    4, epoch, stamp, since
 //	state    5, epoch, stamp, since, moves, matched (1), syncID, pages, match, durable,
 //	            applied, end
-//	sync     6, epoch, stamp, syncID, synced, and a 1 if it is urgent (format level 4)
+//	sync     6, epoch, stamp, syncID, synced, and a 1 if it is urgent
 //	synced   7, epoch, stamp, syncID, synced
 //	standing 8, epoch, stamp, fitness (1), rank (1)
-//	offer    9, epoch, stamp, revision, boot, after (format level 7)
+//	offer    9, epoch, stamp, revision, boot, after
 //
 // Numbers are uvarints unless a width is given. A position is an epoch and a number. An entry's
 // data have a length prefix, and a page's data fill the rest of the message. The primary sends the

@@ -251,8 +251,8 @@ var table = []struct {
 	}, {
 		Name: "cluster-hold-upgrade", Default: "no",
 		kind: yesNo(func(s *Settings) *bool { return &s.HoldUpgrade }),
-		Help: `Keep the cluster at its format level, so that nodes can be downgraded. At level 2, no slot
-			migration can begin.`,
+		Help: `Keep the cluster at its format level, so that nodes can be downgraded. A cluster
+			below level 8 rises to that level regardless, because this release serves at no lower one.`,
 	}, {
 		Name: "cluster-migration-barrier", Default: "1",
 		kind: number32("COUNT", func(s *Settings) *int64 { return &s.MigrationBarrier }),

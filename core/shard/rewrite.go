@@ -99,9 +99,6 @@ type RewriteLimits struct {
 	Ahead int
 	// QueueFull makes even owed pages wait, because too much is waiting for the disk.
 	QueueFull bool
-	// Resumable lets a new rewrite record what a restart needs to continue it. That takes format
-	// level 4.
-	Resumable bool
 }
 
 // copySize relates the size of a rewrite to the memory of its keys.
@@ -161,7 +158,7 @@ func (r *Rewrite) BeginWith(gap bool, preamble func()) {
 func (r *Rewrite) logBegin(gap bool, body []byte) {
 	r.Abandon()
 	r.gap = gap
-	r.needsOrder = r.Limits.Resumable && !gap
+	r.needsOrder = !gap
 	r.copied = copySize{}
 	r.start = int64(r.log.total)
 	r.pace.written = r.log.total
@@ -411,6 +408,7 @@ func WriteSnapshot(space *keyspace.Space, write func(position uint64, record []b
 	log.Open(0, Numbers{})
 	rewrite := NewRewrite(log, space)
 	rewrite.Begin(true)
+	rewrite.needsOrder = false // nobody continues this rewrite
 	defer rewrite.Abandon()
 	for {
 		position, record, ok := log.Next()

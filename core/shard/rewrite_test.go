@@ -37,7 +37,6 @@ func newJournalMachine(seed uint64) *logMachine {
 	m.space = keyspace.New(seed)
 	m.rewrite = NewRewrite(m.log, m.space)
 	m.rewrite.pageBytes = 100
-	m.rewrite.Limits.Resumable = true
 	m.log.SetPartSize(200)
 	m.log.Open(0, Numbers{})
 	return m
@@ -130,7 +129,6 @@ func (m *logMachine) restart(t rapid.TB, last uint64) {
 	m.log.Open(last, numbers)
 	m.rewrite = NewRewrite(m.log, m.space)
 	m.rewrite.pageBytes = 100
-	m.rewrite.Limits.Resumable = true
 	m.rewrite.Resume(replay)
 	m.write()
 }

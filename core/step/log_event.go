@@ -89,6 +89,7 @@ const (
 	ClusterInitWaits
 	AddressConflict
 	// Events about the format level and slot labels.
+	OldFormat
 	UpgradeWaits
 	UpgradeComplete
 	SlotsNeedOperator
@@ -145,7 +146,6 @@ const (
 	// Events about shared settings.
 	SharedOverrides
 	SharedRefused
-	NotShared
 
 	// SnapshotAborted is logged when a backup or a save takes too much memory.
 	SnapshotAborted
@@ -215,6 +215,7 @@ var logMessages = [logEventKinds]struct {
 	RepairCommitted:  {LogNotice, "self-repair has changed the configuration"},
 	RepairRefused:    {LogWarning, "self-repair leaves a node as it is for now"},
 
+	OldFormat:       {LogWarning, "the node serves no keys until the format level has risen"},
 	UpgradeWaits:    {LogNotice, "the cluster keeps the formats of the earlier release"},
 	UpgradeComplete: {LogNotice, "the format level has risen: earlier releases can no longer open this directory"},
 	SlotsNeedOperator: {LogWarning, "the recovered configuration disagrees with this shard's keys: assign each slot to the shard that has it " +
@@ -245,8 +246,6 @@ var logMessages = [logEventKinds]struct {
 
 	SharedOverrides: {LogWarning, "a value that a client has set for all members overrides this node's own flags and files: " +
 		"CLUSTER SHARED DROP ends that"},
-	NotShared: {LogWarning, "a client of the primary port changes users or settings of this node alone, because the " +
-		"cluster's upgrade is not complete: repeat the change afterwards"},
 	SharedRefused: {LogWarning, "this node cannot apply a value that a client has set for all members"},
 
 	DiskReserveReached: {LogWarning,

@@ -11,7 +11,8 @@ import (
 // a node writes or sends something new only if State.Format has reached the level that introduced
 // it. A node always reads all levels of its release, because a peer may learn of a rise first.
 //
-// The level rises by one when all members have confirmed that they support the next, and never
+// The store serves at no level below LowestServedFormat, and LeaveOldFormat takes a cluster there. From
+// there on, the level rises by one when all members have confirmed that they support the next. It never
 // falls. A release refuses a configuration above its newest level, and a cluster refuses a joining
 // node whose newest level is below its own.
 //
@@ -65,10 +66,10 @@ type RaiseFormat struct {
 	Version uint64
 }
 
-// Kind implements Command. The rise to Format3 is encoded as EnableLabels, which 995fe231 knows.
+// Kind implements Command. The rise to Format3 has a kind of its own.
 func (c RaiseFormat) Kind() CommandKind {
 	if c.To == Format3 {
-		return KindEnableLabels
+		return kindEnableLabels
 	}
 	return kindRaiseFormat
 }
@@ -128,7 +129,8 @@ const (
 // release supports.
 func (t JoinToken) WithNewestFormat() JoinToken {
 	copy(t[formatTagAt:], append([]byte(formatTag), byte(NewestFormat())))
-	return t.WithLabelSupport()
+	copy(t[len(t)-len(labelsTag):], labelsTag)
+	return t
 }
 
 // format returns the newest level that the token's node supports.

@@ -22,21 +22,21 @@ func TestFormatRisesOneLevelAtATime(t *testing.T) {
 		}
 	}
 	expectRefusal(t, s, RaiseFormat{To: NewestFormat() + 1, Version: s.Version}, StaleVersion)
-	if next, result := s.Apply(EnableLabels{Version: s.Version}); next != s || result.Err != nil {
+	if next, result := s.Apply(RaiseFormat{To: Format3, Version: s.Version}); next != s || result.Err != nil {
 		t.Errorf("a late rise to level 3 gives level %d and %v", next.Format(), result.Err)
 	}
 }
 
 func TestFormat4DoesNotWaitForMigrations(t *testing.T) {
 	open := MarkMigrating{Source: shardNamed("1"), Epoch: 3, Target: shardNamed("2"), Slots: slotSet(t, "0")}
-	before := mustApply(t, testState(t).WithLabels(), open)
+	before := mustApply(t, testState(t).WithFormat(Format3), open)
 	if after := mustApply(t, before, RaiseFormat{To: Format4, Version: before.Version}); after.Placement(0) != before.Placement(0) {
 		t.Errorf("the placement was %v and is %v", before.Placement(0), after.Placement(0))
 	}
 }
 
 func TestUpdatesCarryTheFormat(t *testing.T) {
-	archive, s := NewArchive(4), testState(t).WithLabels()
+	archive, s := NewArchive(4), testState(t).WithFormat(Format3)
 	for _, change := range []Command{RaiseFormat{To: Format4, Version: s.Version}, SetSetting{Name: "a", Value: "b"}} {
 		archive.Add(s)
 		next := mustApply(t, s, change)
@@ -59,13 +59,15 @@ func TestStateOfALaterFormatIsRefused(t *testing.T) {
 
 func TestJoinNeedsTheClustersFormat(t *testing.T) {
 	random := JoinToken{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}
+	labeled := random
+	copy(labeled[len(labeled)-len(labelsTag):], labelsTag)
 	tokens := []struct {
 		token  JoinToken
 		newest Format
 	}{
 		{random, Format2},
-		{random.WithLabelSupport(), Format3},
-		{random.WithLabelSupport().WithDatabases(16), Format3},
+		{labeled, Format3},
+		{labeled.WithDatabases(16), Format3},
 		{random.WithNewestFormat(), NewestFormat()},
 		{random.WithNewestFormat().WithDatabases(16), NewestFormat()},
 	}

@@ -211,3 +211,8 @@ func (d *decoder) migrationName() (name MigrationName) {
 	copy(name[:], d.Bytes(len(name)))
 	return name
 }
+
+// Migrating reports whether any slot is open or in an atomic migration that is not committed.
+func (s *State) Migrating() bool {
+	return len(s.openSlots) > 0 || slices.ContainsFunc(s.migrations, func(m Migration) bool { return !m.Committed })
+}

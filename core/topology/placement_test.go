@@ -15,7 +15,7 @@ import (
 // that they have dropped.
 func TestPlacementsNeverReuseAnEpoch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s, archive := drawState(t).WithLabels(), NewArchive(4)
+		s, archive := drawState(t).WithFormat(Format3), NewArchive(4)
 		type name struct {
 			slot slots.Slot
 			copy SlotCopy
@@ -26,7 +26,7 @@ func TestPlacementsNeverReuseAnEpoch(t *testing.T) {
 			archive.Add(before)
 			switch c := rapid.SampledFrom([]func(*rapid.T, *State) Command{drawChange, drawChange, drawMigration}).Draw(t, "kind")(t, s).(type) {
 			case Join:
-				c.Token = c.Token.WithLabelSupport()
+				c.Token = c.Token.WithNewestFormat()
 				s, _ = s.Apply(c)
 			case DeleteSlots:
 				c.Abandon = rapid.Bool().Draw(t, "abandon")
@@ -81,7 +81,7 @@ func expectRefusal(t *testing.T, s *State, c Command, want Reason) {
 func TestAddSlotsIsRefusedIfTheHomeHasServedSince(t *testing.T) {
 	one, two, set := shardNamed("1"), shardNamed("2"), slotSet(t, "0")
 	unassign := DeleteSlots{Shard: one, Epoch: 3, Slots: set}
-	s := mustApply(t, testState(t).WithLabels(), unassign)
+	s := mustApply(t, testState(t).WithFormat(Format3), unassign)
 	late := AddSlots{Shard: two, Epoch: 4, Slots: set}.AsOf(s)
 	s = mustApply(t, s, AddSlots{Shard: one, Epoch: 3, Slots: set}, unassign)
 	if home := s.Placement(0).Home; home != (SlotCopy{Shard: one}) {
@@ -96,7 +96,7 @@ func TestAddSlotsIsRefusedIfTheHomeHasServedSince(t *testing.T) {
 
 func TestAbandonedSlotKeepsBothCopies(t *testing.T) {
 	one, two, set := shardNamed("1"), shardNamed("2"), slotSet(t, "0")
-	s := mustApply(t, testState(t).WithLabels(), MarkMigrating{Source: one, Epoch: 3, Target: two, Slots: set})
+	s := mustApply(t, testState(t).WithFormat(Format3), MarkMigrating{Source: one, Epoch: 3, Target: two, Slots: set})
 	open := s.Placement(0)
 	s = mustApply(t, s, DeleteSlots{Shard: one, Epoch: 3, Slots: set, Abandon: true})
 	for epoch, chosen := range map[uint64]SlotCopy{3: open.Home, 4: open.Incoming} {
@@ -114,7 +114,7 @@ func TestPlacementsOfSingleSlotsMerge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = s.WithLabels()
+	s = s.WithFormat(Format3)
 	for slot := range 20 {
 		set := slotSet(t, fmt.Sprint(slot))
 		s = mustApply(t, s, AddSlots{Shard: one, Slots: set}, MarkMigrating{Source: one, Target: two, Slots: set})
@@ -128,12 +128,12 @@ func TestPlacementsOfSingleSlotsMerge(t *testing.T) {
 func TestEnableLabels(t *testing.T) {
 	s := testState(t)
 	open := mustApply(t, s, MarkMigrating{Source: shardNamed("1"), Epoch: 3, Target: shardNamed("2"), Slots: slotSet(t, "0")})
-	expectRefusal(t, open, EnableLabels{Version: open.Version}, StaleVersion)
-	expectRefusal(t, s, EnableLabels{Version: s.Version - 1}, StaleVersion)
+	expectRefusal(t, open, RaiseFormat{To: Format3, Version: open.Version}, StaleVersion)
+	expectRefusal(t, s, RaiseFormat{To: Format3, Version: s.Version - 1}, StaleVersion)
 	join := Join{Node: testNode("e"), Shard: shardNamed("e")}
 	mustApply(t, s, join)
-	s = mustApply(t, s, EnableLabels{Version: s.Version})
+	s = mustApply(t, s, RaiseFormat{To: Format3, Version: s.Version})
 	expectRefusal(t, s, join, NodeTooOld)
-	join.Token = join.Token.WithLabelSupport()
+	join.Token = join.Token.WithNewestFormat()
 	mustApply(t, s, join)
 }

@@ -24,7 +24,7 @@ func placedState(t *testing.T, places string) *State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return s.WithLabels()
+	return s.WithFormat(Format3)
 }
 
 func TestVotersAreSpread(t *testing.T) {

@@ -216,7 +216,7 @@ func TestStoredConfigurationsStayReadable(t *testing.T) {
 // A member discards its data when it leaves, so a proposal from before that must not add it.
 func TestReturningMemberFencesProposals(t *testing.T) {
 	s := replicated(t)
-	s = applyAll(t, s, EnableLabels{Version: s.Version}, Detach{Node: nodeNamed("c"), Epoch: 5, NewShard: shardNamed("9")})
+	s = applyAll(t, s, RaiseFormat{To: Format3, Version: s.Version}, Detach{Node: nodeNamed("c"), Epoch: 5, NewShard: shardNamed("9")})
 	away, _ := s.ShardOf(nodeNamed("c"))
 	s = applyAll(t, s, AddMember{Shard: shardNamed("1"), Epoch: 5, Node: nodeNamed("c"), NodeEpoch: away.Epoch})
 	expectRefusal(t, s, Reconfigure{Shard: shardNamed("1"), Epoch: 5, Revision: 1, Primary: nodeNamed("b"), Since: 3, InSync: inSyncSet("b3 c1")}, StaleRevision)

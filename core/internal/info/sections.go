@@ -72,10 +72,7 @@ const lruClockMask = 1<<24 - 1
 // appendCluster shows the configuration's version, its voters, the slots that need an operator
 // after `recover`, and the state of placement.
 func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
-	var votes, labeled uint64
-	if r.cluster.State().Labeled() {
-		labeled = 1
-	}
+	var votes uint64
 	if slices.Contains(r.cluster.State().Voters(), r.cluster.ID()) {
 		votes = 1
 	}
@@ -90,7 +87,6 @@ func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
 		number("cluster_config_version", r.cluster.State().Version),
 		number("cluster_voters", uint64(r.countVoters())),
 		number("cluster_voter", votes),
-		number("cluster_slot_labels", labeled),
 		number("cluster_format_level", uint64(r.cluster.State().Format())),
 		number("cluster_newest_format_level", uint64(topology.NewestFormat())),
 	}...)

@@ -36,9 +36,8 @@ func Name(code string) string {
 	return ""
 }
 
-// PlainName returns the name in a header of the form "#!lua name=NAME", or else "". Releases below
-// format level 5 can load no other. They ignore any double quotes around the name, so stored
-// libraries may have unbalanced ones.
+// PlainName returns the name in a header of the form "#!lua name=NAME", or else "". It ignores any
+// double quotes around the name, because libraries that were stored below format level 5 may have unbalanced ones.
 func PlainName(code string) string {
 	header, _, ends := strings.Cut(code, "\n")
 	engine, rest, _ := strings.Cut(header, " ")

@@ -24,5 +24,5 @@
 // because the configuration may lack changes that the shards have acted on. The owner then refuses
 // the slot, and the shard with the orphan adopts it once an operator assigns the slot there.
 //
-// upgrade.go raises the cluster's format level, which includes the transition to labels.
+// upgrade.go raises the cluster's format level. old_record.go reads the records of the level without labels.
 package ownership

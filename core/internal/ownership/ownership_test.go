@@ -52,7 +52,7 @@ var (
 // Keys from a dump are kept in the shard's own slots and in vacant ones, whatever their epochs.
 // After `recover`, the others are orphans.
 func TestForeignKeysAreAdoptedOnlyAtHome(t *testing.T) {
-	state := apply(t, twoShards(t).WithLabels(), open1, migrate2, topology.CommitMigration{Attempt: 1})
+	state := apply(t, twoShards(t).WithFormat(topology.NewestFormat()), open1, migrate2, topology.CommitMigration{Attempt: 1})
 	h := Holdings{Shard: here, Occupied: setOf(0, 1, 2, 3, 4), Foreign: true}
 	plan := Reconcile(state, &h)
 	if plan.Flush != setOf(1, 3) || !plan.Missing.Empty() {
@@ -70,7 +70,7 @@ func TestForeignKeysAreAdoptedOnlyAtHome(t *testing.T) {
 
 // A configuration that is older than a label says nothing about its keys.
 func TestOlderConfigurationDeletesNothing(t *testing.T) {
-	older, space := twoShards(t).WithLabels(), keyspace.New(1)
+	older, space := twoShards(t).WithFormat(topology.NewestFormat()), keyspace.New(1)
 	newer := Reconcile(apply(t, older, open1), &Holdings{Shard: here})
 	space.Apply(newer.Labels.Mutation())
 	if plan := Reconcile(older, &Holdings{Shard: here, Labels: space.Labels(), Occupied: setOf(1)}); !plan.Flush.Empty() || !plan.Labels.Empty() {
@@ -81,7 +81,7 @@ func TestOlderConfigurationDeletesNothing(t *testing.T) {
 // A replica of a migration's target joins the source's shard and takes over before its full sync.
 // It must serve the slot, whether the migration still runs or was cancelled.
 func TestLabelFromAnotherShardIsReplaced(t *testing.T) {
-	running := apply(t, twoShards(t).WithLabels(), migrate2)
+	running := apply(t, twoShards(t).WithFormat(topology.NewestFormat()), migrate2)
 	for _, state := range []*topology.State{running, apply(t, running, topology.EndMigration{Attempt: 1})} {
 		space := keyspace.New(1)
 		for _, seen := range []*topology.State{running, state} {
@@ -94,17 +94,24 @@ func TestLabelFromAnotherShardIsReplaced(t *testing.T) {
 	}
 }
 
-// Before labels are enabled, the keys of running migrations stay, and no label is written.
-func TestPlanWithoutLabels(t *testing.T) {
-	plan := Reconcile(apply(t, twoShards(t), open1, migrate2), &Holdings{Shard: here, Occupied: setOf(0, 1, 2, 3, 4)})
-	if plan.Flush != setOf(3) || plan.Staged != setOf(2) || !plan.Labels.Empty() || !plan.Pending.Union(plan.Missing).Empty() {
-		t.Errorf("flush %v, staged %v, pending %v, missing %v", plan.Flush, plan.Staged, plan.Pending, plan.Missing)
+// The moved keys of an open slot stay when the cluster leaves format level 2. An atomic migration starts over.
+func TestPlanAfterTheLevelWithoutLabels(t *testing.T) {
+	state := leaveOldFormat(t, apply(t, twoShards(t), open1, migrate2))
+	plan := Reconcile(state, &Holdings{Shard: here, Occupied: setOf(0, 1, 2, 3, 4)})
+	if plan.Flush != setOf(2, 3) || !plan.Missing.Empty() {
+		t.Errorf("flush %v, missing %v", plan.Flush, plan.Missing)
 	}
+}
+
+func leaveOldFormat(t *testing.T, state *topology.State) *topology.State {
+	return apply(t, state, topology.LeaveOldFormat{Version: state.Version})
 }
 
 func TestStaleByRecord(t *testing.T) {
 	running := apply(t, twoShards(t), open1, migrate2)
-	record, _ := NextRecord(&shard.Ownership{}, running, here)
+	record := shard.Ownership{
+		Cluster: running.Cluster, Generation: running.Generation, Version: running.Version, Imported: setOf(1), Staged: setOf(2),
+	}
 	commit, unassign := topology.CommitMigration{Attempt: 1}, topology.DeleteSlots{Shard: here, Slots: setOf(2)}
 	for name, test := range map[string]struct {
 		changes []topology.Command
@@ -116,7 +123,7 @@ func TestStaleByRecord(t *testing.T) {
 		"source unassigned":        {[]topology.Command{topology.DeleteSlots{Shard: there, Slots: setOf(2)}}, setOf(2)},
 		"opened again":             {[]topology.Command{topology.CloseImports{Target: here, Version: running.Version, Slots: setOf(1)}, open1}, setOf(1)},
 	} {
-		state := apply(t, running, test.changes...)
+		state := leaveOldFormat(t, apply(t, running, test.changes...))
 		own, _ := state.Shard(here)
 		if got := StaleByRecord(&record, state, &own); got != test.stale {
 			t.Errorf("%s: slots %v are stale, want %v", name, got, test.stale)

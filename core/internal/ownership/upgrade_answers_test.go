@@ -3,8 +3,6 @@ package ownership
 import (
 	"errors"
 	"testing"
-
-	"github.com/ember-cluster/ember/core/topology"
 )
 
 func TestUpgradeSaysWhatHoldsItBack(t *testing.T) {
@@ -15,11 +13,5 @@ func TestUpgradeSaysWhatHoldsItBack(t *testing.T) {
 		if got := describe(answer); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-	}
-}
-
-func TestEarlierReleaseMayBeginNoMigration(t *testing.T) {
-	if err := new(Upgrade).Objection(topology.BeginMigration{}); !errors.Is(err, ErrUpgrading) {
-		t.Errorf("the objection is %v", err)
 	}
 }

@@ -56,7 +56,7 @@ const MaxWhole = wire.MaxFrame - wire.Overhead
 type published struct {
 	shard            bool
 	channel, message []byte
-	// sequence rises with each message of a boot. It is 0 below format level 8.
+	// sequence rises with each message of a boot.
 	sequence uint64
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // name names the staged value. It is a string with one bit for each slot, the lowest bit first, and
-// exists only while a slot is locked. Releases from format level 4 on keep it.
+// exists only while a slot is locked.
 var name = []byte("locked slots")
 
 func bitmap(space *keyspace.Space) []byte {

@@ -107,7 +107,7 @@ func newPair(t *testing.T) *pair {
 		t.Fatal(err)
 	}
 	state, _ = state.Apply(topology.SetVoters{Voters: []topology.NodeID{{1}}})
-	p := &pair{t: t, initial: state.WithLabels(), clock: step.Clock{Now: time.Second, Wall: 1_767_225_600_000}}
+	p := &pair{t: t, initial: state.WithFormat(topology.NewestFormat()), clock: step.Clock{Now: time.Second, Wall: 1_767_225_600_000}}
 	for i := range p.nodes {
 		p.nodes[i] = p.newNode(specs[i].Nodes[0], p.initial)
 	}

@@ -21,7 +21,7 @@ import (
 //	3 to 7  the messages of package shardhost
 //
 // Numbers are uvarints unless a width is given. The size precedes the parts, so that the receiver
-// allocates once. Earlier releases send no size, and ignore it as a part that is out of sequence.
+// allocates once.
 const (
 	wholeMessage byte = iota
 	messagePart

@@ -6,9 +6,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// Earlier releases have no labels. Each node instead logs a shard.Ownership record with the slots
-// for which it has keys. A primary reads it once, after the cluster has left that format.
-// Later records only name the log and its cluster.
+// Format level 2 has no labels. A node instead logged a shard.Ownership record with the slots
+// for which it had keys. A primary reads it once, after the cluster has left that level, and
+// then replaces it with a record that only names the log and its cluster.
 
 // NextRecord returns the record for a configuration, and whether it must be logged.
 func NextRecord(record *shard.Ownership, state *topology.State, own topology.ShardID) (next shard.Ownership, changed bool) {
@@ -19,7 +19,7 @@ func NextRecord(record *shard.Ownership, state *topology.State, own topology.Sha
 
 // StaleByRecord returns the slots whose keys Reconcile would keep although the record proves them
 // stale, because without labels all copies have the same epoch. They are left over from an earlier
-// import of a slot that is open again, or from an atomic migration that was not committed.
+// import of a slot that is open again, or from an atomic migration that ended when its source was unassigned.
 //
 // The record proves nothing in a shard that has had replicas, because a replica's keys may be newer
 // than its record. Nor does it after `recover`.
@@ -27,16 +27,13 @@ func StaleByRecord(record *shard.Ownership, state *topology.State, own *topology
 	if own.Revision > 0 || record.Cluster != state.Cluster || record.Generation != state.Generation {
 		return slots.Set{}
 	}
-	if len(state.OpenSlots()) == 0 && record.Staged.Empty() {
-		return slots.Set{}
-	}
-	abandoned := record.Staged.Subtract(state.SlotsOf(own.ID))
-	for _, m := range state.Migrations() {
-		if m.Target == own.ID {
-			abandoned = abandoned.Subtract(m.Slots)
+	var vacant slots.Set
+	for r, p := range state.Placements() {
+		if p.Home.Shard.IsZero() && p.ReleasedAt == 0 {
+			vacant.AddRange(r)
 		}
 	}
-	return abandoned.Union(openedSince(record, state, own.ID))
+	return vacant.Intersect(record.Staged).Union(openedSince(record, state, own.ID))
 }
 
 // openedSince returns the slots that were opened toward a shard after the record's configuration.
