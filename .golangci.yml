@@ -152,14 +152,6 @@ linters:
       - path: ^sim/goroutines/.*_test\.go
         linters: [forbidigo]
         text: time\.Sleep
-      # These tests check that deprecated names still work.
-      - path: deprecated_test\.go
-        linters: [staticcheck]
-        text: SA1019
-      # These tests need a change of the configuration that affects nothing else.
-      - path: ^sim/cluster/.*_test\.go
-        linters: [staticcheck]
-        text: "SA1019: .*SetSetting"
       # A deferred close of a file that was only read, or removal of a temporary directory, cannot
       # lose data. In storage it can.
       - path-except: ^storage/

@@ -8,12 +8,12 @@ import (
 
 // This file executes and answers the commands of blocked clients, which package blocking keeps.
 
-// Block implements command.Blocker.
+// Block implements command.Server.
 func (n *Node) Block(wait command.Wait) {
 	n.blocking.Block(&n.context, wait, n.context.Reply == &n.muted)
 }
 
-// Unblock implements command.Blocker. The client is answered after the current command.
+// Unblock implements command.Server. The client is answered after the current command.
 func (n *Node) Unblock(s *session.Session, failed bool) bool {
 	return n.blocking.Unblock(n.clients.ByID[s.Connection], failed)
 }

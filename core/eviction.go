@@ -42,7 +42,7 @@ func (n *Node) memoryMeasured(e *MemoryMeasured) {
 	n.updateGates()
 }
 
-// PurgeMemory implements command.Purger.
+// PurgeMemory implements command.Server.
 func (n *Node) PurgeMemory() {
 	if n.options.PurgeMemory != nil {
 		n.options.PurgeMemory()

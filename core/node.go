@@ -163,10 +163,9 @@ func New(options Options, log Recovered) (*Node, error) {
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
 		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
-		AttachBulk: n.out.AttachBulk, HasRoom: n.hasRoom,
+		AttachBulk: n.out.AttachBulk, HasRoom: n.hasRoom, Server: commandHost{n},
 		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
 	}
-	n.context.SetNode(commandHost{n})
 	n.sentinel.node = n
 	if options.Databases > 0 {
 		n.context.Sentinel = &n.sentinel

@@ -23,7 +23,7 @@ type workMeter struct {
 
 func attachMeter(h *harness) *workMeter {
 	m := &workMeter{commandHost: commandHost{h.node}, h: h, work: h.work(), source: *h.node.Random()}
-	h.node.context.SetNode(m)
+	h.node.context.Server = m
 	return m
 }
 

@@ -40,25 +40,25 @@ func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.Sha
 // Stabilize implements command.Server.
 func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) { n.reshard.Stabilize(ctx, slot) }
 
-// MigrateKeys implements command.KeyMigrator.
+// MigrateKeys implements command.Server.
 func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 	n.reshard.MigrateKeys(ctx, m)
 }
 
-// SlotMigrations implements command.Migrator.
+// SlotMigrations implements command.Server.
 func (n *Node) SlotMigrations() []command.SlotMigration { return n.reshard.SlotMigrations() }
 
-// CancelSlotMigrations implements command.Migrator.
+// CancelSlotMigrations implements command.Server.
 func (n *Node) CancelSlotMigrations() bool { return n.reshard.CancelSlotMigrations() }
 
-// CancelTasks implements command.Migrator.
+// CancelTasks implements command.Server.
 func (n *Node) CancelTasks(name string) bool { return n.reshard.CancelTasks(name) }
 
-// Disclaim implements command.SlotTaker.
+// Disclaim implements command.Server.
 func (n *Node) Disclaim(set slots.Set) { n.disclaimed = n.disclaimed.Union(set) }
 
-// Disclaimed implements command.SlotTaker.
+// Disclaimed implements command.Server.
 func (n *Node) Disclaimed() slots.Set { return n.disclaimed }
 
-// TakeSlots implements command.SlotTaker.
+// TakeSlots implements command.Server.
 func (n *Node) TakeSlots(set slots.Set) { n.reshard.TakeSlots(set) }

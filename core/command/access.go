@@ -229,5 +229,5 @@ func (c *Context) enforceUsers(narrowed ...*acl.User) {
 			c.disconnect(s)
 		}
 	}
-	c.node().UsersChanged()
+	c.Server.UsersChanged()
 }

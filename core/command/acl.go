@@ -60,7 +60,7 @@ var aclUserSpecs = []*Spec{
 	{
 		Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
 		Group: "server", Since: "6.0.0", Summary: "Writes all users to the ACL file.", Complexity: "O(N) in the number of users",
-		Run: shareable(func(c *Context) { c.replyOutcome(c.node().SaveUsers()) }),
+		Run: shareable(func(c *Context) { c.replyOutcome(c.Server.SaveUsers()) }),
 	},
 	{
 		Name: "acl|log", Arity: -2, Flags: Admin | NoScript | Loading | Stale,
@@ -120,7 +120,7 @@ func (c *Context) replyOutcome(err error) {
 }
 
 func aclLoad(c *Context) {
-	err := c.node().LoadUsers()
+	err := c.Server.LoadUsers()
 	if err == nil {
 		c.enforceUsers(c.Users.Users()...)
 	}
@@ -255,7 +255,7 @@ func aclGenerate(c *Context) {
 		return
 	}
 	secret := make([]byte, (bits+7)/8)
-	c.node().Secret(secret)
+	c.Server.Secret(secret)
 	c.Reply.BulkString(hex.EncodeToString(secret)[:(bits+3)/4])
 }
 

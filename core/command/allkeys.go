@@ -40,7 +40,7 @@ func randomKey(c *Context) {
 			return
 		}
 		expired := c.Space.Expired(slot, key, c.Wall) && !c.Space.Pinned(slot, key)
-		givesUp := draws >= maxReplicaDraws && c.node().MustHideExpired()
+		givesUp := draws >= maxReplicaDraws && c.Server.MustHideExpired()
 		if !expired || givesUp {
 			c.Reply.Bulk(key)
 			return
@@ -54,7 +54,7 @@ func (c *Context) drawKey() (slot slots.Slot, key []byte, found bool) {
 	if c.keyCount() == 0 {
 		return 0, nil, false
 	}
-	source := c.node().Random()
+	source := c.Server.Random()
 	if c.standalone() {
 		return c.Slot, c.Space.RandomKeyIn(c.Slot, source), !c.Space.Hides(c.Slot)
 	}

@@ -5,7 +5,6 @@ import (
 	"math/big"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/session"
 )
 
 // Wait describes what a blocked client waits for.
@@ -27,16 +26,6 @@ type Wait struct {
 	Args [][]byte
 }
 
-// Blocker is a Server that can block clients.
-type Blocker interface {
-	// Block blocks the client. The node retries the command when a key may be ready, and replies
-	// null on timeout. Keys and Args are valid only during the call.
-	Block(wait Wait)
-	// Unblock wakes a client as if it had timed out, or with an error if failed is set. It reports
-	// whether the client was blocked.
-	Unblock(s *session.Session, failed bool) bool
-}
-
 const (
 	errTimeoutFloat Error = "ERR timeout is not a float or out of range"
 	// ErrUnblocked is the reply to a client that CLIENT UNBLOCK … ERROR wakes.
@@ -49,7 +38,7 @@ func (c *Context) wait(w Wait) {
 		c.Reply.NullArray()
 		return
 	}
-	c.node().Block(w)
+	c.Server.Block(w)
 }
 
 // timeout parses a timeout in milliseconds, or writes an error reply.

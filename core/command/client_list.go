@@ -109,7 +109,7 @@ func (c *Context) appendSession(line []byte, s *session.Session) []byte {
 	if s.LastCommand != "" {
 		command = s.LastCommand
 	}
-	buffers := c.node().Describe(s)
+	buffers := c.Server.Describe(s)
 	events := "r"
 	if buffers.Output > 0 {
 		events = "rw"
@@ -236,5 +236,5 @@ func (c *Context) disconnect(s *session.Session) {
 		s.CloseAfterReply = true
 		return
 	}
-	c.node().Disconnect(s)
+	c.Server.Disconnect(s)
 }

@@ -28,7 +28,7 @@ var clientModeSpecs = []*Spec{
 	{
 		Name: "client|unpause", Arity: 2, Flags: adminOfClients, Categories: ConnectionCategory,
 		Group: "connection", Since: "6.2.0", Summary: "Resumes the clients that CLIENT PAUSE suspended.", Complexity: "O(N) in the number of paused clients",
-		Run: func(c *Context) { c.node().Unpause(); c.ok() },
+		Run: func(c *Context) { c.Server.Unpause(); c.ok() },
 	},
 	{
 		Name: "client|unblock", Arity: -3, Flags: adminOfClients, Categories: ConnectionCategory,
@@ -117,7 +117,7 @@ func clientPause(c *Context) {
 		c.fail(errTimeoutNegative)
 	default:
 		const longest = math.MaxInt64 / int64(time.Millisecond)
-		c.node().Pause(all, time.Duration(min(milliseconds, longest))*time.Millisecond)
+		c.Server.Pause(all, time.Duration(min(milliseconds, longest))*time.Millisecond)
 		c.ok()
 	}
 }
@@ -136,7 +136,7 @@ func clientUnblock(c *Context) {
 		return
 	}
 	s := c.Sessions.Find(id)
-	c.writeBit(s != nil && c.node().Unblock(s, len(c.Args) == 4 && isWord(c.Args[3], "error")))
+	c.writeBit(s != nil && c.Server.Unblock(s, len(c.Args) == 4 && isWord(c.Args[3], "error")))
 }
 
 func (c *Context) flip(mode *bool) {

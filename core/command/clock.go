@@ -53,6 +53,6 @@ func waitForReplicas(c *Context) {
 		return
 	}
 	if timeout, ok := c.timeout(c.Args[2]); ok {
-		c.node().AwaitReceipts(c, Acks{Replicas: replicas, Timeout: timeout})
+		c.Server.AwaitReceipts(c, Acks{Replicas: replicas, Timeout: timeout})
 	}
 }

@@ -22,31 +22,31 @@ var clusterViewSpecs = []*Spec{
 	{
 		Name: "cluster|info", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
 		Group: "cluster", Since: "3.0.0", Summary: "Returns the state of the cluster.", Complexity: "O(1)",
-		Run: func(c *Context) { c.Reply.Verbatim("txt", string(c.node().View().AppendInfo(nil))) },
+		Run: func(c *Context) { c.Reply.Verbatim("txt", string(c.Server.View().AppendInfo(nil))) },
 	},
 	{
 		Name: "cluster|nodes", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
 		Group: "cluster", Since: "3.0.0", Summary: "Lists the nodes with their flags and slots.",
 		Complexity: "O(N) in the number of nodes",
-		Run:        func(c *Context) { c.Reply.Verbatim("txt", string(c.node().View().AppendNodes(nil))) },
+		Run:        func(c *Context) { c.Reply.Verbatim("txt", string(c.Server.View().AppendNodes(nil))) },
 	},
 	{
 		Name: "cluster|slots", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
 		Group: "cluster", Since: "3.0.0", Summary: "Maps ranges of slots to nodes.",
-		Complexity:      "O(N) in the number of nodes",
-		DeprecatedSince: "7.0.0", ReplacedBy: "`CLUSTER SHARDS`",
-		Run: func(c *Context) { c.node().View().WriteSlots(c.Reply) },
+		Complexity:    "O(N) in the number of nodes",
+		ObsoleteSince: "7.0.0", ReplacedBy: "`CLUSTER SHARDS`",
+		Run: func(c *Context) { c.Server.View().WriteSlots(c.Reply) },
 	},
 	{
 		Name: "cluster|shards", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
 		Group: "cluster", Since: "7.0.0", Summary: "Lists the shards with their slots and nodes.",
 		Complexity: "O(N) in the number of nodes",
-		Run:        func(c *Context) { c.node().View().WriteShards(c.Reply) },
+		Run:        func(c *Context) { c.Server.View().WriteShards(c.Reply) },
 	},
 	{
 		Name: "cluster|myid", Arity: 2, Flags: Stale,
 		Group: "cluster", Since: "3.0.0", Summary: "Returns the ID of this node.", Complexity: "O(1)",
-		Run: func(c *Context) { c.Reply.BulkString(c.node().View().Self.String()) },
+		Run: func(c *Context) { c.Reply.BulkString(c.Server.View().Self.String()) },
 	},
 	{
 		Name: "cluster|myshardid", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
@@ -78,7 +78,7 @@ var clusterViewSpecs = []*Spec{
 		Name: "cluster|links", Arity: 2, Flags: Stale, Tips: []string{"nondeterministic_output"},
 		Group: "cluster", Since: "7.0.0", Summary: "Lists this node's connections to other nodes.",
 		Complexity: "O(N) in the number of streams",
-		Run:        func(c *Context) { c.node().View().WriteLinks(c.Reply) },
+		Run:        func(c *Context) { c.Server.View().WriteLinks(c.Reply) },
 	},
 	{
 		Name: "cluster|replicas", Arity: 3, Flags: Admin | Stale, Tips: []string{"nondeterministic_output"},
@@ -90,8 +90,8 @@ var clusterViewSpecs = []*Spec{
 	{
 		Name: "cluster|slaves", Arity: 3, Flags: Admin | Stale, Tips: []string{"nondeterministic_output"},
 		Group: "cluster", Since: "3.0.0", Summary: "Lists the replicas of a primary.",
-		Complexity:      "O(N) in the number of replicas",
-		DeprecatedSince: "5.0.0", ReplacedBy: "`CLUSTER REPLICAS`",
+		Complexity:    "O(N) in the number of replicas",
+		ObsoleteSince: "5.0.0", ReplacedBy: "`CLUSTER REPLICAS`",
 		Arguments: nodeArgument,
 		Run:       clusterReplicas,
 	},
@@ -116,7 +116,7 @@ const (
 
 // clusterMyShardID replies with zeros if the node has no shard.
 func clusterMyShardID(c *Context) {
-	view := c.node().View()
+	view := c.Server.View()
 	shard, _ := view.State.ShardOf(view.Self)
 	c.Reply.BulkString(shard.ID.String())
 }
@@ -168,7 +168,7 @@ func (c *Context) findNode(text []byte) (topology.Node, topology.Shard, bool) {
 	if err != nil {
 		return topology.Node{}, topology.Shard{}, false
 	}
-	state := c.node().View().State
+	state := c.Server.View().State
 	node, ok := state.Node(id)
 	shard, _ := state.Shard(node.Shard)
 	return node, shard, ok
@@ -195,7 +195,7 @@ func clusterReplicas(c *Context) {
 		c.fail(errNotPrimary)
 		return
 	}
-	view := c.node().View()
+	view := c.Server.View()
 	c.Reply.Array(len(shard.Members) - 1)
 	for _, id := range shard.Members {
 		if id != node.ID {
@@ -206,6 +206,6 @@ func clusterReplicas(c *Context) {
 
 func clusterFailureReports(c *Context) {
 	if node, _, ok := c.namedNode(c.Args[2]); ok {
-		c.Reply.Int(int64(c.node().View().FailureReportsOf(node.ID)))
+		c.Reply.Int(int64(c.Server.View().FailureReportsOf(node.ID)))
 	}
 }

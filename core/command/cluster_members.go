@@ -104,14 +104,14 @@ func clusterMeet(c *Context) {
 		c.fail(Error("ERR Invalid node address specified: " + cString(c.Args[2]) + ":" + cString(c.Args[3])))
 		return
 	}
-	c.node().Meet(c, host, uint16(port), uint16(busPort))
+	c.Server.Meet(c, host, uint16(port), uint16(busPort))
 }
 
 func isPort(number int64) bool { return number > 0 && number <= math.MaxUint16 }
 
 // clusterForget proposes to remove a node. It replies OK for a node that was already forgotten.
 func clusterForget(c *Context) {
-	view := c.node().View()
+	view := c.Server.View()
 	node, _, ok := c.findNode(c.Args[2])
 	if !ok {
 		if id, err := wire.ParseNodeID(string(c.Args[2])); err == nil && view.State.Forgotten(id) {
@@ -139,7 +139,7 @@ func clusterReplicate(c *Context) {
 	if !ok {
 		return
 	}
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	owned := view.State.SlotsOf(own.ID)
 	switch {
@@ -158,7 +158,7 @@ func clusterReplicate(c *Context) {
 
 func clusterFailover(c *Context) {
 	forced := len(c.Args) == 3 && (isWord(c.Args[2], "force") || isWord(c.Args[2], "takeover"))
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	switch {
 	case len(c.Args) > 3:
@@ -185,9 +185,9 @@ func clusterFailover(c *Context) {
 
 // failOver begins a failover and replies with its outcome. A transaction cannot wait for that.
 func failOver(c *Context, mode Failover) {
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
-	err := c.node().FailOver(mode)
+	err := c.Server.FailOver(mode)
 	switch _, worded := err.(Error); {
 	case worded:
 		c.fail(err)
@@ -204,7 +204,7 @@ func failOver(c *Context, mode Failover) {
 
 func clusterReset(c *Context) {
 	hard := len(c.Args) == 3 && isWord(c.Args[2], "hard")
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	switch {
 	case len(c.Args) > 3:
@@ -214,7 +214,7 @@ func clusterReset(c *Context) {
 	case own.Primary == view.Self && c.allData().Len() > 0:
 		c.fail(errResetFull)
 	default:
-		c.node().ResetCluster(c, hard)
+		c.Server.ResetCluster(c, hard)
 	}
 }
 
@@ -227,13 +227,13 @@ func clusterSetEpoch(c *Context) {
 		c.fail(Error(fmt.Sprintf("ERR Invalid config epoch specified: %d", epoch)))
 		return
 	}
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	c.Propose(topology.SetEpoch{Shard: own.ID, Epoch: own.Epoch, NewEpoch: uint64(epoch)})
 }
 
 func clusterBumpEpoch(c *Context) {
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	c.Propose(topology.BumpEpoch{Shard: own.ID, Epoch: own.Epoch})
 }

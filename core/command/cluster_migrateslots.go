@@ -60,18 +60,6 @@ type SlotMigration struct {
 	Remaining int64
 }
 
-// Migrator is a Server that migrates slots atomically.
-type Migrator interface {
-	// SlotMigrations returns the migrations from and to this node, newest first.
-	SlotMigrations() []SlotMigration
-	// CancelSlotMigrations cancels all uncommitted migrations from this node, and then replies to
-	// the client. It reports false if there are none.
-	CancelSlotMigrations() bool
-	// CancelTasks cancels the named uncommitted migration from or to this node, or all if name is
-	// empty, and then replies with their number. It reports false if there are none.
-	CancelTasks(name string) bool
-}
-
 const (
 	errMigratePrimaries Error = "ERR Slot migration can only be used on primary nodes."
 	errMigrateImporting Error = "ERR Slots are being manually imported"
@@ -87,7 +75,7 @@ const (
 
 // clusterMigrateSlots proposes to start migrations. The nodes carry them out in the background.
 func clusterMigrateSlots(c *Context) {
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	if err := c.admitMigration(own); err != nil {
 		c.fail(err)
@@ -108,7 +96,7 @@ func clusterMigrateSlots(c *Context) {
 		move := topology.BeginMigration{
 			Attempt: 1, Source: own.ID, SourceEpoch: own.Epoch, SourceBoot: self.Boot, Target: target.ID, TargetEpoch: target.Epoch, Slots: set,
 		}
-		c.node().Random().Fill(move.Name[:])
+		c.Server.Random().Fill(move.Name[:])
 		batch.Commands = append(batch.Commands, move)
 		all, rest = all.Union(set), left
 	}
@@ -121,7 +109,7 @@ func clusterMigrateSlots(c *Context) {
 
 // admitMigration refuses an atomic migration while this node takes part in a key-by-key one.
 func (c *Context) admitMigration(own topology.Shard) error {
-	view := c.node().View()
+	view := c.Server.View()
 	if own.Primary != view.Self {
 		return errMigratePrimaries
 	}
@@ -148,7 +136,7 @@ func (c *Context) parseMigration(own topology.Shard, args [][]byte) (set slots.S
 	if set, rest, err = c.parseMigratedRanges(args[1:]); err != nil {
 		return set, target, nil, err
 	}
-	state := c.node().View().State
+	state := c.Server.View().State
 	first, _ := set.Next(0)
 	if owner, _ := state.Owner(first); owner.ID != own.ID {
 		return set, target, nil, errMigrateForeign
@@ -216,7 +204,7 @@ func (c *Context) parseMigratedRanges(args [][]byte) (set slots.Set, rest [][]by
 
 // oneOwner checks that a range has a single owner, the same as the earlier ranges.
 func (c *Context) oneOwner(before []slots.Range, first, last slots.Slot) error {
-	state := c.node().View().State
+	state := c.Server.View().State
 	of := first
 	if len(before) > 0 {
 		of = before[0].First
@@ -243,7 +231,7 @@ func (m *SlotMigration) ranges() string {
 }
 
 func clusterGetSlotMigrations(c *Context) {
-	all := c.node().SlotMigrations()
+	all := c.Server.SlotMigrations()
 	w := c.Reply
 	w.Array(len(all))
 	for i := range all {
@@ -280,7 +268,7 @@ func clusterGetSlotMigrations(c *Context) {
 }
 
 func clusterCancelSlotMigrations(c *Context) {
-	if !c.node().CancelSlotMigrations() {
+	if !c.Server.CancelSlotMigrations() {
 		c.fail(errMigrateNone)
 	}
 }

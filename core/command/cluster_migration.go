@@ -42,7 +42,7 @@ func clusterMigration(c *Context) {
 	case isWord(c.Args[2], "status"):
 		c.forTasks(func(id string) {
 			shown := 0
-			all := c.node().SlotMigrations()
+			all := c.Server.SlotMigrations()
 			for i := range all {
 				if id == "" || all[i].Name == id {
 					shown++
@@ -57,7 +57,7 @@ func clusterMigration(c *Context) {
 		})
 	case isWord(c.Args[2], "cancel"):
 		c.forTasks(func(id string) {
-			if !c.node().CancelTasks(id) {
+			if !c.Server.CancelTasks(id) {
 				c.Reply.Int(0)
 			}
 		})
@@ -83,7 +83,7 @@ func (c *Context) forTasks(do func(id string)) {
 // importSlots proposes to migrate another node's slots to this one. The reply is the migration's
 // ID.
 func (c *Context) importSlots() error {
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	switch {
 	case own.Primary != view.Self:
@@ -109,7 +109,7 @@ func (c *Context) importSlots() error {
 	move := topology.BeginMigration{
 		Attempt: 1, Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: primary.Boot, Target: own.ID, TargetEpoch: own.Epoch, Slots: set,
 	}
-	c.node().Random().Fill(move.Name[:])
+	c.Server.Random().Fill(move.Name[:])
 	c.Propose(move)
 	return nil
 }

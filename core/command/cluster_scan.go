@@ -153,7 +153,7 @@ func clusterScan(c *Context) {
 
 // scanSlots continues a scan through the slots up to last, for as long as this node has their keys.
 func (c *Context) scanSlots(cursor clusterCursor, last slots.Slot, options *scanOptions) error {
-	view := c.node().View()
+	view := c.Server.View()
 	owner, assigned := view.State.PrimaryOf(cursor.slot)
 	owner = owner.ForClient(view.IPv6)
 	switch _, open := view.State.OpenSlotOf(cursor.slot); {

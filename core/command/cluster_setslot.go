@@ -16,7 +16,7 @@ import (
 //
 // STABLE ends the migration without a change of owner.
 func clusterSetSlot(c *Context) {
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	if own.Primary != view.Self {
 		c.fail(errSetSlotHere)
@@ -40,7 +40,7 @@ func clusterSetSlot(c *Context) {
 	case isWord(action, "importing") && len(c.Args) == 5:
 		c.markImporting(own, slot)
 	case isWord(action, "stable") && len(c.Args) == 4:
-		c.node().Stabilize(c, slot)
+		c.Server.Stabilize(c, slot)
 	case isWord(action, "node") && len(c.Args) == 5:
 		c.assign(own, slot)
 	default:
@@ -65,7 +65,7 @@ func (c *Context) otherShard(unknown string) (topology.Shard, bool) {
 const unknownPeer = "ERR I don't know about node "
 
 func (c *Context) markMigrating(own topology.Shard, slot slots.Slot) {
-	if owner, _ := c.node().View().State.Owner(slot); owner.ID != own.ID {
+	if owner, _ := c.Server.View().State.Owner(slot); owner.ID != own.ID {
 		c.fail(&topology.Refusal{Reason: topology.SlotNotOwned, Slot: slot})
 		return
 	}
@@ -75,12 +75,12 @@ func (c *Context) markMigrating(own topology.Shard, slot slots.Slot) {
 }
 
 func (c *Context) markImporting(own topology.Shard, slot slots.Slot) {
-	if owner, _ := c.node().View().State.Owner(slot); owner.ID == own.ID {
+	if owner, _ := c.Server.View().State.Owner(slot); owner.ID == own.ID {
 		c.fail(&topology.Refusal{Reason: topology.SlotOwned, Slot: slot})
 		return
 	}
 	if source, ok := c.otherShard(unknownPeer); ok {
-		c.node().Import(slot, source.ID)
+		c.Server.Import(slot, source.ID)
 		c.ok()
 	}
 }
@@ -92,17 +92,17 @@ func (c *Context) assign(own topology.Shard, slot slots.Slot) {
 	if !ok {
 		return
 	}
-	switch owner, assigned := c.node().View().State.Owner(slot); {
+	switch owner, assigned := c.Server.View().State.Owner(slot); {
 	case !assigned:
 		c.Propose(topology.AddSlots{Shard: target.ID, Epoch: target.Epoch, Slots: oneSlotSet(slot)})
 	case owner.ID == target.ID && owner.ID == own.ID && c.allData().Count(slot) == 0:
-		c.node().Stabilize(c, slot) // as in Redis, this ends the migration of an empty slot
+		c.Server.Stabilize(c, slot) // as in Redis, this ends the migration of an empty slot
 	case owner.ID == target.ID:
 		c.ok()
 	case owner.ID == own.ID && c.allData().Count(slot) > 0:
 		c.fail(Error(fmt.Sprintf("ERR Can't assign hashslot %d to a different node while I still hold keys for this hash slot.", slot)))
 	default:
-		c.node().Assign(c, slot, target.ID)
+		c.Server.Assign(c, slot, target.ID)
 	}
 }
 

@@ -20,7 +20,7 @@ var clusterSharedSpecs = []*Spec{{
 }}
 
 func clusterShared(c *Context) {
-	shared := c.node().View().State.Shared()
+	shared := c.Server.View().State.Shared()
 	if len(c.Args) == 2 {
 		c.Reply.Array(len(shared))
 		for _, set := range shared {
@@ -47,7 +47,7 @@ func clusterShared(c *Context) {
 			names = append(names, name)
 		}
 	}
-	c.node().DropShared(c, names)
+	c.Server.DropShared(c, names)
 }
 
 const errCannotShare Error = "ERR Sharing needs standalone mode and ignore-shared-settings no"
@@ -60,7 +60,7 @@ func addShared(c *Context) {
 			return
 		}
 	}
-	if !c.node().Share(c) {
+	if !c.Server.Share(c) {
 		c.fail(errCannotShare)
 	}
 }
@@ -68,7 +68,7 @@ func addShared(c *Context) {
 // shareable returns a command's function that first offers the command to node.Share.
 func shareable(run func(*Context)) func(*Context) {
 	return func(c *Context) {
-		if !c.node().Share(c) {
+		if !c.Server.Share(c) {
 			run(c)
 		}
 	}

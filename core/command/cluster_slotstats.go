@@ -117,7 +117,7 @@ func slotStatsFilters(args [][]byte) (limit int, ascending bool, err error) {
 
 // ownSlots lists the slots of this node's shard.
 func (c *Context) ownSlots() (list []slots.Slot) {
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	set := view.State.SlotsOf(own.ID)
 	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
@@ -134,7 +134,7 @@ type slotMetric struct {
 
 // slotMetrics returns the enabled metrics, in Redis's order.
 func (c *Context) slotMetrics(enabled settings.SlotMetrics) []slotMetric {
-	loads := c.node().SlotLoads()
+	loads := c.Server.SlotLoads()
 	metrics := []slotMetric{{"key-count", func(slot slots.Slot) int64 { return int64(c.Space.Count(slot)) }}}
 	if enabled.Memory {
 		metrics = append(metrics, slotMetric{"memory-bytes", c.Space.SlotBytes})

@@ -69,11 +69,11 @@ func (d *drawable) count() int { return d.collection.Count() - d.expired.Count()
 // draw returns an unexpired row, chosen uniformly, and a number that identifies it.
 func (c *Context) draw(d *drawable) (row keyspace.Row, number int) {
 	if d.left != nil {
-		number = c.node().Random().IntN(len(d.left))
+		number = c.Server.Random().IntN(len(d.left))
 		return d.left[number], number
 	}
 	for {
-		number = c.node().Random().IntN(d.collection.Count())
+		number = c.Server.Random().IntN(d.collection.Count())
 		if row = d.collection.Row(number); !row.Expired(c.Wall) {
 			return row, number
 		}
@@ -151,7 +151,7 @@ func (c *Context) randomRows(kind keyspace.Type, option string, value func(keysp
 
 // repeatedRows visits count rows, each chosen uniformly.
 func (c *Context) repeatedRows(rows drawable, count int, visit func(keyspace.Row)) {
-	size, random := rows.count(), c.node().Random()
+	size, random := rows.count(), c.Server.Random()
 	if rows.expired != nil || size > min(count/2, maxListed) {
 		for range count {
 			row, _ := c.draw(&rows)
@@ -170,7 +170,7 @@ func (c *Context) repeatedRows(rows drawable, count int, visit func(keyspace.Row
 
 // distinctRows visits count distinct rows, chosen uniformly.
 func (c *Context) distinctRows(rows drawable, count int, visit func(keyspace.Row)) {
-	size, random := rows.count(), c.node().Random()
+	size, random := rows.count(), c.Server.Random()
 	if count*sparse < size && rows.expired != nil {
 		for drawn := make(map[int]bool, count); len(drawn) < count; {
 			if row, number := c.draw(&rows); !drawn[number] {

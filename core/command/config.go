@@ -43,7 +43,7 @@ var configSpec = &Spec{
 			Run: func(c *Context) {
 				c.Counts = Counts{}
 				c.Statistics.Reset()
-				c.node().ResetCounters()
+				c.Server.ResetCounters()
 				c.ok()
 			},
 		},
@@ -52,7 +52,7 @@ var configSpec = &Spec{
 			Tips:  []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
 			Group: "server", Since: "2.8.0", Summary: "Writes the parameters to the configuration file.", Complexity: "O(1)",
 			Run: func(c *Context) {
-				if err := c.node().RewriteParameters(); err != nil {
+				if err := c.Server.RewriteParameters(); err != nil {
 					c.fail(err)
 					return
 				}
@@ -77,7 +77,7 @@ func RewriteFailed(reason error) error { return Error("ERR Rewriting config file
 // twice, the earlier group wins.
 func (c *Context) parameters() []settings.Parameter {
 	all := c.Settings.Parameters()
-	for _, fixed := range c.node().Parameters() {
+	for _, fixed := range c.Server.Parameters() {
 		if !settings.Exists(fixed.Name) {
 			all = append(all, fixed)
 		}
@@ -167,12 +167,12 @@ func configSet(c *Context) {
 		}
 	}
 	changed.LastSet = strings.Join(names, " ")
-	if err := c.node().Reconfigure(&changed); err != nil {
+	if err := c.Server.Reconfigure(&changed); err != nil {
 		c.fail(err)
 		return
 	}
 	*c.Settings = changed
-	c.node().SettingsChanged()
+	c.Server.SettingsChanged()
 	c.ok()
 }
 
@@ -184,7 +184,7 @@ func (c *Context) change(changed *settings.Settings, name []byte, value string) 
 		return changed.Set(canonical, value)
 	}
 	if c.isFixed(canonical) {
-		for _, fixed := range c.node().Parameters() {
+		for _, fixed := range c.Server.Parameters() {
 			if fixed.Name == canonical && strings.EqualFold(fixed.Value, value) {
 				return nil
 			}
@@ -213,7 +213,7 @@ func (c *Context) checkSettable(pairs [][]byte) error {
 }
 
 func (c *Context) isFixed(name string) bool {
-	return slices.ContainsFunc(c.node().Parameters(), func(p settings.Parameter) bool { return p.Name == name })
+	return slices.ContainsFunc(c.Server.Parameters(), func(p settings.Parameter) bool { return p.Name == name })
 }
 
 func setFailed(name []byte, reason string) error {

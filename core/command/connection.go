@@ -25,7 +25,7 @@ var connectionSpecs = []*Spec{
 	{
 		Name: "quit", Arity: -1, Flags: NoScript | Loading | Stale | Fast | NoAuth | AllowBusy, Categories: ConnectionCategory,
 		Group: "connection", Since: "1.0.0", Summary: "Closes the connection.", Complexity: "O(1)",
-		DeprecatedSince: "7.2.0", ReplacedBy: "just closing the connection",
+		ObsoleteSince: "7.2.0", ReplacedBy: "just closing the connection",
 		Immediate: true, Subscriber: true,
 		Run: quit,
 	},

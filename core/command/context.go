@@ -47,7 +47,7 @@ type Context struct {
 	Settings *settings.Settings
 	// Statistics holds the per-command statistics.
 	Statistics *Statistics
-	// Server runs the commands. See SetNode.
+	// Server is the node that runs the commands.
 	Server Server
 	// InTransaction is set if EXEC or a script runs the command. InScript is set if a script does.
 	InTransaction, InScript bool
@@ -56,11 +56,6 @@ type Context struct {
 	// AttachBulk writes a bulk string that never changes to Unmuted, without copying it. It may be
 	// nil.
 	AttachBulk func(text []byte)
-	// Replica makes commands hide expired keys instead of deleting them. It is ignored after
-	// SetNode.
-	//
-	// Deprecated: A node decides that itself, and does so on a primary too.
-	Replica bool
 	// NoCaching is set while a write may never commit. PFCOUNT then does not store its result,
 	// because its reply would wait for that.
 	NoCaching bool
@@ -88,9 +83,6 @@ type Context struct {
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 
-	// attached is the argument of SetNode. While it is nil, adapter stands in for it.
-	attached node
-	adapter  serverAdapter
 	// event overrides the Spec's event name. It is ignored while Events is nil, and is otherwise
 	// empty between commands.
 	event Event
@@ -167,12 +159,12 @@ func (c *Context) Apply(e keyspace.Mutation) {
 
 // applyMutation applies the mutation that the caller has stored in c.mutation.
 func (c *Context) applyMutation() {
-	c.node().Apply(&c.mutation)
+	c.Server.Apply(&c.mutation)
 	c.mutation.Key, c.mutation.Value = nil, nil
 }
 
 // Propose proposes a configuration change. The node replies to the client once it is committed.
-func (c *Context) Propose(change topology.Command) { c.node().Propose(c, change) }
+func (c *Context) Propose(change topology.Command) { c.Server.Propose(c, change) }
 
 // ProposalReply returns the reply to a command whose configuration change has been committed. state
 // is the configuration in which it was applied. A Batch comes from a single command, so the reply
@@ -296,7 +288,7 @@ func (c *Context) touch(key []byte) {
 
 // expire deletes an expired key, or hides it if the node must not delete it.
 func (c *Context) expire(slot slots.Slot, key []byte) {
-	if c.node().MustHideExpired() {
+	if c.Server.MustHideExpired() {
 		c.hide(slot, key)
 		return
 	}

@@ -41,7 +41,7 @@ func (c *Context) positionOf(cursor uint64, order scanOrder) (position uint64, o
 	if !c.isForeign(cursor) {
 		return position, true
 	}
-	view := c.node().View()
+	view := c.Server.View()
 	if own, _ := view.State.ShardOf(view.Self); own.Primary != view.Self {
 		c.fail(errBadCursor)
 		return 0, false

@@ -54,7 +54,7 @@ const (
 	errSleep        Error = "ERR DEBUG SLEEP is supported for 0 seconds only"
 )
 
-// Debugger is a Server that supports the DEBUG subcommands for tests.
+// Debugger is the part of a Server that runs the DEBUG subcommands for tests.
 type Debugger interface {
 	// Sleep blocks the whole node for a time. It reports false if it cannot.
 	Sleep(milliseconds int64) bool
@@ -65,12 +65,11 @@ type Debugger interface {
 // debugger returns the server's Debugger, or writes an error reply. Its methods harm other clients,
 // so enable-debug-command must allow them.
 func (c *Context) debugger() Debugger {
-	d := c.node().Debugger()
-	if d == nil || !c.Settings.AllowsDebug(c.Session.Local()) {
+	if !c.Settings.AllowsDebug(c.Session.Local()) {
 		c.fail(errNoDebug)
 		return nil
 	}
-	return d
+	return c.Server
 }
 
 // debugReload implements DEBUG RELOAD. As in Redis, NOFLUSH fails on an existing key unless MERGE
@@ -88,7 +87,7 @@ func debugReload(c *Context) {
 	if keeps && !merges && (c.Space.Len() > 0 || len(c.Space.Libraries()) > 0) {
 		err = errReload
 	} else {
-		err = c.node().Reload()
+		err = c.Server.Reload()
 	}
 	if err != nil {
 		c.fail(err)
@@ -132,7 +131,7 @@ func debug(c *Context) {
 			c.ok()
 		}
 	case isWord(word, "set-active-expire") && len(c.Args) == 3:
-		c.node().SetActiveExpiry(string(c.Args[2]) != "0")
+		c.Server.SetActiveExpiry(string(c.Args[2]) != "0")
 		c.ok()
 	case isWord(word, "reload"), isWord(word, "loadaof") && len(c.Args) == 2:
 		debugReload(c)
@@ -250,7 +249,7 @@ func shutdown(c *Context) {
 	case abort:
 		c.fail(errNoShutdown)
 	default:
-		if err := c.node().Stop(options); err != nil {
+		if err := c.Server.Stop(options); err != nil {
 			c.fail(err)
 		}
 	}

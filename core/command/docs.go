@@ -110,7 +110,7 @@ func (c *Context) document(spec *Spec) {
 		{"summary", spec.Summary}, {"since", spec.Since}, {"group", spec.Group}, {"complexity", spec.Complexity},
 	}
 	size := len(fields)
-	deprecated := spec.DeprecatedSince != ""
+	deprecated := spec.ObsoleteSince != ""
 	if deprecated {
 		size += 3
 	}
@@ -126,7 +126,7 @@ func (c *Context) document(spec *Spec) {
 	if deprecated {
 		c.Reply.BulkString("doc_flags")
 		c.statusSet([]string{"deprecated"})
-		c.field("deprecated_since", spec.DeprecatedSince)
+		c.field("deprecated_since", spec.ObsoleteSince)
 		c.field("replaced_by", spec.ReplacedBy)
 	}
 	if spec.Internal {

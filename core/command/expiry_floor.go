@@ -5,14 +5,6 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// ExpiryHider is a Server that keeps expired keys and fields from coming back when a command hides
-// them instead of deleting them.
-type ExpiryHider interface {
-	// HideExpired is called when the command's reply depends on treating everything with an expiry
-	// time before wall as expired. wall is at most the command's Wall.
-	HideExpired(wall int64)
-}
-
 // hide must be called for a key that stays stored although the command treats it, or some of its
 // fields, as expired. It does nothing for any other key.
 func (c *Context) hide(slot slots.Slot, key []byte) {
@@ -38,8 +30,8 @@ func (c *Context) hideFields(hash keyspace.Value) {
 // covers what the command hides, in which case it may still be uncommitted.
 func (c *Context) awaitFloor(covers bool) {
 	if covers {
-		c.node().HideExpired(c.Space.Floor())
+		c.Server.HideExpired(c.Space.Floor())
 	} else {
-		c.node().HideExpired(c.Wall)
+		c.Server.HideExpired(c.Wall)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/ember-cluster/ember/core/rdb"
 )
 
-// Functions is a Server that supports function libraries.
+// Functions is the part of a Server that keeps function libraries.
 type Functions interface {
 	// LoadLibrary loads a library and returns its name.
 	LoadLibrary(code []byte, replace bool) (name string, err error)
@@ -136,19 +136,10 @@ const (
 	ErrNoFunction Error = "ERR Function not found"
 )
 
-// functions returns the server's functions, or writes an error reply.
-func (c *Context) functions() Functions {
-	functions := c.node().Functions()
-	if functions == nil {
-		c.fail(errScriptsMissing)
-	}
-	return functions
-}
-
-// libraries is functions for a command whose reply depends on the libraries.
+// libraries returns the server's functions for a command whose reply depends on the libraries.
 func (c *Context) libraries() Functions {
 	c.allData()
-	return c.functions()
+	return c.Server
 }
 
 const errLibrariesTooLarge Error = "ERR The function libraries would exceed their maximum total size (512 MiB)"
@@ -172,9 +163,6 @@ func functionLoad(c *Context) {
 		replace, args = true, args[1:]
 	}
 	functions := c.libraries()
-	if functions == nil {
-		return
-	}
 	if !librariesFit(c.Space.LibraryBytes(), len(args[0])) {
 		c.fail(errLibrariesTooLarge)
 		return
@@ -188,23 +176,21 @@ func functionLoad(c *Context) {
 }
 
 func functionDelete(c *Context) {
-	if functions := c.libraries(); functions != nil {
-		if !functions.DeleteLibrary(c.Args[2]) {
-			c.fail(errNoLibrary)
-			return
-		}
-		c.ok()
+	functions := c.libraries()
+	if !functions.DeleteLibrary(c.Args[2]) {
+		c.fail(errNoLibrary)
+		return
 	}
+	c.ok()
 }
 
 func functionDump(c *Context) {
-	if functions := c.libraries(); functions != nil {
-		var payload []byte
-		for _, library := range functions.Libraries() {
-			payload = rdb.AppendLibrary(payload, library.Code)
-		}
-		c.Reply.Bulk(rdb.AppendFooter(payload))
+	functions := c.libraries()
+	var payload []byte
+	for _, library := range functions.Libraries() {
+		payload = rdb.AppendLibrary(payload, library.Code)
 	}
+	c.Reply.Bulk(rdb.AppendFooter(payload))
 }
 
 func functionFlush(c *Context) {
@@ -214,10 +200,9 @@ func functionFlush(c *Context) {
 	case len(c.Args) == 3 && !isFlushMode(c.Args[2]):
 		c.fail(errFunctionFlush)
 	default:
-		if functions := c.libraries(); functions != nil {
-			functions.FlushLibraries()
-			c.ok()
-		}
+		functions := c.libraries()
+		functions.FlushLibraries()
+		c.ok()
 	}
 }
 
@@ -240,9 +225,6 @@ func functionList(c *Context) {
 		}
 	}
 	functions := c.libraries()
-	if functions == nil {
-		return
-	}
 	var listed []Library
 	for _, library := range functions.Libraries() {
 		if globMatch(pattern, []byte(library.Name), true) {
@@ -305,33 +287,28 @@ func functionRestore(c *Context) {
 		c.fail(errFunctionPayload)
 		return
 	}
-	if functions := c.libraries(); functions != nil {
-		size := 0
-		for _, code := range codes {
-			size += len(code) + libraryOverhead
-		}
-		if !librariesFit(c.Space.LibraryBytes(), size) {
-			c.fail(errLibrariesTooLarge)
-			return
-		}
-		if err := functions.RestoreLibraries(codes, isWord(policy, "flush"), isWord(policy, "replace")); err != nil {
-			c.fail(err)
-			return
-		}
-		c.ok()
+	functions := c.libraries()
+	size := 0
+	for _, code := range codes {
+		size += len(code) + libraryOverhead
 	}
+	if !librariesFit(c.Space.LibraryBytes(), size) {
+		c.fail(errLibrariesTooLarge)
+		return
+	}
+	if err := functions.RestoreLibraries(codes, isWord(policy, "flush"), isWord(policy, "replace")); err != nil {
+		c.fail(err)
+		return
+	}
+	c.ok()
 }
 
 func functionStatistics(c *Context) {
-	functions := c.functions()
-	if functions == nil {
-		return
-	}
-	libraries, count := c.node().CountFunctions()
+	libraries, count := c.Server.CountFunctions()
 	w := c.Reply
 	w.Map(2)
 	w.BulkString("running_script")
-	if running, ok := functions.RunningFunction(); ok {
+	if running, ok := c.Server.RunningFunction(); ok {
 		w.Map(3)
 		c.field("name", running.Name)
 		w.BulkString("command")

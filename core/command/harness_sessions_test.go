@@ -4,27 +4,28 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 // A testNode has one connection, no other clients to push to, and no process to stop.
 
-func (n *testNode) Lend(message []byte) []byte        { return message }
-func (n *testNode) Push(*session.Session, []byte)     {}
-func (n *testNode) Execute(*Context)                  { panic("a testNode queues no commands") }
-func (n *testNode) Broadcast(bool, []byte, []byte)    {}
-func (n *testNode) Disconnect(*session.Session)       {}
-func (n *testNode) Pause(bool, time.Duration)         {}
-func (n *testNode) Unpause()                          {}
-func (n *testNode) Describe(*session.Session) Buffers { return Buffers{} }
-func (n *testNode) SettingsChanged()                  {}
-func (n *testNode) Reconfigure(*Settings) error       { return nil }
-func (n *testNode) RewriteParameters() error          { return NoConfigFile() }
-func (n *testNode) ResetCounters()                    {}
-func (n *testNode) SetActiveExpiry(bool)              {}
-func (n *testNode) Stop(StopOptions) error            { return nil }
-func (n *testNode) LoadUsers() error                  { return ErrNoAccessFile }
-func (n *testNode) SaveUsers() error                  { return ErrNoAccessFile }
-func (n *testNode) UsersChanged()                     { n.context.Sessions.RefreshPermissions(n.context.Users) }
+func (n *testNode) Lend(message []byte) []byte           { return message }
+func (n *testNode) Push(*session.Session, []byte)        {}
+func (n *testNode) Execute(*Context)                     { panic("a testNode queues no commands") }
+func (n *testNode) Broadcast(bool, []byte, []byte)       {}
+func (n *testNode) Disconnect(*session.Session)          {}
+func (n *testNode) Pause(bool, time.Duration)            {}
+func (n *testNode) Unpause()                             {}
+func (n *testNode) Describe(*session.Session) Buffers    { return Buffers{} }
+func (n *testNode) SettingsChanged()                     {}
+func (n *testNode) Reconfigure(*settings.Settings) error { return nil }
+func (n *testNode) RewriteParameters() error             { return NoConfigFile() }
+func (n *testNode) ResetCounters()                       {}
+func (n *testNode) SetActiveExpiry(bool)                 {}
+func (n *testNode) Stop(StopOptions) error               { return nil }
+func (n *testNode) LoadUsers() error                     { return ErrNoAccessFile }
+func (n *testNode) SaveUsers() error                     { return ErrNoAccessFile }
+func (n *testNode) UsersChanged()                        { n.context.Sessions.RefreshPermissions(n.context.Users) }
 
 func (n *testNode) Secret(bytes []byte) {
 	for i := range bytes {
@@ -34,10 +35,10 @@ func (n *testNode) Secret(bytes []byte) {
 
 // equipSessions adds to the context what the connection commands need.
 func (n *testNode) equipSessions() {
-	settings := DefaultSettings()
+	defaults := settings.Default()
 	n.context.Sessions = session.NewRegistry(n)
 	n.context.Users = NewUsers("")
-	n.context.Settings, n.context.Statistics = &settings, NewStatistics()
+	n.context.Settings, n.context.Statistics = &defaults, NewStatistics()
 	n.context.Unmuted = &n.writer
 }
 

@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -27,7 +29,9 @@ type testNode struct {
 	log     []byte
 	random  *random.Stream
 	// parameters are what CONFIG GET shows.
-	parameters []Parameter
+	parameters []settings.Parameter
+	// hidesExpired makes commands hide expired keys, as on a replica.
+	hidesExpired bool
 }
 
 // startWall is the time at which a testNode starts, in Unix milliseconds.
@@ -51,7 +55,7 @@ func newTestNode() *testNode {
 		view:       topology.View{State: state, Self: self.ID, FullCoverage: true, Wall: startWall},
 		initial:    state,
 		random:     random.New(1),
-		parameters: []Parameter{{Name: "maxmemory", Value: "0"}, {Name: "port", Value: "7000"}, {Name: "save"}},
+		parameters: []settings.Parameter{{Name: "maxmemory", Value: "0"}, {Name: "port", Value: "7000"}, {Name: "save"}},
 	}
 	n.context = Context{Reply: &n.writer, Space: keyspace.New(7), Wall: startWall, Session: &n.session, Server: n, LastSave: startWall}
 	n.context.BeforeUndeclaredRead = func() {
@@ -76,15 +80,40 @@ func (n *testNode) Apply(e *keyspace.Mutation) {
 	n.context.Space.ApplyBorrowed(e)
 }
 
-func (n *testNode) View() *topology.View    { return &n.view }
-func (n *testNode) Random() *random.Stream  { return n.random }
-func (n *testNode) Parameters() []Parameter { return n.parameters }
+func (n *testNode) View() *topology.View             { return &n.view }
+func (n *testNode) Random() *random.Stream           { return n.random }
+func (n *testNode) Parameters() []settings.Parameter { return n.parameters }
 
-func (n *testNode) Info(section string) []Field {
+func (n *testNode) AppendInfo(fields []Field, section string) []Field {
 	if section == "cluster" {
-		return []Field{{"cluster_enabled", "1"}}
+		return append(fields, Field{"cluster_enabled", "1"})
 	}
-	return nil
+	return fields
+}
+
+func (n *testNode) Block(Wait)                                 { n.context.Reply.NullArray() }
+func (n *testNode) Unblock(*session.Session, bool) bool        { return false }
+func (n *testNode) MustHideExpired() bool                      { return n.hidesExpired }
+func (n *testNode) HideExpired(int64)                          {}
+func (n *testNode) MigrateKeys(ctx *Context, _ *KeyMigration)  { ctx.fail(errMigrateScript) }
+func (n *testNode) SlotMigrations() []SlotMigration            { return nil }
+func (n *testNode) CancelSlotMigrations() bool                 { return false }
+func (n *testNode) CancelTasks(string) bool                    { return false }
+func (n *testNode) Disclaim(slots.Set)                         {}
+func (n *testNode) Disclaimed() slots.Set                      { return slots.Set{} }
+func (n *testNode) TakeSlots(slots.Set)                        { panic("a testNode disclaims no slots") }
+func (n *testNode) PurgeMemory()                               {}
+func (n *testNode) CountFunctions() (libraries, functions int) { return 0, 0 }
+func (n *testNode) ReplaysAOF() bool                           { return false }
+func (n *testNode) Share(*Context) bool                        { return false }
+func (n *testNode) SlotLoads() *slotload.Meter                 { return &slotload.Meter{} }
+func (n *testNode) SlotLocksChanged()                          {}
+func (n *testNode) SlotsAssigned() bool                        { return n.view.State.AssignedSlots() > 0 }
+func (n *testNode) Sleep(int64) bool                           { return false }
+func (n *testNode) LetScriptsDebug(bool)                       {}
+
+func (n *testNode) DropShared(ctx *Context, names []string) {
+	n.Propose(ctx, topology.SetShared{Drop: names})
 }
 
 func (n *testNode) Propose(ctx *Context, change topology.Command) {

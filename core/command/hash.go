@@ -24,8 +24,8 @@ var hashSpecs = []*Spec{
 	{
 		Name: "hmset", Arity: -4, Flags: Write | DenyOOM | Fast, Event: "hset", Categories: HashCategory, Keys: oneKey("RW update"),
 		Group: "hash", Since: "2.0.0", Summary: "Sets fields of a hash.",
-		Complexity:      "O(N) in the number of fields",
-		DeprecatedSince: "4.0.0", ReplacedBy: "`HSET` with multiple field-value pairs",
+		Complexity:    "O(N) in the number of fields",
+		ObsoleteSince: "4.0.0", ReplacedBy: "`HSET` with multiple field-value pairs",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "field-value", Type: Block, Multiple: true, Arguments: []Argument{

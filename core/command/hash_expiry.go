@@ -39,7 +39,7 @@ func (c *Context) handleExpiredFields(key []byte, hash keyspace.Value) keyspace.
 // removeExpiredFields deletes up to limit expired fields, unless the node must not delete any. It
 // returns the resulting value.
 func (c *Context) removeExpiredFields(key []byte, hash keyspace.Value, limit int) keyspace.Value {
-	if c.node().MustHideExpired() {
+	if c.Server.MustHideExpired() {
 		return hash
 	}
 	if mutation, any := c.Space.RemoveExpiredFields(c.Slot, key, c.Wall, limit); any {
@@ -81,7 +81,7 @@ func (c *Context) fieldTime(unit expiryUnit, text []byte) (at int64, ok bool) {
 		return 0, false
 	}
 	at, ok = unit.at(number, c.Wall)
-	if at > keyspace.MaxFieldTime && c.node().ReplaysAOF() { // Valkey has no such limit
+	if at > keyspace.MaxFieldTime && c.Server.ReplaysAOF() { // Valkey has no such limit
 		at = keyspace.MaxFieldTime
 	}
 	if !ok || at > keyspace.MaxFieldTime {

@@ -284,8 +284,8 @@ func (m *fieldMachine) pass(t *rapid.T) {
 // read compares everything that can be read. Half of the time it acts as a replica, which may not
 // delete expired fields.
 func (m *fieldMachine) read(t *rapid.T) {
-	m.node.context.Replica = rapid.Bool().Draw(t, "replica")
-	defer func() { m.node.context.Replica = false }()
+	m.node.hidesExpired = rapid.Bool().Draw(t, "replica")
+	defer func() { m.node.hidesExpired = false }()
 	m.live()
 	for _, key := range []string{"{h}1", "{h}2"} {
 		hash := m.model[key]

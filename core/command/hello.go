@@ -98,7 +98,7 @@ func (c *Context) describeServer() {
 	if !c.isPrimary() {
 		role = "replica"
 	}
-	view := c.node().View()
+	view := c.Server.View()
 	self, _ := view.State.Node(view.Self)
 	w := c.Reply
 	if self.Zone == "" {
@@ -129,7 +129,7 @@ func (c *Context) describeServer() {
 // isPrimary reports whether the node is its shard's primary. A node without a shard counts as a
 // primary without slots.
 func (c *Context) isPrimary() bool {
-	view := c.node().View()
+	view := c.Server.View()
 	shard, ok := view.State.ShardOf(view.Self)
 	return !ok || shard.Primary == view.Self
 }

@@ -257,7 +257,7 @@ func hotKeysGet(c *Context) {
 	if h.byTime != nil && h.byBytes != nil {
 		fields++
 	}
-	if view := c.node().View(); selected.Empty() {
+	if view := c.Server.View(); selected.Empty() {
 		shard, _ := view.State.ShardOf(view.Self)
 		selected = view.State.SlotsOf(shard.ID)
 	}

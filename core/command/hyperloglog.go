@@ -187,7 +187,7 @@ func hyperLogLogCount(c *Context) {
 			return
 		}
 		count = counted.estimate()
-		if !c.node().MustHideExpired() && !c.NoCaching {
+		if !c.Server.MustHideExpired() && !c.NoCaching {
 			c.overwrite(key, cachedCountAt, binary.LittleEndian.AppendUint64(c.scratch[:0], count))
 		}
 	}

@@ -64,7 +64,7 @@ func info(c *Context) {
 // sectionFields returns the fields of a section. They are valid until the next call.
 func (c *Context) sectionFields(section string) []Field {
 	c.infoFields = append(c.infoFields[:0], c.ownInfo(section)...)
-	c.infoFields = c.node().AppendInfo(c.infoFields, section)
+	c.infoFields = c.Server.AppendInfo(c.infoFields, section)
 	return c.infoFields
 }
 

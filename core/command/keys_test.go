@@ -145,11 +145,11 @@ func TestRandomKeyDoesNotDrawHiddenKeys(t *testing.T) {
 func TestRandomKeyEndsIfAllKeysAreHiddenOrExpired(t *testing.T) {
 	n := newNodeWithHiddenKeys(t)
 	n.context.Wall += 2
-	n.context.Replica = true
+	n.hidesExpired = true
 	if reply := n.run("RANDOMKEY"); reply == replyNull || strings.Contains(reply, "{c}") {
 		t.Errorf("a replica draws %q", reply)
 	}
-	n.context.Replica = false
+	n.hidesExpired = false
 	n.expect(t, "RANDOMKEY", replyNull)
 }
 
@@ -160,12 +160,12 @@ func TestKeysAndRandomKeyWithExpiredKeys(t *testing.T) {
 	n.expect(t, "SET a v PX 1", replyOK)
 	n.expect(t, "SET b v PX 1", replyOK)
 	n.context.Wall += 2
-	n.context.Replica = true
+	n.hidesExpired = true
 	n.expect(t, "KEYS *", "*0\r\n")
 	if reply := n.run("RANDOMKEY"); reply != "$1\r\na\r\n" && reply != "$1\r\nb\r\n" {
 		t.Errorf("a replica draws %q", reply)
 	}
-	n.context.Replica = false
+	n.hidesExpired = false
 	n.expect(t, "KEYS *", "*0\r\n")
 	if n.context.Space.Len() != 2 {
 		t.Error("KEYS deletes")

@@ -30,12 +30,12 @@ const (
 func matchingKeys(c *Context) {
 	w := keyWalk{space: c.allData(), database: c.Session.Database, pattern: c.Args[1], began: c.Wall}
 	if c.Space.MayHaveExpired(c.Wall) {
-		c.node().HideExpired(c.Wall)
+		c.Server.HideExpired(c.Wall)
 	}
 	if c.keyCount() > c.Space.Scale().Of(keysAtOnce) && !c.InTransaction {
 		kept := w
 		kept.pattern = bytes.Clone(w.pattern)
-		c.node().Continue(kept.next)
+		c.Server.Continue(kept.next)
 		return
 	}
 	c.Work += c.keyCount() * scanWork

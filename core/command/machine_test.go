@@ -368,7 +368,7 @@ func TestCommandsAgreeWithAMap(t *testing.T) {
 func TestAReplicaDeletesNothingByItself(t *testing.T) {
 	n := newTestNode()
 	n.expect(t, "SET k v PX 10", replyOK)
-	n.context.Replica = true
+	n.hidesExpired = true
 	n.context.Wall += 11
 	logged := len(n.log)
 	n.expect(t, "GET k", replyNull)
@@ -378,7 +378,7 @@ func TestAReplicaDeletesNothingByItself(t *testing.T) {
 	if len(n.log) != logged || n.context.Space.Len() != 1 || n.context.Counts.Expired != 0 {
 		t.Errorf("%d keys left, %d expired, log grew by %d bytes", n.context.Space.Len(), n.context.Counts.Expired, len(n.log)-logged)
 	}
-	n.context.Replica = false
+	n.hidesExpired = false
 	n.expect(t, "GET k", replyNull)
 	e, _, err := keyspace.DecodeMutation(n.log[logged:])
 	if err != nil || e.Kind != keyspace.Delete || n.context.Space.Len() != 0 || n.context.Counts.Expired != 1 {

@@ -43,14 +43,8 @@ var memorySpec = &Spec{
 	},
 }
 
-// Purger is a Server that can return memory to the operating system.
-type Purger interface {
-	// PurgeMemory starts that in the background.
-	PurgeMemory()
-}
-
 func purgeMemory(c *Context) {
-	c.node().PurgeMemory()
+	c.Server.PurgeMemory()
 	c.ok()
 }
 

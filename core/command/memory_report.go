@@ -54,7 +54,7 @@ func (m *MemoryReport) resident() int64 {
 
 // memoryFields returns the lines of INFO memory. They are valid until the next section.
 func (c *Context) memoryFields() []Field {
-	m := c.node().Memory()
+	m := c.Server.Memory()
 	l := fieldList(c.infoFields[:0])
 	l.size("used_memory_human", m.Used)
 	l.size("used_memory_rss_human", m.resident())
@@ -152,7 +152,7 @@ func HumanBytes(bytes int64) string {
 //
 // float: formatted for the client only
 func memoryStatistics(c *Context) {
-	m := c.node().Memory()
+	m := c.Server.Memory()
 	keys := int64(c.Space.Len())
 	numbers := func(pairs ...any) {
 		for i := 0; i < len(pairs); i += 2 {
@@ -202,7 +202,7 @@ const (
 
 // memoryDoctor makes those of Redis's checks that apply to Ember.
 func memoryDoctor(c *Context) {
-	m := c.node().Memory()
+	m := c.Server.Memory()
 	var issues string
 	if m.Peak > m.Used+m.Used/2 {
 		issues += fmt.Sprintf(" * Peak: usage peaked at %s and is now %s. Freed memory is reused.\n\n", HumanBytes(m.Peak), HumanBytes(m.Used))

@@ -53,12 +53,6 @@ type KeyMigration struct {
 	Credentials [][]byte
 }
 
-// KeyMigrator is a Server that moves keys to other servers.
-type KeyMigrator interface {
-	// MigrateKeys moves keys and replies to the client.
-	MigrateKeys(ctx *Context, m *KeyMigration)
-}
-
 const (
 	errMigrateKeys   Error = "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string"
 	errMigrateScript Error = "ERR MIGRATE is not allowed in a script because it waits for another server: send it directly or in MULTI"
@@ -131,7 +125,7 @@ func migrate(c *Context) {
 	case c.InScript:
 		c.fail(errMigrateScript)
 	default:
-		c.node().MigrateKeys(c, &m)
+		c.Server.MigrateKeys(c, &m)
 	}
 }
 

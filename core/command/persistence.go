@@ -69,7 +69,7 @@ const (
 )
 
 func rewriteLog(c *Context) {
-	if err := c.node().Rewrite(); err != nil {
+	if err := c.Server.Rewrite(); err != nil {
 		c.fail(err)
 		return
 	}
@@ -82,14 +82,14 @@ func backgroundSave(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
-	if err := c.node().Save(); err != nil {
+	if err := c.Server.Save(); err != nil {
 		c.fail(err)
 		return
 	}
 	c.Reply.Simple("Background saving started")
 }
 
-func save(c *Context) { c.node().Saved(c) }
+func save(c *Context) { c.Server.Saved(c) }
 
 // waitForDisks implements WAITAOF.
 func waitForDisks(c *Context) {
@@ -117,7 +117,7 @@ func waitForDisks(c *Context) {
 	case local > 0 && !c.Settings.AppendOnly:
 		c.fail(ErrWaitNoLog)
 	default:
-		c.node().AwaitReceipts(c, Acks{Disks: true, Local: local > 0, Replicas: replicas, Timeout: timeout})
+		c.Server.AwaitReceipts(c, Acks{Disks: true, Local: local > 0, Replicas: replicas, Timeout: timeout})
 	}
 }
 

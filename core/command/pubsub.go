@@ -108,13 +108,13 @@ func publish(c *Context) {
 		return
 	}
 	delivered := Deliver(c.Sessions, false, c.Args[1], c.Args[2])
-	c.node().Broadcast(false, c.Args[1], c.Args[2])
+	c.Server.Broadcast(false, c.Args[1], c.Args[2])
 	c.Reply.Int(int64(delivered))
 }
 
 func publishShard(c *Context) {
 	delivered := Deliver(c.Sessions, true, c.Args[1], c.Args[2])
-	c.node().Broadcast(true, c.Args[1], c.Args[2])
+	c.Server.Broadcast(true, c.Args[1], c.Args[2])
 	c.Reply.Int(int64(delivered))
 }
 

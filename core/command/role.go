@@ -14,7 +14,7 @@ func role(c *Context) {
 		sentinelRole(c)
 		return
 	}
-	status := c.node().Copies()
+	status := c.Server.Copies()
 	if c.isPrimary() {
 		c.Reply.Array(3)
 		c.Reply.BulkString("master")
@@ -28,7 +28,7 @@ func role(c *Context) {
 		}
 		return
 	}
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	primary, _ := view.State.Node(own.Primary)
 	state := "connected"

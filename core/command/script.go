@@ -2,7 +2,7 @@ package command
 
 import "github.com/ember-cluster/ember/core/keyspace"
 
-// Scripts is a Server that runs scripts.
+// Scripts is the part of a Server that runs scripts.
 type Scripts interface {
 	// RunScript runs a script and replies to the client.
 	RunScript(ctx *Context, call *ScriptCall)
@@ -127,13 +127,12 @@ var scriptSpecs = []*Spec{
 }
 
 const (
-	errDebugMode      Error = "ERR Use SCRIPT DEBUG YES/SYNC/NO"
-	errNoDebugger     Error = "ERR Script debugging is not supported"
-	errScriptFlush    Error = "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
-	errTooManyKeys    Error = "ERR Number of keys can't be greater than number of args"
-	errBadKeyNumber   Error = "ERR Bad number of keys provided"
-	errNegativeKeys   Error = "ERR Number of keys can't be negative"
-	errScriptsMissing Error = "ERR This server does not support scripts"
+	errDebugMode    Error = "ERR Use SCRIPT DEBUG YES/SYNC/NO"
+	errNoDebugger   Error = "ERR Script debugging is not supported"
+	errScriptFlush  Error = "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
+	errTooManyKeys  Error = "ERR Number of keys can't be greater than number of args"
+	errBadKeyNumber Error = "ERR Bad number of keys provided"
+	errNegativeKeys Error = "ERR Number of keys can't be negative"
 
 	// ErrNotBusy is the reply to SCRIPT KILL if no script is running.
 	ErrNotBusy Error = "NOTBUSY No scripts in execution right now."
@@ -141,15 +140,6 @@ const (
 	// source.
 	ErrNoScript Error = "NOSCRIPT No matching script. Please use EVAL."
 )
-
-// scripts returns the server's scripts, or writes an error reply.
-func (c *Context) scripts() Scripts {
-	scripts := c.node().Scripts()
-	if scripts == nil {
-		c.fail(errScriptsMissing)
-	}
-	return scripts
-}
 
 // evaluate splits the arguments at numkeys and runs the script.
 func (c *Context) evaluate(call ScriptCall) {
@@ -165,28 +155,22 @@ func (c *Context) evaluate(call ScriptCall) {
 	case count < 0:
 		c.fail(errNegativeKeys)
 	default:
-		if scripts := c.scripts(); scripts != nil {
-			// A change of the libraries counts as a write to every key.
-			if call.Function && count == 0 {
-				c.allData()
-			}
-			call.Script, call.Keys, call.Args = c.Args[1], rest[:count], rest[count:]
-			c.scriptCall = call
-			scripts.RunScript(c, &c.scriptCall)
-			c.scriptCall = ScriptCall{}
+		// A change of the libraries counts as a write to every key.
+		if call.Function && count == 0 {
+			c.allData()
 		}
+		call.Script, call.Keys, call.Args = c.Args[1], rest[:count], rest[count:]
+		c.scriptCall = call
+		c.Server.RunScript(c, &c.scriptCall)
+		c.scriptCall = ScriptCall{}
 	}
 }
 
 func scriptExists(c *Context) {
-	scripts := c.scripts()
-	if scripts == nil {
-		return
-	}
 	c.Reply.Array(len(c.Args) - 2)
 	for _, digest := range c.Args[2:] {
 		known := int64(0)
-		if scripts.HasScript(digest) {
+		if c.Server.HasScript(digest) {
 			known = 1
 		}
 		c.Reply.Int(known)
@@ -194,9 +178,7 @@ func scriptExists(c *Context) {
 }
 
 func scriptShow(c *Context) {
-	if scripts := c.scripts(); scripts != nil {
-		scripts.RunScript(c, &ScriptCall{Script: c.Args[2], Kept: true, Show: true})
-	}
+	c.Server.RunScript(c, &ScriptCall{Script: c.Args[2], Kept: true, Show: true})
 }
 
 func scriptDebug(c *Context) {
@@ -215,19 +197,13 @@ func scriptFlush(c *Context) {
 		c.fail(errScriptFlush)
 		return
 	}
-	if scripts := c.scripts(); scripts != nil {
-		scripts.FlushScripts()
-		c.ok()
-	}
+	c.Server.FlushScripts()
+	c.ok()
 }
 
 // kill stops the running script or function.
 func (c *Context) kill(function bool) {
-	scripts := c.scripts()
-	if scripts == nil {
-		return
-	}
-	if err := scripts.KillScript(function); err != nil {
+	if err := c.Server.KillScript(function); err != nil {
 		c.fail(err)
 		return
 	}
@@ -235,11 +211,7 @@ func (c *Context) kill(function bool) {
 }
 
 func scriptLoad(c *Context) {
-	scripts := c.scripts()
-	if scripts == nil {
-		return
-	}
-	digest, err := scripts.LoadScript(c.Args[2])
+	digest, err := c.Server.LoadScript(c.Args[2])
 	if err != nil {
 		c.fail(err)
 		return

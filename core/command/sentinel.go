@@ -60,7 +60,7 @@ type sentinelView struct {
 }
 
 func newSentinelView(c *Context, client *session.Session) *sentinelView {
-	s := &sentinelView{Context: c, client: client, view: c.node().View()}
+	s := &sentinelView{Context: c, client: client, view: c.Server.View()}
 	s.shard, _ = s.view.State.ShardOf(s.view.Self)
 	s.primary, _ = s.view.State.Node(s.shard.Primary)
 	return s

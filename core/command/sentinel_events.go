@@ -20,7 +20,7 @@ const (
 // AnnouncePrimary publishes +switch-master to the node's own subscribers if the primary's address
 // has changed.
 func AnnouncePrimary(c *Context, old, now *topology.Node) {
-	view := c.node().View()
+	view := c.Server.View()
 	c.Sessions.Announce(switchChannel, matchChannel, func(to *session.Session) string {
 		from := fmt.Sprint(sentinelHost(view, to, old), " ", dataPort(to, old))
 		next := fmt.Sprint(sentinelHost(view, to, now), " ", dataPort(to, now))

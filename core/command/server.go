@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"net/netip"
 
+	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -20,8 +22,9 @@ func (c *Context) version() string {
 	return cmp.Or(c.Settings.RedisVersion, settings.DefaultRedisVersion)
 }
 
-// Server is the least that a program must provide to run commands. It may also implement Blocker,
-// Debugger, ExpiryHider, Functions, KeyMigrator, Migrator, Purger, Scripts and SlotTaker.
+// Server is everything that commands need from the node that runs them. A program that runs only
+// some commands, such as the replay of an AOF, embeds a nil Server and defines the methods that
+// those commands call.
 type Server interface {
 	// View returns the cluster as this node presents it to clients.
 	View() *topology.View
@@ -44,15 +47,68 @@ type Server interface {
 	// ResetCluster makes the node a single-node cluster, with a new ID if hard is set, and replies
 	// to the client.
 	ResetCluster(ctx *Context, hard bool)
-	// Info returns the node's fields for an INFO section (see infoSections). The INFO command
+	// AppendInfo appends the node's fields for an INFO section (see infoSections). The INFO command
 	// itself adds those that it can compute, such as the version and the key counts.
-	Info(section string) []Field
+	AppendInfo(fields []Field, section string) []Field
 	// Memory returns the node's memory usage.
 	Memory() MemoryReport
 	// Parameters returns what CONFIG GET shows, sorted by name.
 	Parameters() []settings.Parameter
 	// Random returns the node's source of randomness.
 	Random() *random.Stream
+	// Block blocks the client. The node retries the command when a key may be ready, and replies
+	// null on timeout. Keys and Args are valid only during the call.
+	Block(wait Wait)
+	// Unblock wakes a client as if it had timed out, or with an error if failed is set. It reports
+	// whether the client was blocked.
+	Unblock(s *session.Session, failed bool) bool
+	// HideExpired is called when the command's reply depends on treating everything with an expiry
+	// time before wall as expired. wall is at most the command's Wall. The node keeps those keys
+	// and fields from coming back.
+	HideExpired(wall int64)
+	// MigrateKeys moves keys to another server and replies to the client.
+	MigrateKeys(ctx *Context, m *KeyMigration)
+	// SlotMigrations returns the migrations from and to this node, newest first.
+	SlotMigrations() []SlotMigration
+	// CancelSlotMigrations cancels all uncommitted migrations from this node, and then replies to
+	// the client. It reports false if there are none.
+	CancelSlotMigrations() bool
+	// CancelTasks cancels the named uncommitted migration from or to this node, or all if name is
+	// empty, and then replies with their number. It reports false if there are none.
+	CancelTasks(name string) bool
+	// Disclaim records other shards' slots that the transaction has deleted with DELSLOTS. An
+	// ADDSLOTS in the same transaction then takes them over with their keys.
+	Disclaim(set slots.Set)
+	// Disclaimed returns the slots that Disclaim has recorded.
+	Disclaimed() slots.Set
+	// TakeSlots migrates slots to this node, and replies to the client when that succeeds or fails.
+	TakeSlots(set slots.Set)
+	// PurgeMemory returns memory to the operating system in the background.
+	PurgeMemory()
+	// CountFunctions counts the libraries and their functions.
+	CountFunctions() (libraries, functions int)
+	// DropShared returns shared settings to each member's own value, and replies to the client.
+	DropShared(ctx *Context, names []string)
+	// MustHideExpired reports whether the running command must hide expired keys and fields instead
+	// of deleting them, as on a replica or during CLIENT PAUSE.
+	MustHideExpired() bool
+	// ReplaysAOF reports whether the commands come from an AOF of Redis or Valkey. Such a command
+	// has already succeeded there, and may have a form that a client must not send. Package
+	// internal/aof lists the differences.
+	ReplaysAOF() bool
+	// Share takes over a command that changes users or settings for all members, and reports
+	// whether it has.
+	Share(ctx *Context) bool
+	// SlotLoads returns the time and the traffic of the commands on each slot.
+	SlotLoads() *slotload.Meter
+	// SlotLocksChanged is called after a command has locked or unlocked slots.
+	SlotLocksChanged()
+	// SlotsAssigned reports whether the configuration assigns any slot.
+	SlotsAssigned() bool
+
+	Scripts
+	Functions
+	Debugger
 	AccessKeeper
 	Persistence
 	Replicator

@@ -247,7 +247,7 @@ func setPop(c *Context) {
 			c.Reply.Null()
 		default:
 			popped := c.newElementCopies(1)
-			popped.add(set.Row(c.node().Random().IntN(set.Count())))
+			popped.add(set.Row(c.Server.Random().IntN(set.Count())))
 			c.removeAll(key, popped.list)
 			c.Reply.Bulk(popped.list[0])
 		}
@@ -295,7 +295,7 @@ func setRandomMembers(c *Context) {
 		case !found:
 			c.Reply.Null()
 		default:
-			c.writeElement(set.Row(c.node().Random().IntN(set.Count())))
+			c.writeElement(set.Row(c.Server.Random().IntN(set.Count())))
 		}
 	case 3:
 		c.randomRows(keyspace.PlainSet, "", nil)

@@ -7,14 +7,14 @@ var setVariantSpecs = []*Spec{
 	{
 		Name: "setnx", Arity: 3, Flags: Write | DenyOOM | Fast, Event: "set", Categories: StringCategory, Keys: oneKey("OW insert"),
 		Group: "string", Since: "1.0.0", Summary: "Sets the value of a key if it does not exist.", Complexity: "O(1)",
-		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `NX` argument",
+		ObsoleteSince: "2.6.12", ReplacedBy: "`SET` with the `NX` argument",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "value", Type: StringArgument}},
 		Run:       setIfAbsent,
 	},
 	{
 		Name: "setex", Arity: 4, Flags: Write | DenyOOM, Event: "set", Categories: StringCategory, Keys: oneKey("OW update"),
 		Group: "string", Since: "2.0.0", Summary: "Sets the value of a key and its time to live in seconds.", Complexity: "O(1)",
-		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `EX` argument",
+		ObsoleteSince: "2.6.12", ReplacedBy: "`SET` with the `EX` argument",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "seconds", Type: IntegerArgument}, {Name: "value", Type: StringArgument},
 		},
@@ -23,7 +23,7 @@ var setVariantSpecs = []*Spec{
 	{
 		Name: "psetex", Arity: 4, Flags: Write | DenyOOM, Event: "set", Categories: StringCategory, Keys: oneKey("OW update"),
 		Group: "string", Since: "2.6.0", Summary: "Sets the value of a key and its time to live in milliseconds.",
-		Complexity: "O(1)", DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `PX` argument",
+		Complexity: "O(1)", ObsoleteSince: "2.6.12", ReplacedBy: "`SET` with the `PX` argument",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument}, {Name: "milliseconds", Type: IntegerArgument}, {Name: "value", Type: StringArgument},
 		},
@@ -32,7 +32,7 @@ var setVariantSpecs = []*Spec{
 	{
 		Name: "getset", Arity: 3, Flags: Write | DenyOOM | Fast, Event: "set", Categories: StringCategory, Keys: oneKey("RW access update"),
 		Group: "string", Since: "1.0.0", Summary: "Sets the value of a key and returns the old value.", Complexity: "O(1)",
-		DeprecatedSince: "6.2.0", ReplacedBy: "`SET` with the `!GET` argument",
+		ObsoleteSince: "6.2.0", ReplacedBy: "`SET` with the `!GET` argument",
 		Arguments: []Argument{{Name: "key", Type: KeyArgument}, {Name: "value", Type: StringArgument}},
 		Run:       getSet,
 	},

@@ -252,7 +252,7 @@ func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
 		}
 		return bytes.Compare(elements[a], elements[b])
 	}
-	if weights != nil && c.node().ReplaysAOF() {
+	if weights != nil && c.Server.ReplaysAOF() {
 		tie = c.stableTies(o, elements, weights)
 	}
 	if end, few := o.end(len(elements)); few {

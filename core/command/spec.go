@@ -37,8 +37,8 @@ type Spec struct {
 	// Group, Since, Summary, Complexity and Arguments are shown by COMMAND DOCS.
 	Group, Since, Summary, Complexity string
 	Arguments                         []Argument
-	// DeprecatedSince and ReplacedBy are set for deprecated commands.
-	DeprecatedSince, ReplacedBy string
+	// ObsoleteSince and ReplacedBy are set for the commands that Redis marks as deprecated.
+	ObsoleteSince, ReplacedBy string
 	// NoTouch is set if reading a key does not update its LRU or LFU data.
 	NoTouch bool
 	// Event is the name of the command's keyspace event. It defaults to the command's name.

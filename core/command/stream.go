@@ -90,7 +90,7 @@ func (c *Context) parseAdd(o *addOptions) (fields [][]byte, ok bool) {
 		c.fail(err)
 		return nil, false
 	}
-	if o.once.producer != nil && !o.anyID && !c.node().ReplaysAOF() {
+	if o.once.producer != nil && !o.anyID && !c.Server.ReplaysAOF() {
 		c.fail(errIdempotenceID)
 		return nil, false
 	}
@@ -122,7 +122,7 @@ func streamAdd(c *Context) {
 		return
 	}
 	if o.once.producer != nil {
-		if o.anyID && c.node().ReplaysAOF() { // a duplicate, or Redis would have logged the new ID
+		if o.anyID && c.Server.ReplaysAOF() { // a duplicate, or Redis would have logged the new ID
 			c.Reply.Null()
 			return
 		}
@@ -370,7 +370,7 @@ type setIDOptions struct {
 }
 
 func (c *Context) parseSetID(id keyspace.StreamID) (o setIDOptions, ok bool) {
-	isClient := !c.node().ReplaysAOF()
+	isClient := !c.Server.ReplaysAOF()
 	for args := c.Args[3:]; len(args) > 0; args = args[2:] {
 		switch {
 		case len(args) > 1 && isWord(args[0], "entriesadded"):
@@ -415,7 +415,7 @@ func streamSetID(c *Context) {
 	case !found:
 		c.fail(errNoKey)
 		return
-	case id.Compare(stream.MaxDeletedID) < 0 && !c.node().ReplaysAOF(): // Redis 7.0 allows it
+	case id.Compare(stream.MaxDeletedID) < 0 && !c.Server.ReplaysAOF(): // Redis 7.0 allows it
 		c.fail(errSetIDCurrent)
 		return
 	case id.Compare(stream.TopID()) < 0:

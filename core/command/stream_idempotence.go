@@ -268,7 +268,7 @@ func (c *Context) rememberAdd(change *keyspace.StreamChange, stream keyspace.Str
 		change.Group(a.producer, keyspace.MaxStreamID, keyspace.UnknownRead)
 	}
 	at := c.Wall
-	if c.node().ReplaysAOF() { // the ID has the time of the original XADD
+	if c.Server.ReplaysAOF() { // the ID has the time of the original XADD
 		at = int64(min(id.Milliseconds, uint64(c.Wall)))
 	}
 	change.Consumer(a.producer, a.iid, at, -1)

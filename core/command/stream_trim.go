@@ -89,7 +89,7 @@ func (t *trimming) parseBound(byLength bool, bound []byte) error {
 // check validates the options together, and sets Redis's default limit of 100 nodes.
 func (t *trimming) check(c *Context) error {
 	switch {
-	case t.limited && c.node().ReplaysAOF():
+	case t.limited && c.Server.ReplaysAOF():
 		// The server has replaced ~ and the threshold by what it really trimmed, but kept LIMIT.
 		t.limit = 0
 		return nil

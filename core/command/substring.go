@@ -13,8 +13,8 @@ var substringSpecs = []*Spec{
 	{
 		Name: "substr", Arity: 4, Flags: ReadOnly, Categories: StringCategory, Keys: oneKey("RO access"),
 		Group: "string", Since: "1.0.0", Summary: "Returns a substring of a value; a negative index counts from the end.",
-		Complexity:      "O(N) in the length of the range",
-		DeprecatedSince: "2.0.0", ReplacedBy: "`GETRANGE`",
+		Complexity:    "O(N) in the length of the range",
+		ObsoleteSince: "2.0.0", ReplacedBy: "`GETRANGE`",
 		Arguments: substringArguments,
 		Run:       getRange,
 	},

@@ -55,7 +55,7 @@ func replicaOfSpec(name, since string) *Spec {
 // replicaOf runs REPLICAOF NO ONE. Redis would detach the replica and leave the primary as it is.
 // Here the old primary becomes a replica, so the command replaces only one that has failed.
 func replicaOf(c *Context) {
-	view := c.node().View()
+	view := c.Server.View()
 	own, _ := view.State.ShardOf(view.Self)
 	switch {
 	case !c.standalone():
@@ -65,7 +65,7 @@ func replicaOf(c *Context) {
 	case view.State.AssignedSlots() == 0: // the node may be about to become a replica
 		c.fail(ErrLoading)
 	case own.Primary == view.Self:
-		_ = c.node().FailOver(Forced) // it keeps a standby from handing back
+		_ = c.Server.FailOver(Forced) // it keeps a standby from handing back
 		c.ok()
 	case c.InTransaction && view.Health(own.Primary) != topology.Failed: // it cannot wait for the outcome
 		c.fail(errReplicaOfInMulti)
@@ -135,5 +135,5 @@ func syncKeys(c *Context) {
 	if len(c.Args) > 1 { // PSYNC
 		c.Reply.Simple("FULLRESYNC " + strings.Repeat("0", 40) + " 0")
 	}
-	c.node().Export(c)
+	c.Server.Export(c)
 }

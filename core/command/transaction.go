@@ -97,7 +97,7 @@ func execTransaction(c *Context) {
 		c.Reply.NullArray()
 	default:
 		c.Sessions.Unwatch(c.Session)
-		c.node().Execute(c)
+		c.Server.Execute(c)
 	}
 	c.Sessions.EndTransaction(c.Session)
 }

@@ -378,7 +378,7 @@ func sortedRandomMembers(c *Context) {
 	case !found:
 		c.Reply.Null()
 	default:
-		c.writeElement(set.Row(c.node().Random().IntN(set.Count())))
+		c.writeElement(set.Row(c.Server.Random().IntN(set.Count())))
 	}
 }
 

@@ -44,8 +44,8 @@ var sortedRangeSpecs = []*Spec{
 	{
 		Name: "zrangebyscore", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
 		Group: "sorted-set", Since: "1.0.5", Summary: "Returns the members of a sorted set with scores in a range.",
-		Complexity:      "O(log(N)+M) for M members that are returned",
-		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `BYSCORE` argument",
+		Complexity:    "O(log(N)+M) for M members that are returned",
+		ObsoleteSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `BYSCORE` argument",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "min", Type: DoubleArgument},
@@ -61,8 +61,8 @@ var sortedRangeSpecs = []*Spec{
 	{
 		Name: "zrevrangebyscore", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
 		Group: "sorted-set", Since: "2.2.0", Summary: "Returns the members of a sorted set with scores in a range, the highest first.",
-		Complexity:      "O(log(N)+M) for M members that are returned",
-		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` and `BYSCORE` arguments",
+		Complexity:    "O(log(N)+M) for M members that are returned",
+		ObsoleteSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` and `BYSCORE` arguments",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "max", Type: DoubleArgument},
@@ -80,8 +80,8 @@ var sortedRangeSpecs = []*Spec{
 	{
 		Name: "zrangebylex", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
 		Group: "sorted-set", Since: "2.8.9", Summary: "Returns a lexicographic range of a sorted set whose scores are equal.",
-		Complexity:      "O(log(N)+M) for M members that are returned",
-		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `BYLEX` argument",
+		Complexity:    "O(log(N)+M) for M members that are returned",
+		ObsoleteSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `BYLEX` argument",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "min", Type: StringArgument},
@@ -96,8 +96,8 @@ var sortedRangeSpecs = []*Spec{
 	{
 		Name: "zrevrangebylex", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
 		Group: "sorted-set", Since: "2.8.9", Summary: "Returns a lexicographic range of a sorted set whose scores are equal, in reverse order.",
-		Complexity:      "O(log(N)+M) for M members that are returned",
-		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments",
+		Complexity:    "O(log(N)+M) for M members that are returned",
+		ObsoleteSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "max", Type: StringArgument},
@@ -114,8 +114,8 @@ var sortedRangeSpecs = []*Spec{
 	{
 		Name: "zrevrange", Arity: -4, Flags: ReadOnly, Categories: SortedSetCategory, Keys: oneKey("RO access"),
 		Group: "sorted-set", Since: "1.2.0", Summary: "Returns a range of a sorted set by rank, highest score first.",
-		Complexity:      "O(log(N)+M) for M members that are returned",
-		DeprecatedSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` argument",
+		Complexity:    "O(log(N)+M) for M members that are returned",
+		ObsoleteSince: "6.2.0", ReplacedBy: "`ZRANGE` with the `REV` argument",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "start", Type: IntegerArgument},

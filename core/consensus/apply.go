@@ -19,7 +19,6 @@ func (m *Machine) apply(message *pb.Message) {
 	for _, response := range message.GetResponses() {
 		m.must(m.raft.Step(response))
 	}
-	m.finishReads()
 	if m.durable.log.stale || m.applied-m.durable.log.snapshotIndex() >= uint64(m.config.CheckpointEntries) {
 		m.checkpoint()
 	}

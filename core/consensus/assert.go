@@ -34,7 +34,7 @@ func (m *Machine) assertTaken() {
 		m.assertLeader()
 	} else {
 		m.assert(m.leaderFrom == 0 && m.changing == 0 && m.answeredAt == nil, "what a leader knows ends with its term")
-		m.assert(len(m.inflight.order) == 0 && len(m.confirmations) == 0, "only a leader owes answers to other nodes")
+		m.assert(len(m.inflight.order) == 0, "only a leader owes answers to other nodes")
 	}
 	if m.raft == nil {
 		m.assert(m.role == Observer && m.term == 0 && m.leader == 0, "an observer has no term and follows no leader")

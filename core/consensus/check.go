@@ -66,14 +66,11 @@ func (m *Machine) checkQuorum(status Status) error {
 }
 
 func (m *Machine) checkBounds() error {
-	if len(m.proposals) > m.config.MaxPending || len(m.reads) > m.config.MaxPending {
-		return fmt.Errorf("consensus: %d proposals and %d reads are pending; the limit is %d",
-			len(m.proposals), len(m.reads), m.config.MaxPending)
+	if len(m.proposals) > m.config.MaxPending {
+		return fmt.Errorf("consensus: %d proposals are pending; the limit is %d", len(m.proposals), m.config.MaxPending)
 	}
-	if len(m.inflight.order) > m.config.MaxPending || len(m.inflight.order) != len(m.inflight.byID) ||
-		len(m.confirmations) > m.config.MaxPending {
-		return fmt.Errorf("consensus: %d proposals and %d reads are in flight; the limit is %d",
-			len(m.inflight.order), len(m.confirmations), m.config.MaxPending)
+	if len(m.inflight.order) > m.config.MaxPending || len(m.inflight.order) != len(m.inflight.byID) {
+		return fmt.Errorf("consensus: %d proposals are in flight; the limit is %d", len(m.inflight.order), m.config.MaxPending)
 	}
 	if len(m.contacts) > MaxMembers || len(m.transfers) > MaxMembers {
 		return fmt.Errorf("consensus: %d contacts, %d transfers", len(m.contacts), len(m.transfers))

@@ -49,15 +49,14 @@ type Config struct {
 	// leader that hears from no quorum for this long steps down. It must be a multiple of
 	// HeartbeatInterval, and at least twice as long.
 	ElectionTimeout time.Duration
-	// ProposalTimeout is how long a proposal or read is retried before its outcome is reported as
+	// ProposalTimeout is how long a proposal is retried before its outcome is reported as
 	// unknown.
 	ProposalTimeout time.Duration
 
 	// MaxProposal and MaxState are the maximum sizes in bytes of a proposal and of the state
 	// machine's state.
 	MaxProposal, MaxState int
-	// MaxPending limits a node's pending proposals and, separately, its pending reads. On a leader
-	// it also limits those of other nodes.
+	// MaxPending limits a node's pending proposals. On a leader it also limits those of other nodes.
 	MaxPending int
 	// MaxUncommitted limits the total bytes of a node's own pending proposals, and of the
 	// uncommitted entries in a leader's log.

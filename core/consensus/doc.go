@@ -3,7 +3,7 @@
 // out messages, log records and answers. The caller supplies the replicated StateMachine and
 // handles addresses, envelopes, sockets and files; the machine knows nodes only by ID. [Bootstrap],
 // [New], [Config], [StateMachine] and the methods of [Machine] that the example uses are part of
-// Ember's supported API. So are ReadIndex, Leader and Role.
+// Ember's supported API. So are Leader and Role.
 //
 // # Overview
 //
@@ -115,7 +115,7 @@
 //
 //   - Ongaro, Ousterhout: In Search of an Understandable Consensus Algorithm (Extended Version),
 //     2014: "the Raft paper".
-//   - Ongaro: Consensus: Bridging Theory and Practice, 2014: PreVote (section 9.6), reads (section
-//     6.4), sessions (section 6.3), membership changes (chapter 4).
+//   - Ongaro: Consensus: Bridging Theory and Practice, 2014: PreVote (section 9.6), sessions (section
+//     6.3), membership changes (chapter 4).
 //   - go.etcd.io/raft/v3, its doc.go: asynchronous storage writes, joint configurations, learners.
 package consensus

@@ -5,14 +5,14 @@ import (
 	"strconv"
 )
 
-// Errors returned by Propose and ReadIndex.
+// Errors returned by Propose.
 var (
 	// ErrBusy means that Config.MaxPending or Config.MaxUncommitted has been reached.
-	ErrBusy = errors.New("consensus: too many pending proposals or reads")
+	ErrBusy = errors.New("consensus: too many pending proposals")
 	// ErrTooLarge means that a proposal is larger than Config.MaxProposal.
 	ErrTooLarge = errors.New("consensus: the proposal is too large")
-	// ErrUnderWay means that a proposal or read with the same ID is already pending.
-	ErrUnderWay = errors.New("consensus: a proposal or read with this ID is already pending")
+	// ErrUnderWay means that a proposal with the same ID is already pending.
+	ErrUnderWay = errors.New("consensus: a proposal with this ID is already pending")
 )
 
 // ErrorKind says why a well-formed message was rejected.
@@ -35,7 +35,7 @@ const (
 	BadTerm
 	// BadIndex: an index or the entries do not fit the log.
 	BadIndex
-	// BadContext: a read confirmation was never requested.
+	// BadContext: a raft message has a context that no node sends.
 	BadContext
 	// BadConfiguration: the raft configuration is inconsistent.
 	BadConfiguration
@@ -53,7 +53,7 @@ const (
 var errorKindNames = [ErrorKinds]string{
 	"the sender is in another generation of the group", "the sender has this node's ID", "the raft ID belongs to another node",
 	"addressed to another raft ID", "response from a non-member", "unexpected message type", "impossible term", "impossible index",
-	"impossible read confirmation", "inconsistent configuration", "invalid snapshot", "invalid snapshot chunk", "proposal too large",
+	"unexpected context", "inconsistent configuration", "invalid snapshot", "invalid snapshot chunk", "proposal too large",
 }
 
 func (k ErrorKind) String() string {

@@ -17,8 +17,6 @@ type faulty struct {
 	g         *testGroup
 	t         *rapid.T
 	proposals int
-	reads     int
-	floor     map[uint64]uint64 // per read, the highest index answered before it started
 }
 
 func (f *faulty) host(label string, up bool) *host {
@@ -34,16 +32,6 @@ func (f *faulty) host(label string, up bool) *host {
 	return rapid.SampledFrom(candidates).Draw(f.t, label)
 }
 
-func (f *faulty) answered() uint64 {
-	highest := uint64(0)
-	for _, answers := range f.g.answers { //unordered: a maximum
-		for _, a := range answers {
-			highest = max(highest, a.Index)
-		}
-	}
-	return highest
-}
-
 func (f *faulty) actions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"propose": func(t *rapid.T) {
@@ -53,15 +41,6 @@ func (f *faulty) actions() map[string]func(*rapid.T) {
 					f.proposals++
 				}
 			}
-		},
-		"read": func(t *rapid.T) {
-			h := f.host("reader", true)
-			f.reads++
-			f.floor[uint64(f.reads)] = f.answered()
-			if err := h.machine.ReadIndex(f.g.now, uint64(f.reads)); err != nil {
-				t.Fatal(err)
-			}
-			f.g.flush(h)
 		},
 		"run": func(t *rapid.T) {
 			f.g.run(f.g.now+time.Duration(rapid.IntRange(1, 3000).Draw(t, "ms"))*time.Millisecond, nil)
@@ -139,7 +118,7 @@ func (f *faulty) converge() {
 }
 
 func (f *faulty) idle() bool {
-	return !slices.ContainsFunc(f.g.hosts, func(h *host) bool { return len(h.machine.proposals)+len(h.machine.reads) > 0 })
+	return !slices.ContainsFunc(f.g.hosts, func(h *host) bool { return len(h.machine.proposals) > 0 })
 }
 
 // verify compares the nodes' state with the answers they gave.
@@ -172,11 +151,6 @@ func (f *faulty) verify() {
 			}
 		}
 	}
-	for number, floor := range f.floor { //unordered: each is checked independently
-		if r := g.reads[number]; r.Known && r.Index < floor {
-			f.t.Fatalf("read %d gave index %d, though %d had been answered", number, r.Index, floor)
-		}
-	}
 }
 
 func smallConfig() Config {
@@ -187,11 +161,10 @@ func smallConfig() Config {
 }
 
 // Under crashes, loss, partitions, slow disks and voter changes, raft's guarantees hold at every
-// step, each proposal is applied at most once, and reads are never stale. Once the faults end, the
-// group converges.
+// step, and each proposal is applied at most once. Once the faults end, the group converges.
 func TestPromisesUnderFaults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		f := &faulty{t: t, floor: map[uint64]uint64{}}
+		f := &faulty{t: t}
 		f.g = newTestGroup(5, rapid.Uint64().Draw(t, "seed"), smallConfig(), nil)
 		f.g.run(f.g.now+time.Duration(rapid.IntRange(10, 3000).Draw(t, "ms"))*time.Millisecond, nil)
 		t.Repeat(f.actions())

@@ -25,9 +25,6 @@ func samples(tb testing.TB) (messages, records [][]byte, hosts []*host) {
 			tb.Fatal(err)
 		}
 	}
-	if err := g.hosts[3].machine.ReadIndex(g.now, 1); err != nil {
-		tb.Fatal(err)
-	}
 	g.crash(g.hosts[0])
 	g.run(4*time.Second, nil)
 	g.restart(g.hosts[0])

@@ -23,7 +23,6 @@ import (
 //	run for=2s [until=settled]      prints elections and answers
 //	trace on|off                    also prints messages and records
 //	propose node=a [id=7] [items…]  makes one proposal per item
-//	read node=a number=1
 //	crash node=a | restart node=a | hold-disk node=a | release-disk node=a | wipe node=a as=f
 //	cut groups=(ab,c) | heal     a node reaches those that are in a group with it
 //	network [loss=30] [duplicate=20] [reorder=20]   (percent)
@@ -51,7 +50,7 @@ type script struct {
 
 func (s *script) run(d *datadriven.TestData) string {
 	commands := map[string]func(*datadriven.TestData){
-		"group": s.group, "run": s.runFor, "propose": s.propose, "read": s.read, "voters": s.voters, "cut": s.cut,
+		"group": s.group, "run": s.runFor, "propose": s.propose, "voters": s.voters, "cut": s.cut,
 		"network": s.network, "wipe": s.wipe, "items": s.items, "state": s.state,
 		"trace":        func(d *datadriven.TestData) { s.g.messages = d.HasArg("on") },
 		"heal":         func(*datadriven.TestData) { s.g.cut = func(int, int) bool { return false } },
@@ -150,16 +149,6 @@ func (s *script) propose(d *datadriven.TestData) {
 			fmt.Fprintln(&s.out, err)
 		}
 	}
-}
-
-func (s *script) read(d *datadriven.TestData) {
-	var number int
-	d.ScanArgs(s.t, "number", &number)
-	h := s.node(d)
-	if err := h.machine.ReadIndex(s.g.now, uint64(number)); err != nil {
-		fmt.Fprintln(&s.out, err)
-	}
-	s.g.flush(h)
 }
 
 func (s *script) release(d *datadriven.TestData) {

@@ -95,14 +95,13 @@ type testGroup struct {
 	// intercept, if set, may change a message or drop it by returning nil.
 	intercept func(from, to int, payload []byte) []byte
 	answers   map[ProposalID][]Answer
-	reads     map[uint64]Read
 	refused   int
 }
 
 func newTestGroup(n int, seed uint64, config Config, log func(string, ...any)) *testGroup {
 	g := &testGroup{
 		config: config, source: random.New(seed), log: log, diskTime: 2 * time.Millisecond, flightTime: 5 * time.Millisecond,
-		cut: func(int, int) bool { return false }, answers: map[ProposalID][]Answer{}, reads: map[uint64]Read{},
+		cut: func(int, int) bool { return false }, answers: map[ProposalID][]Answer{},
 	}
 	if log == nil {
 		g.log = func(string, ...any) {}
@@ -219,10 +218,6 @@ func (g *testGroup) flush(h *host) {
 		} else {
 			g.log("%v %s: proposal %x has an unknown outcome\n", g.now, short(h.id), a.ID[:1])
 		}
-	}
-	for _, r := range out.Reads {
-		g.reads[r.Number] = r
-		g.log("%v %s: read %d known=%t index=%d\n", g.now, short(h.id), r.Number, r.Known, r.Index)
 	}
 }
 

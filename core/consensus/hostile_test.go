@@ -27,7 +27,7 @@ func drawMessage(t *rapid.T, from, to uint64) *pb.Message {
 	}
 	switch rapid.IntRange(0, 3).Draw(t, "context") {
 	case 0:
-		m.Context = rapid.SliceOfN(rapid.Byte(), 8, 8).Draw(t, "read")
+		m.Context = rapid.SliceOfN(rapid.Byte(), 8, 8).Draw(t, "bytes")
 	case 1:
 		m.Context = []byte(transferContext)
 	}
@@ -192,17 +192,17 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		from int
 		want ErrorKind
 	}{
-		"generation":       {&packet{kind: packetAsk, generation: 7}, 1, WrongGeneration},
-		"own id":           {&packet{kind: packetAsk}, 0, FromSelf},
-		"raft id":          {raftPacket(message(pb.MsgHeartbeatResp, nil)), 2, Impostor},
-		"another raft ID":  {&packet{kind: packetRaft, from: 2, to: 9, raft: message(pb.MsgVote, nil)}, 1, NotForUs},
-		"unknown":          {&packet{kind: packetRaft, from: 8, to: 1, raft: message(pb.MsgAppResp, nil)}, 5, UnknownSender},
-		"local message":    {raftPacket(message(pb.MsgHup, nil)), 1, UnexpectedType},
-		"term 0":           {raftPacket(message(pb.MsgVote, func(m *pb.Message) { m.Term = new(uint64(0)) })), 1, BadTerm},
-		"end of terms":     {raftPacket(message(pb.MsgVote, func(m *pb.Message) { m.Term = new(uint64(MaxIndex)) })), 1, BadTerm},
-		"beyond the log":   {raftPacket(message(pb.MsgAppResp, func(m *pb.Message) { m.Index = new(uint64(99)) })), 1, BadIndex},
-		"read never asked": {raftPacket(message(pb.MsgHeartbeatResp, func(m *pb.Message) { m.Context = []byte{9, 0, 0, 0, 0, 0, 0, 0} })), 1, BadContext},
-		"commit too high":  {raftPacket(message(pb.MsgHeartbeat, func(m *pb.Message) { m.Commit = new(uint64(99)) })), 1, BadIndex},
+		"generation":      {&packet{kind: packetAsk, generation: 7}, 1, WrongGeneration},
+		"own id":          {&packet{kind: packetAsk}, 0, FromSelf},
+		"raft id":         {raftPacket(message(pb.MsgHeartbeatResp, nil)), 2, Impostor},
+		"another raft ID": {&packet{kind: packetRaft, from: 2, to: 9, raft: message(pb.MsgVote, nil)}, 1, NotForUs},
+		"unknown":         {&packet{kind: packetRaft, from: 8, to: 1, raft: message(pb.MsgAppResp, nil)}, 5, UnknownSender},
+		"local message":   {raftPacket(message(pb.MsgHup, nil)), 1, UnexpectedType},
+		"term 0":          {raftPacket(message(pb.MsgVote, func(m *pb.Message) { m.Term = new(uint64(0)) })), 1, BadTerm},
+		"end of terms":    {raftPacket(message(pb.MsgVote, func(m *pb.Message) { m.Term = new(uint64(MaxIndex)) })), 1, BadTerm},
+		"beyond the log":  {raftPacket(message(pb.MsgAppResp, func(m *pb.Message) { m.Index = new(uint64(99)) })), 1, BadIndex},
+		"unknown context": {raftPacket(message(pb.MsgHeartbeatResp, func(m *pb.Message) { m.Context = []byte{9, 0, 0, 0, 0, 0, 0, 0} })), 1, BadContext},
+		"commit too high": {raftPacket(message(pb.MsgHeartbeat, func(m *pb.Message) { m.Commit = new(uint64(99)) })), 1, BadIndex},
 		"falling terms": {raftPacket(message(pb.MsgApp, func(m *pb.Message) {
 			m.Index, m.LogTerm = new(uint64(6)), new(uint64(2))
 			m.Entries = []*pb.Entry{{Term: new(uint64(1)), Index: new(uint64(7)), Type: pb.EntryNormal.Enum()}}
@@ -236,12 +236,6 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		}
 	}
 	if err := follower.Propose(g.now, proposalID(5000), nil); err != ErrBusy {
-		t.Error(err)
-	}
-	if err := leader.ReadIndex(g.now, 1); err != nil {
-		t.Error(err)
-	}
-	if err := leader.ReadIndex(g.now, 1); err != ErrUnderWay {
 		t.Error(err)
 	}
 	if text := fmt.Sprint(ErrorKind(200)); text != "unknown consensus error 200" {

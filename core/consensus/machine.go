@@ -33,7 +33,7 @@ type StateMachine interface {
 }
 
 // Machine is one node's part in the raft group: a voter, a learner, or an observer, which is
-// outside the group but can still propose and read. It is not safe for concurrent use.
+// outside the group but can still propose. It is not safe for concurrent use.
 //
 // All times are readings of the node's monotonic clock. A time earlier than a previous one is
 // treated as equal to it. Most work is deferred to Take, so that concurrent proposals share one log
@@ -71,8 +71,8 @@ type Machine struct {
 	role   Role
 	term   uint64
 	leader uint64 // raft ID; 0 if unknown
-	// leaderFrom is the first index of this leader's term. Reads and configuration changes wait
-	// until it is applied.
+	// leaderFrom is the first index of this leader's term. Configuration changes wait until
+	// it is applied.
 	leaderFrom     uint64
 	election       election
 	reach          reach
@@ -96,12 +96,8 @@ type Machine struct {
 	knownCommit uint64
 	peerCursor  int // index in peers of the node asked last
 
-	proposals     []proposal // this node's pending proposals
-	reads         []read     // this node's pending reads
-	inflight      inflightProposals
-	confirmations []confirmation
-	lastRead      uint64 // number of the last read passed to raft
-	readContext   uint64 // highest read context that this leader has sent in a heartbeat
+	proposals []proposal // this node's pending proposals
+	inflight  inflightProposals
 
 	leave     leave
 	contacts  []Member // senders that are not members as far as this node knows
@@ -115,7 +111,6 @@ type Machine struct {
 	sends   []Send
 	records []Record
 	answers []Answer
-	done    []Read
 	taken   bool
 
 	refused                    [ErrorKinds]uint64
@@ -222,7 +217,6 @@ func (m *Machine) startRaft() {
 		MaxInflightMsgs:           m.config.MaxInFlight,
 		CheckQuorum:               true,
 		PreVote:                   true,
-		ReadOnlyOption:            raft.ReadOnlySafe,
 		Logger:                    tracer{m},
 		DisableProposalForwarding: true,
 		StepDownOnRemoval:         true,
@@ -261,7 +255,7 @@ func (m *Machine) Take() Output {
 		m.assertTaken()
 	}
 	m.taken = true
-	return Output{Records: m.records, Sends: m.sends, Answers: m.answers, Reads: m.done}
+	return Output{Records: m.records, Sends: m.sends, Answers: m.answers}
 }
 
 // Output is the work that a machine hands to its caller.
@@ -273,7 +267,6 @@ type Output struct {
 	// Persisted.
 	Sends   []Send
 	Answers []Answer
-	Reads   []Read
 }
 
 // Send is a message for the caller to deliver to a node.
@@ -295,7 +288,6 @@ func (m *Machine) beginCall(now time.Duration) {
 		m.sends = nil
 		m.records = nil
 		m.answers = nil
-		m.done = nil
 	}
 }
 
@@ -317,7 +309,6 @@ func (m *Machine) Advance(now time.Duration) {
 	m.advanceLeave()
 	m.advanceTransfers()
 	m.advanceProposals()
-	m.advanceReads()
 }
 
 // NextDeadline returns when Advance should next be called. The largest Duration means never.
@@ -328,9 +319,6 @@ func (m *Machine) NextDeadline() time.Duration {
 	}
 	for i := range m.proposals {
 		next = min(next, m.proposals[i].retryAt, m.proposals[i].deadline)
-	}
-	for i := range m.reads {
-		next = min(next, m.reads[i].retryAt, m.reads[i].deadline)
 	}
 	return next
 }
@@ -401,7 +389,6 @@ func (m *Machine) leaveRaft() {
 func (m *Machine) resetLeadership() {
 	m.leaderFrom = 0
 	m.changing = 0
-	m.readContext = 0
 	m.transfers = nil
 	m.dropInflight()
 	m.answeredAt = nil

@@ -12,20 +12,20 @@ import (
 type packetKind uint8
 
 const (
-	packetRaft       packetKind = iota + 1 // a raft message
-	packetChunk                            // a chunk of a snapshot
-	packetChunkAck                         // requests the next chunk
-	packetLeaving                          // asks for confirmation of the sender's removal
-	packetGone                             // the receiver's raft ID has been removed
-	packetPropose                          // forwards a proposal to the leader
-	packetResult                           // the result of a proposal
-	packetAsk                              // asks for the leader
-	packetHint                             // names the leader
-	packetRead                             // asks the leader for a read index
-	packetReadAnswer                       // the read index
-	packetCommitted                        // the commit index, from a removed member
-	packetAskVoters                        // asks for the voters, from a restored member
-	packetVoters                           // names the voters
+	packetRaft      packetKind = iota + 1 // a raft message
+	packetChunk                           // a chunk of a snapshot
+	packetChunkAck                        // requests the next chunk
+	packetLeaving                         // asks for confirmation of the sender's removal
+	packetGone                            // the receiver's raft ID has been removed
+	packetPropose                         // forwards a proposal to the leader
+	packetResult                          // the result of a proposal
+	packetAsk                             // asks for the leader
+	packetHint                            // names the leader
+	_                                     // reserved
+	_                                     // reserved
+	packetCommitted                       // the commit index, from a removed member
+	packetAskVoters                       // asks for the voters, from a restored member
+	packetVoters                          // names the voters
 
 	// packetProposeUnskippable stands for packetPropose in the encoding of an unskippable proposal.
 	packetProposeUnskippable packetKind = 0x80
@@ -45,8 +45,6 @@ const (
 //	result      ID (16), index, result (length and bytes)
 //	ask
 //	hint        leader (20, zero if unknown), commit
-//	read        number
-//	read answer number, index
 //	committed   from, term and index of the entry
 //	ask voters
 //	voters      term and index of the last entry, applied index, voters (as in gone)
@@ -58,7 +56,7 @@ type packet struct {
 
 	term, index, total, offset uint64
 	id                         ProposalID
-	base, number               uint64
+	base                       uint64
 	node                       wire.NodeID
 	nodes                      []wire.NodeID
 	end                        logEnd
@@ -103,10 +101,6 @@ func (p *packet) append(dst []byte) []byte {
 	case packetHint:
 		dst = append(dst, p.node[:]...)
 		numbers(p.index)
-	case packetRead:
-		numbers(p.number)
-	case packetReadAnswer:
-		numbers(p.number, p.index)
 	case packetCommitted:
 		numbers(p.from, p.term, p.index)
 	}
@@ -162,11 +156,6 @@ func decodePacket(data []byte) (*packet, error) {
 	case packetAsk, packetAskVoters:
 	case packetHint:
 		p.node = r.NodeID()
-		p.index = readBounded(&r)
-	case packetRead:
-		p.number = r.Uvarint()
-	case packetReadAnswer:
-		p.number = r.Uvarint()
 		p.index = readBounded(&r)
 	case packetCommitted:
 		p.from = readBounded(&r)

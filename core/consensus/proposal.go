@@ -122,7 +122,7 @@ func (m *Machine) attempt(p *proposal) {
 	}
 }
 
-// forwardTarget returns where to send a proposal or read: the leader or, on an observer that knows
+// forwardTarget returns where to send a proposal: the leader or, on an observer that knows
 // none, the next peer.
 func (m *Machine) forwardTarget() (wire.NodeID, bool) {
 	if leader := m.Leader(); !leader.IsZero() && leader != m.self {
@@ -139,13 +139,10 @@ func (m *Machine) forwardTarget() (wire.NodeID, bool) {
 	return m.peers[m.peerCursor], true
 }
 
-// retryNow makes all pending proposals and reads retry immediately, after a leader change.
+// retryNow makes all pending proposals retry immediately, after a leader change.
 func (m *Machine) retryNow() {
 	for i := range m.proposals {
 		m.proposals[i].retryAt = min(m.proposals[i].retryAt, m.now)
-	}
-	for i := range m.reads {
-		m.reads[i].retryAt = min(m.reads[i].retryAt, m.now)
 	}
 }
 
@@ -233,11 +230,10 @@ func (a *inflightProposals) take(id ProposalID) []wire.NodeID {
 	return waiting.nodes
 }
 
-// dropInflight forgets the proposals and reads accepted as leader. This node can no longer answer
+// dropInflight forgets the proposals accepted as leader. This node can no longer answer
 // them, and their senders will retry elsewhere.
 func (m *Machine) dropInflight() {
 	m.inflight = inflightProposals{byID: map[ProposalID]*inflightProposal{}}
-	m.confirmations = nil
 }
 
 // submit queues a proposal for the leader's log unless it is already there. If too many are in
@@ -350,7 +346,7 @@ func (m *Machine) recordReferral(node wire.NodeID) {
 	m.referrals = append(slices.DeleteFunc(m.referrals, isOld), referral{node, m.now})
 }
 
-// onNewLeader repeats this node's proposals and reads, and names the leader to those that it has referred to an
+// onNewLeader repeats this node's proposals, and names the leader to those that it has referred to an
 // earlier one. An observer would otherwise learn of it only after its backoff.
 func (m *Machine) onNewLeader() {
 	m.retryNow()
@@ -376,12 +372,6 @@ func (m *Machine) handleHint(p *packet) {
 		if waiting := &m.proposals[i]; !waiting.redirected || namesAnother {
 			waiting.redirected = true
 			m.attempt(waiting)
-		}
-	}
-	for i := range m.reads {
-		if waiting := &m.reads[i]; !waiting.redirected && !waiting.answered {
-			waiting.redirected = true
-			m.attemptRead(waiting)
 		}
 	}
 }
@@ -413,7 +403,6 @@ func (m *Machine) completeAll() {
 	for _, p := range slices.Clone(m.proposals) {
 		m.completeOwn(p.id)
 	}
-	m.finishReads()
 }
 
 // sendResult sends a node the result of its proposal, if that is known to be applied.

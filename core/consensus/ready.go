@@ -28,7 +28,7 @@ func (m *Machine) processReady() {
 			m.beginLeave(m.otherVoters(), m.applied)
 			m.syncRaftState()
 		}
-		if !m.confirmReads() && !m.changeMembers() {
+		if !m.changeMembers() {
 			return
 		}
 	}
@@ -49,9 +49,6 @@ func (m *Machine) handleReady(ready raft.Ready) {
 		default:
 			m.sendRaft(message)
 		}
-	}
-	for _, confirmed := range ready.ReadStates {
-		m.readConfirmed(confirmed)
 	}
 }
 
@@ -168,10 +165,6 @@ func (m *Machine) sendRaft(message *pb.Message) {
 		if m.hasUnsyncedEntries() {
 			m.park(message)
 			return
-		}
-	case pb.MsgHeartbeat:
-		if context := message.GetContext(); len(context) == readContextSize {
-			m.readContext = max(m.readContext, readContextNumber(context))
 		}
 	case pb.MsgHeartbeatResp:
 		if !m.hasDurableID() {

@@ -63,10 +63,6 @@ func (m *Machine) dispatch(from wire.NodeID, p *packet) {
 		m.handleAsk(from)
 	case packetHint:
 		m.handleHint(p)
-	case packetRead:
-		m.handleRead(from, p.number)
-	case packetReadAnswer:
-		m.handleReadAnswer(p)
 	case packetCommitted:
 		m.handleCommitted(p)
 	case packetAskVoters:

@@ -62,9 +62,8 @@ func (m *Machine) writeWaiting(b *strings.Builder) {
 	if len(m.parked) > 0 {
 		fmt.Fprintf(b, "  parked=%d persisted=%d/%d\n", len(m.parked), m.persisted, m.appended)
 	}
-	if len(m.proposals)+len(m.reads)+len(m.inflight.order)+len(m.confirmations) > 0 {
-		fmt.Fprintf(b, "  proposals=%d reads=%d inflight=%d confirmations=%d\n",
-			len(m.proposals), len(m.reads), len(m.inflight.order), len(m.confirmations))
+	if len(m.proposals)+len(m.inflight.order) > 0 {
+		fmt.Fprintf(b, "  proposals=%d inflight=%d\n", len(m.proposals), len(m.inflight.order))
 	}
 	for i := range m.transfers {
 		t := &m.transfers[i]
@@ -108,8 +107,6 @@ func Describe(payload []byte) string {
 		return "ask"
 	case packetHint:
 		return fmt.Sprintf("hint leader=%s index=%d", shortOrNone(p.node), p.index)
-	case packetRead:
-		return fmt.Sprintf("read %d", p.number)
 	case packetAskVoters:
 		return "ask-voters"
 	case packetVoters:
@@ -117,7 +114,7 @@ func Describe(payload []byte) string {
 	case packetCommitted:
 		return fmt.Sprintf("committed %d index=%d/%d", p.from, p.index, p.term)
 	}
-	return fmt.Sprintf("read-answer %d index=%d", p.number, p.index)
+	return fmt.Sprintf("unknown packet %d", p.kind)
 }
 
 func describeRaft(m *pb.Message) string {
@@ -137,7 +134,7 @@ func describeRaft(m *pb.Message) string {
 		fmt.Fprintf(&b, " commit=%d", m.GetCommit())
 	}
 	if len(m.GetContext()) > 0 {
-		b.WriteString(" read")
+		b.WriteString(" transfer")
 	}
 	for _, e := range m.GetEntries() {
 		fmt.Fprintf(&b, " %d/%d", e.GetIndex(), e.GetTerm())

@@ -1,8 +1,6 @@
 package consensus
 
 import (
-	"encoding/binary"
-
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
@@ -59,7 +57,7 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 			// A leader sends no commit index beyond what this node has acknowledged.
 			return BadIndex, false
 		}
-		return BadContext, len(message.GetContext()) == 0 || len(message.GetContext()) == readContextSize
+		return BadContext, len(message.GetContext()) == 0
 	case pb.MsgVote:
 		return BadContext, len(message.GetContext()) == 0 || string(message.GetContext()) == transferContext
 	case pb.MsgTimeoutNow:
@@ -67,10 +65,7 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 	case pb.MsgAppResp:
 		return m.validateAppendResponse(message)
 	case pb.MsgHeartbeatResp:
-		if context := message.GetContext(); len(context) > 0 && (len(context) != readContextSize ||
-			(message.GetTerm() >= m.term && readContextNumber(context) > m.readContext)) {
-			return BadContext, false
-		}
+		return BadContext, len(message.GetContext()) == 0
 	}
 	return 0, true
 }
@@ -133,9 +128,3 @@ func (m *Machine) validateAppendResponse(message *pb.Message) (ErrorKind, bool) 
 	}
 	return 0, true
 }
-
-// readContextSize is the size of the context of a heartbeat that confirms reads.
-const readContextSize = 8
-
-// readContextNumber decodes the sequence number that raft puts into that context.
-func readContextNumber(context []byte) uint64 { return binary.LittleEndian.Uint64(context) }

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -245,15 +244,6 @@ func (m *Machine) Incarnation(id wire.NodeID) uint64 {
 	return 0
 }
 
-// AppendIncarnations appends the highest known incarnation of each member to dst. The order is
-// stable as long as the members do not change.
-func (m *Machine) AppendIncarnations(dst []uint64) []uint64 {
-	for s := range m.members.slots {
-		dst = append(dst, m.members.slots[s].incarnation)
-	}
-	return dst
-}
-
 // Reconfigure replaces the configuration. Running timers keep their deadlines. It panics if config
 // is invalid.
 func (m *Machine) Reconfigure(config Config) {
@@ -279,16 +269,6 @@ func (m *Machine) Accusers(id wire.NodeID) int {
 		}
 	}
 	return others
-}
-
-// Accuses reports whether this node suspects a member because its own probe failed.
-func (m *Machine) Accuses(id wire.NodeID) bool {
-	s, known := m.members.lookup(id)
-	if !known || m.members.slots[s].health != Suspect {
-		return false
-	}
-	running := &m.suspicions.all[m.members.slots[s].suspicion]
-	return slices.Contains(running.accusers[:running.count], self)
 }
 
 // PeerVersion returns the highest configuration version received from a member, or 0 if there is

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // stage is the progress of the current period's probe.
@@ -83,15 +82,6 @@ func (m *Machine) nextSequence() uint32 {
 		m.sequence = 2
 	}
 	return m.sequence
-}
-
-// ProbeOf returns the sequence number of the probe that a payload starts, for observers of a
-// machine's output. It returns false for any other message, including a relayed ping and a ping
-// that expects no reply.
-func ProbeOf(payload []byte) (sequence uint32, probes bool) {
-	r := wire.NewReader(payload)
-	kind, sequence := messageKind(r.Uint8()), r.Uint32()
-	return sequence, r.Err() == nil && kind == ping && sequence != 0 && sequence%2 == 0
 }
 
 // probeIndirectly asks k helpers to ping the target and, with ReliableFallback, pings it over a

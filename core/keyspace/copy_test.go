@@ -405,7 +405,7 @@ func TestCopyOfNothing(t *testing.T) {
 	c.Close()
 	s.Apply(set("a", "1", 0))
 	c = s.Copy(s.Occupied())
-	s.DropSlot(slots.Of([]byte("a")))
+	s.flushSlot(slots.Of([]byte("a")))
 	page := c.Page(nil, 100)
 	if !c.Done() || len(page) != 0 || !c.Passed(slots.Of([]byte("a")), []byte("a")) {
 		t.Errorf("page %q, done %t", page, c.Done())

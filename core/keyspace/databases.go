@@ -179,12 +179,8 @@ func (s *Space) placeOf(key []byte, ref reference) (place, bool) {
 	return place{}, false
 }
 
-// ScanSlot is Scan for the keys of one slot. Its cursors do not contain the slot, and all slots
+// scanSlot is Scan for the keys of one slot. Its cursors do not contain the slot, and all slots
 // order their keys alike, so a scan of a database can continue after SWAPDB.
-func (s *Space) ScanSlot(slot slots.Slot, cursor uint64, limit int, visit func(key []byte, value Value)) (next uint64) {
-	return s.scanSlot(slot, cursor, limit, nil, visit)
-}
-
 func (s *Space) scanSlot(slot slots.Slot, cursor uint64, limit int, wanted func([]byte) bool, visit func([]byte, Value)) (next uint64) {
 	if cursor>>positionBits != 0 || s.tables[slot] == nil {
 		return 0

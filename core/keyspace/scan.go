@@ -40,7 +40,7 @@ func (s *Space) Scan(cursor uint64, limit int, visit func(key []byte, value Valu
 	return s.scanSlots(cursor, limit, nil, visit)
 }
 
-// ScanMatching is like Scan or, in standalone mode, like ScanSlot for a database. It saves time by
+// ScanMatching is like Scan, but in standalone mode scans only one database. It saves time by
 // skipping most keys for which wanted is false, but counts them towards limit. wanted may be nil.
 func (s *Space) ScanMatching(database int, cursor uint64, limit int, wanted func(key []byte) bool, visit func([]byte, Value)) uint64 {
 	if s.Standalone() {

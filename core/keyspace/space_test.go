@@ -280,8 +280,8 @@ func TestAKeyLivesThroughItsLastMillisecond(t *testing.T) {
 func TestDropSlotForgetsOneSlot(t *testing.T) {
 	s := filled()
 	slot := slots.Of([]byte("{tag}"))
-	s.DropSlot(slot)
-	s.DropSlot(slot)
+	s.flushSlot(slot)
+	s.flushSlot(slot)
 	if s.Count(slot) != 0 || s.Len() != 40 || s.Expiring() != 0 || s.Check() != nil {
 		t.Errorf("%d keys there, %d in all, %d expire, %v", s.Count(slot), s.Len(), s.Expiring(), s.Check())
 	}

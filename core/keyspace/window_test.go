@@ -88,7 +88,7 @@ func TestExpectedKeysSurviveTableChanges(t *testing.T) {
 		},
 		"dropped": func(s *Space, round int) {
 			s.Apply(set("another slot", "stays", 0))
-			s.DropSlot(slots.Of(key(0)))
+			s.flushSlot(slots.Of(key(0)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

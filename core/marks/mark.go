@@ -326,11 +326,6 @@ var rows = [Count]struct{ name, meaning string }{
 	StringAttached:        {"string-attached", "a reply has a long string that is not copied"},
 }
 
-// TableResizesInSteps is the former name of TableDivides.
-//
-// Deprecated: Use TableDivides.
-const TableResizesInSteps = TableDivides
-
 func (m Mark) String() string { return rows[m].name }
 
 // Meaning describes the situation in which the mark is hit.

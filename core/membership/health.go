@@ -78,18 +78,6 @@ func (n *Node) Incarnation(id wire.NodeID) uint64 {
 	return n.gossip.Incarnation(id)
 }
 
-// Accuses reports whether a member is suspected because this node's own probe failed.
-func (n *Node) Accuses(id wire.NodeID) bool { return n.gossip != nil && n.gossip.Accuses(id) }
-
-// AppendIncarnations appends the incarnations of all members, in an order that is stable for one
-// configuration. It is a cheap way to detect a change in any result of Incarnation.
-func (n *Node) AppendIncarnations(dst []uint64) []uint64 {
-	if n.gossip == nil {
-		return dst
-	}
-	return n.gossip.AppendIncarnations(dst)
-}
-
 // Quiet reports whether the failure detector has no updates left to spread; see
 // gossip.Machine.Quiet.
 func (n *Node) Quiet() bool { return n.gossip == nil || n.gossip.Quiet() }

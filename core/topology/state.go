@@ -284,12 +284,6 @@ func firstDifference(a, b *[20]byte) (x, y uint64) {
 	return x, y
 }
 
-// SameOwners reports whether every slot has the same owner in other.
-func (s *State) SameOwners(other *State) bool {
-	return (s.owners == other.owners || *s.owners == *other.owners) &&
-		slices.EqualFunc(s.shards, other.shards, func(a, b Shard) bool { return a.ID == b.ID })
-}
-
 // run is a maximal range of slots with the same owner.
 type run struct {
 	slots.Range

@@ -64,7 +64,13 @@ func (r *replay) Apply(m *keyspace.Mutation) {
 }
 
 // ReplaysAOF makes commands accept the forms that Redis writes only to an AOF.
-func (r *replay) ReplaysAOF() {}
+func (r *replay) ReplaysAOF() bool { return true }
+
+// MustHideExpired implements command.Server.
+func (r *replay) MustHideExpired() bool { return false }
+
+// HideExpired implements command.Server. No client sees the replies.
+func (r *replay) HideExpired(int64) {}
 
 // Random implements command.Server.
 func (r *replay) Random() *random.Stream { return r.random }

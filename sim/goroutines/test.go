@@ -78,9 +78,7 @@ type Test struct {
 	// accepts those names. Once a fault has begun, Strict allows the statuses 502 to 504, and the
 	// SQL errors for timeouts, restarts and lost connections.
 	Strict bool
-	// StrictAssertions has no effect.
-	//
-	// Deprecated: A false assertion of the Antithesis SDK fails every run.
+	// StrictAssertions has no effect, because a false assertion of the Antithesis SDK fails every run.
 	StrictAssertions bool
 	// Tolerate lists things that are not simulated but that the program can do without, by the
 	// names in the verdict "unsupported". Such a system call then returns ENOSYS instead of failing

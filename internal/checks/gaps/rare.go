@@ -78,12 +78,12 @@ func coverUnitTests() (blocks, error) {
 }
 
 // rareBranches returns the rare branches in the order of the source. It leaves out assertions,
-// which no run may reach, and the forwarders of deprecated names.
+// which no run may reach.
 func rareBranches(swept, tested blocks, read func(file string) ([]byte, error)) (rare []branch, err error) {
 	sources := map[string][]string{}
 	for name, block := range swept {
 		file, span, _ := strings.Cut(name, ":")
-		protectsData := slices.Contains(dataPackages, path.Dir(file)) && path.Base(file) != "deprecated.go"
+		protectsData := slices.Contains(dataPackages, path.Dir(file))
 		if block.batches > rareBatches || block.statements == 0 || !protectsData {
 			continue
 		}

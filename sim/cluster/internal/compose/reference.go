@@ -46,11 +46,18 @@ type server struct {
 	command.Server
 	space  *keyspace.Space
 	source *random.Stream
+	reply  resp.Writer
 	// data is the keyspace in the model's form.
 	data model.Contents
 }
 
 func (s *server) Random() *random.Stream { return s.source }
+func (s *server) ReplaysAOF() bool       { return false }
+func (s *server) MustHideExpired() bool  { return false }
+func (s *server) HideExpired(int64)      {}
+
+// Block times out at once.
+func (s *server) Block(command.Wait) { s.reply.NullArray() }
 
 func (s *server) Apply(mutation *keyspace.Mutation) {
 	mutation.Standalone = s.space.Standalone()
@@ -69,7 +76,7 @@ func NewReference(databases int) *Reference {
 	r.server.space.SetScale(smallScale)
 	defaults := settings.Default()
 	r.context = command.Context{
-		Reply: &resp.Writer{}, Space: r.server.space, Databases: databases, Server: &r.server, Settings: &defaults,
+		Reply: &r.server.reply, Space: r.server.space, Databases: databases, Server: &r.server, Settings: &defaults,
 		Session: &session.Session{}, Sessions: &session.Registry{}, Users: command.NewUsers(""),
 	}
 	r.context.Session.LogOut(r.context.Users)
