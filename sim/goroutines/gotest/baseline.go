@@ -51,7 +51,7 @@ func parseEntry(test, rest string) entry {
 }
 
 // needsEverySeed reports whether only a line that ends in everySeed allows the finding with every seed.
-// Up to release 0.6.0 a flaky test got a line without an ending, which must not hide that it now always fails.
+// A line without an ending may be that of a flaky test, and must not hide that the test now always fails.
 func (f finding) needsEverySeed() bool {
 	return f.kind != kindPlainFailure && f.kind != kindPlainCrash && !strings.HasPrefix(f.kind, kindLeak)
 }

@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// binaries builds each test binary once. The go command caches no link, which is most of a build, and
-// claimFlags needs a binary before prepare does.
+// binaries builds each test binary once. The go command caches no link, which is most of a build, so
+// the tests of this package share their binaries.
 type binaries struct {
 	directory string
 	mutex     sync.Mutex

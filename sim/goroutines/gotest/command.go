@@ -29,7 +29,6 @@
 //
 //	flags.go      the command line
 //	controls.go   the flags that are variables too
-//	yield.go      leaves such a flag to tests that define it
 //	packages.go   lists and builds the packages, and lists their tests
 //	binaries.go   builds each binary once
 //	test.go       the life of one test
@@ -91,23 +90,22 @@ func (c *command) main(args []string) int {
 	values, _ := exec.Command("go", "env", "GOROOT", "GOFLAGS").Output() // the toolchain's errors are reported later
 	c.goRoot, c.goFlags, _ = strings.Cut(string(values), "\n")
 	args = slices.Concat(testFlagsOf(c.goFlags), args)
-	o, err := parseFlags(args, yieldingFlags...)
+	o, err := parseFlags(args)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(stdout, usage)
 		return exitPassed
 	}
 	if err != nil {
-		return rejectUsage(stderr, err)
+		fmt.Fprintf(stderr, "embersim test: %v; see embersim test -help\n", err)
+		return exitUsage
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGPIPE)
 	defer stop()
-	c.options, c.args = o, args
+	c.options = o
 	passed, err := c.run(ctx)
 	c.debugger.Wait()
 	c.progress.close()
 	switch {
-	case errors.As(err, new(usageError)):
-		return rejectUsage(stderr, err)
 	case err != nil:
 		fmt.Fprintln(stderr, "embersim test:", err)
 		return exitFailed
@@ -117,15 +115,9 @@ func (c *command) main(args []string) int {
 	return exitPassed
 }
 
-func rejectUsage(stderr io.Writer, err error) int {
-	fmt.Fprintf(stderr, "embersim test: %v; see embersim test -help\n", err)
-	return exitUsage
-}
-
 // A command is one execution of embersim test.
 type command struct {
 	*options
-	args            []string
 	goRoot, goFlags string // the values of GOROOT and GOFLAGS
 	stdout, stderr  io.Writer
 	progress        *progress
@@ -160,9 +152,6 @@ func (c *command) run(ctx context.Context) (passed bool, err error) {
 	defer removeScratch()
 	if c.binaries == nil { // tests share theirs
 		c.binaries = newBinaries(c.scratch)
-	}
-	if err := c.claimFlags(ctx); err != nil {
-		return false, err
 	}
 	if c.toolchainErr != nil {
 		if !c.runsPlain() || !c.asksForPlain { // or a new release of Go would end all simulation unnoticed

@@ -152,10 +152,10 @@ func TestSaveWritesAShrunkRunForEachWayToFail(t *testing.T) {
 	expect(t, execute(t, ".", exitFailed, "./flaky", "-replay", saved[1][1]), `overtaken\n.*1 switch\.`)
 }
 
-func TestATestKeepsItsOwnFlag(t *testing.T) {
-	expect(t, execute(t, sample, exitPassed, "./golden", "-v", "-save", "-shard=1/2", "-seeds=4"), `save: true`, `2 runs, shard 1/2`)
+func TestFlagsAfterArgsGoToTheTests(t *testing.T) {
+	expect(t, execute(t, sample, exitPassed, "./golden", "-v", "-shard=1/2", "-seeds=4", "-args", "-save"), `save: true`, `2 runs, shard 1/2`)
 	expect(t, execute(t, ".", exitPassed, "-keep-going", "./golden", "-seeds=2"), `ok .*/golden`)
-	expect(t, execute(t, ".", exitFailed, "./setup", "-save"), `flag provided but not defined: -save`)
+	expect(t, execute(t, ".", exitFailed, "./setup", "-args", "-save"), `flag provided but not defined: -save`)
 	expect(t, execute(t, ".", exitUsage, "./golden", "-shard=3/2"), `not a shard`)
 	expect(t, execute(t, ".", exitUsage, "./golden", "-plain=some"), `want all, true or false`)
 }

@@ -46,7 +46,7 @@ These work as in go test:
   -cover -covermode -coverpkg -coverprofile
   -C -race -tags -gcflags -ldflags -mod -modfile -trimpath -buildvcs
 
-Other flags go to the test binary.
+Other flags, and all after -args, go to the test binary.
 `
 
 // defaultNow is fixed, so that a seed gives the same run on every day. It is no round date, because
@@ -65,8 +65,6 @@ type options struct {
 
 	controlFlags search.Texts
 	controls     *search.Controls
-	// yielded has the controls whose flags are among binaryArgs.
-	yielded []*search.Control
 	// isDefault is set unless the user has given a range or a time.
 	isDefault bool
 	total     time.Duration
@@ -220,8 +218,8 @@ func testFlagsOf(goFlags string) []string {
 }
 
 // parseFlags accepts flags before and after the packages, as go test does. It passes unknown flags
-// to the test binary, and those of the controls in yielding.
-func parseFlags(args []string, yielding ...*search.Control) (*options, error) {
+// to the test binary.
+func parseFlags(args []string) (*options, error) {
 	o := &options{
 		now: defaultNow, delay: defaultDelay, leaks: leaksAuto,
 		timeout: 10 * time.Minute, controlFlags: search.Texts{}, given: map[string]bool{},
@@ -233,7 +231,6 @@ func parseFlags(args []string, yielding ...*search.Control) (*options, error) {
 		args = args[1:]
 		name, value, hasValue := strings.Cut(strings.TrimPrefix(strings.TrimLeft(word, "-"), "test."), "=")
 		rule, known := flagRules[name]
-		yields := slices.IndexFunc(yielding, func(control *search.Control) bool { return control.Flag == name })
 		switch isFlag := strings.HasPrefix(word, "-"); {
 		case !isFlag && !afterUnknown:
 			o.patterns = append(o.patterns, word)
@@ -243,9 +240,6 @@ func parseFlags(args []string, yielding ...*search.Control) (*options, error) {
 		case isFlag && (name == "args" || word == "--"):
 			o.binaryArgs, args = append(o.binaryArgs, args...), nil
 			continue
-		case isFlag && yields >= 0:
-			o.yielded = append(o.yielded, yielding[yields])
-			fallthrough
 		case !isFlag || !known:
 			o.binaryArgs, afterUnknown = append(o.binaryArgs, word), isFlag && !hasValue
 			continue

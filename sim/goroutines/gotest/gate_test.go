@@ -119,7 +119,7 @@ func TestFlakyLineAllowsNoBrokenTest(t *testing.T) {
 		expect(t, gate(t, exitFailed, "Rare", append(flags, "-delay=0")...), want, `allows this only with some seeds`)
 	}
 
-	// Release 0.5.0 wrote the same line for a rare failure and a constant one.
+	// A line without an ending allows only a rare failure.
 	text, _ := os.ReadFile(path)
 	os.WriteFile(path, []byte(strings.ReplaceAll(string(text), someSeeds, "")), 0o644)
 	t.Setenv("SAMPLE", "")
@@ -160,7 +160,6 @@ func TestAnotherReleaseOfGoRunsPlain(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-run=TestOverride":                   `^1 .*GOTOOLCHAIN=go1.*With -plain`,
 		"-run=TestOverride -plain":            `^0 .*GOTOOLCHAIN=go1.*ok .*all run plain\]`,
-		"-run=TestOverride -plain -shard=1/2": `^0 .*-shard goes to this command`,
 		"-run=TestNeedsOverride$ -plain=true": `^1 .*no override`,
 	} {
 		var output strings.Builder
