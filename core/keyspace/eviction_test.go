@@ -193,7 +193,7 @@ func TestLargeSlotsAreFreedLazily(t *testing.T) {
 		empty func(*Space, slots.Slot)
 	}{
 		{"FLUSHSLOT", func(s *Space, slot slots.Slot) { s.Apply(Mutation{Kind: FlushSlot, Slot: slot}) }},
-		{"DropSlot", (*Space).DropSlot},
+		{"flushSlot", (*Space).flushSlot},
 	} {
 		s := New(1)
 		slot := slots.Of([]byte("{tag}"))

@@ -277,7 +277,7 @@ func TestAKeyLivesThroughItsLastMillisecond(t *testing.T) {
 	}
 }
 
-func TestDropSlotForgetsOneSlot(t *testing.T) {
+func TestFlushSlotForgetsOneSlot(t *testing.T) {
 	s := filled()
 	slot := slots.Of([]byte("{tag}"))
 	s.flushSlot(slot)
