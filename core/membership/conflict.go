@@ -143,7 +143,7 @@ func (c *conflict) suspectAnswered(now time.Duration, options *Options, m *meetM
 	s.until = 0
 	s.hasSlots = m.party.Cluster == s.cluster && m.party.Slots
 	if s.hasSlots {
-		// Nodes of earlier versions send no notices, only gossip's attempts to reconnect.
+		// If a notice is lost, the next evidence is gossip's attempt to reconnect.
 		s.until = now + 2*options.Gossip.ReconnectInterval
 	}
 	return true

@@ -23,7 +23,7 @@ func (m *Machine) checkAtomic() error {
 	for _, e := range m.exports {
 		record, _ := m.state.MigrationNamed(e.record.Name)
 		switch {
-		case record.Attempt != e.record.Attempt || record.Committed || m.primaryOf(record.Source).ID != m.self:
+		case record.Attempt != e.record.Attempt || m.primaryOf(record.Source).ID != m.self:
 			return fmt.Errorf("migration: attempt %d of the export %v is over", e.record.Attempt, e.record.Name)
 		case e.isRunning() && m.primaryOf(record.Target).ID != e.target:
 			return fmt.Errorf("migration: the export %v goes to a former primary", e.record.Name)
@@ -38,7 +38,7 @@ func (m *Machine) checkAtomic() error {
 	for _, i := range m.imports {
 		record, _ := m.state.MigrationNamed(i.record.Name)
 		switch {
-		case record.Attempt != i.record.Attempt || record.Committed || m.primaryOf(record.Target).ID != m.self:
+		case record.Attempt != i.record.Attempt || m.primaryOf(record.Target).ID != m.self:
 			return fmt.Errorf("migration: attempt %d of the import %v is over", i.record.Attempt, i.record.Name)
 		case max(i.pages, i.seal) > m.node.Logged().Newest:
 			return fmt.Errorf("migration: the import %v waits for a position after the end of the data log",

@@ -154,7 +154,7 @@ func (m *Machine) Follow(at Clock, state *topology.State, self wire.NodeID, boot
 	var leaving, coming []topology.Migration
 	for _, record := range state.Migrations() {
 		switch {
-		case own.Primary != self || record.Committed:
+		case own.Primary != self || record.Committed: // the cluster may have yet to leave format level 2
 		case record.Target == own.ID:
 			coming = append(coming, record)
 		case record.Source == own.ID:

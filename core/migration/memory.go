@@ -9,8 +9,7 @@ import (
 )
 
 // outOfMemory takes the place of the offset in a state message with flagFailed. It says that the
-// keys do not fit into the target's maxmemory. It is not a flag, because earlier versions reject
-// unknown flags, whereas they ignore the offset of a failure.
+// keys do not fit into the target's maxmemory.
 const outOfMemory = math.MaxUint64
 
 const reasonOutOfMemory = "OOM The keys do not fit into the target's maxmemory"
@@ -18,7 +17,7 @@ const reasonOutOfMemory = "OOM The keys do not fit into the target's maxmemory"
 // Needs reports whether a key belongs to an unfinished import or transfer.
 func (m *Machine) Needs(slot slots.Slot, key []byte) bool {
 	return m.isHeld(slot, key) || slices.ContainsFunc(m.imports, func(i *incoming) bool {
-		return i.phase < importSealed && !i.failed && i.record.Slots.Contains(slot) && !i.record.Committed
+		return i.phase < importSealed && !i.failed && i.record.Slots.Contains(slot)
 	})
 }
 

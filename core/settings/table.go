@@ -42,9 +42,8 @@ var table = []struct {
 		Name: "cluster-bus-udp", Default: "yes",
 		kind: yesNo(func(s *Settings) *bool { return &s.BusUDP }),
 		Help: `Whether the node sends its datagrams over UDP. With no, it sends them over TCP, as it always does with
-			tls-cluster. Set it on all nodes if a firewall opens the cluster port only for TCP. Nodes of 0.5.0 and
-			earlier cannot receive them. With Redis's name and command line, a node uses TCP by itself for a peer
-			that never answers over UDP.`,
+			tls-cluster. Set it on all nodes if a firewall opens the cluster port only for TCP. With Redis's name
+			and command line, a node uses TCP by itself for a peer that never answers over UDP.`,
 	}, {
 		Name: "cluster-announce-ip", Common: true,
 		kind: checked("ADDRESS", announcedIP, func(s *Settings) *string { return &s.AnnounceIP }),

@@ -43,8 +43,8 @@ type Migration struct {
 	// Slots are in no other migration. Invariant: not empty; Source owns them until Committed is
 	// set, and afterwards Target or no shard does.
 	Slots slots.Set
-	// Committed is set only until labels are enabled. Earlier releases keep the record after the
-	// commit, because nothing else shows them that the target's keys are authoritative.
+	// Committed is set only at format level 2, which keeps the record after the commit,
+	// because nothing else shows there that the target's keys are authoritative.
 	Committed bool
 }
 

@@ -44,7 +44,7 @@ func (s *State) Policy() (p Policy) {
 	return p
 }
 
-// slotsSetting is "manual" under ManualSlots. Releases before 0.7.0 keep it, and ignore it.
+// slotsSetting is "manual" under ManualSlots.
 const slotsSetting = "cluster-slots"
 
 // ManualSlots reports whether the operator decides how many slots each shard has. Self-repair then

@@ -61,7 +61,7 @@ func (l *List) hastenDeparting(e *export) {
 			e.departing.Add(slot)
 		}
 		for _, move := range state.Migrations() {
-			if move.Source == own.ID && !move.Committed {
+			if move.Source == own.ID {
 				e.departing = e.departing.Union(move.Slots)
 			}
 		}

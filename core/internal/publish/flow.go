@@ -12,10 +12,8 @@ import (
 // stream whose queue overflows, and replication uses the same streams. A message that does not fit
 // into a frame goes in parts. Each peer has one queue, so no message overtakes another.
 //
-// Parts and acknowledgements are shard messages on ControlChannel, which nodes of earlier versions
-// ignore. Those nodes never acknowledge, so they get only messages that fit into a
-// frame. Numbers are uvarints. A position counts the bytes of all messages sent to that peer in
-// this boot.
+// Parts and acknowledgements are shard messages on ControlChannel, without a sequence number. Numbers
+// are uvarints. A position counts the bytes of all messages sent to that peer in this boot.
 //
 //	part   1, position after the part, size of the message, offset in the message, data (the rest)
 //	probe  2, position
@@ -122,7 +120,7 @@ func (p *Publisher) send(to []wire.NodeID, payload []byte) {
 }
 
 // accepts reports whether a whole message, or else a part, may be sent now. Whole messages do not
-// wait for a peer that has not acknowledged anything, because it may be of an earlier version.
+// wait for a peer that has not acknowledged anything, because it may be out of reach.
 func (p *Publisher) accepts(peer *publishPeer, whole bool) bool {
 	return peer.sent-peer.acked < uint64(p.at.Scale.Of(Window)) || (whole && !peer.acks)
 }

@@ -56,7 +56,7 @@ const MaxWhole = wire.MaxFrame - wire.Overhead
 type published struct {
 	shard            bool
 	channel, message []byte
-	// sequence rises with each message of a boot.
+	// sequence rises with each message of a boot. It is 0 in a control message.
 	sequence uint64
 }
 
