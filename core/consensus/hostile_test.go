@@ -201,7 +201,7 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		"term 0":          {raftPacket(message(pb.MsgVote, func(m *pb.Message) { m.Term = new(uint64(0)) })), 1, BadTerm},
 		"end of terms":    {raftPacket(message(pb.MsgVote, func(m *pb.Message) { m.Term = new(uint64(MaxIndex)) })), 1, BadTerm},
 		"beyond the log":  {raftPacket(message(pb.MsgAppResp, func(m *pb.Message) { m.Index = new(uint64(99)) })), 1, BadIndex},
-		"unknown context": {raftPacket(message(pb.MsgHeartbeatResp, func(m *pb.Message) { m.Context = []byte{9, 0, 0, 0, 0, 0, 0, 0} })), 1, BadContext},
+		"unknown context": {raftPacket(message(pb.MsgHeartbeatResp, func(m *pb.Message) { m.Context = []byte{9} })), 1, BadContext},
 		"commit too high": {raftPacket(message(pb.MsgHeartbeat, func(m *pb.Message) { m.Commit = new(uint64(99)) })), 1, BadIndex},
 		"falling terms": {raftPacket(message(pb.MsgApp, func(m *pb.Message) {
 			m.Index, m.LogTerm = new(uint64(6)), new(uint64(2))

@@ -153,7 +153,8 @@ func TestSaveWritesAShrunkRunForEachWayToFail(t *testing.T) {
 }
 
 func TestFlagsAfterArgsGoToTheTests(t *testing.T) {
-	expect(t, execute(t, sample, exitPassed, "./golden", "-v", "-shard=1/2", "-seeds=4", "-args", "-save"), `save: true`, `2 runs, shard 1/2`)
+	output := execute(t, sample, exitPassed, "./golden", "-v", "-shard=1/2", "-seeds=4", "-args", "-save")
+	expect(t, output, `save: true`, `2 runs, shard 1/2`)
 	expect(t, execute(t, ".", exitPassed, "-keep-going", "./golden", "-seeds=2"), `ok .*/golden`)
 	expect(t, execute(t, ".", exitFailed, "./setup", "-args", "-save"), `flag provided but not defined: -save`)
 	expect(t, execute(t, ".", exitUsage, "./golden", "-shard=3/2"), `not a shard`)
