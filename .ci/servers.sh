@@ -34,15 +34,18 @@ check_overload() {
 }
 
 # check_previous upgrades a cluster of the last release, and runs the usual setups with their defaults.
-# check_upgrade upgrades a cluster of each release.
+# check_upgrade stops and upgrades clusters of the lowest and the highest format level that no longer serves.
 check_previous() {
   need_redis
   upgrade_from "$last_release" '^Test(RollingUpgrade|Defaults)$'
 }
-check_upgrade() { upgrade_from releases '^TestRollingUpgrade$'; }
+check_upgrade() {
+  upgrade_from d261056 '^TestOfflineUpgrade$'
+  upgrade_from df218557 '^TestOfflineUpgrade$'
+}
 
-# upgrade_from builds earlier releases from the repository's history, and upgrades their clusters under
-# load. It fails in a shallow clone that lacks the commits.
+# upgrade_from builds an earlier release from the repository's history, and runs tests that upgrade its
+# clusters. It fails in a shallow clone that lacks the commit.
 upgrade_from() {
   need_namespaces
   run_tests -C integration -count=1 -timeout 20m -v ./e2e -run "$2" -from "$1"

@@ -73,9 +73,14 @@ func (n *node) log() string {
 // start starts the process on the node's directory and waits until it accepts clients.
 func (n *node) start() {
 	n.t.Helper()
-	n.launch(exec.Command("ip", slices.Concat([]string{"netns", "exec", hostName(n.host), n.program,
-		"--bind", hostIP(n.host), "--port", strconv.Itoa(clientPort), "--dir", n.dir, "--protected-mode", "no"}, n.args)...))
+	n.launch(n.command())
 	await(n.t, "the node accepts clients", func() bool { return n.admin.Ping(n.t.Context()).Err() == nil })
+}
+
+// command returns the command that runs the node's program in its namespace.
+func (n *node) command() *exec.Cmd {
+	return exec.Command("ip", slices.Concat([]string{"netns", "exec", hostName(n.host), n.program,
+		"--bind", hostIP(n.host), "--port", strconv.Itoa(clientPort), "--dir", n.dir, "--protected-mode", "no"}, n.args)...)
 }
 
 // launch starts the node's next process, and does not wait.

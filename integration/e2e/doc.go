@@ -1,10 +1,11 @@
 // Package e2e tests real clusters while nodes are killed, paused or upgraded, the network is
 // partitioned, and slots migrate.
 //
-//	go -C integration test -tags external ./e2e                              each test once
-//	go -C integration test -tags external ./e2e -run Faults -rounds 20       each fault 20 times
-//	go -C integration test -tags external ./e2e -run Upgrade -from d261056   a rolling upgrade
-//	go -C integration test -tags external ./e2e -run Deploy                  the files in deploy/
+//	go -C integration test -tags external ./e2e                               each test once
+//	go -C integration test -tags external ./e2e -run Faults -rounds 20        each fault 20 times
+//	go -C integration test -tags external ./e2e -run Rolling -from 413fe458   a rolling upgrade
+//	go -C integration test -tags external ./e2e -run Offline -from d261056    an upgrade from a low level
+//	go -C integration test -tags external ./e2e -run Deploy                   the files in deploy/
 //
 // Without the tag, only the tests of the directories and backups of earlier releases run, in this
 // process. They are in testdata, and old_releases_test.go describes them.

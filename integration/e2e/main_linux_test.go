@@ -30,7 +30,7 @@ const (
 
 var (
 	rounds   = flag.Int("rounds", 1, "how often each fault happens")
-	from     = flag.String("from", "", "the earlier `commit` from which TestRollingUpgrade upgrades, or \"releases\" for each")
+	from     = flag.String("from", "", "the earlier `commit` from which the tests upgrade")
 	rewrite  = flag.Bool("rewrite", false, "write the data directories of the commit given with -from")
 	logBytes = flag.Int("log-bytes", 3000, "how much of each node's log a failed test prints")
 )
@@ -77,33 +77,13 @@ func buildAndRun() (status int, err error) {
 			return 1, nil
 		}
 	}
-	if *from == "" || os.Getenv(earlierProgram) != "" {
-		return runInNamespaces(dir, binary)
-	}
-	for _, commit := range earlierCommits() {
-		fmt.Fprintln(os.Stderr, "from", commit)
-		if err := buildEarlier(dir, commit); err != nil {
-			fmt.Fprintf(os.Stderr, "build embernode of %s: %v\n", commit, err)
+	if *from != "" && os.Getenv(earlierProgram) == "" {
+		if err := buildEarlier(dir, *from); err != nil {
+			fmt.Fprintf(os.Stderr, "build embernode of %s: %v\n", *from, err)
 			return 1, nil
 		}
-		if status, err = runInNamespaces(dir, binary, "-from", commit); status != 0 || err != nil {
-			break
-		}
 	}
-	return status, err
-}
-
-// earlierCommits returns the commits for which -from stands.
-func earlierCommits() (commits []string) {
-	if *from != "releases" {
-		return []string{*from}
-	}
-	for _, r := range releases {
-		if r.rolls {
-			commits = append(commits, r.commit)
-		}
-	}
-	return commits
+	return runInNamespaces(dir, binary)
 }
 
 // buildEarlier builds embernode from the repository's history, and sets earlierProgram.
@@ -129,10 +109,10 @@ func buildEarlier(dir, commit string) error {
 }
 
 // runInNamespaces runs the test binary again in new namespaces, and returns its exit status.
-func runInNamespaces(dir, binary string, flags ...string) (status int, err error) {
+func runInNamespaces(dir, binary string) (status int, err error) {
 	runtime.LockOSThread() // Pdeathsig fires when this thread exits
 	// Run more tests than there are cores, because they mostly wait for leases.
-	inside := exec.Command(os.Args[0], slices.Concat([]string{"-test.parallel=6"}, os.Args[1:], flags)...)
+	inside := exec.Command(os.Args[0], slices.Concat([]string{"-test.parallel=6"}, os.Args[1:])...)
 	inside.Env = append(os.Environ(), nodeProgram+"="+binary, "TMPDIR="+dir)
 	inside.Stdout, inside.Stderr = os.Stdout, os.Stderr
 	inside.SysProcAttr = &syscall.SysProcAttr{

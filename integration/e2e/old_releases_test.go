@@ -32,24 +32,22 @@ type release struct {
 	//	COMMIT-standalone.zip   node/ is the directory of a single standalone node after SIGKILL,
 	//	                        copy/ is from embernode backup, and backup/ from backup-cluster
 	hasBackups bool
-	// rolls is set if "-from releases" tests a rolling upgrade from it.
-	rolls bool
 }
 
 var releases = []release{
 	{commit: "967e382", firstHost: 1000},
-	{commit: "d261056", firstHost: 1010, hasData: true, rolls: true},
+	{commit: "d261056", firstHost: 1010, hasData: true},
 	{commit: "c3258e2", firstHost: 1020, hasData: true}, // the last commit without slot labels
-	{commit: "995fe231", firstHost: 1030, hasData: true, hasBackups: true, rolls: true},
+	{commit: "995fe231", firstHost: 1030, hasData: true, hasBackups: true},
 	// format level 4
 	{commit: "12dbab18", firstHost: 1040, hasData: true, hasBackups: true},
-	{commit: "d5a7040d", firstHost: 1050, hasData: true, hasBackups: true, rolls: true},
-	{commit: "a69b798d", firstHost: 1060, hasData: true, hasBackups: true, rolls: true},
-	{commit: "df218557", firstHost: 1070, hasData: true, hasBackups: true, rolls: true},
-	{commit: "029bd9a8", firstHost: 1080, hasData: true, hasBackups: true, rolls: true},
-	{commit: "a87aa0d9", firstHost: 1090, hasData: true, hasBackups: true, rolls: true},
-	{commit: "99bddd8c", firstHost: 1100, hasData: true, hasBackups: true, rolls: true},
-	{commit: "413fe458", firstHost: 1110, hasData: true, hasBackups: true, rolls: true},
+	{commit: "d5a7040d", firstHost: 1050, hasData: true, hasBackups: true},
+	{commit: "a69b798d", firstHost: 1060, hasData: true, hasBackups: true},
+	{commit: "df218557", firstHost: 1070, hasData: true, hasBackups: true},
+	{commit: "029bd9a8", firstHost: 1080, hasData: true, hasBackups: true},
+	{commit: "a87aa0d9", firstHost: 1090, hasData: true, hasBackups: true},
+	{commit: "99bddd8c", firstHost: 1100, hasData: true, hasBackups: true},
+	{commit: "413fe458", firstHost: 1110, hasData: true, hasBackups: true},
 }
 
 // nodes returns the size of the release's cluster.

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 
-// A cluster of an earlier release is upgraded one node at a time under load, by the steps of
+// A cluster of the last release is upgraded one node at a time under load, by the steps of
 // docs/store/upgrades.md. The history stays linearizable, failover works in both directions between
 // the releases, and slots migrate afterwards.
 func TestRollingUpgrade(t *testing.T) {
@@ -103,8 +103,8 @@ func (c *cluster) failOverTo(replica *node) {
 	})
 }
 
-// migrateSlots starts an atomic migration. It repeats the command, because a cluster refuses
-// migrations until it has learned that all members are upgraded.
+// migrateSlots starts an atomic migration. It repeats the command, because a source that has
+// just restarted or taken over may refuse it.
 func (c *cluster) migrateSlots(source, target *node, first, last int) {
 	c.t.Helper()
 	await(c.t, "the source accepts the migration", func() bool {
