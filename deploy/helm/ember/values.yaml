@@ -60,8 +60,7 @@ backup:
 # Further settings of docs/store/settings.md, such as maxmemory-policy: allkeys-lru.
 # docs/store/production.md says when to add cluster-require-full-coverage.
 # Kubernetes replaces $(POD_NAME), $(POD_IP) and the pod's other variables in a value. Any other $ stays.
-# An image refuses a setting that it does not know. Before 0.8.0, set replica-lag-timeout to null, and
-# before 0.7.0 also cluster-spread-primaries.
+# An image refuses a setting that it does not know.
 settings:
   # Gives a zone primaries again after its outage. Standalone mode ignores it.
   cluster-spread-primaries: true
