@@ -26,10 +26,8 @@ func (r *slotRestore) lock(primary *survey.Node, set slots.Set) error {
 	return nil
 }
 
-// cannotLock reports whether a node lacks the command, as Redis does, or the user lacks the permission.
-func cannotLock(err error) bool {
-	return remote.ErrorCode(err) == "ERR" || remote.ErrorCode(err) == "NOPERM"
-}
+// cannotLock reports whether the user lacks the permission.
+func cannotLock(err error) bool { return remote.ErrorCode(err) == "NOPERM" }
 
 // unlock unlocks the slots at their owners, and at any primary that has failed to take them over.
 func (r *slotRestore) unlock(c *survey.Cluster) error {

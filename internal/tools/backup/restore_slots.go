@@ -113,8 +113,6 @@ func (r *slotRestore) checkOrigin(c *survey.Cluster) error {
 	switch id := c.Source.Field("cluster_id"); {
 	case r.Foreign || sameCluster(id, r.backup.Cluster):
 	case r.backup.Cluster == "": // an RDB file names no cluster
-	case id == "": // as in Redis
-		fmt.Fprintf(r.out, "Warning: %s reports no cluster ID, so the backup is not known to be of this cluster.\n", c.Source.Address)
 	default:
 		return refuse("the backup is of cluster %s, but %s is in cluster %s. Nothing was changed; --other-cluster accepts that",
 			r.backup.Cluster, c.Source.Address, id)

@@ -335,14 +335,8 @@ func firstSlot(n *Node) int {
 	return slots.Count
 }
 
-// Ready reports whether a node answers and is ready. Redis and Valkey do not say, so for them it
-// goes by the state of the cluster and of the link.
-func (n *Node) Ready() bool {
-	if n.Err != nil || n.Field("ember_ready") != "" {
-		return n.Field("ember_ready") == "1"
-	}
-	return n.Field("cluster_state") == "ok" && n.Field("master_link_status") != "down" && n.Number("master_sync_in_progress") == 0
-}
+// Ready reports whether a node answers and is ready.
+func (n *Node) Ready() bool { return n.Field("ember_ready") == "1" }
 
 // WhyNotReady returns the reason for which a node that answers is not ready.
 func (n *Node) WhyNotReady() string {
