@@ -99,6 +99,7 @@
 //
 // # The cluster
 //
+//   - Below topology.LowestServedFormat, no node registers its boot or changes a key.
 //   - An acknowledged change of the configuration is applied on the node that replies. Retried
 //     against any later configuration, a recent change applies as intended or changes nothing.
 //   - No node sends under an earlier boot number.
