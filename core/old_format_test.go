@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -67,10 +68,10 @@ func TestOldClusterSaysWhyItDoesNotServe(t *testing.T) {
 	}
 }
 
-func TestFailedMemberDoesNotKeepAClusterAtItsOldLevel(t *testing.T) {
+func TestSilentMemberDoesNotKeepAClusterAtItsOldLevel(t *testing.T) {
 	g := startOldGroup(t, topology.Format2)
 	g.mute[2] = true
-	g.waitFor("the node is ready", g.nodes[0].node.Ready)
+	g.within(8*time.Second, "the node is ready", g.nodes[0].node.Ready)
 	g.nodes[0].persistData()
 	g.must(0, "SET a 1", replyOK)
 	g.unmute(2)

@@ -108,7 +108,6 @@ const (
 	LeaseLapsed
 	MigrationResumed
 	MigrationDiffers
-	VacancyAwaited
 
 	TakeoverProposed
 	TakeoverFailed
@@ -259,7 +258,6 @@ var rows = [Count]struct{ name, meaning string }{
 	MigrationRestarted:    {"migration-restarted", "a migration attempt is abandoned"},
 	MigrationResumed:      {"migration-resumed", "a new attempt skips keys that the target still has"},
 	MigrationDiffers:      {"migration-differs", "the digests of source and target differ at the end of a migration"},
-	VacancyAwaited:        {"vacancy-awaited", "the switch to slot labels waits until a primary has durably deleted stale keys"},
 	MigrationResent:       {"migration-resent", "the source resends data that the target has not received"},
 	MigrationOverrun:      {"migration-overrun", "a migration's target cannot keep up with the writes"},
 	CommandStalled:        {"command-stalled", "a command is blocked until its slot's owner is known"},
