@@ -12,7 +12,6 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -151,8 +150,8 @@ func hostOf(at netip.AddrPort) string {
 	return at.Addr().String()
 }
 
-func (o *Options) settings() (s settings.Settings, err error) {
-	s = settings.Default()
+func (o *Options) settings() (s membership.Settings, err error) {
+	s = membership.DefaultSettings()
 	if o.FailureTimeout != 0 {
 		if o.FailureTimeout < 100*time.Millisecond || o.FailureTimeout > time.Hour {
 			return s, fmt.Errorf("member: FailureTimeout %v is not between 100ms and 1h", o.FailureTimeout)

@@ -12,7 +12,6 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -36,7 +35,7 @@ type Process struct {
 	bus      transport.Bus
 	log      *storage.Log
 	node     *membership.Node
-	settings settings.Settings
+	settings membership.Settings
 	at       step.Current
 	counters membership.Counters
 	bootedAt time.Duration

@@ -3,7 +3,6 @@ package membership
 import (
 	"cmp"
 
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -22,7 +21,7 @@ type Announce struct {
 }
 
 // Override returns a with the cluster-announce-* settings applied.
-func (a Announce) Override(s *settings.Settings) Announce {
+func (a Announce) Override(s *Settings) Announce {
 	a.Host = cmp.Or(s.AnnouncedIP(), a.Host)
 	a.Hostname = cmp.Or(s.AnnounceHostname, a.Hostname)
 	a.ClientPort = cmp.Or(uint16(s.AnnouncePort), a.ClientPort)
@@ -33,7 +32,7 @@ func (a Announce) Override(s *settings.Settings) Announce {
 
 // clientAddress returns what the settings announce only to clients. A node registers it
 // after it has joined.
-func clientAddress(s *settings.Settings) topology.ClientAddress {
+func clientAddress(s *Settings) topology.ClientAddress {
 	a := topology.ClientAddress{
 		IPv4: s.AnnounceClientIPv4, IPv6: s.AnnounceClientIPv6,
 		Port: uint16(s.AnnounceClientPort), TLSPort: uint16(s.AnnounceClientTLSPort),

@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -20,7 +19,7 @@ type member struct {
 	*Node
 	t        testing.TB
 	clock    step.Clock
-	settings settings.Settings
+	settings Settings
 	counters Counters
 }
 
@@ -73,7 +72,7 @@ func newMemberWithPeerAt(t testing.TB, options Options, peerPort uint16) *member
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &member{t: t, clock: step.Clock{Now: time.Second, Wall: 1_767_225_600_000}, settings: settings.Default()}
+	m := &member{t: t, clock: step.Clock{Now: time.Second, Wall: 1_767_225_600_000}, settings: DefaultSettings()}
 	records := FoundingLog(self, 0, state)
 	m.Node, err = New(options, &m.settings, &step.Current{}, &m.counters, nopHost{}, Recovered{Position: uint64(len(records)), Records: records})
 	if err != nil {

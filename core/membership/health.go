@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -111,8 +110,8 @@ func (n *Node) Suspects() bool { return n.gossip != nil && n.gossip.Suspects() }
 func (n *Node) Woken(now, wanted time.Duration) { n.gossip.Woken(now, wanted) }
 
 // gossipConfig returns the failure detector's settings, scaled to the node timeout.
-func (o *Options) gossipConfig(s *settings.Settings) gossip.Config {
-	config := o.Gossip.Scaled(s.NodeTimeout, settings.DefaultNodeTimeout)
+func (o *Options) gossipConfig(s *Settings) gossip.Config {
+	config := o.Gossip.Scaled(s.NodeTimeout, DefaultNodeTimeout)
 	config.MaxPayload = min(config.MaxPayload, o.datagramRoom())
 	return config
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -34,7 +33,7 @@ import (
 type meetings struct {
 	at       *step.Current
 	options  *Options
-	settings *settings.Settings
+	settings *Settings
 
 	active []*meeting
 	// seedAt is when the node tries its next seed peer.

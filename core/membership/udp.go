@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -21,13 +20,13 @@ type udpWatch struct {
 const blockedPongs = 5
 
 // usesUDP reports whether the node's datagrams travel over UDP, and not through tunnels.
-func usesUDP(s *settings.Settings) bool {
-	sendsTLS := (s.BusTLS || s.ReplicationTLS) && s.BusTLSMode != "accept"
+func usesUDP(s *Settings) bool {
+	sendsTLS := s.UsesTLS() && s.BusTLSMode != "accept"
 	return s.BusUDP && !sendsTLS
 }
 
 // onPong records how the answer to a ping has arrived.
-func (w *udpWatch) onPong(at *step.Current, s *settings.Settings, reliable bool) {
+func (w *udpWatch) onPong(at *step.Current, s *Settings, reliable bool) {
 	if !reliable || !usesUDP(s) {
 		w.streamPongs = 0
 		return

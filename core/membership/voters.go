@@ -6,7 +6,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -141,7 +140,7 @@ func (n *Node) bestVoters() []wire.NodeID {
 // it. Nor does it wait until a suspect is declared failed, because a live one refutes the suspicion
 // within voterSettleTime.
 func (n *Node) replacementIsUrgent() bool {
-	if n.settings.ReplacementDelayGiven || n.settings.ReplacementDelay != settings.Default().ReplacementDelay {
+	if n.settings.ReplacementDelayGiven || n.settings.ReplacementDelay != DefaultReplacementDelay {
 		return false
 	}
 	// Raft keeps the old voters until all new ones have caught up, which a dead one never does.
@@ -261,7 +260,7 @@ func (n *Node) silenceDeadline(voters []wire.NodeID) time.Duration {
 // adoptReplacementDelay lets Options.VoterReplacement override the setting, unless the option has
 // its default value.
 func (n *Node) adoptReplacementDelay() {
-	if n.options.VoterReplacement != settings.Default().ReplacementDelay || n.settings.ReplacementDelay == 0 {
+	if n.options.VoterReplacement != DefaultReplacementDelay || n.settings.ReplacementDelay == 0 {
 		n.settings.ReplacementDelay = n.options.VoterReplacement
 	}
 }

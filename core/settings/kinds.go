@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -206,8 +207,6 @@ func version(value string) (string, error) {
 	return value, nil
 }
 
-const defaultReplacementDelay = "60000"
-
 // replacementDelay is the kind of cluster-replacement-delay, which also records whether it is set.
 // CONFIG GET reports a number in either case.
 func replacementDelay() kind {
@@ -217,7 +216,7 @@ func replacementDelay() kind {
 	k.set = func(s *Settings, value string) error {
 		isAuto := strings.EqualFold(value, "auto")
 		if isAuto {
-			value = defaultReplacementDelay
+			value = formatInt(membership.DefaultReplacementDelay.Milliseconds())
 		}
 		if err := set(s, value); err != nil {
 			return err

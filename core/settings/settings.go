@@ -1,12 +1,12 @@
 package settings
 
 import (
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -25,8 +25,7 @@ type Settings struct {
 	FullCoverage          bool   // cluster-require-full-coverage
 	ReadsWhenDown         bool   // cluster-allow-reads-when-down
 	ShardChannelsWhenDown bool   // cluster-allow-pubsubshard-when-down
-	AnnounceSettings
-	NodeTimeout        int64             // cluster-node-timeout, in milliseconds
+	BusSettings
 	MaxMemory          int64             // maxmemory
 	Eviction           keyspace.Eviction // maxmemory-policy, maxmemory-samples, lfu-*
 	EvictionTenacity   int64             // maxmemory-eviction-tenacity
@@ -59,31 +58,8 @@ type Settings struct {
 	ProcessSettings
 }
 
-// AnnounceSettings override the address that a node advertises. A zero value overrides nothing.
-type AnnounceSettings struct {
-	AnnounceIP        string // cluster-announce-ip
-	AnnounceHostname  string // cluster-announce-hostname
-	AnnounceHumanName string // cluster-announce-human-nodename
-	AnnouncePort      int64  // cluster-announce-port
-	AnnounceTLSPort   int64  // cluster-announce-tls-port
-	AnnounceBusPort   int64  // cluster-announce-bus-port
-
-	AnnounceClientIPv4    string // cluster-announce-client-ipv4
-	AnnounceClientIPv6    string // cluster-announce-client-ipv6
-	AnnounceClientPort    int64  // cluster-announce-client-port
-	AnnounceClientTLSPort int64  // cluster-announce-client-tls-port
-}
-
-// AnnouncedIP returns cluster-announce-ip, or "" if that is a host name, which only clients get.
-func (s *AnnounceSettings) AnnouncedIP() string {
-	if s.AnnounceIP == "" { // the node asks in every step, and an error of ParseAddr is allocated
-		return ""
-	}
-	if _, err := netip.ParseAddr(s.AnnounceIP); err != nil {
-		return ""
-	}
-	return s.AnnounceIP
-}
+// BusSettings are those that package membership reads.
+type BusSettings = membership.Settings
 
 // AppendSettings control persistence.
 type AppendSettings struct {
@@ -111,16 +87,12 @@ type ReplicationSettings struct {
 	ServeStaleData   bool   // replica-serve-stale-data
 	ReplicaMigration bool   // cluster-allow-replica-migration
 	MigrationBarrier int64  // cluster-migration-barrier
-	HoldUpgrade      bool   // cluster-hold-upgrade
 	Voter            bool   // cluster-voter
 	SpreadPrimaries  bool   // cluster-spread-primaries
 	ShutdownTimeout  int64  // shutdown-timeout, in seconds
 
-	ReplacementDelay  time.Duration // cluster-replacement-delay
 	LongestLogTimeout time.Duration // longest-log-timeout
 	ReplicaLagTimeout time.Duration // replica-lag-timeout
-	// ReplacementDelayGiven is set while cluster-replacement-delay is a number that was set explicitly.
-	ReplacementDelayGiven bool
 }
 
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and
@@ -156,7 +128,6 @@ type ProcessSettings struct {
 	ClusterSecret     string       // cluster-secret
 	ClusterSecretFile string       // cluster-secret-file
 	ClusterSecretMode string       // cluster-secret-mode
-	BusUDP            bool         // cluster-bus-udp
 	TLSSettings
 	// LastSet holds the canonical names of the parameters of the latest CONFIG SET, separated by
 	// spaces. A client names a file again in order to reload it, so the values alone do not show
@@ -176,9 +147,6 @@ type TLSSettings struct {
 	Ciphers        string // tls-ciphers
 	ReloadInterval int64  // tls-auto-reload-interval
 
-	BusTLS         bool   // tls-cluster
-	ReplicationTLS bool   // tls-replication
-	BusTLSMode     string // tls-cluster-mode
 	ClientCertFile string // tls-client-cert-file
 	ClientKeyFile  string // tls-client-key-file
 }
@@ -215,11 +183,6 @@ const DefaultRedisVersion = "7.4.6"
 
 // AllChannels is the value of NewUserChannels that gives new users access to all channels.
 const AllChannels = "allchannels"
-
-// DefaultNodeTimeout is the NodeTimeout at which the failure detector's parameters apply unscaled.
-// By default, a node that stops is probed within one ProbeInterval on average and, in a cluster of
-// up to ten nodes that confirm the suspicion, is then suspected for α·ProbeInterval: 1 s + 5 · 1 s.
-const DefaultNodeTimeout = 6000
 
 // MaxSamples is the most keys that are sampled per eviction, whatever maxmemory-samples is.
 const MaxSamples = 64

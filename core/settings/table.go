@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/session"
 )
 
@@ -122,7 +123,7 @@ var table = []struct {
 		Help: `Spread the primaries over the failure domains by handovers, between nodes that have been healthy for
 			cluster-replacement-delay. The raft leader's value applies, so give all nodes the same.`,
 	}, {
-		Name: "cluster-node-timeout", Default: formatInt(DefaultNodeTimeout),
+		Name: "cluster-node-timeout", Default: formatInt(membership.DefaultNodeTimeout),
 		kind: between("MILLISECONDS", 60, 60*60*1000, func(s *Settings) *int64 { return &s.NodeTimeout }),
 		Help: `Approximate time for which a node of a small cluster must be unreachable to be declared failed, from
 			60 ms to one hour. All failure detection intervals scale with it: at 6000, a node probes one peer

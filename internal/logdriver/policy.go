@@ -3,8 +3,6 @@ package logdriver
 import (
 	"cmp"
 	"time"
-
-	"github.com/ember-cluster/ember/core/settings"
 )
 
 // Policy decides when a log is synced.
@@ -20,9 +18,7 @@ const (
 )
 
 // Policies maps the values of appendfsync to policies.
-var Policies = map[string]Policy{
-	settings.FsyncAlways: SyncAlways, settings.FsyncEverySecond: SyncEverySecond, settings.FsyncNever: SyncNever,
-}
+var Policies = map[string]Policy{"always": SyncAlways, "everysec": SyncEverySecond, "no": SyncNever}
 
 // Limits are the intervals and sizes that a Machine observes.
 type Limits struct {

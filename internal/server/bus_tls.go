@@ -11,14 +11,10 @@ import (
 	"github.com/ember-cluster/ember/transport/udp"
 )
 
-// usesBusTLS reports whether the bus runs on TLS. Redis has one setting for its bus and one for
-// replication. Ember replicates over the bus, so either one protects both.
-func usesBusTLS(s *settings.TLSSettings) bool { return s.BusTLS || s.ReplicationTLS }
-
 // busTLS loads the certificates with which nodes authenticate each other. It returns nil if they do
 // not use TLS. An error is one line.
 func busTLS(s *settings.Settings) (*udp.TLS, error) {
-	if !usesBusTLS(&s.TLSSettings) {
+	if !s.UsesTLS() {
 		if s.BusTLSMode != "require" {
 			return nil, fmt.Errorf("tls-cluster-mode %s needs tls-cluster yes", s.BusTLSMode)
 		}

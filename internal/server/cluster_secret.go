@@ -105,7 +105,7 @@ func (s *Server) busProtection() command.Field {
 func (s *Server) warnIfBusExposed() {
 	open := s.loop.bus.exposedAddresses()
 	file, mode := s.settings.ClusterSecretFile, s.settings.ClusterSecretMode
-	sealed, encrypted := len(s.loop.bus.sealed) > 0, usesBusTLS(&s.settings.TLSSettings)
+	sealed, encrypted := len(s.loop.bus.sealed) > 0, s.settings.UsesTLS()
 	protected := s.settings.AuthenticatesBus()
 	isOpen := !protected && len(open) > 0 && !s.excludesOtherHosts()
 	switch {

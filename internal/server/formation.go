@@ -70,7 +70,7 @@ const seedPause = 3 * time.Second
 
 // newSeedResolver must be called by the loop, which owns the changeable settings and the bus.
 func (s *Server) newSeedResolver() *seedResolver {
-	r := &seedResolver{server: s, announce: s.config.Announce(s.clientPort, s.busPort).Override(&s.settings)}
+	r := &seedResolver{server: s, announce: s.config.Announce(s.clientPort, s.busPort).Override(&s.settings.BusSettings)}
 	for _, port := range s.loop.bus.ports {
 		r.bound = append(r.bound, port.LocalAddress().Addr().Unmap())
 	}

@@ -14,7 +14,7 @@ import (
 // That is an error only if the client has named a TLS setting.
 func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 	bus, ports := s.loop.bus, s.loop.tlsPorts
-	if usesBusTLS(&changed.TLSSettings) != usesBusTLS(&s.settings.TLSSettings) {
+	if changed.UsesTLS() != s.settings.UsesTLS() {
 		return command.SettingRefused("tls-cluster", "enabling or disabling TLS between nodes requires a restart")
 	}
 	var forClients *tls.Config

@@ -5,7 +5,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/hearing"
@@ -24,7 +23,7 @@ const (
 type Node struct {
 	At       *step.Current
 	Cluster  *membership.Node
-	Settings *settings.Settings
+	Settings *membership.Settings
 	Timing   *replication.Options
 	Counters *membership.Counters
 	// ProbeKind is the kind of the probes and their echoes. All other messages have

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -117,7 +118,7 @@ func applySettings(c *cluster.Config, server *config.Config) {
 	c.AllowReadsWhenDown = s.ReadsWhenDown
 	c.Network.Tunnels = !s.BusUDP
 	c.NodeTimeout = time.Duration(s.NodeTimeout) * time.Millisecond
-	c.Gossip = c.Gossip.Scaled(s.NodeTimeout, settings.DefaultNodeTimeout)
+	c.Gossip = c.Gossip.Scaled(s.NodeTimeout, membership.DefaultNodeTimeout)
 	if s.ReplacementDelayGiven {
 		c.VoterReplacement = s.ReplacementDelay
 	}

@@ -82,8 +82,8 @@ func (c *Cluster) configure(index int, options *core.Options) {
 	applyScale(options, points.Scale(c.Config.Scale))
 	options.Replication.Backlog = cmp.Or(uint64(c.Config.Backlog), options.Replication.Backlog)
 	// The node scales these intervals by its node timeout.
-	nodeTimeout := cmp.Or(config.NodeTimeout.Milliseconds(), settings.DefaultNodeTimeout)
-	options.Gossip = config.Gossip.Scaled(settings.DefaultNodeTimeout, nodeTimeout)
+	nodeTimeout := cmp.Or(config.NodeTimeout.Milliseconds(), membership.DefaultNodeTimeout)
+	options.Gossip = config.Gossip.Scaled(membership.DefaultNodeTimeout, nodeTimeout)
 	if election := config.ElectionTimeout; election > 0 {
 		raft := &options.Consensus
 		beats, proposal := raft.ElectionTimeout/raft.HeartbeatInterval, raft.ProposalTimeout/raft.ElectionTimeout

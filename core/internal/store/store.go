@@ -131,7 +131,7 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 	}
 	s.member = member{timing: &s.options.Replication, at: e.At, settings: e.Settings, cluster: e.Cluster}
 	s.Duties.Init(shardhost.Node{
-		At: e.At, Cluster: e.Cluster, Settings: e.Settings, Timing: s.timing, Counters: &e.Counters.Bus,
+		At: e.At, Cluster: e.Cluster, Settings: &e.Settings.BusSettings, Timing: s.timing, Counters: &e.Counters.Bus,
 		ProbeKind: wire.KindReplication,
 	})
 	s.initLog()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/gossip"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -75,7 +75,7 @@ func (d *detector) sample() {
 		return
 	}
 	members := d.State().Nodes()
-	limit := detectionTime(d.Options.Gossip.Scaled(d.Settings.NodeTimeout, settings.DefaultNodeTimeout), len(members))
+	limit := detectionTime(d.Options.Gossip.Scaled(d.Settings.NodeTimeout, membership.DefaultNodeTimeout), len(members))
 	from, isFirst := d.sampledAt, d.nextSample == 0
 	d.sampledAt = now
 	d.nextSample = now + limit/detectionSamples
