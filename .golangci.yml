@@ -109,11 +109,11 @@ linters:
             - pkg: flag
               desc: options come from the command
             - pkg: os/signal
-              desc: signals belong to internal/daemon
+              desc: signals belong to internal/server/daemon
             - pkg: runtime/debug
-              desc: the garbage collector's settings belong to internal/daemon
+              desc: the garbage collector's settings belong to internal/server/daemon
             - pkg: net/http/pprof
-              desc: profiling belongs to internal/daemon
+              desc: profiling belongs to internal/server/daemon
         no-process-state-in-libraries:
           files:
             - "!**/cmd/**"

@@ -57,12 +57,12 @@ simulate() {
 }
 
 # check_sweep runs a fixed range of seeds, which must hit every mark in the core and exercise as much as
-# internal/checks/gaps/accepted.txt says, and some short lifetimes. Then it sweeps fresh seeds for
+# sim/scenarios/gaps/accepted.txt says, and some short lifetimes. Then it sweeps fresh seeds for
 # CI_SWEEP_SECONDS. Package member has its sweep among its tests.
 check_sweep() {
   local jobs
   jobs=$(getconf _NPROCESSORS_ONLN)
-  timeout "$swept_limit" go run ./internal/checks/gaps --seeds "$swept_seeds" --jobs "$jobs"
+  timeout "$swept_limit" go run ./sim/scenarios/gaps --seeds "$swept_seeds" --jobs "$jobs"
   go build -o "$scratch/bin/" ./cmd/embersim
   timeout "$swept_limit" "$scratch/bin/embersim" sweep --scenario lifetime --duration 4m --jobs "$jobs" --seeds "$lifetime_seeds"
   ((sweep_seconds == 0)) || sweep_fresh "$sweep_seconds"

@@ -39,9 +39,9 @@ check_build() {
   go build -o "$scratch/bin/" ./cmd/...
 }
 
-# check_platforms builds the programs for other platforms. Only core/keyspace has code specific to arm64.
+# check_platforms builds the programs for other platforms. Only core/store/keyspace has code specific to arm64.
 check_platforms() {
-  if [[ -n ${CI_ALL:-} ]]; then GOARCH=arm64 go build ./cmd/...; else GOARCH=arm64 go build ./core/keyspace; fi
+  if [[ -n ${CI_ALL:-} ]]; then GOARCH=arm64 go build ./cmd/...; else GOARCH=arm64 go build ./core/store/keyspace; fi
   GOOS=js GOARCH=wasm go build -o "$scratch/live.wasm" ./cmd/embersim
 }
 

@@ -115,7 +115,7 @@ check_narrow() {
 # check_race runs the packages that have goroutines under the race detector. Of the two with many tests of
 # real nodes, only CI_ALL runs all. Those that begin with TestRace start each of a node's goroutines.
 check_race() {
-  local some='^TestRace' packages=(. ./transport/udp/... ./storage/disk ./internal/{busy,search,daemon} ./internal/server/{clientio,logging,relay,wal})
+  local some='^TestRace' packages=(. ./transport/udp/... ./internal/disk ./internal/{busy,search,daemon} ./internal/server/{clientio,logging,relay,wal})
   need_redis
   if [[ -n ${CI_ALL:-} ]]; then
     need_namespaces

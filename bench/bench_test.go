@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/load"
+	"github.com/ember-cluster/ember/bench/internal/load"
 )
 
 func TestRows(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/ember-cluster/ember/bench/internal/commands"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // commandsSuite is the name of the suite that measures every command.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/load"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/load"
+	"github.com/ember-cluster/ember/bench/internal/server"
 	"github.com/ember-cluster/ember/internal/respclient"
 )
 

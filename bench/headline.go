@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/bench/load"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/load"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // The parts of the headline suite, which --rows accepts like the name of a row.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // memory measures resident memory before and after filling. Each sample uses a fresh server.

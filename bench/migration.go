@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/load"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/load"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // The tests of the migration suite. The baseline uses redis-cli --cluster reshard in all of them,

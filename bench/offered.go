@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ember-cluster/ember/bench/load"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/load"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // offeredPercents are the loads of the offered suite, in percent of the baseline's maximum.

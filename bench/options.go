@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/bench/internal/commands"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // options holds the command-line flags.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/load"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/load"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // way is one way to a primary.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // The tests of the replication suite. Redis acknowledges a write before its replica has it, and

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/load"
+	"github.com/ember-cluster/ember/bench/internal/load"
 )
 
 // trial is one load with the name of its test.

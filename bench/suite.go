@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/bench/internal/commands"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // suite is a group of tests.

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/acl"
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // UserFile stores the access control list outside the node (aclfile).

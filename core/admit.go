@@ -3,10 +3,10 @@ package core
 import (
 	"strings"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/redirect"
-	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/session"
 )
 
 // This file decides whether a command is refused. route.go checks where its keys are.

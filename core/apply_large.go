@@ -2,7 +2,7 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // A large Value is not copied into the keyspace if it fills most of a buffer that the keyspace may

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 

@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/blocking"
-	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/session"
 )
 
 // This file executes and answers the commands of blocked clients, which package blocking keeps.

@@ -1,6 +1,6 @@
 package core
 
-import "github.com/ember-cluster/ember/core/acl"
+import "github.com/ember-cluster/ember/core/store/acl"
 
 // busPasswords adapts the node's users to membership.Passwords. A node is admitted if it could log
 // in as a user who may run CLUSTER MEET, because that user could introduce it anyway.

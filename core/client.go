@@ -2,7 +2,7 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // This file handles the events of client connections, whose state is in package clients.

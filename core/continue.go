@@ -3,11 +3,11 @@ package core
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/slotload"
-	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/replies"
 )
 
 // continued is a long-running command. It runs one piece at the end of each step while other

@@ -3,8 +3,8 @@ package core
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file says which writes a node accepts when its disk has only the reserve left; see

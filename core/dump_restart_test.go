@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/dumplog"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/dumplog"
+	"github.com/ember-cluster/ember/core/store/rdb"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // withoutLog returns the options of a node with appendonly no that can load a dump.

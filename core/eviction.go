@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // This file decides when the node may evict keys (package eviction), and refuses commands when it

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // This file implements active expiry, which deletes expired keys that no client asks for. It runs

@@ -3,10 +3,10 @@ package core
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/slotlock"
-	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/session"
 )
 
 // This file decides which slots a snapshot for a backup contains. It has a slot only if the node

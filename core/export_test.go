@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/rdb"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // askForFile sends what redis-cli --rdb does.

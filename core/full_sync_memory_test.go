@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // The replica's answers pass so rarely that it is slower than the writes. They wait for it, so its

@@ -3,7 +3,7 @@ package core
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 

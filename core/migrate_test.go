@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // openGroup returns a cluster with data logs in which slot 5 is open from node 0 to node 2.

@@ -1,10 +1,10 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // This file connects Node to package reshard, which moves slots between shards.

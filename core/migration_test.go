@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // stateOf returns the state of the newest migration in GETSLOTMIGRATIONS.

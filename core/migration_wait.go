@@ -6,15 +6,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/reshard"
 	"github.com/ember-cluster/ember/core/internal/store"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // blockedSlots tracks the slots on which a migration makes commands wait, normally for a few

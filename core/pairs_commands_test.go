@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/commandtest"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // A keyShape says what the keys of a case hold when its command arrives. A key that is present has

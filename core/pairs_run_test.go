@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // pairRun is a cluster in which some cases meet a pair of states. Its wall clock stands still, so

@@ -1,8 +1,8 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // maxStepWork bounds the work of a step. The nodes have a few hundred keys, so a step may visit

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // A client that resumes after a pause may start and end another before all clients have resumed.

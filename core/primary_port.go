@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/session"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/session"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // This file serves the clients of the primary port, in standalone mode. The driver of any node

@@ -3,7 +3,7 @@ package core
 import (
 	"cmp"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // flushedHarness returns a node that has just flushed a slot with most of its keys, all of which

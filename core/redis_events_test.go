@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // eventless are the write commands that the script omits, because they are refused in a cluster or

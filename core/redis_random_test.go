@@ -10,8 +10,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
 

@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file decides when a reply may be sent. A command runs at once, but its reply is parked

@@ -3,13 +3,13 @@ package core
 import (
 	"bytes"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/redirect"
-	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/session"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

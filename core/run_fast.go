@@ -1,11 +1,11 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/batch"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
-	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/session"
 )
 
 // This file is the fast path. Nearly all commands read or write local keys, for an ordinary client,

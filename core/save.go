@@ -1,9 +1,9 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file connects Node to packages save (SAVE, SHUTDOWN) and export (SYNC).

@@ -1,11 +1,11 @@
 package core
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file decides which keys a script may use. The answer for a key never changes during a

@@ -3,11 +3,11 @@ package core
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/batch"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/scripting"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // This file connects Node to package scripting. It holds the other clients while a script is

@@ -1,6 +1,6 @@
 package core
 
-import "github.com/ember-cluster/ember/core/command"
+import "github.com/ember-cluster/ember/core/store/command"
 
 // RunScript implements command.Scripts.
 func (n *Node) RunScript(ctx *command.Context, call *command.ScriptCall) {

@@ -13,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // writeKeys writes 100 keys at node 0, which then has 101.

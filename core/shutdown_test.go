@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // A node exits once its log is synced, so a rewrite must not add a page after each sync.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/rdb"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 func standaloneOptions() Options {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 func TestInvalidOptionsAreRefused(t *testing.T) {

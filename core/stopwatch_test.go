@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

@@ -3,12 +3,12 @@ package core
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/store"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/replication/shardhost"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/internal/shardhost"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // This file connects Node to package store, which persists and replicates the keys.

@@ -2,7 +2,7 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/internal/slotlock"
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

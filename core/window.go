@@ -3,8 +3,8 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/internal/batch"
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // This file executes the clients' input, a window of parsed commands at a time (package batch).

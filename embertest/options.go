@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/embedded"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/embedded"
 )
 
 // Options describe a cluster. The zero value is a single node in cluster mode, so a command whose

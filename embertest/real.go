@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/bootstrap"
-	"github.com/ember-cluster/ember/internal/embedded"
-	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/embedded"
 	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // Start starts real nodes in this process, on free ports of 127.0.0.1 and in temporary directories.

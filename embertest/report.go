@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/search"
+	"github.com/ember-cluster/ember/sim/search/searchtest"
 	"github.com/ember-cluster/ember/sim/view"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/search"
+	"github.com/ember-cluster/ember/sim/search/searchtest"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 

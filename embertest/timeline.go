@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story/timeline"
+	"github.com/ember-cluster/ember/sim/story/timeline"
 	"github.com/ember-cluster/ember/sim/view"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // A backup is a data log with a single snapshot, and so is the result of a restore. Both are made from

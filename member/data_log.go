@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // A dataLog keeps a shard's state on the disk of a member with Options.Durable:

@@ -3,9 +3,9 @@ package member
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/replication/shardhost"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/busy"
-	"github.com/ember-cluster/ember/internal/shardhost"
+	"github.com/ember-cluster/ember/transport/busy"
 )
 
 // This file connects a member with Replicas to package shardhost.

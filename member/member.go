@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/busy"
+	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/process"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/seal"
+	"github.com/ember-cluster/ember/transport/busy"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

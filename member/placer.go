@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ember-cluster/ember/core/planner"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/planner"
 	"github.com/ember-cluster/ember/sim"
 )
 

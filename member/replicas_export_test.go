@@ -3,7 +3,7 @@ package member
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

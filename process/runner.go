@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/storage/disk"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/udp"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/watchdog"
+	"github.com/ember-cluster/ember/sim/internal/watchdog"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 

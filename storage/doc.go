@@ -3,9 +3,9 @@
 //
 // # The file interface
 //
-// Directory and File are the part of a file system that the log needs. Package storage/disk
+// Directory and File are the part of a file system that the log needs. Package internal/disk
 // implements them with operating system files, and storage/disksim in memory, with crashes and
-// faults for the simulator. Both pass the contract tests in storage/storagetest.
+// faults for the simulator. Both pass the contract tests in internal/testing/storagetest.
 //
 // # The log
 //

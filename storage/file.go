@@ -23,7 +23,7 @@ var ErrLocked = errors.New("in use by another process")
 //
 // Errors wrap fs.ErrNotExist, fs.ErrExist and ErrFull where they apply. Names must pass CheckName.
 //
-// The implementation in storage/disk is safe for concurrent use; that in storage/disksim is not.
+// The implementation in internal/disk is safe for concurrent use; that in storage/disksim is not.
 type Directory interface {
 	// Create creates an empty file. It fails with fs.ErrExist if the name is taken.
 	Create(name string) (File, error)
@@ -50,7 +50,7 @@ type Directory interface {
 // a crash. Do not retry a failed Sync: the operating system may have dropped the dirty pages and
 // reports that only once, so a later success means nothing.
 //
-// In storage/disk, Append and Sync may be called concurrently; in storage/disksim they may not.
+// In internal/disk, Append and Sync may be called concurrently; in storage/disksim they may not.
 type File interface {
 	// ReadAt follows io.ReaderAt. Reserved bytes that have not been appended yet may read as zeros
 	// or as io.EOF.

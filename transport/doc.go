@@ -3,7 +3,7 @@
 // or break. It is part of Ember's supported API.
 //
 // Package transport/udp implements it with UDP and TCP, and transport/netsim in the simulator. Both
-// pass the contract tests in transport/transporttest. A bus reports these states of a stream:
+// pass the contract tests in transport/internal/transporttest. A bus reports these states of a stream:
 //
 //	OpenStream ───► opening ─── refused, timeout ──────────────────────┐
 //	                   │                                               ▼

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/bench/internal/commands"
-	"github.com/ember-cluster/ember/bench/load"
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/load"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 func main() {

@@ -15,6 +15,6 @@
 // The optional configuration file uses the syntax of redis.conf. Every setting is also a flag, and
 // flags override the file.
 //
-// Package cli dispatches the command line: internal/daemon runs a node as a process, and
+// Package cli dispatches the command line: internal/server/daemon runs a node as a process, and
 // the packages below internal/tools implement the subcommands.
 package main

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"text/tabwriter"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/parallel"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
 	"github.com/ember-cluster/ember/sim/sweep"
 )

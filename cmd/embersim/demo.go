@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 // demoCommand shows a bug being caught and shrunk.

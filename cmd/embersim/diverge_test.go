@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 // childVariable makes the test binary act as embersim, so that diverge can execute it.

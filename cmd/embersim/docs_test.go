@@ -10,8 +10,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 // With -rewrite the test updates the manual instead of comparing it. That is needed after most

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 const smallScenario = "nodes 3 port=7000\nclients 2 rate=20/s keys=5\n6s kill primary\n6s pause node-3 for=10ms\nduration 9s\n"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // Each front end of the search has a canary in this directory. It passes every seed, unless the

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 // mostSlotsKeyByKey limits a move of that kind, because each slot takes several commands.

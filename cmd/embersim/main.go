@@ -1,7 +1,7 @@
 // Command embersim runs Ember in a deterministic simulator. A run depends only on its seed and its
 // settings, so every failure can be reproduced.
 //
-// Package internal/simcommand implements the commands. This package adds what is specific to Ember:
+// Package sim/program/simcommand implements the commands. This package adds what is specific to Ember:
 // the settings of a run, its statistics, and the commands test, demo, compare and bench.
 package main
 
@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 func main() { embersim().Main() }

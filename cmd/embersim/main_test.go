@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 

@@ -6,15 +6,15 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/simcommand"
-	"github.com/ember-cluster/ember/internal/simfile"
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/cluster/simfile"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
+	"github.com/ember-cluster/ember/sim/story"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 

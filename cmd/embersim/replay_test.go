@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 func TestReplayMatchesSavedRun(t *testing.T) {

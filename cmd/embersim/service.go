@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 

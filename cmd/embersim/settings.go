@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 

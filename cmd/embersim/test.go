@@ -3,8 +3,8 @@
 package main
 
 import (
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim/goroutines/gotest"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 // hostCommands are the commands that need an operating system.

@@ -3,7 +3,7 @@ package gossip
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // stage is the progress of the current period's probe.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // relay is a ping sent on behalf of another member (SWIM's ping-req). The helper forwards the ack

@@ -1,6 +1,6 @@
 package gossip
 
-import "github.com/ember-cluster/ember/core/marks"
+import "github.com/ember-cluster/ember/core/step/marks"
 
 // scheduleGossip schedules a gossip round unless one is already scheduled. Rounds fall on multiples
 // of GossipInterval plus a per-machine phase, so that members do not send in lockstep. An idle

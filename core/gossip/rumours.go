@@ -3,7 +3,7 @@ package gossip
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // The rumour queue is SWIM's dissemination buffer (section 4.1). It holds at most one rumour per

@@ -3,7 +3,7 @@ package gossip
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // suspicion is the timer that gives a suspect time to refute. The timeout shrinks with each

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

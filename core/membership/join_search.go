@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"crypto/sha256"
 	"net/netip"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 
 	"github.com/ember-cluster/ember/core/gossip"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/consensus"
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/gossip"
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

@@ -3,7 +3,7 @@ package migration
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 func TestDecodingMutationsDoesNotAllocate(t *testing.T) {

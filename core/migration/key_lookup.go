@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	slotset "github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

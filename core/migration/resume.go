@@ -3,9 +3,9 @@ package migration
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

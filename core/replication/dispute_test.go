@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/health"
+	"github.com/ember-cluster/ember/core/replication/internal/health"
+	"github.com/ember-cluster/ember/core/replication/internal/hearing"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/hearing"
 )
 
 // beatWithReport runs a beat of a primary, whose call node 3 answers with the delays of nodes 1, 2 and 3.

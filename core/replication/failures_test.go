@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/health"
+	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

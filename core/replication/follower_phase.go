@@ -3,7 +3,7 @@ package replication
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // followerPhase says what the primary sends to a member. doc.go draws the phases.

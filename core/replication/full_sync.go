@@ -3,9 +3,9 @@ package replication
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // fullSync is the primary's state while it sends the whole dataset to a replica. Pages and entries

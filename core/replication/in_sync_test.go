@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/internal/health"
+	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/health"
 	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/replication/internal/health"
 )
 
 // Options configure a member of a shard. All members must have the same Lease, Grace and Drift.

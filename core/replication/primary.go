@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/health"
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication/internal/health"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/health"
+	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"

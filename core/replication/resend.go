@@ -3,7 +3,7 @@ package replication
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // A missing acknowledgement does not show a loss, because the entries may still be queued on a slow

@@ -1,9 +1,9 @@
 package replication
 
 import (
-	"github.com/ember-cluster/ember/core/internal/health"
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 func appended(value string) *keyspace.Mutation {

@@ -3,7 +3,7 @@ package shard
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // CheckUnsent verifies that the log still has every mutation that the replicas are yet to get, and

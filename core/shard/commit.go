@@ -1,8 +1,8 @@
 package shard
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // This file defines the commit point. Writes, reads, published messages and migrations all ask

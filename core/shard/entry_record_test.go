@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // An entry is recovered however it was written, and not at all if a part is missing.

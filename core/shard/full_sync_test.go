@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // syncedLog writes the log of a replica that gets full syncs.

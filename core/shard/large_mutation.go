@@ -1,7 +1,7 @@
 package shard
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

@@ -1,8 +1,8 @@
 package shard
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // lastWrites maps each key to the position of its last write, so that a read can wait for that

@@ -3,7 +3,7 @@ package shard
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // Log is the writer's side of a data log. The zero value is a closed log.

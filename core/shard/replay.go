@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/internal/fragments"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // BenchmarkReplay recovers a million keys with 64-byte values from three logs: one SET per record,

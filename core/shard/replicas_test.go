@@ -3,8 +3,8 @@ package shard
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 func write(log *Log, key string) (waits bool) {

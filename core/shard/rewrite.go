@@ -5,8 +5,8 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

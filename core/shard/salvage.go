@@ -2,7 +2,7 @@ package shard
 
 import (
 	"github.com/ember-cluster/ember/core/internal/fragments"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // NewSalvage is NewReplay for a log that may be damaged. If that ends inside its only snapshot, End

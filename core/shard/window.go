@@ -1,6 +1,6 @@
 package shard
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import "github.com/ember-cluster/ember/core/store/keyspace"
 
 // mutationsAtOnce is the number of mutations that are decoded before the first is applied.
 const mutationsAtOnce = 32

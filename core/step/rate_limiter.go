@@ -3,7 +3,7 @@ package step
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/internal/ratelimit"
+	"github.com/ember-cluster/ember/core/step/ratelimit"
 )
 
 // rateLimiter limits log events to logRate, separately for each kind.

@@ -24,7 +24,7 @@
 //
 // The checksum covers the header and the payload, so any flipped bit is detected, either by the
 // checksum or by the earlier checks of magic, version and length. That protects against accidents
-// only. To protect against attackers, transport/seal seals the whole envelope. The reserved bytes
+// only. To protect against attackers, internal/seal seals the whole envelope. The reserved bytes
 // must be zero until a version defines them, so that an envelope has exactly one encoding.
 //
 // The cluster ID separates two clusters that come to share addresses. The boot number increases

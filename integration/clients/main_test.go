@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/daemon"
+	"github.com/ember-cluster/ember/internal/server/daemon"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 )
 

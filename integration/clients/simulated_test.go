@@ -19,10 +19,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
-	"github.com/ember-cluster/ember/internal/simfile"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/cluster/simfile"
 )
 
 var onReal = flag.Bool("real", false, "measure on real processes, which takes two minutes of a quiet machine")

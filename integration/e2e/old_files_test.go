@@ -20,11 +20,11 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/embertest"
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/tools/backup"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // Each directory of an old cluster opens with its configuration and all its keys. The second start

@@ -13,7 +13,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 // process is one process of a sharded sweep, as its scheduler starts it.

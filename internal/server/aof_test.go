@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/internal/aof"
+	"github.com/ember-cluster/ember/core/store/rdb"
+	"github.com/ember-cluster/ember/internal/server/aof"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 

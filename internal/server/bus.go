@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/seal"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

@@ -3,8 +3,8 @@ package server
 import (
 	"strconv"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/transport/seal"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ember-cluster/ember/transport/seal"
+	"github.com/ember-cluster/ember/internal/seal"
 )
 
 // refusalInterval is how often rejected bus messages are logged.

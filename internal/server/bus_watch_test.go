@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ember-cluster/ember/transport/seal"
+	"github.com/ember-cluster/ember/internal/seal"
 )
 
 func TestRefusalsAreReported(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"os"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
+	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/internal/server/config"
-	"github.com/ember-cluster/ember/transport/seal"
 )
 
 // clusterSecrets loads the configured cluster secrets, or returns nil if there are none. An error

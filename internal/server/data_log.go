@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/logdriver"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // configureData applies appendonly and appendfsync. The node calls it before adopting the new

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/internal/server/nodedir"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"

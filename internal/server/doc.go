@@ -42,7 +42,7 @@
 // # The cluster bus
 //
 // The cluster port is open for UDP and TCP on every bind address. With a cluster secret, package
-// transport/seal wraps each port, which reduces the datagram size available to the node. INFO stats
+// internal/seal wraps each port, which reduces the datagram size available to the node. INFO stats
 // counts rejected and dropped messages (cluster_bus_*), and rejections are logged periodically.
 //
 // A goroutine resolves the seed peers that are given by host name (formation.go), and the names
@@ -57,6 +57,6 @@
 //
 // # Settings
 //
-// Package core/settings parses the settings that CONFIG SET can change, and reconfigure applies
+// Package core/store/settings parses the settings that CONFIG SET can change, and reconfigure applies
 // them. CONFIG REWRITE writes all settings to the file that the node was started with.
 package server

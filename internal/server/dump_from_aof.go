@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/aof"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
+	"github.com/ember-cluster/ember/internal/server/aof"
 )
 
 // loadOptions are the settings for loading a dump or an AOF.

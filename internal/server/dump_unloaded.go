@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/internal/server/nodedir"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // formerNode describes a directory in testdata/format-1, written by commit 967e382. The cluster has

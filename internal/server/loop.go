@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/busy"
-	"github.com/ember-cluster/ember/internal/logdriver"
-	"github.com/ember-cluster/ember/internal/oserror"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/logging"
+	"github.com/ember-cluster/ember/internal/server/oserror"
 	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage/logdriver"
+	"github.com/ember-cluster/ember/transport/busy"
 )
 
 // loop is the event loop. Its fields belong to the goroutine that calls run, except mail, to which

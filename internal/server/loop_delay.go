@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // loopDelay measures for how long the event loop did not look at its events: because the process

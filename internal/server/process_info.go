@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // processInfo returns the fields of an INFO section that only the process knows. It must run on the

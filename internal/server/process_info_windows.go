@@ -3,7 +3,7 @@ package server
 import (
 	"runtime"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 func systemName() string { return runtime.GOOS }

@@ -2,7 +2,7 @@ package server
 
 import (
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // readinessCheck is the state of whyNotReady.

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/logging"
+	"github.com/ember-cluster/ember/internal/server/oserror"
 )
 
 // reconfigure applies the settings changed by CONFIG SET. It applies all of them, or none and

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/nodedir"
 )
 

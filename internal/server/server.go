@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/acl"
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/logging"
 	"github.com/ember-cluster/ember/internal/server/nodedir"

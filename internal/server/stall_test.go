@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
 )
 
 // This file tells the operator why a node that takes over from a Redis Cluster still waits.

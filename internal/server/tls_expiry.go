@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/relay"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // NodeSettings returns the names that NodeConfig.Settings may have. The core alone acts on these

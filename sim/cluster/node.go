@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 )

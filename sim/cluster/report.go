@@ -7,9 +7,9 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/sim/story"
 	"github.com/ember-cluster/ember/sim/view"
 )
 

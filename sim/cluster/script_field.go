@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 )

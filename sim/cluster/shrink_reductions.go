@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/shrink"

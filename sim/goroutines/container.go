@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // On macOS, Main builds the patched tests for Linux and runs them in a container. They are linked

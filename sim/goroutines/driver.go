@@ -13,11 +13,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
+	"github.com/ember-cluster/ember/sim/search"
+	"github.com/ember-cluster/ember/sim/search/searchtest"
 )
 
 // A driver is a searchtest.Simulation that starts a worker for each run.

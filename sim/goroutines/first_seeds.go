@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // firstSeeds is the number of seeds, at the start of each search.SeedBlock, that together have

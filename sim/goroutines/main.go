@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/antithesis"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // Environment variables, besides the controls of package search. Of those, the patched runtime reads

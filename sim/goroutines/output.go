@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
-	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/story"
+	"github.com/ember-cluster/ember/sim/story/timeline"
 	"github.com/ember-cluster/ember/sim/view"
 )
 

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/wire"
+	"github.com/ember-cluster/ember/sim/story"
 	"github.com/ember-cluster/ember/sim/view"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // checkDeadlock fails if a host has a cycle of locks, or nothing can wake it.

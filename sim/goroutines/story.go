@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/story"
-	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
+	"github.com/ember-cluster/ember/sim/story"
+	"github.com/ember-cluster/ember/sim/story/timeline"
 	"github.com/ember-cluster/ember/sim/view"
 )
 

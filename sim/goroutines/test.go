@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/search/searchtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/search"
+	"github.com/ember-cluster/ember/sim/search/searchtest"
 	"github.com/ember-cluster/ember/sim/simtest"
 )
 

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/sockets"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A worker is a process that performs one run for the driver. It reads a request from standard

@@ -19,7 +19,7 @@
 //
 //	An expired key can still be read for a second.
 //	caught-by: linearizability
-//	file: core/command/context.go
+//	file: core/store/command/context.go
 //	-- old --
 //		if value.Expired(c.Wall) {
 //	-- new --

@@ -3,10 +3,10 @@ package program
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/simcommand"
-	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
+	"github.com/ember-cluster/ember/sim/search"
+	"github.com/ember-cluster/ember/sim/story"
 	"github.com/ember-cluster/ember/sim/view"
 )
 

@@ -3,8 +3,8 @@ package program
 import (
 	"cmp"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 // A Scenario is a named simulation of the protocol.

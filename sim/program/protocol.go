@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
 	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/internal/spec"

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 

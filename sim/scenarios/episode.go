@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )

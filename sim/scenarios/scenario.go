@@ -42,7 +42,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/search/searchtest"
-	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/watchdog"
+	"github.com/ember-cluster/ember/sim/search"
+	"github.com/ember-cluster/ember/sim/search/searchtest"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/sweep"
 )

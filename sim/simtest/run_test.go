@@ -13,8 +13,8 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
-	"github.com/ember-cluster/ember/internal/watchdog"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/watchdog"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/simtest"
 )

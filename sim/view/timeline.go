@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/story/timeline"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/story/timeline"
 )
 
 // A Request is an operation of a host whose process is a Requester.

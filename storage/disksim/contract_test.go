@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/testing/storagetest"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disksim"
-	"github.com/ember-cluster/ember/storage/storagetest"
 )
 
 // harness is a disk whose process exits cleanly, so nothing is lost.

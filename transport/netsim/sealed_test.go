@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/seal"
-	"github.com/ember-cluster/ember/transport/transporttest"
+	"github.com/ember-cluster/ember/transport/internal/transporttest"
 )
 
 // sealedHarness wraps each bus in a sealed one.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/transporttest"
+	"github.com/ember-cluster/ember/transport/internal/transporttest"
 )
 
 // A world is the Scheduler and the hosts of one test. Its queue is a list that is searched

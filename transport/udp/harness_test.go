@@ -8,7 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/transporttest"
+	"github.com/ember-cluster/ember/transport/internal/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

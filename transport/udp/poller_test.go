@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/ember-cluster/ember/transport/transporttest"
+	"github.com/ember-cluster/ember/transport/internal/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/seal"
-	"github.com/ember-cluster/ember/transport/transporttest"
+	"github.com/ember-cluster/ember/transport/internal/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

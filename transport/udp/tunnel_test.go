@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/transport/transporttest"
+	"github.com/ember-cluster/ember/transport/internal/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"
 )
 

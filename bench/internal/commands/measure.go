@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // Options say what to measure.

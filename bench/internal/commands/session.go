@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/bench/internal/server"
 )
 
 // session is the connections to one server while it has one dataset.

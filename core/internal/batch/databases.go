@@ -1,8 +1,8 @@
 package batch
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // In standalone mode a command's slot is that of its client's database. Parsing assumes that the

@@ -1,9 +1,9 @@
 package batch
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // knownRequests caches the prefixes of recent requests with keys, indexed by digest. A request's

@@ -1,8 +1,8 @@
 package batch
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // errNoRoom ends the connection like a protocol error, because the rest of the request is not read.

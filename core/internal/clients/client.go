@@ -3,11 +3,11 @@ package clients
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/replies"
+	"github.com/ember-cluster/ember/core/store/session"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

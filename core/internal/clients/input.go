@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // This file buffers client input that cannot be executed yet, within the query buffer limits.

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/session"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

@@ -3,7 +3,7 @@ package clients
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/store/session"
 )
 
 // fate is what a handover does to something that a client of the primary port can observe or set.

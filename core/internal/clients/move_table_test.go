@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/session"
 )
 
 // collectFields adds the fields of a struct to all, under their names in moveTable.

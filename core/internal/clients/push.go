@@ -1,6 +1,6 @@
 package clients
 
-import "github.com/ember-cluster/ember/core/session"
+import "github.com/ember-cluster/ember/core/store/session"
 
 // This file delivers messages that are not replies: published messages, invalidations and MONITOR
 // lines. It also closes clients after the current command, mostly for not reading them.

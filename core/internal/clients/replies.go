@@ -1,6 +1,6 @@
 package clients
 
-import "github.com/ember-cluster/ember/core/replies"
+import "github.com/ember-cluster/ember/core/store/replies"
 
 // This file parks and releases replies. Package replies decides which of them may be sent.
 

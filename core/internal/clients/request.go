@@ -4,8 +4,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // Request is one command, or the error in its framing.

@@ -7,17 +7,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/tally"
 	"github.com/ember-cluster/ember/core/internal/waits"
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/replies"
-	"github.com/ember-cluster/ember/core/session"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/replies"
+	"github.com/ember-cluster/ember/core/store/session"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // Host is the node, as the table sees it.

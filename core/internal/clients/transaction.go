@@ -3,9 +3,9 @@ package clients
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // transaction holds the commands that a client has queued since MULTI:

@@ -2,7 +2,7 @@ package env
 
 import (
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/store/replies"
 )
 
 // Counters are a node's statistics. They never decrease.

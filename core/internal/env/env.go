@@ -1,16 +1,16 @@
 package env
 
 import (
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/replies"
-	"github.com/ember-cluster/ember/core/session"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/replies"
+	"github.com/ember-cluster/ember/core/store/session"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // Env points to the state that the components of one node share. A component copies the pointers

@@ -7,18 +7,18 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/rdb"
+	"github.com/ember-cluster/ember/core/store/replies"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

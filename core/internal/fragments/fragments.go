@@ -8,8 +8,8 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // FullSync names the logged list of the keys that a full sync has yet to complete. A node that is

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // appendPersistence appends INFO persistence. A save is any moment at which all data were on disk.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/batch"
 	"github.com/ember-cluster/ember/core/internal/blocking"
 	"github.com/ember-cluster/ember/core/internal/clients"
@@ -16,12 +15,13 @@ import (
 	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/internal/waits"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/replies"
-	"github.com/ember-cluster/ember/core/session"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/replies"
+	"github.com/ember-cluster/ember/core/store/session"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // Process holds the facts about the process that INFO shows and only the driver knows.

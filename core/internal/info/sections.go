@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/acl"
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/slotlock"
-	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/session"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

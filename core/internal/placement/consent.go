@@ -3,8 +3,8 @@ package placement
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

@@ -2,7 +2,7 @@
 // and warns when one failure domain can take down the cluster or a shard. It also tells
 // whether the cluster has yet to use this node before another may be stopped (readiness.go).
 //
-// Package internal/planner has the rules: its Next is a pure function from the configuration and
+// Package core/planner has the rules: its Next is a pure function from the configuration and
 // the nodes' conditions to one change. The raft leader's [Manager] asks the nodes concerned whether
 // they object, and proposes the change as a compare-and-set on the version for which it was
 // planned. A deposed leader or a late proposal therefore does no harm, and a new leader needs no

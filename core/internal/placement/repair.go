@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/planner"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/planner"
 )
 
 // repair is the raft leader's state. None of it matters for safety.

@@ -1,8 +1,8 @@
 package propose
 
 import (
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file holds a client whose reply depends on another node or server.

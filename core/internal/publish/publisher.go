@@ -4,15 +4,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/decimal"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/session"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

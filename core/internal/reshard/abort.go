@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

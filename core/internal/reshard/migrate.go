@@ -6,10 +6,10 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/redirect"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

@@ -3,8 +3,8 @@ package save
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // departure passes on the roles of a node that shuts down, so that no client notices:

@@ -3,8 +3,8 @@ package save
 import (
 	"math"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file makes the driver write an RDB file for SAVE and BGSAVE. The driver fetches the keys

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/store"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/replies"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/replies"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // Host is the node, as the saver sees it.

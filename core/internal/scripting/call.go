@@ -3,12 +3,12 @@ package scripting
 import (
 	"strings"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/core/script"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/script"
 )
 
 // This file runs the commands that a script calls.

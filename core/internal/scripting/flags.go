@@ -3,9 +3,9 @@ package scripting
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/script"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/script"
 )
 
 // This file lets the node route and hold a script by the flags that it declares, before it runs.

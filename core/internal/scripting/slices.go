@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file runs long scripts in slices, one per step:

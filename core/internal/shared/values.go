@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/acl"
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // The names of the values that hold users.

@@ -4,8 +4,8 @@
 package slotlock
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // name names the staged value. It is a string with one bit for each slot, the lowest bit first, and

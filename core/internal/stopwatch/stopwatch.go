@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/slotload"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // Stopwatch times the commands of a node.

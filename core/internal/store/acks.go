@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/replies"
 )
 
 // AckWaits owns WAIT and WAITAOF, which wait until all earlier writes have reached replicas or

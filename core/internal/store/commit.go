@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/replies"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/replies"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

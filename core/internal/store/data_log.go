@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // dataLog owns the data log, which makes a node's keys survive a restart:

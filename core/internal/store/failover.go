@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

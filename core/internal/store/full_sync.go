@@ -1,9 +1,9 @@
 package store
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // Copy implements replication.Node.

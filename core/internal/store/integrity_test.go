@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // impossible stands for a pair of state and event that must panic.

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // LogReader reads entries back from the data log, for a replica that needs older ones than the

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 func recordOf(kind shard.Kind, body []byte) []byte {

@@ -5,10 +5,10 @@ import (
 
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/replication/shardhost"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
 // member is the node as a member of its shard. Store changes it, and its components read it.

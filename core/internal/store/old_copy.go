@@ -1,8 +1,8 @@
 package store
 
 import (
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

@@ -3,10 +3,10 @@ package store
 import (
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/slotmap"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )

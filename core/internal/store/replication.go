@@ -5,14 +5,14 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/replication/shardhost"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
 // This file binds the store to the replication machine (package replication). A shard that never

@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // reserve keeps the disk from filling up. A deletion is a record too, and only a rewrite shrinks

@@ -3,7 +3,7 @@ package store
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // tryEvent returns the role after an event, or roleCount if that panics.

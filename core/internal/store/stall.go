@@ -3,8 +3,8 @@ package store
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // stall limits how long clients wait for writes that a failed data log keeps from committing. The

@@ -1,8 +1,8 @@
 package store
 
 import (
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // Status is all that the command path must know about the store. deriveStatus computes it, and

@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/replies"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/replication/shardhost"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/replies"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/shardhost"
 )
 
 // Host is the node, as the store sees it. Its methods may execute commands, and so call the store.

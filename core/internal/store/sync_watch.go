@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // syncWatch knows the age of the oldest record that is not persisted. When that reaches a limit,

@@ -10,20 +10,20 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/acl"
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/core/script"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/rdb"
+	"github.com/ember-cluster/ember/core/store/script"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
-	"github.com/ember-cluster/ember/internal/simfile"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/simfile"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 )
 
 // controlsFile has the table of the variables that control a search for failing seeds.
-const controlsFile = "internal/search/controls.go"
+const controlsFile = "sim/search/controls.go"
 
 // checkControls reports other files that read those variables. Front ends that parse them on their
 // own come to disagree.

@@ -20,7 +20,7 @@
 //   - file-length, function-length, name: files and functions are short, and no file or package has
 //     a vague name such as "util".
 //   - unfinished, machine-path: no text file has a to-do note or a path on a developer's machine.
-//   - control: only internal/search/controls.go reads SIM_SEEDS and the other controls of a search.
+//   - control: only sim/search/controls.go reads SIM_SEEDS and the other controls of a search.
 //
 // # Readability rules
 //

@@ -10,7 +10,7 @@ import (
 // them statement by statement, so the rule RulePacked applies to them.
 var reviewed = []string{
 	"core", "core/internal/**",
-	"core/consensus", "core/gossip", "core/membership", "core/migration", "core/replication", "core/replies",
+	"core/consensus", "core/gossip", "core/membership", "core/migration", "core/replication", "core/store/replies",
 	"core/shard", "core/step", "core/topology",
 	"sim/cluster", "sim/cluster/internal/**", "sim/internal/spec",
 }

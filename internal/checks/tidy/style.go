@@ -64,7 +64,7 @@ func (c *checker) checkPackageDoc(p *goPackage) {
 
 // dispatchLoop is the only function that may be long. It is Lua's flat switch of instructions,
 // which any call would slow down.
-const dispatchLoop = "core/lua/execute.go execute"
+const dispatchLoop = "core/store/lua/execute.go execute"
 
 func (c *checker) checkLengths(file *goFile) {
 	if file.lines > maxFileLines {

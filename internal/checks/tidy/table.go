@@ -27,67 +27,67 @@ var dependencies = []row{
 	{packages: "core/redirect"},
 	{packages: "core/internal/errorreply"},
 	{packages: "core/random"},
-	{packages: "core/marks"},
+	{packages: "core/step/marks"},
 	{packages: "core/points"},
-	{packages: "internal/ratelimit"},
-	{packages: "core/step", ours: []string{"core/points", "core/wire", "internal/ratelimit"}},
+	{packages: "core/step/ratelimit"},
+	{packages: "core/step", ours: []string{"core/points", "core/wire", "core/step/ratelimit"}},
 	{packages: "internal/assert"},
-	{packages: "core/lua"},
+	{packages: "core/store/lua"},
 
 	// State.
 	{packages: "core/internal/slotmap", ours: []string{"core/slots", "core/wire"}},
 	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
-	{packages: "internal/planner", ours: []string{"core/slots", "core/step", "core/topology", "core/wire"}},
-	{packages: "core/internal/library", ours: []string{"core/resp"}},
+	{packages: "core/planner", ours: []string{"core/slots", "core/step", "core/topology", "core/wire"}},
+	{packages: "core/store/internal/library", ours: []string{"core/resp"}},
 	{packages: "core/internal/decimal"},
-	{packages: "core/internal/listpack"},
-	{packages: "core/keyspace", ours: []string{
-		"core/internal/decimal", "core/internal/library", "core/internal/slotmap", "core/internal/preempt",
-		"core/internal/listpack", "core/slots", "core/wire", "core/random", "core/marks", "core/points",
+	{packages: "core/store/internal/listpack"},
+	{packages: "core/store/keyspace", ours: []string{
+		"core/internal/decimal", "core/store/internal/library", "core/internal/slotmap", "core/internal/preempt",
+		"core/store/internal/listpack", "core/slots", "core/wire", "core/random", "core/step/marks", "core/points",
 	}},
-	{packages: "core/internal/slotlock", ours: []string{"core/keyspace", "core/slots"}},
-	{packages: "core/internal/fragments", ours: []string{"core/keyspace", "core/slots"}},
-	{packages: "core/rdb", ours: []string{
-		"core/internal/decimal", "core/internal/library", "core/internal/listpack", "core/keyspace", "core/slots",
+	{packages: "core/internal/slotlock", ours: []string{"core/store/keyspace", "core/slots"}},
+	{packages: "core/internal/fragments", ours: []string{"core/store/keyspace", "core/slots"}},
+	{packages: "core/store/rdb", ours: []string{
+		"core/internal/decimal", "core/store/internal/library", "core/store/internal/listpack", "core/store/keyspace", "core/slots",
 	}},
-	{packages: "core/acl"},
-	{packages: "core/internal/ordered"},
+	{packages: "core/store/acl"},
+	{packages: "core/store/internal/ordered"},
 	{packages: "core/internal/slotload", ours: []string{"core/slots"}},
-	{packages: "core/session", ours: []string{"core/internal/ordered", "core/resp", "core/acl", "core/slots"}},
-	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},
-	{packages: "core/command", ours: []string{
+	{packages: "core/store/session", ours: []string{"core/store/internal/ordered", "core/resp", "core/store/acl", "core/slots"}},
+	{packages: "core/store/settings", ours: []string{"core/store/keyspace", "core/store/session", "core/topology"}},
+	{packages: "core/store/command", ours: []string{
 		"core/internal/errorreply", "core/internal/slotload", "core/internal/slotlock",
-		"core/acl", "core/keyspace", "core/rdb", "core/topology", "core/session", "core/settings", "core/slots", "core/resp", "core/redirect", "core/step",
-		"core/wire", "core/random", "core/marks"}, others: []string{"github.com/zeebo/xxh3"}},
+		"core/store/acl", "core/store/keyspace", "core/store/rdb", "core/topology", "core/store/session", "core/store/settings", "core/slots", "core/resp", "core/redirect", "core/step",
+		"core/wire", "core/random", "core/step/marks"}, others: []string{"github.com/zeebo/xxh3"}},
 
 	// Protocols. They do not import each other, except that membership combines consensus and
 	// gossip. core combines all of them.
-	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/marks"}},
+	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/step/marks"}},
 	{packages: "core/consensus", ours: []string{"core/wire", "core/random", "internal/assert"},
 		others: []string{raft, "google.golang.org/protobuf"}},
 	{packages: "core/membership", ours: []string{
-		"core/consensus", "core/gossip", "core/internal/errorreply", "core/settings", "core/topology", "core/step",
-		"core/slots", "core/wire", "core/random", "core/marks", "core/points", "internal/assert",
+		"core/consensus", "core/gossip", "core/internal/errorreply", "core/store/settings", "core/topology", "core/step",
+		"core/slots", "core/wire", "core/random", "core/step/marks", "core/points", "internal/assert",
 	}},
-	{packages: "internal/hearing", ours: []string{"core/step", "core/wire"}},
-	{packages: "core/internal/health", ours: []string{"internal/hearing", "core/topology", "core/wire"}},
+	{packages: "core/replication/internal/hearing", ours: []string{"core/step", "core/wire"}},
+	{packages: "core/replication/internal/health", ours: []string{"core/replication/internal/hearing", "core/topology", "core/wire"}},
 	{packages: "core/replication", ours: []string{
-		"core/internal/health", "internal/hearing", "core/marks", "core/points", "core/topology", "core/step", "core/wire",
+		"core/replication/internal/health", "core/replication/internal/hearing", "core/step/marks", "core/points", "core/topology", "core/step", "core/wire",
 		"internal/assert",
 	}},
-	{packages: "internal/shardhost", ours: []string{
-		"core/membership", "core/replication", "core/settings", "core/step", "core/topology", "core/wire", "internal/hearing",
+	{packages: "core/replication/shardhost", ours: []string{
+		"core/membership", "core/replication", "core/store/settings", "core/step", "core/topology", "core/wire", "core/replication/internal/hearing",
 	}},
 	{packages: "core/migration", ours: []string{
-		"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points",
+		"core/internal/preempt", "core/store/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/step/marks", "core/points",
 		"internal/assert",
 	}},
 	{packages: "core/shard", ours: []string{
-		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire", "internal/assert",
+		"core/internal/fragments", "core/internal/preempt", "core/store/keyspace", "core/step", "core/slots", "core/wire", "internal/assert",
 	}},
-	{packages: "core/script", ours: []string{"core/internal/library", "core/lua", "core/resp"}},
-	{packages: "core/replies", ours: []string{
-		"core/internal/preempt", "core/internal/tally", "core/resp", "core/session", "core/step", "core/marks",
+	{packages: "core/store/script", ours: []string{"core/store/internal/library", "core/store/lua", "core/resp"}},
+	{packages: "core/store/replies", ours: []string{
+		"core/internal/preempt", "core/internal/tally", "core/resp", "core/store/session", "core/step", "core/step/marks",
 	}},
 
 	// The components of core.Node. Each may import the packages above, and the listed components.
@@ -100,29 +100,29 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env", "decimal", "slotload")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env", "slotload")},
-	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert", "internal/shardhost")},
+	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert", "core/replication/shardhost")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
 	{packages: "core/internal/scripting", ours: component("env", "clients", "library", "store")},
-	{packages: "core/internal/placement", ours: append(component("env", "store", "eviction"), "internal/planner")},
+	{packages: "core/internal/placement", ours: append(component("env", "store", "eviction"), "core/planner")},
 	{packages: "core/internal/info", ours: component(
 		"env", "batch", "blocking", "clients", "eviction", "export", "placement", "save", "scripting", "slotlock", "store", "waits")},
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},
 	{packages: "core/internal/shared", ours: component("env", "clients", "propose", "scripting")},
 	{packages: "core/internal/reshard", ours: component("env", "clients", "ownership", "propose", "roles", "scripting", "store")},
-	{packages: "core", ours: []string{"core/**", "internal/shardhost"}},
+	{packages: "core", ours: []string{"core/**", "core/replication/shardhost"}},
 
 	// Storage and transport interfaces, and their implementations.
 	{packages: "storage"},
-	{packages: "storage/disk", ours: []string{"storage"}, others: []string{"golang.org/x/sys"}},
+	{packages: "internal/disk", ours: []string{"storage"}, others: []string{"golang.org/x/sys"}},
 	{packages: "storage/disksim", ours: []string{"storage", "core/random"}},
-	{packages: "storage/storagetest", ours: []string{"storage"}}, // conformance tests
+	{packages: "internal/testing/storagetest", ours: []string{"storage"}}, // conformance tests
 	{packages: "transport"},
 	{packages: "transport/netsim", ours: []string{"transport", "core/random"}},
 	{packages: "transport/udp", ours: []string{"transport"}, others: []string{"golang.org/x/sys"}},
-	{packages: "transport/seal", ours: []string{"transport"}},
-	{packages: "transport/transporttest", ours: []string{"transport"}}, // conformance tests
+	{packages: "internal/seal", ours: []string{"transport"}},
+	{packages: "transport/internal/transporttest", ours: []string{"transport"}}, // conformance tests
 
 	// The simulator. sim works with any protocol, so it imports none; sim/cluster connects it to
 	// core.
@@ -130,28 +130,28 @@ var dependencies = []row{
 	{packages: "linearizability/redis", ours: []string{"linearizability/checker"}},
 	{packages: "linearizability", ours: []string{"linearizability/checker", "linearizability/redis"}},
 	{packages: "internal/spelling"},
-	{packages: "internal/watchdog"},
+	{packages: "sim/internal/watchdog"},
 	{packages: "sim", ours: []string{
-		"internal/spelling", "internal/watchdog", "core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
+		"internal/spelling", "sim/internal/watchdog", "core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
 	{packages: "sim/shrink", ours: []string{"sim"}},
-	{packages: "internal/story/timeline"},
-	{packages: "sim/view", ours: []string{"internal/story/timeline", "sim", "transport", "transport/netsim"}},
+	{packages: "sim/story/timeline"},
+	{packages: "sim/view", ours: []string{"sim/story/timeline", "sim", "transport", "transport/netsim"}},
 	{packages: "sim/message", ours: []string{"sim", "transport"}},
-	{packages: "internal/story", ours: []string{
-		"internal/story/timeline", "sim", "sim/view", "storage", "storage/disksim", "transport", "transport/netsim"}},
+	{packages: "sim/story", ours: []string{
+		"sim/story/timeline", "sim", "sim/view", "storage", "storage/disksim", "transport", "transport/netsim"}},
 	{packages: "sim/internal/models", ours: []string{"linearizability/checker"}},
 	{packages: "sim/history", ours: []string{"sim", "sim/internal/models", "sim/view", "linearizability/checker"}},
-	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
+	{packages: "sim/internal/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
 	{packages: "internal/textfile", others: []string{"golang.org/x/text"}},
-	{packages: "internal/search", ours: []string{
-		"internal/story", "internal/textfile", "internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"},
+	{packages: "sim/search", ours: []string{
+		"sim/story", "internal/textfile", "sim/internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"},
 		others: []string{"al.essio.dev/pkg/shellescape"}},
-	{packages: "internal/search/searchtest", ours: []string{"internal/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
+	{packages: "sim/search/searchtest", ours: []string{"sim/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
 	// The specification imports no protocol, so that the product cannot excuse itself.
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
-	{packages: "sim/simtest", ours: []string{"sim", "internal/search/**", "internal/watchdog", "sim/shrink", "sim/sweep"}},
+	{packages: "sim/simtest", ours: []string{"sim", "sim/search/**", "sim/internal/watchdog", "sim/shrink", "sim/sweep"}},
 	{packages: "sim/goroutines/internal/emberabi"},
 	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
@@ -166,10 +166,10 @@ var dependencies = []row{
 		"sim", "sim/goroutines/internal/caller", "sim/goroutines/internal/poll", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/tlsserver"},
-	{packages: "sim/goroutines/internal/wire", ours: []string{"internal/story"}},
+	{packages: "sim/goroutines/internal/wire", ours: []string{"sim/story"}},
 	{packages: "sim/goroutines/internal/postgres", ours: []string{
-		"internal/story", "sim/goroutines/internal/tlsserver",
-		"core/random", "sim", "internal/search", "sim/view", "transport", "transport/netsim"},
+		"sim/story", "sim/goroutines/internal/tlsserver",
+		"core/random", "sim", "sim/search", "sim/view", "transport", "transport/netsim"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
 		"sim/goroutines/internal/caller", "sim/goroutines/internal/files", "sim/goroutines/internal/poll",
@@ -178,23 +178,23 @@ var dependencies = []row{
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi", "sim/goroutines/internal/kernel"}},
 	{packages: "sim/goroutines/gotest", ours: []string{
-		"core/random", "sim", "sim/goroutines/internal/**", "internal/search", "internal/textfile", "sim/shrink", "sim/sweep",
+		"core/random", "sim", "sim/goroutines/internal/**", "sim/search", "internal/textfile", "sim/shrink", "sim/sweep",
 		"transport/netsim"}},
 	{packages: "sim/goroutines", ours: []string{
-		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "internal/search/**",
-		"internal/story/**", "sim/internal/models", "sim/shrink", "sim/simtest", "sim/view", "transport"}},
-	{packages: "internal/dumplog", ours: []string{"core/**"}},
-	{packages: "internal/logdriver", ours: []string{"core/settings", "core/step", "internal/assert", "storage"}},
-	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
+		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/search/**",
+		"sim/story/**", "sim/internal/models", "sim/shrink", "sim/simtest", "sim/view", "transport"}},
+	{packages: "core/store/dumplog", ours: []string{"core/**"}},
+	{packages: "storage/logdriver", ours: []string{"core/store/settings", "core/step", "internal/assert", "storage"}},
+	{packages: "sim/cluster/internal/model", ours: []string{"core/store/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
 	{packages: "sim/cluster/internal/ancestry", ours: []string{"core/replication"}},
-	{packages: "sim/cluster/internal/mirror", ours: []string{"core/keyspace", "core/replication", "core/shard", "core/slots"}},
+	{packages: "sim/cluster/internal/mirror", ours: []string{"core/store/keyspace", "core/replication", "core/shard", "core/slots"}},
 	{packages: "sim/cluster/internal/tap", ours: []string{"core/replication", "core/resp", "core/slots", "core/topology", "core/wire"}},
 	{packages: "sim/cluster/internal/respconn", ours: []string{"core/resp", "linearizability", "transport"}},
 	{packages: "sim/cluster/internal/compose", ours: []string{
-		"core/command", "core/keyspace", "core/random", "core/rdb", "core/resp", "core/session", "core/settings", "core/slots",
+		"core/store/command", "core/store/keyspace", "core/random", "core/store/rdb", "core/resp", "core/store/session", "core/store/settings", "core/slots",
 		"linearizability", "sim/cluster/internal/model", "sim/cluster/internal/respconn"}},
 	{packages: "sim/cluster/internal/workload", ours: []string{
-		"sim", "core/random", "core/settings", "core/slots", "linearizability",
+		"sim", "core/random", "core/store/settings", "core/slots", "linearizability",
 		"sim/cluster/internal/compose", "sim/cluster/internal/model"}},
 	// The checks and the actors of sim/cluster meet only in facts. Of the checks, sim/cluster may
 	// import nothing but the package that subscribes them.
@@ -212,15 +212,15 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/aim", ours: actor()},
 	// The actors do not import each other.
 	{packages: "sim/cluster/internal/node", ours: actor(
-		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog",
-		"internal/logdriver", "sim/cluster/internal/report", "sim/cluster/internal/tap")},
+		"sim/view", "storage", "storage/disksim", "internal/seal", "core/store/dumplog",
+		"storage/logdriver", "sim/cluster/internal/report", "sim/cluster/internal/tap")},
 	{packages: "sim/cluster/internal/client", ours: actor(
 		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/model",
 		"sim/cluster/internal/report", "sim/cluster/internal/workload", "transport/netsim")},
 	{packages: "sim/cluster/internal/client/sidetask", ours: actor(
 		"sim/cluster/internal/client", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload")},
 	{packages: "sim/cluster/internal/operator", ours: actor("sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/report")},
-	{packages: "sim/cluster/internal/drill", ours: actor("internal/logdriver", "sim/cluster/internal/report")},
+	{packages: "sim/cluster/internal/drill", ours: actor("storage/logdriver", "sim/cluster/internal/report")},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
@@ -236,34 +236,34 @@ var dependencies = []row{
 		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
 		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client/**",
 		"sim/cluster/internal/operator", "sim/cluster/internal/drill", "sim/cluster/internal/service",
-		"internal/spelling", "internal/story", "sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
+		"internal/spelling", "sim/story", "sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
 	{packages: "sim/scenarios/internal/detection", ours: []string{"sim", "core/gossip", "core/random", "core/wire", "transport"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "sim/scenarios/internal/detection", "internal/spelling",
-		"core/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
+		"core/step/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
 
 	// Shared by all programs.
 	{packages: "internal/version"},
 
 	// The simulator's command line. It uses neither the real storage nor the real transport.
-	{packages: "internal/simcommand", ours: []string{
-		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view",
-		"internal/search", "internal/story", "internal/textfile", "internal/version", "internal/watchdog"},
+	{packages: "sim/program/simcommand", ours: []string{
+		"sim", "sim/internal/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view",
+		"sim/search", "sim/story", "internal/textfile", "internal/version", "sim/internal/watchdog"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "sim/program", ours: []string{
-		"sim", "sim/shrink", "sim/view", "internal/search", "internal/simcommand", "internal/spelling", "internal/story"}},
+		"sim", "sim/shrink", "sim/view", "sim/search", "sim/program/simcommand", "internal/spelling", "sim/story"}},
 
 	// Runs a simulated protocol on real sockets and disks.
-	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},
+	{packages: "process", ours: []string{"core/random", "sim", "storage", "internal/disk", "transport", "transport/udp"}},
 
-	{packages: "internal/busy", ours: []string{"internal/shardhost", "storage"}},
+	{packages: "transport/busy", ours: []string{"core/replication/shardhost", "storage"}},
 
 	// Membership and slot ownership for other services. It needs neither the commands nor the
 	// simulator's tools. It imports sim because a member is a sim.Process, on real sockets too.
 	{packages: "member", ours: []string{
-		"core/gossip", "core/membership", "core/random", "core/replication", "core/settings", "core/slots", "core/step",
-		"core/topology", "core/wire", "internal/busy", "internal/logdriver", "internal/planner", "internal/shardhost",
-		"process", "sim", "storage", "storage/disk", "transport", "transport/seal", "transport/udp",
+		"core/gossip", "core/membership", "core/random", "core/replication", "core/store/settings", "core/slots", "core/step",
+		"core/topology", "core/wire", "transport/busy", "storage/logdriver", "core/planner", "core/replication/shardhost",
+		"process", "sim", "storage", "internal/disk", "transport", "internal/seal", "transport/udp",
 	}},
 	{packages: "member/memberhttp", ours: []string{"member"}},
 
@@ -271,99 +271,99 @@ var dependencies = []row{
 	// Builds and runs the simulator with planted bugs, so it does not import it.
 	{packages: "sim/mutants", ours: []string{"sim", "sim/internal/variants", "sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
 
-	// A real node. internal/server changes no process-wide state; internal/daemon does.
-	{packages: "internal/oserror", ours: []string{"storage"}},
-	{packages: "internal/aof", ours: []string{"core/**"}, others: []string{"golang.org/x/sys"}},
+	// A real node. internal/server changes no process-wide state; internal/server/daemon does.
+	{packages: "internal/server/oserror", ours: []string{"storage"}},
+	{packages: "internal/server/aof", ours: []string{"core/**"}, others: []string{"golang.org/x/sys"}},
 	{packages: "internal/respclient", ours: []string{"core/resp", "core/slots"}},
 	{packages: "internal/testing/freeport"},
 	{packages: "internal/testing/testcert"},
 	{packages: "internal/testing/longtest"},
 	{packages: "internal/server/servertest", ours: []string{
-		"core/random", "core/redirect", "core/resp", "storage", "storage/disk", "storage/disksim",
+		"core/random", "core/redirect", "core/resp", "storage", "internal/disk", "storage/disksim",
 		"internal/testing/freeport", "internal/respclient", "internal/testing/testcert"}},
-	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/spelling", "internal/textfile"}},
-	{packages: "internal/server/logging", ours: []string{"core", "internal/ratelimit"}},
-	{packages: "internal/server/wal", ours: []string{"core/**", "storage", "internal/logdriver", "internal/oserror"}},
-	{packages: "internal/server/clientio", ours: []string{"core", "core/settings", "internal/server/config"},
+	{packages: "internal/server/config", ours: []string{"core/**", "internal/server/oserror", "internal/spelling", "internal/textfile"}},
+	{packages: "internal/server/logging", ours: []string{"core", "core/step/ratelimit"}},
+	{packages: "internal/server/wal", ours: []string{"core/**", "storage", "storage/logdriver", "internal/server/oserror"}},
+	{packages: "internal/server/clientio", ours: []string{"core", "core/store/settings", "internal/server/config"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/server/relay", ours: []string{"core/wire", "internal/server/clientio"}},
-	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/respclient", "internal/server/wal"}},
+	{packages: "internal/server/bootstrap", ours: []string{"core/**", "storage", "internal/disk", "internal/respclient", "internal/server/wal"}},
 	{packages: "internal/server/nodedir", ours: []string{
-		"core/**", "storage", "storage/disk", "internal/aof", "internal/bootstrap", "internal/dumplog",
+		"core/**", "storage", "internal/disk", "internal/server/aof", "internal/server/bootstrap", "core/store/dumplog",
 		"internal/server/config", "internal/server/wal"}, others: []string{"golang.org/x/sys"}},
 	{packages: "internal/server", ours: []string{
-		"core/**", "storage", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
-		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
-		"internal/bootstrap", "internal/busy", "internal/logdriver", "internal/server/nodedir", "internal/server/wal", "internal/textfile"},
+		"core/**", "storage", "transport", "internal/seal", "transport/udp", "internal/server/aof", "internal/server/oserror", "internal/respclient",
+		"core/store/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
+		"internal/server/bootstrap", "transport/busy", "storage/logdriver", "internal/server/nodedir", "internal/server/wal", "internal/textfile"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/testing/nodetest", ours: []string{
-		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest",
+		"core/topology", "core/wire", "internal/server/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest",
 		"internal/testing/longtest"}},
-	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},
-	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
+	{packages: "internal/server/embedded", ours: []string{"core/store/settings", "core/topology", "internal/server", "internal/server/config"}},
+	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/server/embedded"}},
 	{packages: "embertest", ours: []string{
 		"core/**", "sim", "sim/cluster/bare", "sim/goroutines", "sim/shrink", "sim/sweep", "sim/view", "transport", "transport/netsim",
-		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/search/**", "internal/server/config",
-		"internal/story/timeline"}},
-	{packages: "internal/daemon", ours: []string{
-		"core", "core/command", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
+		"internal/server/bootstrap", "internal/server/embedded", "internal/respclient", "sim/search/**", "internal/server/config",
+		"sim/story/timeline"}},
+	{packages: "internal/server/daemon", ours: []string{
+		"core", "core/store/command", "core/store/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
 		others: []string{"github.com/prometheus/client_golang", "golang.org/x/sys"}},
 	{packages: "internal/tools/connect", ours: []string{"internal/respclient", "internal/server/config", "internal/textfile"}},
 	{packages: "internal/tools/client", ours: []string{
-		"core/command", "core/redirect", "core/resp", "internal/oserror", "internal/respclient", "internal/textfile",
+		"core/store/command", "core/redirect", "core/resp", "internal/server/oserror", "internal/respclient", "internal/textfile",
 		"internal/tools/connect"},
 		others: []string{"golang.org/x/term"}},
 	{packages: "internal/tools/subcommand", ours: []string{"internal/server/logging"}, others: []string{"github.com/alecthomas/kong"}},
 	{packages: "internal/tools/progress", others: []string{"github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "internal/tools/remote", ours: []string{"core/resp", "core/slots", "internal/respclient", "internal/tools/connect"}},
 	{packages: "internal/tools/survey", ours: []string{
-		"core/resp", "core/settings", "core/slots", "core/topology", "internal/respclient", "internal/tools/remote"}},
+		"core/resp", "core/store/settings", "core/slots", "core/topology", "internal/respclient", "internal/tools/remote"}},
 	{packages: "internal/tools/survey/surveytest", ours: []string{"internal/tools/survey"}},
 	{packages: "internal/tools/status", ours: []string{
-		"core/command", "core/slots", "core/topology", "internal/tools/progress", "internal/tools/remote", "internal/tools/subcommand",
+		"core/store/command", "core/slots", "core/topology", "internal/tools/progress", "internal/tools/remote", "internal/tools/subcommand",
 		"internal/tools/survey"}},
 	{packages: "internal/tools/directory", ours: []string{
-		"core/**", "storage", "storage/disk", "internal/server/wal", "internal/tools/progress", "internal/tools/subcommand"}},
+		"core/**", "storage", "internal/disk", "internal/server/wal", "internal/tools/progress", "internal/tools/subcommand"}},
 	{packages: "internal/tools/backup", ours: []string{
 		"core/**", "internal/respclient", "internal/tools/directory", "internal/tools/progress", "internal/tools/remote",
 		"internal/tools/subcommand", "internal/tools/survey"}},
 	{packages: "internal/tools/reshard", ours: []string{
 		"core/resp", "core/slots", "core/topology", "internal/respclient", "internal/tools/remote", "internal/tools/subcommand",
-		"core/command", "core/settings", "core/wire", "internal/planner", "internal/tools/survey"},
+		"core/store/command", "core/store/settings", "core/wire", "core/planner", "internal/tools/survey"},
 		others: []string{"github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "internal/tools/rediscli", ours: []string{
 		"core", "core/slots", "internal/respclient", "internal/server/logging", "internal/version", "internal/tools/client",
 		"internal/tools/remote", "internal/tools/subcommand"},
 		others: []string{"github.com/alecthomas/kong"}},
 	{packages: "internal/tools/dev", ours: []string{
-		"core/settings", "core/topology", "internal/bootstrap", "internal/respclient", "internal/server/config",
+		"core/store/settings", "core/topology", "internal/server/bootstrap", "internal/respclient", "internal/server/config",
 		"internal/tools/subcommand"}},
 	{packages: "internal/tools"}, // tests
 
 	// Commands and tools.
-	{packages: "internal/simfile", ours: []string{
-		"sim", "sim/cluster", "internal/spelling", "internal/server/config", "core/random", "core/settings", "core/slots",
+	{packages: "sim/cluster/simfile", ours: []string{
+		"sim", "sim/cluster", "internal/spelling", "internal/server/config", "core/random", "core/store/settings", "core/slots",
 		"core/topology"}},
 	{packages: "sim/scenarios/record"},
 	{packages: "cmd/embersim", ours: []string{
-		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks",
-		"sim/parallel", "internal/simfile",
-		"internal/search", "internal/simcommand", "internal/story", "linearizability"}},
-	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools/**"}},
+		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/step/marks",
+		"sim/parallel", "sim/cluster/simfile",
+		"sim/search", "sim/program/simcommand", "sim/story", "linearizability"}},
+	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/server/daemon", "internal/tools/**"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/internal/realnodetest"}, // tests
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
-	{packages: "bench/server", ours: []string{
+	{packages: "bench/internal/server", ours: []string{
 		"core/resp", "internal/respclient", "internal/testing/freeport", "internal/testing/testcert"},
 		others: []string{"golang.org/x/sys"}},
-	{packages: "bench/internal/commands", ours: []string{"bench/server"}},
-	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
-	{packages: "bench/profile", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},
-	{packages: "bench/instructions", ours: []string{"bench/server", "core", "core/random", "core/settings"}},
-	{packages: "bench", ours: []string{"bench/internal/commands", "bench/load", "bench/server", "internal/respclient"}},
+	{packages: "bench/internal/commands", ours: []string{"bench/internal/server"}},
+	{packages: "bench/internal/load", ours: []string{"bench/internal/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
+	{packages: "bench/profile", ours: []string{"bench/internal/commands", "bench/internal/load", "bench/internal/server"}},
+	{packages: "bench/instructions", ours: []string{"bench/internal/server", "core", "core/random", "core/store/settings"}},
+	{packages: "bench", ours: []string{"bench/internal/commands", "bench/internal/load", "bench/internal/server", "internal/respclient"}},
 	{packages: "internal/checks/tidy/**"},
 	{packages: "internal/checks/api"},
-	{packages: "internal/checks/gaps", ours: []string{"sim/sweep"}},
+	{packages: "sim/scenarios/gaps", ours: []string{"sim/sweep"}},
 	{packages: "internal/checks/parsers"},    // tests
 	{packages: "internal/checks/portable"},   // tests
 	{packages: "internal/checks/servedtest"}, // tests
@@ -372,9 +372,9 @@ var dependencies = []row{
 // component returns what a component of core.Node may import: the packages on which core is built,
 // and the named packages of core/internal.
 func component(names ...string) []string {
-	allowed := strings.Fields(`core/acl core/command core/internal/preempt core/internal/tally core/keyspace core/marks
-		core/membership core/migration core/points core/random core/rdb core/redirect core/replication
-		core/replies core/resp core/script core/session core/settings core/shard core/slots core/step
+	allowed := strings.Fields(`core/store/acl core/store/command core/internal/preempt core/internal/tally core/store/keyspace core/step/marks
+		core/membership core/migration core/points core/random core/store/rdb core/redirect core/replication
+		core/store/replies core/resp core/store/script core/store/session core/store/settings core/shard core/slots core/step
 		core/topology core/wire core/internal/slotmap`)
 	for _, name := range names {
 		allowed = append(allowed, "core/internal/"+name)
@@ -423,11 +423,11 @@ type scope struct {
 var deterministic = []scope{
 	{packages: "core/**"},
 	{packages: "internal/assert"},
-	{packages: "internal/hearing"},
-	{packages: "internal/logdriver"},
-	{packages: "internal/planner"},
-	{packages: "internal/ratelimit"},
-	{packages: "internal/shardhost"},
+	{packages: "core/replication/internal/hearing"},
+	{packages: "storage/logdriver"},
+	{packages: "core/planner"},
+	{packages: "core/step/ratelimit"},
+	{packages: "core/replication/shardhost"},
 	{packages: "sim/**"},
 	{packages: "storage", also: []string{"sync"}}, // a real node syncs the log in another goroutine
 	{packages: "storage/disksim"},
@@ -435,7 +435,7 @@ var deterministic = []scope{
 	{packages: "transport/netsim"},
 	// The state machines of seal are simulated, but a real node calls its bus from several
 	// goroutines.
-	{packages: "transport/seal", also: []string{"crypto/aes", "crypto/cipher", "crypto/hkdf", "sync"}},
+	{packages: "internal/seal", also: []string{"crypto/aes", "crypto/cipher", "crypto/hkdf", "sync"}},
 	{packages: "linearizability/**"},
 }
 

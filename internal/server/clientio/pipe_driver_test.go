@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // fullPipe has no input, and no room for output.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // applyFlags applies the command line after the configuration file's name.

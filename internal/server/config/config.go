@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // BusPortOffset is the default distance from the client port to the cluster port, as in Redis.

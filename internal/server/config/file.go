@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/textfile"
 )
 

@@ -7,7 +7,7 @@ import (
 )
 
 // Flags holds the settings that can only be set at startup. Each tag names an entry in
-// core/settings/table.go, which has the default and the description. A field is a string, or has an
+// core/store/settings/table.go, which has the default and the description. A field is a string, or has an
 // UnmarshalText method that validates it. CONFIG GET reports it as fmt.Sprint formats it.
 type Flags struct {
 	Port            PortNumber `setting:"port"`

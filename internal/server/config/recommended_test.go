@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // These tests keep docs/store/production.md, its example and deploy/ in step with the settings that

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

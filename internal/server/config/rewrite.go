@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/core/store/settings"
+	"github.com/ember-cluster/ember/internal/server/oserror"
 	"github.com/ember-cluster/ember/internal/textfile"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/textfile"
 )
@@ -58,7 +58,7 @@ func TestEarlierReleaseStillWorks(t *testing.T) {
 func TestFlagsAreInTheTable(t *testing.T) {
 	for field := range reflect.TypeFor[Flags]().Fields() {
 		if d, ok := settings.Lookup(field.Tag.Get("setting")); !ok || d.Changeable() && d.Name != "bind" {
-			t.Errorf("Flags.%s has no startOnly entry in core/settings/table.go", field.Name)
+			t.Errorf("Flags.%s has no startOnly entry in core/store/settings/table.go", field.Name)
 		}
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/acl"
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/settings"
+	"github.com/ember-cluster/ember/internal/server/oserror"
 	"github.com/ember-cluster/ember/internal/textfile"
 )
 

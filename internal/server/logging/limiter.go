@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/ratelimit"
+	"github.com/ember-cluster/ember/core/step/ratelimit"
 )
 
 // messageRate applies to each message text separately.

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/internal/aof"
+	"github.com/ember-cluster/ember/core/store/settings"
+	"github.com/ember-cluster/ember/internal/server/aof"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"

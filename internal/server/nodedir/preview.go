@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 )
 

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/ember-cluster/ember/internal/aof"
+	"github.com/ember-cluster/ember/internal/server/aof"
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/wal"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 func directoryAt(t *testing.T, dir string) *Directory {

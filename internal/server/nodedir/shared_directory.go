@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // The nodes of a Redis Cluster can share a directory if each has its own cluster-config-file. The

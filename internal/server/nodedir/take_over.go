@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/store/acl"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // FaultyDisk is a real directory with injectable failures.

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/disksim"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // simulatedLog is a Log on a simulated disk, in a synctest bubble. Whenever the log reports a

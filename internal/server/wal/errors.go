@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/internal/server/oserror"
 	"github.com/ember-cluster/ember/storage"
 )
 

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/internal/logdriver"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // Log is one of the node's write-ahead logs. The event loop writes records to the page cache before

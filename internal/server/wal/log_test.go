@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/internal/logdriver"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // testLog is a Log that sends its events to channels.

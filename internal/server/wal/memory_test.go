@@ -3,8 +3,8 @@ package wal
 import (
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/testing/storagetest"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/storagetest"
 )
 
 type memoryHarness struct{ directory *MemoryDirectory }

@@ -3,7 +3,7 @@ package wal
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/internal/logdriver"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // Start starts the syncer. The log must be open.

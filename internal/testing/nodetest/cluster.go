@@ -8,7 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/store/acl"
 	"github.com/ember-cluster/ember/internal/tools/remote"
 )
 

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/internal/tools/progress"
 	"github.com/ember-cluster/ember/internal/tools/remote"
 	"github.com/ember-cluster/ember/internal/tools/subcommand"

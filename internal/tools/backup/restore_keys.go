@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/tools/remote"
 )

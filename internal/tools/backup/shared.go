@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/store/acl"
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/tools/remote"
 )

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/internal/oserror"
+	"github.com/ember-cluster/ember/internal/server/oserror"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/internal/tools/connect"
 )

@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/oserror"
 	"github.com/ember-cluster/ember/internal/respclient"
+	"github.com/ember-cluster/ember/internal/server/oserror"
 )
 
 // fetchSnapshot runs --rdb. The path "-" is standard output.

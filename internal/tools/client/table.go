@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // This file has completion and help. Both use the program's own command table, so they work without

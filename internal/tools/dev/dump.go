@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // shareDump links dir's dump file and AOF, if any, into the directories of a new cluster. Each node

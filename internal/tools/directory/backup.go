@@ -13,11 +13,11 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/tools/progress"
 	"github.com/ember-cluster/ember/internal/tools/subcommand"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // backupCommand is `embernode backup`, which makes a point-in-time copy of a node's directory.

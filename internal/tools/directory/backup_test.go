@@ -10,11 +10,11 @@ import (
 
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/disk"
+	"github.com/ember-cluster/ember/internal/server/bootstrap"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // A full target disk is not reported as damage to the source.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/tools/subcommand"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // initCommand is `embernode init`, which lets the first node in a directory found a cluster.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // After root has repaired a directory, the node's user can still open its files.

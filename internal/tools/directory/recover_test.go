@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/server/wal"

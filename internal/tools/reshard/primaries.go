@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/planner"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/planner"
 	"github.com/ember-cluster/ember/internal/tools/remote"
 	"github.com/ember-cluster/ember/internal/tools/survey"
 )

@@ -1,7 +1,7 @@
 package survey
 
 import (
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/respclient"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A report names a cause only if the failure goes away when that one thing changes. Shrinking shows

@@ -70,9 +70,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // The exit statuses, which are those of go test.

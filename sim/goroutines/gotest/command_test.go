@@ -15,9 +15,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // sample is a module that knows nothing of Ember.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 

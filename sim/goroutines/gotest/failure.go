@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A report is what the command prints about a part.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 var usage = `Usage: embersim test [flags] [packages] [-args test flags]

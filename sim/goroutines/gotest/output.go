@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // printAll prints the packages in order, each test as soon as it is done.

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A testPackage is a package that the command line names.

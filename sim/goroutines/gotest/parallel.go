@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // parallelTests is the name under which a package's parallel tests run together. No Go test can

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/tlsserver"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 var (

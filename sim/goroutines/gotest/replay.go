@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A replay is one run of a test, whose switches are all listed. Its text is SCOPE:SEED:SWITCHES.

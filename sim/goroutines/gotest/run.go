@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/antithesis"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
@@ -20,6 +19,7 @@ import (
 	"github.com/ember-cluster/ember/sim/goroutines/internal/postgres"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 

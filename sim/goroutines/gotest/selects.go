@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A choice is a select that had several ready cases.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/emberabi"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/stacks"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 

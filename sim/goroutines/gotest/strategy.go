@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // By default a part gets no more seeds once it has reached one of these.

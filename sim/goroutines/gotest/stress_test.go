@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 func TestStressGivesANote(t *testing.T) {

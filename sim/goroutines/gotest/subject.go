@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/schedule"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A part is a whole test or one of its subtests. It is the subject of one search.

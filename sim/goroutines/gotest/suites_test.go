@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 func TestNothingHidesAFailure(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // A test is a top-level test, example or fuzz target, or the parallel tests of a package together.

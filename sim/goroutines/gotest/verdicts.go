@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ember-cluster/ember/internal/search"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // The statuses, as go test prints them. Only statusFail fails the command.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/ember-cluster/ember/internal/embedded"
+	"github.com/ember-cluster/ember/internal/server/embedded"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 

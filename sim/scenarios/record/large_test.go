@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simcommand"
-	"github.com/ember-cluster/ember/internal/simfile"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/cluster/simfile"
+	"github.com/ember-cluster/ember/sim/program/simcommand"
 )
 
 var nodes = flag.Int("nodes", 10, "the size at which TestLargeCluster runs its file")

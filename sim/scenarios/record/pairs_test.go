@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simfile"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/cluster/simfile"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/simfile"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/cluster/simfile"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update the tables in the manual and in README.md")

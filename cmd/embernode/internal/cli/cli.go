@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/ember-cluster/ember/internal/daemon"
+	"github.com/ember-cluster/ember/internal/server/daemon"
 	"github.com/ember-cluster/ember/internal/tools/backup"
 	"github.com/ember-cluster/ember/internal/tools/dev"
 	"github.com/ember-cluster/ember/internal/tools/directory"

@@ -13,11 +13,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // kills is the total number of kills: go test -run Killed -kills 200

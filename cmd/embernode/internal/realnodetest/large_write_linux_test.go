@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"

@@ -9,11 +9,11 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/testing/nodetest"
 	"github.com/ember-cluster/ember/storage"
-	"github.com/ember-cluster/ember/storage/disk"
 )
 
 // dirWithSlots returns the directory and the ID of a stopped node that owns slots 1 to 3.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // A script that only calls one command is equivalent to that command, so the history records it as

@@ -3,8 +3,8 @@ package client
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )

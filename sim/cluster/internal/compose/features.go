@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // tokensOf returns the keywords among some arguments, at any depth.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // fillers has the groups of the command table that work on one type of key, each with the commands

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 

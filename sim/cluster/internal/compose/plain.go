@@ -3,7 +3,7 @@ package compose
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // Plain draws a command of a group on some of the given keys, which hold only that group's type.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/linearizability"
 )
 

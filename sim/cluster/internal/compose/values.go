@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 )
 
 // The values of arguments come from small sets, so that commands find what others have written.

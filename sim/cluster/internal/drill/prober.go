@@ -10,10 +10,10 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // Invariant: while the faults stay as they are, each shard accepts a client's write within three

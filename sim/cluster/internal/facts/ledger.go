@@ -3,7 +3,7 @@ package facts
 import (
 	"iter"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 

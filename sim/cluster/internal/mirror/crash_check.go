@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // This file checks how a log is loaded if it ends within a rewrite, or between any two records of

@@ -9,9 +9,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // View is what a restart would recover if the log ended with a certain record.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // Contents is the data that results from a sequence of mutations, by key.

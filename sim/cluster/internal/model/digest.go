@@ -1,6 +1,6 @@
 package model
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import "github.com/ember-cluster/ember/core/store/keyspace"
 
 // Digest returns a hash of the value and its expiry time. It is 0 only for a nil value, which
 // stands for a missing key.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
 )
 

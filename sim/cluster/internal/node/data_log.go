@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/internal/logdriver"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // KeepsData reports whether a node with this policy writes a data log.

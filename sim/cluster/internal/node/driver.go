@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -17,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/sim/view"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 	"github.com/ember-cluster/ember/transport"
 )
 

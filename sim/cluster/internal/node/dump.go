@@ -5,9 +5,9 @@ import (
 	"math"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/store/dumplog"
+	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/dumplog"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // append executes an Append effect, and reports whether the log has accepted the record.

@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/seal"
 )
 
 // clusterSecret is the shared secret of a sealed cluster.

@@ -5,8 +5,8 @@ import (
 	"iter"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // slowDisk makes a log's Sync take virtual time, during which the node keeps appending. The sync

@@ -7,9 +7,9 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/logdriver"
 )
 
 // syncer runs a log's logdriver.Machine on virtual time, as a goroutine does in the server. It

@@ -3,7 +3,7 @@ package workload
 import (
 	"strconv"
 
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/settings"
 )
 
 // InputHalfCommand sends the given number of bytes of a command that never ends, on an exclusive

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim/story"
 )
 
 // The buggify points of the host.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/search"
-	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/search"
+	"github.com/ember-cluster/ember/sim/story"
 	"github.com/ember-cluster/ember/sim/view"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	stories "github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
+	stories "github.com/ember-cluster/ember/sim/story"
 	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )

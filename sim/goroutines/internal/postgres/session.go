@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines/internal/tlsserver"
+	"github.com/ember-cluster/ember/sim/story"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
 )

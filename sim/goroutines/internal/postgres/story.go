@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim/story"
 )
 
 // tell adds a turn to the story.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim/story"
 )
 
 // A transcript follows both directions of a connection, and turns each statement and its result

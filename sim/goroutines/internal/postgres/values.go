@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim/story"
 )
 
 // The object IDs of the types whose binary format the story can read.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim/story"
 )
 
 // preface is what a client of HTTP/2 writes first. Frames follow, as in RFC 9113:

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim/story"
 )
 
 // Decode returns the exchanges of a connection, or nil if it speaks another protocol.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/story"
+	"github.com/ember-cluster/ember/sim/story"
 	"pgregory.net/rapid"
 )
 

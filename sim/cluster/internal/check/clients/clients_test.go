@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/store/keyspace"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"

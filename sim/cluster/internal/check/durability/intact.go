@@ -1,8 +1,8 @@
 package durability
 
 import (
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"

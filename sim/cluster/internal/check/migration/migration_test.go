@@ -3,9 +3,9 @@ package migration
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"

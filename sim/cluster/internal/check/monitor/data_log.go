@@ -2,10 +2,10 @@ package monitor
 
 import (
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )

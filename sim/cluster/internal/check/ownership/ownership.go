@@ -4,9 +4,9 @@
 package ownership
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"

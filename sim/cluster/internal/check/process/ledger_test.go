@@ -3,8 +3,8 @@ package process
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"

@@ -1,8 +1,8 @@
 package replies
 
 import (
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // Invariant: a read of a key would wait while the key's last write is not committed. This is

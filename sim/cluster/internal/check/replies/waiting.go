@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )

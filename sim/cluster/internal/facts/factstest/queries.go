@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/consensus"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
