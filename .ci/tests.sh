@@ -105,7 +105,7 @@ check_narrow() {
   export RAPID_CHECKS=20
   # Without CI_ALL, test only the packages that decode numbers and lengths from outside or size
   # memory by them.
-  local packages=(./core/{command,keyspace,rdb,replication,resp,script,shard,topology,wire})
+  local packages=(./core/{replication,resp,topology,wire} ./core/store/{command,datalog,keyspace,rdb,script})
   if [[ -n ${CI_ALL:-} ]]; then
     packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... | grep -v /sim/scenarios))
   fi
@@ -115,7 +115,8 @@ check_narrow() {
 # check_race runs the packages that have goroutines under the race detector. Of the two with many tests of
 # real nodes, only CI_ALL runs all. Those that begin with TestRace start each of a node's goroutines.
 check_race() {
-  local some='^TestRace' packages=(. ./transport/udp/... ./internal/disk ./internal/{busy,search,daemon} ./internal/server/{clientio,logging,relay,wal})
+  local some='^TestRace' packages=(. ./transport/udp/... ./transport/busy ./internal/disk ./sim/search)
+  packages+=(./internal/server/{clientio,daemon,logging,relay,wal})
   need_redis
   if [[ -n ${CI_ALL:-} ]]; then
     need_namespaces

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/settings"
 )
 
@@ -154,7 +154,7 @@ func TestNodeRefusesTheWrongDataLog(t *testing.T) {
 	h.expect(0, "SET a 2", "+OK\r\n")
 	h.persistData()
 	h.persist()
-	untied := append(other.data[:len(other.data):len(other.data)], string(shard.BlankOwnership()))
+	untied := append(other.data[:len(other.data):len(other.data)], string(datalog.BlankOwnership()))
 	for name, test := range map[string]struct {
 		data    []string
 		refusal string

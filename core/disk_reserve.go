@@ -8,7 +8,7 @@ import (
 )
 
 // This file says which writes a node accepts when its disk has only the reserve left; see
-// core/internal/store/reserve.go.
+// core/internal/shard/reserve.go.
 
 // errDiskReserve begins like Redis's error for a full disk.
 var errDiskReserve = command.LogFailed("No space left on device, except the reserve for deleting keys (aof-disk-reserve)")

@@ -9,9 +9,9 @@ import (
 
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
@@ -312,7 +312,7 @@ func digests(space *keyspace.Space) (lines []string) {
 // replayed returns the keys that a restart would load.
 func (d *disturbedShard) replayed(h *harness) *keyspace.Space {
 	space, last := keyspace.New(1), uint64(len(h.data))
-	replay := shard.NewReplay(space)
+	replay := datalog.NewReplay(space)
 	for position := max(h.dataReleased, 1); position <= last; position++ {
 		if err := replay.Read(position, []byte(h.data[position-1])); err != nil {
 			d.t.Fatal(err)

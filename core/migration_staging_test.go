@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/settings"
 )
@@ -81,7 +81,7 @@ func TestMigratedKeyIsWholeOrMissingWhereverTheLogEnds(t *testing.T) {
 				begin(g)
 				g.awaitArrivalOfA()
 				space := keyspace.New(1)
-				replay := shard.NewReplay(space)
+				replay := datalog.NewReplay(space)
 				for i, record := range g.nodes[2].data {
 					if err := replay.Read(uint64(i+1), []byte(record)); err != nil {
 						t.Fatal(err)

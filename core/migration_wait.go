@@ -8,7 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/reshard"
-	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
@@ -33,7 +33,7 @@ type blockedSlots struct {
 
 	at        *step.Current
 	migration *migration.Machine
-	store     *store.Store
+	store     *shard.Store
 }
 
 // any reports whether a migration makes commands wait on some slot.

@@ -19,10 +19,10 @@ import (
 	"github.com/ember-cluster/ember/core/internal/roles"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/internal/shared"
 	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
-	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
@@ -87,7 +87,7 @@ type Node struct {
 	expiry   activeExpiry
 	memory   eviction.Limiter
 	reclaim  eviction.Reclaimer
-	store    store.Store
+	store    shard.Store
 	saves    save.Saver
 	exports  export.List
 

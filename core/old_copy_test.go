@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 )
 
 // interruptedFullSync is a shard whose replica, node 1, has received a part of a full sync.
@@ -88,7 +88,7 @@ func TestTakeoverDuringAFullSyncUsesTheOldCopy(t *testing.T) {
 // The primary returns without its data log. The replica's old copy is then the longest log.
 func TestEmptyPrimaryDoesNotReplaceTheOldCopy(t *testing.T) {
 	s := newInterruptedFullSync(t)
-	s.restart(0).load([]string{string(shard.BlankOwnership())})
+	s.restart(0).load([]string{string(datalog.BlankOwnership())})
 	s.restartWhenAsked()
 	s.awaitReply(1, "STRLEN k49", ":1000")
 	s.awaitInSync(2)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -147,7 +147,7 @@ func (r *pairRun) checkLog(i int) {
 		return
 	}
 	loaded := keyspace.New(1)
-	replay := shard.NewReplay(loaded)
+	replay := datalog.NewReplay(loaded)
 	for at := max(h.dataReleased, 1); at <= uint64(len(h.data)); at++ {
 		if err := replay.Read(at, []byte(h.data[at-1])); err != nil {
 			r.t.Fatalf("the data log of n%d: %v", i+1, err)

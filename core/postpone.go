@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -176,7 +176,7 @@ func (n *Node) holdForBoot(c *clients.Client, p *clients.Request) bool {
 // become its primary. The old primary may already know that, and would redirect the client back
 // here.
 func (n *Node) holdForPromotion(c *clients.Client, p *clients.Request) bool {
-	if n.store.Status.Role != store.Promoting || !n.mayRun(c, p) {
+	if n.store.Status.Role != shard.Promoting || !n.mayRun(c, p) {
 		return false
 	}
 	if p.Keys != clients.OneSlot || !n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) {

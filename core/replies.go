@@ -2,12 +2,12 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 )
 
 // This file decides when a reply may be sent. A command runs at once, but its reply is parked
-// (package replies) until every write that it reveals is committed (store.Commits). A client's
+// (package replies) until every write that it reveals is committed (shard.Commits). A client's
 // later replies wait in order after a parked one. A reply depends on
 //
 //   - its own writes, recorded by Apply,
@@ -23,7 +23,7 @@ import (
 
 // lastWriteSeen returns the position of the last uncommitted write to any of a command's keys, or
 // 0.
-func lastWriteSeen(c *clients.Client, log *shard.Log, spec *command.Spec, args [][]byte) (position uint64) {
+func lastWriteSeen(c *clients.Client, log *datalog.Log, spec *command.Spec, args [][]byte) (position uint64) {
 	if spec == nil {
 		return 0
 	}

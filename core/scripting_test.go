@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/store"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
@@ -107,12 +107,12 @@ func TestTransactionWithAScriptIsOneRecord(t *testing.T) {
 	g.expect(0, "GET "+key, "$1\r\n3\r\n")
 	var records [][]keyspace.MutationKind
 	for _, data := range h.data[before:] {
-		record, err := shard.DecodeRecord([]byte(data))
+		record, err := datalog.DecodeRecord([]byte(data))
 		if err != nil {
 			t.Fatal(err)
 		}
 		var kinds []keyspace.MutationKind
-		if _, err := shard.EachMutation(record.Body, func(m *keyspace.Mutation) { kinds = append(kinds, m.Kind) }); err != nil {
+		if _, err := datalog.EachMutation(record.Body, func(m *keyspace.Mutation) { kinds = append(kinds, m.Kind) }); err != nil {
 			t.Fatal(err)
 		}
 		records = append(records, kinds)
@@ -259,7 +259,7 @@ func TestDeposedPrimaryFinishesAScriptWithoutAReply(t *testing.T) {
 		h.send(0, request("FLUSHALL"))
 		g.ask(1, 1, "CLUSTER FAILOVER TAKEOVER")
 		g.pass(1)
-		if role := h.node.store.Status.Role; role != store.Deposed {
+		if role := h.node.store.Status.Role; role != shard.Deposed {
 			t.Fatalf("%s: the former primary is %v", ack, role)
 		}
 		changes := h.node.counters.Changes

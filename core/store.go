@@ -3,35 +3,35 @@ package core
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/replication/shardhost"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
-// This file connects Node to package store, which persists and replicates the keys.
+// This file connects Node to package shard, which persists and replicates the keys.
 
 // ErrDataLost is the cause of a Stop: the data log is not the one that the node wrote, or lacks
 // records that were on disk. Test with errors.Is.
-var ErrDataLost = store.ErrDataLost
+var ErrDataLost = shard.ErrDataLost
 
 // ErrBootReused is the cause of a Stop: the node is in a replicated shard, and the cluster has
 // already seen its boot number, so the directory is an older copy. The node has logged a boot
 // number that was never used. The driver should sync the node log and start the node again, which
 // then counts its data as possibly incomplete. Test with errors.Is.
-var ErrBootReused = store.ErrBootReused
+var ErrBootReused = shard.ErrBootReused
 
 // BusySignal tells the other members of a shard that a node is alive while one of its Steps takes
 // long. A driver sends its Datagrams from another thread, every Interval, once a Step and its
 // effects have taken longer than Interval, and until they have taken Limit.
 type BusySignal = shardhost.BusySignal
 
-// storeHost adapts Node to store.Host.
+// storeHost adapts Node to shard.Host.
 type storeHost struct{ node *Node }
 
-// Apply implements store.Host.
+// Apply implements shard.Host.
 func (h storeHost) Apply(mutation *keyspace.Mutation) {
 	if ctx := &h.node.context; ctx.Events != nil && h.node.store.AppliesWrite(mutation.Slot) {
 		ctx.Wall = h.node.at.Wall
@@ -47,8 +47,8 @@ func (h storeHost) Apply(mutation *keyspace.Mutation) {
 	}
 }
 
-// StatusChanged implements store.Host.
-func (h storeHost) StatusChanged(old store.Status) {
+// StatusChanged implements shard.Host.
+func (h storeHost) StatusChanged(old shard.Status) {
 	n, status := h.node, h.node.store.Status
 	n.updateGates()
 	if old.Loading && !status.Loading {
@@ -70,7 +70,7 @@ func (h storeHost) StatusChanged(old store.Status) {
 	}
 }
 
-// Persisted implements store.Host.
+// Persisted implements shard.Host.
 func (h storeHost) Persisted() {
 	h.node.saves.Persisted()
 	if len(h.node.out.Waiting()) > 0 {
@@ -79,7 +79,7 @@ func (h storeHost) Persisted() {
 	h.node.publisher.Release()
 }
 
-// Abandon implements store.Host. It sends no error, because the commands were executed, and clients
+// Abandon implements shard.Host. It sends no error, because the commands were executed, and clients
 // retry automatically after errors such as MOVED.
 func (h storeHost) Abandon(termEnded bool) {
 	n := h.node
@@ -89,7 +89,7 @@ func (h storeHost) Abandon(termEnded bool) {
 	}
 }
 
-// Renumber implements store.Host.
+// Renumber implements shard.Host.
 func (h storeHost) Renumber(position func(old uint64) uint64) {
 	n := h.node
 	for _, c := range n.clients.ByID {
@@ -100,13 +100,13 @@ func (h storeHost) Renumber(position func(old uint64) uint64) {
 	n.publisher.Renumber(position)
 }
 
-// LogRestarted implements store.Host.
+// LogRestarted implements shard.Host.
 func (h storeHost) LogRestarted(last uint64) {
 	h.node.saves.LogRestarted(last)
 	h.node.migration.LogEndsAt(last)
 }
 
-// LogClosed implements store.Host.
+// LogClosed implements shard.Host.
 func (h storeHost) LogClosed() {
 	n := h.node
 	n.saves.Fail(command.ErrNoLog)
@@ -120,7 +120,7 @@ func (h storeHost) LogClosed() {
 	}
 }
 
-// CopiesChanged implements store.Host.
+// CopiesChanged implements shard.Host.
 func (h storeHost) CopiesChanged() { h.node.updateUsableSlots() }
 
 // loadData replays the next records of the data log. An unreadable log stops the node.
@@ -188,7 +188,7 @@ func (n *Node) logReopened(e *LogReopened) {
 func (n *Node) Loading() bool { return n.store.Status.Loading }
 
 // DataLog returns the node's data log. The caller must not modify it.
-func (n *Node) DataLog() *shard.Log { return n.store.Log() }
+func (n *Node) DataLog() *datalog.Log { return n.store.Log() }
 
 // HasHadDataLog reports whether the node kept a data log when it last ran. If so, it must not start
 // with keys from another source.

@@ -99,7 +99,7 @@
 //   - A program that knows format 2 but not the data log opens the directory, keeps its keys only
 //     in memory and leaves the data log untouched.
 //
-// The contents of the records are versioned separately; see packages core and core/shard.
+// The contents of the records are versioned separately; see packages core and core/store/datalog.
 //
 // # Order of operations
 //

@@ -25,7 +25,7 @@ type Node interface {
 	// Apply applies a mutation on behalf of a migration.
 	Apply(mutation *keyspace.Mutation)
 	// Logged returns the data log's positions. All are 0 if there is no log, and Durable is 0 while
-	// the log has a gap (see shard.Rewrite).
+	// the log has a gap (see datalog.Rewrite).
 	Logged() Positions
 	// Secure starts an fsync of the data log now, here and on the in-sync replicas, whatever
 	// appendfsync says. It returns the position that Durable will reach.

@@ -255,7 +255,7 @@
 //
 //   - An entry holds the mutations of one step and has the number of the last one. An empty entry
 //     takes a number too. The primary calls Append when it seals the step's record in the data log.
-//   - The data log's commit point must not pass [Machine.Committed] (see shard.Log.Acked).
+//   - The data log's commit point must not pass [Machine.Committed] (see datalog.Log.Acked).
 //   - When [Machine.PrimaryTerm] changes, the node closes the connections whose replies wait for
 //     the commit point. It sends no redirect or error, because the outcome is unknown and clients
 //     would retry those automatically.
@@ -267,8 +267,8 @@
 //     reports a sync that takes too long with SetSyncOverdue.
 //   - The node calls AnswerUrgentSync in each step, even if it has no data log. A replica could
 //     otherwise never rejoin the in-sync set after a failover.
-//   - Recovery applies the entries up to the last shard.AppliedPosition and passes the rest in
-//     Start.Log. It derives Start.Since from the last shard.BootRecord.
+//   - Recovery applies the entries up to the last datalog.AppliedPosition and passes the rest in
+//     Start.Log. It derives Start.Since from the last datalog.BootRecord.
 //   - Only the primary expires keys, evicts keys and purges the slots that the shard has lost. Its
 //     successor treats the keys in the shard's slots as authoritative. A replica serves reads only
 //     while Readable is true.

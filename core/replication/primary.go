@@ -305,7 +305,7 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 
 // commit advances the commit point to the last entry that all counted members have stored. (R2)
 //
-// A sole member that serves does not wait for Written, as shard.Log.Awaits does not, so a member
+// A sole member that serves does not wait for Written, as datalog.Log.Awaits does not, so a member
 // that joins has every write that a client may have seen. It commits even below Options.Minimum,
 // and the node then acknowledges no write. A larger set below that size commits only the inherited
 // tail, so that the primary can serve reads while the writes wait for another member.

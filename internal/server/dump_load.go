@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/dumplog"
 	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/core/topology"
@@ -101,11 +101,11 @@ func (d *dumpLoad) loadFile() (err error) {
 
 // namesOtherCluster reports whether a record of the data log ties its keys to another cluster.
 func namesOtherCluster(data []byte, own topology.ClusterID) bool {
-	record, err := shard.DecodeRecord(data)
-	if err != nil || record.Kind != shard.KindOwnership {
+	record, err := datalog.DecodeRecord(data)
+	if err != nil || record.Kind != datalog.KindOwnership {
 		return false
 	}
-	ownership, err := shard.DecodeOwnership(record.Body)
+	ownership, err := datalog.DecodeOwnership(record.Body)
 	return err == nil && ownership.Cluster != own && ownership.Cluster != topology.ClusterID{}
 }
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/settings"
 )
@@ -24,7 +24,7 @@ type Reclaimer struct {
 	settings *settings.Settings
 	space    *keyspace.Space
 	counters *env.Counters
-	log      *shard.Log
+	log      *datalog.Log
 }
 
 const (
@@ -42,7 +42,7 @@ const (
 )
 
 // NewReclaimer returns a reclaimer for the node's keyspace and data log.
-func NewReclaimer(e *env.Env, log *shard.Log) Reclaimer {
+func NewReclaimer(e *env.Env, log *datalog.Log) Reclaimer {
 	return Reclaimer{pace: step.Pace{Pause: reclaimPause, BusyPause: busyPause}, at: e.At, settings: e.Settings, space: e.Space, counters: e.Counters, log: log}
 }
 

@@ -12,10 +12,10 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/core/store/replies"
@@ -38,7 +38,7 @@ type List struct {
 
 	clients *clients.Table
 	cluster *membership.Node
-	log     *shard.Log
+	log     *datalog.Log
 	at      *step.Current
 	space   *keyspace.Space
 	out     *replies.Out
@@ -48,7 +48,7 @@ type List struct {
 }
 
 // NewList returns an empty list. An export waits until log has committed the writes that it shows.
-func NewList(e *env.Env, table *clients.Table, log *shard.Log, budget Budget) List {
+func NewList(e *env.Env, table *clients.Table, log *datalog.Log, budget Budget) List {
 	return List{
 		clients: table, cluster: e.Cluster, log: log, at: e.At, space: e.Space, out: e.Replies, random: e.Random,
 		points: e.Points, budget: budget,

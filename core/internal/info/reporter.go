@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
-	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/internal/waits"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/step"
@@ -51,7 +51,7 @@ type Parts struct {
 	Blocking  *blocking.Table
 	Scripts   *scripting.Runner
 	Memory    *eviction.Limiter
-	Store     *store.Store
+	Store     *shard.Store
 	Saves     *save.Saver
 	Placement *placement.Manager
 	Exports   *export.List

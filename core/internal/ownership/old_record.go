@@ -1,18 +1,18 @@
 package ownership
 
 import (
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// Format level 2 has no labels. A node instead logged a shard.Ownership record with the slots
+// Format level 2 has no labels. A node instead logged a datalog.Ownership record with the slots
 // for which it had keys. A primary reads it once, after the cluster has left that level, and
 // then replaces it with a record that only names the log and its cluster.
 
 // NextRecord returns the record for a configuration, and whether it must be logged.
-func NextRecord(record *shard.Ownership, state *topology.State, own topology.ShardID) (next shard.Ownership, changed bool) {
-	next = shard.Ownership{Log: record.Log, Cluster: state.Cluster, Generation: state.Generation, Version: state.Version}
+func NextRecord(record *datalog.Ownership, state *topology.State, own topology.ShardID) (next datalog.Ownership, changed bool) {
+	next = datalog.Ownership{Log: record.Log, Cluster: state.Cluster, Generation: state.Generation, Version: state.Version}
 	hasSlots := !record.Slots().Empty()
 	return next, next.Cluster != record.Cluster || hasSlots || !openedSince(record, state, own).Empty()
 }
@@ -23,7 +23,7 @@ func NextRecord(record *shard.Ownership, state *topology.State, own topology.Sha
 //
 // The record proves nothing in a shard that has had replicas, because a replica's keys may be newer
 // than its record. Nor does it after `recover`.
-func StaleByRecord(record *shard.Ownership, state *topology.State, own *topology.Shard) slots.Set {
+func StaleByRecord(record *datalog.Ownership, state *topology.State, own *topology.Shard) slots.Set {
 	if own.Revision > 0 || record.Cluster != state.Cluster || record.Generation != state.Generation {
 		return slots.Set{}
 	}
@@ -37,7 +37,7 @@ func StaleByRecord(record *shard.Ownership, state *topology.State, own *topology
 }
 
 // openedSince returns the slots that were opened toward a shard after the record's configuration.
-func openedSince(record *shard.Ownership, state *topology.State, own topology.ShardID) (opened slots.Set) {
+func openedSince(record *datalog.Ownership, state *topology.State, own topology.ShardID) (opened slots.Set) {
 	for _, open := range state.OpenSlots() {
 		if p := state.Placement(open.Slot); open.Target == own && open.Version > record.Version && p.IsInherited() {
 			opened.Add(open.Slot)

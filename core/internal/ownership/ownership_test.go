@@ -3,8 +3,8 @@ package ownership
 import (
 	"testing"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -109,7 +109,7 @@ func leaveOldFormat(t *testing.T, state *topology.State) *topology.State {
 
 func TestStaleByRecord(t *testing.T) {
 	running := apply(t, twoShards(t), open1, migrate2)
-	record := shard.Ownership{
+	record := datalog.Ownership{
 		Cluster: running.Cluster, Generation: running.Generation, Version: running.Version, Imported: setOf(1), Staged: setOf(2),
 	}
 	commit, unassign := topology.CommitMigration{Attempt: 1}, topology.DeleteSlots{Shard: here, Slots: setOf(2)}

@@ -8,10 +8,10 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/slotload"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/session"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -29,7 +29,7 @@ type Publisher struct {
 	// deadline is no later than the deadline of any peer.
 	deadline time.Duration
 
-	log      *shard.Log
+	log      *datalog.Log
 	at       *step.Current
 	cluster  *membership.Node
 	sessions *session.Registry
@@ -39,7 +39,7 @@ type Publisher struct {
 
 // New returns a publisher that holds up to maxHeld bytes while log has not committed what they
 // reveal.
-func New(e *env.Env, log *shard.Log, load *slotload.Meter, maxHeld int) Publisher {
+func New(e *env.Env, log *datalog.Log, load *slotload.Meter, maxHeld int) Publisher {
 	return Publisher{
 		maxHeld: maxHeld, deadline: step.Never, log: log, load: load,
 		at: e.At, cluster: e.Cluster, sessions: e.Sessions, counters: &e.Counters.Bus,

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -65,7 +65,7 @@ type Saver struct {
 	host       Host
 	saveDump   func()
 	saveAtStop func() bool
-	store      *store.Store
+	store      *shard.Store
 	cluster    *membership.Node
 	marks      *marks.Set
 	clients    *clients.Table
@@ -77,7 +77,7 @@ type Saver struct {
 }
 
 // New returns a saver. saveDump and saveAtStop are those of core.Options, and may be nil.
-func New(e *env.Env, host Host, store *store.Store, table *clients.Table, saveDump func(), saveAtStop func() bool) Saver {
+func New(e *env.Env, host Host, store *shard.Store, table *clients.Table, saveDump func(), saveAtStop func() bool) Saver {
 	return Saver{
 		host: host, saveDump: saveDump, saveAtStop: saveAtStop, store: store, clients: table, cluster: e.Cluster, marks: e.Marks,
 		at: e.At, context: e.Context, settings: e.Settings, counters: e.Counters, dirty: e.Dirty,
@@ -156,7 +156,7 @@ func (s *Saver) Fail(reason error) {
 		s.endSave(true)
 	}
 	s.answerWaits(math.MaxUint64, reason)
-	s.dirty.Cluster = true // see store.AckWaits.Answer
+	s.dirty.Cluster = true // see shard.AckWaits.Answer
 }
 
 // Save starts a save (BGSAVE).

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
@@ -84,7 +84,7 @@ type Runner struct {
 
 	host         Host
 	options      Options
-	store        *store.Store
+	store        *shard.Store
 	clients      *clients.Table
 	at           *step.Current
 	context      *command.Context
@@ -98,7 +98,7 @@ type Runner struct {
 }
 
 // New returns a runner, which creates its engines on first use.
-func New(e *env.Env, host Host, store *store.Store, table *clients.Table, options Options) Runner {
+func New(e *env.Env, host Host, store *shard.Store, table *clients.Table, options Options) Runner {
 	return Runner{
 		host: host, options: options, store: store, clients: table, at: e.At, context: e.Context, hidesExpired: e.HidesExpired,
 		sessions: e.Sessions, space: e.Space, cluster: e.Cluster, counters: e.Counters, random: e.Random, points: e.Points,

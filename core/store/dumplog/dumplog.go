@@ -8,8 +8,8 @@
 package dumplog
 
 import (
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/core/topology"
@@ -32,9 +32,9 @@ type Converter struct {
 	// Own is set if the dump is the node's own.
 	Own bool
 	// Position is the position that the node's own dump names. The last record holds it.
-	Position shard.AppliedPosition
+	Position datalog.AppliedPosition
 
-	log shard.Log
+	log datalog.Log
 	// pending is the approximate size of the mutations that are in no record yet.
 	pending int
 }
@@ -50,8 +50,8 @@ func (c *Converter) Convert(wall int64) error {
 	r.Wanted = c.slotsForKeys()
 	r.Databases = max(c.State.Databases(), c.Databases)
 	r.OnOrigin = c.setOrigin
-	c.log.Open(0, shard.Numbers{})
-	c.log.Add(shard.KindRewriteBegin, 1, func(dst []byte) []byte { return wire.AppendBool(dst, false) })
+	c.log.Open(0, datalog.Numbers{})
+	c.log.Add(datalog.KindRewriteBegin, 1, func(dst []byte) []byte { return wire.AppendBool(dst, false) })
 	if err := r.Read(c.add); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (c *Converter) End() (last uint64, err error) {
 	if c.Own {
 		body = c.Position.Append(body)
 	}
-	last = c.log.Add(shard.KindRewriteEnd, len(body), func(dst []byte) []byte { return append(dst, body...) })
+	last = c.log.Add(datalog.KindRewriteEnd, len(body), func(dst []byte) []byte { return append(dst, body...) })
 	return last, c.flush()
 }
 
@@ -87,11 +87,11 @@ func (c *Converter) setOrigin(origin rdb.Origin) {
 	if !c.Own {
 		return
 	}
-	c.Position = shard.AppliedPosition{Shard: origin.Shard, Epoch: origin.Epoch, Number: origin.Number}
+	c.Position = datalog.AppliedPosition{Shard: origin.Shard, Epoch: origin.Epoch, Number: origin.Number}
 	// The configuration may be outdated. The node compares the labels with the current one later.
 	c.Reader.Wanted = slots.All()
-	ownership := shard.Ownership{Cluster: origin.Cluster}
-	c.log.Add(shard.KindOwnership, 0, ownership.Append)
+	ownership := datalog.Ownership{Cluster: origin.Cluster}
+	c.log.Add(datalog.KindOwnership, 0, ownership.Append)
 	c.log.Write(&origin.Labels)
 	for i := range origin.Staged {
 		c.log.Write(&origin.Staged[i])

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/internal/disk"
@@ -381,7 +381,7 @@ func exportLog(dir string) []byte {
 		return nil
 	}
 	space := keyspace.New(1)
-	replay := shard.NewReplay(space)
+	replay := datalog.NewReplay(space)
 	options := wal.DataLogOptions()
 	options.Recover = replay.Read
 	last, err := storage.ReadLiveLog(directory, options, func() { <-time.After(time.Millisecond) })

@@ -11,7 +11,7 @@ import (
 var reviewed = []string{
 	"core", "core/internal/**",
 	"core/consensus", "core/gossip", "core/membership", "core/migration", "core/replication", "core/store/replies",
-	"core/shard", "core/step", "core/topology",
+	"core/store/datalog", "core/step", "core/topology",
 	"sim/cluster", "sim/cluster/internal/**", "sim/internal/spec",
 }
 

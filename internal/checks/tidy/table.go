@@ -82,7 +82,7 @@ var dependencies = []row{
 		"core/internal/preempt", "core/store/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/step/marks", "core/points",
 		"internal/assert",
 	}},
-	{packages: "core/shard", ours: []string{
+	{packages: "core/store/datalog", ours: []string{
 		"core/internal/fragments", "core/internal/preempt", "core/store/keyspace", "core/step", "core/slots", "core/wire", "internal/assert",
 	}},
 	{packages: "core/store/script", ours: []string{"core/store/internal/library", "core/store/lua", "core/resp"}},
@@ -100,7 +100,7 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env", "decimal", "slotload")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env", "slotload")},
-	{packages: "core/internal/store", ours: append(component("env", "fragments", "ownership"), "internal/assert", "core/replication/shardhost")},
+	{packages: "core/internal/shard", ours: append(component("env", "fragments", "ownership"), "internal/assert", "core/replication/shardhost")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
@@ -187,7 +187,7 @@ var dependencies = []row{
 	{packages: "storage/logdriver", ours: []string{"core/store/settings", "core/step", "internal/assert", "storage"}},
 	{packages: "sim/cluster/internal/model", ours: []string{"core/store/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
 	{packages: "sim/cluster/internal/ancestry", ours: []string{"core/replication"}},
-	{packages: "sim/cluster/internal/mirror", ours: []string{"core/store/keyspace", "core/replication", "core/shard", "core/slots"}},
+	{packages: "sim/cluster/internal/mirror", ours: []string{"core/store/keyspace", "core/replication", "core/store/datalog", "core/slots"}},
 	{packages: "sim/cluster/internal/tap", ours: []string{"core/replication", "core/resp", "core/slots", "core/topology", "core/wire"}},
 	{packages: "sim/cluster/internal/respconn", ours: []string{"core/resp", "linearizability", "transport"}},
 	{packages: "sim/cluster/internal/compose", ours: []string{
@@ -374,7 +374,7 @@ var dependencies = []row{
 func component(names ...string) []string {
 	allowed := strings.Fields(`core/store/acl core/store/command core/internal/preempt core/internal/tally core/store/keyspace core/step/marks
 		core/membership core/migration core/points core/random core/store/rdb core/redirect core/replication
-		core/store/replies core/resp core/store/script core/store/session core/store/settings core/shard core/slots core/step
+		core/store/replies core/resp core/store/script core/store/session core/store/settings core/store/datalog core/slots core/step
 		core/topology core/wire core/internal/slotmap`)
 	for _, name := range names {
 		allowed = append(allowed, "core/internal/"+name)

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/logdriver"
 )
@@ -77,8 +77,8 @@ func OpenNodeLog(directory storage.Directory, dir string) (*Log, core.Recovered,
 func HasKeys(directory storage.Directory) bool {
 	options := DataLogOptions()
 	options.Recover = func(_ uint64, data []byte) error {
-		record, err := shard.DecodeRecord(data)
-		if err == nil && (record.Kind == shard.KindMutations || record.Kind == shard.Page) {
+		record, err := datalog.DecodeRecord(data)
+		if err == nil && (record.Kind == datalog.KindMutations || record.Kind == datalog.Page) {
 			return errFound
 		}
 		return err

@@ -1,7 +1,7 @@
 package wal
 
 import (
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/storage"
 )
 
@@ -10,14 +10,14 @@ import (
 const smallCopy = 2 * storage.DefaultSegmentSize
 
 // WithLookahead wraps the storage.LogOptions.Recover function of a data log, so that the replay
-// needs memory for only one copy of the data; see shard.Lookahead. If a full sync follows a large
+// needs memory for only one copy of the data; see datalog.Lookahead. If a full sync follows a large
 // old copy, it reads the log a second time.
 func WithLookahead(directory storage.Directory, recover func(uint64, []byte) error) func(uint64, []byte) error {
-	var ahead *shard.Lookahead
+	var ahead *datalog.Lookahead
 	var read int64
 	return func(position uint64, record []byte) (err error) {
 		read += int64(len(record))
-		if read <= smallCopy || !shard.BeginsFullSync(record) {
+		if read <= smallCopy || !datalog.BeginsFullSync(record) {
 			return recover(position, record)
 		}
 		if ahead == nil {
@@ -30,8 +30,8 @@ func WithLookahead(directory storage.Directory, recover func(uint64, []byte) err
 	}
 }
 
-func lookAhead(directory storage.Directory) (*shard.Lookahead, error) {
-	var ahead shard.Lookahead
+func lookAhead(directory storage.Directory) (*datalog.Lookahead, error) {
+	var ahead datalog.Lookahead
 	options := DataLogOptions()
 	options.Recover = func(position uint64, record []byte) error {
 		ahead.Read(position, record)

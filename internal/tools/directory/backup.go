@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/internal/tools/progress"
@@ -157,14 +157,14 @@ type dataSurvey struct {
 // visit adds a record to the summary.
 func (s *dataSurvey) visit(_ uint64, data []byte) error {
 	s.records, s.bytes = s.records+1, s.bytes+int64(len(data))
-	record, err := shard.DecodeRecord(data)
+	record, err := datalog.DecodeRecord(data)
 	if err != nil {
 		return err
 	}
 	switch record.Kind {
-	case shard.KindRewriteBegin:
+	case datalog.KindRewriteBegin:
 		s.inGap = s.inGap || len(record.Body) > 0 && record.Body[0] != 0
-	case shard.KindRewriteEnd, shard.KindRewriteAbort:
+	case datalog.KindRewriteEnd, datalog.KindRewriteAbort:
 		s.inGap = false
 	}
 	return nil

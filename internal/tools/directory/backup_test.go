@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/bootstrap"
@@ -72,7 +72,7 @@ func newBackupSource(t *testing.T) (source storage.Directory, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, appending := log.Append(shard.BlankOwnership())
+	_, appending := log.Append(datalog.BlankOwnership())
 	_, syncing := log.Sync()
 	if err := errors.Join(appending, syncing, log.Close(), directory.Close()); err != nil {
 		t.Fatal(err)

@@ -8,9 +8,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/store/command"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/rdb"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -72,14 +72,14 @@ func (c *exportCommand) Run(out io.Writer) (err error) {
 // atomic migration has only staged.
 func (c *exportCommand) readKeys(out io.Writer, directory storage.Directory) (*keyspace.Space, slots.Set, error) {
 	space := keyspace.New(rand.Uint64())
-	replay := shard.NewReplay(space)
+	replay := datalog.NewReplay(space)
 	options := wal.DataLogOptions()
 	options.Recover = replay.Read
 	last, err := storage.ReadLiveLog(directory, options, copyPause)
 	if err == nil && last == 0 {
 		return nil, slots.Set{}, fmt.Errorf("the node in %s has no keys on disk. To export from a running node, use redis-cli --rdb", c.Dir)
 	}
-	var numbers shard.Numbers
+	var numbers datalog.Numbers
 	if err == nil {
 		numbers, err = replay.End(last)
 	}

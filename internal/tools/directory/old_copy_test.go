@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
@@ -16,16 +16,16 @@ import (
 // a full sync.
 func unfinishedFullSync(t *testing.T) storage.Directory {
 	t.Helper()
-	var log shard.Log
-	log.Open(0, shard.Numbers{})
+	var log datalog.Log
+	log.Open(0, datalog.Numbers{})
 	set := func(key string) {
 		log.Write(&keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte(key)), Key: []byte(key)})
 	}
-	log.Add(shard.KindOwnership, 0, (&shard.Ownership{Log: [16]byte{1}}).Append)
+	log.Add(datalog.KindOwnership, 0, (&datalog.Ownership{Log: [16]byte{1}}).Append)
 	set("a")
 	set("b")
-	shard.NewRewrite(&log, keyspace.New(1)).BeginFullSync()
-	log.Add(shard.KindBoot, 0, (&shard.BootRecord{Boot: 1, Since: 1, Whole: true, Void: true}).Append)
+	datalog.NewRewrite(&log, keyspace.New(1)).BeginFullSync()
+	log.Add(datalog.KindBoot, 0, (&datalog.BootRecord{Boot: 1, Since: 1, Whole: true, Void: true}).Append)
 	log.Write(&keyspace.Mutation{Kind: keyspace.FlushAll})
 	set("c")
 	log.Seal()
@@ -59,7 +59,7 @@ func TestRecoveryUsesTheOldCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	space := keyspace.New(1)
-	replay, options := shard.NewReplay(space), wal.DataLogOptions()
+	replay, options := datalog.NewReplay(space), wal.DataLogOptions()
 	options.Recover = replay.Read
 	last, err := storage.ReadLog(directory, options)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/dumplog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/rdb"
@@ -62,7 +62,7 @@ func TestRecoveryKeepsNoPartOfAValue(t *testing.T) {
 	for name, c := range map[string]struct {
 		released bool
 		write    func(*keyspace.Space, func(uint64, []byte) error) error
-	}{"rewrite": {true, shard.WriteSnapshot}, "loaded dump": {false, writeAsDump}} {
+	}{"rewrite": {true, datalog.WriteSnapshot}, "loaded dump": {false, writeAsDump}} {
 		t.Run(name, func(t *testing.T) {
 			var records [][]byte
 			if err := c.write(space, func(_ uint64, record []byte) error {
@@ -115,10 +115,10 @@ func writeAsDump(space *keyspace.Space, write func(uint64, []byte) error) error 
 }
 
 func TestExportRefusesAnUnfinishedFullSync(t *testing.T) {
-	var log shard.Log
-	log.Open(0, shard.Numbers{})
-	boot := shard.BootRecord{Boot: 1, Since: 1, Whole: true, Void: true}
-	log.Add(shard.KindBoot, 0, boot.Append)
+	var log datalog.Log
+	log.Open(0, datalog.Numbers{})
+	boot := datalog.BootRecord{Boot: 1, Since: 1, Whole: true, Void: true}
+	log.Add(datalog.KindBoot, 0, boot.Append)
 	log.Write(&keyspace.Mutation{
 		Kind: keyspace.Overwrite, Slot: slots.Of([]byte("a")), Key: []byte("a"), Offset: 99_999, Value: []byte("x"),
 	})

@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -28,7 +28,7 @@ type salvage struct {
 	// not ended. space then has the keys from before it.
 	endsInGap bool
 	// found is the state with which to continue the log, if it is consistent.
-	found shard.Numbers
+	found datalog.Numbers
 	// last is the position of the last readable record.
 	last uint64
 	// lost is the number of bytes after it.
@@ -127,7 +127,7 @@ func (r *nodeDirectory) checkDataLog() (refusal, err error) {
 // error.
 func readKeys(directory storage.Directory) (*salvage, error) {
 	left := &salvage{space: keyspace.New(rand.Uint64())}
-	replay := shard.NewSalvage(left.space)
+	replay := datalog.NewSalvage(left.space)
 	size, err := storage.LogSize(directory, wal.DataLogName)
 	if err != nil {
 		return nil, err
@@ -197,17 +197,17 @@ func (l *salvage) write(directory storage.Directory) (err error) {
 			_, err := log.Append(record)
 			return err
 		}
-		if err := shard.WriteSnapshot(l.space, write); err != nil {
+		if err := datalog.WriteSnapshot(l.space, write); err != nil {
 			return err
 		}
 		// Keys are missing, so the data matches no position in the shard's history.
-		nowhere := shard.Record{Kind: shard.KindApplied, Body: new(shard.AppliedPosition).Append(nil)}
+		nowhere := datalog.Record{Kind: datalog.KindApplied, Body: new(datalog.AppliedPosition).Append(nil)}
 		if _, err := log.Append(nowhere.Append(nil)); err != nil {
 			return err
 		}
 	}
 	// The log may end within a sequence of records, which must be closed before any other record.
-	var continued shard.Log
+	var continued datalog.Log
 	continued.Open(l.last, l.found)
 	for _, record, ok := continued.Next(); ok; _, record, ok = continued.Next() {
 		if _, err := log.Append(record); err != nil {
@@ -215,7 +215,7 @@ func (l *salvage) write(directory storage.Directory) (err error) {
 		}
 	}
 	// Record that data was lost, so that the node accepts the shorter log.
-	if _, err := log.Append(shard.BlankOwnership()); err != nil {
+	if _, err := log.Append(datalog.BlankOwnership()); err != nil {
 		return err
 	}
 	_, err = log.Sync()

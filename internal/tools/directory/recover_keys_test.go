@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -15,11 +15,11 @@ import (
 )
 
 func TestRecoveryKeepsEntriesWhoseRepetitionIsCut(t *testing.T) {
-	applied := shard.AppliedPosition{Epoch: 1, Number: 10}
-	records := [][]byte{(&shard.Record{Kind: shard.KindApplied, Body: applied.Append(nil)}).Append(nil)}
+	applied := datalog.AppliedPosition{Epoch: 1, Number: 10}
+	records := [][]byte{(&datalog.Record{Kind: datalog.KindApplied, Body: applied.Append(nil)}).Append(nil)}
 	for _, number := range []uint64{11, 12, 11} {
-		entry := shard.Entry{Epoch: 1, Number: number, After: number - 1}
-		records = append(records, (&shard.Record{Kind: shard.KindEntry, Body: entry.Append(nil)}).Append(nil))
+		entry := datalog.Entry{Epoch: 1, Number: number, After: number - 1}
+		records = append(records, (&datalog.Record{Kind: datalog.KindEntry, Body: entry.Append(nil)}).Append(nil))
 	}
 	directory := dataLogOf(t, false, records)
 	left, err := readKeys(directory)
@@ -65,7 +65,7 @@ func TestDamagedSnapshotIsPartlyRecovered(t *testing.T) {
 	for _, step := range []func() error{
 		func() error { return write(0, []byte("released")) },
 		func() error { _, err := log.Sync(); return err },
-		func() error { return shard.WriteSnapshot(space, write) },
+		func() error { return datalog.WriteSnapshot(space, write) },
 		func() error { _, err := log.Sync(); return err },
 		func() error { return log.Release(2) },
 		log.Close,

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/disk"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -27,7 +27,7 @@ func TestRecoverKeepsTheOwner(t *testing.T) {
 		t.Fatal(err)
 	}
 	writeLog(t, directory, wal.NodeLogOptions(), core.FoundingLog(wire.NodeID{1}, 3, fiveVoters(t)))
-	writeLog(t, directory, wal.DataLogOptions(), [][]byte{shard.BlankOwnership()})
+	writeLog(t, directory, wal.DataLogOptions(), [][]byte{datalog.BlankOwnership()})
 	if err := directory.Close(); err != nil {
 		t.Fatal(err)
 	}

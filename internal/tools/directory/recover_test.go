@@ -10,7 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -171,7 +171,7 @@ func TestRecoverSyncsWhatItWrites(t *testing.T) {
 	space := keyspace.New(1)
 	space.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: 15495, Key: []byte("a"), Value: []byte("1")})
 	var records [][]byte
-	shard.WriteSnapshot(space, func(_ uint64, record []byte) error {
+	datalog.WriteSnapshot(space, func(_ uint64, record []byte) error {
 		records = append(records, append([]byte(nil), record...))
 		return nil
 	})
@@ -229,7 +229,7 @@ func exportFile(t *testing.T, exported time.Time, ids ...byte) []string {
 func TestRepairOfKeysForcesNoConfigurationUnasked(t *testing.T) {
 	const forcing = "FORCING A NEW CONFIGURATION"
 	disk := voterDisk(t, 1)
-	writeLog(t, disk, wal.DataLogOptions(), [][]byte{shard.BlankOwnership()})
+	writeLog(t, disk, wal.DataLogOptions(), [][]byte{datalog.BlankOwnership()})
 	if !disk.Flip("data-000001.wal", 10, 1) {
 		t.Fatal("there is no data log")
 	}

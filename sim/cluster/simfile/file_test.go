@@ -336,7 +336,7 @@ func TestLateLinesOfASavedRun(t *testing.T) {
 }
 
 func TestSavedRunsKeepTheirMeaning(t *testing.T) {
-	paths, _ := filepath.Glob("../../sim/scenarios/testdata/*.sim")
+	paths, _ := filepath.Glob("../../scenarios/testdata/*.sim")
 	if len(paths) == 0 {
 		t.Fatal("there are no saved runs")
 	}
@@ -368,7 +368,7 @@ func FuzzParse(f *testing.F) {
 }
 
 func TestTheManualHasEverySettingAndMeasure(t *testing.T) {
-	text, err := os.ReadFile("../../docs/store/what-if.md")
+	text, err := os.ReadFile("../../../docs/store/what-if.md")
 	if err != nil {
 		t.Fatal(err)
 	}

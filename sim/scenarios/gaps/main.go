@@ -29,7 +29,7 @@ import (
 )
 
 // acceptedFile holds the gaps and the coverage that a sweep is compared with.
-var acceptedFile = filepath.Join("internal", "checks", "gaps", "accepted.txt")
+var acceptedFile = filepath.Join("sim", "scenarios", "gaps", "accepted.txt")
 
 func main() {
 	seeds := flag.String("seeds", "1..600", "seeds to run; fewer than were accepted will show new gaps")

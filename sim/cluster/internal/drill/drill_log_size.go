@@ -41,7 +41,7 @@ func (d *drill) flood() {
 	if d.skips(scale == 0 || d.settings.LogSegment == 0) {
 		return
 	}
-	// The scale is not linear, so the manual's 512 MB are scaled in their parts; see store.Rewriter.
+	// The scale is not linear, so the manual's 512 MB are scaled in their parts; see shard.Rewriter.
 	allowance := d.settings.LogSegment + int64(scale.Of(128<<20)+4*scale.Of(64<<20)+5*scale.Of(16<<20))
 	d.configure("auto-aof-rewrite-min-size", strconv.Itoa(leastRewrite))
 	repair := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
@@ -99,7 +99,7 @@ func eachCopied(cursor *keyspace.CopyCursor, take func(*keyspace.Mutation)) {
 }
 
 func eachMutation(page []byte, take func(*keyspace.Mutation)) {
-	if _, err := shard.EachMutation(page, take); err != nil {
+	if _, err := datalog.EachMutation(page, take); err != nil {
 		panic("facts: decoding a page: " + err.Error())
 	}
 }

@@ -113,7 +113,7 @@ type Replication interface {
 	AwaitedMember() (topology.NodeID, bool)
 }
 
-// DataLog has the queries of shard.Log: what the node believes about its data log.
+// DataLog has the queries of datalog.Log: what the node believes about its data log.
 type DataLog interface {
 	IsOpen() bool
 	Last() uint64

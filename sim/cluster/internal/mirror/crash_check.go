@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
@@ -24,11 +24,11 @@ type crashChecks struct {
 }
 
 // checkRewriteBegan checks from which record on the replay considers the log needed.
-func (l *Log) checkRewriteBegan(r *shard.Record) error {
+func (l *Log) checkRewriteBegan(r *datalog.Record) error {
 	switch {
-	case r.Kind == shard.KindRewriteBegin:
+	case r.Kind == datalog.KindRewriteBegin:
 		l.begun = l.Written.Record
-	case r.Kind == shard.KindRewriteEnd && l.begun > 0:
+	case r.Kind == datalog.KindRewriteEnd && l.begun > 0:
 		l.finished = l.begun
 	}
 	if began := l.replay.RewriteBegan(); began != l.finished {
@@ -39,7 +39,7 @@ func (l *Log) checkRewriteBegan(r *shard.Record) error {
 }
 
 // checkTail checks that each recovered entry follows the one before it.
-func checkTail(past *shard.RecoveredEntries) error {
+func checkTail(past *datalog.RecoveredEntries) error {
 	for i := 1; i < len(past.Tail); i++ {
 		if before, e := &past.Tail[i-1], &past.Tail[i]; e.After != before.Number || e.Epoch < before.Epoch {
 			return fmt.Errorf("entry %d/%d, which follows %d, is recovered after entry %d/%d",
@@ -52,11 +52,11 @@ func checkTail(past *shard.RecoveredEntries) error {
 // checkEnd checks that the last record has not shortened the log, because a crash may follow any
 // record. Only a new entry, a discarded position or a gap may remove entries. The new entry is of
 // another epoch, or the first piece of one that a catch-up from the primary's data log has divided.
-func (l *Log) checkEnd(kind shard.Kind, before *View, tail []shard.Entry) error {
+func (l *Log) checkEnd(kind datalog.Kind, before *View, tail []datalog.Entry) error {
 	after := &l.Written
 	closesGap := l.Whole == after.Record
 	repeatsEnd := after.End == before.Applied || slices.Contains(l.pending, after.End)
-	isPiece := kind == shard.KindEntry && !repeatsEnd && after.End.Number > before.Applied.Number
+	isPiece := kind == datalog.KindEntry && !repeatsEnd && after.End.Number > before.Applied.Number
 	hadEnd := repeatsEnd || (after.End.Epoch == before.End.Epoch && !isPiece)
 	sameHistory := after.Shard == before.Shard && hadEnd && !closesGap
 	if sameHistory && after.End.Number < before.End.Number {
@@ -71,12 +71,12 @@ func (l *Log) checkEnd(kind shard.Kind, before *View, tail []shard.Entry) error 
 
 // checkEntry checks that an entry has one mutation for each number that it takes, unless it is the
 // empty entry that begins an epoch.
-func checkEntry(r *shard.Record) error {
-	if r.Kind != shard.KindEntry || r.GoesOn || r.Continues {
+func checkEntry(r *datalog.Record) error {
+	if r.Kind != datalog.KindEntry || r.GoesOn || r.Continues {
 		return nil
 	}
-	e, _ := shard.DecodeEntry(r.Body) // the replay has read it
-	count, err := shard.EachMutation(e.Data, func(*keyspace.Mutation) {})
+	e, _ := datalog.DecodeEntry(r.Body) // the replay has read it
+	count, err := datalog.EachMutation(e.Data, func(*keyspace.Mutation) {})
 	if err != nil || max(count, 1) != e.Number-e.After {
 		return fmt.Errorf("entry %d/%d follows %d, but has %d mutations", e.Epoch, e.Number, e.After, count)
 	}
@@ -86,18 +86,18 @@ func checkEntry(r *shard.Record) error {
 // readUnfinishedRewrite makes a replay read a rewrite that a crash has interrupted, in the records
 // just before a position. The disk may keep any released records, and none may affect the result.
 // The position decides whether the rewrite was aborted, or is left out.
-func readUnfinishedRewrite(replay *shard.Replay, before uint64) error {
+func readUnfinishedRewrite(replay *datalog.Replay, before uint64) error {
 	key := []byte("left over")
 	set := (&keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key}).Append(nil)
 	change := keyspace.LabelChange{}
 	change.Set(slots.Range{}, keyspace.Label{Epoch: slots.Epoch{Generation: 1, Number: 1}})
 	labels, floor := change.Mutation(), keyspace.Mutation{Kind: keyspace.SetFloor, ExpireAt: 1}
-	records := []shard.Record{
-		{Kind: shard.KindRewriteBegin, First: 1, Body: []byte{1}},
-		{Kind: shard.Page, First: 1, Body: floor.Append(labels.Append(set))},
-		{Kind: shard.KindLibraries, First: 1, Body: key},
-		{Kind: shard.KindEntry, First: 1, Body: (&shard.Entry{Epoch: 1, Number: 1, Data: set}).Append(nil)},
-		{Kind: shard.KindRewriteAbort, First: 1},
+	records := []datalog.Record{
+		{Kind: datalog.KindRewriteBegin, First: 1, Body: []byte{1}},
+		{Kind: datalog.Page, First: 1, Body: floor.Append(labels.Append(set))},
+		{Kind: datalog.KindLibraries, First: 1, Body: key},
+		{Kind: datalog.KindEntry, First: 1, Body: (&datalog.Entry{Epoch: 1, Number: 1, Data: set}).Append(nil)},
+		{Kind: datalog.KindRewriteAbort, First: 1},
 	}
 	records = records[:[...]int{0, len(records) - 1, len(records)}[before%3]]
 	if before <= uint64(len(records))+1 {
@@ -113,13 +113,13 @@ func readUnfinishedRewrite(replay *shard.Replay, before uint64) error {
 
 // checkCrashes is called with each record that has been read.
 func (l *Log) checkCrashes(record []byte) error {
-	r, _ := shard.DecodeRecord(record)
+	r, _ := datalog.DecodeRecord(record)
 	switch {
-	case r.Kind == shard.KindRewriteBegin && r.Body[0] != 0 && l.gap == 0:
+	case r.Kind == datalog.KindRewriteBegin && r.Body[0] != 0 && l.gap == 0:
 		l.gap = l.Written.Record
 	case !l.Written.Gap:
 		l.gap = 0
-	case l.gap > 0 && (r.Kind == shard.KindApplied || r.Kind == shard.KindMutations):
+	case l.gap > 0 && (r.Kind == datalog.KindApplied || r.Kind == datalog.KindMutations):
 		return l.checkEndInGap()
 	}
 	return nil
@@ -127,7 +127,7 @@ func (l *Log) checkCrashes(record []byte) error {
 
 // load replays records as if they were all that the log has from a position on.
 func load(into *keyspace.Space, first uint64, records [][]byte) (View, error) {
-	replay := shard.NewReplay(emptied(into))
+	replay := datalog.NewReplay(emptied(into))
 	for i, record := range records {
 		if err := replay.Read(first+uint64(i), record); err != nil {
 			return View{}, err

@@ -10,7 +10,7 @@ import (
 	"math"
 
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
@@ -24,7 +24,7 @@ type View struct {
 	// log does not say.
 	Applied, End replication.Position
 	// Boot is the last boot record.
-	Boot shard.BootRecord
+	Boot datalog.BootRecord
 	// Gap is set inside a rewrite with a gap. The other fields then describe the log before it.
 	Gap bool
 }
@@ -47,7 +47,7 @@ type Log struct {
 	effective []uint64
 	// unsynced has the views after Synced.
 	unsynced []View
-	replay   *shard.Replay
+	replay   *datalog.Replay
 	crashChecks
 	// data is the result of replay, and scratch that of the last CheckRelease.
 	data, scratch *keyspace.Space
@@ -61,7 +61,7 @@ func New(first uint64) *Log {
 }
 
 func (l *Log) restart() {
-	l.replay = shard.NewReplay(emptied(l.data))
+	l.replay = datalog.NewReplay(emptied(l.data))
 	l.Whole = 0
 	l.Written = View{Record: l.first - 1}
 	l.begun = 0
@@ -91,7 +91,7 @@ func (l *Log) Data() *keyspace.Space { return l.data }
 
 // Ends reports whether a record is not followed by further parts of its step.
 func (l *Log) Ends(position uint64) bool {
-	return position < l.first || position > l.Written.Record || shard.Ends(l.records[position-l.first])
+	return position < l.first || position > l.Written.Record || datalog.Ends(l.records[position-l.first])
 }
 
 // Effective returns the last record that a restart applies if the log ends at a position. A restart
@@ -121,17 +121,17 @@ func (l *Log) read(record []byte) error {
 	if l.data.Working() {
 		l.data.Work()
 	}
-	r, _ := shard.DecodeRecord(record)
+	r, _ := datalog.DecodeRecord(record)
 	if err := cmp.Or(l.checkRewriteBegan(&r), checkEntry(&r)); err != nil {
 		return err
 	}
 	switch {
-	case r.Kind == shard.KindRewriteBegin && r.Body[0] != 0:
+	case r.Kind == datalog.KindRewriteBegin && r.Body[0] != 0:
 		v.Gap = true
-		l.inFullSync = shard.BeginsFullSync(record)
+		l.inFullSync = datalog.BeginsFullSync(record)
 		l.Gaps++
 		l.Whole = math.MaxUint64
-	case v.Gap && (r.Kind == shard.KindRewriteEnd || r.Kind == shard.KindRewriteAbort):
+	case v.Gap && (r.Kind == datalog.KindRewriteEnd || r.Kind == datalog.KindRewriteAbort):
 		v.Gap = false
 		l.Whole = v.Record
 	}
@@ -146,14 +146,14 @@ func (l *Log) read(record []byte) error {
 	}
 	l.unsynced = append(l.unsynced, *v)
 	effective := v.Record
-	if v.Gap || !shard.Ends(record) {
+	if v.Gap || !datalog.Ends(record) {
 		effective = l.Effective(v.Record - 1)
 	}
 	l.effective = append(l.effective, effective)
 	return nil
 }
 
-func viewOf(record uint64, numbers *shard.Numbers) View {
+func viewOf(record uint64, numbers *datalog.Numbers) View {
 	past := &numbers.Past
 	v := View{Record: record, Shard: past.Place.Shard, Boot: numbers.Life}
 	if past.Place.Epoch > 0 {
@@ -207,7 +207,7 @@ func (l *Log) CheckRelease(before, persisted uint64) (View, error) {
 	if l.scratch == nil {
 		l.scratch = keyspace.New(2)
 	}
-	replay, rewritten := shard.NewReplay(emptied(l.scratch)), false
+	replay, rewritten := datalog.NewReplay(emptied(l.scratch)), false
 	if err := readUnfinishedRewrite(replay, before); err != nil {
 		return View{}, err
 	}
@@ -216,7 +216,7 @@ func (l *Log) CheckRelease(before, persisted uint64) (View, error) {
 		if err := replay.Read(position, record); err != nil {
 			return View{}, err
 		}
-		rewritten = rewritten || (position <= persisted && shard.Kind(record[0]) == shard.KindRewriteEnd)
+		rewritten = rewritten || (position <= persisted && datalog.Kind(record[0]) == datalog.KindRewriteEnd)
 	}
 	if !rewritten {
 		return View{}, fmt.Errorf("no rewrite ends in the persisted records up to %d", persisted)

@@ -4,22 +4,22 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // writer is a data log whose records go to a mirror.
 type writer struct {
 	t      *testing.T
-	log    shard.Log
+	log    datalog.Log
 	space  *keyspace.Space
 	mirror *Log
 }
 
 func newWriter(t *testing.T) *writer {
 	w := &writer{t: t, space: keyspace.New(1), mirror: New(1)}
-	w.log.Open(0, shard.Numbers{})
+	w.log.Open(0, datalog.Numbers{})
 	return w
 }
 
@@ -49,7 +49,7 @@ func (w *writer) set(key string) {
 
 func TestViewsFollowWritesSyncsAndLosses(t *testing.T) {
 	w := newWriter(t)
-	w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: 3, Number: 10, Next: 3}).Append)
+	w.log.Add(datalog.KindApplied, 0, (&datalog.AppliedPosition{Epoch: 3, Number: 10, Next: 3}).Append)
 	w.set("a")
 	w.set("b")
 	w.mirror.Sync(2)
@@ -64,9 +64,9 @@ func TestViewsFollowWritesSyncsAndLosses(t *testing.T) {
 func TestAReleaseNeedsAPersistedRewrite(t *testing.T) {
 	w := newWriter(t)
 	w.set("a")
-	rewrite := shard.NewRewrite(&w.log, w.space)
+	rewrite := datalog.NewRewrite(&w.log, w.space)
 	rewrite.Begin(false)
-	for rewrite.Deadline(0) != shard.Never {
+	for rewrite.Deadline(0) != datalog.Never {
 		rewrite.Step(rewrite.Deadline(0), 0)
 	}
 	w.flush()
@@ -95,14 +95,14 @@ func TestOnlyANewEntryShortensTheLog(t *testing.T) {
 		{[3]uint64{3, 3, 2}, false, false},
 	} {
 		w := newWriter(t)
-		w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: 1, Number: 10}).Append)
+		w.log.Add(datalog.KindApplied, 0, (&datalog.AppliedPosition{Epoch: 1, Number: 10}).Append)
 		for i, number := range []uint64{11, 12, 11} {
-			w.log.AddEntry(&shard.Entry{Epoch: c.epochs[i], Number: number, After: number - 1}, nil)
+			w.log.AddEntry(&datalog.Entry{Epoch: c.epochs[i], Number: number, After: number - 1}, nil)
 			if i == 0 && c.applied {
-				w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: c.epochs[0], Number: 11}).Append)
+				w.log.Add(datalog.KindApplied, 0, (&datalog.AppliedPosition{Epoch: c.epochs[0], Number: 11}).Append)
 			}
 		}
-		w.log.Add(shard.KindBoot, 0, new(shard.BootRecord).Append)
+		w.log.Add(datalog.KindBoot, 0, new(datalog.BootRecord).Append)
 		if err := w.tryFlush(); (err != nil) != c.shortens {
 			t.Errorf("for %+v, the result is %v", c, err)
 		}
@@ -112,15 +112,15 @@ func TestOnlyANewEntryShortensTheLog(t *testing.T) {
 // A primary that reads from its data log may divide an entry that the replica already has.
 func TestAPieceMayReplaceItsEntryButNoneMayBeRepeated(t *testing.T) {
 	w := newWriter(t)
-	w.log.Add(shard.KindApplied, 0, (&shard.AppliedPosition{Epoch: 1, Number: 10}).Append)
+	w.log.Add(datalog.KindApplied, 0, (&datalog.AppliedPosition{Epoch: 1, Number: 10}).Append)
 	addEntry := func(after, number uint64) error {
-		entry := shard.Entry{Epoch: 1, Number: number, After: after}
+		entry := datalog.Entry{Epoch: 1, Number: number, After: after}
 		for range number - after {
 			mutation := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte("a")), Key: []byte("a")}
 			entry.Data = mutation.Append(entry.Data)
 		}
 		w.log.AddEntry(&entry, nil)
-		w.log.Add(shard.KindBoot, 0, new(shard.BootRecord).Append)
+		w.log.Add(datalog.KindBoot, 0, new(datalog.BootRecord).Append)
 		return w.tryFlush()
 	}
 	if err := errors.Join(addEntry(10, 12), addEntry(10, 11), addEntry(11, 12)); err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/storage"
@@ -39,7 +39,7 @@ type dataLog struct {
 	// unloaded has the recovered records that the node has not received yet.
 	unloaded [][]byte
 	// ahead has read all recovered records, or is nil if this boot replays them as they are.
-	ahead *shard.Lookahead
+	ahead *datalog.Lookahead
 	// first is the position of unloaded[0].
 	first uint64
 	// read and size count the loaded and the recovered bytes.
@@ -74,7 +74,7 @@ func (d *driver) openData() error {
 	}
 	// The server looks ahead only in a large log.
 	if d.host.Moments("lookahead").At(d.env.Now()).Chance(500_000) {
-		l.ahead = new(shard.Lookahead)
+		l.ahead = new(datalog.Lookahead)
 		for i, record := range l.unloaded {
 			l.ahead.Read(l.first+uint64(i), record)
 		}
@@ -90,7 +90,7 @@ func (l *dataLog) annotate(event core.Event) {
 		return
 	}
 	for i, record := range e.Records {
-		if shard.BeginsFullSync(record) {
+		if datalog.BeginsFullSync(record) {
 			e.Records[i] = l.ahead.Annotate(e.First+uint64(i), record)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
@@ -174,7 +174,7 @@ func TestOldCopyIsNotDeniedToARestartedPrimary(t *testing.T) {
 	n.Load()
 	n.Write(factstest.Set("a", "1"))
 	const hasGap, fullSync = 1, 1
-	begin := shard.Record{Kind: shard.KindRewriteBegin, First: 2, Body: []byte{hasGap, fullSync}}
+	begin := datalog.Record{Kind: datalog.KindRewriteBegin, First: 2, Body: []byte{hasGap, fullSync}}
 	n.Log.Appended++
 	n.StepWith(&core.DeadlineReached{}, func() {
 		n.Repl.InFullSync = true

@@ -3,8 +3,8 @@ package monitor
 import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step/marks"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -151,7 +151,7 @@ func (m *Monitor) load(e *core.DataRecords) {
 // appendRecord mirrors an Append.
 func (m *Monitor) appendRecord(effect *core.Effect) {
 	a := &m.Disk
-	hasMutations := shard.Kind(effect.Bytes[0]) == shard.KindMutations
+	hasMutations := datalog.Kind(effect.Bytes[0]) == datalog.KindMutations
 	if hasMutations {
 		a.lastMutations = effect.Position
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -31,15 +31,15 @@ func newBoot(t *testing.T, before *trail, last uint64, value string) *fakeBoot {
 
 // The trail reads only the framing of records, so these hold no mutations.
 var (
-	whole     = shard.Record{Kind: shard.KindMutations, First: 1}
-	firstPart = shard.Record{Kind: shard.KindMutations, First: 1, GoesOn: true}
-	lastPart  = shard.Record{Kind: shard.KindMutations, First: 1, Continues: true}
-	gapBegins = shard.Record{Kind: shard.KindRewriteBegin, First: 1, Body: []byte{1}}
-	gapEnds   = shard.Record{Kind: shard.KindRewriteEnd, First: 1, Body: []byte{0}}
+	whole     = datalog.Record{Kind: datalog.KindMutations, First: 1}
+	firstPart = datalog.Record{Kind: datalog.KindMutations, First: 1, GoesOn: true}
+	lastPart  = datalog.Record{Kind: datalog.KindMutations, First: 1, Continues: true}
+	gapBegins = datalog.Record{Kind: datalog.KindRewriteBegin, First: 1, Body: []byte{1}}
+	gapEnds   = datalog.Record{Kind: datalog.KindRewriteEnd, First: 1, Body: []byte{0}}
 )
 
 // step sets the key "a" to each character of values, and appends records.
-func (b *fakeBoot) step(values string, exact bool, records ...shard.Record) {
+func (b *fakeBoot) step(values string, exact bool, records ...datalog.Record) {
 	for _, value := range values {
 		b.Add(factstest.Set("a", string(value)))
 	}

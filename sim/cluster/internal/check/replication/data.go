@@ -5,7 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
@@ -142,7 +142,7 @@ func (b *replicaData) compareWithPrimary(at replication.Position) error {
 // replication. A restart would count that mutation as an entry that no other member has.
 func (b *replicaData) checkReplicable(effect *core.Effect) error {
 	if effect.Kind != core.Append || effect.Log != core.DataLog || b.Replication() != nil ||
-		shard.Kind(effect.Bytes[0]) != shard.KindMutations {
+		datalog.Kind(effect.Bytes[0]) != datalog.KindMutations {
 		return nil
 	}
 	if own := b.Shard(); own.Revision > 0 && !b.ScriptSuspended() {

@@ -7,8 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -142,7 +142,7 @@ func (n *Node) Load() {
 func (n *Node) Record(mutation *keyspace.Mutation) core.Effect {
 	n.Log.Appended++
 	n.Files.Asked = n.Log.Appended
-	record := shard.Record{Kind: shard.KindMutations, First: n.Log.Appended, Body: mutation.Append(nil)}
+	record := datalog.Record{Kind: datalog.KindMutations, First: n.Log.Appended, Body: mutation.Append(nil)}
 	return core.Effect{Kind: core.Append, Log: core.DataLog, Position: n.Log.Appended, Bytes: record.Append(nil)}
 }
 
