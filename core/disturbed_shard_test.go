@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
@@ -56,7 +56,7 @@ type disturbedShard struct {
 func newDisturbedShard(t *testing.T, seed uint64) *disturbedShard {
 	d := &disturbedShard{standalone: seed%2 == 1}
 	d.commands = commandGrammar{Stream: random.New(seed), specs: grammarSpecs(command.Specs(), d.standalone)}
-	scale, small := []points.Scale{0, 35, 50, 65}[d.commands.IntN(4)], d.commands.IntN(2) == 0
+	scale, small := []marks.Scale{0, 35, 50, 65}[d.commands.IntN(4)], d.commands.IntN(2) == 0
 	options := func() Options {
 		o := dataOptions(settings.FsyncEverySecond)
 		o.Scale, o.SmallCollections = scale, small

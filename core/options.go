@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -218,10 +217,10 @@ type Options struct {
 	// Optional.
 	Statistics *command.Statistics
 	// Points forces rare branches (buggify points). Optional; only simulations set it.
-	Points points.Buggify
+	Points marks.Buggify
 	// Scale makes the size thresholds that are not options small. Optional; only simulations set
 	// it.
-	Scale points.Scale
+	Scale marks.Scale
 	// Observer sees every mutation and every committed configuration change. Optional; the
 	// simulator's checkers use it.
 	Observer Observer

@@ -5,10 +5,10 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/slotload"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/session"
@@ -212,14 +212,14 @@ func (n *Node) replyEnd(reply *resp.Writer) int { return reply.Len() + n.out.Att
 
 const errOversized command.Error = "ERR string exceeds maximum allowed size (512 MiB)"
 
-// leastMaxString is the least that a points.Scale makes of keyspace.MaxStringLength, so that a
+// leastMaxString is the least that a marks.Scale makes of keyspace.MaxStringLength, so that a
 // simulation can still write values that exceed the other thresholds.
 const leastMaxString = 2 << 20
 
 // writesOversized reports whether a write has an argument that is too long to be stored, whatever
 // proto-max-bulk-len allows. The payload of RESTORE is not stored, and its parser limits each
 // string.
-func writesOversized(spec *command.Spec, args [][]byte, scale points.Scale) bool {
+func writesOversized(spec *command.Spec, args [][]byte, scale marks.Scale) bool {
 	if !spec.Flags.Has(command.Write) {
 		return false
 	}

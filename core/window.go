@@ -3,7 +3,6 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/internal/batch"
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step/marks"
 )
 
@@ -27,7 +26,7 @@ func (n *Node) receive(c *clients.Client, input []byte) {
 func (n *Node) parse(index int) {
 	c := n.batch.Inputs[index].Client
 	known, most := n.authenticated(c), batch.WindowSize
-	if n.options.Points.Take(points.ShortWindow) {
+	if n.options.Points.Take(marks.ShortWindow) {
 		most = 3
 	}
 	for !n.batch.Inputs[index].Stopped {
@@ -98,7 +97,7 @@ func (n *Node) executeWindow() {
 		}
 	}
 	n.stopwatch.EndGroup()
-	if len(n.batch.Window) > 0 && (n.budget.IsExceeded(n.stopwatch.Last()) || n.options.Points.Take(points.ShortWindow)) {
+	if len(n.batch.Window) > 0 && (n.budget.IsExceeded(n.stopwatch.Last()) || n.options.Points.Take(marks.ShortWindow)) {
 		n.yieldInputs()
 	}
 	n.batch.EndWindow()

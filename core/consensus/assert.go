@@ -5,7 +5,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ember-cluster/ember/internal/assert"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // This file asserts the rules that this package adds to raft. Safety checks raft's own.
@@ -20,7 +20,7 @@ func assertsFor(state StateMachine) bool {
 
 func (m *Machine) assert(holds bool, invariant string, values ...uint64) {
 	if !holds && m.asserts {
-		assert.Fail(m, invariant, values)
+		marks.FailAssertion(m, invariant, values)
 	}
 }
 

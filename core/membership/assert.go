@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/internal/assert"
 )
 
 // This file asserts the invariants of the node log and of the way in which configurations are
@@ -20,7 +20,7 @@ func (a *stateMachine) Asserts() bool { return a.asserts }
 
 func (n *Node) assert(holds bool, invariant string, values ...uint64) {
 	if !holds && n.asserts() {
-		assert.Fail(n, invariant, values)
+		marks.FailAssertion(n, invariant, values)
 	}
 }
 

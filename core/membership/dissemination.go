@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
@@ -128,7 +127,7 @@ func (n *Node) updateBase() (*topology.State, topology.Stamp) {
 // requestPart requests the next part of the update.
 func (n *Node) requestPart() {
 	n.pull.deadline = n.at.Now + pullTimeout
-	if n.options.Points.Take(points.ImpatientPull) {
+	if n.options.Points.Take(marks.ImpatientPull) {
 		n.pull.deadline = n.at.Now + pullTimeout/200
 	}
 	want, offset, _ := n.pull.assembly.Want()

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/assert"
 )
 
 // This file asserts what must be true when a phase begins or keys are sent, and what holds after
@@ -16,7 +16,7 @@ func (m *Machine) asserts() bool { return m.marks != nil }
 
 func (m *Machine) assert(holds bool, invariant string, values ...uint64) {
 	if !holds && m.asserts() {
-		assert.Fail(summary{m}, invariant, values)
+		marks.FailAssertion(summary{m}, invariant, values)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
@@ -143,7 +143,7 @@ func (r *atomicRun) decideChecked(proposal int) {
 // advance ends a step at both nodes, and compares the owner's keys with the model.
 func (r *atomicRun) advance() {
 	for _, e := range r.ends() {
-		e.Points = func(points.Point) bool { return rapid.Bool().Draw(r.draws, "point") } // a page for each key
+		e.Points = func(marks.Point) bool { return rapid.Bool().Draw(r.draws, "point") } // a page for each key
 		e.Advance(Clock{Now: r.now})
 		if err := e.Check(); err != nil {
 			r.t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -68,7 +68,7 @@ func (f *flow) ask() (offset uint64) {
 
 // frames yields the unsent bytes that fit into the window, one message at a time, with their
 // offset.
-func (f *flow) frames(scale points.Scale) iter.Seq2[uint64, []byte] {
+func (f *flow) frames(scale marks.Scale) iter.Seq2[uint64, []byte] {
 	return func(yield func(offset uint64, data []byte) bool) {
 		room, frame := scale.Of(window), scale.Of(frameBytes)
 		if f.probing {

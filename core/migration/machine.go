@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	slotset "github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -78,7 +77,7 @@ type Machine struct {
 	space *keyspace.Space
 	marks *marks.Set
 	// Points lets a simulation force rare branches. It is nil in production.
-	Points points.Buggify
+	Points marks.Buggify
 	// MakeRoom evicts keys if the node is over its memory limit, and reports false if that does not
 	// help. Optional: without it an atomic migration is accepted whatever its size.
 	MakeRoom func() bool

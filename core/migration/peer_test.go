@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -82,7 +82,7 @@ func (r *randomRun) record(e *end, reached map[namedPhase]bool) {
 // step does one thing, most often the next step of the protocol.
 func (r *randomRun) step() {
 	e := pick(r, r.ends()...)
-	e.Points = func(points.Point) bool { return r.random.IntN(2) == 0 } // a page for each key
+	e.Points = func(marks.Point) bool { return r.random.IntN(2) == 0 } // a page for each key
 	switch what := r.random.IntN(20); {
 	case what < 9 && len(r.mail) > 0:
 		i := pick(r, 0, 0, r.random.IntN(len(r.mail)))

@@ -3,7 +3,7 @@ package replication
 import (
 	"slices"
 
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // blocks stores the data of entries back to back, and reuses a block once its entries are dropped.
@@ -32,7 +32,7 @@ const (
 )
 
 // keep returns a copy of an entry's data, which is valid until release is called for the entry.
-func (b *blocks) keep(e Entry, scale points.Scale) []byte {
+func (b *blocks) keep(e Entry, scale marks.Scale) []byte {
 	if len(e.Data) > scale.Of(maxInBlock) {
 		return slices.Clone(e.Data)
 	}
@@ -46,7 +46,7 @@ func (b *blocks) keep(e Entry, scale points.Scale) []byte {
 }
 
 // take returns an empty block with room for size bytes.
-func (b *blocks) take(size int, scale points.Scale) []byte {
+func (b *blocks) take(size int, scale marks.Scale) []byte {
 	if last := len(b.spare) - 1; last >= 0 {
 		bytes := b.spare[last]
 		b.spare = slices.Delete(b.spare, last, last+1)
@@ -57,7 +57,7 @@ func (b *blocks) take(size int, scale points.Scale) []byte {
 }
 
 // release frees the blocks whose entries all have at most this number.
-func (b *blocks) release(number uint64, scale points.Scale) {
+func (b *blocks) release(number uint64, scale marks.Scale) {
 	for len(b.full) > 0 && b.full[0].last <= number {
 		if bytes := b.full[0].bytes; cap(bytes) == scale.Of(maxBlock) && len(b.spare) < maxSpare {
 			b.spare = append(b.spare, bytes[:0])

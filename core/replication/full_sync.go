@@ -3,7 +3,6 @@ package replication
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/step/marks"
 )
@@ -30,7 +29,7 @@ type fullSync struct {
 	// owed is the size of the pages that are due at once, because entries have been sent. The
 	// replica logs those entries too, and cannot rewrite its log before the end.
 	owed int
-	// notBefore delays the next page, for points.SlowFullSync.
+	// notBefore delays the next page, for marks.SlowFullSync.
 	notBefore time.Duration
 }
 
@@ -132,7 +131,7 @@ func (m *Machine) sendPage(f *follower) bool {
 		if c.cursor == nil {
 			c.cursor = m.node.Copy()
 			// So that faults meet a small one as they would a large one.
-			if m.Points.Take(points.SlowFullSync) {
+			if m.Points.Take(marks.SlowFullSync) {
 				bytes = 1
 				c.notBefore = m.now + m.options.Lease
 			}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // Position is a point in a shard's history, like raft's term and index. Number is that of the last
@@ -47,7 +47,7 @@ type history struct {
 	// pieces, if not nil, are the data of the entry that append is about to be given.
 	pieces [][]byte
 	// scale is Options.Scale.
-	scale points.Scale
+	scale marks.Scale
 }
 
 // largeEntry holds the data of an entry of more than largeBytes. If this node made the entry as the

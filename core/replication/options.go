@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/replication/internal/health"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // Options configure a member of a shard. All members must have the same Lease, Grace and Drift.
@@ -31,7 +31,7 @@ type Options struct {
 	// message.
 	Window, Frame int
 	// Scale makes the other size thresholds small in a simulation.
-	Scale points.Scale
+	Scale marks.Scale
 }
 
 // DefaultOptions returns the default options.

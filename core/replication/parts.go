@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -59,7 +59,7 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 	size := len(frame.data) + totalBytes(more)
 	isLarge := size > m.log.largeBytes()
 	isSlow := f.resend.slowLink && m.isLong(uint64(size))
-	if !isLarge && !isSlow && len(more) == 0 && !m.Points.Take(points.MessageInParts) {
+	if !isLarge && !isSlow && len(more) == 0 && !m.Points.Take(marks.MessageInParts) {
 		m.send(f.id, frame)
 		return
 	}
@@ -75,7 +75,7 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 	p := &partedMessage{pieces: pieces, size: totalBytes(pieces)}
 	p.partBytes = min(m.options.Frame, largeBytes)
 	p.burstBytes = max(m.options.Window/4, 1)
-	if !isLarge && !isSlow { // points.MessageInParts splits it into three bursts
+	if !isLarge && !isSlow { // marks.MessageInParts splits it into three bursts
 		p.partBytes = p.size/3 + 1
 		p.burstBytes = p.size/3 + 1
 	}

@@ -1,6 +1,6 @@
 package step
 
-import "github.com/ember-cluster/ember/core/points"
+import "github.com/ember-cluster/ember/core/step/marks"
 
 // Current is the step in progress: its time and its effects. All components of a node share one.
 type Current struct {
@@ -11,7 +11,7 @@ type Current struct {
 	arena []byte
 	rateLimiter
 	// Scale makes size thresholds small in a simulation.
-	Scale points.Scale
+	Scale marks.Scale
 }
 
 // MaxArena is the largest buffer, in bytes, that is kept from one step to the next, so that one

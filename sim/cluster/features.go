@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/keyspace"
@@ -20,7 +19,7 @@ type features struct {
 	boots   []*facts.Node
 	calls   []*command.Statistics // of each boot
 	effects [256]bool             // by kind
-	points  [points.Count]bool
+	points  [marks.PointCount]bool
 	// settings has the settings of each boot, and those after each CONFIG SET.
 	settings []settings.Settings
 }
@@ -45,7 +44,7 @@ func (f *features) watchBoot(options *core.Options) {
 		f.settings = append(f.settings, *changed)
 		return reconfigure(changed)
 	}
-	options.Points = func(p points.Point) bool {
+	options.Points = func(p marks.Point) bool {
 		taken := take.Take(p)
 		f.points[p] = f.points[p] || taken
 		return taken
@@ -100,7 +99,7 @@ func Features() []string {
 		}
 	}
 	add("mark", marks.Names()...)
-	add("point", points.Names()...)
+	add("point", marks.PointNames()...)
 	add("mutation", slices.Sorted(maps.Values(mutationNames))...)
 	for _, spec := range commandSpecs() {
 		add("command", spec.Name)
@@ -135,7 +134,7 @@ func (r *Result) Features() []string {
 	for name, count := range r.Faults {
 		produced["fault:"+name] = count > 0
 	}
-	for p := range points.Count {
+	for p := range marks.PointCount {
 		produced["point:"+p.String()] = f.points[p]
 	}
 	for kind, returned := range f.effects {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
@@ -79,7 +79,7 @@ func (c *Cluster) configure(index int, options *core.Options) {
 	if placement.NonVoter {
 		options.Settings.Voter = false
 	}
-	applyScale(options, points.Scale(c.Config.Scale))
+	applyScale(options, marks.Scale(c.Config.Scale))
 	options.Replication.Backlog = cmp.Or(uint64(c.Config.Backlog), options.Replication.Backlog)
 	// The node scales these intervals by its node timeout.
 	nodeTimeout := cmp.Or(config.NodeTimeout.Milliseconds(), membership.DefaultNodeTimeout)
@@ -155,7 +155,7 @@ func (c *Config) nodeSettings() *settings.Settings {
 
 // applyScale makes a node's size thresholds small (Config.Scale): the constants that the core
 // scales itself, and the sizes among its options.
-func applyScale(options *core.Options, scale points.Scale) {
+func applyScale(options *core.Options, scale marks.Scale) {
 	if scale == 0 {
 		return
 	}

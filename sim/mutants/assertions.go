@@ -4,7 +4,7 @@ package main
 // Ember's own bugs that name another check therefore run without assertions.
 
 // assertionCheck is the check under which a run fails if an assertion does.
-const assertionCheck = "assert.Fail"
+const assertionCheck = "marks.FailAssertion"
 
 // replacements returns the changes of the source with which a bug runs, beginning with its own.
 func (r runner) replacements(b *bug) []*bug {
@@ -12,5 +12,5 @@ func (r runner) replacements(b *bug) []*bug {
 		return []*bug{b}
 	}
 	const first = "args := make("
-	return []*bug{b, {name: b.name, file: "internal/assert/assert.go", old: first, new: "return\n" + first}}
+	return []*bug{b, {name: b.name, file: "core/step/marks/assert.go", old: first, new: "return\n" + first}}
 }

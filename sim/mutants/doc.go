@@ -51,7 +51,7 @@
 //
 // If another check than the named one fails first, the report names both, and the bug still counts
 // as caught. The core's assertions would often be first, so they are off for a bug that names a
-// check other than assert.Fail.
+// check other than marks.FailAssertion.
 //
 // With --shrink it also minimizes the failing run. The goal is at most ten faults and twenty
 // operations within two minutes.

@@ -3,7 +3,6 @@ package scenarios
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -248,7 +247,7 @@ func drillLateCommits(e *episode) {
 	}
 	for e.at = time.Second / 2; e.at < e.options.Duration; e.at += 2 * time.Second {
 		number, _ := e.slot()
-		lost := pointFor(points.LostProposal, 1500*time.Millisecond)
+		lost := pointFor(marks.LostProposal, 1500*time.Millisecond)
 		e.after(marks.MigrationFrozen, 0).strike("node-marked", lost)
 		e.migrate(number, "other-"+number)
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
@@ -159,7 +158,7 @@ func (e *episode) schedule(kind sim.FaultKind, hosts []string, length time.Durat
 }
 
 // pointFor returns a fault that activates a buggify point.
-func pointFor(point points.Point, length time.Duration) sim.Fault {
+func pointFor(point marks.Point, length time.Duration) sim.Fault {
 	return sim.Fault{Kind: sim.FaultPoint, Point: point.String(), Amount: random.Million, For: length}
 }
 

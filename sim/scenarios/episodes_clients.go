@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
@@ -121,7 +121,7 @@ func hotSlot(e *episode) string {
 // takeSnapshots makes clients ask for the snapshots of which a backup of the cluster consists.
 func takeSnapshots(e *episode) {
 	if e.stream("slow snapshots").Chance(300_000) {
-		slow := pointFor(points.SlowSnapshot, e.options.Duration)
+		slow := pointFor(marks.SlowSnapshot, e.options.Duration)
 		slow.Hosts = e.config.NodeNames()
 		e.fault(slow)
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
@@ -215,7 +214,7 @@ func interruptRewrite(e *episode) {
 	node := e.any("node")
 	e.inject(node, sim.FaultSlow, 10*time.Second)
 	if e.source.Chance(600_000) {
-		e.strike(node, pointFor(points.SlowRewrite, e.scale(5*time.Second)))
+		e.strike(node, pointFor(marks.SlowRewrite, e.scale(5*time.Second)))
 	}
 	if e.source.Chance(600_000) {
 		e.configure(node, "appendonly", "no")
@@ -243,10 +242,10 @@ func openGap(e *episode) {
 		e.at += e.between(30*time.Millisecond, 200*time.Millisecond)
 		e.strike(node, sim.Fault{Kind: sim.FaultDiskSyncError, Amount: random.Million, For: 30 * time.Millisecond})
 		e.configure(node, "appendfsync", oneOf(e.source, cluster.FsyncEverySecond, cluster.FsyncAlways))
-		e.strike(node, pointFor(points.SlowRewrite, e.scale(6*time.Second)))
+		e.strike(node, pointFor(marks.SlowRewrite, e.scale(6*time.Second)))
 		e.at += time.Second // until the node reopens its log
 	} else {
-		e.strike(node, pointFor(points.SlowRewrite, e.scale(3*time.Second)))
+		e.strike(node, pointFor(marks.SlowRewrite, e.scale(3*time.Second)))
 		for range 1 + e.source.IntN(2) {
 			e.configure(node, "appendonly", "no")
 			e.wait(oneOf(e.source, 0, 500*time.Millisecond))
@@ -271,7 +270,7 @@ func openGap(e *episode) {
 // disks before the rewrite has ended, and the node may then lose power.
 func enableLog(e *episode) {
 	owner := "owner-" + hotSlot(e)
-	e.strike(owner, pointFor(points.SlowRewrite, 400*time.Millisecond))
+	e.strike(owner, pointFor(marks.SlowRewrite, 400*time.Millisecond))
 	e.configure(owner, "appendonly", "no")
 	write(e, "{t0}", 3)
 	e.at += 20 * time.Millisecond
@@ -298,7 +297,7 @@ func loseUnsyncedRecords(e *episode) {
 	e.at -= 50 * time.Millisecond
 	write(e, "{t0}", 10)
 	e.at += 50 * time.Millisecond
-	e.strike(owner, pointFor(points.SlowRewrite, 1500*time.Millisecond))
+	e.strike(owner, pointFor(marks.SlowRewrite, 1500*time.Millisecond))
 	e.strike(owner, sim.Fault{Kind: sim.FaultDiskSyncError, Amount: random.Million, For: 30 * time.Millisecond})
 	e.configure(owner, "appendfsync", cluster.FsyncAlways) // it syncs at once
 	e.configure(owner, "appendfsync", e.config.AppendFsync)
@@ -471,7 +470,7 @@ func restartFromDumps(e *episode) {
 	}
 	if e.source.Chance(300_000) {
 		e.after(marks.FullSyncErased, 0).send("node-marked", "BGSAVE")
-		e.strike(primary, pointFor(points.SmallPage, e.scale(10*time.Second)))
+		e.strike(primary, pointFor(marks.SmallPage, e.scale(10*time.Second)))
 	}
 	for range 2 {
 		e.send(oneOf(e.source, primary, replica), "BGSAVE")

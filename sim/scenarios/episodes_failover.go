@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
@@ -285,7 +284,7 @@ func hangSync(e *episode) {
 func cutOffVoters(e *episode) {
 	formOneShard(e)
 	length := 8 * e.config.Lease
-	e.strike("node-1", pointFor(points.LostProposal, length))
+	e.strike("node-1", pointFor(marks.LostProposal, length))
 	e.strike("node-5", sim.Fault{Kind: sim.FaultKill, For: length})
 	write(e, "{t0}", 6)
 }
@@ -386,7 +385,7 @@ func stayAway(e *episode) {
 	length := e.options.Duration
 	e.config.Backlog = 1 << e.source.IntN(12)
 	if e.source.Chance(700_000) {
-		slow := pointFor(points.SlowFullSync, length*5/6)
+		slow := pointFor(marks.SlowFullSync, length*5/6)
 		slow.At, slow.Hosts = length/6, e.config.NodeNames()
 		e.fault(slow)
 	}

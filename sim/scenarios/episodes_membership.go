@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -22,7 +21,7 @@ func emptyNodes(e *episode, count int) {
 	e.config.Nodes = slices.Repeat([]cluster.NodeConfig{{Empty: true}}, count)
 	diskLatencies(50*time.Microsecond, 5*time.Millisecond)(e)
 	if e.source.Chance(500_000) {
-		password := pointFor(points.PasswordRequired, e.options.Duration)
+		password := pointFor(marks.PasswordRequired, e.options.Duration)
 		password.Hosts = e.config.NodeNames()
 		e.fault(password)
 	}
@@ -518,7 +517,7 @@ func changeVoters(e *episode) {
 	e.config.Placement.Voters = counts[0]
 	e.send("node-1", "CLUSTER", "PLACEMENT", "VOTERS", fmt.Sprint(counts[1]))
 	if e.source.Chance(500_000) {
-		point := oneOf(e.source, points.LostProposal, points.HastyProposal)
+		point := oneOf(e.source, marks.LostProposal, marks.HastyProposal)
 		e.at += 400 * time.Millisecond
 		e.strike("leader", pointFor(point, 2500*time.Millisecond))
 	}

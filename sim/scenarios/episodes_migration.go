@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -176,7 +175,7 @@ func reshard(e *episode, slot string) {
 // abortWhileAssigned makes the source's proposal to give a slot away get lost, and the target
 // abort the import while that outcome is unknown. The source may restart and forget its proposal.
 func abortWhileAssigned(e *episode, slot string) {
-	e.after(marks.KeysMoved, 0).strike("node-marked", pointFor(points.LostProposal, 80*time.Millisecond))
+	e.after(marks.KeysMoved, 0).strike("node-marked", pointFor(marks.LostProposal, 80*time.Millisecond))
 	delay := e.between(20*time.Millisecond, 100*time.Millisecond).Round(time.Millisecond)
 	e.after(marks.KeysArrived, delay).setSlot("node-marked", slot, "STABLE")
 	if e.source.Chance(500_000) {
@@ -200,7 +199,7 @@ func cancelMigrations(e *episode, node string) {
 func migrateAtomically(e *episode, slot string) {
 	if e.source.Chance(100_000) {
 		// The stream reaches a boot of the target that the configuration does not have yet.
-		e.strike("other-"+slot, pointFor(points.LostProposal, e.scale(time.Second)))
+		e.strike("other-"+slot, pointFor(marks.LostProposal, e.scale(time.Second)))
 		e.after(marks.MigrationBegun, 0).strike("partner-marked", quickRestart(sim.FaultKill))
 	}
 	if e.source.Chance(250_000) {
@@ -281,7 +280,7 @@ func migrateSlowly(e *episode) {
 		e.ask(e.anyClient(), "SET", key(i), fmt.Sprint(e.source.IntN(random.Million)))
 	}
 	e.at += 30 * time.Millisecond
-	e.strike(owner, pointFor(points.SmallPage, e.scale(6*time.Second)))
+	e.strike(owner, pointFor(marks.SmallPage, e.scale(6*time.Second)))
 	e.configure(owner, "cluster-slot-migration-max-bandwidth", fmt.Sprint(int(e.speed)*(200+e.source.IntN(800))))
 	e.migrate(slot, target)
 	e.at += e.scale(e.between(100*time.Millisecond, time.Second))

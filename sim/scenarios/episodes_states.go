@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -20,8 +20,8 @@ func activate(e *episode, point string, share int64) {
 }
 
 func unknownOutcomes(e *episode) {
-	activate(e, points.HastyProposal.String(), e.source.Between(100_000, 500_000))
-	activate(e, points.LostProposal.String(), e.source.Between(20_000, 250_000))
+	activate(e, marks.HastyProposal.String(), e.source.Between(100_000, 500_000))
+	activate(e, marks.LostProposal.String(), e.source.Between(20_000, 250_000))
 }
 
 // lateInput makes nodes read old messages again, and input of the clients that they have closed.
@@ -46,12 +46,12 @@ func entriesInParts(e *episode) {
 }
 
 func slowRewrites(e *episode) {
-	activate(e, points.SlowRewrite.String(), e.source.Between(300_000, random.Million))
+	activate(e, marks.SlowRewrite.String(), e.source.Between(300_000, random.Million))
 }
 
 // slowTransfers migrates keys one at a time, and makes some of them expire meanwhile.
 func slowTransfers(e *episode) {
-	activate(e, points.SmallPage.String(), random.Million)
+	activate(e, marks.SmallPage.String(), random.Million)
 	e.shrinkThresholds(e.source)
 	e.config.LostFrames = max(e.config.LostFrames, e.source.IntN(15_000))
 	scatter(e, 120, func(i int) []string {

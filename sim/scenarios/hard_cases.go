@@ -3,7 +3,6 @@ package scenarios
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
@@ -71,7 +70,7 @@ func askOldCopy(e *episode) {
 	lease := e.config.Lease
 	e.config.AppendFsync = oneOf(e.source, cluster.FsyncEverySecond, cluster.FsyncNever)
 	e.config.Backlog = 1
-	e.strike(primary, pointFor(points.SlowFullSync, e.options.Duration))
+	e.strike(primary, pointFor(marks.SlowFullSync, e.options.Duration))
 	e.strike(replica, sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultPartition), For: 4 * lease})
 	// The replica cannot catch up from a data log that is off, or that has a gap.
 	removed := e.after(marks.InSyncRemovalProposed, lease/4)

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
 )
 
 // swarmFaults holds the faults that every cluster must tolerate, and the nodes' buggify points.
-var swarmFaults = append(sim.DefaultFaultMix(), addressChanges, slowSteps, suspensions, smallMTUs, sim.PointClass(points.Names()...))
+var swarmFaults = append(sim.DefaultFaultMix(), addressChanges, slowSteps, suspensions, smallMTUs, sim.PointClass(marks.PointNames()...))
 
 // slowSteps are steps that outlast the lease, the grace, and sometimes the node timeout.
 var slowSteps = sim.FaultClass{

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -18,7 +18,7 @@ func TestReplicationInParts(t *testing.T) {
 			t.Fatal(err)
 		}
 		script.Plan.Faults = append(script.Plan.Faults, sim.Fault{
-			Kind: sim.FaultPoint, Point: points.MessageInParts.String(), Amount: random.Million / 2,
+			Kind: sim.FaultPoint, Point: marks.MessageInParts.String(), Amount: random.Million / 2,
 			Hosts: []string{"node-1", "node-2", "node-3", "node-4", "node-5", "node-6"},
 		})
 		if outcome, err := Replay(script, cluster.Watch{}); err != nil || outcome.Verdict != sim.OK {

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -162,7 +161,7 @@ func drawTrialFault(e *episode) sim.Fault {
 	case 0:
 		return quickRestart(oneOf(e.source, sim.FaultKill, sim.FaultCrash))
 	case 1:
-		f = oneOf(e.source, pointFor(points.LostProposal, 0), pointFor(points.HastyProposal, 0),
+		f = oneOf(e.source, pointFor(marks.LostProposal, 0), pointFor(marks.HastyProposal, 0),
 			lostMessages("raft", 0), lostMessages("replication", 0), lostMessages("migration", 0), lostMessages("request", 0))
 	}
 	if lease := e.config.Lease; !f.Kind.Instant() {

@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/step"
-	"github.com/ember-cluster/ember/internal/assert"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 func (m *Machine) assert(holds bool, invariant string, values ...uint64) {
 	if !holds && m.Asserts {
-		assert.Fail(m, invariant, values)
+		marks.FailAssertion(m, invariant, values)
 	}
 }
 

@@ -2,7 +2,6 @@ package env
 
 import (
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -35,7 +34,7 @@ type Env struct {
 	Random   *random.Stream
 	// Marks and Points are nil outside simulations.
 	Marks  *marks.Set
-	Points points.Buggify
+	Points marks.Buggify
 }
 
 // Dirty records work that one component has caused for others. The work is done later in the step,

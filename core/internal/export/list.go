@@ -10,10 +10,10 @@ import (
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/datalog"
 	"github.com/ember-cluster/ember/core/store/keyspace"
@@ -43,7 +43,7 @@ type List struct {
 	space   *keyspace.Space
 	out     *replies.Out
 	random  *random.Stream
-	points  points.Buggify
+	points  marks.Buggify
 	budget  Budget
 }
 
@@ -91,7 +91,7 @@ type export struct {
 	// progress is the work that the reader has taken since progressAt; see progressBytes.
 	progress   int
 	progressAt time.Duration
-	// notBefore, unless 0, delays the first piece for points.SlowSnapshot. Writes wait meanwhile.
+	// notBefore, unless 0, delays the first piece for marks.SlowSnapshot. Writes wait meanwhile.
 	notBefore time.Duration
 	// workAt is when to write the next piece of departing without the reader, or Never.
 	workAt time.Duration
@@ -116,7 +116,7 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin)
 	snapshot := format.NewSnapshotFrom(origin, l.space, wanted, l.at.Wall, command.Version)
 	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: snapshot, readAt: l.at.Now, workAt: step.Never}
 	e.progressAt = l.at.Now
-	if l.points.Take(points.SlowSnapshot) {
+	if l.points.Take(marks.SlowSnapshot) {
 		e.notBefore = l.at.Now + slowStart
 	}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))

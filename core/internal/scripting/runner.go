@@ -9,10 +9,10 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/shard"
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/store/script"
@@ -94,7 +94,7 @@ type Runner struct {
 	cluster      *membership.Node
 	counters     *env.Counters
 	random       *random.Stream
-	points       points.Buggify
+	points       marks.Buggify
 }
 
 // New returns a runner, which creates its engines on first use.

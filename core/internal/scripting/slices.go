@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/clients"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/command"
 )
 
@@ -66,7 +66,7 @@ const (
 // sliceSize returns how much work a script may do in this step.
 func (sr *Runner) sliceSize() int {
 	work := cmp.Or(sr.options.Slice, sliceWork)
-	if sr.points.Take(points.ShortScriptSlice) {
+	if sr.points.Take(marks.ShortScriptSlice) {
 		return min(work, sliceWork/10_000)
 	}
 	return work

@@ -3,7 +3,7 @@ package shard
 import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step"
-	"github.com/ember-cluster/ember/internal/assert"
+	"github.com/ember-cluster/ember/core/step/marks"
 )
 
 // This file asserts that the parts of the store agree with each other, with the data log and with
@@ -14,7 +14,7 @@ func (s *Store) asserts() bool { return s.marks != nil }
 
 func (s *Store) assert(holds bool, invariant string, values ...uint64) {
 	if !holds && s.asserts() {
-		assert.Fail(&s.log, invariant, values)
+		marks.FailAssertion(&s.log, invariant, values)
 	}
 }
 

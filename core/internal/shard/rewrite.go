@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/command"
@@ -76,7 +75,7 @@ type Rewriter struct {
 	data *dataLog
 	// preamble logs the records that are not keys.
 	preamble func()
-	points   points.Buggify
+	points   marks.Buggify
 	marks    *marks.Set
 }
 
@@ -95,7 +94,7 @@ func (r *Rewriter) begin(held bool) {
 		return
 	}
 	r.machine.BeginWith(gap, r.preamble)
-	if r.points.Take(points.SlowRewrite) {
+	if r.points.Take(marks.SlowRewrite) {
 		r.machine.Postpone(now + slowRewrite)
 	}
 }
@@ -107,7 +106,7 @@ func (r *Rewriter) completePreamble() {
 	}
 }
 
-// slowRewrite is how long points.SlowRewrite delays a rewrite, so that a small one overlaps with
+// slowRewrite is how long marks.SlowRewrite delays a rewrite, so that a small one overlaps with
 // full syncs, migrations and crashes as a large one would.
 const slowRewrite = 400 * time.Millisecond
 
@@ -181,7 +180,7 @@ func (r *Rewriter) lingers(repl *replication.Machine) bool {
 // mustBegin reports whether a rewrite begins in this step.
 func (r *Rewriter) mustBegin(isReplica bool) bool {
 	settings := r.data.settings
-	forced := r.requested || (r.points.Take(points.EarlyRewrite) && r.machine.Due(1, 0))
+	forced := r.requested || (r.points.Take(marks.EarlyRewrite) && r.machine.Due(1, 0))
 	tight := false
 	if r.reserve.active() {
 		log := r.sizes()

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/internal/env"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/replication/shardhost"
@@ -116,7 +115,7 @@ type Store struct {
 	dirty    *env.Dirty
 	random   *random.Stream
 	marks    *marks.Set
-	points   points.Buggify
+	points   marks.Buggify
 }
 
 // Start runs in the first step of a boot.

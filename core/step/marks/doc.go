@@ -1,6 +1,6 @@
-// Package marks counts how often the core's rare code paths run, so that a sweep of simulations can
-// report what it never exercised. It is an implementation package and no API: its names can change
-// in any release.
+// Package marks holds what a simulation sees of the core and does to it: marks, which count how often a
+// rare path runs; buggify points ([Point]), which force such a path; and assertions ([FailAssertion]). It is
+// an implementation package and no API: its names can change in any release.
 //
 // A passing sweep says nothing about code that it did not reach. Each rare path therefore has a
 // Mark, which it hits when it runs:

@@ -1,13 +1,13 @@
 package datalog
 
-import "github.com/ember-cluster/ember/internal/assert"
+import "github.com/ember-cluster/ember/core/step/marks"
 
 // A Log does not know whether it is simulated, so its assertions run as part of its checks. The
 // store asserts what it can see of a Rewrite.
 
 func (l *Log) assert(holds bool, invariant string, values ...uint64) {
 	if !holds {
-		assert.Fail(l, invariant, values)
+		marks.FailAssertion(l, invariant, values)
 	}
 }
 

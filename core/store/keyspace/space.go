@@ -5,7 +5,6 @@ import (
 	"iter"
 	"math"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step/marks"
@@ -79,12 +78,12 @@ func New(hashSeed uint64) *Space {
 func (s *Space) SetMarks(set *marks.Set) { s.store.marks = set }
 
 // SetScale makes size thresholds small, for a simulation. The Space must be empty.
-func (s *Space) SetScale(scale points.Scale) {
+func (s *Space) SetScale(scale marks.Scale) {
 	s.store.scale = scale
 }
 
 // Scale returns the value given to SetScale. It also applies to code that works on the Space.
-func (s *Space) Scale() points.Scale { return s.store.scale }
+func (s *Space) Scale() marks.Scale { return s.store.scale }
 
 // SetTableHomes makes a table segment split when it needs more than the given number of home
 // buckets, each of which holds about ten keys. The default and maximum is MaxTableHomes. Tests

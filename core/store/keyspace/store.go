@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"math"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step/marks"
 )
 
@@ -26,7 +25,7 @@ type store struct {
 	// marks counts rare paths; it may be nil.
 	marks *marks.Set
 	// scale is the value given to Space.SetScale.
-	scale points.Scale
+	scale marks.Scale
 }
 
 func newStore(secret hashKey) store {

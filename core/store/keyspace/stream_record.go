@@ -5,7 +5,7 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -188,7 +188,7 @@ type streamRecord struct {
 
 // streamRecords reads the records of a StreamChange.
 type streamRecords struct {
-	scale  points.Scale
+	scale  marks.Scale
 	reader wire.Reader
 	streamRecord
 	// left is the number of entries that remain in the current record.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 )
@@ -24,7 +24,7 @@ func TestConvertedPayloadsMatchElements(t *testing.T) {
 	for seed := range uint64(longtest.Pick(1500, 15000)) {
 		space, draws, kind := keyspace.New(1), random.New(seed), kinds[seed%uint64(len(kinds))]
 		if draws.IntN(4) == 0 {
-			space.SetScale(points.Scale(1 + draws.IntN(100)))
+			space.SetScale(marks.Scale(1 + draws.IntN(100)))
 		}
 		payload := AppendFooter(drawCollection(draws, &encoder, kind))
 		plain, wantErr := ParsePayload(payload)

@@ -28,10 +28,10 @@ var dependencies = []row{
 	{packages: "core/internal/errorreply"},
 	{packages: "core/random"},
 	{packages: "core/step/marks"},
-	{packages: "core/points"},
+	{packages: "core/step/marks"},
 	{packages: "core/step/ratelimit"},
-	{packages: "core/step", ours: []string{"core/points", "core/wire", "core/step/ratelimit"}},
-	{packages: "internal/assert"},
+	{packages: "core/step", ours: []string{"core/step/marks", "core/wire", "core/step/ratelimit"}},
+	{packages: "core/step/marks"},
 	{packages: "core/store/lua"},
 
 	// State.
@@ -43,7 +43,7 @@ var dependencies = []row{
 	{packages: "core/store/internal/listpack"},
 	{packages: "core/store/keyspace", ours: []string{
 		"core/internal/decimal", "core/store/internal/library", "core/internal/slotmap", "core/internal/preempt",
-		"core/store/internal/listpack", "core/slots", "core/wire", "core/random", "core/step/marks", "core/points",
+		"core/store/internal/listpack", "core/slots", "core/wire", "core/random", "core/step/marks", "core/step/marks",
 	}},
 	{packages: "core/internal/slotlock", ours: []string{"core/store/keyspace", "core/slots"}},
 	{packages: "core/internal/fragments", ours: []string{"core/store/keyspace", "core/slots"}},
@@ -63,27 +63,27 @@ var dependencies = []row{
 	// Protocols. They do not import each other, except that membership combines consensus and
 	// gossip. core combines all of them.
 	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/step/marks"}},
-	{packages: "core/consensus", ours: []string{"core/wire", "core/random", "internal/assert"},
+	{packages: "core/consensus", ours: []string{"core/wire", "core/random", "core/step/marks"},
 		others: []string{raft, "google.golang.org/protobuf"}},
 	{packages: "core/membership", ours: []string{
 		"core/consensus", "core/gossip", "core/internal/errorreply", "core/store/settings", "core/topology", "core/step",
-		"core/slots", "core/wire", "core/random", "core/step/marks", "core/points", "internal/assert",
+		"core/slots", "core/wire", "core/random", "core/step/marks", "core/step/marks", "core/step/marks",
 	}},
 	{packages: "core/replication/internal/hearing", ours: []string{"core/step", "core/wire"}},
 	{packages: "core/replication/internal/health", ours: []string{"core/replication/internal/hearing", "core/topology", "core/wire"}},
 	{packages: "core/replication", ours: []string{
-		"core/replication/internal/health", "core/replication/internal/hearing", "core/step/marks", "core/points", "core/topology", "core/step", "core/wire",
-		"internal/assert",
+		"core/replication/internal/health", "core/replication/internal/hearing", "core/step/marks", "core/step/marks", "core/topology", "core/step", "core/wire",
+		"core/step/marks",
 	}},
 	{packages: "core/replication/shardhost", ours: []string{
 		"core/membership", "core/replication", "core/store/settings", "core/step", "core/topology", "core/wire", "core/replication/internal/hearing",
 	}},
 	{packages: "core/migration", ours: []string{
-		"core/internal/preempt", "core/store/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/step/marks", "core/points",
-		"internal/assert",
+		"core/internal/preempt", "core/store/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/step/marks", "core/step/marks",
+		"core/step/marks",
 	}},
 	{packages: "core/store/datalog", ours: []string{
-		"core/internal/fragments", "core/internal/preempt", "core/store/keyspace", "core/step", "core/slots", "core/wire", "internal/assert",
+		"core/internal/fragments", "core/internal/preempt", "core/store/keyspace", "core/step", "core/slots", "core/wire", "core/step/marks",
 	}},
 	{packages: "core/store/script", ours: []string{"core/store/internal/library", "core/store/lua", "core/resp"}},
 	{packages: "core/store/replies", ours: []string{
@@ -100,7 +100,7 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env", "decimal", "slotload")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env", "slotload")},
-	{packages: "core/internal/shard", ours: append(component("env", "fragments", "ownership"), "internal/assert", "core/replication/shardhost")},
+	{packages: "core/internal/shard", ours: append(component("env", "fragments", "ownership"), "core/step/marks", "core/replication/shardhost")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
@@ -184,7 +184,7 @@ var dependencies = []row{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/search/**",
 		"sim/story/**", "sim/internal/models", "sim/shrink", "sim/simtest", "sim/view", "transport"}},
 	{packages: "core/store/dumplog", ours: []string{"core/**"}},
-	{packages: "storage/logdriver", ours: []string{"core/store/settings", "core/step", "internal/assert", "storage"}},
+	{packages: "storage/logdriver", ours: []string{"core/store/settings", "core/step", "core/step/marks", "storage"}},
 	{packages: "sim/cluster/internal/model", ours: []string{"core/store/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
 	{packages: "sim/cluster/internal/ancestry", ours: []string{"core/replication"}},
 	{packages: "sim/cluster/internal/mirror", ours: []string{"core/store/keyspace", "core/replication", "core/store/datalog", "core/slots"}},
@@ -240,7 +240,7 @@ var dependencies = []row{
 	{packages: "sim/scenarios/internal/detection", ours: []string{"sim", "core/gossip", "core/random", "core/wire", "transport"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "sim/scenarios/internal/detection", "internal/spelling",
-		"core/step/marks", "core/points", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
+		"core/step/marks", "core/step/marks", "core/random", "core/slots", "core/topology", "core/wire", "transport"}},
 
 	// Shared by all programs.
 	{packages: "internal/version"},
@@ -373,7 +373,7 @@ var dependencies = []row{
 // and the named packages of core/internal.
 func component(names ...string) []string {
 	allowed := strings.Fields(`core/store/acl core/store/command core/internal/preempt core/internal/tally core/store/keyspace core/step/marks
-		core/membership core/migration core/points core/random core/store/rdb core/redirect core/replication
+		core/membership core/migration core/step/marks core/random core/store/rdb core/redirect core/replication
 		core/store/replies core/resp core/store/script core/store/session core/store/settings core/store/datalog core/slots core/step
 		core/topology core/wire core/internal/slotmap`)
 	for _, name := range names {
@@ -422,7 +422,7 @@ type scope struct {
 // deterministic lists the packages that take part in a simulated run.
 var deterministic = []scope{
 	{packages: "core/**"},
-	{packages: "internal/assert"},
+	{packages: "core/step/marks"},
 	{packages: "core/replication/internal/hearing"},
 	{packages: "storage/logdriver"},
 	{packages: "core/planner"},

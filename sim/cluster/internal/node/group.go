@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
@@ -136,7 +135,7 @@ func (g *Group) Options(index int) core.Options {
 	}
 	options.Marks = g.env.Facts.Marks
 	options.Databases = g.env.Facts.Databases
-	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
+	options.Points = func(p marks.Point) bool { return host.Point(p.String()) }
 	options.DataLog = g.hooks.Storage(index).Fsync != ""
 	options.SeedPeers = g.seedAddresses(index)
 	options.ScriptPause = time.Millisecond // with 0, a script would stop virtual time

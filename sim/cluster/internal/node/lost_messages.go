@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
 )
@@ -18,7 +18,7 @@ import (
 
 // PointNames returns the names of the points that a node or its driver asks about.
 func PointNames() []string {
-	return append(points.Names(), "lost-raft", "lost-raft-stream", "lost-migration", "lost-request", "lost-replication", "stale-input")
+	return append(marks.PointNames(), "lost-raft", "lost-raft-stream", "lost-migration", "lost-request", "lost-replication", "stale-input")
 }
 
 // lossPoint returns the point that loses a message, or "".

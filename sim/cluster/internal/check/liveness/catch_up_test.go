@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
 
@@ -12,7 +12,7 @@ import (
 func TestOnlyASmallWindowExcusesASlowCatchUp(t *testing.T) {
 	for _, test := range []struct {
 		name    string
-		scale   points.Scale
+		scale   marks.Scale
 		stopsAt uint64 // the last mutation that the replica applies
 		value   string // what the replica has after all mutations
 		ok      bool

@@ -1,18 +1,14 @@
-// Package points names the core's buggify points: places where a simulation can force a branch that
-// the protocols allow but that rarely occurs, such as a very short timeout or a tiny batch. It is
-// an implementation package and no API: its names can change in any release.
+package marks
+
+// A Point is a buggify point: a place where a simulation can force a branch that the protocols allow but
+// that rarely occurs, such as a very short timeout or a tiny batch.
 //
-//	if n.options.Points.Take(points.ShortScriptSlice) {
+//	if n.options.Points.Take(marks.ShortScriptSlice) {
 //		work = 100
 //	}
 //
 // The simulator chooses which points are enabled, when and on which nodes, as it chooses faults. A
-// production node has a nil Buggify, which forces nothing.
-//
-// The idea comes from FoundationDB's BUGGIFY.
-package points
-
-// A Point identifies a buggify point.
+// production node has a nil Buggify, which forces nothing. The idea comes from FoundationDB's BUGGIFY.
 type Point uint8
 
 // The points, each with the behaviour that it forces.
@@ -30,21 +26,21 @@ const (
 	PasswordRequired              // an unknown node must prove a password although clients need none
 	SlowSnapshot                  // a save or a backup falls behind at once, so that writes wait
 
-	// Count is the number of points.
-	Count
+	// PointCount is the number of points.
+	PointCount
 )
 
-var names = [Count]string{
+var pointNames = [PointCount]string{
 	ShortWindow: "short-window", ShortScriptSlice: "short-script-slice", EarlyRewrite: "early-rewrite", SmallPage: "small-page", ImpatientPull: "impatient-pull",
 	MessageInParts: "message-in-parts", SlowRewrite: "slow-rewrite", HastyProposal: "hasty-proposal", LostProposal: "lost-proposal",
 	SlowFullSync: "slow-full-sync", PasswordRequired: "password-required", SlowSnapshot: "slow-snapshot",
 }
 
 // String returns the name.
-func (p Point) String() string { return names[p] }
+func (p Point) String() string { return pointNames[p] }
 
-// Names returns the names of all points, in their order.
-func Names() []string { return append([]string(nil), names[:]...) }
+// PointNames returns the names of all points, in their order.
+func PointNames() []string { return append([]string(nil), pointNames[:]...) }
 
 // Buggify decides whether to force the rare branch at a point. A nil Buggify never does.
 type Buggify func(p Point) bool

@@ -1,4 +1,4 @@
-package assert
+package marks
 
 import (
 	"strings"
@@ -13,7 +13,7 @@ func TestAFailureShowsTheValuesAndTheState(t *testing.T) {
 			t.Errorf("the panic is %q, want %q", got, want)
 		}
 	}()
-	Fail(&state, "%d is before %d", []uint64{7, 3})
+	FailAssertion(&state, "%d is before %d", []uint64{7, 3})
 }
 
 func TestAnAssertionThatHoldsAllocatesNothing(t *testing.T) {
@@ -21,7 +21,7 @@ func TestAnAssertionThatHoldsAllocatesNothing(t *testing.T) {
 	allocations := testing.AllocsPerRun(10, func() {
 		value++
 		if values := []uint64{value}; value == 0 {
-			Fail(state, "%d is positive", values)
+			FailAssertion(state, "%d is positive", values)
 		}
 	})
 	if allocations > 0 {

@@ -1,4 +1,4 @@
-package points
+package marks
 
 import "math/bits"
 

@@ -1,4 +1,4 @@
-package points
+package marks
 
 import (
 	"slices"
@@ -6,10 +6,10 @@ import (
 )
 
 func TestEveryPointHasAName(t *testing.T) {
-	all := Names()
+	all := PointNames()
 	slices.Sort(all)
-	if all[0] == "" || len(slices.Compact(all)) != int(Count) {
-		t.Errorf("the names are %q", Names())
+	if all[0] == "" || len(slices.Compact(all)) != int(PointCount) {
+		t.Errorf("the names are %q", PointNames())
 	}
 }
 
