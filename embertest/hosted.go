@@ -11,8 +11,8 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // hosted is the driver of an application whose goroutines run on the hosts of its world, in package
@@ -35,7 +35,7 @@ type hosted struct {
 const longestTest = 24 * time.Hour
 
 // runHosted is Sweep for a package that uses goroutines.Main.
-func runHosted(t *testing.T, seeds sweep.Range, options Options, f func(*testing.T, *Sim)) {
+func runHosted(t *testing.T, seeds search.Range, options Options, f func(*testing.T, *Sim)) {
 	t.Helper()
 	node, err := options.parse(simulatedDefaults)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // Run calls f with a simulated cluster that is ready. It has two ways to run the application.
@@ -42,7 +42,7 @@ func Run(t *testing.T, options Options, f func(t *testing.T, c *Sim)) {
 	t.Helper()
 	options.Seed = cmp.Or(options.Seed, 1)
 	if goroutines.Enabled() {
-		runHosted(t, sweep.Range{First: options.Seed, Last: options.Seed}, options, f)
+		runHosted(t, search.Range{First: options.Seed, Last: options.Seed}, options, f)
 		return
 	}
 	new(run).perform(t, options, f)

@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/search/searchtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // Sweep calls [Run] with the given number of consecutive seeds, each in a subtest such as "seed=7",
@@ -23,7 +22,7 @@ func Sweep(t *testing.T, seeds int, options Options, f func(t *testing.T, c *Sim
 		t.Fatalf("embertest: Sweep needs at least one seed, not %d", seeds)
 	}
 	first := cmp.Or(options.Seed, 1)
-	own := sweep.Range{First: first, Last: first + uint64(seeds) - 1}
+	own := search.Range{First: first, Last: first + uint64(seeds) - 1}
 	if goroutines.Enabled() {
 		runHosted(t, own, options, f)
 		return
@@ -48,7 +47,7 @@ type bubbles struct {
 	options Options
 	f       func(*testing.T, *Sim)
 	// own has the seeds that the test runs by default.
-	own           sweep.Range
+	own           search.Range
 	endless       bool
 	pageDirectory string
 }

@@ -11,10 +11,9 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
-	"github.com/ember-cluster/ember/sim/parallel"
 	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/scenarios"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // maxComparedSeeds limits --seeds, because the command prints nothing until all have run.
@@ -23,10 +22,10 @@ const maxComparedSeeds = 100_000
 // compareCommand is `embersim compare`.
 type compareCommand struct {
 	simcommand.Simulating
-	A     string      `arg:"" help:"A .sim file."`
-	B     string      `arg:"" help:"Another one."`
-	Seeds sweep.Range `help:"Seeds to run each file with." default:"1..10" placeholder:"A..B"`
-	Jobs  int         `help:"Number of parallel runs (0: one per core)." default:"0"`
+	A     string       `arg:"" help:"A .sim file."`
+	B     string       `arg:"" help:"Another one."`
+	Seeds search.Range `help:"Seeds to run each file with." default:"1..10" placeholder:"A..B"`
+	Jobs  int          `help:"Number of parallel runs (0: one per core)." default:"0"`
 }
 
 // comparedRun is what the comparison keeps of a run.
@@ -49,7 +48,7 @@ func (c *compareCommand) Run(s *simcommand.Session) error {
 	files, count := [2]*simcommand.File{a, b}, int(c.Seeds.Count())
 	runs := [2][]comparedRun{make([]comparedRun, count), make([]comparedRun, count)}
 	bar := s.NewBar("comparing", int64(2*count))
-	failed := parallel.First(2*count, cmp.Or(c.Jobs, runtime.GOMAXPROCS(0)), func(i int) bool {
+	failed := search.First(2*count, cmp.Or(c.Jobs, runtime.GOMAXPROCS(0)), func(i int) bool {
 		defer bar.Step()
 		runs[i%2][i/2] = runToCompare(files[i%2], c.Seeds.First+uint64(i/2))
 		return runs[i%2][i/2].err != nil

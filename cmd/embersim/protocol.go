@@ -15,7 +15,6 @@ import (
 	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/story"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // protocol implements simcommand.Protocol for Ember.
@@ -122,9 +121,9 @@ func watchOf(w simcommand.Watch) cluster.Watch {
 // markedOutcome is an outcome with its marks, features and checks, as sweep --json prints it.
 type markedOutcome struct {
 	*scenarios.Outcome
-	Marks    map[string]uint64      `json:"marks,omitempty"`
-	Features []string               `json:"features,omitempty"`
-	Checks   map[string]sweep.Cases `json:"checks,omitempty"`
+	Marks    map[string]uint64       `json:"marks,omitempty"`
+	Features []string                `json:"features,omitempty"`
+	Checks   map[string]search.Cases `json:"checks,omitempty"`
 }
 
 // convertOutcome converts the result of a scenario for package simcommand.

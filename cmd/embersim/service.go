@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // describeService returns the report's line about the requests.
@@ -88,8 +87,8 @@ func listIdleFaults(r *cluster.Result) (lines []simcommand.Count) {
 }
 
 // figures returns what a sweep compares of a run's service.
-func figures(s *cluster.Service) sweep.Service {
-	return sweep.Service{
+func figures(s *cluster.Service) search.Service {
+	return search.Service{
 		LongestOutage: s.LongestOutage, MedianLatency: s.MedianLatency, P99Latency: s.P99Latency,
 		Requests: s.Requests, Failed: s.Failed, Redirects: s.Redirects, PrimaryChanges: s.PrimaryChanges,
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/program/simcommand"
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // brief returns the lines of a report without --verbose: what happened, and what was checked. A
@@ -183,19 +182,19 @@ func explainLoss(reason string) string {
 // "lossless run", which is excused if it may lose writes. The operations that needed hints count as
 // excused from "porcupine alone", and those that needed any fact from the nodes from "clients
 // alone".
-func cases(audit *cluster.Audit) map[string]sweep.Cases {
-	checks := map[string]sweep.Cases{"lossless run": {Judged: 1}}
+func cases(audit *cluster.Audit) map[string]search.Cases {
+	checks := map[string]search.Cases{"lossless run": {Judged: 1}}
 	if audit.Outside != "" {
-		checks["lossless run"] = sweep.Cases{Excused: 1}
+		checks["lossless run"] = search.Cases{Excused: 1}
 	}
 	if audit.ByPorcupine+audit.ByHints > 0 {
-		checks["porcupine alone"] = sweep.Cases{Judged: audit.ByPorcupine, Excused: audit.ByHints}
+		checks["porcupine alone"] = search.Cases{Judged: audit.ByPorcupine, Excused: audit.ByHints}
 	}
 	if audit.Judged > 0 {
-		checks["clients alone"] = sweep.Cases{Judged: audit.ByClients, Excused: audit.ByNodes.Total()}
+		checks["clients alone"] = search.Cases{Judged: audit.ByClients, Excused: audit.ByNodes.Total()}
 	}
 	for _, check := range audit.Checks {
-		checks[check.Check] = sweep.Cases{Judged: check.Judged, Excused: check.Excused.Total()}
+		checks[check.Check] = search.Cases{Judged: check.Judged, Excused: check.Excused.Total()}
 	}
 	return checks
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // strike begins a fault of the database that lasts for a second.
@@ -94,7 +94,7 @@ func TestLocksOfAVanishedClientAreFreed(t *testing.T) {
 			s.Close(ctx)
 		},
 		Faults: sim.FaultMix{}, Duration: 30 * time.Second,
-		Options: simtest.Options{Seeds: sweep.Range{First: 1, Last: 1}},
+		Options: simtest.Options{Seeds: search.Range{First: 1, Last: 1}},
 	})
 }
 
@@ -137,6 +137,6 @@ func TestTransfersSurviveTheDefaultFaults(t *testing.T) {
 			equal(t, "whether all transfers have an entry", get[int](s, "SELECT count(*) FROM entry") >= acknowledged, true)
 			return nil
 		},
-		Options: simtest.Options{Seeds: sweep.Range{First: 1, Last: 12}, Marks: []string{"40P01", "57P03"}},
+		Options: simtest.Options{Seeds: search.Range{First: 1, Last: 12}, Marks: []string{"40P01", "57P03"}},
 	})
 }

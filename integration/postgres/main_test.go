@@ -14,8 +14,8 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 func TestMain(m *testing.M) {
@@ -46,7 +46,7 @@ func simulate(t *testing.T, client func()) {
 		Hosts:   []goroutines.Host{goroutines.Postgres("db", schema)},
 		Clients: 1, Client: func(<-chan []string) { client() },
 		Faults: sim.FaultMix{}, Duration: time.Minute, RecoveryTime: 2 * time.Hour,
-		Options: simtest.Options{Seeds: sweep.Range{First: 1, Last: 1}},
+		Options: simtest.Options{Seeds: search.Range{First: 1, Last: 1}},
 	})
 }
 

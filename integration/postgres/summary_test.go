@@ -13,8 +13,8 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // TestSwept is run by TestPassSaysWhatTheDatabaseDid, which chooses the service's OPTIONS and SQL.
@@ -43,7 +43,7 @@ func TestSwept(t *testing.T) {
 		}},
 		Duration: time.Second,
 		Strict:   sql == "BEGIN",
-		Options:  simtest.Options{Seeds: sweep.Range{First: 1, Last: 1}, Directory: t.TempDir(), ShrinkFor: time.Nanosecond},
+		Options:  simtest.Options{Seeds: search.Range{First: 1, Last: 1}, Directory: t.TempDir(), ShrinkFor: time.Nanosecond},
 	})
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 func TestMain(m *testing.M) {
@@ -27,7 +27,7 @@ var noFaults = sim.FaultMix{}
 
 // seeds returns the options for a sweep of n seeds, which must hit the marks.
 func seeds(t *testing.T, n uint64, marks ...string) simtest.Options {
-	return simtest.Options{Seeds: sweep.Range{First: 1, Last: n}, Marks: marks, Directory: t.TempDir(), ShrinkFor: time.Second}
+	return simtest.Options{Seeds: search.Range{First: 1, Last: n}, Marks: marks, Directory: t.TempDir(), ShrinkFor: time.Second}
 }
 
 // hosts returns the hosts a, b and so on, which stay up when their programs return.

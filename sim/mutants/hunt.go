@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // finding is the result of the search for one bug.
@@ -59,7 +59,7 @@ func (b *bug) isBaseline(o outcome) bool { return o.Verdict == "ok" || (b.alone 
 // hunt tries seeds until one catches the bug, or the seeds or the time run out. It returns an error
 // if the bug cannot be planted. It also returns one, along with the finding, for seeds that fail
 // without the bug; the search skips those.
-func (r runner) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
+func (r runner) hunt(b *bug, seeds search.Range) (f *finding, err error) {
 	if b.test != "" {
 		return r.huntByTests(b)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // cli is the command line.
@@ -23,8 +23,8 @@ type cli struct {
 	Bugs    string `help:"Directory of bug files (default: Ember's bugs)." type:"existingdir" placeholder:"DIR"`
 
 	Only   []string      `help:"Plant only these bugs, by name or by a pattern with *." placeholder:"NAME"`
-	Shard  sweep.Shard   `help:"Plant only the i-th of every n bugs, such as 3/10." placeholder:"I/N"`
-	Seeds  sweep.Range   `help:"Seeds to try, such as 1..100." default:"1..100" placeholder:"A..B"`
+	Shard  search.Shard  `help:"Plant only the i-th of every n bugs, such as 3/10." placeholder:"I/N"`
+	Seeds  search.Range  `help:"Seeds to try, such as 1..100." default:"1..100" placeholder:"A..B"`
 	Limit  time.Duration `help:"Limit on the CPU time of the runs for each bug, such as 1m (0: no limit)." default:"0"`
 	Jobs   int           `help:"Number of bugs to try in parallel (0: one per core)." default:"0"`
 	Shrink bool          `help:"Shrink the run that caught each bug."`
@@ -140,7 +140,7 @@ func (c *cli) choose(all []bug) ([]bug, error) {
 }
 
 // inShard returns every n-th bug, beginning with the i-th, for the shard i/n.
-func inShard(bugs []bug, shard sweep.Shard) []bug {
+func inShard(bugs []bug, shard search.Shard) []bug {
 	if shard.Count == 0 {
 		return bugs
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // emberRoot returns the module's directory. Unlike moduleRoot, it does not run the go command.
@@ -54,7 +54,7 @@ func TestShardsDivideTheBugs(t *testing.T) {
 	}
 	tried := map[string]int{}
 	for i := range uint64(10) {
-		bugs, err := (&cli{Shard: sweep.Shard{Index: i + 1, Count: 10}}).choose(all)
+		bugs, err := (&cli{Shard: search.Shard{Index: i + 1, Count: 10}}).choose(all)
 		if err != nil || len(bugs) < len(all)/10 {
 			t.Fatalf("shard %d has %d of %d bugs: %v", i+1, len(bugs), len(all), err)
 		}

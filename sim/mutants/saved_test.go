@@ -9,7 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // emberSavedRuns returns the module's root, and Ember's bugs with their saved runs.
@@ -115,7 +115,7 @@ func TestHuntReplaysSavedRuns(t *testing.T) {
 		{saved: []string{"broken.sim"}, broken: true},
 	} {
 		b.saved = c.saved
-		f, err := r.hunt(&b, sweep.Range{First: 1, Last: 100})
+		f, err := r.hunt(&b, search.Range{First: 1, Last: 100})
 		if f == nil || f.Caught != c.caught || f.Seeds != 0 || (err != nil) != c.broken {
 			t.Errorf("%v: %+v, %v", c.saved, f, err)
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/internal/variants"
+	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 var (
@@ -117,7 +117,7 @@ func TestSweepWithSimtest(t *testing.T) {
 			return outcome.Result.Cluster.World, nil
 		},
 	}, simtest.Options{
-		Seeds:  sweep.Range{First: 101, Last: longtest.Pick[uint64](101, 104)},
+		Seeds:  search.Range{First: 101, Last: longtest.Pick[uint64](101, 104)},
 		Shrink: shrink.Options{Reductions: cluster.Reductions(), Defaults: cluster.Defaults},
 	})
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
-
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // CommandLine joins words so that a POSIX shell passes each on unchanged. Every command that a
@@ -29,7 +27,7 @@ const AnySeed = "SEED"
 var anySeedValue = regexp.MustCompile(`(^SIM_SEEDS=| --seed | -seeds=)SEED(\.\.SEED)?( |$)`)
 
 // Reproduce returns the command line that repeats one run of a plan.
-func Reproduce(plan *sweep.Plan, seed uint64, mix sweep.Mix) string {
+func Reproduce(plan *Plan, seed uint64, mix Mix) string {
 	line := plan.Reproduce
 	if at := anySeedValue.FindStringSubmatchIndex(line); at != nil {
 		from, to := at[3], at[6]

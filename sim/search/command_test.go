@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/testing/longtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 func TestShellPassesEachWordOn(t *testing.T) {
@@ -27,7 +26,7 @@ func TestReproduceReplacesOnlyTheSeed(t *testing.T) {
 		"SIM_SEEDS=SEED go test -run '^TestA$/SEED$'": "SIM_SEEDS=7 go test -run '^TestA$/SEED$'",
 		"embersim test -seeds=SEED..SEED ./SEED":      "embersim test -seeds=7..7 ./SEED",
 	} {
-		if got := Reproduce(&sweep.Plan{Reproduce: command}, 7, nil); got != want {
+		if got := Reproduce(&Plan{Reproduce: command}, 7, nil); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -6,8 +6,6 @@ import (
 	"runtime"
 	"strconv"
 	"time"
-
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A Control is something that the user can set for any search, with a flag or a variable.
@@ -36,7 +34,7 @@ var (
 		Help:  "Perform N runs at once (default: one for each core).",
 		parse: (*Controls).parseJobs,
 	}
-	Shard = &Control{
+	ShardControl = &Control{
 		Flag: "shard", Variable: "SIM_SHARD", Value: "I/N",
 		Help:  `Run every Nth seed, from the Ith on. With "auto", the job scheduler sets both.`,
 		parse: (*Controls).parseShard,
@@ -67,7 +65,7 @@ var (
 		parse: func(c *Controls, text string) error { c.Save = text; return nil },
 	}
 
-	AllControls = []*Control{Seeds, For, Jobs, Shard, KeepGoing, ShrinkFor, Budget, Replay, Save}
+	AllControls = []*Control{Seeds, For, Jobs, ShardControl, KeepGoing, ShrinkFor, Budget, Replay, Save}
 )
 
 // FromEnvironment returns the text of the control's variable. An empty variable counts as unset.
@@ -84,13 +82,13 @@ const (
 // Controls holds the value of each control. A front end passes its defaults to [Resolve].
 type Controls struct {
 	// Seeds is the range of all shards together. If Endless is set, only its start counts.
-	Seeds   sweep.Range
+	Seeds   Range
 	Endless bool
 	// Fresh makes Resolve move Seeds by a random distance.
 	Fresh bool
 	For   time.Duration // 0 for no limit
 	Jobs  int
-	Shard sweep.Shard
+	Shard Shard
 	// AutoShard makes Resolve take Shard from the job scheduler, if there is one. It then sets
 	// Scheduler to that scheduler's name.
 	AutoShard bool
@@ -160,9 +158,9 @@ func (c *Controls) askScheduler() (err error) {
 	if !c.AutoShard {
 		return nil
 	}
-	c.Shard, c.Scheduler, err = sweep.ShardFromEnvironment(os.LookupEnv)
-	if c.Scheduler == "" && c.IsSet(Shard) {
-		return fmt.Errorf("%s: no job scheduler has set its variables, so give a shard such as 1/8", c.sources[Shard])
+	c.Shard, c.Scheduler, err = ShardFromEnvironment(os.LookupEnv)
+	if c.Scheduler == "" && c.IsSet(ShardControl) {
+		return fmt.Errorf("%s: no job scheduler has set its variables, so give a shard such as 1/8", c.sources[ShardControl])
 	}
 	return err
 }
@@ -200,7 +198,7 @@ func (c *Controls) ReplayedSeed() (seed uint64, ok bool) {
 
 // RunOnly reduces the search to one seed, and keeps that from replacing the results of a sweep.
 func (c *Controls) RunOnly(seed uint64) {
-	c.Seeds, c.Shard = sweep.Range{First: seed, Last: seed}, sweep.Shard{}
+	c.Seeds, c.Shard = Range{First: seed, Last: seed}, Shard{}
 	c.Endless, c.Fresh, c.For = false, false, 0
 	c.Save = ""
 }

@@ -55,7 +55,7 @@ func TestTheSchedulerChoosesAShardOnlyOnRequest(t *testing.T) {
 	t.Setenv("JOB_COMPLETION_INDEX", "2")
 	t.Setenv("EMBERSIM_SHARDS", "4")
 	for text, want := range map[string]string{"": "1/1", "auto": "3/4", "1/2": "1/2"} {
-		t.Setenv(Shard.Variable, text)
+		t.Setenv(ShardControl.Variable, text)
 		if c, err := Resolve(Controls{}, nil); err != nil || c.Shard.String() != want {
 			t.Errorf("%q: got %+v and %v, want the shard %s", text, c, err, want)
 		}

@@ -14,6 +14,11 @@
 // long. The search returns values, and each front end prints them in its own format. Package
 // searchtest does that for a testing.T.
 //
+// A sweep covers a [Range] of seeds, of which each machine runs every n-th ([Shard]).
+// [ShardFromEnvironment] derives a machine's shard from the variables that Kubernetes, Slurm and
+// common CI systems set. Each machine writes JSON lines: a [Plan], a [Run] for each seed, and an
+// end line. A [Tally] merges those files in any order and detects missing and duplicate seeds.
+//
 //	controls.go   what the user can set: one table of flags and variables
 //	subject.go    what a front end provides
 //	search.go     one search, its limits and its result
@@ -27,6 +32,8 @@
 //	report.go     the texts that front ends share
 //	recorder.go   writes the results of one machine
 //	build.go      names the code that produced them
+//	line.go       the lines of such a file
+//	first.go      tries candidates in parallel, with a result that does not depend on scheduling
 //	merge.go      reads the results of all machines
 //
 // The manual's page is docs/simulator/seeds.md.

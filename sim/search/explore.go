@@ -1,16 +1,14 @@
 package search
 
-import "github.com/ember-cluster/ember/sim/sweep"
-
 // An Exploration is a strategy that gives each seed a mix of faults, and favours the mixes that
 // have reached rare paths.
 type Exploration struct {
 	seeds    Strategy
-	explorer *sweep.Explorer
+	explorer *Explorer
 	// pending has the seeds of the trials that the explorer has not seen, the oldest first. ended
 	// has the runs of those that have ended.
 	pending []uint64
-	ended   map[uint64]sweep.Run
+	ended   map[uint64]Run
 }
 
 // horizon is how far the explorer lags behind the search: the mix of trial n depends only on the
@@ -19,8 +17,8 @@ type Exploration struct {
 const horizon = 128
 
 // Explore returns an exploration of some kinds of faults.
-func Explore(c *Controls, kinds []sweep.Kind) *Exploration {
-	return &Exploration{seeds: Consecutive(c), explorer: sweep.NewExplorer(kinds, c.Seeds.First), ended: map[uint64]sweep.Run{}}
+func Explore(c *Controls, kinds []Kind) *Exploration {
+	return &Exploration{seeds: Consecutive(c), explorer: NewExplorer(kinds, c.Seeds.First), ended: map[uint64]Run{}}
 }
 
 func (e *Exploration) Next() (Trial, bool) {
@@ -53,7 +51,7 @@ func (e *Exploration) catchUp(lag int) {
 }
 
 // Finds returns the runs of the finished search that were the first to hit some mark.
-func (e *Exploration) Finds() []sweep.Find {
+func (e *Exploration) Finds() []Find {
 	e.catchUp(0)
 	return e.explorer.Finds()
 }

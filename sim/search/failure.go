@@ -9,25 +9,24 @@ import (
 	"github.com/ember-cluster/ember/internal/textfile"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A Group holds the runs that fail one check with one verdict. They probably show the same bug, so
 // a front end shrinks only the first.
 type Group struct {
 	Signature string // as in sim.Report
-	Runs      []sweep.Run
+	Runs      []Run
 }
 
 // Signature is [sim.Report.Signature] for a run that has failed.
-func Signature(run *sweep.Run) string { return run.Verdict + ": " + run.Check }
+func Signature(run *Run) string { return run.Verdict + ": " + run.Check }
 
 // IsUndecided reports whether a run has neither passed nor shown a bug. Such a run is never shrunk
 // or saved as a failure.
-func IsUndecided(run *sweep.Run) bool { return run.Verdict == string(sim.Unknown) }
+func IsUndecided(run *Run) bool { return run.Verdict == string(sim.Unknown) }
 
 // Groups groups failures, and keeps their order.
-func Groups(failures []sweep.Run) (groups []Group) {
+func Groups(failures []Run) (groups []Group) {
 	indexes := map[string]int{}
 	for _, run := range failures {
 		signature := Signature(&run)

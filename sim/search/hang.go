@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/internal/watchdog"
 	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // This file has what the front ends whose runs share one process do about a step that never
@@ -48,7 +47,7 @@ func ReportOfHang(err error, scenario string, seed uint64) *sim.Report {
 }
 
 // Unshrunk returns the failure of a run that cannot be repeated to shrink or explain it.
-func Unshrunk(script sim.Script, run *sweep.Run) *Failure {
+func Unshrunk(script sim.Script, run *Run) *Failure {
 	report := sim.Report{Verdict: sim.Verdict(run.Verdict), Check: run.Check, Detail: run.Detail, VirtualTime: run.Virtual}
 	return &Failure{Result: shrink.Result{Script: script, Report: report}, Story: Story{Timeline: report.Ending()}}
 }

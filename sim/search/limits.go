@@ -7,7 +7,6 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/internal/watchdog"
-	"github.com/ember-cluster/ember/sim/parallel"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
@@ -57,7 +56,7 @@ func (l Limits) Apply(options shrink.Options) shrink.Options {
 	case l.For == 0:
 		options.Budget, work = work, 0
 	}
-	options.First = func(n int, holds func(i int) bool) int { return parallel.First(n, l.Jobs, holds) }
+	options.First = func(n int, holds func(i int) bool) int { return First(n, l.Jobs, holds) }
 	options.Stop = func() bool { return l.areReached(work) }
 	progress, improved := options.Progress, options.Improved
 	options.Progress = func(p shrink.Progress) {

@@ -12,20 +12,18 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A Summary adds up the shards of one search.
 type Summary struct {
-	*sweep.Tally
+	*Tally
 	Build string
 	// Saved has the paths of the shrunk runs, by seed.
 	Saved map[uint64]string
 	// Problems says why the search is incomplete, and so cannot pass.
 	Problems []string
 
-	shards []sweep.Shard
+	shards []Shard
 }
 
 // Merge reads results from files, and from the directories that Save has filled. It returns a
@@ -104,7 +102,7 @@ func (m *merger) readFile(name string) error {
 		}
 		var line struct {
 			header
-			sweep.Run
+			Run
 			trailer
 		}
 		err := json.Unmarshal(lines.Bytes(), &line)
@@ -147,7 +145,7 @@ func (m *merger) beginShard(plan *builtPlan) *Summary {
 	id := identity{plan.Scenario, plan.Build, fmt.Sprint(plan.Seeds), settings}
 	s := m.byIdentity[id]
 	if s == nil {
-		s = &Summary{Tally: sweep.NewTally(plan.Plan), Build: plan.Build, Saved: map[uint64]string{}}
+		s = &Summary{Tally: NewTally(plan.Plan), Build: plan.Build, Saved: map[uint64]string{}}
 		m.summaries = append(m.summaries, s)
 		m.byIdentity[id] = s
 		m.byName[plan.Scenario]++
@@ -193,7 +191,7 @@ func (s *Summary) checkShards() {
 		}
 	}
 	for _, count := range slices.Sorted(maps.Keys(indexes)) {
-		first := sweep.Shard{Index: 1, Count: count}
+		first := Shard{Index: 1, Count: count}
 		for slices.Contains(indexes[count], first.Index) {
 			first.Index++
 		}

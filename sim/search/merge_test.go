@@ -12,25 +12,24 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/testing/longtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A machine runs one of two shards, whose only seed is its index.
 type machine struct {
 	index                         uint64
 	name, build, command, verdict string
-	seeds                         *sweep.Range
+	seeds                         *Range
 	failure                       error
 }
 
 func (m machine) String() string {
 	var text strings.Builder
-	plan := sweep.Plan{
-		Scenario: cmp.Or(m.name, "a"), Seeds: m.seeds, Shard: sweep.Shard{Index: m.index, Count: 2},
+	plan := Plan{
+		Scenario: cmp.Or(m.name, "a"), Seeds: m.seeds, Shard: Shard{Index: m.index, Count: 2},
 		Reproduce: cmp.Or(m.command, "sim --seed SEED"),
 	}
 	r, _ := new(Controls).Record(plan, func() string { return m.build }, &text)
-	r.Add(&Outcome{Run: sweep.Run{Seed: m.index, Verdict: cmp.Or(m.verdict, "ok")}})
+	r.Add(&Outcome{Run: Run{Seed: m.index, Verdict: cmp.Or(m.verdict, "ok")}})
 	r.Close(0, m.failure)
 	return text.String()
 }
@@ -80,7 +79,7 @@ func TestMerge(t *testing.T) {
 }
 
 func TestPackageSweepStillReadsResults(t *testing.T) {
-	var tally sweep.Tally
+	var tally Tally
 	err := tally.Read("file", strings.NewReader(machine{index: 1, build: "new"}.String()))
 	if err != nil || tally.Runs() != 1 || tally.Unfinished != nil {
 		t.Errorf("got %+v, %v", tally, err)

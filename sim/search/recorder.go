@@ -9,11 +9,9 @@ import (
 	"path"
 	"path/filepath"
 	"time"
-
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// The results of a shard are lines of JSON: a header, a sweep.Run for each seed, and a trailer.
+// The results of a shard are lines of JSON: a header, a Run for each seed, and a trailer.
 // That is the format of package sweep, with more fields in the first line and in the last.
 const resultsSuffix = ".jsonl"
 
@@ -22,7 +20,7 @@ type header struct {
 }
 
 type builtPlan struct {
-	sweep.Plan
+	Plan
 	Build string `json:"build"`
 }
 
@@ -36,8 +34,8 @@ type trailer struct {
 }
 
 // Plan returns the plan of a search. reproduce is the command that repeats the run of [AnySeed].
-func (c *Controls) Plan(name, reproduce string) sweep.Plan {
-	plan := sweep.Plan{Scenario: name, Shard: c.Shard, Reproduce: reproduce}
+func (c *Controls) Plan(name, reproduce string) Plan {
+	plan := Plan{Scenario: name, Shard: c.Shard, Reproduce: reproduce}
 	if !c.Endless && !c.Fresh {
 		plan.Seeds = new(c.Seeds)
 	}
@@ -62,7 +60,7 @@ type Recorder struct {
 
 // Record starts to write results to the outputs, and below Save if that is set. It calls build only
 // if there is something to write to.
-func (c *Controls) Record(plan sweep.Plan, build func() string, outputs ...io.Writer) (*Recorder, error) {
+func (c *Controls) Record(plan Plan, build func() string, outputs ...io.Writer) (*Recorder, error) {
 	r := &Recorder{outputs: outputs, saved: map[uint64]string{}}
 	if c.Save != "" {
 		if err := r.create(c.Directory(plan.Scenario), plan.Shard); err != nil {
@@ -75,7 +73,7 @@ func (c *Controls) Record(plan sweep.Plan, build func() string, outputs ...io.Wr
 	return r, r.write(header{&builtPlan{plan, build()}})
 }
 
-func (r *Recorder) create(directory string, shard sweep.Shard) (err error) {
+func (r *Recorder) create(directory string, shard Shard) (err error) {
 	if err := os.MkdirAll(directory, 0o755); err != nil {
 		return err
 	}

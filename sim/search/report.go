@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // StoppedShrinking follows the timeline of a run that may not be minimal.
@@ -49,7 +47,7 @@ type Announcer struct {
 }
 
 // Line returns the line for an outcome, with the command that repeats it, or "".
-func (a *Announcer) Line(plan *sweep.Plan, outcome *Outcome) string {
+func (a *Announcer) Line(plan *Plan, outcome *Outcome) string {
 	if !outcome.Failed() {
 		return ""
 	}
@@ -69,7 +67,7 @@ func (a *Announcer) Line(plan *sweep.Plan, outcome *Outcome) string {
 }
 
 // DescribeGroups returns a table with a line for each group of failures.
-func DescribeGroups(t *sweep.Tally) string {
+func DescribeGroups(t *Tally) string {
 	table := fmt.Sprintf("%d of %d runs fail:\n", len(t.Failures), t.Runs())
 	for _, group := range Groups(t.Failures) {
 		var seeds []uint64

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim/internal/watchdog"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A Search runs the trials of a strategy on a subject. It ends when the strategy has no more, when
@@ -16,7 +15,7 @@ type Search struct {
 	Strategy Strategy
 	Controls *Controls
 	// Plan tells the tally which marks and features exist.
-	Plan sweep.Plan
+	Plan Plan
 	// AtLeast is the number of trials that run even if the time is up. One always does.
 	AtLeast int
 	// Rank, if not nil, is asked again whenever a trial starts or ends. A pool prefers the search
@@ -30,14 +29,14 @@ type Search struct {
 // A Result is what a search has found.
 type Result struct {
 	// Tally counts the runs, and has the failures in the order of their seeds.
-	*sweep.Tally
+	*Tally
 	// Trials also counts those that were skipped.
 	Trials int
 	// Seeds has the seeds of the first trial and of the last.
-	Seeds sweep.Range
+	Seeds Range
 	Began time.Time
 	// Latest is the run that has ended last.
-	Latest sweep.Run
+	Latest Run
 	// Faults and MarkHits are sums over all runs.
 	Faults   map[string]int64
 	MarkHits map[string]uint64
@@ -67,7 +66,7 @@ type progress struct {
 }
 
 func newProgress(s Search, done func(*Result)) *progress {
-	result := Result{Tally: sweep.NewTally(s.Plan), Faults: map[string]int64{}, MarkHits: map[string]uint64{}}
+	result := Result{Tally: NewTally(s.Plan), Faults: map[string]int64{}, MarkHits: map[string]uint64{}}
 	return &progress{Search: s, result: result, done: done}
 }
 

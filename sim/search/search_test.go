@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 type fake func(Trial) (Outcome, error)
@@ -29,7 +28,7 @@ func searchOf(c Controls, subject fake) Search {
 	return Search{Subject: subject, Strategy: Consecutive(&c), Controls: &c}
 }
 
-func seedsTo(last uint64) sweep.Range { return sweep.Range{First: 1, Last: last} }
+func seedsTo(last uint64) Range { return Range{First: 1, Last: last} }
 
 func TestWhatEndsASearch(t *testing.T) {
 	broken := errors.New("broken")
@@ -123,7 +122,7 @@ func TestPoolPrefersTheLowestRank(t *testing.T) {
 }
 
 func TestExplorationDoesNotDependOnTheJobs(t *testing.T) {
-	explore := func(jobs int) (mixes [3*horizon + 1]sweep.Mix) {
+	explore := func(jobs int) (mixes [3*horizon + 1]Mix) {
 		synctest.Test(t, func(t *testing.T) {
 			s := searchOf(Controls{Seeds: seedsTo(3 * horizon), Jobs: jobs}, func(trial Trial) (Outcome, error) {
 				mixes[trial.Seed] = trial.Mix
@@ -131,13 +130,13 @@ func TestExplorationDoesNotDependOnTheJobs(t *testing.T) {
 				outcome.Marks = map[string]uint64{fmt.Sprint(trial.Mix): trial.Seed}
 				return outcome, nil
 			})
-			s.Strategy = Explore(s.Controls, []sweep.Kind{{Name: "crash", Switchable: true}, {Name: "loss", Switchable: true}})
+			s.Strategy = Explore(s.Controls, []Kind{{Name: "crash", Switchable: true}, {Name: "loss", Switchable: true}})
 			s.Run(t.Context())
 		})
 		return mixes
 	}
 	alone := explore(1)
-	varies := slices.ContainsFunc(alone[2*horizon:], func(mix sweep.Mix) bool { return mix != nil })
+	varies := slices.ContainsFunc(alone[2*horizon:], func(mix Mix) bool { return mix != nil })
 	if together := explore(50); !varies || !reflect.DeepEqual(alone, together) {
 		t.Errorf("one job gets the mixes\n%v\nand many get\n%v", alone, together)
 	}
@@ -145,7 +144,7 @@ func TestExplorationDoesNotDependOnTheJobs(t *testing.T) {
 
 func TestFreshShardsCannotOverlap(t *testing.T) {
 	for range 100 {
-		shard := sweep.Shard{Index: 3, Count: 7}
+		shard := Shard{Index: 3, Count: 7}
 		if seed, _ := shard.Seed(moveToFreshSeeds(seedsTo(100), shard), 0); seed%7 != 3 || seed%SeedBlock != 3 {
 			t.Fatalf("shard %v starts at %d", shard, seed)
 		}

@@ -3,8 +3,6 @@ package search
 import (
 	"math"
 	"math/rand/v2"
-
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A Strategy chooses the trials of one search. The pool makes one call at a time.
@@ -26,8 +24,8 @@ func Consecutive(c *Controls) Strategy {
 }
 
 type consecutive struct {
-	seeds sweep.Range
-	shard sweep.Shard
+	seeds Range
+	shard Shard
 	tried uint64
 }
 
@@ -48,8 +46,8 @@ const SeedBlock = 1000
 
 // moveToFreshSeeds moves a range to seeds that have probably never run. Each shard draws its own
 // distance. Shards still cannot overlap, because their number divides every distance.
-func moveToFreshSeeds(seeds sweep.Range, shard sweep.Shard) sweep.Range {
+func moveToFreshSeeds(seeds Range, shard Shard) Range {
 	blocks := 1 + RandomSeed()/SeedBlock
 	distance := blocks * SeedBlock * max(shard.Count, 1)
-	return sweep.Range{First: seeds.First + distance, Last: seeds.Last + distance}
+	return Range{First: seeds.First + distance, Last: seeds.Last + distance}
 }

@@ -3,7 +3,6 @@ package search
 import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A Subject is what a search tests: a scenario, a simulation or a Go test. It chooses no seed.
@@ -28,13 +27,13 @@ type Replayer interface {
 type Trial struct {
 	Seed uint64
 	// Mix overrides the seed's choice of faults. Only an [Exploration] sets it.
-	Mix sweep.Mix
+	Mix Mix
 }
 
 // An Outcome is the result of a trial.
 type Outcome struct {
 	// Run is what the search counts and records. The search sets its Seed and Mix.
-	sweep.Run
+	Run
 	// Line, if not nil, is recorded instead of Run. Its JSON must have the same fields, and may
 	// have more.
 	Line   any
@@ -47,7 +46,7 @@ type Outcome struct {
 
 // OutcomeOf returns the outcome of a run that has a report.
 func OutcomeOf(r *sim.Report) Outcome {
-	run := sweep.Run{
+	run := Run{
 		Verdict: string(r.Verdict), Check: r.Check, Detail: r.Detail, Virtual: r.VirtualTime, Events: r.Events, Marks: r.Marks,
 	}
 	return Outcome{Run: run, Faults: r.Faults}

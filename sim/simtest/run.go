@@ -12,11 +12,10 @@ import (
 	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/search/searchtest"
 	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // Seeds is a range of seeds, from the field First to the field Last, which it includes.
-type Seeds = sweep.Range
+type Seeds = search.Range
 
 // Options configures [Run]. The zero value is valid.
 type Options struct {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 func TestMain(m *testing.M) {
@@ -33,7 +33,7 @@ func sweepSeeds(t *testing.T, test goroutines.Test, seeds uint64, marks ...strin
 	if os.Getenv("EMBER_PLANTED_BUG") != "" { // neither shrink nor keep the failure
 		seeds, test.Options.ShrinkFor, test.Options.Directory = plantedSeeds, time.Nanosecond, t.TempDir()
 	}
-	test.Options.Seeds, test.Options.Marks = sweep.Range{First: 1, Last: seeds}, marks
+	test.Options.Seeds, test.Options.Marks = search.Range{First: 1, Last: seeds}, marks
 	goroutines.Run(t, test)
 }
 

@@ -142,16 +142,16 @@ var dependencies = []row{
 	{packages: "sim/internal/models", ours: []string{"linearizability/checker"}},
 	{packages: "sim/history", ours: []string{"sim", "sim/internal/models", "sim/view", "linearizability/checker"}},
 	{packages: "sim/internal/live", ours: []string{"sim", "sim/view"}},
-	{packages: "sim/sweep", ours: []string{"core/random"}},
-	{packages: "sim/parallel"},
+	{packages: "sim/search", ours: []string{"core/random"}},
+	{packages: "sim/search"},
 	{packages: "internal/textfile", others: []string{"golang.org/x/text"}},
 	{packages: "sim/search", ours: []string{
-		"sim/story", "internal/textfile", "sim/internal/watchdog", "sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"},
+		"sim/story", "internal/textfile", "sim/internal/watchdog", "sim", "sim/search", "sim/shrink", "sim/search", "sim/view"},
 		others: []string{"al.essio.dev/pkg/shellescape"}},
-	{packages: "sim/search/searchtest", ours: []string{"sim/search", "sim", "sim/parallel", "sim/shrink", "sim/sweep"}},
+	{packages: "sim/search/searchtest", ours: []string{"sim/search", "sim", "sim/search", "sim/shrink", "sim/search"}},
 	// The specification imports no protocol, so that the product cannot excuse itself.
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
-	{packages: "sim/simtest", ours: []string{"sim", "sim/search/**", "sim/internal/watchdog", "sim/shrink", "sim/sweep"}},
+	{packages: "sim/simtest", ours: []string{"sim", "sim/search/**", "sim/internal/watchdog", "sim/shrink", "sim/search"}},
 	{packages: "sim/goroutines/internal/emberabi"},
 	{packages: "sim/goroutines/internal/schedule", ours: []string{"core/random", "sim", "sim/goroutines/internal/emberabi", "sim/shrink"}},
 	{packages: "sim/goroutines/internal/suite"},
@@ -178,7 +178,7 @@ var dependencies = []row{
 		others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines/internal/overlay", ours: []string{"sim/goroutines/internal/emberabi", "sim/goroutines/internal/kernel"}},
 	{packages: "sim/goroutines/gotest", ours: []string{
-		"core/random", "sim", "sim/goroutines/internal/**", "sim/search", "internal/textfile", "sim/shrink", "sim/sweep",
+		"core/random", "sim", "sim/goroutines/internal/**", "sim/search", "internal/textfile", "sim/shrink", "sim/search",
 		"transport/netsim"}},
 	{packages: "sim/goroutines", ours: []string{
 		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/search/**",
@@ -247,7 +247,7 @@ var dependencies = []row{
 
 	// The simulator's command line. It uses neither the real storage nor the real transport.
 	{packages: "sim/program/simcommand", ours: []string{
-		"sim", "sim/internal/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view",
+		"sim", "sim/internal/live", "sim/search", "sim/shrink", "sim/search", "sim/view",
 		"sim/search", "sim/story", "internal/textfile", "internal/version", "sim/internal/watchdog"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 	{packages: "sim/program", ours: []string{
@@ -269,7 +269,7 @@ var dependencies = []row{
 
 	{packages: "sim/internal/variants", ours: []string{"core/random", "sim"}},
 	// Builds and runs the simulator with planted bugs, so it does not import it.
-	{packages: "sim/mutants", ours: []string{"sim", "sim/internal/variants", "sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
+	{packages: "sim/mutants", ours: []string{"sim", "sim/internal/variants", "sim/search"}, others: []string{"github.com/alecthomas/kong"}},
 
 	// A real node. internal/server changes no process-wide state; internal/server/daemon does.
 	{packages: "internal/server/oserror", ours: []string{"storage"}},
@@ -302,7 +302,7 @@ var dependencies = []row{
 	{packages: "internal/server/embedded", ours: []string{"core/store/settings", "core/topology", "internal/server", "internal/server/config"}},
 	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/server/embedded"}},
 	{packages: "embertest", ours: []string{
-		"core/**", "sim", "sim/cluster/bare", "sim/goroutines", "sim/shrink", "sim/sweep", "sim/view", "transport", "transport/netsim",
+		"core/**", "sim", "sim/cluster/bare", "sim/goroutines", "sim/shrink", "sim/search", "sim/view", "transport", "transport/netsim",
 		"internal/server/bootstrap", "internal/server/embedded", "internal/respclient", "sim/search/**", "internal/server/config",
 		"sim/story/timeline"}},
 	{packages: "internal/server/daemon", ours: []string{
@@ -346,8 +346,8 @@ var dependencies = []row{
 		"core/topology"}},
 	{packages: "sim/scenarios/record"},
 	{packages: "cmd/embersim", ours: []string{
-		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/step/marks",
-		"sim/parallel", "sim/cluster/simfile",
+		"sim", "sim/cluster", "sim/goroutines/gotest", "sim/scenarios", "sim/shrink", "sim/search", "core", "core/step/marks",
+		"sim/search", "sim/cluster/simfile",
 		"sim/search", "sim/program/simcommand", "sim/story", "linearizability"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/server/daemon", "internal/tools/**"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
@@ -363,7 +363,7 @@ var dependencies = []row{
 	{packages: "bench", ours: []string{"bench/internal/commands", "bench/internal/load", "bench/internal/server", "internal/respclient"}},
 	{packages: "internal/checks/tidy/**"},
 	{packages: "internal/checks/api"},
-	{packages: "sim/scenarios/gaps", ours: []string{"sim/sweep"}},
+	{packages: "sim/scenarios/gaps", ours: []string{"sim/search"}},
 	{packages: "internal/checks/parsers"},    // tests
 	{packages: "internal/checks/portable"},   // tests
 	{packages: "internal/checks/servedtest"}, // tests
@@ -441,7 +441,7 @@ var deterministic = []scope{
 
 // tools are inside a deterministic tree but exempt, because they drive runs from outside.
 var tools = []string{
-	"sim/cluster/internal/facts/factstest", "sim/goroutines/**", "sim/mutants", "sim/parallel", "sim/simtest",
+	"sim/cluster/internal/facts/factstest", "sim/goroutines/**", "sim/mutants", "sim/search", "sim/simtest",
 }
 
 // harmless lists the standard packages that deterministic packages may import. They use no entropy,

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // These controls belong to this command alone.
@@ -79,7 +78,7 @@ func (o *options) resolveControls() (err error) {
 	}
 	const defaultBudget = time.Minute
 	defaults := search.Controls{
-		Seeds: sweep.Range{First: 1, Last: defaultSeeds - 1}, For: defaultTime, KeepGoing: true, Budget: defaultBudget,
+		Seeds: search.Range{First: 1, Last: defaultSeeds - 1}, For: defaultTime, KeepGoing: true, Budget: defaultBudget,
 	}
 	if o.controls, err = search.Resolve(defaults, o.controlFlags); err != nil {
 		return err

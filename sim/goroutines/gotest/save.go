@@ -11,13 +11,12 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // recordCommand begins the results of the command itself, which have no runs. They show the command
 // report that a shard has not reached all of its tests.
 func (c *command) recordCommand() (*search.Recorder, error) {
-	return c.controls.Record(sweep.Plan{Scenario: scriptProgram, Shard: c.controls.Shard}, search.ProgramBuild)
+	return c.controls.Record(search.Plan{Scenario: scriptProgram, Shard: c.controls.Shard}, search.ProgramBuild)
 }
 
 // untested returns an error for each package that has failed before its tests.
@@ -65,7 +64,7 @@ func (t *test) save() {
 
 func (p *part) save() error {
 	// The plan has no range, because a test may need fewer seeds.
-	plan := sweep.Plan{Scenario: p.fullName(), Shard: p.controls.Shard, Reproduce: p.commandLine(p.seedFlags(search.AnySeed)...)}
+	plan := search.Plan{Scenario: p.fullName(), Shard: p.controls.Shard, Reproduce: p.commandLine(p.seedFlags(search.AnySeed)...)}
 	recorder, err := p.controls.Record(plan, p.test.pkg.buildName)
 	if err != nil {
 		return err

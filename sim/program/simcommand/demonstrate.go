@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // Demonstrate runs the seeds of a scenario that has a known bug, from first on until one fails, and
@@ -16,7 +15,7 @@ func (s *Session) Demonstrate(settings Settings, first uint64, output string) er
 	if err != nil {
 		return err
 	}
-	controls := &search.Controls{Seeds: sweep.Range{First: first, Last: first + 99}, Jobs: 1}
+	controls := &search.Controls{Seeds: search.Range{First: first, Last: first + 99}, Jobs: 1}
 	result := search.Search{Subject: subject, Strategy: search.Consecutive(controls), Controls: controls}.Run(context.Background())
 	if len(result.Failures) == 0 {
 		return cmp.Or(result.Err, fmt.Errorf("none of %d seeds of %s fails", result.Runs(), subject.scenario.Name))

@@ -8,14 +8,13 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // samples is the number of seeds that are drawn to find out which kinds of faults a scenario has.
 const samples = 20
 
 // faultKinds returns the kinds of faults that the scenario draws by default, for --explore.
-func faultKinds(settings Settings) ([]sweep.Kind, error) {
+func faultKinds(settings Settings) ([]search.Kind, error) {
 	scenario, err := settings.Resolve()
 	if err != nil {
 		return nil, err
@@ -37,21 +36,21 @@ func faultKinds(settings Settings) ([]sweep.Kind, error) {
 		}
 	}
 	slices.Sort(found)
-	var kinds []sweep.Kind
+	var kinds []search.Kind
 	for _, kind := range found {
 		often, err := switchable.Switched([]sim.FaultSwitch{{Kind: kind}}).Resolve()
 		if err == nil {
 			_, err = often.Draw(0)
 		}
-		kinds = append(kinds, sweep.Kind{Name: kind.String(), Switchable: err == nil})
+		kinds = append(kinds, search.Kind{Name: kind.String(), Switchable: err == nil})
 	}
 	return kinds, nil
 }
 
 // printFinds lists the mixes that were the first to hit a mark.
-func printFinds(s *Session, plan *sweep.Plan, finds []sweep.Find) {
+func printFinds(s *Session, plan *search.Plan, finds []search.Find) {
 	const shown = 12
-	finds = slices.DeleteFunc(finds, func(f sweep.Find) bool { return len(f.Mix) == 0 })
+	finds = slices.DeleteFunc(finds, func(f search.Find) bool { return len(f.Mix) == 0 })
 	if len(finds) == 0 {
 		fmt.Fprintln(s.Out, "every mark was first hit with the default fault mix")
 		return

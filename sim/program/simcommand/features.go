@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // expectedMeetings is how many runs must be expected to have two features before a sweep reports
@@ -13,7 +13,7 @@ const expectedMeetings = 8
 
 // printFeatures prints how many features of each kind no run produced, and how many pairs never
 // met. With all set, it lists them. It leaves the marks to printMarks.
-func printFeatures(s *Session, t *sweep.Tally, all bool) {
+func printFeatures(s *Session, t *search.Tally, all bool) {
 	var kinds []string
 	never, total, produced := map[string][]string{}, map[string]int{}, false
 	for _, feature := range t.Plan.Features {

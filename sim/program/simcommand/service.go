@@ -6,29 +6,28 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A serviceRow is one figure in a sweep's table of service. Higher values are worse.
 type serviceRow struct {
 	name   string
-	figure func(*sweep.Service) int64
+	figure func(*search.Service) int64
 	format func(int64) string
 }
 
 var serviceRows = []serviceRow{
 	{"longest outage", longestOutage, formatNanoseconds},
-	{"median latency", func(s *sweep.Service) int64 { return int64(s.MedianLatency) }, formatNanoseconds},
-	{"p99 latency", func(s *sweep.Service) int64 { return int64(s.P99Latency) }, formatNanoseconds},
-	{"failed requests", func(s *sweep.Service) int64 { return perMillion(s.Failed, s.Requests) },
+	{"median latency", func(s *search.Service) int64 { return int64(s.MedianLatency) }, formatNanoseconds},
+	{"p99 latency", func(s *search.Service) int64 { return int64(s.P99Latency) }, formatNanoseconds},
+	{"failed requests", func(s *search.Service) int64 { return perMillion(s.Failed, s.Requests) },
 		func(share int64) string { return fmt.Sprintf("%.1f%%", float64(share)/1e4) }},
-	{"redirects per request", func(s *sweep.Service) int64 { return perMillion(s.Redirects, s.Requests) },
+	{"redirects per request", func(s *search.Service) int64 { return perMillion(s.Redirects, s.Requests) },
 		func(share int64) string { return fmt.Sprintf("%.2f", float64(share)/1e6) }},
-	{"changes of primary", func(s *sweep.Service) int64 { return int64(s.PrimaryChanges) },
+	{"changes of primary", func(s *search.Service) int64 { return int64(s.PrimaryChanges) },
 		func(count int64) string { return fmt.Sprint(count) }},
 }
 
-func longestOutage(s *sweep.Service) int64 { return int64(s.LongestOutage) }
+func longestOutage(s *search.Service) int64 { return int64(s.LongestOutage) }
 
 func perMillion(part, all int) int64 { return 1_000_000 * int64(part) / int64(max(all, 1)) }
 
@@ -44,7 +43,7 @@ func Brief(d time.Duration) string {
 }
 
 // printService prints how the figures of service are distributed over the runs, if they have any.
-func printService(s *Session, t *sweep.Tally) {
+func printService(s *Session, t *search.Tally) {
 	const layout, worstSeeds = "%-24s%9s%9s%9s%9s  %s", 3
 	byOutage := t.WorstServed(longestOutage)
 	if len(byOutage) == 0 {

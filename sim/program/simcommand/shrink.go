@@ -14,7 +14,6 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/internal/watchdog"
-	"github.com/ember-cluster/ember/sim/parallel"
 	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
@@ -166,5 +165,5 @@ func firstOf(jobs int) func(n int, holds func(i int) bool) int {
 	if jobs <= 0 {
 		jobs = runtime.GOMAXPROCS(0)
 	}
-	return func(n int, holds func(i int) bool) int { return parallel.First(n, jobs, holds) }
+	return func(n int, holds func(i int) bool) int { return search.First(n, jobs, holds) }
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
 	"github.com/ember-cluster/ember/sim/story"
-	"github.com/ember-cluster/ember/sim/sweep"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -122,7 +121,7 @@ type Scenario struct {
 	Reachable []string
 	// Meanings maps each mark to its description.
 	Meanings map[string]string
-	// Features lists everything that runs can produce; see sweep.Plan.
+	// Features lists everything that runs can produce; see search.Plan.
 	Features []string
 }
 
@@ -148,9 +147,9 @@ type Outcome struct {
 	// Features lists what the run produced, of Scenario.Features.
 	Features []string
 	// Checks has the cases of the checks that something can excuse, by name.
-	Checks map[string]sweep.Cases
+	Checks map[string]search.Cases
 	// Service is what the clients got, if the protocol measures that.
-	Service sweep.Service
+	Service search.Service
 	// Setting describes the configuration of the run, in lines of text.
 	Setting []string
 	// Findings describes what the run measured, in lines of text.

@@ -11,7 +11,6 @@ import (
 	"github.com/ember-cluster/ember/sim/internal/watchdog"
 	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/sweep"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -60,7 +59,7 @@ func (s *subject) Run(trial search.Trial) (search.Outcome, error) {
 }
 
 // withMix returns the scenario with the fault switches that an exploration has chosen.
-func (s *subject) withMix(mix sweep.Mix) (Scenario, error) {
+func (s *subject) withMix(mix search.Mix) (Scenario, error) {
 	if len(mix) == 0 {
 		return s.scenario, nil
 	}
@@ -75,7 +74,7 @@ func (s *subject) withMix(mix sweep.Mix) (Scenario, error) {
 
 // saveFailures shrinks and saves the first failure of each group, if the controls ask for that. It
 // returns the paths by seed.
-func (s *subject) saveFailures(ctx context.Context, controls *search.Controls, failures []sweep.Run) map[uint64]string {
+func (s *subject) saveFailures(ctx context.Context, controls *search.Controls, failures []search.Run) map[uint64]string {
 	if controls.Save == "" {
 		return nil
 	}
@@ -96,7 +95,7 @@ func (s *subject) saveFailures(ctx context.Context, controls *search.Controls, f
 	return paths
 }
 
-func (s *subject) save(run *sweep.Run, limits search.Limits, directory string) (base string, err error) {
+func (s *subject) save(run *search.Run, limits search.Limits, directory string) (base string, err error) {
 	scenario, err := s.withMix(run.Mix)
 	if err != nil {
 		return "", err

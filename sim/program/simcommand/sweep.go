@@ -14,7 +14,6 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // sweepCommand runs many seeds. The help of a control comes from package search.
@@ -124,7 +123,7 @@ func (c *sweepCommand) Run(s *Session) error {
 
 func (c *sweepCommand) controls() (*search.Controls, error) {
 	flags := search.Texts{
-		search.Seeds: string(c.Seeds), search.Jobs: string(c.Jobs), search.Shard: string(c.Shard),
+		search.Seeds: string(c.Seeds), search.Jobs: string(c.Jobs), search.ShardControl: string(c.Shard),
 		search.Save: string(c.Save), search.ShrinkFor: string(c.ShrinkFor), search.Budget: string(c.Budget),
 	}
 	if c.For > 0 {
@@ -157,7 +156,7 @@ func (c *sweepCommand) explainControls(s *Session, controls *search.Controls) {
 		s.note(fmt.Sprintf("this is shard %v of a %s", controls.Shard, controls.Scheduler))
 	default: // schedulers report a rerun of one task in the same way
 		s.note(fmt.Sprintf("this %s has one process, which runs all seeds; to rerun one of several shards, set %s to the number of shards",
-			controls.Scheduler, sweep.ShardsVariable))
+			controls.Scheduler, search.ShardsVariable))
 	}
 	if controls.Fresh && !c.JSON {
 		s.note(fmt.Sprint("fresh seeds from ", controls.Seeds.First))
@@ -172,7 +171,7 @@ func (c *sweepCommand) strategy(controls *search.Controls) (search.Strategy, err
 	return search.Explore(controls, kinds), err
 }
 
-func (c *sweepCommand) plan(s *Session, controls *search.Controls, scenario *Scenario) sweep.Plan {
+func (c *sweepCommand) plan(s *Session, controls *search.Controls, scenario *Scenario) search.Plan {
 	plan := controls.Plan(scenario.Name, s.reproduceAny(c.Settings))
 	plan.Marks, plan.Demands, plan.Features = scenario.Marks, scenario.Demands, scenario.Features
 	if c.RequireMarks {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/search"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // severity lists the verdicts, the worst first. A sweep exits with the code of its worst verdict.
@@ -53,8 +52,8 @@ func (o *summaryOptions) printFailures(s *Session, summary *search.Summary) {
 		shown := group.Runs
 		if !o.Failures {
 			// The machine with the lowest seed may have died before it could shrink.
-			shrunk := slices.IndexFunc(shown, func(run sweep.Run) bool { return summary.Saved[run.Seed] != "" })
-			shown = []sweep.Run{shown[max(shrunk, 0)]}
+			shrunk := slices.IndexFunc(shown, func(run search.Run) bool { return summary.Saved[run.Seed] != "" })
+			shown = []search.Run{shown[max(shrunk, 0)]}
 		}
 		for _, run := range shown {
 			command := search.Reproduce(&summary.Plan, run.Seed, run.Mix)
@@ -74,7 +73,7 @@ func (o *summaryOptions) printFailures(s *Session, summary *search.Summary) {
 }
 
 // printShares prints how much of what each check could judge was excused.
-func printShares(s *Session, t *sweep.Tally) {
+func printShares(s *Session, t *search.Tally) {
 	var shares []string
 	for _, share := range t.Shares() {
 		shares = append(shares, fmt.Sprintf("%s %.1f%% of %d", share.Check, float64(share.Excused)/10_000, share.Cases))
@@ -87,7 +86,7 @@ func printShares(s *Session, t *sweep.Tally) {
 // printMarks prints how many marks were hit. With all set, it prints how many runs hit each, and
 // which were missed. A scenario that hits none, such as one without nodes, gets only the list of
 // those that it demands.
-func printMarks(s *Session, t *sweep.Tally, all bool) {
+func printMarks(s *Session, t *search.Tally, all bool) {
 	var never, hit []string
 	for _, mark := range t.Marks() {
 		if mark.Hits == 0 {

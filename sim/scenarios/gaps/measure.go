@@ -11,12 +11,12 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // measurement is the result of a sweep.
 type measurement struct {
-	tally    sweep.Tally
+	tally    search.Tally
 	blocks   blocks
 	coverage coverage
 }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // The margins. A feature that 10 runs produced is absent by chance from one sweep in 20,000, and a
@@ -202,7 +202,7 @@ func (m *measurement) compareShares(a accepted) (worse []string) {
 		}
 	}
 	for _, check := range slices.Sorted(maps.Keys(a.excused)) {
-		if !slices.ContainsFunc(shares, func(share sweep.Share) bool { return share.Check == check }) {
+		if !slices.ContainsFunc(shares, func(share search.Share) bool { return share.Check == check }) {
 			worse = append(worse, check+" has had no case")
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 // measured returns a sweep of 600 runs, in which 1000 statements of one package ran or did not.
@@ -19,9 +19,9 @@ func measured(t *testing.T, statementsRun int, features func(seed int) []string)
 // repeated returns a sweep that has each run of measured several times.
 func repeated(t *testing.T, times, statementsRun int, features func(seed int) []string) *measurement {
 	t.Helper()
-	m := &measurement{tally: *sweep.NewTally(sweep.Plan{Features: []string{"a", "b", "mark:m", "never", "rare"}})}
+	m := &measurement{tally: *search.NewTally(search.Plan{Features: []string{"a", "b", "mark:m", "never", "rare"}})}
 	for seed := range 600 * times {
-		m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Features: features(seed % 600)})
+		m.tally.Add(search.Run{Seed: uint64(seed), Verdict: "ok", Features: features(seed % 600)})
 	}
 	m.blocks = blocks{}
 	err := m.blocks.add(fmt.Sprintf(
@@ -102,13 +102,13 @@ func TestAcceptedFileParses(t *testing.T) {
 func TestExcusedSharesMayNotGrow(t *testing.T) {
 	// excusing returns a sweep in which a check is excused in some of 600 runs.
 	excusing := func(check string, runs int) *measurement {
-		m := &measurement{tally: *sweep.NewTally(sweep.Plan{})}
+		m := &measurement{tally: *search.NewTally(search.Plan{})}
 		for seed := range 600 {
-			cases := sweep.Cases{Judged: 7}
+			cases := search.Cases{Judged: 7}
 			if seed < runs {
-				cases = sweep.Cases{Excused: 1 + seed}
+				cases = search.Cases{Excused: 1 + seed}
 			}
-			m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Checks: map[string]sweep.Cases{check: cases}})
+			m.tally.Add(search.Run{Seed: uint64(seed), Verdict: "ok", Checks: map[string]search.Cases{check: cases}})
 		}
 		return m
 	}

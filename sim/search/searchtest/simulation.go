@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/parallel"
 	"github.com/ember-cluster/ember/sim/search"
 )
 
@@ -188,7 +187,7 @@ func (s *simulated) resumeShrinking(t *testing.T, path string, script sim.Script
 // tryNearby fails the test of a saved run that has passed, if one of its variations fails.
 func (s *simulated) tryNearby(t *testing.T, scripts []sim.Script) error {
 	errs, signatures := make([]error, len(scripts)), make([]string, len(scripts))
-	first := parallel.First(len(scripts), s.Controls.Jobs, func(i int) bool {
+	first := search.First(len(scripts), s.Controls.Jobs, func(i int) bool {
 		report, err := s.simulation.Attempt(scripts[i], 0)
 		errs[i], signatures[i] = err, report.Signature()
 		fails := report.Verdict != sim.OK && report.Verdict != sim.Unknown

@@ -24,13 +24,12 @@ import (
 
 	"github.com/ember-cluster/ember/sim/search"
 	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // Options has the fields of simtest.Options, which documents them.
 type Options struct {
 	For       time.Duration
-	Seeds     sweep.Range
+	Seeds     search.Range
 	ShrinkFor time.Duration
 	Shrink    shrink.Options
 	Marks     []string
@@ -54,7 +53,7 @@ type Test struct {
 func New(t *testing.T, options Options) *Test {
 	t.Helper()
 	defaults := search.Controls{Seeds: options.Seeds, For: options.For, ShrinkFor: options.ShrinkFor}
-	if options.Seeds == (sweep.Range{}) {
+	if options.Seeds == (search.Range{}) {
 		defaults.Seeds.First, defaults.Endless = 1, true
 		defaults.For = cmp.Or(options.For, 5*time.Second)
 	}
@@ -177,7 +176,7 @@ func (test *Test) reportPass(result *search.Result, traits Traits) error {
 	return nil
 }
 
-func (test *Test) plan() sweep.Plan {
+func (test *Test) plan() search.Plan {
 	pkg := "."
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg = strings.TrimSuffix(info.Path, ".test")

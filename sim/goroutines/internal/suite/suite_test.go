@@ -20,7 +20,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/sim/goroutines"
-	"github.com/ember-cluster/ember/sim/sweep"
+	"github.com/ember-cluster/ember/sim/search"
 )
 
 func TestMain(m *testing.M) {
@@ -54,9 +54,9 @@ func TestPrograms(t *testing.T) {
 		t.Run(p.name, func(t *testing.T) {
 			test := p.test(t, directory != "")
 			// Under the faults of seed 1 no write succeeds, so it proves nothing alone.
-			test.Options.Seeds = longtest.Pick(sweep.Range{First: 2, Last: 2}, sweep.Range{First: 1, Last: 5})
+			test.Options.Seeds = longtest.Pick(search.Range{First: 2, Last: 2}, search.Range{First: 1, Last: 5})
 			if directory != "" {
-				test.Options.Seeds, test.Options.Directory = sweep.Range{First: 1, Last: 200}, filepath.Join(directory, p.name)
+				test.Options.Seeds, test.Options.Directory = search.Range{First: 1, Last: 200}, filepath.Join(directory, p.name)
 			}
 			goroutines.Run(t, test)
 		})

@@ -1,6 +1,4 @@
-// Package parallel runs simulations concurrently with results that do not depend on scheduling. It
-// is an implementation package and no API: its names can change in any release.
-package parallel
+package search
 
 import (
 	"sync"

@@ -1,4 +1,4 @@
-package sweep
+package search
 
 import "math/bits"
 
