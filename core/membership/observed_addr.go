@@ -219,9 +219,9 @@ func (o *observedAddrs) abandonDials(streams *streamTable, id wire.NodeID) {
 	}
 }
 
-// HeardAt returns the source address and boot number of a member's last datagram. It returns false
+// ObservedAddr returns the source address and boot number of a member's last datagram. It returns false
 // unless that address differs from the configured one.
-func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {
+func (n *Node) ObservedAddr(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {
 	i, seen := n.observed.find(id)
 	if !seen {
 		return at, 0, false

@@ -23,7 +23,7 @@ func TestDatagramOfAnEarlierBootKeepsTheObservedAddress(t *testing.T) {
 	earlier, later := netip.MustParseAddrPort("10.0.0.1:17002"), netip.MustParseAddrPort("10.0.0.2:17002")
 	m.do(func() { m.observeAddr(&configured, 3, later) })
 	m.do(func() { m.observeAddr(&configured, 2, earlier) })
-	if at, boot, _ := m.HeardAt(peer); at != later || boot != 3 {
+	if at, boot, _ := m.ObservedAddr(peer); at != later || boot != 3 {
 		t.Errorf("the peer is observed at %v in boot %d", at, boot)
 	}
 }
