@@ -26,6 +26,7 @@ func (m *Machine) reviewInSync() {
 	// Proposing the same set fences off earlier proposals whose outcome is unknown.
 	case !slices.Equal(next, m.inSyncSet()) || len(p.adding) > 0:
 		p.quorumSeen = false
+		p.keepsReviewing = false
 		m.proposeInSync(next, joining)
 	}
 }

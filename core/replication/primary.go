@@ -41,9 +41,12 @@ type primaryState struct {
 	// beaconWanted requests a beacon at the end of this step.
 	beaconWanted bool
 	// quorumSeen is set if a change of the set has committed since all in-sync replicas fell
-	// silent. It also makes Advance review the set without waiting for the next beat.
+	// silent. Only then may the primary remove them. (R5)
 	quorumSeen bool
-	// reviewDue makes the next Advance review the set, because a replica has asked to leave.
+	// keepsReviewing makes every Advance review the set, and not only those of a beat. It is set when
+	// news may allow the next proposal: a new revision, or a restarted primary's last awaited answer.
+	keepsReviewing bool
+	// reviewDue makes only the next Advance review the set, because a replica must leave.
 	reviewDue bool
 	// releaseAt is when a stopping replica may leave the in-sync set, or 0 if it may now.
 	releaseAt time.Duration
@@ -473,7 +476,7 @@ func (m *Machine) advancePrimary() {
 		if p.beaconWanted {
 			m.sendBeacons()
 		}
-		if p.quorumSeen || p.reviewDue {
+		if p.keepsReviewing || p.reviewDue {
 			m.reviewInSync()
 		}
 	}
@@ -519,6 +522,7 @@ func (m *Machine) beat() {
 	m.resignIfSlow()
 	if !m.allSilent() {
 		m.primary.quorumSeen = false
+		m.primary.keepsReviewing = false
 	}
 }
 
