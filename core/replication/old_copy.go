@@ -14,7 +14,7 @@ const silentGraces = 4
 // one. The reason is for the operator.
 func (m *Machine) revert(reason string) bool {
 	if m.data != dataReverting && m.hasOldCopy() {
-		m.data = dataReverting
+		m.setDataPhase(dataReverting)
 		m.revertReason = reason
 	}
 	return m.reverts()
@@ -30,9 +30,9 @@ func (m *Machine) reverts() bool {
 	switch {
 	case m.data != dataReverting || m.hasOldCopy():
 	case m.primary == nil && m.replica.syncID > 0:
-		m.data = dataLoading
+		m.setDataPhase(dataLoading)
 	default:
-		m.data = dataVoid
+		m.setDataPhase(dataVoid)
 	}
 	return m.data == dataReverting
 }

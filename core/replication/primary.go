@@ -89,7 +89,7 @@ const (
 // previous configuration. What the node must wait for depends on who may have served before it.
 func (m *Machine) becomePrimary(before *topology.Shard) {
 	if m.shard.Revision == 0 && m.Incomplete() { // a node in a new shard of its own starts afresh
-		m.data = dataWhole
+		m.setDataPhase(dataWhole)
 	}
 	m.apply(m.log.last().Number) // commands must see the whole log
 	wasSoleMember := before.Revision == 0 && before.Primary == m.start.Self

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
@@ -22,11 +23,27 @@ const (
 	primaryServing
 )
 
+// primaryTransitions lists the phases that may follow each phase within an epoch. firstPhase chooses
+// the one with which an epoch begins.
+var primaryTransitions = [...][]primaryPhase{
+	primaryComparing: {primaryChoosing},
+	primaryChoosing:  {primaryChoosing}, // the operator may repeat the command
+	primaryWaiting:   {primaryServing},
+	primaryServing:   {},
+}
+
 var primaryPhaseNames = [...]string{
 	primaryComparing: "comparing logs", primaryChoosing: "choosing a log", primaryWaiting: "waiting", primaryServing: "serving",
 }
 
 func (p primaryPhase) String() string { return primaryPhaseNames[p] }
+
+// setPrimaryPhase changes the primary's phase.
+func (m *Machine) setPrimaryPhase(to primaryPhase) {
+	p := m.primary
+	m.assert(slices.Contains(primaryTransitions[p.phase], to), "a primary's phase %d may follow %d", uint64(to), uint64(p.phase))
+	p.phase = to
+}
 
 // firstPhase returns the phase in which this node begins an epoch as the primary. A shard that was
 // never replicated has no logs to compare.
@@ -49,7 +66,7 @@ func (m *Machine) setNow(now time.Duration) {
 // serveIfReady ends the primary's wait once nothing is left to wait for. (R6)
 func (m *Machine) serveIfReady() {
 	if p := m.primary; p.phase == primaryWaiting && m.now >= p.from && m.committed >= p.tail {
-		p.phase = primaryServing
+		m.setPrimaryPhase(primaryServing)
 	}
 }
 
