@@ -57,15 +57,6 @@ func (m *Machine) measureMembers() {
 // isFailing reports whether a replica is not to be relied on, although it may answer.
 func (m *Machine) isFailing(f *follower) bool { return f.lag.HasExpired() || m.keepsFailing(f.id) }
 
-// leavesEarly reports whether a replica is failing, and another makes it unnecessary. Under
-// asynchronous replication it delays no client. A successor stays, because the handover would fail.
-func (m *Machine) leavesEarly(f *follower) bool {
-	if m.primary.handsOver() && m.primary.handover.successor == f.id {
-		return false
-	}
-	return m.isFailing(f) && !m.async && m.hasSubstitute(f)
-}
-
 // SetLagTimeout sets how long writes wait for a replica after its substitute has stored them. With 0
 // they wait until it stalls.
 func (m *Machine) SetLagTimeout(timeout time.Duration) { m.lagTimeout = timeout }

@@ -82,7 +82,7 @@ func TestLagTimeout(t *testing.T) {
 		leftAt := never
 		for _, m.now = range test.wakes {
 			m.timeLag(late)
-			if m.leavesEarly(late) && leftAt == never {
+			if m.caseOf(late).LeavesEarly() && leftAt == never {
 				leftAt = m.now
 			}
 		}
@@ -107,7 +107,7 @@ func TestReplicaRejoinsBesideOneThatLagsAsOften(t *testing.T) {
 		m.timeLag(in)
 		m.now += timeout
 		m.timeLag(in)
-		if m.leavesEarly(in) {
+		if m.caseOf(in).LeavesEarly() {
 			t.Fatal("the last replica leaves")
 		}
 		in.match, in.durable = end, end

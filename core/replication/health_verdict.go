@@ -17,7 +17,7 @@ func (m *Machine) onProbation(f *follower) bool {
 		return false
 	}
 	isBetter := func(other *follower) bool { return isSound(other) && !other.dropsOut() && m.couldReplace(other, f) }
-	return f.health.IsOnProbation() || m.leavesEarly(f) || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
+	return f.health.IsOnProbation() || m.caseOf(f).LeavesEarly() || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
 }
 
 // dropsOut reports whether a replica has stalled, or has asked to leave the in-sync set.
@@ -47,20 +47,6 @@ func (m *Machine) canSpareMember() bool {
 		}
 	}
 	return members > max(m.fewestMembers(), 2)
-}
-
-// slowsShard reports whether writes would wait much less without a replica, and the shard can spare it.
-func (m *Machine) slowsShard(f *follower) bool {
-	if !f.health.IsSlow() || m.async {
-		return false
-	}
-	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {
-		if other.health.IsSlow() || !m.substitutes(other, f) {
-			return false
-		}
-		byDisk := f.health.IsDiskAtFault(m.clock(), &m.primary.health.Member) && f.health.IsDiskAtFault(m.clock(), &other.health.Member)
-		return byDisk || m.dispute().FindsSlow(f.id)
-	})
 }
 
 // SlowsShard reports whether this node is a primary for whose disk writes wait, and would not if it

@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -55,7 +56,7 @@ func (m *Machine) renewed() []topology.InSyncReplica {
 // which it also returns as joining.
 func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 	next = []topology.InSyncReplica{m.self()}
-	var lagging, slow []topology.InSyncReplica
+	var slow, out []topology.InSyncReplica
 	for _, f := range m.primary.others {
 		listed, ok := m.shard.InSyncReplica(f.id)
 		switch {
@@ -67,12 +68,15 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 			}
 		// R8: it lacks entries that it should have, so it leaves the set however few remain.
 		case f.lacksEntries() || (f.boot > 0 && listed.Boot < f.since):
-		case m.releases(f), f.health.Stalls(), m.lags(f) && (m.async || m.hasSubstitute(f)):
-			lagging = append(lagging, f.renew(listed))
-		case m.leavesEarly(f), m.slowsShard(f):
-			slow = append(slow, f.renew(listed))
 		default:
-			next = append(next, f.renew(listed))
+			switch m.caseOf(f).Verdict() {
+			case health.Keep:
+				next = append(next, f.renew(listed))
+			case health.Slow:
+				slow = append(slow, f.renew(listed))
+			case health.Out:
+				out = append(out, f.renew(listed))
+			}
 		}
 	}
 	missing := max(m.fewestMembers()-len(next), 0)
@@ -80,7 +84,7 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 	if len(next) < m.options.Minimum {
 		// R2: without them too few would remain to commit anything. Removing them gains nothing,
 		// and in the set they stay eligible to take over.
-		next = append(next, lagging...)
+		next = append(next, out...)
 	}
 	slices.SortFunc(next, func(a, b topology.InSyncReplica) int { return a.Node.Compare(b.Node) })
 	return next, joining

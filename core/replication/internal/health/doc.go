@@ -18,6 +18,8 @@
 //	a [Replica]              leaves the in-sync set          leaves if a prompt one remains
 //	the [Primary]            stands aside                    hands over if it has two replicas
 //
+// [Case.Verdict] combines all that is known of an in-sync replica into one answer: keep, slow or out.
+//
 // Only the first lease of a stall counts as a wait, so it takes a second one to make the replica
 // slow. It is then on probation: it rejoins only when it is no longer slow, or the shard needs it.
 //
