@@ -13,7 +13,7 @@ import (
 //
 // The node also passes its own signals, so that a primary does not count that step as a pause.
 func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
-	m.setNow(now)
+	m.Tick(now)
 	if m.primary == nil {
 		primary, _ := m.shard.InSyncReplica(m.shard.Primary)
 		if from != m.shard.Primary || boot != primary.Boot {

@@ -251,7 +251,8 @@
 // # The node's duties
 //
 // The node implements [Node]. It calls Follow for each new configuration, Receive for each message,
-// and Advance at the end of each step, at the latest at NextDeadline. In addition:
+// and Advance at the end of each step, at the latest at NextDeadline. No query moves the clock or
+// changes a phase, so a primary that waits serves only after one of those calls, or Tick. In addition:
 //
 //   - An entry holds the mutations of one step and has the number of the last one. An empty entry
 //     takes a number too. The primary calls Append when it seals the step's record in the data log.

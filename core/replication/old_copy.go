@@ -24,17 +24,18 @@ func (m *Machine) hasOldCopy() bool {
 	return m.Incomplete() && m.start.HasOldCopy != nil && m.start.HasOldCopy()
 }
 
-// reverts reports whether the machine has stopped for the old copy. It resumes if the node loses
-// that.
-func (m *Machine) reverts() bool {
+// reverts reports whether the machine has stopped for an old copy that the node still has.
+func (m *Machine) reverts() bool { return m.data == dataReverting && m.hasOldCopy() }
+
+// resumeWithoutOldCopy lets a machine that has stopped for the old copy go on if the node has lost that.
+func (m *Machine) resumeWithoutOldCopy() {
 	switch {
-	case m.data != dataReverting || m.hasOldCopy():
+	case m.hasOldCopy():
 	case m.primary == nil && m.replica.syncID > 0:
 		m.setDataPhase(dataLoading)
 	default:
 		m.setDataPhase(dataVoid)
 	}
-	return m.data == dataReverting
 }
 
 // NeedsOldCopy reports whether, and why, the node must restart to load the data that it had before

@@ -287,7 +287,7 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 	if m.primary == nil || m.applied.Number != m.log.last().Number {
 		m.panicf("only a primary that has applied its whole log can append")
 	}
-	m.setNow(now)
+	m.Tick(now)
 	p := Position{Number: m.log.last().Number + mutations}
 	if m.ownsEpoch() {
 		m.assert(now >= m.primary.from, "an entry with data shows that the grace period was over (R6)")
@@ -367,19 +367,20 @@ func (m *Machine) commitNotice() uint64 {
 // Leased reports whether the primary holds its lease, so that no other member can have served until
 // now. A read may be answered if this is true after it executed, or in the same step.
 func (m *Machine) Leased(now time.Duration) bool {
-	m.setNow(now)
-	return m.Serves() && (m.alone() || now < m.Confirmed()+m.options.Lease)
+	return m.Serves() && (m.alone() || now < m.confirmedAt(now)+m.options.Lease)
 }
 
 // Confirmed returns a time up to which no other member has served, regardless of clock drift. A
 // read executed before it may be answered without trusting the lease. Confirm makes it advance
 // sooner.
-func (m *Machine) Confirmed() time.Duration {
+func (m *Machine) Confirmed() time.Duration { return m.confirmedAt(m.now) }
+
+func (m *Machine) confirmedAt(now time.Duration) time.Duration {
 	p := m.primary
 	if p == nil {
 		return longAgo
 	}
-	confirmed := max(m.now, p.stamp)
+	confirmed := max(now, p.stamp)
 	for _, f := range p.others {
 		if f.confirmed < confirmed {
 			if _, counts := m.counted(f.id); counts {

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -53,14 +52,6 @@ func (m *Machine) firstPhase() primaryPhase {
 		return primaryWaiting
 	}
 	return primaryComparing
-}
-
-// setNow sets the clock, which may end a primary's wait.
-func (m *Machine) setNow(now time.Duration) {
-	m.now = now
-	if m.primary != nil {
-		m.serveIfReady()
-	}
 }
 
 // serveIfReady ends the primary's wait once nothing is left to wait for. (R6)

@@ -191,4 +191,23 @@ func TestFullSyncResumesIfTheOldCopyIsLost(t *testing.T) {
 	if _, needed := m.NeedsOldCopy(); needed {
 		t.Error("the replica needs a copy that it has lost")
 	}
+	if m.data != dataReverting {
+		t.Errorf("a query has made the data %v", m.data)
+	}
+	if m.Tick(m.now); m.data != dataVoid {
+		t.Errorf("after a step, the data are %v", m.data)
+	}
+}
+
+func TestOnlyAStepEndsAPrimarysWait(t *testing.T) {
+	m := &Machine{
+		options: DefaultOptions(), shard: topology.Shard{InSync: []wire.NodeID{{1}}},
+		primary: &primaryState{phase: primaryWaiting, from: time.Second},
+	}
+	if m.Leased(time.Second) || m.Serves() || m.now != 0 {
+		t.Errorf("after a query, the primary is %v at %v", m.primary.phase, m.now)
+	}
+	if m.Tick(time.Second); !m.Leased(time.Second) {
+		t.Errorf("after a step, the primary is %v", m.primary.phase)
+	}
 }

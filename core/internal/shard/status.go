@@ -174,7 +174,7 @@ func (s *Store) observe() roleEvent {
 		return takesOver
 	case !primary:
 		return follows
-	case m != nil && m.Leased(s.at.Now): // Leased also sets the machine's clock, which Serves reads
+	case m != nil && m.Leased(s.at.Now):
 		return hasLease
 	case m != nil && m.Serves():
 		return lacksLease
@@ -184,9 +184,14 @@ func (s *Store) observe() roleEvent {
 
 // updateRole updates the role from the replication machine, and then the status.
 func (s *Store) updateRole() {
+	m := s.machine
+	isPrimary := m != nil && s.placement.primary && s.placement.replicated
+	if isPrimary {
+		m.Tick(s.at.Now) // its grace period may be over
+	}
 	s.role = s.role.after(s.observe())
 	s.progress = progress{}
-	if m := s.machine; m != nil && s.placement.primary && s.placement.replicated {
+	if isPrimary {
 		s.progress = progress{known: true, paused: m.WritesPaused(), enough: m.Enough(int(s.settings.MinReplicas) + 1)}
 	}
 	s.updateStatus()
