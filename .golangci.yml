@@ -61,7 +61,7 @@ linters:
         - all
         - -QF1001 # De Morgan's laws are a matter of taste
         - -QF1008 # naming the embedded field can make code clearer
-        - -ST1000 # internal/checks/tidy checks package comments
+        - -ST1000 # revive checks package comments
         - -ST1005 # clients see Redis's error texts, which start with a capital
         - -ST1020 # form of comments
         - -ST1021
@@ -76,8 +76,15 @@ linters:
         - name: dot-imports
         - name: duplicated-imports
         - name: error-return
+        - name: exported
+          arguments: [disable-stuttering-check]
+        - name: file-length-limit
+          arguments: [{max: 600}]
+        - name: function-length
+          arguments: [0, 118] # statements are not limited; 120 lines with the first and the last
         - name: identical-branches
         - name: modifies-value-receiver
+        - name: package-comments
         - name: range-val-in-closure
         - name: receiver-naming
         - name: redundant-build-tag
@@ -104,6 +111,7 @@ linters:
           files:
             - "${config-path}/*.go"
             - "**/internal/server/**"
+            - "!**/internal/server/daemon/**"
             - "!$test"
           deny:
             - pkg: flag
@@ -121,7 +129,9 @@ linters:
             - "!**/bench/**"
             - "!**/examples/**"
             - "!**/integration/**"
-            - "!**/internal/**"
+            - "!**/internal/{checks,server,testing,tools}/**"
+            - "!**/sim/program/simcommand/**" # the command line of every simulator
+            - "!**/sim/scenarios/gaps/**" # a command
             - "!$test"
             - "!${config-path}/*.go" # package ember takes a slog.Logger
           deny:
@@ -148,13 +158,24 @@ linters:
       # A test checks the results that it is about and may ignore the others.
       - path: _test\.go|^internal/server/servertest/
         linters: [errcheck]
+      # Tests and the nested modules need no doc comments, and may be long.
+      - path: _test\.go|^(bench/durable|examples|integration|sim/hosts)/
+        linters: [revive]
+        text: "^(exported|package-comments|file-length-limit|function-length):"
+      # The form of a comment is a matter of taste.
+      - linters: [revive]
+        text: should be of the form
+      # Any call would slow down Lua's flat switch of instructions.
+      - path: ^core/store/lua/execute\.go
+        source: ^func .*execute\(
+        text: "^function-length:"
       # These tests sleep in simulated time.
       - path: ^sim/goroutines/.*_test\.go
         linters: [forbidigo]
         text: time\.Sleep
       # A deferred close of a file that was only read, or removal of a temporary directory, cannot
       # lose data. In storage it can.
-      - path-except: ^storage/
+      - path-except: ^(storage|internal/disk)/
         linters: [errcheck]
         source: defer (.*\.Close|os\.RemoveAll)\(
 

@@ -1,5 +1,6 @@
 // Package planner decides how to bring the shards, replicas and slots of a cluster closer to its
 // topology.Policy, and what to warn of. It knows neither the store nor a service of package member.
+// It is an implementation package and no API: its names can change in any release.
 //
 // [Next] is a pure function from the configuration and the nodes' conditions to one change. The
 // caller proposes that change as a compare-and-set on the version for which it was planned.

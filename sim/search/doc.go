@@ -1,5 +1,6 @@
 // Package search looks for seeds that fail. It is behind every front end of the simulator: the
-// commands sweep and test, and the Go tests of simtest, goroutines and embertest.
+// commands sweep and test, and the Go tests of simtest, goroutines and embertest. It is an
+// implementation package and no API: its names can change in any release.
 //
 //	flags, variables, fields
 //	           │ Resolve

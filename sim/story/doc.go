@@ -1,5 +1,6 @@
 // Package story tells a run as a report and as a sequence diagram, for every kind of simulation. It
-// never affects the run.
+// never affects the run. It is an implementation package and no API: its names can change in any
+// release.
 //
 //	the plan, the clients' operations ───────────────┐
 //	HTTP, gRPC, Redis and SQL of services ──► Log ───┼─► Tell ─┬─► Text: the report

@@ -1,6 +1,7 @@
 // Package logdriver decides when a node's write-ahead log is synced, when its records are reported
 // as written or synced, when old records are removed, and when the log is reopened after a failure.
-// The server and the simulator both run it, so the simulator tests the server's decisions.
+// The server and the simulator both run it, so the simulator tests the server's decisions. It is an
+// implementation package and no API: its names can change in any release.
 //
 // A Machine has no goroutine, clock or file. Its caller, the driver, tells it what has happened,
 // asks Machine.Next what to do, and passes each Report on to the node:

@@ -1,5 +1,5 @@
 // Package busy sends a node's shardhost.BusySignal on real time, for the server and for package
-// member.
+// member. It is an implementation package and no API: its names can change in any release.
 package busy
 
 import (

@@ -1,5 +1,6 @@
 // Package dumplog converts an RDB file into the records of a new data log, which is how a node
-// loads a dump. The server and the simulator both use it.
+// loads a dump. The server and the simulator both use it. It is an implementation package and no
+// API: its names can change in any release.
 //
 // A dump is the node's own if it is from the node's cluster, and this node or a member of its shard
 // wrote it. Its labels then say which of its keys are stale by now, and its position lets the

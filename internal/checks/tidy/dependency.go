@@ -7,30 +7,88 @@ import (
 	"strings"
 )
 
-// checkDependencies checks every import against the dependency table.
+// checkDependencies checks every import against the order of the folders and the boundaries.
 func (c *checker) checkDependencies() {
 	for _, p := range c.module.packages {
-		allowed, ok := find(p.dir)
-		if !ok {
-			first := p.all()[0]
-			c.reportAt(first.syntax.Package, RuleDependency,
-				"package %s is not in the dependency table: add a row for it to internal/checks/tidy/table.go", p.dir)
-			continue
-		}
+		c.checkOrder(p)
 		if matchesAny(framework, p.dir) {
 			c.checkFramework(p)
 		}
-		for _, file := range p.source {
-			for _, spec := range file.syntax.Imports {
-				c.checkImport(p, allowed, spec)
-			}
-		}
-		for _, file := range p.tests {
-			for _, spec := range file.syntax.Imports {
-				c.checkTestImport(p, allowed, spec)
+		for _, b := range boundaries {
+			if selects(b.packages, p.dir) {
+				c.checkBoundary(p, b)
 			}
 		}
 	}
+}
+
+// rank returns the index of a package's top-level folder in folders, or -1.
+func rank(pkg string) int {
+	folder, _, _ := strings.Cut(pkg, "/")
+	return slices.Index(folders, folder)
+}
+
+// checkOrder checks that a package imports no later folder. Its tests may.
+func (c *checker) checkOrder(p *goPackage) {
+	if rank(p.dir) < 0 {
+		c.reportAt(p.all()[0].syntax.Package, RuleDependency,
+			"package %s is in no known folder: move it, or add its folder to internal/checks/tidy/table.go", p.dir)
+		return
+	}
+	for _, file := range p.source {
+		for _, spec := range file.syntax.Imports {
+			if local, ok := c.module.local(importPath(spec)); ok && rank(local) > rank(p.dir) {
+				c.reportAt(spec.Pos(), RuleDependency,
+					"%s may not import %s, whose folder comes later in the tree of ARCHITECTURE.md: "+
+						"move the shared code to an earlier folder, or let the later package pass it in", p.dir, local)
+			}
+		}
+	}
+}
+
+func (c *checker) checkBoundary(p *goPackage, b boundary) {
+	files := p.source
+	if b.tests {
+		files = p.all()
+	}
+	for _, file := range files {
+		for _, spec := range file.syntax.Imports {
+			reached := []string{c.module.imported(spec)}
+			if b.linked {
+				reached = c.module.linked(reached[0])
+			}
+			for _, name := range reached {
+				if selects(b.forbidden, name) {
+					c.reportAt(spec.Pos(), RuleDependency, "%s may not depend on %s: %s", p.dir, name, b.reason)
+				}
+			}
+		}
+	}
+}
+
+// imported returns the directory of an imported package of this module, or else the import path.
+func (m *module) imported(spec *ast.ImportSpec) string {
+	name, _ := m.local(importPath(spec))
+	return name
+}
+
+// linked returns a package, followed by all that it imports through the packages of this module.
+func (m *module) linked(name string) []string {
+	all := []string{name}
+	for next := 0; next < len(all); next++ {
+		i := slices.IndexFunc(m.packages, func(p *goPackage) bool { return p.dir == all[next] })
+		if i < 0 {
+			continue
+		}
+		for _, file := range m.packages[i].source {
+			for _, spec := range file.syntax.Imports {
+				if imported := m.imported(spec); !slices.Contains(all, imported) {
+					all = append(all, imported)
+				}
+			}
+		}
+	}
+	return all
 }
 
 // checkFramework checks that a package of the framework, with its tests, does not import the store.
@@ -46,36 +104,16 @@ func (c *checker) checkFramework(p *goPackage) {
 	}
 }
 
-func (c *checker) checkImport(p *goPackage, allowed row, spec *ast.ImportSpec) {
-	name := importPath(spec)
-	if local, ok := c.module.local(name); ok {
-		if !matchesAny(allowed.ours, local) {
-			c.reportAt(spec.Pos(), RuleDependency,
-				"%s may not import %s: it may import %s (internal/checks/tidy/table.go); "+
-					"move the shared code to a lower package, or let a higher package pass it in",
-				p.dir, local, list(allowed.ours))
+// checkReviewed checks the imports of a deterministic package that are not in the standard library.
+func (c *checker) checkReviewed(file *goFile) {
+	for _, spec := range file.syntax.Imports {
+		name := c.module.imported(spec)
+		_, checked := findScope(name)
+		if !isStandard(importPath(spec)) && !checked && !matchesAny(reviewedImports, name) {
+			c.reportAt(spec.Pos(), RuleImport,
+				"%s is not known to be deterministic; if it is, add it to internal/checks/tidy/table.go", name)
 		}
-		return
 	}
-	if isStandard(name) || within(allowed.others, name) {
-		return
-	}
-	c.reportAt(spec.Pos(), RuleDependency,
-		"%s may not import %s: from other modules it may import only %s (internal/checks/tidy/table.go)",
-		p.dir, name, list(allowed.others))
-}
-
-func (c *checker) checkTestImport(p *goPackage, allowed row, spec *ast.ImportSpec) {
-	name := importPath(spec)
-	if _, ok := c.module.local(name); ok || isStandard(name) {
-		return
-	}
-	if within(slices.Concat(allowed.others, testLibraries), name) {
-		return
-	}
-	c.reportAt(spec.Pos(), RuleDependency,
-		"the tests of %s may not import %s: from other modules they may import only %s (internal/checks/tidy/table.go)",
-		p.dir, name, list(slices.Concat(allowed.others, testLibraries)))
 }
 
 // checkHarmless checks the standard library imports of a deterministic package.
@@ -107,11 +145,4 @@ func importPath(spec *ast.ImportSpec) string {
 func isStandard(importPath string) bool {
 	first, _, _ := strings.Cut(importPath, "/")
 	return !strings.Contains(first, ".")
-}
-
-func list(names []string) string {
-	if len(names) == 0 {
-		return "nothing"
-	}
-	return strings.Join(names, ", ")
 }

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/token"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -46,10 +47,14 @@ func (c *checker) checkDeterministicPackage(p *goPackage, wideImports, narrowImp
 	var marks []*mark
 	s, _ := findScope(p.dir)
 	for _, file := range p.source {
+		marks = append(marks, c.module.findMarks(file)...)
+		if !s.covers(file) {
+			continue
+		}
 		c.checkHarmless(file, s)
+		c.checkReviewed(file)
 		c.checkConcurrency(file)
 		c.checkPointerFormat(file)
-		marks = append(marks, c.module.findMarks(file)...)
 	}
 	for _, variant := range c.variants(p) {
 		imports := wideImports
@@ -57,7 +62,9 @@ func (c *checker) checkDeterministicPackage(p *goPackage, wideImports, narrowImp
 			imports = narrowImports
 		}
 		if imports != nil {
-			c.checkTyped(c.typeCheck(p, variant, imports), marks)
+			checked := c.typeCheck(p, variant, imports)
+			checked.files = slices.DeleteFunc(checked.files, func(file *goFile) bool { return !s.covers(file) })
+			c.checkTyped(checked, marks)
 		}
 	}
 	c.checkMarks(marks)

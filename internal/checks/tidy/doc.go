@@ -9,16 +9,14 @@
 //
 // # Rules
 //
-//   - dependency: a package imports only what its row in table.go allows. Every package needs a
-//     row, so that its author decides where it belongs. Test files may also import any package of
-//     this module and the test libraries, but those of the framework may not import the store.
+//   - dependency: a top-level folder imports only those before it in table.go, although its tests
+//     may import any. No package crosses one of the boundaries there. The simulation framework
+//     (framework.txt) does not import the store, not even in tests.
 //   - import, concurrency, clock, map-order, float, pointer-format: the deterministic packages,
 //     listed in table.go, use no goroutine, channel, lock, clock, entropy, socket, file, map order,
 //     floating point or address. Their test files are exempt.
 //   - platform: the deterministic packages compile for every platform, including a 32-bit one.
-//   - package-doc, exported-doc: packages and exported names have doc comments.
-//   - file-length, function-length, name: files and functions are short, and no file or package has
-//     a vague name such as "util".
+//   - name: no file or package has a vague name such as "util".
 //   - unfinished, machine-path: no text file has a to-do note or a path on a developer's machine.
 //   - control: only sim/search/controls.go reads SIM_SEEDS and the other controls of a search.
 //
@@ -32,7 +30,8 @@
 //   - packed: in the packages that packing.go lists, a statement has one effect, a condition has at
 //     most four terms, and && stands inside || only in parentheses.
 //
-// No rule limits the width of comments. The command in the directory wrap wraps them.
+// The linter checks doc comments and the lengths of files, functions and lines (.golangci.yml). The
+// command in the directory wrap wraps comments.
 //
 // # Marks
 //

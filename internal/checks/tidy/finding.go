@@ -20,23 +20,19 @@ type Rule string
 
 // The package documentation describes the rules.
 const (
-	RuleDependency     Rule = "dependency"
-	RuleImport         Rule = "import"
-	RuleConcurrency    Rule = "concurrency"
-	RuleClock          Rule = "clock"
-	RuleMapOrder       Rule = "map-order"
-	RuleFloat          Rule = "float"
-	RulePointerFormat  Rule = "pointer-format"
-	RuleMark           Rule = "mark"
-	RulePlatform       Rule = "platform"
-	RulePackageDoc     Rule = "package-doc"
-	RuleExportedDoc    Rule = "exported-doc"
-	RuleFileLength     Rule = "file-length"
-	RuleFunctionLength Rule = "function-length"
-	RuleName           Rule = "name"
-	RuleUnfinished     Rule = "unfinished"
-	RuleMachinePath    Rule = "machine-path"
-	RuleControl        Rule = "control"
+	RuleDependency    Rule = "dependency"
+	RuleImport        Rule = "import"
+	RuleConcurrency   Rule = "concurrency"
+	RuleClock         Rule = "clock"
+	RuleMapOrder      Rule = "map-order"
+	RuleFloat         Rule = "float"
+	RulePointerFormat Rule = "pointer-format"
+	RuleMark          Rule = "mark"
+	RulePlatform      Rule = "platform"
+	RuleName          Rule = "name"
+	RuleUnfinished    Rule = "unfinished"
+	RuleMachinePath   Rule = "machine-path"
+	RuleControl       Rule = "control"
 
 	RuleTier      Rule = "tier"
 	RuleEmbedding Rule = "embedding"
@@ -47,8 +43,7 @@ const (
 func Rules() []Rule {
 	return []Rule{
 		RuleDependency, RuleImport, RuleConcurrency, RuleClock, RuleMapOrder, RuleFloat, RulePointerFormat, RuleMark,
-		RulePlatform, RulePackageDoc, RuleExportedDoc, RuleFileLength, RuleFunctionLength, RuleName, RuleUnfinished,
-		RuleMachinePath, RuleControl,
+		RulePlatform, RuleName, RuleUnfinished, RuleMachinePath, RuleControl,
 	}
 }
 
@@ -67,7 +62,9 @@ func Check(root string, crossCompile bool) ([]Finding, error) {
 	}
 	c := &checker{module: m, seen: map[finding]bool{}}
 	c.checkDependencies()
-	c.checkStyle()
+	for _, p := range m.packages {
+		c.checkNames(p)
+	}
 	c.checkControls()
 	if err := c.checkDeterminism(crossCompile); err != nil {
 		return nil, err

@@ -93,17 +93,9 @@ func readWanted(t *testing.T, root string) map[string]bool {
 	return wanted
 }
 
-// addGenerated adds the files that cannot be committed: very long ones, and ones with words that
-// the rules forbid.
+// addGenerated adds the files that cannot be committed, because the rules forbid their words.
 func addGenerated(t *testing.T, root string, wanted map[string]bool) {
-	const comment = "// Package sim is long.\n"
-	function := func(lines int) string { return "\nfunc long() {\n" + strings.Repeat("\t_ = 1\n", lines-2) + "}\n" }
 	files := map[string]string{
-		"sim/long_file.go":         "package sim\n" + strings.Repeat("// A line.\n", maxFileLines),
-		"sim/full_file.go":         "package sim\n" + strings.Repeat("// A line.\n", maxFileLines-1),
-		"sim/scenarios/long.go":    comment + "package scenarios\n" + function(maxFunctionLines+1),
-		"cmd/embernode/full.go":    comment + "package main\n" + function(maxFunctionLines) + "\nfunc main() {}\n",
-		"sim/long_test.go":         "package sim\n" + strings.Repeat("// A line.\n", maxFileLines) + function(200),
 		"docs/notes.md":            "First.\n" + "TO" + "DO: the rest.\nA mastodon is no to" + "do.\n",
 		".ci/run":                  "cd /" + "root/ember\ncd \"${ROOT}/tmp/x\" ./home/x\n",
 		"core/wire/testdata/a.txt": "open /" + "home/someone/a.txt\nhttps://example.com/home/someone\n",
@@ -117,29 +109,34 @@ func addGenerated(t *testing.T, root string, wanted map[string]bool) {
 			t.Fatal(err)
 		}
 	}
-	wanted[expectation("sim/long_file.go", maxFileLines+1, RuleFileLength)] = true
-	wanted[expectation("sim/scenarios/long.go", 4, RuleFunctionLength)] = true
 	wanted[expectation("docs/notes.md", 2, RuleUnfinished)] = true
 	wanted[expectation(".ci/run", 1, RuleMachinePath)] = true
 	wanted[expectation("core/wire/testdata/a.txt", 1, RuleMachinePath)] = true
 }
 
-// TestTableIsOrdered checks that the table has no cycle: a package may import only earlier rows.
-func TestTableIsOrdered(t *testing.T) {
-	place := map[string]int{}
-	for i, r := range dependencies {
-		if _, twice := place[r.packages]; twice {
-			t.Errorf("two rows for %s", r.packages)
-		}
-		place[r.packages] = i
+// A pattern that matches nothing is left over from a move, and its rule no longer applies.
+func TestPatternsMatchPackages(t *testing.T) {
+	m, err := load(repository)
+	if err != nil {
+		t.Fatal(err)
 	}
-	for i, r := range dependencies {
-		for _, allowed := range r.ours {
-			for packages, above := range place {
-				if matches(allowed, packages) && above > i {
-					t.Errorf("%s may import %s, which comes later", r.packages, packages)
-				}
+	patterns := slices.Concat(framework, tools, reviewed, reviewedImports)
+	for _, s := range deterministic {
+		patterns = append(patterns, s.packages)
+		for _, name := range s.files {
+			if _, err := os.Stat(filepath.Join(repository, s.packages, name)); err != nil {
+				t.Error(err)
 			}
+		}
+	}
+	for _, b := range boundaries {
+		patterns = slices.Concat(patterns, b.packages, b.forbidden)
+	}
+	for _, pattern := range patterns {
+		pattern = strings.TrimPrefix(pattern, "!")
+		found := slices.ContainsFunc(m.packages, func(p *goPackage) bool { return matches(pattern, p.dir) })
+		if ours := isStandard(pattern); ours && !found {
+			t.Errorf("no package matches %s", pattern)
 		}
 	}
 }
@@ -155,6 +152,7 @@ func TestPatterns(t *testing.T) {
 		{"core/**", "core/wire/deep", true},
 		{"core/**", "corelation", false},
 		{"net/netip", "net", false},
+		{"**", ".", true},
 	} {
 		if got := matches(test.pattern, test.name); got != test.want {
 			t.Errorf("matches(%q, %q) = %v", test.pattern, test.name, got)

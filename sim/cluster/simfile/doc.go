@@ -1,4 +1,5 @@
-// Package simfile reads the .sim files of Ember's simulator, and draws their runs.
+// Package simfile reads the .sim files of Ember's simulator, and draws their runs. It is an
+// implementation package and no API: its names can change in any release.
 //
 // A saved run (sim.Script) lists every host and every request. A scenario file is in the same
 // format, but may also describe them, and leave the details to the seed:

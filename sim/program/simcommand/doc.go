@@ -1,5 +1,6 @@
 // Package simcommand implements the command line that all simulators share: embersim, which
-// simulates Ember, and the programs that package sim/program builds for other protocols.
+// simulates Ember, and the programs that package sim/program builds for other protocols. It is an
+// implementation package and no API: its names can change in any release.
 //
 //	embersim ─────┐                                    ┌─► run, replay, view, diverge: one run
 //	              ├─► Simulator ─► Main ─► a command ──┼─► sweep, report: many runs

@@ -1,5 +1,5 @@
 // Package searchtest runs a search as a Go test, for the packages simtest, goroutines and
-// embertest.
+// embertest. It is an implementation package and no API: its names can change in any release.
 //
 // [Test.Sweep] runs the seeds of any subject. [Test.Simulate] does more for a [Simulation], whose
 // runs repeat: it replays the saved runs first, and shrinks and saves a failure.

@@ -1,4 +1,5 @@
-// Package timeline folds, chooses and formats the lines that describe a run.
+// Package timeline folds, chooses and formats the lines that describe a run. It is an
+// implementation package and no API: its names can change in any release.
 package timeline
 
 import (

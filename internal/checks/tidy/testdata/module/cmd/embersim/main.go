@@ -6,10 +6,8 @@ import (
 	"os"
 	"time"
 
-	_ "example.com/fixture/transport/udp" // want dependency
+	_ "example.com/fixture/transport/udp"
 )
-
-func Exported() {}
 
 func main() {
 	go fmt.Fprintln(os.Stderr, time.Now())

@@ -4,7 +4,6 @@ package consensus
 import (
 	"go.etcd.io/raft/v3"
 
-	_ "example.com/fixture/core/gossip" // want dependency
 	"example.com/fixture/core/random"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"example.com/fixture/core/resp"
-	_ "github.com/alecthomas/kong" // want dependency
-	_ "go.etcd.io/raft/v3"         // want dependency
+	_ "example.com/fixture/sim"
+	_ "go.etcd.io/raft/v3" // want dependency
 	_ "pgregory.net/rapid"
 )
 

@@ -26,8 +26,9 @@ import (
 	_ "unicode/utf8"
 
 	_ "example.com/fixture/core/random"
-	_ "example.com/fixture/core/resp" // want dependency
-	_ "go.etcd.io/raft/v3"            // want dependency
+	_ "example.com/fixture/core/store/keyspace" // want dependency
+	_ "example.com/fixture/storage"             // want dependency
+	_ "go.etcd.io/raft/v3"                      // want dependency
 )
 
 func report() []byte { return debug.Stack() }

@@ -1,2 +1,2 @@
 // Package util says nothing.
-package util // want name dependency
+package util // want name

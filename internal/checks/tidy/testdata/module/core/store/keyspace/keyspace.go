@@ -1,0 +1,2 @@
+// Package keyspace is part of the store.
+package keyspace

@@ -1,2 +1,0 @@
-// Package unknown is in no table.
-package unknown // want dependency

@@ -1,0 +1,2 @@
+// Package env is what the actors share.
+package env

@@ -1,0 +1,2 @@
+// Package facts is what the actors report.
+package facts

@@ -1,0 +1,2 @@
+// Package unknown is in no known folder.
+package unknown // want dependency
