@@ -72,7 +72,7 @@ func (r *replicator) repair() {
 	case d.differs && r.term != 0:
 		d.clear()
 	case r.wantsRepair():
-		r.machine.AskForFullSyncInTurn(now-d.foundAt, repairTurn) // the next step asks again if it must
+		r.machine.AskForFullSync(now-d.foundAt, repairTurn) // the next step asks again if it must
 	}
 }
 

@@ -205,11 +205,10 @@ func (r *replicator) advance() {
 	if r.machine.HasNoLogToChoose() {
 		r.follow()
 	}
-	r.reportFitness()
+	r.reportCondition()
 	r.repair()
 	r.watchClock(r.p.at.Now, r.p.at.Wall)
 	r.machine.AnswerUrgentSync(false)
-	r.machine.Executed(r.writes)
 	r.machine.Advance(r.p.at.Now)
 	r.log.advanceRewrite()
 	if !r.serving && r.machine.Serves() && r.applier.idle() {
@@ -226,7 +225,8 @@ func (r *replicator) start() error {
 	node := r.p.node
 	report := func(event step.LogEvent) { r.p.logEvent(&event) }
 	start := replication.Start{
-		Now: r.p.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report, Call: r.p.duties.Call,
+		Now: r.p.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report,
+		Call: r.p.duties.Call, Echoes: r.p.duties.Echoes,
 		Since:       node.Boot(), // without a log, a restart loses everything
 		Appointable: true,        // by Remove
 	}
@@ -260,38 +260,53 @@ func (r *replicator) keepFoundState() {
 	}
 }
 
-// reportFitness tells the machine whether the service keeps up and agrees with the primary, and hands over if the member should
-// not be the primary.
-func (r *replicator) reportFitness() {
+// reportCondition tells the machine whether the service keeps up and agrees with the primary, and
+// hands over if the member should not be the primary.
+func (r *replicator) reportCondition() {
 	a, isPrimary := &r.applier, r.term != 0
-	needsRepair := !isPrimary && r.wantsRepair()
-	switch {
-	case r.stopping:
-		r.machine.SetFitness(replication.Stopping)
-	case !a.failing && !needsRepair:
-		r.machine.SetFitness(replication.Fit)
-	case isPrimary:
-		r.machine.SetFitness(replication.Impaired)
-		_ = r.p.duties.Resign("its service has failed") // the next step tries again
-	default:
-		r.machine.SetFitness(replication.Stalled)
-	}
-	delay := 0
-	switch {
-	case r.divergence.differs:
-		delay = divergedDelay
-	case a.lags():
-		delay = 1 // another replica would serve sooner
-	}
-	r.machine.SetTakeover(delay, true)
 	backlog := a.size + r.log.unsynced()
 	queued := backlog
 	if r.machine.Incomplete() {
-		queued -= a.exportSize // Congest bounds the exports, of which one may exceed fullBytes
+		queued -= a.exportSize // Congested bounds the exports, of which one may exceed fullBytes
 	}
 	isFull := queued >= r.fullBytes && !isPrimary
-	r.machine.SetSyncOverdue(isFull, 0, isFull)
-	r.machine.Congest(backlog >= r.congestedBytes || r.log.awaitsFullSync())
+	fitness := r.fitness()
+	r.machine.Observe(replication.Observation{
+		Fitness:       fitness,
+		Sync:          replication.SyncLag{Overdue: isFull, Full: isFull},
+		Congested:     backlog >= r.congestedBytes || r.log.awaitsFullSync(),
+		TakeoverDelay: r.takeoverDelay(),
+		Commands:      r.writes,
+	})
+	if fitness == replication.Impaired {
+		_ = r.p.duties.Resign("its service has failed") // the next step tries again
+	}
+}
+
+// fitness rates the member by its service. Only a primary is Impaired.
+func (r *replicator) fitness() replication.Fitness {
+	isPrimary := r.term != 0
+	needsRepair := !isPrimary && r.wantsRepair()
+	switch {
+	case r.stopping:
+		return replication.Stopping
+	case !r.applier.failing && !needsRepair:
+		return replication.Fit
+	case isPrimary:
+		return replication.Impaired
+	}
+	return replication.Stalled
+}
+
+// takeoverDelay returns the number of beats for which the member lets another replica go first.
+func (r *replicator) takeoverDelay() int {
+	switch {
+	case r.divergence.differs:
+		return divergedDelay
+	case r.applier.lags():
+		return 1 // another replica would serve sooner
+	}
+	return 0
 }
 
 func (r *replicator) watchClock(now time.Duration, wall int64) {

@@ -32,7 +32,7 @@ func (r *replicator) prepareToStop() (needed bool) {
 		return false
 	}
 	r.stopping = true
-	r.reportFitness()
+	r.reportCondition()
 	return r.p.duties.StepAside() || r.p.duties.PassLeadership()
 }
 

@@ -29,14 +29,14 @@ func (m *Machine) assertReplica() {
 	r, last := &m.replica, m.log.last().Number
 	m.assert(m.now < r.beatAt && r.beatAt <= m.now+m.options.beat(), "a replica's next beat is at most a beat away")
 	m.assert(r.match <= last && (r.matched || r.match == 0), "the matching entries are in the log")
-	m.assert(m.overdue.after <= last, "an overdue sync covers only entries of the log, not %d", m.overdue.after)
+	m.assert(m.overdueAfter <= last, "an overdue sync covers only entries of the log, not %d", m.overdueAfter)
 	m.assert(r.ackedPages <= r.pages && (r.syncID > 0) == (r.pages > 0), "the %d acknowledged pages belong to a full sync", r.ackedPages)
 	m.assert((m.data == dataLoading) == (m.Incomplete() && r.syncID > 0), "data are loading from the first page of a full sync to the last")
 	m.assert(r.syncID == 0 || r.matched, "a full sync makes the log match")
 	m.assert(r.stamp == 0 || r.yield != notYielded || m.promised >= m.announcedAt,
 		"each beacon begins a grace period, which only a yield ends (R6)")
 	if r.ack == ackDue {
-		m.assert(!m.mayAnswer() || m.fitness == Stalled, "an answer that is due is sent in the same step")
+		m.assert(!m.mayAnswer() || m.observed.Fitness == Stalled, "an answer that is due is sent in the same step")
 	}
 	if m.deferring || m.applied.Number == last {
 		return

@@ -2,14 +2,6 @@ package replication
 
 // The backlog is the committed part of the log in memory, which serves replicas that reconnect.
 
-// SetBacklog changes Options.Backlog.
-func (m *Machine) SetBacklog(bytes uint64) {
-	if bytes != m.options.Backlog {
-		m.options.Backlog = bytes
-		m.trim()
-	}
-}
-
 // trim drops committed entries, except for the backlog and those that a catching-up replica needs.
 // A replica that needs too many continues from the data log instead.
 func (m *Machine) trim() {

@@ -34,6 +34,3 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	f.steady = 0 // if the replica is not in sync, commits stop waiting for it at the next beat
 	return true
 }
-
-// BusyInterval returns how often a member in a long step signals that it is alive.
-func (m *Machine) BusyInterval() time.Duration { return m.options.beat() / 2 }

@@ -101,19 +101,13 @@ func (m *Machine) mayDiscard(first *message) bool {
 // a part of some full sync, so it removes the replica from the in-sync set and sends it all data.
 const unknownFullSync = math.MaxUint64
 
-// askLeases is how long a replica waits before it asks for a full sync, for each place that it has
-// among the replicas. The wait begins once it both wants one and may ask, so that replicas that
-// have waited for the same event take turns too.
-const askLeases = 10
-
 // AskForFullSync makes a replica ask for a full sync, which it has wanted for the given time. It
 // reports whether it has asked. The primary begins the full sync as it does any other, so R7 holds.
-func (m *Machine) AskForFullSync(wanted time.Duration) bool {
-	return m.AskForFullSyncInTurn(wanted, askLeases*m.options.Lease)
-}
-
-// AskForFullSyncInTurn is AskForFullSync with another wait for each place among the replicas.
-func (m *Machine) AskForFullSyncInTurn(wanted, turn time.Duration) bool {
+//
+// The replica first waits a turn for each place that it has among the replicas. The wait begins
+// once it both wants a full sync and may ask, so that replicas that have waited for the same event
+// take turns too.
+func (m *Machine) AskForFullSync(wanted, turn time.Duration) bool {
 	if !m.mayAskForFullSync() {
 		m.askBlockedAt = m.now
 		return false
@@ -148,5 +142,5 @@ func (m *Machine) mayAskForFullSync() bool {
 			return false
 		}
 	}
-	return len(m.shard.InSync) > max(m.options.Minimum, m.required)
+	return len(m.shard.InSync) > max(m.options.Minimum, m.settings.Required)
 }

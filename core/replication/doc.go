@@ -215,6 +215,8 @@
 // Start with testdata/failover.txt, a commented trace of a failover.
 //
 //	node.go               the interface to the node
+//	inputs.go             the settings, and what the node has observed
+//	status.go             what reports and checks ask
 //	machine.go            the state common to both roles
 //	replica.go            a replica: append, apply, and count the primary's silence
 //	takeover.go           why and how a replica proposes itself
@@ -263,9 +265,11 @@
 //   - Commands execute only while Serves is true. Writes wait while WritesPaused is true, and fail
 //     with NOREPLICAS unless Enough is. A read is answered if Leased is true after it executed, or
 //     else once Confirms accepts the value that Confirm returned.
+//   - The node passes its [Settings] to Configure whenever they change, and its [Observation] to
+//     Observe in each step.
 //   - A configuration that changes the node's shard must be on disk before Follow is called. Under
 //     appendfsync always, the node reports its syncs with Persisted. Under every policy, it
-//     reports a sync that takes too long with SetSyncOverdue.
+//     reports a sync that takes too long in Observation.Sync.
 //   - The node calls AnswerUrgentSync in each step, even if it has no data log. A replica could
 //     otherwise never rejoin the in-sync set after a failover.
 //   - Recovery applies the entries up to the last datalog.AppliedPosition and passes the rest in
@@ -277,5 +281,6 @@
 //     support for topology.Reconfigure, because a voter that cannot decode a command would miss it.
 //     CLUSTER FAILOVER calls HandOver on the primary, FORCE calls Force if that does not work,
 //     and TAKEOVER calls TakeOver. A new epoch on either side ends an attempt at slot migration.
-//   - A node that shuts down or whose disk fails calls SetFitness, and as a primary Resign.
+//   - A node that shuts down or whose disk fails says so in Observation.Fitness, and as a primary
+//     calls Resign.
 package replication

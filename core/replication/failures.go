@@ -2,7 +2,6 @@ package replication
 
 import (
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/wire"
@@ -57,26 +56,22 @@ func (m *Machine) measureMembers() {
 // isFailing reports whether a replica is not to be relied on, although it may answer.
 func (m *Machine) isFailing(f *follower) bool { return f.lag.HasExpired() || m.keepsFailing(f.id) }
 
-// SetLagTimeout sets how long writes wait for a replica after its substitute has stored them. With 0
-// they wait until it stalls.
-func (m *Machine) SetLagTimeout(timeout time.Duration) { m.lagTimeout = timeout }
-
 // timeLag runs in each step of a primary.
 func (m *Machine) timeLag(f *follower) {
 	// A replica that is kept out is timed too, so that it does not join only to leave again.
 	_, counts := m.counted(f.id)
 	matters := counts || f.awaited || (f.steady > 0 && m.keepsFailing(f.id))
-	if m.lagTimeout == 0 || m.async || !f.hasSameHistory() {
+	if m.settings.LagTimeout == 0 || m.settings.Async || !f.hasSameHistory() {
 		f.lag = health.Lag{}
 		return
 	}
 	f.lag.OnStored(f.durable)
 	for _, other := range m.primary.others {
 		if matters && other.durable > f.durable && m.setsPace(other, f) {
-			f.lag.Begin(m.now, m.lagTimeout, other.durable, m.log.since(f.durable)-m.log.since(other.durable))
+			f.lag.Begin(m.now, m.settings.LagTimeout, other.durable, m.log.since(f.durable)-m.log.since(other.durable))
 		}
 	}
-	if f.lag.Advance(m.now, m.lagTimeout) {
+	if f.lag.Advance(m.now, m.settings.LagTimeout) {
 		m.failuresOf(f.id).OnFailure()
 		f.awaited = false
 		f.steady = 0

@@ -49,7 +49,7 @@ func TestWhichFailingReplicasLeave(t *testing.T) {
 		"one that the shard needs": {replicas: 2, failing: 1, required: 3},
 	} {
 		m, replicas := primaryWithReplicas(t, test.replicas)
-		m.SetRequired(test.required)
+		m.settings.Required = test.required
 		for _, f := range replicas[:test.failing] {
 			makeFailing(m, f)
 		}
@@ -74,7 +74,7 @@ func TestLagTimeout(t *testing.T) {
 		"a late primary": {timeout, 1, []time.Duration{2 * timeout, 2*timeout + timeout/4}, 2*timeout + timeout/4},
 	} {
 		m, replicas := primaryWithReplicas(t, 2)
-		m.SetLagTimeout(test.timeout)
+		m.settings.LagTimeout = test.timeout
 		end := m.Append(0, make([]byte, test.bytes), 1).Number
 		late, prompt := replicas[0], replicas[1]
 		prompt.match, prompt.durable = end, end
@@ -95,7 +95,7 @@ func TestLagTimeout(t *testing.T) {
 func TestReplicaRejoinsBesideOneThatLagsAsOften(t *testing.T) {
 	const timeout = 100 * time.Millisecond
 	m, replicas := primaryWithReplicas(t, 2)
-	m.SetLagTimeout(timeout)
+	m.settings.LagTimeout = timeout
 	out, in := replicas[0], replicas[1]
 	leaveOut(m, out)
 	for lags := range 2 {
@@ -147,7 +147,7 @@ func TestFailingReplicaRejoinsWhenItsSubstituteDropsOut(t *testing.T) {
 		"the replica is on probation":     {minimum: 2, dropOut: stall, onProbation: true},
 	} {
 		m, replicas := primaryWithReplicas(t, 2)
-		m.SetMinimum(test.minimum)
+		m.options.Minimum = test.minimum
 		failing, substitute := replicas[0], replicas[1]
 		leaveOut(m, failing)
 		if test.onProbation {

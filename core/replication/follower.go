@@ -154,7 +154,7 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 	if m.asserts() {
 		m.assertAck(f, answer)
 	}
-	if m.async {
+	if m.settings.Async {
 		m.measureLink(f, answer)
 	}
 	if answer.match > f.match {
@@ -350,7 +350,7 @@ const (
 func (m *Machine) await(f *follower) {
 	steady := f.steady >= steadyBeats && f.health.Missed() <= awaitedBeats
 	nearEnd := m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag))
-	mayJoin := len(m.shard.InSync) < topology.MaxInSync && !m.acksSuspended // see canJoin
+	mayJoin := len(m.shard.InSync) < topology.MaxInSync && !m.observed.AcksSuspended // see canJoin
 	mayStall := m.onProbation(f) || f.health.AwaitsDisk()
 	f.awaited = steady && nearEnd && mayJoin && !mayStall
 }
@@ -358,7 +358,7 @@ func (m *Machine) await(f *follower) {
 // canJoin reports whether a replica has every committed entry and so may join the set. Until a new
 // primary has committed its inherited tail, any of that tail may have been committed. (R7)
 func (m *Machine) canJoin(f *follower) bool {
-	if m.acksSuspended {
+	if m.observed.AcksSuspended {
 		// After a restart this node would claim entries that it lacks, and might erase them from
 		// the new member.
 		return false

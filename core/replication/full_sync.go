@@ -81,7 +81,7 @@ func (f *follower) stopFullSync() {
 // unacknowledged, and while entries are unsent, so that pages never make the replica lag.
 func (m *Machine) pageDue(f *follower) time.Duration {
 	c := f.fullSync
-	if m.withholds || c == nil || c.done {
+	if m.observed.Withholds || c == nil || c.done {
 		return Never
 	}
 	if cursor, mayWait := c.cursor.(interface{ Ready() bool }); mayWait && !cursor.Ready() {
@@ -95,7 +95,7 @@ func (m *Machine) pageDue(f *follower) time.Duration {
 	if c.owed >= m.options.Frame {
 		return max(m.now, c.notBefore)
 	}
-	return max(c.pace.Due(m.commands), c.notBefore)
+	return max(c.pace.Due(m.observed.Commands), c.notBefore)
 }
 
 // onEntriesSent makes pages due for entries of that size. c may be nil.
@@ -125,8 +125,8 @@ func (m *Machine) sendPage(f *follower) bool {
 			}
 			return false
 		}
-		m.assert(!m.withholds && !c.done, "a page is read only while all writes are in entries")
-		c.pace.Made(m.now, due, m.commands)
+		m.assert(!m.observed.Withholds && !c.done, "a page is read only while all writes are in entries")
+		c.pace.Made(m.now, due, m.observed.Commands)
 		bytes := m.options.Frame
 		if c.cursor == nil {
 			c.cursor = m.node.Copy()

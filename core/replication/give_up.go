@@ -1,8 +1,6 @@
 package replication
 
 import (
-	"time"
-
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -18,13 +16,9 @@ import (
 // A replica outside the in-sync set never does that. It may lack any number of writes, and the
 // primary may be serving without it.
 
-// SetLongestLogTimeout sets how long a shard that has restarted waits for a failed member. With 0
-// it waits until an operator steps in.
-func (m *Machine) SetLongestLogTimeout(timeout time.Duration) { m.longestLogTimeout = timeout }
-
 // givesUp reports whether the node no longer waits for a member's log.
 func (m *Machine) givesUp(member wire.NodeID) bool {
-	return m.longestLogTimeout > 0 && m.Silence() >= m.longestLogTimeout && m.hasFailed(member)
+	return m.settings.LongestLogTimeout > 0 && m.Silence() >= m.settings.LongestLogTimeout && m.hasFailed(member)
 }
 
 // replaceLostPrimary runs at each beat of a replica that would take over if its log were intact.

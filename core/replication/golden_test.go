@@ -133,9 +133,13 @@ func (s *stage) direct(t *testing.T, d *datadriven.TestData) {
 		who.cut, who.deaf, who.isolated, who.outdated = false, false, false, false
 		s.follow()
 	case "congest", "decongest":
-		who.machine.Congest(d.Cmd == "congest")
+		observed := who.machine.observed
+		observed.Congested = d.Cmd == "congest"
+		who.machine.Observe(observed)
 	case "withhold", "release":
-		who.machine.Withhold(d.Cmd == "withhold")
+		observed := who.machine.observed
+		observed.Withholds = d.Cmd == "withhold"
+		who.machine.Observe(observed)
 	case "stop":
 		who.machine = nil
 	case "start":

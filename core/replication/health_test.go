@@ -168,7 +168,7 @@ func TestReplicaThatSyncsNothingLeavesTheSet(t *testing.T) {
 	} {
 		m, replicas := primaryWithReplicas(t, c.replicas)
 		f := replicas[0]
-		m.SetAlways(true)
+		m.options.Always = true
 		end := m.Append(0, make([]byte, c.size), 1)
 		if f.match = end.Number; c.primarySynced {
 			m.Persisted(0, end)
@@ -201,11 +201,11 @@ func TestProbationEndsWhenTheReplicaIsNeeded(t *testing.T) {
 		}
 	}
 	for name, need := range map[string]func(*Machine){
-		"min-in-sync":           func(m *Machine) { m.SetMinimum(2) },
-		"min-replicas-to-write": func(m *Machine) { m.SetRequired(2) },
+		"min-in-sync":           func(m *Machine) { m.options.Minimum = 2 },
+		"min-replicas-to-write": func(m *Machine) { m.settings.Required = 2 },
 		"it is the only one":    endProbation,
-		"shutdown":              func(m *Machine) { m.SetFitness(Stopping) },
-		"failed disk":           func(m *Machine) { m.SetFitness(Stalled) },
+		"shutdown":              func(m *Machine) { m.Observe(Observation{Fitness: Stopping}) },
+		"failed disk":           func(m *Machine) { m.Observe(Observation{Fitness: Stalled}) },
 	} {
 		m, replicas := primaryWithReplicas(t, 1)
 		f := replicas[0]

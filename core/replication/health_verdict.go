@@ -11,13 +11,13 @@ import (
 // onProbation reports whether a replica must stay out of the in-sync set although it keeps up. It
 // need not if the shard refuses writes without it, or if the primary wants a successor.
 func (m *Machine) onProbation(f *follower) bool {
-	needed := m.workingMembers() < m.fewestMembers() || m.fitness >= Stopping
+	needed := m.workingMembers() < m.fewestMembers() || m.observed.Fitness >= Stopping
 	isSound := func(f *follower) bool { return !f.health.IsSlow() && !m.keepsFailing(f.id) }
 	if isSound(f) || needed {
 		return false
 	}
 	isBetter := func(other *follower) bool { return isSound(other) && !other.dropsOut() && m.couldReplace(other, f) }
-	return f.health.IsOnProbation() || m.caseOf(f).LeavesEarly() || (!m.async && slices.ContainsFunc(m.primary.others, isBetter))
+	return f.health.IsOnProbation() || m.caseOf(f).LeavesEarly() || (!m.settings.Async && slices.ContainsFunc(m.primary.others, isBetter))
 }
 
 // dropsOut reports whether a replica has stalled, or has asked to leave the in-sync set.
@@ -64,7 +64,7 @@ func (m *Machine) SlowsShard() bool {
 // isBlamed reports whether writes wait, and the voters find this primary at fault.
 func (m *Machine) isBlamed() bool {
 	p := m.primary
-	if m.async || m.now < m.trustedUntil || !m.canSpareMember() {
+	if m.settings.Async || m.now < m.trustedUntil || !m.canSpareMember() {
 		return false
 	}
 	return slices.ContainsFunc(p.others, func(f *follower) bool {

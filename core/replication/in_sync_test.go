@@ -18,7 +18,7 @@ func TestNoMemberJoinsWhileThePrimaryCannotAcknowledge(t *testing.T) {
 		primary: &primaryState{others: []*follower{{id: wire.NodeID{2}, awaited: true, confirmed: 1}}},
 	}
 	for _, canAck := range []bool{false, true} {
-		m.SetCanAck(canAck)
+		m.Observe(Observation{AcksSuspended: !canAck})
 		if _, joining := m.wanted(); (len(joining) == 1) != canAck {
 			t.Errorf("can acknowledge: %t, joining: %v", canAck, joining)
 		}
@@ -95,7 +95,7 @@ func TestAMemberThatCannotJoinCommitsNothing(t *testing.T) {
 		shard:   topology.Shard{Epoch: 1, Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
 		primary: &primaryState{phase: primaryServing, others: []*follower{f}},
 	}
-	m.SetCanAck(false)
+	m.Observe(Observation{AcksSuspended: true})
 	m.Append(0, []byte("unlogged"), 1)
 	f.match, f.durable = 1, 1
 	if m.commit(); m.Committed() > 0 {
@@ -150,7 +150,7 @@ func TestSpareReplacesASilentReplicaThatTheMinimumKeeps(t *testing.T) {
 	m, replicas := primaryWithReplicas(t, 2)
 	node := &proposalRecorder{}
 	m.node = node
-	m.SetMinimum(2)
+	m.options.Minimum = 2
 	m.shard.InSync = m.shard.InSync[:2]
 	dead, spare := replicas[0], replicas[1]
 	miss(dead, health.WindowBeats)

@@ -284,7 +284,7 @@ func (p *member) Handle(e sim.Event) {
 		p.timer(e.Token)
 	case sim.EventInput:
 		if e.Args[0] == "ask" {
-			if p.machine.AskForFullSync(time.Hour) {
+			if p.machine.AskForFullSync(time.Hour, 10*p.machine.options.Lease) {
 				p.world.asked++
 			}
 		} else if successor := memberID(int(e.Args[0][0] - '0')); p.machine.HandOver(successor) == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// AutoMinimum is the argument of SetMinimum for two members in a shard that can spare a third, and
+// AutoMinimum is the value of Settings.Minimum for two members in a shard that can spare a third, and
 // one in a smaller shard.
 const AutoMinimum = 0
 
@@ -21,13 +21,6 @@ type shardSize struct {
 	// needsTwo is set from when two members of a shard of three are in sync. It stays set if the in-sync
 	// set shrinks, until the shard does too, or an operator makes a member go on alone.
 	needsTwo bool
-}
-
-// SetMinimum sets how many members must have a write before it commits.
-func (m *Machine) SetMinimum(members int) {
-	m.size.adapts = members == AutoMinimum
-	m.options.Minimum = min(max(members, 1), maxMinimum)
-	m.adaptMinimum()
 }
 
 // Minimum returns how many members must have a write now.

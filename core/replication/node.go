@@ -100,6 +100,9 @@ type Start struct {
 	// Call sends a node a datagram that it answers at once; see Machine.ReceiveReport. If it is nil,
 	// the machine blames every silence on the silent member.
 	Call func(to wire.NodeID, number uint64)
+	// Echoes reports whether a member promptly echoes large messages on a stream. If it is nil, a
+	// primary that hears no replica stands aside for a fixed time.
+	Echoes func(member wire.NodeID) bool
 	// Report is called with each promotion, change of the in-sync set and sync. It may be nil.
 	Report func(step.LogEvent)
 }

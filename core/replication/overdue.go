@@ -4,39 +4,32 @@ package replication
 // member stops acknowledging entries while its sync is overdue, so that the primary sees a slow
 // disk under every policy (package health).
 
-// overdueSync describes the node's own disk while a sync takes too long.
-type overdueSync struct {
-	is bool
-	// after is the last entry that the node had written before the sync was overdue.
-	after uint64
-	// bytes is the most that the sync has to write.
-	bytes uint64
-	// full is set while no more records may queue for the disk.
-	full bool
+// SyncLag describes the node's own disk while a sync takes too long.
+type SyncLag struct {
+	// Overdue is set while the data log has a record that should have been persisted by now.
+	Overdue bool
+	// Bytes is the most that the running sync has to write.
+	Bytes uint64
+	// Full is set while no more records may queue for the disk.
+	Full bool
 }
 
-// SetSyncOverdue sets whether the data log has a record that should have been persisted by now.
-// bytes is the most that the running sync has to write, and full says that the node has queued as
-// many records for the disk as it may.
-func (m *Machine) SetSyncOverdue(overdue bool, bytes uint64, full bool) {
-	o := &m.overdue
+// onOverdueChanged is called when a sync has become overdue, or no longer is.
+func (m *Machine) onOverdueChanged() {
 	switch {
-	case overdue && !o.is:
-		o.after = min(m.written, m.log.last().Number)
-	case !overdue && o.is && m.primary != nil:
+	case m.observed.Sync.Overdue:
+		m.overdueAfter = min(m.written, m.log.last().Number)
+	case m.primary != nil:
 		m.primary.onOwnSync()
-	case !overdue && o.is:
+	default:
 		m.replica.oweAck()
 	}
-	o.is = overdue
-	o.bytes = bytes
-	o.full = full
 }
 
 // acknowledged caps an entry number at what a replica with this node's disk would acknowledge.
 func (m *Machine) acknowledged(number uint64) uint64 {
-	if m.overdue.is && !m.options.Always {
-		return min(number, m.overdue.after)
+	if m.observed.Sync.Overdue && !m.options.Always {
+		return min(number, m.overdueAfter)
 	}
 	return m.stored(number)
 }
@@ -46,5 +39,5 @@ func (m *Machine) acknowledged(number uint64) uint64 {
 // primary learns of the stall.
 func (m *Machine) refusesEntries() bool {
 	end := m.log.last().Number
-	return m.overdue.is && m.overdue.full && m.acknowledged(end) < end
+	return m.observed.Sync.Overdue && m.observed.Sync.Full && m.acknowledged(end) < end
 }

@@ -314,12 +314,12 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 // tail, so that the primary can serve reads while the writes wait for another member.
 func (m *Machine) commit() {
 	p := m.primary
-	if m.now < p.from || !p.entitled() || (m.acksSuspended && m.NeedsAcks()) {
+	if m.now < p.from || !p.entitled() || (m.observed.AcksSuspended && m.NeedsAcks()) {
 		return
 	}
 	to := m.stored(m.log.last().Number)
 	needsAcks := m.NeedsAcks()
-	if needsAcks || (m.fitness == Stalled && m.committed < p.tail) {
+	if needsAcks || (m.observed.Fitness == Stalled && m.committed < p.tail) {
 		to = min(to, m.written)
 	}
 	if needsAcks && len(m.shard.InSync) < m.options.Minimum {

@@ -59,7 +59,7 @@ func TestReplicaAcceptsOnlyAnOfferThatLosesNothing(t *testing.T) {
 		"another boot":     func(_ *Machine, offer *message) { offer.boot++ },
 		"a longer log":     func(_ *Machine, offer *message) { offer.after.Number++ },
 		"incomplete data":  func(m *Machine, _ *message) { m.data = dataVoid },
-		"a failed disk":    func(m *Machine, _ *message) { m.fitness = Stalled },
+		"a failed disk":    func(m *Machine, _ *message) { m.observed.Fitness = Stalled },
 		"an unsynced log":  func(m *Machine, _ *message) { m.start.SyncLog = func() bool { return false } },
 	} {
 		m, node := replicaOfOnePrimary(false)

@@ -94,7 +94,7 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 	case m.keepsFailing(f.id):
 		return "it keeps failing; it rejoins after " + (health.WindowBeats * m.options.beat()).String() + " in which it has not"
 	case f.lag.HasExpired():
-		return "it lacked a write " + m.lagTimeout.String() + " after another replica had stored it (replica-lag-timeout)"
+		return "it lacked a write " + m.settings.LagTimeout.String() + " after another replica had stored it (replica-lag-timeout)"
 	case m.caseOf(f).SlowsShard():
 		return "it is slow, so that writes kept waiting for it; it rejoins after " + (health.WindowBeats * m.options.beat()).String() +
 			" in which it is not"

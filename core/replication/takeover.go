@@ -28,12 +28,8 @@ const (
 	yieldedShortLog // it has restarted, and may have lost entries
 )
 
-// SetReplacing sets whether the node takes over from a failed primary without delay, whatever
-// SetTakeover has said. Its standing stays the same, or a running primary might hand over to it.
-func (m *Machine) SetReplacing(replacing bool) { m.replacing = replacing }
-
 // replacesFailedPrimary reports whether the node takes over after the grace period.
-func (m *Machine) replacesFailedPrimary() bool { return !m.passive || m.replacing }
+func (m *Machine) replacesFailedPrimary() bool { return !m.settings.Passive || m.observed.Replacing }
 
 // proposes reports whether the node's proposal to take over is pending.
 func (r *replica) proposes() bool { return r.takeover != noTakeover }

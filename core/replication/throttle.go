@@ -31,7 +31,7 @@ func (m *Machine) mayThrottle(f *follower) bool {
 // however far it lagged.
 func (m *Machine) needsInSync(f *follower) bool {
 	_, inSync := m.shard.InSyncReplica(f.id)
-	return !inSync && !m.async && !m.hasSubstitute(f)
+	return !inSync && !m.settings.Async && !m.hasSubstitute(f)
 }
 
 // isNearlyInSync reports whether a replica lacks so little that commits can wait for it (see await).

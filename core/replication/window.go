@@ -69,7 +69,7 @@ func (m *Machine) isWindowFull(f *follower) bool {
 	if bytes >= uint64(m.options.Window) {
 		return true
 	}
-	if !m.async || bytes < uint64(m.options.Frame) {
+	if !m.settings.Async || bytes < uint64(m.options.Frame) {
 		return false
 	}
 	_, renewsLease := m.counted(f.id)

@@ -15,7 +15,7 @@ func runLink(t *testing.T, bytesPerMs int64, roundTrip time.Duration) (percent i
 		match     uint64
 	}
 	m, f, _ := primaryWithLink(t)
-	m.async = true
+	m.settings.Async = true
 	sentAt := m.now
 	m.now += roundTrip
 	m.handleState(f.id, f.boot, &message{stamp: sentAt, matched: true})

@@ -14,9 +14,6 @@ const (
 	restartLeases = 30
 )
 
-// SetExpiresEarly sets whether this node has keys with a TTL, and a clock that is far ahead.
-func (m *Machine) SetExpiresEarly(early bool) { m.expiresEarly = early }
-
 // announceStop tells the replicas that are passed over for their clocks that the primary shuts down.
 func (m *Machine) announceStop() {
 	for _, f := range m.primary.others {
@@ -27,4 +24,6 @@ func (m *Machine) announceStop() {
 }
 
 // awaitsRestart reports whether a replica leaves the shard down for now, rather than expire its keys.
-func (m *Machine) awaitsRestart() bool { return m.expiresEarly && m.now < m.replica.restartDue }
+func (m *Machine) awaitsRestart() bool {
+	return m.observed.ExpiresEarly && m.now < m.replica.restartDue
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/replies"
@@ -153,10 +154,8 @@ func (a *AckWaits) request() {
 		}
 		applied = applied || !w.Disks
 	}
-	s.machine.WantSynced(wanted)
 	secured := s.Securer.advance()
-	s.machine.WantSecured(secured, s.Securer.hasUnasked())
-	s.machine.WantApplied(applied)
+	s.machine.WantAcks(replication.AckRequest{Applied: applied, Synced: wanted, Secured: secured, SecuresMore: s.Securer.hasUnasked()})
 }
 
 // reportSynced runs on a replica. It syncs the data log if the primary asks, and reports when that

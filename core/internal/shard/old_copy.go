@@ -92,6 +92,9 @@ func (o *oldCopy) releaseIfNoRoom() {
 	o.release()
 }
 
+// askLeases is a replica's turn to ask for a full sync; see replication.Machine.AskForFullSync.
+const askLeases = 10
+
 // replaceIfStuck makes a replica ask for a full sync if it has no room to rewrite its log. The full
 // sync then releases that log, if need be before its end.
 func (o *oldCopy) replaceIfStuck() {
@@ -105,7 +108,7 @@ func (o *oldCopy) replaceIfStuck() {
 	if !works {
 		r.stuckSince = s.at.Now
 	}
-	if s.machine.AskForFullSync(s.at.Now - r.stuckSince) {
+	if s.machine.AskForFullSync(s.at.Now-r.stuckSince, askLeases*s.options.Replication.Lease) {
 		s.at.Log(step.LogEvent{Event: step.FullSyncRequested})
 	}
 }

@@ -101,26 +101,24 @@ func (s *Store) updateReplication() {
 
 // applySettings passes the settings to the machine.
 func (s *Store) applySettings() {
-	if s.machine != nil {
-		s.machine.SetAlways(s.syncsAlways())
-		s.machine.SetMinimum(s.minimum())
-		s.machine.SetRequired(int(s.settings.MinReplicas) + 1)
-		s.machine.SetAsync(s.settings.ReplicationAck != settings.AckInSync)
-		s.machine.SetBacklog(s.BacklogSize())
-		s.machine.SetLongestLogTimeout(s.settings.LongestLogTimeout)
-		s.machine.SetLagTimeout(s.settings.ReplicaLagTimeout)
-		s.applyTakeover()
+	if s.machine == nil {
+		return
 	}
-}
-
-// applyTakeover tells the machine whether and when to replace a primary that has failed.
-func (s *Store) applyTakeover() {
-	s.machine.SetReplacing(s.Failovers.replacesPrimary())
 	delay, automatic := s.settings.Takeover()
-	s.machine.SetTakeover(delay, automatic && !s.options.Standby)
+	s.machine.Configure(replication.Settings{
+		Always:            s.syncsAlways(),
+		Backlog:           s.BacklogSize(),
+		Minimum:           s.minimum(),
+		Required:          int(s.settings.MinReplicas) + 1,
+		Async:             s.settings.ReplicationAck != settings.AckInSync,
+		LagTimeout:        s.settings.ReplicaLagTimeout,
+		LongestLogTimeout: s.settings.LongestLogTimeout,
+		TakeoverDelay:     delay,
+		Passive:           !automatic || s.options.Standby,
+	})
 }
 
-// minimum returns the argument of replication.Machine.SetMinimum.
+// minimum returns the value of replication.Settings.Minimum.
 func (s *Store) minimum() int {
 	if s.settings.AdaptsMinInSync() && s.options.Replication.Minimum <= 1 {
 		return replication.AutoMinimum
@@ -146,6 +144,7 @@ func (s *Store) startReplication() {
 	}
 	start.HasOldCopy = s.oldCopy.loadable
 	start.Call = s.Duties.Call
+	start.Echoes = s.Duties.Echoes
 	start.SyncLog = s.Acks.syncLog
 	start.AwaitsBootRecord = s.awaitsBootRecord
 	if s.options.ReadLog != nil {
@@ -240,17 +239,22 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	if !s.cluster.BootDurable() {
 		return
 	}
-	s.machine.SetCanAck(s.canAck())
-	s.reportDiskLag()
-	s.Failovers.reportFitness(s.Rewriter.machine.Running())
+	fitness := s.Failovers.fitness()
+	s.machine.Observe(replication.Observation{
+		Fitness:       fitness,
+		Sync:          s.syncLag(),
+		AcksSuspended: !s.canAck(),
+		Congested:     s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested(),
+		DelaysCommits: s.snapshotBehind,
+		Withholds:     s.Log().HasUnsent(),
+		ExpiresEarly:  s.Failovers.clockAhead && s.hasExpiries(),
+		Replacing:     s.Failovers.replacesPrimary(),
+		Commands:      s.counters.Commands,
+	})
+	s.Failovers.resignIfUnfit(fitness, s.Rewriter.machine.Running())
 	if s.options.Standby {
 		s.Failovers.handBack()
 	}
-	s.machine.SetExpiresEarly(s.Failovers.clockAhead && s.hasExpiries())
-	s.machine.Executed(s.counters.Commands)
-	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
-	s.machine.DelayCommits(s.snapshotBehind)
-	s.machine.Withhold(s.Log().HasUnsent())
 	s.Acks.request()
 	s.oldCopy.replaceIfStuck()
 	s.machine.Advance(s.at.Now)
@@ -336,13 +340,13 @@ func (s *Store) Replicas() command.ReplicationStatus {
 	return status
 }
 
-// reportDiskLag tells the replication machine whether the disk keeps up. To a replica's primary, a
-// rewrite that is behind looks like a sync that is overdue.
-func (s *Store) reportDiskLag() {
+// syncLag returns whether the disk keeps up. To a replica's primary, a rewrite that is behind looks
+// like a sync that is overdue.
+func (s *Store) syncLag() replication.SyncLag {
 	overdue, full := s.watch.overdue, s.backlog.level == fullBacklog
 	if withholdsAcks, refusesEntries := s.Rewriter.backpressure(); withholdsAcks && s.Status.Replica() {
 		overdue = true
 		full = full || refusesEntries
 	}
-	s.machine.SetSyncOverdue(overdue, uint64(s.watch.syncing), full)
+	return replication.SyncLag{Overdue: overdue, Bytes: uint64(s.watch.syncing), Full: full}
 }

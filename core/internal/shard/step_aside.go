@@ -29,11 +29,9 @@ func (f *Failovers) fitness() replication.Fitness {
 	return replication.Fit
 }
 
-// reportFitness passes the node's fitness to the machine, and makes a primary resign if it cannot
-// accept or commit writes. rewriting says whether a rewrite may be about to free its disk.
-func (f *Failovers) reportFitness(rewriting bool) {
-	fitness := f.fitness()
-	f.machine.SetFitness(fitness)
+// resignIfUnfit makes a primary resign if it cannot accept or commit writes. rewriting says whether
+// a rewrite may be about to free its disk.
+func (f *Failovers) resignIfUnfit(fitness replication.Fitness, rewriting bool) {
 	if f.Status.Primary && fitness == replication.Stalled {
 		f.marks.HitIf(f.Resign("its disk has failed") == nil, marks.FailedDiskResigned)
 	} else if f.Status.Primary && f.Status.ReserveReached && !rewriting {

@@ -199,9 +199,6 @@ func (s *Store) EndStep(serving, migrating bool) {
 // Advance does the work that waits for the cluster or for a timeout.
 func (s *Store) Advance() {
 	s.Failovers.advance()
-	if s.machine != nil {
-		s.applyTakeover()
-	}
 	s.Duties.Advance()
 	s.Commits.checkStall(s.DecisionTimeout())
 }

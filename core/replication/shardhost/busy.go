@@ -59,7 +59,8 @@ func (h *Host) BusySignal() *BusySignal {
 		}
 	}
 	if len(datagrams) > 0 {
-		c.signal = &BusySignal{Datagrams: datagrams, Interval: h.machine.BusyInterval(), Limit: limit}
+		beat := h.node.Timing.Lease / beatsPerLease
+		c.signal = &BusySignal{Datagrams: datagrams, Interval: beat / 2, Limit: limit}
 	}
 	return c.signal
 }

@@ -52,10 +52,12 @@ func (h *Host) Init(node Node) {
 	*h = Host{node: node, witness: hearing.Witness{Prober: h, Beat: lease / beatsPerLease, Lease: lease}}
 }
 
-// Attach sets the node's replication machine, whose Start.Call must be the Host's Call.
-func (h *Host) Attach(machine *replication.Machine) {
-	h.machine = machine
-	machine.SetEchoes(func(member wire.NodeID) bool { return h.witness.Echoes(h.node.At.Now, h.node.Cluster.ID(), member) })
+// Attach sets the node's replication machine, whose Start must have the Host's Call and Echoes.
+func (h *Host) Attach(machine *replication.Machine) { h.machine = machine }
+
+// Echoes implements replication.Start.Echoes.
+func (h *Host) Echoes(member wire.NodeID) bool {
+	return h.witness.Echoes(h.node.At.Now, h.node.Cluster.ID(), member)
 }
 
 // Advance sends the probes that are due.
