@@ -165,8 +165,7 @@ func (i Inspector) ServesMisses(slot slots.Slot) bool {
 // AwaitsProposal reports whether replication or a migration does nothing until it learns the
 // outcome of a proposal.
 func (i Inspector) AwaitsProposal() bool {
-	repl := i.node.Replication()
-	return (repl != nil && repl.AwaitsProposal()) || i.node.reshard.AwaitsProposal()
+	return i.node.store.AwaitsProposal() || i.node.reshard.AwaitsProposal()
 }
 
 // RepliesWait reports whether any reply is parked.

@@ -38,7 +38,7 @@ func (n *Node) whyReplicaNotReady() string {
 	case !m.InSync():
 		return "the replica is not in sync"
 	// In the last two cases it may have left the in-sync set, and not know yet.
-	case m.Resumes():
+	case m.Status().Resumes:
 		return "the replica has only just heard its primary again"
 	case n.cluster.Outdated():
 		return "the replica lacks the newest configuration"

@@ -95,7 +95,7 @@ func (r *replicator) follow() {
 	r.dirty = true
 	r.shard, _ = node.State().ShardOf(node.ID())
 	r.machine.Follow(r.p.at.Now, node.State())
-	if r.machine.BootReused() {
+	if r.machine.Status().BootReused {
 		r.p.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")
 	}
 	isPrimary, staysInShard := r.machine.PrimaryTerm() != 0, r.shard.ID == before.ID

@@ -49,21 +49,13 @@ func (m *Machine) panicf(format string, args ...any) {
 	panic("replication: " + fmt.Sprintf(format, args...) + "\n" + m.String())
 }
 
-// AwaitsProposal reports whether the machine waits for the outcome of a proposal.
-func (m *Machine) AwaitsProposal() bool {
-	if m.primary != nil {
-		return m.primary.proposing
-	}
-	return (m.replica.proposes() && m.boot != bootReused) || m.migration.proposing
-}
-
 // Shard returns the node's shard in the last configuration given to Follow. The caller must not
 // modify it.
 func (m *Machine) Shard() *topology.Shard { return &m.shard }
 
-// CommittedAt returns the commit point as a position. Its epoch is 0 if the entry was not
+// commitPosition returns the commit point as a position. Its epoch is 0 if the entry was not
 // replicated.
-func (m *Machine) CommittedAt() Position {
+func (m *Machine) commitPosition() Position {
 	at, _ := m.log.at(m.committed)
 	return at
 }
@@ -74,12 +66,6 @@ func (m *Machine) Passed(p Position) bool {
 	base := m.log.base
 	beforeLog := p.Number < base.Number || (p.Number == base.Number && base.Epoch == 0)
 	return !m.Incomplete() && (beforeLog || m.log.has(p))
-}
-
-// IntactSince reports whether this boot still has everything that the node acknowledged in the boot
-// with which it is listed as in sync. (R8)
-func (m *Machine) IntactSince(listed topology.InSyncReplica) bool {
-	return listed.Boot >= m.start.Since
 }
 
 // String describes the machine's state in a few lines.

@@ -50,7 +50,7 @@ func (m *Machine) updateCoverage() {
 // earlier boot was chosen with a short log.
 func (m *Machine) limitCoverage(before *topology.Shard) {
 	led := m.ownsEpochOf(before)
-	followed := m.announcements > 0 && m.Silence() <= 2*m.options.Grace+witnessLeases*m.options.Lease
+	followed := m.announcements > 0 && m.silence() <= 2*m.options.Grace+witnessLeases*m.options.Lease
 	if m.coverage.sinceEpoch > 0 && !led && !followed {
 		m.coverOwnLog()
 	}

@@ -246,7 +246,6 @@
 //	history.go            the in-memory log; backlog.go says how much it keeps
 //	acks.go               WAIT and WAITAOF; announcing the commit point
 //	batching.go           saving messages under load
-//	replica_migration.go  moving a spare replica to an orphaned primary
 //	assert.go             the rules as assertions; assert_state.go has the invariants of the fields
 //	simulation_test.go    the protocol under faults, checked for linearizability
 //

@@ -18,7 +18,7 @@ import (
 
 // givesUp reports whether the node no longer waits for a member's log.
 func (m *Machine) givesUp(member wire.NodeID) bool {
-	return m.settings.LongestLogTimeout > 0 && m.Silence() >= m.settings.LongestLogTimeout && m.hasFailed(member)
+	return m.settings.LongestLogTimeout > 0 && m.silence() >= m.settings.LongestLogTimeout && m.hasFailed(member)
 }
 
 // replaceLostPrimary runs at each beat of a replica that would take over if its log were intact.

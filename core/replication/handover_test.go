@@ -20,11 +20,11 @@ func TestEachYieldGivesUpTheLease(t *testing.T) {
 	for stamp := time.Duration(1); stamp <= 2; stamp++ {
 		m.primary.stamp = stamp
 		successor.confirmed = stamp
-		if m.Confirmed() != stamp {
+		if m.confirmed() != stamp {
 			t.Fatalf("the answer to stamp %d has not renewed the lease", stamp)
 		}
 		m.advanceHandOver()
-		if m.Confirmed() != longAgo {
+		if m.confirmed() != longAgo {
 			t.Errorf("the primary keeps its lease after yield %d", stamp)
 		}
 	}

@@ -49,9 +49,9 @@ func (m *Machine) canSpareMember() bool {
 	return members > max(m.fewestMembers(), 2)
 }
 
-// SlowsShard reports whether this node is a primary for whose disk writes wait, and would not if it
+// ownDiskSlowsShard reports whether this node is a primary for whose disk writes wait, and would not if it
 // handed over to a replica and left the in-sync set. As the last replica it could not leave.
-func (m *Machine) SlowsShard() bool {
+func (m *Machine) ownDiskSlowsShard() bool {
 	p := m.primary
 	if p == nil || !p.health.IsSlow() || !m.canSpareMember() {
 		return false
@@ -93,17 +93,3 @@ func (m *Machine) IgnoresCalls(from wire.NodeID) bool {
 }
 
 func (p *primaryState) givesWay() bool { return p.hasYielded() || p.health.AdmitsFault() }
-
-// EachHealth calls do for each member of a primary's shard, with the percentage of the last ten
-// leases that it took to store writes for which the primary had to wait, or would have.
-func (m *Machine) EachHealth(do func(member wire.NodeID, percent int, slow bool)) {
-	if m.primary == nil {
-		return
-	}
-	percent, slow := m.primary.health.Waits()
-	do(m.start.Self, percent, slow)
-	for _, f := range m.primary.others {
-		percent, slow := f.health.Waits()
-		do(f.id, percent, slow)
-	}
-}

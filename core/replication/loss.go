@@ -29,15 +29,11 @@ type losses struct {
 	lastLoss Loss
 }
 
-// Takeovers returns how often the node has taken over without being in sync, and the estimated loss
-// of the last time.
-func (m *Machine) Takeovers() (count uint64, last Loss) { return m.takeovers, m.lastLoss }
-
 // estimateLoss records what would be lost if this node took over now.
 func (m *Machine) estimateLoss() {
 	m.risked = nil
 	if !m.complete() {
-		m.risked = &Loss{Effects: m.announced - min(m.announced, m.log.last().Number), Unheard: m.Silence()}
+		m.risked = &Loss{Effects: m.announced - min(m.announced, m.log.last().Number), Unheard: m.silence()}
 	}
 }
 

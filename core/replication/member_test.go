@@ -505,7 +505,7 @@ func (p *member) release() {
 	for _, r := range p.waiting {
 		switch {
 		case r.term != p.machine.PrimaryTerm():
-		case r.until <= p.machine.Committed() && (r.confirmed == longAgo || p.machine.Confirmed() >= r.confirmed):
+		case r.until <= p.machine.Committed() && (r.confirmed == longAgo || p.machine.confirmed() >= r.confirmed):
 			p.reply(r, answered)
 		default:
 			left = append(left, r)

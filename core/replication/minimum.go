@@ -23,9 +23,6 @@ type shardSize struct {
 	needsTwo bool
 }
 
-// Minimum returns how many members must have a write now.
-func (m *Machine) Minimum() int { return m.options.Minimum }
-
 func (m *Machine) adaptMinimum() {
 	switch {
 	case !m.size.adapts:

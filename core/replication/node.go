@@ -50,6 +50,11 @@ type Cursor interface {
 	Close()
 }
 
+// Healths reports the node's view of the health of the cluster's members.
+type Healths interface {
+	Health(id wire.NodeID) topology.Health
+}
+
 // Start is the state with which a Machine starts.
 type Start struct {
 	Now time.Duration

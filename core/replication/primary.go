@@ -370,11 +370,12 @@ func (m *Machine) Leased(now time.Duration) bool {
 	return m.Serves() && (m.alone() || now < m.confirmedAt(now)+m.options.Lease)
 }
 
-// Confirmed returns a time up to which no other member has served, regardless of clock drift. A
+// confirmed returns a time up to which no other member has served, regardless of clock drift. A
 // read executed before it may be answered without trusting the lease. Confirm makes it advance
 // sooner.
-func (m *Machine) Confirmed() time.Duration { return m.confirmedAt(m.now) }
+func (m *Machine) confirmed() time.Duration { return m.confirmedAt(m.now) }
 
+// confirmedAt is confirmed at a time that may be later than the clock.
 func (m *Machine) confirmedAt(now time.Duration) time.Duration {
 	p := m.primary
 	if p == nil {
@@ -420,7 +421,7 @@ func (m *Machine) Confirms(read time.Duration) bool {
 	if m.primary != nil && !m.alone() && !slices.ContainsFunc(m.primary.others, counts) {
 		return true // those proposed for the set have left the shard, so no answer will come
 	}
-	return m.primary != nil && (m.alone() || m.Confirmed() > read)
+	return m.primary != nil && (m.alone() || m.confirmed() > read)
 }
 
 // WritesPaused reports whether writes must wait: as backpressure from lagging replicas, during a

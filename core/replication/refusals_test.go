@@ -116,8 +116,10 @@ func TestUnsentProposalIsNotPending(t *testing.T) {
 
 func TestReplicaConfirmsNothing(t *testing.T) {
 	m, _ := replicaOfOnePrimary(true)
-	m.EachHealth(func(wire.NodeID, int, bool) { t.Error("a replica reports the health of a member") })
-	if have, synced := m.Acks(1); have+synced > 0 || m.Confirmed() != longAgo || m.Confirms(m.Confirm()) {
+	if len(m.Members()) > 0 {
+		t.Error("a replica reports the health of a member")
+	}
+	if have, synced := m.Acks(1); have+synced > 0 || m.confirmed() != longAgo || m.Confirms(m.Confirm()) {
 		t.Errorf("a replica counts %d acknowledgements, or confirms a read", have+synced)
 	}
 }
@@ -127,8 +129,8 @@ func TestAnswerWithoutAStampGivesNoLease(t *testing.T) {
 	m.now = time.Millisecond
 	m.resetPrimary().others = []*follower{f}
 	f.confirmed = noAnswer
-	if m.Confirmed() != longAgo {
-		t.Errorf("the primary is confirmed at %v", m.Confirmed())
+	if m.confirmed() != longAgo {
+		t.Errorf("the primary is confirmed at %v", m.confirmed())
 	}
 }
 

@@ -76,7 +76,7 @@ func (m *Machine) whyTakeOver() string {
 	case r.takeover == takeoverForced:
 		return "an operator ran CLUSTER FAILOVER FORCE"
 	}
-	return "the primary was silent for " + m.Silence().Round(10*time.Millisecond).String()
+	return "the primary was silent for " + m.silence().Round(10*time.Millisecond).String()
 }
 
 func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
@@ -237,8 +237,8 @@ func (m *Machine) reportFullSyncAbandoned(f *follower) {
 	m.report(step.FullSyncAbandoned, f.id, reasonField(why))
 }
 
-// Silence returns how long a replica has not heard its primary, or since it started.
-func (m *Machine) Silence() time.Duration { return m.now - max(m.announcedAt, m.start.Now) }
+// silence returns how long a replica has not heard its primary, or since it started.
+func (m *Machine) silence() time.Duration { return m.now - max(m.announcedAt, m.start.Now) }
 
 // Backlog returns the size of the entries in memory, and the number of the mutation before them.
 func (m *Machine) Backlog() (bytes, after uint64) { return m.log.bytes(), m.log.base.Number }

@@ -25,7 +25,7 @@ func TestOnlyARestoredPrimaryWaitsForAFailedReplicaThatIsNotInSync(t *testing.T)
 			primary: &primaryState{others: []*follower{{id: wire.NodeID{2}}}},
 		}
 		m.log.reset(Position{Epoch: 3, Number: 7})
-		if _, waits := m.AwaitedMember(); waits != (boot > 2) {
+		if _, waits := m.awaitedMember(); waits != (boot > 2) {
 			t.Errorf("in boot %d, the primary waits: %t", boot, waits)
 		}
 	}
@@ -55,7 +55,7 @@ func TestARestartedPrimaryWaitsUntilTheLongestLogIsSynced(t *testing.T) {
 		m.log.reset(test.own)
 		m.recordMemberLog(f, 1, &message{end: test.theirs, applied: test.theirs, match: 9, durable: test.durable})
 		m.queryMember(f)
-		if _, waits := m.AwaitedMember(); waits != test.waits {
+		if _, waits := m.awaitedMember(); waits != test.waits {
 			t.Errorf("%s: the primary waits: %t", test.name, waits)
 		}
 	}
@@ -66,7 +66,7 @@ func TestUncommittedEntriesShowALossOnlyUnderAsynchronousReplication(t *testing.
 	own, theirs := Position{Epoch: 3, Number: 4}, Position{Epoch: 3, Number: 6}
 	for _, test := range []struct{ async, inSync, short bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
 		f := &follower{id: wire.NodeID{2}}
-		m := &Machine{primary: &primaryState{others: []*follower{f}}, start: Start{Boot: 2, Since: 1}, async: test.async}
+		m := &Machine{primary: &primaryState{others: []*follower{f}}, start: Start{Boot: 2, Since: 1}, settings: Settings{Async: test.async}}
 		m.log.reset(own)
 		if test.inSync {
 			m.shard.InSync = []wire.NodeID{f.id}
@@ -100,7 +100,7 @@ func TestARestartedPrimaryYieldsOnlyToTheLongestIntactLog(t *testing.T) {
 		m := &Machine{
 			node: node, start: Start{Self: self, Boot: 2, Since: 2, Healths: healthsOf(test.health)}, options: DefaultOptions(),
 			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self, long, short}, Starts: []uint64{1, 1, 1}},
-			primary: &primaryState{others: []*follower{{id: long}, {id: short}}}, async: test.async,
+			primary: &primaryState{others: []*follower{{id: long}, {id: short}}}, settings: Settings{Async: test.async},
 		}
 		m.log.reset(at(5))
 		m.recordMemberLog(m.primary.others[0], 2, &message{since: test.since, end: at(6), applied: at(4)})

@@ -77,7 +77,7 @@ func (m *Machine) handleYield(boot uint64, message *message) {
 	}
 	// R6: a primary that restarted before it committed anything may not have waited for the lease
 	// of its predecessor to end.
-	if boot == serving.Boot || m.CommittedAt().Epoch == m.shard.Epoch {
+	if boot == serving.Boot || m.commitPosition().Epoch == m.shard.Epoch {
 		m.promised = longAgo
 	}
 	r.yield = yieldedIntact

@@ -4,22 +4,12 @@ import (
 	"github.com/ember-cluster/ember/core/replication/internal/health"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/step/marks"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // A replica that is slower than the writes would never finish a full sync or join the set, because
 // the backlog drops the entries that it needs. Once it lags by half of Options.Lag, the primary
 // therefore slows the writes until it is in sync. It does so only where writes would also wait for
 // the replica afterwards: if replies wait for replicas, and the shard has no substitute.
-
-// SlowsWritesFor reports whether this node is a primary that slows its writes until a member has caught up.
-func (m *Machine) SlowsWritesFor(member wire.NodeID) bool {
-	if m.primary == nil {
-		return false
-	}
-	f := m.primary.follower(member)
-	return f != nil && f.throttle.IsOn()
-}
 
 func (m *Machine) mayThrottle(f *follower) bool {
 	_, inBacklog := m.log.at(f.match)

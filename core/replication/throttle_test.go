@@ -25,11 +25,11 @@ func runThrottle(t *testing.T, received func(time.Duration) int, burst int) (run
 	m.shard.InSync = m.shard.InSync[:1]
 	m.start.Report = func(e step.LogEvent) { run.events = append(run.events, e.Event) }
 	value := make([]byte, size)
-	for !m.SlowsWritesFor(f.id) {
+	for !f.throttle.IsOn() {
 		m.Append(m.now, value, 1)
 		m.throttleIfBehind(f)
 	}
-	for wroteAt := m.now; m.SlowsWritesFor(f.id) && run.slowed < 10*time.Second; {
+	for wroteAt := m.now; f.throttle.IsOn() && run.slowed < 10*time.Second; {
 		m.now += tick
 		run.slowed += tick
 		acknowledge(m, f, uint64(received(run.slowed)/size))
@@ -37,7 +37,7 @@ func runThrottle(t *testing.T, received func(time.Duration) int, burst int) (run
 			m.reviewThrottle(f)
 		}
 		run.longest = max(run.longest, m.now-wroteAt)
-		for m.SlowsWritesFor(f.id) && !m.WritesPaused() {
+		for f.throttle.IsOn() && !m.WritesPaused() {
 			wroteAt = m.now
 			run.written += burst
 			for range burst / size {

@@ -21,7 +21,8 @@ func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 		number("ember_in_sync_replicas", uint64(status.InSync)), number("ember_shard_epoch", own.Epoch),
 		command.Field{Name: "ember_replication_ack", Value: r.settings.ReplicationAck})
 	if r.parts.Store.Replication() != nil {
-		takeovers, loss := r.parts.Store.Replication().Takeovers()
+		current := r.parts.Store.Replication().Status()
+		takeovers, loss := current.Takeovers, current.LastLoss
 		fields = append(fields, number("ember_unclean_takeovers", takeovers), number("ember_takeover_lost_changes", loss.Effects),
 			number("ember_takeover_unheard_ms", uint64(loss.Unheard.Milliseconds())))
 		fields = append(fields, r.infoBacklog(r.parts.Store.Replication())...)
@@ -59,11 +60,11 @@ func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 	if machine == nil {
 		return append(fields, seconds("master_last_io_seconds_ago", 0, false), oneIf("ember_in_sync", false))
 	}
-	fields = append(fields, seconds("master_last_io_seconds_ago", machine.Silence(), status.Linked))
+	fields = append(fields, seconds("master_last_io_seconds_ago", machine.Status().Silence, status.Linked))
 	if !status.Linked {
-		fields = append(fields, seconds("master_link_down_since_seconds", machine.Silence(), true))
+		fields = append(fields, seconds("master_link_down_since_seconds", machine.Status().Silence, true))
 	}
-	return append(fields, oneIf("ember_in_sync", machine.InSync()), number("ember_replica_lag", machine.KnownEnd()-status.Offset))
+	return append(fields, oneIf("ember_in_sync", machine.InSync()), number("ember_replica_lag", machine.Status().KnownEnd-status.Offset))
 }
 
 // appendMembers shows how long a primary's writes wait for each member of its shard.
@@ -72,13 +73,13 @@ func (r *Reporter) appendMembers(fields []command.Field) []command.Field {
 	if machine == nil {
 		return fields
 	}
-	machine.EachHealth(func(id topology.NodeID, percent int, slow bool) {
-		node, _ := r.cluster.State().Node(id)
+	for _, m := range machine.Members() {
+		node, _ := r.cluster.State().Node(m.Node)
 		address := node.Host + ":" + strconv.Itoa(int(r.portOf(&node)))
 		value := fmt.Sprintf("id=%v,addr=%s,wait_usec=%d,recent_wait_percent=%d,slow=%s,throttles=%s",
-			id, address, r.parts.Waits.Microseconds(id), percent, oneIf("", slow).Value, oneIf("", machine.SlowsWritesFor(id)).Value)
+			m.Node, address, r.parts.Waits.Microseconds(m.Node), m.WaitPercent, oneIf("", m.Slow).Value, oneIf("", m.Throttles).Value)
 		fields = append(fields, command.Field{Name: "ember_member" + strconv.Itoa(len(fields)-first), Value: value})
-	})
+	}
 	return fields
 }
 

@@ -87,7 +87,7 @@ func (s *Store) assertReplication() {
 	m, i := s.machine, &s.integrity
 	s.assert(!i.idle() && s.link.saved.IdleBoots == 0, "a boot that replicates does not count as idle (R8)")
 	s.assert(s.role != Serving || m.Serves(), "the node serves only while replication lets it")
-	if !s.script.termDeferred && !m.BootReused() && s.cluster.BootRegistered() {
+	if !s.script.termDeferred && !m.Status().BootReused && s.cluster.BootRegistered() {
 		own, followed := s.ownShard(), m.Shard()
 		isCurrent := followed.ID == own.ID && followed.Epoch == own.Epoch && followed.Revision == own.Revision
 		s.assert(isCurrent, "replication follows epoch %d, revision %d of the node's shard", own.Epoch, own.Revision)

@@ -33,7 +33,7 @@ func (s *Store) checkPositions() error {
 // checkRole checks that the data log, the replication machine and the configuration agree.
 func (s *Store) checkRole() error {
 	m := s.machine
-	if m == nil || s.script.termDeferred || m.BootReused() || !s.cluster.BootRegistered() {
+	if m == nil || s.script.termDeferred || m.Status().BootReused || !s.cluster.BootRegistered() {
 		return nil
 	}
 	leads := m.PrimaryTerm() > 0

@@ -73,7 +73,7 @@ func (g *DiscardGuard) allowsFullSync() bool {
 // replica that leaves loses its keys, so it first saves them unless its primary has them all.
 func (g *DiscardGuard) BeforeLeaving(done func(error)) {
 	s := g.store
-	primaryHasKeys := s.machine != nil && s.machine.Redundant()
+	primaryHasKeys := s.machine != nil && s.machine.Status().Redundant
 	hasDataset := s.space.Len() > 0 && s.Dumps.Possible()
 	switch {
 	case s.oldCopy.loadable() && !s.machine.Hears():

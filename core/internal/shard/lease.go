@@ -46,7 +46,7 @@ func (l *Lease) WhyDown() string {
 	}
 	if l.machine != nil {
 		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the longest log that it has heard of"
-		if member, waiting := l.machine.AwaitedMember(); waiting {
+		if member := l.machine.Status().AwaitedMember; !member.IsZero() {
 			return "this primary has restarted and waits for replica " + member.String() +
 				", which may have data that it has lost, to answer or to sync its data log" + remedy +
 				", and longest-log-timeout does that by itself once the replica has failed"

@@ -90,11 +90,11 @@ func (o *Offsets) Of(id wire.NodeID) int64 {
 	case id == self.ID:
 		return int64(o.machine.Applied().Number)
 	case id == shard.Primary:
-		return int64(o.machine.KnownEnd())
+		return int64(o.machine.Status().KnownEnd)
 	}
-	for _, follower := range o.machine.Followers() {
-		if follower.Node == id {
-			return int64(follower.Has)
+	for _, member := range o.machine.Members() {
+		if member.Node == id && member.Answers {
+			return int64(member.Has)
 		}
 	}
 	return int64(o.machine.Committed())

@@ -43,7 +43,7 @@ type replicaSlots struct {
 	arrivedBy uint64
 	// primaryStamp is the newest configuration under which the primary has sent anything.
 	primaryStamp wire.Stamp
-	// announcements is Machine.Announcements after the primary's previous message.
+	// announcements is the count of Machine.Announcement after the primary's previous message.
 	announcements uint64
 }
 
@@ -94,18 +94,19 @@ func (r *ReplicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool) {
 	if stamp.Newer(r.primaryStamp) {
 		r.primaryStamp = stamp
 	}
-	if r.announcements == repl.Announcements() {
+	announced, announcements := repl.Announcement()
+	if r.announcements == announcements {
 		return // the commit point that the replica knows may be older than stamp
 	}
-	r.announcements = repl.Announcements()
+	r.announcements = announcements
 	if inParts {
 		return // its commit point is as old as its first part
 	}
 	// A new or restarted primary announces no commit point until its replicas have answered.
-	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() || repl.Announced() == 0 {
+	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() || announced == 0 {
 		return
 	}
-	if end := repl.KnownEnd(); r.arrivedBy == 0 || end < r.arrivedBy {
+	if end := max(announced, repl.End().Number); r.arrivedBy == 0 || end < r.arrivedBy {
 		r.arrivedBy = end
 	}
 	// A former primary may have applied other entries with these numbers.

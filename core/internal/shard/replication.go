@@ -50,7 +50,7 @@ func (s *Store) updateReplication() {
 	if s.script.onReplica && s.placement.primary {
 		panic("core: a replica becomes a primary during a script")
 	}
-	redundant := s.Status.Replica() && (s.cluster.Resetting() || (s.machine != nil && s.machine.Redundant()))
+	redundant := s.Status.Replica() && (s.cluster.Resetting() || (s.machine != nil && s.machine.Status().Redundant))
 	if redundant && !s.placement.replicated {
 		// As its own primary, the node first applies the rest of its log.
 		defer s.Discards.dropData()
@@ -67,9 +67,9 @@ func (s *Store) updateReplication() {
 	}
 	s.replicate()
 	s.applySettings()
-	takeovers, _ := s.machine.Takeovers()
+	takeovers := s.machine.Status().Takeovers
 	s.machine.Follow(s.at.Now, s.cluster.State())
-	if s.machine.BootReused() {
+	if s.machine.Status().BootReused {
 		s.stopForNewBoot()
 	}
 	s.logTakeover(takeovers)
@@ -160,6 +160,7 @@ func (s *Store) startReplication() {
 	machine.DeferApply(s.script.onReplica)
 	s.machineID = s.cluster.ID()
 	s.machine = machine
+	s.replicaMigration = replicaMigration{}
 	s.Duties.Attach(machine)
 	s.Commits.attach(machine)
 }
@@ -294,15 +295,6 @@ func (s *Store) bootRecordOutdated() bool {
 	return s.machine.Incomplete() != loggedIncomplete(s.integrity.logged)
 }
 
-// maybeMigrateReplica proposes moving this replica to a primary that has no replicas left.
-func (s *Store) maybeMigrateReplica() {
-	if !s.settings.ReplicaMigration || !s.Status.Replica() {
-		return
-	}
-	stay := max(s.settings.ReplicasToKeep(), s.options.Replication.Minimum-1)
-	s.marks.HitIf(s.machine.MaybeMigrateReplica(s.at.Now, s.cluster.State(), s.cluster, stay), marks.OrphanRelieved)
-}
-
 // OwesAck reports whether the node is a replica that needs another step to acknowledge entries.
 // That step can leave out the cluster protocols, which have just run.
 func (s *Store) OwesAck() bool {
@@ -311,7 +303,8 @@ func (s *Store) OwesAck() bool {
 
 // logTakeover logs the possible data loss if the count of unclean takeovers has risen above before.
 func (s *Store) logTakeover(before uint64) {
-	if takeovers, loss := s.machine.Takeovers(); takeovers > before {
+	if status := s.machine.Status(); status.Takeovers > before {
+		loss := status.LastLoss
 		s.at.Log(step.LogEvent{Event: step.TakenOver, Details: []step.LogField{
 			{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)},
 			{Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()},
@@ -329,10 +322,10 @@ func (s *Store) Replicas() command.ReplicationStatus {
 		Offset: s.machine.Applied().Number, Linked: s.machine.Hears(), Whole: !s.machine.Incomplete(),
 		InSync: len(own.InSync) - 1,
 	}
-	for _, follower := range s.machine.Followers() {
-		if node, ok := s.cluster.State().Node(follower.Node); ok {
+	for _, member := range s.machine.Members() {
+		if node, ok := s.cluster.State().Node(member.Node); ok && member.Answers {
 			replica := command.Replica{
-				Node: node, Offset: follower.Has, Online: follower.Follows, Silence: follower.Silence,
+				Node: node, Offset: member.Has, Online: member.Follows, Silence: member.Silence,
 			}
 			status.Replicas = append(status.Replicas, replica)
 		}

@@ -102,6 +102,8 @@ type Store struct {
 	startedAt time.Duration
 	// machineID is the node ID for which machine was created. A hard reset changes the node's.
 	machineID wire.NodeID
+	// replicaMigration begins again with each machine.
+	replicaMigration replicaMigration
 	// primaryTerm is the machine's primary term at the last updateReplication.
 	primaryTerm uint64
 

@@ -180,7 +180,10 @@ func TestDivergedEntriesMakeNoSlotReadable(t *testing.T) {
 	})
 	p.until("the primary is replaced", func() bool { return former.Status.Replica() })
 	p.step(former, former.Hold) // delays the full sync
-	p.until("it hears a commit point", func() bool { return former.machine.Announced() > 0 })
+	p.until("it hears a commit point", func() bool {
+		announced, _ := former.machine.Announcement()
+		return announced > 0
+	})
 	if keys := former.space.Len(); keys != 4 || former.Reads.settled(0) {
 		t.Fatalf("it has %d keys of its own history, and their slots are readable: %t", keys, former.Reads.settled(0))
 	}

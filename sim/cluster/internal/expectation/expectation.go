@@ -198,7 +198,7 @@ func (t *Tracker) canServe(e *Goal, shard topology.Shard, hasQuorum bool) bool {
 	// steps in.
 	if n := t.Running(shard.Primary); n != nil && n.Replication() != nil {
 		mayBeOld := t.LostSynced(n.Index) || n.Replication().End().Epoch == 0 || shard.Unsynced
-		if awaited, waits := n.Replication().AwaitedMember(); mayBeOld && waits && missing(awaited) {
+		if awaited := n.Replication().Status().AwaitedMember; mayBeOld && !awaited.IsZero() && missing(awaited) {
 			return false
 		}
 	}
@@ -217,7 +217,7 @@ func (t *Tracker) canServe(e *Goal, shard topology.Shard, hasQuorum bool) bool {
 // until then, because the proposal may still commit.
 func proposesItself(n *facts.Node) bool {
 	repl := n.Replication()
-	return repl != nil && repl.TakesOver() && repl.AwaitsProposal()
+	return repl != nil && repl.TakesOver() && repl.Status().AwaitsProposal
 }
 
 // NeedsTakeover reports whether a restarted primary has only part of a full sync, and no other

@@ -276,7 +276,7 @@ func (n *Node) recordEntry() {
 	repl, e := n.Replication(), &n.Entries
 	// The node's epoch may have ended in the step that wrote its last entry.
 	if epoch := e.epoch.Epoch; epoch > 0 && epoch != repl.Epoch() {
-		for _, last := range []replication.Position{repl.Origin(), repl.Applied()} {
+		for _, last := range []replication.Position{repl.Status().Origin, repl.Applied()} {
 			if last.Epoch == epoch {
 				e.add(n.Ledger, last)
 			}

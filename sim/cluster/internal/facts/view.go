@@ -94,23 +94,16 @@ type Replication interface {
 	Shard() *topology.Shard
 	PrimaryTerm() uint64
 	Epoch() uint64
-	Origin() replication.Position
 	Applied() replication.Position
 	End() replication.Position
 	Passed(replication.Position) bool
 	Committed() uint64
-	CommittedAt() replication.Position
-	Confirmed() time.Duration
 	Incomplete() bool
-	IntactSince(topology.InSyncReplica) bool
-	BootReused() bool
 	Serves() bool
 	Readable() bool
 	NeedsAcks() bool
-	Minimum() int
 	TakesOver() bool
-	AwaitsProposal() bool
-	AwaitedMember() (topology.NodeID, bool)
+	Status() replication.Status
 }
 
 // DataLog has the queries of datalog.Log: what the node believes about its data log.

@@ -119,5 +119,5 @@ func (d *driver) losesSyncFrame(frame []byte) bool {
 }
 
 func (d *driver) sendsFullSync() bool {
-	return slices.ContainsFunc(d.node.Replication().Followers(), func(f replication.Follower) bool { return !f.Follows })
+	return slices.ContainsFunc(d.node.Replication().Members(), func(m replication.Member) bool { return m.Answers && !m.Follows })
 }

@@ -145,7 +145,7 @@ func (b *dataLog) checkRecoverable() {
 		}
 	}
 	switch now := &b.Now; {
-	case now.Repl == nil || now.Repl.BootReused():
+	case now.Repl == nil || now.Repl.Status().BootReused:
 	case v.Gap:
 		if !now.Incomplete {
 			b.Failf("recoverable", "has complete data, but a restart would recover those from before its full sync")

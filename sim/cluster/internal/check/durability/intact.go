@@ -93,7 +93,7 @@ func (b *dataLog) forgetOtherShard() {
 // checkRecovered checks the state with which the replication machine starts.
 func (b *dataLog) checkRecovered() {
 	now := &b.Now
-	if b.Before.Repl != nil || !b.Trusted() || now.Repl.BootReused() {
+	if b.Before.Repl != nil || !b.Trusted() || now.Repl.Status().BootReused {
 		return // a hard reset has replaced the machine
 	}
 	if last := *b.lastToAcknowledge; last != nil && last.Disk.Failed && b.intact {
@@ -108,7 +108,7 @@ func (b *dataLog) checkRecovered() {
 	// next boot cannot tell its directory from an older copy (R8).
 	listed, _ := now.Shard.InSyncReplica(b.ID())
 	proven := b.intact && listed.Boot <= b.loaded.Boot.Boot
-	switch intact := now.Repl.IntactSince(topology.InSyncReplica{Boot: b.Boot() - 1}); {
+	switch intact := now.Repl.Status().IntactSince(topology.InSyncReplica{Boot: b.Boot() - 1}); {
 	case intact != proven:
 		b.Failf("intact log", "claims to have lost nothing: %t, but its logs say %t, with the boot record %+v",
 			intact, proven, b.loaded.Boot)

@@ -54,7 +54,7 @@ func (c *cluster) checkInSync(b *boot) error {
 // recordAcknowledged records a primary's commit position, and reports whether it has advanced.
 func (c *cluster) recordAcknowledged(b *boot) bool {
 	own := b.Shard()
-	at, losses := b.Replication().CommittedAt(), c.shard(own.ID)
+	at, losses := b.Replication().Status().CommittedAt, c.shard(own.ID)
 	// A shard that was never replicated has no positions. Its primary may still have one from the
 	// shard that it has left.
 	if own.Revision == 0 || at.Epoch <= losses.lostEpoch || at.Number <= losses.acknowledged.Number {
@@ -81,12 +81,12 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 	}
 	shard := b.NewestShard()
 	replica, inSync := shard.InSyncReplica(b.ID())
-	if !inSync || !repl.IntactSince(replica) {
+	if !inSync || !repl.Status().IntactSince(replica) {
 		return nil
 	}
 	n := &c.nodes[b.Index]
 	// A restored copy that reuses a boot number learns of its loss only from another member.
-	restored := spec.OlderCopy.If(repl.BootReused() || n.undetected || b.Boot() < n.intactSince)
+	restored := spec.OlderCopy.If(repl.Status().BootReused || n.undetected || b.Boot() < n.intactSince)
 	// A sole member remains the primary, because no other node has more. The table of losses
 	// decides what it may have lost.
 	alone := spec.SoleMemberLost.If(len(shard.InSync) == 1 && replica.Boot < n.intactSince)

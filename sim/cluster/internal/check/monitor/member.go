@@ -78,7 +78,7 @@ func (m *Monitor) awaitsScript() bool {
 // beginEpoch is called when the node starts to write entries in an epoch.
 func (m *Monitor) beginEpoch() {
 	now, h := &m.Now, m.History
-	h.Begin(now.Epoch, now.Repl.Origin())
+	h.Begin(now.Epoch, now.Repl.Status().Origin)
 	m.Lease.Floor = 0
 	if h.Writer == nil || now.Epoch > h.Epoch {
 		h.Writer = m
@@ -92,7 +92,7 @@ func (m *Monitor) recordCommit() {
 	if now.Committed <= before.Committed && now.Term == before.Term {
 		return
 	}
-	at := now.Repl.CommittedAt()
+	at := now.Repl.Status().CommittedAt
 	if at.Epoch == 0 { // it may precede a new history, for which the node has dropped its log
 		at, _ = h.At(now.Epoch, now.Committed)
 	}
@@ -113,7 +113,7 @@ func (m *Monitor) lastCommit() (at replication.Position, ok bool) {
 	if before.Term == 0 || repl.Shard().ID != before.Shard.ID {
 		return at, false
 	}
-	at = repl.CommittedAt()
+	at = repl.Status().CommittedAt
 	advanced := at.Epoch == before.Epoch && at.Number > before.Committed
 	return at, advanced && m.replicasStored(&before.Shard, at)
 }

@@ -136,7 +136,7 @@ func (b *boot) checkProposedMembers(change *topology.Reconfigure) {
 			continue
 		}
 		p := b.Peer(listed.Node, now.Epoch)
-		if now.Committed > p.Durable || now.Repl.Confirmed() > p.Stamp || !now.Repl.NeedsAcks() {
+		if now.Committed > p.Durable || now.Repl.Status().Confirmed > p.Stamp || !now.Repl.NeedsAcks() {
 			b.Failf("pending proposal", "commits or keeps its lease without %s, although %v can still commit",
 				b.Run.NameOf(listed.Node), change)
 		}

@@ -106,7 +106,7 @@ func (b *replicaData) compareMetadata(own *facts.Metadata, at replication.Positi
 
 // checkPromoted checks a node that has become a primary, before its first mutation.
 func (b *replicaData) checkPromoted() error {
-	origin := b.Replication().Origin()
+	origin := b.Replication().Status().Origin
 	if had := b.end; facts.Precedes(origin, had) {
 		return fmt.Errorf("%s had the entries up to %v, but continues from %v as the primary",
 			b.Name, had, origin)

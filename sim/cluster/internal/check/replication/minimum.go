@@ -34,7 +34,7 @@ func (b *minimum) check() {
 	if !b.Settings.AdaptsMinInSync() || b.Limits.Minimum > 1 || shard.Revision != b.Shard().Revision || shard.ID.IsZero() {
 		return
 	}
-	switch stated := repl.Minimum(); {
+	switch stated := repl.Status().Minimum; {
 	case stated > 2, stated > 1 && isSmall:
 		b.Failf("minimum", "needs %d members for a write under min-in-sync auto, in a shard of %d", stated, len(shard.Members))
 	case stated < 2 && b.wasFullIn == shard.ID:

@@ -146,7 +146,7 @@ func (b *primary) checkPrimary() {
 			(before.Repl != nil && before.Term == 0 && before.Shard.ID == now.Shard.ID)
 		b.inherited = 0
 		if succeeds && now.Epoch > 0 {
-			b.inherited = now.Repl.Origin().Number + 1 // the empty entry that begins the epoch
+			b.inherited = now.Repl.Status().Origin.Number + 1 // the empty entry that begins the epoch
 		}
 		b.tail = b.inherited
 		if !now.Repl.Serves() {

@@ -154,8 +154,8 @@ func (b *replica) checkAck(ack *tap.Message) {
 	case now.Incomplete && ack.End != replication.Position{}, !now.Incomplete && (ack.Applied != b.nextRead() || ack.End != end):
 		b.Failf("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t",
 			ack.Applied, ack.End, now.Applied, end, now.Incomplete)
-	case (now.Repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0) ||
-		!now.Repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
+	case (now.Repl.Status().IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0) ||
+		!now.Repl.Status().IntactSince(topology.InSyncReplica{Boot: ack.Since}):
 		b.Failf("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start",
 			ack.Since)
 	}
@@ -197,7 +197,7 @@ func (b *replica) checkAck(ack *tap.Message) {
 func (b *replica) checkCompetingLog(answer *tap.Message) {
 	now := &b.Now
 	listed, inSync := now.Shard.InSyncReplica(b.ID())
-	competes := !now.Incomplete && now.End.Epoch > 0 && !(inSync && now.Repl.IntactSince(listed))
+	competes := !now.Incomplete && now.End.Epoch > 0 && !(inSync && now.Repl.Status().IntactSince(listed))
 	if !competes || answer.Durable < answer.Match || !b.LogOpen() || !b.Trusted() {
 		return
 	}
@@ -289,7 +289,7 @@ func (b *replica) checkReplica() {
 // for a suspended script, after which the replica applies what has been committed meanwhile.
 func (b *replica) nextRead() replication.Position {
 	if b.ScriptSuspended() && b.Now.Committed > b.Now.Applied.Number {
-		return b.Now.Repl.CommittedAt()
+		return b.Now.Repl.Status().CommittedAt
 	}
 	return b.Now.Applied
 }
@@ -310,8 +310,8 @@ func (b *replica) checkLog() {
 	case !b.Trusted():
 	case now.Applied != before.Applied && !h.Committed(now.Applied):
 		b.Failf("applied entry", "applied entry %v, which is not committed", now.Applied)
-	case now.Committed > before.Committed && !h.Committed(now.Repl.CommittedAt()):
-		b.Failf("applied entry", "takes entry %v for committed, but it is not", now.Repl.CommittedAt())
+	case now.Committed > before.Committed && !h.Committed(now.Repl.Status().CommittedAt):
+		b.Failf("applied entry", "takes entry %v for committed, but it is not", now.Repl.Status().CommittedAt)
 	case now.End != before.End && !h.Contains(now.End, before.Applied):
 		b.Failf("applied entry", "has applied entry %v, but continues its log with %v", before.Applied, now.End)
 	}
@@ -366,7 +366,7 @@ func (b *replica) checkLeft() {
 func (b *replica) checkTakeover() {
 	now, clock := &b.Now, b.Clock
 	listed, inSync := now.Shard.InSyncReplica(b.ID())
-	eligible := inSync && !now.Incomplete && now.Repl.IntactSince(listed)
+	eligible := inSync && !now.Incomplete && now.Repl.Status().IntactSince(listed)
 	switch p := b.from(now.Shard.Primary, now.Shard.Epoch); {
 	case now.Term > 0: // it is the only voter
 	case !eligible:

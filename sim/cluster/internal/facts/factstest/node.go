@@ -110,12 +110,12 @@ type Replication struct {
 	facts.Replication
 	// Term is 0 for a replica.
 	Term, InEpoch uint64
-	// Inherited is the result of Origin.
+	// Inherited is Status.Origin.
 	Commit, Inherited replication.Position
 	// Tail is the number of entries after Commit.
 	Tail    uint64
 	Serving bool
-	// Needs is the result of Minimum.
+	// Needs is Status.Minimum.
 	Needs      int
 	InFullSync bool
 	node       *Node

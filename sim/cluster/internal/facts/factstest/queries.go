@@ -117,9 +117,6 @@ func (r *Replication) End() replication.Position {
 	return replication.Position{Epoch: r.Commit.Epoch, Number: r.Commit.Number + r.Tail}
 }
 
-// CommittedAt implements facts.Replication.
-func (r *Replication) CommittedAt() replication.Position { return r.Commit }
-
 // Decided implements facts.View.
 func (n *Node) Decided() bool { return n.Raft != nil }
 
@@ -162,8 +159,10 @@ func (n *Node) DataFiles() facts.DataFiles { return n.Files }
 // Shard implements facts.Replication.
 func (r *Replication) Shard() *topology.Shard { return &r.node.Config.Shards()[0] }
 
-// Origin implements facts.Replication.
-func (r *Replication) Origin() replication.Position { return r.Inherited }
+// Status implements facts.Replication.
+func (r *Replication) Status() replication.Status {
+	return replication.Status{Since: r.node.Number, CommittedAt: r.Commit, Minimum: r.Needs, Origin: r.Inherited}
+}
 
 // Applied implements facts.Replication.
 func (r *Replication) Applied() replication.Position { return r.Commit }
@@ -177,22 +176,11 @@ func (r *Replication) Passed(at replication.Position) bool { return !facts.Prece
 // Incomplete implements facts.Replication.
 func (r *Replication) Incomplete() bool { return r.InFullSync }
 
-// IntactSince implements facts.Replication.
-func (r *Replication) IntactSince(listed topology.InSyncReplica) bool {
-	return listed.Boot >= r.node.Number
-}
-
-// BootReused implements facts.Replication.
-func (r *Replication) BootReused() bool { return false }
-
 // Serves implements facts.Replication.
 func (r *Replication) Serves() bool { return r.Serving }
 
 // TakesOver implements facts.Replication.
 func (r *Replication) TakesOver() bool { return false }
-
-// Minimum implements facts.Replication.
-func (r *Replication) Minimum() int { return r.Needs }
 
 // IsOpen implements facts.DataLog.
 func (l *DataLog) IsOpen() bool { return l.Open }

@@ -1,8 +1,10 @@
-package replication
+package shard
 
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/step/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -38,42 +40,42 @@ type replicaMigration struct {
 	proposing bool
 }
 
-// Healths reports the node's view of the health of the cluster's members.
-type Healths interface {
-	Health(id wire.NodeID) topology.Health
-}
-
-// MaybeMigrateReplica proposes moving this replica to an orphaned shard, if it is the spare and at
-// least keep replicas stay with its primary. It reports whether it proposed. The node calls it
-// repeatedly while it is free to leave its shard, and it examines the configuration once a second.
-func (m *Machine) MaybeMigrateReplica(now time.Duration, state *topology.State, healths Healths, keep int) bool {
-	r := &m.migration
-	if now < r.nextAt || r.proposing {
-		return false
+// maybeMigrateReplica proposes moving this replica to an orphaned shard, if it is the spare and
+// enough replicas stay with its primary. It examines the configuration once a second.
+func (s *Store) maybeMigrateReplica() {
+	r, now := &s.replicaMigration, s.at.Now
+	if !s.settings.ReplicaMigration || !s.Status.Replica() || now < r.nextAt || r.proposing {
+		return
 	}
 	r.nextAt = now + orphanCheckInterval
-	orphan := orphanOf(state, healths)
+	state := s.cluster.State()
+	orphan := orphanOf(state, s.cluster)
 	if orphan.ID != r.orphan {
 		r.orphan = orphan.ID
 		r.since = now
 	}
 	if orphan.ID.IsZero() || now < r.since+orphanAge {
-		return false
+		return
 	}
-	healthy := m.Hears() && !m.TakesOver() && m.complete()
-	if !healthy || spareReplica(state, healths, max(keep, 1)) != m.start.Self {
-		return false
+	keep := max(s.settings.ReplicasToKeep(), s.options.Replication.Minimum-1, 1)
+	healthy := s.machine.Hears() && !s.machine.TakesOver() && s.machine.InSync()
+	if !healthy || spareReplica(state, s.cluster, keep) != s.cluster.ID() {
+		return
 	}
-	own, _ := state.ShardOf(m.start.Self)
-	r.proposing = m.node.Propose(
-		topology.AddMember{Shard: orphan.ID, Epoch: orphan.Epoch, Node: m.start.Self, NodeEpoch: own.Epoch},
-		func(topology.Result, error) { r.proposing = false },
-	) == nil
-	return r.proposing
+	move := topology.AddMember{Shard: orphan.ID, Epoch: orphan.Epoch, Node: s.cluster.ID(), NodeEpoch: s.ownShard().Epoch}
+	s.dirty.WakeNow = true
+	err := s.cluster.ProposeOwn(move, func(topology.Result, error) { r.proposing = false })
+	r.proposing = err == nil
+	s.marks.HitIf(r.proposing, marks.OrphanRelieved)
+}
+
+// AwaitsProposal reports whether the node waits for the outcome of a proposal about its shard.
+func (s *Store) AwaitsProposal() bool {
+	return s.replicaMigration.proposing || (s.machine != nil && s.machine.Status().AwaitsProposal)
 }
 
 // orphanOf returns the shard that needs a replica. Its ID is zero if there is none.
-func orphanOf(state *topology.State, healths Healths) topology.Shard {
+func orphanOf(state *topology.State, healths replication.Healths) topology.Shard {
 	for _, shard := range state.Shards() {
 		if (shard.Revision == 0 && len(shard.Members) == 1) || healths.Health(shard.Primary) == topology.Failed {
 			continue // it never had a replica, or has no primary to sync from
@@ -91,7 +93,7 @@ func orphanOf(state *topology.State, healths Healths) topology.Shard {
 
 // spareReplica returns the replica that should move to an orphan, or zero if no shard has more than
 // keep.
-func spareReplica(state *topology.State, healths Healths, keep int) (spare wire.NodeID) {
+func spareReplica(state *topology.State, healths replication.Healths, keep int) (spare wire.NodeID) {
 	most := keep
 	for _, shard := range state.Shards() {
 		if healths.Health(shard.Primary) == topology.Failed {
