@@ -47,7 +47,7 @@ func (n *Node) onAccessSettingsChanged() {
 	if n.access.password != n.settings.RequirePass {
 		n.access.password = n.settings.RequirePass
 		n.access.users.SetDefaultPassword(n.access.password)
-		n.UsersChanged()
+		commandHost{n}.UsersChanged()
 	}
 }
 
@@ -82,7 +82,7 @@ func newSentinelUsers(s *settings.Settings) *acl.List {
 }
 
 // UsersChanged implements command.AccessKeeper.
-func (n *Node) UsersChanged() {
+func (n commandHost) UsersChanged() {
 	n.sessions.RefreshPermissions(n.access.users)
 	if n.options.UsersChanged != nil {
 		n.options.UsersChanged(n.access.users.Default().AnyPassword())
@@ -90,7 +90,7 @@ func (n *Node) UsersChanged() {
 }
 
 // LoadUsers implements command.AccessKeeper.
-func (n *Node) LoadUsers() error { return n.access.load(n.access.users, n.access.password) }
+func (n commandHost) LoadUsers() error { return n.access.load(n.access.users, n.access.password) }
 
 // LoadInto implements shared.Access. This node's requirepass counts only if it still is a password
 // of the default user, because a client of another node may have replaced it.
@@ -123,7 +123,7 @@ func (a *access) ShowPassword(password string) {
 }
 
 // SaveUsers implements command.AccessKeeper.
-func (n *Node) SaveUsers() error {
+func (n commandHost) SaveUsers() error {
 	if n.options.UserFile == nil {
 		return command.ErrNoAccessFile
 	}
@@ -134,7 +134,7 @@ func (n *Node) SaveUsers() error {
 }
 
 // Secret implements command.AccessKeeper. Without Options.Secret it uses the node's random stream.
-func (n *Node) Secret(bytes []byte) {
+func (n commandHost) Secret(bytes []byte) {
 	if n.options.Secret != nil {
 		n.options.Secret(bytes)
 		return

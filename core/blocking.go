@@ -9,12 +9,12 @@ import (
 // This file executes and answers the commands of blocked clients, which package blocking keeps.
 
 // Block implements command.Server.
-func (n *Node) Block(wait command.Wait) {
+func (n commandHost) Block(wait command.Wait) {
 	n.blocking.Block(&n.context, wait, n.context.Reply == &n.muted)
 }
 
 // Unblock implements command.Server. The client is answered after the current command.
-func (n *Node) Unblock(s *session.Session, failed bool) bool {
+func (n commandHost) Unblock(s *session.Session, failed bool) bool {
 	return n.blocking.Unblock(n.clients.ByID[s.Connection], failed)
 }
 
@@ -49,7 +49,7 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 			}
 			ctx := &n.context
 			ctx.Args = p.Args
-			ctx.Row = p.Spec
+			ctx.Spec = p.Spec
 			ctx.Slot = p.Slot
 			start := ctx.Reply.Len()
 			if n.load.On() {
@@ -117,7 +117,7 @@ func (h blockingHost) Finish(w *blocking.Waiter, err error) {
 			n.context.Reply.NullArray()
 		}
 		execution := command.Execution{
-			Row: w.Request.Spec, Args: w.Request.Args, Session: &w.Client.Session, Wall: n.at.Wall, Duration: w.Spent,
+			Spec: w.Request.Spec, Args: w.Request.Args, Session: &w.Client.Session, Wall: n.at.Wall, Duration: w.Spent,
 		}
 		n.context.Statistics.Took(&execution, &n.settings)
 		n.countCall(w.Request.Spec, start)

@@ -1,6 +1,10 @@
 package core
 
-import "github.com/ember-cluster/ember/core/store/acl"
+import (
+	"net/netip"
+
+	"github.com/ember-cluster/ember/core/store/acl"
+)
 
 // busPasswords adapts the node's users to membership.Passwords. A node is admitted if it could log
 // in as a user who may run CLUSTER MEET, because that user could introduce it anyway.
@@ -34,9 +38,17 @@ func (p busPasswords) OwnKeys() []string {
 }
 
 // Nonce implements membership.Passwords.
-func (p busPasswords) Nonce(b []byte) { p.node.Secret(b) }
+func (p busPasswords) Nonce(b []byte) { commandHost{p.node}.Secret(b) }
 
 func mayMeet(user *acl.User) bool { return user.MayRun("cluster|meet") }
 
 // BusRequiresPassword reports whether an unknown node must prove a password to this one.
 func (n *Node) BusRequiresPassword() bool { return n.cluster.RequiresPassword() }
+
+// Excludes implements membership.Passwords.
+func (p busPasswords) Excludes(host netip.Addr) string {
+	if excludes := p.node.options.ExcludesHost; excludes != nil {
+		return excludes(host)
+	}
+	return ""
+}

@@ -24,7 +24,7 @@ type continued struct {
 }
 
 // Continue implements command.Server.
-func (n *Node) Continue(next command.Continuation) {
+func (n commandHost) Continue(next command.Continuation) {
 	n.continued = append(n.continued, continued{client: n.clients.Current, reply: n.clients.AnswerLater(), next: next})
 	n.clients.Current.Held |= clients.HeldByCommand
 }

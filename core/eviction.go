@@ -43,7 +43,7 @@ func (n *Node) memoryMeasured(e *MemoryMeasured) {
 }
 
 // PurgeMemory implements command.Server.
-func (n *Node) PurgeMemory() {
+func (n commandHost) PurgeMemory() {
 	if n.options.PurgeMemory != nil {
 		n.options.PurgeMemory()
 	}

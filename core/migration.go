@@ -34,6 +34,12 @@ func (h migrationHost) Room() error {
 	return nil
 }
 
+// MakeRoom implements reshard.Host.
+func (h migrationHost) MakeRoom() bool { return h.node.makeRoomForImport() }
+
+// InSnapshot implements reshard.Host.
+func (h migrationHost) InSnapshot(set slots.Set) bool { return h.node.exports.Needs(set) }
+
 // Delete implements reshard.Host.
 func (h migrationHost) Delete(mutation *keyspace.Mutation) {
 	h.node.applyAs(command.EventDeleted, mutation)

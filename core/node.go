@@ -154,7 +154,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	if err := n.initCluster(log); err != nil {
 		return nil, err
 	}
-	n.sessions = session.NewRegistry(n)
+	n.sessions = session.NewRegistry(commandHost{n})
 	n.connectParts()
 	n.view = topology.View{Self: n.ID(), CachesSlots: true}
 	n.connectView()
@@ -162,9 +162,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.context = command.Context{
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
-		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
-		AttachBulk: n.out.AttachBulk, HasRoom: n.hasRoom, Server: commandHost{n},
-		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
+		Databases: options.Databases, Server: commandHost{n},
 	}
 	n.sentinel.node = n
 	if options.Databases > 0 {
@@ -174,7 +172,7 @@ func New(options Options, log Recovered) (*Node, error) {
 		n.context.Statistics = command.NewStatistics()
 	}
 	n.at.EnableLog(options.News)
-	n.SettingsChanged()
+	commandHost{n}.SettingsChanged()
 	return n, nil
 }
 

@@ -22,7 +22,7 @@ type workMeter struct {
 }
 
 func attachMeter(h *harness) *workMeter {
-	m := &workMeter{commandHost: commandHost{h.node}, h: h, work: h.work(), source: *h.node.Random()}
+	m := &workMeter{commandHost: commandHost{h.node}, h: h, work: h.work(), source: *h.node.options.Random}
 	h.node.context.Server = m
 	return m
 }
@@ -56,7 +56,7 @@ func (m *workMeter) limit(work uint64) {
 // endStep checks the work of a step. It counts the random numbers by drawing them again.
 func (m *workMeter) endStep() {
 	work := m.questions + m.h.work() - m.work
-	for m.limit(work); m.source != *m.h.node.Random(); m.limit(work) {
+	for m.limit(work); m.source != *m.h.node.options.Random; m.limit(work) {
 		m.source.Uint64()
 		work++
 	}

@@ -20,7 +20,7 @@ const (
 
 // Pause implements command.Server. Overlapping pauses combine into the stricter mode and the later
 // end.
-func (n *Node) Pause(all bool, duration time.Duration) {
+func (n commandHost) Pause(all bool, duration time.Duration) {
 	mode := writesPaused
 	if all {
 		mode = allPaused
@@ -42,7 +42,7 @@ func (n *Node) Pause(all bool, duration time.Duration) {
 
 // Unpause implements command.Server. Held clients resume at the end of the step. If the caller was
 // itself just resumed from a pause, they resume in the next step, which is due at once.
-func (n *Node) Unpause() {
+func (n commandHost) Unpause() {
 	if n.pause.mode != notPaused {
 		n.pause.end = n.at.Now
 		n.pause.mode = notPaused

@@ -136,7 +136,7 @@ func (n *Node) afterCommand(c *clients.Client) {
 func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 	ctx := &n.context
 	ctx.Args = args
-	ctx.Row = spec
+	ctx.Spec = spec
 	ctx.Slot = slot
 	if ctx.Databases > 0 { // a SELECT or SWAPDB may have run since the command was queued
 		ctx.Slot = n.space.DatabaseSlot(ctx.Session.Database)
@@ -190,7 +190,7 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	began, continued := n.stopwatch.Last(), len(n.continued)
 	spec.Run(ctx)
 	n.stopwatch.EndGroup() // the commands that it ran itself
-	execution := command.Execution{Row: spec, Args: args, Session: ctx.Session, Wall: n.at.Wall, Duration: n.stopwatch.Last() - began}
+	execution := command.Execution{Spec: spec, Args: args, Session: ctx.Session, Wall: n.at.Wall, Duration: n.stopwatch.Last() - began}
 	if len(n.continued) > continued {
 		execution.KeepWithin(&n.settings)
 		n.continued[continued].execution = execution // its later pieces add to the duration

@@ -93,7 +93,7 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 	if len(series) == 0 {
 		return 0
 	}
-	n.context.Row = series[0].Spec
+	n.context.Spec = series[0].Spec
 	for executed < len(series) && (executed == 0 || !n.interrupts(r.Client)) {
 		p := &series[executed]
 		n.clients.Current.Ordinal++

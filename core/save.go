@@ -9,29 +9,29 @@ import (
 // This file connects Node to packages save (SAVE, SHUTDOWN) and export (SYNC).
 
 // saveHost adapts Node to save.Host.
-type saveHost struct{ *Node }
+type saveHost struct{ commandHost }
 
 // RefusalChanged implements save.Host.
 func (h saveHost) RefusalChanged() { h.updateGates() }
 
 // Save implements command.Server.
-func (n *Node) Save() error { return n.saves.Save() }
+func (n commandHost) Save() error { return n.saves.Save() }
 
 // Saved implements command.Server.
-func (n *Node) Saved(ctx *command.Context) { n.saves.Saved(ctx) }
+func (n commandHost) Saved(ctx *command.Context) { n.saves.Saved(ctx) }
 
 // Stop implements command.Server. It refuses while the data log has failed or is outdated.
-func (n *Node) Stop(options command.StopOptions) error { return n.saves.Stop(options) }
+func (n commandHost) Stop(options command.StopOptions) error { return n.saves.Stop(options) }
 
 // SavesAtEnd reports whether the keys must be saved before the node stops. If so, the driver stops
 // it with an End event.
 func (n *Node) SavesAtEnd() bool { return n.saves.NeededBeforeStop(&step.StopOptions{}) }
 
 // Export implements command.Server.
-func (n *Node) Export(ctx *command.Context) {
+func (n commandHost) Export(ctx *command.Context) {
 	switch {
 	case ctx.Session.Sync.Slots != "":
-		wanted, err := (slotExport{n}).announce(ctx)
+		wanted, err := (slotExport{n.Node}).announce(ctx)
 		if err != nil {
 			ctx.Reply.Error(err.Error())
 			return

@@ -34,7 +34,7 @@ func (h scriptHost) Execute(p *clients.Request) {
 // Suspend implements scripting.Host.
 func (h scriptHost) Suspend(next command.Continuation) {
 	n := h.node
-	n.Continue(next)
+	commandHost{n}.Continue(next)
 	if n.scripts.Admission == nil { // otherwise an earlier script of the transaction was suspended
 		n.scripts.Admission = n.admission()
 	}

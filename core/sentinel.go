@@ -42,7 +42,7 @@ func (s *sentinel) PrimaryUp() bool {
 	if n.store.Status.Primary {
 		return !n.view.Outdated && !n.store.Status.LeaseLost
 	}
-	return !n.view.Outdated && (n.at.Now < s.trustedUntil || n.Copies().Linked)
+	return !n.view.Outdated && (n.at.Now < s.trustedUntil || commandHost{n}.Copies().Linked)
 }
 
 // InTouch implements command.Sentinel.

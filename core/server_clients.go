@@ -8,13 +8,15 @@ import (
 )
 
 // Lend implements session.Outbox.
-func (n *Node) Lend(message []byte) []byte { return n.at.CopyToArena(message) }
+func (n commandHost) Lend(message []byte) []byte { return n.at.CopyToArena(message) }
 
 // Push implements session.Outbox.
-func (n *Node) Push(to *session.Session, message []byte) { n.clients.Push(to, message) }
+func (n commandHost) Push(to *session.Session, message []byte) { n.clients.Push(to, message) }
 
 // Disconnect implements command.Server.
-func (n *Node) Disconnect(s *session.Session) { n.clients.CloseLater(n.clients.ByID[s.Connection]) }
+func (n commandHost) Disconnect(s *session.Session) {
+	n.clients.CloseLater(n.clients.ByID[s.Connection])
+}
 
 // OutputClass returns the client-output-buffer-limit class of a client. Every client that can
 // receive unlimited pushes counts as a subscriber.
@@ -45,9 +47,9 @@ func (n *Node) Blocked(id ClientID) bool {
 }
 
 // Broadcast implements command.Server.
-func (n *Node) Broadcast(shard bool, channel, message []byte) {
+func (n commandHost) Broadcast(shard bool, channel, message []byte) {
 	n.publisher.Broadcast(shard, channel, message, n.clients.WaitPosition)
 }
 
 // Describe implements command.Server.
-func (n *Node) Describe(s *session.Session) command.Buffers { return n.info.Describe(s) }
+func (n commandHost) Describe(s *session.Session) command.Buffers { return n.info.Describe(s) }

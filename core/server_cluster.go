@@ -9,14 +9,14 @@ import (
 )
 
 // Propose implements command.Server.
-func (n *Node) Propose(ctx *command.Context, change topology.Command) {
+func (n commandHost) Propose(ctx *command.Context, change topology.Command) {
 	n.proposer.Propose(ctx, change)
 }
 
 const errNoBus command.Error = "ERR This node has no cluster bus: restart it with port or cluster-port"
 
 // Meet implements command.Server.
-func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
+func (n commandHost) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
 	if n.options.NoBus {
 		ctx.Reply.Error(errNoBus.Error())
 		return
@@ -25,23 +25,23 @@ func (n *Node) Meet(ctx *command.Context, host netip.Addr, _, busPort uint16) {
 }
 
 // ResetCluster implements command.Server.
-func (n *Node) ResetCluster(ctx *command.Context, hard bool) {
+func (n commandHost) ResetCluster(ctx *command.Context, hard bool) {
 	n.proposer.ResetCluster(ctx, hard, n.updateGates)
 }
 
 // Import implements command.Server.
-func (n *Node) Import(slot slots.Slot, source topology.ShardID) { n.slots.Intend(slot, source) }
+func (n commandHost) Import(slot slots.Slot, source topology.ShardID) { n.slots.Intend(slot, source) }
 
 // Assign implements command.Server.
-func (n *Node) Assign(ctx *command.Context, slot slots.Slot, target topology.ShardID) {
+func (n commandHost) Assign(ctx *command.Context, slot slots.Slot, target topology.ShardID) {
 	n.reshard.Assign(ctx, slot, target)
 }
 
 // Stabilize implements command.Server.
-func (n *Node) Stabilize(ctx *command.Context, slot slots.Slot) { n.reshard.Stabilize(ctx, slot) }
+func (n commandHost) Stabilize(ctx *command.Context, slot slots.Slot) { n.reshard.Stabilize(ctx, slot) }
 
 // MigrateKeys implements command.Server.
-func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
+func (n commandHost) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 	n.reshard.MigrateKeys(ctx, m)
 }
 
@@ -49,16 +49,16 @@ func (n *Node) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 func (n *Node) SlotMigrations() []command.SlotMigration { return n.reshard.SlotMigrations() }
 
 // CancelSlotMigrations implements command.Server.
-func (n *Node) CancelSlotMigrations() bool { return n.reshard.CancelSlotMigrations() }
+func (n commandHost) CancelSlotMigrations() bool { return n.reshard.CancelSlotMigrations() }
 
 // CancelTasks implements command.Server.
-func (n *Node) CancelTasks(name string) bool { return n.reshard.CancelTasks(name) }
+func (n commandHost) CancelTasks(name string) bool { return n.reshard.CancelTasks(name) }
 
 // Disclaim implements command.Server.
-func (n *Node) Disclaim(set slots.Set) { n.disclaimed = n.disclaimed.Union(set) }
+func (n commandHost) Disclaim(set slots.Set) { n.disclaimed = n.disclaimed.Union(set) }
 
 // Disclaimed implements command.Server.
-func (n *Node) Disclaimed() slots.Set { return n.disclaimed }
+func (n commandHost) Disclaimed() slots.Set { return n.disclaimed }
 
 // TakeSlots implements command.Server.
-func (n *Node) TakeSlots(set slots.Set) { n.reshard.TakeSlots(set) }
+func (n commandHost) TakeSlots(set slots.Set) { n.reshard.TakeSlots(set) }

@@ -26,7 +26,7 @@ func (o *Options) settings() settings.Settings {
 }
 
 // Reconfigure implements command.Server.
-func (n *Node) Reconfigure(changed *settings.Settings) error {
+func (n commandHost) Reconfigure(changed *settings.Settings) error {
 	if n.options.Reconfigure == nil {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (n *Node) Reconfigure(changed *settings.Settings) error {
 }
 
 // SettingsChanged implements command.Server.
-func (n *Node) SettingsChanged() {
+func (n commandHost) SettingsChanged() {
 	for _, c := range n.clients.ByID {
 		if c != nil {
 			c.Parser.Limits.MaxBulk = n.clients.MaxBulk()
@@ -63,7 +63,7 @@ func (n *Node) SettingsChanged() {
 }
 
 // RewriteParameters implements command.Server.
-func (n *Node) RewriteParameters() error {
+func (n commandHost) RewriteParameters() error {
 	if n.options.Rewrite == nil {
 		return command.NoConfigFile()
 	}
@@ -78,14 +78,14 @@ func (n *Node) RewriteParameters() error {
 }
 
 // ResetCounters implements command.Server. It resets only what commands show; Counters keep rising.
-func (n *Node) ResetCounters() {
+func (n commandHost) ResetCounters() {
 	n.info.ResetCounters()
 	n.load.Reset(slots.All())
 }
 
 // SetActiveExpiry implements command.Server. Turning it on runs a cycle at once, because the wall
 // clock may have jumped since the next one was scheduled.
-func (n *Node) SetActiveExpiry(on bool) {
+func (n commandHost) SetActiveExpiry(on bool) {
 	n.expiry.off = !on
 	n.expiry.next = n.at.Now
 }

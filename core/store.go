@@ -219,16 +219,16 @@ func (n *Node) BusySignal() *BusySignal { return n.store.Duties.BusySignal() }
 func (n *Node) BusySignalSent() { n.store.Duties.OnBusySignalSent() }
 
 // Rewrite implements command.Server.
-func (n *Node) Rewrite() error { return n.store.Rewriter.Request() }
+func (n commandHost) Rewrite() error { return n.store.Rewriter.Request() }
 
 // FailOver implements command.Replicator.
-func (n *Node) FailOver(mode command.Failover) error { return n.store.Failovers.Begin(mode) }
+func (n commandHost) FailOver(mode command.Failover) error { return n.store.Failovers.Begin(mode) }
 
 // Copies implements command.Replicator.
-func (n *Node) Copies() command.ReplicationStatus { return n.store.Replicas() }
+func (n commandHost) Copies() command.ReplicationStatus { return n.store.Replicas() }
 
 // AwaitReceipts implements command.Server.
-func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Acks) {
+func (n commandHost) AwaitReceipts(ctx *command.Context, wanted command.Acks) {
 	if reply, complete := n.store.Acks.Reply(wanted); complete || ctx.InTransaction {
 		ctx.Reply.Raw(reply)
 		return

@@ -13,8 +13,8 @@ import (
 var execSpec = command.Lookup([]byte("exec"))
 
 // Execute implements command.Server. The queue is dropped when the command is over.
-func (n *Node) Execute(ctx *command.Context) {
-	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
+func (n commandHost) Execute(ctx *command.Context) {
+	queue, own, ownArgs := n.clients.Current.Queue, ctx.Spec, ctx.Args
 	// A failover may have lost the script, and then only a part of the transaction would take
 	// effect.
 	if len(n.State().Nodes()) > 1 && n.scripts.MustAbortTransaction(n.clients.Current) {
@@ -26,7 +26,7 @@ func (n *Node) Execute(ctx *command.Context) {
 	}
 	ctx.Reply.Array(len(queue))
 	n.executeQueue(queue, false)
-	ctx.Row = own
+	ctx.Spec = own
 	ctx.Args = ownArgs
 }
 

@@ -189,7 +189,7 @@ func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.
 		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
 		ClusterInit: &membership.ClusterInit{Delay: listenTime, Settings: o.policySettings()},
 		Recruits:    true,
-		News:        o.Logger != nil,
+		Logs:        o.Logger != nil,
 	}
 	if port, _ := o.port(); port == 0 {
 		options.ClusterInit.Delay = 0 // no cluster expects a member at this port

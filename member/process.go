@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog" //nolint:depguard // it logs only to Options.Logger
+	"net/netip"
 	"slices"
 	"time"
 
@@ -154,14 +155,10 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 	if err != nil {
 		return nil, err
 	}
-	o.Ignores = p.ignores
-	o.RefusesJoin = p.refusesJoin
-	o.JoinRefused = p.onJoinRefused
 	p.settings.AnnounceTLSPort = int64(encodeWeight(p.weight))
 	if options.Durable {
 		p.settings.AnnounceTLSPort |= durableFlag
 	}
-	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
 	p.seeds = seeds{fixed: o.SeedPeers, named: env.named}
 	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
@@ -175,7 +172,7 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 	if err := p.recoverState(ctx); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
-	p.at.EnableLog(o.News)
+	p.at.EnableLog(o.Logs)
 	p.bootedAt = h.Now()
 	p.step(p.node.Resume)
 	return p, nil
@@ -347,7 +344,7 @@ func (p *Process) carryOut() (err error) {
 		case step.Log:
 			p.logEvent(e.News)
 		case step.Stop:
-			original, _ := p.node.CopyOf()
+			original, _ := p.node.DuplicateOf()
 			err = fmt.Errorf("the directory is a copy of that of the running member at %v", original)
 		default:
 			panic(fmt.Sprintf("member: unexpected effect %v", e.Kind))
@@ -438,6 +435,16 @@ func (nodeHost) Release()                            {}
 func (nodeHost) Heard(wire.NodeID, topology.Stamp)   {}
 func (nodeHost) Held() (held slots.Set, loaded bool) { return held, true }
 func (nodeHost) Objection(topology.Command) error    { return nil }
+func (nodeHost) Loading() bool                       { return false }
+func (nodeHost) ReleasingChanged()                   {}
+
+func (h nodeHost) Consult(_ topology.Command, done func(error)) { done(h.p.mayForm()) }
+func (h nodeHost) RefusesJoin(joining topology.Node) error      { return h.p.refusesJoin(joining) }
+func (h nodeHost) JoinRefused(reason error)                     { h.p.onJoinRefused(reason) }
+
+func (h nodeHost) Ignores(other topology.Party, from netip.AddrPort) bool {
+	return h.p.ignores(other, from)
+}
 
 func (h nodeHost) Receive(envelope *wire.Envelope, reliable bool) (known bool, err error) {
 	switch {
@@ -454,6 +461,6 @@ func (h nodeHost) Receive(envelope *wire.Envelope, reliable bool) (known bool, e
 	return false, nil
 }
 
-func (nodeHost) EndWay(_ membership.SlotRequest, done membership.Outcome) {
+func (nodeHost) EndMigration(_ membership.SlotRequest, done membership.Outcome) {
 	done(0, errors.ErrUnsupported)
 }

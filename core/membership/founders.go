@@ -106,6 +106,6 @@ func (n *Node) withholdsAddress() bool {
 	if known, _ := n.state.Node(n.self); known.Host != topology.UnknownHost {
 		return false
 	}
-	loading := n.options.Loading != nil && n.options.Loading()
+	loading := n.host.Loading()
 	return loading || n.address(topology.UnknownHost).Host == topology.UnknownHost
 }

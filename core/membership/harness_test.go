@@ -32,7 +32,7 @@ func (nopHost) Release()                                   {}
 func (nopHost) Receive(*wire.Envelope, bool) (bool, error) { return false, nil }
 func (nopHost) Heard(wire.NodeID, topology.Stamp)          {}
 func (nopHost) Held() (held slots.Set, loaded bool)        { return held, true }
-func (nopHost) EndWay(_ SlotRequest, done Outcome)         { done(0, nil) }
+func (nopHost) EndMigration(_ SlotRequest, done Outcome)   { done(0, nil) }
 func (nopHost) Objection(topology.Command) error           { return nil }
 
 var (
@@ -116,3 +116,10 @@ func count(effects []step.Effect, kind step.EffectKind) (count int) {
 	}
 	return count
 }
+
+func (nopHost) Consult(_ topology.Command, done func(error)) { done(nil) }
+func (nopHost) Loading() bool                                { return false }
+func (nopHost) ReleasingChanged()                            {}
+func (nopHost) Ignores(topology.Party, netip.AddrPort) bool  { return false }
+func (nopHost) RefusesJoin(topology.Node) error              { return nil }
+func (nopHost) JoinRefused(error)                            {}

@@ -54,9 +54,9 @@ const (
 	claimTime = 400 * time.Millisecond
 )
 
-// CopyOf reports whether this node was started from a copy of another running node's log, and if so
+// DuplicateOf reports whether this node was started from a copy of another running node's log, and if so
 // returns the original's bus address. A copy stops.
-func (n *Node) CopyOf() (first netip.AddrPort, copied bool) {
+func (n *Node) DuplicateOf() (first netip.AddrPort, copied bool) {
 	return n.identity.original, n.identity.original.IsValid()
 }
 

@@ -314,9 +314,7 @@ func (n *Node) finishAbortIfDurable() {
 	n.host.ServingChanged()
 	if a.refusal != nil {
 		n.meetings.endWith(a.host, a.refusal)
-		if n.options.JoinRefused != nil {
-			n.options.JoinRefused(a.refusal)
-		}
+		n.host.JoinRefused(a.refusal)
 	}
 }
 

@@ -25,8 +25,8 @@ func (n *Node) handleJoin(joiner topology.Party, encoded []byte, at netip.AddrPo
 	}
 	join, ok := change.(topology.Join)
 	misfit := refuseJoin(n.state, &join)
-	if misfit == nil && n.options.RefusesJoin != nil {
-		misfit = n.options.RefusesJoin(join.Node)
+	if misfit == nil {
+		misfit = n.host.RefusesJoin(join.Node)
 	}
 	switch {
 	case !ok || join.Node.ID != from:
@@ -69,13 +69,10 @@ func (n *Node) handleJoin(joiner topology.Party, encoded []byte, at netip.AddrPo
 // ignoresJoin reports whether to drop a request to join. The joiner cannot give up, so a request with
 // slots is dropped only if this node would admit no new node either.
 func (n *Node) ignoresJoin(joiner topology.Party, join *topology.Join, at netip.AddrPort) bool {
-	if n.options.Ignores == nil {
-		return false
-	}
 	asNew := topology.Party{Node: joiner.Node, Cluster: joiner.Cluster, Nodes: 1}
 	actual := asNew
 	actual.Slots = !join.Claims.Empty()
-	return n.options.Ignores(asNew, at) && n.options.Ignores(actual, at)
+	return n.host.Ignores(asNew, at) && n.host.Ignores(actual, at)
 }
 
 const grantRetries = 2
@@ -92,7 +89,7 @@ func grantReleased(n *Node, join *topology.Join, at netip.AddrPort, retries int)
 			change.Slots.Add(slot)
 		}
 	}
-	if change.Slots.Empty() || shard.ID.IsZero() || n.options.Consult == nil {
+	if change.Slots.Empty() || shard.ID.IsZero() {
 		return
 	}
 	report := func(err error) {
@@ -108,7 +105,7 @@ func grantReleased(n *Node, join *topology.Join, at netip.AddrPort, retries int)
 			})
 		}
 	}
-	n.options.Consult(change, func(err error) {
+	n.host.Consult(change, func(err error) {
 		if err != nil {
 			report(err)
 			return

@@ -103,7 +103,7 @@ func TestJoiningNodeDialsItsHostAtAnyAddress(t *testing.T) {
 // A failed member may only have moved, and know no valid address. A seed peer may lead to it.
 func TestSeedPeersAreTriedWhileAMemberHasFailed(t *testing.T) {
 	options := testOptions()
-	options.News = true
+	options.Logs = true
 	m, seeds := newMember(t, options), []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:17009")}
 	established, result := m.State().Apply(topology.AddSlots{Shard: topology.ShardID{1}, Epoch: 1, Slots: slots.All()})
 	if !result.Changed {

@@ -255,7 +255,7 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 		return nil
 	}
 	hasParty := m.kind == meetHello || m.kind == meetParty || m.kind == meetInvite
-	if hasParty && n.options.Ignores != nil && envelope.Sender != n.self && n.options.Ignores(m.party.Party, from) {
+	if hasParty && envelope.Sender != n.self && n.host.Ignores(m.party.Party, from) {
 		return nil
 	}
 	if m.kind == meetHello { // a host that has left its cluster sends those, but ignores requests to join

@@ -64,7 +64,7 @@ const (
 // that this package does not know.
 func (n *Node) Watch(serving bool, reason string) {
 	n.monitor.watchMembers(n.view())
-	if !n.options.News {
+	if !n.options.Logs {
 		return
 	}
 	n.monitor.watchDisk(&n.log)

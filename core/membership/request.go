@@ -202,7 +202,7 @@ func (n *Node) handleRequest(r *incomingRequest) {
 	case r.Action == ObjectionCheck:
 		done(r.version, n.host.Objection(r.change))
 	default:
-		n.host.EndWay(r.SlotRequest, done)
+		n.host.EndMigration(r.SlotRequest, done)
 	}
 }
 

@@ -41,6 +41,13 @@ type Node interface {
 	// ExpireHidden deletes some of the keys and fields that the node has shown as expired but still
 	// stores. It reports whether none are left.
 	ExpireHidden() (done bool)
+	// MakeRoom evicts keys if the node is over its memory limit, and reports false if that does not help.
+	MakeRoom() bool
+	// InSnapshot reports whether a snapshot has yet to write keys of some slots. An atomic
+	// migration waits for that before it freezes them.
+	InSnapshot(slots slotset.Set) bool
+	// TargetRefusal returns why no slot with expiry times may migrate atomically to a node, or "".
+	TargetRefusal(target wire.NodeID) string
 }
 
 // Positions are positions in the data log: the newest record, the last one that this node and all
@@ -78,13 +85,7 @@ type Machine struct {
 	marks *marks.Set
 	// Points lets a simulation force rare branches. It is nil in production.
 	Points marks.Buggify
-	// MakeRoom evicts keys if the node is over its memory limit, and reports false if that does not
-	// help. Optional: without it an atomic migration is accepted whatever its size.
-	MakeRoom func() bool
-	// InSnapshot reports whether a snapshot has yet to write keys of some slots. An atomic
-	// migration waits for that before it freezes them. Optional.
-	InSnapshot func(slotset.Set) bool
-	at         Clock
+	at     Clock
 	// self and boot identify the node and its boot, and state is the current configuration.
 	self  wire.NodeID
 	boot  uint64
@@ -101,9 +102,6 @@ type Machine struct {
 	// Unusable are the slots whose keys here are not the copy that the configuration lists. The
 	// machine neither sends nor receives their keys. The node sets it.
 	Unusable slotset.Set
-	// TargetRefusal returns why no slot with expiry times may migrate atomically to a node, or "".
-	// It may be nil.
-	TargetRefusal func(target wire.NodeID) string
 	// Bandwidth limits the copying of keys in bytes per second. Zero means no limit. Forwarded
 	// client writes do not count.
 	Bandwidth int64

@@ -21,14 +21,11 @@ func (m *Machine) Needs(slot slots.Slot, key []byte) bool {
 	})
 }
 
-// fits reports whether the node is within its memory limit, after evicting keys if it may.
-func (m *Machine) fits() bool { return m.MakeRoom == nil || m.MakeRoom() }
-
 // checkMemory fails an import whose keys have taken the node over its memory limit. It deletes them
 // at once, because the node refuses its own clients' writes for as long as it is over the limit.
 func (m *Machine) checkMemory(i *incoming) {
 	hasKeys := i.staged.exists || i.record.Slots.Overlaps(m.space.Occupied())
-	if hasKeys && (!m.fits() || i.full) {
+	if hasKeys && (!m.node.MakeRoom() || i.full) {
 		i.failed = true
 		i.full = true
 		m.dropStaged(i.staged.name)

@@ -80,6 +80,10 @@ func (e *end) Loading() bool             { return false }
 func (e *end) Imports(s slots.Slot) bool { return true }
 func (e *end) Assigns(s slots.Slot) bool { return false }
 func (e *end) ExpireHidden() bool        { return true }
+func (e *end) MakeRoom() bool            { return true }
+
+func (e *end) InSnapshot(slots.Set) bool        { return false }
+func (e *end) TargetRefusal(wire.NodeID) string { return "" }
 func (e *end) Apply(mutation *keyspace.Mutation) {
 	e.logged.Newest++
 	e.Wrote(mutation)

@@ -151,14 +151,14 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	if w == nil {
 		w = b.newWaiter(wait)
 	}
-	w.Request = clients.Request{Spec: ctx.Row, Args: w.Request.Args, Slot: ctx.Slot, Keys: clients.OneSlot}
+	w.Request = clients.Request{Spec: ctx.Spec, Args: w.Request.Args, Slot: ctx.Slot, Keys: clients.OneSlot}
 	w.Muted = muted
 	w.Asking = ctx.Session.Asking
 	w.wanted = wait.Type
 	w.orGone = wait.OrGone
 	w.index = -1
 	w.deadline = min(w.timeout, b.after(wait.RetryAfter))
-	ctx.Statistics.Postponed(ctx.Row)
+	ctx.Statistics.Postponed(ctx.Spec)
 	w.entries = w.entries[:0]
 	for _, key := range wait.Keys {
 		b.enqueue(w, b.space.Name(ctx.Slot, key))

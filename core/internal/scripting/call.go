@@ -43,7 +43,7 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 		reply.Error(err.Error())
 		return
 	}
-	spec, own, slot, to, inTransaction := ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
+	spec, own, slot, to, inTransaction := ctx.Spec, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
 	ctx.Reply = reply
 	ctx.InTransaction = true
 	ctx.InScript = true
@@ -55,7 +55,7 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	work := ctx.Work
 	sr.host.Execute(p)
 	sr.Running.engine.Charge(ctx.Work - work)
-	ctx.Row = spec
+	ctx.Spec = spec
 	ctx.Args = own
 	ctx.Slot = slot
 	ctx.Reply = to

@@ -199,7 +199,7 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 		return
 	}
 	if sr.sessions.Monitors() > 0 {
-		sr.sessions.Show(command.DescribeCommand(sr.at.Wall, ctx.Session, ctx.Row, ctx.Args))
+		sr.sessions.Show(command.DescribeCommand(sr.at.Wall, ctx.Session, ctx.Spec, ctx.Args))
 	}
 	if !ctx.InTransaction {
 		sr.Begin(false, outOfMemory())

@@ -66,13 +66,13 @@ func (n *testNode) set(value string) {
 // clusterHost adapts a testNode to membership.Host.
 type clusterHost struct{ store *Store }
 
-func (h clusterHost) Installed(*topology.State)                       { h.store.OnConfig() }
-func (h clusterHost) ServingChanged()                                 { h.store.OnServingChanged() }
-func (clusterHost) Release()                                          {}
-func (clusterHost) Heard(wire.NodeID, topology.Stamp)                 {}
-func (clusterHost) Held() (held slots.Set, loaded bool)               { return held, true }
-func (clusterHost) EndWay(membership.SlotRequest, membership.Outcome) {}
-func (clusterHost) Objection(topology.Command) error                  { return nil }
+func (h clusterHost) Installed(*topology.State)                             { h.store.OnConfig() }
+func (h clusterHost) ServingChanged()                                       { h.store.OnServingChanged() }
+func (clusterHost) Release()                                                {}
+func (clusterHost) Heard(wire.NodeID, topology.Stamp)                       {}
+func (clusterHost) Held() (held slots.Set, loaded bool)                     { return held, true }
+func (clusterHost) EndMigration(membership.SlotRequest, membership.Outcome) {}
+func (clusterHost) Objection(topology.Command) error                        { return nil }
 
 func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool, err error) {
 	if message.Kind != wire.KindReplication {
@@ -129,7 +129,7 @@ func (p *pair) newNode(self topology.Node, state *topology.State) *testNode {
 	options := membership.Options{
 		Announce: membership.Announce{Host: self.Host, ClientPort: self.ClientPort, BusPort: self.BusPort},
 		Gossip:   gossip.DefaultConfig(), MaxDatagram: wire.MaxDatagram, Consensus: membership.DefaultConsensus(),
-		VoterReplacement: time.Hour, News: true, Random: n.env.Random, Streams: 100, StreamIdle: time.Hour, Marks: n.env.Marks,
+		VoterReplacement: time.Hour, Logs: true, Random: n.env.Random, Streams: 100, StreamIdle: time.Hour, Marks: n.env.Marks,
 	}
 	records := membership.FoundingLog(self.ID, 0, state)
 	log := membership.Recovered{Position: uint64(len(records)), Records: records}
@@ -240,3 +240,10 @@ func newReplicatedPair(t *testing.T) (p *pair, primary, replica *testNode) {
 	primary.roles, replica.roles, primary.abandoned = nil, nil, 0
 	return p, primary, replica
 }
+
+func (clusterHost) Consult(_ topology.Command, done func(error)) { done(nil) }
+func (clusterHost) Loading() bool                                { return false }
+func (clusterHost) ReleasingChanged()                            {}
+func (clusterHost) Ignores(topology.Party, netip.AddrPort) bool  { return false }
+func (clusterHost) RefusesJoin(topology.Node) error              { return nil }
+func (clusterHost) JoinRefused(error)                            {}

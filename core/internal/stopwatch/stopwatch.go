@@ -69,7 +69,7 @@ func (sw *Stopwatch) TimesEach() bool {
 // AddToGroup records that a command has run.
 func (sw *Stopwatch) AddToGroup(spec *command.Spec, args [][]byte) {
 	if len(sw.group) == 0 {
-		sw.first = command.Execution{Row: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}
+		sw.first = command.Execution{Spec: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}
 	}
 	sw.group = append(sw.group, spec)
 }
@@ -87,7 +87,7 @@ func (sw *Stopwatch) AddSeries(spec *command.Spec, args [][]byte, times int) {
 
 // MeasureReply records the size of a large reply to a command that is timed in a group.
 func (sw *Stopwatch) MeasureReply(spec *command.Spec, args [][]byte, size int) {
-	sw.context.Statistics.Measure(&command.Execution{Row: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}, size, sw.settings)
+	sw.context.Statistics.Measure(&command.Execution{Spec: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}, size, sw.settings)
 }
 
 // TimePiece runs and times one piece of a long-running command.

@@ -195,10 +195,10 @@ func failOver(c *Context, mode Failover) {
 		c.fail(errFailoverPrimary)
 	case err != nil:
 		c.fail(Error("ERR " + err.Error()))
-	case c.AwaitFailover == nil || c.InTransaction:
+	case c.InTransaction:
 		c.ok()
 	default:
-		c.AwaitFailover()
+		c.Server.AwaitFailover()
 	}
 }
 

@@ -74,7 +74,7 @@ func (c *Context) forTasks(do func(id string)) {
 	case isWord(args[0], "all") && len(args) == 1:
 		do("")
 	case len(args) > 2 || isWord(args[0], "id") || isWord(args[0], "all"):
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 	default:
 		c.fail(errImportArgument)
 	}
@@ -89,7 +89,7 @@ func (c *Context) importSlots() error {
 	case own.Primary != view.Self:
 		return errImportReplica
 	case len(c.Args)%2 == 0:
-		return WrongArity(c.Row)
+		return WrongArity(c.Spec)
 	case len(view.Intents)+len(view.State.OpenSlots()) > 0:
 		return errImportUnstable
 	}

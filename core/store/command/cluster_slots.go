@@ -128,7 +128,7 @@ func parseSlots(c *Context, admit func(slots.Slot) error) error {
 // parses the next.
 func parseSlotRanges(c *Context, admit func(slots.Slot) error) error {
 	if len(c.Args)%2 != 0 {
-		return WrongArity(c.Row)
+		return WrongArity(c.Spec)
 	}
 	return parseRanges(c.Args[2:], admit)
 }

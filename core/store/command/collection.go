@@ -163,7 +163,7 @@ func (c *Context) removeAll(key []byte, elements [][]byte) {
 // removeElements implements HDEL, SREM and ZREM.
 func removeElements(c *Context) {
 	key := c.Args[1]
-	value, found, ok := c.findCollection(key, kindOf(c.Row))
+	value, found, ok := c.findCollection(key, kindOf(c.Spec))
 	if !ok {
 		return
 	}
@@ -179,7 +179,7 @@ func removeElements(c *Context) {
 
 // countElements implements HLEN, SCARD, ZCARD and LLEN.
 func countElements(c *Context) {
-	if value, _, ok := c.readCollection(c.Args[1], kindOf(c.Row)); ok {
+	if value, _, ok := c.readCollection(c.Args[1], kindOf(c.Spec)); ok {
 		c.Reply.Int(int64(c.countOf(value)))
 	}
 }
@@ -192,7 +192,7 @@ func scanElements(c *Context) {
 		c.fail(errBadCursor)
 		return
 	}
-	value, found, ok := c.readCollection(c.Args[1], kindOf(c.Row))
+	value, found, ok := c.readCollection(c.Args[1], kindOf(c.Spec))
 	if !ok {
 		return
 	}

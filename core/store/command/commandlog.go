@@ -81,7 +81,7 @@ func (s *Statistics) Measure(e *Execution, reply int, settings *settings.Setting
 	for _, arg := range e.Args {
 		most += len(arg)
 	}
-	if (most > SmallCommand || s.MeasuresAll(settings)) && !e.Row.Flags.Has(SkipSlowlog) {
+	if (most > SmallCommand || s.MeasuresAll(settings)) && !e.Spec.Flags.Has(SkipSlowlog) {
 		s.measure(e, reply, settings)
 	}
 }

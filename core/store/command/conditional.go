@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/zeebo/xxh3"
+
+	"github.com/ember-cluster/ember/core/store/keyspace"
 )
 
 // conditionalSpecs compare a string with a value or a digest.
@@ -110,7 +111,7 @@ func deleteConditionally(c *Context) {
 			c.fail(errComparison)
 		}
 	default:
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 	}
 }
 

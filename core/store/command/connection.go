@@ -77,7 +77,7 @@ func ping(c *Context) {
 		}
 		c.Reply.Bulk(c.Args[1])
 	default:
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 	}
 }
 

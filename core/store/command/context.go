@@ -21,8 +21,8 @@ import (
 type Context struct {
 	// Args are the command's name and arguments.
 	Args [][]byte
-	// Row is the Spec of the running command.
-	Row *Spec
+	// Spec describes the running command.
+	Spec *Spec
 	// Reply receives the reply. A command writes exactly one, unless it leaves that to the Server.
 	Reply *resp.Writer
 	// Space is the keyspace. Commands read the keys that they name directly, and anything else
@@ -53,33 +53,18 @@ type Context struct {
 	InTransaction, InScript bool
 	// Unmuted is the client's real writer. CLIENT REPLY ON uses it while Reply discards output.
 	Unmuted *resp.Writer
-	// AttachBulk writes a bulk string that never changes to Unmuted, without copying it. It may be
-	// nil.
-	AttachBulk func(text []byte)
 	// NoCaching is set while a write may never commit. PFCOUNT then does not store its result,
 	// because its reply would wait for that.
 	NoCaching bool
 	// MaxStringLength limits the strings that commands create, in bytes (proto-max-bulk-len). 0
 	// means Redis's default of 512 MiB, which is also the maximum.
 	MaxStringLength int
-	// HasRoom reports whether the process has memory for that many more bytes. It may be nil.
-	HasRoom func(bytes int) bool
 	// LastSave is the time of the last complete save, or else of the node's start, in Unix
 	// milliseconds.
 	LastSave int64
 	Counts   Counts
 	// Events is nil while keyspace notifications are disabled.
 	Events *Events
-	// BeforeFlush is called before FLUSHALL, which fails if it returns an error. It may be nil.
-	BeforeFlush func() error
-	// BeforeUndeclaredRead is called before a command reads function libraries, or keys that are
-	// not among its arguments, so that its reply waits for all writes. It may be nil.
-	BeforeUndeclaredRead func()
-	// AwaitFailover replies to the running command when the failover that it has begun is complete
-	// or has failed. If it is nil, the command replies at once.
-	AwaitFailover func()
-	// AbortStop cancels a shutdown that waits. It may be nil.
-	AbortStop func() error
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 
@@ -234,9 +219,7 @@ func SaveFailed() error { return errSaveFailed }
 // allData returns the keyspace for a read that the command's keys do not cover, and makes the reply
 // depend on all writes. The command's Spec must say that it UsesData.
 func (c *Context) allData() *keyspace.Space {
-	if c.BeforeUndeclaredRead != nil {
-		c.BeforeUndeclaredRead()
-	}
+	c.Server.BeforeUndeclaredRead()
 	return c.Space
 }
 
@@ -245,7 +228,7 @@ func (c *Context) allData() *keyspace.Space {
 func (c *Context) read(key []byte) (keyspace.Value, bool) {
 	var value keyspace.Value
 	var found bool
-	if c.Row.NoTouch || c.Session.NoTouch && c.Row.Name != "touch" {
+	if c.Spec.NoTouch || c.Session.NoTouch && c.Spec.Name != "touch" {
 		value, found = c.Space.Peek(c.Slot, key)
 	} else {
 		value, found = c.Space.Use(c.Slot, key)
@@ -338,7 +321,7 @@ func (c *Context) maxStringLength() int {
 // mayAllocate reports whether there is memory for bytes that the size of the request does not show,
 // or writes an error reply.
 func (c *Context) mayAllocate(bytes int64) bool {
-	if bytes > 0 && c.HasRoom != nil && !c.HasRoom(int(bytes)) {
+	if bytes > 0 && !c.Server.HasRoom(int(bytes)) {
 		c.fail(OutOfMemory())
 		return false
 	}
@@ -372,14 +355,14 @@ const alwaysCopied = 2 << 10
 
 // attach writes a string without copying it, if it is long and goes straight to the client.
 func (c *Context) attach(v keyspace.Value) bool {
-	if c.AttachBulk == nil || c.Reply != c.Unmuted {
+	if c.Reply != c.Unmuted {
 		return false
 	}
 	text := v.Frozen()
 	if text == nil {
 		return false
 	}
-	c.AttachBulk(text)
+	c.Server.AttachBulk(text)
 	return true
 }
 

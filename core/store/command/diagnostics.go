@@ -244,10 +244,8 @@ func shutdown(c *Context) {
 	switch {
 	case abort && len(c.Args) > 2, options.Save && options.NoSave:
 		c.fail(errSyntax)
-	case abort && c.AbortStop != nil:
-		c.Reply.Raw(OutcomeReply(c.AbortStop()))
 	case abort:
-		c.fail(errNoShutdown)
+		c.Reply.Raw(OutcomeReply(c.Server.AbortStop()))
 	default:
 		if err := c.Server.Stop(options); err != nil {
 			c.fail(err)

@@ -64,8 +64,8 @@ func dump(c *Context) {
 	payload := c.appendPayload(c.encoded, value)
 	c.keepEncoded(payload)
 	isKept := cap(c.encoded) == cap(payload)
-	if !isKept && c.AttachBulk != nil && c.Reply == c.Unmuted {
-		c.AttachBulk(payload)
+	if !isKept && c.Reply == c.Unmuted {
+		c.Server.AttachBulk(payload)
 	} else {
 		c.Reply.Bulk(payload)
 	}

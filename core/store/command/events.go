@@ -174,7 +174,7 @@ func (c *Context) addOverwriteEvents(key []byte, before, after keyspace.Type) {
 func (e *Events) Record(mutation *keyspace.Mutation) {
 	change := recordedChange{event: e.context.event, slot: mutation.Slot, key: mutation.Key}
 	if change.event == "" {
-		change.event = e.context.Row.Event
+		change.event = e.context.Spec.Event
 	}
 	switch mutation.Kind {
 	case keyspace.FlushAll, keyspace.FlushSlot:

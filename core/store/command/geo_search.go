@@ -152,7 +152,7 @@ func (c *Context) geoSearch(key, options int) {
 
 // findOrRead looks up a sorted set with find for a write command, and with read otherwise.
 func (c *Context) findOrRead(key []byte) (set keyspace.Value, found, ok bool) {
-	if c.Row.Flags.Has(Write) {
+	if c.Spec.Flags.Has(Write) {
 		return c.findCollection(key, keyspace.SortedSet)
 	}
 	return c.readCollection(key, keyspace.SortedSet)
@@ -237,9 +237,9 @@ func (c *Context) searchOptions(s *geoQuery, set keyspace.Value, found bool, arg
 				c.fail(errCount)
 				return false
 			}
-		case byRadius && c.Row.Flags.Has(Write) && len(args) > 1 && (isWord(word, "store") || isWord(word, "storedist")):
+		case byRadius && c.Spec.Flags.Has(Write) && len(args) > 1 && (isWord(word, "store") || isWord(word, "storedist")):
 			taken, s.store, s.target, s.storeDistances = 2, true, args[1], isWord(word, "storedist")
-		case !byRadius && c.Row.Flags.Has(Write) && isWord(word, "storedist"):
+		case !byRadius && c.Spec.Flags.Has(Write) && isWord(word, "storedist"):
 			s.storeDistances = true
 		case !byRadius && !s.hasCenter && len(args) > 1 && isWord(word, "frommember"):
 			taken, s.hasCenter = 2, true

@@ -58,12 +58,6 @@ func newTestNode() *testNode {
 		parameters: []settings.Parameter{{Name: "maxmemory", Value: "0"}, {Name: "port", Value: "7000"}, {Name: "save"}},
 	}
 	n.context = Context{Reply: &n.writer, Space: keyspace.New(7), Wall: startWall, Session: &n.session, Server: n, LastSave: startWall}
-	n.context.BeforeUndeclaredRead = func() {
-		// A primary would run it without a lease. Every test of a command checks this.
-		if !n.context.Row.UsesData() {
-			panic(n.context.Row.Name + " reads data, but its Spec does not say so")
-		}
-	}
 	n.equipSessions()
 	n.connect(2)
 	return n
@@ -164,25 +158,25 @@ func (n *testNode) do(args ...[]byte) []byte {
 	n.writer.Buf = n.writer.Buf[:0]
 	n.writer.Protocol = n.session.Protocol
 	c := &n.context
-	c.Args, c.Row = args, Resolve(args)
-	if c.Row == nil || !c.Row.ArityFits(len(args)) {
-		c.fail(Refusal(args, c.Row))
+	c.Args, c.Spec = args, Resolve(args)
+	if c.Spec == nil || !c.Spec.ArityFits(len(args)) {
+		c.fail(Refusal(args, c.Spec))
 		return n.writer.Buf
 	}
 	if err := n.locate(); err != nil {
 		c.fail(err)
 		return n.writer.Buf
 	}
-	c.Row.Run(c)
+	c.Spec.Run(c)
 	return n.writer.Buf
 }
 
 // locate finds the slot of the command's keys.
 func (n *testNode) locate() error {
 	c := &n.context
-	keys, ok := c.Row.KeyPositions(c.Args)
+	keys, ok := c.Spec.KeyPositions(c.Args)
 	if !ok {
-		panic(fmt.Sprintf("%q fits the arity of %s and lacks keys", c.Args, c.Row.Name))
+		panic(fmt.Sprintf("%q fits the arity of %s and lacks keys", c.Args, c.Spec.Name))
 	}
 	for i := range keys.Count {
 		slot := slots.Of(c.Args[keys.At(i)])
@@ -246,3 +240,17 @@ func (n *testNode) FlushLibraries()                                            {
 func (n *testNode) RestoreLibraries(codes []string, flush, replace bool) error { return nil }
 func (n *testNode) Libraries() []Library                                       { return nil }
 func (n *testNode) RunningFunction() (running RunningFunction, ok bool)        { return running, false }
+
+func (n *testNode) HasRoom(int) bool   { return true }
+func (n *testNode) BeforeFlush() error { return nil }
+func (n *testNode) AwaitFailover()     { n.context.ok() }
+func (n *testNode) AbortStop() error   { return errNoShutdown }
+
+func (n *testNode) BeforeUndeclaredRead() {
+	// A primary would run it without a lease. Every test of a command checks this.
+	if !n.context.Spec.UsesData() {
+		panic(n.context.Spec.Name + " reads data, but its Spec does not say so")
+	}
+}
+
+func (n *testNode) AttachBulk(text []byte) { n.writer.Bulk(text) }

@@ -173,7 +173,7 @@ const (
 // hashSet implements HSET and HMSET, which differ only in their reply.
 func hashSet(c *Context) {
 	if len(c.Args)%2 != 0 {
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 		return
 	}
 	hash, _, ok := c.findCollection(c.Args[1], keyspace.Hash)
@@ -182,7 +182,7 @@ func hashSet(c *Context) {
 	}
 	before := c.countOf(hash)
 	hash = c.addElements(c.Args[1], keyspace.Hash, c.Args[2:])
-	if c.Row.Name == "hmset" {
+	if c.Spec.Name == "hmset" {
 		c.ok()
 		return
 	}

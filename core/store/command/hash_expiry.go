@@ -59,7 +59,7 @@ func (c *Context) countOf(collection keyspace.Value) int {
 
 // findField returns the row of an unexpired field. A write command's mutation reuses the search.
 func (c *Context) findField(hash keyspace.Value, field []byte) (row keyspace.Row, found bool) {
-	if c.Row.Flags.Has(Write) {
+	if c.Spec.Flags.Has(Write) {
 		row, found = hash.Locate(field)
 	} else {
 		row, found = hash.Find(field)

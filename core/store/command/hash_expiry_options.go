@@ -68,7 +68,7 @@ func (c *Context) parseFieldsAndOptions(args [][]byte, list fieldsClause, option
 		case fields != nil:
 			err = errFieldsTwice
 		default:
-			fields, err = list.parse(c.Row, args)
+			fields, err = list.parse(c.Spec, args)
 			taken = 2 + len(fields)
 		}
 		if err != nil {

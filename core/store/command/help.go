@@ -19,9 +19,9 @@ func containerOf(spec *Spec) string {
 
 // help lists the container's subcommands with their syntax and summaries.
 func help(c *Context) {
-	name, _, _ := strings.Cut(c.Row.Name, "|")
+	name, _, _ := strings.Cut(c.Spec.Name, "|")
 	container := Lookup([]byte(name))
-	lines := []string{containerOf(c.Row) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
+	lines := []string{containerOf(c.Spec) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
 	for _, spec := range container.Subcommands {
 		usage := strings.ToUpper(spec.lastName())
 		if len(spec.Arguments) > 0 {

@@ -96,12 +96,12 @@ func (h *hotKeys) activeAt(wall int64) bool {
 // record divides a command's time and traffic among its keys. The commands of a script are recorded
 // in its place.
 func (h *hotKeys) record(e *Execution, bytes int64) {
-	if !h.activeAt(e.Wall) || e.Row.Flags.Has(NoMandatoryKeys) {
+	if !h.activeAt(e.Wall) || e.Spec.Flags.Has(NoMandatoryKeys) {
 		return
 	}
 	h.all.add(e.Duration, bytes)
-	keys, _ := e.Row.KeyPositions(e.Args)
-	if keys.Count == 0 || e.Row.Flags.Has(PubSub) || !h.selected.Empty() && !h.selected.Contains(slots.Of(e.Args[keys.First])) {
+	keys, _ := e.Spec.KeyPositions(e.Args)
+	if keys.Count == 0 || e.Spec.Flags.Has(PubSub) || !h.selected.Empty() && !h.selected.Contains(slots.Of(e.Args[keys.First])) {
 		return
 	}
 	h.ofSlots.add(e.Duration, bytes)

@@ -121,11 +121,9 @@ func flushAll(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
-	if c.BeforeFlush != nil {
-		if err := c.BeforeFlush(); err != nil {
-			c.fail(err)
-			return
-		}
+	if err := c.Server.BeforeFlush(); err != nil {
+		c.fail(err)
+		return
 	}
 	c.Work += c.allData().Len() * scanWork
 	if slotlock.Any(c.Space) { // the restore that has locked them is given up

@@ -225,7 +225,7 @@ func (c *Context) pop(front bool) {
 		return
 	}
 	if len(c.Args) > 3 {
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 		return
 	}
 	count, ok := keyspace.ParseInteger(c.Args[2])

@@ -127,7 +127,7 @@ func (c *Context) subscribe(kind session.Kind) {
 	}
 	for _, name := range c.Args[1:] {
 		c.Sessions.Subscribe(c.Session, kind, string(name))
-		c.confirm(c.Row.Name, name, kind)
+		c.confirm(c.Spec.Name, name, kind)
 	}
 }
 
@@ -136,17 +136,17 @@ func (c *Context) subscribe(kind session.Kind) {
 func (c *Context) unsubscribe(kind session.Kind) {
 	for _, name := range c.Args[1:] {
 		c.Sessions.Unsubscribe(c.Session, kind, string(name))
-		c.confirm(c.Row.Name, name, kind)
+		c.confirm(c.Spec.Name, name, kind)
 	}
 	if len(c.Args) > 1 {
 		return
 	}
 	if c.Session.Subscriptions(kind) == 0 {
-		c.confirm(c.Row.Name, nil, kind)
+		c.confirm(c.Spec.Name, nil, kind)
 	}
 	for _, name := range c.Session.SubscribedNames(kind) {
 		c.Sessions.Unsubscribe(c.Session, kind, name)
-		c.confirm(c.Row.Name, []byte(name), kind)
+		c.confirm(c.Spec.Name, []byte(name), kind)
 	}
 }
 

@@ -136,9 +136,9 @@ func (c *Context) scanOptions(args [][]byte) (o scanOptions, ok bool) {
 // error reply.
 func (c *Context) allowsOnlyElements(option []byte) bool {
 	switch {
-	case isWord(option, "novalues") && c.Row.Name != "hscan":
+	case isWord(option, "novalues") && c.Spec.Name != "hscan":
 		c.fail(Error("ERR NOVALUES option can only be used in HSCAN"))
-	case isWord(option, "noscores") && c.Row.Name != "zscan":
+	case isWord(option, "noscores") && c.Spec.Name != "zscan":
 		c.fail(Error("ERR NOSCORES option can only be used in ZSCAN"))
 	default:
 		return true

@@ -105,6 +105,20 @@ type Server interface {
 	SlotLocksChanged()
 	// SlotsAssigned reports whether the configuration assigns any slot.
 	SlotsAssigned() bool
+	// HasRoom reports whether the process has memory for that many more bytes.
+	HasRoom(bytes int) bool
+	// AttachBulk writes a bulk string that never changes to Context.Unmuted, without copying it.
+	AttachBulk(text []byte)
+	// BeforeFlush is called before FLUSHALL, which fails if it returns an error.
+	BeforeFlush() error
+	// BeforeUndeclaredRead is called before a command reads function libraries, or keys that are
+	// not among its arguments, so that its reply waits for all writes.
+	BeforeUndeclaredRead()
+	// AwaitFailover replies to the running command when the failover that it has begun is complete
+	// or has failed.
+	AwaitFailover()
+	// AbortStop cancels a shutdown that waits.
+	AbortStop() error
 
 	Scripts
 	Functions

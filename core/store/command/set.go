@@ -217,7 +217,7 @@ func (u expiryUnit) at(number, wall int64) (int64, bool) {
 }
 
 func (c *Context) invalidExpiry() error {
-	return Error("ERR invalid expire time in '" + c.Row.Name + "' command")
+	return Error("ERR invalid expire time in '" + c.Spec.Name + "' command")
 }
 
 // setKeyFlags marks the key as read only if SET has the GET option.

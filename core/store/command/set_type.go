@@ -412,7 +412,7 @@ func setSubtract(c *Context)  { c.combineSets(difference) }
 // combineSets writes the result of a set operation, or stores it.
 func (c *Context) combineSets(operation setOperation) {
 	keys := c.Args[1:]
-	store := c.Row.Flags.Has(Write)
+	store := c.Spec.Flags.Has(Write)
 	if store {
 		keys = keys[1:]
 	}

@@ -165,7 +165,7 @@ func getWithExpiry(c *Context) {
 
 func multiSetIfAbsent(c *Context) {
 	if len(c.Args)%2 == 0 {
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 		return
 	}
 	for i := 1; i < len(c.Args); i += 2 {

@@ -100,7 +100,7 @@ func (c *Context) sortOptions(args [][]byte) (o sortOptions, ok bool) {
 			if o.count, ok = c.integer(args[2]); !ok {
 				return o, false
 			}
-		case isWord(word, "store") && len(args) > 1 && c.Row.Flags.Has(Write):
+		case isWord(word, "store") && len(args) > 1 && c.Spec.Flags.Has(Write):
 			taken, o.target = 2, args[1]
 		case isWord(word, "by") && len(args) > 1:
 			// A pattern with '*' names other keys, which may be in any slot. A pattern without one

@@ -14,7 +14,7 @@ func (c *Context) allowsPattern(option string, inCluster Error) bool {
 	switch {
 	case !c.standalone():
 		c.fail(inCluster)
-	case !c.Session.Unrestricted && !c.Session.User.ReadsEveryKey(c.accessRequest(c.Row, c.Args)):
+	case !c.Session.Unrestricted && !c.Session.User.ReadsEveryKey(c.accessRequest(c.Spec, c.Args)):
 		c.fail(Error("ERR " + option + " option of SORT denied due to insufficient ACL permissions."))
 	default:
 		c.allData()

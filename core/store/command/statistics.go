@@ -86,7 +86,7 @@ func (s *Statistics) Reset() {
 
 // Execution describes one execution of a command.
 type Execution struct {
-	Row      *Spec
+	Spec     *Spec
 	Args     [][]byte
 	Session  *session.Session
 	Wall     int64         // when it finished, in Unix milliseconds
@@ -109,7 +109,7 @@ func (e *Execution) shownArguments(limits *settings.Settings) []string {
 	if e.kept != nil {
 		return e.kept
 	}
-	return shownArguments(e.Row.redacted(e.Args), limits)
+	return shownArguments(e.Spec.redacted(e.Args), limits)
 }
 
 // Executed counts an execution, and whether it replied with an error. Took or TookTogether records
@@ -135,11 +135,11 @@ func (s *Statistics) Postponed(spec *Spec) { s.calls[spec.number].calls-- }
 
 // Took records the duration of an execution.
 func (s *Statistics) Took(e *Execution, settings *settings.Settings) {
-	s.took(e.Row, e.Duration, 1)
-	if settings.SlowlogSlowerThan >= 0 && e.Duration.Microseconds() >= settings.SlowlogSlowerThan && !e.Row.Flags.Has(SkipSlowlog) {
+	s.took(e.Spec, e.Duration, 1)
+	if settings.SlowlogSlowerThan >= 0 && e.Duration.Microseconds() >= settings.SlowlogSlowerThan && !e.Spec.Flags.Has(SkipSlowlog) {
 		s.slow.add(e, e.Duration.Microseconds(), settings.SlowlogMaxLength, settings)
 		execution := slowCount{1, e.Duration, e.Duration}
-		s.calls[e.Row.number].slow.add(execution)
+		s.calls[e.Spec.number].slow.add(execution)
 		s.allSlow.add(execution)
 	}
 	s.recordSpike(e, settings)
@@ -171,7 +171,7 @@ func (s *Statistics) recordSpike(e *Execution, settings *settings.Settings) {
 		return
 	}
 	event := "command"
-	if e.Row.Flags.Has(Fast) {
+	if e.Spec.Flags.Has(Fast) {
 		event = "fast-command"
 	}
 	s.RecordLatency(event, e.Wall, e.Duration)

@@ -95,7 +95,7 @@ func (c *Context) parseAdd(o *addOptions) (fields [][]byte, ok bool) {
 		return nil, false
 	}
 	if len(args) < 3 || len(args)%2 == 0 {
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 		return nil, false
 	}
 	return args[1:], true

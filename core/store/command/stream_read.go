@@ -128,7 +128,7 @@ func (r *streamRead) parseOption(c *Context, args [][]byte) (words int, ok bool)
 			if r.ofGroup {
 				choices = "an ID or '>'"
 			}
-			c.fail(Error("ERR Unbalanced '" + c.Row.Name + "' list of streams: for each stream key " + choices + " must be specified."))
+			c.fail(Error("ERR Unbalanced '" + c.Spec.Name + "' list of streams: for each stream key " + choices + " must be specified."))
 			return 0, false
 		}
 		r.keys, r.ids = streams[:len(streams)/2], streams[len(streams)/2:]
@@ -195,7 +195,7 @@ func (r *streamRead) resolve(c *Context) bool {
 
 // readStreams implements XREAD and XREADGROUP. The reply omits streams with nothing to return.
 func readStreams(c *Context) {
-	r := streamRead{ofGroup: c.Row.Name == "xreadgroup"}
+	r := streamRead{ofGroup: c.Spec.Name == "xreadgroup"}
 	if !r.parse(c) || !r.resolve(c) {
 		return
 	}

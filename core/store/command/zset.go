@@ -337,7 +337,7 @@ func (c *Context) rank(reverse bool) {
 	withScore := len(c.Args) > 3
 	switch {
 	case len(c.Args) > 4:
-		c.fail(WrongArity(c.Row))
+		c.fail(WrongArity(c.Spec))
 		return
 	case withScore && !isWord(c.Args[3], "withscore"):
 		c.fail(errSyntax)

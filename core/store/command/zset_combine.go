@@ -332,7 +332,7 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 	case !ok:
 		return
 	case count < 1:
-		c.fail(Error("ERR at least 1 input key is needed for '" + c.Row.Name + "' command"))
+		c.fail(Error("ERR at least 1 input key is needed for '" + c.Spec.Name + "' command"))
 		return
 	case count > rest:
 		c.fail(errSyntax)
@@ -349,7 +349,7 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 	if !ok {
 		return
 	}
-	if c.Row.Name == "zintercard" {
+	if c.Spec.Name == "zintercard" {
 		c.Reply.Int(c.countIntersection(r.sources, r.limit))
 		return
 	}
@@ -361,7 +361,7 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 	case difference:
 		c.subtractSorted(r)
 	}
-	if c.Row.Flags.Has(Write) {
+	if c.Spec.Flags.Has(Write) {
 		c.storeCombination(r)
 	} else {
 		c.writeScored(r.sorted(), withScores)
@@ -392,7 +392,7 @@ func (c *Context) readSources(r *combination, keys [][]byte) bool {
 
 // combinationOptions parses the options after the keys, or writes an error reply.
 func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores, ok bool) {
-	cardinality, subtracts := c.Row.Name == "zintercard", c.Row.Name == "zdiff" || c.Row.Name == "zdiffstore"
+	cardinality, subtracts := c.Spec.Name == "zintercard", c.Spec.Name == "zdiff" || c.Spec.Name == "zdiffstore"
 	for len(args) > 0 {
 		word := args[0]
 		switch {
@@ -414,7 +414,7 @@ func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores,
 				r.sources[i].counted = isWord(args[1], "count")
 			}
 			args = args[2:]
-		case !cardinality && !c.Row.Flags.Has(Write) && isWord(word, "withscores"):
+		case !cardinality && !c.Spec.Flags.Has(Write) && isWord(word, "withscores"):
 			withScores, args = true, args[1:]
 		case cardinality && len(args) > 1 && isWord(word, "limit"):
 			limit, ok := keyspace.ParseInteger(args[1])

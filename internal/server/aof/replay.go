@@ -72,6 +72,15 @@ func (r *replay) MustHideExpired() bool { return false }
 // HideExpired implements command.Server. No client sees the replies.
 func (r *replay) HideExpired(int64) {}
 
+// HasRoom implements command.Server. The source server had room for the same keys.
+func (r *replay) HasRoom(int) bool { return true }
+
+// BeforeFlush implements command.Server.
+func (r *replay) BeforeFlush() error { return nil }
+
+// BeforeUndeclaredRead implements command.Server.
+func (r *replay) BeforeUndeclaredRead() {}
+
 // Random implements command.Server.
 func (r *replay) Random() *random.Stream { return r.random }
 
@@ -132,7 +141,7 @@ func (r *replay) run(spec *command.Spec, args [][]byte) error {
 	}
 	translate(spec.Name, args)
 	r.relative = hasRelativeExpiry(spec.Name, args)
-	c.Args, c.Row, c.Slot, c.Wall = args, spec, c.Space.DatabaseSlot(r.session.Database), replayWall
+	c.Args, c.Spec, c.Slot, c.Wall = args, spec, c.Space.DatabaseSlot(r.session.Database), replayWall
 	// Stream commands get the real time, because they record it and limit given times to it.
 	if spec.Group == "stream" && keys.Count > 0 {
 		c.Wall = r.wall

@@ -55,6 +55,9 @@ func (s *server) Random() *random.Stream { return s.source }
 func (s *server) ReplaysAOF() bool       { return false }
 func (s *server) MustHideExpired() bool  { return false }
 func (s *server) HideExpired(int64)      {}
+func (s *server) HasRoom(int) bool       { return true }
+func (s *server) BeforeFlush() error     { return nil }
+func (s *server) BeforeUndeclaredRead()  {}
 
 // Block times out at once.
 func (s *server) Block(command.Wait) { s.reply.NullArray() }
@@ -251,11 +254,11 @@ func (r *Reference) held(p place) *model.Value { return r.server.data[p.name()].
 func (r *Reference) run(args ...string) linearizability.Reply {
 	c := &r.context
 	c.Args = bytesOf(args)
-	c.Row = specOf(args)
+	c.Spec = specOf(args)
 	c.Slot = c.Space.KeySlot(c.Session.Database, []byte(keysOf(args)[0]))
-	c.InTransaction = c.Row.Flags.Has(command.Blocking) // so that it does not block
+	c.InTransaction = c.Spec.Flags.Has(command.Blocking) // so that it does not block
 	c.Reply.Buf = c.Reply.Buf[:0]
-	c.Row.Run(c)
+	c.Spec.Run(c)
 	var parser resp.ValueParser
 	reply, size, err := parser.Next(c.Reply.Buf)
 	if err != nil || size != len(c.Reply.Buf) {
