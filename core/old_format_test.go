@@ -77,3 +77,14 @@ func TestSilentMemberDoesNotKeepAClusterAtItsOldLevel(t *testing.T) {
 	g.unmute(2)
 	g.waitFor("the member is ready", func() bool { return g.nodes[2].node.Ready() })
 }
+
+// An earlier release registers the boot of a node that joins through it.
+func TestRegisteredBootDoesNotServeAtAnOldLevel(t *testing.T) {
+	specs := emptyShards(3)
+	specs[0].Slots.AddRange(slots.Range{Last: slots.Count - 1})
+	specs[0].Nodes[0].Boot = 1
+	g := startGroup(t, specs, testOptions, topology.Format7)
+	g.mute[1], g.mute[2] = true, true
+	g.pass(3)
+	g.expect(0, "GET a", "-CLUSTERDOWN The cluster is down\r\n")
+}

@@ -21,7 +21,7 @@ func (n *Node) oldFormatReason() string {
 		n.state.Format(), n.options.LowestFormat)
 }
 
-// logOldFormat says at the start of a boot why the node does not serve yet.
+// logOldFormat says at the start of a boot, or after a join, why the node does not serve yet.
 func (n *Node) logOldFormat() {
 	if n.awaitsFormat() {
 		reason := step.LogField{Name: "reason", Value: n.oldFormatReason()}

@@ -371,10 +371,10 @@ func (g *raftGroup) check(state *topology.State, founding bool) error {
 // BootRegistered reports whether the current configuration has this boot's number. It then includes
 // everything that the node knew before the restart, and everything committed while the node was
 // down, when its slots may have been reassigned without its consent. It is false while a
-// founder is missing; see founders.go.
+// founder is missing (founders.go), and at an old format level, where a join can register a boot.
 func (n *Node) BootRegistered() bool {
 	known, _ := n.state.Node(n.self)
-	return known.Boot >= n.boot && !n.lacksFounder
+	return known.Boot >= n.boot && !n.lacksFounder && !n.awaitsFormat()
 }
 
 // DefaultConsensus returns the default raft settings. The leader may also be a shard's primary. The

@@ -58,6 +58,7 @@ func diagnose(c *survey.Cluster) (f findings) {
 		}
 	}
 	f.checkCluster(c)
+	f.checkFormats(c)
 	f.checkBus(c)
 	slices.SortStableFunc(f, func(a, b finding) int { return cmp.Compare(b.severity, a.severity) })
 	return f
@@ -346,6 +347,21 @@ func (f *findings) checkCluster(c *survey.Cluster) {
 	}
 	if slices.Sort(versions); len(versions) > 1 {
 		f.add(atRisk, nil, "The nodes run different versions: %s.", strings.Join(versions, ", "))
+	}
+}
+
+// checkFormats names the nodes that a cluster has left behind at an old format level. One that was only cut
+// off meanwhile serves by its last configuration, because it cannot read a later one.
+func (f *findings) checkFormats(c *survey.Cluster) {
+	hasRisen := func(n *survey.Node) bool { return n.Number("cluster_format_level") >= int64(topology.LowestServedFormat) }
+	if !slices.ContainsFunc(c.Nodes, hasRisen) {
+		return
+	}
+	for _, n := range c.Nodes {
+		if n.Err == nil && !hasRisen(n) {
+			f.add(down, n, "%s is still at an old format level, and may serve slots that it has lost. "+
+				"Stop it, and start this release on its directory.", n)
+		}
 	}
 }
 

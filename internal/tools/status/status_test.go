@@ -57,6 +57,16 @@ func TestStatusNotesAnUnprotectedBus(t *testing.T) {
 	}
 }
 
+func TestStatusFindsANodeThatIsLeftAtAnOldLevel(t *testing.T) {
+	c := surveytest.New()
+	c.Set("a", "cluster_format_level:8")
+	c.Set("b", "cluster_format_level:7")
+	c.Set("c", "cluster_format_level:8")
+	if verdict, got := statusOf(t, c, "a:1"); verdict != down || !strings.Contains(got, "b:1 is still at an old format level") {
+		t.Errorf("verdict %d:\n%s", verdict, got)
+	}
+}
+
 func TestStatusFindsProblems(t *testing.T) {
 	for _, test := range []struct {
 		change  func(surveytest.Cluster)
