@@ -32,8 +32,8 @@
 //
 // # A primary's phases
 //
-// A primary waits until no earlier one can serve, and until its log is committed
-// (primary_phase.go):
+// A primary waits until no earlier one can serve, and until its log is committed. primary_phase.go
+// has the table of transitions:
 //
 //	the epoch is this boot's, or the  ┌─────────┐ its grace period is over, ┌─────────┐
 //	shard has never had a replica ───►│ waiting ├── and its tail committed ►│ serving │
@@ -82,7 +82,8 @@
 //
 // # The phases of the data
 //
-// The data outlast epochs and roles. A boot begins with whole or void ones (data_phase.go):
+// The data outlast epochs and roles. A boot begins with whole or void ones. data_phase.go has the
+// table of transitions:
 //
 //	┌───────┐ first page ┌─────────┐ last page ┌───────────────────┐ an answer while the ┌───────┐
 //	│ whole ├───────────►│ loading ├──────────►│ awaiting the disk ├─ disk keeps up ────►│ whole │

@@ -48,6 +48,7 @@
 //	lease.go          Lease: a primary without a lease
 //	failover.go       Failovers: CLUSTER FAILOVER; step_aside.go for a shutdown or a failed disk
 //	replica_reads.go  ReplicaReads: the slots for which a replica answers reads
+//	replica_migration.go  moving a spare replica to an orphaned primary
 //	messages.go       Links: the framing of messages between members
 //	offsets.go        Offsets: the replication offsets of other shards
 package shard
