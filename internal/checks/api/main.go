@@ -12,7 +12,7 @@
 // The record holds only what the manual shows: the packages in docs/library/install.md, and in them
 // the names that the manual's pages, the examples or a package's comment name. It adds what a user
 // of those names needs, such as their fields, their methods and the types of their parameters. It
-// covers only this module: the section examples of .ci/run compiles the programs that use sim/hosts.
+// covers only this module: the section services of .ci/run compiles the programs that use sim/hosts.
 //
 // The rules are those of golang.org/x/exp/apidiff, with one difference: a type that was renamed or
 // moved behind an alias is still the same type in the signatures of other packages. A type of an
