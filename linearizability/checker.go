@@ -1,8 +1,6 @@
 package linearizability
 
 import (
-	"io"
-
 	"github.com/ember-cluster/ember/linearizability/checker"
 )
 
@@ -53,13 +51,6 @@ type Log = checker.Log
 // Note annotates an instant or a span of the history in the page that [Report.WriteHTML] writes.
 type Note = checker.Note
 
-type (
-	// Keyword is an EDN keyword, for use with [Model.WriteEDN].
-	Keyword = checker.Keyword
-	// Named is an operation's function and value in Jepsen's terms.
-	Named = checker.Named
-)
-
 // Invocation is an operation on an object that a [Model] describes.
 type Invocation[I, O any] = checker.Invocation[I, O]
 
@@ -78,9 +69,4 @@ func (m Model[S, I, O]) Check(history []Invocation[I, O], options Options) Repor
 		}
 		return own
 	})
-}
-
-// WriteEDN writes history in the format that Jepsen's tools read. See [checker.Model.WriteEDN].
-func (m Model[S, I, O]) WriteEDN(out io.Writer, history []Invocation[I, O], name func(input I, output *O) Named) error {
-	return checker.Model[S, I, O](m).WriteEDN(out, history, name)
 }

@@ -1,7 +1,6 @@
 package linearizability
 
 import (
-	"io"
 	"time"
 
 	"github.com/ember-cluster/ember/linearizability/checker"
@@ -53,9 +52,6 @@ func Unlogged(history []Operation, applied Log) []Operation { return redis.Unlog
 
 // List formats operations, one per line.
 func List(operations []Operation) string { return redis.List(operations) }
-
-// WriteEDN writes history in the format that Jepsen's tools read, with transactions in Elle's form.
-func WriteEDN(out io.Writer, history []Operation) error { return redis.WriteEDN(out, history) }
 
 // Separator separates the commands of a transaction within Operation.Args. See [redis.Separator].
 const Separator = redis.Separator
