@@ -23,7 +23,7 @@ func TestRows(t *testing.T) {
 	if r := newRow("GET P=16", rate, [][]float64{{0}, {7}}); r.Values[1].Ratio != 0 {
 		t.Errorf("a ratio to nothing is %v", r.Values[1].Ratio)
 	}
-	if r := newRow("a test", longestPause, [][]float64{nil, {0.5}}); r.Values[1].Ratio != 0 {
+	if r := newRow("a test", longestWait, [][]float64{nil, {0.5}}); r.Values[1].Ratio != 0 {
 		t.Errorf("without a baseline: %+v", r)
 	}
 	samples := sampleRows("t", [][]load.Sample{{{Rate: 1, Processor: 2 * time.Microsecond, P50: 3e6, P99: 4e6}}})
@@ -45,11 +45,11 @@ func TestReport(t *testing.T) {
 			newRow("SET", rate, [][]float64{{18_000, 20_040, 22_000}, {999}, {30_060}}),
 			newRow("SET", processor, [][]float64{{123.4}, {0.5}, {12.34}}),
 			newRow("SET", p50, [][]float64{{1}, {1}, {1}}),
-			newRow("GET", longestPause, [][]float64{nil, nil, {0.0327}}),
+			newRow("GET", longestWait, [][]float64{nil, nil, {0.0327}}),
 			newRow("GET", errorReplies, [][]float64{{0}, nil, {0, 0, 7}}),
 		},
 	}
-	r.Rows[0].Floor = summarize([]float64{60_120})
+	r.Rows[0].Limit = summarize([]float64{60_120})
 	r.Rows[2].jsonOnly = true
 	const want = `redis 8.8.0, valkey 9.1.0, ember 0.1.0; linux/amd64, 2 cores (AMD EPYC).
 The load comes from valkey-benchmark 9.1.0.
@@ -59,9 +59,9 @@ A ratio is the figure of ember divided by the best of the others.
 | Test | Figure | redis | valkey | ember | Ratio |
 |---|---|--:|--:|--:|--:|
 | SET | requests/s | 20,000 ±10% | 999 | 30,100 | **1.50** |
-| the same, against the floor of 60,100 | requests/s | – | – | 30,100 | **0.50** |
+| the same, against the round trip's limit of 60,100 | requests/s | – | – | 30,100 | **0.50** |
 | SET | server CPU µs/request | 123 | 0.500 | 12.3 | **24.68** |
-| GET | longest pause ms | – | – | 0.0327 | – |
+| GET | longest wait ms | – | – | 0.0327 | – |
 | GET | error replies | 0 | – | 0 (0 to 7) | – |
 `
 	var out bytes.Buffer
@@ -99,7 +99,7 @@ func TestOptions(t *testing.T) {
 			t.Errorf("%q is accepted", arguments)
 		}
 	}
-	for list, want := range map[string]int{"quick": 3, "full": 14, "memory": 1, "growth,offered": 2} {
+	for list, want := range map[string]int{"full": 9, "memory": 1, "types,offered": 2} {
 		if got, err := findSuites(strings.Split(list, ",")); err != nil || len(got) != want {
 			t.Errorf("%s: %d suites, %v; want %d", list, len(got), err, want)
 		}

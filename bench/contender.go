@@ -13,7 +13,7 @@ import (
 // contender is a server, with its replica if it has one.
 type contender struct {
 	nodes []*server.Server // the primary first
-	shard *server.Shard    // nil without a replica, and for the floor
+	shard *server.Shard    // nil without a replica
 	wait  bool             // each pipeline of writes is followed by WAIT
 }
 

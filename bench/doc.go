@@ -9,8 +9,7 @@
 //	go run ./bench --client generator     # a cross-check with package load's generator
 //	go run ./bench --servers redis,redis  # the measurement noise on this machine
 //	go run ./bench --suite commands --scale 0.1 --rows '^scripts:|GEOSEARCH'
-//	go run ./bench --suite quick          # pipelines, cached and common, about six minutes
-//	go run ./bench --suite full           # all but soak, about 30 minutes and 5 GB of memory
+//	go run ./bench --suite full           # all but soak
 //	go run ./bench --suite soak --servers redis,ember    # 2 GB of keys, ten minutes for each
 //	go run ./bench --suite soak --keys 50000 --seconds 30 --rate 2000
 //	go run ./bench --suite memory,offered --repeats 5 --json >result.json
@@ -21,23 +20,17 @@
 //
 //	headline     common loads, with and without TLS, a replica and the log; --help lists the rows
 //	pipelines    SET and GET of 64-byte values, at pipeline depths 1, 16 and 64
-//	cached       GET with a dataset that fits in the CPU caches
 //	commands     CPU time and stalls of every data command at three sizes, worst first
-//	common       INCR, EXPIRE, EVAL, and MGET and MSET of ten keys with one hash tag
 //	types        commands and memory per element, for large and small collections
 //	offered      open-loop latency at 10, 50 and 80% of the baseline's maximum throughput
 //	memory       resident bytes per key: 64-byte values, 8-byte values, with a TTL
-//	collector    embernode's garbage collection under load: CPU share and longest pause
-//	growth       SET and GET with few keys and with many
 //	durability   the cost of persistence, and the time to restart
 //	migration    the speed of slot migration and its impact on clients; needs redis-cli
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
-//	relay        embernode only: the CPU time and latency that the primary port and TLS between nodes cost
 //	soak         steady overwrites during a rewrite, a backup, a migration and restarts
 //
-// The number of keys derives from --keys: cached uses a hundredth of it, collector five times it,
-// and growth both a tenth and ten times it. headline uses a tenth, a hundredth for values of 4 kB,
-// and a thousandth for values of 100 kB.
+// The number of keys derives from --keys. The headline suite uses a tenth of it, a hundredth for
+// values of 4 kB, and a thousandth for values of 100 kB.
 //
 // The command starts and stops every server itself, on a free loopback port and in a directory
 // under TMPDIR. Each is a single-node cluster that owns all slots and has no persistence, unless
@@ -45,10 +38,10 @@
 //
 // The commands suite uses standalone servers. Package bench/internal/commands describes its rows.
 //
-// The suites headline, pipelines, cached, common, types and growth are selections of the workloads
-// in workload.go. The headline suite takes its load from valkey-benchmark or redis-benchmark. The
-// others do so only without pipelining, and otherwise use package load's generator, because those
-// programs would be the bottleneck. The offered suite always uses the generator.
+// The suites headline, pipelines and types are selections of the workloads in workload.go. The
+// headline suite takes its load from valkey-benchmark or redis-benchmark. The others do so only
+// without pipelining, and otherwise use package load's generator, because those programs would be
+// the bottleneck. The offered suite always uses the generator.
 //
 // The report has one line for each figure, and compares the last server with the best of the
 // others. With --json, it also has the latencies of the workloads.

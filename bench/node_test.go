@@ -21,10 +21,10 @@ func TestEmbernode(t *testing.T) {
 	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
-	t.Run("memory", func(t *testing.T) { checkMemory(t, runSuites(t, binary, "memory,collector", "1")) })
+	t.Run("memory", func(t *testing.T) { checkMemory(t, runSuites(t, binary, "memory", "1")) })
 	t.Run("offered", func(t *testing.T) { checkOffered(t, runSuites(t, binary, "offered", "0.1")) })
 	t.Run("selections", func(t *testing.T) {
-		checkSelections(t, runSuites(t, binary, "cached,common,types,growth", "0.02", "--servers", "ember"))
+		checkSelections(t, runSuites(t, binary, "types", "0.02", "--servers", "ember"))
 	})
 	t.Run("production", func(t *testing.T) {
 		r := runSuites(t, binary, "headline", "0.02", "--servers", "ember", "--client", "generator", "--rows", "tls-connect,everything")
@@ -104,7 +104,7 @@ func checkSelections(t *testing.T, r result) {
 			rates[row.Suite]++
 		}
 	}
-	if want := map[string]int{"cached": 2, "common": 5, "types": 20, "growth": 4}; !maps.Equal(rates, want) {
+	if want := map[string]int{"types": 20}; !maps.Equal(rates, want) {
 		t.Errorf("the suites have %v rates, want %v", rates, want)
 	}
 }
@@ -119,11 +119,8 @@ func checkMemory(t *testing.T, r result) {
 		if row.Values[0] == nil {
 			t.Errorf("%s, %s: nothing was measured", row.Test, row.Figure)
 		}
-		if v := row.Values[0]; row.Figure == collectorCycles && v != nil && v.Median < 1 {
-			t.Error("no garbage collection was measured")
-		}
 	}
-	if figures[residentPerKey] != 3 || figures[collectorCPUShare] != 1 || figures[longestPause] != 1 {
+	if figures[residentPerKey] != 3 {
 		t.Errorf("the figures are %v", figures)
 	}
 }

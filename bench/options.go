@@ -53,7 +53,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	o := options{}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	chosen := flags.String("suite", headlineSuite, "suites to run: "+suiteNames()+"; quick (the first three) or full (all but soak)")
+	chosen := flags.String("suite", headlineSuite, "suites to run: "+suiteNames()+", or full (all but soak)")
 	rows := flags.String("rows", "", "rows of the headline suite to run (default: all): "+strings.Join(headlineNames(), ", ")+
 		`; for the commands suite, a regular expression that matches "dataset: row"`)
 	scale := flags.Float64("scale", 1, "factor for the commands suite's large sizes, 50,000 and 500,000 elements")
@@ -93,7 +93,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	o.fixedRequests = given["requests"]
 	// These flags imply the suites for which they were made.
 	if !given["suite"] && (given["tests"] || given["pipelines"] || given["requests"] || given["client-threads"]) {
-		*chosen = "quick"
+		*chosen = "pipelines"
 	}
 	for _, d := range suiteDefaults[*chosen] {
 		if given[d.flag] {

@@ -61,14 +61,10 @@ func (r result) writeRows(text *strings.Builder) {
 		}
 		last := row.Values[len(row.Values)-1]
 		fmt.Fprintf(text, "| %s | %s | %s | %s |\n", row.Test, row.Figure, strings.Join(cells, " | "), ratioCell(last, row.bestOfOthers()))
-		against := func(name string, bound *value) {
-			if bound != nil {
-				fmt.Fprintf(text, "| the same, against the %s of %s | %s |%s %s | %s |\n",
-					name, bound, row.Figure, strings.Repeat(" "+none+" |", len(names)-1), last, ratioCell(last, bound))
-			}
+		if row.Limit != nil {
+			fmt.Fprintf(text, "| the same, against the round trip's limit of %s | %s |%s %s | %s |\n",
+				row.Limit, row.Figure, strings.Repeat(" "+none+" |", len(names)-1), last, ratioCell(last, row.Limit))
 		}
-		against("floor", row.Floor)
-		against("round trip's limit", row.Limit)
 	}
 }
 

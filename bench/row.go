@@ -69,8 +69,6 @@ type row struct {
 	Figure figure `json:"figure"`
 	// Values are in the order of the servers; nil where nothing was measured.
 	Values []*value `json:"values"`
-	// Floor is the value of bench/internal/floor, or nil if it was not measured.
-	Floor *value `json:"floor,omitempty"`
 	// Limit is the rate if each request took only one round trip to a distant replica, or nil.
 	Limit *value `json:"limit,omitempty"`
 	// jsonOnly is set if the Markdown table leaves the row out.

@@ -21,30 +21,22 @@ type suite struct {
 // headlineSuite is the name of the default suite.
 const headlineSuite = "headline"
 
-// suites lists all suites, those of "quick" first. "full" leaves out the last.
+// suites lists all suites. "full" leaves out the last.
 var suites = []suite{
 	{"pipelines", selection((*options).pipelineDepths)},
-	{"cached", selection((*options).cached)},
-	{"common", selection((*options).common)},
 	{"types", (*bench).types},
 	{"offered", (*bench).offered},
 	{"memory", (*bench).memory},
-	{"collector", (*bench).collector},
-	{"growth", selection((*options).growth)},
 	{"durability", (*bench).durability},
 	{"migration", (*bench).migration},
 	{"replication", (*bench).replication},
-	{"relay", (*bench).relay},
 	{commandsSuite, (*bench).commands},
 	{headlineSuite, selection((*options).chosenHeadline)},
 	{soakSuite, (*bench).soak},
 }
 
 // throughputSuites are the suites that measure a selection of workloads.
-var throughputSuites = []string{headlineSuite, "pipelines", "cached", "common", "types", "growth"}
-
-// quickSuites is the number of suites that "quick" selects.
-const quickSuites = 3
+var throughputSuites = []string{headlineSuite, "pipelines", "types"}
 
 func suiteNames() string {
 	var names []string
@@ -59,14 +51,12 @@ func findSuites(names []string) ([]suite, error) {
 	var found []suite
 	for _, name := range names {
 		switch i := slices.IndexFunc(suites, func(s suite) bool { return s.name == name }); {
-		case name == "quick":
-			found = append(found, suites[:quickSuites]...)
 		case name == "full":
 			found = append(found, suites[:len(suites)-1]...)
 		case i >= 0:
 			found = append(found, suites[i])
 		default:
-			return nil, fmt.Errorf("unknown suite %q: %s, quick or full", name, suiteNames())
+			return nil, fmt.Errorf("unknown suite %q: %s or full", name, suiteNames())
 		}
 	}
 	return found, nil

@@ -72,7 +72,7 @@ func (b *bench) newRun(ctx context.Context, w workload) (r workloadRun, err erro
 	}
 	name, generatorKnows := b.client, len(r.words) > 1
 	noneChosen := b.client == "" && b.threads == 0
-	if w.needsGenerator || (w.generated && generatorKnows && noneChosen) {
+	if w.generated && generatorKnows && noneChosen {
 		name = generatorName
 	}
 	if name == generatorName && !generatorKnows {
@@ -123,28 +123,12 @@ func (r workloadRun) waitCommand() []string {
 // wait for their replica as Ember always does.
 func (b *bench) compare(ctx context.Context, r workloadRun, contenders []contender) ([]row, error) {
 	extras := b.waitingPeers(r, contenders)
-	hasFloor := r.connections == 1 && r.setup.Replica && !r.setup.Distant
-	if hasFloor {
-		primary, replica, err := b.fleet.StartFloor(ctx)
-		if err != nil {
-			return nil, err
-		}
-		floor := contender{nodes: []*server.Server{primary, replica}}
-		defer server.StopAll(floor.nodes)
-		extras = append(extras, floor)
-	}
 	samples, err := b.sample(ctx, r, contenders, extras)
 	if err != nil {
 		return nil, err
 	}
 	plain, waiting := samples[:len(contenders)], samples[len(contenders):]
 	rows := sampleRows(r.title, plain)
-	if hasFloor {
-		for i, figure := range sampleRows("", waiting[len(waiting)-1:]) {
-			rows[i].Floor = figure.Values[0]
-		}
-		waiting = waiting[:len(waiting)-1]
-	}
 	if r.setup.Distant {
 		roundTrip, err := contenders[0].nodes[0].RoundTrip(ctx)
 		if err != nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/ember-cluster/ember/bench/internal/load"
@@ -23,9 +22,8 @@ type workload struct {
 	connections int  // or 0 for --connections
 	reconnects  bool // for each request
 	setup       server.Setup
-	// generated is set if the default client is package load's generator, and needsGenerator if no
-	// other client can send the command.
-	generated, needsGenerator bool
+	// generated is set if the default client is package load's generator.
+	generated bool
 	// grows is set if each run needs fresh data, and continues if the workload needs the data that
 	// the previous one has left.
 	grows, continues bool
@@ -57,59 +55,6 @@ func (o *options) pipelineDepths() (workloads []workload) {
 		}
 	}
 	return pipelined(workloads...)
-}
-
-// withKeys returns a workload on string keys whose title has their number.
-func (o *options) withKeys(test string, keys, pipeline int) workload {
-	w := o.onStrings(test, keys, pipeline)
-	w.title += " of " + thousands(int64(keys)) + " keys"
-	return w
-}
-
-// cached has so few keys that they fit in the CPU caches.
-func (o *options) cached() []workload {
-	return pipelined(o.withKeys("get", o.keys/100, 16), o.withKeys("get", o.keys/100, 64))
-}
-
-func (o *options) growth() []workload {
-	few, many := o.keys/10, o.keys*10
-	return pipelined(o.withKeys("set", few, 16), o.withKeys("set", many, 16), o.withKeys("get", few, 16), o.withKeys("get", many, 16))
-}
-
-// rateLimiter is a typical rate limiting script: it takes points from a budget that is renewed
-// periodically.
-const rateLimiter = `
-redis.call('SET', KEYS[1], 0, 'EX', ARGV[2], 'NX')
-local used = redis.call('INCRBY', KEYS[1], ARGV[1])
-local left = redis.call('PTTL', KEYS[1])
-if used > tonumber(ARGV[3]) then return {0, left} end
-return {tonumber(ARGV[3]) - used, left}`
-
-func (o *options) common() []workload {
-	on := func(title string, filling server.Filling, command ...string) workload {
-		return workload{title: title, command: command, filling: filling, numbers: o.keys, pipeline: 16}
-	}
-	return pipelined(
-		on("INCR", server.Counters(o.keys), "incr"),
-		on("EXPIRE", server.Strings(o.keys, o.valueSize, 0), "EXPIRE", "key:"+load.RandomNumber, "1000000"),
-		o.onGroups("MGET"),
-		o.onGroups("MSET", strings.Repeat("y", o.valueSize)),
-		on("EVAL of a rate limiter", server.Counters(o.keys), "EVAL", rateLimiter, "1", "limit:"+load.RandomNumber, "1", "60", "100"))
-}
-
-// onGroups returns a workload of one command on all keys of a group from server.Groups, each
-// followed by the values. redis-benchmark cannot use the same random number in all keys of a
-// command, so they would not share a slot.
-func (o *options) onGroups(name string, values ...string) workload {
-	command := []string{name}
-	for key := range server.GroupSize {
-		command = append(command, fmt.Sprintf("{%s}:%d", load.RandomNumber, key))
-		command = append(command, values...)
-	}
-	return workload{
-		title: fmt.Sprint(name, " of ", server.GroupSize), command: command,
-		filling: server.Groups(o.keys, o.valueSize), numbers: o.keys / server.GroupSize, pipeline: 16, needsGenerator: true,
-	}
 }
 
 // collections is a dataset of one large collection, or of many small ones.

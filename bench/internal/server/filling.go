@@ -53,39 +53,6 @@ func RandomStrings(keys, valueSize int) Filling {
 	return f
 }
 
-// Counters returns the keys that redis-benchmark -t incr uses, counter:000000000000 and so on, all
-// 0.
-func Counters(keys int) Filling {
-	return Filling{
-		Keys: keys, Name: fmt.Sprintf("%d counters", keys), batch: 1,
-		add: func(arguments []string, key int) []string {
-			return append(arguments, "SET", fmt.Sprintf("counter:%012d", key), "0")
-		},
-	}
-}
-
-// GroupSize is the number of keys that share a hash tag in Groups.
-const GroupSize = 10
-
-// GroupKey returns one key of a group, from 0: {000000000000}:0 and so on.
-func GroupKey(group, key int) string { return fmt.Sprintf("{%012d}:%d", group, key) }
-
-// Groups returns keys in groups of GroupSize that share a hash tag, so that one command can use a
-// whole group.
-func Groups(keys, valueSize int) Filling {
-	value := string(bytes.Repeat([]byte{'x'}, valueSize))
-	return Filling{
-		Keys: keys, Name: fmt.Sprintf("%d keys in groups of %d, with %d-byte values", keys, GroupSize, valueSize), batch: GroupSize,
-		add: func(arguments []string, group int) []string {
-			arguments = append(arguments, "MSET")
-			for key := range GroupSize {
-				arguments = append(arguments, GroupKey(group, key), value)
-			}
-			return arguments
-		},
-	}
-}
-
 // Fill adds the keys to the server.
 func (s *Server) Fill(ctx context.Context, filling Filling) error {
 	c, err := s.dial(ctx)

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 )
 
@@ -116,31 +115,4 @@ func syncFile(path string, _ fs.DirEntry, err error) error {
 		return nil
 	}
 	return err
-}
-
-// StartFloor builds bench/internal/floor, and starts its primary and its replica. They reply OK to
-// every command, so they can only be loaded, measured and stopped.
-func (f *Fleet) StartFloor(ctx context.Context) (primary, replica *Server, err error) {
-	const kind = "floor"
-	binary, err := f.build(ctx, "bench/internal/floor")
-	if err != nil {
-		return nil, nil, err
-	}
-	start := func(arguments ...string) (*Server, error) {
-		s, err := f.run(kind, binary, arguments)
-		if err != nil {
-			return nil, err
-		}
-		c, err := s.awaitListening(ctx)
-		if err != nil {
-			return nil, s.Explain(err)
-		}
-		c.Close()
-		return s, nil
-	}
-	if replica, err = start(); err != nil {
-		return nil, nil, err
-	}
-	primary, err = start("--replica", strconv.Itoa(replica.Port))
-	return primary, replica, err
 }

@@ -129,7 +129,7 @@ func TestServers(t *testing.T) {
 func TestRefusedFilling(t *testing.T) {
 	fleet := fakeFleet(t, "works")
 	defer fleet.Stop()
-	_, err := fleet.StartAll(t.Context(), []string{Ember}, Counters(3))
+	_, err := fleet.StartAll(t.Context(), []string{Ember}, Strings(3, 1, 0))
 	if err == nil || !strings.Contains(err.Error(), "ERR unexpected: SET counter:000000000000 0") {
 		t.Errorf("error %v", err)
 	}
@@ -175,9 +175,6 @@ func TestFillings(t *testing.T) {
 	}{
 		{Strings(100, 3, 0), 100, "SET key:000000000099 xxx"},
 		{Strings(100, 3, 5*time.Second), 100, "SET key:000000000099 xxx EX 5"},
-		{Counters(100), 100, "SET counter:000000000099 0"},
-		{Groups(100, 1), 10, "MSET {000000000009}:0 x {000000000009}:1 x {000000000009}:2 x {000000000009}:3 x {000000000009}:4 x " +
-			"{000000000009}:5 x {000000000009}:6 x {000000000009}:7 x {000000000009}:8 x {000000000009}:9 x"},
 	} {
 		f := test.filling
 		if got := strings.Join(f.add(nil, f.commands()-1), " "); f.commands() != test.commands || got != test.want {
@@ -205,30 +202,6 @@ func TestParseStatus(t *testing.T) {
 	for _, bad := range []string{"", "VmRSS:\t12 MB\n", "VmRSS:\tx kB\n"} {
 		if got, err := parseStatus(bad); err == nil {
 			t.Errorf("%q gives %v", bad, got)
-		}
-	}
-}
-
-func TestParseCollector(t *testing.T) {
-	const metrics = `{"/gc/cycles/total:gc-cycles": 4, "/cpu/classes/gc/total:cpu-seconds": 0.25, "/other": [],
-		"/sched/pauses/total/gc:seconds": [{"at_most": 0.00002, "count": 7}, {"at_most": 0.003, "count": 1}]}`
-	c, err := parseCollector(strings.NewReader(metrics))
-	if err != nil || c.Cycles != 4 || c.Processor != 250*time.Millisecond || len(c.Pauses) != 2 {
-		t.Fatalf("got %+v, %v", c, err)
-	}
-	if got := c.LongestPause(Collector{}); got != 3*time.Millisecond {
-		t.Errorf("the longest pause took %v", got)
-	}
-	earlier := Collector{Pauses: []Pause{{20 * time.Microsecond, 5}, {3 * time.Millisecond, 1}}}
-	if got := c.LongestPause(earlier); got != 20*time.Microsecond {
-		t.Errorf("the longest of the later pauses took %v", got)
-	}
-	if got := c.LongestPause(c); got != 0 {
-		t.Errorf("without a pause the longest took %v", got)
-	}
-	for _, bad := range []string{"", "{}", strings.Replace(metrics, "seconds\": 0.25", "seconds\": \"x\"", 1)} {
-		if got, err := parseCollector(strings.NewReader(bad)); err == nil {
-			t.Errorf("%q gives %+v", bad, got)
 		}
 	}
 }

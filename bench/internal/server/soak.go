@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -127,4 +128,13 @@ func (s *Server) readSnapshot(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// busProtection returns the settings for a new cluster secret, or for TLS between the nodes.
+func (f *Fleet) busProtection(tls bool) ([]string, error) {
+	if !tls {
+		return []string{"--cluster-secret", rand.Text() + rand.Text()}, nil
+	}
+	files, err := f.certificate()
+	return append(files, "--tls-cluster", "yes"), err
 }
