@@ -32,7 +32,7 @@ type block struct {
 // add adds the coverage profile of one batch, whose lines are "file:range statements count".
 func (b blocks) add(profile string) error {
 	for line := range strings.Lines(profile) {
-		if !strings.HasPrefix(line, module+"core/") && !strings.HasPrefix(line, module+"internal/") {
+		if !strings.HasPrefix(line, module+"core/") {
 			continue
 		}
 		var name string

@@ -31,7 +31,7 @@ func measure(seeds, profile string, jobs int) (*measurement, error) {
 	defer os.RemoveAll(directory)
 	program := filepath.Join(directory, "embersim")
 	// A program writes its counters only if its main package has some.
-	const covered = "-coverpkg=./core/...,./core/replication/internal/hearing,./core/planner,./core/replication/shardhost,./cmd/embersim"
+	const covered = "-coverpkg=./core/...,./cmd/embersim"
 	if err := command(directory, "go", "build", "-cover", covered, "-o", program, "./cmd/embersim").Run(); err != nil {
 		return nil, fmt.Errorf("building embersim: %w", err)
 	}

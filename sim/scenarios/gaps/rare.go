@@ -14,7 +14,7 @@ import (
 // dataPackages are the packages of the core that decide when data are kept, sent and deleted.
 var dataPackages = []string{
 	"core/internal/export", "core/internal/ownership", "core/internal/reshard", "core/internal/save", "core/internal/shard",
-	"core/migration", "core/replication", "core/store/replies", "core/store/datalog",
+	"core/migration", "core/replication", "core/store/datalog", "core/store/replies",
 }
 
 // A branch is a basic block of dataPackages that few runs execute.
