@@ -46,16 +46,20 @@
 //	What happens in a step?                        node.go, event.go
 //	When is a reply sent?                          replies.go
 //	What happens to it if the primary is deposed?  replies.go
-//	What does a primary without a lease do?        internal/store/lease.go
-//	When is the data log rewritten?                internal/store/rewrite.go
-//	When are the keys of a lost slot deleted?      internal/store/ownership.go
+//	What does a primary without a lease do?        internal/shard/lease.go
+//	When is the data log rewritten?                internal/shard/rewrite.go
+//	When are the keys of a lost slot deleted?      internal/shard/ownership.go
 //	Why does a command wait, and until when?       postpone.go
-//	What if the role changes during a script?      script_keys.go, internal/store/script.go
+//	What if the role changes during a script?      script_keys.go, internal/shard/script.go
 //	When does a replica apply a write?             replication/doc.go
 //	What does a restarted primary do?              replication/restart.go
 //	How does a node join a cluster?                membership/meet.go, membership/join.go
-//	What differs in standalone mode?               standalone.go, primary_port.go, keyspace/databases.go
+//	What differs in standalone mode?               standalone.go, primary_port.go, sentinel.go
 //	When do keys expire, when are they evicted?    expiry*.go, internal/eviction
+//	When is memory returned to the system?         internal/eviction/reclaimer.go
+//	Which slots are in a backup's snapshot?        export_slots.go
+//	What does a client keep through a handover?    internal/clients/move_table.go
+//	How does long work leave time for clients?     step/pace.go, internal/scripting/slices.go
 //
 // # The path of a command
 //
@@ -74,10 +78,10 @@
 // One step handles a replica's acknowledgement and sends the replies that waited for it:
 //
 //	cluster.go                     clusterHost.Receive gets it from the bus
-//	internal/store/replication.go  Store.Receive passes it to the replication machine
+//	internal/shard/replication.go  Store.Receive passes it to the replication machine
 //	replication/follower.go        handleState records what the replica has
 //	replication/primary.go         commit finds the last entry that all in-sync members have
-//	internal/store/commit.go       Commits.advance marks that entry's log records as committed
+//	internal/shard/commit.go       Commits.advance marks that entry's log records as committed
 //	replies.go                     releaseCommitted sends their replies, and resumes the clients
 //
 // # The parts
@@ -91,7 +95,7 @@
 //	batch      parsing and prefetching                       window.go
 //	blocking   clients in BLPOP and its like                 blocking.go
 //	scripting  scripts and functions                         scripting.go
-//	store      data log, replication, role, slot ownership   store.go
+//	shard      data log, replication, role, slot ownership   store.go
 //	save       SAVE, the save points and SHUTDOWN            save.go
 //	export     RDB files for SYNC                            save.go
 //	eviction   maxmemory                                     eviction.go

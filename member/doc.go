@@ -35,4 +35,11 @@
 // [Options.Cluster] rules that out.
 //
 // Health is each member's own opinion, from SWIM with Lifeguard.
+//
+// # Where to look
+//
+//	How does a service's state move?    mover.go, gate.go
+//	How is it replicated?               replicator.go, placer.go
+//	How is it kept on disk?             data_log.go, log_record.go, recovery.go
+//	Which duties does the store share?  duties.go, core/replication/shardhost/doc.go
 package member

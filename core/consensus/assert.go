@@ -10,7 +10,7 @@ import (
 
 // This file asserts the rules that this package adds to raft. Safety checks raft's own.
 
-// An asserter is a StateMachine that says whether assertions run; see package assert.
+// An asserter is a StateMachine that says whether assertions run; see package marks.
 type asserter interface{ Asserts() bool }
 
 func assertsFor(state StateMachine) bool {

@@ -111,6 +111,10 @@
 // and indexes must be possible, and any configuration must be consistent. A rejected message is
 // counted and changes nothing.
 //
+// # Where to look
+//
+//	When may a restored voter vote?  restored.go
+//
 // # Sources
 //
 //   - Ongaro, Ousterhout: In Search of an Understandable Consensus Algorithm (Extended Version),

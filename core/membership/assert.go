@@ -12,7 +12,7 @@ import (
 // This file asserts the invariants of the node log and of the way in which configurations are
 // proposed and applied.
 
-// asserts reports whether assertions run; see package assert.
+// asserts reports whether assertions run; see package marks.
 func (n *Node) asserts() bool { return n.options.Marks != nil }
 
 // Asserts makes the raft machine run its assertions too.

@@ -29,4 +29,9 @@
 //
 // A Node is deterministic and does no I/O. It reads the time from a step.Current, emits its effects
 // there, and calls the rest of the server through Host.
+//
+// # Where to look
+//
+//	How does a password keep other nodes out?           admission.go, core/bus_passwords.go
+//	When does a node with --cluster-init fence itself?  conflict.go
 package membership

@@ -11,7 +11,7 @@ import (
 // This file asserts what must be true when a phase begins or keys are sent, and what holds after
 // Follow and Advance. Check compares the machine with the configuration.
 
-// asserts reports whether assertions run; see package assert.
+// asserts reports whether assertions run; see package marks.
 func (m *Machine) asserts() bool { return m.marks != nil }
 
 func (m *Machine) assert(holds bool, invariant string, values ...uint64) {

@@ -283,4 +283,14 @@
 //     and TAKEOVER calls TakeOver. A new epoch on either side ends an attempt at slot migration.
 //   - A node that shuts down or whose disk fails says so in Observation.Fitness, and as a primary
 //     calls Resign.
+//
+// # Where to look
+//
+//	Which messages does a primary delay?        batching.go
+//	How do large writes travel?                 parts.go
+//	Why did a replica leave the in-sync set?    report.go
+//	How does a replica catch up from the log?   catch_up.go
+//	Who is at fault when a primary is missing?  internal/health/dispute.go, internal/hearing
+//	How does a replica take over?               replica.go, takeover.go, primary.go
+//	How does a primary hand over, or restart?   handover.go, restart.go
 package replication

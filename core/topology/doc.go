@@ -43,4 +43,9 @@
 //
 // The formats follow the command pages CLUSTER NODES, CLUSTER SLOTS, CLUSTER SHARDS and CLUSTER
 // INFO of Redis 7.2.
+//
+// # Where to look
+//
+//	How does a cluster change its formats?  format.go, core/internal/ownership/upgrade.go
+//	Which copies of a slot must be kept?    placement.go
 package topology

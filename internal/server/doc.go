@@ -59,4 +59,14 @@
 //
 // Package core/store/settings parses the settings that CONFIG SET can change, and reconfigure applies
 // them. CONFIG REWRITE writes all settings to the file that the node was started with.
+//
+// # Where to look
+//
+//	Does a node start from its log, a dump or an AOF?  nodedir/start_rule.go, nodedir/dump_record.go
+//	How does it adopt a Redis Cluster's nodes.conf?    nodedir/take_over.go, bootstrap/nodes_conf.go
+//	When is a write synced to disk?                    storage/logdriver/machine.go (plan)
+//	What happens when a disk fills up?                 ballast.go
+//	When is memory returned to the system?             daemon/scavenger.go
+//	Where is a client's TLS encrypted?                 tls_ports.go, clientio/tls_records.go
+//	How does any node lead a client to the primary?    relay/doc.go
 package server

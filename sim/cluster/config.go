@@ -124,7 +124,7 @@ type Config struct {
 	ShareOffsets bool
 	// ShareClocks is core.Options.ShareClocks.
 	ShareClocks bool
-	// Scale makes all size thresholds small; see points.Scale. It also applies to the backlogs,
+	// Scale makes all size thresholds small; see marks.Scale. It also applies to the backlogs,
 	// windows and frames of replication and raft.
 	Scale int
 	// MaxMemory is maxmemory on all nodes, in bytes. 0 means no limit.

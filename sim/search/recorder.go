@@ -12,7 +12,7 @@ import (
 )
 
 // The results of a shard are lines of JSON: a header, a Run for each seed, and a trailer.
-// That is the format of package sweep, with more fields in the first line and in the last.
+// That is the format of line.go, with more fields in the first line and in the last.
 const resultsSuffix = ".jsonl"
 
 type header struct {

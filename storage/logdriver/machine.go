@@ -13,7 +13,7 @@ type Machine struct {
 	Limits Limits
 	// RetryDelay is the delay before the next attempt to reopen. It grows until a sync succeeds.
 	RetryDelay time.Duration
-	// Asserts turns assertions on, for a simulation or a test; see package assert.
+	// Asserts turns assertions on, for a simulation or a test; see package marks.
 	Asserts bool
 
 	policy Policy

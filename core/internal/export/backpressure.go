@@ -29,7 +29,7 @@ const (
 	progressBytes        = 1 << 20
 	readerTimeout        = 5 * time.Second
 	replicaReaderTimeout = 2 * time.Second
-	// slowStart is the delay of points.SlowSnapshot.
+	// slowStart is the delay of marks.SlowSnapshot.
 	slowStart = 100 * time.Millisecond
 )
 

@@ -11,4 +11,10 @@
 //	configuration, health ─► Next ─► the nodes concerned consent ─► raft, if the version is the same
 //	      ▲                                                               │
 //	      └───────────────────────────────────────────────────────────────┘
+//
+// # Where to look
+//
+//	How does a cluster form its shards and repair itself?  core/planner/doc.go
+//	How do primaries return to a zone?                     primaries.go, core/planner/primaries.go
+//	When is a node ready?                                  core/readiness.go, readiness.go
 package placement

@@ -9,7 +9,7 @@ import (
 // This file asserts that the parts of the store agree with each other, with the data log and with
 // the replication machine.
 
-// asserts reports whether assertions run; see package assert.
+// asserts reports whether assertions run; see package marks.
 func (s *Store) asserts() bool { return s.marks != nil }
 
 func (s *Store) assert(holds bool, invariant string, values ...uint64) {

@@ -51,4 +51,13 @@
 //	replica_migration.go  moving a spare replica to an orphaned primary
 //	messages.go       Links: the framing of messages between members
 //	offsets.go        Offsets: the replication offsets of other shards
+//
+// # Where to look
+//
+//	Which roles can a node have?                          role.go
+//	How does a replica catch up from the data log?        log_reader.go
+//	What is left of a replica's keys during a full sync?  old_copy.go
+//	What happens when a disk stalls?                      sync_watch.go
+//	What happens when a disk fills up?                    reserve.go
+//	When is the target of a migration ready?              secure.go
 package shard

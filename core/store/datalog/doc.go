@@ -30,4 +30,9 @@
 // # Recovery
 //
 // [Replay] rebuilds the data from the records when the node starts.
+//
+// # Where to look
+//
+//	What bounds the size of the log?                      pace.go
+//	What is left of a replica's keys during a full sync?  full_sync.go
 package datalog

@@ -118,6 +118,14 @@
 // The keys and values that a Space returns are borrowed: they alias its memory and are valid only
 // until the next Apply or Compact.
 //
+// # Where to look
+//
+//	How large may a value, a mutation or a record be?  limits.go
+//	How does a rewrite go on after a restart?          copy_resume.go
+//	How does a large key arrive in pieces?             staging.go
+//	How does a copy cursor follow MOVE?                copy_revisit.go
+//	How does a database map to a slot?                 databases.go
+//
 // # References
 //
 //   - Bronson and Shi, "Open-sourcing F14 for faster, more memory-efficient hash tables" (2019):

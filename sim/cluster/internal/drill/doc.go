@@ -12,4 +12,10 @@
 // It may compare facts (expect, must), and require that something happens within a limit (require).
 // Both apply on every seed. A limit must therefore follow from the cluster's timeouts, as deadline
 // and servesWithin do, and not from how long the step usually takes.
+//
+// # Adding a drill
+//
+//  1. Write it here, and add it to the table drills. skips says where it does not apply, and must
+//     sends a command.
+//  2. Make the scenario "drills" draw it, and plant a bug that says "caught-by: drill".
 package drill

@@ -5,6 +5,19 @@
 // edits.go have the changes to existing files. No edit adds a line, so stack traces keep their line
 // numbers. Any change makes the go command compile the whole standard library again, so logic
 // belongs in package kernel.
+//
+// # Changing the patched library
+//
+// The overlay adds the files below _added to Go's standard library, and edits its text. After a
+// change, rewrite the golden diff of each supported release, and read the difference:
+//
+//	go test ./sim/goroutines/internal/overlay -run Golden -rewrite
+//	GOTOOLCHAIN=go1.27.3 go test ./sim/goroutines/internal/overlay -run Golden -rewrite
+//
+// For a new release of Go, add it to releases in overlay.go. The test then lists each edit that no
+// longer matches. An edit can match and still be incomplete, so compare the new diff with the last
+// one, and run the tests of sim/goroutines/... The nightly workflow tries that on the next release
+// candidate.
 package overlay
 
 import (
