@@ -17,9 +17,7 @@ import (
 func (f *Fleet) StartSoakShard(ctx context.Context, kind string) (s *Shard, err error) {
 	settings := []string{"--cluster-allow-replica-migration", "no"} // or a node without slots becomes a replica
 	if kind == Ember {
-		if settings, err = f.busProtection(false); err != nil {
-			return nil, err
-		}
+		settings = []string{"--cluster-secret", rand.Text() + rand.Text()}
 	}
 	if s, err = f.startLoggedShard(ctx, kind, settings); err != nil {
 		return nil, err
@@ -128,13 +126,4 @@ func (s *Server) readSnapshot(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-// busProtection returns the settings for a new cluster secret, or for TLS between the nodes.
-func (f *Fleet) busProtection(tls bool) ([]string, error) {
-	if !tls {
-		return []string{"--cluster-secret", rand.Text() + rand.Text()}, nil
-	}
-	files, err := f.certificate()
-	return append(files, "--tls-cluster", "yes"), err
 }
