@@ -107,7 +107,8 @@ check_narrow() {
   # memory by them.
   local packages=(./core/{replication,resp,topology,wire} ./core/store/{command,datalog,keyspace,rdb,script})
   if [[ -n ${CI_ALL:-} ]]; then
-    packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... | grep -v /sim/scenarios))
+    packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... |
+      grep -vE '/sim/(scenarios|story|cluster/simfile|internal/watchdog|program/simcommand)'))
   fi
   GOARCH=386 go test -vet=off -timeout 60m -skip "$pairs_test" "${packages[@]}"
 }

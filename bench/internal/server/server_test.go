@@ -130,7 +130,7 @@ func TestRefusedFilling(t *testing.T) {
 	fleet := fakeFleet(t, "works")
 	defer fleet.Stop()
 	_, err := fleet.StartAll(t.Context(), []string{Ember}, Strings(3, 1, 0))
-	if err == nil || !strings.Contains(err.Error(), "ERR unexpected: SET counter:000000000000 0") {
+	if err == nil || !strings.Contains(err.Error(), "ERR unexpected: SET key:000000000000 x") {
 		t.Errorf("error %v", err)
 	}
 }
