@@ -14,6 +14,7 @@ linters:
     - depguard
     - errcheck
     - forbidigo
+    - funlen
     - govet
     - ineffassign
     - misspell
@@ -41,6 +42,10 @@ linters:
         - (*net.conn).SetDeadline
         - (*net.conn).SetReadDeadline
         - (*net.conn).SetWriteDeadline
+    funlen:
+      lines: 118 # 120 with the first and the last
+      statements: -1
+      ignore-comments: false
     govet:
       enable:
         - nilness
@@ -80,8 +85,6 @@ linters:
           arguments: [disable-stuttering-check]
         - name: file-length-limit
           arguments: [{max: 600}]
-        - name: function-length
-          arguments: [0, 118] # statements are not limited; 120 lines with the first and the last
         - name: identical-branches
         - name: modifies-value-receiver
         - name: package-comments
@@ -132,6 +135,8 @@ linters:
             - "!**/internal/{checks,server,testing,tools}/**"
             - "!**/sim/program/simcommand/**" # the command line of every simulator
             - "!**/sim/scenarios/gaps/**" # a command
+            - "!**/sim/search/searchtest/**" # it reads the flags of go test, and handles an interrupt
+            - "!**/sim/goroutines/internal/kernel/**" # it resets a simulated program's globals
             - "!$test"
             - "!${config-path}/*.go" # package ember takes a slog.Logger
           deny:
@@ -161,14 +166,19 @@ linters:
       # Tests and the nested modules need no doc comments, and may be long.
       - path: _test\.go|^(bench/durable|examples|integration|sim/hosts)/
         linters: [revive]
-        text: "^(exported|package-comments|file-length-limit|function-length):"
+        text: "^(exported|package-comments|file-length-limit):"
+      - path: _test\.go|^(bench/durable|examples|integration|sim/hosts)/
+        linters: [funlen]
       # The form of a comment is a matter of taste.
       - linters: [revive]
-        text: should be of the form
+        text: should be of the form|should have its own declaration
+      # The values of an enumeration are documented by their type, and Kind by topology.Command.
+      - linters: [revive]
+        text: or a comment on this block|exported method \w+\.Kind should
       # Any call would slow down Lua's flat switch of instructions.
       - path: ^core/store/lua/execute\.go
-        source: ^func .*execute\(
-        text: "^function-length:"
+        linters: [funlen]
+        text: "'execute'"
       # These tests sleep in simulated time.
       - path: ^sim/goroutines/.*_test\.go
         linters: [forbidigo]

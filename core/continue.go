@@ -25,7 +25,7 @@ type continued struct {
 
 // Continue implements command.Server.
 func (n commandHost) Continue(next command.Continuation) {
-	n.continued = append(n.continued, continued{client: n.clients.Current, reply: n.clients.AnswerLater(), next: next})
+	n.Node.continued = append(n.continued, continued{client: n.clients.Current, reply: n.clients.AnswerLater(), next: next})
 	n.clients.Current.Held |= clients.HeldByCommand
 }
 

@@ -55,7 +55,7 @@ func (n commandHost) CancelSlotMigrations() bool { return n.reshard.CancelSlotMi
 func (n commandHost) CancelTasks(name string) bool { return n.reshard.CancelTasks(name) }
 
 // Disclaim implements command.Server.
-func (n commandHost) Disclaim(set slots.Set) { n.disclaimed = n.disclaimed.Union(set) }
+func (n commandHost) Disclaim(set slots.Set) { n.Node.disclaimed = n.disclaimed.Union(set) }
 
 // Disclaimed implements command.Server.
 func (n commandHost) Disclaimed() slots.Set { return n.disclaimed }

@@ -158,7 +158,7 @@ func (c *Controls) askScheduler() (err error) {
 	if !c.AutoShard {
 		return nil
 	}
-	c.Shard, c.Scheduler, err = ShardFromEnvironment(os.LookupEnv)
+	c.Shard, c.Scheduler, err = shardFromEnvironment(os.LookupEnv)
 	if c.Scheduler == "" && c.IsSet(ShardControl) {
 		return fmt.Errorf("%s: no job scheduler has set its variables, so give a shard such as 1/8", c.sources[ShardControl])
 	}

@@ -16,7 +16,7 @@
 // searchtest does that for a testing.T.
 //
 // A sweep covers a [Range] of seeds, of which each machine runs every n-th ([Shard]).
-// [ShardFromEnvironment] derives a machine's shard from the variables that Kubernetes, Slurm and
+// shardFromEnvironment derives a machine's shard from the variables that Kubernetes, Slurm and
 // common CI systems set. Each machine writes JSON lines: a [Plan], a [Run] for each seed, and an
 // end line. A [Tally] merges those files in any order and detects missing and duplicate seeds.
 //

@@ -18,9 +18,10 @@ const horizon = 128
 
 // Explore returns an exploration of some kinds of faults.
 func Explore(c *Controls, kinds []Kind) *Exploration {
-	return &Exploration{seeds: Consecutive(c), explorer: NewExplorer(kinds, c.Seeds.First), ended: map[uint64]Run{}}
+	return &Exploration{seeds: Consecutive(c), explorer: newExplorer(kinds, c.Seeds.First), ended: map[uint64]Run{}}
 }
 
+// Next returns the next trial, or false if there is none or too many are pending.
 func (e *Exploration) Next() (Trial, bool) {
 	e.catchUp(horizon - 1)
 	if len(e.pending) >= horizon {
@@ -34,6 +35,7 @@ func (e *Exploration) Next() (Trial, bool) {
 	return trial, ok
 }
 
+// Learn records the outcome of a trial, which guides later ones.
 func (e *Exploration) Learn(outcome *Outcome) { e.ended[outcome.Seed] = outcome.Run }
 
 // catchUp passes runs to the explorer in order, until only lag are pending or the next has not

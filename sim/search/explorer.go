@@ -49,8 +49,8 @@ type feature struct {
 // frequencies are the mean intervals with which a kind is switched on.
 var frequencies = []string{"300ms", "2s"}
 
-// NewExplorer returns an explorer for the given kinds. The seed determines its choices.
-func NewExplorer(kinds []Kind, seed uint64) *Explorer {
+// newExplorer returns an explorer for the given kinds. The seed determines its choices.
+func newExplorer(kinds []Kind, seed uint64) *Explorer {
 	return &Explorer{kinds: kinds, source: random.Derive(seed, "mixes"), seen: map[feature]bool{}}
 }
 

@@ -12,7 +12,7 @@ func TestExplorerFollowsCoverage(t *testing.T) {
 	for _, name := range []string{"crash", "loss", "pause", "delay", "reset", "kill"} {
 		kinds = append(kinds, Kind{name, true})
 	}
-	e := NewExplorer(kinds, 1)
+	e := newExplorer(kinds, 1)
 	for seed := range uint64(600) {
 		mix := e.Next()
 		run := &Run{Seed: seed, Marks: map[string]uint64{"usual": 1}}
@@ -41,7 +41,7 @@ func TestExplorerFollowsCoverage(t *testing.T) {
 }
 
 func TestEveryThirdRunUsesTheSeedsMix(t *testing.T) {
-	e := NewExplorer([]Kind{{Name: "crash"}}, 1)
+	e := newExplorer([]Kind{{Name: "crash"}}, 1)
 	for range 30 {
 		if mix := e.Next(); mix != nil {
 			t.Fatalf("the first of three has the mix %v", mix)

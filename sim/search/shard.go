@@ -87,11 +87,11 @@ var schedulers = []scheduler{
 	{name: "Buildkite", index: "BUILDKITE_PARALLEL_JOB", count: "BUILDKITE_PARALLEL_JOB_COUNT"},
 }
 
-// ShardFromEnvironment returns the shard that a job scheduler has assigned to this process, and the
+// shardFromEnvironment returns the shard that a job scheduler has assigned to this process, and the
 // scheduler's name. Without a scheduler it returns the zero Shard and "". Pass os.LookupEnv as
 // lookup. An index without a consistent count is an error, because guessing would silently skip
 // seeds.
-func ShardFromEnvironment(lookup func(name string) (value string, set bool)) (Shard, string, error) {
+func shardFromEnvironment(lookup func(name string) (value string, set bool)) (Shard, string, error) {
 	for _, s := range schedulers {
 		if _, set := lookup(s.index); set {
 			shard, err := s.shard(lookup)

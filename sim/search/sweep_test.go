@@ -97,7 +97,7 @@ func TestShardFromEnvironment(t *testing.T) {
 		{Shard{3, 3}, "CircleCI", []string{"CIRCLE_NODE_INDEX=2", "CIRCLE_NODE_TOTAL=3"}},
 		{Shard{1, 3}, "Buildkite", []string{"BUILDKITE_PARALLEL_JOB=0", "BUILDKITE_PARALLEL_JOB_COUNT=3"}},
 	} {
-		shard, scheduler, err := ShardFromEnvironment(environment(test.variables...))
+		shard, scheduler, err := shardFromEnvironment(environment(test.variables...))
 		if err != nil || shard != test.want || scheduler != test.scheduler {
 			t.Errorf("%v: %v of %q, %v", test.variables, shard, scheduler, err)
 		}
@@ -112,7 +112,7 @@ func TestIndexWithoutCountIsAnError(t *testing.T) {
 		{"SLURM_ARRAY_TASK_ID=3", "SLURM_ARRAY_TASK_MIN=4", "SLURM_ARRAY_TASK_COUNT=4"},
 		{"SLURM_ARRAY_TASK_ID=3", "SLURM_ARRAY_TASK_MIN=0", "SLURM_ARRAY_TASK_COUNT=4", "SLURM_ARRAY_TASK_STEP=2"},
 	} {
-		if shard, _, err := ShardFromEnvironment(environment(variables...)); err == nil {
+		if shard, _, err := shardFromEnvironment(environment(variables...)); err == nil {
 			t.Errorf("%v was accepted as %v", variables, shard)
 		}
 	}
