@@ -31,7 +31,7 @@ func (n *Node) SavesAtEnd() bool { return n.saves.NeededBeforeStop(&step.StopOpt
 func (n commandHost) Export(ctx *command.Context) {
 	switch {
 	case ctx.Session.Sync.Slots != "":
-		wanted, err := (slotExport{n.Node}).announce(ctx)
+		wanted, err := slotExport(n).announce(ctx)
 		if err != nil {
 			ctx.Reply.Error(err.Error())
 			return

@@ -66,7 +66,8 @@ func TestUncommittedEntriesShowALossOnlyUnderAsynchronousReplication(t *testing.
 	own, theirs := Position{Epoch: 3, Number: 4}, Position{Epoch: 3, Number: 6}
 	for _, test := range []struct{ async, inSync, short bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
 		f := &follower{id: wire.NodeID{2}}
-		m := &Machine{primary: &primaryState{others: []*follower{f}}, start: Start{Boot: 2, Since: 1}, settings: Settings{Async: test.async}}
+		m := &Machine{primary: &primaryState{others: []*follower{f}}, start: Start{Boot: 2, Since: 1}}
+		m.settings.Async = test.async
 		m.log.reset(own)
 		if test.inSync {
 			m.shard.InSync = []wire.NodeID{f.id}

@@ -134,7 +134,8 @@ func (p *pair) newNode(self topology.Node, state *topology.State) *testNode {
 	records := membership.FoundingLog(self.ID, 0, state)
 	log := membership.Recovered{Position: uint64(len(records)), Records: records}
 	var err error
-	if n.env.Cluster, err = membership.New(options, &set.BusSettings, n.env.At, &n.env.Counters.Bus, clusterHost{&n.Store}, log); err != nil {
+	n.env.Cluster, err = membership.New(options, &set.BusSettings, n.env.At, &n.env.Counters.Bus, clusterHost{&n.Store}, log)
+	if err != nil {
 		p.t.Fatal(err)
 	}
 	n.Init(&n.env, n, Options{DataLog: true, Replication: replication.DefaultOptions()})

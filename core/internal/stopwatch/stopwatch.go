@@ -87,7 +87,8 @@ func (sw *Stopwatch) AddSeries(spec *command.Spec, args [][]byte, times int) {
 
 // MeasureReply records the size of a large reply to a command that is timed in a group.
 func (sw *Stopwatch) MeasureReply(spec *command.Spec, args [][]byte, size int) {
-	sw.context.Statistics.Measure(&command.Execution{Spec: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}, size, sw.settings)
+	execution := command.Execution{Spec: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}
+	sw.context.Statistics.Measure(&execution, size, sw.settings)
 }
 
 // TimePiece runs and times one piece of a long-running command.

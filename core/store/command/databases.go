@@ -208,9 +208,6 @@ func (c *Context) findIn(slot slots.Slot, key []byte) (value keyspace.Value, fou
 	return value, found
 }
 
-// copiedPage is the approximate size of the pieces in which a value is copied to another database.
-const copiedPage = 64 << 10
-
 // keyCount returns the number of keys in the client's database, expired ones included.
 func (c *Context) keyCount() int {
 	if c.standalone() {

@@ -77,7 +77,9 @@ type scope struct {
 var deterministic = []scope{
 	{packages: "core/**"},
 	// A sweep must choose and count its seeds alike on every machine. The rest of search runs them.
-	{packages: "sim/search", files: []string{"explorer.go", "features.go", "line.go", "range.go", "service.go", "shard.go", "share.go", "tally.go"}},
+	{packages: "sim/search", files: []string{
+		"explorer.go", "features.go", "line.go", "range.go", "service.go", "shard.go", "share.go", "tally.go",
+	}},
 	{packages: "sim/**"},
 	{packages: "storage", also: []string{"sync"}}, // a real node syncs the log in another goroutine
 	{packages: "storage/disksim"},

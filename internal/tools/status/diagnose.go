@@ -353,7 +353,9 @@ func (f *findings) checkCluster(c *survey.Cluster) {
 // checkFormats names the nodes that a cluster has left behind at an old format level. One that was only cut
 // off meanwhile serves by its last configuration, because it cannot read a later one.
 func (f *findings) checkFormats(c *survey.Cluster) {
-	hasRisen := func(n *survey.Node) bool { return n.Number("cluster_format_level") >= int64(topology.LowestServedFormat) }
+	hasRisen := func(n *survey.Node) bool {
+		return n.Number("cluster_format_level") >= int64(topology.LowestServedFormat)
+	}
 	if !slices.ContainsFunc(c.Nodes, hasRisen) {
 		return
 	}

@@ -15,7 +15,9 @@ func TestRareBranches(t *testing.T) {
 	}
 	tested := blocks{"core/store/datalog/a.go:8.11,9.2": {1, 1}, "core/store/datalog/a.go:3.9,4.2": {1, 0}}
 	got, err := rareBranches(swept, tested, func(string) ([]byte, error) { return []byte(source), nil })
-	want := []branch{{"core/store/datalog/a.go", 3, rareBatches, false, "if rare {"}, {"core/store/datalog/a.go", 8, 0, true, "if tested {"}}
+	want := []branch{
+		{"core/store/datalog/a.go", 3, rareBatches, false, "if rare {"}, {"core/store/datalog/a.go", 8, 0, true, "if tested {"},
+	}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
