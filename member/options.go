@@ -152,6 +152,7 @@ func hostOf(at netip.AddrPort) string {
 
 func (o *Options) settings() (s membership.Settings, err error) {
 	s = membership.DefaultSettings()
+	s.HoldUpgrade = true // members use nothing of a higher format level, and the last release can join at this one
 	if o.FailureTimeout != 0 {
 		if o.FailureTimeout < 100*time.Millisecond || o.FailureTimeout > time.Hour {
 			return s, fmt.Errorf("member: FailureTimeout %v is not between 100ms and 1h", o.FailureTimeout)
