@@ -43,6 +43,11 @@ func (n *Node) admit(c *clients.Client, p *clients.Request) error {
 			p.Keys = c.QueueKeys
 		}
 	}
+	if s.FollowsRedirects {
+		if err := n.redirectToPrimary(c, p.Spec); err != nil {
+			return err
+		}
+	}
 	if p.Keys != clients.Keyless && !(p.Keys == clients.OneSlot && n.slots.Stable.Contains(p.Slot) && n.serving) {
 		if err := n.redirect(c, p); err != nil {
 			return err

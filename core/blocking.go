@@ -137,7 +137,9 @@ func (n *Node) redirectWaiters() {
 			continue
 		}
 		p := w.Request
-		if err := n.redirect(w.Client, &p); err != nil {
+		if err := n.redirectToPrimary(w.Client, p.Spec); err != nil {
+			blockingHost{n}.Finish(w, err)
+		} else if err := n.redirect(w.Client, &p); err != nil {
 			blockingHost{n}.Finish(w, err)
 		} else if n.store.Status.LacksKeys() {
 			// Routing in a migrating slot needs the keys, and nothing else rechecks when they are

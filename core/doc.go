@@ -100,6 +100,7 @@
 //	export     RDB files for SYNC                            save.go
 //	eviction   maxmemory                                     eviction.go
 //	publish    published messages between nodes
+//	notices    pushes that report failovers and migrations
 //	stopwatch  the durations of commands
 //	slotload   the time and traffic of each slot
 //	waits      how long clients wait, and for what

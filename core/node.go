@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/eviction"
 	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/info"
+	"github.com/ember-cluster/ember/core/internal/notices"
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/propose"
@@ -105,6 +106,7 @@ type Node struct {
 	slots     roles.Roles
 	proposer  propose.Proposer
 	publisher publish.Publisher
+	notices   notices.Notifier
 	placement placement.Manager
 	sentinel  sentinel
 
@@ -370,13 +372,14 @@ func (n *Node) advanceCluster() {
 	if n.space.Standalone() {
 		n.sentinel.advance()
 	}
+	n.notices.Advance()
 	n.releaseCommitted()
 }
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
 	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(),
-		n.store.Acks.Deadline(), n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline)
+		n.store.Acks.Deadline(), n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline, n.notices.Deadline())
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the

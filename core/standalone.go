@@ -1,7 +1,11 @@
 package core
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
@@ -18,6 +22,32 @@ func primaryDownError(serveStaleData bool) command.Error {
 		return "MASTERDOWN Link with MASTER is down and this replica's data are incomplete or unconfirmed."
 	}
 	return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
+}
+
+// redirectToPrimary returns Valkey's REDIRECT if a replica should send a client that has declared
+// CLIENT CAPA redirect to the primary. That holds for a write and, without READONLY, for a read.
+func (n *Node) redirectToPrimary(c *clients.Client, spec *command.Spec) error {
+	s := &c.Session
+	if !s.FollowsRedirects || !n.space.Standalone() || s.PrimaryPort {
+		return nil
+	}
+	primary, assigned := n.State().PrimaryOf(0)
+	if !assigned || primary.ID == n.ID() {
+		return nil
+	}
+	reads := readsData(spec) || (spec == execSpec && slices.ContainsFunc(c.Queue, func(q clients.Queued) bool { return readsData(q.Spec) }))
+	if !c.ChangesData(spec) && (s.ReadOnly || !reads) {
+		return nil
+	}
+	n.counters.Redirects++
+	host, port := command.DataAddress(&n.view, s, &primary)
+	return redirect.Error("REDIRECT " + host + ":" + port)
+}
+
+// readsData reports whether a command is a read or a script. Valkey runs a script at the replica,
+// where its writes fail, so that an application with only scripts would never find the primary.
+func readsData(spec *command.Spec) bool {
+	return spec.Flags.Has(command.ReadOnly) || strings.HasPrefix(spec.Name, "eval") || strings.HasPrefix(spec.Name, "fcall")
 }
 
 // onPrimaryChanged tells the clients when the configuration names another primary. It runs before
@@ -58,7 +88,7 @@ func (n *Node) clientOpened(e *ClientOpened) {
 	}
 }
 
-// closeApplications closes the connections of clients that use the node as their primary. They do
+// closeApplications closes the connections of clients that use the node as their primary. Most do
 // not follow redirects, so only a closed connection makes them ask for the primary again. The
 // clients of the primary port move to the next primary instead.
 func (n *Node) closeApplications() {
@@ -69,6 +99,9 @@ func (n *Node) closeApplications() {
 		}
 		if c == nil || c.Session.Internal() || command.UsesSentinel(&c.Session) {
 			continue
+		}
+		if c.Session.FollowsRedirects && !c.Session.ReadOnly && c.Movable() {
+			continue // its next command on data gets REDIRECT
 		}
 		// An operator gets the reply to a change of the configuration, and the rest of a backup.
 		if len(c.Changes) == 0 && c.Session.LastCommand != "cluster|meet" && c.Held&clients.HeldByExport == 0 {

@@ -29,6 +29,8 @@ type Client struct {
 	Closed  bool
 	// HasWaited is set if the next command has used up its wait for a configuration update.
 	HasWaited bool
+	// HasBlocked is set once the client has been blocked on keys.
+	HasBlocked bool
 	// Out holds the replies and pushes that cannot be sent yet.
 	Out replies.Queue
 	// Input is the client's index in the inputs of the running batch, or -1.

@@ -69,6 +69,7 @@ func (t *Table) unreadBy(c *Client) int {
 func (t *Table) SetBlocked(c *Client, size int) {
 	t.queued += size - c.Session.Waiting
 	c.Session.Waiting = size
+	c.HasBlocked = true
 	c.Held |= HeldByKeys
 	if size == 0 {
 		c.Held &^= HeldByKeys

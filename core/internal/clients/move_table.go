@@ -79,10 +79,11 @@ var moveTable = []statePart{
 	{what: "CLIENT ID: an earlier one names no client of the next primary", fate: ofNode, fields: "ID Session.ID Connection"},
 	{
 		what: "what only CLIENT LIST shows", fate: ofNode,
-		fields: "CreatedWall UsedWall Received Sent LargestSent LastCommand FollowsRedirects",
+		fields: "CreatedWall UsedWall Received Sent LargestSent LastCommand",
 	},
-	{what: "bookkeeping", fate: ofNode, fields: "Ordinal Input HasWaited loggedOut lateInput reserved retained spareLists spareBytes"},
-	{what: "what only the clients of other ports have", fate: ofNode, fields: "Unix Sentinel Users Session.Asking"},
+	{what: "bookkeeping", fate: ofNode, fields: "Ordinal Input HasWaited HasBlocked loggedOut lateInput reserved retained spareLists spareBytes"},
+	{what: "what only the clients of other ports have", fate: ofNode, fields: "Unix Sentinel Users Session.Asking Notices"},
+	{what: "CLIENT CAPA, because the primary port never redirects", fate: ofNode, fields: "FollowsRedirects"},
 }
 
 // Movable reports whether a client could continue on another node without noticing.

@@ -29,6 +29,17 @@ var clientIdentitySpecs = []*Spec{
 		Run: clientName,
 	},
 	{
+		Name: "client|maint_notifications", Arity: -3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
+		Group: "connection", Since: "8.0.0", Summary: "Asks for a push when slots get a new primary, in cluster mode.", Complexity: "O(1)",
+		Arguments: []Argument{
+			{Name: "status", Type: OneOf, Arguments: []Argument{
+				{Name: "on", Type: TokenArgument, Token: "ON"}, {Name: "off", Type: TokenArgument, Token: "OFF"},
+			}},
+			{Name: "type", Type: StringArgument, Token: "MOVING-ENDPOINT-TYPE", Optional: true},
+		},
+		Run: setNotices,
+	},
+	{
 		Name: "client|setname", Arity: 3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
 		Group: "connection", Since: "2.6.9", Summary: "Sets the name of this connection.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "connection-name", Type: StringArgument}},
@@ -68,6 +79,33 @@ func declareCapabilities(c *Context) {
 		c.Session.FollowsRedirects = c.Session.FollowsRedirects || isWord(word, "redirect")
 	}
 	c.ok()
+}
+
+const (
+	errNoticesNeedCluster Error = "ERR CLIENT MAINT_NOTIFICATIONS is available only in cluster mode"
+	errNoticesNeedRESP3   Error = "ERR CLIENT MAINT_NOTIFICATIONS requires RESP3"
+)
+
+// endpointTypes are the values of MOVING-ENDPOINT-TYPE. They concern only the push MOVING, which a
+// node never sends.
+var endpointTypes = []string{"internal-ip", "internal-fqdn", "external-ip", "external-fqdn", "none"}
+
+// setNotices implements CLIENT MAINT_NOTIFICATIONS.
+func setNotices(c *Context) {
+	on, options := isWord(c.Args[2], "on"), c.Args[3:]
+	namesEndpoint := len(options) == 2 && isWord(options[0], "moving-endpoint-type") &&
+		slices.ContainsFunc(endpointTypes, func(name string) bool { return isWord(options[1], name) })
+	switch {
+	case !on && !isWord(c.Args[2], "off"), len(options) > 0 && !namesEndpoint:
+		c.fail(errSyntax)
+	case on && c.standalone():
+		c.fail(errNoticesNeedCluster)
+	case on && c.Session.Protocol != 3:
+		c.fail(errNoticesNeedRESP3)
+	default:
+		c.Sessions.SetNotices(c.Session, on)
+		c.ok()
+	}
 }
 
 func setClientInfo(c *Context) {

@@ -77,6 +77,8 @@ func sentinelSpec(name, summary string, named bool, run func(*sentinelView)) *Sp
 	}
 	if name == "failover" {
 		spec.Flags = Admin | NoScript | Stale
+		spec.Arity = -3
+		spec.Arguments = append(spec.Arguments, Argument{Name: "coordinated", Type: TokenArgument, Token: "COORDINATED", Optional: true})
 	}
 	spec.Run = func(c *Context) {
 		// Some clients take nil for the final answer, and ask another Sentinel only if this one is
@@ -126,13 +128,18 @@ func sentinelHost(view *topology.View, client *session.Session, node *topology.N
 
 // address returns the host and port at which the client reaches a node.
 func (s *sentinelView) address(node *topology.Node) (host, port string) {
-	if host = sentinelHost(s.view, s.client, node); host == "" {
+	return DataAddress(s.view, s.client, node)
+}
+
+// DataAddress returns where a client reaches a node's data in standalone mode.
+func DataAddress(view *topology.View, client *session.Session, node *topology.Node) (host, port string) {
+	if host = sentinelHost(view, client, node); host == "" {
 		host = "127.0.0.1"
-		if local, err := netip.ParseAddrPort(s.client.LocalAddress); err == nil {
+		if local, err := netip.ParseAddrPort(client.LocalAddress); err == nil {
 			host = local.Addr().Unmap().String()
 		}
 	}
-	return host, strconv.Itoa(int(dataPort(s.client, node)))
+	return host, strconv.Itoa(int(dataPort(client, node)))
 }
 
 // peerPort returns the port at which the client can use another node as it uses this one, or "".
@@ -283,7 +290,12 @@ func (c *Context) sentinelFields() []Field {
 	}
 }
 
+// sentinelFailover accepts Valkey's option COORDINATED, which describes every such failover.
 func sentinelFailover(s *sentinelView) {
+	if options := s.Args[3:]; len(options) > 1 || len(options) == 1 && !isWord(options[0], "coordinated") {
+		s.fail(errSyntax)
+		return
+	}
 	mode := Coordinated
 	if s.shard.Primary == s.view.Self {
 		mode = Resignation

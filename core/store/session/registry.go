@@ -24,6 +24,7 @@ type Registry struct {
 	channels [kinds]ordered.Map[string, *channel]
 	watches  ordered.Map[string, *watchers]
 	monitors ordered.Map[int64, *Session]
+	notified ordered.Map[int64, *Session]
 	tracking trackingTable
 	// spareWatchers are empty tables for reuse.
 	spareWatchers []*watchers
@@ -71,6 +72,7 @@ func (r *Registry) forget(s *Session) {
 	r.EndTransaction(s)
 	r.StopTracking(s)
 	r.StopMonitor(s)
+	r.SetNotices(s, false)
 	for kind := range kinds {
 		for s.subscriptions[kind].first != nil {
 			r.cancel(kind, s.subscriptions[kind].first)
@@ -89,9 +91,11 @@ func (r *Registry) Len() int { return ordered.Len(&r.sessions) }
 
 // All iterates over the open sessions in ID order. Sessions must not be opened or closed during the
 // iteration.
-func (r *Registry) All() iter.Seq[*Session] {
+func (r *Registry) All() iter.Seq[*Session] { return each(&r.sessions) }
+
+func each(sessions *ordered.Map[int64, *Session]) iter.Seq[*Session] {
 	return func(yield func(*Session) bool) {
-		for _, s := range ordered.All(&r.sessions) {
+		for _, s := range ordered.All(sessions) {
 			if !yield(s) {
 				return
 			}
@@ -137,6 +141,22 @@ func (r *Registry) StopMonitor(s *Session) {
 
 // Monitors returns the number of monitors.
 func (r *Registry) Monitors() int { return ordered.Len(&r.monitors) }
+
+// SetNotices records whether a session wants notices of failovers and migrations.
+func (r *Registry) SetNotices(s *Session, on bool) {
+	s.Notices = on && !s.closed
+	if s.Notices {
+		ordered.Put(&r.notified, s.ID, s)
+	} else {
+		ordered.Remove(&r.notified, s.ID)
+	}
+}
+
+// WantNotices reports whether any session wants notices.
+func (r *Registry) WantNotices() bool { return ordered.Len(&r.notified) > 0 }
+
+// Notified iterates over the sessions that want notices, under the same conditions as All.
+func (r *Registry) Notified() iter.Seq[*Session] { return each(&r.notified) }
 
 // AllowsFastPath reports whether no session is a monitor or tracks keys.
 func (r *Registry) AllowsFastPath() bool {

@@ -49,8 +49,11 @@ type Session struct {
 	Asking bool
 	// NoEvict and NoTouch are set by CLIENT NO-EVICT and CLIENT NO-TOUCH.
 	NoEvict, NoTouch bool
-	// FollowsRedirects is set by CLIENT CAPA redirect. Only the filters of CLIENT LIST use it.
+	// FollowsRedirects is set by CLIENT CAPA redirect. A replica in standalone mode then replies
+	// REDIRECT.
 	FollowsRedirects bool
+	// Notices is set by CLIENT MAINT_NOTIFICATIONS ON, through Registry.SetNotices.
+	Notices bool
 	// Waiting is the size in bytes of the command that is blocked on a key, or 0.
 	Waiting int
 	// Monitor is set by MONITOR.
