@@ -308,6 +308,8 @@ type ClientConfig struct {
 	Timeout time.Duration
 	// PrimaryPort makes the client send its operations to the primary port, in standalone mode.
 	PrimaryPort bool
+	// Notices makes the client send CLIENT MAINT_NOTIFICATIONS and follow SMIGRATED.
+	Notices bool
 	// Zone is the client's zone in Config.Distances. With 0 it is close to all nodes.
 	Zone   int
 	Policy ClientPolicy

@@ -183,6 +183,7 @@ func (c *ClientConfig) group() group {
 		optional(duration("backoff", &c.Policy.Backoff)), optional(duration("retry-for", &c.Policy.RetryFor)),
 		optional(integer("retries", &c.Policy.Retries)), optional(duration("connect-timeout", &c.Policy.ConnectTimeout)),
 		optional(flag("reload-on-failure", &c.Policy.ReloadOnFailure)), optional(duration("reload-every", &c.Policy.ReloadEvery)),
+		optional(flag("notices", &c.Notices)),
 	}}
 }
 

@@ -96,6 +96,17 @@ func (m *mix) drawSlotMetrics() {
 	}
 }
 
+// drawNotices makes most clients of some runs ask for notices of failovers and migrations.
+func (m *mix) drawNotices() {
+	source := m.stream("notices")
+	if !source.Chance(400_000) {
+		return
+	}
+	for i := range m.config.Clients {
+		m.config.Clients[i].Notices = source.Chance(700_000)
+	}
+}
+
 // drawUpgrade draws the settings that change in an upgrade.
 func drawUpgrade(upgrade *cluster.Upgrade, source *random.Stream) {
 	maybeSet(source, 500_000, &upgrade.ReplyBurst, 1, 2000)

@@ -135,6 +135,7 @@ func (m *mix) draw() {
 	m.drawFaultMix()
 	m.drawOtherEpisodes()
 	m.drawSlotMetrics()
+	m.drawNotices()
 }
 
 // drawLength draws whether the run is dense, and its focus. It sets the duration unless the user

@@ -56,6 +56,8 @@ type client struct {
 	home transport.Address
 	// primaryPort is set if the client sends its operations to the primary port.
 	primaryPort bool
+	// notices is set if the client asks for notices of failovers and migrations.
+	notices bool
 	// depth limits the operations in flight. Operations on one connection are pipelined.
 	depth       int
 	inFlight    int

@@ -48,7 +48,9 @@ type connection struct {
 	anyRole bool
 	// dropped is set once the client has abandoned the connection and ignores further replies.
 	dropped bool
-	// listener receives the push messages.
+	// notices is set if the client has asked for notices on the connection.
+	notices bool
+	// listener receives the other push messages.
 	listener func(push *resp.Value)
 	// file, if not nil, receives all further bytes, which are not RESP.
 	file *[]byte
@@ -89,6 +91,9 @@ func (c *client) connectionTo(address transport.Address, p purpose) *connection 
 	conn.anyRole = p.readOnly || p.sentinel
 	if p.readOnly {
 		conn.write(c, nil, "READONLY")
+	}
+	if c.notices {
+		c.askForNotices(conn)
 	}
 	return conn
 }
@@ -235,12 +240,17 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		reply := &c.reply
 		complete, err := conn.Next(reply)
 		unasked := len(conn.waiting) == 0
-		if err != nil || (!complete && unasked && conn.listener == nil) {
+		expectsPushes := conn.listener != nil || conn.notices
+		if err != nil || (!complete && unasked && !expectsPushes) {
 			c.cannotUse(conn.address, strconv.Quote(string(conn.Unread())))
 			return
 		}
 		if !complete {
 			return
+		}
+		if conn.notices && isNotice(reply) {
+			c.followNotice(conn, reply)
+			continue
 		}
 		if reply.Kind == resp.KindPush && conn.listener != nil && (unasked || !isSubscribeReply(reply)) {
 			conn.listener(reply)

@@ -25,6 +25,7 @@ type Config struct {
 	Style       Style
 	Timeout     time.Duration
 	PrimaryPort bool
+	Notices     bool
 	Zone        int
 	Policy      Policy
 }
@@ -83,6 +84,7 @@ func (g *Group) boot(index int, h *sim.Host) *client {
 		group: g, env: g.env, history: g.History, number: config.Number, host: h, random: h.Moments("client"), bus: h.Listen(1),
 		depth: config.Depth, style: config.Style, timeout: cmp.Or(config.Timeout, ReplyTimeout),
 		primaryPort: config.PrimaryPort && g.env.Standalone(), policy: config.Policy,
+		notices: config.Notices,
 	}
 	c.cache.fill(config.Cache, g.env.Initial, g.env.InitialMembers)
 	c.useTCPIfPatient()

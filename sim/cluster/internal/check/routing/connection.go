@@ -24,6 +24,7 @@ type connection struct {
 	waiting []spec.Command
 	// expected has the commands whose reply may be a redirect, in order.
 	expected []expected
+	notices  notices
 }
 
 // expected says which redirect the reply to a command may be.
@@ -63,6 +64,7 @@ func (b *boot) readInput(step *facts.Step) {
 			conn := b.connections[input.Client]
 			conn.tap.Requests(input.Bytes, func(args [][]byte) {
 				conn.waiting = append(conn.waiting, commandOf(args))
+				b.recordHandshake(conn, args)
 				if slot, opens := slotOpenedBy(args); opens {
 					b.opened.Add(slot)
 				}

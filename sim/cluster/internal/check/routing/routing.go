@@ -1,6 +1,6 @@
 // Package routing holds each node to the rules of routing in package spec. It judges every command
 // when the node executes or redirects it, because the reply may wait while the node's view changes.
-// A redirect that leaves the node must be one that was judged.
+// A redirect that leaves the node must be one that was judged. notices.go checks the push SMIGRATED.
 //
 // The requests come from the bytes of the clients' connections. The view is the node's own, which
 // may be out of date. Package configuration checks that raft has committed it, and package clients
@@ -16,6 +16,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -26,8 +27,10 @@ const check = "redirect"
 // Watch subscribes the check to a run.
 func Watch(cluster *monitor.Cluster) {
 	opened := new(cluster.InitiallyOpen)
+	var committed []*topology.State
+	cluster.Committed.Subscribe(func(change *facts.Change) { committed = append(committed, change.Before) })
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
-		b := &boot{Monitor: m, opened: opened, connections: map[core.ClientID]*connection{}}
+		b := &boot{Monitor: m, opened: opened, committed: &committed, connections: map[core.ClientID]*connection{}}
 		if m.Run.Databases > 0 {
 			m.Redirects.Subscribe(b.checkStandalone)
 			return
@@ -37,6 +40,8 @@ func Watch(cluster *monitor.Cluster) {
 		m.Executes.Subscribe(b.executes)
 		m.Refuses.Subscribe(b.refuses)
 		m.Redirects.Subscribe(b.checkSent)
+		m.Effect.Subscribe(b.checkNotices)
+		m.Stepped.Call(b.recordState)
 	})
 }
 
@@ -47,6 +52,10 @@ type boot struct {
 	opened      *slots.Set
 	connections map[core.ClientID]*connection
 	handovers   handovers
+	// held has the configurations that the node has had between steps, oldest first, and committed
+	// those that any raft group has replaced.
+	held      []*topology.State
+	committed *[]*topology.State
 }
 
 // executes judges a command that the node is about to execute. A blocked command is judged only the

@@ -125,3 +125,29 @@ func TestWhichCommandsOpenASlot(t *testing.T) {
 		}
 	}
 }
+
+func TestNoticeIsTrueAndAskedFor(t *testing.T) {
+	run, _ := start(t, 0)
+	source := run.Fakes[0]
+	notify := func(from, to string) {
+		entry := "*3\r\n$13\r\n" + from + "\r\n$13\r\n" + to + "\r\n$5\r\n15495\r\n"
+		source.Tick(core.Effect{Kind: core.Reply, Bytes: []byte("+OK\r\n>3\r\n$9\r\nSMIGRATED\r\n:3\r\n*1\r\n" + entry)})
+	}
+	const first, second = "10.0.0.1:7000", "10.0.0.2:7000"
+	route(source, "PING", "")
+	notify(first, second)
+	run.Expect(check, "has not asked")
+
+	route(source, "CLIENT MAINT_NOTIFICATIONS ON", "")
+	notify(first, second)
+	run.Expect(check, "has not been their primary")
+	notify(second, first)
+	run.Expect(check, "has not lost them")
+
+	from, _ := source.Config.ShardOf(run.IDs[0])
+	to, _ := source.Config.ShardOf(run.IDs[1])
+	run.Decide(topology.DeleteSlots{Shard: from.ID, Epoch: from.Epoch, Slots: factstest.SlotSet(slot)})
+	run.Decide(topology.AddSlots{Shard: to.ID, Epoch: to.Epoch, Slots: factstest.SlotSet(slot), Version: source.Config.Version})
+	notify(first, second)
+	run.ExpectOK()
+}
