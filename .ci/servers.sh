@@ -126,7 +126,7 @@ check_libraries() {
   return $status
 }
 
-# check_silence takes four cluster clients with the recommended settings through the loss of a primary's machine.
+# check_silence takes five cluster clients through the loss of each primary's machine.
 check_silence() {
   need_python
   need_node

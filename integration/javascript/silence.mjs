@@ -33,6 +33,10 @@ const libraries = {
     const db = createCluster({ rootNodes: nodes.map((socket) => ({ socket })) });
     db.on('error', () => {});
     await db.connect();
+    if (settings === 'scripts') {
+      const incr = (key) => db.eval("return redis.call('INCR', KEYS[1])", { keys: [key] });
+      return { incr, incrTwice: (key) => Promise.all([incr(key), incr(key)]) };
+    }
     return { incr: (key) => db.incr(key), incrTwice: (key) => db.multi().incr(key).incr(key).execAsPipeline() };
   },
   async glide() {
@@ -41,17 +45,22 @@ const libraries = {
   },
 };
 
-function report(key, reply) {
+function report(key, first, commands, reply) {
   const sent = Date.now();
-  reply.then(
-    (counts) => [counts].flat().forEach((count) => console.log(`${key} ${sent} ${count}`)),
-    (error) => console.log(`${key} ${sent} error: ${error.message}`),
-  );
+  reply
+    .then((counts) => [counts].flat(), (error) => Array(commands).fill(`error: ${error.message}`))
+    .then((results) => results.forEach((result, i) => console.log(`${key} ${first + i} ${sent} ${result}`)));
 }
 
 const db = await libraries[library]();
-let ticks = 0;
+let tick = 0;
 setInterval(() => {
-  report(failing, db.incr(failing));
-  report(healthy, ticks++ % 2 ? db.incrTwice(healthy) : db.incr(healthy));
+  report(failing, tick, 1, db.incr(failing));
+  if (tick % 2) {
+    report(healthy, 2 * tick, 2, db.incrTwice(healthy));
+  } else {
+    report(healthy, 2 * tick, 1, db.incr(healthy));
+    report(healthy, 2 * tick + 1, 1, db.incr(healthy));
+  }
+  tick++;
 }, 50);
