@@ -9,8 +9,8 @@
 //   - [github.com/ember-cluster/ember/core] is the node as a step function, without I/O.
 //   - [github.com/ember-cluster/ember/sim] simulates step functions on virtual time, under faults.
 //     [github.com/ember-cluster/ember/sim/goroutines] does so for ordinary Go.
-//   - [github.com/ember-cluster/ember/member] shards your own service, and moves or replicates its
-//     state.
+//   - [github.com/ember-cluster/ember/member] shards your own service, and moves its state.
+//     [github.com/ember-cluster/ember/member/replicated] replicates that state, and keeps it on disk.
 //   - [github.com/ember-cluster/ember/embertest] gives a test a cluster that fails on demand.
 //   - The commands embernode and embersim, in the directory cmd, are the server and the simulator.
 //

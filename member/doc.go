@@ -1,6 +1,7 @@
 // Package member gives your own service Ember's coordination: a list of members with their health,
 // as hashicorp/memberlist does, and an owner for each of 16,384 hash slots, decided by raft. It can
-// move your service's state with the slots, and replicate it. It is part of Ember's supported API.
+// move your service's state with the slots. To keep several copies of that state, use
+// [github.com/ember-cluster/ember/member/replicated] instead. The package is part of Ember's supported API.
 //
 // [Start] runs a member on real sockets. [Boot] runs the same member inside your own process under
 // package sim. Both wrap the membership code of Ember's nodes.
@@ -14,11 +15,6 @@
 // With [Options.State], those calls move the slots' state too, and your service brackets each request
 // with [Member.Acquire]. At most one member then serves a slot, and a move loses no acknowledged
 // write, whichever end crashes when.
-//
-// With [Options.Replicas], the members keep copies of that state in memory, and your service calls
-// [Member.Write] and [Member.Read] instead. No acknowledged write is lost and no read is stale while one
-// in-sync member of each shard survives. With [Options.Durable] they also keep it on their disks, and it
-// survives a power loss of all members.
 //
 // A change needs a majority of the voters, which are up to five members that the cluster chooses,
 // across the zones of [Options.Zone].
@@ -35,11 +31,4 @@
 // [Options.Cluster] rules that out.
 //
 // Health is each member's own opinion, from SWIM with Lifeguard.
-//
-// # Where to look
-//
-//	How does a service's state move?    mover.go, gate.go
-//	How is it replicated?               replicator.go, placer.go
-//	How is it kept on disk?             data_log.go, log_record.go, recovery.go
-//	Which duties does the store share?  duties.go, core/replication/shardhost/doc.go
 package member

@@ -1,23 +1,16 @@
 package member
 
 import (
-	"cmp"
-	"encoding/base64"
-	"fmt"
+	"context"
+	"io"
 	"log/slog" //nolint:depguard // it logs only to Options.Logger
-	"net/netip"
-	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/gossip"
-	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/member/internal/engine"
 )
 
 // MaxMetadata is the size limit of a member's metadata, in bytes.
-const MaxMetadata = topology.MaxHost * 3 / 4
+const MaxMetadata = engine.MaxMetadata
 
 // Options configures a member.
 type Options struct {
@@ -39,7 +32,7 @@ type Options struct {
 	// one. Set it to [View.Cluster] once the cluster exists: a member that has lost its directory
 	// and can reach no other cannot tell by itself that it is not the first.
 	Cluster ClusterID
-	// Dir holds the member's identity and raft log, and with Durable its shard's state. Start requires it,
+	// Dir holds the member's identity and raft log. Start requires it,
 	// and Boot uses the host's disk instead. A member that has lost its directory joins as a new member. A
 	// directory that has been in a cluster never forms another.
 	Dir string
@@ -48,7 +41,6 @@ type Options struct {
 	// Zone names the member's failure domain, such as a cloud zone or a rack. The cluster spreads its
 	// voters over the zones, so that with three or more it survives the loss of any one. A zone has at
 	// most 64 letters, digits and characters of ".-_:/". By default each IP address is a domain.
-	// With Replicas, a shard spreads over the zones, and then over the IP addresses in them.
 	Zone string
 	// Weight is the member's share of the slots under Balance and Leave, relative to the others. It
 	// is between 0 and 10,000, and nil stands for 1. With new(0) the member is a gateway: it gets no
@@ -71,136 +63,74 @@ type Options struct {
 	// State enables [Member.Acquire], and makes Balance, HandOver and Leave move your service's state
 	// with its slots. Set it on all members, because one without it takes slots without their state.
 	State *State
-	// Replicas, from 1 to 15, makes that many other members keep a copy of each slot's state, and enables
-	// [Member.Write] and [Member.Read]. It needs [State.Apply], and implies Balance. The members form shards
-	// of a primary and its replicas, and the rest are spares. The state is in memory: without Durable, it is
-	// lost if all in-sync members of a shard stop.
-	//
-	// A write needs two members of its shard, unless Replicas is 1. All members must have the same number,
-	// and a cluster cannot change it.
-	Replicas int
-	// Durable makes each member keep a log of its shard's state in Dir. A write is then acknowledged once all
-	// in-sync members have synced it, and survives a power loss of all of them. A restart replays the log with
-	// [State.Import] and [State.Apply], and [State.Export] keeps it short. An error of the disk stops the member.
-	//
-	// It needs Replicas. All members must agree on it, and a cluster cannot change it.
-	Durable bool
-	// Version is your service's own number for what it understands, such as the kinds of entries of
-	// [Member.Write]. [View.LowestVersion] shows when all members have reached one.
+	// Version is your service's own number for what it understands, such as the formats of
+	// [State.Export]. [View.LowestVersion] shows when all members have reached one.
 	Version uint16
 	// ForgetAfter makes the member remove others that have been failed for this long and own no
-	// slots or, with Replicas, are out of sync. The default of 0 leaves that to [Member.Remove].
+	// slots. The default of 0 leaves that to [Member.Remove].
 	ForgetAfter time.Duration
 	// Logger receives changes of the members and their health, failed moves, and what the member
 	// waits for. Its handler must not call the member. The default logs nothing.
 	Logger *slog.Logger
 }
 
-// metadataEncoding stores metadata in the hostname of the member's entry in the configuration. It
-// is then committed, kept and removed together with the member.
-var metadataEncoding = base64.NewEncoding("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-.").WithPadding(base64.NoPadding)
-
-func encodeMetadata(metadata string) (string, error) {
-	if len(metadata) > MaxMetadata {
-		return "", fmt.Errorf("member: %d bytes of metadata exceed the limit of %d", len(metadata), MaxMetadata)
-	}
-	return metadataEncoding.EncodeToString([]byte(metadata)), nil
+// State is how a member moves your service's state together with its slots. A slot's only copy is
+// at its owner. Package replicated keeps several.
+//
+// The member calls a function for a slot only when every [Member.Acquire] of that slot has been
+// released, and never two at once. Calls for different slots may be concurrent. If a function
+// returns an error or exceeds Timeout, the member cancels its context, logs the cause and tries
+// again later. The slot's owner then serves it again without waiting for an Export that hangs.
+//
+// If the state is on disk, set Sync. Otherwise Import, Drop and StartEmpty must have synced their
+// changes when they return. A crash may interrupt them anywhere, because the member drops a slot
+// before it tries again.
+//
+// A move streams the state, and holds about 1 MiB of it at each end, however large the slot is.
+//
+// Under [Boot], the functions run within the calls of the [Process] and must not block, so the
+// member holds the slots of a move in memory.
+type State struct {
+	// Export writes a slot's state, and must not change it. It may write nothing for an empty slot.
+	Export func(ctx context.Context, slot int, w io.Writer) error
+	// Import reads what Export has written, and stores it as the state of a slot that is empty. It
+	// is not called if Export has written nothing.
+	Import func(ctx context.Context, slot int, r io.Reader) error
+	// Drop deletes a slot's state. It must succeed for an empty slot.
+	Drop func(ctx context.Context, slot int) error
+	// Sync, if not nil, makes durable the changes of all calls of Import, Drop and StartEmpty that
+	// have returned, so that those need not sync. Each end of a move calls it once, for up to 256
+	// slots, and the slots' requests wait for the call at the new owner. It may run beside requests,
+	// the other functions and another Sync.
+	Sync func(ctx context.Context) error
+	// StartEmpty chooses what happens to the slots of a failed member. If it is nil, they wait until
+	// that member returns or another calls Claim. If it is set, Balance gives them to other members,
+	// and their state is lost even if the failed member returns.
+	//
+	// It is called for each slot that this member gets without its state, after Drop and before the
+	// first request. It may load the slot from elsewhere. A slot for which a request waits is loaded
+	// at once, beside the others.
+	StartEmpty func(ctx context.Context, slot int) error
+	// InMemory says that the state does not survive a restart. A member that starts with slots then
+	// has got them without their state: it calls StartEmpty, and counts them in
+	// [Stats.SlotsStartedEmpty]. The member that forms a cluster calls StartEmpty for all slots.
+	InMemory bool
+	// Timeout is how long a move waits for the requests of its slots, and how long a function may
+	// run without reading or writing. The default is 10 seconds.
+	Timeout time.Duration
 }
 
-const zoneCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_:/"
-
-// cluster returns Cluster, or zero if that is empty.
-func (o *Options) cluster() (id wire.ClusterID, err error) {
-	if o.Cluster == "" {
-		return id, nil
+func (o *Options) convert() engine.Options {
+	options := engine.Options{
+		Address: o.Address, Advertise: o.Advertise, Seeds: o.Seeds, Cluster: o.Cluster, Dir: o.Dir,
+		Metadata: o.Metadata, Zone: o.Zone, Weight: o.Weight, FailureTimeout: o.FailureTimeout, Secret: o.Secret,
+		Balance: o.Balance, Lease: o.Lease, Version: o.Version, ForgetAfter: o.ForgetAfter, Logger: o.Logger,
 	}
-	if id, err = wire.ParseClusterID(string(o.Cluster)); err != nil || id.IsZero() {
-		return id, fmt.Errorf("member: Cluster %q is not the ID of a cluster", o.Cluster)
-	}
-	return id, nil
-}
-
-// port returns the port of Address.
-func (o *Options) port() (uint16, error) {
-	parsed, err := parseHostPort(o.Address)
-	if err != nil {
-		return 0, fmt.Errorf("member: Address: %w", err)
-	}
-	return parsed.port, nil
-}
-
-// advertised returns Advertise. Its IP address is unspecified and its port 0 if they are not given.
-func (o *Options) advertised() (netip.AddrPort, error) {
-	address := cmp.Or(o.Advertise, ":0")
-	if address[0] == ':' {
-		address = "0.0.0.0" + address
-	}
-	parsed, err := netip.ParseAddrPort(address)
-	if err != nil {
-		return parsed, fmt.Errorf("member: Advertise %q is not an IP address and a port", o.Advertise)
-	}
-	return parsed, nil
-}
-
-// hostOf returns the host to announce for an address, or "" if that is unspecified.
-func hostOf(at netip.AddrPort) string {
-	if at.Addr().IsUnspecified() {
-		return ""
-	}
-	return at.Addr().String()
-}
-
-func (o *Options) settings() (s membership.Settings, err error) {
-	s = membership.DefaultSettings()
-	s.HoldUpgrade = true // members use nothing of a higher format level, and the last release can join at this one
-	if o.FailureTimeout != 0 {
-		if o.FailureTimeout < 100*time.Millisecond || o.FailureTimeout > time.Hour {
-			return s, fmt.Errorf("member: FailureTimeout %v is not between 100ms and 1h", o.FailureTimeout)
+	if s := o.State; s != nil {
+		options.State = &engine.State{
+			Export: s.Export, Import: s.Import, Drop: s.Drop, Sync: s.Sync,
+			StartEmpty: s.StartEmpty, InMemory: s.InMemory, Timeout: s.Timeout,
 		}
-		s.NodeTimeout = o.FailureTimeout.Milliseconds()
 	}
-	if o.Lease != 0 && (o.Lease < 100*time.Millisecond || o.Lease > time.Hour) {
-		return s, fmt.Errorf("member: Lease %v is not between 100ms and 1h", o.Lease)
-	}
-	if o.ForgetAfter < 0 {
-		return s, fmt.Errorf("member: ForgetAfter %v is negative", o.ForgetAfter)
-	}
-	if len(o.Zone) > topology.MaxZone || strings.Trim(o.Zone, zoneCharacters) != "" {
-		return s, fmt.Errorf("member: Zone %q may have only %d letters, digits and characters of %q", o.Zone, topology.MaxZone, ".-_:/")
-	}
-	advertised, err := o.advertised()
-	if err != nil {
-		return s, err
-	}
-	s.AnnounceIP, s.AnnounceBusPort = hostOf(advertised), int64(advertised.Port())
-	s.AnnounceClientPort = int64(o.Version) // members have no other use for that field of their entry
-	s.AnnounceHostname, err = encodeMetadata(o.Metadata)
-	return s, err
-}
-
-// listenTime is how long a new member listens before it forms a cluster. If it has lost its
-// directory, the members of its old cluster still send to its address.
-const listenTime = 1500 * time.Millisecond
-
-// membership returns the options for a member that is reached at an address.
-func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.Stream) (membership.Options, error) {
-	options := membership.Options{
-		Announce: membership.Announce{Host: hostOf(at), Zone: o.Zone, ClientPort: at.Port(), BusPort: at.Port()},
-		Gossip:   gossip.DefaultConfig(), Consensus: membership.DefaultConsensus(), MaxDatagram: maxDatagram,
-		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
-		ClusterInit: &membership.ClusterInit{Delay: listenTime, Settings: o.policySettings()},
-		Recruits:    true,
-		Logs:        o.Logger != nil,
-	}
-	if port, _ := o.port(); port == 0 {
-		options.ClusterInit.Delay = 0 // no cluster expects a member at this port
-	}
-	for _, seed := range o.Seeds {
-		parsed, err := netip.ParseAddrPort(seed)
-		if err != nil {
-			return options, fmt.Errorf("member: the seed %q is not an IP address and a port", seed)
-		}
-		options.SeedPeers = append(options.SeedPeers, parsed)
-	}
-	return options, nil
+	return options
 }

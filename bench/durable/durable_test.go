@@ -17,18 +17,26 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/ember-cluster/ember/member"
+	"github.com/ember-cluster/ember/member/replicated"
 )
 
 const members, entryBytes, keys = 3, 100, 1024
 
-// counts is the state of both services. An entry begins with the number of the count that it raises.
-type counts [member.Slots]uint64
+// A count is the state of one slot.
+type count uint64
 
-func (c *counts) apply(entry []byte) []byte {
-	slot := binary.BigEndian.Uint16(entry)
-	c[slot]++
-	return binary.BigEndian.AppendUint64(nil, c[slot])
+func (c *count) Export(w io.Writer) error { return binary.Write(w, binary.BigEndian, c) }
+func (c *count) Import(r io.Reader) error { return binary.Read(r, binary.BigEndian, c) }
+
+func (c *count) Apply([]byte) []byte {
+	*c++
+	return binary.BigEndian.AppendUint64(nil, uint64(*c))
 }
+
+// counts is the state under hashicorp/raft. An entry begins with the number of the count that it raises.
+type counts [member.Slots]count
+
+func (c *counts) apply(entry []byte) []byte { return c[binary.BigEndian.Uint16(entry)].Apply(entry) }
 
 // A write returns the result of an entry once that is on the disks.
 type write func(entry []byte) ([]byte, error)
@@ -39,22 +47,11 @@ var contenders = []struct {
 }{{"ember", startEmber}, {"hashicorp", startHashicorp}}
 
 func startEmber(t testing.TB) write {
-	var all []*member.Member
+	var all []*replicated.Member[count]
 	var seeds []string
 	for range members {
-		state := &counts{}
-		m, err := member.Start(t.Context(), member.Options{
-			Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: seeds, Replicas: members - 1, Durable: true,
-			State: &member.State{
-				Apply: func(_ int, entry []byte) []byte { return state.apply(entry) },
-				Export: func(_ context.Context, slot int, w io.Writer) error {
-					return binary.Write(w, binary.BigEndian, state[slot])
-				},
-				Import: func(_ context.Context, slot int, r io.Reader) error {
-					return binary.Read(r, binary.BigEndian, &state[slot])
-				},
-				Drop: func(_ context.Context, slot int) error { state[slot] = 0; return nil },
-			},
+		m, err := replicated.Start(t.Context(), replicated.Options[count]{
+			Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: seeds, Replicas: members - 1,
 		})
 		must(t, err)
 		t.Cleanup(func() { m.Close() })

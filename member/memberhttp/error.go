@@ -6,9 +6,10 @@ import (
 	"net/http"
 
 	"github.com/ember-cluster/ember/member"
+	"github.com/ember-cluster/ember/member/replicated"
 )
 
-// Error replies to a request whose call of [member.Member.Write] or [member.Member.Read] has
+// Error replies to a request whose call of [replicated.Member.Write] or [replicated.Member.Read] has
 // failed. The caller must have written nothing to w, and must return next.
 //
 // The reply is 502 if the outcome is unknown, 413 if the entry is too large, and otherwise 503. But
@@ -21,7 +22,7 @@ func Error(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.Is(err, member.ErrUnknown):
 		http.Error(w, err.Error(), http.StatusBadGateway)
-	case errors.Is(err, member.ErrEntryTooLarge):
+	case errors.Is(err, replicated.ErrEntryTooLarge):
 		http.Error(w, err.Error(), http.StatusRequestEntityTooLarge)
 	case inHandler && (elsewhere || errors.Is(err, member.ErrNotRunning)):
 		x.refusal = err
@@ -33,9 +34,12 @@ func Error(w http.ResponseWriter, r *http.Request, err error) {
 // exchangeKey is the key of the *exchange in the context of a request to Next.
 type exchangeKey struct{}
 
-// serveReplicated passes the request to Next, and returns the error that Next has left to the
-// Handler.
+// serveReplicated passes the request to Next at the primary. It returns why this member is not
+// that, or the error that Next has left to the Handler.
 func (x *exchange) serveReplicated(ctx context.Context) error {
+	if err := x.Replicated.CheckOwner(x.key); err != nil {
+		return err
+	}
 	x.keepBody()
 	x.refusal = nil
 	x.Next.ServeHTTP(x.w, x.requestForNext().WithContext(context.WithValue(ctx, exchangeKey{}, x)))

@@ -11,20 +11,22 @@ import (
 
 	"github.com/ember-cluster/ember/member"
 	"github.com/ember-cluster/ember/member/memberhttp"
+	"github.com/ember-cluster/ember/member/replicated"
 )
+
+// An echo is a state that returns each entry.
+type echo struct{}
+
+func (*echo) Apply(entry []byte) []byte { return entry }
+func (*echo) Export(io.Writer) error    { return nil }
+func (*echo) Import(io.Reader) error    { return nil }
 
 // startReplicated starts a member whose server writes each request's body, and replies with its
 // name and the result. It calls before first.
-func startReplicated(t *testing.T, name string, before func(*member.Member), seeds ...string) (*member.Member, string) {
+func startReplicated(t *testing.T, name string, before func(*replicated.Member[echo]), seeds ...string) (*replicated.Member[echo], string) {
 	server := httptest.NewUnstartedServer(nil)
-	m, err := member.Start(t.Context(), member.Options{
+	m, err := replicated.Start(t.Context(), replicated.Options[echo]{
 		Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: seeds, Metadata: server.Listener.Addr().String(), Replicas: 1,
-		State: &member.State{
-			Apply:  func(_ int, entry []byte) []byte { return entry },
-			Export: func(context.Context, int, io.Writer) error { return nil },
-			Import: func(context.Context, int, io.Reader) error { return nil },
-			Drop:   func(context.Context, int) error { return nil },
-		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +43,7 @@ func startReplicated(t *testing.T, name string, before func(*member.Member), see
 		fmt.Fprintf(w, "%s has %s", name, result)
 	}
 	key := func(r *http.Request) string { return r.URL.Path }
-	server.Config.Handler = &memberhttp.Handler{Member: m, Key: key, Next: http.HandlerFunc(write)}
+	server.Config.Handler = &memberhttp.Handler{Replicated: m, Key: key, Next: http.HandlerFunc(write)}
 	server.Start()
 	t.Cleanup(server.Close)
 	if err := m.WaitInSync(t.Context()); err != nil {
@@ -51,8 +53,8 @@ func startReplicated(t *testing.T, name string, before func(*member.Member), see
 }
 
 func TestRequestFollowsAHandoverThatOvertakesIt(t *testing.T) {
-	primary, _ := startReplicated(t, "a", func(m *member.Member) { m.Close() })
-	_, replica := startReplicated(t, "b", func(*member.Member) {}, primary.View().Members[0].Address.String())
+	primary, _ := startReplicated(t, "a", func(m *replicated.Member[echo]) { m.Close() })
+	_, replica := startReplicated(t, "b", func(*replicated.Member[echo]) {}, primary.View().Members[0].Address.String())
 	response, err := http.Post(replica+"/key", "text/plain", strings.NewReader("the body"))
 	if err != nil {
 		t.Fatal(err)
@@ -65,10 +67,10 @@ func TestRequestFollowsAHandoverThatOvertakesIt(t *testing.T) {
 
 func TestErrorTellsAnUnknownOutcomeFromARefusal(t *testing.T) {
 	for err, want := range map[error]int{
-		member.ErrUnknown:        http.StatusBadGateway,
-		member.ErrEntryTooLarge:  http.StatusRequestEntityTooLarge,
-		context.DeadlineExceeded: http.StatusServiceUnavailable,
-		&member.NotOwnerError{}:  http.StatusServiceUnavailable, // there is no Handler
+		member.ErrUnknown:           http.StatusBadGateway,
+		replicated.ErrEntryTooLarge: http.StatusRequestEntityTooLarge,
+		context.DeadlineExceeded:    http.StatusServiceUnavailable,
+		&member.NotOwnerError{}:     http.StatusServiceUnavailable, // there is no Handler
 	} {
 		w := httptest.NewRecorder()
 		if memberhttp.Error(w, httptest.NewRequest(http.MethodPost, "/", nil), err); w.Code != want {

@@ -31,7 +31,7 @@ import (
 // Unwrap method for that. If a middleware sets a header on both members, the client gets the
 // owner's value, but both values of Set-Cookie and Vary.
 //
-// With [member.Options.Replicas], the owner is the primary, and the Handler holds no slot. Next calls Write
+// With Replicated, the owner is the primary, and the Handler holds no slot. Next calls Write
 // or Read with the request's context, which ends after Timeout, and passes their errors to [Error].
 //
 // After [member.Member.Close] or [member.Member.Leave], keep the server running for a second. The
@@ -39,6 +39,8 @@ import (
 type Handler struct {
 	// Member needs [member.Options.State], unless its weight is 0.
 	Member *member.Member
+	// Replicated is set in place of Member by a service on package replicated.
+	Replicated Replicated
 	// Key returns a request's key. It must not read the body.
 	Key func(*http.Request) string
 	// Next serves the requests for this member's keys. A member of weight 0 without State has none.
@@ -109,11 +111,31 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// A cluster is what a Handler needs from both kinds of member.
+type cluster interface {
+	View() *member.View
+	LastView() *member.View
+	Done() <-chan struct{}
+}
+
+// Replicated is a [replicated.Member] with any type of state.
+type Replicated interface {
+	cluster
+	CheckOwner(key string) error
+}
+
+func (h *Handler) cluster() cluster {
+	if h.Replicated != nil {
+		return h.Replicated
+	}
+	return h.Member
+}
+
 func (h *Handler) timeout() time.Duration { return cmp.Or(h.Timeout, defaultTimeout) }
 
 func (h *Handler) hasStopped() bool {
 	select {
-	case <-h.Member.Done():
+	case <-h.cluster().Done():
 		return true
 	default:
 		return false
@@ -125,15 +147,9 @@ func (x *exchange) attempt(ctx context.Context) error {
 	if x.r.ContentLength != 0 && x.waitsForSlot() {
 		x.prepareToWait()
 	}
-	release, err := x.Member.Acquire(ctx, x.key)
+	err := x.serve(ctx)
 	if err == nil {
-		x.serve(release)
 		return nil
-	}
-	if errors.Is(err, errors.ErrUnsupported) { // the member is the primary
-		if err = x.serveReplicated(ctx); err == nil {
-			return nil
-		}
 	}
 	epoch := x.r.Header.Get(epochHeader)
 	sentIn, _ := strconv.ParseUint(epoch, 10, 64) // 0 for a client's request
@@ -158,19 +174,21 @@ func (x *exchange) attempt(ctx context.Context) error {
 	return x.forward(x.w, x.body.attempt(x.r), &next)
 }
 
-// waitsForSlot reports whether Acquire is likely to wait.
+// waitsForSlot reports whether the request is likely to wait.
 func (x *exchange) waitsForSlot() bool {
-	if _, held := x.Member.Holds(x.key); held {
-		return false
+	if x.Member != nil {
+		if _, held := x.Member.Holds(x.key); held {
+			return false
+		}
 	}
-	view := x.Member.View()
+	view := x.cluster().View()
 	return view.Owner(x.key).ID == view.Self
 }
 
 // detour returns where a member that has stopped sends a client's request. Its view no longer
 // changes, so the owner may be gone. It tries the other members in turn, which know the current one.
 func (x *exchange) detour(owner member.Owner) member.Owner {
-	view := x.Member.LastView()
+	view := x.cluster().LastView()
 	others := slices.DeleteFunc(slices.Clone(view.Members), func(m member.Info) bool { return m.ID == view.Self })
 	first := slices.IndexFunc(others, func(m member.Info) bool { return m.ID == owner.ID })
 	if first < 0 || x.forwards == 0 {
@@ -194,9 +212,18 @@ func (x *exchange) prepareToWait() {
 	}
 }
 
-func (x *exchange) serve(release func()) {
+// serve passes the request to Next, or returns why this member does not serve it.
+func (x *exchange) serve(ctx context.Context) error {
+	if x.Replicated != nil {
+		return x.serveReplicated(ctx)
+	}
+	release, err := x.Member.Acquire(ctx, x.key)
+	if err != nil {
+		return err
+	}
 	defer release()
 	x.Next.ServeHTTP(x.w, x.requestForNext())
+	return nil
 }
 
 func (x *exchange) requestForNext() *http.Request {

@@ -53,7 +53,7 @@ func (h *Handler) isShuttingDown(to *member.Owner) bool {
 // connections. [http.Server.Shutdown] leaves one open that has had no request yet, but drops a request
 // that arrives on it.
 func (h *Handler) finishShutdown(s *stop, to *member.Owner, pause time.Duration) (finished bool) {
-	// With Replicas, a member can restart and become the primary again well within shutdownTime.
+	// A replicated member can restart and become the primary again well within shutdownTime.
 	hasRestarted := to.Epoch > s.epoch && to.Health == member.Alive
 	if !hasRestarted && time.Since(s.at) < pause {
 		return false

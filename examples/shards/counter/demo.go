@@ -192,9 +192,7 @@ func (d *demo) launch(p *process) error {
 	defer log.Close()
 	p.command = exec.CommandContext(d.ctx, d.program,
 		"-http", p.http, "-member", p.member, "-seeds", strings.Join(d.seeds, ","), "-dir", p.dir, "-zone", p.zone)
-	if d.durable {
-		p.command.Args = append(p.command.Args, "-durable")
-	}
+	p.command.Args = append(p.command.Args, fmt.Sprint("-durable=", d.durable))
 	p.command.Stderr = log
 	return p.command.Start()
 }

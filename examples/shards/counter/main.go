@@ -1,6 +1,6 @@
-// Command counter keeps counters in memory, sharded and with two replicas each. Any process answers
-// POST /KEY, which adds 1, and GET /KEY. Both reply with the count. With -durable the counters
-// survive a power loss of all processes.
+// Command counter keeps counters, sharded and with two replicas each. Any process answers
+// POST /KEY, which adds 1, and GET /KEY. Both reply with the count. The counters survive a power
+// loss of all processes, unless you pass -durable=false.
 //
 // "go run ./counter -demo" grows a cluster under load, rolls it, and kills a zone. The function
 // serve has all that concerns Ember.
@@ -23,8 +23,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ember-cluster/ember/member"
 	"github.com/ember-cluster/ember/member/memberhttp"
+	"github.com/ember-cluster/ember/member/replicated"
 )
 
 // config has the flags.
@@ -38,10 +38,10 @@ func main() {
 	flag.StringVar(&c.http, "http", "127.0.0.1:8001", "address for clients")
 	flag.StringVar(&c.member, "member", "127.0.0.1:7001", "address for the other members")
 	flag.StringVar(&c.seeds, "seeds", "127.0.0.1:7001", "members to join, separated by commas")
-	flag.StringVar(&c.dir, "dir", "state", "directory for the member's identity, and with -durable its counters")
+	flag.StringVar(&c.dir, "dir", "state", "directory for the member's identity and counters")
 	flag.StringVar(&c.zone, "zone", "", "failure domain")
-	flag.BoolVar(&c.durable, "durable", false, "keep the counters on disk too")
-	fill := flag.Int("fill", 0, "with -demo and -durable, add so many MB of keys, and only kill and restart three processes")
+	flag.BoolVar(&c.durable, "durable", true, "keep the counters on disk too")
+	fill := flag.Int("fill", 0, "with -demo, add so many MB of keys, and only kill and restart three processes")
 	demo := flag.Bool("demo", false, "run a cluster of this program under load")
 	flag.Parse()
 
@@ -57,16 +57,19 @@ func main() {
 	}
 }
 
-// counts has the counters of each slot. The slots share nothing, so it needs no lock.
-type counts [member.Slots]map[string]int
+// counts has the counters of one slot.
+type counts map[string]int
 
-// apply adds 1 to the key that is the entry.
-func (c *counts) apply(slot int, entry []byte) []byte {
-	if c[slot] == nil {
-		c[slot] = map[string]int{}
+func (c *counts) Export(w io.Writer) error { return json.NewEncoder(w).Encode(c) }
+func (c *counts) Import(r io.Reader) error { return json.NewDecoder(r).Decode(c) }
+
+// Apply adds 1 to the key that is the entry.
+func (c *counts) Apply(entry []byte) []byte {
+	if *c == nil {
+		*c = counts{}
 	}
-	c[slot][string(entry)]++
-	return strconv.AppendInt(nil, int64(c[slot][string(entry)]), 10)
+	(*c)[string(entry)]++
+	return strconv.AppendInt(nil, int64((*c)[string(entry)]), 10)
 }
 
 // keyOf leaves the path escaped, because JSON would change a key that is not valid UTF-8.
@@ -74,16 +77,8 @@ func keyOf(r *http.Request) string { return r.URL.EscapedPath() }
 
 // serve runs the service until the context ends.
 func serve(ctx context.Context, c config) error {
-	var state counts
-	m, err := member.Start(ctx, member.Options{
-		Address: c.member, Seeds: strings.Split(c.seeds, ","), Dir: c.dir, Metadata: c.http, Zone: c.zone,
-		Replicas: 2, Durable: c.durable,
-		State: &member.State{
-			Apply:  state.apply,
-			Export: func(_ context.Context, slot int, w io.Writer) error { return json.NewEncoder(w).Encode(state[slot]) },
-			Import: func(_ context.Context, slot int, r io.Reader) error { return json.NewDecoder(r).Decode(&state[slot]) },
-			Drop:   func(_ context.Context, slot int) error { state[slot] = nil; return nil },
-		},
+	m, err := replicated.Start(ctx, replicated.Options[counts]{
+		Address: c.member, Seeds: strings.Split(c.seeds, ","), Dir: c.dir, Metadata: c.http, Zone: c.zone, Volatile: !c.durable,
 		Secret: os.Getenv("COUNTER_SECRET"), Logger: slog.Default(),
 	})
 	if err != nil {
@@ -95,7 +90,7 @@ func serve(ctx context.Context, c config) error {
 		if key := keyOf(r); r.Method == http.MethodPost {
 			reply, err = m.Write(r.Context(), key, []byte(key))
 		} else {
-			err = m.Read(r.Context(), key, func() { reply = fmt.Append(nil, state[member.SlotOf(key)][key]) })
+			err = m.Read(r.Context(), key, func(c *counts) { reply = fmt.Append(nil, (*c)[key]) })
 		}
 		if err != nil {
 			memberhttp.Error(w, r, err)
@@ -104,7 +99,7 @@ func serve(ctx context.Context, c config) error {
 		fmt.Fprintf(w, "%s\n", reply)
 	}
 	mux := http.NewServeMux()
-	mux.Handle("/", &memberhttp.Handler{Member: m, Key: keyOf, Next: http.HandlerFunc(count)})
+	mux.Handle("/", &memberhttp.Handler{Replicated: m, Key: keyOf, Next: http.HandlerFunc(count)})
 	mux.HandleFunc("/-/ready", func(w http.ResponseWriter, r *http.Request) {
 		if err := m.WaitInSync(r.Context()); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

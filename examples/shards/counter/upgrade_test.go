@@ -31,11 +31,16 @@ func buildLastRelease(t *testing.T) string {
 }
 
 // A cluster of the last release is upgraded under load. While both releases run, each process is killed
-// once, so either release takes over from the other.
+// once, so either release takes over from the other. The cluster then rolls back.
 func TestUpgrade(t *testing.T) {
 	t.Setenv("COUNTER_SERVE", "1")
 	old := buildLastRelease(t)
-	d := &demo{program: old, dir: t.TempDir()}
+	t.Run("volatile", func(t *testing.T) { upgrade(t, old, false) })
+	t.Run("durable", func(t *testing.T) { upgrade(t, old, true) })
+}
+
+func upgrade(t *testing.T, old string, durable bool) {
+	d := &demo{program: old, dir: t.TempDir(), durable: durable}
 	d.ctx, d.fail = context.WithCancelCause(t.Context())
 	all := d.plan(3)
 	programs := []string{old, old, old}
@@ -65,6 +70,11 @@ func TestUpgrade(t *testing.T) {
 			})
 			d.report(t.Output(), fmt.Sprint("member ", i, " killed"), false)
 		}
+	}
+	for i := range all {
+		programs[i] = old
+		restart(i, syscall.SIGTERM, 0)
+		d.report(t.Output(), fmt.Sprint(i+1, " rolled back"), true)
 	}
 	finished.Store(true)
 	clients.Wait()

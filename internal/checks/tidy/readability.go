@@ -29,7 +29,7 @@ func CheckReadability(root string) ([]Finding, error) {
 // supported lists the packages that are meant for users. Of core and most of its packages, only
 // some names are, which their documentation says.
 var supported = []string{
-	".", "embertest", "member/**", "core", "core/random", "linearizability/**", "process",
+	".", "embertest", "member", "member/memberhttp", "member/replicated", "core", "core/random", "linearizability/**", "process",
 	"core/consensus", "core/gossip", "core/redirect", "core/slots", "core/topology",
 	"sim", "sim/goroutines", "sim/history", "sim/message", "sim/program", "sim/scenarios", "sim/shrink", "sim/simtest", "sim/view",
 	"sim/hosts/**", "storage", "transport", "transport/netsim", "transport/udp",

@@ -1,0 +1,99 @@
+package engine
+
+import (
+	"context"
+	"log/slog" //nolint:depguard // it logs only to Options.Logger
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// Stats has the fields of member.Stats and replicated.Stats.
+type Stats struct {
+	Slots                                       int
+	Voters, LiveVoters                          int
+	HasLease                                    bool
+	DroppedMessages                             uint64
+	InSync                                      int
+	Repairs                                     uint64
+	SlotsSent, SlotsReceived, SlotsStartedEmpty uint64
+	BytesSent, BytesReceived                    uint64
+	Failures                                    uint64
+	LastFailure                                 error
+	Waits                                       uint64
+	WaitTime                                    time.Duration
+}
+
+// Stats returns the member's statistics. It may wait for a write to the member's disk.
+func (m *Member) Stats() (stats Stats) {
+	if m.do(func(p *Process) { stats = p.Stats() }) != nil {
+		m.stoppedStats.Lock()
+		defer m.stoppedStats.Unlock()
+		return m.process.Stats()
+	}
+	return stats
+}
+
+// Stats is [Member.Stats].
+func (p *Process) Stats() Stats {
+	stats, lease := p.stats, p.lease()
+	stats.Slots, stats.Voters, stats.LiveVoters = p.owned().Len(), len(p.node.State().Voters()), p.liveVoters()
+	stats.HasLease, stats.DroppedMessages = lease != nil && lease.validAt(p.host.Now(), p.host.Wall()), p.counters.Dropped()
+	if p.mover != nil {
+		stats.Waits, stats.WaitTime = uint64(p.mover.gate.waits.Load()), time.Duration(p.mover.gate.waitTime.Load())
+	}
+	if r := p.replicator; r != nil && p.node.State().HasCopies(r.shard.ID) {
+		stats.InSync, stats.HasLease = p.placer.liveCopies(&r.shard), r.serving && r.isLeased()
+	}
+	return stats
+}
+
+// recordFailure counts and logs a failure of a move or of the service.
+func (p *Process) recordFailure(message string, cause error, attributes ...any) {
+	p.stats.Failures++
+	p.stats.LastFailure = cause
+	p.logger.Warn(message, append(attributes, "cause", cause)...)
+}
+
+var logLevels = [...]slog.Level{
+	step.LogDebug: slog.LevelDebug, step.LogVerbose: slog.LevelDebug, step.LogNotice: slog.LevelInfo, step.LogWarning: slog.LevelWarn,
+}
+
+// logEvent logs an event of package membership.
+func (p *Process) logEvent(event *step.LogEvent) {
+	if event.Event == step.ClusterUp || event.Event == step.ClusterDown { // they are about Redis's keys
+		return
+	}
+	var attributes []slog.Attr
+	for _, field := range event.All() {
+		attributes = append(attributes, slog.String(field.Name, readableAddress(withoutTunnelAdvice(field.Value))))
+	}
+	p.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], withoutTunnelAdvice(event.Event.String()), attributes...)
+}
+
+// nodeAddress matches an address in the format of CLUSTER NODES: host:port@busport[,hostname].
+var nodeAddress = regexp.MustCompile(`^(\S*):\d+@(\d+)(?:,(\S*))?$`)
+
+// readableAddress turns such an address into the member's address and its metadata. It returns any
+// other text as it is.
+func readableAddress(text string) string {
+	parts := nodeAddress.FindStringSubmatch(text)
+	if parts == nil {
+		return text
+	}
+	address := parts[1] + ":" + parts[2]
+	if metadata := decodeMetadata(parts[3]); metadata != "" {
+		address += " (" + metadata + ")"
+	}
+	return address
+}
+
+// withoutTunnelAdvice removes the last clause of a text if it names a setting that only the store has.
+func withoutTunnelAdvice(text string) string {
+	if i := strings.LastIndex(text, ", or "); i >= 0 && strings.Contains(text[i:], "cluster-bus-udp") {
+		return text[:i]
+	}
+	return text
+}

@@ -1,0 +1,154 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// With Replicas, the mover runs only at a primary that serves, and what it does to the state
+// becomes records. A slot gets a copy that counts by these steps, all within one term:
+//
+//	dropRecord, Drop ─► Import or StartEmpty, with parts and an importRecord ─► served
+//	                 └─ a move's labelRecord                  StartEmpty's ─┘
+//
+// A task that is interrupted may leave the members with different states for a slot. That slot has
+// no label that the configuration lists as its home, so it is dropped again before anyone serves
+// it.
+
+// unpacedBytes is how much of the imports a primary appends before it waits for its replicas.
+const unpacedBytes = 1 << 20
+
+var (
+	errNotServing = errors.New("it is not a primary that serves")
+	errFewInSync  = errors.New("too few members of its shard are in sync")
+)
+
+// isActive reports whether the mover may change the state.
+func (m *mover) isActive() bool { return m.replicator == nil || m.replicator.serving }
+
+// movingSlots returns the slots for which a move may start a task at any time.
+func (m *mover) movingSlots() (set slots.Set) {
+	if m.outgoing != nil {
+		set = m.outgoing.slots
+	}
+	for _, in := range m.incoming {
+		if in.phase < imported {
+			set = set.Union(in.slots)
+		}
+	}
+	return set
+}
+
+// endTerm abandons the work of a primary. The outcomes of its tasks no longer count.
+func (m *mover) endTerm() {
+	m.abandon(errNotServing, false)
+	for _, t := range m.tasks {
+		t.done = func(error) {}
+		t.watch = stallWatch{t.progress.Load(), m.now()} // the applier watches it from now on
+	}
+	m.dropping, m.emptying = chore{}, chore{}
+	m.touch()
+}
+
+// appendDrops makes the replicas drop some slots that a task is about to drop here.
+func (m *mover) appendDrops(set slots.Set) {
+	if m.replicator != nil {
+		m.setWhole(m.labels.served.Subtract(set), m.labels.imported.Subtract(set))
+		m.replicator.append(newDropRecords(set)...)
+	}
+}
+
+// setWhole changes labels.wholeCopies at all members of the shard, if they have data logs.
+func (m *mover) setWhole(served, imported slots.Set) {
+	whole := wholeCopies{served, imported}
+	if r := m.replicator; r != nil && r.log != nil && whole != m.labels.wholeCopies {
+		m.labels.wholeCopies = whole
+		r.append(newWholeRecord(whole))
+	}
+}
+
+// callImport calls Import within a task, and gives the replicas the same bytes.
+func (m *mover) callImport(t *task, slot slots.Slot, r io.Reader) error {
+	var parts *partWriter
+	if m.replicator != nil {
+		parts = m.newAppender(t, slot)
+		r = io.TeeReader(r, parts)
+	}
+	if err := t.call("Import", slot, func(ctx context.Context, slot int) error { return m.service.Import(ctx, slot, r) }); err != nil {
+		return err
+	}
+	// A decoder may leave its last delimiter unread.
+	if _, err := io.Copy(io.Discard, r); err != nil || parts == nil {
+		return err
+	}
+	return parts.finish()
+}
+
+// callStartEmpty calls StartEmpty within a task. The replicas get an export of the result, because
+// another call might load something else.
+func (m *mover) callStartEmpty(t *task, slot slots.Slot) error {
+	if err := t.call("StartEmpty", slot, m.service.StartEmpty); err != nil || m.replicator == nil {
+		return err
+	}
+	parts := m.newAppender(t, slot)
+	if err := t.call("Export", slot, func(ctx context.Context, slot int) error { return m.service.Export(ctx, slot, parts) }); err != nil {
+		return err
+	}
+	return parts.finish()
+}
+
+// newAppender returns a writer with which a task appends a slot's export to the log.
+func (m *mover) newAppender(t *task, slot slots.Slot) *partWriter {
+	emit := func(records ...record) error { return m.appendFromTask(t, records) }
+	return &partWriter{slot: slot, size: m.chunkSize, emit: emit, onWrite: func() { t.progress.Add(1) }}
+}
+
+// appendFromTask appends records unless the task is cancelled. It waits for the replicas now and
+// then, because one that lags too far would leave the in-sync set.
+func (m *mover) appendFromTask(t *task, records []record) error {
+	r := m.replicator
+	var committed chan struct{}
+	m.executor.update(func() {
+		if t.ctx.Err() != nil {
+			return
+		}
+		r.append(records...)
+		r.unpaced += len(records[0].data)
+		if r.unpaced >= unpacedBytes && m.executor.concurrent() {
+			r.unpaced = 0
+			committed = make(chan struct{})
+			r.await(waiter{until: r.machine.End().Number, done: func(error) { close(committed) }})
+		}
+	})
+	if committed != nil {
+		select {
+		case <-committed:
+		case <-t.ctx.Done():
+		}
+	}
+	return context.Cause(t.ctx)
+}
+
+// onImported lets the source commit a move, once no failover of the target can lose the slots.
+func (m *mover) onImported(in *incoming) {
+	r := m.replicator
+	if r == nil {
+		in.phase = imported
+		return
+	}
+	in.replicating = true
+	m.setWhole(m.labels.served, m.labels.imported.Union(in.slots))
+	began := m.now()
+	r.await(waiter{until: r.machine.End().Number, acknowledges: true, done: func(err error) {
+		if r.log != nil { // the source would otherwise shrink its moves to make up for the disks
+			in.detail.syncTime = m.now() - began
+		}
+		if err == nil && in.phase == ready {
+			in.phase = imported
+			m.touch()
+		}
+	}})
+}

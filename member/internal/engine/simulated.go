@@ -1,0 +1,20 @@
+package engine
+
+import (
+	"runtime"
+
+	"github.com/ember-cluster/ember/sim"
+)
+
+// runsInGoroutines is set if the program was built for sim/goroutines, whose runtime has this
+// method.
+var _, runsInGoroutines = any((*runtime.Frames)(nil)).(interface{ EmberCause() int })
+
+// failSimulation fails the run if the member is simulated, under Boot or Start.
+func (p *Process) failSimulation(check string, cause error) {
+	if world := p.host.World(); world != nil {
+		world.Fail(sim.Violation, check, cause.Error())
+	} else if runsInGoroutines {
+		panic("member: " + cause.Error())
+	}
+}

@@ -1,0 +1,115 @@
+package replicated
+
+import (
+	"context"
+	"io"
+
+	"github.com/ember-cluster/ember/member/internal/engine"
+)
+
+// State is the methods of a pointer to T, the state of one slot. The zero T is the state of an empty
+// slot. A member creates and discards the values itself.
+//
+// A value needs no lock if it shares nothing with others: only Export and the function of
+// [Member.Read] may run for it at once. Calls for different values may be concurrent.
+type State[T any] interface {
+	*T
+	// Apply changes the state by an entry of [Member.Write], and returns the result of that call. It runs
+	// at the primary, at each replica and again after a restart, and must do the same each time. So put the
+	// time and any random choice into the entry. It may keep the entry, but not change a result later.
+	//
+	// Apply must be brief and not call the member, which does nothing else meanwhile. It cannot fail: report
+	// a refusal in the result. A replica whose result differs from the primary's logs an error, leaves
+	// the in-sync set and fetches the state again. In a simulation it fails the run.
+	Apply(entry []byte) (result []byte)
+	// Export writes the whole state, and must not change it. It may write nothing for an empty state.
+	// Writes to the slot wait meanwhile.
+	Export(w io.Writer) error
+	// Import reads what Export has written into a zero value. The member uses that value only if
+	// Import succeeds. Import is not called if Export has written nothing.
+	Import(r io.Reader) error
+}
+
+// A table has the state of each slot. The engine keeps the calls for one slot apart.
+type table[T any] [engine.Slots]cell[T]
+
+type cell[T any] struct {
+	// value is nil for an empty slot.
+	value *T
+	// changed is closed at the next change. It is nil unless a call of Wait has asked for it.
+	changed chan struct{}
+}
+
+// get returns the value or, for an empty slot, a zero value that the cell does not keep.
+func (c *cell[T]) get() *T {
+	if c.value == nil {
+		return new(T)
+	}
+	return c.value
+}
+
+func (c *cell[T]) set(value *T) {
+	c.value = value
+	if c.changed != nil {
+		close(c.changed)
+		c.changed = nil
+	}
+}
+
+func (c *cell[T]) nextChange() <-chan struct{} {
+	if c.changed == nil {
+		c.changed = make(chan struct{})
+	}
+	return c.changed
+}
+
+// A service gives the engine access to a table.
+type service[T any, P State[T]] struct {
+	states *table[T]
+	// load is Options.Load.
+	load func(context.Context, int, *T) error
+}
+
+func (s service[T, P]) functions() *engine.State {
+	functions := &engine.State{Apply: s.apply, Export: s.export, Import: s.importSlot, Drop: s.drop}
+	if s.load != nil {
+		functions.StartEmpty = s.loadSlot
+	}
+	return functions
+}
+
+func (s service[T, P]) apply(slot int, entry []byte) []byte {
+	value := s.states[slot].get()
+	s.states[slot].set(value)
+	return P(value).Apply(entry)
+}
+
+func (s service[T, P]) export(_ context.Context, slot int, w io.Writer) error {
+	if value := s.states[slot].value; value != nil {
+		return P(value).Export(w)
+	}
+	return nil
+}
+
+func (s service[T, P]) importSlot(_ context.Context, slot int, r io.Reader) error {
+	return s.replace(slot, func(fresh *T) error { return P(fresh).Import(r) })
+}
+
+func (s service[T, P]) loadSlot(ctx context.Context, slot int) error {
+	return s.replace(slot, func(fresh *T) error { return s.load(ctx, slot, fresh) })
+}
+
+// replace keeps a slot's value until fill has completed a fresh one.
+func (s service[T, P]) replace(slot int, fill func(fresh *T) error) error {
+	fresh := new(T)
+	if err := fill(fresh); err != nil {
+		return err
+	}
+	s.states[slot].set(fresh)
+	return nil
+}
+
+func (s service[T, P]) drop(_ context.Context, slot int) error {
+	s.states[slot].set(nil)
+	return nil
+}
