@@ -61,8 +61,10 @@ type Node struct {
 	sessions *session.Registry
 	access   access
 	shared   shared.Keeper
-	batch    batch.Batch
-	context  command.Context
+	// catchUpChanges counts the calls of onCatchUpChanged.
+	catchUpChanges uint64
+	batch          batch.Batch
+	context        command.Context
 	// hidesExpired is gates.noLazyExpiry as it was when the running command or its script began.
 	hidesExpired bool
 	// out collects the replies of a step.
@@ -206,6 +208,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if n.space.Floor() != 0 { // only now, because the lease watches the real clock
 		n.expiry.followFloor()
 	}
+	n.shared.BeginStep(n.clusterDue)
 	if n.info.Rates.Next <= at.Now {
 		n.info.Rates.Sample()
 		if n.store.Status.Replica() {

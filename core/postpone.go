@@ -27,7 +27,7 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 		changes := n.slots.Updates + n.memory.CatchUps + n.exports.CatchUps
 		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.StatusChanges, Changes: changes, Cause: h.pauseCause()}
 	case clients.HeldByConfig:
-		return clients.Condition{Changes: n.slots.Updates, Cause: waits.Configuration}
+		return clients.Condition{Changes: n.slots.Updates + n.catchUpChanges, Cause: waits.Configuration}
 	case clients.HeldByMigration:
 		return clients.Condition{Over: !n.blockedSlots.any(), Changes: n.blockedSlots.changes, Cause: waits.Migration}
 	case clients.HeldByValue:
@@ -73,7 +73,7 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	if n.scripts.Suspended() {
 		return n.holdForScript(c, p)
 	}
-	if c.HoldForProposals(p) || n.holdForBoot(c, p) || n.holdForPromotion(c, p) {
+	if c.HoldForProposals(p) || n.holdForUsers(c) || n.holdForBoot(c, p) || n.holdForPromotion(c, p) {
 		return true
 	}
 	if n.holdForOpenSlot(c, p) || n.holdForMigration(c, p) || n.exports.Hold(c, p) {
@@ -154,6 +154,27 @@ func (n *Node) mayRun(c *clients.Client, p *clients.Request) bool {
 
 // starting reports whether the node has yet to learn which slots it owns.
 func (n *Node) starting() bool { return !n.cluster.BootRegistered() || n.cluster.Bootstrapping() }
+
+// holdForUsers holds any client while the node fetches the changes of the shared users that it may
+// have missed, after its start or a stall.
+func (n *Node) holdForUsers(c *clients.Client) bool {
+	end := n.shared.CatchUpEnd()
+	if !n.cluster.BootRegistered() {
+		end = max(end, n.startedAt+bootTimeout)
+	}
+	if n.at.Now >= end || !n.shared.GuardsLogins() || c.Session.Internal() {
+		return false
+	}
+	n.clients.Hold(clients.HeldByConfig, c, end)
+	return true
+}
+
+// onCatchUpChanged makes holdForUsers hold or release clients.
+func (n *Node) onCatchUpChanged() {
+	n.catchUpChanges++
+	n.dirty.Cluster = true
+	n.updateGates()
+}
 
 // holdForBoot holds a client whose command has keys while the node is starting. It also holds a
 // write such as FLUSHALL, because the node may not know yet that a target has copies of its keys.

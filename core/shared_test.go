@@ -230,9 +230,9 @@ func TestEverySharedSettingFitsIntoTheConfiguration(t *testing.T) {
 		}
 	}
 	s.change(s.address(), all, "+OK")
-	// These are the users, the policy, the last ACL SAVE, and the settings whose default is not one
-	// word.
-	const notSetAbove = 9
+	// These are the users, the policy, the last ACL SAVE and change of users, and the settings whose
+	// default is not one word.
+	const notSetAbove = 10
 	if state := s.nodes[s.primary].node.State(); len(state.Settings())+notSetAbove > topology.MaxSettings {
 		t.Errorf("%d settings leave too little room", len(state.Settings()))
 	}

@@ -34,10 +34,13 @@ func (n *Node) adoptFromPeer(state *topology.State) {
 	if n.join.attempt != nil {
 		n.join.attempt.ended = true
 	}
-	if _, member := state.Node(n.self); member {
+	switch _, member := state.Node(n.self); {
+	case member:
 		n.adopt(state)
-	} else {
-		n.becomeSolo()
+	case state.Cluster == n.state.Cluster:
+		n.becomeSolo(state)
+	default:
+		n.becomeSolo(n.state)
 	}
 }
 

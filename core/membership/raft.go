@@ -264,7 +264,7 @@ func (n *Node) installCommitted() {
 	if _, member := n.raft.committed.state.Node(n.self); member {
 		n.install(n.raft.committed.state)
 	} else if !n.adoption.founding {
-		n.becomeSolo()
+		n.becomeSolo(n.raft.committed.state)
 	}
 }
 

@@ -38,10 +38,12 @@ const (
 	// Format8 is the level of release 0.5.0. It adds the calls to the voters, the proof of a password, sequence
 	// numbers in published messages, draining nodes, RaiseDatabases, and a Batch of MaxBatch commands besides its guard.
 	Format8
+	// Format9 is the level of release 0.9.0. It adds shared settings in cluster mode.
+	Format9
 )
 
 // NewestFormat returns the highest level that this release supports.
-func NewestFormat() Format { return Format8 }
+func NewestFormat() Format { return Format9 }
 
 // Format returns the cluster's format level.
 func (s *State) Format() Format { return s.format }

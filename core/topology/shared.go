@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// A shared setting is one that a client has changed for all members, in standalone mode; see
+// A shared setting is one that a client has changed for all members; see
 // package core/internal/shared. The State stores it among the cluster-wide settings, as
 //
 //	name: "shared." and the name    value: "=" and the value, which may be empty or binary
@@ -25,6 +25,11 @@ const _ = uint(MaxCommandBytes - maxSharedBytes - 1<<10)
 
 func (set Setting) isShared() bool { return strings.HasPrefix(set.Name, sharedPrefix) }
 
+// CanShare reports whether the format level allows shared settings in the cluster's mode.
+func (s *State) CanShare() bool {
+	return s.format >= Format9 || s.format >= Format6 && s.Databases() > 0
+}
+
 // Shared returns the shared settings, sorted by name.
 func (s *State) Shared() (shared []Setting) {
 	for _, set := range s.settings {
@@ -35,7 +40,7 @@ func (s *State) Shared() (shared []Setting) {
 	return shared
 }
 
-// SetShared changes shared settings, either all or none. It needs Format6.
+// SetShared changes shared settings, either all or none. It needs State.CanShare.
 type SetShared struct {
 	Set []Setting
 	// Drop names settings that are no longer shared.
@@ -78,8 +83,8 @@ func (s *State) invalidShared() string {
 		switch {
 		case !set.isShared():
 			continue
-		case s.format < Format6 || s.Databases() == 0:
-			return "shared settings need standalone mode and format level 6"
+		case !s.CanShare():
+			return "shared settings need format level 9, or 6 in standalone mode"
 		case !isSettingName(set.Name) || !strings.HasPrefix(set.Value, sharedValuePrefix):
 			return "a malformed shared setting"
 		}

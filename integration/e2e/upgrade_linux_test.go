@@ -78,6 +78,10 @@ func TestRollingUpgrade(t *testing.T) {
 	restartAs(second, current, syscall.SIGTERM)
 	c.awaitStatus(current, "The cluster is healthy", true)
 
+	await(t, "the format level has risen", func() bool {
+		return first.info("cluster_format_level") == first.info("cluster_newest_format_level")
+	})
+
 	c.migrateSlots(firstReplica, secondReplica, 0, movedSlots-1)
 	c.awaitOwner(0, secondReplica)
 	crash(secondReplica, second)

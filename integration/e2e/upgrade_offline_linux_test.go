@@ -58,9 +58,9 @@ func TestOfflineUpgrade(t *testing.T) {
 	absent.program = os.Getenv(nodeProgram)
 	absent.start()
 	c.awaitHealthy()
-	if level := absent.info("cluster_format_level"); level != second.info("cluster_newest_format_level") {
-		t.Errorf("the node that was absent is at level %s", level)
-	}
+	await(t, "the node that was absent has the newest level", func() bool {
+		return absent.info("cluster_format_level") == second.info("cluster_newest_format_level")
+	})
 	awaitEqualData(successor, absent)
 	c.failOverTo(absent)
 	c.awaitOwner(slotOf(key), absent)

@@ -31,6 +31,9 @@ func changePrimaryUnderClients(e *episode) {
 	for _, name := range append([]string{"overwrites"}, names...) {
 		lifetimeStep(e, "DRILL", e.any("node"), name, stepTime(e, time.Millisecond, time.Second))
 	}
+	if !shape.standalone {
+		lifetimeStep(e, "DRILL", e.any("node"), "missed-revocation", stepTime(e, time.Millisecond, time.Second))
+	}
 }
 
 // askForRefusals has the drills in which a cluster must refuse commands, and a new node.

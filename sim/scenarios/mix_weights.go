@@ -118,6 +118,8 @@ func (m *mix) drawOperatorEpisodes() {
 		m.add(weights{0, 0, 0, 50, 50, 50}, "switchovers", switchOver)
 		m.add(weights{0, 0, 0, 30, 30, 30}, "replacements", often(4*sec, replacePrimary), replicas)
 		m.add(weights{0, 0, 0, 50, 50, 50, 50}, "grants", grantTogether)
+	} else {
+		m.add(weights{20, 20, 20, 20, 20, 20, 20}, "cluster grants", grantTogether)
 	}
 }
 

@@ -36,10 +36,23 @@ func (k *Keeper) followSave() {
 	}
 }
 
+// installLoaded gives the node the users of an ACL file that it has loaded. The configuration has
+// only those that are shared.
+func (k *Keeper) installLoaded(v values) {
+	var unshared []topology.Setting
+	for _, name := range []string{defaultUser, otherUsers} {
+		if !k.isShared(name) {
+			unshared = append(unshared, topology.Setting{Name: name, Value: v.get(name)})
+		}
+	}
+	k.install(unshared)
+	k.adoptAsOwn(v)
+}
+
 // adoptAsOwn makes the users that the ACL file has now the node's own.
 func (k *Keeper) adoptAsOwn(v values) {
 	for i, own := range k.own {
-		if own.Name == defaultUser || own.Name == otherUsers {
+		if holdsUsers(own) {
 			k.own[i].Value = v.get(own.Name)
 		}
 	}

@@ -3,6 +3,7 @@ package shared
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
@@ -37,6 +38,15 @@ type Keeper struct {
 	currentIn topology.ClusterID
 	// version is that of the configuration at the last Apply.
 	version uint64
+	// changeNumber is that of the latest userChange at the last Apply.
+	changeNumber int64
+	// formerRules has each user's rules before its latest change, or "" if that has created it.
+	formerRules map[string]string
+	// steppedAt is the time of the latest step.
+	steppedAt time.Duration
+	// catchUpEnd is 0 unless the node is catching up after a stall.
+	catchUpEnd time.Duration
+	onCatchUp  func()
 	// saved is the value of lastSave for which the node has written its ACL file.
 	saved string
 	// missedSave is set if that write has failed, so the file may still have deleted users.
@@ -56,16 +66,26 @@ type Keeper struct {
 	cluster  *membership.Node
 }
 
-// New returns a keeper.
-func New(e *env.Env, table *clients.Table, proposer *propose.Proposer, scripts *scripting.Runner, access Access) Keeper {
+// New returns a keeper, which calls onCatchUp whenever CatchUpEnd changes.
+func New(e *env.Env, table *clients.Table, proposer *propose.Proposer, scripts *scripting.Runner, access Access, onCatchUp func()) Keeper {
 	saved, _ := e.Cluster.State().Setting(lastSave)
 	return Keeper{
-		saved: saved, access: access, clients: table, proposer: proposer, scripts: scripts,
+		saved: saved, access: access, clients: table, proposer: proposer, scripts: scripts, onCatchUp: onCatchUp,
 		at: e.At, settings: e.Settings, context: e.Context, cluster: e.Cluster,
 	}
 }
 
 func (k *Keeper) current() values { return values{k.settings, k.context.Users} }
+
+func (k *Keeper) inClusterMode() bool { return k.cluster.State().Databases() == 0 }
+
+// Initial returns the values that a cluster shares if this node creates it.
+func (k *Keeper) Initial() []topology.Setting {
+	if !k.settings.InitSharesUsers {
+		return nil
+	}
+	return []topology.Setting{{Name: otherUsers, Value: k.current().get(otherUsers)}}
+}
 
 func indexOf(all []topology.Setting, name string) int {
 	return slices.IndexFunc(all, func(set topology.Setting) bool { return set.Name == name })
@@ -94,6 +114,7 @@ func (k *Keeper) Apply() {
 	k.install(slices.Concat(restored, shared))
 	k.followSave()
 	k.version = k.cluster.State().Version
+	k.changeNumber = lastChangeIn(k.cluster.State()).number
 	if k.cluster.BootRegistered() {
 		k.currentIn = k.cluster.State().Cluster
 	}
@@ -177,13 +198,15 @@ func (k *Keeper) install(wanted []topology.Setting) {
 		return
 	}
 	changed := *k.settings
+	formerRules, formerCredentials := rulesByName(k.context.Users), credentials(k.context.Users)
 	for _, set := range wanted {
 		if err := (values{&changed, k.context.Users}).set(set.Name, set.Value); err != nil {
 			k.logRefusal(set.Name + ": " + err.Error())
 		}
 	}
-	if indexOf(wanted, defaultUser) >= 0 || indexOf(wanted, otherUsers) >= 0 {
-		k.enforceUsers()
+	if slices.ContainsFunc(wanted, holdsUsers) {
+		k.recordFormerRules(formerRules)
+		k.enforceUsers(formerCredentials)
 	}
 	if changed == *k.settings {
 		return
@@ -202,17 +225,18 @@ func (k *Keeper) logRefusal(reason string) {
 }
 
 // enforceUsers closes the clients of deleted users, and those with a subscription that is no longer
-// allowed. A node that has just started or joined closes all, because they may have logged in
-// without a password that had been set before.
-func (k *Keeper) enforceUsers() {
+// allowed. A node that has missed a change also closes those whose user has lost one of its former
+// credentials, because they may have logged in with it after that change.
+func (k *Keeper) enforceUsers(former map[*acl.User][]string) {
 	users := k.context.Users
-	wasCurrent := k.currentIn == k.cluster.State().Cluster
+	hasMissed := k.hasMissedChange()
 	for _, c := range k.clients.ByID {
 		if c == nil || c.Session.User == nil {
 			continue
 		}
 		s := &c.Session
-		if wasCurrent && s.UsersOr(users).Has(s.User) && !s.HasForbiddenSubscription() {
+		mayBeRevoked := hasMissed && !acceptsAll(s.User, former[s.User])
+		if !mayBeRevoked && s.UsersOr(users).Has(s.User) && !s.HasForbiddenSubscription() {
 			continue
 		}
 		s.LogOut(users)

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/store/acl"
 	"github.com/ember-cluster/ember/core/store/command"
 	"github.com/ember-cluster/ember/core/store/settings"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // The names of the values that hold users.
@@ -16,6 +17,8 @@ const (
 	defaultUser = "requirepass"
 	otherUsers  = "users"
 )
+
+func holdsUsers(set topology.Setting) bool { return set.Name == defaultUser || set.Name == otherUsers }
 
 // values are users and settings: those of the node, or a copy.
 type values struct {

@@ -50,7 +50,10 @@ func clusterShared(c *Context) {
 	c.Server.DropShared(c, names)
 }
 
-const errCannotShare Error = "ERR Sharing needs standalone mode and ignore-shared-settings no"
+const (
+	errCannotShare  Error = "ERR Sharing needs ignore-shared-settings no, and a node that is not joining a cluster"
+	errSharingLevel Error = "ERR Sharing in cluster mode needs format level 9. Upgrade all nodes, and turn cluster-hold-upgrade off"
+)
 
 // addShared gives all members this node's values of some names.
 func addShared(c *Context) {
@@ -60,7 +63,10 @@ func addShared(c *Context) {
 			return
 		}
 	}
-	if !c.Server.Share(c) {
+	switch {
+	case !c.Server.View().State.CanShare():
+		c.fail(errSharingLevel)
+	case !c.Server.Share(c):
 		c.fail(errCannotShare)
 	}
 }

@@ -27,8 +27,8 @@ type Definition struct {
 	List bool
 	// ProcessWide is set if the setting affects the whole process, so an embedded node rejects it.
 	ProcessWide bool
-	// Shared is set if the setting describes the service rather than one machine. A change through
-	// the primary port then applies to all members.
+	// Shared is set if the setting describes the service rather than one machine. CLUSTER SHARED ADD
+	// and the primary port can then make it apply to all members.
 	Shared bool
 
 	// secret is set if the value must be redacted.

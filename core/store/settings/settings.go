@@ -16,6 +16,8 @@ type Settings struct {
 	SentinelPass string // sentinel-requirepass
 	SentinelAuth bool   // sentinel-auth
 	IgnoreShared bool   // ignore-shared-settings
+	// InitSharesUsers is cluster-init-shares-users.
+	InitSharesUsers bool
 	// SentinelName is the name of the primary for the SENTINEL commands.
 	SentinelName          string
 	Endpoint              string // cluster-preferred-endpoint-type

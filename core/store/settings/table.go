@@ -33,6 +33,11 @@ var table = []struct {
 			after every peer has reported that its cluster has none. Without them, use embernode init instead, which a
 			node that has lost its disk does not repeat. The flag without a value means yes.`,
 	}, {
+		Name: "cluster-init-shares-users", Default: "no",
+		kind: yesNo(func(s *Settings) *bool { return &s.InitSharesUsers }),
+		Help: `If this node creates a cluster, share its users as CLUSTER SHARED ADD users does. It has no effect on
+			an existing cluster, or under cluster-hold-upgrade in cluster mode.`,
+	}, {
 		Name: "seed-peers", Common: true, List: true, kind: startOnly("HOST:PORT,..."),
 		Help: `Nodes of the cluster to join, by client port. Write HOST:PORT@BUSPORT if the cluster port is not the
 			client port + 10000. A member uses the list only to find members that have moved or failed.`,

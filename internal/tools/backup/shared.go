@@ -21,7 +21,7 @@ const (
 	sharedOtherUsers  = "users"
 )
 
-// sharedValues are the users and settings that the nodes of a cluster share, in standalone mode.
+// sharedValues are the users and settings that the nodes of a cluster share.
 type sharedValues struct {
 	// Values holds each by its name. Users are lines of ACL LIST, whose patterns may be binary.
 	Values map[string][]byte `json:"values"`
@@ -128,7 +128,16 @@ func (r *clusterRestore) restoreShared() error {
 		mentionShared(r.out, r.backup)
 		return nil
 	}
-	if err := r.onPrimaries(r.sendShared); err != nil {
+	isSent := false
+	sendOnce := func(m *remote.Member) error { // one primary passes them on to all nodes
+		if isSent {
+			return nil
+		}
+		err := r.sendShared(m)
+		isSent = err == nil
+		return err
+	}
+	if err := r.onPrimaries(sendOnce); err != nil {
 		return fmt.Errorf("the keys are restored, but the shared users and settings may not be: %w", err)
 	}
 	fmt.Fprintf(r.out, "Restored the shared %s.\n", strings.Join(r.backup.Shared.names(), ", "))

@@ -93,9 +93,7 @@ func (c *TakeCommand) Run(out io.Writer) (err error) {
 	}
 	if err = b.collect(primaries); err == nil {
 		b.addPassword()
-		if len(primaries) == 1 { // as in standalone mode
-			b.addShared()
-		}
+		b.addShared()
 		c.leftOut = b.missing
 		b.manifest.Finished, b.manifest.Slots = time.Now().UTC(), wanted.Subtract(c.leftOut).String()
 		excludesOutage := slices.ContainsFunc(primaries, func(m *remote.Member) bool {

@@ -109,6 +109,8 @@ spec:
             - --cluster-replicas={{ .Values.replicas }}
             {{- if .Values.aclSecret }}
             - --aclfile=/etc/ember/users.acl
+            {{- else if not .Values.standalone }}
+            - --cluster-init-shares-users=yes
             {{- end }}
             {{- if (.Values.tls).secret }}
             - --tls-port=6380

@@ -71,6 +71,7 @@ var drills = map[string]func(*drill){
 	"interrupted-transaction": (*drill).interruptTransaction,
 	"moved-transactions":      (*drill).moveTransactions,
 	"revoked-user":            (*drill).revokeUser,
+	"missed-revocation":       (*drill).missRevocation,
 	"wrong-password":          (*drill).admitByPassword,
 	"refused-commands":        (*drill).refuseCommands,
 }

@@ -287,3 +287,47 @@ func (d *drill) revokeUser() {
 	d.replacePrimary()
 	d.expect(!d.ask(d.caller, d.primary, "AUTH", user, password).ok, "a deleted user logs in at the next primary")
 }
+
+// missRevocation tests that a revoked password gives no access at a node that was away, once that
+// node is back, and that all nodes end up with the same users.
+func (d *drill) missRevocation() {
+	if d.skips(d.Standalone()) {
+		return
+	}
+	const user = "drilled"
+	change := func(node int, words ...string) {
+		d.require("drill", "the shared users cannot be changed", 2*d.servesWithin(), func() bool { return d.call(node, words...).ok })
+	}
+	change(d.primary, "CLUSTER", "SHARED", "ADD", "users")
+	for _, kind := range []sim.FaultKind{sim.FaultPartition, sim.FaultPause, sim.FaultKill} {
+		away, other := d.primary, d.replicas[0]
+		change(away, "ACL", "SETUSER", user, "reset", "on", ">old", "+@all")
+		fault := sim.Fault{Kind: kind}
+		if kind == sim.FaultPartition { // clients still reach the node
+			for _, i := range d.othersThan(away) {
+				fault.Peers = append(fault.Peers, d.Hosts[i].Name())
+			}
+		}
+		d.lost = []int{away}
+		end := d.begin(fault, away)
+		d.expectService()
+		change(other, "ACL", "SETUSER", user, "resetpass", ">new")
+		if kind == sim.FaultPartition {
+			d.ask(d.session, away, "AUTH", user, "old")
+		}
+		d.wait(2*time.Second + d.length)
+		end()
+		if kind != sim.FaultPartition {
+			d.expect(!d.ask(d.session, away, "AUTH", user, "old").ok, "a revoked password works right after a %v", kind)
+		}
+		d.awaitShard()
+		d.awaitReady()
+		d.expect(d.ask(d.session, sameNode, "ACL", "WHOAMI").text != user, "a login with a revoked password outlasts a %v", kind)
+		for i := range d.Facts.Nodes {
+			d.expect(!d.ask(d.session, i, "AUTH", user, "old").ok, "%s accepts a revoked password", d.Hosts[i].Name())
+			reply := d.ask(d.session, i, "AUTH", user, "new")
+			d.expect(reply.ok || reply.lost(), "%s refuses the new password: %q", d.Hosts[i].Name(), reply.text)
+		}
+		d.findMembers()
+	}
+}

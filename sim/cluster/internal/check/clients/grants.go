@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
-// checkGrants checks that a change of a user through the primary port holds at every later primary.
+// checkGrants checks that a change of a shared user holds at every node that makes a later one.
 // A client that has added a key pattern must find it, and all that were acknowledged before it sent
 // its own.
 func checkGrants(run *facts.Run, grants []*facts.Grant) {

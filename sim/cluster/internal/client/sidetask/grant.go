@@ -11,7 +11,7 @@ import (
 )
 
 // inputGrant adds a key pattern to a user through the primary port, and then reads the user's
-// patterns. All clients change the same user:
+// patterns. In cluster mode it asks any member, and first shares the users. All clients change the same user:
 //
 //	1.5s input client-1 grant k7
 const inputGrant = "grant"
@@ -30,13 +30,25 @@ func parseGrant(args []string) (client.SideTask, error) {
 }
 
 func (g *grant) Start() {
-	// Only standalone mode has a primary port.
-	if !g.Env.Standalone() {
-		g.Finish()
+	if g.Env.Standalone() {
+		g.Reserve(client.Balancer)
+		g.send()
 		return
 	}
+	g.Reserve(g.AnyMember())
+	g.Ask(g.shared, "CLUSTER", "SHARED", "ADD", "users")
+}
+
+func (g *grant) shared(reply *resp.Value) {
+	if reply.IsError() {
+		g.Close()
+		return
+	}
+	g.send()
+}
+
+func (g *grant) send() {
 	g.SentAt = g.Env.Now()
-	g.Reserve(client.Balancer)
 	g.Ask(g.granted, "ACL", "SETUSER", "granted", g.Pattern)
 }
 
