@@ -41,7 +41,8 @@ var steps = map[string][]string{
 	"persistence.md": {"stop-writes-on-bgsave-error yes"},
 	"recovery.md":    {"replica-priority 0"},
 	"security.md":    {"protected-mode", "cluster-secret-mode", "cluster-secret-mode accept", "tls-cluster-mode"},
-	"standalone.md":  {"ignore-shared-settings yes", "sentinel-auth no", "sentinel-master-name", "timeout check"},
+	"sharing.md":     {"ignore-shared-settings yes"},
+	"standalone.md":  {"sentinel-auth no", "sentinel-master-name", "timeout check"},
 }
 
 var (
