@@ -13,6 +13,8 @@
 //     leaves out the hosts of clients that block.
 //   - A READONLY connection gets no notice from the source. node-redis would close its connection to a
 //     source that it has come to use as a replica, and go on routing reads to it.
+//   - A source without slots leaves node-redis to its redirects. The notice and a redirect would both
+//     close the connection, and whichever comes second raises an error.
 //   - A notice waits until the slots have been stable for a moment. A busy client has then followed a
 //     redirect, so that the notice does not race with its reload of the slots.
 //   - All nodes give a failover the same ID, because libraries use it to handle a notice only once.

@@ -159,6 +159,8 @@ type variant struct{ tls, ipv6, reloads bool }
 func (n *Notifier) address(full *notice) {
 	isOwn := full.source.ID == n.view.Self
 	isDown := !isOwn && slices.Contains(n.down, full.source.ID) && n.isDown(full.source.ID)
+	own, _ := n.view.State.ShardOf(n.view.Self)
+	hasSlots := own.Primary == n.view.Self && !n.view.State.SlotsOf(own.ID).Empty()
 	short := reloadNotice(n.view, full)
 	blocking := n.blockingHosts()
 	pushes := map[variant][]byte{}
@@ -172,6 +174,8 @@ func (n *Notifier) address(full *notice) {
 			form = &short
 		case isDown:
 		case !isOwn || s.ReadOnly || blocking[hostOf(s)]:
+			continue
+		case !hasSlots && strings.HasPrefix(s.LibraryName, "node-redis"):
 			continue
 		}
 		v := variant{tls: s.TLS, ipv6: s.UsesIPv6(), reloads: form == &short}
