@@ -54,18 +54,27 @@ func (k *Keeper) hasMissedChange() bool {
 	return k.currentIn != state.Cluster || last.number > k.changeNumber+1 || isLate
 }
 
-// credentials returns each user's ways to log in.
+// credentialsOf returns a user's ways to log in. An enabled user may also do so with a certificate.
+func credentialsOf(user *acl.User) []string {
+	if !slices.Contains(user.Flags(), "on") {
+		return nil
+	}
+	return append([]string{"certificate"}, user.Credentials()...)
+}
+
+// credentials returns those of each user.
 func credentials(users *acl.List) map[*acl.User][]string {
 	all := map[*acl.User][]string{}
 	for _, user := range users.Users() {
-		all[user] = slices.Clone(user.Credentials())
+		all[user] = credentialsOf(user)
 	}
 	return all
 }
 
 // acceptsAll reports whether a user still accepts all of its former credentials.
 func acceptsAll(user *acl.User, former []string) bool {
-	isRemoved := func(credential string) bool { return !slices.Contains(user.Credentials(), credential) }
+	current := credentialsOf(user)
+	isRemoved := func(credential string) bool { return !slices.Contains(current, credential) }
 	return user.Open() || !slices.ContainsFunc(former, isRemoved)
 }
 
