@@ -17,30 +17,21 @@ func (o *Options) checkReplicas() error {
 	return nil
 }
 
-func (p *Process) replicas() int {
-	if p.placer == nil {
-		return 0
-	}
-	return p.placer.replicas
-}
-
-func (p *Process) isDurable() bool { return p.placer != nil && p.placer.isDurable }
-
 // disagreement returns an error if the member is in a cluster with other options.
 func (p *Process) disagreement() error {
 	state := p.node.State()
 	if !isFormed(state) {
 		return nil
 	}
-	if level := state.Format(); p.replicas() > 0 && level < topology.Format8 {
+	if level := state.Format(); p.replicas > 0 && level < topology.Format8 {
 		return fmt.Errorf("cluster %v has the format level %d, because a release before 0.5.0 has formed it, and replication needs 8: "+
 			"form a new cluster", state.Cluster, level)
 	}
-	if replicas := max(state.Policy().Members-1, 0); replicas != p.replicas() {
-		return fmt.Errorf("Replicas is %d here, but %d in cluster %v, which cannot change it", p.replicas(), replicas, state.Cluster)
+	if replicas := max(state.Policy().Members-1, 0); replicas != p.replicas {
+		return fmt.Errorf("Replicas is %d here, but %d in cluster %v, which cannot change it", p.replicas, replicas, state.Cluster)
 	}
-	if _, isDurable := state.Setting(durableSetting); isDurable != p.isDurable() {
-		return fmt.Errorf("Volatile is %t here, but %t in cluster %v, which cannot change it", !p.isDurable(), !isDurable, state.Cluster)
+	if _, isDurable := state.Setting(durableSetting); isDurable != p.isDurable {
+		return fmt.Errorf("Volatile is %t here, but %t in cluster %v, which cannot change it", !p.isDurable, !isDurable, state.Cluster)
 	}
 	return nil
 }
@@ -74,7 +65,7 @@ func (p *Process) onJoinRefused(reason error) {
 // refusesJoin implements membership.Options.RefusesJoin. A member without Options.Durable would
 // acknowledge writes without a data log.
 func (p *Process) refusesJoin(joining topology.Node) error {
-	if !p.isDurable() || entryOf(&joining).isDurable {
+	if !p.isDurable || entryOf(&joining).isDurable {
 		return nil
 	}
 	if p.placer.refused != joining.ID { // it keeps asking

@@ -20,7 +20,9 @@ import (
 // A function that fails is called again until it succeeds, because the queue may by then be the
 // only copy of a write.
 type applier struct {
-	mover *mover
+	runner *taskRunner
+	// onDiverged is called for a write whose result differs from the primary's.
+	onDiverged func(slots.Slot)
 	// parts has the exports that are arriving.
 	parts map[slots.Slot][][]byte
 	queue []change
@@ -75,14 +77,14 @@ func (a *applier) idle() bool { return len(a.queue) == 0 }
 
 // lags reports whether the service has been working on the same changes for a while.
 func (a *applier) lags() bool {
-	return a.attempt != nil && a.mover.now() >= a.attempt.beganAt+moveInterval
+	return a.attempt != nil && a.runner.now() >= a.attempt.beganAt+moveInterval
 }
 
 // reset replaces whatever waits by a drop of all slots.
 func (a *applier) reset() {
 	if a.attempt != nil {
 		a.attempt.obsolete = true
-		a.mover.abort(a.attempt.task, errReplaced)
+		a.runner.abort(a.attempt.task, errReplaced)
 	}
 	a.parts, a.queue = map[slots.Slot][][]byte{}, nil
 	a.size, a.exportSize = 0, 0
@@ -98,13 +100,13 @@ func (a *applier) add(r record) {
 	case r.kind != writeRecord:
 		a.enqueue(change{r, a.parts[r.slot]})
 		delete(a.parts, r.slot)
-	case !a.idle() || len(a.mover.tasks) > 0:
+	case !a.idle() || len(a.runner.tasks) > 0:
 		a.enqueue(change{record: r})
 	default:
 		same := false
-		a.mover.p.callService(serviceCall{"Apply", r.slot}, func() { same = a.write(&r) })
+		a.runner.local.callService(serviceCall{"Apply", r.slot}, func() { same = a.write(&r) })
 		if !same {
-			a.mover.replicator.onDiverged(r.slot)
+			a.onDiverged(r.slot)
 		}
 	}
 }
@@ -117,7 +119,7 @@ func (a *applier) enqueue(c change) {
 
 // write applies a write, and reports whether the primary has had the same result.
 func (a *applier) write(r *record) (same bool) {
-	return checksumOf(a.mover.service.Apply(int(r.slot), r.data)) == r.checksum
+	return checksumOf(a.runner.service.Apply(int(r.slot), r.data)) == r.checksum
 }
 
 // replacedSlots returns the slots for which the queue has a drop or an import.
@@ -162,24 +164,24 @@ func (a *applier) checkAttempt() {
 // beginAttempt begins the next attempt if one is due. The tasks of a former primary or of a rewrite must
 // end first.
 func (a *applier) beginAttempt() {
-	m := a.mover
-	if a.attempt != nil || a.idle() || len(m.tasks) > 0 || m.now() < a.retryAt {
+	runner := a.runner
+	if a.attempt != nil || a.idle() || len(runner.tasks) > 0 || runner.now() < a.retryAt {
 		return
 	}
-	next, changes := &attempt{beganAt: m.now()}, a.queue[:min(len(a.queue), maxAttempt)]
+	next, changes := &attempt{beganAt: runner.now()}, a.queue[:min(len(a.queue), maxAttempt)]
 	a.attempt = next
-	next.task = m.startTask(slots.All(), func(t *task) error { return a.work(t, next, changes) }, func(error) {})
+	next.task = runner.startTask(slots.All(), func(t *task) error { return a.work(t, next, changes) }, func(error) {})
 }
 
 // watchTasks fails if the queue waits for a task that hangs: the attempt, or a task that was
 // cancelled and ignores that.
 func (a *applier) watchTasks() {
-	m := a.mover
-	for _, t := range m.tasks {
+	runner := a.runner
+	for _, t := range runner.tasks {
 		isReported := a.failing && t.ctx.Err() != nil
-		if !isReported && !t.ended.Load() && m.hangs(t) {
-			err := m.errHangs(t)
-			m.abort(t, err)
+		if !isReported && !t.ended.Load() && runner.hangs(t) {
+			err := runner.errHangs(t)
+			runner.abort(t, err)
 			a.fail(err)
 		}
 	}
@@ -197,20 +199,20 @@ func (a *applier) finish(t *attempt) {
 	}
 	a.queue = a.queue[t.done:]
 	for _, slot := range t.diverged {
-		a.mover.replicator.onDiverged(slot)
+		a.onDiverged(slot)
 	}
 	if t.err != nil {
 		a.fail(t.err)
 	} else if a.failing {
 		a.failing = false
-		a.mover.p.logger.Info("the service takes the shard's changes again")
+		a.runner.local.logger.Info("the service takes the shard's changes again")
 	}
 }
 
 func (a *applier) fail(cause error) {
 	a.failing = true
-	a.retryAt = a.mover.now() + choreRetry
-	a.mover.p.recordFailure("a function of the service has failed, so the member leaves the in-sync set", cause)
+	a.retryAt = a.runner.now() + choreRetry
+	a.runner.local.recordFailure("a function of the service has failed, so the member leaves the in-sync set", cause)
 }
 
 // workOff gives the service the whole queue, while the member makes no steps.
@@ -222,14 +224,14 @@ func (a *applier) workOff(ctx context.Context) error {
 	err := a.work(&task{ctx: ctx, slots: allSlots}, &progress, a.queue)
 	a.queue, a.size, a.exportSize = nil, 0, 0
 	for _, slot := range progress.diverged {
-		a.mover.replicator.onDiverged(slot)
+		a.onDiverged(slot)
 	}
 	return err
 }
 
 // work is the task of an attempt.
 func (a *applier) work(t *task, progress *attempt, changes []change) error {
-	service := &a.mover.service
+	service := &a.runner.service
 	for i := range changes {
 		var err error
 		switch c := &changes[i]; {
@@ -257,7 +259,7 @@ func (a *applier) work(t *task, progress *attempt, changes []change) error {
 
 // replace imports a slot. It drops the slot first, because an earlier attempt may have left a part.
 func (a *applier) replace(t *task, c *change) error {
-	service := &a.mover.service
+	service := &a.runner.service
 	if err := t.call("Drop", c.slot, service.Drop); err != nil {
 		return err
 	}

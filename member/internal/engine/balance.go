@@ -99,16 +99,16 @@ func (p *Process) balance() error {
 }
 
 // liveVoters counts the voters that the failure detector does not suspect.
-func (p *Process) liveVoters() (count int) {
-	for _, id := range p.node.State().Voters() {
-		if p.node.Health(id) == topology.Alive {
+func (l *local) liveVoters() (count int) {
+	for _, id := range l.node.State().Voters() {
+		if l.node.Health(id) == topology.Alive {
 			count++
 		}
 	}
 	return count
 }
 
-func (p *Process) seesMajority() bool { return 2*p.liveVoters() > len(p.node.State().Voters()) }
+func (l *local) seesMajority() bool { return 2*l.liveVoters() > len(l.node.State().Voters()) }
 
 // lacking returns the slots that a shard should take. Those of failed members come first. A live
 // member loses only what it has above its share, so few slots move.

@@ -54,12 +54,10 @@ func (c *logCursor) Next() (e replication.Entry, ok bool, err error) {
 
 func (c *logCursor) startReading() {
 	l, first := c.log, c.next
-	x := l.replicator.mover.executor
 	c.isReading = true
-	x.start(func() {
-		records, err := l.file.Read(first, l.sizes.page)
-		x.resume(func() { c.onRead(records, err) })
-	})
+	var records [][]byte
+	var err error
+	l.inBackground(func() { records, err = l.file.Read(first, l.sizes.page) }, func() { c.onRead(records, err) })
 }
 
 func (c *logCursor) onRead(records [][]byte, err error) {

@@ -101,12 +101,12 @@ func (p *Process) change(done func(error), begin func(finish func(error))) {
 	})
 }
 
-func (p *Process) owned() slots.Set {
-	own, _ := p.node.State().ShardOf(p.node.ID())
-	if own.Primary != p.node.ID() {
+func (l *local) owned() slots.Set {
+	own, _ := l.node.State().ShardOf(l.node.ID())
+	if own.Primary != l.node.ID() {
 		return slots.Set{}
 	}
-	return p.node.State().SlotsOf(own.ID)
+	return l.node.State().SlotsOf(own.ID)
 }
 
 func toSet(ranges []Range) (set slots.Set, err error) {

@@ -61,7 +61,7 @@ func (m *mover) dropStale() {
 func (m *mover) startEmpty() {
 	missing := m.holdings.owned.Subtract(m.holdings.current)
 	if fresh := missing.Subtract(m.missing); !fresh.Empty() {
-		m.p.logger.Warn("slots start empty, without the state of their last owner", "slots", fresh.String())
+		m.local.logger.Warn("slots start empty, without the state of their last owner", "slots", fresh.String())
 	}
 	m.missing = missing
 	prepare := func(t *task, slot slots.Slot) error {
@@ -74,7 +74,7 @@ func (m *mover) startEmpty() {
 	wanted, homes := missing.Subtract(m.lease.gaining(m.now())), m.holdings.homes
 	m.startRuns(&m.emptying, wanted, m.gate.awaitedAmong(missing), prepare, func(set slots.Set) {
 		m.label(set, homes)
-		m.p.stats.SlotsStartedEmpty += uint64(set.Len())
+		m.local.stats.SlotsStartedEmpty += uint64(set.Len())
 	})
 }
 
@@ -105,7 +105,7 @@ func (m *mover) startRuns(c *chore, wanted, urgent slots.Set, work func(*task, s
 		return
 	}
 	if c.failures > 0 { // the neighbours of a bad slot may be bad too
-		wanted = wanted.Subtract(lowest(wanted, m.p.host.Random("member").IntN(wanted.Len())))
+		wanted = wanted.Subtract(lowest(wanted, m.local.host.Random("member").IntN(wanted.Len())))
 	}
 	start(lowest(wanted, maxChoreSlots), m.now()+moveInterval)
 }
@@ -147,7 +147,7 @@ func (m *mover) syncRun(c *chore, set slots.Set, finish func(slots.Set)) {
 
 // failRun lets the slot rest at which a run has failed, and completes the slots before it.
 func (m *mover) failRun(c *chore, r *run, err error) {
-	m.p.recordFailure("a function of the service has failed", err)
+	m.local.recordFailure("a function of the service has failed", err)
 	failed := r.rest // if Sync has failed
 	if call := r.latestCall(); call.hasSlot() {
 		failed = call.slots()

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/storage/logdriver"
 )
@@ -23,8 +25,13 @@ import (
 // An error of the disk stops the member. It has acknowledged only what was synced, so its log is
 // intact if it can be opened again.
 type dataLog struct {
-	replicator *replicator
-	sizes      logSizes
+	local *local
+	shard loggedShard
+	// machine is nil until the member has a view.
+	machine loggedMachine
+	// inBackground runs work outside the steps, and then done within one.
+	inBackground func(work, done func())
+	sizes        logSizes
 	// file is nil until a member without a log has joined a cluster that agrees with its options.
 	file   *storage.Log
 	driver logdriver.Machine
@@ -41,10 +48,48 @@ type dataLog struct {
 	fullSyncEnd uint64
 
 	// rewrite is the cursor of the running rewrite, or nil.
-	rewrite *cursor
+	rewrite pageSource
 	// backups counts the backups that are reading the log. No record is released meanwhile.
 	backups int
 }
+
+// A loggedShard is what a data log needs from the replicator.
+type loggedShard interface {
+	shardID() topology.ShardID
+	// newRewrite begins a copy of the state.
+	newRewrite() pageSource
+}
+
+// A pageSource yields the pages of a rewrite; see cursor.
+type pageSource interface {
+	Ready() bool
+	Page(dst []byte, size int) []byte
+	Done() bool
+	Close()
+}
+
+// A loggedMachine is what a data log needs from replication.Machine.
+type loggedMachine interface {
+	Applied() replication.Position
+	Committed() uint64
+	End() replication.Position
+	EachPending(func(after replication.Position, e replication.Entry))
+	Incomplete() bool
+	ExpectsCatchUp() bool
+	Persisted(now time.Duration, end replication.Position)
+}
+
+// attach lets the log follow a machine. l may be nil.
+func (l *dataLog) attach(machine loggedMachine) {
+	if l != nil {
+		l.machine = machine
+	}
+}
+
+func (l *dataLog) isOpen() bool                    { return l.file != nil }
+func (l *dataLog) header() logHeader               { return l.index.header }
+func (l *dataLog) hasOldCopy() bool                { return l.index.hasOldCopy() }
+func (l *dataLog) syncedEnd() replication.Position { return l.synced.end }
 
 // A logSync says how far a sync takes the log.
 type logSync struct {
@@ -89,15 +134,14 @@ func isDataLogFile(name string) bool {
 
 // open opens or creates the log, and records this boot in it.
 func (l *dataLog) open() (err error) {
-	p := l.replicator.p
-	options := l.sizes.options(p.host.Random("member").Uint64())
+	options := l.sizes.options(l.local.host.Random("member").Uint64())
 	options.Recover = l.index.read
-	if l.file, err = storage.OpenLog(p.host.Disk(), options); err != nil {
+	if l.file, err = storage.OpenLog(l.local.host.Disk(), options); err != nil {
 		return err
 	}
 	// Each boot gets here before its number is in the member's own log. After a gap, this log is an older
 	// copy or a new one, and may lack entries that the member has acknowledged.
-	header, boot := l.index.header, p.node.Boot()
+	header, boot := l.index.header, l.local.node.Boot()
 	if followsLastBoot := header.boot > 0 && (boot == header.boot || boot == header.boot+1); !followsLastBoot {
 		header.since = boot
 	}
@@ -119,13 +163,13 @@ func (l *dataLog) append(r logRecord) {
 	encoded := r.encode()
 	l.batch = append(l.batch, encoded)
 	l.index.add(l.index.last+1, &r, len(encoded))
-	l.driver.Appended(l.replicator.p.at.Now, l.index.last, int64(len(encoded)))
+	l.driver.Appended(l.local.at.Now, l.index.last, int64(len(encoded)))
 }
 
 // appendEntry logs an entry that follows a position. l may be nil.
 func (l *dataLog) appendEntry(after replication.Position, e replication.Entry) {
 	if l != nil {
-		l.append(logRecord{kind: entryKind, at: e.Position, after: after, committed: l.replicator.machine.Committed(), data: e.Data})
+		l.append(logRecord{kind: entryKind, at: e.Position, after: after, committed: l.machine.Committed(), data: e.Data})
 	}
 }
 
@@ -158,7 +202,7 @@ func (l *dataLog) releaseFailedFullSyncs() {
 		return
 	}
 	if l.index.isReplicated {
-		l.replicator.p.logger.Warn("several full syncs have failed, so the member gives up its old copy to make room")
+		l.local.logger.Warn("several full syncs have failed, so the member gives up its old copy to make room")
 	}
 	l.resetAt(replication.Position{})
 }
@@ -179,7 +223,7 @@ func (l *dataLog) beginFullSync(at replication.Position) {
 }
 
 // reset logs that the state is empty, in the shard that the member is now in.
-func (l *dataLog) reset() { l.resetAt(l.replicator.machine.Applied()) }
+func (l *dataLog) reset() { l.resetAt(l.machine.Applied()) }
 
 func (l *dataLog) resetAt(at replication.Position) {
 	l.beginFullSync(at)
@@ -189,8 +233,8 @@ func (l *dataLog) resetAt(at replication.Position) {
 
 func (l *dataLog) currentHeader() logHeader {
 	header := l.index.header
-	header.cluster = l.replicator.p.node.State().Cluster
-	header.shard = l.replicator.shard.ID
+	header.cluster = l.local.node.State().Cluster
+	header.shard = l.shard.shardID()
 	return header
 }
 
@@ -207,37 +251,35 @@ func (l *dataLog) awaitsFullSync() bool { return l != nil && l.synced.last < l.f
 
 // flush begins the next sync if one is due. It runs at the end of each step.
 func (l *dataLog) flush() {
-	r := l.replicator
-	if r.machine == nil || l.running != nil {
+	if l.machine == nil || l.running != nil {
 		return
 	}
 	// A backup may begin during this sync, and then reads from the snapshot that is synced now.
 	if l.backups == 0 {
 		l.driver.Release(l.synced.base.first)
 	}
-	if work, _ := l.driver.Next(r.p.at.Now); work != logdriver.Sync {
+	if work, _ := l.driver.Next(l.local.at.Now); work != logdriver.Sync {
 		return
 	}
 	removal, _ := l.driver.BeginSync() // the log works, because a failure stops the member
 	batch := l.batch
 	l.batch = make([][]byte, 0, len(batch))
-	l.running = &logSync{last: l.index.last, size: l.index.size, base: l.index.base, end: r.machine.End()}
-	r.mover.executor.start(func() {
-		var outcome logdriver.Outcome
-		_, err := l.file.AppendAll(batch...)
-		if err == nil {
+	l.running = &logSync{last: l.index.last, size: l.index.size, base: l.index.base, end: l.machine.End()}
+	var outcome logdriver.Outcome
+	var err error
+	sync := func() {
+		if _, err = l.file.AppendAll(batch...); err == nil {
 			outcome, err = logdriver.SyncAndRelease(l.file, removal)
 		}
-		r.mover.executor.resume(func() { l.onSynced(outcome, err) })
-	})
+	}
+	l.inBackground(sync, func() { l.onSynced(outcome, err) })
 }
 
 func (l *dataLog) onSynced(outcome logdriver.Outcome, err error) {
-	r := l.replicator
 	if report := l.driver.EndSync(outcome, err); report.Kind == logdriver.Failed {
-		r.p.fatal = fmt.Errorf("the data log has failed: %w", report.Err)
+		l.local.fatal = fmt.Errorf("the data log has failed: %w", report.Err)
 		return
 	}
 	l.synced, l.running = *l.running, nil
-	r.machine.Persisted(r.p.at.Now, l.synced.end)
+	l.machine.Persisted(l.local.at.Now, l.synced.end)
 }

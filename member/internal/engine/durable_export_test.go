@@ -97,9 +97,15 @@ func (p *Process) UnsyncedPage() uint64 {
 	return 0
 }
 
+// rewriteCursor returns the cursor of the running rewrite, or nil.
+func (l *dataLog) rewriteCursor() *cursor {
+	c, _ := l.rewrite.(*cursor)
+	return c
+}
+
 // RewriteBatch returns the number of slots that a rewrite is exporting.
 func (p *Process) RewriteBatch() int {
-	if c := p.replicator.log.rewrite; c != nil && c.task != nil {
+	if c := p.replicator.log.rewriteCursor(); c != nil && c.task != nil {
 		return c.task.slots.Len()
 	}
 	return 0
@@ -125,9 +131,9 @@ var LogPhases = []string{
 func (p *Process) InLogPhase(phase string) bool {
 	switch l := p.replicator.log; phase {
 	case "rewrite: exporting":
-		return l.rewrite != nil && l.rewrite.task != nil
+		return l.rewrite != nil && l.rewriteCursor().task != nil
 	case "rewrite: writing":
-		return l.rewrite != nil && l.index.lastPage > l.synced.last && l.rewrite.remaining != allSlots
+		return l.rewrite != nil && l.index.lastPage > l.synced.last && l.rewriteCursor().remaining != allSlots
 	case "rewrite: ended":
 		return l.index.base.last > l.synced.last && !l.index.base.isFullSync
 	case "releasing":
@@ -176,9 +182,7 @@ func RestoreInto(service *State, target storage.Directory, from ...storage.Direc
 	if err := result.inspect(ctx); err != nil {
 		return missing, err
 	}
-	p := &Process{}
-	p.mover = &mover{p: p, service: *service}
-	a := &applier{mover: p.mover, parts: map[slots.Slot][][]byte{}}
+	a := &applier{runner: &taskRunner{local: &local{}, service: *service}, parts: map[slots.Slot][][]byte{}}
 	return missing, result.replay(ctx, func(next record) error {
 		if next.kind.hasSlot() {
 			a.add(next)
@@ -201,7 +205,7 @@ var PlantedLogBugs = map[string]func(p *Process){
 		}
 	},
 	"a replica's rewrite omits the writes during an export": func(p *Process) {
-		if c := p.replicator.log.rewrite; c != nil {
+		if c := p.replicator.log.rewriteCursor(); c != nil {
 			c.late = slices.DeleteFunc(c.late, func(r record) bool { return r.kind == writeRecord })
 		}
 	},

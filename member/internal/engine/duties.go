@@ -58,8 +58,8 @@ const (
 )
 
 // callService runs Apply, or the function of Read, while the member does nothing else.
-func (p *Process) callService(call serviceCall, function func()) {
-	s := &p.longSteps
+func (l *local) callService(call serviceCall, function func()) {
+	s := &l.longSteps
 	if s.sender == nil {
 		function()
 		return
@@ -72,7 +72,7 @@ func (p *Process) callService(call serviceCall, function func()) {
 	function()
 	if took := time.Since(began); took >= slowCall && began.After(s.logAt) {
 		s.logAt = began.Add(slowCallInterval)
-		p.logger.Warn("a slow function of the service has held up the member", "call", call.String(), "took", took)
+		l.logger.Warn("a slow function of the service has held up the member", "call", call.String(), "took", took)
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 // If the replica takes no pages while the writes go on, the captured slots return to remaining.
 type cursor struct {
 	replicator *replicator
+	runner     *taskRunner
 	// purpose names the copy for the logger.
 	purpose string
 	// hasBegun is set from the first page on.
@@ -58,7 +59,7 @@ const maxBatchScale = 256
 var errSyncEnded = errors.New("the copy has ended")
 
 func (r *replicator) newCursor(purpose string) *cursor {
-	c := &cursor{replicator: r, purpose: purpose, remaining: allSlots, batchScale: 1}
+	c := &cursor{replicator: r, runner: r.runner, purpose: purpose, remaining: allSlots, batchScale: 1}
 	r.cursors = append(r.cursors, c)
 	return c
 }
@@ -88,9 +89,8 @@ func (c *cursor) Page(dst []byte, size int) []byte {
 
 // appendLabels reads the labels only now, because a page must not undo the entries before it.
 func (c *cursor) appendLabels(dst []byte) []byte {
-	labels := &c.replicator.mover.labels
-	all, whole := newLabelRecord(allSlots, labels.copies), newWholeRecord(labels.wholeCopies)
-	if dst = all.append(dst); c.replicator.log != nil {
+	all, whole := c.replicator.mover.labelRecords()
+	if dst = all.append(dst); c.runner.local.isDurable {
 		dst = whole.append(dst)
 	}
 	return dst
@@ -104,7 +104,7 @@ func (c *cursor) Close() {
 
 func (c *cursor) stopExport(cause error) {
 	if c.task != nil {
-		c.replicator.mover.abort(c.task, cause)
+		c.runner.abort(c.task, cause)
 		c.task = nil
 	}
 }
@@ -130,7 +130,7 @@ func (c *cursor) onChange(r record) {
 // release gives up the captured slots, which are exported again later. The replica drops what it
 // has got of them.
 func (c *cursor) release() {
-	c.replicator.p.host.Mark("member: a full sync releases its captured slots")
+	c.runner.local.host.Mark("member: a full sync releases its captured slots")
 	c.queue = slices.DeleteFunc(c.queue, func(r record) bool { return c.captured.Contains(r.slot) })
 	c.queue = append(c.queue, newDropRecords(c.captured)...)
 	c.remaining = c.remaining.Union(c.captured)
@@ -139,21 +139,21 @@ func (c *cursor) release() {
 
 // advance captures the next slots once the last have arrived.
 func (c *cursor) advance() {
-	r, m := c.replicator, c.replicator.mover
-	if c.task != nil && m.hangs(c.task) {
-		err := m.errHangs(c.task)
+	r := c.replicator
+	if c.task != nil && c.runner.hangs(c.task) {
+		err := c.runner.errHangs(c.task)
 		c.stopExport(err)
 		c.fail(err)
 	}
 	// The queue of a slow replica is never empty, so a rewrite exports between the applier's attempts.
 	isBetweenAttempts := c.isRewrite && r.applier.attempt == nil && !r.applier.failing
-	if c.task != nil || c.Ready() || m.now() < c.retryAt || !r.applier.idle() && !isBetweenAttempts {
+	if c.task != nil || c.Ready() || c.runner.now() < c.retryAt || !r.applier.idle() && !isBetweenAttempts {
 		return
 	}
-	free := c.remaining.Subtract(m.busy)
+	free := c.remaining.Subtract(c.runner.busy)
 	c.capture(free.Subtract(r.used), nil)
 	// An import is either wholly in the export, or wholly in later records.
-	free = free.Intersect(r.used).Subtract(m.movingSlots()).Subtract(r.applier.replacedSlots())
+	free = free.Intersect(r.used).Subtract(r.mover.movingSlots()).Subtract(r.applier.replacedSlots())
 	if c.isRewrite {
 		c.batchScale = min(1+2*c.appended/exportBytes, maxBatchScale)
 	}
@@ -169,14 +169,13 @@ func (c *cursor) capture(set slots.Set, exports []record) {
 }
 
 func (c *cursor) startExport(batch slots.Set) {
-	m := c.replicator.mover
 	result := exports{limit: c.batchScale * exportBytes}
 	c.late, c.appended = nil, 0
 	if c.isRewrite {
 		c.late = c.replicator.applier.queuedRecords(batch)
 	}
 	var started *task
-	started = m.startTask(batch, func(t *task) error { return result.fill(m, t) }, func(err error) {
+	started = c.runner.startTask(batch, func(t *task) error { return result.fill(c.runner, t) }, func(err error) {
 		if c.task != started {
 			return
 		}
@@ -194,9 +193,8 @@ func (c *cursor) startExport(batch slots.Set) {
 }
 
 func (c *cursor) fail(cause error) {
-	m := c.replicator.mover
-	c.retryAt = m.now() + choreRetry
-	m.p.recordFailure("a function of the service has failed, so "+c.purpose+" waits", cause)
+	c.retryAt = c.runner.now() + choreRetry
+	c.runner.local.recordFailure("a function of the service has failed, so "+c.purpose+" waits", cause)
 }
 
 // exports is the result of a cursor's task.
@@ -207,7 +205,7 @@ type exports struct {
 	size, limit int
 }
 
-func (e *exports) fill(m *mover, t *task) error {
+func (e *exports) fill(runner *taskRunner, t *task) error {
 	emit := func(records ...record) error {
 		e.records = append(e.records, records...)
 		e.size += len(records[0].data)
@@ -218,8 +216,8 @@ func (e *exports) fill(m *mover, t *task) error {
 			return nil
 		}
 		e.slots.Add(slot)
-		w := &partWriter{slot: slot, size: m.chunkSize, emit: emit, onWrite: func() { t.progress.Add(1) }}
-		if err := t.call("Export", slot, func(ctx context.Context, slot int) error { return m.service.Export(ctx, slot, w) }); err != nil {
+		w := &partWriter{slot: slot, size: runner.chunkSize, emit: emit, onWrite: func() { t.progress.Add(1) }}
+		if err := t.call("Export", slot, func(ctx context.Context, slot int) error { return runner.service.Export(ctx, slot, w) }); err != nil {
 			return err
 		}
 		return w.finish()

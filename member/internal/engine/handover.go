@@ -99,7 +99,7 @@ func (m *mover) beginMove() {
 	case m.outgoing != nil:
 	case len(m.giving.handovers) > 0:
 		m.advanceHandover(m.giving.handovers[0])
-	case m.replicator != nil, (m.p.balancer.enabled || m.p.weight == 0) && m.p.leaving == 0:
+	case m.shard != nil, (m.balances || m.local.weight == 0) && m.local.leaving == 0:
 		m.advanceBalancing(&m.giving.balancing)
 	}
 }
@@ -136,7 +136,7 @@ func (m *mover) advanceLeave(h *handover) {
 		}
 		return
 	}
-	target, count := m.surplus(h.avoided)
+	target, count := m.plan(h.avoided)
 	if count == 0 {
 		m.finishHandover(h, cmp.Or(h.err, errNoHeir))
 		return
@@ -148,7 +148,7 @@ func (m *mover) advanceBalancing(h *handover) {
 	if m.now() < h.nextAt {
 		return
 	}
-	if target, count := m.surplus(h.avoided); count > 0 {
+	if target, count := m.plan(h.avoided); count > 0 {
 		m.tryMove(h, target, m.holdings.owned, count)
 		return
 	}
@@ -191,7 +191,7 @@ func (m *mover) tryMove(h *handover, target topology.Node, wanted slots.Set, cou
 		drainLimit = 0
 	}
 	if earlier.strikes > 1 { // the neighbours of a bad slot may be bad too
-		next = lowest(next, 1+m.p.host.Random("member").IntN(next.Len()))
+		next = lowest(next, 1+m.local.host.Random("member").IntN(next.Len()))
 	}
 	kept := lowest(next, next.Len()-min(count, m.giving.batch))
 	m.startMove(h, target, next.Subtract(kept), drainLimit)
@@ -219,18 +219,18 @@ func (m *mover) onMoveEnded(o *outgoing, err error) {
 		}
 		giving.backoff = 0
 		giving.delayed, giving.suspects = giving.delayed.Subtract(o.slots), giving.suspects.Subtract(o.slots)
-		m.p.stats.SlotsSent += uint64(o.slots.Len())
-		m.p.logger.Debug("slots have moved", "slots", o.slots, "target", o.target.ID)
+		m.local.stats.SlotsSent += uint64(o.slots.Len())
+		m.local.logger.Debug("slots have moved", "slots", o.slots, "target", o.target.ID)
 	case errors.Is(err, errOvertaken):
 		// Two members that give slots to each other would overtake each other for ever.
-		h.nextAt = m.now() + time.Duration(m.p.host.Random("member").IntN(int(2*moveInterval)))
+		h.nextAt = m.now() + time.Duration(m.local.host.Random("member").IntN(int(2*moveInterval)))
 	case errors.Is(err, errSlowRequest):
 		// A slot that is delayed again becomes a suspect too, or it would never move in a service
 		// whose requests are all slow.
 		giving.suspects = giving.suspects.Union(o.culprits).Union(giving.delayed.Intersect(o.slots))
 		giving.delayed = giving.delayed.Union(o.slots)
 		h.giveUpAt = 0 // each slot gives way at most twice, so this is progress
-		m.p.logger.Debug("slots with slow requests will move last", "slots", o.culprits)
+		m.local.logger.Debug("slots with slow requests will move last", "slots", o.culprits)
 	case errors.Is(err, ErrUnknown):
 		m.finishHandover(h, err)
 	default:
@@ -242,7 +242,7 @@ func (m *mover) onMoveEnded(o *outgoing, err error) {
 func (m *mover) onMoveFailed(o *outgoing, err error) {
 	h, giving := o.handover, &m.giving
 	h.err = fmt.Errorf("member: moving slots %v to %v: %w", o.slots, o.target.ID, err)
-	m.p.recordFailure("a move from this member has failed", err, "slots", o.slots.String(), "target", o.target.ID.String())
+	m.local.recordFailure("a move from this member has failed", err, "slots", o.slots.String(), "target", o.target.ID.String())
 	if o.phase != draining {
 		giving.batch = 1 // the next failure should keep few requests waiting
 	}
@@ -268,13 +268,9 @@ func (m *mover) slotsOf(id topology.NodeID) slots.Set {
 	return m.view.state.SlotsOf(shard.ID)
 }
 
-// surplus returns to which member this one should give slots next, and how many. Members that are
-// not alive or are avoided keep what they have.
+// surplus is the plan without Options.Replicas. Members that are not alive keep what they have.
 func (m *mover) surplus(avoided []topology.NodeID) (target topology.Node, count int) {
-	if m.replicator != nil {
-		return m.p.placer.surplus(avoided)
-	}
-	state, self := m.view.state, m.p.node.ID()
+	state, self := m.view.state, m.local.node.ID()
 	leaving := state.Draining()
 	var members []topology.Node
 	for i, n := range state.Nodes() {
@@ -285,7 +281,7 @@ func (m *mover) surplus(avoided []topology.NodeID) (target topology.Node, count 
 	var shares []share
 	for _, n := range members {
 		id, weight := n.ID, weightOf(n)
-		if slices.Contains(leaving, id) || id == self && m.p.leaving > 0 {
+		if slices.Contains(leaving, id) || id == self && m.local.leaving > 0 {
 			weight = 0
 		}
 		if !slices.Contains(avoided, id) {

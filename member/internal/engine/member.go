@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"iter"
@@ -11,12 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/seal"
 	"github.com/ember-cluster/ember/process"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/busy"
-	"github.com/ember-cluster/ember/transport/udp"
 )
 
 // A Member is a running member of a cluster. Its methods are safe for concurrent use.
@@ -134,25 +130,6 @@ func (m *Member) do(f func(p *Process)) error {
 		f(m.process)
 		m.publish(m.process)
 	})
-}
-
-// sealedBus returns a function that opens an encrypted bus.
-func sealedBus(secret string) (func(transport.Address, transport.Receiver) (transport.Bus, error), error) {
-	ring, err := seal.ParseRing(secret)
-	if err != nil {
-		return nil, fmt.Errorf("member: Secret: %w", err)
-	}
-	options := seal.Options{
-		Ring:   ring,
-		Random: func(b []byte) { _, _ = rand.Read(b) }, // never fails
-		After: func(d time.Duration, call func()) func() {
-			timer := time.AfterFunc(d, call)
-			return func() { timer.Stop() }
-		},
-	}
-	return func(at transport.Address, receiver transport.Receiver) (transport.Bus, error) {
-		return seal.Listen(receiver, options, func(r transport.Receiver) (transport.Bus, error) { return udp.Listen(at, r, udp.Options{}) })
-	}, nil
 }
 
 // publisher is the Process of a Member. It publishes the view after each event.

@@ -45,16 +45,16 @@ func (p *Process) Stats() Stats {
 		stats.Waits, stats.WaitTime = uint64(p.mover.gate.waits.Load()), time.Duration(p.mover.gate.waitTime.Load())
 	}
 	if r := p.replicator; r != nil && p.node.State().HasCopies(r.shard.ID) {
-		stats.InSync, stats.HasLease = p.placer.liveCopies(&r.shard), r.serving && r.isLeased()
+		stats.InSync, stats.HasLease = p.liveCopies(&r.shard), r.serving && r.isLeased()
 	}
 	return stats
 }
 
 // recordFailure counts and logs a failure of a move or of the service.
-func (p *Process) recordFailure(message string, cause error, attributes ...any) {
-	p.stats.Failures++
-	p.stats.LastFailure = cause
-	p.logger.Warn(message, append(attributes, "cause", cause)...)
+func (l *local) recordFailure(message string, cause error, attributes ...any) {
+	l.stats.Failures++
+	l.stats.LastFailure = cause
+	l.logger.Warn(message, append(attributes, "cause", cause)...)
 }
 
 var logLevels = [...]slog.Level{
@@ -62,7 +62,7 @@ var logLevels = [...]slog.Level{
 }
 
 // logEvent logs an event of package membership.
-func (p *Process) logEvent(event *step.LogEvent) {
+func (l *local) logEvent(event *step.LogEvent) {
 	if event.Event == step.ClusterUp || event.Event == step.ClusterDown { // they are about Redis's keys
 		return
 	}
@@ -70,7 +70,7 @@ func (p *Process) logEvent(event *step.LogEvent) {
 	for _, field := range event.All() {
 		attributes = append(attributes, slog.String(field.Name, readableAddress(withoutTunnelAdvice(field.Value))))
 	}
-	p.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], withoutTunnelAdvice(event.Event.String()), attributes...)
+	l.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], withoutTunnelAdvice(event.Event.String()), attributes...)
 }
 
 // nodeAddress matches an address in the format of CLUSTER NODES: host:port@busport[,hostname].

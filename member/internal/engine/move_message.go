@@ -196,7 +196,7 @@ func (p *Process) receiveMove(envelope *wire.Envelope) error {
 	return r.Err()
 }
 
-func (p *Process) refuseMove(source wire.NodeID, name topology.MigrationName, cause string) {
+func (l *local) refuseMove(source wire.NodeID, name topology.MigrationName, cause string) {
 	refusal := report{name: name, phase: refused, cause: cause}
-	p.node.SendBack(source, wire.KindMigration, refusal.append(nil))
+	l.node.SendBack(source, wire.KindMigration, refusal.append(nil))
 }

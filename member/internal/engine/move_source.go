@@ -113,7 +113,7 @@ func (m *mover) startMove(h *handover, target topology.Node, set slots.Set, drai
 	o := &outgoing{
 		handover: h, slots: set, target: target, round: 1, phaseAt: m.now(), drainLimit: drainLimit, detail: detail{slot: noSlot},
 	}
-	m.p.host.Random("member").Fill(o.name[:])
+	m.local.host.Random("member").Fill(o.name[:])
 	m.outgoing = o
 	if m.pace.target != target.ID {
 		m.pace = pace{target: target.ID, chunks: 1}
@@ -132,7 +132,7 @@ func (m *mover) startMove(h *handover, target topology.Node, set slots.Set, drai
 			o.heardAt = m.now()
 		}
 	}
-	if err := m.p.node.Propose(m.beginning(o), done); err != nil {
+	if err := m.local.node.Propose(m.beginning(o), done); err != nil {
 		done(topology.Result{}, err)
 	}
 }
@@ -144,7 +144,7 @@ func (m *mover) beginning(o *outgoing) topology.Command {
 	target, _ := state.Shard(o.target.Shard)
 	begin := topology.BeginMigration{
 		Name: o.name, Attempt: 1, Slots: o.slots,
-		Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: m.p.node.Boot(), Target: target.ID, TargetEpoch: target.Epoch,
+		Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: m.local.node.Boot(), Target: target.ID, TargetEpoch: target.Epoch,
 	}
 	if target.Epoch > source.Epoch {
 		return begin
@@ -196,13 +196,13 @@ func (m *mover) onReport(envelope *wire.Envelope, news *report) {
 	known := &o.report
 	o.heardAt = m.now()
 	for number := known.received; number < news.received; number++ {
-		m.pace.onReceived(o.queue[number-o.queued], m.now()-o.sentAt[number%window], cmp.Or(m.p.leasing.duration, defaultStateLease))
+		m.pace.onReceived(o.queue[number-o.queued], m.now()-o.sentAt[number%window], cmp.Or(m.local.leasing.duration, defaultStateLease))
 	}
 	known.phase, known.progress = max(known.phase, news.phase), max(known.progress, news.progress)
 	known.received, known.consumed = max(known.received, news.received), max(known.consumed, news.consumed)
 	o.sent = max(o.sent, known.received)
 	if news.gapRound == o.round {
-		m.p.host.Mark("member: a chunk is sent again")
+		m.local.host.Mark("member: a chunk is sent again")
 		o.round++
 		o.sent = known.received
 	}
@@ -270,7 +270,7 @@ func (m *mover) obstacleOf(o *outgoing) (culprits slots.Set, err error) {
 		return culprits, errOvertaken
 	}
 	silence := m.now() - o.heardAt
-	if silence >= silenceLimit && m.p.node.Health(o.target.ID) != topology.Alive {
+	if silence >= silenceLimit && m.local.node.Health(o.target.ID) != topology.Alive {
 		return culprits, errors.New("the target does not answer")
 	}
 	if o.phase == draining {
@@ -310,7 +310,7 @@ func (m *mover) deliver(o *outgoing) {
 	send := func(c *chunk) {
 		d := delivery{name: o.name, round: o.round, number: o.sent, chunk: c}
 		o.encoded = d.append(o.encoded[:0])
-		m.p.node.Send(o.target.ID, wire.KindMigration, o.encoded)
+		m.local.node.Send(o.target.ID, wire.KindMigration, o.encoded)
 		o.probeAt = m.now() + probeInterval
 	}
 	windowEnd := o.queued + uint64(min(len(o.queue), window))
@@ -318,7 +318,7 @@ func (m *mover) deliver(o *outgoing) {
 		c := o.queue[o.sent-o.queued]
 		send(c)
 		o.sentAt[o.sent%window] = m.now()
-		m.p.stats.BytesSent += c.size()
+		m.local.stats.BytesSent += c.size()
 	}
 	if m.now() >= o.probeAt {
 		send(nil)
@@ -330,7 +330,7 @@ func (m *mover) deliver(o *outgoing) {
 func (m *mover) advanceCommit(o *outgoing) {
 	if _, listed := m.view.state.MigrationNamed(o.name); !listed {
 		if first, _ := o.slots.Next(0); m.view.state.Placement(first).Home == o.home {
-			m.p.node.Notice(o.target.ID) // requests are waiting for the target to learn of it
+			m.local.node.Notice(o.target.ID) // requests are waiting for the target to learn of it
 			m.endMove(nil)
 		} else {
 			m.endMove(errOvertaken)
@@ -350,11 +350,11 @@ func (m *mover) advanceCommit(o *outgoing) {
 		o.proposing = false
 		o.commitRefused = o.commitRefused || result.Err != nil
 		if err != nil {
-			m.p.host.Mark("member: the outcome of a commit is unknown")
+			m.local.host.Mark("member: the outcome of a commit is unknown")
 			m.finishHandover(o.handover, outcome(nil, err))
 		}
 	}
-	if err := m.p.node.Propose(change, done); err != nil {
+	if err := m.local.node.Propose(change, done); err != nil {
 		done(topology.Result{}, err)
 	}
 }
@@ -376,7 +376,7 @@ func (m *mover) endAbandonedMigration() {
 		driven := m.outgoing != nil && m.outgoing.name == migration.Name
 		if migration.Source == m.holdings.shard.ID && !driven && !m.ending {
 			end := topology.EndMigration{Name: migration.Name, Attempt: migration.Attempt}
-			m.ending = m.p.node.Propose(end, func(topology.Result, error) { m.ending = false }) == nil
+			m.ending = m.local.node.Propose(end, func(topology.Result, error) { m.ending = false }) == nil
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (m *mover) onDelivery(envelope *wire.Envelope, d *delivery) {
 	i := slices.IndexFunc(m.incoming, func(in *incoming) bool { return in.name == d.name && in.source == envelope.Sender })
 	if i < 0 {
 		if isOffer := d.number == 0 && d.chunk == nil; !isOffer || len(m.incoming) == topology.MaxMigrations {
-			m.p.refuseMove(envelope.Sender, d.name, "it does not know the move")
+			m.local.refuseMove(envelope.Sender, d.name, "it does not know the move")
 			return
 		}
 		i = len(m.incoming)
@@ -67,7 +67,7 @@ func (m *mover) onDelivery(envelope *wire.Envelope, d *delivery) {
 		in.queue = append(in.queue, d.chunk)
 		in.complete = d.chunk.last
 		in.received++
-		m.p.stats.BytesReceived += d.chunk.size()
+		m.local.stats.BytesReceived += d.chunk.size()
 		if !m.executor.concurrent() {
 			in.consumed++ // Import cannot begin before the last chunk
 		} else if in.task != nil {
@@ -84,7 +84,7 @@ func (m *mover) advanceIncoming() {
 		if listed {
 			m.advanceImport(in, &migration)
 		} else if state.Version >= in.version {
-			m.p.stats.SlotsReceived += uint64(in.slots.Intersect(m.holdings.current).Len())
+			m.local.stats.SlotsReceived += uint64(in.slots.Intersect(m.holdings.current).Len())
 			m.refuse(in, errMoveEnded)
 			return true
 		}
@@ -101,10 +101,10 @@ func (m *mover) sendReport(in *incoming) {
 	}
 	if in.detail != in.sentDetail {
 		in.sentDetail = in.detail
-		m.p.node.SendBack(in.source, wire.KindMigration, in.detail.append(nil))
+		m.local.node.SendBack(in.source, wire.KindMigration, in.detail.append(nil))
 	}
 	in.asked, in.reported = false, in.report
-	m.p.node.SendBack(in.source, wire.KindMigration, in.append(nil))
+	m.local.node.SendBack(in.source, wire.KindMigration, in.append(nil))
 }
 
 func (m *mover) advanceImport(in *incoming, migration *topology.Migration) {
@@ -113,11 +113,11 @@ func (m *mover) advanceImport(in *incoming, migration *topology.Migration) {
 	case in.phase >= imported: // the source may have proposed the commit
 	case migration.Target != m.holdings.shard.ID || source.Primary != in.source:
 		m.refuse(in, errors.New("the move is between other members"))
-	case m.p.leaving > 0:
+	case m.local.leaving > 0:
 		m.refuse(in, errLeaving)
-	case m.p.weight == 0:
+	case m.local.weight == 0:
 		m.refuse(in, errWeightless)
-	case m.replicator != nil && !m.replicator.machine.Enough(1):
+	case m.shard != nil && !m.shard.hasEnoughInSync():
 		m.refuse(in, errFewInSync)
 	case in.replicating:
 	case in.phase == offered:
@@ -193,7 +193,7 @@ func (m *mover) watchImport(in *incoming) {
 func (m *mover) failImport(in *incoming, err error) {
 	m.refuse(in, err)
 	in.detail.slot = in.task.latestCall().slot
-	m.p.recordFailure("a move to this member has failed", err, "slots", in.slots.String(), "source", in.source.String())
+	m.local.recordFailure("a move to this member has failed", err, "slots", in.slots.String(), "source", in.source.String())
 }
 
 func (m *mover) refuse(in *incoming, cause error) {

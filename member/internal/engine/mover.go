@@ -31,14 +31,14 @@ import (
 // Neither end records the progress of a move. After a crash, each compares its labels with the
 // configuration, drops what its moves have left, and serves the copies that are listed.
 type mover struct {
-	p        *Process
-	service  State
-	executor executor
-	gate     *gate
-	// replicator is nil without Options.Replicas.
-	replicator *replicator
-	// chunkSize is the most bytes of state in one message.
-	chunkSize int
+	*taskRunner
+	gate *gate
+	// shard is nil without Options.Replicas.
+	shard replicatedShard
+	// plan returns to which member this one should give slots next, and how many. The avoided ones get none.
+	plan func(avoided []topology.NodeID) (target topology.Node, count int)
+	// balances is set if the member follows that plan without a call of Leave.
+	balances bool
 
 	labels labels
 	// mustSave is set if the file lacks a label. maySave is set if it has labels of dropped slots,
@@ -46,9 +46,6 @@ type mover struct {
 	mustSave, maySave bool
 	holdings          holdings
 
-	tasks []*task
-	// busy are the slots that the tasks hold.
-	busy slots.Set
 	// dropping and emptying are the two kinds of work that no move waits for.
 	dropping, emptying chore
 	// missing are the slots that had yet to start empty at the last advance.
@@ -61,7 +58,9 @@ type mover struct {
 	incoming []*incoming
 	// ending is set while the end of an abandoned migration is pending.
 	ending bool
-	giving giving
+	// unpaced counts the bytes that appendFromTask has not waited for.
+	unpaced int
+	giving  giving
 
 	// The mover advances when dirty is set, when view or lease is outdated, and at nextAt.
 	dirty  bool
@@ -87,14 +86,12 @@ const moveInterval = 100 * time.Millisecond
 
 var errNoCluster = errors.New("the member is no longer in the cluster")
 
-func newMover(p *Process, state *State, x executor) (*mover, error) {
-	m := &mover{p: p, executor: x, gate: newGate(x.clock(p.host), x.wake), chunkSize: chunkSize}
+func newMover(runner *taskRunner, balances bool) (*mover, error) {
+	m := &mover{taskRunner: runner, gate: newGate(runner.clock, runner.executor.wake), balances: balances}
+	m.plan = m.surplus
 	m.giving.batch = firstBatch
 	var err error
-	if m.service, err = state.withDefaults(); err != nil {
-		return nil, err
-	}
-	if m.labels, err = readLabels(p.host.Disk()); err != nil {
+	if m.labels, err = readLabels(m.local.host.Disk()); err != nil {
 		return nil, err
 	}
 	if m.service.InMemory {
@@ -103,8 +100,6 @@ func newMover(p *Process, state *State, x executor) (*mover, error) {
 	return m, nil
 }
 
-func (m *mover) now() time.Duration { return m.p.at.Now }
-
 // touch makes the mover advance in this step.
 func (m *mover) touch() { m.dirty = true }
 
@@ -112,9 +107,9 @@ func (m *mover) touch() { m.dirty = true }
 // any configuration that an earlier boot has acted on, because it has this boot.
 func (m *mover) deadline() time.Duration {
 	switch {
-	case m == nil || m.p.view == nil || m.p.view.state != m.p.node.State():
+	case m == nil || m.local.view == nil || m.local.view.state != m.local.node.State():
 		return sim.Never
-	case m.dirty || m.view != m.p.view || m.lease != m.p.leasing.current:
+	case m.dirty || m.view != m.local.view || m.lease != m.local.leasing.current:
 		return m.now()
 	}
 	return m.nextAt
@@ -125,7 +120,7 @@ func (m *mover) advance() error {
 	if m == nil || m.now() < m.deadline() {
 		return nil
 	}
-	m.dirty, m.view, m.lease = false, m.p.view, m.p.leasing.current
+	m.dirty, m.view, m.lease = false, m.local.view, m.local.leasing.current
 	m.nextAt = m.now() + balanceInterval
 	m.collectTasks()
 	if !isFormed(m.view.state) {
@@ -160,11 +155,11 @@ func (m *mover) advance() error {
 // saveLabels saves the labels if that is due. Replicated labels are part of the state, and need no file.
 func (m *mover) saveLabels() error {
 	idle := len(m.tasks) == 0 && m.outgoing == nil
-	if isDue := m.mustSave || m.maySave && idle; !isDue || m.replicator != nil {
+	if isDue := m.mustSave || m.maySave && idle; !isDue || m.shard != nil {
 		return nil
 	}
 	m.mustSave, m.maySave = false, false
-	return m.labels.save(m.p.host.Disk())
+	return m.labels.save(m.local.host.Disk())
 }
 
 // compareLabels brings the holdings up to date.
@@ -174,7 +169,7 @@ func (m *mover) compareLabels() {
 		return
 	}
 	h.state = state
-	h.shard, _ = state.ShardOf(m.p.node.ID())
+	h.shard, _ = state.ShardOf(m.local.node.ID())
 	h.homes, h.incoming = copiesOf(state, h.shard.ID)
 	h.owned = state.SlotsOf(h.shard.ID)
 	if m.labels.cluster != state.Cluster {
@@ -204,12 +199,12 @@ func (m *mover) compareLabels() {
 func (m *mover) keepTakenSlots() {
 	h := &m.holdings
 	taken := h.stale.Subtract(m.labels.transit).Subtract(h.owned)
-	if taken.Empty() || m.service.StartEmpty != nil || m.replicator != nil {
+	if taken.Empty() || m.service.StartEmpty != nil || m.shard != nil {
 		return
 	}
 	m.labels.copies.replace(taken, nil)
 	h.stale, m.mustSave = h.stale.Subtract(taken), true
-	m.p.logger.Warn("another member has taken slots without their state, which stays here until they return", "slots", taken.String())
+	m.local.logger.Warn("another member has taken slots without their state, which stays here until they return", "slots", taken.String())
 }
 
 func (m *mover) beginTransit(set slots.Set) {
@@ -230,7 +225,7 @@ func (m *mover) recordClaim(set slots.Set) error {
 		return nil
 	}
 	m.beginTransit(set)
-	return m.labels.save(m.p.host.Disk())
+	return m.labels.save(m.local.host.Disk())
 }
 
 // checkLabels returns an error if a starting member owns slots that its labels know nothing of. The
@@ -239,7 +234,7 @@ func (m *mover) checkLabels(state *topology.State) error {
 	if m == nil || m.service.StartEmpty != nil || m.service.InMemory || m.labels.cluster != state.Cluster {
 		return nil
 	}
-	unknown := m.p.owned().Subtract(m.imported(state)).Subtract(m.labels.transit)
+	unknown := m.local.owned().Subtract(m.imported(state)).Subtract(m.labels.transit)
 	if unknown.Empty() {
 		return nil
 	}
@@ -249,8 +244,8 @@ func (m *mover) checkLabels(state *topology.State) error {
 
 // label records which copies of some slots the service has from now on, or with nil that it has none.
 func (m *mover) label(set slots.Set, from copies) {
-	if m.replicator != nil {
-		m.replicator.appendLabels(set, from)
+	if m.shard != nil {
+		m.shard.appendLabels(set, from)
 	}
 	m.labels.copies.replace(set, from)
 	m.holdings.state = nil
@@ -263,7 +258,7 @@ func (m *mover) imported(state *topology.State) (set slots.Set) {
 	if m == nil || m.labels.cluster != state.Cluster {
 		return set
 	}
-	shard, _ := state.ShardOf(m.p.node.ID())
+	shard, _ := state.ShardOf(m.local.node.ID())
 	homes, _ := copiesOf(state, shard.ID)
 	return m.labels.copies.shared(homes)
 }
@@ -273,7 +268,7 @@ func (m *mover) imported(state *topology.State) (set slots.Set) {
 func (m *mover) servable() slots.Set { return m.holdings.current.Subtract(m.lease.gaining(m.now())) }
 
 func (m *mover) publishRules() {
-	next := rules{view: m.view, lease: m.lease, gaining: m.lease.gaining(m.now()), leaseObstacle: m.p.leaseObstacle()}
+	next := rules{view: m.view, lease: m.lease, gaining: m.lease.gaining(m.now()), leaseObstacle: m.local.leaseObstacle()}
 	if o := m.outgoing; o != nil && o.phase >= draining {
 		next.moving = o.slots.Intersect(m.holdings.owned)
 	}

@@ -21,10 +21,7 @@ import (
 //
 // The leader's proposals apply only to the version for which they were planned.
 type placer struct {
-	p *Process
-	// replicas is Options.Replicas, and isDurable Options.Durable.
-	replicas   int
-	isDurable  bool
+	local      *local
 	outages    planner.Outages
 	steadiness planner.Steadiness
 	warningLog planner.WarningLog
@@ -51,35 +48,36 @@ const (
 
 func (pl *placer) deadline() time.Duration {
 	switch {
-	case pl == nil || pl.p.view == nil:
+	case pl == nil || pl.local.view == nil:
 		return sim.Never
-	case pl.seen != pl.p.node.State():
-		return pl.p.at.Now
+	case pl.seen != pl.local.node.State():
+		return pl.local.at.Now
 	}
 	return pl.nextAt
 }
 
-func (pl *placer) advance() {
-	if pl == nil || pl.p.at.Now < pl.deadline() {
+// advance does the work that is due. isServing is set at a primary that serves.
+func (pl *placer) advance(isServing bool) {
+	if pl == nil || pl.local.at.Now < pl.deadline() {
 		return
 	}
-	p := pl.p
+	l := pl.local
 	pl.recordHealth()
-	pl.seen, pl.nextAt = p.node.State(), p.at.Now+balanceInterval
-	if p.at.Now >= pl.warningLog.Deadline() {
-		pl.warningLog.Write(&p.at, pl.layout().Risks())
+	pl.seen, pl.nextAt = l.node.State(), l.at.Now+balanceInterval
+	if l.at.Now >= pl.warningLog.Deadline() {
+		pl.warningLog.Write(&l.at, pl.layout().Risks())
 	}
 	pl.advanceLeavers()
-	if p.node.Consensus().Leader() == p.node.ID() && !pl.proposing {
+	if l.node.Consensus().Leader() == l.node.ID() && !pl.proposing {
 		pl.repair()
 	}
-	if r := p.replicator; r != nil && r.serving && len(r.shard.Members) > 1 {
-		pl.handOver(r)
+	if own, _ := pl.seen.ShardOf(l.node.ID()); isServing && len(own.Members) > 1 {
+		pl.handOver(&own)
 	}
 }
 
 func (pl *placer) recordHealth() {
-	node, now := pl.p.node, pl.p.at.Now
+	node, now := pl.local.node, pl.local.at.Now
 	earlier := pl.outages
 	pl.outages = earlier.Updated(now, node.State(), node.Health)
 	pl.steadiness = pl.steadiness.Updated(now, spreadDelay, node.State(), node.Health)
@@ -89,8 +87,8 @@ func (pl *placer) recordHealth() {
 }
 
 func (pl *placer) condition(id topology.NodeID) planner.Condition {
-	p, state := pl.p, pl.p.node.State()
-	c := pl.outages.Condition(p.at.Now, lostTimeouts*p.failureTimeout(), id, p.node.Health(id))
+	l, state := pl.local, pl.local.node.State()
+	c := pl.outages.Condition(l.at.Now, lostTimeouts*l.failureTimeout(), id, l.node.Health(id))
 	// The planner would count on the state of an in-sync member that has restarted.
 	shard, _ := state.ShardOf(id)
 	if c.Health == topology.Alive && slices.Contains(shard.InSync, id) && !hasCopy(state, &shard, id) {
@@ -103,7 +101,7 @@ func (pl *placer) condition(id topology.NodeID) planner.Condition {
 // layout returns the cluster as the planner should see it. Gateways are draining, so they get no
 // state.
 func (pl *placer) layout() *planner.Layout {
-	state := pl.p.node.State()
+	state := pl.local.node.State()
 	for _, n := range state.Nodes() {
 		if weightOf(n) == 0 {
 			state, _ = state.Apply(topology.SetDraining(n.ID, true))
@@ -119,10 +117,10 @@ func (pl *placer) repair() {
 	if change == nil || change.Command.Kind() == topology.KindBeginMigration {
 		return
 	}
-	pl.proposing = pl.p.node.Propose(pl.seen.Guard(change.Command), func(result topology.Result, err error) {
+	pl.proposing = pl.local.node.Propose(pl.seen.Guard(change.Command), func(result topology.Result, err error) {
 		pl.proposing = false
 		if err == nil && result.Changed {
-			pl.p.logger.Info("the shards have changed", "change", change.Text)
+			pl.local.logger.Info("the shards have changed", "change", change.Text)
 		}
 	}) == nil
 }
@@ -130,10 +128,10 @@ func (pl *placer) repair() {
 // surplus returns to which primary the planner would move slots of this member's shard, and how
 // many.
 func (pl *placer) surplus(avoided []topology.NodeID) (target topology.Node, count int) {
-	state := pl.p.node.State()
-	own, _ := state.ShardOf(pl.p.node.ID())
+	state := pl.local.node.State()
+	own, _ := state.ShardOf(pl.local.node.ID())
 	change := pl.layout().Next()
-	if change == nil || pl.p.replicator.stopping {
+	if change == nil {
 		return target, 0
 	}
 	move, migrates := change.Command.(topology.BeginMigration)
@@ -146,50 +144,42 @@ func (pl *placer) surplus(avoided []topology.NodeID) (target topology.Node, coun
 }
 
 // handOver gives up the role of a primary that is leaving, or whose machine has too many primaries.
-func (pl *placer) handOver(r *replicator) {
-	p, self := pl.p, pl.p.node.ID()
-	if p.leaving > 0 || p.weight == 0 {
+func (pl *placer) handOver(own *topology.Shard) {
+	l, self := pl.local, pl.local.node.ID()
+	if l.leaving > 0 || l.weight == 0 {
 		if pl.layout().HandsOver(self) {
-			_ = p.duties.Resign("it is leaving") // the next round tries again
+			_ = l.duties.Resign("it is leaving") // the next round tries again
 		}
 		return
 	}
-	if pl.seen.Migrating() || !pl.isComplete(&r.shard) {
+	if pl.seen.Migrating() || !pl.isComplete(own) {
 		return // a handover would restart a move or a full sync
 	}
 	// All primaries plan the same handovers, and each makes its own.
-	hasWaited := func(id topology.NodeID) bool { return pl.steadiness.HasWaited(p.at.Now, spreadDelay, id) }
+	hasWaited := func(id topology.NodeID) bool { return pl.steadiness.HasWaited(l.at.Now, spreadDelay, id) }
 	for _, h := range pl.layout().Handovers(hasWaited) {
 		if h.Primary == self {
-			pl.steadiness.OnChosen(p.at.Now, spreadDelay, h.Successor)
-			_ = p.duties.Cede(h.Successor, "the cluster spreads its primaries over the machines") // a later round tries again
+			pl.steadiness.OnChosen(l.at.Now, spreadDelay, h.Successor)
+			_ = l.duties.Cede(h.Successor, "the cluster spreads its primaries over the machines") // a later round tries again
 		}
 	}
 }
 
-// liveCopies counts the members of a shard that are alive and have its state.
-func (pl *placer) liveCopies(shard *topology.Shard) (count int) {
-	for _, id := range shard.InSync {
-		if hasCopy(pl.p.node.State(), shard, id) && pl.p.node.Health(id) == topology.Alive {
-			count++
-		}
-	}
-	return count
+func (pl *placer) isComplete(shard *topology.Shard) bool {
+	return pl.local.liveCopies(shard) > pl.local.replicas
 }
-
-func (pl *placer) isComplete(shard *topology.Shard) bool { return pl.liveCopies(shard) > pl.replicas }
 
 // isSpare reports whether no shard has or needs the member.
 func (pl *placer) isSpare() bool {
-	state := pl.p.node.State()
-	own, _ := state.ShardOf(pl.p.node.ID())
+	state := pl.local.node.State()
+	own, _ := state.ShardOf(pl.local.node.ID())
 	return len(own.Members) == 1 && !state.HasCopies(own.ID)
 }
 
 // drain calls done once others have taken the place of this member, which is marked as draining.
 func (pl *placer) drain(done func(error)) {
 	pl.leavers = append(pl.leavers, done)
-	pl.nextAt = pl.p.at.Now
+	pl.nextAt = pl.local.at.Now
 }
 
 func (pl *placer) advanceLeavers() {
@@ -205,10 +195,10 @@ func (pl *placer) advanceLeavers() {
 	var err error
 	switch {
 	case pl.isSpare():
-	case !slices.Contains(draining, pl.p.node.ID()):
+	case !slices.Contains(draining, pl.local.node.ID()):
 		err = errors.New("member: too many members are leaving at once")
-	case staying <= pl.replicas:
-		err = fmt.Errorf("member: a shard needs %d members, and only %d would stay: start another first", pl.replicas+1, staying)
+	case staying <= pl.local.replicas:
+		err = fmt.Errorf("member: a shard needs %d members, and only %d would stay: start another first", pl.local.replicas+1, staying)
 	default:
 		return
 	}
@@ -222,7 +212,7 @@ func (pl *placer) advanceLeavers() {
 // remove removes a member that is gone for good. If it had the last copy of its shard's state,
 // another member takes its place first, and starts the slots empty.
 func (pl *placer) remove(id topology.NodeID, finish func(error)) {
-	node, state := pl.p.node, pl.p.node.State()
+	node, state := pl.local.node, pl.local.node.State()
 	done := func(result topology.Result, err error) { finish(outcome(result.Err, err)) }
 	shard, _ := state.ShardOf(id)
 	if node.Health(id) != topology.Failed {
@@ -252,19 +242,19 @@ func (pl *placer) remove(id topology.NodeID, finish func(error)) {
 // replacement returns the change that gives up a shard's state, and makes a live member or a spare
 // its primary.
 func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
-	state := pl.p.node.State()
+	state := pl.local.node.State()
 	for _, id := range shard.InSync {
 		// A live member that has restarted takes over by itself, unless it has lost its data log.
-		isOnlyHeir := len(shard.InSync) == 2 && pl.p.node.Health(id) == topology.Alive
-		if id != shard.Primary && (hasCopy(state, shard, id) || pl.isDurable && !isOnlyHeir) {
+		isOnlyHeir := len(shard.InSync) == 2 && pl.local.node.Health(id) == topology.Alive
+		if id != shard.Primary && (hasCopy(state, shard, id) || pl.local.isDurable && !isOnlyHeir) {
 			return nil, fmt.Errorf("member: %v has the shard's state, and takes over if it runs; if it is gone too, remove it first", id)
 		}
 	}
 	// An in-sync member may have the only copy of acknowledged writes, so it comes first, whatever its weight.
-	isInSync := func(n topology.Node) bool { return pl.isDurable && slices.Contains(shard.InSync, n.ID) }
+	isInSync := func(n topology.Node) bool { return pl.local.isDurable && slices.Contains(shard.InSync, n.ID) }
 	var heirs []topology.Node
 	for _, n := range state.Nodes() {
-		isFit := pl.p.node.Health(n.ID) == topology.Alive && (weightOf(n) > 0 || isInSync(n))
+		isFit := pl.local.node.Health(n.ID) == topology.Alive && (weightOf(n) > 0 || isInSync(n))
 		if isFit && n.Shard == shard.ID {
 			heirs = slices.Insert(heirs, 0, n)
 		} else if own, _ := state.Shard(n.Shard); isFit && len(own.Members) == 1 && !state.HasCopies(own.ID) {

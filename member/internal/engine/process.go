@@ -13,7 +13,6 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/replication/shardhost"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -31,39 +30,29 @@ import (
 // The methods that change the cluster are those of [Member], with a callback instead of a result.
 // The callback is called once, from this call or a later one, unless the host goes down first.
 type Process struct {
-	host     *sim.Host
+	local
 	port     uint16
 	bus      transport.Bus
 	log      *storage.Log
-	node     *membership.Node
-	settings membership.Settings
-	at       step.Current
 	counters membership.Counters
 	bootedAt time.Duration
 	// toBus and toNode map the node's stream IDs to the bus's, and back.
 	toBus  map[step.StreamID]transport.StreamID
 	toNode map[transport.StreamID]step.StreamID
 
-	// weight is Options.Weight, or its default.
-	weight int
 	// required is Options.Cluster, or zero.
 	required wire.ClusterID
 	last     lastCluster
 	// refusedCluster is the last cluster that the member has stayed out of to keep its state.
 	refusedCluster wire.ClusterID
-	// fatal stops the member in the current step.
-	fatal error
 	// stored is the configuration that last was updated from.
 	stored *topology.State
 	seeds  seeds
 	// raising is set while the proposal of raiseFirstEpoch is pending.
 	raising bool
-	// leaving counts the calls of Leave that are in progress.
-	leaving int
 	// unmarking is set while the proposal of unmarkLeaving is pending.
 	unmarking bool
 	balancer  balancer
-	leasing   leasing
 	stalls    stalls
 	forgetter forgetter
 	// mover is nil without Options.State.
@@ -71,20 +60,9 @@ type Process struct {
 	// placer is nil without Options.Replicas. So is replicator, also at a gateway without State.
 	placer     *placer
 	replicator *replicator
-	// duties is nil without Options.Replicas. A gateway has it too, because it may be a voter.
-	duties    *shardhost.Host
-	timing    replication.Options
-	longSteps longSteps
 
-	logger *slog.Logger
-	// stats has the counters of Stats.
-	stats Stats
-	// datagramAt is when the last datagram arrived.
-	datagramAt time.Duration
-
-	// view is nil until the member is ready. healthChanged is set if it may be out of date although
+	// healthChanged is set if the view may be out of date although
 	// the configuration is the same.
-	view          *View
 	healthChanged bool
 	// lastView is the latest view that has a cluster.
 	lastView *View
@@ -112,7 +90,7 @@ type environment struct {
 
 // boot is Boot in an environment. The context ends the loading of the data log.
 func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*Process, error) {
-	p := &Process{host: h, toBus: map[step.StreamID]transport.StreamID{}, toNode: map[transport.StreamID]step.StreamID{}}
+	p := &Process{local: local{host: h}, toBus: map[step.StreamID]transport.StreamID{}, toNode: map[transport.StreamID]step.StreamID{}}
 	p.logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
 	var err error
 	if p.port, err = options.port(); err != nil {
@@ -174,8 +152,9 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 // initSharding sets up the balancer, the lease, the mover and the replication.
 func (p *Process) initSharding(options *Options, env environment) (err error) {
 	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
+	p.replicas, p.isDurable = options.Replicas, options.Durable
 	if options.Replicas > 0 {
-		p.placer = &placer{p: p, replicas: options.Replicas, isDurable: options.Durable}
+		p.placer = &placer{local: &p.local}
 		p.timing = replication.DefaultOptions()
 		p.timing.Minimum = min(options.Replicas, 2) // so a shard takes writes while one member is down
 		p.timing.Always = options.Durable
@@ -191,21 +170,37 @@ func (p *Process) initSharding(options *Options, env environment) (err error) {
 	if x == nil {
 		x = inline{p}
 	}
-	if p.mover, err = newMover(p, options.State, x); err != nil {
+	runner, err := newTaskRunner(&p.local, options.State, x)
+	if err != nil {
+		return fmt.Errorf("member: %w", err)
+	}
+	if p.mover, err = newMover(runner, p.balancer.enabled); err != nil {
 		return fmt.Errorf("member: %w", err)
 	}
 	if options.Replicas == 0 {
 		p.leasing.duration = cmp.Or(options.Lease, defaultStateLease)
-		return nil
+	} else {
+		p.initReplication(runner, env.sizes)
 	}
-	p.replicator = newReplicator(p)
-	if options.Durable {
-		p.replicator.log = &dataLog{replicator: p.replicator, sizes: env.sizes}
-	}
-	p.mover.replicator = p.replicator
-	p.mover.service.InMemory = true
-	p.mover.gate.replicated = true
 	return nil
+}
+
+// initReplication connects the replicator, the data log, the placer and the mover.
+func (p *Process) initReplication(runner *taskRunner, sizes logSizes) {
+	r := newReplicator(runner, p.mover.gate, p.mover)
+	if p.isDurable {
+		r.log = &dataLog{local: &p.local, shard: r, inBackground: runner.inBackground, sizes: sizes}
+	}
+	p.replicator = r
+	p.mover.shard = r
+	p.mover.plan = func(avoided []topology.NodeID) (target topology.Node, count int) {
+		if r.stopping {
+			return target, 0
+		}
+		return p.placer.surplus(avoided)
+	}
+	p.mover.gate.replicated = true
+	runner.service.InMemory = true
 }
 
 // View returns what the member knows, or nil until it has joined a cluster and that cluster has
@@ -307,7 +302,7 @@ func (p *Process) advance() error {
 	if err := errors.Join(p.fatal, p.balance(), p.mover.advance()); err != nil {
 		return err
 	}
-	p.placer.advance()
+	p.placer.advance(p.replicator.isServing())
 	p.replicator.advance()
 	if p.duties != nil {
 		p.duties.Advance()
@@ -371,7 +366,7 @@ func (p *Process) updateView() error {
 		return nil
 	}
 	if isFormed(state) && state != p.stored {
-		if err := p.last.update(p.host.Disk(), state, p.node.ID(), p.isDurable()); err != nil {
+		if err := p.last.update(p.host.Disk(), state, p.node.ID(), p.isDurable); err != nil {
 			return err
 		}
 		p.stored = state

@@ -68,7 +68,7 @@ func (p *Process) CheckInSync() error {
 
 // needsSpare reports whether a shard lacks a copy, or has all on one machine other than this member's.
 func (pl *placer) needsSpare(shard topology.Shard) bool {
-	state := pl.p.node.State()
+	state := pl.local.node.State()
 	if !state.HasCopies(shard.ID) {
 		return false
 	}
@@ -78,5 +78,5 @@ func (pl *placer) needsSpare(shard topology.Shard) bool {
 		return n.Domain() != primary.Domain() || n.Host != primary.Host
 	}
 	isConfined := !slices.ContainsFunc(shard.InSync, isApartFromPrimary)
-	return !pl.isComplete(&shard) || isConfined && isApartFromPrimary(pl.p.node.ID())
+	return !pl.isComplete(&shard) || isConfined && isApartFromPrimary(pl.local.node.ID())
 }

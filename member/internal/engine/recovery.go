@@ -15,10 +15,6 @@ import (
 // only later whether it is still in that shard. The rules of package replication then decide, as in
 // the store, which member serves and which must catch up.
 
-// recentBytes bounds the applied entries that a restart keeps in memory. The logs of a shard's
-// members end at different entries, and those let them go on without leaving the in-sync set.
-const recentBytes = 4 << 20
-
 var errRestoredJoins = errors.New(
 	"this member has restored state, which a join would discard: start it before the others, and without seeds")
 
@@ -42,82 +38,37 @@ func (p *Process) recoverState(ctx context.Context) error {
 	switch r := p.replicator; {
 	case r.isRestored() && len(p.seeds.all()) > 0:
 		return errRestoredJoins
-	case p.node.Boot() == 1 && !r.mover.labels.served.Empty() && !r.isRestored():
+	case p.node.Boot() == 1 && !r.mover.servedSlots().Empty() && !r.isRestored():
 		return errors.New("the directory has a data log, but no member's identity: to form a cluster from it, call Restore")
 	}
 	return p.replicator.checkCluster(p.last.id)
 }
 
 func (r *replicator) recover(ctx context.Context) error {
-	l, began := r.log, r.p.host.Now()
-	if err := l.open(); err != nil || l.index.base.first == 0 {
+	if err := r.log.open(); err != nil || !r.log.hasSnapshot() {
 		return err
 	}
 	r.discard()
 	if err := r.applier.workOff(ctx); err != nil {
 		return err
 	}
-	replay := newReplay(l.index.base, func(next record) error {
+	return r.log.load(ctx, func(next record) error {
 		if err := r.takeRecord(next); err != nil {
 			return err
 		}
 		return r.applier.workOff(ctx)
 	})
-	replay.apply = func(entry *logRecord) error {
-		l.recovered.addApplied(entry)
-		return replay.takeEntry(entry.data)
-	}
-	if _, err := storage.ReadLog(r.p.host.Disk(), storage.LogOptions{Name: dataLogName, Recover: replay.reader(ctx)}); err != nil {
-		return err
-	}
-	l.recovered.finish(&replay.history)
-	r.p.logger.Info("the member has loaded its data log", "bytes", l.index.size-l.index.base.offset, "took", r.p.host.Now()-began)
-	return nil
-}
-
-// recoveredEntries is the end of the shard's history that a replay has found.
-type recoveredEntries struct {
-	// base is the position before entries, applied that of the state, and end that after the last entry.
-	base, applied, end replication.Position
-	entries            []replication.Entry
-	// size is that of the applied entries.
-	size int
-}
-
-func (e *recoveredEntries) add(entry *logRecord) {
-	if len(e.entries) == 0 {
-		e.base = entry.after
-	}
-	e.entries = append(e.entries, replication.Entry{Position: entry.at, Data: entry.data})
-}
-
-// addApplied keeps up to recentBytes, and no entry that was not replicated.
-func (e *recoveredEntries) addApplied(entry *logRecord) {
-	e.add(entry)
-	e.size += len(entry.data)
-	for len(e.entries) > 0 && (e.size > recentBytes || entry.at.Epoch == 0) {
-		e.size -= len(e.entries[0].Data)
-		e.base, e.entries = e.entries[0].Position, e.entries[1:]
-	}
-}
-
-func (e *recoveredEntries) finish(h *history) {
-	e.applied, e.end = h.applied, h.applied
-	for i := range h.pending {
-		e.add(&h.pending[i])
-		e.end = h.pending[i].at
-	}
 }
 
 // isRestored reports whether the member has a state from Restore that no cluster has adopted. r may be nil.
 func (r *replicator) isRestored() bool {
-	return r != nil && r.log != nil && r.log.index.header.shard.IsZero() && !r.mover.labels.served.Empty()
+	return r != nil && r.log != nil && r.log.header().shard.IsZero() && !r.mover.servedSlots().Empty()
 }
 
 // checkCluster returns an error if the member would discard the state of another cluster.
 func (r *replicator) checkCluster(cluster wire.ClusterID) error {
-	owner := r.log.index.header.cluster
-	if owner == cluster || r.mover.labels.served.Empty() || r.isRestored() {
+	owner := r.log.header().cluster
+	if owner == cluster || r.mover.servedSlots().Empty() || r.isRestored() {
 		return nil
 	}
 	return fmt.Errorf("the data log is from cluster %v, but the directory is not: to form a cluster from it, call Restore", owner)
@@ -126,33 +77,30 @@ func (r *replicator) checkCluster(cluster wire.ClusterID) error {
 // resume completes the start of the machine from the data log. The machine begins without a state if
 // the member has been given another shard meanwhile.
 func (r *replicator) resume(start *replication.Start) error {
-	l, state := r.log, r.p.node.State()
+	l, state := r.log, r.local.node.State()
 	own, _ := state.ShardOf(start.Self)
 	var err error
 	switch {
-	case l.file == nil:
+	case !l.isOpen():
 		err = l.open()
 	case r.isRestored():
 		err = r.adopt(own)
 	default:
 		err = r.checkCluster(state.Cluster)
 	}
-	if l.index.header.shard == own.ID {
+	if l.resume(start, own.ID) {
 		r.shard = own // so that follow discards nothing
-		r.mover.labels.cluster = state.Cluster
-		start.Applied, start.Base, start.Log = l.recovered.applied, l.recovered.base, l.recovered.entries
-		l.synced.end = l.recovered.end
+		r.mover.keepLabels()
 	}
-	l.recovered = recoveredEntries{}
 	// Remove may appoint a replica. One without a state must then look for a member that has one.
-	start.Void = own.Primary != start.Self && l.synced.end.Epoch == 0
-	start.Since = l.index.header.since
+	start.Void = own.Primary != start.Self && l.syncedEnd().Epoch == 0
+	start.Since = l.header().since
 	// It must go on looking after a restart, so an empty log does not count as intact.
-	if isEmpty := l.synced.end.Epoch == 0 && r.mover.labels.served.Empty(); isEmpty {
+	if isEmpty := l.syncedEnd().Epoch == 0 && r.mover.servedSlots().Empty(); isEmpty {
 		start.Since = start.Boot
 	}
 	start.SyncLog = func() bool { return l.unsynced() == 0 }
-	start.HasOldCopy = func() bool { return r.isReceiving && l.index.hasOldCopy() }
+	start.HasOldCopy = func() bool { return r.isReceiving && l.hasOldCopy() }
 	start.ReadLog = l.readAfter
 	return err
 }
@@ -160,13 +108,13 @@ func (r *replicator) resume(start *replication.Start) error {
 // adopt makes a restored state that of the cluster that the member has formed. One record does that,
 // so no crash leaves a part of the state behind.
 func (r *replicator) adopt(own topology.Shard) error {
-	if r.p.owned() != allSlots {
+	if r.local.owned() != allSlots {
 		return errRestoredJoins
 	}
 	r.shard = own
-	homes, _ := copiesOf(r.p.node.State(), own.ID)
-	labels := newLabelRecord(r.mover.labels.served, homes)
-	r.log.append(logRecord{kind: headerKind, header: r.log.currentHeader(), data: labels.append(nil)})
+	homes, _ := copiesOf(r.local.node.State(), own.ID)
+	labels := newLabelRecord(r.mover.servedSlots(), homes)
+	r.log.adopt(labels)
 	return r.takeRecord(labels)
 }
 

@@ -39,8 +39,8 @@ const (
 // wantsRepair reports whether the replica should fetch the state again now. A shard's only replica never
 // does, because the primary would have the only copy meanwhile, and a state that differs is better than none.
 func (r *replicator) wantsRepair() bool {
-	d, hasPeer := &r.divergence, r.p.placer.replicas > 1
-	return d.differs && hasPeer && r.p.at.Now >= d.paidAt-(promptRepairs-1)*repairInterval
+	d, hasPeer := &r.divergence, r.local.replicas > 1
+	return d.differs && hasPeer && r.local.at.Now >= d.paidAt-(promptRepairs-1)*repairInterval
 }
 
 // clear is called when the state is replaced, or becomes the one that counts.
@@ -49,25 +49,25 @@ func (d *divergence) clear() { d.slots, d.differs = slots.Set{}, false }
 // onDiverged is called when Apply has had another result here than at the primary. That fails a
 // simulated run. A real member goes on, because the cause would stop all replicas at once.
 func (r *replicator) onDiverged(slot slots.Slot) {
-	p, d := r.p, &r.divergence
+	l, d := r.local, &r.divergence
 	err := fmt.Errorf("Apply is not deterministic: in slot %d, its result at a replica differs from that at the primary", slot)
 	if !d.isExpected {
-		p.failSimulation("deterministic Apply", err)
+		l.failSimulation("deterministic Apply", err)
 	}
-	p.stats.Failures++
-	p.stats.LastFailure = err
+	l.stats.Failures++
+	l.stats.LastFailure = err
 	if !d.slots.Contains(slot) {
 		d.slots.Add(slot)
-		p.logger.Error("the member's state may differ from its primary's", "cause", err)
+		l.logger.Error("the member's state may differ from its primary's", "cause", err)
 	}
 	if !d.differs {
-		d.differs, d.foundAt = true, p.at.Now
+		d.differs, d.foundAt = true, l.at.Now
 	}
 }
 
 // repair asks for a full sync if the state differs. A primary has nobody to ask.
 func (r *replicator) repair() {
-	d, now := &r.divergence, r.p.at.Now
+	d, now := &r.divergence, r.local.at.Now
 	switch {
 	case d.differs && r.term != 0:
 		d.clear()
@@ -79,8 +79,8 @@ func (r *replicator) repair() {
 // onFullSync is called for the first page of a full sync.
 func (r *replicator) onFullSync() {
 	if d := &r.divergence; d.differs {
-		d.paidAt = max(d.paidAt, r.p.at.Now) + repairInterval
-		r.p.stats.Repairs++
-		r.p.logger.Warn("the member fetches the shard's state again, because its own differs")
+		d.paidAt = max(d.paidAt, r.local.at.Now) + repairInterval
+		r.local.stats.Repairs++
+		r.local.logger.Warn("the member fetches the shard's state again, because its own differs")
 	}
 }

@@ -18,6 +18,18 @@ import (
 // no label that the configuration lists as its home, so it is dropped again before anyone serves
 // it.
 
+// A replicatedShard is what the mover needs from the replicator.
+type replicatedShard interface {
+	// isServing reports whether the member is a primary whose service has the whole state.
+	isServing() bool
+	// hasEnoughInSync reports whether enough members are in sync to acknowledge a write.
+	hasEnoughInSync() bool
+	append(records ...record)
+	appendLabels(set slots.Set, from copies)
+	// awaitEnd calls done once all entries so far are committed; see waiter.
+	awaitEnd(acknowledges bool, done func(error))
+}
+
 // unpacedBytes is how much of the imports a primary appends before it waits for its replicas.
 const unpacedBytes = 1 << 20
 
@@ -27,7 +39,7 @@ var (
 )
 
 // isActive reports whether the mover may change the state.
-func (m *mover) isActive() bool { return m.replicator == nil || m.replicator.serving }
+func (m *mover) isActive() bool { return m.shard == nil || m.shard.isServing() }
 
 // movingSlots returns the slots for which a move may start a task at any time.
 func (m *mover) movingSlots() (set slots.Set) {
@@ -55,25 +67,25 @@ func (m *mover) endTerm() {
 
 // appendDrops makes the replicas drop some slots that a task is about to drop here.
 func (m *mover) appendDrops(set slots.Set) {
-	if m.replicator != nil {
+	if m.shard != nil {
 		m.setWhole(m.labels.served.Subtract(set), m.labels.imported.Subtract(set))
-		m.replicator.append(newDropRecords(set)...)
+		m.shard.append(newDropRecords(set)...)
 	}
 }
 
 // setWhole changes labels.wholeCopies at all members of the shard, if they have data logs.
 func (m *mover) setWhole(served, imported slots.Set) {
 	whole := wholeCopies{served, imported}
-	if r := m.replicator; r != nil && r.log != nil && whole != m.labels.wholeCopies {
+	if m.local.isDurable && whole != m.labels.wholeCopies {
 		m.labels.wholeCopies = whole
-		r.append(newWholeRecord(whole))
+		m.shard.append(newWholeRecord(whole))
 	}
 }
 
 // callImport calls Import within a task, and gives the replicas the same bytes.
 func (m *mover) callImport(t *task, slot slots.Slot, r io.Reader) error {
 	var parts *partWriter
-	if m.replicator != nil {
+	if m.shard != nil {
 		parts = m.newAppender(t, slot)
 		r = io.TeeReader(r, parts)
 	}
@@ -90,7 +102,7 @@ func (m *mover) callImport(t *task, slot slots.Slot, r io.Reader) error {
 // callStartEmpty calls StartEmpty within a task. The replicas get an export of the result, because
 // another call might load something else.
 func (m *mover) callStartEmpty(t *task, slot slots.Slot) error {
-	if err := t.call("StartEmpty", slot, m.service.StartEmpty); err != nil || m.replicator == nil {
+	if err := t.call("StartEmpty", slot, m.service.StartEmpty); err != nil || m.shard == nil {
 		return err
 	}
 	parts := m.newAppender(t, slot)
@@ -109,18 +121,17 @@ func (m *mover) newAppender(t *task, slot slots.Slot) *partWriter {
 // appendFromTask appends records unless the task is cancelled. It waits for the replicas now and
 // then, because one that lags too far would leave the in-sync set.
 func (m *mover) appendFromTask(t *task, records []record) error {
-	r := m.replicator
 	var committed chan struct{}
 	m.executor.update(func() {
 		if t.ctx.Err() != nil {
 			return
 		}
-		r.append(records...)
-		r.unpaced += len(records[0].data)
-		if r.unpaced >= unpacedBytes && m.executor.concurrent() {
-			r.unpaced = 0
+		m.shard.append(records...)
+		m.unpaced += len(records[0].data)
+		if m.unpaced >= unpacedBytes && m.executor.concurrent() {
+			m.unpaced = 0
 			committed = make(chan struct{})
-			r.await(waiter{until: r.machine.End().Number, done: func(error) { close(committed) }})
+			m.shard.awaitEnd(false, func(error) { close(committed) })
 		}
 	})
 	if committed != nil {
@@ -134,21 +145,42 @@ func (m *mover) appendFromTask(t *task, records []record) error {
 
 // onImported lets the source commit a move, once no failover of the target can lose the slots.
 func (m *mover) onImported(in *incoming) {
-	r := m.replicator
-	if r == nil {
+	if m.shard == nil {
 		in.phase = imported
 		return
 	}
 	in.replicating = true
 	m.setWhole(m.labels.served, m.labels.imported.Union(in.slots))
 	began := m.now()
-	r.await(waiter{until: r.machine.End().Number, acknowledges: true, done: func(err error) {
-		if r.log != nil { // the source would otherwise shrink its moves to make up for the disks
+	m.shard.awaitEnd(true, func(err error) {
+		if m.local.isDurable { // the source would otherwise shrink its moves to make up for the disks
 			in.detail.syncTime = m.now() - began
 		}
 		if err == nil && in.phase == ready {
 			in.phase = imported
 			m.touch()
 		}
-	}})
+	})
+}
+
+// servedSlots returns labels.served.
+func (m *mover) servedSlots() slots.Set { return m.labels.served }
+
+// labelRecords returns the records that give another member the same labels.
+func (m *mover) labelRecords() (all, whole record) {
+	return newLabelRecord(allSlots, m.labels.copies), newWholeRecord(m.labels.wholeCopies)
+}
+
+// takeLabels applies a record that has no slot.
+func (m *mover) takeLabels(next record) error {
+	m.holdings.state = nil
+	return m.labels.take(next)
+}
+
+// keepLabels makes the labels that a replay has found count in the member's cluster.
+func (m *mover) keepLabels() { m.labels.cluster = m.local.node.State().Cluster }
+
+func (m *mover) forgetLabels() {
+	m.labels = labels{cluster: m.local.node.State().Cluster, copies: copies{}}
+	m.holdings.state = nil
 }

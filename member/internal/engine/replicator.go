@@ -25,8 +25,10 @@ import (
 // The labels are part of that state. A shard that has lost it has no labels, so the mover starts
 // its slots empty. With Options.Durable, the entries and pages also go to a log (data_log.go).
 type replicator struct {
-	p     *Process
-	mover *mover
+	local  *local
+	runner *taskRunner
+	gate   *gate
+	mover  slotMover
 	// congestedBytes is the size of the applier's queue from which a full sync waits for it. fullBytes
 	// bounds that queue and a cursor's. Tests lower both.
 	congestedBytes, fullBytes int
@@ -65,10 +67,22 @@ type replicator struct {
 	cursors []*cursor
 	// entry is reused for each entry.
 	entry []byte
-	// writes counts the writes, and unpaced the bytes that appendFromTask has not waited for.
-	writes  uint64
-	unpaced int
-	retry   retry
+	// writes counts the writes.
+	writes uint64
+	retry  retry
+}
+
+// A slotMover is what the replicator needs from the mover, which keeps the labels.
+type slotMover interface {
+	touch()
+	endTerm()
+	movingSlots() slots.Set
+	lacksSlots() bool
+	servedSlots() slots.Set
+	labelRecords() (all, whole record)
+	takeLabels(record) error
+	keepLabels()
+	forgetLabels()
 }
 
 // A waiter waits until an entry is committed. It gets an error if the term ends first.
@@ -82,11 +96,11 @@ type waiter struct {
 
 var errTermEnded = fmt.Errorf("%w: the member is no longer the primary", ErrUnknown)
 
-func newReplicator(p *Process) *replicator {
-	r := &replicator{p: p, mover: p.mover}
+func newReplicator(runner *taskRunner, g *gate, m slotMover) *replicator {
+	r := &replicator{local: runner.local, runner: runner, gate: g, mover: m}
 	r.congestedBytes, r.fullBytes = 4<<20, 64<<20
 	r.take = r.takeRecord
-	r.applier = applier{mover: p.mover, parts: map[slots.Slot][][]byte{}}
+	r.applier = applier{runner: runner, onDiverged: r.onDiverged, parts: map[slots.Slot][][]byte{}}
 	return r
 }
 
@@ -95,18 +109,18 @@ func (r *replicator) follow() {
 	if r == nil || r.machine == nil {
 		return
 	}
-	node, before := r.p.node, r.shard
+	node, before := r.local.node, r.shard
 	r.dirty = true
 	r.shard, _ = node.State().ShardOf(node.ID())
-	r.machine.Follow(r.p.at.Now, node.State())
+	r.machine.Follow(r.local.at.Now, node.State())
 	if r.machine.Status().BootReused {
-		r.p.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")
+		r.local.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")
 	}
 	isPrimary, staysInShard := r.machine.PrimaryTerm() != 0, r.shard.ID == before.ID
 	lacksState := isPrimary && r.machine.Incomplete()
 	if lacksState && r.log != nil {
-		if staysInShard && r.log.index.hasOldCopy() {
-			r.p.fatal = errNeedsOldCopy
+		if staysInShard && r.log.hasOldCopy() {
+			r.local.fatal = errNeedsOldCopy
 			return
 		}
 		lacksState = r.machine.HasNoLogToChoose() // another member's disk may have a state
@@ -131,7 +145,7 @@ func (r *replicator) follow() {
 		r.discard()
 		r.log.reset()
 	case beginsEpoch && !slices.Contains(before.InSync, node.ID()):
-		r.p.logger.Warn("the shard goes on from the state of this member, which was not in sync and may lack acknowledged writes")
+		r.local.logger.Warn("the shard goes on from the state of this member, which was not in sync and may lack acknowledged writes")
 	}
 }
 
@@ -170,34 +184,29 @@ func (r *replicator) endTerm(cause error) {
 func (r *replicator) discard() {
 	r.used, r.awaited = slots.Set{}, slots.Set{}
 	r.divergence.clear()
-	r.forgetLabels()
+	r.mover.forgetLabels()
 	r.applier.reset()
-}
-
-func (r *replicator) forgetLabels() {
-	r.mover.labels = labels{cluster: r.p.node.State().Cluster, copies: copies{}}
-	r.mover.holdings.state = nil
 }
 
 func (r *replicator) deadline() time.Duration {
 	switch {
-	case r == nil || r.p.view == nil:
+	case r == nil || r.local.view == nil:
 		return sim.Never
 	case r.dirty || r.machine == nil:
-		return r.p.at.Now
+		return r.local.at.Now
 	case !r.applier.idle() || len(r.cursors) > 0:
-		return min(r.machine.NextDeadline(), r.p.at.Now+moveInterval)
+		return min(r.machine.NextDeadline(), r.local.at.Now+moveInterval)
 	}
 	return r.machine.NextDeadline()
 }
 
 // advance does the work that is due. It runs in every step.
 func (r *replicator) advance() {
-	if r == nil || r.p.view == nil {
+	if r == nil || r.local.view == nil {
 		return
 	}
 	if r.machine == nil {
-		if r.p.fatal = r.start(); r.p.fatal != nil {
+		if r.local.fatal = r.start(); r.local.fatal != nil {
 			return
 		}
 	}
@@ -212,9 +221,9 @@ func (r *replicator) advance() {
 	}
 	r.reportCondition()
 	r.repair()
-	r.watchClock(r.p.at.Now, r.p.at.Wall)
+	r.watchClock(r.local.at.Now, r.local.at.Wall)
 	r.machine.AnswerUrgentSync(false)
-	r.machine.Advance(r.p.at.Now)
+	r.machine.Advance(r.local.at.Now)
 	r.log.advanceRewrite()
 	if !r.serving && r.machine.Serves() && r.applier.idle() {
 		r.serving = true
@@ -227,11 +236,11 @@ func (r *replicator) advance() {
 
 // start creates the machine. The member's view shows that the configuration has this boot.
 func (r *replicator) start() error {
-	node := r.p.node
-	report := func(event step.LogEvent) { r.p.logEvent(&event) }
+	node := r.local.node
+	report := func(event step.LogEvent) { r.local.logEvent(&event) }
 	start := replication.Start{
-		Now: r.p.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report,
-		Call: r.p.duties.Call, Echoes: r.p.duties.Echoes,
+		Now: r.local.at.Now, Self: node.ID(), Boot: node.Boot(), Healths: node, Report: report,
+		Call: r.local.duties.Call, Echoes: r.local.duties.Echoes,
 		Since:       node.Boot(), // without a log, a restart loses everything
 		Appointable: true,        // by Remove
 	}
@@ -241,12 +250,13 @@ func (r *replicator) start() error {
 		}
 	}
 	var err error
-	if r.machine, err = replication.New(r, r.p.timing, start); err != nil {
+	if r.machine, err = replication.New(r, r.local.timing, start); err != nil {
 		panic("member: " + err.Error())
 	}
-	r.p.duties.Attach(r.machine)
+	r.local.duties.Attach(r.machine)
+	r.log.attach(r.machine)
 	r.follow()
-	return r.p.fatal
+	return r.local.fatal
 }
 
 // reportCondition tells the machine whether the service keeps up and agrees with the primary, and
@@ -268,7 +278,7 @@ func (r *replicator) reportCondition() {
 		Commands:      r.writes,
 	})
 	if fitness == replication.Impaired {
-		_ = r.p.duties.Resign("its service has failed") // the next step tries again
+		_ = r.local.duties.Resign("its service has failed") // the next step tries again
 	}
 }
 
@@ -299,7 +309,7 @@ func (r *replicator) takeoverDelay() int {
 }
 
 func (r *replicator) watchClock(now time.Duration, wall int64) {
-	if r.p.duties.WatchClock(now, wall) {
+	if r.local.duties.WatchClock(now, wall) {
 		r.dirty = true
 	}
 }
@@ -310,9 +320,9 @@ func (r *replicator) isLeased() bool {
 	if !r.serving {
 		return false
 	}
-	now, wall := r.mover.gate.clock()
+	now, wall := r.runner.clock()
 	r.watchClock(now, wall)
-	return r.machine.Leased(r.p.host.Now())
+	return r.machine.Leased(r.local.host.Now())
 }
 
 // append adds an entry to the log. The primary has applied its records, or is about to drop their
@@ -323,7 +333,7 @@ func (r *replicator) append(records ...record) {
 		r.entry = records[i].append(r.entry)
 	}
 	after := r.machine.End()
-	at := r.machine.Append(r.p.host.Now(), r.entry, 1)
+	at := r.machine.Append(r.local.host.Now(), r.entry, 1)
 	r.log.appendEntry(after, replication.Entry{Position: at, Data: r.entry})
 	r.dirty = true
 	for _, next := range records {
@@ -346,7 +356,7 @@ func (r *replicator) appendLabels(set slots.Set, from copies) {
 
 // isLoading reports whether a primary has yet to load some slots with StartEmpty, or to commit them.
 func (r *replicator) isLoading() bool {
-	if r.term == 0 || r.mover.service.StartEmpty == nil {
+	if r.term == 0 || r.runner.service.StartEmpty == nil {
 		return false
 	}
 	return !r.serving || r.mover.lacksSlots() || r.lastLabels > r.committed()
@@ -370,12 +380,29 @@ func (r *replicator) committed() uint64 {
 	if r.log == nil {
 		return r.machine.Committed()
 	}
-	return min(r.machine.Committed(), r.log.synced.end.Number)
+	return min(r.machine.Committed(), r.log.syncedEnd().Number)
 }
 
 func (r *replicator) await(w waiter) {
 	r.addWaiter(w)
 	r.dirty = true
+}
+
+func (r *replicator) awaitEnd(acknowledges bool, done func(error)) {
+	r.await(waiter{until: r.machine.End().Number, acknowledges: acknowledges, done: done})
+}
+
+// isServing reports whether the member is a primary that serves. r may be nil.
+func (r *replicator) isServing() bool { return r != nil && r.serving }
+
+func (r *replicator) hasEnoughInSync() bool { return r.machine.Enough(1) }
+
+func (r *replicator) shardID() topology.ShardID { return r.shard.ID }
+
+func (r *replicator) newRewrite() pageSource {
+	c := r.newCursor("a rewrite of the data log")
+	c.isRewrite = true
+	return c
 }
 
 func (r *replicator) addWaiter(w waiter) {
@@ -406,22 +433,24 @@ func (r *replicator) receive(envelope *wire.Envelope) error {
 	if r.machine == nil || !slices.Contains(r.shard.Members, envelope.Sender) {
 		return nil // one of the two has an older configuration
 	}
-	r.p.duties.OnReceived(envelope.Sender)
+	r.local.duties.OnReceived(envelope.Sender)
 	r.isReceiving = true
-	err := r.machine.Receive(r.p.at.Now, envelope.Sender, envelope.Boot, envelope.Payload)
+	err := r.machine.Receive(r.local.at.Now, envelope.Sender, envelope.Boot, envelope.Payload)
 	if _, needed := r.machine.NeedsOldCopy(); needed { // the primary has lost its log
-		r.p.fatal = errNeedsOldCopy
+		r.local.fatal = errNeedsOldCopy
 	}
 	r.isReceiving = false
 	return err
 }
 
 // Send implements replication.Node.
-func (r *replicator) Send(to wire.NodeID, payload []byte) { r.p.duties.Send(to, payload, r.term != 0) }
+func (r *replicator) Send(to wire.NodeID, payload []byte) {
+	r.local.duties.Send(to, payload, r.term != 0)
+}
 
 // Propose implements replication.Node.
 func (r *replicator) Propose(change topology.Command, done func(topology.Result, error)) error {
-	return r.p.node.ProposeOwn(change, done)
+	return r.local.node.ProposeOwn(change, done)
 }
 
 // Keep implements replication.Node.
@@ -450,15 +479,14 @@ func (r *replicator) Load(page replication.Page) {
 // in sync without those records.
 func (r *replicator) stopIfUnreadable(err error) {
 	if err != nil {
-		r.p.fatal = fmt.Errorf("the primary has sent a record that this member cannot read: %w", err)
+		r.local.fatal = fmt.Errorf("the primary has sent a record that this member cannot read: %w", err)
 	}
 }
 
 // takeRecord applies a record of an entry or a page.
 func (r *replicator) takeRecord(next record) error {
 	if !next.kind.hasSlot() {
-		r.mover.holdings.state = nil
-		return r.mover.labels.take(next)
+		return r.mover.takeLabels(next)
 	}
 	r.onChange(next)
 	r.applier.add(next)

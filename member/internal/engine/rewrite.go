@@ -8,7 +8,7 @@ import "github.com/ember-cluster/ember/core/replication"
 // needsRewrite reports whether the log has grown by the size of its snapshot. It may grow twice as
 // much while a replica is away, because that one would otherwise need a full sync.
 func (l *dataLog) needsRewrite() bool {
-	machine := l.replicator.machine
+	machine := l.machine
 	applied := machine.Applied()
 	growth, limit := l.index.growth(applied), l.allowedGrowth(applied)
 	if growth < limit || machine.Incomplete() {
@@ -38,23 +38,21 @@ func (l *dataLog) advanceRewrite() {
 }
 
 func (l *dataLog) appendRewritePage() {
-	c, at := l.rewrite, l.replicator.machine.Applied()
+	c, at := l.rewrite, l.machine.Applied()
 	l.append(logRecord{kind: pageKind, at: at, data: c.Page(nil, l.sizes.page)})
 	if c.Done() {
 		l.append(logRecord{kind: endKind, at: at})
 		l.stopRewrite()
-		l.replicator.p.logger.Info("the data log has been rewritten", "bytes", l.index.base.pageBytes)
+		l.local.logger.Info("the data log has been rewritten", "bytes", l.index.base.pageBytes)
 	}
 }
 
 func (l *dataLog) beginRewrite() {
-	r := l.replicator
-	l.append(logRecord{kind: rewriteKind, at: r.machine.Applied(), header: l.currentHeader()})
-	r.machine.EachPending(func(after replication.Position, e replication.Entry) {
+	l.append(logRecord{kind: rewriteKind, at: l.machine.Applied(), header: l.currentHeader()})
+	l.machine.EachPending(func(after replication.Position, e replication.Entry) {
 		l.append(logRecord{kind: pendingKind, at: e.Position, after: after, data: e.Data})
 	})
-	l.rewrite = r.newCursor("a rewrite of the data log")
-	l.rewrite.isRewrite = true
+	l.rewrite = l.shard.newRewrite()
 }
 
 func (l *dataLog) stopRewrite() {

@@ -11,8 +11,8 @@ import (
 var _, runsInGoroutines = any((*runtime.Frames)(nil)).(interface{ EmberCause() int })
 
 // failSimulation fails the run if the member is simulated, under Boot or Start.
-func (p *Process) failSimulation(check string, cause error) {
-	if world := p.host.World(); world != nil {
+func (l *local) failSimulation(check string, cause error) {
+	if world := l.host.World(); world != nil {
 		world.Fail(sim.Violation, check, cause.Error())
 	} else if runsInGoroutines {
 		panic("member: " + cause.Error())

@@ -46,8 +46,8 @@ func (s *stalls) onRenewed(now, lastEnd time.Duration) {
 	}
 }
 
-func (p *Process) failureTimeout() time.Duration {
-	return time.Duration(p.settings.NodeTimeout) * time.Millisecond
+func (l *local) failureTimeout() time.Duration {
+	return time.Duration(l.settings.NodeTimeout) * time.Millisecond
 }
 
 func (p *Process) stallDeadline() time.Duration {
@@ -118,14 +118,14 @@ func (p *Process) isDown(id topology.NodeID) bool {
 }
 
 // leaseObstacle names the likely cause if renewals fail.
-func (p *Process) leaseObstacle() string {
-	voters := len(p.node.State().Voters())
+func (l *local) leaseObstacle() string {
+	voters := len(l.node.State().Voters())
 	switch {
-	case !p.seesMajority():
-		return fmt.Sprintf("only %d of %d voters are alive, and a renewal needs a majority", p.liveVoters(), voters)
-	case len(p.node.State().Nodes()) > 1 && p.at.Now >= p.datagramAt+p.failureTimeout():
+	case !l.seesMajority():
+		return fmt.Sprintf("only %d of %d voters are alive, and a renewal needs a majority", l.liveVoters(), voters)
+	case len(l.node.State().Nodes()) > 1 && l.at.Now >= l.datagramAt+l.failureTimeout():
 		return "no datagram arrives, so UDP may be blocked"
-	case p.node.Consensus().Leader().IsZero():
+	case l.node.Consensus().Leader().IsZero():
 		return "the voters have no leader"
 	}
 	return "the voters have not committed the renewal: their disks may be slow, or TCP between the members blocked"

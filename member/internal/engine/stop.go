@@ -33,13 +33,13 @@ func (r *replicator) prepareToStop() (needed bool) {
 	}
 	r.stopping = true
 	r.reportCondition()
-	return r.p.duties.StepAside() || r.p.duties.PassLeadership()
+	return r.local.duties.StepAside() || r.local.duties.PassLeadership()
 }
 
 // holdsState reports whether the member is in sync in a shard that has slots.
 func (r *replicator) holdsState() bool {
-	state := r.p.node.State()
-	return r.machine != nil && state.HasCopies(r.shard.ID) && hasCopy(state, &r.shard, r.p.node.ID())
+	state := r.local.node.State()
+	return r.machine != nil && state.HasCopies(r.shard.ID) && hasCopy(state, &r.shard, r.local.node.ID())
 }
 
 // warnOfLoss logs if the shard's state may end with this member, which stops now.
@@ -47,13 +47,13 @@ func (r *replicator) warnOfLoss() {
 	if !r.holdsState() || r.log != nil {
 		return
 	}
-	p := r.p
-	owned := p.node.State().SlotsOf(r.shard.ID).String()
+	l := r.local
+	owned := l.node.State().SlotsOf(r.shard.ID).String()
 	switch {
-	case p.placer.liveCopies(&r.shard) <= 1:
-		p.logger.Warn("the member stops with the last live copy of its shard's state", "slots", owned)
+	case l.liveCopies(&r.shard) <= 1:
+		l.logger.Warn("the member stops with the last live copy of its shard's state", "slots", owned)
 	case r.term != 0:
-		p.logger.Warn("the primary stops without a successor, so the state is lost if its replicas stop too", "slots", owned)
+		l.logger.Warn("the primary stops without a successor, so the state is lost if its replicas stop too", "slots", owned)
 	}
 }
 
@@ -73,7 +73,7 @@ func (r *replicator) applyRest() {
 	}
 	r.machine.EachPending(func(_ replication.Position, e replication.Entry) { r.Apply(e) })
 	if err := r.applier.drain(); err != nil {
-		r.p.logger.Error("the service lacks some of the shard's writes", "cause", err)
+		r.local.logger.Error("the service lacks some of the shard's writes", "cause", err)
 		return
 	}
 	r.isComplete = true
@@ -87,12 +87,12 @@ func (a *applier) drain() error {
 	if a.idle() {
 		return nil
 	}
-	for _, t := range a.mover.tasks {
+	for _, t := range a.runner.tasks {
 		if !t.ended.Load() {
 			return errors.New(t.latestCall().String() + " has not returned")
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), a.mover.service.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), a.runner.service.Timeout)
 	defer cancel()
 	return a.workOff(ctx)
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/sim"
 )
 
 // A task calls the service's functions for some slots. It runs outside the member's steps, because
@@ -122,18 +121,6 @@ func (t *task) callEach(name string, function func(context.Context, int) error) 
 	return t.forEach(func(t *task, slot slots.Slot) error { return t.call(name, slot, function) })
 }
 
-// sync calls the service's Sync within a task, if it has one.
-func (m *mover) sync(t *task) error {
-	if m.service.Sync == nil {
-		return nil
-	}
-	began, _ := m.gate.clock()
-	err := t.call("Sync", noSlot, func(ctx context.Context, _ int) error { return m.service.Sync(ctx) })
-	now, _ := m.gate.clock()
-	t.syncTime = now - began
-	return err
-}
-
 // await blocks the task until a step calls wake, or the task is cancelled.
 func (t *task) await() error {
 	select {
@@ -161,135 +148,4 @@ func (w *stallWatch) stalledFor(count uint64, now time.Duration) time.Duration {
 		*w = stallWatch{count, now}
 	}
 	return now - w.changedAt
-}
-
-// An executor runs tasks. It is all that differs between the moves of Start and those of Boot.
-type executor interface {
-	// start runs work after the current step.
-	start(work func())
-	// update lets work change the mover's state. A step follows.
-	update(change func())
-	// resume is update for a change that does not concern the mover. It runs within the step.
-	resume(change func())
-	// wake causes a step. It does not block.
-	wake()
-	// concurrent reports whether steps go on while work is running, so that it may wait for them.
-	concurrent() bool
-	// clock returns a function that reads both clocks of the host.
-	clock(h *sim.Host) func() (now time.Duration, wall int64)
-}
-
-// inline is the executor of Boot. It runs each task to its end between two steps.
-type inline struct{ p *Process }
-
-func (x inline) start(work func()) {
-	x.p.outcomes = append(x.p.outcomes, func() {
-		work()
-		x.wake()
-	})
-}
-
-func (inline) update(change func())   { change() }
-func (x inline) resume(change func()) { x.p.step(change) }
-func (x inline) wake()                { x.p.step(x.p.mover.touch) }
-func (inline) concurrent() bool       { return false }
-
-func (inline) clock(h *sim.Host) func() (time.Duration, int64) {
-	return func() (time.Duration, int64) { return h.Now(), h.Wall() }
-}
-
-// background is the executor of Start. It gives each task a goroutine.
-type background struct{ m *Member }
-
-func (x background) start(work func()) { x.m.tasks.Go(work) }
-
-func (x background) update(change func()) {
-	<-x.m.started
-	// If the member has stopped, its tasks are cancelled.
-	_ = x.m.do(func(p *Process) {
-		change()
-		p.step(p.mover.touch)
-	})
-}
-
-func (x background) resume(change func()) {
-	<-x.m.started
-	_ = x.m.do(func(p *Process) { p.step(change) }) // it may have stopped
-}
-
-func (x background) wake()          { go x.update(func() {}) }
-func (background) concurrent() bool { return true }
-
-// clock gets both times from one call of time.Now, which is most of the cost of Acquire. Its monotonic
-// time is slightly ahead of the host's, so a lease ends no later.
-func (background) clock(h *sim.Host) func() (time.Duration, int64) {
-	began := time.Now()
-	offset := h.Now()
-	return func() (time.Duration, int64) {
-		now := time.Now()
-		return offset + now.Sub(began), now.UnixMilli()
-	}
-}
-
-// startTask runs work for slots that have no request and no other task.
-func (m *mover) startTask(set slots.Set, work func(*task) error, done func(error)) *task {
-	if set.Overlaps(m.busy) {
-		panic("member: a slot is in two tasks")
-	}
-	t := &task{
-		slots: set, held: set, done: done, woken: make(chan struct{}, 1),
-		calling: serviceCall{slot: noSlot}, watch: stallWatch{changedAt: m.now()},
-	}
-	t.ctx, t.cancel = context.WithCancelCause(context.Background())
-	m.tasks = append(m.tasks, t)
-	m.busy = m.busy.Union(set)
-	m.executor.start(func() {
-		t.err = work(t)
-		t.ended.Store(true) // so that one step collects all tasks that have ended, and saves the labels once
-		m.executor.update(func() {})
-	})
-	return t
-}
-
-// cutShort lets a task finish the slot of its latest call, which it returns, and frees its other
-// slots at once.
-func (m *mover) cutShort(t *task) serviceCall {
-	t.mutex.Lock()
-	t.cut = true
-	call := t.calling
-	t.mutex.Unlock()
-	m.busy = m.busy.Subtract(t.held.Subtract(call.slots()))
-	t.held = t.held.Intersect(call.slots())
-	return call
-}
-
-// abort cancels a task. If its function ignores that, only the slot of that call stays busy.
-func (m *mover) abort(t *task, cause error) {
-	t.cancel(cause)
-	m.cutShort(t)
-}
-
-// collectTasks reports the outcomes of the tasks that have ended.
-func (m *mover) collectTasks() {
-	all := m.tasks
-	m.tasks = nil
-	for _, t := range all {
-		if !t.ended.Load() {
-			m.tasks = append(m.tasks, t)
-			continue
-		}
-		m.busy, t.held = m.busy.Subtract(t.held), slots.Set{}
-		t.cancel(nil)
-		t.done(t.err)
-	}
-}
-
-// hangs reports whether a task has made no progress for the service's timeout.
-func (m *mover) hangs(t *task) bool {
-	return t.watch.stalledFor(t.progress.Load(), m.now()) >= m.service.Timeout
-}
-
-// errHangs returns the error for a task that hangs.
-func (m *mover) errHangs(t *task) error {
-	return fmt.Errorf("%v has made no progress for %v", t.latestCall(), m.service.Timeout)
 }

@@ -198,7 +198,7 @@ func (p *Process) write(slot slots.Slot, entry []byte, done func(result []byte, 
 		return &waitError{slot, "a second member of its shard to be in sync"}
 	case r.machine.WritesPaused():
 		return &waitError{slot, "a handover to end, or a replica to catch up"}
-	case r.mover.busy.Contains(slot):
+	case r.runner.busy.Contains(slot):
 		return &waitError{slot, "Export"}
 	}
 	result := p.applyOrStop(slot, bytes.Clone(entry))
@@ -282,7 +282,7 @@ func (p *Process) admission(slot slots.Slot) error {
 	if r == nil || p.stopped || p.view == nil {
 		return p.refusal(slot)
 	}
-	rules := r.mover.gate.rules.Load()
+	rules := r.gate.rules.Load()
 	if r.serving && rules.open.Contains(slot) {
 		if !r.isLeased() {
 			return &waitError{slot, awaitsLease}
@@ -296,7 +296,7 @@ func (p *Process) admission(slot slots.Slot) error {
 	case rules.moving.Contains(slot):
 		return &waitError{slot, "its move to end"}
 	case r.serving:
-		r.mover.gate.await(slot)
+		r.gate.await(slot)
 		return &waitError{slot, "the service to drop it and start it empty"}
 	case !r.applier.idle():
 		return &waitError{slot, "the service to import the shard's state"}
@@ -337,7 +337,7 @@ type conditions struct {
 }
 
 func (r *replicator) conditions() conditions {
-	c := conditions{rules: r.mover.gate.rules.Load(), busy: r.mover.busy, serving: r.serving}
+	c := conditions{rules: r.gate.rules.Load(), busy: r.runner.busy, serving: r.serving}
 	if r.serving {
 		c.leased, c.enough, c.pause = r.isLeased(), r.machine.Enough(1), r.machine.WritesPaused()
 	}

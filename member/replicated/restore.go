@@ -1,0 +1,25 @@
+package replicated
+
+import (
+	"context"
+
+	"github.com/ember-cluster/ember/member/internal/engine"
+)
+
+// ErrMissingSlots means that [Restore] has found no state for some slots.
+var ErrMissingSlots = engine.ErrMissingSlots
+
+// Restore makes a new or empty directory the [Options.Dir] of a member that forms a new cluster, with
+// the state of an earlier one. Each of from is the result of [Member.Backup] or [Member.Salvage], or the
+// Dir of a stopped member that is not volatile.
+// Restore only reads them, and takes each slot from the one that has it in
+// the latest state.
+//
+// Start that member without Volatile and seeds, and then the others with empty directories. It
+// holds the whole state in memory until they have formed further shards.
+//
+// If the error is [ErrMissingSlots], the directory has all other slots, and the missing ones would
+// start empty. After any other error it has no state.
+func Restore(ctx context.Context, dir string, from ...string) error {
+	return engine.Restore(ctx, dir, from...)
+}
