@@ -20,7 +20,7 @@
 // across the zones of [Options.Zone].
 // Reading a [View] needs no message, so a view can be out of date, and a member that is partitioned
 // or paused may believe that it owns a slot that it has lost. Each new owner of a slot has a higher
-// epoch than all earlier ones. Pass [Owner.Epoch] to the resource that the slot protects, and make
+// epoch than all earlier ones. Pass the Epoch of the [Owner] to the resource that the slot protects, and make
 // the resource refuse epochs below the highest that it has seen for that slot.
 //
 // To answer reads from memory, set [Options.Lease] and ask [Member.Holds]. No two members hold a

@@ -59,7 +59,7 @@ func (m *Member) Acquire(ctx context.Context, key string) (release func(), err e
 }
 
 // AcquireSlot is Acquire for a slot. To visit the slots that the member owns, as for expiry or a scan,
-// call it for each slot in [View.SlotsOf]. A slot that has moved since gives a [*NotOwnerError].
+// call it for each slot in View().SlotsOf. A slot that has moved since gives a [*NotOwnerError].
 func (m *Member) AcquireSlot(ctx context.Context, slot int) (release func(), err error) {
 	return m.engine.AcquireSlot(ctx, slot)
 }

@@ -29,7 +29,7 @@ type Options struct {
 	// resolves host names every few seconds, and each address of a name is a seed.
 	Seeds []string
 	// Cluster, if not empty, is the only cluster that the member joins, and the member never forms
-	// one. Set it to [View.Cluster] once the cluster exists: a member that has lost its directory
+	// one. Set it to View().Cluster once the cluster exists: a member that has lost its directory
 	// and can reach no other cannot tell by itself that it is not the first.
 	Cluster ClusterID
 	// Dir holds the member's identity and raft log. Start requires it,
@@ -64,7 +64,7 @@ type Options struct {
 	// with its slots. Set it on all members, because one without it takes slots without their state.
 	State *State
 	// Version is your service's own number for what it understands, such as the formats of
-	// [State.Export]. [View.LowestVersion] shows when all members have reached one.
+	// [State.Export]. View().LowestVersion() shows when all members have reached one.
 	Version uint16
 	// ForgetAfter makes the member remove others that have been failed for this long and own no
 	// slots. The default of 0 leaves that to [Member.Remove].

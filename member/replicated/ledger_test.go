@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -166,7 +167,8 @@ func TestReplicaSalvagesAVolatileState(t *testing.T) {
 func TestGatewayNamesTheOwnerAndHasNothingToSalvage(t *testing.T) {
 	t.Parallel()
 	primary := start(t, options{}, nil)
-	gateway := start(t, options{Gateway: true}, primary)
+	dir := t.TempDir()
+	gateway := start(t, options{Gateway: true, Dir: dir}, primary)
 	must(t, primary.CheckOwner(ann))
 	_, writeErr := gateway.Write(limited(t), ann, nil)
 	for _, err := range []error{gateway.CheckOwner(ann), writeErr} {
@@ -176,6 +178,10 @@ func TestGatewayNamesTheOwnerAndHasNothingToSalvage(t *testing.T) {
 	}
 	if gateway.Salvage(limited(t), t.TempDir()) == nil {
 		t.Error("the gateway has made a backup")
+	}
+	// With one, a gateway of release 0.8.0 would refuse the directory.
+	if logs, _ := filepath.Glob(filepath.Join(dir, "member-data*")); logs != nil {
+		t.Errorf("the gateway has the data log %v", logs)
 	}
 }
 

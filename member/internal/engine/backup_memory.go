@@ -70,7 +70,7 @@ func (m *Member) Salvage(ctx context.Context, dir string) error {
 		return fmt.Errorf("member: cannot salvage the state of a member that has failed: %w", err)
 	}
 	r := m.process.replicator
-	if !r.holdsState() || !r.isComplete {
+	if r == nil || !r.holdsState() || !r.isComplete {
 		return errors.New("member: cannot salvage the state, because the member is not in sync in a shard with slots")
 	}
 	held := m.process.describeCopy()

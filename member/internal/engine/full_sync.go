@@ -217,7 +217,8 @@ func (e *exports) fill(runner *taskRunner, t *task) error {
 		}
 		e.slots.Add(slot)
 		w := &partWriter{slot: slot, size: runner.chunkSize, emit: emit, onWrite: func() { t.progress.Add(1) }}
-		if err := t.call("Export", slot, func(ctx context.Context, slot int) error { return runner.service.Export(ctx, slot, w) }); err != nil {
+		export := func(ctx context.Context, slot int) error { return runner.service.Export(ctx, slot, w) }
+		if err := t.call("Export", slot, export); err != nil {
 			return err
 		}
 		return w.finish()

@@ -150,7 +150,7 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 }
 
 // initSharding sets up the balancer, the lease, the mover and the replication.
-func (p *Process) initSharding(options *Options, env environment) (err error) {
+func (p *Process) initSharding(options *Options, env environment) error {
 	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
 	p.replicas, p.isDurable = options.Replicas, options.Durable
 	if options.Replicas > 0 {
@@ -160,7 +160,12 @@ func (p *Process) initSharding(options *Options, env environment) (err error) {
 		p.timing.Always = options.Durable
 		p.balancer.enabled = false // the planner decides which slots move
 	}
-	if options.State == nil {
+	hasLog, err := hasDataLog(p.host.Disk())
+	if err != nil {
+		return fmt.Errorf("member: %w", err)
+	}
+	// A durable gateway has state to give away only in a data log, so it creates none.
+	if options.State == nil || p.isDurable && p.weight == 0 && !hasLog {
 		if err := errors.Join(removeLabels(p.host.Disk()), p.balancer.load(p.host.Disk())); err != nil {
 			return fmt.Errorf("member: %w", err)
 		}

@@ -197,7 +197,8 @@ func TestMinorityCannotClaim(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := c.member(name)
-	if err := c.do(func(done func(error)) { m.Claim([]engine.Range{{}}, done) }); !errors.Is(err, engine.ErrUnknown) || m.View().SlotsOf(m.View().Self) != nil {
+	claim := func(done func(error)) { m.Claim([]engine.Range{{}}, done) }
+	if err := c.do(claim); !errors.Is(err, engine.ErrUnknown) || m.View().SlotsOf(m.View().Self) != nil {
 		t.Errorf("the claim gave %v", err)
 	}
 }

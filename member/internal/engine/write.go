@@ -320,7 +320,12 @@ func (p *Process) refusal(slot slots.Slot) error {
 }
 
 // CheckOwner returns the error of Write and Read for a key that they would neither serve nor wait for.
-func (m *Member) CheckOwner(key string) error { return m.gate.rules.Load().finalError(slotOf(key)) }
+func (m *Member) CheckOwner(key string) error {
+	if m.gate == nil { // a gateway, whose weight never changes
+		return refusalWithoutState(m.LastView(), m.process.weight, slotOf(key))
+	}
+	return m.gate.rules.Load().finalError(slotOf(key))
+}
 
 // A retry wakes the calls of a Member that wait, when what they wait for may have changed.
 type retry struct {
