@@ -106,7 +106,6 @@ func (o *Options) settings() (s membership.Settings, err error) {
 		return s, err
 	}
 	s.AnnounceIP, s.AnnounceBusPort = hostOf(advertised), int64(advertised.Port())
-	s.HoldUpgrade = true // members need no later format level, and release 0.8.0 could not read one
 	weight, err := o.weight()
 	if err != nil {
 		return s, err
