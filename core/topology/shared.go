@@ -27,7 +27,7 @@ func (set Setting) isShared() bool { return strings.HasPrefix(set.Name, sharedPr
 
 // CanShare reports whether the format level allows shared settings in the cluster's mode.
 func (s *State) CanShare() bool {
-	return s.format >= Format9 || s.format >= Format6 && s.Databases() > 0
+	return s.format >= Format9 || (s.format >= Format6 && s.Databases() > 0)
 }
 
 // Shared returns the shared settings, sorted by name.
