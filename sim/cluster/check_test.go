@@ -98,6 +98,7 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	rival = rival.WithFormat(c.env.Initial.Format())
 	for i := range 5 { // make it newer than the others'
 		rival, _ = rival.Apply(topology.SetSetting{Name: "newer", Value: strconv.Itoa(i)})
 	}
