@@ -49,9 +49,15 @@ type Options struct {
 	// FailureTimeout is roughly how long a member must be silent to be declared failed. The default
 	// is 6 seconds.
 	FailureTimeout time.Duration
-	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Without one,
-	// any host that can reach Address can change the cluster. Boot ignores it.
+	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Start requires it
+	// if other hosts can reach the member, unless Insecure is set.
+	//
+	// It may be two secrets with a space between them: the member sends with the first, and accepts both.
+	// To change it, roll the members three times, with "OLD NEW", "NEW OLD" and "NEW". To add one, use the
+	// word "none" for OLD, which needs Insecure.
 	Secret string
+	// Insecure lets other hosts reach a member without a secret. Any of them can then take or change all state.
+	Insecure bool
 	// Balance makes the member claim its share of the slots, including those of failed members. The
 	// shares are equal unless Weight is set. Set it on all members. It undoes the effect of Claim and
 	// HandOver on the shares.
@@ -61,7 +67,7 @@ type Options struct {
 	// raft entry three times in a Lease. The default of 0 means no leases, or 3 seconds with State.
 	Lease time.Duration
 	// State enables [Member.Acquire], and makes Balance, HandOver and Leave move your service's state
-	// with its slots. Set it on all members, because one without it takes slots without their state.
+	// with its slots. Set it on all members. One without it takes no slots from those that have it.
 	State *State
 	// Version is your service's own number for what it understands, such as the formats of
 	// [State.Export]. View().LowestVersion() shows when all members have reached one.
@@ -123,7 +129,8 @@ type State struct {
 func (o *Options) convert() engine.Options {
 	options := engine.Options{
 		Address: o.Address, Advertise: o.Advertise, Seeds: o.Seeds, Cluster: o.Cluster, Dir: o.Dir,
-		Metadata: o.Metadata, Zone: o.Zone, Weight: o.Weight, FailureTimeout: o.FailureTimeout, Secret: o.Secret,
+		Metadata: o.Metadata, Zone: o.Zone, Weight: o.Weight, FailureTimeout: o.FailureTimeout,
+		Secret: o.Secret, Insecure: o.Insecure,
 		Balance: o.Balance, Lease: o.Lease, Version: o.Version, ForgetAfter: o.ForgetAfter, Logger: o.Logger,
 	}
 	if s := o.State; s != nil {

@@ -16,6 +16,7 @@ func SlotOf(key string) int { return engine.SlotOf(key) }
 //	Members []Info     // all members in the order of their IDs; do not modify it
 //
 //	Owner(key string) Owner  // its ID is empty if this member has left or been removed
+//	OwnerOfSlot(slot int) Owner
 //	SlotsOf(id ID) []Range   // in ascending order; a replica owns none
 //	Shards() []Shard         // those that own slots, in the order of their lowest slots
 //	LowestVersion() uint16   // the lowest Options.Version of all members

@@ -37,7 +37,7 @@ type exchangeKey struct{}
 // serveReplicated passes the request to Next at the primary. It returns why this member is not
 // that, or the error that Next has left to the Handler.
 func (x *exchange) serveReplicated(ctx context.Context) error {
-	if err := x.Replicated.CheckOwner(x.key); err != nil {
+	if err := x.Replicated.CheckOwner(x.slot); err != nil {
 		return err
 	}
 	x.keepBody()

@@ -31,16 +31,22 @@ const (
 
 var errStopped = errors.New("the member has stopped")
 
-var defaultTransport = &http.Transport{
-	DialContext:         (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
-	MaxIdleConnsPerHost: 256,
-	IdleConnTimeout:     90 * time.Second,
-	TLSHandshakeTimeout: 10 * time.Second,
-	DisableCompression:  true,
-}
-
+// transport returns Transport or the default. Each Handler has its own, because a package variable
+// would be shared by all hosts of a simulation.
 func (h *Handler) transport() http.RoundTripper {
-	return cmp.Or[http.RoundTripper](h.Transport, defaultTransport)
+	if h.Transport != nil {
+		return h.Transport
+	}
+	h.creating.Do(func() {
+		h.defaultTransport = &http.Transport{
+			DialContext:         (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
+			MaxIdleConnsPerHost: 256,
+			IdleConnTimeout:     90 * time.Second,
+			TLSHandshakeTimeout: 10 * time.Second,
+			DisableCompression:  true,
+		}
+	})
+	return h.defaultTransport
 }
 
 // forward relays a request and its reply. After an error the request has had no effect and the client

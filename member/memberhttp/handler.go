@@ -43,6 +43,9 @@ type Handler struct {
 	Replicated Replicated
 	// Key returns a request's key. It must not read the body.
 	Key func(*http.Request) string
+	// Slot is set in place of Key if requests name their slots, as those of a scan do. A result that is
+	// not between 0 and member.Slots-1 gets the reply 400.
+	Slot func(*http.Request) int
 	// Next serves the requests for this member's keys. A member of weight 0 without State has none.
 	Next http.Handler
 
@@ -62,6 +65,9 @@ type Handler struct {
 	// stopped and failed map a member's ID to a *stop: that of its last reply that it has stopped, and
 	// that of the first request that found it failed.
 	stopped, failed sync.Map
+	// creating creates defaultTransport.
+	creating         sync.Once
+	defaultTransport *http.Transport
 }
 
 const (
@@ -73,9 +79,11 @@ const (
 // An exchange is a request on its way through a Handler.
 type exchange struct {
 	*Handler
-	w   http.ResponseWriter
-	r   *http.Request
-	key string
+	w http.ResponseWriter
+	r *http.Request
+	// key is "" if the Handler has Slot.
+	key  string
+	slot int
 	// body is nil if the request has none, or until it has to wait or is forwarded.
 	body *keptBody
 	// prepared is set once the body is ready for a wait.
@@ -91,7 +99,16 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := exchange{Handler: h, w: w, r: r}
 	ctx, cancel := context.WithTimeout(r.Context(), h.timeout())
 	defer cancel()
-	x.key = h.Key(r)
+	if h.Slot != nil {
+		x.slot = h.Slot(r)
+	} else {
+		x.key = h.Key(r)
+		x.slot = member.SlotOf(x.key)
+	}
+	if x.slot < 0 || x.slot >= member.Slots {
+		http.Error(w, fmt.Sprintf("%d is not a slot from 0 to %d", x.slot, member.Slots-1), http.StatusBadRequest)
+		return
+	}
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		err := x.attempt(ctx)
 		if err == nil {
@@ -121,7 +138,7 @@ type cluster interface {
 // Replicated is a [replicated.Member] with any type of state.
 type Replicated interface {
 	cluster
-	CheckOwner(key string) error
+	CheckOwner(slot int) error
 }
 
 func (h *Handler) cluster() cluster {
@@ -176,13 +193,13 @@ func (x *exchange) attempt(ctx context.Context) error {
 
 // waitsForSlot reports whether the request is likely to wait.
 func (x *exchange) waitsForSlot() bool {
-	if x.Member != nil {
+	if x.Member != nil && x.Slot == nil {
 		if _, held := x.Member.Holds(x.key); held {
 			return false
 		}
 	}
 	view := x.cluster().View()
-	return view.Owner(x.key).ID == view.Self
+	return view.OwnerOfSlot(x.slot).ID == view.Self
 }
 
 // detour returns where a member that has stopped sends a client's request. Its view no longer
@@ -217,7 +234,7 @@ func (x *exchange) serve(ctx context.Context) error {
 	if x.Replicated != nil {
 		return x.serveReplicated(ctx)
 	}
-	release, err := x.Member.Acquire(ctx, x.key)
+	release, err := x.Member.AcquireSlot(ctx, x.slot)
 	if err != nil {
 		return err
 	}

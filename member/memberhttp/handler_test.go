@@ -83,6 +83,23 @@ func TestRequestReachesTheOwnerUnchanged(t *testing.T) {
 	owner.expect(t, "hello", http.StatusOK, "other /api/a%2Fb?x=1;y hello$")
 }
 
+func TestRequestIsRoutedByItsSlot(t *testing.T) {
+	owner, other := startPair(t)
+	const slot = 7
+	if err := owner.Member.HandOver(t.Context(), other.Member.View().Self, member.Range{First: slot, Last: slot}); err != nil {
+		t.Fatal(err)
+	}
+	var named atomic.Int32
+	for _, n := range []*node{owner, other} {
+		n.Key, n.Slot = nil, func(*http.Request) int { return int(named.Load()) }
+	}
+	other.expect(t, "", http.StatusOK, "owner /api")
+	named.Store(slot)
+	owner.expect(t, "", http.StatusOK, "other /api")
+	named.Store(member.Slots)
+	owner.expect(t, "", http.StatusBadRequest, "16384 is not a slot")
+}
+
 func TestWrongAddressCausesNoLoop(t *testing.T) {
 	_, other := startPair(t)
 	other.Timeout = 50 * time.Millisecond

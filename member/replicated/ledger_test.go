@@ -169,9 +169,9 @@ func TestGatewayNamesTheOwnerAndHasNothingToSalvage(t *testing.T) {
 	primary := start(t, options{}, nil)
 	dir := t.TempDir()
 	gateway := start(t, options{Gateway: true, Dir: dir}, primary)
-	must(t, primary.CheckOwner(ann))
+	must(t, primary.CheckOwner(member.SlotOf(ann)))
 	_, writeErr := gateway.Write(limited(t), ann, nil)
-	for _, err := range []error{gateway.CheckOwner(ann), writeErr} {
+	for _, err := range []error{gateway.CheckOwner(member.SlotOf(ann)), writeErr} {
 		if other, ok := errors.AsType[*member.NotOwnerError](err); !ok || other.Owner.ID != primary.View().Self {
 			t.Errorf("the gateway gives %v", err)
 		}

@@ -44,9 +44,15 @@ type Options[T any] struct {
 	// FailureTimeout is roughly how long a member must be silent to be declared failed. The default
 	// is 6 seconds.
 	FailureTimeout time.Duration
-	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Without one,
-	// any host that can reach Address can change the cluster. Boot ignores it.
+	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Start requires it
+	// if other hosts can reach the member, unless Insecure is set.
+	//
+	// It may be two secrets with a space between them: the member sends with the first, and accepts both.
+	// To change it, roll the members three times, with "OLD NEW", "NEW OLD" and "NEW". To add one, use the
+	// word "none" for OLD, which needs Insecure.
 	Secret string
+	// Insecure lets other hosts reach a member without a secret. Any of them can then take or change all state.
+	Insecure bool
 
 	// Replicas, from 1 to 15, is the number of members that keep a copy of a shard's state besides its
 	// primary. The default is 2. A write needs two members of its shard, unless Replicas is 1. All members
@@ -83,7 +89,7 @@ const defaultReplicas = 2
 func convert[T any, P State[T]](o *Options[T], states *table[T]) engine.Options {
 	options := engine.Options{
 		Address: o.Address, Advertise: o.Advertise, Seeds: o.Seeds, Cluster: o.Cluster, Dir: o.Dir,
-		Metadata: o.Metadata, Zone: o.Zone, FailureTimeout: o.FailureTimeout, Secret: o.Secret,
+		Metadata: o.Metadata, Zone: o.Zone, FailureTimeout: o.FailureTimeout, Secret: o.Secret, Insecure: o.Insecure,
 		Replicas: cmp.Or(o.Replicas, defaultReplicas), Durable: !o.Volatile,
 		Version: o.Version, ForgetAfter: o.ForgetAfter, Logger: o.Logger,
 	}

@@ -72,7 +72,7 @@ func (m *Member[T]) Wait(ctx context.Context, key string, read func(state *T) (d
 	}
 }
 
-// CheckOwner returns nil if Write and Read would serve a key here or wait for it, and otherwise their
+// CheckOwner returns nil if WriteSlot and ReadSlot would serve a slot here or wait for it, and otherwise their
 // error: a [*member.NotOwnerError] or [member.ErrNotRunning]. It does not block, so a server can
 // forward a request before it reads the body.
-func (m *Member[T]) CheckOwner(key string) error { return m.engine.CheckOwner(key) }
+func (m *Member[T]) CheckOwner(slot int) error { return m.engine.CheckOwner(slot) }

@@ -68,9 +68,9 @@ func TestMembersListenOnAllInterfaces(t *testing.T) {
 		return
 	}
 	seeds := []string{"127.0.0.1:7946"}
-	a := startAt(t, engine.Options{Address: ":7946", Seeds: seeds})
-	b := startAt(t, engine.Options{Address: "0.0.0.0:7947", Seeds: seeds})
-	c := startAt(t, engine.Options{Address: ":7948", Advertise: "127.0.0.3:7948", Seeds: seeds})
+	a := startAt(t, engine.Options{Address: ":7946", Seeds: seeds, Insecure: true})
+	b := startAt(t, engine.Options{Address: "0.0.0.0:7947", Seeds: seeds, Insecure: true})
+	c := startAt(t, engine.Options{Address: ":7948", Advertise: "127.0.0.3:7948", Seeds: seeds, Insecure: true})
 	if got := fmt.Sprint(addressIn(c, a), addressIn(c, b), addressIn(c, c)); got != "127.0.0.1:7946 127.0.0.1:7947 127.0.0.3:7948" {
 		t.Errorf("the addresses are %s", got)
 	}

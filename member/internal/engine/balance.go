@@ -111,15 +111,19 @@ func (l *local) liveVoters() (count int) {
 func (l *local) seesMajority() bool { return 2*l.liveVoters() > len(l.node.State().Voters()) }
 
 // lacking returns the slots that a shard should take. Those of failed members come first. A live
-// member loses only what it has above its share, so few slots move.
-func (b *balancer) lacking(state *topology.State, own topology.ShardID, fromLive bool) (wanted slots.Set) {
+// member loses only what it has above its share, so few slots move. A member without State takes
+// slots from the others that have none, and one with State takes only those of failed members.
+func (b *balancer) lacking(state *topology.State, own topology.ShardID, isStateless bool) (wanted slots.Set) {
 	var orphans, surplus slots.Set
 	shares := b.shares(state)
 	for _, shard := range state.Shards() {
 		owned := state.SlotsOf(shard.ID)
-		if !slices.Contains(b.live, shard.Primary) || fromLive && isWeightless(state, shard.Primary) {
+		if isStateless && movesState(state, shard.Primary) {
+			continue
+		}
+		if !slices.Contains(b.live, shard.Primary) || isStateless && isWeightless(state, shard.Primary) {
 			orphans = orphans.Union(owned)
-		} else if shard.ID != own && fromLive {
+		} else if shard.ID != own && isStateless {
 			kept := lowestPreferring(owned, owned.Subtract(b.former), shares[shard.ID])
 			surplus = surplus.Union(owned.Subtract(kept))
 		}
@@ -132,6 +136,12 @@ func (b *balancer) lacking(state *topology.State, own topology.ShardID, fromLive
 	lack := shares[own] - state.SlotsOf(own).Len()
 	wanted = lowestPreferring(orphans, b.former, lack+1) // one more, because shares are rounded down
 	return wanted.Union(lowestPreferring(surplus, b.former, lack-wanted.Len()))
+}
+
+// movesState reports whether a member's slots have state, which a member without State must not take from it.
+func movesState(state *topology.State, id topology.NodeID) bool {
+	n, _ := state.Node(id)
+	return entryOf(&n).movesState
 }
 
 // shares returns how many slots are due to the shard of each live member, rounded down.

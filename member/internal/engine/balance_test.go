@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -90,5 +91,23 @@ func TestBalancerThatWasCutOffTakesNothingFromLiveMembers(t *testing.T) {
 		if view := c.member("m1").View(); slotCount(view, view.Self) != engine.Slots/3 {
 			t.Errorf("seed %d: m1 has %d slots", seed, slotCount(view, view.Self))
 		}
+	}
+}
+
+func TestMemberWithoutStateTakesNoSlotsFromOneWithIt(t *testing.T) {
+	c := newCluster(1, 1)
+	c.options.Seeds, c.options.Balance, c.options.State = c.options.Seeds[:1], true, stateless()
+	c.await(t, "m1")
+	c.options.State = nil
+	c.addHost("m2")
+	c.await(t, "m1", "m2")
+	c.Run(c.Now() + 30*time.Second)
+	newcomer := c.member("m2")
+	if taken := newcomer.Stats().Slots; taken > 0 {
+		t.Errorf("it has taken %d slots", taken)
+	}
+	err := c.do(func(done func(error)) { newcomer.Claim([]engine.Range{{First: 0, Last: 9}}, done) })
+	if err == nil || !strings.Contains(err.Error(), "would discard the state") {
+		t.Errorf("Claim returns %v", err)
 	}
 }

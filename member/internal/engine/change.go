@@ -37,12 +37,13 @@ func (p *Process) Claim(ranges []Range, done func(error)) {
 // mayClaim returns an error if a claim would discard the state of a member that has not failed.
 func (p *Process) mayClaim(ranges []Range) error {
 	set, err := toSet(ranges)
-	if err != nil || p.mover == nil {
+	if err != nil {
 		return err
 	}
 	for _, m := range p.view.Members {
 		shard, _ := p.view.shardOf(m.ID)
-		if m.ID != p.view.Self && !p.isDown(shard.Primary) && set.Overlaps(p.view.state.SlotsOf(shard.ID)) {
+		hasState := p.mover != nil || movesState(p.view.state, shard.Primary)
+		if hasState && m.ID != p.view.Self && !p.isDown(shard.Primary) && set.Overlaps(p.view.state.SlotsOf(shard.ID)) {
 			return fmt.Errorf("member: a claim would discard the state of %s, which has not failed; call HandOver there", m.ID)
 		}
 	}

@@ -205,5 +205,5 @@ func (p *Process) obstacle() string {
 	if awaitsInit {
 		return "it cannot form one yet: " + reason
 	}
-	return reason
+	return withoutStoreAdvice(reason)
 }

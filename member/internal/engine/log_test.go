@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/sim"
 )
 
 func TestLogNamesUDPButNoSettingOfTheStore(t *testing.T) {
@@ -14,5 +16,16 @@ func TestLogNamesUDPButNoSettingOfTheStore(t *testing.T) {
 	c.Run(20 * time.Second) // the other seeds do not answer
 	if !strings.Contains(log.String(), "open it for UDP") || strings.Contains(log.String(), "cluster-bus-udp") {
 		t.Errorf("the log is:\n%s", &log)
+	}
+}
+
+func TestLogOfATakenAddressHasNoAdviceForTheStore(t *testing.T) {
+	c, _ := withOneSeed(t, 3)
+	var log strings.Builder
+	c.options.Seeds, c.options.Logger = nil, slog.New(slog.NewTextHandler(&log, nil))
+	c.fault(t, sim.FaultWipe, 10*time.Second, "m3")
+	c.Run(c.Now() + time.Minute)
+	if text := log.String(); !strings.Contains(text, "forms no cluster") || strings.Contains(text, "CLUSTER ") {
+		t.Errorf("the log is:\n%s", text)
 	}
 }

@@ -69,10 +69,8 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 		return nil, fmt.Errorf("member: no seed has an address: %w", err)
 	}
 	runnerOptions := process.Options{Address: listen, Directory: options.Dir}
-	if options.Secret != "" {
-		if runnerOptions.Bus, err = sealedBus(options.Secret); err != nil {
-			return nil, err
-		}
+	if runnerOptions.Bus, err = options.realBus(listen); err != nil {
+		return nil, err
 	}
 	m := &Member{started: make(chan struct{}), writing: make(semaphore, maxWriting)}
 	starting := &published{replaced: make(chan struct{})}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog" //nolint:depguard // it logs only to Options.Logger
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/step"
@@ -63,14 +62,18 @@ var logLevels = [...]slog.Level{
 
 // logEvent logs an event of package membership.
 func (l *local) logEvent(event *step.LogEvent) {
-	if event.Event == step.ClusterUp || event.Event == step.ClusterDown { // they are about Redis's keys
+	switch event.Event {
+	case step.ClusterUp, step.ClusterDown: // they are about Redis's keys
+		return
+	case step.AddressConflict:
+		l.logger.Warn("the member forms no cluster", "cause", errAddressTaken)
 		return
 	}
 	var attributes []slog.Attr
 	for _, field := range event.All() {
-		attributes = append(attributes, slog.String(field.Name, readableAddress(withoutTunnelAdvice(field.Value))))
+		attributes = append(attributes, slog.String(field.Name, readableAddress(withoutStoreAdvice(field.Value))))
 	}
-	l.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], withoutTunnelAdvice(event.Event.String()), attributes...)
+	l.logger.LogAttrs(context.Background(), logLevels[event.Event.Level()], withoutStoreAdvice(event.Event.String()), attributes...)
 }
 
 // nodeAddress matches an address in the format of CLUSTER NODES: host:port@busport[,hostname].
@@ -90,10 +93,7 @@ func readableAddress(text string) string {
 	return address
 }
 
-// withoutTunnelAdvice removes the last clause of a text if it names a setting that only the store has.
-func withoutTunnelAdvice(text string) string {
-	if i := strings.LastIndex(text, ", or "); i >= 0 && strings.Contains(text[i:], "cluster-bus-udp") {
-		return text[:i]
-	}
-	return text
-}
+// storeAdvice matches a last clause that names a setting, command or tool that only the store has.
+var storeAdvice = regexp.MustCompile(`, or [^,]*(cluster-bus-udp|CLUSTER |embernode)[^,]*$`)
+
+func withoutStoreAdvice(text string) string { return storeAdvice.ReplaceAllString(text, "") }

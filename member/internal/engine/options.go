@@ -30,6 +30,7 @@ type Options struct {
 	Weight         *int
 	FailureTimeout time.Duration
 	Secret         string
+	Insecure       bool
 	Balance        bool
 	Lease          time.Duration
 	State          *State
@@ -111,6 +112,7 @@ func (o *Options) settings() (s membership.Settings, err error) {
 		return s, err
 	}
 	own := entry{weight: weight, version: o.Version, isDurable: o.Durable, holdsHearings: o.Replicas > 0}
+	own.movesState = o.State != nil && o.Replicas == 0
 	own.announce(&s)
 	return s, announceMetadata(&s, o.Metadata)
 }

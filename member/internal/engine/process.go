@@ -31,8 +31,10 @@ import (
 // The callback is called once, from this call or a later one, unless the host goes down first.
 type Process struct {
 	local
-	port     uint16
-	bus      transport.Bus
+	port uint16
+	bus  transport.Bus
+	// unsealer is nil, except under Boot with a secret.
+	unsealer *unsealer
 	log      *storage.Log
 	counters membership.Counters
 	bootedAt time.Duration
@@ -126,6 +128,11 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 	}
 	recovered.Position = p.log.Last()
 	p.bus = h.Listen(p.port)
+	if env.executor == nil {
+		if err := p.sealSimulatedBus(&options); err != nil {
+			return nil, err
+		}
+	}
 	o, err := options.membership(p.bus.LocalAddress(), p.bus.MaxDatagram(), source)
 	if err != nil {
 		return nil, err
@@ -235,6 +242,17 @@ func (p *Process) Handle(e sim.Event) {
 	if e.Port != p.port {
 		return
 	}
+	if p.unsealer == nil {
+		p.receive(&e)
+		return
+	}
+	for _, opened := range p.unsealer.open(&e) {
+		p.receive(&opened)
+	}
+}
+
+// receive handles an event of the bus.
+func (p *Process) receive(e *sim.Event) {
 	stream, known := p.toNode[e.Stream]
 	switch {
 	case e.Kind == sim.EventDatagram:

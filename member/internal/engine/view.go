@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"math"
 	"net/netip"
 	"slices"
@@ -99,6 +100,14 @@ func addressOf(n *topology.Node) netip.AddrPort {
 // Owner returns the owner of a key's slot. Keys map to slots as in Redis Cluster, so keys with the
 // same {tag} have the same owner. The owner's ID is empty if this member has left or been removed.
 func (v *View) Owner(key string) Owner { return v.ownerOf(slotOf(key)) }
+
+// OwnerOfSlot is Owner for a slot. It panics unless the slot is between 0 and Slots-1.
+func (v *View) OwnerOfSlot(slot int) Owner {
+	if slot < 0 || slot >= Slots {
+		panic(fmt.Sprintf("member: %d is not a slot from 0 to %d", slot, Slots-1))
+	}
+	return v.ownerOf(slots.Slot(slot))
+}
 
 func (v *View) ownerOf(slot slots.Slot) Owner {
 	shard, owned := v.state.Owner(slot)

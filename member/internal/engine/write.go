@@ -319,12 +319,15 @@ func (p *Process) refusal(slot slots.Slot) error {
 	return ErrNotRunning
 }
 
-// CheckOwner returns the error of Write and Read for a key that they would neither serve nor wait for.
-func (m *Member) CheckOwner(key string) error {
-	if m.gate == nil { // a gateway, whose weight never changes
-		return refusalWithoutState(m.LastView(), m.process.weight, slotOf(key))
+// CheckOwner returns the error of WriteSlot and ReadSlot for a slot that they would neither serve nor wait for.
+func (m *Member) CheckOwner(slot int) error {
+	switch {
+	case slot < 0 || slot >= Slots:
+		return fmt.Errorf("member: %d is not a slot from 0 to %d", slot, Slots-1)
+	case m.gate == nil: // a gateway, whose weight never changes
+		return refusalWithoutState(m.LastView(), m.process.weight, slots.Slot(slot))
 	}
-	return m.gate.rules.Load().finalError(slotOf(key))
+	return m.gate.rules.Load().finalError(slots.Slot(slot))
 }
 
 // A retry wakes the calls of a Member that wait, when what they wait for may have changed.
