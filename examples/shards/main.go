@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log" //nolint:depguard // for log.Fatal
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -25,7 +26,7 @@ func main() {
 
 	m, err := member.Start(context.Background(), member.Options{
 		Address: *address, Seeds: strings.Split(*seeds, ","), Dir: *dir, Metadata: *listen,
-		FailureTimeout: 2 * time.Second, Balance: true, Lease: time.Second,
+		FailureTimeout: 2 * time.Second, Balance: true, Lease: time.Second, Secret: os.Getenv("SHARDS_SECRET"),
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -36,7 +36,8 @@ func TestSimulation(t *testing.T) {
 	test := goroutines.Test{Every: 50 * time.Millisecond}
 	for _, name := range hosts {
 		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946"}
-		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
+		env := []string{"SHARDS_SECRET=at-least-sixteen-bytes"}
+		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args, Env: env})
 	}
 	test.Input = func(r *sim.Random, _ int) []string {
 		return []string{hosts[r.IntN(len(hosts))], keys[r.IntN(len(keys))]}

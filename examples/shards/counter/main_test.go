@@ -75,7 +75,8 @@ func simulate(t *testing.T, durable bool) {
 	for i, name := range hosts {
 		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946", "-zone", hosts[i%3]}
 		args = append(args, fmt.Sprint("-durable=", durable))
-		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
+		env := []string{"COUNTER_SECRET=at-least-sixteen-bytes"}
+		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args, Env: env})
 	}
 	history := goroutines.NewHistory(checker.Model[int, []string, string]{
 		Key: func(in []string) string { return in[2] },

@@ -57,7 +57,8 @@ func TestSimulation(t *testing.T) {
 		if name == "c" { // it closes at SIGTERM, and the others leave
 			args = append(args, "-restarts")
 		}
-		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
+		env := []string{"STORE_SECRET=at-least-sixteen-bytes"}
+		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args, Env: env})
 	}
 	history := goroutines.NewHistory(checker.Model[string, []string, string]{
 		Key: func(in []string) string { return in[2] },
