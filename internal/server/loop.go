@@ -47,6 +47,8 @@ type loop struct {
 	// logs is indexed by core.LogID.
 	logs   [2]nodeLog
 	loader *loader
+	// syncWaker is set if the data log's syncer may keep one of Go's processors.
+	syncWaker clientio.ThreadWaker
 	// released tells watchDiskSpace that the data log is about to shrink.
 	released chan struct{}
 	// replies decides which replies to drop after a log has rejected a record.
@@ -395,7 +397,7 @@ var logNames = [...]string{core.NodeLog: "node log", core.DataLog: "data log"}
 // startLog starts the syncer of an open log and forwards its events to the node.
 func (l *loop) startLog(id core.LogID) {
 	name := logNames[id]
-	l.logs[id].Start(wal.Events{
+	events := wal.Events{
 		Persisted: func(position uint64) { l.mail.post(func() { l.step(&core.Persisted{Log: id, Position: position}) }) },
 		Written: func(position uint64) {
 			l.mail.post(func() { l.step(&core.Persisted{Log: id, Position: position, Written: true}) })
@@ -408,7 +410,12 @@ func (l *loop) startLog(id core.LogID) {
 		Slow: func(waiting int64) {
 			l.log.Warn("the disk is slow: fsync of the "+name+" is still running", "seconds_so_far", wal.SlowSync.Seconds(), "waiting_bytes", waiting)
 		},
-	})
+	}
+	if id == core.DataLog && l.syncWaker != nil {
+		events.Persisted = func(position uint64) { l.mail.postOwn(func() { l.step(&core.Persisted{Log: id, Position: position}) }) }
+		events.Wake = l.syncWaker.WakeFromThread
+	}
+	l.logs[id].Start(events)
 }
 
 // onLogFailed reports a failed log to the node and schedules a reopen. The node keeps serving under

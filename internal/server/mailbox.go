@@ -60,7 +60,7 @@ func (m *mailbox) post(task func()) {
 }
 
 // postOwn is post for the loop itself, which must call run before it waits again. Another goroutine
-// must follow it with a post.
+// must follow it with a post, or wake the loop itself.
 func (m *mailbox) postOwn(task func()) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()

@@ -112,6 +112,9 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.bus.configureTunnels(&s.settings)
 	s.reloadSeconds.Store(s.settings.ReloadInterval)
 	l.bus.poller, _ = l.clients.(clientio.StreamPoller)
+	if s.options.Host.Processors >= clientio.MinEpollProcessors {
+		l.syncWaker, _ = l.clients.(clientio.ThreadWaker)
+	}
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)

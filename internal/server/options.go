@@ -46,6 +46,8 @@ type Host struct {
 	// MeasureMemory returns the current values of MemoryLimit and SystemMemory. The server calls it
 	// periodically, because a container can be resized.
 	MeasureMemory func() core.MemoryMeasured
+	// Processors is how many of Go's processors the server has to itself. It is 0 if it shares them.
+	Processors int
 	// Supervisor names the service manager for INFO. It is empty if there is none.
 	Supervisor string
 	// Allocated is called with each large block of memory that the keyspace allocates.

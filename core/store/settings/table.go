@@ -524,7 +524,7 @@ var table = []struct {
 	}, {
 		Name: "io-threads", Default: "1", ProcessWide: true, kind: startOnly("COUNT"),
 		Help: `Threads that run at once (GOMAXPROCS), up to 1024. One executes commands. More help with TLS, garbage
-			collection and very many clients, but use more CPU. The epoll driver uses at least two.`,
+			collection and very many clients, but use more CPU. The epoll driver uses at least three.`,
 	}, {
 		Name: "disable-thp", Default: "no", ProcessWide: true, kind: startOnly("yes|no"),
 		Help: `Do not request transparent huge pages for data. They speed up access, and Ember never forks, so they

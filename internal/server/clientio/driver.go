@@ -88,6 +88,18 @@ const (
 	LongRead ReadSize = 256 << 10
 )
 
+// ThreadWaker is a Driver whose loop can wait in the kernel while a goroutine often wakes it.
+type ThreadWaker interface {
+	// WakeFromThread is Wake for a goroutine that keeps a thread and a processor of its own. The loop
+	// need not free its processor for such a goroutine.
+	WakeFromThread()
+}
+
+// MinEpollProcessors is how many of Go's processors suit the epoll driver, even on fewer cores. The
+// loop and the data log's syncer each hold one while they wait in a system call. Unless a third is
+// idle, the runtime takes theirs at each wait, and its monitor thread polls every 20 µs.
+const MinEpollProcessors = 3
+
 // StreamPoller is a Driver that can also wait for the streams of the cluster bus, so that the loop
 // reads them itself. It is a udp.Poller.
 type StreamPoller interface {

@@ -102,6 +102,9 @@ func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger)
 // Wake implements Driver.
 func (d *epollDriver) Wake() { d.poller.wake() }
 
+// WakeFromThread implements ThreadWaker.
+func (d *epollDriver) WakeFromThread() { d.poller.interrupt() }
+
 // Wait implements Driver.
 func (d *epollDriver) Wait(deadline time.Duration) *Events {
 	inputs := len(d.events.Batch.Inputs)

@@ -11,7 +11,8 @@ import (
 )
 
 // netpollWait lets the loop wait in Go's own poller while the node is idle, and while the bus and
-// the syncers are active. That costs more per wait, so it is not done for client traffic.
+// the node log's syncer are active. That costs more per wait, so it is not done for client traffic,
+// nor for a syncer that has its own processor (see ThreadWaker).
 //
 // In epoll_wait, the loop holds on to one of Go's processors until the runtime notices, which takes
 // 20 µs to 10 ms. That has two costs:

@@ -67,6 +67,22 @@ func TestWaitsEndInBothModes(t *testing.T) {
 	}
 }
 
+func TestOnlyWakeCountsTowardsNetpollMode(t *testing.T) {
+	p, err := newPoller()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.close()
+	p.interrupt()
+	if events := p.wait(0); len(events) != 1 || !p.lastWake.IsZero() {
+		t.Errorf("after an interrupt: %d events, and a wake-up at %v", len(events), p.lastWake)
+	}
+	p.wake()
+	if events := p.wait(0); len(events) != 1 || p.lastWake.IsZero() {
+		t.Errorf("after a wake: %d events, and a wake-up at %v", len(events), p.lastWake)
+	}
+}
+
 func TestLateParkReturnsTheEventsThatHaveArrived(t *testing.T) {
 	p, err := newPoller()
 	if err != nil {

@@ -22,7 +22,9 @@ type poller struct {
 	wakeMutex sync.RWMutex
 	// wakePending is set from a wake until the next wait returns, to avoid redundant writes.
 	wakePending atomic.Bool
-	events      []unix.EpollEvent
+	// woken is like wakePending, but is not set by a mere interrupt.
+	woken  atomic.Bool
+	events []unix.EpollEvent
 	// noPwait2 is set if epoll_pwait2 is unavailable: before Linux 5.11, or under a seccomp filter.
 	noPwait2 bool
 	netpollWait
@@ -79,6 +81,12 @@ func (p *poller) unwatch(fd int) {
 
 // wake ends the current or next wait. Any goroutine may call it, even after close.
 func (p *poller) wake() {
+	p.woken.Store(true)
+	p.interrupt()
+}
+
+// interrupt is like wake, but does not count towards netpoll mode.
+func (p *poller) interrupt() {
 	if p.wakePending.Swap(true) {
 		return
 	}
@@ -105,7 +113,8 @@ func (p *poller) wait(timeout time.Duration) []unix.EpollEvent {
 		n = p.epollWait(milliseconds(timeout))
 	}
 	// A later wake writes again. The work of an earlier one is seen after this call returns.
-	if p.wakePending.Swap(false) {
+	p.wakePending.Store(false)
+	if p.woken.Swap(false) {
 		p.recordWake(time.Now())
 	}
 	return p.events[:n]

@@ -29,7 +29,13 @@ func NewHandshaker(timeout time.Duration) *Handshaker {
 
 // spareProcessors returns how many of Go's processors TLS may keep busy: all but one, if there are
 // several.
-func spareProcessors() int { return max(runtime.GOMAXPROCS(0)-1, 1) }
+func spareProcessors() int {
+	processors := runtime.GOMAXPROCS(0)
+	if processors == MinEpollProcessors {
+		processors = min(processors, runtime.NumCPU()) // that many are for waiting, and may lack cores
+	}
+	return max(processors-1, 1)
+}
 
 // Handshake runs the server's side of a handshake, until ctx ends. Any goroutine may call it.
 func (h *Handshaker) Handshake(ctx context.Context, socket *net.TCPConn, config *tls.Config) (*TLSConn, error) {

@@ -352,7 +352,7 @@ func TestRaceTLSClientIsReturned(t *testing.T) {
 
 // A flood of handshakes leaves a processor to the loop, and silent clients hold none.
 func TestRaceHandshakesLeaveAProcessor(t *testing.T) {
-	limit := max(runtime.GOMAXPROCS(0)-1, 1)
+	limit := spareProcessors()
 	handshaker := NewHandshaker(time.Hour)
 	serverConfig, clientConfig := tlsConfigs(tls.VersionTLS13)
 	var computing atomic.Int32

@@ -29,7 +29,7 @@ func TestThreads(t *testing.T) {
 	for _, test := range []struct {
 		loop, threads string
 		want          int
-	}{{config.LoopNet, "1", 1}, {config.LoopNet, "3", 3}, {config.LoopEpoll, "1", 2}, {config.LoopEpoll, "3", 3}} {
+	}{{config.LoopNet, "1", 1}, {config.LoopNet, "3", 3}, {config.LoopEpoll, "1", 3}, {config.LoopEpoll, "4", 4}} {
 		c := parse(t)
 		c.Loop = config.LoopKind(test.loop)
 		if err := c.IOThreads.UnmarshalText([]byte(test.threads)); err != nil {

@@ -3,6 +3,7 @@ package daemon
 import (
 	"runtime"
 
+	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
@@ -11,18 +12,13 @@ import (
 func threads(c *config.Config) int {
 	threads := int(c.IOThreads)
 	if c.Loop == config.LoopEpoll {
-		threads = max(threads, minEpollThreads)
+		threads = max(threads, clientio.MinEpollProcessors)
 	}
 	if c.UsesTLSForClients() || c.HasPrimaryPort() {
 		threads = max(threads, min(runtime.NumCPU(), maxTLSThreads))
 	}
 	return threads
 }
-
-// minEpollThreads gives the Go runtime one processor in addition to the event loop's. With only
-// one, the runtime would monitor the loop closely and take its processor whenever it waits, which
-// costs a tenth of the CPU time, and more without pipelining.
-const minEpollThreads = 2
 
 // maxTLSThreads is the most threads used for TLS, unless io-threads is higher.
 const maxTLSThreads = 4

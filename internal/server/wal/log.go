@@ -27,8 +27,9 @@ type Log struct {
 	Storage *storage.Log
 	events  Events
 	// work wakes the syncer.
-	work  chan struct{}
-	ended sync.WaitGroup
+	work   chan struct{}
+	thread threadWait
+	ended  sync.WaitGroup
 	// created is the origin of the machine's clock.
 	created time.Time
 
@@ -37,8 +38,11 @@ type Log struct {
 	machine logdriver.Machine
 	// appended is the number of bytes written since the log was created.
 	appended int64
-	// syncing is set during a sync.
-	syncing bool
+	// syncing is set during a sync, and syncBegan is when the last one began.
+	syncing   bool
+	syncBegan time.Duration
+	// slowCheck is the pending call of checkSlow, or nil.
+	slowCheck *time.Timer
 	// delayed counts the syncs that took longer than SlowSync.
 	delayed   int
 	syncTimes syncTimes
@@ -73,6 +77,10 @@ type Events struct {
 	Damaged func(error)
 	// Slow is called during a slow sync, with the number of bytes waiting for the next one.
 	Slow func(waiting int64)
+	// Wake, if not nil, is called after each sync, when the Log's mutex is free. Persisted can then
+	// leave it to wake the event loop, which would otherwise run into that mutex. It also lets a busy
+	// syncer keep its thread, so set it only if Go has a processor to spare for that.
+	Wake func()
 }
 
 // New returns a Log that is not yet open.
@@ -127,11 +135,21 @@ func (l *Log) wake() {
 	case l.work <- struct{}{}:
 	default: // a wake-up is already pending
 	}
+	l.thread.futex.wake()
 }
 
 // Append writes records, of which the last is at position. A failed log rejects records until it is
 // reopened.
 func (l *Log) Append(position uint64, records ...[]byte) error {
+	changed, err := l.writeRecords(position, records)
+	if changed {
+		l.wake() // not under the mutex, which the syncer takes first
+	}
+	return err
+}
+
+// writeRecords is Append, but only reports whether the syncer must be woken.
+func (l *Log) writeRecords(position uint64, records [][]byte) (changed bool, err error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	var size int64
@@ -139,12 +157,12 @@ func (l *Log) Append(position uint64, records ...[]byte) error {
 		size += int64(len(record)) + RecordOverhead
 	}
 	if err := l.machine.Admit(size); err != nil {
-		return err
+		return false, err
 	}
 	written, err := l.Storage.AppendAll(records...)
 	if err != nil {
 		l.report(l.machine.AppendFailed(size, err))
-		return err
+		return false, err
 	}
 	if written != position {
 		panic(fmt.Sprintf("embernode: the log wrote a record at position %d, but the node expected %d", written, position))
@@ -154,10 +172,7 @@ func (l *Log) Append(position uint64, records ...[]byte) error {
 	if l.machine.StartsWait() {
 		now = l.now()
 	}
-	if l.machine.Appended(now, position, size) {
-		l.wake()
-	}
-	return nil
+	return l.machine.Appended(now, position, size), nil
 }
 
 // ReleaseBefore allows the records before position to be removed after a later sync.
@@ -235,6 +250,11 @@ func (l *Log) Finish() {
 
 // Close closes the log's files. The syncer must not be running.
 func (l *Log) Close() error {
+	l.mutex.Lock()
+	if l.slowCheck != nil {
+		l.slowCheck.Stop()
+	}
+	l.mutex.Unlock()
 	if l.Storage == nil {
 		return nil
 	}

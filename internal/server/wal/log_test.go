@@ -31,6 +31,12 @@ type testLog struct {
 
 func startTestLog(t *testing.T, dir string, options storage.LogOptions, policy logdriver.Policy) *testLog {
 	t.Helper()
+	return startWakingLog(t, dir, options, policy, nil)
+}
+
+// startWakingLog is startTestLog with Events.Wake.
+func startWakingLog(t *testing.T, dir string, options storage.LogOptions, policy logdriver.Policy, wake func()) *testLog {
+	t.Helper()
 	options.Name = "test"
 	disk := servertest.OpenFaultyDisk(t, dir)
 	p := &testLog{
@@ -46,6 +52,7 @@ func startTestLog(t *testing.T, dir string, options storage.LogOptions, policy l
 	p.Start(Events{
 		Persisted: func(position uint64) { p.persisted <- position }, Written: func(position uint64) { p.persisted <- position }, Failed: func(err error) { p.failed <- err },
 		Reopened: func(position uint64) { p.reopened <- position }, Damaged: func(err error) { p.lost <- err }, Slow: func(waiting int64) { p.slow <- waiting },
+		Wake: wake,
 	})
 	t.Cleanup(func() {
 		p.Finish()
@@ -159,6 +166,43 @@ func TestSlowDiskIsReported(t *testing.T) {
 			t.Errorf("INFO: %v", info)
 		}
 	})
+}
+
+// A sync is timed from its own start, although an earlier one has started the timer.
+func TestSlowSyncAfterAFastOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := startTestLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncAlways)
+		p.write("first") // its sync also creates the end file
+		p.awaitPersisted()
+		p.disk.Slow.Store(int64(SlowSync / 2))
+		p.write("fast")
+		p.awaitPersisted()
+		p.disk.Slow.Store(int64(SlowSync * 5 / 4))
+		began := time.Now()
+		p.write("slow")
+		<-p.slow
+		if took := time.Since(began); took != SlowSync {
+			t.Errorf("the sync is reported after %v", took)
+		}
+		p.disk.Slow.Store(0)
+	})
+}
+
+// A syncer that keeps its thread syncs each record, whether it comes at once or after the syncer has
+// returned to its channel. It calls Wake after Persisted.
+func TestSyncerOnItsOwnThread(t *testing.T) {
+	woken := make(chan struct{}, 1000)
+	p := startWakingLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncAlways, func() { woken <- struct{}{} })
+	for i := range 100 {
+		if i%10 == 0 {
+			<-time.After(2 * maxThreadWait)
+		}
+		p.write("record")
+		<-woken
+		if len(p.persisted) != 1 || <-p.persisted != p.last {
+			t.Fatalf("record %d is not reported before the wake-up", p.last)
+		}
+	}
 }
 
 // With SyncNever the disk may lose records that were reported. The older records that they

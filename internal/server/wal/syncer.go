@@ -22,6 +22,9 @@ func (l *Log) run() {
 		switch work, wait := l.next(); work {
 		case logdriver.Sync:
 			l.sync()
+			if l.events.Wake != nil {
+				l.thread.yieldIfDue(l.now())
+			}
 		case logdriver.Announce:
 			l.announce()
 		case logdriver.Recover:
@@ -29,13 +32,28 @@ func (l *Log) run() {
 		case logdriver.Done:
 			return
 		case logdriver.Wait:
-			timer.Reset(min(wait, time.Hour))
-			select {
-			case <-l.work:
-			case <-timer.C:
-			}
+			l.wait(timer, wait)
 		}
 	}
+}
+
+// wait returns after a wake-up or the timeout, or earlier.
+func (l *Log) wait(timer *time.Timer, timeout time.Duration) {
+	began := l.now()
+	if l.thread.busy && timeout > maxThreadWait {
+		l.thread.futex.sleep(l.work, maxThreadWait)
+		timeout -= l.now() - began
+	}
+	select {
+	case <-l.work: // the usual case under load, which needs no timer
+	default:
+		timer.Reset(min(timeout, time.Hour))
+		select {
+		case <-l.work:
+		case <-timer.C:
+		}
+	}
+	l.thread.busy = l.events.Wake != nil && l.now()-began < maxThreadWait
 }
 
 // next returns the work that is due, or logdriver.Wait and how long.
@@ -54,23 +72,34 @@ func (l *Log) announce() {
 }
 
 func (l *Log) sync() {
-	l.mutex.Lock()
-	removal, ok := l.machine.BeginSync()
-	l.syncing = ok
-	l.mutex.Unlock()
+	removal, ok := l.beginSync()
 	if !ok {
 		return
 	}
-
-	began := l.now()
-	watch := time.AfterFunc(SlowSync, l.reportSlow)
 	outcome, err := logdriver.SyncAndRelease(l.Storage, removal)
-	watch.Stop()
+	l.endSync(outcome, err)
+	if l.events.Wake != nil {
+		l.events.Wake()
+	}
+}
 
+func (l *Log) beginSync() (removal logdriver.Removal, ok bool) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	removal, ok = l.machine.BeginSync()
+	l.syncing = ok
+	l.syncBegan = l.now()
+	if l.slowCheck == nil {
+		l.slowCheck = time.AfterFunc(SlowSync, l.checkSlow)
+	}
+	return removal, ok
+}
+
+func (l *Log) endSync(outcome logdriver.Outcome, err error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.syncing = false
-	l.syncTimes.record(l.now() - began)
+	l.syncTimes.record(l.now() - l.syncBegan)
 	l.report(l.machine.EndSync(outcome, err))
 }
 
@@ -113,10 +142,19 @@ func (l *Log) report(r logdriver.Report) {
 	}
 }
 
-// reportSlow counts a slow sync and reports it, at a limited rate.
-func (l *Log) reportSlow() {
+// checkSlow counts the running sync if it is slow, and reports it at a limited rate. One timer
+// serves all the syncs of a second, because starting a timer may wake a thread.
+func (l *Log) checkSlow() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
+	l.slowCheck = nil
+	if !l.syncing {
+		return
+	}
+	if left := l.syncBegan + SlowSync - l.now(); left > 0 {
+		l.slowCheck = time.AfterFunc(left, l.checkSlow)
+		return
+	}
 	l.delayed++
 	if now := time.Now(); now.Sub(l.slowReported) > slowSyncPause {
 		l.slowReported = now
