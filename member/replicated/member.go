@@ -29,11 +29,11 @@ func Start[T any, P State[T]](ctx context.Context, options Options[T]) (*Member[
 	return &Member[T]{m, states}, nil
 }
 
-// WaitInSync waits until this member is in sync in a shard, or no shard needs it. Report that your
-// service is ready only then, because a rolling restart would otherwise stop the last member that
-// has the state.
+// WaitInSync waits until this member is in sync in a shard that takes writes, or no shard needs it.
+// Report that your service is ready only then, because a rolling restart would otherwise stop the last
+// member that has the state. Unless [Options.Replicas] is 1, the first member waits for a second.
 //
-// It says nothing about the other members, of which one may be down. A spare waits at least for
+// It says nothing about other shards, and one member may be down. A spare waits at least for
 // [Options.FailureTimeout] after its start, in case it replaces a member whose failure is not known yet.
 // It also waits while another machine has all copies of a shard.
 func (m *Member[T]) WaitInSync(ctx context.Context) error { return m.engine.WaitInSync(ctx) }

@@ -73,8 +73,13 @@ type Options[T any] struct {
 	Timeout time.Duration
 
 	// Version is your service's own number for what it understands, such as the kinds of entries.
-	// View().LowestVersion() shows when all members have reached one.
+	// View().LowestVersion() shows when all members have reached one. Once a shard is written to after
+	// that, a member with a lower Version stops with an error instead of taking its state.
 	Version uint16
+	// AcceptDivergence lets the member serve a state although Apply has given other results than when the
+	// entries were written. It is a last resort for when no member has the right state. Remove it once the primary
+	// has logged a rewrite of its data log, and all members are in sync.
+	AcceptDivergence bool
 	// ForgetAfter makes the member remove others that have been failed for this long and are not in sync in
 	// a shard with slots. The default of 0 leaves that to [Member.Remove].
 	ForgetAfter time.Duration
@@ -91,12 +96,12 @@ func convert[T any, P State[T]](o *Options[T], states *table[T]) engine.Options 
 		Address: o.Address, Advertise: o.Advertise, Seeds: o.Seeds, Cluster: o.Cluster, Dir: o.Dir,
 		Metadata: o.Metadata, Zone: o.Zone, FailureTimeout: o.FailureTimeout, Secret: o.Secret, Insecure: o.Insecure,
 		Replicas: cmp.Or(o.Replicas, defaultReplicas), Durable: !o.Volatile,
-		Version: o.Version, ForgetAfter: o.ForgetAfter, Logger: o.Logger,
+		Version: o.Version, AcceptDivergence: o.AcceptDivergence, ForgetAfter: o.ForgetAfter, Logger: o.Logger,
 	}
 	if o.Gateway {
 		options.Weight = new(0)
 	}
-	options.State = service[T, P]{states, o.Load}.functions()
+	options.State = (&service[T, P]{states: states, load: o.Load}).functions()
 	options.State.Timeout = o.Timeout
 	return options
 }

@@ -20,7 +20,8 @@ type State[T any] interface {
 	//
 	// Apply must be brief and not call the member, which does nothing else meanwhile. It cannot fail: report
 	// a refusal in the result. A replica whose result differs from the primary's logs an error, leaves
-	// the in-sync set and fetches the state again. In a simulation it fails the run.
+	// the in-sync set and fetches the state again. A member whose replay differs does not start. In a simulation
+	// either fails the run, and each entry is also applied to a value that has gone through Export and Import.
 	Apply(entry []byte) (result []byte)
 	// Export writes the whole state, and must not change it. It may write nothing for an empty state.
 	// Writes to the slot wait meanwhile.
@@ -68,48 +69,58 @@ type service[T any, P State[T]] struct {
 	states *table[T]
 	// load is Options.Load.
 	load func(context.Context, int, *T) error
+	// roundTrips is nil unless the member is simulated.
+	roundTrips *roundTrips[T, P]
 }
 
-func (s service[T, P]) functions() *engine.State {
+func (s *service[T, P]) functions() *engine.State {
 	functions := &engine.State{Apply: s.apply, Export: s.export, Import: s.importSlot, Drop: s.drop}
+	functions.Simulate = func(fail func(string, error)) { s.roundTrips = &roundTrips[T, P]{fail: fail} }
 	if s.load != nil {
 		functions.StartEmpty = s.loadSlot
 	}
 	return functions
 }
 
-func (s service[T, P]) apply(slot int, entry []byte) []byte {
+func (s *service[T, P]) apply(slot int, entry []byte) []byte {
+	if s.roundTrips != nil {
+		next, result := s.roundTrips.apply(slot, s.states[slot].value, entry)
+		s.states[slot].set(next)
+		return result
+	}
 	value := s.states[slot].get()
 	s.states[slot].set(value)
 	return P(value).Apply(entry)
 }
 
-func (s service[T, P]) export(_ context.Context, slot int, w io.Writer) error {
+func (s *service[T, P]) export(_ context.Context, slot int, w io.Writer) error {
 	if value := s.states[slot].value; value != nil {
 		return P(value).Export(w)
 	}
 	return nil
 }
 
-func (s service[T, P]) importSlot(_ context.Context, slot int, r io.Reader) error {
+func (s *service[T, P]) importSlot(_ context.Context, slot int, r io.Reader) error {
 	return s.replace(slot, func(fresh *T) error { return P(fresh).Import(r) })
 }
 
-func (s service[T, P]) loadSlot(ctx context.Context, slot int) error {
+func (s *service[T, P]) loadSlot(ctx context.Context, slot int) error {
 	return s.replace(slot, func(fresh *T) error { return s.load(ctx, slot, fresh) })
 }
 
 // replace keeps a slot's value until fill has completed a fresh one.
-func (s service[T, P]) replace(slot int, fill func(fresh *T) error) error {
+func (s *service[T, P]) replace(slot int, fill func(fresh *T) error) error {
 	fresh := new(T)
 	if err := fill(fresh); err != nil {
 		return err
 	}
 	s.states[slot].set(fresh)
+	s.roundTrips.forget(slot)
 	return nil
 }
 
-func (s service[T, P]) drop(_ context.Context, slot int) error {
+func (s *service[T, P]) drop(_ context.Context, slot int) error {
 	s.states[slot].set(nil)
+	s.roundTrips.forget(slot)
 	return nil
 }

@@ -26,6 +26,8 @@ type applier struct {
 	// parts has the exports that are arriving.
 	parts map[slots.Slot][][]byte
 	queue []change
+	// stale are the slots whose value is from before a full sync, and that no change has replaced yet.
+	stale slots.Set
 	// size is about the number of bytes in queue, and exportSize those of them that are exports.
 	size, exportSize int
 	// attempt works on the first changes of the queue, or is nil.
@@ -41,6 +43,8 @@ type change struct {
 	record
 	// parts is the export of an import.
 	parts [][]byte
+	// dropped is set in a drop of several slots, whose slot is noSlot.
+	dropped *slots.Set
 }
 
 // changeOverhead is about the size of a change without its data.
@@ -80,7 +84,7 @@ func (a *applier) lags() bool {
 	return a.attempt != nil && a.runner.now() >= a.attempt.beganAt+moveInterval
 }
 
-// reset replaces whatever waits by a drop of all slots.
+// reset forgets whatever waits, and marks all slots as stale.
 func (a *applier) reset() {
 	if a.attempt != nil {
 		a.attempt.obsolete = true
@@ -88,17 +92,33 @@ func (a *applier) reset() {
 	}
 	a.parts, a.queue = map[slots.Slot][][]byte{}, nil
 	a.size, a.exportSize = 0, 0
-	a.enqueue(change{record: record{kind: dropRecord, slot: noSlot}})
+	a.stale = allSlots
+}
+
+// dropStale drops the stale ones of some slots.
+func (a *applier) dropStale(set slots.Set) {
+	dropped := set.Intersect(a.stale)
+	if dropped.Empty() {
+		return
+	}
+	a.stale = a.stale.Subtract(dropped)
+	a.enqueue(change{record: record{kind: dropRecord, slot: noSlot}, dropped: &dropped})
 }
 
 // add takes a record of a slot, whose data are borrowed.
 func (a *applier) add(r record) {
 	r.data = bytes.Clone(r.data)
+	if r.kind != partRecord && a.stale.Contains(r.slot) {
+		a.stale.Remove(r.slot)
+		if r.kind == writeRecord { // the slot's export was empty
+			a.enqueue(change{record: record{kind: dropRecord, slot: r.slot}})
+		}
+	}
 	switch {
 	case r.kind == partRecord:
 		a.parts[r.slot] = append(a.parts[r.slot], r.data)
 	case r.kind != writeRecord:
-		a.enqueue(change{r, a.parts[r.slot]})
+		a.enqueue(change{record: r, parts: a.parts[r.slot]})
 		delete(a.parts, r.slot)
 	case !a.idle() || len(a.runner.tasks) > 0:
 		a.enqueue(change{record: r})
@@ -127,7 +147,7 @@ func (a *applier) replacedSlots() (set slots.Set) {
 	for i := range a.queue {
 		switch c := &a.queue[i]; {
 		case c.slot == noSlot:
-			return allSlots
+			set = set.Union(*c.dropped)
 		case c.kind != writeRecord:
 			set.Add(c.slot)
 		}
@@ -243,7 +263,9 @@ func (a *applier) work(t *task, progress *attempt, changes []change) error {
 				return nil
 			})
 		case c.slot == noSlot:
-			err = t.callEach("Drop", service.Drop)
+			for slot, ok := c.dropped.Next(0); ok && err == nil; slot, ok = c.dropped.Next(slot + 1) {
+				err = t.call("Drop", slot, service.Drop)
+			}
 		case c.kind == dropRecord:
 			err = t.call("Drop", c.slot, service.Drop)
 		default:
@@ -257,12 +279,9 @@ func (a *applier) work(t *task, progress *attempt, changes []change) error {
 	return nil
 }
 
-// replace imports a slot. It drops the slot first, because an earlier attempt may have left a part.
+// replace imports a slot. The service keeps the old value unless that succeeds.
 func (a *applier) replace(t *task, c *change) error {
 	service := &a.runner.service
-	if err := t.call("Drop", c.slot, service.Drop); err != nil {
-		return err
-	}
 	export := &partReader{task: t, parts: slices.Clone(c.parts)}
 	return t.call("Import", c.slot, func(ctx context.Context, slot int) error { return service.Import(ctx, slot, export) })
 }

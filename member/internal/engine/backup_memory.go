@@ -17,7 +17,8 @@ type memoryCopy struct {
 	at     replication.Position
 	slots  slots.Set
 	// labels names the copies of the slots.
-	labels record
+	labels     record
+	provenance provenance
 }
 
 // describeCopy returns the member's copy of the slots that its shard owns. The machine must exist.
@@ -26,7 +27,7 @@ func (p *Process) describeCopy() memoryCopy {
 	current := p.mover.imported(state)
 	return memoryCopy{
 		header: logHeader{cluster: state.Cluster, shard: r.shard.ID}, at: r.machine.Applied(),
-		slots: current, labels: newLabelRecord(current, p.mover.labels.copies),
+		slots: current, labels: newLabelRecord(current, p.mover.labels.copies), provenance: r.provenance,
 	}
 }
 
@@ -70,11 +71,14 @@ func (m *Member) Salvage(ctx context.Context, dir string) error {
 		return fmt.Errorf("member: cannot salvage the state of a member that has failed: %w", err)
 	}
 	r := m.process.replicator
-	if r == nil || !r.holdsState() || !r.isComplete {
+	if r == nil || !r.isComplete {
 		return errors.New("member: cannot salvage the state, because the member is not in sync in a shard with slots")
 	}
 	held := m.process.describeCopy()
 	held.at = r.machine.End() // the service has the pending entries too
+	if r.divergence.differs || r.divergence.isRepairing {
+		held.at, held.provenance.writtenAt = replication.Position{}, 0 // so that Restore prefers any other copy
+	}
 	return writeBackup(dir, func(target storage.Directory) error {
 		return held.write(target, func(slot int) ([]record, error) { return exportRecords(ctx, m.process.mover.service.Export, slot) })
 	})
@@ -90,6 +94,9 @@ func writeBackup(dir string, fill func(storage.Directory) error) error {
 // write creates a data log with the records that export returns for each slot.
 func (c *memoryCopy) write(target storage.Directory, export func(slot int) ([]record, error)) error {
 	return writeSnapshot(target, c.header, func(take func(record) error) (replication.Position, error) {
+		if err := take(c.provenance.record()); err != nil {
+			return c.at, err
+		}
 		var served slots.Set
 		for slot, ok := c.slots.Next(0); ok; slot, ok = c.slots.Next(slot + 1) {
 			records, err := export(int(slot))

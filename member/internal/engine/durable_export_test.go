@@ -178,17 +178,7 @@ func RestoreInto(service *State, target storage.Directory, from ...storage.Direc
 	if missing, err = restore(ctx, target, sources); err != nil {
 		return missing, err
 	}
-	result := newLogSource("the result", target)
-	if err := result.inspect(ctx); err != nil {
-		return missing, err
-	}
-	a := &applier{runner: &taskRunner{local: &local{}, service: *service}, parts: map[slots.Slot][][]byte{}}
-	return missing, result.replay(ctx, func(next record) error {
-		if next.kind.hasSlot() {
-			a.add(next)
-		}
-		return a.workOff(ctx)
-	})
+	return missing, newLogSource("the result", target).load(ctx, service)
 }
 
 // PlantedLogBugs break a member with Durable when they are called after each event.

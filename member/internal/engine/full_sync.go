@@ -20,8 +20,8 @@ import (
 //	arrived     run                              applies the entries
 //
 // The page that empties the queue ends with an arrivedRecord. The replica gets pages and entries in
-// their original order, so it applies each write exactly once. The labels are in the first page,
-// and the replica applies all later ones from the entries.
+// their original order, so it applies each write exactly once. The provenance and the labels are
+// in the first page, and the replica applies all later ones from the entries.
 //
 // If the replica takes no pages while the writes go on, the captured slots return to remaining.
 type cursor struct {
@@ -89,6 +89,8 @@ func (c *cursor) Page(dst []byte, size int) []byte {
 
 // appendLabels reads the labels only now, because a page must not undo the entries before it.
 func (c *cursor) appendLabels(dst []byte) []byte {
+	origin := c.replicator.provenance.record()
+	dst = origin.append(dst)
 	all, whole := c.replicator.mover.labelRecords()
 	if dst = all.append(dst); c.runner.local.isDurable {
 		dst = whole.append(dst)

@@ -22,6 +22,9 @@ type local struct {
 	view *View
 	// weight is Options.Weight, or its default.
 	weight int
+	// version is Options.Version, and acceptsDivergence Options.AcceptDivergence.
+	version           uint16
+	acceptsDivergence bool
 	// leaving counts the calls of Leave that are in progress.
 	leaving int
 	leasing leasing

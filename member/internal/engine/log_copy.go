@@ -44,10 +44,11 @@ type logSource struct {
 	// read visits at least the records from first to last.
 	read  func(first, last uint64, visit logVisitor) error
 	index logIndex
-	// labels and end describe its state, and chosen are the slots that a restore takes from it.
-	labels labels
-	end    replication.Position
-	chosen slots.Set
+	// labels, provenance and end describe its state, and chosen are the slots that a restore takes from it.
+	labels     labels
+	provenance provenance
+	end        replication.Position
+	chosen     slots.Set
 }
 
 func newLogSource(name string, dir storage.Directory) *logSource {

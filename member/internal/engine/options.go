@@ -20,25 +20,26 @@ const MaxMetadata = topology.MaxHost * 3 / 4
 
 // Options has the fields of member.Options and replicated.Options. Replicas is 0 for the former.
 type Options struct {
-	Address        string
-	Advertise      string
-	Seeds          []string
-	Cluster        ClusterID
-	Dir            string
-	Metadata       string
-	Zone           string
-	Weight         *int
-	FailureTimeout time.Duration
-	Secret         string
-	Insecure       bool
-	Balance        bool
-	Lease          time.Duration
-	State          *State
-	Replicas       int
-	Durable        bool
-	Version        uint16
-	ForgetAfter    time.Duration
-	Logger         *slog.Logger
+	Address          string
+	Advertise        string
+	Seeds            []string
+	Cluster          ClusterID
+	Dir              string
+	Metadata         string
+	Zone             string
+	Weight           *int
+	FailureTimeout   time.Duration
+	Secret           string
+	Insecure         bool
+	Balance          bool
+	Lease            time.Duration
+	State            *State
+	Replicas         int
+	Durable          bool
+	Version          uint16
+	ForgetAfter      time.Duration
+	AcceptDivergence bool
+	Logger           *slog.Logger
 }
 
 const zoneCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_:/"

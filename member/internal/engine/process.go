@@ -158,6 +158,7 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 
 // initSharding sets up the balancer, the lease, the mover and the replication.
 func (p *Process) initSharding(options *Options, env environment) error {
+	p.version, p.acceptsDivergence = options.Version, options.AcceptDivergence
 	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
 	p.replicas, p.isDurable = options.Replicas, options.Durable
 	if options.Replicas > 0 {
@@ -209,7 +210,11 @@ func (p *Process) initReplication(runner *taskRunner, sizes logSizes) {
 		if r.stopping {
 			return target, 0
 		}
-		return p.placer.surplus(avoided)
+		target, count = p.placer.surplus(avoided)
+		if !r.isUnderstoodBy(target.Shard) {
+			return target, 0
+		}
+		return target, count
 	}
 	p.mover.gate.replicated = true
 	runner.service.InMemory = true

@@ -13,11 +13,11 @@ import (
 // leastNoticeTime is enough for a shard to go on without a member that has crashed.
 const leastNoticeTime = 3 * time.Second
 
-// WaitInSync waits until this member is in sync in a shard, or no shard needs it. Report that your
+// WaitInSync waits until this member is in sync in a shard that takes writes, or no shard needs it. Report that your
 // service is ready only then, because a rolling restart would otherwise stop the last member that
 // has the state. It needs [Options.Replicas].
 //
-// It says nothing about the other members, of which one may be down. A spare waits at least for
+// It says nothing about other shards, and one member may be down. A spare waits at least for
 // [Options.FailureTimeout] after its start, in case it replaces a member whose failure is not known yet.
 // It also waits while another machine has all copies of a shard.
 func (m *Member) WaitInSync(ctx context.Context) error {
@@ -58,10 +58,26 @@ func (p *Process) CheckInSync() error {
 		return errors.New("member: the member is not in its shard's in-sync set yet")
 	case r.machine == nil || !r.applier.idle():
 		return errors.New("member: the service has yet to import the shard's state")
-	case r.wantsRepair():
+	case r.divergence.differs:
 		return errors.New("member: the member's state differs from its primary's")
 	case r.isLoading():
 		return errors.New("member: the member has yet to load its slots")
+	case state.HasCopies(own.ID):
+		return r.checkWritable()
+	}
+	return nil
+}
+
+// checkWritable returns nil if the member's shard takes writes, as far as the member can tell.
+func (r *replicator) checkWritable() error {
+	isPrimary := r.term != 0
+	switch l := r.local; {
+	case !r.hasEnoughInSync() || l.liveCopies(&r.shard) < l.timing.Minimum:
+		return errors.New("member: a write needs a second member of the shard to be in sync")
+	case isPrimary && !r.isLeased():
+		return errors.New("member: the primary waits for the other members of its shard")
+	case !isPrimary && !r.machine.HearsAt(r.local.host.Now()):
+		return errors.New("member: the shard's primary is silent")
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ const (
 	dropRecord                          // Drop the slot, and forget its parts
 	partRecord                          // the data are the next part of the slot's export
 	importRecord                        // replace the slot's state by its parts
-	labelRecord                         // the data are new labels, and the slot is unused
+	labelRecord                         // the data are new labels, or a provenance
 	arrivedRecord                       // the data are slots that a full sync has completed
 	wholeRecord                         // the data are the two sets of wholeCopies; only with Options.Durable
 )

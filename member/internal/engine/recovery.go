@@ -56,7 +56,13 @@ func (r *replicator) recover(ctx context.Context) error {
 		if err := r.takeRecord(next); err != nil {
 			return err
 		}
-		return r.applier.workOff(ctx)
+		if err := r.applier.workOff(ctx); err != nil {
+			return err
+		}
+		if r.divergence.differs && !r.local.acceptsDivergence {
+			return r.divergence.refusal()
+		}
+		return nil
 	})
 }
 

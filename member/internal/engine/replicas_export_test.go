@@ -60,12 +60,20 @@ func (p *Process) Close() {
 // ExpectDivergence keeps a difference of Apply's results from failing the run.
 func (p *Process) ExpectDivergence() { p.replicator.divergence.isExpected = true }
 
-// Diverge makes a replica believe that its state differs.
+// Diverge makes a replica believe that its state differs. Without a data log it may still take over,
+// because it may be left with the only copy.
 func (p *Process) Diverge() {
+	if p.replicator.term != 0 {
+		return
+	}
+	p.acceptsDivergence = p.replicator.log == nil
 	p.ExpectDivergence()
 	p.step(func() { p.replicator.onDiverged(0) })
 	p.replicator.divergence.isExpected = false
 }
+
+// Differs reports whether the member knows that its state differs.
+func (p *Process) Differs() bool { return p.replicator.divergence.differs }
 
 // HasPendingEntries reports whether the member has entries that it has not applied.
 func (p *Process) HasPendingEntries() bool {

@@ -137,16 +137,6 @@ func TestReplicaThatDiffersDoesNotTakeOver(t *testing.T) {
 	}
 }
 
-func TestOnlyReplicaKeepsAStateThatDiffers(t *testing.T) {
-	c := divergingCounters(t, 1)
-	replica := c.shardOf("k0")[1]
-	c.skew, c.quiet = map[string]int{replica: 1}, false
-	c.Run(c.Now() + 5*time.Second)
-	if stats := c.member(replica).Stats(); stats.Failures == 0 || stats.Repairs != 0 || stats.InSync != 2 {
-		t.Errorf("the replica has %+v", stats)
-	}
-}
-
 // Otherwise a result that names its member would leave the shard a replica short.
 func TestReplicaThatKeepsDifferingStaysInSync(t *testing.T) {
 	c := divergingCounters(t, 2)

@@ -293,8 +293,11 @@ func (s *counter) load(_ context.Context, slot int, r io.Reader) error {
 	if _, err := fmt.Fscan(r, &value); err != nil {
 		return err
 	}
-	s.values[counterOfSlot[slot]] += value // the slot must be empty
-	return s.failure("Import")
+	if err := s.failure("Import"); err != nil {
+		return err
+	}
+	s.values[counterOfSlot[slot]] = value
+	return nil
 }
 
 func (s *counter) drop(_ context.Context, slot int) error {

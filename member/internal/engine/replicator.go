@@ -53,6 +53,9 @@ type replicator struct {
 	isReceiving bool
 
 	divergence divergence
+	provenance provenance
+	// datedTerm is the last term whose first entry has set provenance.writtenAt.
+	datedTerm uint64
 
 	// term is the machine's PrimaryTerm. serving is set for the rest of a term once the machine
 	// serves and the applier is idle.
@@ -182,7 +185,15 @@ func (r *replicator) endTerm(cause error) {
 
 // discard forgets the whole state.
 func (r *replicator) discard() {
+	r.divergence.isRepairing = false
+	r.forgetState()
+	r.applier.dropStale(allSlots)
+}
+
+// forgetState marks all slots as stale. The service keeps each value until it is replaced or dropped.
+func (r *replicator) forgetState() {
 	r.used, r.awaited = slots.Set{}, slots.Set{}
+	r.provenance, r.datedTerm = provenance{}, 0
 	r.divergence.clear()
 	r.mover.forgetLabels()
 	r.applier.reset()
@@ -224,7 +235,7 @@ func (r *replicator) advance() {
 	r.watchClock(r.local.at.Now, r.local.at.Wall)
 	r.machine.AnswerUrgentSync(false)
 	r.machine.Advance(r.local.at.Now)
-	r.log.advanceRewrite()
+	r.advanceRewrite()
 	if !r.serving && r.machine.Serves() && r.applier.idle() {
 		r.serving = true
 		clear(r.applier.parts) // of the imports that the last primary has not finished
@@ -270,6 +281,7 @@ func (r *replicator) reportCondition() {
 	}
 	isFull := queued >= r.fullBytes && !isPrimary
 	fitness := r.fitness()
+	r.configureMachine()
 	r.machine.Observe(replication.Observation{
 		Fitness:       fitness,
 		Sync:          replication.SyncLag{Overdue: isFull, Full: isFull},
@@ -280,6 +292,13 @@ func (r *replicator) reportCondition() {
 	if fitness == replication.Impaired {
 		_ = r.local.duties.Resign("its service has failed") // the next step tries again
 	}
+}
+
+// configureMachine keeps a replica whose state differs from taking over.
+func (r *replicator) configureMachine() {
+	timing := &r.local.timing
+	isPassive := r.divergence.differs && !r.local.acceptsDivergence
+	r.machine.Configure(replication.Settings{Always: timing.Always, Backlog: timing.Backlog, Minimum: timing.Minimum, Passive: isPassive})
 }
 
 // fitness rates the member by its service. Only a primary is Impaired.
@@ -328,7 +347,7 @@ func (r *replicator) isLeased() bool {
 // append adds an entry to the log. The primary has applied its records, or is about to drop their
 // slots.
 func (r *replicator) append(records ...record) {
-	r.entry = r.entry[:0]
+	r.entry = r.appendProvenance(r.entry[:0])
 	for i := range records {
 		r.entry = records[i].append(r.entry)
 	}
@@ -469,22 +488,31 @@ func (r *replicator) Load(page replication.Page) {
 	r.log.appendPage(page)
 	if page.First {
 		r.onFullSync()
-		r.discard()
+		r.forgetState()
 		r.awaited = allSlots
 	}
 	r.stopIfUnreadable(r.takePage(page.Data))
+	r.applier.dropStale(allSlots.Subtract(r.awaited)) // they have arrived empty
+	if page.Last {
+		r.divergence.isRepairing = false
+	}
 }
 
 // stopIfUnreadable stops the member after an error of the intake, because it would otherwise count as
 // in sync without those records.
 func (r *replicator) stopIfUnreadable(err error) {
-	if err != nil {
+	if _, isTooOld := errors.AsType[*versionError](err); isTooOld {
+		r.local.fatal = err
+	} else if err != nil {
 		r.local.fatal = fmt.Errorf("the primary has sent a record that this member cannot read: %w", err)
 	}
 }
 
 // takeRecord applies a record of an entry or a page.
 func (r *replicator) takeRecord(next record) error {
+	if next.isProvenance() {
+		return r.takeProvenance(next)
+	}
 	if !next.kind.hasSlot() {
 		return r.mover.takeLabels(next)
 	}

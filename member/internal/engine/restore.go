@@ -34,10 +34,7 @@ func Restore(ctx context.Context, dir string, from ...string) error {
 		if err != nil {
 			return fmt.Errorf("member: cannot restore: %w", err)
 		}
-		hasLog, _ := hasDataLog(view)                                     // inspect reports an error
-		if last, _ := readLastCluster(view); hasLog || last.id.IsZero() { // otherwise it is a gateway's
-			sources = append(sources, newLogSource(path, view))
-		}
+		sources = append(sources, newLogSource(path, view))
 	}
 	var missing slots.Set
 	if err := fillDirectory(dir, func(target storage.Directory) (err error) {
@@ -52,7 +49,8 @@ func Restore(ctx context.Context, dir string, from ...string) error {
 	return nil
 }
 
-var errNoSnapshot = errors.New("it has no complete backup, and is not the directory of a durable member")
+var errNoSnapshot = errors.New("it has no complete backup or data log: leave it out if it is a gateway's or a volatile member's, " +
+	"or if you accept the loss of what it had")
 
 // inspect finds out which slots the log has.
 func (s *logSource) inspect(ctx context.Context) error {
@@ -63,7 +61,12 @@ func (s *logSource) inspect(ctx context.Context) error {
 		return errNoSnapshot
 	}
 	s.labels.copies = copies{}
-	return s.replay(ctx, s.labels.take)
+	return s.replay(ctx, func(next record) error {
+		if next.isProvenance() {
+			return s.provenance.take(next)
+		}
+		return s.labels.take(next)
+	})
 }
 
 // explain adds the source's name to an error. A log that a member is rewriting looks damaged.
@@ -91,8 +94,20 @@ func restore(ctx context.Context, target storage.Directory, sources []*logSource
 	if first == nil {
 		return missing, errors.New("no source has the state of any slot")
 	}
+	if err := checkHistories(sources); err != nil {
+		return missing, err
+	}
 	found := chooseSlots(sources)
+	var origin provenance
+	for _, s := range sources {
+		if !s.chosen.Empty() {
+			origin.version = max(origin.version, s.provenance.version)
+		}
+	}
 	return allSlots.Subtract(found), writeSnapshot(target, logHeader{}, func(take func(record) error) (replication.Position, error) {
+		if err := take(origin.record()); err != nil {
+			return replication.Position{}, err
+		}
 		for _, s := range sources {
 			if err := s.copyChosen(ctx, take); err != nil {
 				return replication.Position{}, s.explain(err)
@@ -100,6 +115,24 @@ func restore(ctx context.Context, target storage.Directory, sources []*logSource
 		}
 		return replication.Position{}, take(newWholeRecord(wholeCopies{served: found}))
 	})
+}
+
+var errForked = errors.New("their histories differ, as after a return to copies of the directories: leave out the one that was abandoned")
+
+// checkHistories returns an error if a shard's longest log is not the one that was written last. The
+// positions cannot tell which of the two counts, and the clocks alone must not decide that.
+func checkHistories(sources []*logSource) error {
+	for _, s := range sources {
+		if slices.ContainsFunc(sources, s.precedes) || s.provenance.writtenAt == 0 {
+			continue
+		}
+		for _, other := range sources {
+			if other.index.header.shard == s.index.header.shard && other.provenance.writtenAt > s.provenance.writtenAt {
+				return fmt.Errorf("%s was written later than %s, but does not continue it, so %w", other.name, s.name, errForked)
+			}
+		}
+	}
+	return nil
 }
 
 // chooseSlots gives each slot to the source that has its latest copy, and returns the slots that it has
@@ -149,5 +182,37 @@ func (s *logSource) copyChosen(ctx context.Context, take func(record) error) err
 			return take(next)
 		}
 		return nil
+	})
+}
+
+// CheckBackup gives the state in a backup to a service that has none, and compares the results of Apply.
+func CheckBackup(ctx context.Context, dir string, service *State) error {
+	view, err := disk.OpenView(dir)
+	if err != nil {
+		return fmt.Errorf("member: cannot check a backup: %w", err)
+	}
+	source := newLogSource(dir, view)
+	if err := source.load(ctx, service); err != nil {
+		return fmt.Errorf("member: %w", source.explain(err))
+	}
+	return nil
+}
+
+// load gives the source's state to a service.
+func (s *logSource) load(ctx context.Context, service *State) error {
+	if err := s.inspect(ctx); err != nil {
+		return err
+	}
+	var differs error
+	a := &applier{runner: &taskRunner{local: &local{}, service: *service}, parts: map[slots.Slot][][]byte{}}
+	a.onDiverged = func(slot slots.Slot) {
+		differs = fmt.Errorf("in slot %d, Apply gives another result than it did when the entry was written", slot)
+	}
+	return s.replay(ctx, func(next record) error {
+		if next.kind.hasSlot() {
+			a.add(next)
+		}
+		err := a.workOff(ctx)
+		return cmp.Or(err, differs)
 	})
 }

@@ -21,11 +21,26 @@ func (l *dataLog) allowedGrowth(applied replication.Position) uint64 {
 	return max(l.sizes.rewrite, l.index.base.neededBytes(applied))
 }
 
-// advanceRewrite begins a rewrite if one is due, and logs the pages that are ready. l may be nil.
-func (l *dataLog) advanceRewrite() {
-	if l == nil {
+// advanceRewrite lets the data log rewrite itself, except from a state that differs. The snapshot would
+// replace the entries that have the right state, and a restart would no longer find the difference.
+func (r *replicator) advanceRewrite() {
+	l, d := r.log, &r.divergence
+	switch {
+	case l == nil:
 		return
+	case d.differs:
+		l.stopRewrite()
+		return
+	case d.needsRewrite && r.serving:
+		d.needsRewrite = false
+		l.stopRewrite()
+		l.beginRewrite()
 	}
+	l.advanceRewrite()
+}
+
+// advanceRewrite begins a rewrite if one is due, and logs the pages that are ready.
+func (l *dataLog) advanceRewrite() {
 	if l.rewrite == nil && l.needsRewrite() {
 		l.beginRewrite()
 	}

@@ -10,6 +10,8 @@ import (
 // method.
 var _, runsInGoroutines = any((*runtime.Frames)(nil)).(interface{ EmberCause() int })
 
+func (l *local) isSimulated() bool { return l.host.World() != nil || runsInGoroutines }
+
 // failSimulation fails the run if the member is simulated, under Boot or Start.
 func (l *local) failSimulation(check string, cause error) {
 	if world := l.host.World(); world != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// State is member.State. With Replicas it also has Apply, and its values are in memory.
+// State is member.State. With Replicas it also has Apply, its values are in memory, and Import replaces
+// a slot's value.
 type State struct {
 	Export     func(ctx context.Context, slot int, w io.Writer) error
 	Import     func(ctx context.Context, slot int, r io.Reader) error
@@ -21,6 +22,8 @@ type State struct {
 	StartEmpty func(ctx context.Context, slot int) error
 	InMemory   bool
 	Timeout    time.Duration
+	// Simulate, if not nil, is called first if the member is simulated. fail fails the run.
+	Simulate func(fail func(check string, cause error))
 }
 
 const (

@@ -68,7 +68,7 @@ func (m *Member) applyRest() {
 // majority of the voters it could not take over, which would have done that, and its service may
 // have the only copy. It may not have noticed that loss yet, so being still in sync is enough.
 func (r *replicator) applyRest() {
-	if !r.holdsState() {
+	if !r.holdsState() && !r.divergence.isRepairing {
 		return
 	}
 	r.machine.EachPending(func(_ replication.Position, e replication.Entry) { r.Apply(e) })

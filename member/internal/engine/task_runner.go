@@ -25,6 +25,9 @@ type taskRunner struct {
 
 func newTaskRunner(l *local, state *State, x executor) (*taskRunner, error) {
 	service, err := state.withDefaults()
+	if service.Simulate != nil && l.isSimulated() {
+		service.Simulate(l.failSimulation)
+	}
 	return &taskRunner{local: l, service: service, executor: x, clock: x.clock(l.host), chunkSize: chunkSize}, err
 }
 
