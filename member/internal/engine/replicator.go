@@ -304,7 +304,8 @@ func (r *replicator) configureMachine() {
 // fitness rates the member by its service. Only a primary is Impaired.
 func (r *replicator) fitness() replication.Fitness {
 	isPrimary := r.term != 0
-	needsRepair := !isPrimary && r.wantsRepair()
+	// A replica that the shard needs for its writes goes on storing them. It cannot take over meanwhile.
+	needsRepair := !isPrimary && r.wantsRepair() && len(r.shard.InSync) > r.local.timing.Minimum
 	switch {
 	case r.stopping:
 		return replication.Stopping

@@ -75,12 +75,12 @@ func TestOnlyReplicaThatDiffersWaitsForItsPrimary(t *testing.T) {
 
 func TestMemberThatFindsADifferenceAsItTakesOverStops(t *testing.T) {
 	c := divergingDurable(t, 2)
-	shard, writes := c.shardOf("k0"), c.writes
+	shard := c.shardOf("k0")
 	for _, name := range shard[1:] {
 		c.counter(name).values["k0"] += 100
 	}
 	c.counter(shard[0]).add("k0")
-	c.until(t, "the write", func() bool { return c.writes > writes || c.member(shard[1]).HasPendingEntries() })
+	c.RunUntil(c.Now()+time.Second, c.member(shard[1]).HasPendingEntries) // the replicas never learn of its commit
 	c.fault(t, sim.FaultKill, 0, shard[0])
 	c.until(t, "a stop", func() bool { return c.logged.count("the member stops") > 0 })
 	c.Heal()
@@ -96,7 +96,7 @@ func TestStateThatDiffersIsNotRewritten(t *testing.T) {
 	replica.values["k0"] += 100
 	c.counter(shard[0]).add("k0")
 	c.until(t, "the difference", c.hasFailed(shard[1]))
-	c.skew, c.quiet = map[string]int{shard[1]: 1}, false
+	c.entryPadding, c.quiet = 150, false
 	rewrites := c.logged.count("has been rewritten")
 	if !c.RunUntil(c.Now()+time.Minute, func() bool {
 		if replica.Differs() && replica.RewriteBatch() > 0 {
@@ -104,7 +104,7 @@ func TestStateThatDiffersIsNotRewritten(t *testing.T) {
 		}
 		return c.logged.count("has been rewritten") > rewrites+3
 	}) {
-		t.Fatal("the primary has not rewritten its log")
+		t.Fatalf("the primary has not rewritten its log after %d writes; %v", c.writes, c.Failure())
 	}
 }
 
