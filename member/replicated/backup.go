@@ -12,5 +12,6 @@ func (m *Member[T]) Backup(ctx context.Context, dir string) error { return m.eng
 
 // Salvage closes an in-sync member, and copies its state like [Member.Backup]. It needs no other
 // member, so it saves a volatile state after the loss of most voters. The copy lacks the writes that the
-// shard has acknowledged without this member, as when that was cut off.
+// shard has acknowledged without this member, as when that was cut off. Salvage also saves
+// the state of a replica that differs or is being repaired. [Restore] prefers any other copy to that one.
 func (m *Member[T]) Salvage(ctx context.Context, dir string) error { return m.engine.Salvage(ctx, dir) }

@@ -72,6 +72,9 @@ func (p *Process) Diverge() {
 	p.replicator.divergence.isExpected = false
 }
 
+// Diverge is Process.Diverge for a real member.
+func (m *Member) Diverge() { _ = m.do((*Process).Diverge) }
+
 // Differs reports whether the member knows that its state differs.
 func (p *Process) Differs() bool { return p.replicator.divergence.differs }
 

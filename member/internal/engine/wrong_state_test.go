@@ -44,6 +44,31 @@ func TestOnlyReplicaKeepsItsValuesDuringItsRepair(t *testing.T) {
 	c.expectNoLoss(t)
 }
 
+func TestVolatileReplicaIsSalvagedDuringItsRepair(t *testing.T) {
+	t.Parallel()
+	options := durableOptions(t.TempDir(), nil)
+	options.Durable = false
+	primary := startTallyWith(t, options, 2*time.Second)
+	options.Dir, options.Seeds = t.TempDir(), []string{primary.options.Address}
+	replica := startTallyWith(t, options, 0)
+	awaitInSync(t, replica)
+	counts := addEach(t, primary)
+	if _, err := primary.add(t.Context(), slowKey); err != nil { // its export holds up the repair
+		t.Fatal(err)
+	}
+	replica.Diverge()
+	for end := time.Now().Add(time.Minute); replica.Stats().Repairs == 0; time.Sleep(time.Millisecond) { //nolint:forbidigo // a real repair
+		if time.Now().After(end) {
+			t.Fatal("no repair has begun")
+		}
+	}
+	backup := t.TempDir()
+	if err := replica.Salvage(t.Context(), backup); err != nil {
+		t.Fatal(err)
+	}
+	expectCounts(t, counts, restoreAndStart(t, backup))
+}
+
 func TestFullSyncDropsAValueThatThePrimaryLacks(t *testing.T) {
 	c := divergingCounters(t, 2)
 	shard := c.shardOf("k0")
@@ -131,7 +156,7 @@ func TestAcceptedDivergenceEndsWithARewrite(t *testing.T) {
 		}
 		expectCounts(t, counts, s)
 		for s.IsRewriting() {
-			time.Sleep(time.Millisecond)
+			time.Sleep(time.Millisecond) //nolint:forbidigo // a real rewrite
 		}
 		if _, err := s.Write(t.Context(), "another key", nil); err != nil { // it syncs the rewrite's end
 			t.Fatal(err)
