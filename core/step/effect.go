@@ -75,12 +75,15 @@ type Effect struct {
 	// Acknowledged is set on an Append if the step's replies do not wait for the record. If the log
 	// rejects it, the driver should drop those replies, and list their clients in LogFailed.
 	Acknowledged bool
-	Client       ClientID
-	Stream       StreamID
-	Log          LogID
-	Position     uint64
-	To           netip.AddrPort
-	Stop         StopOptions
+	// Lazy is set on an Append if nothing waits for the record's sync. The driver may put that off
+	// briefly, until the next Append that is not lazy, or a Sync.
+	Lazy     bool
+	Client   ClientID
+	Stream   StreamID
+	Log      LogID
+	Position uint64
+	To       netip.AddrPort
+	Stop     StopOptions
 	// Err is the fatal error that caused a Stop that no client requested, such as an unreadable
 	// DataLog.
 	Err   error

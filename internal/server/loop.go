@@ -320,12 +320,18 @@ func (l *loop) step(event core.Event) {
 // effects. It writes the records together, to save system calls.
 func (l *loop) appendLeading(effects []core.Effect) (rest []core.Effect) {
 	n, size, log, acknowledged := 0, 0, &l.logs[effects[0].Log], false
+	lazy := true
 	for ; n < len(effects) && effects[n].Kind == core.Append && effects[n].Log == effects[0].Log; n++ {
 		log.records, acknowledged = append(log.records, effects[n].Bytes), acknowledged || effects[n].Acknowledged
 		size += len(effects[n].Bytes)
+		lazy = lazy && effects[n].Lazy
 	}
 	l.busy.BeginWrite(size)
-	log.appendErr = log.Append(effects[n-1].Position, log.records...)
+	if lazy {
+		log.appendErr = log.AppendLazily(effects[n-1].Position, log.records...)
+	} else {
+		log.appendErr = log.Append(effects[n-1].Position, log.records...)
+	}
 	l.busy.EndWrite()
 	if log.appendErr != nil {
 		l.replies.Rejected(acknowledged)

@@ -14,7 +14,9 @@
 //	Done     nothing more, unless it appends after Machine.Finish
 //
 // The driver does one piece of work at a time, and may give the Machine any input meanwhile.
-// Records that it appends during one sync become durable with the next (group commit).
+// Records that it appends during one sync become durable with the next (group commit). The
+// server also lets lazy records wait for the next sync. The simulator syncs them at once, on a disk
+// whose syncs can take longer than that wait.
 //
 // A failed log is reopened only after the driver has told the node of the failure and called
 // Machine.Retry. The node would otherwise append at positions that the log has lost.

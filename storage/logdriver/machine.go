@@ -28,6 +28,8 @@ type Machine struct {
 	unsynced int64
 	// waitingSince is when the first record after reported, or after the last sync, was written.
 	waitingSince time.Duration
+	// lazy is set if all records since the last sync began were lazy.
+	lazy bool
 	// forced makes the next sync due at once.
 	forced bool
 	// Records before release are no longer needed, and those before released have been removed. The
@@ -133,7 +135,18 @@ func (m *Machine) Appended(now time.Duration, position uint64, size int64) (chan
 	wasSmall := m.unsynced < m.Limits.MaxUnsynced
 	m.last = position
 	m.unsynced += size
-	return first || (wasSmall && m.unsynced >= m.Limits.MaxUnsynced)
+	wasLazy := m.lazy
+	m.lazy = false
+	return first || wasLazy || (wasSmall && m.unsynced >= m.Limits.MaxUnsynced)
+}
+
+// AppendedLazily is Appended for records whose sync nothing waits for. Under SyncAlways they share
+// the sync of the next other record, if that comes within LazyDelay.
+func (m *Machine) AppendedLazily(now time.Duration, position uint64, size int64) (changed bool) {
+	lazy := m.policy == SyncAlways && (m.lazy || m.unsynced == 0)
+	changed = m.Appended(now, position, size)
+	m.lazy = lazy
+	return changed
 }
 
 // Release allows the records before a position to be removed after a later sync.
@@ -186,6 +199,8 @@ func (m *Machine) plan(now time.Duration) (Work, time.Duration) {
 		return Sync, now
 	case m.unsynced == 0:
 		return Wait, step.Never
+	case m.policy == SyncAlways && m.lazy:
+		return Sync, m.waitingSince + LazyDelay
 	case m.policy == SyncAlways:
 		return Sync, now
 	case m.policy == SyncEverySecond && m.unsynced >= m.Limits.MaxUnsynced:
@@ -225,6 +240,7 @@ func (m *Machine) BeginSync() (removal Removal, ok bool) {
 		removal.Segments += m.unsynced / size
 	}
 	m.unsynced = 0
+	m.lazy = false
 	m.forced = false
 	m.releasing = m.release
 	return removal, true

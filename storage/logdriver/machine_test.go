@@ -96,6 +96,28 @@ func TestAlwaysSyncsAtOnce(t *testing.T) {
 	l.expectIdle()
 }
 
+func TestLazyRecordSharesTheNextSync(t *testing.T) {
+	l := newTestLog(t, SyncAlways)
+	addLazily := func() { l.AppendedLazily(l.now, l.Last()+1, 10) }
+	addLazily()
+	l.now += time.Millisecond
+	addLazily()
+	l.sync(LazyDelay - time.Millisecond)
+
+	addLazily()
+	l.add(10)
+	l.sync(0)
+
+	l.add(10)
+	addLazily() // must not delay the record before it
+	l.sync(0)
+
+	addLazily()
+	l.RequestSync()
+	l.sync(0)
+	l.expectIdle()
+}
+
 func TestEverySecondCountsFromTheFirstUnsyncedRecord(t *testing.T) {
 	l := newTestLog(t, SyncEverySecond)
 	l.add(10)

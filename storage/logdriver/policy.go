@@ -9,7 +9,7 @@ import (
 type Policy uint8
 
 const (
-	// SyncAlways syncs as soon as a record is written.
+	// SyncAlways syncs as soon as a record is written, unless it is lazy (Machine.AppendedLazily).
 	SyncAlways Policy = iota
 	// SyncEverySecond syncs after Limits.SyncInterval, or earlier after Limits.MaxUnsynced bytes.
 	SyncEverySecond
@@ -42,6 +42,10 @@ const (
 	MinRetryDelay  = time.Second
 	MaxRetryDelay  = 5 * time.Second
 )
+
+// LazyDelay is how long a lazy record waits for another to share its sync. It exceeds the time in
+// which a client that has its reply sends the next write.
+const LazyDelay = 10 * time.Millisecond
 
 // DefaultLimits returns the server's limits for a log with the given segment size. MaxUnsynced is
 // at most one segment, because only a sync begins a new one.

@@ -24,7 +24,9 @@ type dataLog struct {
 	// replay is not nil while the data are loading.
 	replay *datalog.Replay
 	// synced is the position up to which the log is synced, whatever appendfsync says.
-	synced    uint64
+	synced uint64
+	// lazy is the position of the latest record that needs no sync of its own, or 0.
+	lazy      uint64
 	integrity integrity
 	link      logLink
 	index     logIndex
@@ -98,6 +100,7 @@ func (d *dataLog) emitRecords(commits *Commits) {
 		acknowledged := commits.acknowledges(bytes)
 		effect := step.Effect{
 			Kind: step.Append, Acknowledged: acknowledged, Log: step.DataLog, Position: position, Bytes: bytes,
+			Lazy: position == d.lazy && datalog.Kind(bytes[0]) == datalog.KindApplied,
 		}
 		d.at.Effects = slices.Insert(d.at.Effects, first, effect)
 	}
@@ -186,19 +189,27 @@ func (d *dataLog) Unusable() error {
 
 // SyncSoon requests an fsync, unless the fsync policy will cause one anyway.
 func (d *dataLog) SyncSoon() {
-	if d.log.IsOpen() && d.settings.AppendFsync == settings.FsyncNever {
+	if d.log.IsOpen() && (d.settings.AppendFsync == settings.FsyncNever || d.endsLazily()) {
 		d.requestSync()
 	}
 }
 
 // SyncNow requests an fsync without waiting for the next periodic one.
 func (d *dataLog) SyncNow() {
-	if d.log.IsOpen() && d.settings.AppendFsync != settings.FsyncAlways {
+	if d.log.IsOpen() && (d.settings.AppendFsync != settings.FsyncAlways || d.endsLazily()) {
 		d.requestSync()
 	}
 }
 
-func (d *dataLog) requestSync() { d.at.Emit(step.Effect{Kind: step.Sync, Log: step.DataLog}) }
+// endsLazily reports whether the driver may be putting off the sync of the last record.
+func (d *dataLog) endsLazily() bool {
+	return d.syncsAlways() && d.lazy > d.synced && d.lazy == d.log.Last()
+}
+
+func (d *dataLog) requestSync() {
+	d.lazy = 0
+	d.at.Emit(step.Effect{Kind: step.Sync, Log: step.DataLog})
+}
 
 // checkLog checks that the log, its integrity and the flag agree.
 func (d *dataLog) checkLog() error {

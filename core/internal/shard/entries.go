@@ -139,6 +139,7 @@ func (l *entryLog) recordApplied() {
 		return
 	}
 	applied, logged := l.appliedPosition(), &l.applied
+	appliedEntries := l.unrecorded.Epoch != 0 && applied == l.unrecorded
 	if applied.Shard != l.unrecorded.Shard { // the data have left that history
 		l.recordAppliedEntries()
 	}
@@ -147,7 +148,12 @@ func (l *entryLog) recordApplied() {
 	implied := applied.Next != 0 && applied.Next == logged.Next && applied.Shard == logged.Shard
 	if applied != *logged && !implied {
 		l.applied = applied
-		l.data.log.Add(datalog.KindApplied, 0, applied.Append)
+		position := l.data.log.Add(datalog.KindApplied, 0, applied.Append)
+		// A restart that lacks this record finds the entries pending. A sync for it alone would make
+		// the next entry wait for two.
+		if appliedEntries {
+			l.data.lazy = position
+		}
 	}
 }
 

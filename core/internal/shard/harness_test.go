@@ -91,6 +91,8 @@ type pair struct {
 	clock   step.Clock
 	// cut drops all messages.
 	cut bool
+	// lazyAppends counts the lazy records that have been carried out.
+	lazyAppends int
 }
 
 func newPair(t *testing.T) *pair {
@@ -176,6 +178,9 @@ func (p *pair) step(n *testNode, do func()) {
 // carryOut carries out an effect of a node.
 func (p *pair) carryOut(from int, e *step.Effect) {
 	n, peer, stream := p.nodes[from], p.nodes[1-from], e.Stream^step.InboundStream
+	if e.Lazy {
+		p.lazyAppends++
+	}
 	switch {
 	case e.Kind == step.Append && e.Log == step.DataLog:
 		p.step(n, func() { n.Store.Persisted(e.Position, false) })

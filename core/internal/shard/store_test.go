@@ -31,6 +31,32 @@ func TestWriteCommitsOnceTheReplicaHasIt(t *testing.T) {
 	p.until("the replica applies it", func() bool { return replica.space.Len() == 1 })
 }
 
+// A replica needs one sync for a write. The record that it was applied gets another only on request.
+func TestOnlyTheAppliedPositionIsLazy(t *testing.T) {
+	for name, sync := range map[string]func(*testNode){"soon": (*testNode).SyncSoon, "now": (*testNode).SyncNow} {
+		t.Run(name, func(t *testing.T) {
+			p, primary, replica := newReplicatedPair(t)
+			p.step(replica, replica.Hold)
+			p.step(primary, func() { primary.set("a") })
+			isLazy := func(e step.Effect) bool { return e.Lazy }
+			p.until("the replica knows of the commit", func() bool {
+				return replica.machine.Committed() == primary.machine.End().Number
+			})
+			if p.lazyAppends > 0 {
+				t.Error("the write or its entry is lazy")
+			}
+			p.step(replica, replica.Release) // applies the entry
+			if !slices.ContainsFunc(replica.pending, isLazy) {
+				t.Fatal("the applied position is not lazy")
+			}
+			p.step(replica, func() { sync(replica) })
+			if !slices.ContainsFunc(replica.pending, func(e step.Effect) bool { return e.Kind == step.Sync }) {
+				t.Error("a request for a sync waits for the lazy record's delay")
+			}
+		})
+	}
+}
+
 func TestPrimaryRegainsItsLeaseWithoutASilentReplica(t *testing.T) {
 	p, primary, _ := newReplicatedPair(t)
 	p.cut = true

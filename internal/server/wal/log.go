@@ -131,25 +131,39 @@ func (l *Log) Open(recover func(position uint64, record []byte) error) (err erro
 
 // wake makes the syncer look for work.
 func (l *Log) wake() {
+	l.postWork()
+	l.thread.futex.wake()
+}
+
+// postWork is like wake, but lets a wait on the syncer's thread run out first.
+func (l *Log) postWork() {
 	select {
 	case l.work <- struct{}{}:
 	default: // a wake-up is already pending
 	}
-	l.thread.futex.wake()
 }
 
 // Append writes records, of which the last is at position. A failed log rejects records until it is
 // reopened.
 func (l *Log) Append(position uint64, records ...[]byte) error {
-	changed, err := l.writeRecords(position, records)
+	changed, err := l.writeRecords(position, records, false)
 	if changed {
 		l.wake() // not under the mutex, which the syncer takes first
 	}
 	return err
 }
 
+// AppendLazily is Append for records whose sync nothing waits for; see logdriver.LazyDelay.
+func (l *Log) AppendLazily(position uint64, records ...[]byte) error {
+	changed, err := l.writeRecords(position, records, true)
+	if changed {
+		l.postWork() // a syncer that waits on its thread sees that soon enough
+	}
+	return err
+}
+
 // writeRecords is Append, but only reports whether the syncer must be woken.
-func (l *Log) writeRecords(position uint64, records [][]byte) (changed bool, err error) {
+func (l *Log) writeRecords(position uint64, records [][]byte, lazy bool) (changed bool, err error) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	var size int64
@@ -171,6 +185,9 @@ func (l *Log) writeRecords(position uint64, records [][]byte) (changed bool, err
 	var now time.Duration
 	if l.machine.StartsWait() {
 		now = l.now()
+	}
+	if lazy {
+		return l.machine.AppendedLazily(now, position, size), nil
 	}
 	return l.machine.Appended(now, position, size), nil
 }

@@ -132,6 +132,31 @@ func TestSyncerFollowsItsPolicy(t *testing.T) {
 	})
 }
 
+// A lazy record is written at once, and synced with the next record or after a delay.
+func TestLazyAppend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := startTestLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncAlways)
+		writeLazily := func() {
+			p.last++
+			_ = p.AppendLazily(p.last, []byte("lazy")) // Events.Failed reports the error
+			synctest.Wait()
+			if p.Storage.Last() != p.last || len(p.persisted) > 0 {
+				t.Fatalf("record %d is not written, or is synced already", p.last)
+			}
+		}
+		began := time.Now()
+		writeLazily()
+		p.write("urgent")
+		if position := <-p.persisted; position != p.last || time.Since(began) != 0 {
+			t.Errorf("after %v up to record %d is durable", time.Since(began), position)
+		}
+		writeLazily()
+		if p.awaitPersisted(); time.Since(began) != logdriver.LazyDelay {
+			t.Errorf("a lazy record is durable after %v", time.Since(began))
+		}
+	})
+}
+
 // With everysec, MaxUnsynced bytes trigger a sync before the second has passed.
 func TestSyncerSyncsLargeWritesEarly(t *testing.T) {
 	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncEverySecond)
