@@ -60,8 +60,6 @@ func (p *Process) CheckInSync() error {
 		return errors.New("member: the service has yet to import the shard's state")
 	case r.divergence.differs:
 		return errors.New("member: the member's state differs from its primary's")
-	case r.isLoading():
-		return errors.New("member: the member has yet to load its slots")
 	case state.HasCopies(own.ID):
 		return r.checkWritable()
 	}
@@ -76,6 +74,8 @@ func (r *replicator) checkWritable() error {
 		return errors.New("member: a write needs a second member of the shard to be in sync")
 	case isPrimary && !r.isLeased():
 		return errors.New("member: the primary waits for the other members of its shard")
+	case r.isLoading():
+		return errors.New("member: the member has yet to load its slots")
 	case !isPrimary && !r.machine.HearsAt(r.local.host.Now()):
 		return errors.New("member: the shard's primary is silent")
 	}

@@ -374,9 +374,9 @@ func (r *replicator) appendLabels(set slots.Set, from copies) {
 	}
 }
 
-// isLoading reports whether a primary has yet to load some slots with StartEmpty, or to commit them.
+// isLoading reports whether a primary has yet to start some slots empty, or to commit them.
 func (r *replicator) isLoading() bool {
-	if r.term == 0 || r.runner.service.StartEmpty == nil {
+	if r.term == 0 {
 		return false
 	}
 	return !r.serving || r.mover.lacksSlots() || r.lastLabels > r.committed()

@@ -86,12 +86,17 @@ func TestFullSyncDropsAValueThatThePrimaryLacks(t *testing.T) {
 func TestOnlyReplicaThatDiffersWaitsForItsPrimary(t *testing.T) {
 	c := divergingDurable(t, 1)
 	shard := c.shardOf("k0")
+	// The primary fails before it can remove the replica from the in-sync set.
+	if err := c.Apply(sim.Fault{Kind: sim.FaultDelay, Hosts: shard[1:], Amount: int64(20 * time.Millisecond)}); err != nil {
+		t.Fatal(err)
+	}
 	replica := c.counter(shard[1])
 	replica.values["k0"] += 100
 	c.counter(shard[0]).add("k0")
-	c.until(t, "the difference", c.hasFailed(shard[1]))
+	c.RunUntil(c.Now()+time.Second, c.hasFailed(shard[1]))
 	c.fault(t, sim.FaultKill, 0, shard[0])
-	if c.RunUntil(c.Now()+10*time.Second, func() bool { return len(c.shardOf("k0")) > 0 && c.primary() == shard[1] || c.isReady(shard[1])() }) {
+	epoch := c.epoch()
+	if c.RunUntil(c.Now()+10*time.Second, func() bool { return c.epoch() != epoch || c.isReady(shard[1])() }) {
 		t.Fatalf("the replica is ready, or has taken over: %v are in sync", c.shardOf("k0"))
 	}
 	c.Heal()
