@@ -74,6 +74,7 @@ A ratio is the figure of ember divided by the best of the others.
 func TestDefaultSuite(t *testing.T) {
 	for arguments, want := range map[string]string{
 		"": "headline 0.75 5", "--repeats 2": "headline 0.75 2", "--pipelines 16": "pipelines 5 3", "--suite soak": "soak 600 1",
+		"--suite synced,defaults --short": "synced 0.4 3", "--short --repeats 1": "headline 0.4 1",
 	} {
 		o, err := parse(strings.Fields(arguments), io.Discard)
 		if err != nil {
@@ -99,7 +100,7 @@ func TestOptions(t *testing.T) {
 			t.Errorf("%q is accepted", arguments)
 		}
 	}
-	for list, want := range map[string]int{"full": 9, "memory": 1, "types,offered": 2} {
+	for list, want := range map[string]int{"full": 11, "memory": 1, "types,offered": 2} {
 		if got, err := findSuites(strings.Split(list, ",")); err != nil || len(got) != want {
 			t.Errorf("%s: %d suites, %v; want %d", list, len(got), err, want)
 		}

@@ -53,7 +53,7 @@ func (c contender) reset(ctx context.Context, filling server.Filling) error {
 
 func (c contender) awaitIdle(ctx context.Context) error {
 	if c.shard == nil {
-		return nil
+		return c.nodes[0].AwaitIdle(ctx)
 	}
 	return c.shard.AwaitIdle(ctx)
 }

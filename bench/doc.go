@@ -9,6 +9,7 @@
 //	go run ./bench --client generator     # a cross-check with package load's generator
 //	go run ./bench --servers redis,redis  # the measurement noise on this machine
 //	go run ./bench --suite commands --scale 0.1 --rows '^scripts:|GEOSEARCH'
+//	go run ./bench --suite synced,defaults --short       # about two minutes
 //	go run ./bench --suite full           # all but soak
 //	go run ./bench --suite soak --servers redis,ember    # 2 GB of keys, ten minutes for each
 //	go run ./bench --suite soak --keys 50000 --seconds 30 --rate 2000
@@ -25,12 +26,14 @@
 //	offered      open-loop latency at 10, 50 and 80% of the baseline's maximum throughput
 //	memory       resident bytes per key: 64-byte values, 8-byte values, with a TTL
 //	durability   the cost of persistence, and the time to restart
+//	synced       SET under appendfsync always, alone and with a replica
+//	defaults     GET and SET with each server's default persistence: only Ember syncs its writes
 //	migration    the speed of slot migration and its impact on clients; needs redis-cli
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
 //	soak         steady overwrites during a rewrite, a backup, a migration and restarts
 //
-// The number of keys derives from --keys. The headline suite uses a tenth of it, a hundredth for
-// values of 4 kB, and a thousandth for values of 100 kB.
+// The number of keys derives from --keys. The suites headline, synced and defaults use a tenth of
+// it, a hundredth for values of 4 kB, and a thousandth for values of 100 kB.
 //
 // The command starts and stops every server itself, on a free loopback port and in a directory
 // under TMPDIR. Each is a single-node cluster that owns all slots and has no persistence, unless
@@ -38,8 +41,8 @@
 //
 // The commands suite uses standalone servers. Package bench/internal/commands describes its rows.
 //
-// The suites headline, pipelines and types are selections of the workloads in workload.go. The
-// headline suite takes its load from valkey-benchmark or redis-benchmark. The others do so only
+// The suites headline, synced, defaults, pipelines and types are selections of workloads. The first
+// three take their load from valkey-benchmark or redis-benchmark. The others do so only
 // without pipelining, and otherwise use package load's generator, because those programs would be
 // the bottleneck. The offered suite always uses the generator.
 //

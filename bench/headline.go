@@ -39,6 +39,12 @@ func oneClient(w workload) workload {
 	return w
 }
 
+func manyClients(w workload) workload {
+	w.title += ", 500 clients"
+	w.connections = 500
+	return w
+}
+
 // withSetup returns workloads on servers with a setup, which begins their titles. Consecutive
 // workloads with the same setup share their servers.
 func withSetup(title string, setup server.Setup, workloads ...workload) []workload {
@@ -96,11 +102,33 @@ func (o *options) production() []workload {
 
 // zones returns the workloads with the replica in another zone.
 func (o *options) zones() []workload {
-	many := o.small("zones-500", "set", 1)
-	many.title += ", 500 clients"
-	many.connections = 500
+	many := manyClients(o.small("zones-500", "set", 1))
 	return withSetup("distant replica", server.Setup{Replica: true, Distant: true},
 		oneClient(o.small("zones-one", "set", 1)), o.small("zones-50", "set", 1), many, o.small("zones-p16", "set", 16))
+}
+
+// synced returns the workloads of the synced suite.
+func (o *options) synced() []workload {
+	writes := func() []workload {
+		set := o.small("", "set", 1)
+		return []workload{oneClient(set), set, manyClients(set), large("", "set", 4, o.keys/100), o.small("", "set", 16)}
+	}
+	return slices.Concat(
+		withSetup("`appendfsync always`", server.Setup{FsyncAlways: true}, writes()...),
+		withSetup("replica and `appendfsync always`", server.Setup{Replica: true, FsyncAlways: true}, writes()...))
+}
+
+// defaults returns the workloads of the defaults suite. Ember then syncs every write, and the peers
+// only save a dump now and then.
+func (o *options) defaults() []workload {
+	writes := func() []workload {
+		set := o.small("", "set", 1)
+		return []workload{oneClient(set), set, o.small("", "set", 16)}
+	}
+	reads := []workload{o.small("", "get", 1), o.small("", "get", 16)}
+	return slices.Concat(
+		withSetup("defaults", server.Setup{Defaults: true}, append(reads, writes()...)...),
+		withSetup("replica and defaults", server.Setup{Replica: true, Defaults: true}, writes()...))
 }
 
 // headlineNames returns what --rows accepts.

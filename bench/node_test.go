@@ -33,6 +33,13 @@ func TestEmbernode(t *testing.T) {
 			t.Errorf("the rates are %+v", measured)
 		}
 	})
+	t.Run("persistence", func(t *testing.T) {
+		r := runSuites(t, binary, "synced,defaults", "0.02", "--servers", "ember", "--client", "generator")
+		measured := slices.DeleteFunc(r.Rows, func(r row) bool { return r.Figure != rate || r.Values[0].Median <= 0 })
+		if len(measured) != 18 {
+			t.Errorf("the rates are %+v", measured)
+		}
+	})
 	t.Run("zones", func(t *testing.T) {
 		r := runSuites(t, binary, "headline", "0.1", "--servers", "ember", "--client", "generator", "--rows", "zones-one")
 		if perSecond := r.Rows[0].Values[0].Median; perSecond <= 0 || perSecond > 500 || r.Rows[0].Limit.Median > 500 {

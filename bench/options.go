@@ -35,6 +35,7 @@ type options struct {
 	rate        float64 // writes per second of the soak suite
 	largeValue  int     // MiB
 	repeats     int
+	short       bool
 	json        bool
 	limit       time.Duration
 
@@ -44,10 +45,15 @@ type options struct {
 }
 
 // suiteDefaults are the defaults that differ if only one suite runs.
-var suiteDefaults = map[string][]struct{ flag, value string }{
+var suiteDefaults = map[string][]flagValue{
 	headlineSuite: {{"seconds", "0.75"}, {"repeats", "5"}},
 	soakSuite:     {{"seconds", "600"}, {"repeats", "1"}, {"keys", "500000"}, {"value-size", "4096"}},
 }
+
+// shortDefaults are the defaults under --short. They override suiteDefaults.
+var shortDefaults = []flagValue{{"seconds", "0.4"}, {"repeats", "3"}, {"keys", "200000"}}
+
+type flagValue struct{ flag, value string }
 
 func parse(arguments []string, stderr io.Writer) (options, error) {
 	o := options{}
@@ -60,7 +66,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	batch := flags.Duration("batch", 10*time.Millisecond, "CPU time of one batch of the commands suite")
 	logged := flags.Bool("logged", false, "run the commands suite with the log, and report the bytes that each row adds to it")
 	flags.StringVar(&o.client, "client", "", "client of the throughput suites: a program, or "+generatorName+
-		" for the built-in one (default: valkey-benchmark, else redis-benchmark; outside the headline suite, "+
+		" for the built-in one (default: valkey-benchmark, else redis-benchmark; in the suites pipelines and types, "+
 		"the built-in one for pipelined loads)")
 	peers := flags.String("peers", os.Getenv(peersVariable), "directory whose redis/bin and valkey/bin are searched before the PATH; "+
 		peersVariable+" gives the default")
@@ -83,6 +89,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.repeats, "repeats", 3,
 		"number of runs, of which the median is reported, or in the commands suite the mean; 5 if only the headline suite runs, "+
 			"1 if only the soak suite does")
+	flags.BoolVar(&o.short, "short", false, "default to --seconds 0.4 --repeats 3 --keys 200000, and omit the rows with WAIT and WAITAOF")
 	flags.BoolVar(&o.json, "json", false, "print JSON instead of Markdown")
 	flags.DurationVar(&o.limit, "limit", time.Hour, "give up after this time")
 	if err := flags.Parse(arguments); err != nil {
@@ -95,7 +102,11 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	if !given["suite"] && (given["tests"] || given["pipelines"] || given["requests"] || given["client-threads"]) {
 		*chosen = "pipelines"
 	}
-	for _, d := range suiteDefaults[*chosen] {
+	defaults := suiteDefaults[*chosen]
+	if o.short {
+		defaults = slices.Concat(defaults, shortDefaults)
+	}
+	for _, d := range defaults {
 		if given[d.flag] {
 			continue
 		}

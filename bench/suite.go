@@ -28,6 +28,8 @@ var suites = []suite{
 	{"offered", (*bench).offered},
 	{"memory", (*bench).memory},
 	{"durability", (*bench).durability},
+	{"synced", selection((*options).synced)},
+	{"defaults", selection((*options).defaults)},
 	{"migration", (*bench).migration},
 	{"replication", (*bench).replication},
 	{commandsSuite, (*bench).commands},
@@ -36,7 +38,7 @@ var suites = []suite{
 }
 
 // throughputSuites are the suites that measure a selection of workloads.
-var throughputSuites = []string{headlineSuite, "pipelines", "types"}
+var throughputSuites = []string{headlineSuite, "pipelines", "types", "synced", "defaults"}
 
 func suiteNames() string {
 	var names []string

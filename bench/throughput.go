@@ -151,7 +151,7 @@ func (b *bench) compare(ctx context.Context, r workloadRun, contenders []contend
 // waitingPeers returns the contenders other than Ember with wait set, if the load writes to a shard
 // with a replica.
 func (b *bench) waitingPeers(r workloadRun, contenders []contender) (peers []contender) {
-	if writes := r.words[0] == "SET" || r.words[0] == "INCR"; !r.setup.Replica || !writes {
+	if writes := r.words[0] == "SET" || r.words[0] == "INCR"; !r.setup.Replica || !writes || b.short {
 		return nil
 	}
 	if !r.client.sequences {

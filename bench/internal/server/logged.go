@@ -12,11 +12,11 @@ import (
 // StartLoggedShard starts an empty primary and its replica, both with appendonly yes and
 // appendfsync everysec.
 func (f *Fleet) StartLoggedShard(ctx context.Context, kind string) (*Shard, error) {
-	return f.startLoggedShard(ctx, kind, nil)
+	return f.StartSetup(ctx, kind, Setup{Replica: true})
 }
 
-func (f *Fleet) startLoggedShard(ctx context.Context, kind string, settings []string) (*Shard, error) {
-	settings = append([]string{"--appendonly", "yes", "--appendfsync", "everysec"}, settings...)
+// startEmptyShard starts a primary and its replica, and waits until they are idle.
+func (f *Fleet) startEmptyShard(ctx context.Context, kind string, settings []string) (*Shard, error) {
 	if kind != Ember {
 		// By default, Redis waits five seconds for more replicas before a full sync.
 		settings = append(settings, "--repl-diskless-sync-delay", "0")
@@ -48,17 +48,26 @@ func (s *Shard) AwaitIdle(ctx context.Context) error {
 		return err
 	}
 	for _, node := range []*Server{s.Primary, s.Replica} {
-		if err := node.await(ctx, "became idle", loadLimit, func() bool {
-			info, err := node.Call(ctx, "INFO", "persistence", "replication")
-			return err == nil && !isRewriting(info) && !strings.Contains(info, "ember_in_sync_replicas:0")
-		}); err != nil {
-			return err
-		}
-		if err := filepath.WalkDir(node.command.Dir, syncFile); err != nil {
+		if err := node.awaitIdle(ctx, true); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// AwaitIdle is Shard.AwaitIdle for a server without a replica.
+func (s *Server) AwaitIdle(ctx context.Context) error { return s.awaitIdle(ctx, false) }
+
+func (s *Server) awaitIdle(ctx context.Context, replicated bool) error {
+	if err := s.await(ctx, "became idle", loadLimit, func() bool {
+		info, err := s.Call(ctx, "INFO", "persistence", "replication")
+		lacksReplica := replicated && strings.Contains(info, "ember_in_sync_replicas:0")
+		saving := strings.Contains(info, "rdb_bgsave_in_progress:1")
+		return err == nil && !isRewriting(info) && !saving && !lacksReplica
+	}); err != nil {
+		return err
+	}
+	return filepath.WalkDir(s.command.Dir, syncFile)
 }
 
 // isRewriting reports whether INFO persistence shows a running or scheduled rewrite.

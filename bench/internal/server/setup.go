@@ -17,13 +17,16 @@ type Setup struct {
 	TLS bool
 	// Password protects the default user.
 	Password bool
-	// Replica adds a replica, and turns on the log of both nodes. The other fields need it.
+	// Replica adds a replica, and turns on the log of both nodes with appendfsync everysec.
 	Replica bool
-	// FsyncAlways replaces appendfsync everysec.
+	// FsyncAlways turns on the log with appendfsync always.
 	FsyncAlways bool
-	// NodeTLS turns on TLS between the nodes. It needs TLS.
+	// Defaults leaves persistence as each server has it by default, with or without a replica.
+	Defaults bool
+	// NodeTLS turns on TLS between the nodes. It needs TLS and Replica.
 	NodeTLS bool
-	// Distant puts a round trip of 2 ms between the nodes. The clients stay beside the primary.
+	// Distant puts a round trip of 2 ms between the nodes, and needs Replica. The clients stay beside
+	// the primary.
 	Distant bool
 }
 
@@ -44,17 +47,30 @@ func (f *Fleet) StartSetup(ctx context.Context, kind string, setup Setup) (*Shar
 	if setup.NodeTLS {
 		settings = append(settings, "--tls-cluster", "yes", "--tls-replication", "yes")
 	}
-	if setup.FsyncAlways {
-		settings = append(settings, "--appendfsync", "always")
-	}
+	settings = append(settings, setup.persistence(kind)...)
 	if setup.Distant {
 		settings = append(settings, "--cluster-announce-ip", farHost)
 	}
 	if setup.Replica {
-		return f.startLoggedShard(ctx, kind, settings)
+		return f.startEmptyShard(ctx, kind, settings)
 	}
-	primary, err := f.Start(ctx, kind, append(settings, "--appendonly", "no")...)
+	primary, err := f.Start(ctx, kind, settings...)
 	return &Shard{Primary: primary, fleet: f}, err
+}
+
+// persistence returns the settings for the log and the dumps.
+func (s Setup) persistence(kind string) []string {
+	switch {
+	case s.Defaults && kind == Ember:
+		return []string{"--appendonly", "yes"} // its default, which Start would otherwise turn off
+	case s.Defaults:
+		return []string{"--save", "3600 1 300 100 60 10000"} // their default, likewise
+	case s.FsyncAlways:
+		return []string{"--appendonly", "yes", "--appendfsync", "always"}
+	case s.Replica:
+		return []string{"--appendonly", "yes", "--appendfsync", "everysec"}
+	}
+	return []string{"--appendonly", "no"}
 }
 
 // anyPort stands for a free port in the setting tls-port.

@@ -19,7 +19,8 @@ func (f *Fleet) StartSoakShard(ctx context.Context, kind string) (s *Shard, err 
 	if kind == Ember {
 		settings = []string{"--cluster-secret", rand.Text() + rand.Text()}
 	}
-	if s, err = f.startLoggedShard(ctx, kind, settings); err != nil {
+	settings = append(settings, Setup{Replica: true}.persistence(kind)...)
+	if s, err = f.startEmptyShard(ctx, kind, settings); err != nil {
 		return nil, err
 	}
 	s.isLarge = true
