@@ -60,6 +60,14 @@ func (m *Member[T]) Remove(ctx context.Context, id member.ID) error { return m.e
 // would stay for one shard. After an error the member is still running.
 func (m *Member[T]) Leave(ctx context.Context) error { return m.engine.Leave(ctx) }
 
+// SetReplicas changes the number of replicas of each shard, from 1 to 15. It returns once the cluster has
+// committed the number. The members then regroup in the background, which View().Shards() shows. It
+// refuses to raise the number beyond what the live members can hold, and any change while a member runs
+// release 0.8.0.
+func (m *Member[T]) SetReplicas(ctx context.Context, replicas int) error {
+	return m.engine.SetReplicas(ctx, replicas)
+}
+
 // SetMetadata changes the member's metadata. The views show it once it is committed.
 func (m *Member[T]) SetMetadata(metadata string) error { return m.engine.SetMetadata(metadata) }
 

@@ -55,11 +55,12 @@ type Options[T any] struct {
 	Insecure bool
 
 	// Replicas, from 1 to 15, is the number of members that keep a copy of a shard's state besides its
-	// primary. The default is 2. A write needs two members of its shard, unless Replicas is 1. All members
-	// must have the same number, and a cluster cannot change it.
+	// primary. The default is 2. A write needs two members of its shard, unless Replicas is 1. It counts
+	// only at the member that forms the cluster. [Member.SetReplicas] changes the number afterwards.
 	Replicas int
 	// Volatile says that the state may be lost. The members then keep it only in memory, so a shard
-	// loses it if all its in-sync members stop. All members must agree on it, and a cluster cannot change it.
+	// loses it if all its in-sync members stop. A volatile cluster becomes durable once all members have
+	// restarted without it, which View().Durable() reports. A durable one refuses a member that sets it.
 	Volatile bool
 	// Gateway keeps all state away from the member, which only finds the owners of keys and may be a
 	// voter. It never forms a cluster. A member that restarts as a gateway gives its place to a spare.

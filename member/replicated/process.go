@@ -82,6 +82,11 @@ func (p *Process[T]) Remove(id member.ID, done func(error)) { p.engine.Remove(id
 // Leave is [Member.Leave] with a callback. After it has succeeded, the Process does nothing more.
 func (p *Process[T]) Leave(done func(error)) { p.engine.Leave(done) }
 
+// SetReplicas is [Member.SetReplicas] with a callback. It fails while a member is joining.
+func (p *Process[T]) SetReplicas(replicas int, done func(error)) {
+	p.engine.SetReplicas(replicas, done)
+}
+
 // SetMetadata is [Member.SetMetadata].
 func (p *Process[T]) SetMetadata(metadata string) error { return p.engine.SetMetadata(metadata) }
 

@@ -7,8 +7,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// The member that forms a cluster commits Options.Replicas and Options.Durable together with the slots,
-// and they never change. A member that disagrees gets no view, so it never calls its service.
+// The member that forms a cluster commits Options.Replicas and Options.Durable together with the slots.
+// policy.go changes them later. A member that cannot work in its cluster gets no view, so it never calls
+// its service.
 
 func (o *Options) checkReplicas() error {
 	if o.Replicas < 0 || o.Replicas > maxReplicas {
@@ -27,11 +28,13 @@ func (p *Process) disagreement() error {
 		return fmt.Errorf("cluster %v has the format level %d, because a release before 0.5.0 has formed it, and replication needs 8: "+
 			"form a new cluster", state.Cluster, level)
 	}
-	if replicas := max(state.Policy().Members-1, 0); replicas != p.replicas {
-		return fmt.Errorf("Replicas is %d here, but %d in cluster %v, which cannot change it", p.replicas, replicas, state.Cluster)
-	}
-	if _, isDurable := state.Setting(durableSetting); isDurable != p.isDurable {
-		return fmt.Errorf("Volatile is %t here, but %t in cluster %v, which cannot change it", !p.isDurable, !isDurable, state.Cluster)
+	switch isReplicated := replicasOf(state) > 0; {
+	case isReplicated && p.placer == nil:
+		return fmt.Errorf("cluster %v replicates its state, so its members need package replicated", state.Cluster)
+	case !isReplicated && p.placer != nil:
+		return fmt.Errorf("cluster %v does not replicate its state, so its members need package member", state.Cluster)
+	case isDurable(state) && !p.isDurable:
+		return errStaysDurable
 	}
 	return nil
 }
@@ -52,20 +55,23 @@ func (p *Process) stopOnDisagreement() {
 	}
 }
 
+var errStaysDurable = errors.New("the cluster is durable, which cannot be turned off, so no member may set Volatile")
+
 // errNotDurable is compared by its text at the member that is refused, so the text must not change.
 var errNotDurable = errors.New("the cluster has Options.Durable, so each member needs that option, and release 0.8.0 or later")
 
 // onJoinRefused stops a starting member that would otherwise keep asking in vain.
 func (p *Process) onJoinRefused(reason error) {
 	if p.view == nil && reason.Error() == errNotDurable.Error() {
-		p.fatal = errors.New("the cluster is durable, so no member may set Volatile")
+		p.fatal = errStaysDurable
 	}
 }
 
 // refusesJoin implements membership.Options.RefusesJoin. A member without Options.Durable would
 // acknowledge writes without a data log.
 func (p *Process) refusesJoin(joining topology.Node) error {
-	if !p.isDurable || entryOf(&joining).isDurable {
+	state := p.node.State()
+	if isVolatile := isFormed(state) && !isDurable(state); isVolatile || !p.isDurable || entryOf(&joining).isDurable {
 		return nil
 	}
 	if p.placer.refused != joining.ID { // it keeps asking

@@ -141,7 +141,7 @@ func (b *balancer) lacking(state *topology.State, own topology.ShardID, isStatel
 // movesState reports whether a member's slots have state, which a member without State must not take from it.
 func movesState(state *topology.State, id topology.NodeID) bool {
 	n, _ := state.Node(id)
-	return entryOf(&n).movesState
+	return entryOf(&n).role == movesSlots
 }
 
 // shares returns how many slots are due to the shard of each live member, rounded down.

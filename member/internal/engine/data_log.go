@@ -222,8 +222,12 @@ func (l *dataLog) beginFullSync(at replication.Position) {
 	}
 }
 
-// reset logs that the state is empty, in the shard that the member is now in.
-func (l *dataLog) reset() { l.resetAt(l.machine.Applied()) }
+// reset logs that the state is empty, in the shard that the member is now in. l may be nil.
+func (l *dataLog) reset() {
+	if l != nil {
+		l.resetAt(l.machine.Applied())
+	}
+}
 
 func (l *dataLog) resetAt(at replication.Position) {
 	l.beginFullSync(at)

@@ -129,7 +129,11 @@ var LogPhases = []string{
 
 // InLogPhase reports whether the member is in one of LogPhases.
 func (p *Process) InLogPhase(phase string) bool {
-	switch l := p.replicator.log; phase {
+	l := p.replicator.log
+	if l == nil {
+		return false
+	}
+	switch phase {
 	case "rewrite: exporting":
 		return l.rewrite != nil && l.rewriteCursor().task != nil
 	case "rewrite: writing":
@@ -208,3 +212,15 @@ var PlantedLogBugs = map[string]func(p *Process){
 		PlantedReplicationBugs["a move commits before the target's replicas have the slots"](p)
 	},
 }
+
+// IsDurable reports whether a configuration is that of a durable cluster.
+var IsDurable = isDurable
+
+// AnnounceAsLastRelease makes a member look like one of release 0.8.0 to the others.
+func (p *Process) AnnounceAsLastRelease() {
+	p.settings.AnnounceClientTLSPort = int64(fixedReplicas)
+	p.step(p.node.Reconfigure)
+}
+
+// MayBecomeDurable is the condition for the change to a durable cluster.
+var MayBecomeDurable = mayBecomeDurable

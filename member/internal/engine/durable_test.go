@@ -197,18 +197,14 @@ func TestRemoveKeepsAShardWhoseInSyncMemberHasRestarted(t *testing.T) {
 	c.mustPass(t)
 }
 
-func TestMembersThatDisagreeOnDurableStopAndKeepTheirData(t *testing.T) {
+func TestVolatileMemberOfADurableClusterStopsAndKeepsItsData(t *testing.T) {
 	for _, test := range []struct {
-		clusterIsDurable bool
-		odd, want        string
+		odd, want string
 	}{
-		{true, "m3", "the directory has a data log, so the member needs package replicated, without Volatile"},
-		{true, "m4", "the cluster is durable, so no member may set Volatile"},
-		{false, "m3", "Volatile is false here, but true in cluster"},
-		{false, "m4", "Volatile is false here, but true in cluster"},
+		{"m3", "the directory has a data log, so the member needs package replicated, without Volatile"},
+		{"m4", "the cluster is durable, which cannot be turned off, so no member may set Volatile"},
 	} {
 		c := newDurableCounters(1, 2, 3)
-		c.options.Durable = test.clusterIsDurable
 		c.until(t, "a write of each key", func() bool { return len(c.mayStartEmpty) == 0 })
 		var log strings.Builder
 		c.configure = func(name string, o *engine.Options) {

@@ -13,7 +13,7 @@ import (
 //
 //	TLSPort          weight + 1, and durableFlag; a request to join has this field too
 //	Clients.Port     version
-//	Clients.TLSPort  1 if the member holds hearings, and 2 if it moves state instead of replicating it
+//	Clients.TLSPort  the role
 //	Hostname         the metadata, in metadataEncoding
 //
 // Release 0.8.0 reads the same fields, so the mapping must not change.
@@ -21,11 +21,19 @@ type entry struct {
 	weight    int
 	version   uint16
 	isDurable bool
-	// holdsHearings is only announced. Release 0.8.0 holds hearings if all voters and members of its shard do.
-	holdsHearings bool
-	// movesState is set for a member with member.Options.State. Release 0.8.0 neither announces nor reads it.
-	movesState bool
+	role      role
 }
+
+// A role says what a member does with state. Release 0.8.0 holds hearings if all voters and members of its
+// shard have a role.
+type role uint16
+
+const (
+	noRole        role = iota // it has no state, or has only just joined
+	fixedReplicas             // release 0.8.0 with Replicas: it stops if their number changes, and sends no backup
+	movesSlots                // it has member.Options.State
+	replicates
+)
 
 const durableFlag = 1 << 14
 
@@ -35,17 +43,12 @@ func (e entry) announce(s *membership.Settings) {
 		s.AnnounceTLSPort |= durableFlag
 	}
 	s.AnnounceClientPort = int64(e.version)
-	switch {
-	case e.holdsHearings:
-		s.AnnounceClientTLSPort = 1
-	case e.movesState:
-		s.AnnounceClientTLSPort = 2
-	}
+	s.AnnounceClientTLSPort = int64(e.role)
 }
 
 func entryOf(n *topology.Node) entry {
 	e := entry{weight: defaultWeight, version: n.Clients.Port, isDurable: n.TLSPort&durableFlag != 0}
-	e.movesState = n.Clients.TLSPort == 2
+	e.role = role(n.Clients.TLSPort)
 	if n.TLSPort != 0 { // releases before 0.7.0 have stored no weight
 		e.weight = int(n.TLSPort&^durableFlag) - 1
 	}

@@ -33,7 +33,8 @@ type local struct {
 	// fatal stops the member in the current step.
 	fatal error
 
-	// replicas is Options.Replicas, and isDurable Options.Durable.
+	// replicas is the cluster's number, or Options.Replicas until there is a cluster. isDurable is
+	// Options.Durable, so the cluster may still be volatile.
 	replicas  int
 	isDurable bool
 	// duties is nil without Options.Replicas.

@@ -45,6 +45,8 @@ type mover struct {
 	// which only cause another Drop after a restart.
 	mustSave, maySave bool
 	holdings          holdings
+	// hasSetWhole is set once setWhole has appended a record in this term.
+	hasSetWhole bool
 
 	// dropping and emptying are the two kinds of work that no move waits for.
 	dropping, emptying chore

@@ -103,7 +103,7 @@ func TestMembersThatGetReplicasByMistakeKeepTheirData(t *testing.T) {
 	s.options.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	s.options.Replicas, s.options.Lease = 2, 0
 	s.Run(5 * time.Second)
-	if !strings.Contains(log.String(), "Replicas is 2 here, but 0 in cluster") {
+	if !strings.Contains(log.String(), "does not replicate its state") {
 		t.Errorf("the log does not name the mistake:\n%s", &log)
 	}
 	s.options = correct

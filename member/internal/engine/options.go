@@ -112,8 +112,12 @@ func (o *Options) settings() (s membership.Settings, err error) {
 	if err != nil {
 		return s, err
 	}
-	own := entry{weight: weight, version: o.Version, isDurable: o.Durable, holdsHearings: o.Replicas > 0}
-	own.movesState = o.State != nil && o.Replicas == 0
+	own := entry{weight: weight, version: o.Version, isDurable: o.Durable}
+	if o.Replicas > 0 {
+		own.role = replicates
+	} else if o.State != nil {
+		own.role = movesSlots
+	}
 	own.announce(&s)
 	return s, announceMetadata(&s, o.Metadata)
 }

@@ -21,7 +21,9 @@ import (
 //
 // The leader's proposals apply only to the version for which they were planned.
 type placer struct {
-	local      *local
+	local *local
+	// formsWith is Options.Replicas.
+	formsWith  int
 	outages    planner.Outages
 	steadiness planner.Steadiness
 	warningLog planner.WarningLog
@@ -63,6 +65,7 @@ func (pl *placer) advance(isServing bool) {
 	}
 	l := pl.local
 	pl.recordHealth()
+	pl.logPolicy()
 	pl.seen, pl.nextAt = l.node.State(), l.at.Now+balanceInterval
 	if l.at.Now >= pl.warningLog.Deadline() {
 		pl.warningLog.Write(&l.at, pl.layout().Risks())
@@ -107,12 +110,19 @@ func (pl *placer) layout() *planner.Layout {
 			state, _ = state.Apply(topology.SetDraining(n.ID, true))
 		}
 	}
+	if limit, regroups := pl.shardLimit(); regroups {
+		state, _ = state.Apply(topology.SetSetting{Name: shardsSetting, Value: strconv.Itoa(limit)})
+	}
 	// The hostname has a member's metadata.
 	return planner.Options{Volatile: true, PrimariesByMachine: true, NamesByAddress: true}.NewLayout(state, pl.condition)
 }
 
 // repair proposes the planner's next change of the shards' members.
 func (pl *placer) repair() {
+	if setting, isDue := pl.dueSetting(); isDue { // after a failure, the next round tries again
+		pl.proposing = pl.local.node.Propose(pl.seen.Guard(setting), func(topology.Result, error) { pl.proposing = false }) == nil
+		return
+	}
 	change := pl.layout().Next()
 	if change == nil || change.Command.Kind() == topology.KindBeginMigration {
 		return
@@ -246,12 +256,12 @@ func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 	for _, id := range shard.InSync {
 		// A live member that has restarted takes over by itself, unless it has lost its data log.
 		isOnlyHeir := len(shard.InSync) == 2 && pl.local.node.Health(id) == topology.Alive
-		if id != shard.Primary && (hasCopy(state, shard, id) || pl.local.isDurable && !isOnlyHeir) {
+		if id != shard.Primary && (hasCopy(state, shard, id) || isDurable(state) && !isOnlyHeir) {
 			return nil, fmt.Errorf("member: %v has the shard's state, and takes over if it runs; if it is gone too, remove it first", id)
 		}
 	}
 	// An in-sync member may have the only copy of acknowledged writes, so it comes first, whatever its weight.
-	isInSync := func(n topology.Node) bool { return pl.local.isDurable && slices.Contains(shard.InSync, n.ID) }
+	isInSync := func(n topology.Node) bool { return isDurable(state) && slices.Contains(shard.InSync, n.ID) }
 	var heirs []topology.Node
 	for _, n := range state.Nodes() {
 		isFit := pl.local.node.Health(n.ID) == topology.Alive && (weightOf(n) > 0 || isInSync(n))
@@ -273,18 +283,4 @@ func (pl *placer) replacement(shard *topology.Shard) (topology.Command, error) {
 		Shard: shard.ID, Epoch: after.Epoch, Revision: after.Revision, Primary: heir.ID, Since: heir.Boot,
 		InSync: []topology.InSyncReplica{{Node: heir.ID, Boot: heir.Boot}}, Unclean: true,
 	}), nil
-}
-
-// durableSetting is set in a cluster with Options.Durable.
-const durableSetting = "member-durable"
-
-// policySettings returns the settings with which a member forms a cluster.
-func (o *Options) policySettings() (settings []topology.Setting) {
-	if o.Replicas > 0 {
-		settings = []topology.Setting{{Name: "cluster-shards", Value: "auto"}, {Name: "cluster-replicas", Value: strconv.Itoa(o.Replicas)}}
-	}
-	if o.Durable {
-		settings = append(settings, topology.Setting{Name: durableSetting, Value: "yes"})
-	}
-	return settings
 }

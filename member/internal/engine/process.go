@@ -146,6 +146,7 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 	}
 	if p.placer != nil {
 		p.initDuties()
+		p.placer.followPolicy()
 	}
 	if err := p.recoverState(ctx); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
@@ -162,9 +163,8 @@ func (p *Process) initSharding(options *Options, env environment) error {
 	p.balancer.enabled, p.leasing.duration, p.forgetter.after = options.Balance, options.Lease, options.ForgetAfter
 	p.replicas, p.isDurable = options.Replicas, options.Durable
 	if options.Replicas > 0 {
-		p.placer = &placer{local: &p.local}
+		p.placer = &placer{local: &p.local, formsWith: options.Replicas}
 		p.timing = replication.DefaultOptions()
-		p.timing.Minimum = min(options.Replicas, 2) // so a shard takes writes while one member is down
 		p.timing.Always = options.Durable
 		p.balancer.enabled = false // the planner decides which slots move
 	}
@@ -446,7 +446,6 @@ func (p *Process) stop() {
 type nodeHost struct{ p *Process }
 
 func (h nodeHost) ServingChanged()                   { h.p.healthChanged = true }
-func (h nodeHost) Installed(*topology.State)         { h.p.replicator.follow() }
 func (nodeHost) Release()                            {}
 func (nodeHost) Heard(wire.NodeID, topology.Stamp)   {}
 func (nodeHost) Held() (held slots.Set, loaded bool) { return held, true }
@@ -457,6 +456,11 @@ func (nodeHost) ReleasingChanged()                   {}
 func (h nodeHost) Consult(_ topology.Command, done func(error)) { done(h.p.mayForm()) }
 func (h nodeHost) RefusesJoin(joining topology.Node) error      { return h.p.refusesJoin(joining) }
 func (h nodeHost) JoinRefused(reason error)                     { h.p.onJoinRefused(reason) }
+
+func (h nodeHost) Installed(*topology.State) {
+	h.p.placer.followPolicy()
+	h.p.replicator.follow()
+}
 
 func (h nodeHost) Ignores(other topology.Party, from netip.AddrPort) bool {
 	return h.p.ignores(other, from)

@@ -24,7 +24,8 @@ func (p *Process) recoverState(ctx context.Context) error {
 	case err != nil || !found:
 		return err
 	case p.replicator == nil || p.replicator.log == nil:
-		return errors.New("the directory has a data log, so the member needs package replicated, without Volatile")
+		return errors.New("the directory has a data log, so the member needs package replicated, without Volatile: " +
+			"durability cannot be turned off")
 	}
 	if err := p.disagreement(); err != nil {
 		return err
@@ -94,7 +95,9 @@ func (r *replicator) resume(start *replication.Start) error {
 	default:
 		err = r.checkCluster(state.Cluster)
 	}
-	if l.resume(start, own.ID) {
+	if !r.isDurable() { // see mayBecomeDurable
+		l.recovered = recoveredEntries{}
+	} else if l.resume(start, own.ID) {
 		r.shard = own // so that follow discards nothing
 		r.mover.keepLabels()
 	}
@@ -102,11 +105,11 @@ func (r *replicator) resume(start *replication.Start) error {
 	start.Void = own.Primary != start.Self && l.syncedEnd().Epoch == 0
 	start.Since = l.header().since
 	// It must go on looking after a restart, so an empty log does not count as intact.
-	if isEmpty := l.syncedEnd().Epoch == 0 && r.mover.servedSlots().Empty(); isEmpty {
+	if isEmpty := l.syncedEnd().Epoch == 0 && r.mover.servedSlots().Empty(); isEmpty || !r.isDurable() {
 		start.Since = start.Boot
 	}
 	start.SyncLog = func() bool { return l.unsynced() == 0 }
-	start.HasOldCopy = func() bool { return r.isReceiving && l.hasOldCopy() }
+	start.HasOldCopy = func() bool { return r.isReceiving && r.isDurable() && l.hasOldCopy() }
 	start.ReadLog = l.readAfter
 	return err
 }

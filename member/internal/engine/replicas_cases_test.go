@@ -333,8 +333,8 @@ func TestReplicaNamesItsPrimary(t *testing.T) {
 	}
 }
 
-func TestMemberWithAnotherNumberOfReplicasStops(t *testing.T) {
-	for _, counts := range [][2]int{{2, 1}, {2, 0}, {0, 2}} {
+func TestMemberOfTheOtherPackageStops(t *testing.T) {
+	for _, counts := range [][2]int{{2, 0}, {0, 2}} {
 		c := newCounters(1, counts[0], 3)
 		odd, called := "m4", false
 		c.configure = func(name string, o *engine.Options) {
@@ -356,7 +356,7 @@ func TestMemberWithAnotherNumberOfReplicasStops(t *testing.T) {
 			} else {
 				c.fault(t, sim.FaultKill, time.Millisecond, odd)
 			}
-			want := fmt.Sprintf("Replicas is %d here, but %d in cluster", counts[1], counts[0])
+			want := "its state, so its members need package"
 			c.RunUntil(c.Now()+time.Minute, func() bool { return strings.Contains(log.String(), want) })
 			c.fault(t, sim.FaultKill, 0, odd)
 			c.Run(c.Now() + time.Second)

@@ -230,7 +230,7 @@ func (s *counter) add(key string) {
 		value, _ := strconv.Atoi(string(result))
 		operation.Return(value)
 		c.unanswered[key]--
-		if c.writes++; s.isDurable {
+		if c.writes++; s.isDurable && s.View().Durable() {
 			c.acknowledged[key] = max(c.acknowledged[key], value)
 		}
 		c.longestGap, c.writtenAt = max(c.longestGap, c.Now()-c.writtenAt), c.Now()
@@ -330,7 +330,7 @@ func (c *counters) onConfiguration(state *topology.State) {
 	if last != nil && state.Version <= last.Version {
 		return
 	}
-	if c.newest = state; last == nil || c.options.Durable {
+	if c.newest = state; last == nil || engine.IsDurable(last) {
 		return
 	}
 	for _, shard := range last.Shards() {
@@ -394,7 +394,7 @@ func (c *counters) isWhole() bool {
 	}
 	isWhole := !slices.ContainsFunc(counterKeys, func(key string) bool {
 		names := c.shardOf(key)
-		return len(names) != c.options.Replicas+1 || c.member(names[0]).Read(key, func() {}, func(error) {}) != nil
+		return len(names) != c.newest.Policy().Members || c.member(names[0]).Read(key, func() {}, func(error) {}) != nil
 	})
 	c.wasWhole = c.wasWhole || isWhole
 	return isWhole

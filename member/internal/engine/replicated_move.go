@@ -62,6 +62,7 @@ func (m *mover) endTerm() {
 		t.watch = stallWatch{t.progress.Load(), m.now()} // the applier watches it from now on
 	}
 	m.dropping, m.emptying = chore{}, chore{}
+	m.hasSetWhole = false
 	m.touch()
 }
 
@@ -73,10 +74,19 @@ func (m *mover) appendDrops(set slots.Set) {
 	}
 }
 
-// setWhole changes labels.wholeCopies at all members of the shard, if they have data logs.
+// setWhole changes labels.wholeCopies at all members of the shard, if this one has a data log. A
+// primary without one does not maintain them, so each term begins by correcting them.
 func (m *mover) setWhole(served, imported slots.Set) {
+	if !m.local.isDurable {
+		return
+	}
 	whole := wholeCopies{served, imported}
-	if m.local.isDurable && whole != m.labels.wholeCopies {
+	if !m.hasSetWhole {
+		labeled := m.labels.copies.slots()
+		whole = wholeCopies{served.Intersect(labeled), imported.Intersect(labeled)}
+	}
+	if !m.hasSetWhole || whole != m.labels.wholeCopies {
+		m.hasSetWhole = true
 		m.labels.wholeCopies = whole
 		m.shard.append(newWholeRecord(whole))
 	}

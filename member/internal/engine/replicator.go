@@ -115,20 +115,21 @@ func (r *replicator) follow() {
 	node, before := r.local.node, r.shard
 	r.dirty = true
 	r.shard, _ = node.State().ShardOf(node.ID())
+	r.configureMachine()
 	r.machine.Follow(r.local.at.Now, node.State())
 	if r.machine.Status().BootReused {
 		r.local.fatal = errors.New("the directory is an older copy of this member's: start it with an empty one")
 	}
 	isPrimary, staysInShard := r.machine.PrimaryTerm() != 0, r.shard.ID == before.ID
 	lacksState := isPrimary && r.machine.Incomplete()
-	if lacksState && r.log != nil {
+	if lacksState && r.isDurable() {
 		if staysInShard && r.log.hasOldCopy() {
 			r.local.fatal = errNeedsOldCopy
 			return
 		}
 		lacksState = r.machine.HasNoLogToChoose() // another member's disk may have a state
 	}
-	if lacksState || isPrimary && r.log == nil && hasLostAllCopies(node.State(), &r.shard) {
+	if lacksState || isPrimary && !r.isDurable() && hasLostAllCopies(node.State(), &r.shard) {
 		_ = r.machine.TakeOver() // no other member has anything to wait for
 	}
 	term := r.machine.PrimaryTerm()
@@ -139,10 +140,11 @@ func (r *replicator) follow() {
 	r.term = term
 	beginsEpoch := beginsTerm && r.machine.Epoch() != 0
 	switch {
-	case r.log == nil:
+	case !r.isDurable():
 		// A member that was not in sync may lack any write. The service must learn of such a loss.
 		if inheritsLoss := beginsEpoch && !isListed(&before, node.ID(), node.Boot()); inheritsLoss || !staysInShard {
 			r.discard()
+			r.log.reset()
 		}
 	case lacksState || !staysInShard:
 		r.discard()
@@ -151,6 +153,9 @@ func (r *replicator) follow() {
 		r.local.logger.Warn("the shard goes on from the state of this member, which was not in sync and may lack acknowledged writes")
 	}
 }
+
+// isDurable reports whether the member's data log counts after a restart.
+func (r *replicator) isDurable() bool { return r.log != nil && isDurable(r.local.node.State()) }
 
 // isListed reports whether a boot of a member is in a shard's in-sync set.
 func isListed(shard *topology.Shard, id topology.NodeID, boot uint64) bool {

@@ -44,7 +44,7 @@ func (r *replicator) holdsState() bool {
 
 // warnOfLoss logs if the shard's state may end with this member, which stops now.
 func (r *replicator) warnOfLoss() {
-	if !r.holdsState() || r.log != nil {
+	if !r.holdsState() || r.isDurable() {
 		return
 	}
 	l := r.local

@@ -179,3 +179,11 @@ func (v *View) shardOf(id ID) (topology.Shard, bool) {
 	}
 	return v.state.ShardOf(v.state.Nodes()[i].ID)
 }
+
+// Replicas returns the number of replicas that each shard should have besides its primary. It is 0 in a
+// cluster of package member.
+func (v *View) Replicas() int { return replicasOf(v.state) }
+
+// Durable reports whether every acknowledged write, also an earlier one, survives a power loss of all
+// members. Once it is true, it stays true. It is false in a cluster of package member.
+func (v *View) Durable() bool { return isDurable(v.state) }
