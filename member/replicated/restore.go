@@ -24,8 +24,9 @@ func Restore(ctx context.Context, dir string, from ...string) error {
 	return engine.Restore(ctx, dir, from...)
 }
 
-// CheckBackup loads a backup into new values with [State.Import] and [State.Apply], as a restored member
-// would. It fails if the backup is damaged, an import fails, or an entry gives another result than it did.
+// CheckBackup loads a backup into new values with [State.Import], as a restored member would. It fails if the
+// backup is damaged, an import fails, or an entry in a backup of release 0.8.0 gives another result than it did. It
+// returns [ErrMissingSlots] unless the backup has all slots.
 // It then calls check, unless that is nil, for each slot that has a state. It needs the memory for that state.
 func CheckBackup[T any, P State[T]](ctx context.Context, dir string, check func(slot int, state *T) error) error {
 	s := &service[T, P]{states: &table[T]{}}

@@ -65,7 +65,7 @@ func TestChangedApplyFailsAStartAndTheCheckOfABackup(t *testing.T) {
 	expectResult(t, m, transfer{ID: "1", To: ann, Amount: 10}, "10")
 	must(t, errors.Join(m.Backup(limited(t), backup), m.Close()))
 	expectRefusal(t, startError(t, replicated.Options[frozenLedger]{Dir: dir}), "Most likely Apply has changed")
-	expectRefusal(t, replicated.CheckBackup[frozenLedger](limited(t), backup, nil), "Apply gives another result")
+	expectRefusal(t, replicated.CheckBackup[frozenLedger](limited(t), dir, nil), "Apply gives another result")
 	expectRefusal(t, replicated.CheckBackup(limited(t), backup, func(slot int, l *ledger) error {
 		return fmt.Errorf("slot %d has %d", slot, l.Balances[ann])
 	}), fmt.Sprintf("slot %d has 10", member.SlotOf(ann)))

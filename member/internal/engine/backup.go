@@ -2,97 +2,102 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"time"
+	"regexp"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/storage"
 )
 
-// A backup is a data log with a single snapshot, and so is the result of a restore. Both are made from
-// the records of other logs, without the service.
+// A backup is a directory with several parts, usually one for each shard. Each is a data log with a single
+// snapshot, and each slot is in exactly one. A part names its slots only at its end, so Restore finds out
+// which are missing after an interruption. A backup of release 0.8.0 and the result of Salvage are one data log.
 
-var errNoSlots = errors.New("member: Backup needs a primary with slots, and this member is a replica or a spare")
+// backupName and a number from 1 begin the names of a part's files.
+const backupName = "member-backup"
 
-// Backup copies the state of the member's shard into a new or empty directory, for [Restore]. The
-// copy has every write that the shard has acknowledged before the call. Backup needs
-// a member that serves slots: call it at each for which [View.SlotsOf] is not empty.
-//
-// Backup waits for a failover. It then reads the member's data log, so requests do not wait for it. After
-// an error it leaves no backup.
+var backupFile = regexp.MustCompile(`^(` + backupName + `\d+)(-\d{6,}\.wal|\.end)$`)
+
+// backupParts returns the names of the parts in a directory.
+func backupParts(dir storage.Directory) (parts []string, err error) {
+	names, err := dir.List()
+	for _, name := range names {
+		if match := backupFile.FindStringSubmatch(name); match != nil && !slices.Contains(parts, match[1]) {
+			parts = append(parts, match[1])
+		}
+	}
+	return parts, err
+}
+
+// Backup copies the state of all shards into a new or empty directory, for [Restore]. The copy has every
+// write that was acknowledged before the call. It waits for moves and failovers, and leaves no backup after
+// an error.
 func (m *Member) Backup(ctx context.Context, dir string) error {
-	if !m.process.isDurable { // that never changes
-		return m.backUpFromMemory(ctx, dir)
-	}
-	source, err := m.awaitBackup(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = m.do(func(p *Process) { p.step(func() { p.replicator.log.endBackup() }) }) }()
-	err = fillDirectory(dir, func(target storage.Directory) error { return source.backUp(ctx, target) })
-	if errors.Is(err, fs.ErrClosed) {
-		return ErrNotRunning
-	} else if err != nil {
+	return writeBackup(dir, func(target storage.Directory) error {
+		return backUp(target, func(wanted slots.Set, shard topology.ShardID) (*batch, error) { return m.fetch(ctx, wanted, shard) })
+	})
+}
+
+func writeBackup(dir string, fill func(storage.Directory) error) error {
+	if err := fillDirectory(dir, fill); err != nil {
 		return fmt.Errorf("member: cannot back up to %s: %w", dir, err)
 	}
 	return nil
 }
 
-// awaitBackup waits until the member serves, because it may lack acknowledged writes before.
-func (m *Member) awaitBackup(ctx context.Context) (source *logSource, err error) {
-	for {
-		if m.do(func(p *Process) { source, err = p.beginBackup() }) != nil {
-			return nil, ErrNotRunning
-		}
-		if !errors.Is(err, errNotServing) {
-			return source, err
-		}
-		select {
-		case <-time.After(moveInterval):
-		case <-ctx.Done():
-			return nil, fmt.Errorf("member: cannot back up, because %w: %w", err, ctx.Err())
-		}
+// fetch waits for the outcome of a fetch.
+func (m *Member) fetch(ctx context.Context, wanted slots.Set, shard topology.ShardID) (*batch, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	ended := make(chan struct{})
+	f := &fetch{wanted: wanted, shard: shard, done: func() { close(ended) }}
+	if m.do(func(p *Process) { p.beginFetch(f) }) != nil {
+		return nil, ErrNotRunning
+	}
+	select {
+	case <-ended:
+		return f.result, f.err
+	case <-ctx.Done():
+		_ = m.do(func(p *Process) { p.backups.remove(f) }) // it may have stopped
+		return nil, fmt.Errorf("it waits for the primary of some of the slots %v: %w", wanted, ctx.Err())
+	case <-m.runner.Done():
+		return nil, ErrNotRunning
 	}
 }
 
-func (p *Process) beginBackup() (*logSource, error) {
-	r := p.replicator
-	switch {
-	case p.owned().Empty():
-		return nil, errNoSlots
-	case !r.isLeased() || r.log.awaitsFullSync():
-		return nil, errNotServing
+// backUp writes batches until it has all slots. fetch returns the next, from the given shard if that owns one
+// of the wanted slots.
+func backUp(target storage.Directory, fetch func(wanted slots.Set, shard topology.ShardID) (*batch, error)) error {
+	wanted := allSlots
+	next, err := fetch(wanted, topology.ShardID{})
+	for part := 1; next != nil && err == nil; part++ {
+		// The part has at least the shard's writes up to its first batch, so Restore compares it as of then.
+		header, at, writtenAt := next.header, next.at, next.provenance.writtenAt
+		err = writeSnapshot(target, fmt.Sprint(backupName, part), header, func(take func(record) error) (_ replication.Position, err error) {
+			var served slots.Set
+			for next != nil && next.header == header {
+				origin := provenance{version: next.provenance.version, writtenAt: writtenAt}
+				in := intake{take: take}
+				if err := take(origin.record()); err != nil {
+					return at, err
+				}
+				if err := in.takePage(next.records); err != nil {
+					return at, err
+				}
+				served = served.Union(next.slots)
+				wanted = wanted.Subtract(next.slots)
+				if wanted.Empty() {
+					next = nil
+				} else if next, err = fetch(wanted, header.shard); err != nil {
+					return at, err
+				}
+			}
+			return at, take(newWholeRecord(wholeCopies{served: served}))
+		})
 	}
-	return r.log.beginBackup(), nil
-}
-
-func (l *dataLog) endBackup() { l.backups-- }
-
-// beginBackup returns the synced records, and keeps them until endBackup.
-func (l *dataLog) beginBackup() *logSource {
-	l.backups++
-	index := logIndex{header: l.index.header, base: l.synced.base, last: l.synced.last}
-	return &logSource{index: index, read: func(first, last uint64, visit logVisitor) error {
-		for number := first; number <= last; {
-			records, err := l.file.Read(number, l.sizes.page)
-			for i := 0; i < len(records) && err == nil; i++ {
-				err = visit(number, records[i])
-				number++
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}}
-}
-
-func (s *logSource) backUp(ctx context.Context, target storage.Directory) error {
-	header := logHeader{cluster: s.index.header.cluster, shard: s.index.header.shard}
-	return writeSnapshot(target, header, func(take func(record) error) (replication.Position, error) {
-		err := s.replay(ctx, take)
-		return s.end, err
-	})
+	return err
 }

@@ -113,12 +113,11 @@ func TestRaceRewritesBackupsAndARestartOfAll(t *testing.T) {
 	awaitInSync(t, b)
 	before := countOf(t, "a", a)
 	backup := filepath.Join(t.TempDir(), "backup")
-	err := a.Backup(t.Context(), backup)
+	err := b.Backup(t.Context(), backup)
 	counts := stop()
 	if err != nil {
 		t.Fatal(err)
 	}
-	expectError(t, b.Backup(t.Context(), t.TempDir()), "this member is a replica or a spare")
 	expectError(t, a.Backup(t.Context(), backup), "the directory is not empty")
 	closeAll(t, b, a)
 	expectCounts(t, counts, restartAll(t, a, b)...)
@@ -145,7 +144,7 @@ func TestRestoreTakesEachSlotFromItsLatestCopy(t *testing.T) {
 		}
 	}
 	awaitInSync(t, all...)
-	var backups, dirs []string
+	var dirs []string
 	for _, s := range all {
 		dirs = append(dirs, s.options.Dir)
 		for i, key := range tallyKeys {
@@ -154,16 +153,12 @@ func TestRestoreTakesEachSlotFromItsLatestCopy(t *testing.T) {
 			}
 		}
 	}
-	for _, s := range all {
-		if view := s.View(); len(view.SlotsOf(view.Self)) > 0 {
-			backups = append(backups, t.TempDir())
-			if err := s.Backup(t.Context(), backups[len(backups)-1]); err != nil {
-				t.Fatal(err)
-			}
-		}
+	backup := t.TempDir()
+	if err := all[3].Backup(t.Context(), backup); err != nil {
+		t.Fatal(err)
 	}
 	closeAll(t, all...)
-	expectCounts(t, counts, restoreAndStart(t, append([]string{early}, backups...)...))
+	expectCounts(t, counts, restoreAndStart(t, early, backup))
 
 	restored := restoreAndStart(t, append(dirs, early)...)
 	replica := startTallyWith(t, durableOptions(t.TempDir(), restored), 0)
@@ -175,7 +170,18 @@ func TestRestoreTakesEachSlotFromItsLatestCopy(t *testing.T) {
 	}
 
 	partial := t.TempDir()
-	if err := engine.Restore(t.Context(), partial, backups[1]); !errors.Is(err, engine.ErrMissingSlots) {
+	lost, _ := filepath.Glob(filepath.Join(backup, "member-backup2*"))
+	for _, name := range lost {
+		if err := os.Remove(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	checked := &tally{}
+	service := &engine.State{Apply: checked.apply, Import: checked.load, Drop: checked.drop}
+	if err := engine.CheckBackup(t.Context(), backup, service); !errors.Is(err, engine.ErrMissingSlots) {
+		t.Errorf("the check of a backup without one part gives %v", err)
+	}
+	if err := engine.Restore(t.Context(), partial, backup); !errors.Is(err, engine.ErrMissingSlots) {
 		t.Fatalf("a restore of one shard gives %v", err)
 	}
 	s, kept := startTallyWith(t, durableOptions(partial, nil), 0), 0
@@ -239,7 +245,7 @@ type interruption struct {
 }
 
 func (i *interruption) Err() error {
-	if _, err := os.Stat(filepath.Join(i.dir, engine.DataLogName+"-000001.wal")); err == nil {
+	if logs, _ := filepath.Glob(filepath.Join(i.dir, "member-*-000001.wal")); len(logs) > 0 {
 		i.once.Do(func() { i.err = errors.Join(context.Canceled, os.CopyFS(i.dir, i.files)) })
 	}
 	return i.err
@@ -248,7 +254,11 @@ func (i *interruption) Err() error {
 func TestFailedBackupOrRestoreRemovesOnlyItsOwnFiles(t *testing.T) {
 	t.Parallel()
 	a, backup := startTallyWith(t, durableOptions(t.TempDir(), nil), 0), t.TempDir()
-	addEach(t, a)
+	for _, key := range tallyKeys { // several batches, each of several parts
+		if _, err := a.Write(t.Context(), "blob"+key, []byte(strings.Repeat("x", 400_000))); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err := a.Backup(t.Context(), backup); err != nil {
 		t.Fatal(err)
 	}

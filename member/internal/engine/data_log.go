@@ -49,8 +49,6 @@ type dataLog struct {
 
 	// rewrite is the cursor of the running rewrite, or nil.
 	rewrite pageSource
-	// backups counts the backups that are reading the log. No record is released meanwhile.
-	backups int
 }
 
 // A loggedShard is what a data log needs from the replicator.
@@ -258,10 +256,7 @@ func (l *dataLog) flush() {
 	if l.machine == nil || l.running != nil {
 		return
 	}
-	// A backup may begin during this sync, and then reads from the snapshot that is synced now.
-	if l.backups == 0 {
-		l.driver.Release(l.synced.base.first)
-	}
+	l.driver.Release(l.synced.base.first)
 	if work, _ := l.driver.Next(l.local.at.Now); work != logdriver.Sync {
 		return
 	}

@@ -160,13 +160,19 @@ func HasPendingRecord(dir storage.Directory) (has bool) {
 	}) == nil && has
 }
 
-// BeginBackup is Member.Backup for a simulated disk. The function that it returns does the copying.
-func (p *Process) BeginBackup() (finish func(target storage.Directory) error, err error) {
-	source, err := p.beginBackup()
-	return func(target storage.Directory) error {
-		p.replicator.log.backups--
-		return source.backUp(context.Background(), target)
-	}, err
+// BackUp is Member.Backup for a simulated disk. await must run the simulation until the condition holds, and
+// report whether it does.
+func (p *Process) BackUp(target storage.Directory, await func(condition func() bool) bool) error {
+	return backUp(target, func(wanted slots.Set, shard topology.ShardID) (*batch, error) {
+		hasEnded := false
+		f := &fetch{wanted: wanted, shard: shard, done: func() { hasEnded = true }}
+		p.beginFetch(f)
+		if !await(func() bool { return hasEnded }) {
+			p.backups.remove(f)
+			return nil, context.DeadlineExceeded
+		}
+		return f.result, f.err
+	})
 }
 
 // RestoreInto is Restore for simulated disks, of which some may have no data log yet. It gives the result to
@@ -175,8 +181,12 @@ func RestoreInto(service *State, target storage.Directory, from ...storage.Direc
 	ctx := context.Background()
 	var sources []*logSource
 	for _, dir := range from {
-		if !errors.Is(newLogSource("a disk", dir).inspect(ctx), errNoSnapshot) {
-			sources = append(sources, newLogSource("a disk", dir))
+		probes, _ := sourcesIn("a disk", dir)
+		fresh, _ := sourcesIn("a disk", dir)
+		for i := range min(len(probes), len(fresh)) {
+			if !errors.Is(probes[i].inspect(ctx), errNoSnapshot) {
+				sources = append(sources, fresh[i])
+			}
 		}
 	}
 	if missing, err = restore(ctx, target, sources); err != nil {

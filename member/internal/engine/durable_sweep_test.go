@@ -42,6 +42,8 @@ type disks struct {
 	tornTails int
 	logged    logCounter
 	backups   []storage.Directory
+	// volatile are the hosts that boot without Options.Durable.
+	volatile map[string]bool
 	// hasSoundDisks is set until a disk may fail a read.
 	hasSoundDisks bool
 }
@@ -150,20 +152,106 @@ func (c *counters) checkRestoreOfAll() {
 	c.checkRestore(c.acknowledged, from...)
 }
 
-// backUp makes a backup of the only shard that takes some time, and checks it.
-func (c *counters) backUp(t *testing.T, duration time.Duration) {
-	t.Helper()
-	least, target := maps.Clone(c.acknowledged), newSimulatedDisk()
-	finish, err := c.member(c.primary()).BeginBackup()
+// backUp makes a backup at a member, and checks it if that succeeds. It calls between before each batch.
+func (c *counters) backUp(name string, between func()) error {
+	m, least, target := c.member(name), maps.Clone(c.acknowledged), newSimulatedDisk()
+	err := m.BackUp(target, func(hasEnded func() bool) bool {
+		between()
+		c.RunUntil(c.Now()+20*time.Second, func() bool { return hasEnded() || c.member(name) != m })
+		return hasEnded() && c.member(name) == m
+	})
 	if err == nil {
-		c.Run(c.Now() + duration)
-		err = finish(target)
+		c.checkRestore(least, target)
+		c.backups = append(c.backups, target)
 	}
-	if err != nil {
+	return err
+}
+
+func (c *counters) mustBackUp(t *testing.T) {
+	t.Helper()
+	if err := c.backUp(c.primary(), func() {}); err != nil {
 		t.Fatal(err)
 	}
-	c.checkRestore(least, target)
-	c.backups = append(c.backups, target)
+}
+
+// roll restarts the members in turn, after a change of their options. It calls between after each.
+func (c *counters) roll(t *testing.T, change func(name string), between func()) {
+	for _, name := range c.names {
+		change(name)
+		if c.member(name) == nil {
+			c.RunUntil(c.Now()+10*time.Second, func() bool { return c.member(name) != nil })
+		}
+		if c.member(name) != nil {
+			c.close(t, name, time.Millisecond)
+		}
+		c.Run(c.Now() + 100*time.Millisecond)
+		between()
+	}
+}
+
+// turnDurable rolls a volatile cluster, and may cut the power of some members halfway.
+func (c *counters) turnDurable(t *testing.T, source *random.Stream, reached map[string]int) {
+	c.roll(t, func(name string) { delete(c.volatile, name) }, func() {
+		if source.IntN(4) > 0 {
+			c.until(t, "a restart", c.isWhole)
+			return
+		}
+		c.Run(c.Now() + source.Exponential(time.Second))
+		for _, name := range c.names {
+			if source.IntN(4) > 0 {
+				c.fault(t, sim.FaultCrash, time.Millisecond+source.Exponential(500*time.Millisecond), name)
+			}
+		}
+		reached["power losses before durability"]++
+		c.Run(c.Now() + time.Second)
+	})
+	c.until(t, "durability", func() bool { return engine.IsDurable(c.newest) })
+	reached["durability turned on"]++
+	if source.IntN(2) == 0 {
+		c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
+	}
+}
+
+// rollSecret takes the next of secretRolls to all members, by a roll or by a power loss of all.
+func (c *counters) rollSecret(t *testing.T, source *random.Stream) {
+	before := c.options.Secret
+	c.options.Secret = secretRolls[slices.Index(secretRolls, before)+1]
+	if source.IntN(3) > 0 {
+		c.roll(t, func(string) {}, func() { c.Run(c.Now() + source.Exponential(300*time.Millisecond)) })
+	} else {
+		c.fault(t, sim.FaultCrash, time.Millisecond+source.Exponential(500*time.Millisecond), c.names...)
+	}
+}
+
+// operate does one of the things that an operator does beside the faults.
+func (c *counters) operate(t *testing.T, source *random.Stream, reached map[string]int) {
+	name := c.names[source.IntN(len(c.names))]
+	m := c.member(name)
+	switch what := source.IntN(3); {
+	case m == nil || m.View() == nil:
+	case what == 0:
+		before, replicas := m.View().Replicas(), 1+source.IntN(min(3, len(c.names)-1))
+		m.SetReplicas(replicas, func(err error) {
+			if err == nil && replicas > before {
+				reached["more replicas"]++
+			} else if err == nil && replicas < before {
+				reached["fewer replicas"]++
+			}
+		})
+		c.RunUntil(c.Now()+time.Second, func() bool { return c.newest.Migrating() })
+	case what == 1 && c.options.Secret != secretRolls[len(secretRolls)-1]:
+		c.rollSecret(t, source)
+		reached["secret "+fmt.Sprint(slices.Index(secretRolls, c.options.Secret))]++
+	case what == 2:
+		err := c.backUp(name, func() {
+			if other := c.names[source.IntN(len(c.names))]; other != name && source.IntN(4) == 0 {
+				c.fault(t, sim.FaultCrash, time.Millisecond+source.Exponential(time.Second), other)
+			}
+		})
+		if err == nil {
+			reached["backups"]++
+		}
+	}
 }
 
 // checkLogSizes lets a cluster without faults take many writes, and checks that all members rewrite their logs.
@@ -250,12 +338,25 @@ func sweepDurable(t *testing.T, seed uint64, reached map[string]int, plant func(
 	if seed%3 == 2 {
 		c.queueLimit = 2000
 	}
+	// The operator has a source of its own, and leaves a third of the seeds alone.
+	operator := random.Derive(seed, "operator")
+	operates := operator.IntN(3) > 0
+	c.configure = func(name string, o *engine.Options) { o.Durable = !c.volatile[name] }
+	if operates && operator.IntN(2) == 0 {
+		c.volatile = map[string]bool{"m1": true, "m2": true, "m3": true}
+	}
+	if first := operator.IntN(2 * len(secretRolls)); operates && first < len(secretRolls)-1 {
+		c.options.Secret = secretRolls[first]
+	}
 	c.until(t, "the first shard", c.isWhole)
 	c.wasWhole = false // the slots without a key may still be starting empty
 	c.Run(c.Now() + 500*time.Millisecond)
 	c.wasWhole = true
+	if c.volatile != nil {
+		c.turnDurable(t, operator, reached)
+	}
 	if source.IntN(2) == 0 && c.isWhole() {
-		c.backUp(t, 200*time.Millisecond)
+		c.mustBackUp(t)
 	}
 	c.grow(2*(replicas+1) - 3 + source.IntN(2))
 	if source.IntN(4) == 0 {
@@ -282,6 +383,10 @@ func sweepDurable(t *testing.T, seed uint64, reached map[string]int, plant func(
 	}
 	mayLoseLog := source.IntN(3) == 0
 	for c.Now() < until && !c.Ended() {
+		if operates && operator.IntN(4) == 0 {
+			c.pause = calmPause
+			c.operate(t, operator, reached)
+		}
 		c.pause = 3 * time.Millisecond // the phases are short, so make many requests during them
 		phases := engine.LogPhases[:4]
 		name := c.names[source.IntN(len(c.names))]
@@ -348,12 +453,16 @@ func TestDurableStateIsLinearizableUnderFaults(t *testing.T) {
 	}
 	wanted := []string{"writes", "rewrites"}
 	if seeds >= 60 {
-		wanted = append(wanted, "torn tails", "restores", "lost logs")
+		wanted = append(wanted, "torn tails", "restores", "lost logs", "backups", "more replicas", "fewer replicas",
+			"durability turned on", "power losses before durability", "secret 0")
 	}
 	for _, phase := range durablePhases {
 		for i := 0; i < len(diskFaults) && seeds >= 1000; i++ {
 			wanted = append(wanted, phase+": "+diskFaults[i])
 		}
+	}
+	for i := 0; i < len(secretRolls) && seeds >= 1000; i++ {
+		wanted = append(wanted, fmt.Sprint("secret ", i))
 	}
 	for _, what := range wanted {
 		if reached[what] == 0 {

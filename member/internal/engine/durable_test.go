@@ -525,7 +525,7 @@ func TestAppointedMemberWithoutAStateStillWaitsAfterARestart(t *testing.T) {
 func TestRestoreOfAllDisksHasEveryWriteDuringAMove(t *testing.T) {
 	c := runningDurable(t, 1, 3)
 	c.pause, c.entryPadding = 3*time.Millisecond, 200
-	c.backUp(t, time.Second) // rewrites must not release what it reads
+	c.mustBackUp(t)
 	source := c.shardOf("k0")
 	c.grow(1)
 	for _, phase := range []string{"copying", "imported", "committing"} {
@@ -548,7 +548,7 @@ func TestRestoreOfAllDisksHasEveryWriteDuringAMove(t *testing.T) {
 func TestRestoredStateSurvivesFaultsDuringTheFirstStart(t *testing.T) {
 	old := runningDurable(t, 1, 2)
 	least := maps.Clone(old.acknowledged)
-	old.backUp(t, time.Millisecond)
+	old.mustBackUp(t)
 	restarts := 0
 	for seed := range uint64(longtest.Pick(6, 60)) {
 		c := newDurableCounters(seed, 1, 1)
@@ -585,8 +585,7 @@ func TestPrimaryWithoutItsLeaseMakesNoBackup(t *testing.T) {
 	primary := c.primary()
 	c.fault(t, sim.FaultPartition, 0, primary)
 	c.Run(c.Now() + 5*time.Second)
-	_, err := c.member(primary).BeginBackup()
-	expectError(t, err, "it is not a primary that serves")
+	expectError(t, c.backUp(primary, func() {}), "deadline exceeded")
 }
 
 func TestMemberThatHasLostItsIdentityKeepsItsDataLog(t *testing.T) {

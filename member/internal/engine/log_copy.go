@@ -15,7 +15,7 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
-// fillDirectory lets fill write to a directory that has no files, and removes its log if that fails.
+// fillDirectory lets fill write to a directory that has no files, and removes its logs if that fails.
 func fillDirectory(path string, fill func(storage.Directory) error) error {
 	dir, err := disk.Open(path)
 	if err != nil {
@@ -30,7 +30,7 @@ func fillDirectory(path string, fill func(storage.Directory) error) error {
 		names, _ = dir.List() // what remains has no end, so it is no backup
 		for _, name := range names {
 			// Another program may have added a file meanwhile. The log's files end in ".new" at first.
-			if isDataLogFile(strings.TrimSuffix(name, ".new")) {
+			if final := strings.TrimSuffix(name, ".new"); isDataLogFile(final) || backupFile.MatchString(final) {
 				_ = dir.Remove(name)
 			}
 		}
@@ -51,9 +51,25 @@ type logSource struct {
 	chosen     slots.Set
 }
 
+// sourcesIn returns the parts of the backup in a directory, or else its data log.
+func sourcesIn(name string, dir storage.Directory) (sources []*logSource, err error) {
+	parts, err := backupParts(dir)
+	for _, part := range parts {
+		sources = append(sources, newNamedSource(name, dir, part))
+	}
+	if hasLog, _ := hasDataLog(dir); hasLog || len(parts) == 0 { // inspect reports an error
+		sources = append(sources, newLogSource(name, dir))
+	}
+	return sources, err
+}
+
 func newLogSource(name string, dir storage.Directory) *logSource {
+	return newNamedSource(name, dir, dataLogName)
+}
+
+func newNamedSource(name string, dir storage.Directory, logName string) *logSource {
 	return &logSource{name: name, read: func(_, _ uint64, visit logVisitor) error {
-		_, err := storage.ReadLog(dir, storage.LogOptions{Name: dataLogName, Recover: visit})
+		_, err := storage.ReadLog(dir, storage.LogOptions{Name: logName, Recover: visit})
 		return err
 	}}
 }
@@ -80,11 +96,14 @@ func (s *logSource) replay(ctx context.Context, take func(record) error) error {
 
 // writeSnapshot creates a data log with the records that produce passes to take, and the position
 // that it returns.
-func writeSnapshot(dir storage.Directory, header logHeader, produce func(take func(record) error) (replication.Position, error)) error {
+func writeSnapshot(
+	dir storage.Directory, name string, header logHeader, produce func(take func(record) error) (replication.Position, error),
+) error {
 	var salt [8]byte
 	_, _ = rand.Read(salt[:]) // never fails
 	sizes := defaultLogSizes
 	options := sizes.options(binary.LittleEndian.Uint64(salt[:]))
+	options.Name = name
 	options.Reserve = 0
 	log, err := storage.OpenLog(dir, options)
 	if err != nil {

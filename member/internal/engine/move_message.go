@@ -160,7 +160,7 @@ func readReport(r *wire.Reader) (news report, err error) {
 	return news, r.Finish()
 }
 
-// receiveMove handles a message of a move. The error is a *wire.Error.
+// receiveMove handles a message of a move or a backup. The error is a *wire.Error.
 func (p *Process) receiveMove(envelope *wire.Envelope) error {
 	r := wire.NewReader(envelope.Payload)
 	switch r.Uint8() {
@@ -192,6 +192,18 @@ func (p *Process) receiveMove(envelope *wire.Envelope) error {
 		if p.mover != nil {
 			p.mover.onDetail(envelope, d)
 		}
+	case fetchType:
+		request, err := readFetchRequest(&r)
+		if err != nil {
+			return err
+		}
+		p.onFetchRequest(envelope.Sender, &request)
+	case batchPartType:
+		part, err := readBatchPart(&r)
+		if err != nil {
+			return err
+		}
+		p.onBatchPart(&part)
 	}
 	return r.Err()
 }

@@ -57,6 +57,7 @@ type Process struct {
 	balancer  balancer
 	stalls    stalls
 	forgetter forgetter
+	backups   backups
 	// mover is nil without Options.State.
 	mover *mover
 	// placer is nil without Options.Replicas. So is replicator, also at a gateway without State.
@@ -236,7 +237,7 @@ func (p *Process) NextDeadline() time.Duration {
 	if p.duties != nil {
 		own = min(own, p.duties.NextDeadline())
 	}
-	return max(min(p.node.NextDeadline(), own, p.placer.deadline(), p.replicator.deadline()), p.at.Now)
+	return max(min(p.node.NextDeadline(), own, p.placer.deadline(), p.replicator.deadline(), p.backups.deadline()), p.at.Now)
 }
 
 // Handle implements [sim.Process]. It ignores the events that are not meant for the member.
@@ -332,6 +333,7 @@ func (p *Process) advance() error {
 	}
 	p.placer.advance(p.replicator.isServing())
 	p.replicator.advance()
+	p.advanceBackups()
 	if p.duties != nil {
 		p.duties.Advance()
 	}

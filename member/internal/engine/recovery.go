@@ -20,6 +20,9 @@ var errRestoredJoins = errors.New(
 
 // recoverState loads the data log, if the directory has one and the options agree with it.
 func (p *Process) recoverState(ctx context.Context) error {
+	if parts, _ := backupParts(p.host.Disk()); len(parts) > 0 { // hasDataLog reports an error
+		return errors.New("the directory has a backup: to form a cluster from it, call Restore")
+	}
 	switch found, err := hasDataLog(p.host.Disk()); {
 	case err != nil || !found:
 		return err

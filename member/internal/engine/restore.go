@@ -34,7 +34,11 @@ func Restore(ctx context.Context, dir string, from ...string) error {
 		if err != nil {
 			return fmt.Errorf("member: cannot restore: %w", err)
 		}
-		sources = append(sources, newLogSource(path, view))
+		found, err := sourcesIn(path, view)
+		if err != nil {
+			return fmt.Errorf("member: cannot restore: %w", err)
+		}
+		sources = append(sources, found...)
 	}
 	var missing slots.Set
 	if err := fillDirectory(dir, func(target storage.Directory) (err error) {
@@ -104,7 +108,8 @@ func restore(ctx context.Context, target storage.Directory, sources []*logSource
 			origin.version = max(origin.version, s.provenance.version)
 		}
 	}
-	return allSlots.Subtract(found), writeSnapshot(target, logHeader{}, func(take func(record) error) (replication.Position, error) {
+	missing = allSlots.Subtract(found)
+	return missing, writeSnapshot(target, dataLogName, logHeader{}, func(take func(record) error) (replication.Position, error) {
 		if err := take(origin.record()); err != nil {
 			return replication.Position{}, err
 		}
@@ -191,9 +196,19 @@ func CheckBackup(ctx context.Context, dir string, service *State) error {
 	if err != nil {
 		return fmt.Errorf("member: cannot check a backup: %w", err)
 	}
-	source := newLogSource(dir, view)
-	if err := source.load(ctx, service); err != nil {
-		return fmt.Errorf("member: %w", source.explain(err))
+	sources, err := sourcesIn(dir, view)
+	if err != nil {
+		return fmt.Errorf("member: cannot check a backup: %w", err)
+	}
+	missing := allSlots
+	for _, source := range sources {
+		if err := source.load(ctx, service); err != nil {
+			return fmt.Errorf("member: %w", source.explain(err))
+		}
+		missing = missing.Subtract(source.labels.served)
+	}
+	if !missing.Empty() {
+		return fmt.Errorf("%w: %v", ErrMissingSlots, missing)
 	}
 	return nil
 }

@@ -31,39 +31,6 @@ func (p *Process) describeCopy() memoryCopy {
 	}
 }
 
-// backUpFromMemory is Backup without a data log. It exports each slot within a read, so the export has
-// only committed writes. It omits a slot that moves away meanwhile.
-func (m *Member) backUpFromMemory(ctx context.Context, dir string) error {
-	var owned slots.Set
-	if m.do(func(p *Process) { owned = p.owned() }) != nil {
-		return ErrNotRunning
-	}
-	if owned.Empty() {
-		return errNoSlots
-	}
-	return writeBackup(dir, func(target storage.Directory) error {
-		// A slot has its label only once it can be read.
-		for slot, ok := owned.Next(0); ok; slot, ok = owned.Next(slot + 1) {
-			if err := m.ReadSlot(ctx, int(slot), func() {}); err != nil && !isElsewhere(err) {
-				return err
-			}
-		}
-		var held memoryCopy
-		if m.do(func(p *Process) { held = p.describeCopy() }) != nil {
-			return ErrNotRunning
-		}
-		return held.write(target, func(slot int) (records []record, err error) {
-			readErr := m.ReadSlot(ctx, slot, func() { records, err = exportRecords(ctx, m.process.mover.service.Export, slot) })
-			return records, errors.Join(readErr, err)
-		})
-	})
-}
-
-func isElsewhere(err error) bool {
-	_, elsewhere := errors.AsType[*NotOwnerError](err)
-	return elsewhere
-}
-
 // Salvage closes the member, and makes a backup of what its service has.
 func (m *Member) Salvage(ctx context.Context, dir string) error {
 	// The member does not step aside, which would take it out of the in-sync set.
@@ -84,37 +51,25 @@ func (m *Member) Salvage(ctx context.Context, dir string) error {
 	})
 }
 
-func writeBackup(dir string, fill func(storage.Directory) error) error {
-	if err := fillDirectory(dir, fill); err != nil {
-		return fmt.Errorf("member: cannot back up to %s: %w", dir, err)
-	}
-	return nil
-}
-
 // write creates a data log with the records that export returns for each slot.
 func (c *memoryCopy) write(target storage.Directory, export func(slot int) ([]record, error)) error {
-	return writeSnapshot(target, c.header, func(take func(record) error) (replication.Position, error) {
+	return writeSnapshot(target, dataLogName, c.header, func(take func(record) error) (replication.Position, error) {
 		if err := take(c.provenance.record()); err != nil {
 			return c.at, err
 		}
-		var served slots.Set
 		for slot, ok := c.slots.Next(0); ok; slot, ok = c.slots.Next(slot + 1) {
 			records, err := export(int(slot))
-			if isElsewhere(err) {
-				continue
-			}
 			for i := 0; i < len(records) && err == nil; i++ {
 				err = take(records[i])
 			}
 			if err != nil {
 				return c.at, err
 			}
-			served.Add(slot)
 		}
 		if err := take(c.labels); err != nil {
 			return c.at, err
 		}
-		return c.at, take(newWholeRecord(wholeCopies{served: served}))
+		return c.at, take(newWholeRecord(wholeCopies{served: c.slots}))
 	})
 }
 
