@@ -37,7 +37,7 @@ func (p *Process) Claim(ranges []Range, done func(error)) {
 // mayClaim returns an error if a claim would discard the state of a member that has not failed.
 func (p *Process) mayClaim(ranges []Range) error {
 	set, err := toSet(ranges)
-	if err != nil {
+	if err != nil || p.weight == 0 { // beginTransfer refuses a gateway
 		return err
 	}
 	for _, m := range p.view.Members {

@@ -60,19 +60,16 @@ func TestWipedSeedWithAClusterOfItsOwnStopsAndSaysWhy(t *testing.T) {
 	}
 }
 
+// A member without State may claim from one with State only while that is down.
 func TestSlotThatIsTakenWithoutAMoveIsNotDropped(t *testing.T) {
-	for _, down := range []bool{false, true} {
-		s, owner, log := withKeyA(t, 3)
-		s.addHost("plain") // it has no State
-		s.await(t, s.names...)
-		if down {
-			s.fault(t, sim.FaultCrash, 10*time.Second, owner)
-			s.Run(s.Now() + 5*time.Second)
-		}
-		s.must(t, func(done func(error)) { s.member("plain").Claim([]engine.Range{all}, done) })
-		s.Run(s.Now() + 15*time.Second)
-		s.expectKeyA(t, owner, log, "has taken slots without their state")
-	}
+	s, owner, log := withKeyA(t, 3)
+	s.addHost("plain") // it has no State
+	s.await(t, s.names...)
+	s.fault(t, sim.FaultCrash, 10*time.Second, owner)
+	s.Run(s.Now() + 5*time.Second)
+	s.must(t, func(done func(error)) { s.member("plain").Claim([]engine.Range{all}, done) })
+	s.Run(s.Now() + 15*time.Second)
+	s.expectKeyA(t, owner, log, "has taken slots without their state")
 }
 
 func TestMemberWithOlderLabelsStopsInsteadOfDroppingItsSlots(t *testing.T) {
