@@ -20,7 +20,7 @@ type Stats struct {
 	// count those with a wrong Secret.
 	DroppedMessages uint64
 
-	// InSync is the number of live in-sync members of this member's shard, which should be Options.Replicas
+	// InSync is the number of live in-sync members of this member's shard, which should be View().Replicas()
 	// plus 1. It is 0 in a shard without slots.
 	InSync int
 	// Repairs counts the times that this member has fetched its shard's state again, because a result

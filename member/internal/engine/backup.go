@@ -77,7 +77,8 @@ func backUp(target storage.Directory, fetch func(wanted slots.Set, shard topolog
 	for part := 1; next != nil && err == nil; part++ {
 		// The part has at least the shard's writes up to its first batch, so Restore compares it as of then.
 		header, at, writtenAt := next.header, next.at, next.provenance.writtenAt
-		err = writeSnapshot(target, fmt.Sprint(backupName, part), header, func(take func(record) error) (_ replication.Position, err error) {
+		name := fmt.Sprint(backupName, part)
+		err = writeSnapshot(target, name, header, func(take func(record) error) (_ replication.Position, err error) {
 			var served slots.Set
 			for next != nil && next.header == header {
 				origin := provenance{version: next.provenance.version, writtenAt: writtenAt}

@@ -15,8 +15,8 @@ const (
 	batchPartType = 5
 )
 
-// batchPartSize is the most bytes of a batch in one message.
-const batchPartSize = 128 << 10
+// partChunks is the most chunks' worth of a batch in one message.
+const partChunks = 2
 
 // A fetchRequest asks a primary for a batch with some of the wanted slots.
 type fetchRequest struct {
@@ -53,7 +53,7 @@ func (p *batchPart) append(dst []byte) []byte {
 
 // readBatchPart returns a part whose data are borrowed.
 func readBatchPart(in *wire.Reader) (batchPart, error) {
-	p := batchPart{id: in.Uvarint(), tag: in.Uvarint(), offset: in.Uvarint(), isLast: in.Bool(), data: in.Prefixed(batchPartSize)}
+	p := batchPart{id: in.Uvarint(), tag: in.Uvarint(), offset: in.Uvarint(), isLast: in.Bool(), data: in.Prefixed(partChunks * chunkSize)}
 	return p, in.Finish()
 }
 

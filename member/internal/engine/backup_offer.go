@@ -97,7 +97,8 @@ func (p *Process) sendPart(o *offer, offset uint64) {
 		return
 	}
 	rest := o.encoded[offset:]
-	part := batchPart{id: o.id, tag: o.tag, offset: offset, isLast: len(rest) <= batchPartSize, data: rest[:min(len(rest), batchPartSize)]}
+	size := min(len(rest), partChunks*p.replicator.runner.chunkSize)
+	part := batchPart{id: o.id, tag: o.tag, offset: offset, isLast: size == len(rest), data: rest[:size]}
 	p.sendForBackup(o.to, part.append(nil), p.node.SendBack)
 	if part.isLast {
 		p.backups.offers = slices.DeleteFunc(p.backups.offers, func(other *offer) bool { return other == o })

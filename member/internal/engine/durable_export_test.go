@@ -234,3 +234,9 @@ func (p *Process) AnnounceAsLastRelease() {
 
 // MayBecomeDurable is the condition for the change to a durable cluster.
 var MayBecomeDurable = mayBecomeDurable
+
+// Resign makes a primary hand over, and stay in sync.
+func (p *Process) Resign() (err error) {
+	p.step(func() { err = p.duties.Resign("a test says so") })
+	return err
+}

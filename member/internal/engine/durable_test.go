@@ -582,6 +582,8 @@ func TestRestoredStateSurvivesFaultsDuringTheFirstStart(t *testing.T) {
 
 func TestPrimaryWithoutItsLeaseMakesNoBackup(t *testing.T) {
 	c := runningDurable(t, 2, 3)
+	c.quiet = true // so that the primary has only committed entries
+	c.Run(c.Now() + time.Second)
 	primary := c.primary()
 	c.fault(t, sim.FaultPartition, 0, primary)
 	c.Run(c.Now() + 5*time.Second)

@@ -57,7 +57,7 @@ func (pl *placer) logPolicy() {
 	l, state := pl.local, pl.local.node.State()
 	if pl.seen == nil {
 		if l.replicas != pl.formsWith {
-			l.logger.Warn("the cluster keeps its number of replicas, which only SetReplicas changes", "replicas", l.replicas, "option", pl.formsWith)
+			l.logger.Warn("only SetReplicas changes the cluster's replicas", "replicas", l.replicas, "option", pl.formsWith)
 		}
 		if l.isDurable && !isDurable(state) {
 			l.logger.Warn("the cluster is volatile until all members run without Volatile, and its shards are in sync")
@@ -184,7 +184,7 @@ func (pl *placer) checkReplicas(replicas int) error {
 		case role == noRole && !hasFailed:
 			return errJoining
 		case role != replicates:
-			return fmt.Errorf("member: %v may run release 0.8.0, which stops if the number of replicas changes: upgrade or remove it first", n.ID)
+			return fmt.Errorf("member: %v may run release 0.8.0, which stops if the replicas change: upgrade or remove it first", n.ID)
 		case !hasFailed && takesState(state, n):
 			available++
 		}

@@ -170,3 +170,62 @@ func TestDurabilityWaitsForTwoMembersThatHaveNotRestarted(t *testing.T) {
 		t.Error("a shard whose in-sync member has restarted may become durable")
 	}
 }
+
+// A primary that counted on its log would begin the next epoch itself, and then discard its state.
+func TestPrimaryThatCrashesHalfwayYieldsToItsReplica(t *testing.T) {
+	c, rolled := newVolatileCounters(t, 1, 1, 3)
+	for _, name := range c.shardOf("k0") {
+		rolled[name] = true
+		c.restart(t, name)
+	}
+	c.fault(t, sim.FaultKill, time.Millisecond, c.primary())
+	c.Run(c.Now() + 5*time.Second)
+	c.expectNoLoss(t)
+}
+
+func (c *counters) finishRoll(t *testing.T, rolled map[string]bool) {
+	for _, name := range c.names {
+		if !rolled[name] {
+			rolled[name] = true
+			c.restart(t, name)
+		}
+	}
+	c.until(t, "durability", func() bool { return engine.IsDurable(c.newest) })
+}
+
+func TestShardThatFormsHalfwayBecomesDurable(t *testing.T) {
+	c, rolled := newVolatileCounters(t, 1, 1, 2)
+	c.logBytes = 1 << 20 // a rewrite would hide a log that lacks its beginning
+	rolled["m3"], rolled["m4"] = true, true
+	c.grow(2)
+	c.until(t, "two shards", func() bool { return c.activeShards() == 2 && c.isWhole() })
+	c.finishRoll(t, rolled)
+	c.quiet = true
+	c.Run(c.Now() + time.Second)
+	for _, name := range []string{"m3", "m4"} { // each has its shard's state
+		c.checkRestore(c.acknowledged, c.Host("m1").SimulatedDisk(), c.Host(name).SimulatedDisk())
+	}
+	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
+	c.expectNoLoss(t)
+}
+
+func TestRestoreKnowsOfTheSlotsThatAVolatilePrimaryGaveAway(t *testing.T) {
+	c, rolled := newVolatileCounters(t, 1, 1, 3)
+	first := c.shardOf("k0")
+	rolled[first[1]] = true
+	c.restart(t, first[1])
+	c.restart(t, first[0])                              // the durable member becomes the primary, and records that the shard has all slots
+	if err := c.member(first[1]).Resign(); err != nil { // a restart would discard that record
+		t.Fatal(err)
+	}
+	c.until(t, "a handover", func() bool { return c.isWhole() && c.primary() == first[0] })
+	c.grow(1)
+	c.until(t, "two equal shards", func() bool { return c.member(first[0]).Stats().Slots < engine.Slots*52/100 && c.isWhole() })
+	c.Run(c.Now() + 5*time.Second)
+	c.finishRoll(t, rolled)
+	s := &counter{all: &counters{}, values: map[string]int{}, service: service{host: c.Host("m1")}}
+	state := &engine.State{Apply: s.apply, Import: s.load, Drop: s.drop}
+	if missing, err := engine.RestoreInto(state, newSimulatedDisk(), c.Host(first[0]).SimulatedDisk()); missing.Empty() || err != nil {
+		t.Errorf("one of two shards lacks the slots %q, with %v", missing, err)
+	}
+}
