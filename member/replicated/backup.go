@@ -6,7 +6,9 @@ import "context"
 // can call it, also a gateway. The copy has every write that was acknowledged before the call, and may have
 // later ones. Backup waits for moves and failovers until its context ends, and leaves no backup after an error.
 //
-// The primaries export up to 64 slots at a time, whose writes wait meanwhile.
+// The primaries export up to 64 slots at a time, whose writes wait meanwhile. Backup imports each
+// export into a value that it discards, and fails if [State.Import] does. Only a check that knows your
+// state finds an Export that omits something: pass one to [CheckBackup].
 func (m *Member[T]) Backup(ctx context.Context, dir string) error { return m.engine.Backup(ctx, dir) }
 
 // Salvage closes an in-sync member, and copies its shard's state for [Restore]. It needs no other

@@ -75,6 +75,7 @@ type service[T any, P State[T]] struct {
 
 func (s *service[T, P]) functions() *engine.State {
 	functions := &engine.State{Apply: s.apply, Export: s.export, Import: s.importSlot, Drop: s.drop}
+	functions.CheckExport = func(r io.Reader) error { return P(new(T)).Import(r) }
 	functions.Simulate = func(fail func(string, error)) { s.roundTrips = &roundTrips[T, P]{fail: fail} }
 	if s.load != nil {
 		functions.StartEmpty = s.loadSlot

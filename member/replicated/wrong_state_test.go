@@ -126,6 +126,26 @@ func (l *forgetfulImport) Import(r io.Reader) error {
 	return err
 }
 
+func TestBackupImportsWhatItFetches(t *testing.T) {
+	t.Parallel()
+	o := replicated.Options[unreadableExport]{Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 1}
+	m, err := replicated.Start(limited(t), o)
+	must(t, err)
+	defer m.Close()
+	_, err = m.Write(limited(t), ann, []byte(`{"ID": "1", "To": "{book}ann", "Amount": 4}`))
+	must(t, err)
+	o.Dir, o.Gateway, o.Seeds = t.TempDir(), true, []string{m.View().Members[0].Address.String()}
+	gateway, err := replicated.Start(limited(t), o)
+	must(t, err)
+	defer gateway.Close()
+
+	for _, caller := range []*replicated.Member[unreadableExport]{m, gateway} {
+		backup := t.TempDir()
+		expectRefusal(t, caller.Backup(limited(t), backup), fmt.Sprintf("Import of slot %d cannot read", member.SlotOf(ann)))
+		expectRefusal(t, replicated.Restore(limited(t), t.TempDir(), backup), "no complete backup")
+	}
+}
+
 // simulateRetry makes a deposit, another one and a retry of the first at a single member, and describes the run's failure.
 func simulateRetry[T any, P replicated.State[T]](t *testing.T) string {
 	w := sim.New(sim.Config{Seed: 1})

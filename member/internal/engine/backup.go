@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 
@@ -37,8 +39,36 @@ func backupParts(dir storage.Directory) (parts []string, err error) {
 // an error.
 func (m *Member) Backup(ctx context.Context, dir string) error {
 	return writeBackup(dir, func(target storage.Directory) error {
-		return backUp(target, func(wanted slots.Set, shard topology.ShardID) (*batch, error) { return m.fetch(ctx, wanted, shard) })
+		return backUp(target, func(wanted slots.Set, shard topology.ShardID) (*batch, error) {
+			next, err := m.fetch(ctx, wanted, shard)
+			if err != nil {
+				return nil, err
+			}
+			return next, next.checkExports(m.checkExport)
+		})
 	})
+}
+
+// checkExports passes each export in the batch to check, unless that is nil.
+func (b *batch) checkExports(check func(io.Reader) error) error {
+	if check == nil {
+		return nil
+	}
+	var parts []io.Reader
+	in := intake{take: func(next record) error {
+		switch next.kind {
+		case partRecord:
+			parts = append(parts, bytes.NewReader(next.data))
+		case importRecord:
+			if err := check(io.MultiReader(parts...)); err != nil {
+				return fmt.Errorf("Import of slot %d cannot read what Export has written: %w", next.slot, err)
+			}
+			parts = nil
+		default:
+		}
+		return nil
+	}}
+	return in.takePage(b.records)
 }
 
 func writeBackup(dir string, fill func(storage.Directory) error) error {

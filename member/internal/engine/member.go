@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,8 @@ type Member struct {
 
 	// gate is nil without Options.State.
 	gate *gate
+	// checkExport is State.CheckExport, also at a gateway.
+	checkExport func(io.Reader) error
 	// tasks are the goroutines that call the service.
 	tasks sync.WaitGroup
 	// turnstile lets one call of Write or Read at a time wait for the runner. The member's own
@@ -73,6 +76,9 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{started: make(chan struct{}), writing: make(semaphore, maxWriting)}
+	if options.State != nil {
+		m.checkExport = options.State.CheckExport
+	}
 	starting := &published{replaced: make(chan struct{})}
 	m.latest.Store(starting)
 	m.runner, err = process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {

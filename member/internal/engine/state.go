@@ -22,6 +22,8 @@ type State struct {
 	StartEmpty func(ctx context.Context, slot int) error
 	InMemory   bool
 	Timeout    time.Duration
+	// CheckExport, if not nil, imports an export into a value that it discards. Backup calls it.
+	CheckExport func(r io.Reader) error
 	// Simulate, if not nil, is called first if the member is simulated. fail fails the run.
 	Simulate func(fail func(check string, cause error))
 }
