@@ -24,5 +24,6 @@
 //   - go-redis ignores a notice whose source is another node, and otherwise at most reloads all
 //     slots. So after any failover it gets a single entry, which names the sender as the source.
 //   - redis-py gets none. It reloads the slots within whichever command reads the notice, and may ask
-//     the silent node first. Commands for healthy shards would then hang.
+//     the silent node first. Commands for healthy shards would then hang. CLIENT
+//     MAINT_NOTIFICATIONS refuses its handshake, which it tolerates.
 package notices

@@ -1,6 +1,9 @@
 package command
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 var clientSpec = &Spec{
 	Name: "client", Arity: -2,
@@ -84,6 +87,8 @@ func declareCapabilities(c *Context) {
 const (
 	errNoticesNeedCluster Error = "ERR CLIENT MAINT_NOTIFICATIONS is available only in cluster mode"
 	errNoticesNeedRESP3   Error = "ERR CLIENT MAINT_NOTIFICATIONS requires RESP3"
+	errNoticesHarm        Error = "ERR CLIENT MAINT_NOTIFICATIONS is not available to redis-py. " +
+		"Other clients must first send CLIENT SETINFO LIB-NAME, or omit MOVING-ENDPOINT-TYPE"
 )
 
 // endpointTypes are the values of MOVING-ENDPOINT-TYPE. They concern only the push MOVING, which a
@@ -102,10 +107,22 @@ func setNotices(c *Context) {
 		c.fail(errNoticesNeedCluster)
 	case on && c.Session.Protocol != 3:
 		c.fail(errNoticesNeedRESP3)
+	case on && mayBeRedisPy(c):
+		c.fail(errNoticesHarm)
 	default:
 		c.Sessions.SetNotices(c.Session, on)
 		c.ok()
 	}
+}
+
+// mayBeRedisPy reports whether a request for notices may come from redis-py, which a notice can hang
+// (see core/internal/notices). An application can replace or remove that library's name, so its
+// handshake identifies it too: node-redis sends its name first, and go-redis spells in lower case.
+func mayBeRedisPy(c *Context) bool {
+	if name := c.Session.LibraryName; name != "" {
+		return strings.HasPrefix(name, "redis-py")
+	}
+	return len(c.Args) == 5 && string(c.Args[2]) == "ON" && string(c.Args[3]) == "moving-endpoint-type"
 }
 
 func setClientInfo(c *Context) {

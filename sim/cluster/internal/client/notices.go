@@ -17,12 +17,12 @@ func (c *client) reloadsOnNotice() bool { return c.number%4 == 3 }
 // askForNotices sends the handshake on a new connection. A node refuses it in RESP2, and in standalone mode.
 func (c *client) askForNotices(conn *connection) {
 	conn.notices = true
-	conn.write(c, nil, "CLIENT", "MAINT_NOTIFICATIONS", "ON", "moving-endpoint-type", "internal-ip")
 	library := "node-redis"
 	if c.reloadsOnNotice() {
 		library = "go-redis"
 	}
 	conn.write(c, nil, "CLIENT", "SETINFO", "LIB-NAME", library)
+	conn.write(c, nil, "CLIENT", "MAINT_NOTIFICATIONS", "ON", "moving-endpoint-type", "internal-ip")
 }
 
 func isNotice(reply *resp.Value) bool {
