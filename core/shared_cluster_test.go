@@ -75,6 +75,22 @@ func TestNodeThatHasMissedARevocationClosesItsClients(t *testing.T) {
 	}
 }
 
+func TestNodeThatHasMissedARotationKeepsValidClients(t *testing.T) {
+	g := newSharingGroup(t)
+	g.change(0, "CLUSTER SHARED ADD requirepass, ACL SETUSER default >old >new", "+OK +OK")
+	g.mute[2] = true
+	g.change(0, "AUTH new, ACL SETUSER default <old", "+OK +OK")
+	revoked, valid, arriving := g.connect(2), g.connect(2), g.connect(2)
+	revoked.expect("AUTH old", "+OK")
+	valid.expect("AUTH new", "+OK")
+	g.pass(2)
+	g.unmute(2)
+	g.pass(5)
+	if !revoked.closed() || valid.closed() || arriving.closed() {
+		t.Errorf("closed are the revoked client: %t, a valid one: %t, one before AUTH: %t", revoked.closed(), valid.closed(), arriving.closed())
+	}
+}
+
 func TestRestartedNodeCatchesUpBeforeALogin(t *testing.T) {
 	g := newSharingGroup(t)
 	g.mute[2] = true

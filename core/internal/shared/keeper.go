@@ -225,8 +225,8 @@ func (k *Keeper) logRefusal(reason string) {
 }
 
 // enforceUsers closes the clients of deleted users, and those with a subscription that is no longer
-// allowed. A node that has missed a change also closes those whose user has lost one of its former
-// credentials, because they may have logged in with it after that change.
+// allowed. A node that has missed a change also closes those whose credential is no longer valid,
+// because they may have logged in with it after that change.
 func (k *Keeper) enforceUsers(former map[*acl.User][]string) {
 	users := k.context.Users
 	hasMissed := k.hasMissedChange()
@@ -235,8 +235,8 @@ func (k *Keeper) enforceUsers(former map[*acl.User][]string) {
 			continue
 		}
 		s := &c.Session
-		mayBeRevoked := hasMissed && !acceptsAll(s.User, former[s.User])
-		if !mayBeRevoked && s.UsersOr(users).Has(s.User) && !s.HasForbiddenSubscription() {
+		isRevoked := hasMissed && mayBeRevoked(&s.Login, former[s.User])
+		if !isRevoked && s.UsersOr(users).Has(s.User) && !s.HasForbiddenSubscription() {
 			continue
 		}
 		s.LogOut(users)

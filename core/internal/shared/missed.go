@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/session"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -59,7 +60,7 @@ func credentialsOf(user *acl.User) []string {
 	if !slices.Contains(user.Flags(), "on") {
 		return nil
 	}
-	return append([]string{"certificate"}, user.Credentials()...)
+	return append([]string{session.Certificate}, user.Credentials()...)
 }
 
 // credentials returns those of each user.
@@ -71,11 +72,16 @@ func credentials(users *acl.List) map[*acl.User][]string {
 	return all
 }
 
-// acceptsAll reports whether a user still accepts all of its former credentials.
-func acceptsAll(user *acl.User, former []string) bool {
-	current := credentialsOf(user)
-	isRemoved := func(credential string) bool { return !slices.Contains(current, credential) }
-	return user.Open() || !slices.ContainsFunc(former, isRemoved)
+// mayBeRevoked reports whether a client may have logged in with a credential that its user has just
+// lost. former has the user's credentials before that change.
+func mayBeRevoked(login *session.Login, former []string) bool {
+	current := credentialsOf(login.User)
+	wasOpen := slices.Contains(former, login.User.OpenCredential())
+	isAdmitted := login.Authenticated || wasOpen
+	if !isAdmitted || login.User.Open() || slices.Contains(current, login.Credential) {
+		return false
+	}
+	return slices.ContainsFunc(former, func(credential string) bool { return !slices.Contains(current, credential) })
 }
 
 // GuardsLogins reports whether clients must wait while the node may lack a change of the users. In

@@ -59,6 +59,9 @@ func (u *User) Passwords() []string { return u.passwords }
 // Credential returns the text that [User.Credentials] has for a password.
 func Credential(password string) string { return hashPassword(password) }
 
+// OpenCredential returns the text that [User.Credentials] has if the user needs no password.
+func (u *User) OpenCredential() string { return "nopass " + u.name }
+
 // Credentials returns one text for each way to log in as the user: the hash of each password, or
 // the user's name if it needs none. A disabled user has none.
 func (u *User) Credentials() []string {
@@ -66,7 +69,7 @@ func (u *User) Credentials() []string {
 	case !u.enabled:
 		return nil
 	case u.anyPassword:
-		return []string{"nopass " + u.name}
+		return []string{u.OpenCredential()}
 	}
 	return u.passwords
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/store/acl"
+	"github.com/ember-cluster/ember/core/store/session"
 )
 
 // AccessKeeper is the part of a Server that supports the ACL commands.
@@ -203,6 +204,7 @@ func (c *Context) logIn(name, password []byte) bool {
 		return false
 	}
 	c.Session.LogIn(user)
+	c.Session.Credential = acl.Credential(string(password))
 	return true
 }
 
@@ -212,6 +214,7 @@ func (c *Context) LogInCertified(names string) {
 	for name := range strings.SplitSeq(strings.TrimSuffix(names, "\n"), "\n") {
 		if user := c.Users.Find(name); user != nil && slices.Contains(user.Flags(), "on") {
 			c.Session.LogIn(user)
+			c.Session.Credential = session.Certificate
 			return
 		}
 	}

@@ -19,10 +19,16 @@ type Login struct {
 	Unrestricted bool
 	// Users replaces the node's users for this client, if it is not nil.
 	Users *acl.List
+	// Credential is how the client has logged in: the acl.Credential of its password, or Certificate.
+	// It is empty if the client gave neither to this node.
+	Credential string
 
 	// loggedOut is set if the client was authenticated before its last LogOut.
 	loggedOut bool
 }
+
+// Certificate is the Credential of a client that its TLS certificate has logged in.
+const Certificate = "certificate"
 
 // UsersOr returns the users as which the client can log in, given the node's.
 func (l *Login) UsersOr(users *acl.List) *acl.List { return cmp.Or(l.Users, users) }
