@@ -123,3 +123,13 @@ func TestNodeThatLeavesKeepsTheSharedUsers(t *testing.T) {
 	}
 	g.change(0, "AUTH app old, AUTH app new", wrongPassword+" +OK")
 }
+
+func TestSingleNodeKeepsItsSharedUsersWhenItMeetsANewNode(t *testing.T) {
+	g := &sharingGroup{testGroup: newSeparateGroup(t, 2, hostOptions), lastClient: 100}
+	g.change(0, "CLUSTER ADDSLOTSRANGE 0 16383", "+OK")
+	g.change(0, "ACL SETUSER app on >old, CLUSTER SHARED ADD users, ACL SETUSER app <old >new", "+OK +OK +OK")
+	g.change(0, meetWords(1), "+OK")
+	for i := range g.nodes {
+		g.change(i, "AUTH app old, AUTH app new", wrongPassword+" +OK")
+	}
+}

@@ -303,7 +303,7 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 		n.meetings.end(m, err)
 		return
 	}
-	switch meeting := n.options.meet(n.join.party(n.view()).Party, target.Party); meeting {
+	switch meeting := meet(n.join.party(n.view()).Party, target.Party, n.recruits()); meeting {
 	case topology.Together:
 		metItself := m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1
 		moreSeeds := len(n.options.SeedPeers) > 0 && n.meetings.seed%len(n.options.SeedPeers) != 0
@@ -338,11 +338,17 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 	}
 }
 
-// meet is topology.Meet with the exception for Options.Recruits.
-func (o *Options) meet(receiver, target topology.Party) topology.Meeting {
+// recruits reports whether this node, if it is alone and has slots, invites a single node without
+// slots instead of joining it. By joining, it would lose its shared users and settings.
+func (n *Node) recruits() bool {
+	return n.options.Recruits || n.options.Databases == 0 && len(n.state.Shared()) > 0
+}
+
+// meet is topology.Meet with the exception for a receiver that recruits.
+func meet(receiver, target topology.Party, recruits bool) topology.Meeting {
 	meeting := topology.Meet(receiver, target)
 	onlyReceiverHasSlots := receiver.Slots && !target.Slots
-	if o.Recruits && meeting == topology.ReceiverJoins && onlyReceiverHasSlots && !receiver.Joining {
+	if recruits && meeting == topology.ReceiverJoins && onlyReceiverHasSlots && !receiver.Joining {
 		return topology.TargetJoins
 	}
 	return meeting

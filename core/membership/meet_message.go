@@ -317,8 +317,8 @@ func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.
 
 // handleInvite starts to join the sender's cluster if topology.Meet agrees with the invitation.
 func (n *Node) handleInvite(host *party, from netip.AddrPort) {
-	if host.databases == n.options.Databases &&
-		n.options.meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
+	const mayRecruit = true // only the sender knows whether it does
+	if host.databases == n.options.Databases && meet(host.Party, n.join.party(n.view()).Party, mayRecruit) == topology.TargetJoins {
 		n.options.Marks.Hit(marks.Invited)
 		n.beginAttempt(host, from)
 	}
