@@ -87,7 +87,7 @@ func TestNodeThatHasMissedARotationKeepsValidClients(t *testing.T) {
 	g.unmute(2)
 	g.pass(5)
 	if !revoked.closed() || valid.closed() || arriving.closed() {
-		t.Errorf("closed are the revoked client: %t, a valid one: %t, one before AUTH: %t", revoked.closed(), valid.closed(), arriving.closed())
+		t.Errorf("closed: revoked %t, valid %t, before AUTH %t", revoked.closed(), valid.closed(), arriving.closed())
 	}
 }
 

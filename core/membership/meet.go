@@ -341,7 +341,7 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 // recruits reports whether this node, if it is alone and has slots, invites a single node without
 // slots instead of joining it. By joining, it would lose its shared users and settings.
 func (n *Node) recruits() bool {
-	return n.options.Recruits || n.options.Databases == 0 && len(n.state.Shared()) > 0
+	return n.options.Recruits || (n.options.Databases == 0 && len(n.state.Shared()) > 0)
 }
 
 // meet is topology.Meet with the exception for a receiver that recruits.
