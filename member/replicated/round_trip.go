@@ -54,7 +54,7 @@ func (r *roundTrips[T, P]) apply(slot int, value *T, entry []byte) (next *T, res
 func (r *roundTrips[T, P]) copy(slot int, value *T) *T {
 	var export bytes.Buffer
 	fresh := new(T)
-	if err := P(value).Export(&export); err != nil {
+	if err := exportValue[T, P](value, &export); err != nil {
 		r.fail(roundTripCheck, fmt.Errorf("Export of slot %d: %w", slot, err))
 		return fresh
 	}

@@ -23,8 +23,9 @@ type State[T any] interface {
 	// the in-sync set and fetches the state again. A member whose replay differs does not start. In a simulation
 	// either fails the run, and each entry is also applied to a value that has gone through Export and Import.
 	Apply(entry []byte) (result []byte)
-	// Export writes the whole state, and must not change it. It may write nothing for an empty state.
-	// Writes to the slot wait meanwhile.
+	// Export writes the whole state, and must not change it. Writes to the slot wait meanwhile.
+	// It may write nothing for an empty state, but that counts as an error while a map or slice in the
+	// value has an element that is not zero or empty.
 	Export(w io.Writer) error
 	// Import reads what Export has written into a zero value. The member uses that value only if
 	// Import succeeds. Import is not called if Export has written nothing.
@@ -96,7 +97,7 @@ func (s *service[T, P]) apply(slot int, entry []byte) []byte {
 
 func (s *service[T, P]) export(_ context.Context, slot int, w io.Writer) error {
 	if value := s.states[slot].value; value != nil {
-		return P(value).Export(w)
+		return exportValue[T, P](value, w)
 	}
 	return nil
 }

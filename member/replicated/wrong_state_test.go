@@ -128,20 +128,30 @@ func (l *forgetfulImport) Import(r io.Reader) error {
 
 func TestBackupImportsWhatItFetches(t *testing.T) {
 	t.Parallel()
-	o := replicated.Options[unreadableExport]{Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 1}
-	m, err := replicated.Start(limited(t), o)
+	expectNoBackup[unreadableExport](t, fmt.Sprintf("Import of slot %d cannot read", member.SlotOf(ann)))
+}
+
+func TestBackupRefusesAnExportThatWritesNothing(t *testing.T) {
+	t.Parallel()
+	expectNoBackup[emptyExport](t, fmt.Sprintf("Export of slot %d: it has written nothing", member.SlotOf(ann)))
+}
+
+// expectNoBackup makes a deposit, and checks that a backup fails both at the primary and at a gateway.
+func expectNoBackup[T any, P replicated.State[T]](t *testing.T, want string) {
+	o := replicated.Options[T]{Address: "127.0.0.1:0", Dir: t.TempDir(), Replicas: 1}
+	m, err := replicated.Start[T, P](limited(t), o)
 	must(t, err)
 	defer m.Close()
 	_, err = m.Write(limited(t), ann, []byte(`{"ID": "1", "To": "{book}ann", "Amount": 4}`))
 	must(t, err)
 	o.Dir, o.Gateway, o.Seeds = t.TempDir(), true, []string{m.View().Members[0].Address.String()}
-	gateway, err := replicated.Start(limited(t), o)
+	gateway, err := replicated.Start[T, P](limited(t), o)
 	must(t, err)
 	defer gateway.Close()
 
-	for _, caller := range []*replicated.Member[unreadableExport]{m, gateway} {
+	for _, caller := range []*replicated.Member[T]{m, gateway} {
 		backup := t.TempDir()
-		expectRefusal(t, caller.Backup(limited(t), backup), fmt.Sprintf("Import of slot %d cannot read", member.SlotOf(ann)))
+		expectRefusal(t, caller.Backup(limited(t), backup), want)
 		expectRefusal(t, replicated.Restore(limited(t), t.TempDir(), backup), "no complete backup")
 	}
 }
@@ -171,7 +181,7 @@ func TestSimulationTakesTheStateThroughExportAndImport(t *testing.T) {
 		t.Errorf("a correct ledger fails: %s", failure)
 	}
 	for want, failure := range map[string]string{
-		`Apply returns "8", but "4" after Export and Import`:  simulateRetry[emptyExport](t),
+		"it has written nothing":                              simulateRetry[emptyExport](t),
 		`Apply returns "4", but "12" after Export and Import`: simulateRetry[forgetfulImport](t),
 		"cannot read what Export has written":                 simulateRetry[unreadableExport](t),
 	} {
