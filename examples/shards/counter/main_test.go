@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -115,6 +117,31 @@ func simulate(t *testing.T, durable bool) {
 	if directory := os.Getenv("COUNTER_FAILURES"); directory != "" {
 		test.Options.Directory, test.Options.ShrinkFor = directory, time.Second
 	}
+	goroutines.Run(t, test)
+}
+
+// Hosts that run in the test's process share its package variables. The simulator blames those for a
+// connection that outlives its host, so neither package replicated nor memberhttp may keep one there.
+func TestSimulationWithSharedVariables(t *testing.T) {
+	test := goroutines.Test{Every: 50 * time.Millisecond, Duration: 10 * time.Second, Faults: faults()[:1]}
+	test.Faults[0].On = 1_000_000
+	for _, name := range []string{"a", "b", "c"} {
+		c := config{http: name + ":80", member: name + ":7946", seeds: "a:7946,b:7946,c:7946", dir: "state", durable: true}
+		run := func() { fmt.Println(serve(context.Background(), c)) }
+		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Main: run, Env: []string{"COUNTER_SECRET=at-least-sixteen-bytes"}})
+	}
+	test.Input = func(r *sim.Random, _ int) []string { return []string{test.Hosts[r.IntN(len(test.Hosts))].Name} }
+	send := func(host string) error {
+		_, err := goroutines.HTTP("POST", "http://"+host+"/key", "")
+		return err
+	}
+	test.Client = func(inputs <-chan []string) {
+		for in := range inputs {
+			send(in[0]) // a request may fail during the faults
+		}
+	}
+	test.Recovered = func() error { return errors.Join(send("a"), send("b"), send("c")) }
+	test.Options.Seeds.First, test.Options.Seeds.Last = 1, 4
 	goroutines.Run(t, test)
 }
 
