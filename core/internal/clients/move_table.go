@@ -81,7 +81,10 @@ var moveTable = []statePart{
 		what: "what only CLIENT LIST shows", fate: ofNode,
 		fields: "CreatedWall UsedWall Received Sent LargestSent LastCommand",
 	},
-	{what: "bookkeeping", fate: ofNode, fields: "Ordinal Input HasWaited HasBlocked loggedOut lateInput reserved retained spareLists spareBytes"},
+	{
+		what: "bookkeeping", fate: ofNode,
+		fields: "Ordinal Input HasWaited HasBlocked loggedOut lateInput reserved retained spareLists spareBytes",
+	},
 	{what: "what only the clients of other ports have", fate: ofNode, fields: "Unix Sentinel Users Session.Asking Notices"},
 	{what: "how the client has logged in, which is unknown at the next primary", fate: ofNode, fields: "Credential"},
 	{what: "CLIENT CAPA, because the primary port never redirects", fate: ofNode, fields: "FollowsRedirects"},
