@@ -49,8 +49,8 @@ type Options struct {
 	// FailureTimeout is roughly how long a member must be silent to be declared failed. The default
 	// is 6 seconds.
 	FailureTimeout time.Duration
-	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Start requires it
-	// if other hosts can reach the member, unless Insecure is set.
+	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. It is required
+	// if other hosts can reach the member, unless Insecure is set or Boot runs on a simulated host.
 	//
 	// It may be two secrets with a space between them: the member sends with the first, and accepts both.
 	// To change it, roll the members three times, with "OLD NEW", "NEW OLD" and "NEW". To add one, use the

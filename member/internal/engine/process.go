@@ -130,7 +130,7 @@ func boot(ctx context.Context, h *sim.Host, options Options, env environment) (*
 	recovered.Position = p.log.Last()
 	p.bus = h.Listen(p.port)
 	if env.executor == nil {
-		if err := p.sealSimulatedBus(&options); err != nil {
+		if err := p.sealBootedBus(&options); err != nil {
 			return nil, err
 		}
 	}

@@ -66,7 +66,7 @@ func (o *Options) realBus(listen netip.Addr) (func(transport.Address, transport.
 	if err := o.checkExposure(listen, &options); err != nil || options.Ring == nil {
 		return nil, err
 	}
-	options.Random = func(b []byte) { _, _ = rand.Read(b) } // never fails
+	options.Random = fillSecurely
 	options.After = func(d time.Duration, call func()) func() {
 		timer := time.AfterFunc(d, call)
 		return func() { timer.Stop() }
@@ -76,6 +76,8 @@ func (o *Options) realBus(listen netip.Addr) (func(transport.Address, transport.
 	}, nil
 }
 
+func fillSecurely(b []byte) { _, _ = rand.Read(b) } // never fails
+
 // An unsealer opens the traffic of a member under Boot. Start leaves that to the goroutines of its sockets.
 type unsealer struct {
 	// sealed takes the host's events, and calls the unsealer with their content.
@@ -83,16 +85,25 @@ type unsealer struct {
 	opened []sim.Event
 }
 
-// sealSimulatedBus wraps the member's bus if it has a secret.
-func (p *Process) sealSimulatedBus(o *Options) error {
+// sealBootedBus wraps the bus of a member under Boot if it has a secret. Package process runs such a member on
+// real sockets, where it needs the same protection as under Start.
+func (p *Process) sealBootedBus(o *Options) error {
 	options, err := o.sealing()
+	if err != nil {
+		return err
+	}
+	if p.host.World() != nil {
+		options.Random = p.host.Random("member seal").Fill
+	} else {
+		options.Random = fillSecurely // the host's streams are predictable, and may repeat after a restart
+		err = o.checkExposure(p.bus.LocalAddress().Addr(), &options)
+	}
 	if err != nil || options.Ring == nil {
 		return err
 	}
 	// A sealed bus drops its own datagrams, so the member would wait for itself as for a silent seed.
 	own := p.bus.LocalAddress().String()
 	o.Seeds = slices.DeleteFunc(slices.Clone(o.Seeds), func(seed string) bool { return seed == own })
-	options.Random = p.host.Random("member seal").Fill
 	p.unsealer = &unsealer{}
 	plain := p.bus
 	p.bus, err = seal.Listen(p.unsealer, options, func(sealed transport.Receiver) (transport.Bus, error) {

@@ -1,11 +1,13 @@
 package engine_test
 
 import (
+	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/member/internal/engine"
+	"github.com/ember-cluster/ember/process"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -31,6 +33,51 @@ func TestMemberThatOtherHostsCanReachNeedsASecret(t *testing.T) {
 		if _, err := engine.Start(t.Context(), c.options); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// bootOnRealHost runs a member under package process, with a fixed seed for the host's random streams.
+func bootOnRealHost(t *testing.T, options engine.Options) (*process.Runner, error) {
+	return process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {
+		p, err := engine.Boot(h, options)
+		if err != nil {
+			h.Crash(err.Error())
+			return &engine.Process{}
+		}
+		return p
+	}), process.Options{Directory: t.TempDir(), Seed: 1})
+}
+
+func TestBootOnARealHostNeedsASecret(t *testing.T) {
+	runner, err := bootOnRealHost(t, engine.Options{Address: ":0", Advertise: "192.0.2.1:7946"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectError(t, runner.Stop(), "set Secret, or Insecure")
+}
+
+// Two boots that derive the same keys would repeat their nonces.
+func TestBootOnARealHostDerivesNoKeyFromItsSeed(t *testing.T) {
+	const headerSize = 16 // ends within the random part of a datagram's header
+	firstHeader := func() string {
+		seed, err := net.ListenPacket("udp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer seed.Close()
+		runner, err := bootOnRealHost(t, engine.Options{Address: ":0", Secret: oldSecret, Seeds: []string{seed.LocalAddr().String()}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer runner.Stop()
+		header := make([]byte, headerSize)
+		if _, _, err := seed.ReadFrom(header); err != nil {
+			t.Fatal(err)
+		}
+		return string(header)
+	}
+	if first, second := firstHeader(), firstHeader(); first == second {
+		t.Errorf("both boots begin with %x", first)
 	}
 }
 
