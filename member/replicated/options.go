@@ -67,7 +67,7 @@ type Options[T any] struct {
 	Gateway bool
 	// Load, if not nil, fills in the state of a slot that has none. The member that forms a cluster calls
 	// it for every slot, and so does a primary whose shard has lost its state. The replicas get the result.
-	// Give it to all members, because one that takes over meanwhile starts the remaining slots.
+	// Give it to all members: if one without it takes over from the founder, the slots that are not loaded yet wait.
 	// Calls for different slots may be concurrent. After an error the slot waits, and Load is called again.
 	Load func(ctx context.Context, slot int, state *T) error
 	// Timeout is how long Export, Import and Load may run without reading or writing. The default is

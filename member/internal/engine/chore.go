@@ -60,10 +60,18 @@ func (m *mover) dropStale() {
 // startEmpty prepares the slots that the member has got without their state.
 func (m *mover) startEmpty() {
 	missing := m.holdings.owned.Subtract(m.holdings.current)
-	if fresh := missing.Subtract(m.missing); !fresh.Empty() {
+	fresh := missing.Subtract(m.missing)
+	m.missing = missing
+	if m.lacksLoader() {
+		if !fresh.Empty() {
+			m.local.logger.Error("slots wait, because the cluster's founder has not loaded them: restart the members with Options.Load",
+				"slots", fresh.String())
+		}
+		return
+	}
+	if !fresh.Empty() {
 		m.local.logger.Warn("slots start empty, without the state of their last owner", "slots", fresh.String())
 	}
-	m.missing = missing
 	prepare := func(t *task, slot slots.Slot) error {
 		if err := t.call("Drop", slot, m.service.Drop); err != nil || m.service.StartEmpty == nil {
 			return err

@@ -52,6 +52,8 @@ type mover struct {
 	dropping, emptying chore
 	// missing are the slots that had yet to start empty at the last advance.
 	missing slots.Set
+	// endingLoad is set while the removal of loadSetting is pending.
+	endingLoad bool
 
 	// outgoing is the move of which the member is the source, or nil.
 	outgoing *outgoing
@@ -147,6 +149,7 @@ func (m *mover) advance() error {
 	m.beginMove()
 	m.dropStale()
 	m.startEmpty()
+	m.endFirstLoad()
 	m.publishRules()
 	if len(m.tasks)+len(m.incoming)+len(m.giving.handovers) > 0 || m.outgoing != nil || m.servable() != m.holdings.owned {
 		m.nextAt = m.now() + moveInterval
@@ -178,7 +181,7 @@ func (m *mover) compareLabels() {
 		// The member has founded the cluster, or has not had State before. What the service has in
 		// its slots is their state, unless it starts with none and loads them.
 		m.labels = labels{cluster: state.Cluster, copies: copies{}}
-		if loads := m.service.InMemory && m.service.StartEmpty != nil; !loads {
+		if loads := m.service.InMemory && m.service.StartEmpty != nil; !loads && !isInFirstLoad(state) {
 			m.labels.copies.replace(h.owned, h.homes)
 		}
 		m.mustSave = true

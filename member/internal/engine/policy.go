@@ -34,6 +34,9 @@ func (o *Options) policySettings() (settings []topology.Setting) {
 	if o.Replicas > 0 {
 		settings = []topology.Setting{{Name: shardsSetting, Value: "auto"}, {Name: replicasSetting, Value: strconv.Itoa(o.Replicas)}}
 	}
+	if o.Replicas > 0 && o.State != nil && o.State.StartEmpty != nil {
+		settings = append(settings, topology.Setting{Name: loadSetting, Value: "yes"})
+	}
 	if o.Durable {
 		settings = append(settings, topology.Setting{Name: durableSetting, Value: "yes"})
 	}
