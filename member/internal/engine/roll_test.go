@@ -85,6 +85,7 @@ func (f *fleet) add(zone string, size int) {
 			p, err := engine.Boot(sim.NewHost(name, h.Address(), tenant{h, i}), engine.Options{
 				Address: fmt.Sprint(":", 7946+i), Seeds: []string{"10.0.0.1:7946"}, Zone: zone, Replicas: f.replicas,
 				FailureTimeout: 2 * time.Second, State: newCountingState(),
+				Insecure: true, // Boot takes a host from NewHost for a real one
 			})
 			if err != nil {
 				h.Crash(err.Error())
