@@ -93,7 +93,7 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	}
 	defer probes.Close()
 	options := server.Options{Log: log, Output: output, Host: newHost(c, memory), Hooks: notifier.hooks(), Inspector: inspector}
-	options.Host.Processors = runtime.GOMAXPROCS(0)
+	options.Host.Processors = ownProcessors()
 	options.Hooks.StopCancelled = func(stopAgain func()) {
 		signal.Notify(signals, stopSignals...)
 		go stopAtSignal(signals, log, stopAgain)

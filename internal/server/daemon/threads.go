@@ -22,3 +22,12 @@ func threads(c *config.Config) int {
 
 // maxTLSThreads is the most threads used for TLS, unless io-threads is higher.
 const maxTLSThreads = 4
+
+// ownProcessors returns server.Host.Processors. Under sim/goroutines, whose runtime has this method, all hosts
+// share one processor, and a thread that waited in the kernel would stop the simulation.
+func ownProcessors() int {
+	if _, isSimulated := any((*runtime.Frames)(nil)).(interface{ EmberCause() int }); isSimulated {
+		return 0
+	}
+	return runtime.GOMAXPROCS(0)
+}
