@@ -240,3 +240,11 @@ func (p *Process) Resign() (err error) {
 	p.step(func() { err = p.duties.Resign("a test says so") })
 	return err
 }
+
+// SnapshotBytes returns the size of the pages of the data log's snapshot.
+func (p *Process) SnapshotBytes() int64 {
+	if p.replicator == nil || p.replicator.log == nil {
+		return 0
+	}
+	return int64(p.replicator.log.index.base.pageBytes)
+}

@@ -256,14 +256,17 @@ func (c *counters) operate(t *testing.T, source *random.Stream, reached map[stri
 
 // checkLogSizes lets a cluster without faults take many writes, and checks that all members rewrite their logs.
 func (c *counters) checkLogSizes(t *testing.T) {
-	const limit = 200_000 // with a small queue limit, a snapshot may have a drop of each slot
+	// With a small queue limit, a snapshot may have a drop of each slot. The log then grows by as much before
+	// the next rewrite, and each record has a frame.
+	isTooLong := func(name string) bool {
+		m := c.member(name)
+		return m != nil && c.logSize(t, name) > max(200_000, 4*m.SnapshotBytes())
+	}
 	c.pause, c.entryPadding, c.fail = 10*time.Millisecond, 4000, nil
 	writes := c.writes
 	c.until(t, "many writes", func() bool { return c.writes > writes+150 })
 	c.pause, c.entryPadding = calmPause, 0
-	c.until(t, "a rewrite at each member", func() bool {
-		return !slices.ContainsFunc(c.names, func(name string) bool { return c.member(name) != nil && c.logSize(t, name) > limit })
-	})
+	c.until(t, "a rewrite at each member", func() bool { return !slices.ContainsFunc(c.names, isTooLong) })
 }
 
 func newSimulatedDisk() *disksim.Disk {
