@@ -48,9 +48,10 @@ func (o options) train(ctx context.Context, stdout, stderr io.Writer) error {
 	defer os.RemoveAll(directory)
 	binary := o.ember
 	if binary == "" {
-		// The node is built without the old profile, so that the new one does not depend on it.
+		// The node is built without the old profile, so that the new one does not depend on it,
+		// and without the paths of this machine, which the profile would hold.
 		binary = filepath.Join(directory, "embernode")
-		if _, err := runGo(ctx, "build", "-pgo=off", "-o", binary, "github.com/ember-cluster/ember/cmd/embernode"); err != nil {
+		if _, err := runGo(ctx, "build", "-pgo=off", "-trimpath", "-o", binary, "github.com/ember-cluster/ember/cmd/embernode"); err != nil {
 			return err
 		}
 	}
