@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,7 +30,9 @@ func TestTheFunctionsOfTheProfileExist(t *testing.T) {
 		if declared[directory] == nil {
 			declared[directory] = declaredFunctions(t, filepath.Join(repository, directory))
 		}
-		if !declared[directory][first] && !declared[directory][first+"."+second] {
+		names := declared[directory]
+		isPromoted := names[first+embeds] && names[anyType+second]
+		if !names[first] && !names[first+"."+second] && !isPromoted {
 			t.Errorf("%s does not exist", text)
 		}
 	}
@@ -56,7 +59,11 @@ func splitSymbol(text string) (directory, first, second string) {
 	return match[1], match[2], match[3]
 }
 
-// declaredFunctions returns the functions of a package for all platforms, as "F" or "T.M".
+const embeds, anyType = ".*", "*."
+
+// declaredFunctions returns the functions of a package for all platforms, as "F" or "T.M". The compiler
+// generates the methods that a struct gets from an embedded field, so it also returns "T"+embeds for such a
+// struct, and anyType+"M" for each method.
 func declaredFunctions(t *testing.T, directory string) map[string]bool {
 	names := map[string]bool{}
 	files, _ := filepath.Glob(filepath.Join(directory, "*.go"))
@@ -69,9 +76,15 @@ func declaredFunctions(t *testing.T, directory string) map[string]bool {
 			t.Fatal(err)
 		}
 		names["init"] = true // it has the closures of the package's variables
-		for _, declaration := range file.Decls {
-			if function, ok := declaration.(*ast.FuncDecl); ok {
-				names[receiverPrefix(function)+function.Name.Name] = true
+		for node := range ast.Preorder(file) {
+			switch node := node.(type) {
+			case *ast.FuncDecl:
+				names[receiverPrefix(node)+node.Name.Name] = true
+				names[anyType+node.Name.Name] = true
+			case *ast.TypeSpec:
+				fields, isStruct := node.Type.(*ast.StructType)
+				isEmbedded := func(f *ast.Field) bool { return f.Names == nil }
+				names[node.Name.Name+embeds] = isStruct && slices.ContainsFunc(fields.Fields.List, isEmbedded)
 			}
 		}
 	}
