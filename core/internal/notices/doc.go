@@ -22,7 +22,9 @@
 //     replicas can recognize such a client, so they send it an empty notice with that ID at once.
 //   - No notice is sent while a slot is unassigned, because node-redis cannot apply it then.
 //   - go-redis ignores a notice whose source is another node, and otherwise at most reloads all
-//     slots. So after any failover it gets a single entry, which names the sender as the source.
+//     slots. So after a takeover it gets a single entry, which names the sender as the source. It gets
+//     no other notice, because an unread push hides from its pool that a node has closed the connection,
+//     and each step of a rolling restart would then fail commands.
 //   - redis-py gets none. It reloads the slots within whichever command reads the notice, and may ask
 //     the silent node first. Commands for healthy shards would then hang. CLIENT
 //     MAINT_NOTIFICATIONS refuses its handshake, which it tolerates.

@@ -170,6 +170,8 @@ func (n *Notifier) address(full *notice) {
 		switch {
 		case strings.HasPrefix(s.LibraryName, "redis-py"):
 			continue
+		case strings.HasPrefix(s.LibraryName, "go-redis") && !isDown:
+			continue
 		case strings.HasPrefix(s.LibraryName, "go-redis"):
 			form = &short
 		case isDown:
