@@ -23,7 +23,7 @@ func TestRecognizedErrorsExistInCore(t *testing.T) {
 	top, _ := filepath.Glob("../../../../core/*.go")
 	below, _ := filepath.Glob("../../../../core/*/*.go")
 	errorText := regexp.MustCompile(`"(ERR|LOADING) [^"\n]*`)
-	components, _ := filepath.Glob("../../../../core/internal/*/*.go")
+	components, _ := filepath.Glob("../../../../core/*/*/*.go")
 	var all strings.Builder
 	for _, name := range slices.Concat(top, below, components) {
 		if strings.HasSuffix(name, "_test.go") {
