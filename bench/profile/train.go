@@ -51,7 +51,8 @@ func (o options) train(ctx context.Context, stdout, stderr io.Writer) error {
 		// The node is built without the old profile, so that the new one does not depend on it,
 		// and without the paths of this machine, which the profile would hold.
 		binary = filepath.Join(directory, "embernode")
-		if _, err := runGo(ctx, "build", "-pgo=off", "-trimpath", "-o", binary, "github.com/ember-cluster/ember/cmd/embernode"); err != nil {
+		const program = "github.com/ember-cluster/ember/cmd/embernode"
+		if _, err := runGo(ctx, "build", "-pgo=off", "-trimpath", "-o", binary, program); err != nil {
 			return err
 		}
 	}

@@ -73,6 +73,7 @@ func TestOfflineUpgrade(t *testing.T) {
 // version of the configuration.
 func (n *node) expectStandstill(key string, lastVersion int) {
 	n.t.Helper()
+	//nolint:forbidigo // it watches for something that must not happen
 	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if value, err := n.try("GET", key); err == nil {
 			n.t.Fatalf("the old binary serves the value %s", value)

@@ -127,7 +127,7 @@ func TestSimulationWithSharedVariables(t *testing.T) {
 	test.Faults[0].On = 1_000_000
 	for _, name := range []string{"a", "b", "c"} {
 		c := config{http: name + ":80", member: name + ":7946", seeds: "a:7946,b:7946,c:7946", dir: "state", durable: true}
-		run := func() { fmt.Println(serve(context.Background(), c)) }
+		run := func() { fmt.Fprintln(os.Stdout, serve(context.Background(), c)) }
 		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Main: run, Env: []string{"COUNTER_SECRET=at-least-sixteen-bytes"}})
 	}
 	test.Input = func(r *sim.Random, _ int) []string { return []string{test.Hosts[r.IntN(len(test.Hosts))].Name} }
