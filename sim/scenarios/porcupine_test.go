@@ -74,3 +74,20 @@ func TestPorcupineAllowsEvictionAfterConfigSet(t *testing.T) {
 		}
 	}
 }
+
+// The clients' side tasks must not rely on what only the other checks observe.
+func TestPorcupineAloneRunsBesideAGrant(t *testing.T) {
+	granting := clusterScenario("granting", "", shape{nodes: 3, clients: 1, duration: 2 * time.Second}, func(e *episode) {
+		e.config.AppendFsync = cluster.FsyncAlways
+		e.workload = cluster.Workload{Strings: 1, Tags: 1, Pause: time.Second}
+		e.workload.Weights[cluster.FamilyGet] = 1
+		e.plan.Inputs = append(e.plan.Inputs, sim.Input{At: time.Second, Host: "client-1", Args: []string{"grant", "k1"}})
+	}).scenario()
+	outcome, err := granting.Run(Options{Seed: 1, PorcupineOnly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if outcome.Verdict != sim.OK {
+		t.Errorf("%s: %s", outcome.Verdict, outcome.Detail)
+	}
+}

@@ -57,8 +57,10 @@ func (g *grant) granted(reply *resp.Value) {
 		g.Close()
 		return
 	}
-	g.By = g.Last().Log.By
-	g.In = g.By.State()
+	if !g.Env.Facts.Unchecked { // otherwise nobody observes which node has answered
+		g.By = g.Last().Log.By
+		g.In = g.By.State()
+	}
 	g.AnsweredAt = g.Env.Now()
 	g.Ask(g.readBack, "ACL", "GETUSER", "granted")
 }
