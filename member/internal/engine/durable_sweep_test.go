@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -46,6 +47,9 @@ type disks struct {
 	volatile map[string]bool
 	// hasSoundDisks is set until a disk may fail a read.
 	hasSoundDisks bool
+	// isStartingEmpty is set while a shard that has lost its volatile state may not have started all slots
+	// again. No disk has a state for the others, and no write to them is acknowledged.
+	isStartingEmpty bool
 }
 
 // A logCounter counts the lines that a logger writes, by their message.
@@ -133,7 +137,8 @@ func (c *counters) shardmates(name string) []string {
 func (c *counters) checkRestore(least map[string]int, from ...storage.Directory) {
 	s := &counter{all: &counters{}, values: map[string]int{}, service: service{host: c.Host(c.names[0])}}
 	missing, err := engine.RestoreInto(&engine.State{Apply: s.apply, Import: s.load, Drop: s.drop}, newSimulatedDisk(), from...)
-	if err != nil || !missing.Empty() {
+	isExcused := c.isStartingEmpty && (err == nil || errors.Is(err, engine.ErrNoWholeSlot))
+	if (err != nil || !missing.Empty()) && !isExcused {
 		c.Fail(sim.Violation, "restore", fmt.Sprintf("the slots %q are missing; %v", missing, err))
 	}
 	for _, key := range counterKeys {
@@ -207,6 +212,7 @@ func (c *counters) turnDurable(t *testing.T, source *random.Stream, reached map[
 	})
 	c.until(t, "durability", func() bool { return engine.IsDurable(c.newest) })
 	reached["durability turned on"]++
+	c.isStartingEmpty = c.losses > 0
 	if source.IntN(2) == 0 {
 		c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
 	}
@@ -471,6 +477,39 @@ func TestDurableStateIsLinearizableUnderFaults(t *testing.T) {
 		if reached[what] == 0 {
 			t.Errorf("no seed has reached %q", what)
 		}
+	}
+}
+
+// In these runs all members lose their power after the cluster has become durable, and before its primary
+// has started all slots again.
+func TestPowerLossSoonAfterDurability(t *testing.T) {
+	for _, seed := range []uint64{1357, 1945} {
+		if failure := sweepDurable(t, seed, map[string]int{}, nil).Failure(); failure != nil {
+			t.Errorf("seed %d: %.1500s", seed, fmt.Sprintf("%+v", failure))
+		}
+	}
+}
+
+func TestRestoreHasWritesFromBeforeAllSlotsStarted(t *testing.T) {
+	c := newDurableCounters(1, 1, 2)
+	c.isStartingEmpty = true
+	c.configure = func(_ string, o *engine.Options) {
+		load := o.State.StartEmpty
+		o.State.StartEmpty = func(ctx context.Context, slot int) error {
+			if slot == engine.Slots-1 {
+				return errors.New("the last slot never starts")
+			}
+			return load(ctx, slot)
+		}
+	}
+	c.until(t, "a write", func() bool { return len(c.acknowledged) > 0 })
+	if !c.isStartingEmpty {
+		t.Fatal("all slots had started before the first write")
+	}
+	c.fault(t, sim.FaultCrash, time.Second, c.names...)
+	c.checkRestoreOfAll()
+	if failure := c.Failure(); failure != nil {
+		t.Error(failure)
 	}
 }
 

@@ -107,3 +107,8 @@ func (x delayed) start(work func()) {
 		x.wake()
 	})
 }
+
+var ErrNoWholeSlot = errNoWholeSlot
+
+// LacksSlots reports whether some of the member's slots have yet to start empty.
+func (p *Process) LacksSlots() bool { return p.mover.lacksSlots() }

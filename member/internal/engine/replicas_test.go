@@ -223,6 +223,7 @@ func (s *counter) add(key string) {
 	s.pending[key]++
 	c.unanswered[key]++
 	operation, losses := c.history.Client(s.host).Call(count{key: key, adds: true}), c.losses
+	followsAllSlots := !s.LacksSlots()
 	if s.Write(key, []byte(key+strings.Repeat(" ", c.entryPadding)), func(result []byte, err error) {
 		if s.pending[key]--; err != nil {
 			return
@@ -232,6 +233,7 @@ func (s *counter) add(key string) {
 		c.unanswered[key]--
 		if c.writes++; s.isDurable && s.View().Durable() {
 			c.acknowledged[key] = max(c.acknowledged[key], value)
+			c.isStartingEmpty = c.isStartingEmpty && !followsAllSlots
 		}
 		c.longestGap, c.writtenAt = max(c.longestGap, c.Now()-c.writtenAt), c.Now()
 		if c.losses == losses { // the source of a move may acknowledge a write after the target has lost it

@@ -81,6 +81,8 @@ func (s *logSource) explain(err error) error {
 	return fmt.Errorf("%s: %w", s.name, err)
 }
 
+var errNoWholeSlot = errors.New("no source has the state of any slot")
+
 // restore writes the latest state of each slot to target, and returns the slots that no source has.
 func restore(ctx context.Context, target storage.Directory, sources []*logSource) (missing slots.Set, err error) {
 	var first *logSource
@@ -96,7 +98,7 @@ func restore(ctx context.Context, target storage.Directory, sources []*logSource
 		}
 	}
 	if first == nil {
-		return missing, errors.New("no source has the state of any slot")
+		return missing, errNoWholeSlot
 	}
 	if err := checkHistories(sources); err != nil {
 		return missing, err
