@@ -117,4 +117,42 @@
 // A node has two logs. The node log holds its identity and its raft state, and the data log its
 // keys. The configuration is the cluster's membership and slot map, which raft replicates. An open
 // slot is one that migrates key by key.
+//
+// # Glossary
+//
+// docs/store/concepts.md has the terms that an operator needs, and the simulator's pages define its
+// own. The code also uses these:
+//
+//   - Backlog: the latest committed writes, which a member keeps in memory for replicas that
+//     return.
+//   - Beat: a fifth of the lease. A primary sends a beacon at each, and members count silence in
+//     beats.
+//   - Boot: one run of a node's process. Boots are numbered, and a newer one fences the older.
+//   - Commit point: the position up to which every in-sync member has stored the shard's log.
+//   - Effect: something that a step asks its driver to do.
+//   - Entry: the mutations of one step, as sent to replicas.
+//   - Expiry floor: a time in the data log before which every key and field has expired.
+//   - Fence: to make an earlier epoch, boot or attempt powerless, by recording a later one.
+//   - Generation: the cluster's fencing number, which embernode recover raises.
+//   - Hearing: the voters time two members of a shard, to find out which of them delays its writes.
+//   - Home: the shard that has a slot's keys, even while the slot is unassigned.
+//   - Host: a machine, real or simulated. In the files of package membership on joining, it is the
+//     node that admits a new one. An interface named Host is what a component needs from its owner.
+//   - Label: the slot epoch and the state (staged, active or dropped) of a shard's copy of a slot.
+//   - Member: in the store's manual and in package replication, a node of a shard. In the packages
+//     gossip, membership and member, a node of the cluster. In consensus, a node of the raft group.
+//   - Mutation: a deterministic change of the keyspace.
+//   - Policy: the cluster-wide numbers of shards, replicas and voters.
+//   - Purge: the deletion of a target's stale copies of keys, in a key-by-key migration.
+//   - Revision: the number of a shard's primary and in-sync set. A proposal to change them names
+//     the revision that it replaces.
+//   - Script: a client's Lua program. The type sim.Script is a saved run.
+//   - Slot epoch: the name of one copy of a slot, which is the cluster's generation and a counter
+//     of the slot's copies.
+//   - Staged value: a value that is logged and replicated but in no slot, such as a large key that
+//     is still arriving.
+//   - Stamp: the time at which a primary sent a message, by its own clock. A replica's answer
+//     echoes it, and so renews the lease.
+//   - Standing: what a replica reports to its primary about itself, such as that it is stopping,
+//     cannot store entries, or is a worse successor.
 package core

@@ -22,6 +22,18 @@ import (
 // and if -run names it:
 //
 //	go test ./core -run TestPairsOfStates/migrating/paused-writes
+//
+// It uses cluster mode and small values, and compares the replies and the keys with those of a
+// single node.
+//
+// If a feature adds a condition under which commands wait, fail or take another path, add it to
+// pairStates, whose lines are those of testdata/README.md. The states of a pair begin in the order
+// of that table, so put yours before those that would keep it from beginning. The test fails for a
+// pair that it cannot build, unless both states have one family, or one excludes the other.
+//
+// A new command joins without further code. If it takes no keys, it gets made-up arguments. Give it
+// better ones in pairs_commands_test.go, and list it there if it disturbs other clients or the
+// cluster.
 func TestPairsOfStates(t *testing.T) {
 	interval := checkInterval
 	t.Cleanup(func() { checkInterval = interval })

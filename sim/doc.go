@@ -31,6 +31,16 @@
 // not shift those in another. The network's draws also depend on the virtual time, so removing one
 // packet does not change the fate of later ones.
 //
+// A library in a process must start no goroutine, and take time and randomness from the host:
+//
+//   - If it accepts a source, seed that from the host, as in rand.NewPCG(h.Random("lib").Uint64(),
+//     0). Global sources do not work even when seeded, because a sweep runs worlds in parallel.
+//   - If it ranges over a map, sort its output before you send it.
+//   - If it draws from a source that you cannot replace, avoid the calls that use the result. For
+//     example, etcd's raft draws its election timeout from crypto/rand, and uses it only when a
+//     follower or candidate is ticked. examples/raft therefore uses raft.RawNode, ticks only the
+//     leader, and runs the election timer itself.
+//
 // # Plans and Scripts
 //
 // Faults and inputs are chosen before the run, by hand or from a [FaultMix], and collected in a
@@ -77,3 +87,14 @@
 // examples directory has whole programs that sweep seeds, shrink and view failures, keep them as
 // regression tests, and run the same code on real sockets.
 package sim
+
+// To add a kind of fault to this package:
+//
+//  1. Append a FaultKind and its row of faultTraits in fault.go. Existing values must not change.
+//  2. Implement it in fault_active.go. fault_busy.go is a small example.
+//  3. Add a FaultClass to DefaultFaultMix in swarm.go, or to one scenario's mix.
+//  4. If Ember does not promise to survive it, say so in cluster/fault_model.go. If it can destroy
+//     synced data or fail a log, say so in internal/spec.
+//  5. Add a case to TestFaultsTakeEffectAndHeal.
+//  6. Add it to faultTexts and faultGroups in cmd/embersim/faults_page_test.go. Then run
+//     "go test ./cmd/embersim -run PageOnFaults -rewrite" to update the manual's list of faults.

@@ -24,4 +24,13 @@
 //
 // The namespaces disappear when the tests end, and need no privileges if Linux allows user
 // namespaces. If it does not, or if ip(8) or nft(8) is missing, the tests are skipped.
+//
+// # Changing a format
+//
+// Add the last commit with the old format to releases in old_releases_test.go, and write its
+// fixtures. These commands need network namespaces and the repository's history. CI upgrades a
+// running cluster only from the last release.
+//
+//	go -C integration test -tags external ./e2e -run WriteOldDirectories -from COMMIT -rewrite
+//	go -C integration test -tags external ./e2e -run 'TestOld|RollingUpgrade' -from COMMIT
 package e2e

@@ -179,6 +179,9 @@ func (r *reader) run(text string) string {
 			r.begin()
 		// begin has set up the module
 		case words[0] == "go" && (words[1] == "get" || words[1] == "mod"):
+		case words[0] == "cp": // from the reader's clone, which is this checkout
+			source := filepath.Join("../..", strings.TrimPrefix(words[1], "../ember/"))
+			r.write(filepath.Join(r.directory, filepath.Base(source)), r.read(source))
 		case words[len(words)-1] == "&":
 			r.start(words[:len(words)-1])
 		default:

@@ -38,4 +38,28 @@
 //	merge.go      reads the results of all machines
 //
 // The manual's page is docs/simulator/seeds.md.
+//
+// # How the front ends differ
+//
+//   - embersim test measures CPU time, and starts with seed 0, the default order. By default it
+//     stops a test after two seconds or 20 failures, or after 50 seeds if the test has no
+//     goroutines or timers. Such a test gets three if a seed has nothing to choose, unless -run
+//     selects it. -keep-going is the default, and -failfast turns that off.
+//   - goroutines.Run gives each run a budget of one CPU minute, or three times Test.Duration if
+//     that is longer. simtest.Run applies the budget to each step, because its runs share one
+//     process.
+//   - embertest.Sweep runs one seed at a time, does not shrink, has no budget and replays only
+//     seeds, unless the test uses goroutines.Main.
+//   - sweep applies the budget to each step. It ignores SIM_REPLAY, and shrinks only with --save.
+//     It goes on after a failure, unless you give --stop-on-failure.
+//
+// # A step that never returns
+//
+// sweep, run, replay and simtest.Run give a run up once one step has used ten seconds of CPU time,
+// or what SIM_BUDGET says, and a sweep goes on. Go cannot stop the step's goroutine unless it
+// sends, writes or sets a timer, so a sweep ends early once eight such steps still run. A loop
+// outside the steps, such as in Draw or in a final check, is not given up.
+//
+// A step that allocates or recurses without end can make Go end the process before the sweep has
+// named its seed. A small SIM_BUDGET may name it in time.
 package search

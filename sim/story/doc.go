@@ -30,4 +30,16 @@
 //	hosts.go       what the hosts have done and reported
 //	losses.go      the writes that a power loss has destroyed
 //	payload.go     formats a message that no sim.Describer knows
+//
+// # Limits
+//
+//   - A report is cut to 120 lines for step functions or calls of gRPC, and otherwise to 60.
+//   - A message has the time when it was sent, and its line says if it arrives late.
+//   - Calls of gRPC and of HTTP libraries other than net/http are read from the first 64 MB that
+//     the hosts write, so a fault may have kept such a request or reply from arriving.
+//   - After a data race or a fatal error of the runtime, the host's last log lines may be missing.
+//     If the race or error is in the test's own process, the report has only the faults, the inputs
+//     and the stack.
+//   - The Antithesis SDK reports each outcome of an assertion once in a process, so the counts are
+//     those of processes and not of calls.
 package story

@@ -21,9 +21,32 @@
 // All arithmetic gives identical results on every architecture, including INCRBYFLOAT
 // (extended.go). DUMP payloads use Redis's RDB format (package rdb).
 //
-// To add a command, add its Spec to one of the lists that table.go names. If it takes keys, add an
-// example to package commandtest. If it can do more work than its arguments and reply show, charge
-// for that work (work.go). If it needs more of the node, extend the interface in node.go.
+// # Adding a command
+//
+//  1. Add a [Spec] to the list of its family, such as the one in strings.go. A command that only
+//     Ember has uses Since: "7.2.0". strlen is a short example of a read, and setRange in
+//     substring.go one of a write. If it needs more of the node, extend the interface in node.go.
+//  2. Read through the [Context], and change data only by applying mutations. Logging, replication
+//     and migration then need no further code. Use c.Slot, never slots.Of(key), because in
+//     standalone mode a key's slot is that of the client's database. A write publishes a keyspace
+//     event with the command's name, or with Spec.Event. List a new event in eventNames.
+//  3. If it takes keys, add an example to keyExamples in core/internal/commandtest. The tests run
+//     it on every type of key and in every pair of a node's states, and with the tag external
+//     compare the result with Redis. An option that Redis 7.0 lacks goes into NewerOptions;
+//     TestRepliesOfRedis8 with -rewrite -redis ADDR records the replies of a newer one-node
+//     cluster. A command that Redis lacks needs a data-driven test in testdata/ember instead.
+//  4. If it can do much more work than its arguments and reply show, charge that work to scripts
+//     with the functions in work.go. TestWorkIsCharged reminds you.
+//  5. Run "go test ./core/store/command -run '^TestReplies$' -rewrite", because a golden file lists
+//     all commands. Read the difference, and then run the package's tests.
+//  6. If it takes keys, the simulator draws it from its Arguments. An argument that needs
+//     particular values gets them in sim/cluster/internal/compose/values.go. "go run ./cmd/embersim
+//     sweep --seeds 1..100 --gaps" should not list it as never produced.
+//  7. Add its model to specs in linearizability/redis/command.go, where parseSetRange is an
+//     example. Clients then also send a command on collections into the linearizability check.
+//     fitsHistory in compose/plain.go excludes the forms that this check cannot judge. Without a
+//     model, the simulator judges the command only by Ember's own code and by general laws.
+//  8. Add it to the commands in docs/store/compatibility.md.
 //
 // # Minor differences from Redis
 //

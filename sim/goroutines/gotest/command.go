@@ -25,6 +25,18 @@
 //	all fail           passes   passes  failed as flaky if one of 50 seeds passes, or else run plain
 //	fail in many ways  passes   passes  failed: the order matters
 //
+// If an initializer or TestMain does something that cannot be simulated, or the simulator cannot
+// start a package for another reason, the whole package runs plain. If TestMain runs no test there
+// either, the package's line begins with "?" instead of "ok". Only -plain=all helps a test that
+// skips itself for lack of something other than a machine or a port, such as a Unix socket.
+//
+// After a test, its goroutines get up to five more virtual seconds to end. Those of an initializer
+// or of TestMain may stay. A goroutine that waits for a channel in a package variable, or for I/O,
+// is not a leak, because something may still wake it.
+//
+// The events of -json, the errors of builds and the coverage profile are those of go test, but the
+// order of subtests can differ, and what TestMain prints appears once for each test.
+//
 // The files are:
 //
 //	flags.go      the command line
@@ -201,8 +213,8 @@ func (c *command) note(line string) {
 	}
 }
 
-// startAll builds one package after another, while the tests of the earlier ones run. Under -total it
-// builds all first, so that the earlier ones cannot use up the time.
+// startAll builds one package after another, while the tests of the earlier ones run. Under -total
+// it builds all first, so that the earlier ones cannot use up the time.
 func (c *command) startAll(ctx context.Context, packages []*testPackage) {
 	pool := search.StartPool(ctx, c.controls.Jobs)
 	context.AfterFunc(ctx, pool.Close) // until then, a test can add searches

@@ -2,6 +2,18 @@
 // the default timeouts. Its test holds each file to its expectations, and generates the tables in
 // docs/store/outages.md. A file that fails without some rule of health states that rule in a
 // comment, and has its row in README.md. TestPairs runs each file beside small disturbances.
+//
+// # Adding a situation
+//
+// Write a .sim file, as docs/store/what-if.md describes, and give it the tightest expectations that
+// "embersim sweep FILE --seeds 1..30" passes. Then run this package's tests with -rewrite to update
+// the tables. If a change needs a looser expectation, say why in its commit. A rule of health needs
+// a file that fails without it, and that states it in a line "# Rule: ...".
+//
+// TestPairs prints the file of a pair that fails. This command takes every kind of passing fault,
+// and with -release it also fails where an earlier embersim serves clearly better:
+//
+//	go test ./sim/scenarios/record -run Pairs -timeout 0 -pairs 1
 package record
 
 import (
@@ -30,11 +42,13 @@ const (
 	// ruleHeader is that of the table in README.md, and rulePrefix begins a file's comment for it.
 	ruleHeader = "| Situation | Longest outage | All outages | Failovers | The rule that it needs |\n|---|--:|--:|--:|---|\n"
 	rulePrefix = "# Rule: "
-	// tableSeeds is how many seeds a figure of the tables is from. A file's expectations should hold for any seed.
+	// tableSeeds is how many seeds a figure of the tables is from. A file's expectations should
+	// hold for any seed.
 	tableSeeds = 3
 )
 
-// sickInManual are the files with a rule that the manual shows too: a usual case, and four bad ones.
+// sickInManual are the files with a rule that the manual shows too: a usual case, and four bad
+// ones.
 var sickInManual = []string{
 	"hung-disk-primary.sim", "link-cut-far-voters.sim", "long-commands.sim", "saturated-primary.sim", "slow-disks.sim",
 }
@@ -51,7 +65,8 @@ func TestRecord(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatal("there are no files: ", err)
 	}
-	// At the small size, a file with a rule runs once. That checks its expectations, but not its row.
+	// At the small size, a file with a rule runs once. That checks its expectations, but not its
+	// row.
 	ruleSeeds := longtest.Pick[uint64](1, tableSeeds)
 	if *rewrite {
 		ruleSeeds = tableSeeds
@@ -143,7 +158,8 @@ func run(t *testing.T, file *simfile.File, seeds uint64) worst {
 	return measured
 }
 
-// checkTight fails if a file would let the service become much worse, for example after an improvement.
+// checkTight fails if a file would let the service become much worse, for example after an
+// improvement.
 func checkTight(t *testing.T, measured worst, expected []string) {
 	for _, name := range []string{"outage", "failovers", "failed", "lost"} {
 		bounds := func(condition string) bool {
@@ -161,7 +177,8 @@ func checkTight(t *testing.T, measured worst, expected []string) {
 	}
 }
 
-// manualRow returns a row of a table in the manual, or nothing if the clients have not noticed the situation.
+// manualRow returns a row of a table in the manual, or nothing if the clients have not noticed the
+// situation.
 func manualRow(path, summary string, measured worst) string {
 	if measured["outage"] == 0 && measured["failed"] == 0 {
 		return ""
@@ -196,7 +213,8 @@ func (w worst) failed() string {
 	return fmt.Sprintf("%d%%", (100*count+requests-1)/requests)
 }
 
-// checkTable compares the nth table of a page, or rewrites it. It reaches from a marker to the next heading.
+// checkTable compares the nth table of a page, or rewrites it. It reaches from a marker to the next
+// heading.
 func checkTable(t *testing.T, page string, nth int, table string) {
 	text, err := os.ReadFile(page)
 	if err != nil {

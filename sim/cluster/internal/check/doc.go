@@ -30,10 +30,28 @@
 //	                functions, databases, replica read, replica lag, wait,
 //	                redirects, downtime, reply, primary port, shared users, one machine
 //
-// A new check must compare facts, and predict no time. Where it would have to guess a node's state,
-// the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
-// core. Every check applies on every seed, so a time limit must follow from the guarantees and the
-// run's settings. The rules below include the limits that package cluster enforces.
+// # Adding a check
+//
+// Prefer an assertion (package core/step/marks) for what holds within one node. Otherwise:
+//
+//  1. Add the check to the package of its subject, and list it above. clients/protocol.go and its
+//     test are short examples. A check subscribes to topics, and fails the run with Failf. If it
+//     needs a Watch function of its own, call that in check.go. It must not draw random numbers or
+//     change a node. The topics are fields of facts.Run and facts.Node. For example, Run.Ended has
+//     the clients' operations with their replies, and Node.Outputs has each effect of a node.
+//     Package monitor has a node's decoded messages and logs.
+//  2. Make it exact, so that a failing seed is a bug. It must compare facts, and predict no time.
+//     Where it would have to guess a node's state, let the node state the fact through
+//     core.Inspector, or else write a test of the protocol. Every check applies on every seed, so a
+//     time limit must follow from the guarantees and the run's settings. If a fault, a loss or a
+//     condition excuses it, say so in sim/internal/spec/oracle.go. A condition needs a line in
+//     docs/store/guarantees.md.
+//  3. Test it on hand-written facts, with package factstest.
+//  4. Plant a bug in sim/mutants/bugs/BUG.txt, with the check's name after "caught-by:". Show that
+//     the check fires with "go run ./sim/mutants --only BUG", which first builds the simulator and
+//     prints nothing meanwhile.
+//
+// The rules below include the limits that package cluster enforces.
 //
 // # What clients see
 //
@@ -44,6 +62,15 @@
 //     times without any fact from a node.
 //   - When a node answers a command, each key is in the last version that any reply has shown, or
 //     in one derived from it. What was shown as expired is never shown again.
+//   - Clients also send composed operations: any commands with any options, also in transactions
+//     and scripts. Porcupine does not get these. They are compared with a single instance of
+//     Ember's own code, with an independent model of most commands, and with laws for all commands,
+//     such as that a read changes nothing.
+//   - Nodes that agree may redirect a command five times in a row, and in a stable cluster the
+//     first redirect must reach the owner. A node that executes a command in place of a redirect
+//     fails, but one that replies CLUSTERDOWN passes.
+//   - Only clients that have asked for notices get one, and its source and then its target have
+//     been the primary of its slots.
 //   - A node answers each command on an open connection, unless it states a reason to wait.
 //   - Only a script and its transaction change the data while it runs, also at a replica.
 //   - A script is not refused a command, or killed, once it has written. A transaction does not run

@@ -14,7 +14,19 @@
 // changes of that name. Under ordered directories it keeps a prefix, and every sync covers all
 // changes. A file's content is durable once the file was synced. See journal.go.
 //
+// # Limits
+//
+// A process can have up to 16,384 descriptors. Files are sparse, so a hole costs no memory. A sync
+// takes about 2 ms, and longer in some seeds.
+//
 // # Mappings
+//
+// mmap, munmap, mremap, mprotect and MADV_DONTNEED work on files and on anonymous memory, also for
+// a part of a mapping. Addresses are the same in each run of a seed.
+//
+// What a program writes into a mapped file survives a kill. A power loss keeps or loses each page
+// that was not synced, and can garble the bytes that changed. msync makes only its own range of the
+// mapping durable.
 //
 // A file that has been mapped has a [Cache] in real memory. The kernel makes the real mappings of
 // it, and the cache finds their stores and writes them to the disk. See cache.go.

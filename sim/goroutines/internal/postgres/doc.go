@@ -15,4 +15,16 @@
 //
 // Each run starts its own server on a copy of a template, so transaction IDs, object IDs and the
 // order of rows repeat too.
+//
+// # Minor differences from a real server
+//
+// docs/simulator/postgres.md has the others.
+//
+//   - Databases are in UTF-8. They sort by the collation C, and classify characters by C.UTF-8 if
+//     the machine has that locale.
+//   - Of psql's commands, the setup knows only those in a plain dump of one database.
+//   - COPY TO a file writes to the run's directory, where only COPY FROM finds it.
+//   - The server sees every client on a Unix socket, so inet_client_addr() is null.
+//   - There is no autovacuum and no parallel query. A restart keeps unlogged tables, and skips no
+//     values of sequences.
 package postgres

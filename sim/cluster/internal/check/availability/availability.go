@@ -4,8 +4,17 @@
 // No check applies if the run's settings lose packets, limit the bandwidth or the disks' size,
 // or make an exchange last more than a third of the lease or of the election timeout. Under
 // appendfsync always, a sync that takes a third of the lease is a cause for another primary. The
-// laws of one fault and of a failing machine cover crash, kill, pause, suspend, partition and clog, and the
-// first also partition-one-way. The laws skip a run with maxmemory.
+// laws of one fault and of a failing machine cover crash, kill, pause, suspend, partition and clog,
+// and the first also partition-one-way. The laws skip a run with maxmemory.
+//
+// Three checks judge the laws, until an operator's first command. Each has a scenario:
+//
+//	outage           one-fault        each fault that stops or cuts off nodes of a healthy cluster
+//	                                  that can do without them
+//	recovery         passing-faults   each time at which all faults have ended
+//	failing machine  failing-machine  a machine that fails more than three times in a row
+//
+// The law of two faults compares runs, so TestPairs in sim/scenarios/record checks it.
 package availability
 
 import (
