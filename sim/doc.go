@@ -33,8 +33,8 @@
 //
 // A library in a process must start no goroutine, and take time and randomness from the host:
 //
-//   - If it accepts a source, seed that from the host, as in rand.NewPCG(h.Random("lib").Uint64(),
-//     0). Global sources do not work even when seeded, because a sweep runs worlds in parallel.
+//   - If it accepts a source, give it rand.NewPCG(h.Random("lib").Uint64(), 0). Global sources do
+//     not work even when seeded, because a sweep runs worlds in parallel.
 //   - If it ranges over a map, sort its output before you send it.
 //   - If it draws from a source that you cannot replace, avoid the calls that use the result. For
 //     example, etcd's raft draws its election timeout from crypto/rand, and uses it only when a
