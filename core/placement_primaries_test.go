@@ -74,6 +74,22 @@ func TestPrimariesReturnToASteadyZone(t *testing.T) {
 	g.expect(g.serverOf(), "GET a", "$1\r\n1\r\n")
 }
 
+// By default the primaries are spread only while the cluster places its own shards.
+func TestPrimariesReturnByDefaultUnderSelfRepair(t *testing.T) {
+	t.Parallel()
+	g := &spreadingGroup{testGroup: newPlacedGroup(t, 6, Policy{Shards: 3, Members: 2})}
+	first := (g.leader() + 1) % 3
+	g.zone = []int{first, first + 3}
+	g.awaitOK(0, "CLUSTER PLACEMENT SHARDS manual")
+	g.flap()
+	g.pass(20)
+	if g.zoneHasPrimary() {
+		t.Fatal("the zone has a primary, although the operator places the shards")
+	}
+	g.awaitOK(0, "CLUSTER PLACEMENT SHARDS 3")
+	g.eventually("returned", g.zoneHasPrimary)
+}
+
 func TestPrimariesStayUnlessTheyMayMove(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

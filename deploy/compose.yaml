@@ -20,7 +20,6 @@ x-node: &node
     - --seed-peers=node1:6379,node2:6379,node3:6379,node4:6379,node5:6379,node6:6379
     - --cluster-shards=3
     - --cluster-replicas=1
-    - --cluster-spread-primaries=yes
     - --replica-lag-timeout=100
   healthcheck:
     test: [CMD, embernode, status, --ready]

@@ -127,6 +127,7 @@ func (c *Config) nodeSettings() *settings.Settings {
 	settings := settings.Default()
 	settings.ShutdownTimeout = c.ShutdownTimeout
 	settings.MinInSync = cmp.Or(c.MinInSync, 1)
+	settings.SpreadPrimaries = "no" // a saved run names any other value in NodeConfig.Settings
 	settings.NodeTimeout = cmp.Or(c.NodeTimeout.Milliseconds(), settings.NodeTimeout)
 	if c.Async {
 		settings.ReplicationAck = "async"

@@ -90,7 +90,7 @@ type ReplicationSettings struct {
 	ReplicaMigration bool   // cluster-allow-replica-migration
 	MigrationBarrier int64  // cluster-migration-barrier
 	Voter            bool   // cluster-voter
-	SpreadPrimaries  bool   // cluster-spread-primaries
+	SpreadPrimaries  string // cluster-spread-primaries: SpreadAuto, SpreadAlways or SpreadNever
 	ShutdownTimeout  int64  // shutdown-timeout, in seconds
 
 	LongestLogTimeout time.Duration // longest-log-timeout
@@ -178,6 +178,15 @@ const (
 	// ReadQuorum makes a primary confirm each read with its in-sync replicas. It does not depend on
 	// clocks.
 	ReadQuorum = "quorum"
+)
+
+// The values of SpreadPrimaries.
+const (
+	// SpreadAuto spreads the primaries only if self-repair maintains several shards. In any other
+	// cluster the operator has placed them.
+	SpreadAuto   = "auto"
+	SpreadAlways = "yes"
+	SpreadNever  = "no"
 )
 
 // DefaultRedisVersion is the default of RedisVersion, and the version that scripts see.

@@ -123,10 +123,11 @@ var table = []struct {
 			one week. auto means a minute, but replaces a voter at once if one more failure would end the majority.
 			The raft leader's value applies, so give all nodes the same.`,
 	}, {
-		Name: "cluster-spread-primaries", Default: "no",
-		kind: yesNo(func(s *Settings) *bool { return &s.SpreadPrimaries }),
+		Name: "cluster-spread-primaries", Default: SpreadAuto,
+		kind: oneOf([]string{SpreadAuto, SpreadAlways, SpreadNever}, func(s *Settings) *string { return &s.SpreadPrimaries }),
 		Help: `Spread the primaries over the failure domains by handovers, between nodes that have been healthy for
-			cluster-replacement-delay. The raft leader's value applies, so give all nodes the same.`,
+			cluster-replacement-delay. auto does so if the cluster forms its own shards, as with cluster-shards. The raft
+			leader's value applies, so give all nodes the same.`,
 	}, {
 		Name: "cluster-node-timeout", Default: formatInt(membership.DefaultNodeTimeout),
 		kind: between("MILLISECONDS", 60, 60*60*1000, func(s *Settings) *int64 { return &s.NodeTimeout }),

@@ -62,8 +62,6 @@ backup:
 # Kubernetes replaces $(POD_NAME), $(POD_IP) and the pod's other variables in a value. Any other $ stays.
 # An image refuses a setting that it does not know.
 settings:
-  # Gives a zone primaries again after its outage. Standalone mode ignores it.
-  cluster-spread-primaries: true
   # With two replicas, the failure of one then delays writes by 0.1 s instead of 1.1 s.
   replica-lag-timeout: 100
 

@@ -178,7 +178,7 @@ func TestSettingsComeFromAConfigurationFile(t *testing.T) {
 func TestEveryModelledSettingChangesTheRun(t *testing.T) {
 	values := map[string]string{
 		"appendfsync": "everysec", "cluster-enabled": "no", "cluster-replicas": "1", "cluster-shards": "1 cluster-replicas=2",
-		"cluster-voters": "1", "databases": "4",
+		"cluster-voters": "1", "databases": "4", "cluster-spread-primaries": "yes",
 		"grace": "2000", "lease": "500", "maxmemory-policy": "allkeys-lru", "read-consistency": "quorum",
 		"replication-ack": "async", "min-in-sync": "2", "min-replicas-to-write": "1", "maxmemory-eviction-tenacity": "50",
 	}

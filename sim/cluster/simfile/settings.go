@@ -21,6 +21,8 @@ var clusterSettings = []string{
 	"replication-ack", "shutdown-timeout", "standalone",
 }
 
+const spreadPrimaries = "cluster-spread-primaries"
+
 // isModelled reports whether a setting of embernode has its effect in the simulation.
 func isModelled(name string) bool {
 	return slices.Contains(clusterSettings, name) || slices.Contains(cluster.NodeSettings(), name) ||
@@ -76,6 +78,10 @@ func (f *File) configure(directives []config.Directive) (node cluster.NodeConfig
 		if !isModelled(name) && !slices.Contains(f.notModelled, name) {
 			f.notModelled = append(f.notModelled, name)
 		}
+	}
+	if !slices.Contains(given, spreadPrimaries) && server.Placement().Shards > 1 {
+		// A cluster.Config has it off by default, but embernode does not.
+		node.Settings = append(node.Settings, spreadPrimaries+"="+server.Settings.SpreadPrimaries)
 	}
 	if server.Settings.AppendOnly && server.Settings.AppendFsync != f.config.AppendFsync {
 		node.AppendFsync = server.Settings.AppendFsync

@@ -26,7 +26,7 @@ func watchPrimaries(run *facts.Run) {
 	})
 	calmUntil := func() time.Duration {
 		for n := range run.Started {
-			if !isPrompt(n) || n.Settings.SpreadPrimaries {
+			if !isPrompt(n) || n.Settings.SpreadPrimaries == settings.SpreadAlways {
 				return 0
 			}
 		}
