@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,7 +33,7 @@ var advised = redis.ClusterOptions{
 }
 
 // TestScenarioFilesAgreeWithRealProcesses compares the simulator with three real nodes and go-redis.
-// Without -real it takes their times from the manual, because a busy machine would change them.
+// Without -real it uses the times that a run with -real has measured, because a busy machine would change them.
 func TestScenarioFilesAgreeWithRealProcesses(t *testing.T) {
 	for _, s := range []struct {
 		name string
@@ -83,7 +81,7 @@ func TestScenarioFilesAgreeWithRealProcesses(t *testing.T) {
 			if *onReal {
 				ofCluster, ofClient = startShard(t, strings.Fields(settings)).measure(s.client, s.play)
 			} else {
-				ofCluster, ofClient = documented(t, s.name)
+				ofCluster, ofClient = measured[s.name].ofCluster, measured[s.name].ofClient
 			}
 			agree(t, "outage", simulated.LongestOutage, ofCluster)
 			agree(t, "client-outage", simulated.ClientOutage.Length, ofClient)
@@ -91,16 +89,12 @@ func TestScenarioFilesAgreeWithRealProcesses(t *testing.T) {
 	}
 }
 
-// documented returns the real times in a situation's row of the manual.
-func documented(t *testing.T, name string) (ofCluster, ofClient time.Duration) {
-	page, err := os.ReadFile("../../docs/store/outages.md")
-	row := regexp.MustCompile(`(?im)^\| ` + name + `[^|]*\| ([\d.]+) s \| ([\d.]+) s \|`).FindSubmatch(page)
-	if err != nil || row == nil {
-		t.Fatalf("the manual has no row for this situation: %v", err)
-	}
-	ofCluster, _ = time.ParseDuration(string(row[1]) + "s") // the pattern has checked them
-	ofClient, _ = time.ParseDuration(string(row[2]) + "s")
-	return ofCluster, ofClient
+// measured has the outages of real processes in each situation, on loopback.
+var measured = map[string]struct{ ofCluster, ofClient time.Duration }{
+	"three disks are replaced in turn": {1700 * time.Millisecond, 1800 * time.Millisecond},
+	"the only replica is replaced":     {7100 * time.Millisecond, 7100 * time.Millisecond},
+	"the primary is killed":            {1600 * time.Millisecond, 2 * time.Second},
+	"the client reloads every 30 s":    {1700 * time.Millisecond, 25 * time.Second},
 }
 
 func agree(t *testing.T, measure string, simulated, measured time.Duration) {

@@ -94,6 +94,21 @@
 //   - A client that has not authenticated is closed once it has 64 KiB of unread replies.
 //   - CLUSTER SHARED DROP cannot be part of a transaction. A client of the primary port that
 //     creates a user and logs in as that user in one transaction is disconnected after the reply.
+//   - XNACK and XADD IDMP keep their state in hidden consumers and groups, whose names begin with
+//     \x00ember:. Another server or an older Ember that loads a dump shows them.
+//   - Trimming with ~ removes entries in multiples of stream-node-max-entries, whatever their size.
+//   - SUBSCRIBE works above maxmemory, so that Sentinel clients still receive +switch-master.
+//     Subscriptions count towards client-query-buffer-limit.
+//   - When a slot leaves a shard, a tracking client gets an invalidation for each key of that slot
+//     that it has read. With BCAST, an atomic migration of a slot that has keys invalidates its
+//     whole cache.
+//   - MIGRATE within the cluster sends no notifications.
+//   - SCAN cursors are below 2^53. CLUSTERSCAN returns TRYAGAIN for a slot that is migrating key by
+//     key, and MOVED on a replica.
+//   - An imported hash field of Valkey that expires after the year 4199 expires in that year.
+//   - If an imported AOF has a SORT with BY, ALPHA and STORE, elements with equal weights may be in
+//     another order. BGREWRITEAOF on the source avoids that. As in Redis, an AOF that was rewritten
+//     without an RDB preamble loses the pending entries of deleted messages.
 //
 // Sources: the Redis command reference and, where that is silent, the behaviour of Redis 7.0.15 and
 // 7.2.
