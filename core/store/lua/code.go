@@ -81,11 +81,28 @@ type proto struct {
 	loaded *loadedChunk
 }
 
-// operandName describes an operand of the instruction at pc, such as "local 'x'".
+// operandName describes an operand of the instruction at pc. maxLevels limits the operands of a
+// concatenation, which has the most.
 type operandName struct {
-	pc, operand int32
-	text        string
+	pc      int32
+	operand int16
+	kind    nameKind
+	name    string
 }
+
+// nameKind says what an operand's name refers to.
+type nameKind uint8
+
+const (
+	unnamed nameKind = iota
+	localName
+	upvalueName
+	globalName
+	fieldName
+	methodName
+)
+
+var nameKinds = [...]string{localName: "local", upvalueName: "upvalue", globalName: "global", fieldName: "field", methodName: "method"}
 
 // capturePlan says where a new closure finds an upvalue: in a register of the enclosing function,
 // or among that function's upvalues.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // Failure is a Lua error. Its value can be of any type, but is usually a string.
@@ -100,38 +99,37 @@ func (m *Machine) locate(err error) *Failure {
 // typeError returns the error for an operation that v does not support. If operand is not negative,
 // the message names that operand of the current instruction.
 func (m *Machine) typeError(operation string, v *Value, operand int) error {
-	name := m.operandName(operand)
-	if name != "" {
-		name += " (a " + v.Type() + " value)"
-	} else {
-		name = "a " + v.Type() + " value"
+	what := "a " + v.Type() + " value"
+	if named := m.operandName(operand); named.kind != unnamed {
+		what = nameKinds[named.kind] + " '" + named.name + "' (" + what + ")"
 	}
-	return m.failed("attempt to " + operation + " " + name)
+	return m.failed("attempt to " + operation + " " + what)
 }
 
-// operandName describes an operand of the current instruction, such as "local 'x'".
-func (m *Machine) operandName(operand int) string {
+// operandName describes an operand of the current instruction.
+func (m *Machine) operandName(operand int) operandName {
 	frames := m.running.frames
 	if len(frames) == 0 || operand < 0 {
-		return ""
+		return operandName{}
 	}
 	f := &frames[len(frames)-1]
 	if f.proto == nil {
-		return ""
+		return operandName{}
 	}
 	at, found := slices.BinarySearchFunc(f.proto.names, f.pc-1, func(name operandName, pc int) int {
 		return cmp.Or(cmp.Compare(int(name.pc), pc), cmp.Compare(int(name.operand), operand))
 	})
 	if !found {
-		return ""
+		return operandName{}
 	}
-	return f.proto.names[at].text
+	return f.proto.names[at]
 }
 
 // ArgumentError returns the error for an invalid argument. Arguments are numbered from 1.
 func (c *Call) ArgumentError(number int, text string) error {
-	kind, name, _ := strings.Cut(strings.TrimSuffix(c.Machine.calleeName(), "'"), " '")
-	if kind == "method" {
+	callee := c.Machine.calleeName()
+	name := callee.name
+	if callee.kind == methodName {
 		number--
 		if number == 0 {
 			return c.Fail("calling '" + name + "' on bad self (" + text + ")")
@@ -144,22 +142,22 @@ func (c *Call) ArgumentError(number int, text string) error {
 }
 
 // calleeName describes the expression through which the current builtin was called.
-func (m *Machine) calleeName() string {
+func (m *Machine) calleeName() operandName {
 	frames := m.running.frames
 	if len(frames) == 0 || frames[len(frames)-1].proto == nil {
-		return ""
+		return operandName{}
 	}
 	f := &frames[len(frames)-1]
 	if f.proto.hidden() {
-		return ""
+		return operandName{}
 	}
 	switch f.proto.code[max(0, f.pc-1)].op {
 	case opCall, opTailCall:
 		return m.operandName(0)
 	case opForEach:
-		return "local '(for generator)'"
+		return operandName{kind: localName, name: "(for generator)"}
 	}
-	return ""
+	return operandName{}
 }
 
 // Position returns the chunk and line being executed. The line is 0 if there is none.

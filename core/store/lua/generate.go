@@ -70,7 +70,7 @@ func (g *generator) open(v *variable) {
 }
 
 // emit appends an instruction and returns its index.
-func (g *generator) emit(i instruction, names ...string) int {
+func (g *generator) emit(i instruction, names ...operandName) int {
 	switch i.op {
 	case opGetGlobal:
 		i.name = shortNameOf(g.proto.constants[i.b].ref.(*String).text)
@@ -81,8 +81,9 @@ func (g *generator) emit(i instruction, names ...string) int {
 	g.proto.code = append(g.proto.code, i)
 	g.proto.lines = append(g.proto.lines, int32(g.line))
 	for operand, name := range names {
-		if name != "" {
-			g.proto.names = append(g.proto.names, operandName{int32(at), int32(operand), name})
+		if name.kind != unnamed {
+			name.pc, name.operand = int32(at), int16(operand)
+			g.proto.names = append(g.proto.names, name)
 		}
 	}
 	return at
@@ -119,7 +120,7 @@ func (g *generator) statement(s statement) {
 		return
 	case *assignStatement:
 		g.assign(s)
-	case *callStatement:
+	case callStatement:
 		g.call(s.call, 0)
 	case *blockStatement:
 		g.block(s.body)
@@ -275,7 +276,7 @@ func (g *generator) returns(s *returnStatement) {
 			g.emit(instruction{op: opTailCall, a: first, b: args}, describeCallee(value))
 			g.emit(instruction{op: opReturn, a: first, b: -1}) // reached if the callee is a builtin
 			return
-		case *localExpression:
+		case localExpression:
 			if !value.variable.captured {
 				g.emit(instruction{op: opReturn, a: int32(value.variable.register), b: 1})
 				return
@@ -290,7 +291,7 @@ func (g *generator) returns(s *returnStatement) {
 func (g *generator) assign(s *assignStatement) {
 	g.line = s.line
 	if len(s.targets) == 1 && len(s.values) == 1 {
-		if local, ok := s.targets[0].(*localExpression); ok && !local.variable.captured && writesLast(s.values[0]) {
+		if local, ok := s.targets[0].(localExpression); ok && !local.variable.captured && writesLast(s.values[0]) {
 			g.into(s.values[0], int32(local.variable.register))
 			return
 		}
@@ -327,9 +328,9 @@ func (g *generator) lvalue(target expression, all []expression) lvalue {
 }
 
 func (g *generator) early(e expression, changed []expression) int32 {
-	if local, ok := e.(*localExpression); ok {
+	if local, ok := e.(localExpression); ok {
 		for _, target := range changed {
-			if other, ok := target.(*localExpression); ok && other.variable == local.variable {
+			if other, ok := target.(localExpression); ok && other.variable == local.variable {
 				return int32(g.next(e))
 			}
 		}
@@ -339,7 +340,7 @@ func (g *generator) early(e expression, changed []expression) int32 {
 
 func (g *generator) store(p *lvalue, value int32) {
 	switch target := p.target.(type) {
-	case *localExpression:
+	case localExpression:
 		if target.variable.captured {
 			g.emit(instruction{op: opSetCell, a: int32(target.variable.register), b: value})
 		} else {

@@ -34,7 +34,7 @@ func (g *generator) operand(e expression) int32 {
 	switch e := e.(type) {
 	case *constantExpression:
 		return g.constant(e.value)
-	case *localExpression:
+	case localExpression:
 		if !e.variable.captured {
 			return int32(e.variable.register)
 		}
@@ -74,8 +74,8 @@ func writesLast(e expression) bool {
 func (g *generator) into(e expression, target int32) {
 	free := g.free
 	switch e := e.(type) {
-	case *constantExpression, *localExpression:
-		if local, ok := e.(*localExpression); ok && local.variable.captured {
+	case *constantExpression, localExpression:
+		if local, ok := e.(localExpression); ok && local.variable.captured {
 			g.emit(instruction{op: opGetCell, a: target, b: int32(local.variable.register)})
 			break
 		}
@@ -91,7 +91,7 @@ func (g *generator) into(e expression, target int32) {
 		first := g.free
 		g.call(e, 1)
 		g.emit(instruction{op: opMove, a: target, b: int32(first)})
-	case *functionExpression:
+	case functionExpression:
 		g.closure(e.body, target)
 	case *groupedExpression:
 		g.into(e.inner, target)
@@ -154,7 +154,7 @@ func (g *generator) binary(e *binaryExpression, target int32) {
 // concatenate compiles a chain of ".." into one instruction.
 func (g *generator) concatenate(e *binaryExpression, target int32) {
 	first := g.next(e.left)
-	names := []string{describe(e.left)}
+	names := []operandName{describe(e.left)}
 	for {
 		right, ok := e.right.(*binaryExpression)
 		if !ok || right.operator != ".." {
@@ -366,31 +366,31 @@ func roundSize(size int) int {
 	return size
 }
 
-// describe returns how error messages refer to e, or "" if they do not name it.
-func describe(e expression) string {
+// describe returns how error messages refer to e.
+func describe(e expression) operandName {
 	switch e := e.(type) {
-	case *localExpression:
-		return "local '" + e.variable.name + "'"
+	case localExpression:
+		return operandName{kind: localName, name: e.variable.name}
 	case *upvalueExpression:
-		return "upvalue '" + e.name + "'"
+		return operandName{kind: upvalueName, name: e.name}
 	case *globalExpression:
-		return "global '" + e.name.text + "'"
+		return operandName{kind: globalName, name: e.name.text}
 	case *indexExpression:
 		if key, ok := e.key.(*constantExpression); ok {
 			if name, ok := key.value.AsText(); ok {
-				return "field '" + name + "'"
+				return operandName{kind: fieldName, name: name}
 			}
 		}
-		return "field '?'"
+		return operandName{kind: fieldName, name: "?"}
 	case *groupedExpression:
 		return describe(e.inner)
 	}
-	return ""
+	return operandName{}
 }
 
-func describeCallee(e *callExpression) string {
+func describeCallee(e *callExpression) operandName {
 	if e.method != nil {
-		return "method '" + e.method.text + "'"
+		return operandName{kind: methodName, name: e.method.text}
 	}
 	return describe(e.function)
 }

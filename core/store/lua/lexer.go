@@ -62,27 +62,25 @@ func (l *lexer) peek(ahead int) byte {
 	return 0
 }
 
-// next returns the next token.
-func (l *lexer) next() token {
+// next reads the next token into t.
+func (l *lexer) next(t *token) {
 	l.skip()
-	t := token{line: l.line}
+	t.line = l.line
 	start := l.at
 	if l.at >= len(l.source) {
 		t.kind, t.text = endToken, endToken
-		return t
+		return
 	}
 	switch c := l.source[l.at]; {
 	case isLetter(c) || c == '_':
-		for isNameByte(l.peek(0)) {
-			l.at++
-		}
+		l.skipName()
 		t.text = l.source[start:l.at]
 		t.kind = nameToken
 		if isKeyword(t.text) {
 			t.kind = t.text
 		}
 	case isDigit(c) || c == '.' && isDigit(l.peek(1)):
-		l.readNumber(&t)
+		l.readNumber(t)
 	case c == '"' || c == '\'':
 		t.kind, t.value = stringToken, l.readString(c)
 		t.text = l.source[start:l.at]
@@ -94,9 +92,17 @@ func (l *lexer) next() token {
 		t.text = l.source[start:l.at]
 		t.line = l.line
 	default:
-		l.readOperator(&t)
+		l.readOperator(t)
 	}
-	return t
+}
+
+// skipName skips letters, digits and underscores.
+func (l *lexer) skipName() {
+	end := l.at
+	for end < len(l.source) && isNameByte(l.source[end]) {
+		end++
+	}
+	l.at = end
 }
 
 func (l *lexer) readOperator(t *token) {
@@ -161,9 +167,7 @@ func (l *lexer) readNumber(t *token) {
 			l.at++
 		}
 	}
-	for isNameByte(l.peek(0)) {
-		l.at++
-	}
+	l.skipName()
 	t.kind, t.text = numberToken, l.source[start:l.at]
 	number, ok := parseNumber(t.text) //float: Lua numbers are doubles
 	if !ok {
@@ -215,8 +219,17 @@ func (l *lexer) readLong(what string) string {
 // readString reads a quoted string.
 func (l *lexer) readString(quote byte) string {
 	l.at++
+	start := l.at
+	for l.at < len(l.source) && l.source[l.at] != quote && l.source[l.at] != '\\' && l.source[l.at] >= ' ' {
+		l.at++
+	}
+	plain := l.source[start:l.at]
+	if l.peek(0) == quote { // most strings have no escapes, and need no copy
+		l.at++
+		return plain
+	}
 	var text strings.Builder
-	text.Grow(max(strings.IndexByte(l.source[l.at:], quote), 0))
+	text.WriteString(plain)
 	for l.peek(0) != quote || l.at >= len(l.source) {
 		switch c := l.peek(0); {
 		case l.at >= len(l.source):

@@ -60,13 +60,14 @@ func (p *parser) advance() {
 		p.token, p.hasAhead = p.ahead, false
 		return
 	}
-	p.token = p.next()
+	p.next(&p.token)
 }
 
 // lookAhead returns the kind of the token after the current one.
 func (p *parser) lookAhead() string {
 	if !p.hasAhead {
-		p.ahead, p.hasAhead = p.next(), true
+		p.next(&p.ahead)
+		p.hasAhead = true
 	}
 	return p.ahead.kind
 }
@@ -159,7 +160,7 @@ func (p *parser) limit(most int, what string) {
 // resolve resolves a name to a local, an upvalue or a global.
 func (p *parser) resolve(name string) expression {
 	if v := p.scope.local(name); v != nil {
-		return &localExpression{v}
+		return localExpression{v}
 	}
 	if at := p.upvalue(p.scope, name); at >= 0 {
 		return &upvalueExpression{at, name}
@@ -370,7 +371,7 @@ func (p *parser) functionStatement(line int) statement {
 		p.extendChain()
 	}
 	p.endChain(outer)
-	body := &functionExpression{p.functionBody(method, line)}
+	body := functionExpression{p.functionBody(method, line)}
 	return &assignStatement{[]expression{target}, []expression{body}, line}
 }
 
@@ -427,7 +428,7 @@ func (p *parser) localStatement(line int) statement {
 func (p *parser) expressionStatement() statement {
 	first := p.suffixed()
 	if call, ok := first.(*callExpression); ok {
-		return &callStatement{call}
+		return callStatement{call}
 	}
 	targets := []expression{first}
 	for p.accept(",") {

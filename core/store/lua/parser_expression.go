@@ -1,21 +1,35 @@
 package lua
 
-// precedence holds the left and right binding power of each binary operator.
-var precedence = map[string][2]int{
-	"or": {1, 1}, "and": {2, 2},
-	"<": {3, 3}, ">": {3, 3}, "<=": {3, 3}, ">=": {3, 3}, "~=": {3, 3}, "==": {3, 3},
-	"..": {5, 4}, "+": {6, 6}, "-": {6, 6}, "*": {7, 7}, "/": {7, 7}, "%": {7, 7},
-	"^": {10, 9},
+// precedence returns the left and right binding power of a binary operator, or 0 for another token.
+func precedence(kind string) (left, right int) {
+	switch kind {
+	case "or":
+		return 1, 1
+	case "and":
+		return 2, 2
+	case "<", ">", "<=", ">=", "~=", "==":
+		return 3, 3
+	case "..":
+		return 5, 4
+	case "+", "-":
+		return 6, 6
+	case "*", "/", "%":
+		return 7, 7
+	case "^":
+		return 10, 9
+	}
+	return 0, 0
 }
 
 const unaryPrecedence = 8
 
 func (p *parser) expressions() []expression {
-	list := []expression{p.expression()}
+	var room [8]expression
+	list := append(room[:0], p.expression())
 	for p.accept(",") {
 		list = append(list, p.expression())
 	}
-	return list
+	return append(make([]expression, 0, len(list)), list...)
 }
 
 func (p *parser) expression() expression { return p.operation(0) }
@@ -37,12 +51,12 @@ func (p *parser) operation(limit int) expression {
 	}
 	for {
 		operator := p.token.kind
-		binds, ok := precedence[operator]
-		if !ok || binds[0] <= limit {
+		leftPower, rightPower := precedence(operator)
+		if leftPower <= limit {
 			return left
 		}
 		p.advance()
-		right := p.operation(binds[1])
+		right := p.operation(rightPower)
 		// errors name the line where it ends
 		left = &binaryExpression{operator, left, right, p.lastLine}
 		p.extendChain()
@@ -83,7 +97,7 @@ func (p *parser) simple() expression {
 	case "function":
 		line := p.token.line
 		p.advance()
-		return &functionExpression{p.functionBody(false, line)}
+		return functionExpression{p.functionBody(false, line)}
 	default:
 		return p.suffixed()
 	}

@@ -1,6 +1,7 @@
 package lua
 
-// expression is a node of the syntax tree that has a value.
+// expression is a node of the syntax tree that has a value. A node that is only a pointer is stored
+// by value, which needs no allocation, and any other by pointer. The same holds for statements.
 type expression any
 
 // The expression nodes. The parser resolves each name to a local, an upvalue or a global.
