@@ -110,22 +110,3 @@ type capturePlan struct {
 	fromRegister bool
 	index        int
 }
-
-// Chunk is a compiled chunk. Any machine can run it.
-type Chunk struct{ main *proto }
-
-// Compile compiles source. Syntax errors are worded as in Lua 5.1 and refer to the chunk by name.
-func Compile(name, source string) (chunk *Chunk, err error) {
-	defer func() {
-		if caught := recover(); caught != nil {
-			failure, ok := caught.(syntaxError)
-			if !ok {
-				panic(caught)
-			}
-			err = failure
-		}
-	}()
-	return &Chunk{generate(name, parse(name, source))}, nil
-}
-
-func (e syntaxError) Error() string { return string(e) }

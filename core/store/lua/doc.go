@@ -11,6 +11,7 @@
 //
 // The files, in the order in which they process a chunk:
 //
+//	compile.go            the compiler, and the memory that it reuses
 //	lexer.go, parser*.go  source to syntax tree (syntax.go), with name resolution
 //	generate*.go          syntax tree to instructions (code.go)
 //	execute*.go           the interpreter loop; metamethod.go has the slow paths

@@ -1,21 +1,51 @@
 package lua
 
+import "slices"
+
 // generator compiles one function. Registers are allocated like a stack, with local variables at
 // the bottom and temporaries above them.
 type generator struct {
-	proto    *proto
+	proto *proto
+	draft
 	free     int // the first unused register
 	line     int
 	loops    [][]int // the break jumps of each enclosing loop
 	function *function
 }
 
-func generate(chunk string, f *function) *proto {
-	g := &generator{proto: &proto{chunk: chunk, line: f.line, parameters: len(f.parameters), vararg: f.vararg}, function: f}
-	instructions := 2 + f.tokens/2 // enough for most functions
-	g.proto.code, g.proto.lines = make([]instruction, 0, instructions), make([]int32, 0, instructions)
-	g.proto.constants = make([]Value, 0, min(instructions/2, sharedConstants))
-	g.proto.names = make([]operandName, 0, instructions/3)
+// draft holds the parts of a proto that grow while it is generated. A nested function uses the
+// spare capacity of the enclosing one, and the finished proto gets copies of the exact size.
+type draft struct {
+	code      []instruction
+	lines     []int32
+	constants []Value
+	names     []operandName
+}
+
+// newDraft returns an empty draft with room for most scripts.
+func newDraft() draft {
+	const instructions = 128
+	return draft{
+		make([]instruction, 0, instructions), make([]int32, 0, instructions),
+		make([]Value, 0, instructions/2), make([]operandName, 0, instructions/2),
+	}
+}
+
+// rest returns an empty draft in the spare capacity of d.
+func (d *draft) rest() draft {
+	return draft{d.code[len(d.code):], d.lines[len(d.lines):], d.constants[len(d.constants):], d.names[len(d.names):]}
+}
+
+// reset clears the spare capacity of an empty draft, so that it keeps no source alive. Unlinked code
+// has no pointers.
+func (d *draft) reset() {
+	clear(d.constants[:cap(d.constants)])
+	clear(d.names[:cap(d.names)])
+}
+
+// generate compiles a function. room is an empty draft whose capacity it may overwrite.
+func generate(chunk string, f *function, room draft) *proto {
+	g := &generator{proto: &proto{chunk: chunk, line: f.line, parameters: len(f.parameters), vararg: f.vararg}, draft: room, function: f}
 	for _, c := range f.upvalues {
 		g.proto.captures = append(g.proto.captures, capturePlan{fromRegister: c.variable != nil, index: c.index})
 	}
@@ -36,6 +66,10 @@ func generate(chunk string, f *function) *proto {
 	g.block(f.body)
 	g.line = f.end
 	g.emit(instruction{op: opReturn})
+	g.proto.code = slices.Clone(g.code)
+	g.proto.lines = slices.Clone(g.lines)
+	g.proto.constants = slices.Clone(g.constants)
+	g.proto.names = slices.Clone(g.names)
 	link(g.proto.code)
 	return g.proto
 }
@@ -73,17 +107,17 @@ func (g *generator) open(v *variable) {
 func (g *generator) emit(i instruction, names ...operandName) int {
 	switch i.op {
 	case opGetGlobal:
-		i.name = shortNameOf(g.proto.constants[i.b].ref.(*String).text)
+		i.name = shortNameOf(g.constants[i.b].ref.(*String).text)
 	case opGetField, opMethod:
-		i.name = shortNameOf(g.proto.constants[i.c].ref.(*String).text)
+		i.name = shortNameOf(g.constants[i.c].ref.(*String).text)
 	}
-	at := len(g.proto.code)
-	g.proto.code = append(g.proto.code, i)
-	g.proto.lines = append(g.proto.lines, int32(g.line))
+	at := len(g.code)
+	g.code = append(g.code, i)
+	g.lines = append(g.lines, int32(g.line))
 	for operand, name := range names {
 		if name.kind != unnamed {
 			name.pc, name.operand = int32(at), int16(operand)
-			g.proto.names = append(g.proto.names, name)
+			g.names = append(g.names, name)
 		}
 	}
 	return at
@@ -92,7 +126,7 @@ func (g *generator) emit(i instruction, names ...operandName) int {
 // patch points jumps at the next instruction to be emitted.
 func (g *generator) patch(jumps ...int) {
 	for _, jump := range jumps {
-		g.proto.code[jump].d = int32(len(g.proto.code))
+		g.code[jump].d = int32(len(g.code))
 	}
 }
 
@@ -164,7 +198,7 @@ func (g *generator) localFunction(s *localFunctionStatement) {
 // variables have their registers.
 func (g *generator) closure(f *function, target int32) {
 	line := g.line
-	made := generate(g.proto.chunk, f)
+	made := generate(g.proto.chunk, f, g.rest())
 	for i, c := range f.upvalues {
 		if c.variable != nil {
 			made.captures[i].index = c.variable.register
@@ -176,7 +210,7 @@ func (g *generator) closure(f *function, target int32) {
 }
 
 func (g *generator) whileLoop(s *whileStatement) {
-	start := len(g.proto.code)
+	start := len(g.code)
 	g.line = s.line
 	exits := g.condition(s.condition, false)
 	g.loop(s.body)
@@ -198,14 +232,14 @@ func (g *generator) endLoop() {
 }
 
 func (g *generator) repeatLoop(s *repeatStatement) {
-	start := len(g.proto.code)
+	start := len(g.code)
 	free := g.free
 	g.loops = append(g.loops, nil)
 	for _, inner := range s.body {
 		g.statement(inner)
 	}
 	for _, jump := range g.condition(s.condition, false) {
-		g.proto.code[jump].d = int32(start)
+		g.code[jump].d = int32(start)
 	}
 	g.free = free
 	g.endLoop()
@@ -238,7 +272,7 @@ func (g *generator) numericFor(s *numericForStatement) {
 	g.next(s.step)
 	s.variable.register = g.allocate(1)
 	prepare := g.emit(instruction{op: opForPrepare, a: first})
-	body := len(g.proto.code)
+	body := len(g.code)
 	g.open(s.variable)
 	g.loop(s.body)
 	g.patch(prepare)
@@ -252,7 +286,7 @@ func (g *generator) genericFor(s *genericForStatement) {
 	first := int32(g.adjust(s.values, 3))
 	room := g.allocate(max(3, len(s.variables))) // the iterator call needs three registers
 	enter := g.emit(instruction{op: opJump})
-	body := len(g.proto.code)
+	body := len(g.code)
 	g.free = room + len(s.variables)
 	for i, v := range s.variables {
 		v.register = room + i

@@ -15,13 +15,13 @@ func (g *generator) constant(v Value) int32 {
 	if s, ok := v.ref.(*String); ok {
 		s.hashed()
 	}
-	constants := g.proto.constants
+	constants := g.constants
 	for at := max(len(constants)-sharedConstants, 0); at < len(constants); at++ {
 		if math.Float64bits(constants[at].num) == math.Float64bits(v.num) && equal(&constants[at], &v) {
 			return ^int32(at)
 		}
 	}
-	g.proto.constants = append(constants, v)
+	g.constants = append(constants, v)
 	return ^int32(len(constants))
 }
 
@@ -115,7 +115,7 @@ func (g *generator) index(e *indexExpression, target int32) {
 	object, key := g.operand(e.object), g.operand(e.key)
 	op := opGetIndex
 	if key < 0 && object >= 0 {
-		if _, ok := g.proto.constants[^key].ref.(*String); ok {
+		if _, ok := g.constants[^key].ref.(*String); ok {
 			op, key = opGetField, ^key
 		}
 	}

@@ -303,7 +303,7 @@ func (c *Call) load(source, name string) error {
 		return err
 	}
 	c.Machine.work -= len(source)
-	chunk, err := Compile(ChunkName(name), source)
+	chunk, err := c.Machine.Compile(ChunkName(name), source)
 	if err != nil {
 		return c.Return(Nil, c.Machine.NewString(err.Error()))
 	}

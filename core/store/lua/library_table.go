@@ -199,7 +199,7 @@ func tableSort(c *Call, quicksort *Function, invalid Value) error {
 		return nil
 	}
 	if quicksort.proto == nil {
-		chunk, err := Compile("", sortSource)
+		chunk, err := c.Machine.Compile("", sortSource)
 		if err != nil {
 			panic("lua: " + err.Error())
 		}

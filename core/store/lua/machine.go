@@ -32,6 +32,7 @@ type Machine struct {
 	stopped bool
 	memory
 	random
+	Compiler
 }
 
 // New returns a machine with the standard library.

@@ -9,7 +9,7 @@ import (
 // string.
 func run(t *testing.T, m *Machine, source string, slice int) string {
 	t.Helper()
-	chunk, err := Compile("test", source)
+	chunk, err := m.Compile("test", source)
 	if err != nil {
 		t.Fatal(err)
 	}

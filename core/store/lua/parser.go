@@ -19,6 +19,7 @@ const (
 // parser builds the syntax tree of a chunk.
 type parser struct {
 	lexer
+	nodes        *nodes
 	token, ahead token
 	hasAhead     bool
 	lastLine     int // the line of the previous token
@@ -32,20 +33,21 @@ type parser struct {
 type scope struct {
 	function *function
 	outer    *scope
-	visible  []*variable
-	loops    int
+	// visible starts in the spare capacity of outer.visible, which does not change meanwhile.
+	visible []*variable
+	loops   int
 }
 
 // parse returns the tree of a chunk, as a vararg function.
-func parse(name, source string) *function {
-	p := &parser{lexer: lexer{name: name, source: source, line: 1}}
+func parse(name, source string, nodes *nodes) *function {
+	p := &parser{nodes: nodes, lexer: lexer{name: name, source: source, line: 1}}
 	if len(source) > 0 && source[0] == '#' { // skip a shebang line
 		for p.at < len(source) && source[p.at] != '\n' {
 			p.at++
 		}
 	}
-	main := &function{vararg: true}
-	p.scope = &scope{function: main}
+	main := nodes.functions.new(function{vararg: true})
+	p.scope = &scope{function: main, visible: make([]*variable, 0, 8)}
 	p.advance()
 	main.body = p.block()
 	p.expect(endToken)
@@ -55,7 +57,6 @@ func parse(name, source string) *function {
 
 func (p *parser) advance() {
 	p.lastLine = p.token.line
-	p.scope.function.tokens++
 	if p.hasAhead {
 		p.token, p.hasAhead = p.ahead, false
 		return
@@ -137,7 +138,7 @@ func (p *parser) endChain(outer int) { p.height = max(p.height, outer) }
 
 // declare brings a new variable into scope.
 func (p *parser) declare(name string) *variable {
-	v := &variable{name: name}
+	v := p.nodes.variables.new(variable{name: name})
 	p.bringIntoScope(v)
 	return v
 }
@@ -165,7 +166,7 @@ func (p *parser) resolve(name string) expression {
 	if at := p.upvalue(p.scope, name); at >= 0 {
 		return &upvalueExpression{at, name}
 	}
-	return &globalExpression{&String{text: name}, p.lastLine}
+	return p.nodes.globals.new(globalExpression{&String{text: name}, p.lastLine})
 }
 
 func (s *scope) local(name string) *variable {
@@ -218,9 +219,10 @@ func (p *parser) block() []statement {
 	return body
 }
 
-func (p *parser) statements() (body []statement) {
+func (p *parser) statements() []statement {
 	p.enter()
 	defer p.leave()
+	body := make([]statement, 0, 8)
 	for !p.endsBlock() {
 		last := p.is("return") || p.is("break")
 		body = append(body, p.statement())
@@ -229,7 +231,7 @@ func (p *parser) statements() (body []statement) {
 			break
 		}
 	}
-	return body
+	return p.nodes.statements.clone(body)
 }
 
 func (p *parser) loop() []statement {
@@ -377,8 +379,8 @@ func (p *parser) functionStatement(line int) statement {
 
 // functionBody parses the parameters and the body of a function.
 func (p *parser) functionBody(method bool, line int) *function {
-	f := &function{line: line}
-	p.scope = &scope{function: f, outer: p.scope}
+	f := p.nodes.functions.new(function{line: line})
+	p.scope = &scope{function: f, outer: p.scope, visible: p.scope.visible[len(p.scope.visible):]}
 	if method {
 		f.parameters = append(f.parameters, p.declare("self"))
 	}

@@ -24,12 +24,11 @@ func precedence(kind string) (left, right int) {
 const unaryPrecedence = 8
 
 func (p *parser) expressions() []expression {
-	var room [8]expression
-	list := append(room[:0], p.expression())
+	list := append(make([]expression, 0, 8), p.expression())
 	for p.accept(",") {
 		list = append(list, p.expression())
 	}
-	return append(make([]expression, 0, len(list)), list...)
+	return p.nodes.expressions.clone(list)
 }
 
 func (p *parser) expression() expression { return p.operation(0) }
@@ -58,7 +57,7 @@ func (p *parser) operation(limit int) expression {
 		p.advance()
 		right := p.operation(rightPower)
 		// errors name the line where it ends
-		left = &binaryExpression{operator, left, right, p.lastLine}
+		left = p.nodes.operations.new(binaryExpression{operator, left, right, p.lastLine})
 		p.extendChain()
 	}
 }
@@ -77,15 +76,15 @@ func (p *parser) simple() expression {
 	var e expression
 	switch p.token.kind {
 	case numberToken:
-		e = &constantExpression{Number(p.token.number)} //float: Lua numbers are doubles
+		e = p.constant(Number(p.token.number)) //float: Lua numbers are doubles
 	case stringToken:
-		e = &constantExpression{Text(p.token.value)}
+		e = p.constant(Text(p.token.value))
 	case "nil":
-		e = &constantExpression{Nil}
+		e = p.constant(Nil)
 	case "true":
-		e = &constantExpression{True}
+		e = p.constant(True)
 	case "false":
-		e = &constantExpression{False}
+		e = p.constant(False)
 	case "...":
 		if !p.scope.function.vararg {
 			p.syntaxErrorAtToken("cannot use '...' outside a vararg function")
@@ -130,18 +129,18 @@ func (p *parser) suffixed() expression {
 		case ".":
 			p.advance()
 			name := p.nameConstant()
-			e = &indexExpression{e, name, p.lastLine}
+			e = p.nodes.indexes.new(indexExpression{e, name, p.lastLine})
 		case "[":
 			p.advance()
 			key := p.expression()
 			p.expect("]")
-			e = &indexExpression{e, key, p.lastLine}
+			e = p.nodes.indexes.new(indexExpression{e, key, p.lastLine})
 		case ":":
 			p.advance()
 			name := &String{text: p.expectName()}
-			e = &callExpression{function: e, method: name, args: p.arguments(), line: line}
+			e = p.nodes.calls.new(callExpression{function: e, method: name, args: p.arguments(), line: line})
 		case "(", stringToken, "{":
-			e = &callExpression{function: e, args: p.arguments(), line: line}
+			e = p.nodes.calls.new(callExpression{function: e, args: p.arguments(), line: line})
 		default:
 			return e
 		}
@@ -149,12 +148,16 @@ func (p *parser) suffixed() expression {
 	}
 }
 
-func (p *parser) nameConstant() expression { return &constantExpression{Text(p.expectName())} }
+func (p *parser) constant(value Value) expression {
+	return p.nodes.constants.new(constantExpression{value})
+}
+
+func (p *parser) nameConstant() expression { return p.constant(Text(p.expectName())) }
 
 func (p *parser) arguments() []expression {
 	switch p.token.kind {
 	case stringToken:
-		argument := &constantExpression{Text(p.token.value)}
+		argument := p.constant(Text(p.token.value))
 		p.advance()
 		return []expression{argument}
 	case "{":

@@ -126,8 +126,6 @@ type function struct {
 	body      []statement
 	upvalues  []capture
 	line, end int
-	// tokens is about the number of its tokens, without those of nested functions.
-	tokens int
 }
 
 // capture says where a closure finds an upvalue: in a variable of the enclosing function, or among

@@ -81,7 +81,7 @@ func (e *Engine) compile(s *Script) (*lua.Chunk, error) {
 	if strings.HasPrefix(body, "#!") {
 		body = body[len(firstLine(body)):] // keep the newline, so that line numbers stay right
 	}
-	chunk, err := lua.Compile(userScript, body)
+	chunk, err := e.machine.Compile(userScript, body)
 	if err != nil {
 		return nil, Error("ERR Error compiling script (new function): " + err.Error())
 	}

@@ -156,7 +156,7 @@ func compareLibrary(l *Library, name string) int { return strings.Compare(l.Name
 
 // build runs the code of a library, which registers its functions.
 func (f *Functions) build(name, code string) (*Library, error) {
-	chunk, err := lua.Compile(userFunction, code[len(firstLine(code)):])
+	chunk, err := f.machine.Compile(userFunction, code[len(firstLine(code)):])
 	if err != nil {
 		return nil, Error("ERR Error compiling function: " + err.Error())
 	}
