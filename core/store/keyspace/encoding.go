@@ -59,14 +59,35 @@ func (v Value) runs(yield func(run) bool) {
 func (v Value) ListpackSize(limit int) int {
 	// size is a lower bound, in which each element that has not been read has the least size.
 	size := listpack.LeastSize * v.Count()
-	for row := range v.Rows(0) {
+	for r := range v.runs {
 		if size > limit {
 			break
 		}
-		if number, isInteger := row.Integer(); isInteger {
-			size += listpack.IntegerSize(number) - listpack.LeastSize
-		} else {
-			size += listpack.TextSize(row.Element().Len()) - listpack.LeastSize
+		size += r.listpackSize() - listpack.LeastSize*r.count()
+	}
+	return size
+}
+
+// listpackSize implements ListpackSize for one run of a list.
+func (r *run) listpackSize() (size int) {
+	data := r.store.padded(r.data)
+	for at := r.start(); at < len(data); {
+		code := data[at]
+		at++
+		switch {
+		case code <= maxShortText:
+			size += listpack.TextSize(int(code))
+			at += int(code)
+		case isShortInteger(code):
+			number, width := shortInteger(code, spanAt(data, at).word(0))
+			size += listpack.IntegerSize(int64(number))
+			at += int(width)
+		case code < codeScore:
+			size += listpack.MaxIntegerSize
+			at += dataSize(code, data, at)
+		default:
+			size += listpack.TextSize(r.textLength(code, at))
+			at += dataSize(code, data, at)
 		}
 	}
 	return size
