@@ -90,6 +90,8 @@ type Context struct {
 	elements []byte
 	// copies backs the result of newElementCopies.
 	copies copyMemory
+	// selected is for what the patterns of SORT select, while copies holds the elements.
+	selected copyMemory
 	// encoded is the buffer for a payload, or for a value that is being copied; see keepEncoded.
 	encoded []byte
 	// infoFields backs the fields of one section of INFO.

@@ -26,11 +26,14 @@ const copyChunk = 4 << 10
 
 // newElementCopies returns an empty list with room for count elements. It is valid until the next
 // call.
-func (c *Context) newElementCopies(count int) elementCopies {
-	if count > len(c.copies.list) {
-		return elementCopies{list: make([][]byte, 0, count)}
+func (c *Context) newElementCopies(count int) elementCopies { return c.copies.begin(count) }
+
+// begin implements newElementCopies. The room is never nil, so neither is the copy of an empty string.
+func (m *copyMemory) begin(count int) elementCopies {
+	if count > len(m.list) {
+		return elementCopies{list: make([][]byte, 0, count), room: []byte{}}
 	}
-	return elementCopies{list: c.copies.list[:0], room: c.copies.room[:], borrowed: true}
+	return elementCopies{list: m.list[:0], room: m.room[:], borrowed: true}
 }
 
 // add adds the field, member or list element of a row.

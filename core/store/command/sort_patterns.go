@@ -68,12 +68,11 @@ func (p *sortPattern) lookUp(c *Context, element []byte) (text []byte, found boo
 // lookUpPatterns replaces each element with copies of what the patterns of GET select for it. A
 // pattern that selects nothing gives nil.
 func (c *Context) lookUpPatterns(texts, elements [][]byte) [][]byte {
-	patterns := make([]sortPattern, len(texts))
-	for i, text := range texts {
-		patterns[i] = parseSortPattern(text)
+	patterns := make([]sortPattern, 0, 4)
+	for _, text := range texts {
+		patterns = append(patterns, parseSortPattern(text))
 	}
-	// room is not nil, so that neither is the copy of an empty string.
-	selected := elementCopies{list: make([][]byte, 0, len(elements)), room: make([]byte, 256)}
+	selected := c.selected.begin(len(elements))
 	for _, element := range elements {
 		for i := range patterns {
 			if text, found := patterns[i].lookUp(c, element); found {
