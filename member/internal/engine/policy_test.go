@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -228,4 +229,39 @@ func TestRestoreKnowsOfTheSlotsThatAVolatilePrimaryGaveAway(t *testing.T) {
 	if missing, err := engine.RestoreInto(state, newSimulatedDisk(), c.Host(first[0]).SimulatedDisk()); missing.Empty() || err != nil {
 		t.Errorf("one of two shards lacks the slots %q, with %v", missing, err)
 	}
+}
+
+// handOver makes the primary resign, and returns its successor.
+func (c *counters) handOver(t *testing.T) string {
+	t.Helper()
+	before := c.primary()
+	if err := c.member(before).Resign(); err != nil {
+		t.Fatal(err)
+	}
+	c.until(t, "a handover", func() bool { return c.isWhole() && c.primary() != before })
+	return c.primary()
+}
+
+// A full sync from a volatile primary does not say which slots are whole. The next durable primary must
+// therefore repeat that, even if it has said the same in an earlier term.
+func TestRestoreFromAReplicaThatAVolatilePrimaryHasSynced(t *testing.T) {
+	c, rolled := newVolatileCounters(t, 1, 2, 3)
+	durable, volatile := c.handOver(t), c.handOver(t)
+	replica := c.names[slices.IndexFunc(c.names, func(name string) bool { return name != durable && name != volatile })]
+	handOverTo := func(want string) {
+		if got := c.handOver(t); got != want {
+			t.Fatalf("%s has taken over, but the test needs %s", got, want)
+		}
+	}
+	rolled[durable] = true
+	c.restart(t, durable)
+	handOverTo(durable)
+	handOverTo(volatile)
+	rolled[replica] = true
+	c.restart(t, replica)
+	handOverTo(durable)
+	c.finishRoll(t, rolled)
+	c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
+	c.checkRestore(c.acknowledged, c.Host(replica).SimulatedDisk())
+	c.expectNoLoss(t)
 }

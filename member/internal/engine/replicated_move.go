@@ -75,7 +75,8 @@ func (m *mover) appendDrops(set slots.Set) {
 }
 
 // setWhole changes labels.wholeCopies at all members of the shard, if this one has a data log. A
-// primary without one does not maintain them, so each term begins by correcting them.
+// primary without one neither maintains them nor sends them in a full sync. So each term begins by
+// correcting them, and by appending them even if they have not changed here.
 func (m *mover) setWhole(served, imported slots.Set) {
 	if !m.local.isDurable {
 		return
