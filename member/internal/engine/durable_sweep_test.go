@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/testing/longtest"
 	"github.com/ember-cluster/ember/member/internal/engine"
@@ -35,7 +36,7 @@ type disks struct {
 	oldCopies map[string]topology.ShardID
 	// wipes are the hosts that lose their data log at their next boot.
 	wipes map[string]bool
-	// acknowledged has the highest result of each key.
+	// acknowledged has the highest result of each key, since its shard last lost a volatile state.
 	acknowledged map[string]int
 	// bootErrors has the last error of each host's Boot.
 	bootErrors map[string]error
@@ -47,9 +48,9 @@ type disks struct {
 	volatile map[string]bool
 	// hasSoundDisks is set until a disk may fail a read.
 	hasSoundDisks bool
-	// isStartingEmpty is set while a shard that has lost its volatile state may not have started all slots
-	// again. No disk has a state for the others, and no write to them is acknowledged.
-	isStartingEmpty bool
+	// unstarted are the slots that have lost their volatile state, and that no disk need have yet. A slot
+	// leaves the set once its primary has started it, and then acknowledged a write to any slot.
+	unstarted slots.Set
 }
 
 // A logCounter counts the lines that a logger writes, by their message.
@@ -135,10 +136,17 @@ func (c *counters) shardmates(name string) []string {
 
 // checkRestore restores from some disks, and compares the result with the least value of each key.
 func (c *counters) checkRestore(least map[string]int, from ...storage.Directory) {
+	c.checkRestoreExcept(slots.Set{}, least, from...)
+}
+
+// checkRestoreExcept is checkRestore for disks that may lack some slots.
+func (c *counters) checkRestoreExcept(excused slots.Set, least map[string]int, from ...storage.Directory) {
 	s := &counter{all: &counters{}, values: map[string]int{}, service: service{host: c.Host(c.names[0])}}
 	missing, err := engine.RestoreInto(&engine.State{Apply: s.apply, Import: s.load, Drop: s.drop}, newSimulatedDisk(), from...)
-	isExcused := c.isStartingEmpty && (err == nil || errors.Is(err, engine.ErrNoWholeSlot))
-	if (err != nil || !missing.Empty()) && !isExcused {
+	if errors.Is(err, engine.ErrNoWholeSlot) {
+		missing, err = slots.All(), nil
+	}
+	if missing = missing.Subtract(excused); err != nil || !missing.Empty() {
 		c.Fail(sim.Violation, "restore", fmt.Sprintf("the slots %q are missing; %v", missing, err))
 	}
 	for _, key := range counterKeys {
@@ -154,7 +162,7 @@ func (c *counters) checkRestoreOfAll() {
 	for _, name := range c.names {
 		from = append(from, c.Host(name).SimulatedDisk())
 	}
-	c.checkRestore(c.acknowledged, from...)
+	c.checkRestoreExcept(c.unstarted, c.acknowledged, from...)
 }
 
 // backUp makes a backup at a member, and checks it if that succeeds. It calls between before each batch.
@@ -212,7 +220,6 @@ func (c *counters) turnDurable(t *testing.T, source *random.Stream, reached map[
 	})
 	c.until(t, "durability", func() bool { return engine.IsDurable(c.newest) })
 	reached["durability turned on"]++
-	c.isStartingEmpty = c.losses > 0
 	if source.IntN(2) == 0 {
 		c.fault(t, sim.FaultCrash, time.Millisecond, c.names...)
 	}
@@ -492,7 +499,7 @@ func TestPowerLossSoonAfterDurability(t *testing.T) {
 
 func TestRestoreHasWritesFromBeforeAllSlotsStarted(t *testing.T) {
 	c := newDurableCounters(1, 1, 2)
-	c.isStartingEmpty = true
+	c.unstarted = slots.All()
 	c.configure = func(_ string, o *engine.Options) {
 		load := o.State.StartEmpty
 		o.State.StartEmpty = func(ctx context.Context, slot int) error {
@@ -503,8 +510,13 @@ func TestRestoreHasWritesFromBeforeAllSlotsStarted(t *testing.T) {
 		}
 	}
 	c.until(t, "a write", func() bool { return len(c.acknowledged) > 0 })
-	if !c.isStartingEmpty {
+	if c.unstarted.Empty() {
 		t.Fatal("all slots had started before the first write")
+	}
+	for key := range c.acknowledged {
+		if c.unstarted.Contains(slotOf(key)) {
+			t.Errorf("the check would excuse the loss of the slot of %s", key)
+		}
 	}
 	c.fault(t, sim.FaultCrash, time.Second, c.names...)
 	c.checkRestoreOfAll()

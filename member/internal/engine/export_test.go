@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -110,5 +111,5 @@ func (x delayed) start(work func()) {
 
 var ErrNoWholeSlot = errNoWholeSlot
 
-// LacksSlots reports whether some of the member's slots have yet to start empty.
-func (p *Process) LacksSlots() bool { return p.mover.lacksSlots() }
+// StartedSlots returns the primary's slots that have a state.
+func (p *Process) StartedSlots() slots.Set { return p.mover.holdings.current }

@@ -223,7 +223,7 @@ func (s *counter) add(key string) {
 	s.pending[key]++
 	c.unanswered[key]++
 	operation, losses := c.history.Client(s.host).Call(count{key: key, adds: true}), c.losses
-	followsAllSlots := !s.LacksSlots()
+	started := s.StartedSlots()
 	if s.Write(key, []byte(key+strings.Repeat(" ", c.entryPadding)), func(result []byte, err error) {
 		if s.pending[key]--; err != nil {
 			return
@@ -231,13 +231,14 @@ func (s *counter) add(key string) {
 		value, _ := strconv.Atoi(string(result))
 		operation.Return(value)
 		c.unanswered[key]--
-		if c.writes++; s.isDurable && s.View().Durable() {
-			c.acknowledged[key] = max(c.acknowledged[key], value)
-			c.isStartingEmpty = c.isStartingEmpty && !followsAllSlots
-		}
+		c.writes++
 		c.longestGap, c.writtenAt = max(c.longestGap, c.Now()-c.writtenAt), c.Now()
 		if c.losses == losses { // the source of a move may acknowledge a write after the target has lost it
 			delete(c.mayStartEmpty, key)
+			c.unstarted = c.unstarted.Subtract(started)
+		}
+		if c.acknowledged != nil && (c.losses == losses || s.View().Durable()) {
+			c.acknowledged[key] = max(c.acknowledged[key], value)
 		}
 	}) != nil {
 		s.pending[key]--
@@ -340,9 +341,11 @@ func (c *counters) onConfiguration(state *topology.State) {
 			continue
 		}
 		c.losses++
+		c.unstarted = c.unstarted.Union(last.SlotsOf(shard.ID))
 		for _, key := range counterKeys {
 			if owner, _ := last.Owner(slotOf(key)); owner.ID == shard.ID {
 				c.mayStartEmpty[key] = true
+				delete(c.acknowledged, key)
 			}
 		}
 	}
