@@ -11,7 +11,7 @@
 //	expect outage<3s lost=0
 //
 // [File.Script] expands it into the saved run of one seed, so replay and shrinking need not know
-// of this package. docs/store/what-if.md is the reference.
+// of this package. docs/store/what-if.md is the tutorial, and README.md the reference.
 //
 //	file.go      the order of parsing, and the lines about the whole run
 //	saved.go     saved runs
