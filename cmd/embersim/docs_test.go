@@ -90,7 +90,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	})
 	for _, pattern := range []string{
 		`verdict +ok`,
-		`faults .* × kill, .*, \d+ × crash .power loss., .*`,
+		`faults .* × kill, .*\d+ × crash .power loss., .*`,
 		`cluster +[1-9]\d* failovers, \d+ slots? moved in [1-9]\d* migrations?`,
 		`redirects +[1-9]\d* MOVED, [1-9]\d* ASK followed; .* judged in \d+ MOVED, .* [1-9]\d* TRYAGAIN, [1-9]\d* CROSSSLOT`,
 		`writes +[1-9]\d* acknowledged, 0 lost`,

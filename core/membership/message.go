@@ -156,6 +156,9 @@ func (n *Node) drainGossip() {
 		if changes[i].Kind != gossip.HealthChanged {
 			continue
 		}
+		if changes[i].Health == gossip.Alive && n.monitor.unhealthy[changes[i].Node] != gossip.Unknown {
+			n.doubtStreams(changes[i].Node)
+		}
 		n.monitor.watchHealth(n.view(), &changes[i])
 		// These visit every member, and the view has all of the changes already.
 		if !reacted {

@@ -308,7 +308,7 @@ func (n *Node) sendRaftMessages(sends []consensus.Send, outcomes bool) {
 func (n *Node) sendRaftMessage(send *consensus.Send) {
 	kind, payload := n.raftPeers.addressTo(send.To, send.Payload)
 	if send.Reliable || len(payload) > n.options.datagramRoom() {
-		n.Send(send.To, kind, payload)
+		n.sendUnordered(send.To, kind, payload)
 	} else {
 		n.sendDatagram(send.To, kind, payload)
 	}

@@ -43,15 +43,24 @@ type busStream struct {
 	active time.Duration
 	// sent is the value of Counters.FramesSent after the last frame sent here, or 0.
 	sent uint64
-	// heard is the value of Counters.FramesReceived after the last frame received here, or 0.
+	// heard is the value of Counters.FramesReceived after the last frame received here, or 0. Raft's
+	// do not count, because it may use another stream than the other messages; see sendUnordered.
 	heard uint64
 	// stale is set if the peer may not receive on it. A stale stream is still read, but Send no
 	// longer uses it.
 	stale bool
+	// doubted is set if a partition may have cut it; see doubtStreams.
+	doubted bool
 	// apart is set if it carries only the messages of SendApart and their replies.
 	apart bool
-	// createdWall is when it was opened, in Unix milliseconds.
+	// created is when it was opened, and createdWall the same in Unix milliseconds.
+	created     time.Duration
 	createdWall int64
+}
+
+// isUsable reports whether Send may use the stream for a peer, given that it must have been active since a time.
+func (s *busStream) isUsable(peer wire.NodeID, since time.Duration) bool {
+	return s.peer == peer && !s.stale && !s.apart && s.active >= since
 }
 
 func (t *streamTable) find(id step.StreamID) (int, bool) {
@@ -85,8 +94,7 @@ func (t *streamTable) remove(id step.StreamID) {
 // time, or nil. It prefers the one that was sent on last, so that messages stay in order.
 func (t *streamTable) toPeer(peer wire.NodeID, since time.Duration) (last *busStream) {
 	for _, s := range t.open {
-		usable := s.peer == peer && !s.stale && !s.apart && s.active >= since
-		if usable && (last == nil || s.sent > last.sent) {
+		if s.isUsable(peer, since) && (last == nil || s.sent > last.sent) {
 			last = s
 		}
 	}
@@ -103,7 +111,7 @@ func (n *Node) StreamOpened(id step.StreamID, peer netip.AddrPort) {
 		n.at.Emit(step.Effect{Kind: step.CloseStream, Stream: id})
 		return
 	}
-	n.streams.add(&busStream{id: id, remote: peer, active: n.at.Now, createdWall: n.at.Wall})
+	n.streams.add(&busStream{id: id, remote: peer, active: n.at.Now, created: n.at.Now, createdWall: n.at.Wall})
 	n.streams.scheduleIdleCheck()
 }
 
@@ -178,7 +186,8 @@ func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 		n.counters.Strangers++
 		return false
 	}
-	if s.peer.IsZero() {
+	isNew := s.peer.IsZero()
+	if isNew {
 		n.observed.abandonDials(&n.streams, envelope.Sender)
 		n.streams.abandonEarlierBoots(envelope.Sender, envelope.Boot)
 	} else if s.boot == 0 {
@@ -188,10 +197,15 @@ func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 	s.peer = envelope.Sender
 	s.boot = envelope.Boot
 	s.active = n.at.Now
-	s.heard = n.counters.FramesReceived
+	if envelope.Kind != wire.KindConsensus && envelope.Kind != wire.KindAddressed {
+		s.heard = n.counters.FramesReceived
+	}
 	s.stale = false
 	if !n.dispatch(envelope, s.remote, true) {
 		return false
+	}
+	if isNew && !s.apart {
+		n.doubtStreams(s.peer)
 	}
 	if n.gossip != nil {
 		n.drainGossip()
@@ -336,7 +350,7 @@ func (t *streamTable) dial(to wire.NodeID, address netip.AddrPort) *busStream {
 		return nil
 	}
 	t.lastOpened++
-	s := &busStream{id: t.lastOpened, peer: to, remote: address, active: t.at.Now, createdWall: t.at.Wall}
+	s := &busStream{id: t.lastOpened, peer: to, remote: address, active: t.at.Now, created: t.at.Now, createdWall: t.at.Wall}
 	t.add(s)
 	t.at.Emit(step.Effect{Kind: step.OpenStream, Stream: s.id, To: address})
 	t.scheduleIdleCheck()

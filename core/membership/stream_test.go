@@ -2,6 +2,7 @@ package membership
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -276,4 +277,33 @@ func TestOtherMessagesAvoidAStreamThatIsApart(t *testing.T) {
 	if shared := m.StreamTo(peer); shared == 0 || shared == apart || len(m.streams.open) != 2 {
 		t.Errorf("of %d streams, the probes take %d and other messages %d", len(m.streams.open), apart, shared)
 	}
+}
+
+// Only raft leaves a stream that a partition may have cut, so the other messages keep their order.
+func TestOnlyRaftLeavesADoubtedStream(t *testing.T) {
+	m := newMember(t, testOptions())
+	expect := func(what string, send func(), want ...step.StreamID) {
+		t.Helper()
+		var got []step.StreamID
+		for _, effect := range m.doOnly(send) {
+			if effect.Kind == step.SendStream {
+				got = append(got, effect.Stream)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s takes the streams %v, want %v", what, got, want)
+		}
+	}
+	raft := func() { m.sendRaftMessage(&consensus.Send{To: peer, Reliable: true}) }
+	publish := func() { m.Send(peer, wire.KindPublish, nil) }
+	m.doOnly(publish)
+	old, fresh := m.streams.lastOpened, m.streams.lastOpened+1
+	m.doOnly(func() { m.doubtStreams(peer) })
+	expect("raft, beside a stream that has just been opened,", raft, old)
+	m.clock.Now += m.options.Consensus.ElectionTimeout
+	m.doOnly(func() { m.doubtStreams(peer) })
+	expect("raft, before the new stream is answered,", raft, fresh, old)
+	m.doOnly(func() { m.StreamData(fresh, envelope(peer)) })
+	expect("raft", raft, fresh)
+	expect("a PUBLISH", publish, old)
 }

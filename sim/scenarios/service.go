@@ -134,13 +134,15 @@ func drawHealthyCluster(e *episode, members int, farShare time.Duration) {
 	config.ProbeInterval = (config.Lease / 20).Round(time.Millisecond)
 	config.Network.Latency = e.between(50*time.Microsecond, config.Lease/oneOf[time.Duration](e.source, 1000, 200, 25))
 	diskLatencies(100*time.Microsecond, config.Lease/oneOf[time.Duration](e.source, 1000, 100))(e)
+	var far time.Duration
 	if e.source.Chance(300_000) { // one zone is far from the two others
-		far := e.between(config.Network.Latency, config.Lease/farShare)
+		far = e.between(config.Network.Latency, config.Lease/farShare)
 		config.Zones = 3
 		config.Distances = []cluster.Distance{{A: 1, B: 2, Latency: far}, {A: oneOf(e.source, 1, 2), B: 3, Latency: far}}
 	}
 	if e.source.Chance(400_000) {
-		setLagTimeout(config, e.between(config.Lease/20, config.Lease/4))
+		// A replica that is always later than the timeout stays out of sync, so its cluster would not be healthy.
+		setLagTimeout(config, max(e.between(config.Lease/20, config.Lease/4), 3*far))
 	}
 	e.workload = simpleWorkload()
 	e.workload.Weights[cluster.FamilyCollections] = 0

@@ -1,0 +1,44 @@
+package membership
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// Datagrams pass as soon as a partition ends, but a stream that it has cut waits for its next retransmission,
+// which can take as long again. A voter could store no entry until then, so the failure of another one would
+// hold up every change. Raft therefore avoids such a stream. Other messages stay on it, because a PUBLISH that
+// has been overtaken is lost.
+
+// doubtStreams is called when a peer may have returned: it is no longer suspected, or has opened a new stream.
+// It marks the older streams to that peer for good, because each direction of a stream recovers by itself, so
+// a frame that arrives says nothing about those that this node has sent.
+func (n *Node) doubtStreams(peer wire.NodeID) {
+	for _, s := range n.streams.open {
+		if s.peer == peer && n.at.Now >= s.created+n.options.Consensus.ElectionTimeout {
+			s.doubted = true
+		}
+	}
+}
+
+// sendUnordered is Send for a message that may overtake the earlier ones, and arrive twice.
+func (n *Node) sendUnordered(to wire.NodeID, kind wire.Kind, payload []byte) {
+	since := n.at.Now - n.options.StreamIdle/2
+	if usual := n.streams.toPeer(to, since); usual == nil || !usual.doubted {
+		n.Send(to, kind, payload)
+		return
+	}
+	isTrusted := func(s *busStream) bool { return s.isUsable(to, since) && !s.doubted }
+	var s *busStream
+	if i := slices.IndexFunc(n.streams.open, isTrusted); i >= 0 {
+		s = n.streams.open[i]
+	} else if s = n.openStream(to); s == nil {
+		return
+	}
+	n.streams.write(s, n.Seal(kind, payload))
+	// Until the peer has answered on the new stream, the old one may be faster, as on a link that was only slow.
+	if s.boot == 0 {
+		n.Send(to, kind, payload)
+	}
+}
