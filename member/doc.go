@@ -66,4 +66,12 @@
 // Under Balance, a live member loses only the slots that exceed its share, and one that returns
 // gets its former slots back first. A request that memberhttp forwards cannot loop, because each
 // hop must lead to an owner with a higher epoch.
+//
+// While a move waits for a slow request, the member moves the other slots first. It fails the move
+// of a slot whose request outlasts State.Timeout. A move does not affect the member's other slots.
+//
+// # Size
+//
+// The package adds about 10 MB to a program that imports only fmt, built for linux/amd64 with
+// -ldflags='-s -w'.
 package member

@@ -211,6 +211,12 @@
 // entry counts as 1 MiB of lag, whatever its size. A member that signals that it is in a long step
 // is neither replaced nor removed from the in-sync set, but gains no lease.
 //
+// # A replica that is late
+//
+// Under replica-lag-timeout, a primary never goes on alone because a replica is late. A replica
+// that is late twice stays out of the in-sync set until it has been on time for 10 seconds, or
+// until the other has been late twice too. Writes then wait for both. The log names each removal.
+//
 // # Files
 //
 // Start with testdata/failover.txt, a commented trace of a failover.

@@ -55,6 +55,17 @@
 // backpressure and finally by client-output-buffer-limit. maxclients limits connections, and the
 // mailbox limits bus messages. Each client gets a bounded share of an iteration.
 //
+// A node divides its open file limit, so that a flood of connections to one port cannot take the
+// descriptors of the others or of its logs. The logs, the HTTP port and the connections that the
+// node opens get 128. The cluster port gets a sixteenth, from 128 to 4,096 but at most a quarter,
+// in equal parts for each bind address. Beyond that, a new connection replaces the oldest that has
+// sent nothing, or else is reset. Clients, including relayed ones, get the rest. A single node with
+// port 0 opens no bus, unless it has cluster-port or seed-peers.
+//
+// Clients with slow commands take turns, and the node answers its peers in between. If others are
+// waiting, a client's next command also waits for an eighth of the time of its slow one, at most
+// 100 ms, so that their writes can commit.
+//
 // # Settings
 //
 // Package core/store/settings parses the settings that CONFIG SET can change, and reconfigure applies

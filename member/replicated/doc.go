@@ -41,6 +41,13 @@
 // export exceeds 16 KiB. The run fails if Export or Import returns an error, or if Apply gives
 // another result for that value than for the original.
 //
+// A replica whose Import fails logs the cause, leaves the in-sync set, and tries again each second.
+// An Export may write nothing for an empty state. That counts as an error while a map or slice in
+// the value has an element that is not zero or empty, because the usual cause is a missing Flush.
+//
+// A member that restarts without Volatile in a cluster that is still volatile already writes its
+// data log, but discards it at its next restart, because it may be out of date.
+//
 // # Backups
 //
 // The primaries export up to 64 slots or about 1 MiB at a time, and both ends hold only that batch

@@ -35,4 +35,17 @@
 //
 // docs/simulator/start.md is a tutorial, and docs/simulator/simulated-linux.md lists what
 // is simulated.
+//
+// # Rare cases
+//
+// A kill or a power loss can strike again while a host recovers. It can also strike the host's
+// first boot, unless the test has Prepare. A failure, such as a deadlock, ends the run at once, and
+// the report then names the hosts whose cleanups have not run.
+//
+// The program and its dependencies are compiled without intrinsics, so that the simulator can
+// switch goroutines at sync/atomic. That also slows math/bits. go test never caches the result of a
+// test that builds a program.
+//
+// If a test's saved run is not fully shrunk, "SIM_SHRINK_FOR=10m go test -timeout 0" goes on with
+// it.
 package goroutines

@@ -52,6 +52,9 @@
 //     seeds, unless the test uses goroutines.Main.
 //   - sweep applies the budget to each step. It ignores SIM_REPLAY, and shrinks only with --save.
 //     It goes on after a failure, unless you give --stop-on-failure.
+//   - A front end that cannot obey a variable says so and goes on, because the variable may be
+//     meant for other tests.
+//   - report reads the output of sweep --json as well as the files of a saved sweep.
 //
 // # A step that never returns
 //

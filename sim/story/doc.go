@@ -42,4 +42,11 @@
 //     and the stack.
 //   - The Antithesis SDK reports each outcome of an assertion once in a process, so the counts are
 //     those of processes and not of calls.
+//   - A request shows the time when it was sent, and any other call the time when it was handled.
+//     "Perhaps" marks a guess about which of several concurrent requests caused a call.
+//   - A call of net/http shows the status, Idempotency-Key and the start of the bodies. Protobuf
+//     appears by the numbers of its fields, and Kafka's fetches are not shown. An SQL write outside
+//     a transaction ends with ", committed".
+//   - Traffic that the package cannot read appears as the connections, datagrams and bytes from one
+//     fault to the next.
 package story

@@ -28,4 +28,9 @@
 //   - redis-py gets none. It reloads the slots within whichever command reads the notice, and may ask
 //     the silent node first. Commands for healthy shards would then hang. CLIENT
 //     MAINT_NOTIFICATIONS refuses its handshake, which it tolerates.
+//
+// A node also sends none to a connection that subscribes, monitors or has CLIENT REPLY OFF, or if
+// it knows no address that the client could use. The addresses are those of a redirect on that
+// connection, whatever MOVING-ENDPOINT-TYPE says. CLIENT MAINT_NOTIFICATIONS OFF and RESET end the
+// notices. Ember never sends SMIGRATING, MOVING or the other pushes of Redis Software.
 package notices

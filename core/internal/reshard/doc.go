@@ -7,6 +7,9 @@
 //
 // It routes no command and holds none back. The node does that, from package roles and the machine.
 //
+// The target of an atomic migration cannot evict the keys that are arriving, so drain, rebalance
+// and self-repair move a full cache in several parts.
+//
 //	resharder.go         the machine's part of a step
 //	setslot.go           CLUSTER SETSLOT, and which node handles it
 //	assign.go            the source gives the slot away

@@ -109,6 +109,11 @@
 //   - If an imported AOF has a SORT with BY, ALPHA and STORE, elements with equal weights may be in
 //     another order. BGREWRITEAOF on the source avoids that. As in Redis, an AOF that was rewritten
 //     without an RDB preamble loses the pending entries of deleted messages.
+//   - ACL LOG keeps 1,024 bytes of a name. ACL rules may name commands that Ember lacks.
+//   - As in Redis, HSCAN, SSCAN and ZSCAN return a collection whole if its OBJECT ENCODING is a
+//     listpack or an intset, so it needs no cursor from the same node.
+//   - A key that a script has declared or used does not migrate until the script ends.
+//   - GET and MGET send a large string without copying it, but its next change then makes a copy.
 //
 // Sources: the Redis command reference and, where that is silent, the behaviour of Redis 7.0.15 and
 // 7.2.

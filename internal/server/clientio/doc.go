@@ -9,6 +9,9 @@
 // A TLS client's handshake runs in a goroutine (Handshaker). Either driver then adopts its socket,
 // and the loop decrypts and encrypts for it (tlsRecords).
 //
+// Handshakes run in order of arrival. While clients give up before their turn, the node prefers the
+// newest, which still have time to finish.
+//
 // PipeDriver wraps either, and does the same for the clients that other nodes relay. Those have no
 // socket in this process. All three leave the decisions about a client to outputPolicy.
 package clientio

@@ -4,4 +4,6 @@
 //
 // Package server reaches these only through server.Options, so a node that is embedded
 // in another program changes none of them.
+//
+// A node uses 3 threads, or up to 4 with TLS or a primary port. The setting io-threads adds more.
 package daemon

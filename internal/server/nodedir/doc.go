@@ -17,4 +17,22 @@
 // the operator of the others (dump_unloaded.go).
 //
 // A Directory has no lock. Each of its parts says which goroutine may use it.
+//
+// A running node looks at its dump ten times a second, so a dump that a backup job writes meanwhile
+// does not count as put in place by the operator, unless the node is killed just as the job begins.
+// An empty file does not count either.
+//
+// # Files without keys
+//
+//   - ember.dumps records which dump is the node's own, its last clean stop, and whether it has
+//     adopted a nodes.conf. The node never writes nodes.conf.
+//   - ember.seen shows that the directory is a copy, or that a dump was put there while the node
+//     was down.
+//   - ember.owner and the subdirectories FILE.ember belong to nodes that share the directory.
+//   - found-cluster is left by embernode init. The node removes it once the cluster exists, so that
+//     no restart can found a second cluster.
+//   - .lfu-counters has the keys' LFU counters, from a clean stop to the next start.
+//   - .lock keeps a second node out of the directory.
+//   - .ballast and .reserve-reached belong to the disk reserve.
+//   - ember-000001.log stops Ember's first release from opening the directory.
 package nodedir

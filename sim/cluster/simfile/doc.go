@@ -13,6 +13,15 @@
 // [File.Script] expands it into the saved run of one seed, so replay and shrinking need not know
 // of this package. docs/store/what-if.md is the tutorial, and README.md the reference.
 //
+// If a file has expectations, shrinking keeps its nodes and their settings, and moves no event
+// before the first. 100Mb/s and 100Mbps are bits, like 100Mbit/s, and 100mb/s is bytes, with a
+// warning.
+//
+// The verdict is unknown if an event could not be played: a node refused the command, no node had
+// the role, its hosts were down anyway, or its point does not exist. A fault that strikes nothing
+// is only listed under "no effect". If a client's longest outage ends only with the run, an upper
+// limit on client-outage, failed or a latency is undecided, with the same verdict.
+//
 //	file.go      the order of parsing, and the lines about the whole run
 //	saved.go     saved runs
 //	limits.go    the end of a run, and its size

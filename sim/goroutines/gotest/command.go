@@ -37,6 +37,16 @@
 // The events of -json, the errors of builds and the coverage profile are those of go test, but the
 // order of subtests can differ, and what TestMain prints appears once for each test.
 //
+// A test that fails only under the harsher flags -delay=1s and -count=2 gets a note, unless its
+// shrunk run needs less than 10 ms of delay. A subtest that fails only without its siblings gets
+// the note "has failed alone", and passes. A spec of Ginkgo v2 is named TestName/file.go@line. A
+// test also runs plain if it fails with every seed, and seems to need the runtime's real statistics
+// or a subtest that the command has left out.
+//
+// The server of -postgres starts only for a test that connects, and its database takes the first
+// name with which the test does so. The command reads no assertion of the Antithesis SDK in a plain
+// run.
+//
 // The files are:
 //
 //	flags.go      the command line

@@ -11,4 +11,11 @@
 //
 // Without one of those it names a fault of a member that has just ended, a handover, or else what
 // the primary waits for and any other fault. Otherwise it says "for no known cause".
+//
+// A request can take longer than any outage, because its client must also find the primary, or
+// because its own slot is migrating. Latency leaves out blocking commands and failed requests.
+//
+// The probe always knows the primary, but shares the network faults of the clients, so a shard that
+// none of them reaches has an outage. Its values are one byte long. If only some clients are cut
+// off, or only large values fail, that shows only in the clients' measures.
 package service

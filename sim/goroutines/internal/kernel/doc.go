@@ -25,4 +25,29 @@
 // A process that is killed runs no more of its program, and so no deferred call. The kernel kills
 // its child, or else releases its locks. Its goroutines in the kernel's address space are not
 // freed, because the program ends with the run.
+//
+// # Refused calls
+//
+// Besides the calls for files and the network, a program can use those for clocks, sleeping, random
+// numbers, resource limits, its own IDs and signals to itself. Some optional calls, such as
+// sendfile, splice and those for extended attributes, fail as they can on Linux, so that their
+// callers fall back. Any other call fails the run as unsupported:
+//
+//   - inotify, fanotify: turn off the watching of files, or poll them.
+//   - fork, exec, wait: run the other program as a host of its own.
+//   - io_uring, io_submit: select the library's engine that uses read and write.
+//   - timerfd, setitimer, futex, rt_sigaction, signalfd: use the packages time, sync and os/signal.
+//   - System V IPC, message queues, memfd_create: map a file or anonymous memory.
+//   - Named pipes, device nodes: use os.Pipe or a Unix socket.
+//   - setuid, capabilities, chroot, namespaces, seccomp, Landlock: turn off the option that drops
+//     privileges. Simulated code reaches no real file anyway.
+//   - CPU profiles and execution traces: turn them off. If the test tolerates "profiling", starting
+//     one returns an error.
+//   - Setting the clock: use the clock faults of Test.Faults.
+//   - MAP_FIXED outside an earlier mapping: reserve the range first.
+//   - RENAME_EXCHANGE, MREMAP_FIXED, dup2 to a number that the kernel did not choose: avoid the
+//     flag or the number.
+//
+// The kernel of a paused host still answers keep-alive probes. TestSameAsLinux runs small programs
+// on the real kernel and in the simulator, and compares their results.
 package kernel

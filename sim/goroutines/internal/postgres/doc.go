@@ -27,4 +27,9 @@
 //   - The server sees every client on a Unix socket, so inet_client_addr() is null.
 //   - There is no autovacuum and no parallel query. A restart keeps unlogged tables, and skips no
 //     values of sequences.
+//   - If a migration creates a role with the name under which a program has connected, the host
+//     replaces that superuser and closes its connections.
+//   - Under slow-statements, a statement without a query plan, such as COMMIT, waits before it
+//     starts instead of while it runs.
+//   - A connection that uses a minute of real CPU time fails the run as "unknown: budget".
 package postgres
