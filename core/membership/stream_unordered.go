@@ -33,12 +33,14 @@ func (n *Node) sendUnordered(to wire.NodeID, kind wire.Kind, payload []byte) {
 	var s *busStream
 	if i := slices.IndexFunc(n.streams.open, isTrusted); i >= 0 {
 		s = n.streams.open[i]
-	} else if s = n.openStream(to); s == nil {
-		return
+	} else {
+		s = n.openStream(to)
 	}
-	n.streams.write(s, n.Seal(kind, payload))
+	if s != nil {
+		n.streams.write(s, n.Seal(kind, payload))
+	}
 	// Until the peer has answered on the new stream, the old one may be faster, as on a link that was only slow.
-	if s.boot == 0 {
+	if s == nil || s.boot == 0 {
 		n.Send(to, kind, payload)
 	}
 }
