@@ -354,6 +354,7 @@ func sweepDurable(t *testing.T, seed uint64, reached map[string]int, plant func(
 	if seed%3 == 2 {
 		c.queueLimit = 2000
 	}
+	c.defersSteps = seed%4 == 2
 	// The operator has a source of its own, and leaves a third of the seeds alone.
 	operator := random.Derive(seed, "operator")
 	operates := operator.IntN(3) > 0

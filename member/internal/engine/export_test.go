@@ -113,3 +113,22 @@ var ErrNoWholeSlot = errNoWholeSlot
 
 // StartedSlots returns the primary's slots that have a state.
 func (p *Process) StartedSlots() slots.Set { return p.mover.holdings.current }
+
+// WriteWithoutStep is Write for a caller of Member.Write behind whom others have queued.
+func (p *Process) WriteWithoutStep(key string, entry []byte, done func([]byte, error)) error {
+	err := p.appendWrite(slotOf(key), entry, done)
+	if err == nil {
+		p.deferStep()
+	}
+	return err
+}
+
+// HasDeferredStep reports whether a write waits for a later caller's step.
+func (m *Member) HasDeferredStep() bool {
+	m.turnstile.Lock()
+	defer m.turnstile.Unlock()
+	return !m.deferredUntil.IsZero()
+}
+
+// Queued returns the number of callers that wait for their turn.
+func (m *Member) Queued() int { return int(m.queued.Load()) }

@@ -41,6 +41,10 @@ type Member struct {
 	// turnstile lets one call of Write or Read at a time wait for the runner. The member's own
 	// messages and timers would otherwise queue behind all of them.
 	turnstile sync.Mutex
+	// queued counts the calls that wait for the turnstile. deferredUntil, which it guards, is set while
+	// some have left their step to a later one; see sendWrites.
+	queued        atomic.Int32
+	deferredUntil time.Time
 	// writing has a place for each call of Write that is in progress.
 	writing semaphore
 	// finishing applies a stopped replica's last entries once.

@@ -217,6 +217,42 @@ func TestSlowApplyCausesNoFailover(t *testing.T) {
 	}
 }
 
+// The last caller sends the writes of those before it, although it has none itself.
+func TestRaceQueuedWritesAreSentByTheLastCaller(t *testing.T) {
+	a := startTally(t, 1, "", 0, nil)
+	awaitInSync(t, startTally(t, 1, "", 0, a))
+	for _, isCancelled := range []bool{false, true} {
+		var callers sync.WaitGroup
+		last, cancel := context.WithCancel(t.Context())
+		queue := func(call func()) {
+			before := a.Queued()
+			callers.Go(call)
+			for a.Queued() == before {
+				runtime.Gosched()
+			}
+		}
+		var queueing sync.Once
+		err := a.Read(t.Context(), "b", func() { // it holds the turnstile
+			queueing.Do(func() {
+				queue(func() {
+					if _, err := a.add(t.Context(), "a"); err != nil {
+						t.Error(err)
+					}
+				})
+				queue(func() { _ = a.Read(last, "b", func() {}) })
+				if isCancelled {
+					cancel()
+				}
+			})
+		})
+		callers.Wait()
+		cancel()
+		if err != nil || a.HasDeferredStep() {
+			t.Errorf("cancelled %t: a step is still deferred, or the read has failed with %v", isCancelled, err)
+		}
+	}
+}
+
 type lockedLog struct {
 	sync.Mutex
 	text strings.Builder

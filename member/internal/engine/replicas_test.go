@@ -70,6 +70,8 @@ type counters struct {
 	stuckTasks []func()
 	// queueLimit, if not 0, is passed to SetQueueLimit.
 	queueLimit int
+	// defersSteps lets any event come between a write and its step.
+	defersSteps bool
 	// entryPadding makes the entries longer.
 	entryPadding int
 	// skew is added to the results of Apply at a host.
@@ -224,7 +226,11 @@ func (s *counter) add(key string) {
 	c.unanswered[key]++
 	operation, losses := c.history.Client(s.host).Call(count{key: key, adds: true}), c.losses
 	started := s.StartedSlots()
-	if s.Write(key, []byte(key+strings.Repeat(" ", c.entryPadding)), func(result []byte, err error) {
+	write := s.Write
+	if c.defersSteps {
+		write = s.WriteWithoutStep
+	}
+	if write(key, []byte(key+strings.Repeat(" ", c.entryPadding)), func(result []byte, err error) {
 		if s.pending[key]--; err != nil {
 			return
 		}

@@ -39,7 +39,8 @@ func (m *Member) WriteSlot(ctx context.Context, slot int, entry []byte) (result 
 	}
 	replies := make(chan reply, 1)
 	done := func(result []byte, err error) { replies <- reply{result, err} }
-	if err := m.admit(ctx, slot, m.writing, func(p *Process) error { return p.WriteSlot(slot, entry, done) }); err != nil {
+	begin := func(p *Process) error { return p.appendWrite(slots.Slot(slot), entry, done) }
+	if err := m.admit(ctx, slot, m.writing, begin); err != nil {
 		return nil, err
 	}
 	defer m.writing.release()
@@ -121,7 +122,9 @@ func (m *Member) admit(ctx context.Context, slot int, limit semaphore, begin fun
 func (m *Member) attempt(
 	ctx context.Context, slot slots.Slot, limit semaphore, begin func(*Process) error,
 ) (changed <-chan struct{}, err error) {
+	m.queued.Add(1)
 	m.turnstile.Lock()
+	m.queued.Add(-1)
 	defer m.turnstile.Unlock()
 	admitted := false
 	defer func() { // begin may panic
@@ -129,11 +132,11 @@ func (m *Member) attempt(
 			limit.release()
 		}
 	}()
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
 	if m.do(func(p *Process) {
-		err = begin(p)
+		if err = ctx.Err(); err == nil {
+			err = begin(p)
+		}
+		m.sendWrites(p)
 		if _, waits := errors.AsType[*waitError](err); waits {
 			changed = p.replicator.nextChange()
 		}
@@ -143,6 +146,35 @@ func (m *Member) attempt(
 	admitted = err == nil
 	return changed, err
 }
+
+// sendWrites ends a caller's turn. The last of the callers that have queued makes one step for the writes of all,
+// because a message to each replica costs more than the rest of a write.
+func (m *Member) sendWrites(p *Process) {
+	if isDue := p.replicator != nil && p.replicator.dirty; !isDue && m.deferredUntil.IsZero() {
+		return
+	}
+	if m.queued.Load() > 0 {
+		now := time.Now()
+		if m.deferredUntil.IsZero() {
+			m.deferredUntil = now.Add(maxDeferral)
+		}
+		if now.Before(m.deferredUntil) {
+			p.deferStep()
+			return
+		}
+	}
+	m.deferredUntil = time.Time{}
+	p.step(func() {})
+}
+
+// deferStep leaves the writes so far to the next step, and sets no timer for that.
+func (p *Process) deferStep() {
+	p.endCalls()
+	p.replicator.dirty = false
+}
+
+// maxDeferral is how long a write waits for others while callers go on queueing.
+const maxDeferral = 200 * time.Microsecond
 
 // maxWriting bounds the writes that wait for the replicas. One acknowledgement could otherwise wake so
 // many goroutines that the member's own would not run for a lease.
@@ -186,6 +218,15 @@ func (p *Process) WriteSlot(slot int, entry []byte, done func(result []byte, err
 }
 
 func (p *Process) write(slot slots.Slot, entry []byte, done func(result []byte, err error)) error {
+	if err := p.appendWrite(slot, entry, done); err != nil {
+		return err
+	}
+	p.step(func() {})
+	return nil
+}
+
+// appendWrite applies an entry and appends it to the log. The next step sends it.
+func (p *Process) appendWrite(slot slots.Slot, entry []byte, done func(result []byte, err error)) error {
 	if len(entry) > MaxEntry {
 		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrEntryTooLarge, len(entry), MaxEntry)
 	}
@@ -210,7 +251,6 @@ func (p *Process) write(slot slots.Slot, entry []byte, done func(result []byte, 
 		}
 		p.outcomes = append(p.outcomes, func() { done(result, err) })
 	}})
-	p.step(func() {})
 	return nil
 }
 
