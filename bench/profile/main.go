@@ -78,6 +78,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.pipeline, "pipeline", 16, "pipeline depth")
 	flags.IntVar(&o.seconds, "seconds", 10, "duration of each profile")
 	flags.BoolVar(&o.setup.Replica, "replica", false, "give the node a replica, turn the log on, and profile both nodes")
+	flags.BoolVar(&o.setup.FsyncAlways, "synced", false, "sync each write, as a node does by default")
 	flags.BoolVar(&o.setup.TLS, "tls", false, "connect with TLS; with --replica, the nodes use it too")
 	flags.BoolVar(&o.reconnect, "reconnect", false, "open a connection for each pipeline; needs --tls")
 	flags.Func("rows", "profile the rows of the commands suite that match a regular expression, with --keys elements",
@@ -95,8 +96,8 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	if min(o.keys, o.valueSize, o.connections, o.pipeline, o.seconds) < 1 {
 		return o, errors.New("keys, value size, connections, pipeline and seconds must be positive")
 	}
-	if o.rows != nil && (o.setup.Replica || o.setup.TLS || o.commands != nil) {
-		return o, errors.New("--rows excludes --replica, --tls and --command")
+	if o.rows != nil && (o.setup.Replica || o.setup.FsyncAlways || o.setup.TLS || o.commands != nil) {
+		return o, errors.New("--rows excludes --replica, --synced, --tls and --command")
 	}
 	if o.reconnect && !o.setup.TLS {
 		return o, errors.New("--reconnect needs --tls")
