@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"net/netip"
 	"slices"
 	"time"
@@ -132,3 +133,19 @@ func (m *Member) HasDeferredStep() bool {
 
 // Queued returns the number of callers that wait for their turn.
 func (m *Member) Queued() int { return int(m.queued.Load()) }
+
+// RefuseUntilStep makes a request wait for an Export that the step of the same turn ends. It returns
+// the channel on which the caller would wait.
+func (m *Member) RefuseUntilStep(ctx context.Context) <-chan struct{} {
+	const slot slots.Slot = 0
+	changed, _ := m.attempt(ctx, slot, nil, func(p *Process) error {
+		runner := p.replicator.runner
+		runner.busy.Add(slot)
+		p.replicator.dirty = true
+		p.outcomes = append(p.outcomes, func() {
+			p.step(func() { runner.busy.Remove(slot) })
+		})
+		return &waitError{slot, "Export"}
+	})
+	return changed
+}

@@ -221,7 +221,7 @@ func TestSlowApplyCausesNoFailover(t *testing.T) {
 func TestRaceQueuedWritesAreSentByTheLastCaller(t *testing.T) {
 	a := startTally(t, 1, "", 0, nil)
 	awaitInSync(t, startTally(t, 1, "", 0, a))
-	for _, isCancelled := range []bool{false, true} {
+	for _, ending := range []string{"returns", "is cancelled", "panics"} {
 		var callers sync.WaitGroup
 		last, cancel := context.WithCancel(t.Context())
 		queue := func(call func()) {
@@ -239,8 +239,15 @@ func TestRaceQueuedWritesAreSentByTheLastCaller(t *testing.T) {
 						t.Error(err)
 					}
 				})
-				queue(func() { _ = a.Read(last, "b", func() {}) })
-				if isCancelled {
+				queue(func() {
+					defer func() { _ = recover() }()
+					_ = a.Read(last, "b", func() {
+						if ending == "panics" {
+							panic("the read fails")
+						}
+					})
+				})
+				if ending == "is cancelled" {
 					cancel()
 				}
 			})
@@ -248,8 +255,19 @@ func TestRaceQueuedWritesAreSentByTheLastCaller(t *testing.T) {
 		callers.Wait()
 		cancel()
 		if err != nil || a.HasDeferredStep() {
-			t.Errorf("cancelled %t: a step is still deferred, or the read has failed with %v", isCancelled, err)
+			t.Errorf("the last caller %s: a step is still deferred, or the read has failed with %v", ending, err)
 		}
+	}
+}
+
+// A refused caller makes the step for the writes before it, and that step may end what it waits for.
+func TestRefusedCallerIsWokenByItsOwnStep(t *testing.T) {
+	a := startTally(t, 1, "", 0, nil)
+	awaitInSync(t, startTally(t, 1, "", 0, a), a)
+	select {
+	case <-a.RefuseUntilStep(t.Context()):
+	default:
+		t.Error("the caller still waits for an Export that has ended")
 	}
 }
 

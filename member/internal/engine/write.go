@@ -133,10 +133,12 @@ func (m *Member) attempt(
 		}
 	}()
 	if m.do(func(p *Process) {
+		// Earlier callers rely on this step even if begin panics. It must follow nextChange, because it
+		// may end what the request waits for.
+		defer m.sendWrites(p)
 		if err = ctx.Err(); err == nil {
 			err = begin(p)
 		}
-		m.sendWrites(p)
 		if _, waits := errors.AsType[*waitError](err); waits {
 			changed = p.replicator.nextChange()
 		}
