@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -47,6 +48,31 @@ func TestChunksOutliveTheMemoryOfTheCompiler(t *testing.T) {
 			t.Errorf("%d functions: the sum is %v, want %v", functions, got, want)
 		}
 		m.Stop()
+	}
+}
+
+// The memory limit counts only the length of a string, so it must not keep more alive.
+func TestStringOfALoadedChunkDoesNotKeepItsSource(t *testing.T) {
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	for _, chunk := range []string{"return 'x'", "return (function() return 'x' end)()", "return (next({x = 1}))"} {
+		m := New()
+		before := heap()
+		source := fmt.Sprintf(`local padding = (' '):rep(2^18)
+			kept = {}
+			for i = 1, 64 do kept[i] = loadstring(%q .. padding)() end
+			return kept[64]`, chunk)
+		if got := run(t, m, source, 1<<30); got != "x" {
+			t.Fatalf("%s: %s", chunk, got)
+		}
+		if grown := heap() - before; grown > 4<<20 {
+			t.Errorf("%s: 64 results keep %d bytes alive", chunk, grown)
+		}
+		runtime.KeepAlive(m)
 	}
 }
 

@@ -307,6 +307,7 @@ func (c *Call) load(source, name string) error {
 	if err != nil {
 		return c.Return(Nil, c.Machine.NewString(err.Error()))
 	}
+	chunk.main.copyStrings()
 	chunk.main.chargeTo(loaded)
 	c.Machine.charge(loaded.bytes)
 	return c.Return(c.Machine.Load(chunk))

@@ -1,5 +1,7 @@
 package lua
 
+import "strings"
+
 // memory estimates the bytes that a machine's values use. Go's collector frees them; the estimate
 // exists to enforce a limit identically on every platform. It grows with each allocation. Only when
 // it reaches the limit does the machine walk the reachable values to discount garbage.
@@ -211,6 +213,19 @@ func (p *proto) chargeTo(loaded *loadedChunk) {
 	p.loaded = loaded
 	for _, nested := range p.functions {
 		nested.chargeTo(loaded)
+	}
+}
+
+// copyStrings copies the string constants of the function and of those nested in it. They are parts of
+// the source, so one that outlives its function would keep the source alive without being charged for it.
+func (p *proto) copyStrings() {
+	for _, constant := range p.constants {
+		if s, ok := constant.ref.(*String); ok {
+			s.text = strings.Clone(s.text)
+		}
+	}
+	for _, nested := range p.functions {
+		nested.copyStrings()
 	}
 }
 
