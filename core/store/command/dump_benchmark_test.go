@@ -7,18 +7,19 @@ import (
 	"testing"
 )
 
-// BenchmarkPayloads runs DUMP and RESTORE on a small and a large value of each type.
+// BenchmarkPayloads runs DUMP and RESTORE on values of each type and of three sizes.
 func BenchmarkPayloads(b *testing.B) {
 	for _, data := range []struct{ name, fill string }{
 		{"string", "APPEND k 0123456789abcdef"},
 		{"list", "RPUSH k #"},
+		{"texts", "RPUSH k e:#"},
 		{"set", "SADD k e:#"},
 		{"hash", "HSET k e:# #"},
 		{"expiring", "HSETEX k EX 1000# FIELDS 1 e:# #"},
 		{"sorted", "ZADD k # e:#"},
 		{"stream", "XADD k #-1 number # text some-text"},
 	} {
-		for _, size := range []int{10, 20_000} {
+		for _, size := range []int{10, 2_000, 20_000} {
 			b.Run(fmt.Sprint(data.name, "/", size), func(b *testing.B) {
 				n := newTestNode()
 				for i := range size {

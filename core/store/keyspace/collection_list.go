@@ -38,6 +38,9 @@ func (r *run) insert(at int, elements []byte) (count int, rest []byte) {
 	s := r.store
 	rows := s.rowScratch[:0]
 	external := false
+	if len(elements) >= severalElements {
+		rows, count, elements = s.leadingRows(rows, elements)
+	}
 	for ; len(elements) > 0 && count < rowsAtOnce && len(rows) < s.maxRun; count++ {
 		var text []byte
 		text, elements = cutElement(elements)
@@ -53,6 +56,18 @@ func (r *run) insert(at int, elements []byte) (count int, rest []byte) {
 		r.markExternal()
 	}
 	return count, elements
+}
+
+// severalElements is the size of a mutation's elements from which leadingRows pays.
+const severalElements = 32
+
+// leadingRows converts the elements that the fast paths take, within the limits of run.insert. It
+// writes them to the empty rows, and returns their number and the other elements.
+func (s *store) leadingRows(rows, elements []byte) (_ []byte, count int, rest []byte) {
+	if size, count := plainElements(elements, s.maxRun, rowsAtOnce); count > 0 {
+		return append(rows, elements[:size]...), count, elements[size:]
+	}
+	return appendIntegerRows(rows, elements, s.maxRun, rowsAtOnce)
 }
 
 func (e *editor) insertInTree(number int, elements []byte) (count int, rest []byte) {
@@ -78,7 +93,7 @@ func (e *editor) appendAll(elements []byte) {
 	t := e.tree()
 	var a appender
 	for a.open(&t); len(elements) > 0; {
-		if size, count := plainElements(elements, a.room()); count > 0 {
+		if size, count := plainElements(elements, a.room(), countMask); count > 0 {
 			a.leaf.data, elements = append(a.leaf.data, elements[:size]...), elements[size:]
 			a.leaf.setHead(a.leaf.head() + uint16(count))
 			continue
@@ -99,14 +114,23 @@ func (e *editor) appendAll(elements []byte) {
 	e.meta.root, e.meta.count = t.root, int64(t.count())
 }
 
-// addIntegers is a fast path that adds leading integers of up to eight digits to the leaf of a
-// list, while it has room for them. It returns the other elements.
+// addIntegers adds leading integers to the leaf of a list, while it has room for them. It returns
+// the other elements.
 func (a *appender) addIntegers(elements []byte) (rest []byte) {
+	var count int
+	a.leaf.data, count, rest = appendIntegerRows(a.leaf.data, elements, a.tree.store.leafBytes, countMask)
+	a.leaf.setHead(a.leaf.head() + uint16(count))
+	return rest
+}
+
+// appendIntegerRows is a fast path that appends up to most leading integers of up to eight digits
+// to the rows of a list, while those stay within limit bytes. It returns the number of integers and
+// the other elements.
+func appendIntegerRows(rows, elements []byte, limit, most int) (_ []byte, count int, rest []byte) {
 	const word, longest = 8, 1 + 4
-	limit, count := a.tree.store.leafBytes, uint16(0)
-	in, out := 0, len(a.leaf.data)
-	data := slices.Grow(a.leaf.data, max(0, limit-out)+word)
-	for ; in+word < len(elements) && out+longest <= limit; count++ {
+	in, out := 0, len(rows)
+	data := slices.Grow(rows, max(0, limit-out)+word)
+	for ; count < most && in+word < len(elements) && out+longest <= limit; count++ {
 		element := (*[1 + word]byte)(within(elements, in, 1+word))
 		number, ok := parseDigits(binary.LittleEndian.Uint64(element[1:]), uint(element[0]))
 		if !ok {
@@ -117,15 +141,13 @@ func (a *appender) addIntegers(elements []byte) (rest []byte) {
 		in += 1 + int(element[0])
 		out += int(size)
 	}
-	a.leaf.data = data[:out]
-	a.leaf.setHead(a.leaf.head() + count)
-	return elements[in:]
+	return data[:out], count, elements[in:]
 }
 
-// plainElements measures the leading elements, up to room bytes, that a run encodes as a mutation
-// does: short strings that cannot be integers.
-func plainElements(elements []byte, room int) (size, count int) {
-	for ; size+1 < len(elements); count++ {
+// plainElements measures up to most leading elements, within room bytes, that a run encodes as a
+// mutation does: short strings that cannot be integers.
+func plainElements(elements []byte, room, most int) (size, count int) {
+	for ; count < most && size+1 < len(elements); count++ {
 		next := size + 1 + int(elements[size])
 		if elements[size] >= longPrefixFrom || elements[size+1] <= '9' || next > room {
 			break
