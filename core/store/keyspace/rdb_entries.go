@@ -103,7 +103,7 @@ func (s *span) id(at, size uint8) StreamID {
 // put packs the stored entry between two offsets of source, and returns the size that it has in
 // target. It returns 0 for an entry with other fields or a long value.
 func (p *entryPacker) put(target *span, id StreamID, source *span, from, end uint8) (to uint8) {
-	const sameFields, maxText = 2, 1<<6 - 1
+	const sameFields = 2
 	list, names, size := source[from], p.names, p.namesSize
 	if list != 0 && list != p.list {
 		return 0
@@ -123,15 +123,9 @@ func (p *entryPacker) put(target *span, id StreamID, source *span, from, end uin
 		code := source[from]
 		from++
 		switch {
-		case code <= maxText:
-			target[to] = 0x80 | code
-			target.copyFixed(to+1, source, from)
-			if code > fixedBytes {
-				target.copyFixed(to+1+fixedBytes, source, from+fixedBytes)
-			}
-			target[to+1+code] = 1 + code
+		case code <= maxPackedText:
+			to = target.putPackedText(to, source, from, code)
 			from += code
-			to += 2 + code
 			size += int(code)
 		case isShortInteger(code):
 			number, width := shortInteger(code, source.word(from))
@@ -146,7 +140,7 @@ func (p *entryPacker) put(target *span, id StreamID, source *span, from, end uin
 		default:
 			return 0
 		}
-		if to > 3*maxText { // the next value might not fit
+		if to > 3*maxPackedText { // the next value might not fit
 			return 0
 		}
 	}
@@ -155,7 +149,23 @@ func (p *entryPacker) put(target *span, id StreamID, source *span, from, end uin
 	}
 	p.Entries++
 	p.Size += size
-	return target.putPacked(to, int64(3+p.fields))
+	target.setWord(to, uint64(3+p.fields)|1<<8) // the count has 7 bits, because so few values fit
+	return to + listpack.LeastSize
+}
+
+// maxPackedText is the longest string whose length a listpack holds in one byte.
+const maxPackedText = 1<<6 - 1
+
+// putPackedText writes up to maxPackedText bytes of source as an entry of a listpack, and returns
+// the offset after it.
+func (s *span) putPackedText(at uint8, source *span, from, length uint8) (next uint8) {
+	s[at] = 0x80 | length
+	s.copyFixed(at+1, source, from)
+	if length > fixedBytes {
+		s.copyFixed(at+1+fixedBytes, source, from+fixedBytes)
+	}
+	s[at+1+length] = 1 + length
+	return at + 2 + length
 }
 
 // putPacked writes an integer as an entry of a listpack, and returns the offset after it.

@@ -107,3 +107,47 @@ func (r *run) appendShortRows(dst []byte, at, limit int) (_ []byte, next, count 
 	}
 	return dst[:out], at, count
 }
+
+// PackList is a fast path that appends the leading elements of a list as entries of a listpack. It
+// stops at a long string or an integer of more than 32 bits, and at the first leaf that begins
+// with more than limit bytes in dst. It returns how many elements it has appended.
+func (v Value) PackList(dst []byte, limit int) (_ []byte, count int) {
+	if !v.isLarge() {
+		r := v.run()
+		return r.packShortRows(dst)
+	}
+	t := v.tree()
+	p, _ := t.toRow(0, v.Count())
+	for more := true; more && len(dst) <= limit; more = t.next(&p) {
+		leaf := t.leaf(&p)
+		var added int
+		dst, added = leaf.packShortRows(dst)
+		count += added
+		if added < leaf.count() {
+			break
+		}
+	}
+	return dst, count
+}
+
+// packShortRows is PackList for one run.
+func (r *run) packShortRows(dst []byte) (_ []byte, count int) {
+	const maxGrowth = 2 // an element may take one byte here, and two there
+	data, out := r.store.padded(r.data), len(dst)
+	dst = slices.Grow(dst, maxGrowth*len(data)+len(span{}))
+	for at := r.start(); at < len(data); count++ {
+		source, target := spanAt(data, at), spanAt(dst, out)
+		switch code := source[0]; {
+		case code <= maxPackedText:
+			out += int(target.putPackedText(0, source, 1, code))
+			at += 1 + int(code)
+		case isShortInteger(code):
+			number, size := shortInteger(code, source.word(1))
+			out += int(target.putPacked(0, int64(number)))
+			at += 1 + int(size)
+		default:
+			return dst[:out], count
+		}
+	}
+	return dst[:out], count
+}

@@ -76,7 +76,13 @@ func (e *Encoder) packRows(value keyspace.Value, most int) []byte {
 		return nil
 	}
 	e.pack = listpackWriter{data: e.pack.data[:0]}
-	for row := range value.Rows(0) {
+	if value.Type() == keyspace.List {
+		e.pack.data, e.pack.count = value.PackList(e.pack.data, maxPacked)
+		if len(e.pack.data) > maxPacked {
+			return nil
+		}
+	}
+	for row := range value.Rows(e.pack.count) {
 		longest := 0
 		if number, ok := row.Integer(); ok {
 			e.pack.integer(number)
