@@ -97,7 +97,7 @@ func TestBitCountAgreesWithSingleBytes(t *testing.T) {
 	random.New(1).Fill(text)
 	for i, b := range text {
 		want += bits.OnesCount8(b)
-		if i > 200 && i < 1<<20-2 {
+		if i > 1000 && i < 1<<20-2 {
 			continue
 		}
 		if got := (bitRange{0, int64(8*i + 7)}).count(text); got != int64(want) {

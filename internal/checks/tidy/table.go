@@ -103,8 +103,8 @@ var tools = []string{
 // library. Tidy does not check this code, so read a package before you add it.
 var reviewedImports = []string{
 	"internal/spelling", "sim/internal/watchdog", "sim/program/simcommand", "sim/story/**",
-	"github.com/anishathalye/porcupine", "github.com/sigurn/crc16", "github.com/zeebo/xxh3", "go.etcd.io/raft/**",
-	"google.golang.org/protobuf/**",
+	"github.com/anishathalye/porcupine", "github.com/klauspost/cpuid/v2", "github.com/sigurn/crc16", "github.com/zeebo/xxh3",
+	"go.etcd.io/raft/**", "google.golang.org/protobuf/**",
 }
 
 // harmless lists the standard packages that deterministic packages may import. They use no entropy,
