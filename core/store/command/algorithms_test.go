@@ -328,7 +328,7 @@ func TestBitSearchSkipsOnlyOtherBits(t *testing.T) {
 func TestExactlyOneAgreesWithCountingBits(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 13))
 	for range 100 {
-		fold, got, counts := exactlyOne(), make([]byte, 30), make([]int, 8*30)
+		got, repeated, counts := make([]byte, 30), make([]byte, 30), make([]int, 8*30)
 		for range r.IntN(5) {
 			source := make([]byte, r.IntN(len(got)+1))
 			for bit := range 8 * len(source) {
@@ -336,7 +336,7 @@ func TestExactlyOneAgreesWithCountingBits(t *testing.T) {
 				source[bit/8] |= byte(set << (bit % 8))
 				counts[bit] += set
 			}
-			fold(got, source)
+			addOnce(got, repeated, source)
 		}
 		for bit, count := range counts {
 			if set := got[bit/8]>>(bit%8)&1 == 1; set != (count == 1) {

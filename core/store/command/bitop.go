@@ -3,6 +3,7 @@ package command
 import (
 	"crypto/subtle"
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/store/keyspace"
@@ -31,10 +32,13 @@ const errBitopNot Error = "ERR BITOP NOT must be called with a single source key
 
 // bitOperator says how BITOP combines its sources.
 type bitOperator struct {
-	// fold combines the accumulated bytes with those of the next source. It is nil for NOT.
+	// fold combines the accumulated bytes with those of the next source. It is nil for NOT and
+	// ONE.
 	fold func(accumulated, other []byte)
 	// withFirst, if set, keeps the first source out of the fold, and combines it with the result.
 	withFirst func(others, first []byte)
+	// isOne is set for ONE, which needs more state than the accumulated bytes.
+	isOne bool
 }
 
 // parseBitOperator returns the operator for a keyword.
@@ -47,35 +51,31 @@ func parseBitOperator(word []byte) (operator bitOperator, ok bool) {
 	case isWord(word, "xor"):
 		return bitOperator{fold: xorBytes}, true
 	case isWord(word, "one"):
-		return bitOperator{fold: exactlyOne()}, true
+		return bitOperator{isOne: true}, true
 	case isWord(word, "diff"):
-		return bitOperator{orBytes, onlyInFirst}, true
+		return bitOperator{fold: orBytes, withFirst: onlyInFirst}, true
 	case isWord(word, "diff1"):
-		return bitOperator{orBytes, andNotBytes}, true
+		return bitOperator{fold: orBytes, withFirst: andNotBytes}, true
 	case isWord(word, "andor"):
-		return bitOperator{orBytes, andBytes}, true
+		return bitOperator{fold: orBytes, withFirst: andBytes}, true
 	}
 	return operator, isWord(word, "not")
 }
 
-// exactlyOne returns a fold that keeps the bits that are set in exactly one source.
-func exactlyOne() func(accumulated, other []byte) {
-	var repeated []byte
-	return func(accumulated, other []byte) {
-		if repeated == nil {
-			repeated = make([]byte, len(accumulated))
-		}
-		for at := 0; at+8 <= len(other); at += 8 {
-			once, twice := accumulated[at:at+8:at+8], repeated[at:at+8:at+8]
-			a, b := binary.LittleEndian.Uint64(once), binary.LittleEndian.Uint64(other[at:at+8:at+8])
-			again := binary.LittleEndian.Uint64(twice) | a&b
-			binary.LittleEndian.PutUint64(twice, again)
-			binary.LittleEndian.PutUint64(once, (a|b)&^again)
-		}
-		for i := len(other) &^ 7; i < len(other); i++ {
-			repeated[i] |= accumulated[i] & other[i]
-			accumulated[i] = (accumulated[i] | other[i]) &^ repeated[i]
-		}
+// addOnce folds other into once, which has the bits that are set in exactly one source so far, and
+// into repeated, which has those that are set in several.
+func addOnce(once, repeated, other []byte) {
+	le := binary.LittleEndian
+	for at := 0; at+8 <= len(other); at += 8 {
+		single, several := once[at:at+8:at+8], repeated[at:at+8:at+8]
+		a, b := le.Uint64(single), le.Uint64(other[at:at+8:at+8])
+		again := le.Uint64(several) | a&b
+		le.PutUint64(several, again)
+		le.PutUint64(single, (a|b)&^again)
+	}
+	for i := len(other) &^ 7; i < len(other); i++ {
+		repeated[i] |= once[i] & other[i]
+		once[i] = (once[i] | other[i]) &^ repeated[i]
 	}
 }
 
@@ -122,7 +122,7 @@ func bitOperation(c *Context) {
 	case !ok:
 		c.fail(errSyntax)
 		return
-	case operator.fold == nil && len(sources) != 1:
+	case operator.fold == nil && !operator.isOne && len(sources) != 1:
 		c.fail(errBitopNot)
 		return
 	case operator.withFirst != nil && len(sources) < 2:
@@ -163,6 +163,10 @@ func (c *Context) combine(operator bitOperator, sources [][]byte, length int) []
 	}
 	result := make([]byte, length) // the compiler does not clear memory that a copy then fills
 	copy(result, initial)
+	if operator.isOne {
+		c.keepExactlyOne(result, sources[1:])
+		return result
+	}
 	if operator.fold == nil {
 		notBytes(result)
 	}
@@ -174,4 +178,29 @@ func (c *Context) combine(operator bitOperator, sources [][]byte, length int) []
 		operator.withFirst(result, first.Bytes(&c.scratch))
 	}
 	return result
+}
+
+// keepExactlyOne leaves in result the bits that are set in exactly one of it and the sources. It
+// works block by block, so that its state needs no second buffer as long as the result.
+func (c *Context) keepExactlyOne(result []byte, sources [][]byte) {
+	const blockBytes = 8 << 10
+	texts := make([][]byte, 0, 8)
+	for _, key := range sources {
+		value, _ := c.Space.Lookup(c.Slot, key, c.Wall)
+		text := value.Bytes(&c.scratch)
+		if len(text) <= len(c.scratch) { // it may be in scratch
+			text = slices.Clone(text)
+		}
+		texts = append(texts, text)
+	}
+	for block := range slices.Chunk(result, blockBytes) {
+		repeated := append(c.encoded[:0], make([]byte, len(block))...)
+		c.keepEncoded(repeated)
+		for i, text := range texts {
+			size := min(len(text), len(block))
+			addOnce(block, repeated, text[:size])
+			texts[i] = text[size:]
+		}
+		texts = slices.DeleteFunc(texts, func(text []byte) bool { return len(text) == 0 })
+	}
 }
