@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// The default rates in bytes per second are those of "A large shard" in docs/store/performance.md.
+// The default rates in bytes per second were measured with a shard of 40 million keys, on two shared cores of an
+// Intel Xeon at 2 GHz.
 const (
 	largeShard    = 4_100_000_000 // bytes, in all slots
 	loadRate      = largeShard / 90
