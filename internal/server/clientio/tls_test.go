@@ -421,16 +421,52 @@ func TestHandshakesOfABurstTakeTurns(t *testing.T) {
 	}
 }
 
-// While the only processor is taken, clients that leave are dropped. Of the others, the oldest goes
-// first, unless the oldest in the queue has left.
-func TestRaceQueuedHandshakesOfClientsThatLeaveCostNothing(t *testing.T) {
-	// Client 0 has its turn already.
-	t.Run("newer clients leave", func(t *testing.T) { testQueuedHandshakes(t, []int{0, 2, 4}, []int{1, 3}) })
-	t.Run("the oldest leaves", func(t *testing.T) { testQueuedHandshakes(t, []int{0, 1, 3}, []int{4, 2}) })
+// queueLength counts the handshakes that have their turn or wait for it.
+func queueLength(q *handshakeQueue) int {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	if !q.taken {
+		return 0
+	}
+	return 1 + q.waiting.Len()
 }
 
-// testQueuedHandshakes queues five clients, of which three leave, and checks the order of the other two.
-func testQueuedHandshakes(t *testing.T, leaving, served []int) {
+func TestOldestHandshakeGoesFirstUnlessTheOldestHasLeft(t *testing.T) {
+	for leaving, want := range map[int][]int{2: {1, 3, 4}, 1: {4, 3, 2}} {
+		var q handshakeQueue
+		var clients []net.Conn
+		turns, left := make(chan int), make(chan struct{})
+		for i := range 5 {
+			accepted, dialed := tcpPair(t)
+			clients = append(clients, dialed)
+			go func() {
+				if q.awaitTurn(accepted) != nil {
+					close(left)
+					return
+				}
+				turns <- i
+			}()
+			for queueLength(&q) <= i {
+				runtime.Gosched()
+			}
+		}
+		<-turns // client 0 has had no need to wait
+		clients[leaving].Close()
+		<-left
+		var got []int
+		for range want {
+			q.passTurn()
+			got = append(got, <-turns)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("after client %d has left, the turns are %v, want %v", leaving, got, want)
+		}
+	}
+}
+
+// While the only processor is taken, clients that leave are dropped. That includes client 0, which has its turn already.
+func TestRaceQueuedHandshakesOfClientsThatLeaveCostNothing(t *testing.T) {
+	leaving, served := []int{0, 1, 3}, []int{2, 4}
 	handshaker := NewHandshaker(time.Hour)
 	handshaker.computing = make(chan struct{}, 1)
 	serverConfig, clientConfig := tlsConfigs(tls.VersionTLS13)
@@ -441,14 +477,6 @@ func testQueuedHandshakes(t *testing.T, leaving, served []int) {
 	}
 	hello := &tlsWire{inLoop: true}
 	_ = tls.Client(hello, clientConfig).Handshake() // it gets no answer
-	queued := func() int {
-		handshaker.queue.mutex.Lock()
-		defer handshaker.queue.mutex.Unlock()
-		if !handshaker.queue.taken {
-			return 0
-		}
-		return 1 + handshaker.queue.waiting.Len()
-	}
 
 	handshaker.computing <- struct{}{}
 	var clients []net.Conn
@@ -462,7 +490,7 @@ func testQueuedHandshakes(t *testing.T, leaving, served []int) {
 			accepted.Close()
 			ended <- err
 		}()
-		for queued() <= i {
+		for queueLength(&handshaker.queue) <= i {
 			runtime.Gosched()
 		}
 	}
@@ -479,6 +507,9 @@ func testQueuedHandshakes(t *testing.T, leaving, served []int) {
 	for range 3 {
 		<-ended
 	}
+	// A handshake gives up its processor while it reads, so the next one may overtake it.
+	slices.Sort(answered)
+	slices.Sort(want)
 	if !slices.Equal(answered, want) {
 		t.Errorf("the hellos of %v were answered, want %v", answered, want)
 	}
