@@ -151,7 +151,7 @@ func (s *sequence) runBoth(restored []string, isSwitch bool) (same bool) {
 	defer redis.Stop(syscall.SIGTERM)
 	ember := nodetest.TryStart(s.t, s.emberDir, slices.Concat([]string{"redis-server"}, s.appendOnly, s.save)...)
 	if ember.Port == 0 {
-		if refusal := lastLine(ember.Log.String()); ember.Wait() != 1 || !strings.Contains(refusal, "move ") {
+		if refusal := lastLine(ember.Log.String()); ember.Wait() != 1 || !strings.Contains(strings.ToLower(refusal), "move ") {
 			s.t.Fatalf("%s\nEmber names no remedy: %s", strings.Join(s.history, "\n"), refusal)
 		}
 		s.outcomes[refusedStart]++
