@@ -1,5 +1,5 @@
 // Command bench runs the same load against embernode and the installed Redis and Valkey. By default
-// it prints the headline table of docs/store/performance.md, which also describes the method:
+// it runs the headline suite. docs/store/performance.md has the results, and describes the method:
 //
 //	go run ./bench                        # the headline suite, about ten minutes
 //	go run ./bench --peers ~/peers        # with ~/peers/redis/bin and ~/peers/valkey/bin

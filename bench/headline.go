@@ -57,7 +57,7 @@ func withSetup(title string, setup server.Setup, workloads ...workload) []worklo
 
 const replicaAndLog = "replica and log"
 
-// plain returns the workloads of the first table in docs/store/performance.md.
+// plain returns the workloads without TLS.
 func (o *options) plain() []workload {
 	keys := o.keys / 10
 	return append([]workload{
@@ -76,7 +76,7 @@ func (o *options) plain() []workload {
 		oneClient(o.small("replica-one", "set", 1)))...)
 }
 
-// production returns the workloads of the second table.
+// production returns the workloads with TLS, and the other uses of a replica.
 func (o *options) production() []workload {
 	publish := workload{
 		name: "replica-publish", title: "PUBLISH", command: []string{"PUBLISH", "channel", strings.Repeat("y", o.valueSize)},
