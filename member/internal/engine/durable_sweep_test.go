@@ -498,6 +498,13 @@ func TestPowerLossSoonAfterDurability(t *testing.T) {
 	}
 }
 
+// In this run the replicas rise, so that one of two shards must give its slots to the other, whose primary is leaving.
+func TestShardsRegroupWhileAPrimaryLeaves(t *testing.T) {
+	if failure := sweepDurable(t, 1803, map[string]int{}, nil).Failure(); failure != nil {
+		t.Errorf("%.1500s", fmt.Sprintf("%+v", failure))
+	}
+}
+
 func TestRestoreHasWritesFromBeforeAllSlotsStarted(t *testing.T) {
 	c := newDurableCounters(1, 1, 2)
 	c.unstarted = slots.All()

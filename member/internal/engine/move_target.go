@@ -109,13 +109,16 @@ func (m *mover) sendReport(in *incoming) {
 
 func (m *mover) advanceImport(in *incoming, migration *topology.Migration) {
 	source, _ := m.view.state.Shard(migration.Source)
+	// Slots stay with a shard when its primary goes. That primary may even need them to arrive first, because
+	// only the source's members can replace it.
+	isAlone := len(m.holdings.shard.Members) <= 1
 	switch {
 	case in.phase >= imported: // the source may have proposed the commit
 	case migration.Target != m.holdings.shard.ID || source.Primary != in.source:
 		m.refuse(in, errors.New("the move is between other members"))
-	case m.local.leaving > 0:
+	case isAlone && m.local.leaving > 0:
 		m.refuse(in, errLeaving)
-	case m.local.weight == 0:
+	case isAlone && m.local.weight == 0:
 		m.refuse(in, errWeightless)
 	case m.shard != nil && !m.shard.hasEnoughInSync():
 		m.refuse(in, errFewInSync)
