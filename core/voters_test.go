@@ -378,3 +378,23 @@ func TestNamesakeOfAFailedVoterLeavesThreeVoters(t *testing.T) {
 		t.Errorf("the voters are %v, and the namesake is not ready because %q", voters, reason)
 	}
 }
+
+// A sole voter gets two others at once, so a node cannot be ready merely because it suspects the third.
+func TestCandidateIsNotReadyWhileItSuspectsTheOther(t *testing.T) {
+	t.Parallel()
+	g := newPlacedGroup(t, 3, Policy{Shards: 1, Members: 1, Voters: 1})
+	g.eventually("one voter", func() bool { return len(g.nodes[0].node.State().Voters()) == 1 })
+	voter := g.leader()
+	node, suspect := g.nodes[(voter+1)%3].node, (voter+2)%3
+	g.mute[suspect] = true
+	g.eventually("suspected", func() bool { return node.Health(g.nodes[suspect].node.ID()) == topology.Suspected })
+	if reason := node.WhyNotReady(); reason != "" {
+		t.Errorf("with a policy of one voter, the node is not ready: %s", reason)
+	}
+	g.awaitOK(voter, "CLUSTER PLACEMENT VOTERS auto")
+	g.eventually("the new policy", func() bool { return node.State().Policy().Voters == 0 })
+	if reason := node.WhyNotReady(); !strings.Contains(reason, "may need the node as a voter") {
+		t.Errorf("the node says %q", reason)
+	}
+	g.eventually("ready once the other has failed", func() bool { return node.WhyNotReady() == "" })
+}
