@@ -55,7 +55,7 @@ func (n *Node) makeRoom() bool {
 	if !n.memory.Exceeded() || n.gates.noActiveExpiry {
 		return true
 	}
-	defer n.clients.ResumeCommand(n.clients.InterruptCommand())
+	defer n.clients.ResumeCommand(n.clients.InterruptCommand(n.context.InTransaction))
 	found := n.memory.EvictDown()
 	n.gates.mayBlock = n.gates.mayBlock || n.memory.Behind
 	return found

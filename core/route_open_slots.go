@@ -125,7 +125,7 @@ func (n *Node) hasKey(slot slots.Slot, key []byte) bool {
 	if !value.Expired(n.scripts.Wall()) || n.space.Pinned(slot, key) {
 		return found
 	}
-	defer n.clients.ResumeCommand(n.clients.InterruptCommand())
+	defer n.clients.ResumeCommand(n.clients.InterruptCommand(n.context.InTransaction))
 	mutation := keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key}
 	n.applyAs(command.EventExpired, &mutation)
 	n.counters.ExpiredKeys++

@@ -96,6 +96,7 @@ func (n *Node) endScript() {
 // the node, so all of it runs even if its client has disconnected.
 func (n *Node) executeRest(run *scripting.Run) {
 	c := run.Client
+	pushes := n.out.TakePushes(&c.Out) // they must follow the whole reply to EXEC
 	n.out.To(&c.Out)
 	n.beginCommand(c, &clients.Request{Spec: execSpec})
 	n.scripts.Restore(run)
@@ -112,6 +113,7 @@ func (n *Node) executeRest(run *scripting.Run) {
 		n.executeQueue(run.Rest, run.AfterMigrate)
 	}
 	c.Session.Asking = false
+	n.out.ReturnPushes(&c.Out, pushes)
 	n.clients.EndCommand(c)
 	n.out.Flush() // now, because a long reply makes the client's next command wait
 }

@@ -23,7 +23,7 @@ const MaxFanOut = 10_000
 // holding the client would not stop them.
 func (t *Table) Push(to *session.Session, message []byte) {
 	c := t.ByID[to.Connection]
-	if c == t.Current {
+	if c == t.Current || c == t.interrupted {
 		t.deferred = append(t.deferred, message)
 		return
 	}

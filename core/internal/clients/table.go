@@ -85,6 +85,8 @@ type Table struct {
 	// deferred are pushes for the current client, to be sent after its reply. It is empty between
 	// commands.
 	deferred [][]byte
+	// interrupted takes the place of Current for deferred, if InterruptCommand is called inside a reply.
+	interrupted *Client
 	// closing are the clients to close after the current command.
 	closing []*Client
 	// leavers are the clients whose relay is about to stop.
@@ -242,10 +244,14 @@ func (t *Table) EndCommand(c *Client) {
 }
 
 // InterruptCommand attributes the following changes to the node instead of the current client,
-// which matters for tracking. It returns that client, or nil.
-func (t *Table) InterruptCommand() *Client {
+// which matters for tracking. It returns that client, or nil. inReply says that a part of the
+// client's reply has been written, so that its pushes must still wait for the rest.
+func (t *Table) InterruptCommand(inReply bool) *Client {
 	c := t.Current
 	if c != nil {
+		if inReply {
+			t.interrupted = c
+		}
 		t.Current = nil
 		t.sessions.Begin(nil)
 	}
@@ -256,6 +262,7 @@ func (t *Table) InterruptCommand() *Client {
 func (t *Table) ResumeCommand(c *Client) {
 	if c != nil {
 		t.Current = c
+		t.interrupted = nil
 		t.sessions.Begin(&c.Session)
 	}
 }

@@ -285,12 +285,36 @@ func (o *Out) Push(q *Queue, lent []byte, until uint64) (fits bool) {
 		o.Flush() // earlier replies come first
 	}
 	if o.Waits(q, until) {
-		o.enqueue(q, &Reply{ready: true, waitPosition: until, bytes: append([]byte(nil), lent...)})
+		o.enqueue(q, &Reply{ready: true, push: true, waitPosition: until, bytes: append([]byte(nil), lent...)})
 	} else {
 		q.unread += len(lent)
 		o.Send(q, lent, q.unread >= o.limits.Burst && !q.Draining(), !o.at.Reuses())
 	}
 	return q.size <= o.limits.Waiting+o.limits.Pushes
+}
+
+// TakePushes removes the pushes that are parked after q's last reply, so that the caller can add to
+// that reply. It must then pass them to ReturnPushes.
+func (o *Out) TakePushes(q *Queue) []*Reply {
+	first := len(q.waiting)
+	for first > 0 && q.waiting[first-1].push {
+		first--
+		q.size -= len(q.waiting[first].bytes)
+	}
+	pushes := slices.Clone(q.waiting[first:])
+	q.waiting = slices.Delete(q.waiting, first, len(q.waiting))
+	return pushes
+}
+
+// ReturnPushes parks the result of TakePushes after all that has been written since.
+func (o *Out) ReturnPushes(q *Queue, pushes []*Reply) {
+	o.Flush()
+	if q.dropped {
+		return
+	}
+	for _, r := range pushes {
+		o.enqueue(q, r)
+	}
 }
 
 // Waiting returns the queues with parked replies, in the order in which they first parked one. It

@@ -128,6 +128,8 @@ type Reply struct {
 	timed bool
 	// kept is set for the parts of a large reply, which the driver need not copy.
 	kept bool
+	// push is set for an out-of-band message.
+	push bool
 	// waitPosition is the log position that must be committed first.
 	waitPosition uint64
 	// read is the time of the read that the reply reveals, like Queue.Read.
