@@ -398,3 +398,18 @@ func TestCandidateIsNotReadyWhileItSuspectsTheOther(t *testing.T) {
 	}
 	g.eventually("ready once the other has failed", func() bool { return node.WhyNotReady() == "" })
 }
+
+func TestNodesThatMayNotVoteStayReadyWhileTheySuspectAnother(t *testing.T) {
+	t.Parallel()
+	g := newPlacedGroup(t, 4, Policy{Shards: 4, Members: 1})
+	for i := 1; i < 4; i++ {
+		g.awaitOK(i, "CONFIG SET cluster-voter no")
+	}
+	node := g.nodes[1].node
+	g.eventually("ready with one voter", func() bool { return len(node.State().Voters()) == 1 && node.WhyNotReady() == "" })
+	g.mute[3] = true
+	g.eventually("suspected", func() bool { return node.Health(g.nodes[3].node.ID()) == topology.Suspected })
+	if reason := node.WhyNotReady(); reason != "" {
+		t.Errorf("the node is not ready: %s", reason)
+	}
+}
