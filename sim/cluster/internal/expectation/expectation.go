@@ -374,6 +374,10 @@ func (t *Tracker) HasQuorum(e *Goal) bool {
 		if !e.Together[i] || n == nil || n.Consensus().Role() == consensus.Observer {
 			continue
 		}
+		// A new learner knows no voters until it has its snapshot, so it can find none missing.
+		if n.Consensus().Quorum(func(topology.NodeID) bool { return false }) {
+			continue
+		}
 		members++
 		if !n.Consensus().Quorum(func(voter topology.NodeID) bool { return well(voter) && !removed(voter) }) {
 			return false

@@ -3,7 +3,10 @@ package expectation
 import (
 	"errors"
 	"testing"
+	"time"
 
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
@@ -58,5 +61,52 @@ func TestARestoredVoterAbstainsUntilItLearnsOfItsReadmission(t *testing.T) {
 		if got := goals.mayAbstain(goal, 0); got != c.excused {
 			t.Errorf("%s: the voter may abstain: %v, want %v", c.name, got, c.excused)
 		}
+	}
+}
+
+// noState is a replicated state that is always empty.
+type noState struct{}
+
+func (noState) Apply(uint64, []byte) []byte   { return nil }
+func (noState) AppendState(dst []byte) []byte { return dst }
+func (noState) CheckState([]byte) error       { return nil }
+func (noState) Restore([]byte)                {}
+
+// The only voter is lost just after it has first written to a new learner.
+func TestALearnerWithoutItsSnapshotIsNoQuorum(t *testing.T) {
+	run := factstest.New(t, 2).Start()
+	config := consensus.DefaultConfig()
+	voter := consensus.Bootstrap(config, 0, run.IDs[0], noState{}, random.New(0))
+	learner, err := consensus.New(config, 0, run.IDs[1], noState{}, random.New(1), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	voter.SetPeers(run.IDs)
+	learner.SetPeers(run.IDs)
+	voter.SetVoters(run.IDs)
+	for now := time.Duration(0); now < time.Minute && learner.Role() == consensus.Observer; now += 10 * time.Millisecond {
+		voter.Advance(now)
+		out := voter.Take()
+		for _, record := range out.Records {
+			voter.Persisted(now, record.Position)
+		}
+		for _, send := range out.Sends {
+			if err := learner.Receive(now, run.IDs[0], send.Payload); err != nil {
+				t.Fatal(err)
+			}
+		}
+		learner.Take()
+	}
+	if status := learner.Status(); status.Role == consensus.Observer || len(status.Voters) > 0 {
+		t.Fatalf("the learner has %+v", status)
+	}
+	run.Fakes[0].Raft = voter
+	run.Fakes[1].Raft = learner
+	goals := &Tracker{Run: &run.Run}
+	if !goals.HasQuorum(&Goal{Nodes: []bool{true, true}, Together: []bool{true, true}}) {
+		t.Error("there is no quorum although the voter runs")
+	}
+	if goals.HasQuorum(&Goal{Nodes: []bool{false, true}, Together: []bool{false, true}}) {
+		t.Error("there is a quorum without the voter")
 	}
 }
