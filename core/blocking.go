@@ -37,6 +37,7 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 	n.answerWaiter(w, func() {
 		n.blocking.Retrying = w
 		c.Session.Asking = w.Asking
+		c.Session.Tracking.Caching = w.Caching
 		if n.space.Standalone() { // a SWAPDB may have run since it blocked
 			p.Slot = n.space.DatabaseSlot(c.Session.Database)
 		}
@@ -70,6 +71,7 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 		}
 		n.blocking.Retrying = nil
 		c.Session.Asking = false
+		c.Session.Tracking.Caching = false
 	})
 }
 

@@ -113,6 +113,7 @@ func (n *Node) executeRest(run *scripting.Run) {
 		n.executeQueue(run.Rest, run.AfterMigrate)
 	}
 	c.Session.Asking = false
+	c.Session.Tracking.Caching = false
 	n.out.ReturnPushes(&c.Out, pushes)
 	n.clients.EndCommand(c)
 	n.out.Flush() // now, because a long reply makes the client's next command wait

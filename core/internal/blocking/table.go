@@ -98,9 +98,9 @@ type Waiter struct {
 	Client *clients.Client
 	// Request is the command to retry.
 	Request clients.Request
-	// Muted is set if the reply is suppressed (CLIENT REPLY), and Asking if ASKING preceded the
-	// command.
-	Muted, Asking bool
+	// Muted is set if the reply is suppressed (CLIENT REPLY). Asking and Caching are set if ASKING
+	// or CLIENT CACHING preceded the command.
+	Muted, Asking, Caching bool
 	// Spent is the command's execution time so far.
 	Spent time.Duration
 
@@ -154,6 +154,7 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	w.Request = clients.Request{Spec: ctx.Spec, Args: w.Request.Args, Slot: ctx.Slot, Keys: clients.OneSlot}
 	w.Muted = muted
 	w.Asking = ctx.Session.Asking
+	w.Caching = ctx.Session.Tracking.Caching
 	w.wanted = wait.Type
 	w.orGone = wait.OrGone
 	w.index = -1

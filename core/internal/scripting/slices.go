@@ -41,6 +41,8 @@ type suspendedScript struct {
 	AfterMigrate bool
 	// asking is set if ASKING preceded the script. It lasts until the script ends.
 	asking bool
+	// caching is set if CLIENT CACHING preceded the script or its transaction. It lasts until that ends.
+	caching bool
 	// hidesExpired is set if the script's reads hide expired keys instead of deleting them.
 	hidesExpired bool
 	// Muted is set if the replies are suppressed (CLIENT REPLY).
@@ -85,6 +87,7 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 		return
 	}
 	run.asking = ctx.Session.Asking
+	run.caching = ctx.Session.Tracking.Caching
 	run.hidesExpired = *sr.hidesExpired
 	run.Suspended = true
 	run.next = sr.at.Now + sr.options.Pause
@@ -135,6 +138,7 @@ func (sr *Runner) Wall() int64 {
 func (sr *Runner) Restore(run *Run) {
 	sr.context.Session = &run.Client.Session
 	sr.context.Session.Asking = run.asking
+	sr.context.Session.Tracking.Caching = run.caching
 	sr.context.Wall = run.wall
 	*sr.hidesExpired = run.hidesExpired
 }
@@ -159,6 +163,7 @@ func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	ctx.Reply = &reply
 	done = sr.runSlice(run, &reply)
 	c.Session.Asking = false
+	c.Session.Tracking.Caching = false
 	sr.clients.EndCommand(c)
 	run.next = sr.at.Now + sr.options.Pause
 	for at := 0; at < reply.Len(); {
