@@ -48,6 +48,26 @@ func (h *harness) takeFile(client ClientID) *keyspace.Space {
 	return space
 }
 
+// A push between two pieces would corrupt the file.
+func TestExportHasNoPushes(t *testing.T) {
+	t.Parallel()
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.open(1)
+	for i := range 4000 {
+		h.expect(1, fmt.Sprintf("SET key:%d %x", i, sha256.Sum256([]byte{byte(i), byte(i >> 8)})), "+OK\r\n")
+	}
+	want := h.node.Space().Digest()
+	h.open(2)
+	h.send(2, "HELLO 3\r\nSUBSCRIBE c\r\n")
+	h.take(2)
+	h.send(2, "SYNC\r\n")
+	h.expect(1, "PUBLISH c news", ":1\r\n")
+	h.drainAll()
+	if h.takeFile(2).Digest() != want {
+		t.Error("the file has other keys than the node")
+	}
+}
+
 // Other clients write during the export. Only one that would change a large value waits, and only
 // until the file has that value, even if the reader has stalled.
 func TestExportIsASnapshot(t *testing.T) {

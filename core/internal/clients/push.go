@@ -31,6 +31,9 @@ func (t *Table) Push(to *session.Session, message []byte) {
 }
 
 func (t *Table) send(c *Client, message []byte) {
+	if c.Held&HeldByExport != 0 {
+		return // the message would corrupt the file, and the connection ends with that file
+	}
 	t.room--
 	if !t.out.Push(&c.Out, message, t.WaitPosition) {
 		t.counters.OutputOverruns++
