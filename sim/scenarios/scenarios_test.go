@@ -25,6 +25,8 @@ func tested() []scenarios.Scenario {
 // Every scenario passes on its pinned seeds and hits the marks that it requires. Seed 1 is left to
 // .ci/run, which runs it twice.
 func TestPinnedSeeds(t *testing.T) {
+	// Only one run in ten hits the rarest required marks, so that 16 runs would often miss them by chance.
+	const lastSeed = 65
 	for _, scenario := range tested() {
 		t.Run(scenario.Name, func(t *testing.T) {
 			t.Parallel()
@@ -32,7 +34,7 @@ func TestPinnedSeeds(t *testing.T) {
 			lacks := func() bool {
 				return slices.ContainsFunc(scenario.Demands, func(m marks.Mark) bool { return hit[m.String()] == 0 })
 			}
-			for seed := uint64(2); seed == 2 || seed <= 17 && lacks(); seed++ {
+			for seed := uint64(2); seed == 2 || seed <= lastSeed && lacks(); seed++ {
 				options := scenarios.Options{Seed: seed}
 				if scenario.Name == "detection" {
 					// The full sample takes a minute.
