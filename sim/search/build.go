@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime/debug"
 	"strings"
 )
@@ -22,11 +23,18 @@ func ProgramBuild() string {
 		}
 	}
 	executable, _ := os.Executable() // then the build is unknown
-	if byGoRun := strings.Contains(executable, "go-build"); byGoRun {
+	if ByGoRun(executable) {
 		return SourceBuild(".", executable)
 	}
 	return executableBuild(executable)
 }
+
+// goRunPath matches where "go run" keeps an executable: first in a temporary directory, and later
+// in an entry of the build cache, which GOCACHE can put anywhere.
+var goRunPath = regexp.MustCompile(`go-build|[0-9a-f]{64}-d`)
+
+// ByGoRun reports whether the go command has built an executable only in order to run it.
+func ByGoRun(executable string) bool { return goRunPath.MatchString(executable) }
 
 // SourceBuild names the build of an executable that has just been compiled in a directory, such as
 // a test binary.

@@ -18,7 +18,7 @@ func (s *Session) commandLine(args ...string) string {
 // the go command built a temporary binary.
 func invocationOf(typed string, executable func() (string, error), pkg string) string {
 	path, err := executable()
-	if err != nil || strings.Contains(path, "go-build") {
+	if err != nil || search.ByGoRun(path) {
 		return search.CommandLine("go", "run", pkg)
 	}
 	return search.CommandLine(typed)
