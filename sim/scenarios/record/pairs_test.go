@@ -191,10 +191,33 @@ func (s *situation) judgePair(t *testing.T, kind sim.FaultKind, host string) {
 	}
 }
 
-// compareWithRelease fails if a file is clearly worse than it was in the release. now is its downtime with the
-// first seed.
+// changedDefaults are the settings whose defaults differ from the release's, each with a value that both know.
+// The defaults give up service for safety on purpose, so a comparison sets them in both. The release lacks
+// min-in-sync auto, which only the laws judge.
+var changedDefaults = []string{"appendfsync=always", "min-in-sync=1"}
+
+// withEqualSettings returns a file with those of changedDefaults that it does not set itself.
+func withEqualSettings(lines []string) []string {
+	lines = slices.Clone(lines)
+	for _, setting := range changedDefaults {
+		name, _, _ := strings.Cut(setting, "=")
+		if strings.Contains(text(lines), " "+name+"=") {
+			continue
+		}
+		for i, line := range lines {
+			if strings.HasPrefix(line, "nodes ") {
+				lines[i] += " " + setting
+			}
+		}
+	}
+	return lines
+}
+
+// compareWithRelease fails if a file is clearly worse than it was in the release with the same settings. now is
+// its downtime with the first seed.
 func (s *situation) compareWithRelease(t *testing.T, lines []string, now time.Duration) {
 	isWorse := func(now, before time.Duration) bool { return now > spec.PairLimit(before, 0) }
+	lines = withEqualSettings(lines)
 	if *release == "" || !isWorse(now, 0) || !isWorse(now, releasedDowntime(t, lines, 1)) {
 		return
 	}
@@ -235,8 +258,14 @@ func playLines(t *testing.T, lines []string, seed uint64) *cluster.Result {
 // releasedDowntime is downtime in the release. It logs a file that the release refuses, as it does one with a
 // newer setting, and takes its downtime to be as long as any run.
 func releasedDowntime(t *testing.T, lines []string, seed uint64) time.Duration {
+	file := text(lines)
+	if strings.Contains(file, " appendfsync=everysec") {
+		// The release trusts the unsynced log of a killed node, which can lose writes. Only after a power loss
+		// does it take the care that a node now takes after either.
+		file = strings.ReplaceAll(file, " kill ", " crash ")
+	}
 	path := filepath.Join(t.TempDir(), "pair.sim")
-	if err := os.WriteFile(path, []byte(text(lines)), 0o644); err != nil {
+	if err := os.WriteFile(path, []byte(file), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	var complaint strings.Builder
