@@ -73,6 +73,12 @@ func TestPairs(t *testing.T) {
 	}
 }
 
+// The primary removes the replica behind the lossy link, although the other is not always prompt.
+func TestLossyLinkBesideBriefPartitions(t *testing.T) {
+	longtest.Costly(t)
+	newSituation(t, "lossy-link.sim").judgePair(t, sim.FaultPartition, "node-3")
+}
+
 // A situation is a file of the record, without its expectations.
 type situation struct {
 	// calm lacks the events too.

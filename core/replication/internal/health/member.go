@@ -31,6 +31,12 @@ func (w *Window) IsSlowNow() bool { return w.slow && w.waited&(1<<Beats-1) != 0 
 // IsPrompt reports whether no write has waited within the window.
 func (w *Window) IsPrompt() bool { return w.waited == 0 }
 
+// IsSlowBeside reports whether a member is slow, and writes have waited for it more than twice as long as
+// for another.
+func (w *Window) IsSlowBeside(other *Window) bool {
+	return w.slow && bits.OnesCount64(w.waited) > faultRatio*bits.OnesCount64(other.waited)
+}
+
 // Member records how writes have waited for one boot of a primary or a replica.
 type Member struct {
 	Window
