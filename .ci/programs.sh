@@ -63,13 +63,13 @@ need_namespaces() {
   unshare --user --map-root-user --net true || skip "this machine allows no network namespaces"
 }
 
-# need_node provides Node.js 20 or later. Debian 12 has only version 18.
+# need_node provides Node.js 26 or later. Debian 12 has only version 18.
 need_node() {
-  if have node npm && node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)'; then
+  if have node npm && node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)'; then
     return
   fi
-  need_conda "$cache/nodejs-22" nodejs=22
-  PATH=$cache/nodejs-22/bin:$PATH
+  need_conda "$cache/nodejs-26" nodejs=26
+  PATH=$cache/nodejs-26/bin:$PATH
 }
 
 # need_python installs Python with the libraries that tests use, and exports the interpreter as EMBER_PYTHON.
@@ -123,15 +123,11 @@ need_busybox() {
   [[ -d $EMBER_BUSYBOX ]] || alone deploy/image/busybox.sh "$cache/busybox" "${EMBER_BUSYBOX##*/}"
 }
 
-# install_linter installs the linter unless it is cached. Compiling it takes minutes, so it prefers
-# the build of conda-forge, which can read Go up to 1.26.
+# install_linter installs the linter unless it is cached. It compiles it, because the build of conda-forge
+# cannot read Go 1.27.
 install_linter() {
   [[ ! -x $linter ]] || return 0
-  if have micromamba && [[ $(go env GOVERSION) == go1.26* ]]; then
-    need_conda "${linter%/bin/*}" "golangci-lint=$golangci_version"
-  else
-    GOBIN=$(dirname "$linter") go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$golangci_version"
-  fi
+  GOBIN=$(dirname "$linter") go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$golangci_version"
 }
 
 # install_javascript installs the libraries for Node.js in $scratch/javascript, once.

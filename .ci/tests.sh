@@ -163,14 +163,8 @@ fuzz() {
   local program=$1 target=$2 log=$scratch/fuzz.log factor tried
   for factor in 1 4 16 64; do
     # By default the fuzzer may spend all of its time on minimizing the first interesting input.
-    if ! "$program" -test.run '^$' -test.fuzz "^${target##* }\$" -test.fuzztime "$((factor * fuzz_seconds))s" \
-      -test.fuzzminimizetime 20x -test.fuzzcachedir "$scratch/fuzz" >"$log" 2>&1; then
-      # Before Go 1.27 the fuzzer can report its own deadline as a failure
-      # (https://go.dev/issue/75804). A real failure saves an input.
-      if ! grep -q '^    context deadline exceeded$' "$log" || grep -q 'Failing input' "$log"; then
-        break
-      fi
-    fi
+    "$program" -test.run '^$' -test.fuzz "^${target##* }\$" -test.fuzztime "$((factor * fuzz_seconds))s" \
+      -test.fuzzminimizetime 20x -test.fuzzcachedir "$scratch/fuzz" >"$log" 2>&1 || break
     tried=$(grep -oE 'execs: [0-9]+' "$log" | tail -n 1) || continue
     printf '%-50s %s\n' "$target" "$tried"
     return
@@ -211,14 +205,4 @@ check_services() {
 check_served() {
   run_tests -count=1 -timeout 30m -run '^TestSimulated' ./internal/checks/servedtest
   run_tests -C integration -count=1 -timeout 30m -run '^TestSimulated' ./simulated
-}
-
-# check_toolchain tests sim/goroutines with the newer of the two releases of Go that it patches.
-# The suite of buggy programs runs only in the section test. So do the tests that build the library once
-# more, unless CI_ALL is set.
-check_toolchain() {
-  need_postgres
-  local builds='^(TestRace|TestJSONAndCoverage|TestPatchedLibraryPassesVet)$'
-  [[ -z ${CI_ALL:-} ]] || builds='^$'
-  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 30m -skip "$builds" $(go list ./sim/goroutines/... | grep -v /internal/suite)
 }

@@ -4,7 +4,7 @@
 #   docker build -f deploy/Dockerfile -t ember:drop-in --target drop-in .
 #
 # deploy/pack.sh replaces the stage "build" with a directory that has a released binary.
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 COPY deploy/image/busybox.sh /
 RUN /busybox.sh /busybox "$(dpkg --print-architecture)"
 WORKDIR /src

@@ -19,7 +19,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # .ci/run installs Debian's packages, and its tests create network namespaces.
-    container: {image: "golang:1.26-bookworm", options: --privileged}
+    container: {image: "golang:1.27-bookworm", options: --privileged}
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0} # the checks build and compare earlier releases
@@ -32,7 +32,7 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || startsWith(github.ref, 'refs/tags/')
     runs-on: ubuntu-24.04
     timeout-minutes: 360
-    container: {image: "golang:1.26-bookworm", options: --privileged}
+    container: {image: "golang:1.27-bookworm", options: --privileged}
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
@@ -51,7 +51,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: {go-version: "1.26", check-latest: true}
+        with: {go-version: "1.27", check-latest: true}
       - run: .ci/run sweep 14400
       - uses: actions/upload-artifact@v4
         if: ${{ !success() }} # also after the job's timeout
@@ -70,7 +70,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: {go-version: "1.26", check-latest: true}
+        with: {go-version: "1.27", check-latest: true}
       - run: |
           newest=$(curl -fsS 'https://go.dev/dl/?mode=json&include=all' | jq -r '.[0].version')
           .ci/try-go "$newest"
@@ -84,7 +84,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: {go-version: "1.26", check-latest: true}
+        with: {go-version: "1.27", check-latest: true}
       - uses: azure/setup-helm@v4
         with: {version: v4.2.0}
       - run: sudo apt-get update && sudo apt-get install -y buildah skopeo

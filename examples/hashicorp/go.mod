@@ -1,6 +1,6 @@
 module example.com/hashicorp
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/ember-cluster/ember v0.0.0
@@ -22,8 +22,8 @@ require (
 	github.com/mattn/go-colorable v0.1.12 // indirect
 	github.com/mattn/go-isatty v0.0.14 // indirect
 	go.etcd.io/bbolt v1.5.0 // indirect
-	golang.org/x/sys v0.49.0 // indirect
-	golang.org/x/text v0.40.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
 
 replace github.com/ember-cluster/ember => ../..

@@ -1,14 +1,14 @@
 module example.com/service
 
-go 1.26.0
+go 1.27.0
 
 require github.com/ember-cluster/ember v0.0.0
 
 require (
 	al.essio.dev/pkg/shellescape v1.6.1 // indirect
 	github.com/anishathalye/porcupine v1.3.1 // indirect
-	golang.org/x/sys v0.49.0 // indirect
-	golang.org/x/text v0.40.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
 
 replace github.com/ember-cluster/ember => ../..

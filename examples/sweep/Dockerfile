@@ -3,7 +3,7 @@
 #   docker build -f examples/sweep/Dockerfile -t embersim .
 #
 # It keeps Go and the source, because go test and embersim test compile what they run.
-FROM golang:1.26
+FROM golang:1.27
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -1,6 +1,6 @@
 # A sweep of fresh seeds on four jobs, for a scheduled pipeline. Add this to .gitlab-ci.yml.
 sweep:
-  image: golang:1.26
+  image: golang:1.27
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   parallel: 4
@@ -16,7 +16,7 @@ sweep:
     paths: [results]
 
 report:
-  image: golang:1.26
+  image: golang:1.27
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
       when: always

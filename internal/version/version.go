@@ -10,7 +10,7 @@ import (
 // Describe returns one line with the program's name and version, the Go release, the platform and,
 // if known, the commit:
 //
-//	embernode 0.2.0 go1.26.0 linux/amd64 commit 967e382… (modified)
+//	embernode 0.9.0 go1.27.5 linux/amd64 commit 967e382… (modified)
 func Describe(program, version string) string {
 	text := fmt.Sprintf("%s %s %s %s/%s", program, version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	if info, ok := debug.ReadBuildInfo(); ok {

@@ -30,7 +30,7 @@
 //
 // [Main] builds the test binary again with go build -overlay, which patches the runtime and the
 // standard library. The patched runtime runs one goroutine at a time, in an order that the seed
-// decides, and passes system calls to a simulated kernel. That needs Go 1.26 or 1.27 on linux/amd64
+// decides, and passes system calls to a simulated kernel. That needs Go 1.27 on linux/amd64
 // or linux/arm64.
 //
 // docs/simulator/start.md is a tutorial, and docs/simulator/simulated-linux.md lists what

@@ -129,11 +129,9 @@ func (s *source) editMaps() {
 			s.failf("%s has an unknown use of m.seed", file)
 		}
 	}
-	// Go 1.27 moved the keys of the hash function to package maps.
-	for _, file := range s.containing("func initAlgAES(", "runtime/alg.go", maps+"*.go") {
-		s.replaceAll(file, "(bootstrapRand())", "(uint64(i+1) * 0x9e3779b97f4a7c15)")
-		s.replaceAll(file, "= bootstrapRand()", "= uint64(i+1) * 0x9e3779b97f4a7c15")
-	}
+	const hashKeys = maps + "runtime_alg.go"
+	s.replaceAll(hashKeys, "(bootstrapRand())", "(uint64(i+1) * 0x9e3779b97f4a7c15)")
+	s.replaceAll(hashKeys, "= bootstrapRand()", "= uint64(i+1) * 0x9e3779b97f4a7c15")
 }
 
 // editAddresses hides the addresses of objects, which differ between runs. See

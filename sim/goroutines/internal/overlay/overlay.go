@@ -9,10 +9,9 @@
 // # Changing the patched library
 //
 // The overlay adds the files below _added to Go's standard library, and edits its text. After a
-// change, rewrite the golden diff of each supported release, and read the difference:
+// change, rewrite the golden diff with each supported release, and read the difference:
 //
 //	go test ./sim/goroutines/internal/overlay -run Golden -rewrite
-//	GOTOOLCHAIN=go1.27.3 go test ./sim/goroutines/internal/overlay -run Golden -rewrite
 //
 // For a new release of Go, add it to releases in overlay.go. The test then lists each edit that no
 // longer matches. An edit can match and still be incomplete, so compare the new diff with the last
@@ -38,17 +37,17 @@ import (
 
 // releases lists the Go releases that the edits were tested with. Others are refused, because an
 // edit can match and still be incomplete.
-var releases = []string{"go1.26", "go1.27"}
+var releases = []string{"go1.27"}
 
 // useTested is the advice for a Go that the overlay does not fit.
-const useTested = "choose a release that it was tested with:\n\texport GOTOOLCHAIN=go1.27.3"
+const useTested = "choose a release that it was tested with:\n\texport GOTOOLCHAIN=go1.27.5"
 
 // Supported returns an error, with advice, unless the overlay works for the given Go version,
 // operating system and architecture.
 func Supported(goVersion, system, architecture string) error {
 	if system != "linux" || architecture != "amd64" && architecture != "arm64" {
 		return fmt.Errorf("simulated goroutines need linux/amd64 or linux/arm64, not %s/%s. Run the test in a container:\n"+
-			"\tdocker run --rm -v \"$PWD\":/src -w /src golang:1.26 go test ./...", system, architecture)
+			"\tdocker run --rm -v \"$PWD\":/src -w /src golang:1.27 go test ./...", system, architecture)
 	}
 	goVersion, _, _ = strings.Cut(goVersion, " ") // experiments follow
 	if !slices.Contains(releases, version.Lang(goVersion)) {

@@ -27,11 +27,12 @@ func TestEditThatDoesNotMatchIsAnError(t *testing.T) {
 
 func TestSupported(t *testing.T) {
 	for _, c := range []struct{ version, system, architecture, advice string }{
-		{"go1.26.8", "linux", "amd64", ""},
+		{"go1.27.5", "linux", "amd64", ""},
+		{"go1.26.8", "linux", "amd64", "GOTOOLCHAIN="},
 		{"go1.27.3 X:jsonv2", "linux", "arm64", ""},
 		{"go1.28.0", "linux", "amd64", "GOTOOLCHAIN="},
-		{"go1.26.8", "darwin", "arm64", "container"},
-		{"go1.26.8", "linux", "386", "container"},
+		{"go1.27.5", "darwin", "arm64", "container"},
+		{"go1.27.5", "linux", "386", "container"},
 	} {
 		err := Supported(c.version, c.system, c.architecture)
 		if (err == nil) != (c.advice == "") || err != nil && !strings.Contains(err.Error(), c.advice) {

@@ -68,9 +68,7 @@ func (s *source) editTesting() {
 	}
 	const http1, http2 = `c.server.logf("http: panic serving`, `sc.logf("http2: panic serving`
 	s.replaceAll("net/http/server.go", http1, report("err", "inFlightResponse != nil && inFlightResponse.status >= 400")+"; §")
-	for _, file := range s.containing(http2, "net/http/*.go", "net/http/internal/http2/*.go") {
-		s.replaceAll(file, http2, report("e", "rw.rws.status >= 400")+"; §")
-	}
+	s.replaceAll("net/http/internal/http2/server.go", http2, report("e", "rw.rws.status >= 400")+"; §")
 }
 
 // editChild lets a whole program run in the simulation. See _added/runtime/ember_child.go.

@@ -1,6 +1,6 @@
 module example.com/asserts
 
-go 1.26
+go 1.27
 
 require github.com/antithesishq/antithesis-sdk-go v0.9.0
 
