@@ -51,16 +51,16 @@ func Parse(line []byte) (Redirect, bool) {
 	if !ok || bytes.ContainsAny(address, " \r\n") {
 		return Redirect{}, false
 	}
-	colon := bytes.LastIndexByte(address, ':')
-	if colon < 0 {
+	host, portText, found := bytes.CutLast(address, []byte(":"))
+	if !found {
 		return Redirect{}, false
 	}
 	slot, slotOK := parseNumber(slotText)
-	port, portOK := parseNumber(address[colon+1:])
+	port, portOK := parseNumber(portText)
 	if !slotOK || slot >= slotCount || !portOK || port == 0 {
 		return Redirect{}, false
 	}
-	r.Slot, r.Endpoint, r.Port = slot, string(address[:colon]), port
+	r.Slot, r.Endpoint, r.Port = slot, string(host), port
 	return r, true
 }
 

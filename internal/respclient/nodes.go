@@ -74,11 +74,11 @@ func parseNode(fields []string) (n *Node, err error) {
 	}
 	endpoint, names, _ := strings.Cut(fields[1], ",")
 	address, bus, hasBus := strings.Cut(endpoint, "@")
-	colon := strings.LastIndexByte(address, ':') // an IPv6 address has no brackets
-	if colon < 0 {
+	host, port, hasPort := strings.CutLast(address, ":") // an IPv6 address has no brackets
+	if !hasPort {
 		return nil, errors.New("the address has no port")
 	}
-	n.Host, n.Port = strings.Trim(address[:colon], "[]"), address[colon+1:]
+	n.Host, n.Port = strings.Trim(host, "[]"), port
 	n.Hostname, _, _ = strings.Cut(names, ",")
 	if hasBus {
 		port, err := strconv.ParseUint(bus, 10, 16)

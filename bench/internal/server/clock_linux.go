@@ -44,7 +44,7 @@ func (p process) runnable() bool {
 	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.id))
 	for _, thread := range threads {
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/stat", p.id, thread.Name()))
-		if _, fields, _ := lastCut(string(stat), ") "); strings.HasPrefix(fields, "R") {
+		if _, fields, _ := strings.CutLast(string(stat), ") "); strings.HasPrefix(fields, "R") {
 			return true
 		}
 	}

@@ -28,7 +28,7 @@ func (p process) processorTime() (time.Duration, error) {
 
 func parseStat(text string) (time.Duration, error) {
 	// The second field is the name in parentheses, which may itself hold blanks and parentheses.
-	_, rest, found := lastCut(text, ") ")
+	_, rest, found := strings.CutLast(text, ") ")
 	fields := strings.Fields(rest)
 	const first, last = 14 - 3, 17 - 3 // utime to cstime, counted from the third field
 	if !found || len(fields) <= last {
@@ -43,14 +43,6 @@ func parseStat(text string) (time.Duration, error) {
 		total += ticks
 	}
 	return time.Duration(total) * (time.Second / clockTicks), nil
-}
-
-func lastCut(text, separator string) (before, after string, found bool) {
-	i := strings.LastIndex(text, separator)
-	if i < 0 {
-		return text, "", false
-	}
-	return text[:i], text[i+len(separator):], true
 }
 
 // residentBytes returns the process's resident set size.

@@ -187,8 +187,7 @@ func (s *Selector) change(set commandSet, allow bool) {
 
 // allowWithArgument allows a command with a specific first argument, such as select|0.
 func (s *Selector) allowWithArgument(name string) error {
-	at := strings.LastIndexByte(name, '|')
-	command, word := name[:at], name[at+1:]
+	command, word, _ := strings.CutLast(name, "|")
 	number, known := s.commands.find(command)
 	switch {
 	case !known:

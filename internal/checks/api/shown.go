@@ -128,12 +128,12 @@ func supportedInPart(pkg string) bool {
 // method of that name, if any.
 func (f fact) split() (pkg, name, member string) {
 	qualified := qualifiedName.FindString(f.name)
-	dot := strings.LastIndex(qualified, ".")
-	if dot < 0 {
+	pkg, name, found := strings.CutLast(qualified, ".")
+	if !found {
 		return f.name, "", ""
 	}
 	member, _, _ = strings.Cut(f.name[len(qualified):], "#")
-	return qualified[:dot], qualified[dot+1:], strings.TrimPrefix(member, ".")
+	return pkg, name, strings.TrimPrefix(member, ".")
 }
 
 // packagesName reports whether the comment or an example of any listed package has a word.

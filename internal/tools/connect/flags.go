@@ -74,11 +74,11 @@ func (f *Flags) ApplyURL() (database int, err error) {
 		return 0, errors.New("the URL must begin with redis://, rediss://, valkey:// or valkeys://")
 	}
 	hadPassword := f.Password != nil
-	if at := strings.LastIndexByte(rest, '@'); at >= 0 {
-		if err := f.applyCredentials(rest[:at]); err != nil {
+	if credentials, address, found := strings.CutLast(rest, "@"); found {
+		if err := f.applyCredentials(credentials); err != nil {
 			return 0, err
 		}
-		rest = rest[at+1:]
+		rest = address
 	}
 	rest, _, _ = strings.Cut(rest, "?") // options of a client library
 	address, path, _ := strings.Cut(rest, "/")

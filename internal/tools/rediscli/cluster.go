@@ -141,11 +141,11 @@ func (m *clusterManager) printf(format string, args ...any) {
 // an IPv6 address needs no brackets.
 func parseEntry(words ...string) (string, error) {
 	text, _, _ := strings.Cut(strings.Join(words, ":"), "@")
-	colon := strings.LastIndexByte(text, ':')
-	if colon <= 0 || colon == len(text)-1 {
+	host, port, _ := strings.CutLast(text, ":")
+	if host == "" || port == "" {
 		return "", fmt.Errorf("%q is not HOST:PORT", text)
 	}
-	return net.JoinHostPort(strings.Trim(text[:colon], "[]"), text[colon+1:]), nil
+	return net.JoinHostPort(strings.Trim(host, "[]"), port), nil
 }
 
 // managedNode is a node as it describes itself.
