@@ -149,10 +149,11 @@
 //   - R5. A primary removes a replica that has been silent for a lease. A replica proposes itself
 //     only after the grace period, which is longer, so the primary usually stays if only the link
 //     between the two fails. Neither goes on without the other before the voters have found the
-//     other at fault. If all replicas are silent, the primary also checks that it still receives
-//     raft's commits. Until then it leaves the set unchanged, and soon stops sending beacons, so
-//     that a replica can take over. So does any primary that cannot commit a change for which its
-//     writes wait.
+//     other at fault, unless another replica shows the primary that its own network works. If all
+//     replicas are silent, the primary also checks that it still receives raft's commits. Until
+//     then it leaves the set unchanged, and soon stops sending beacons, so that a replica can take
+//     over. So does any primary that cannot commit a change for which its writes wait, or cannot
+//     reach replicas that it needs and that would be enough without it.
 //   - R6. A replica that proposes itself takes only commit points from the old primary until it
 //     knows the outcome. It serves once two conditions hold. First, the in-sync members have
 //     exactly its log, which it ensures by committing an empty entry of its own epoch. Second, a

@@ -35,6 +35,21 @@ func (m *Machine) workingMembers() int {
 	return working
 }
 
+// missesNeededReplicas reports whether too few members work to commit anything, and the replicas that this
+// primary cannot reach would be enough without it. It can never remove them, so it waits for no verdict.
+// A replica that answers no call of the hearing does not count: it is probably down or cut off, and a primary
+// that stands aside would resume later when it returns.
+func (m *Machine) missesNeededReplicas() bool {
+	unreachable := 0
+	for _, f := range m.primary.others {
+		_, inSync := m.shard.InSyncReplica(f.id)
+		if inSync && f.health.IsUnreachable() && m.hearing.Silence(m.now, f.id) == 0 {
+			unreachable++
+		}
+	}
+	return m.ownsEpoch() && unreachable >= m.options.Minimum && m.workingMembers() < m.options.Minimum
+}
+
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.
 // A replica that answers but is left out as failing counts too. Its failures may be this primary's fault,
 // and a successor would admit it.

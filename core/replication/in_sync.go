@@ -98,8 +98,8 @@ func (m *Machine) hasSubstitute(f *follower) bool {
 }
 
 // hasPromptSubstitute reports whether a replica has a substitute for which no write has waited within the
-// window, or far less than for the replica. A fault of the primary would delay both alike, so that clears the
-// primary as a verdict would. And the primary does not go on alone.
+// window, or far less than for the replica. A fault of the primary usually delays both alike, so that clears
+// the primary as a verdict would. If it does so by chance, the primary still does not go on alone.
 func (m *Machine) hasPromptSubstitute(f *follower) bool {
 	return slices.ContainsFunc(m.primary.others, func(other *follower) bool {
 		isPrompt := other.health.IsPrompt() || f.health.IsSlowBeside(&other.health.Window)

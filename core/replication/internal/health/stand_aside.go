@@ -1,6 +1,6 @@
 package health
 
-// A primary accepts no write if its sync hangs, if it hears no replica, or if writes wait for a
+// A primary accepts no write if its sync hangs, if it hears too few replicas, or if writes wait for a
 // change of the in-sync set that it cannot commit. Its beacons, which may still arrive, would keep
 // the replicas from taking over, so it stands aside: it sends them nothing but commit notices, and
 // one of them takes over after the grace period.
