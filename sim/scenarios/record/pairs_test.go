@@ -61,7 +61,7 @@ func TestPairs(t *testing.T) {
 		t.Run(strings.TrimSuffix(path, ".sim"), func(t *testing.T) {
 			t.Parallel()
 			s := newSituation(t, path)
-			s.compareWithRelease(t, s.lines, s.first.Service.Downtime)
+			compareWithRelease(t, s.lines, s.first.Service.Downtime, alwaysSync)
 			for j, kind := range kinds {
 				for k, host := range s.roles() {
 					if slices.Contains(usual, kind) || (i+j+k)%*pairs == 0 {
@@ -139,11 +139,15 @@ func (s *situation) roles() []string {
 	return hosts
 }
 
+// takesAway reports whether a kind of fault takes a host or its log away.
+func takesAway(kind sim.FaultKind) bool {
+	return kind.Down() || slices.Contains([]sim.FaultKind{sim.FaultDiskFull, sim.FaultDiskWriteError, sim.FaultDiskSyncError}, kind)
+}
+
 // leavesNoSpare reports whether a disturbance takes a host away, and the situation has taken its spare. A fault
 // that names a role may strike another host in their run together.
 func (s *situation) leavesNoSpare(kind sim.FaultKind, host string, together *cluster.Result) bool {
-	failsLog := slices.Contains([]sim.FaultKind{sim.FaultDiskFull, sim.FaultDiskWriteError, sim.FaultDiskSyncError}, kind)
-	if !kind.Down() && !failsLog {
+	if !takesAway(kind) {
 		return false
 	}
 	if s.takesMajority() && slices.Contains(s.shards()[0], host) {
@@ -187,7 +191,11 @@ func (s *situation) judgePair(t *testing.T, kind sim.FaultKind, host string) {
 	pair, alone := slices.Concat(s.lines, extra), slices.Concat(s.calm, extra)
 	together := playLines(t, pair, 1)
 	first, both := s.first.Service.Downtime, together.Service.Downtime
-	s.compareWithRelease(t, pair, both)
+	if takesAway(kind) {
+		compareWithRelease(t, pair, both, alwaysSync, oneMember)
+	} else {
+		compareWithRelease(t, pair, both, alwaysSync)
+	}
 	if both <= spec.PairLimit(first, 0) || s.leavesNoSpare(kind, host, together) || both <= spec.PairLimit(first, downtime(t, alone, 1)) {
 		return
 	}
@@ -197,15 +205,18 @@ func (s *situation) judgePair(t *testing.T, kind sim.FaultKind, host string) {
 	}
 }
 
-// changedDefaults are the settings whose defaults differ from the release's, each with a value that both know.
-// The defaults give up service for safety on purpose, so a comparison sets them in both. The release lacks
-// min-in-sync auto, which only the laws judge.
-var changedDefaults = []string{"appendfsync=always", "min-in-sync=1"}
+// Two defaults give up service for safety, which those of the release do not. A comparison sets them alike in both.
+const (
+	alwaysSync = "appendfsync=always"
+	// oneMember is only for a disturbance that takes a host away, because the default then stops writes on purpose.
+	// Beside any other, the default must serve as well as the release.
+	oneMember = "min-in-sync=1"
+)
 
-// withEqualSettings returns a file with those of changedDefaults that it does not set itself.
-func withEqualSettings(lines []string) []string {
+// withSettings returns a file with those of the settings that it does not set itself.
+func withSettings(lines, settings []string) []string {
 	lines = slices.Clone(lines)
-	for _, setting := range changedDefaults {
+	for _, setting := range settings {
 		name, _, _ := strings.Cut(setting, "=")
 		if strings.Contains(text(lines), " "+name+"=") {
 			continue
@@ -219,11 +230,11 @@ func withEqualSettings(lines []string) []string {
 	return lines
 }
 
-// compareWithRelease fails if a file is clearly worse than it was in the release with the same settings. now is
-// its downtime with the first seed.
-func (s *situation) compareWithRelease(t *testing.T, lines []string, now time.Duration) {
+// compareWithRelease fails if a file is clearly worse than it was in the release, if both have the settings.
+// now is its downtime without them, and with the first seed.
+func compareWithRelease(t *testing.T, lines []string, now time.Duration, settings ...string) {
 	isWorse := func(now, before time.Duration) bool { return now > spec.PairLimit(before, 0) }
-	lines = withEqualSettings(lines)
+	lines = withSettings(lines, settings)
 	if *release == "" || !isWorse(now, 0) || !isWorse(now, releasedDowntime(t, lines, 1)) {
 		return
 	}
