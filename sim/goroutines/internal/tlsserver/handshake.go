@@ -12,7 +12,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // The types of the server's messages, and of extensions.
@@ -25,21 +24,41 @@ const handshakeFailure = "\x15\x03\x03\x00\x02\x02\x28" // a record with that al
 
 var zeros = make([]byte, sha256.Size)
 
-var exchangeKey = sync.OnceValue(func() *ecdh.PrivateKey { return must(ecdh.X25519().NewPrivateKey(zeros)) })
+// A group is a curve for the key exchange.
+type group struct {
+	id      tls.CurveID
+	curve   ecdh.Curve
+	keySize int
+}
+
+// groups has every curve of crypto/tls, the cheapest first. Those for which a client sends a key depend on its
+// settings and on the release of Go.
+var groups = []group{
+	{tls.X25519, ecdh.X25519(), 32}, {tls.CurveP256, ecdh.P256(), 32}, {tls.CurveP384, ecdh.P384(), 48}, {tls.CurveP521, ecdh.P521(), 66},
+}
+
+// exchangeKeys returns the server's key share and the shared secret, for the first group that is among the client's shares.
+func exchangeKeys(shares reader) (own, shared []byte, err error) {
+	for _, g := range groups {
+		public, err := g.curve.NewPublicKey(shares.find(uint16(g.id)))
+		if err != nil {
+			continue
+		}
+		key := must(g.curve.NewPrivateKey(bytes.Repeat([]byte{1}, g.keySize)))
+		shared, err = key.ECDH(public)
+		return slices.Concat(word(uint16(g.id)), vector(2, key.PublicKey().Bytes())), shared, err
+	}
+	return nil, nil, errors.New("the client does not offer TLS 1.3 with a key for an elliptic curve")
+}
 
 // answerHello returns the server's whole handshake, and derives all keys.
 func (c *Conn) answerHello(clientHello []byte) ([]byte, error) {
-	session, share := readHello(clientHello)
-	public, err := ecdh.X25519().NewPublicKey(share)
-	if err != nil {
-		return []byte(handshakeFailure), errors.New("the client does not offer TLS 1.3 with X25519")
-	}
-	shared, err := exchangeKey().ECDH(public)
+	session, shares := readHello(clientHello)
+	share, shared, err := exchangeKeys(shares)
 	if err != nil {
 		return []byte(handshakeFailure), err
 	}
-	extensions := vector(2, word(supportedVersions), vector(2, word(tls.VersionTLS13)),
-		word(keyShare), vector(2, word(uint16(tls.X25519)), vector(2, exchangeKey().PublicKey().Bytes())))
+	extensions := vector(2, word(supportedVersions), vector(2, word(tls.VersionTLS13)), word(keyShare), vector(2, share))
 	hello := message(serverHello, word(tls.VersionTLS12), zeros, vector(1, session),
 		word(tls.TLS_AES_128_GCM_SHA256), []byte{0}, extensions)
 
@@ -71,14 +90,14 @@ func (c *Conn) authenticate(hellos, secret []byte) []byte {
 	return append(messages, message(finished, mac.Sum(nil))...)
 }
 
-// readHello returns the session's ID, and the client's key for X25519 if it has one.
-func readHello(r reader) (session, share []byte) {
+// readHello returns the session's ID, and the client's list of key shares.
+func readHello(r reader) (session []byte, shares reader) {
 	r.take(4 + 2 + 32) // the header, the version and the random bytes
 	session = r.vector(1)
 	r.vector(2) // the cipher suites, of which ours is mandatory
 	r.vector(1) // the methods of compression
-	shares := r.vector(2).find(keyShare)
-	return session, shares.vector(2).find(uint16(tls.X25519))
+	extension := r.vector(2).find(keyShare)
+	return session, extension.vector(2)
 }
 
 // A reader is the rest of a message. Beyond its end, all fields are empty.

@@ -31,10 +31,11 @@ func (e *echo) Write(written []byte) (int, error) {
 	return len(written), nil
 }
 
-func dial(version uint16) *tls.Conn {
+func dial(version uint16, curves ...tls.CurveID) *tls.Conn {
 	own, roots := NewCertificate("db"), x509.NewCertPool()
 	roots.AddCert(must(x509.ParseCertificate(own.Certificate[0])))
-	return tls.Client(&echo{server: Conn{Certificate: own}}, &tls.Config{ServerName: "db", RootCAs: roots, MaxVersion: version})
+	config := &tls.Config{ServerName: "db", RootCAs: roots, MaxVersion: version, CurvePreferences: curves}
+	return tls.Client(&echo{server: Conn{Certificate: own}}, config)
 }
 
 func TestGoClientExchangesData(t *testing.T) {
@@ -44,6 +45,14 @@ func TestGoClientExchangesData(t *testing.T) {
 	}
 	if got, err := io.ReadAll(client); !bytes.Equal(got, sent) {
 		t.Errorf("%d of %d bytes return: %v", len(got), len(sent), err)
+	}
+}
+
+func TestClientMayChooseAnyCurve(t *testing.T) {
+	for _, curve := range []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521} {
+		if err := dial(tls.VersionTLS13, curve).Handshake(); err != nil {
+			t.Errorf("%v: %v", curve, err)
+		}
 	}
 }
 
