@@ -71,11 +71,13 @@ func TestFallbackLastsUntilThePeerIsHeardOverUDP(t *testing.T) {
 	sender, receiver := h.listen(&answers), h.listen(&got)
 	sender.SetTunnels(udp.Tunnels{Fallback: true, SourcePort: forwarded})
 	lastIsTunneled := func() bool { return len(got.from) > 0 && got.from[len(got.from)-1].Port() == forwarded }
+	var firstIsTunneled bool // got may be read only inside Run, because more datagrams are on their way
 	h.Run(func() bool {
 		sender.SendDatagram(receiver.LocalAddress(), []byte("hello"))
+		firstIsTunneled = len(got.from) > 0 && got.from[0].Port() == forwarded
 		return lastIsTunneled()
 	})
-	if got.from[0].Port() == forwarded {
+	if firstIsTunneled {
 		t.Error("the first datagram has not tried UDP")
 	}
 	receiver.SendDatagram(sender.LocalAddress(), []byte("hello"))
