@@ -135,6 +135,9 @@ func (n *Node) requestPart() {
 	request := has.Append([]byte{configurationRequest})
 	request = wire.AppendUvarint(want.Append(request), uint64(offset))
 	n.Send(n.pull.peer, wire.KindConfiguration, request)
+	if offset == 0 && has != (topology.Stamp{}) {
+		n.repeatIfDoubted(n.pull.peer, wire.KindConfiguration, request)
+	}
 }
 
 // end stops the pull and discards its parts.
@@ -190,6 +193,9 @@ func (n *Node) sendPart(to wire.NodeID, has, want topology.Stamp, offset uint64)
 		return
 	}
 	n.Send(to, wire.KindConfiguration, part)
+	if len(chunk.Data) == chunk.Total {
+		n.repeatIfDoubted(to, wire.KindConfiguration, part)
+	}
 }
 
 // from returns the update from has to state, whose stamp is current.

@@ -307,3 +307,24 @@ func TestOnlyRaftLeavesADoubtedStream(t *testing.T) {
 	expect("raft", raft, fresh)
 	expect("a PUBLISH", publish, old)
 }
+
+func TestPullIsRepeatedBesideADoubtedStream(t *testing.T) {
+	m := newMember(t, testOptions())
+	datagrams := func() (count int) {
+		m.pull.end()
+		for _, effect := range m.doOnly(func() { m.pullFrom(peer, m.stamp.Version+1) }) {
+			if effect.Kind == step.SendDatagram {
+				count++
+			}
+		}
+		return count
+	}
+	if got := datagrams(); got != 0 {
+		t.Errorf("a pull on a new stream sends %d datagrams", got)
+	}
+	m.clock.Now += m.options.Consensus.ElectionTimeout
+	m.doOnly(func() { m.doubtStreams(peer) })
+	if got := datagrams(); got != 1 {
+		t.Errorf("a pull on a doubted stream sends %d datagrams, want 1", got)
+	}
+}

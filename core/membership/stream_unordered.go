@@ -44,3 +44,13 @@ func (n *Node) sendUnordered(to wire.NodeID, kind wire.Kind, payload []byte) {
 		n.Send(to, kind, payload)
 	}
 }
+
+// repeatIfDoubted follows Send, and sends a small message again as a datagram if the stream is doubted. A replica
+// that is no voter learns of its own promotion by a pull, which would otherwise wait for that stream. A pull
+// cannot use sendUnordered, because the peer would then move its replies to the other stream; see SendBack.
+func (n *Node) repeatIfDoubted(to wire.NodeID, kind wire.Kind, payload []byte) {
+	usual := n.streams.toPeer(to, n.at.Now-n.options.StreamIdle/2)
+	if usual != nil && usual.doubted && len(payload) <= n.options.datagramRoom() {
+		n.sendDatagram(to, kind, payload)
+	}
+}
