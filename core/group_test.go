@@ -116,7 +116,7 @@ func (g *testGroup) round() (happened bool) {
 		h.datagrams, h.streams = nil, nil
 		for _, effect := range datagrams {
 			happened = true
-			if to := g.nodeAt(effect.To); to >= 0 && !g.mute[i] && !g.mute[to] && !g.withoutUDP {
+			if to := g.nodeAt(effect.To); to >= 0 && !g.mute[i] && !g.mute[to] && !g.withoutUDP && !g.withholds(effect.Bytes) {
 				g.nodes[to].step(&Datagram{From: h.address, Bytes: effect.Bytes})
 			}
 		}
@@ -126,6 +126,12 @@ func (g *testGroup) round() (happened bool) {
 		}
 	}
 	return happened
+}
+
+// withholds reports whether uninformed drops a message. A notice has no update, and passes.
+func (g *testGroup) withholds(message []byte) bool {
+	const notice = 3
+	return g.uninformed && wire.KindOf(message) == wire.KindConfiguration && message[wire.Overhead] != notice
 }
 
 func (g *testGroup) stream(from int, effect *Effect) {
@@ -150,7 +156,7 @@ func (g *testGroup) stream(from int, effect *Effect) {
 		if g.unreplicated && wire.KindOf(effect.Bytes) == wire.KindReplication && effect.Bytes[wire.Overhead] < firstProbeKind {
 			return
 		}
-		if other, open := g.links[end]; open && !g.mute[from] && !g.mute[other.node] && !(g.uninformed && wire.KindOf(effect.Bytes) == wire.KindConfiguration) {
+		if other, open := g.links[end]; open && !g.mute[from] && !g.mute[other.node] && !g.withholds(effect.Bytes) {
 			if g.heard != nil {
 				g.heard(from, other.node, effect.Bytes)
 			}
