@@ -40,14 +40,15 @@ func (m *Machine) workingMembers() int {
 // A replica that answers no call of the hearing does not count: it is probably down or cut off, and a primary
 // that stands aside would resume later when it returns.
 func (m *Machine) missesNeededReplicas() bool {
-	unreachable := 0
+	unreachable, hasSuccessor := 0, false
 	for _, f := range m.primary.others {
 		_, inSync := m.shard.InSyncReplica(f.id)
 		if inSync && f.health.IsUnreachable() && m.hearing.Silence(m.now, f.id) == 0 {
 			unreachable++
+			hasSuccessor = hasSuccessor || f.heard.rank != unranked
 		}
 	}
-	return m.ownsEpoch() && unreachable >= m.options.Minimum && m.workingMembers() < m.options.Minimum
+	return m.ownsEpoch() && hasSuccessor && unreachable >= m.options.Minimum && m.workingMembers() < m.options.Minimum
 }
 
 // canSpareMember reports whether the shard would accept writes, and have a replica, with one member less.

@@ -79,6 +79,14 @@ func TestLossyLinkBesideBriefPartitions(t *testing.T) {
 	newSituation(t, "lossy-link.sim").judgePair(t, sim.FaultPartition, "node-3")
 }
 
+// A primary must not stand aside for dead replicas, however long they stay away, or it would miss their return.
+func TestBothReplicasReturnLate(t *testing.T) {
+	lines := []string{"nodes 3", "clients 2 rate=20/s keys=20", "6s kill node-2,node-3 for=11s", "duration 23s"}
+	if got := downtime(t, lines, 1); got > 11500*time.Millisecond {
+		t.Errorf("11 s without replicas cost %v of downtime", got)
+	}
+}
+
 // A situation is a file of the record, without its expectations.
 type situation struct {
 	// calm lacks the events too.
