@@ -179,3 +179,36 @@ func TestPrimaryLearnsThatOnlyItsStreamsFail(t *testing.T) {
 		}
 	}
 }
+
+// The removal of a silent replica does not commit. That replica answers the primary's calls throughout.
+func TestPrimaryStopsStandingAsideForANeedlessRemoval(t *testing.T) {
+	m, replicas := primaryWithReplicas(t, 2)
+	silent, other := replicas[0], replicas[1]
+	echoes := false
+	m.start.Echoes = func(wire.NodeID) bool { return echoes }
+	var calls []time.Duration
+	m.start.Call = func(to wire.NodeID, stamp uint64) {
+		if to == silent.id {
+			calls = append(calls, time.Duration(stamp))
+		}
+	}
+	beat := func() {
+		answer(m, other)
+		beatWithReport(m)
+		for _, stamp := range calls {
+			m.hearing.Answered(m.now, silent.id, 1, stamp, []hearing.Delay{})
+		}
+		calls = nil
+	}
+	for range 2*beats + health.PatienceBeats {
+		beat()
+	}
+	if obstacle := m.primary.health.AsideFor(); obstacle != health.UncommittedChange {
+		t.Fatalf("while the replica echoes no probe, the primary stands aside for obstacle %d", obstacle)
+	}
+	echoes = true
+	beat()
+	if m.primary.health.StandsAside() {
+		t.Error("the primary still stands aside, although the replica echoes its probes")
+	}
+}
