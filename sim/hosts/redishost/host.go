@@ -34,7 +34,7 @@ func run() {
 
 // serve runs the server until it fails or receives SIGTERM.
 func serve(directives []string) error {
-	settings := map[string]string{"standalone": "yes", "protected-mode": "no"}
+	settings := map[string]string{"standalone": "yes", "protected-mode": "no", "appendfsync": "everysec"}
 	for _, directive := range directives {
 		name, value, _ := strings.Cut(directive, " ")
 		settings[name] = value

@@ -41,6 +41,40 @@ func TestSyncedKeysAreLinearizable(t *testing.T) {
 	goroutines.Run(t, test)
 }
 
+// A service must meet the loss that Redis would cause, although Ember's own default syncs each write.
+func TestDefaultLosesTheLastSecondInAPowerLoss(t *testing.T) {
+	const writes = 10
+	goroutines.Run(t, goroutines.Test{
+		Hosts: []goroutines.Host{redishost.New("redis")}, Faults: sim.FaultMix{}, Duration: 10 * time.Second, Clients: 1,
+		Client: func(<-chan []string) {
+			db := redis.NewClient(&redis.Options{Addr: "redis:6379", DialerRetryTimeout: 10 * time.Millisecond})
+			defer db.Close()
+			if err := db.Set(t.Context(), "old", "value", 0).Err(); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2500 * time.Millisecond)
+			for range writes {
+				if err := db.Incr(t.Context(), "recent").Err(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			goroutines.Inject(sim.Fault{Kind: sim.FaultCrash, Hosts: []string{"redis"}, For: time.Second})
+			time.Sleep(5 * time.Second)
+			if err := db.Get(t.Context(), "old").Err(); err != nil {
+				t.Errorf("a write from before the last second: %v", err)
+			}
+			kept, err := db.Get(t.Context(), "recent").Int()
+			if err != nil && !errors.Is(err, redis.Nil) {
+				t.Fatal(err)
+			}
+			if kept < writes {
+				goroutines.Mark("a write is lost")
+			}
+		},
+		Options: simtest.Options{Seeds: simtest.Seeds{First: 1, Last: 8}, Marks: []string{"a write is lost"}},
+	})
+}
+
 // A silent start would put requests without a reply into reports, with no fault to explain them.
 func TestServerAnswersFromTheStart(t *testing.T) {
 	goroutines.Run(t, goroutines.Test{
