@@ -25,9 +25,10 @@ import (
 
 var onReal = flag.Bool("real", false, "measure on real processes, which takes two minutes of a quiet machine")
 
-// advised is the client of docs/store/connecting.md. It reloads the slots every second, and not after a failure.
+// advised is the client of docs/store/connecting.md. It reloads the slots every second and, because it has
+// its own Dialer, not after a failure.
 var advised = redis.ClusterOptions{
-	DialTimeout: time.Second, DialerRetries: 1, ReadTimeout: 3 * time.Second,
+	Dialer: new(net.Dialer).DialContext, DialTimeout: time.Second, DialerRetries: 1, ReadTimeout: 3 * time.Second,
 	MaxRedirects: 40, MinRetryBackoff: 50 * time.Millisecond, MaxRetryBackoff: 500 * time.Millisecond,
 	ClusterStateReloadInterval: time.Second,
 }
@@ -67,7 +68,7 @@ func TestScenarioFilesAgreeWithRealProcesses(t *testing.T) {
 		}},
 		{
 			"the client reloads every 30 s", "cluster-replicas=2", "reload=30s retry=3x timeout=5s\n10s kill primary\nduration 40s",
-			redis.ClusterOptions{ClusterStateReloadInterval: 30 * time.Second}, func(s *realShard) {
+			redis.ClusterOptions{Dialer: advised.Dialer, ClusterStateReloadInterval: 30 * time.Second}, func(s *realShard) {
 				s.sleepUntil(10 * time.Second)
 				s.nodes[s.find("master")].Kill()
 				s.sleepUntil(40 * time.Second)

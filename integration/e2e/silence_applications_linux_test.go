@@ -5,6 +5,7 @@ package e2e
 import (
 	"bufio"
 	"context"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -161,7 +162,8 @@ func (a *application) goRedis(t *testing.T) incrementer {
 	options := &redis.ClusterOptions{Addrs: a.addresses}
 	if a.settings != "default" {
 		options = &redis.ClusterOptions{
-			Addrs: a.addresses, DialTimeout: time.Second, DialerRetries: 1, ReadTimeout: 3 * time.Second, ContextTimeoutEnabled: true,
+			Addrs: a.addresses, Dialer: new(net.Dialer).DialContext, DialTimeout: time.Second, DialerRetries: 1,
+			ReadTimeout: 3 * time.Second, ContextTimeoutEnabled: true,
 			MaxRedirects: 40, MinRetryBackoff: 50 * time.Millisecond, MaxRetryBackoff: 500 * time.Millisecond,
 			ClusterStateReloadInterval: time.Second,
 		}

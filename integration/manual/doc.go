@@ -15,6 +15,8 @@
 // "<!-- from: FILE -->", the block is not run, but must be part of that file, which has its own
 // tests. A line "// ..." stands for lines that the block leaves out.
 //
+// The table furtherTests adds tests that a page does not show to the page's package.
+//
 // The simulator's start page is a tutorial, whose blocks name their files. It has a test of its
 // own.
 package manual

@@ -21,6 +21,9 @@ var pages = []string{
 	"docs/simulator/your-program.md", "docs/simulator/workloads.md", "docs/simulator/postgres-tutorial.md",
 }
 
+// furtherTests names, by page, a file with tests of its samples that the page does not show.
+var furtherTests = map[string]string{"docs/store/connecting.md": "testdata/connecting.go"}
+
 const ember = "github.com/ember-cluster/ember"
 
 // imports are the packages that a block may use without importing them.
@@ -56,6 +59,9 @@ func TestPages(t *testing.T) {
 				} else {
 					m.add(page, line, code, argument)
 				}
+			}
+			if file, found := furtherTests[page]; found {
+				m.add(file, 1, read(t, file), "")
 			}
 			m.check()
 		})

@@ -5,7 +5,7 @@
 //
 // A notice is advice. A client that misses one follows redirects as before, so a node sends none
 // wherever a library would harm a command in reaction. Libraries ask for notices by default, and
-// these rules follow from what node-redis 6.4, go-redis 9.23 and redis-py 7.4 do with one:
+// these rules follow from what node-redis 6.4, go-redis 9.24 and redis-py 7.4 do with one:
 //
 //   - Only the source sends a notice, unless a replica has taken over from it. Then every node does.
 //     node-redis stops sending to the source, and fails the commands that the source does not answer

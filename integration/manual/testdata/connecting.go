@@ -1,0 +1,44 @@
+package app
+
+import (
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember/embertest"
+)
+
+func TestClusterClientWaitsForARestart(t *testing.T) {
+	c := embertest.Start(t, embertest.Options{})
+	db := connect(c.Addrs(), "")
+	defer db.Close()
+	writeThroughRestart(t, c, db)
+}
+
+func TestStandaloneClientWaitsForARestart(t *testing.T) {
+	c := embertest.Start(t, embertest.Options{Standalone: true})
+	db := connectStandalone(c.Addrs()[0], "")
+	defer db.Close()
+	writeThroughRestart(t, c, db)
+}
+
+// writeThroughRestart sends a write while the only node refuses connections, and then starts that node.
+func writeThroughRestart(t *testing.T, c *embertest.Cluster, db redis.Cmdable) {
+	if err := db.Set(t.Context(), "visits", 1, 0).Err(); err != nil {
+		t.Fatal(err)
+	}
+	node := c.Addrs()[0]
+	c.Stop(node)
+	result := make(chan error, 1)
+	go func() { result <- db.Set(t.Context(), "visits", 2, 0).Err() }()
+	select {
+	case <-time.After(time.Second): // longer than the five dials that go-redis makes by itself
+	case err := <-result:
+		t.Fatalf("the write has ended while the node was down: %v", err)
+	}
+	c.Restart(node)
+	if err := <-result; err != nil {
+		t.Errorf("the write has missed the restart: %v", err)
+	}
+}
