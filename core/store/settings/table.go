@@ -326,8 +326,8 @@ var table = []struct {
 		Name: "save", List: true,
 		kind: saveSetting(),
 		Help: `Write a snapshot after SECONDS if there have been CHANGES writes, and at shutdown. Repeated
-			directives add up, and "" clears them. Under Redis's name, and with appendonly no in a configuration
-			file, the default is Redis's, 3600 1 300 100 60 10000.`,
+			directives add up, and "" clears them. The default is Redis's, 3600 1 300 100 60 10000, with Redis's
+			name and command line, and with appendonly no under that name or in a configuration file.`,
 	}, {
 		Name: "stop-writes-on-bgsave-error", Default: "yes",
 		kind: stopWritesSetting(),

@@ -62,7 +62,7 @@ backup:
 # Kubernetes replaces $(POD_NAME), $(POD_IP) and the pod's other variables in a value. Any other $ stays.
 # An image refuses a setting that it does not know.
 settings:
-  # With two replicas, the failure of one then delays writes by 0.1 s instead of 1.1 s.
+  # With two replicas, the failure of one then delays writes by 0.1 s instead of over a second.
   replica-lag-timeout: 100
 
 storage:
