@@ -52,14 +52,14 @@ func TestDefaultLosesTheLastSecondInAPowerLoss(t *testing.T) {
 			if err := db.Set(t.Context(), "old", "value", 0).Err(); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(2500 * time.Millisecond)
+			time.Sleep(2500 * time.Millisecond) //nolint:forbidigo // virtual time, in which the server syncs twice
 			for range writes {
 				if err := db.Incr(t.Context(), "recent").Err(); err != nil {
 					t.Fatal(err)
 				}
 			}
 			goroutines.Inject(sim.Fault{Kind: sim.FaultCrash, Hosts: []string{"redis"}, For: time.Second})
-			time.Sleep(5 * time.Second)
+			time.Sleep(5 * time.Second) //nolint:forbidigo // virtual time, in which the host boots again
 			if err := db.Get(t.Context(), "old").Err(); err != nil {
 				t.Errorf("a write from before the last second: %v", err)
 			}
